@@ -118,7 +118,7 @@ func (c *Compactor) correct(ctx context.Context, id tenant.ID, s *manifest.State
 		return err
 	}
 	known.due, known.done = due, c.now()
-	c.log.Debug("the calls between blocks are noted", "tenant", id, "blocks", len(due), "took", time.Since(began))
+	c.log.Debug("updated the cross-block edge deltas", "tenant", id, "blocks", len(due), "took", time.Since(began))
 	return c.keepCorrections(ctx, id, known, func(n corrections.Name) bool { return notes.current[n] })
 }
 

@@ -58,7 +58,7 @@ func (c *Compactor) failed(ctx context.Context, id tenant.ID, j *Job, cause erro
 	w := c.state(id)
 	for b, err := range damaged {
 		w.excluded[b] = &exclusion{err: err}
-		c.log.Error("damaged block: it stays as it is, out of all merges", "tenant", id, "block", b, "err", err)
+		c.log.Error("block is damaged and excluded from compaction", "tenant", id, "block", b, "err", err)
 	}
 	if len(damaged) > 0 {
 		c.m.failures.WithLabelValues("damaged").Inc()

@@ -115,7 +115,7 @@ func (c *Compactor) firstThatFits(jobs []Job) (*Job, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.waitedForDisk.IsZero() {
-		c.log.Warn("merges wait for room on the disk", "room_bytes", free, "need_bytes", jobs[0].Bytes)
+		c.log.Warn("compaction is paused: not enough disk space", "room_bytes", free, "need_bytes", jobs[0].Bytes)
 	}
 	c.waitedForDisk = c.now()
 	return nil, nil
@@ -127,7 +127,7 @@ func (c *Compactor) clearDiskWait(since time.Time) {
 	defer c.mu.Unlock()
 	if !c.waitedForDisk.IsZero() && c.waitedForDisk.Before(since) {
 		c.waitedForDisk = time.Time{}
-		c.log.Info("merges have room on the disk again")
+		c.log.Info("compaction resumed: there is enough disk space again")
 	}
 }
 

@@ -99,7 +99,7 @@ func (p *UDPReceiver) enqueue(packet []byte) {
 	}
 	p.mu.Unlock()
 	if full {
-		p.drop(reasons.PacketQueueFull, 1, "packets come faster than they can be stored")
+		p.drop(reasons.PacketQueueFull, 1, "packets arrive faster than they can be stored")
 		return
 	}
 	p.arrived.Signal()

@@ -74,7 +74,7 @@ func (r *reservation) release() {
 // memoryFull returns a retryable refusal for a request that got no memory.
 func (d *Distributor) memoryFull(id tenant.ID) error {
 	r := &portion.Refusal{Reason: reasons.InFlightBytes, RetryAfter: time.Second,
-		Detail: fmt.Sprintf("requests of %d bytes wait for the ingesters already (distributor.max_in_flight_bytes)", d.cfg.MaxInFlightBytes)}
+		Detail: fmt.Sprintf("requests of %d bytes are already waiting for the ingesters (distributor.max_in_flight_bytes)", d.cfg.MaxInFlightBytes)}
 	d.countThrottled(id, r)
 	d.pushes.failed(d.pushes.successes.Load(), r)
 	return r

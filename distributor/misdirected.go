@@ -31,7 +31,7 @@ func (d *Distributor) serveOtherPaths(w http.ResponseWriter, r *http.Request) in
 	what, msg := wrongPath(r.URL.Path)
 	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	if strings.HasPrefix(kind, "application/grpc") {
-		what, msg = otherProtocol, "this port takes OTLP over HTTP; OTLP over gRPC has another one, 4317 unless ports.otlp_grpc says otherwise"
+		what, msg = otherProtocol, "this port takes OTLP over HTTP; OTLP over gRPC uses ports.otlp_grpc, 4317 by default"
 		w.Header().Set("Content-Type", kind)
 		w.Header().Set("Grpc-Status", strconv.Itoa(int(codes.Unimplemented)))
 		w.Header().Set("Grpc-Message", msg)
@@ -50,7 +50,7 @@ func (d *Distributor) serveOtherPaths(w http.ResponseWriter, r *http.Request) in
 
 // ToHTTP1 returns the response text for an HTTP/1 request to the gRPC port.
 func (d *Distributor) ToHTTP1(path string) string {
-	const msg = "this port takes OTLP over gRPC; OTLP over HTTP has another one, 4318 unless ports.otlp_http says otherwise. Or set OTEL_EXPORTER_OTLP_PROTOCOL=grpc"
+	const msg = "this port takes OTLP over gRPC; OTLP over HTTP uses ports.otlp_http, 4318 by default. Or set OTEL_EXPORTER_OTLP_PROTOCOL=grpc"
 	d.misdirected("otlp_grpc", otherProtocol, msg, "path", path)
 	return msg
 }
@@ -60,17 +60,17 @@ func (d *Distributor) ToHTTP1(path string) string {
 func wrongPath(path string) (what, msg string) {
 	for _, signal := range []string{"metrics", "logs", "profiles"} {
 		if strings.HasSuffix(strings.TrimRight(path, "/"), "/"+signal) {
-			return otherSignal, fmt.Sprintf("Clew takes traces alone, at %s: switch the exporter of %s off (OTEL_%s_EXPORTER=none), or give it the endpoint of another backend", tracesPath, signal, strings.ToUpper(signal))
+			return otherSignal, fmt.Sprintf("Clew accepts only traces, at %s: switch the exporter of %s off (OTEL_%s_EXPORTER=none), or give it the endpoint of another backend", tracesPath, signal, strings.ToUpper(signal))
 		}
 	}
 	if strings.HasSuffix(path, "/api/v2/spans") || strings.HasSuffix(path, "/api/v1/spans") {
-		return otherProtocol, "this port takes OTLP; Zipkin's spans have another one, 9411 unless ports.zipkin says otherwise"
+		return otherProtocol, "this port takes OTLP; Zipkin spans use ports.zipkin, 9411 by default"
 	}
 	if path == "/api/traces" {
-		return otherProtocol, "this port takes OTLP; Jaeger's thrift has another one, 14268 unless ports.jaeger_http says otherwise"
+		return otherProtocol, "this port takes OTLP; Jaeger Thrift uses ports.jaeger_http, 14268 by default"
 	}
 	if path == "" || path == "/" {
-		return otherPath, fmt.Sprintf("traces go to %s: OTEL_EXPORTER_OTLP_TRACES_ENDPOINT is taken as it stands, so end it with that path, or set OTEL_EXPORTER_OTLP_ENDPOINT, to which SDKs add it", tracesPath)
+		return otherPath, fmt.Sprintf("traces go to %s: OTEL_EXPORTER_OTLP_TRACES_ENDPOINT is used unchanged, so end it with that path, or set OTEL_EXPORTER_OTLP_ENDPOINT, to which SDKs add it", tracesPath)
 	}
-	return otherPath, fmt.Sprintf("traces go to %s, not to %.200q: set OTEL_EXPORTER_OTLP_ENDPOINT to http://HOST:PORT alone, to which SDKs add that path", tracesPath, path)
+	return otherPath, fmt.Sprintf("traces go to %s, not to %.200q: set OTEL_EXPORTER_OTLP_ENDPOINT to just http://HOST:PORT, to which SDKs add that path", tracesPath, path)
 }

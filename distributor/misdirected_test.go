@@ -18,13 +18,13 @@ func TestWrongAddress(t *testing.T) {
 	d := newDistributor(t, &recorder{}, false)
 	h := d.NewHTTPHandler()
 	for path, want := range map[string]string{
-		"/v1/traces/v1/traces":    "set OTEL_EXPORTER_OTLP_ENDPOINT to http://HOST:PORT alone",
+		"/v1/traces/v1/traces":    "set OTEL_EXPORTER_OTLP_ENDPOINT to just http://HOST:PORT",
 		"/v1/traces/":             "traces go to /v1/traces, not to",
 		"/otlp/v1/traces":         "traces go to /v1/traces, not to",
 		"/":                       "end it with that path",
 		"/v1/metrics":             "OTEL_METRICS_EXPORTER=none",
 		"/v1/logs/":               "OTEL_LOGS_EXPORTER=none",
-		"/v1development/profiles": "traces alone",
+		"/v1development/profiles": "only traces",
 		"/api/v2/spans":           "ports.zipkin",
 		"/api/traces":             "ports.jaeger_http",
 	} {

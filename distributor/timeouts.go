@@ -54,6 +54,6 @@ func endCall(ctx context.Context) func() {
 		return nil
 	}
 	return func() {
-		_ = stream.WriteStatus(status.New(codes.DeadlineExceeded, "the request has not come within 2 minutes")) // the client may be gone
+		_ = stream.WriteStatus(status.New(codes.DeadlineExceeded, "the request was not received within 2 minutes")) // the client may be gone
 	}
 }

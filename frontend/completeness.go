@@ -25,7 +25,7 @@ func IncompleteMessage(c *storage.Completeness) string {
 	}
 	var parts []string
 	if c.Replaying {
-		parts = append(parts, "the log is still being read after a start, so recent spans may be missing")
+		parts = append(parts, "the WAL is still being replayed after a restart, so recent spans may be missing")
 	}
 	if n := len(c.Failed); n > 0 {
 		named := make([]string, 0, maxSourcesNamed)

@@ -52,7 +52,7 @@ type Config struct {
 	// https://app.example.com; one * matches any run of characters. A request with another Origin
 	// header gets 403. Clients other than browsers send no such header.
 	MCPAllowedOrigins []string `yaml:"mcp_allowed_origins"`
-	// PromQL sets the limits of PromQL queries.
+	// PromQL sets the limits of queries in the Prometheus API.
 	PromQL promeval.Config `yaml:"promql"`
 	// Queriers configures how a frontend distributes queries among the queriers of a cluster.
 	Queriers dispatch.Config `yaml:"queriers"`

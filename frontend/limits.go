@@ -58,7 +58,7 @@ func (l *limitedQuerier) limitRange(id tenant.ID, start, end *uint64) error {
 		return nil
 	}
 	l.opts.countRefusal(id, reasons.QueryRange, "limits.query.max_range")
-	return BadParam("start", "is %s before the end, and tenant %s may ask for %s at once (limits.query.max_range): ask for less time", time.Duration(asked).Round(time.Second), id, most)
+	return BadParam("start", "is %s before the end, but tenant %s is limited to %s (limits.query.max_range): use a shorter time range", time.Duration(asked).Round(time.Second), id, most)
 }
 
 func (l *limitedQuerier) Search(ctx context.Context, id tenant.ID, query *storage.Query, limit int) ([]storage.Summary, storage.Completeness, error) {

@@ -35,7 +35,7 @@ type Config struct {
 	// MaxBodyBytes limits the size of a request body before decompression. If it is not set, it is raised
 	// to match distributor.max_request_bytes and frontend.max_upload_bytes.
 	MaxBodyBytes setting.Bytes `yaml:"max_body_bytes" min:"1KiB" max:"1GiB"`
-	// TLS configures TLS on the client-facing ports. Without it, terminate TLS in front of the gateway.
+	// TLS encrypts the client-facing ports. Without it, put a proxy that encrypts in front of the gateway.
 	TLS TLSConfig `yaml:"tls"`
 	// Peers lists the internal ports (ports.gateway_internal) of all gateway replicas, as host:port. A
 	// host may resolve to several addresses. The peers choose one gateway to renew each browser session.

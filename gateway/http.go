@@ -66,7 +66,7 @@ func (g *Gateway) serveTenant(w http.ResponseWriter, r *http.Request) {
 	a := &access.Request{Tenant: name, Route: to.name, Permission: to.permission, Path: r.URL.Path, Query: queryText(r), Credentials: credentialsOf(r)}
 	if to.permission == authz.Save && http.NewCrossOriginProtection().Check(r) != nil { // CSRF protection: the browser would attach its session
 		g.writeRefusal(w, r, g.access.Refuse("", a, &access.Refusal{Code: http.StatusForbidden, Reason: reasons.GatewayDenied,
-			Msg: "this request was not sent by a page of this server; if a proxy is in front of it, that must pass on the header Host"}))
+			Msg: "this request was not sent by a page of this server; a proxy in front of it must forward the Host header"}))
 		return
 	}
 	p, err := g.access.Authorize(r.Context(), a)

@@ -212,7 +212,7 @@ func TestDeniedPeople(t *testing.T) {
 		t.Errorf("ann gets %d", w.Code)
 	}
 	for path, says := range map[string]string{
-		"/api/traces/v1/t/search": "People cannot log in here", "/api/traces/v1/none/search": "There is no such tenant", "/elsewhere": "Not found", "/api/traces/v1/a/../search": "This page cannot be shown",
+		"/api/traces/v1/t/search": "Browser login is not enabled", "/api/traces/v1/none/search": "There is no such tenant", "/elsewhere": "Not found", "/api/traces/v1/a/../search": "This page cannot be shown",
 	} {
 		if w := bob.ask("GET", path, nil); w.Code < 400 || !strings.Contains(w.Body.String(), says) || w.Header().Get("Location") != "" {
 			t.Errorf("%s: %d %s, want %q", path, w.Code, w.Body, says)

@@ -83,10 +83,10 @@ func addProviderLogouts(w http.ResponseWriter, r *http.Request, p *loginpage.Pag
 	for _, name := range slices.Sorted(maps.Keys(ends)) {
 		end := ends[name]
 		if end == "" {
-			p.Text = append(p.Text, name+" keeps a session of its own: end it there.")
+			p.Text = append(p.Text, name+" keeps its own session: log out there too.")
 			continue
 		}
-		p.Text = append(p.Text, name+" ends its own session on a page of its own.")
+		p.Text = append(p.Text, name+" has its own logout page.")
 		p.Actions = append(p.Actions, loginpage.Action{Label: "Log out of " + name, URL: end, Primary: true})
 		if len(ends) == 1 {
 			w.Header().Set("Refresh", "0; url="+end) // not a redirect: form-action of the page's policy forbids it

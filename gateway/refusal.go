@@ -60,10 +60,10 @@ func (g *Gateway) refusalPage(r *http.Request, refusal *access.Refusal) *loginpa
 	switch refusal.Reason {
 	case reasons.GatewayTenant:
 		p.Title = "There is no such tenant"
-		p.Text = []string{"Look at the address: the name of the tenant stands behind " + g.base + tenantPrefix + "."}
+		p.Text = []string{"Check the address: the tenant name comes after " + g.base + tenantPrefix + "."}
 	case reasons.GatewayLogin, reasons.GatewayCredentials:
-		p.Title = "People cannot log in here"
-		p.Text = []string{"This tenant knows programs alone, by tokens or certificates. Whoever runs Clew can let people in: users, oidc or openshift in tenants.yaml."}
+		p.Title = "Browser login is not enabled"
+		p.Text = []string{"This tenant accepts only tokens or client certificates. Your Clew administrator can enable browser login with users, oidc or openshift in tenants.yaml."}
 	case reasons.GatewayUnavailable, reasons.GatewayRate:
 		p.Title = "Try again in a moment"
 	}
@@ -93,8 +93,8 @@ func (g *Gateway) deniedPage(r *http.Request, refusal *access.Refusal) *loginpag
 	}
 	p := &loginpage.Page{
 		Failed: true, Title: "You may not read the traces of " + t.Name,
-		Text:  []string{"You are logged in as “" + who.Subject + "”, whom " + t.Denial() + " to read here.", "Whoever runs Clew can change that. Show them this page."},
-		Facts: []loginpage.Fact{{Name: "Name", Value: who.Subject}, {Name: "Groups", Value: groups}, {Name: "Known by", Value: by}, {Name: "Tenant", Value: t.Name}, {Name: "Time", Value: loginpage.FormatTime(time.Now())}},
+		Text:  []string{"You are logged in as “" + who.Subject + "”, whom " + t.Denial() + " to read here.", "To get access, show this page to your Clew administrator."},
+		Facts: []loginpage.Fact{{Name: "Name", Value: who.Subject}, {Name: "Groups", Value: groups}, {Name: "Login method", Value: by}, {Name: "Tenant", Value: t.Name}, {Name: "Time", Value: loginpage.FormatTime(time.Now())}},
 	}
 	others := slices.DeleteFunc(g.readableTenants(r, refusal.Denied), func(o readableTenant) bool { return o.Name == t.Name })
 	for _, o := range others[:min(len(others), maxTenantsShown)] {

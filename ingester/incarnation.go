@@ -41,7 +41,7 @@ func readIncarnation(disk vfs.FS, dir string) (n newIncarnation, err error) {
 		return n, err
 	}
 	if n, err = decodeIncarnation(raw); err != nil {
-		return n, fmt.Errorf("%s: %w: delete it, and the ingester is another one from then on", name, err)
+		return n, fmt.Errorf("%s: %w: delete it, and the ingester starts as a new incarnation", name, err)
 	}
 	return n, nil
 }

@@ -17,7 +17,7 @@ func (i *Ingester) Recent(ctx context.Context, ask *peer.RecentRequest) (*peer.R
 		r.Failed = slices.Clip(i.damage)
 	}
 	if err := i.spans.LearnDropped(ctx, ask.Tenant); err != nil {
-		r.Failed = append(r.Failed, storage.FailedSource{Name: "list of blocks", Reason: "what this ingester dropped before its start is not known: " + err.Error()})
+		r.Failed = append(r.Failed, storage.FailedSource{Name: "list of blocks", Reason: "cannot tell which spans this ingester dropped before it started: " + err.Error()})
 	}
 	// Read the ledger before the view, because portions move from the ledger to the view.
 	gaps := i.follower.Gaps(ctx, ask)

@@ -45,7 +45,7 @@ func TestQueriesRetainLiveColumnsWithinTheBudget(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if refusal.Reason != "live_bytes" || !strings.Contains(refusal.Detail, "when the queries end") {
+		if refusal.Reason != "live_bytes" || !strings.Contains(refusal.Detail, "held by running queries") {
 			t.Errorf("refused with %v", refusal)
 		}
 		if _, found, err := slow[0].Fragment(t.Context(), nil, traceID(0)); !found || err != nil {

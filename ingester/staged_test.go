@@ -159,7 +159,7 @@ func TestStartWithoutStore(t *testing.T) {
 // The block is spoiled either while the ingester is down or before the upload.
 func TestStagedIsBuiltAgain(t *testing.T) {
 	type spoil func(t *testing.T, mem *vfs.Memory, store backend.Store, b ulid.ULID)
-	cases := map[string]spoil{"given up as an orphan": func(t *testing.T, _ *vfs.Memory, store backend.Store, b ulid.ULID) {
+	cases := map[string]spoil{"aborted as an orphan": func(t *testing.T, _ *vfs.Memory, store backend.Store, b ulid.ULID) {
 		lists, err := manifest.Open(store, manifest.Options{})
 		if err == nil {
 			_, err = lists.Commit(t.Context(), "a", manifest.Abort{Blocks: []manifest.Removed{{ID: b}}})

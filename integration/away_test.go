@@ -15,10 +15,9 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
-// TestS3Away takes the S3 server away from under load, and starts a process while it
-// is away: once with connections refused, once with no answers at all. Pushes go on;
-// recent spans are found; answers say what could not be read; blocks wait on the disk
-// and are uploaded when it is back.
+// TestS3Away makes the S3 server unavailable under load, and starts a process during the outage: once with
+// refused connections, once with no responses at all. Pushes continue, recent spans are found, and results
+// say what could not be read. Blocks wait on the disk and are uploaded when the server is back.
 func TestS3Away(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()
@@ -70,14 +69,15 @@ func TestS3Away(t *testing.T) {
 				load(long)
 				begun, _ := tr.Pushes()
 				testwait.Until(t, "a block waits on the disk, started "+started, func() bool { return p.Metric(t, "clew_ingester_blocks_staged") >= 1 })
-				// For some seconds the list of blocks that was read last may show that none has a trace.
+				// For a few seconds, the cached manifest may be enough to show that no block has a trace.
 				testwait.Until(t, "the list of blocks is too old, started "+started, func() bool {
 					_, said, _ := p.Ask(t.Context(), tr.ID(begun-harness.Parts))
 					return said != ""
 				})
 				most := 10 * time.Second // the list of blocks is given up after 5
 				if how == "hangs" && started == "before" {
-					// The process may have read the list before. Its blocks then get half of what is left of 30 s.
+					// The process may have read the manifest already. Reading its blocks then gets half of
+					// the remaining 30 s.
 					most += 12500 * time.Millisecond
 				}
 				for _, k := range []int{0, old + 1, begun - harness.Parts} {
@@ -101,7 +101,7 @@ func TestS3Away(t *testing.T) {
 			returned := time.Now()
 			p.Flush(t)
 			t.Logf("all blocks uploaded after %v", time.Since(returned).Round(time.Millisecond))
-			// The push that was under way when the load ended may have come after the flush.
+			// The push that was in flight when the load ended may have arrived after the flush.
 			testwait.Until(t, "no block is left on the disk", func() bool { return p.Metric(t, "clew_ingester_blocks_staged") == 0 })
 			tr.Check(t, p, "back")
 			_, acked := tr.Pushes()

@@ -40,7 +40,7 @@ func TestBackup(t *testing.T) {
 	}
 	cmd := exec.Command("sh", "-e", "-c", strings.ReplaceAll(script, "localhost:3200", p.Tempo))
 	cmd.Dir = work
-	// Whenever the merge ends: GNU tar sees the folder of the blocks change while it reads it.
+	// The merge may end at any time, and GNU tar then sees the block folder change while it reads it.
 	cmd.Env = append(os.Environ(), "TAR_OPTIONS=--checkpoint=1 --checkpoint-action='exec=sleep 0.01; touch "+work+"/clew-data/store/single-tenant/blocks'")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("backup: %v\n%s", err, out)

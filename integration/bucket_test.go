@@ -17,7 +17,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// fillBucket has a process write 18 traces into a bucket, in three blocks.
+// fillBucket runs a process that writes 18 traces into a bucket, in three blocks.
 func fillBucket(t *testing.T, server *s3test.Server) *harness.Traffic {
 	t.Helper()
 	p, tr := harness.Start(t, t.TempDir(), harness.OnS3(server)...), harness.NewTraffic()
@@ -34,8 +34,8 @@ func fillBucket(t *testing.T, server *s3test.Server) *harness.Traffic {
 	return tr
 }
 
-// TestReadsAreReported compares what answers say that was read for them with the requests
-// that come to the bucket.
+// TestReadsAreReported compares the reads that responses report with the requests that the bucket
+// receives.
 func TestReadsAreReported(t *testing.T) {
 	t.Parallel()
 	proxy := s3test.Start(t).Proxy(t)
@@ -72,7 +72,8 @@ func TestReadsAreReported(t *testing.T) {
 	}
 }
 
-// TestCopiedBucket makes another cluster's store of a copy, as docs/operate.md says.
+// TestCopiedBucket turns a copy of a bucket into the store of another cluster, as docs/operate.md
+// describes.
 func TestCopiedBucket(t *testing.T) {
 	t.Parallel()
 	from, to := s3test.Start(t), s3test.Start(t)

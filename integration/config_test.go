@@ -33,7 +33,7 @@ func runToEnd(t *testing.T, env []string, args ...string) (stdout, stderr string
 	return out.String(), errOut.String(), 0
 }
 
-// TestVerifyConfigExits holds what --verify-config prints, and its exit status.
+// TestVerifyConfigExits checks the output and exit status of --verify-config.
 func TestVerifyConfigExits(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "clew.yaml")
 	if err := os.WriteFile(file, []byte("ingester:\n  max_live_bytes: ${LIVE}\n  block:\n    max_aeg: 5m\nports: {tempo: high}\n"), 0o600); err != nil {

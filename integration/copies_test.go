@@ -17,8 +17,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// TestCopiesReachQueriers: what the compactor of one process has noted of retries spares the next process
-// comparing the blocks. The count is the same with a table that is damaged or lost.
+// TestCopiesReachQueriers checks that the duplicate index from one process's compactor saves the next
+// process from comparing blocks. The count stays the same if the index is damaged or lost.
 func TestCopiesReachQueriers(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()

@@ -12,8 +12,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// TestCorrectionsReachQueriers: what the compactor of one process has noted of the calls between blocks spares the next
-// process reading their spans. The graph is the same with notes that are damaged or lost.
+// TestCorrectionsReachQueriers checks that the edge deltas from one process's compactor save the next
+// process from reading spans. The graph stays the same if the deltas are damaged or lost.
 func TestCorrectionsReachQueriers(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()

@@ -17,8 +17,8 @@ import (
 	"github.com/clewtrace/clew/integration/harness"
 )
 
-// elsewhere are the commands of the documentation that TestPages does not run, by program or
-// page, with what they need. They are indented there; what is in a block of sh is run.
+// elsewhere lists the documented commands that TestPages does not run, by program or page, with what they
+// need. The docs indent such commands; commands in sh blocks are run.
 var elsewhere = map[string]string{
 	"kubectl": "a cluster of Kubernetes: TestNode has one",
 	"helm":    "a cluster of Kubernetes: TestNode has one",
@@ -41,13 +41,13 @@ var elsewhere = map[string]string{
 	"docs/storage.md":         "an empty bucket",
 }
 
-// brought are the files that readers have before they begin.
+// brought holds the files that readers are assumed to have before they begin.
 var brought = map[string]string{
 	"tempo.yaml":     "distributor: {receivers: {otlp: {protocols: {grpc: }}}}\ncompactor: {compaction: {block_retention: 720h}}\n",
 	"overrides.yaml": "overrides: {acme: {ingestion: {rate_limit_bytes: 1000000}}}\n",
 }
 
-// page is what a page has its readers type: in blocks of sh, and indented.
+// page holds the commands that a page tells its readers to type, in sh blocks and indented.
 type page struct {
 	name     string
 	steps    []step
@@ -59,7 +59,7 @@ type step struct {
 	script, shows string // shows is the answer that the page has behind it
 }
 
-// typed is how an indented paragraph begins that is a command, and no output.
+// typed matches the start of an indented paragraph that is a command rather than output.
 var typed = regexp.MustCompile(`^(?:[A-Z0-9_]+=\S+ )*(?:build/)?(claude|clew|curl|docker|git|go|helm|java|kubectl|ls|make|npm|pip|podman|sudo|tar) `)
 
 func readPages(t *testing.T) (pages []page) {
@@ -108,9 +108,8 @@ func readPage(name, text string) page {
 	return p
 }
 
-// TestPages follows each page as its readers do: from the first line, in a new folder, with a
-// clew that has nothing yet. A command that fails, an answer that is an error, or one without
-// what the page shows, is a mistake in the page.
+// TestPages follows each page as a reader would: from the first line, in a new folder, with an empty Clew.
+// The page is wrong if a command fails, or if a response is an error or lacks what the page shows.
 func TestPages(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()
@@ -144,8 +143,9 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// prelude has variables stay as in one shell, and commands find the clew of the test. An answer of 4xx or 5xx is a failure. The
-// same load is sent in a second, and what would run one more clew checks its configuration.
+// prelude keeps variables between commands as one shell would, and points the commands at the test's Clew.
+// A 4xx or 5xx response is a failure. Loads are sent within a second, and a command that would start
+// another Clew only verifies its configuration.
 const prelude = `
 set -a
 [ ! -e "$VARIABLES" ] || . "$VARIABLES"
@@ -161,7 +161,7 @@ clew() {
 }
 `
 
-// follow types all that a page has.
+// follow runs all commands of a page.
 func follow(t *testing.T, steps []step) {
 	bin, _ := harness.Clew()
 	dir, variables := t.TempDir(), filepath.Join(t.TempDir(), "variables")
@@ -193,8 +193,8 @@ var (
 	word     = regexp.MustCompile(`\b[A-Za-z]{2,}\b`)
 )
 
-// missingIn returns what a page shows and an answer has not: of JSON the names, else words.
-// Values are others each time.
+// missingIn returns what a page shows but a response lacks: field names for JSON, otherwise words. Values
+// differ between runs.
 func missingIn(answer, shown string) (missing []string) {
 	parts := word
 	if s := strings.TrimSpace(shown); strings.HasPrefix(s, "{") || strings.HasPrefix(s, "[") {
@@ -208,7 +208,7 @@ func missingIn(answer, shown string) (missing []string) {
 	return missing
 }
 
-// examplePorts are the addresses that examples have, each before that of the process.
+// examplePorts pairs each address in the examples with the address of the test's process.
 func examplePorts(t *testing.T, p *harness.Process) (replace []string) {
 	t.Helper()
 	_, body := harness.Get(t, "http://"+p.Tempo+"/status/doors.json")
@@ -228,8 +228,8 @@ func examplePorts(t *testing.T, p *harness.Process) (replace []string) {
 	return replace
 }
 
-// TestDocumentedCommands has clew read each command of its own that the documentation names,
-// whether or not TestPages can run it.
+// TestDocumentedCommands checks that clew parses every clew command in the documentation, whether or not
+// TestPages can run it.
 func TestDocumentedCommands(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()

@@ -18,8 +18,8 @@ import (
 	"github.com/clewtrace/clew/integration/harness"
 )
 
-// foreign are the examples for other programs, by a key that each of them has, and who
-// reads them.
+// foreign identifies the examples for other programs by a key that each contains, and names the program
+// that reads them.
 var foreign = map[string]string{
 	"exporters":  "TestDocumentedExporters of integration/otlpclients",
 	"apiVersion": "TestObjects of integration/chart, and TestDocs of integration/mesh",
@@ -27,7 +27,7 @@ var foreign = map[string]string{
 	"clusters":   "TestDocs of integration/mesh",
 }
 
-// TestYAMLExamples has each example of YAML read by the program that it is for.
+// TestYAMLExamples loads each YAML example with the program that it is meant for.
 func TestYAMLExamples(t *testing.T) {
 	t.Parallel()
 	var pages []string
@@ -71,7 +71,7 @@ type examples struct {
 	read map[string]int // examples by kind
 }
 
-// clew runs it in dir, with a value for each variable that examples name.
+// clew runs clew in dir, with a value for each environment variable that the examples use.
 func (e *examples) clew(args ...string) []byte {
 	e.t.Helper()
 	bin, err := harness.Clew()
@@ -164,8 +164,8 @@ func (e *examples) try(example string) error {
 	return nil
 }
 
-// kiali has the fields of its configuration, version 2, that have to do with traces. Its own
-// types need half of Kiali.
+// kiali has the tracing fields of Kiali's version 2 configuration. Importing Kiali's own types would pull
+// in half of Kiali.
 type kiali struct {
 	ExternalServices struct {
 		Tracing struct {

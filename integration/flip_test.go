@@ -36,13 +36,13 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// perBlock is how many pushes a block of damaged has, and blocksOfDamaged how many there are.
+// perBlock is the number of pushes in each block of damaged, and blocksOfDamaged is the number of blocks.
 const (
 	perBlock        = 20
 	blocksOfDamaged = 3
 )
 
-// damaged is some blocks and some live spans, of which something is damaged.
+// damaged is a set of blocks and live spans, part of which is damaged.
 type damaged struct {
 	t   *testing.T
 	lab *lab
@@ -62,9 +62,8 @@ func flips(t *testing.T) int {
 	return 10
 }
 
-// flip calls try for every one of some damaged versions of a file: in the first and
-// the last byte, near the beginning, where data.parquet has what all look-ups read,
-// and anywhere.
+// flip calls try for several damaged versions of a file. It flips bits in the first and last byte, near
+// the start (the part of data.parquet that all lookups read), and at random positions.
 func flip(t *testing.T, rng *rand.Rand, file string, try func(what string)) {
 	t.Helper()
 	sound, err := os.ReadFile(file)
@@ -85,8 +84,8 @@ func flip(t *testing.T, rng *rand.Rand, file string, try func(what string)) {
 	}
 }
 
-// TestBitFlips flips bits in every object of a block and of the list of blocks.
-// Answers lack at most what is in the damaged one, and then say so and name it.
+// TestBitFlips flips bits in every object of a block and of the manifest. Results may lack only the
+// contents of the damaged object, and must then say so and name it.
 func TestBitFlips(t *testing.T) {
 	t.Parallel()
 	seed := testseed.New(t)
@@ -154,7 +153,7 @@ func TestBitFlips(t *testing.T) {
 	}
 }
 
-// all stands for all blocks, where the list of them is damaged. What is live is in none.
+// all stands for all blocks, for when the manifest is damaged. Live spans are in no block.
 const all = blocksOfDamaged + 1
 
 // check reads a whole block, as clew inspect block --verify does.
@@ -171,14 +170,13 @@ func (d *damaged) check(prefix string) error {
 	return fmt.Errorf("%v", errs)
 }
 
-// distant is a store whose reads are taken to cost time: queries read other parts of
-// its objects.
+// distant is a store that queries treat as remote, so that they read different parts of its objects.
 type distant struct{ backend.Store }
 
 func (distant) Local() bool { return false }
 
-// ask asks for everything, as processes that were just started would, and reports
-// whether an answer said that something is missing. Only spans in block bad may be.
+// ask queries everything as a newly started process would, and reports whether any result was marked
+// incomplete. Only spans of block bad may be missing.
 func (d *damaged) ask(what string, bad int, name string) (flagged bool) {
 	for _, store := range []backend.Store{d.lab.store, distant{d.lab.store}} {
 		a := newAsker(d.t, d.lab, store)
@@ -238,7 +236,7 @@ func (d *damaged) ask(what string, bad int, name string) (flagged bool) {
 		traces := map[string]map[string]int{}
 		for _, tr := range found.Data {
 			if traces[tr.TraceID] != nil {
-				wrong("search: trace %s is there twice", tr.TraceID)
+				wrong("search: trace %s appears twice", tr.TraceID)
 			}
 			traces[tr.TraceID] = map[string]int{}
 			for _, s := range tr.Spans {
@@ -271,7 +269,7 @@ func isSpanOf(tr *harness.Traffic, k int, s *tracepb.Span) bool {
 	return false
 }
 
-// asker is the query APIs of a process that has read nothing yet.
+// asker serves the query APIs of a process with empty caches.
 type asker struct {
 	reg           *prometheus.Registry
 	tempo, jaeger http.Handler
@@ -304,8 +302,8 @@ func (a *asker) get(url, accept string) (int, string, []byte) {
 
 func (a *asker) failures() float64 { return sumOf(a.reg, "clew_querier_source_failures_total") }
 
-// TestBitFlipsInLog flips bits in the segments of a log. A start finds the damage:
-// at most one push is lost to each, and every answer says so.
+// TestBitFlipsInLog flips bits in WAL segments. Replay finds the damage: each flip loses at most one push,
+// and every result says so.
 func TestBitFlipsInLog(t *testing.T) {
 	t.Parallel()
 	seed := testseed.New(t)

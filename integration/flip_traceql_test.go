@@ -8,8 +8,8 @@ import (
 	"github.com/clewtrace/clew/integration/harness"
 )
 
-// askTraceQL has everything found and counted by TraceQL: what is missing is said, and is
-// no more than what the block bad has.
+// askTraceQL finds and counts everything with TraceQL. Missing spans must be reported, and must belong to
+// block bad.
 func (d *damaged) askTraceQL(a *asker, judge func(where string, k int, seen map[string]int, said string), noted func(said, text string), wrong func(string, ...any), bad int) {
 	d.t.Helper()
 	ask := func(path, q string, to any) (said string, ok bool) {
@@ -31,7 +31,7 @@ func (d *damaged) askTraceQL(a *asker, judge func(where string, k int, seen map[
 	traces := map[string]map[string]int{}
 	for _, tr := range found.Traces {
 		if traces[tr.TraceID] != nil {
-			wrong("TraceQL: trace %s is there twice", tr.TraceID)
+			wrong("TraceQL: trace %s appears twice", tr.TraceID)
 		}
 		traces[tr.TraceID] = map[string]int{}
 		for _, set := range tr.SpanSets {

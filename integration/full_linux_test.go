@@ -15,7 +15,7 @@ import (
 	"github.com/clewtrace/clew/integration/harness"
 )
 
-// fill writes a file that leaves so many bytes free.
+// fill writes a file that leaves the given number of bytes free.
 func fill(t *testing.T, dir string, leave int64) (file string) {
 	t.Helper()
 	var st syscall.Statfs_t
@@ -29,9 +29,8 @@ func fill(t *testing.T, dir string, leave int64) (file string) {
 	return file
 }
 
-// TestDiskFull fills the disk under load: to the last byte, and to what is to be
-// kept free. Pushes are refused with the reason, queries are answered, and pushes go
-// on when there is room.
+// TestDiskFull fills the disk under load, both completely and down to the free space reserve. Pushes are
+// refused with the reason, queries still work, and pushes resume when there is space again.
 func TestDiskFull(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()

@@ -24,9 +24,9 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// TestNoGapNoDouble asks without pause while blocks are cut, uploaded, merged and
-// deleted, in the process that does it and apart from it. Every answer has what was
-// acknowledged before, once, and says that it is complete.
+// TestNoGapNoDouble queries continuously while blocks are cut, uploaded, merged and deleted, both in the
+// process that does this and outside it. Every result must be complete and contain each previously
+// acknowledged span once.
 func TestNoGapNoDouble(t *testing.T) {
 	deletions := 16.0 // the inputs of a merge
 	if s := os.Getenv("CLEW_GAP_DELETIONS"); s != "" {
@@ -40,8 +40,8 @@ func TestNoGapNoDouble(t *testing.T) {
 		t.Run(where, func(t *testing.T) {
 			t.Parallel()
 			cfg := compactor.DefaultConfig()
-			// Queries go by a list that is up to 5 s old, and ingesters serve new blocks
-			// for as long.
+			// Queries use a manifest that is up to 5 s old, and ingesters serve new blocks for the same
+			// time.
 			cfg.Interval, cfg.Grace = time.Second, 8*time.Second
 			var bucket *s3test.Server
 			if where == "S3" {
@@ -53,7 +53,7 @@ func TestNoGapNoDouble(t *testing.T) {
 	}
 }
 
-// run asks until so many blocks were deleted.
+// run queries until the given number of blocks has been deleted.
 func (w *watch) run(deletions float64, rng *rand.Rand) {
 	t := w.t
 	began := time.Now()
@@ -94,7 +94,7 @@ func (w *watch) run(deletions float64, rng *rand.Rand) {
 	}
 }
 
-// watch compares answers with the truth.
+// watch compares query results with the expected ones.
 type watch struct {
 	*lab
 	*harness.Traffic
@@ -136,7 +136,7 @@ func (w *watch) byID(ctx context.Context, rng *rand.Rand) error {
 	return nil
 }
 
-// search asks for all traces that start within a time.
+// search searches for all traces that start within a time range.
 func (w *watch) search(ctx context.Context, rng *rand.Rand) error {
 	begun, _ := w.Pushes()
 	if begun == 0 {
@@ -181,7 +181,7 @@ func (w *watch) search(ctx context.Context, rng *rand.Rand) error {
 	return nil
 }
 
-// counts has the spans of an operation counted by a metrics query.
+// counts counts the spans of an operation with a metrics query.
 func (w *watch) counts(ctx context.Context, rng *rand.Rand) error {
 	k, ok := w.Any(rng)
 	if !ok {

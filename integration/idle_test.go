@@ -20,9 +20,9 @@ import (
 )
 
 const (
-	// idleTenants have spans in blocks, and do nothing.
+	// idleTenants is the number of tenants that have spans in blocks but no traffic.
 	idleTenants = 300
-	// idleRequests is what a process may ask of the store in a minute then.
+	// idleRequests is how many store requests an idle process may send per minute.
 	idleRequests = 10
 )
 
@@ -56,7 +56,7 @@ func (o *idleCluster) requests() (out []int) {
 	return out
 }
 
-// in returns how many each sends in some time.
+// in returns how many store requests each process sends during a period.
 func (o *idleCluster) in(d time.Duration) []int {
 	before := o.requests()
 	time.Sleep(d)
@@ -67,7 +67,7 @@ func (o *idleCluster) in(d time.Duration) []int {
 	return after
 }
 
-// spans has each tenant send some, and waits until the store is asked for little.
+// spans sends spans for each tenant, and waits until store requests have died down.
 func (o *idleCluster) spans() {
 	o.t.Helper()
 	tr := harness.NewTraffic()
@@ -83,8 +83,8 @@ func (o *idleCluster) spans() {
 	o.settle()
 }
 
-// settle waits longer than a compactor does before it reads the changed lists of others' tenants
-// again: ten times its interval.
+// settle waits until compactors have reread the changed manifests of tenants that they do not own. They do
+// that after ten times their interval.
 func (o *idleCluster) settle() {
 	o.t.Helper()
 	const watch = 12 * time.Second
@@ -103,7 +103,7 @@ func (o *idleCluster) settle() {
 	}
 }
 
-// setLimit sets how many hours a tenant may ask for.
+// setLimit sets a tenant's maximum query range in hours.
 func setLimit(t *testing.T, p *harness.Process, of string, hours int) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPatch, "http://"+p.Tempo+"/api/overrides", strings.NewReader(fmt.Sprintf(`{"query":{"max_range":"%dh"}}`, hours)))
@@ -121,14 +121,14 @@ func setLimit(t *testing.T, p *harness.Process, of string, hours int) {
 	}
 }
 
-// holdsLimit reports whether a process holds a tenant to a limit: it asks for years.
+// holdsLimit reports whether a process enforces a tenant's limit, by querying a range of years.
 func holdsLimit(t *testing.T, p *harness.Process, of string, hours int) bool {
 	t.Helper()
 	code, body := harness.Get(t, fmt.Sprintf("http://%s/api/search?start=1&end=%d", p.Tempo, time.Now().Unix()), tenant.Header, of)
-	return code == http.StatusBadRequest && strings.Contains(string(body), fmt.Sprintf("may ask for %dh", hours))
+	return code == http.StatusBadRequest && strings.Contains(string(body), fmt.Sprintf(" %dh", hours)) // releases word this error differently
 }
 
-// everywhere sets a limit at one process, and waits until it holds at all of them.
+// everywhere sets a limit at one process, and waits until all processes enforce it.
 func (o *idleCluster) everywhere(at *harness.Process, of string, hours int) {
 	o.t.Helper()
 	for _, p := range o.all {
@@ -142,8 +142,8 @@ func (o *idleCluster) everywhere(at *harness.Process, of string, hours int) {
 	o.t.Logf("a limit held everywhere after %v", time.Since(began).Round(time.Millisecond))
 }
 
-// TestIdleCostsNothing has processes that know many tenants which do nothing: they ask next
-// to nothing of the store, and hear of new limits all the same.
+// TestIdleCostsNothing checks that processes with many idle tenants send almost no store requests, and
+// still learn of new limits.
 func TestIdleCostsNothing(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel() // it waits most of the time
@@ -175,7 +175,7 @@ func TestIdleCostsNothing(t *testing.T) {
 	o.everywhere(o.all[1], harness.IdleTenant(7), 18)
 }
 
-// byOperation is how many requests each process has sent to the store, by what they are.
+// byOperation returns the number of store requests of each process, by operation.
 func (o *idleCluster) byOperation() (all []map[string]int) {
 	for _, p := range o.all {
 		all = append(all, requestsSent(o.t, p))
@@ -198,7 +198,7 @@ func requestsSent(t *testing.T, p *harness.Process) map[string]int {
 	return by
 }
 
-// clewReleased is release f494173 itself, as the history has it.
+// clewReleased is release f494173, built from the git history.
 var clewReleased = sync.OnceValues(func() (string, error) {
 	dir, err := harness.BinDir()
 	if err != nil {
@@ -225,8 +225,8 @@ var clewReleased = sync.OnceValues(func() (string, error) {
 	return bin, nil
 })
 
-// TestUpdateLimits has processes of this release and of f494173 in one ring. Each hears
-// of limits that are set at another. It needs CLEW_UPDATE, and the history.
+// TestUpdateLimits runs this release and f494173 in one ring. Each process must learn of limits that are
+// set at another. The test needs CLEW_UPDATE and the git history.
 func TestUpdateLimits(t *testing.T) {
 	if os.Getenv("CLEW_UPDATE") == "" {
 		t.Skip("it builds an earlier release: set CLEW_UPDATE")

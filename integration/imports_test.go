@@ -9,8 +9,8 @@ import (
 	"github.com/clewtrace/clew/integration/harness"
 )
 
-// floors are the folders of the program from top to bottom. A package imports its own
-// folder and those below; folders on one floor do not know each other.
+// floors lists the layers of top-level folders, from top to bottom. A package may import its own folder
+// and lower layers. Folders in the same layer must not import each other.
 var floors = [][]string{
 	{"cmd", "integration"},
 	{"gateway", "distributor", "ingester", "querier", "frontend", "compactor", "remotewrite", "ruler"},
@@ -19,11 +19,11 @@ var floors = [][]string{
 	{"storage", "docs"},
 }
 
-// language is the one package of a service that every floor but storage may import: it
-// knows only storage itself, and other programs may use it under this path.
+// language is the only package of a component that every layer except storage may import. It imports only
+// storage, and other programs may use it under this path.
 const language = "querier/traceql"
 
-// TestImportDirection holds the packages to their floors.
+// TestImportDirection checks that imports follow the layers.
 func TestImportDirection(t *testing.T) {
 	t.Parallel()
 	out, err := exec.Command("go", "list", "-f", `{{.ImportPath}}: {{join .Imports " "}}`, harness.Module+"...").Output()
@@ -65,7 +65,7 @@ func topFolder(pkg string) string {
 	return name
 }
 
-// floor is the number of a folder's floor. What is on none is at the top.
+// floor returns the layer of a folder. A folder that is not listed is in the top layer.
 func floor(folder string) int {
 	return max(0, slices.IndexFunc(floors, func(f []string) bool { return slices.Contains(f, folder) }))
 }

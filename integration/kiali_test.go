@@ -18,8 +18,8 @@ import (
 	"github.com/clewtrace/clew/integration/harness"
 )
 
-// TestKiali asks as Kiali's pages do, with each of its providers, about the services of a mesh,
-// and reads of the answers what Kiali does.
+// TestKiali sends the queries of Kiali's pages about the services of a mesh, with each of Kiali's
+// providers, and reads the fields that Kiali reads.
 func TestKiali(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()
@@ -51,8 +51,8 @@ func TestKiali(t *testing.T) {
 	}
 }
 
-// kialiTempo counts the traces of a service. Kiali takes the service of the first span that is
-// found for that of the trace, and looks for a workload in the ten spans that it asks for.
+// kialiTempo counts the traces of a service. Kiali treats the service of the first matching span as the
+// trace's service, and looks for a workload in the ten spans that it requests.
 func kialiTempo(t *testing.T, p *harness.Process, service string, failed bool) int {
 	t.Helper()
 	q := `{ .service.name = "` + service + `"  && .istio.cluster_id = "Kubernetes"  `
@@ -96,7 +96,7 @@ func kialiTempo(t *testing.T, p *harness.Process, service string, failed bool) i
 	return len(got.Traces)
 }
 
-// kialiJaeger counts them as well.
+// kialiJaeger counts the traces of a service through Jaeger's API.
 func kialiJaeger(t *testing.T, p *harness.Process, service string, failed bool) int {
 	t.Helper()
 	tags := `{"istio.cluster_id":"Kubernetes"}`
@@ -143,7 +143,7 @@ type mesh struct {
 	id             uint64                     // of the last span
 }
 
-// trace adds one in which the last services come behind many spans of others, or not at all.
+// trace adds a trace in which the last services come after many spans of other services, or not at all.
 func (m *mesh) trace(n int) {
 	id := binary.BigEndian.AppendUint64(make([]byte, 8), uint64(n+1))
 	front := m.call(id, nil, "gateway.istio-system", "front.shop", "200")

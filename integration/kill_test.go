@@ -24,8 +24,8 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
-// steps are those at which processes are killed, as failpoint.Reach names them, and
-// within how many times that they are reached.
+// steps lists the failpoints (see failpoint.Reach) at which processes are killed, each with the number of
+// hits within which the kill happens.
 var steps = []struct {
 	name   string
 	within int
@@ -53,10 +53,10 @@ var steps = []struct {
 	{"deleted", 1, false},
 }
 
-// anytime is no step: the process is killed after so many milliseconds.
+// anytime is not a failpoint: the process is killed after a number of milliseconds.
 const anytime = "any time"
 
-// tally is what a campaign has found, by step.
+// tally holds the results of a campaign, by step.
 type tally struct {
 	mu     sync.Mutex
 	rounds map[string]int
@@ -65,9 +65,8 @@ type tally struct {
 	harness.Verdict
 }
 
-// TestKills kills clew with SIGKILL at every named step, under load, again and again
-// on the same data. Every acknowledged span must be there once: while another
-// process goes on with the data, and at the end.
+// TestKills repeatedly kills clew with SIGKILL at every failpoint, under load and on the same data. Every
+// acknowledged span must be found exactly once, both while the next process runs and at the end.
 func TestKills(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()
@@ -132,8 +131,8 @@ type history struct {
 	sum *tally
 }
 
-// live goes through the steps in any order, and compares all that is there in the
-// end with the truth. With little patience it takes those first that come soon.
+// live goes through the steps in random order, and finally compares all stored data with what is expected.
+// If time is short, it takes the steps that are reached soonest first.
 func (h *history) live(patience time.Duration) {
 	began, order, times := time.Now(), h.rng.Perm(len(steps)), 1
 	if patience < time.Minute {
@@ -146,7 +145,7 @@ func (h *history) live(patience time.Duration) {
 			h.round(s.name, 1+h.rng.IntN(max(s.within/times, 1)))
 		}
 	}
-	// Each answer must be there now, however busy the machine is.
+	// Every result must be complete now, however busy the machine is.
 	p := harness.Start(h.t, h.dir, append(h.args, "--set", "frontend.query_timeout=2m", "--set", "compactor.grace=12m")...)
 	p.AwaitReady(h.t)
 	v := h.Check(h.t, p, "in the end")
@@ -192,8 +191,8 @@ func (h *history) round(step string, n int) {
 	h.sum.rounds[step]++
 }
 
-// ask asks for traces until the process is gone, and judges the answers. While the
-// log is being read, one that says so may lack spans.
+// ask queries traces until the process has exited, and checks the results. During WAL replay, a result
+// that reports the replay may lack spans.
 func (h *history) ask(ctx context.Context, p *harness.Process, rng *rand.Rand) {
 	for ctx.Err() == nil {
 		k, ok := h.Any(rng)
@@ -229,7 +228,7 @@ func (s *tally) add(v harness.Verdict, asked int) {
 	s.Verdict, s.asked = s.And(v), s.asked+asked
 }
 
-// TestNotArmed shows that a clew as it is released has no step at which it can be told to die.
+// TestNotArmed checks that a release build of clew has no failpoints.
 func TestNotArmed(t *testing.T) {
 	t.Parallel()
 	bin, err := harness.Clew()
@@ -266,7 +265,7 @@ func TestTermUnderLoad(t *testing.T) {
 	tr.Check(t, p, "started again")
 }
 
-// TestSteps compares the steps that are killed at with those in the code.
+// TestSteps compares the list of steps with the failpoints in the code.
 func TestSteps(t *testing.T) {
 	var got, want []string
 	reach := regexp.MustCompile(`failpoint\.Reach\("([^"]+)"\)`)

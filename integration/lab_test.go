@@ -30,8 +30,8 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// lab is the parts of a process, for tests that use what has no port or want
-// settings that a configuration may not have.
+// lab holds the components of a process, for tests that need internal APIs or settings that the
+// configuration does not allow.
 type lab struct {
 	t      testing.TB
 	reg    *prometheus.Registry
@@ -43,7 +43,7 @@ type lab struct {
 	close  func()
 }
 
-// openLab runs them on a folder; blocks go to the bucket if there is one.
+// openLab starts the components on a folder. Blocks go to the bucket, if there is one.
 func openLab(t testing.TB, dir string, bucket *s3test.Server, cfg compactor.Config) *lab {
 	t.Helper()
 	must := func(err error) {
@@ -101,8 +101,8 @@ func openLab(t testing.TB, dir string, bucket *s3test.Server, cfg compactor.Conf
 	return l
 }
 
-// apart returns a querier that learns of blocks from the store alone, as one in
-// another process does: its list is up to 5 s old.
+// apart returns a querier that learns of blocks only from the store, like a querier in another process.
+// Its manifest is up to 5 s old.
 func (l *lab) apart() *querier.Querier {
 	l.t.Helper()
 	lists, err := manifest.Open(l.store, manifest.Options{})

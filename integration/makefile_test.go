@@ -10,8 +10,8 @@ import (
 	"github.com/clewtrace/clew/integration/harness"
 )
 
-// TestOnlyInTests holds that what make test compiles in haste is no part of Clew, which is
-// tested as it is released.
+// TestOnlyInTests checks that the packages which make test compiles in fast mode are not part of Clew, so
+// that Clew is tested as it is released.
 func TestOnlyInTests(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../Makefile")

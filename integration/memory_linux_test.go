@@ -22,8 +22,8 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
-// memoryGroup makes a cgroup whose processes are killed beyond a limit of memory. The test is passed
-// over where none can be made.
+// memoryGroup creates a cgroup whose processes are killed above a memory limit. It skips the test if it
+// cannot create one.
 func memoryGroup(t *testing.T, limit int64) (dir string) {
 	t.Helper()
 	for mount, file := range map[string]string{"/sys/fs/cgroup/memory": "memory.limit_in_bytes", "/sys/fs/cgroup": "memory.max"} { // versions 1 and 2
@@ -43,7 +43,7 @@ func memoryGroup(t *testing.T, limit int64) (dir string) {
 	return ""
 }
 
-// inMemoryGroup is a command that runs in such a cgroup.
+// inMemoryGroup returns a command that runs in a cgroup from memoryGroup.
 func inMemoryGroup(t *testing.T, dir, bin string, args ...string) *exec.Cmd {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "sh", slices.Concat([]string{"-c", `echo $$ > "$0" && exec "$@"`, filepath.Join(dir, "cgroup.procs"), bin}, args)...)
@@ -51,8 +51,8 @@ func inMemoryGroup(t *testing.T, dir, bin string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// TestMemoryLimitOfCgroup runs clew in a cgroup with a limit of memory. It is
-// passed over where none can be made.
+// TestMemoryLimitOfCgroup runs clew in a cgroup with a memory limit. It is skipped if no cgroup can be
+// created.
 func TestMemoryLimitOfCgroup(t *testing.T) {
 	dir := memoryGroup(t, 512<<20)
 	bin, err := harness.Clew()
@@ -74,8 +74,8 @@ var heavyQueries = []string{
 	"/api/search?limit=100&q={ kind = server } >> { status = error }",
 }
 
-// TestHeavyQueriesInLittleMemory asks 50 heavy queries at once of a process that is killed if it takes
-// more than a sixth of what its spans took on the wire: a twentieth with CLEW_HEAVY_SPANS=6300000.
+// TestHeavyQueriesInLittleMemory sends 50 heavy queries at once to a process whose memory is limited to a
+// sixth of the wire size of its spans, or to a twentieth with CLEW_HEAVY_SPANS=6300000.
 func TestHeavyQueriesInLittleMemory(t *testing.T) {
 	harness.InOtherProcesses(t)
 	spans := int64(2_000_000)
@@ -91,8 +91,8 @@ func TestHeavyQueriesInLittleMemory(t *testing.T) {
 	outlives(t, p, 50, heavyQueries, within)
 }
 
-// TestQuerierOfABucketInLittleMemory is that for a querier, which has most of its memory for queries, so that many
-// run side by side. They read ahead, and count many series.
+// TestQuerierOfABucketInLittleMemory does the same for a querier. Most of its memory is available for
+// queries, so many run concurrently. They prefetch, and count many series.
 func TestQuerierOfABucketInLittleMemory(t *testing.T) {
 	harness.InOtherProcesses(t)
 	group, bucket := memoryGroup(t, 256<<20), harness.OnS3(s3test.Start(t))
@@ -111,7 +111,7 @@ func TestQuerierOfABucketInLittleMemory(t *testing.T) {
 	}, within)
 }
 
-// loadAnHour has a process put spans into blocks, and returns the parameters that ask for their time.
+// loadAnHour writes spans into blocks, and returns the query parameters for their time range.
 func loadAnHour(t *testing.T, dir string, spans int64, args ...string) (within string) {
 	t.Helper()
 	const bytesOfSpan = 420 // at least
@@ -143,7 +143,8 @@ func startInGroup(t *testing.T, group string, args ...string) *harness.Process {
 	return p
 }
 
-// outlives asks so many queries of a list at once, then the first one alone, and stops the process.
+// outlives runs a number of queries from a list concurrently, then the first query on its own, and stops
+// the process.
 func outlives(t *testing.T, p *harness.Process, atOnce int, queries []string, within string) {
 	t.Helper()
 	answers := make([]string, atOnce)
@@ -173,7 +174,7 @@ func outlives(t *testing.T, p *harness.Process, atOnce int, queries []string, wi
 	}
 }
 
-// askHeavy says what came of a query: whole, part, refused, or what is wrong.
+// askHeavy returns the outcome of a query: whole, part, refused, or a description of the error.
 func askHeavy(p *harness.Process, query string) string {
 	path, params, _ := strings.Cut(query, "?")
 	values := url.Values{}

@@ -43,8 +43,9 @@ func pushLargeTrace(t *testing.T, p *harness.Process, id trace.ID, spans int) {
 	}
 }
 
-// TestLargeTracesInLittleMemory has many clients ask for a large trace of a process that is killed if it holds
-// it for all of them: first all at once, then without reading the answers.
+// TestLargeTracesInLittleMemory requests a large trace from many clients, in a process that is killed if
+// it buffers the trace for all of them. The clients first request it all at once, and then without reading
+// the responses.
 func TestLargeTracesInLittleMemory(t *testing.T) {
 	harness.InOtherProcesses(t)
 	const limit, spans, clients = 256 << 20, 25_000, 30

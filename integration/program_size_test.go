@@ -7,8 +7,8 @@ import (
 	"github.com/clewtrace/clew/integration/harness"
 )
 
-// TestProgramStaysSmall guards the first make run, whose time is that of compiling what the program has.
-// TestOnlyInTests keeps the largest libraries out of it.
+// TestProgramStaysSmall keeps the first make run fast, because its duration depends on how much code is
+// compiled. TestOnlyInTests keeps the largest libraries out of the program.
 func TestProgramStaysSmall(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()

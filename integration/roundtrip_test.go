@@ -23,9 +23,8 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// roundTrip sends random OTLP through distributor, log, live columns and blocks,
-// with restarts between, and compares what comes out at each stage with what
-// went in.
+// roundTrip sends random OTLP through the distributor, WAL, live columns and blocks, with restarts in
+// between, and compares the output of each stage with the input.
 func roundTrip(t *testing.T, seed uint64) {
 	rng := rand.New(rand.NewPCG(seed, 7))
 	gen := tracetest.New(rng, tracetest.Config{Traces: 1 + rng.IntN(6), Now: uint64(time.Now().UnixNano())})

@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
-// TestOnS3 keeps spans in a bucket alone: a process with an empty disk finds them.
+// TestOnS3 stores spans only in a bucket, and checks that a process with an empty disk finds them.
 func TestOnS3(t *testing.T) {
 	t.Parallel()
 	server := s3test.Start(t)
@@ -47,7 +47,7 @@ func TestOnS3(t *testing.T) {
 	t.Logf("%d look-ups in %v", 20-harness.Parts, time.Since(began))
 }
 
-// TestOnS3WithoutConditions has a server that ignores the conditions of writes.
+// TestOnS3WithoutConditions uses a server that ignores the conditions of conditional writes.
 func TestOnS3WithoutConditions(t *testing.T) {
 	t.Parallel()
 	proxy := s3test.Start(t).Proxy(t)
@@ -69,8 +69,8 @@ func TestOnS3WithoutConditions(t *testing.T) {
 	}
 }
 
-// TestNoListsInSteadyState writes, merges and queries blocks in a bucket: after what
-// the start looks for, nothing is ever listed.
+// TestNoListsInSteadyState writes, merges and queries blocks in a bucket, and checks that there are no
+// LIST requests after startup.
 func TestNoListsInSteadyState(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()
@@ -84,7 +84,7 @@ func TestNoListsInSteadyState(t *testing.T) {
 		p.Flush(t)
 	}
 	push(0)
-	// Those of the start. The search for what crashes left lists the uploads last.
+	// These are the LIST requests of startup. The sweep for leftovers of crashes lists the uploads last.
 	for uploads, lists := 0, 1; uploads == 0 || lists > 0; time.Sleep(2 * time.Second) {
 		n := proxy.Requests()
 		uploads, lists = uploads+n["list_uploads"], n["list"]

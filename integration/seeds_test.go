@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// TestSeeds finds tests whose random input has no seed, or one of their own: they would not
-// run again on the input with which they failed.
+// TestSeeds finds tests whose random input is unseeded or uses a private seed. A failure of such a test
+// could not be reproduced.
 func TestSeeds(t *testing.T) {
 	unseeded := regexp.MustCompile(`\brand\.(N|Int|Int32|Int64|Uint32|Uint64|IntN|Int32N|Int64N|UintN|Uint32N|Uint64N|Float32|Float64|NormFloat64|ExpFloat64|Perm|Shuffle)\(|rand\.New[A-Z]\w*\([^)]*time\.Now`)
 	allowed := map[string]string{

@@ -210,7 +210,7 @@ func TestOldPlans(t *testing.T) {
 	}{
 		{[]time.Duration{3 * time.Second}, 1, ""},
 		{[]time.Duration{time.Minute, 0}, 2, ""},
-		{[]time.Duration{time.Minute}, 3, "list of blocks: it may be too old: reading it and asking the ingesters took 1m0s"},
+		{[]time.Duration{time.Minute}, 3, "list of blocks: it may be stale: reading it and querying the ingesters took 1m0s"},
 	} {
 		testwait.Bubble(t, func(t *testing.T) {
 			recent := &slowRecent{took: c.took}

@@ -72,7 +72,7 @@ func describeGap(c *storage.Completeness) string {
 	case len(c.Failed) == 1:
 		return fmt.Sprintf("%s (%s) could not be read", c.Failed[0].Name, c.Failed[0].Reason)
 	case !c.Complete():
-		return "the log is still being read after a start"
+		return "the WAL is still being replayed after a restart"
 	}
 	return ""
 }

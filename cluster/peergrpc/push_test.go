@@ -148,7 +148,7 @@ func TestOtherIncarnation(t *testing.T) {
 	_, err := c.Push(t.Context(), anyPortion(rand.New(rand.NewPCG(1, 2)), 1, 1000))
 	_, err2 := c.Holds(t.Context(), nil)
 	for _, err := range []error{err, err2} {
-		if err == nil || !strings.Contains(err.Error(), "is meant") {
+		if err == nil || !strings.Contains(err.Error(), "the request is for") {
 			t.Errorf("answered for another one: %v", err)
 		}
 	}

@@ -47,7 +47,7 @@ func (s *Server) Recent(m *peerpb.RecentRequest, stream grpc.ServerStreamingServ
 		for _, src := range r.Sources {
 			src.Release()
 		}
-		return status.Errorf(codes.ResourceExhausted, "%d queries read this ingester already: ask fewer at the same time", maxSearches)
+		return status.Errorf(codes.ResourceExhausted, "%d queries are already reading this ingester: run fewer at the same time", maxSearches)
 	}
 	session, end := s.sources.Open(r.Sources)
 	defer end()

@@ -98,7 +98,7 @@ func (s *Server) Stop() { s.stopOnce.Do(func() { close(s.stop) }) }
 func (s *Server) checkTarget(ctx context.Context) error {
 	md, _ := metadata.FromIncomingContext(ctx)
 	if id := md.Get(identityKey); len(id) > 0 && id[0] != identityText(s.id) {
-		return status.Errorf(codes.FailedPrecondition, "%s is meant, and this is %s", id[0], identityText(s.id))
+		return status.Errorf(codes.FailedPrecondition, "the request is for %s, but this is %s", id[0], identityText(s.id))
 	}
 	return nil
 }

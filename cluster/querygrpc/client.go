@@ -103,7 +103,7 @@ func receive[A any](ctx context.Context, c *Client, method string, req []byte, i
 			return nil, &streamError{err}
 		}
 		if len(b) == 0 || b[0] > kindFailed {
-			return nil, &streamError{errors.New("it speaks another language: are the versions too far apart?")}
+			return nil, &streamError{errors.New("its response has an unknown format: are the versions too far apart?")}
 		}
 		if size+len(b) > c.maxAnswerBytes {
 			return nil, fmt.Errorf("answer of querier %s: more than %d bytes (frontend.queriers.max_answer_bytes)", c.name, c.maxAnswerBytes)

@@ -35,8 +35,8 @@ func (r *Ring) joinProblem() string {
 func (r *Ring) explain(err error) string {
 	text := err.Error()
 	for _, e := range []struct{ has, means string }{
-		{"EOF", fmt.Sprintf("it does not talk to this one: its cluster is not %s, or ring.keys differ", r.opts.Cluster)},
-		{"reset by peer", fmt.Sprintf("it does not talk to this one: its cluster is not %s, or ring.keys differ", r.opts.Cluster)},
+		{"EOF", fmt.Sprintf("it rejects this member: its cluster is not %s, or ring.keys differ", r.opts.Cluster)},
+		{"reset by peer", fmt.Sprintf("it rejects this member: its cluster is not %s, or ring.keys differ", r.opts.Cluster)},
 		{"no installed keys", "ring.keys differ"},
 		{"encryption is not configured", "it has ring.keys, and this one has none"},
 		{"encryption is configured but", "it has no ring.keys, and this one has"},

@@ -112,7 +112,7 @@ func (r *Ring) whyJoining(now time.Time) string {
 	}
 	if r.opts.Replaying != nil && now.Sub(r.joiningSince) < r.timing.maxReplayWait && r.opts.Replaying() {
 		if _, err := r.view.Load().Owners(0, r.cfg.ReplicationFactor); err == nil {
-			return "this ingester reads its log, and the others take its spans until it has"
+			return "this ingester is replaying its WAL; other ingesters take its spans until it has finished"
 		}
 	}
 	return ""

@@ -176,9 +176,9 @@ func (r *Ring) problem() problem {
 	if r.phase == nameTaken {
 		there := r.known[r.cfg.Name]
 		if len(there.Incarnation) > 0 && bytes.Equal(there.Incarnation, r.opts.Incarnation) {
-			return problem{"name", fmt.Sprintf("another member, at %s, has the name %s and the same data directory. If that was this process before a crash, this passes in seconds. If this data directory is a copy, stop this process, empty the directory and set another ring.name", there.Address, r.cfg.Name), true}
+			return problem{"name", fmt.Sprintf("another member, at %s, has the name %s and the same data directory. If that was this process before a crash, this clears within seconds. If this data directory is a copy, stop this process, empty the directory and set another ring.name", there.Address, r.cfg.Name), true}
 		}
-		return problem{"name", fmt.Sprintf("another member, at %s, has the name %s: give each its own ring.name. If that was this one before a crash, it passes in seconds", there.Address, r.cfg.Name), true}
+		return problem{"name", fmt.Sprintf("another member, at %s, has the name %s: give each its own ring.name. If that was this one before a crash, this clears within seconds", there.Address, r.cfg.Name), true}
 	}
 	if !r.synced && len(r.cfg.Join) > 0 {
 		return problem{"alone", r.joinProblem(), true}

@@ -302,7 +302,7 @@ func TestReadyOnceOthersKnow(t *testing.T) {
 		b.activeSince = at
 	}
 	since(time.Now().Add(time.Hour))
-	if p, ok := b.Ready(); ok || !strings.Contains(p, "are being told") {
+	if p, ok := b.Ready(); ok || !strings.Contains(p, "announcing itself") {
 		t.Errorf("it has just become ACTIVE: %q, %v", p, ok)
 	}
 	since(time.Now().Add(-time.Hour))

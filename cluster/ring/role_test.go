@@ -125,8 +125,8 @@ func TestRest(t *testing.T) {
 	c := l.start("c", "3", reads)
 	sees(t, "a ACTIVE, b ACTIVE, c JOINING", a, b, c)
 	c.tick(time.Now().Add(time.Second))
-	if p, ok := c.Ready(); ok || !strings.Contains(p, "reads its log") {
-		t.Errorf("while it reads its log: %q, %v", p, ok)
+	if p, ok := c.Ready(); ok || !strings.Contains(p, "replaying its WAL") {
+		t.Errorf("during WAL replay: %q, %v", p, ok)
 	}
 	sees(t, "a ACTIVE, b ACTIVE, c JOINING", a, b, c)
 	b.kill()

@@ -60,7 +60,7 @@ func (r *Ring) Ready() (problem string, ok bool) {
 			return why, false
 		}
 		if r.phase < active || r.phase == active && r.nodes.Load() > 1 && (!r.announced || now.Sub(r.activeSince) < r.timing.announceFor) {
-			return "the others are being told that this process is there", false
+			return "this process is announcing itself to the other members", false
 		}
 	}
 	return p.text, !p.refuses

@@ -114,7 +114,7 @@ type field struct {
 	raw    []byte
 }
 
-var errCut = errors.New("it is cut short, or no protobuf")
+var errCut = errors.New("it is truncated, or not protobuf")
 
 // eachField calls fn for every field of b.
 func eachField(b []byte, fn func(field) error) error {
@@ -188,7 +188,7 @@ func decodeNotice(b []byte) (n notice, err error) {
 		return nil
 	})
 	if err == nil && (n.tenant == "" || !wellFormed(n.tenant)) {
-		err = fmt.Errorf("notice of %.80q, which is no tenant", n.tenant)
+		err = fmt.Errorf("notice of %.80q, which is not a tenant", n.tenant)
 	}
 	return n, err
 }

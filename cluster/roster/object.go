@@ -122,7 +122,7 @@ func (r *Roster) refresh(ctx context.Context) error {
 		return nil
 	case errors.Is(err, backend.ErrNotFound):
 		if r.Known().Version > 0 {
-			return fmt.Errorf("read the roster of ingesters: %w: the ingesters write it anew within seconds", ErrGone)
+			return fmt.Errorf("read the roster of ingesters: %w: the ingesters recreate it within seconds", ErrGone)
 		}
 		r.set(&List{}, "", began)
 		return nil
@@ -157,7 +157,7 @@ func parse(raw []byte) (*List, error) {
 		err = errDamaged
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: delete it, and the ingesters write it anew within seconds", err)
+		return nil, fmt.Errorf("%w: delete it, and the ingesters recreate it within seconds", err)
 	}
 	if s.Format > format {
 		return nil, fmt.Errorf("format %d, and this version knows %d: use a newer clew", s.Format, format)

@@ -39,7 +39,7 @@ func (p *process) refuseClusterBucket(ctx context.Context) error {
 			close(p.bucketIsOwn)
 			return true, nil
 		}
-		return true, fmt.Errorf("ring.enabled: the bucket is that of a cluster with the ingesters %s, and this process has no ring: neither would find the newest spans of the other. Set ring.enabled=true and ring.join, or another storage.prefix. If that cluster no longer exists, delete %s from the bucket",
+		return true, fmt.Errorf("ring.enabled: the bucket belongs to a cluster with the ingesters %s, but this process has no ring, so neither could query the other's live spans. Set ring.enabled=true and ring.join, or another storage.prefix. If that cluster no longer exists, delete %s from the bucket",
 			strings.Join(there, ", "), roster.Key)
 	}
 	if known, err := look(ctx); known {

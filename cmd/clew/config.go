@@ -84,7 +84,7 @@ type config struct {
 
 // portsConfig are the ports that a process opens.
 type portsConfig struct {
-	// OTLPGRPC receives spans over OTLP/gRPC.
+	// OTLPGRPC receives spans over OTLP with gRPC.
 	OTLPGRPC int `yaml:"otlp_grpc" min:"0" max:"65535"`
 	// OTLPHTTP receives spans over OTLP/HTTP.
 	OTLPHTTP int `yaml:"otlp_http" min:"0" max:"65535"`
@@ -116,7 +116,7 @@ type portsConfig struct {
 	// Gateway serves authenticated clients under /api/traces/v1/{tenant}: OTLP/HTTP, the UI and all query
 	// APIs.
 	Gateway int `yaml:"gateway" min:"0" max:"65535"`
-	// GatewayGRPC receives spans from authenticated clients over OTLP/gRPC.
+	// GatewayGRPC receives spans from authenticated clients over OTLP with gRPC.
 	GatewayGRPC int `yaml:"gateway_grpc" min:"0" max:"65535"`
 	// GatewayInternal serves /metrics, /ready and /status of a gateway, without authentication.
 	GatewayInternal int `yaml:"gateway_internal" min:"0" max:"65535"`
@@ -141,7 +141,7 @@ type selfTracingConfig struct {
 	Enabled bool `yaml:"enabled"`
 	// Tenant gets the spans when multitenancy is on.
 	Tenant string `yaml:"tenant"`
-	// Endpoint is the OTLP/gRPC host:port that receives the spans of a process without a distributor. Empty:
+	// Endpoint is the OTLP gRPC host:port that receives the spans of a process without a distributor. Empty:
 	// such a process is not traced.
 	Endpoint string `yaml:"endpoint"`
 	// PushRatio is the share of pushes that are traced. Queries always are.

@@ -116,7 +116,7 @@ func (c *config) checkRing() error {
 		return nil
 	}
 	if ip := net.ParseIP(c.ListenHost); c.Ring.AdvertiseHost == "" && ip.IsUnspecified() && ip.To4() == nil {
-		return c.keyError("ring.advertise_host", "set the address at which the others reach this member: listen_host %s does not tell it", c.ListenHost)
+		return c.keyError("ring.advertise_host", "set the address at which other members reach this one, because listen_host %s is not a usable address", c.ListenHost)
 	}
 	return nil
 }
@@ -193,5 +193,5 @@ func (c *config) checkDuties() error {
 }
 
 func (c *config) needsBucket(key string) error {
-	return c.keyError(key, "a frontend keeps the state for this in the bucket of the cluster: set %s", stores.BucketSettings())
+	return c.keyError(key, "the frontend stores this feature's state in the cluster's bucket: set %s", stores.BucketSettings())
 }

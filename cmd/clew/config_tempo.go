@@ -216,7 +216,7 @@ func notesAsComments(notes []fromtempo.Note) []byte {
 	var out bytes.Buffer
 	out.WriteString("# Made by clew config from-tempo.\n")
 	if len(notes) > 0 {
-		out.WriteString("#\n# Tempo's keys that do not mean the same here:\n")
+		out.WriteString("#\n# Tempo keys that have no exact equivalent:\n")
 	}
 	for _, n := range notes {
 		fmt.Fprintf(&out, "# - %s: %s\n", plainKey(n.Key), n.Text)

@@ -92,10 +92,10 @@ func TestFromTempoByKey(t *testing.T) {
 		"storage: {trace: {backend: s3}}":                                                          "storage.trace.backend: cannot be converted: storage.s3.bucket: must not be empty",
 		"storage: {trace: {backend: s3, s3: {bucket: bucket, secret_key: hush}}}":                  "storage.trace.backend: cannot be converted: storage.s3.access_key_id: must not be empty",
 		"storage: {trace: {backend: s3, s3: {bucket: bucket, hedge_requests_at: 0s, region: eu}}}": "    region: eu\n",
-		"target: metrics-generator":                                                                "target: Clew has no such part",
+		"target: metrics-generator":                                                                "target: Clew has no such component",
 		"target: querier":                                                                          "target: cannot be converted: target: querier is a part of a cluster",
-		"{target: all, multitenancy_enable: true}":                                                 "multitenancy_enable: is no key of Tempo 2 or 3 that Clew knows",
-		"{target: all, \"a\\nb\": {c: hush}}":                                                      `"a\nb": is no key`,
+		"{target: all, multitenancy_enable: true}":                                                 "multitenancy_enable: is not a known key of Tempo 2 or 3",
+		"{target: all, \"a\\nb\": {c: hush}}":                                                      `"a\nb": is not a known key`,
 		"":                                                                                         "listen_host: 0.0.0.0\n",
 	} {
 		stdout, notes, err := runFromTempo(t, in, "-")
@@ -107,9 +107,9 @@ func TestFromTempoByKey(t *testing.T) {
 		}
 	}
 	for in, want := range map[string]string{
-		"spec: {containers: []}": "it has no key of Tempo's, only spec",
+		"spec: {containers: []}": "it has no Tempo keys, only spec",
 		"target: [":              "did not find expected",
-		"compactor: {compaction: {block_retention: soon}}": `compactor.compaction.block_retention: "soon" is no duration: Clew would delete blocks after 14 days`,
+		"compactor: {compaction: {block_retention: soon}}": `compactor.compaction.block_retention: "soon" is not a duration: Clew would delete blocks after 14 days`,
 		"just text":                       "want keys with values",
 		"server:\n\tlog_level: info":      "line 2: found a tab",
 		"server:\n  log_level:\u00a0info": "line 2: found a no-break space",

@@ -221,7 +221,7 @@ func (r *manifestReport) verify(ctx context.Context, store backend.Store, s *man
 			if err == nil {
 				want := manifest.NewEntry(m, time.Unix(0, e.Committed))
 				if want.AppliedTombstones = e.AppliedTombstones; !reflect.DeepEqual(e, want) {
-					err = fmt.Errorf("%s says something else than the list", block.MetaObject)
+					err = fmt.Errorf("%s disagrees with the manifest", block.MetaObject)
 				}
 			}
 			if err != nil {

@@ -64,7 +64,7 @@ func (p *process) openHTTP(name, key string, port int, h http.Handler) error {
 // openGRPC is like openHTTP, for a gRPC server.
 func (p *process) openGRPC(name, key string, port int, s *grpc.Server) error {
 	return p.openGRPCBeside(name, key, port, s, func(string) string {
-		return fmt.Sprintf("this port (%s) speaks gRPC alone: %s", key, name)
+		return fmt.Sprintf("this port (%s) accepts only gRPC: %s", key, name)
 	})
 }
 

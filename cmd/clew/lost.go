@@ -27,7 +27,7 @@ func (o *ops) giveUp(w http.ResponseWriter, r *http.Request, name string, forgot
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 	case len(gone) > 0:
 		o.log.Warn("ingester given up: queries no longer report its spans as missing", "name", name, "incarnations", gone, "client", r.RemoteAddr)
-		fmt.Fprintf(w, "%s is given up: answers do not say any more that they lack what only it may have had\n", name)
+		fmt.Fprintf(w, "%s is given up: query results no longer report its spans as missing\n", name)
 	case forgotten != nil:
 		http.Error(w, forgotten.Error(), ringStatusCode(forgotten))
 	default:

@@ -54,7 +54,7 @@ func findMemoryLimit(c *config, runtime int64, goMemLimit string, cgroup, machin
 	}
 	n, unknown := machine()
 	if unknown != nil {
-		return memoryLimit{from: "neither a cgroup nor the machine has one that can be read", err: cmp.Or(err, unknown)}
+		return memoryLimit{from: "cannot read the memory limit of the cgroup or the machine", err: cmp.Or(err, unknown)}
 	}
 	m := partOf(n, machinePercent, "the machine")
 	m.err = err

@@ -202,7 +202,7 @@ line.`}),
 	got := fmt.Sprintf("%q", r.metrics())
 	want := fmt.Sprintf("%q", []metricInfo{
 		{"a_total", "counter", nil, "With \"quotes\", a \\ and a\nline."}, {"b", "gauge", []string{"x", "y"}, "B, {braces: {}}."}, {"c_seconds", "histogram", nil, "C."},
-		{"clew_build_info", "gauge", []string{"version", "revision", "go_version"}, "What the program was built from; always 1."},
+		{"clew_build_info", "gauge", []string{"version", "revision", "go_version"}, "Always 1. The labels give the version, revision and Go version of this build."},
 		{"d_seconds", "histogram", []string{"x"}, "D."}, {"e", "gauge", nil, "E."}, {"f_total", "counter", []string{"x"}, "F."}, {"g", "gauge", nil, "G."}})
 	if got != want {
 		t.Errorf("got  %s\nwant %s", got, want)

@@ -138,7 +138,7 @@ func (p *process) serve(ctx context.Context, ready func(*process)) error {
 		fmt.Fprintf(p.out, "%-30s %s\n", "Gossip of the ring", p.cluster.ring.Address())
 	}
 	if host := p.c.ListenHost; p.certs == nil && !loopback(host) {
-		p.log.Warn("listening beyond loopback without login: anyone who reaches these ports can read and write", "listen_host", host)
+		p.log.Warn("listening on a non-loopback address without authentication: anyone who can reach these ports can read and write", "listen_host", host)
 	}
 	runCtx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer cancel(nil)

@@ -29,7 +29,7 @@ func newRegistry() *registry {
 	r := &registry{Registry: prometheus.NewRegistry()}
 	r.Registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	b := readBuildInfo()
-	info := promauto.With(r).NewGaugeVec(prometheus.GaugeOpts{Name: "clew_build_info", Help: "What the program was built from; always 1."}, []string{"version", "revision", "go_version"})
+	info := promauto.With(r).NewGaugeVec(prometheus.GaugeOpts{Name: "clew_build_info", Help: "Always 1. The labels give the version, revision and Go version of this build."}, []string{"version", "revision", "go_version"})
 	info.WithLabelValues(b.Version, b.Revision, b.GoVersion).Set(1)
 	return r
 }

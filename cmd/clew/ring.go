@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/cluster/ring"
 )
 
-var errNoRing = errors.New("this process is in no ring: ring.enabled is false")
+var errNoRing = errors.New("this process is not in a ring: ring.enabled is false")
 
 // prepareShutdown removes the ingester from the ring permanently, and responds when all of its spans are
 // in blocks. A client that disconnects earlier can repeat the request.
@@ -26,7 +26,7 @@ func (o *ops) prepareShutdown(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
-	fmt.Fprintln(w, "nobody needs this ingester any more: stop it; its data directory can be deleted")
+	fmt.Fprintln(w, "this ingester is no longer needed: stop it; its data directory can be deleted")
 }
 
 // forget removes the ingester named by the parameter name from the ring. With spans=lost it also removes
@@ -35,7 +35,7 @@ func (o *ops) forget(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, 1<<10)
 	name, spans := r.FormValue("name"), r.FormValue("spans")
 	if name == "" {
-		http.Error(w, "parameter name: want the name of an ingester, as GET /status/ring has it", http.StatusBadRequest)
+		http.Error(w, "parameter name: want the name of an ingester, as listed at GET /status/ring", http.StatusBadRequest)
 		return
 	}
 	if spans != "" && spans != "lost" {

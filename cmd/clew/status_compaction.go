@@ -15,7 +15,7 @@ func (o *ops) compactionPage(*http.Request) (*status.View, error) {
 	if m := st.Running; m != nil {
 		now = status.Text(fmt.Sprintf("merging %d blocks of %s into level %d, for %s", m.Inputs, m.Tenant, m.Level, seconds(m.Seconds).Round(time.Second)))
 	} else if st.WaitingForDisk {
-		now = status.Text("merges wait for room on the disk").BadIf(true)
+		now = status.Text("compaction is paused: not enough disk space").BadIf(true)
 	}
 	tenants := &status.Table{Columns: []string{"Tenant", "Level 0", "1", "2", "3", "4", "Blocks to merge", "Bytes to merge", "Retention", "Oldest span"}, Empty: "There are no blocks yet."}
 	for _, t := range st.Tenants {

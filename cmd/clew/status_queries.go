@@ -26,7 +26,7 @@ func (o *ops) cancelQuery(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, 1<<10)
 	id, err := strconv.ParseUint(r.FormValue("id"), 10, 64)
 	if err != nil {
-		http.Error(w, "parameter id: want the number of a query, as GET /status/queries has it", http.StatusBadRequest)
+		http.Error(w, "parameter id: want the number of a query, as listed at GET /status/queries", http.StatusBadRequest)
 		return
 	}
 	if !o.queries.Cancel(id) {

@@ -20,7 +20,7 @@ type ringStatus struct {
 
 func (o *ops) ringPage(*http.Request) (*status.View, error) {
 	if o.cluster == nil {
-		return &status.View{Data: ringStatus{}, Sections: []status.Section{{Note: "This process is in no ring: ring.enabled is false."}}}, nil
+		return &status.View{Data: ringStatus{}, Sections: []status.Section{{Note: "This process is not in a ring: ring.enabled is false."}}}, nil
 	}
 	st := o.cluster.ring.Status()
 	problem := status.Text("none").BadIf(false)

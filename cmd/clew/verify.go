@@ -112,7 +112,7 @@ func (o *verifyFlags) run(ctx context.Context, stdout, stderr io.Writer) error {
 	}
 	report := v.Read(ctx, r)
 	if ctx.Err() != nil {
-		return errors.New("stopped before all was read")
+		return errors.New("stopped before all traces were read")
 	}
 	if o.output == "json" {
 		enc := json.NewEncoder(stdout)
@@ -122,7 +122,7 @@ func (o *verifyFlags) run(ctx context.Context, stdout, stderr io.Writer) error {
 		_, err = io.WriteString(stdout, report.Text())
 	}
 	if err == nil && !report.Good() {
-		err = fmt.Errorf("%s does not answer as it should", o.query)
+		err = fmt.Errorf("%s returned wrong results", o.query)
 	}
 	return err
 }

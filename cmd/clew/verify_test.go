@@ -75,7 +75,7 @@ func TestVerify(t *testing.T) {
 			says        string
 		}{
 			{"/api/traces/", "trace", verify.Wrong, inTrace(func(m *tracepb.TracesData) { first(m).Spans = first(m).Spans[1:] }), "it is missing"},
-			{"/api/traces/", "trace", verify.Wrong, inTrace(func(m *tracepb.TracesData) { first(m).Spans = append(first(m).Spans, first(m).Spans[0]) }), "there twice"},
+			{"/api/traces/", "trace", verify.Wrong, inTrace(func(m *tracepb.TracesData) { first(m).Spans = append(first(m).Spans, first(m).Spans[0]) }), "appears twice"},
 			{"/api/traces/", "trace", verify.Wrong, inTrace(func(m *tracepb.TracesData) { first(m).Spans[0].SpanId = []byte("12345678") }), "never written"},
 			{"/api/traces/", "trace", verify.Wrong, inTrace(func(m *tracepb.TracesData) { first(m).Spans[0].Attributes[1].Value = nil }), "attributes[1].value: wrote"},
 			{"/api/traces/", "trace", verify.Wrong, inTrace(func(m *tracepb.TracesData) { first(m).Scope.Version = "2" }), `scope.scope.version: wrote 1, read 2`},

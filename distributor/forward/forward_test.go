@@ -231,7 +231,7 @@ func TestRead(t *testing.T) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Read(file, false); strings.Contains(text, "tenants: [x], headers") && (err == nil || !strings.Contains(err.Error(), "no multitenancy")) {
+		if _, err := Read(file, false); strings.Contains(text, "tenants: [x], headers") && (err == nil || !strings.Contains(err.Error(), "multitenancy is off")) {
 			t.Errorf("tenants without multitenancy: %v", err)
 		}
 		if _, err := Read(file, true); want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {

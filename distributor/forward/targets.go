@@ -70,7 +70,7 @@ func Read(file string, multitenancy bool) ([]Target, error) {
 		err := error(nil)
 		if !multitenancy {
 			if len(t.Tenants) > 0 {
-				err = errors.New("has tenants, and there is no multitenancy: leave them out, or set multitenancy=true")
+				err = errors.New("has tenants, but multitenancy is off: leave them out, or set multitenancy=true")
 			}
 			t.Tenants = []tenant.ID{tenant.Single}
 		}
@@ -81,7 +81,7 @@ func Read(file string, multitenancy bool) ([]Target, error) {
 			err = t.check()
 		}
 		if err == nil && seen[t.Name] {
-			err = errors.New("is there twice")
+			err = errors.New("appears twice")
 		}
 		seen[t.Name] = true
 		if err != nil {

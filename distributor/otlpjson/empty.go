@@ -18,7 +18,7 @@ func whyEmpty(body []byte) string {
 	nothing := func(what string) string { return "nothing was kept: " + what }
 	for name, signal := range map[string]string{"resourceLogs": "logs", "resourceMetrics": "metrics", "resourceProfiles": "profiles"} {
 		if _, ok := doc[name]; ok {
-			return nothing(fmt.Sprintf("the request has %s, and Clew takes traces alone: switch their exporter off, or send them elsewhere", signal))
+			return nothing(fmt.Sprintf("the request has %s, and Clew accepts only traces: switch their exporter off, or send them elsewhere", signal))
 		}
 	}
 	if _, ok := doc["spanId"]; ok {
@@ -29,7 +29,7 @@ func whyEmpty(body []byte) string {
 	}
 	for _, rs := range doc.children(requestFields, "resourceSpans") {
 		if name := rs.unknown(resourceFields); name != "" {
-			return nothing(fmt.Sprintf("OTLP has no %q in resourceSpans: spans belong into its scopeSpans", name))
+			return nothing(fmt.Sprintf("OTLP has no %q in resourceSpans: spans belong in its scopeSpans", name))
 		}
 		for _, ss := range rs.children(resourceFields, "scopeSpans", oldScopeSpans) {
 			if name := ss.unknown(scopeFields); name != "" {

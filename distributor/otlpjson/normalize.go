@@ -180,5 +180,5 @@ func idOf(name, text string, n int) ([]byte, error) {
 			return id, nil
 		}
 	}
-	return nil, fmt.Errorf("%s: %.40q is no ID of %d bytes: want %d hexadecimal digits", name, text, n, 2*n)
+	return nil, fmt.Errorf("%s: %.40q is not an ID of %d bytes: want %d hexadecimal digits", name, text, n, 2*n)
 }

@@ -44,7 +44,7 @@ func TestSpansAlone(t *testing.T) {
 		{"no hexadecimal", around(`{"traceId":"zz02030405060708090a0b0c0d0e0f10","spanId":"0102030405060708"}`, good), 1, 1, ""},
 		{"span ID of another length", around(good, `{"traceId":"0102030405060708090a0b0c0d0e0f10","spanId":"01"}`), 1, 1, ""},
 		{"a span that is a number", around(`7`, good), 1, 1, ""},
-		{"none good", around(`{"traceId":"01"}`), 0, 0, `"01" is no ID of 16 bytes: want 32 hexadecimal digits`},
+		{"none good", around(`{"traceId":"01"}`), 0, 0, `"01" is not an ID of 16 bytes: want 32 hexadecimal digits`},
 		{"old names of fields", strings.NewReplacer("resourceSpans", "resource_spans", "scopeSpans", "scope_spans").Replace(around(good)), 1, 0, ""},
 		{"no JSON", `{"resourceSpans":[`, 0, 0, "at byte"},
 		{"no JSON at all", "\x8a", 0, 0, "invalid character"},

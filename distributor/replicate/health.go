@@ -53,7 +53,7 @@ func (r *Replicator) Health(ctx context.Context, probe bool) Health {
 	}
 	accepting := ring.NewView(active, func(i *ring.Instance) bool { return why[slices.Index(active, i)] == nil })
 	if _, err := accepting.Owners(0, r.to.replicas); err != nil {
-		h.NoQuorum = fmt.Errorf("spans must be on the disks of %d ingesters in different zones, and too few take any: %s", r.to.replicas/2+1, strings.Join(answers, "; "))
+		h.NoQuorum = fmt.Errorf("spans must be on the disks of %d ingesters in different zones, but too few are accepting spans: %s", r.to.replicas/2+1, strings.Join(answers, "; "))
 	}
 	return h
 }

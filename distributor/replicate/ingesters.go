@@ -28,7 +28,7 @@ type ingester struct {
 }
 
 // errFull reports an ingester that already has Config.MaxSendingBytes in flight.
-var errFull = errors.New("too much is under way to it")
+var errFull = errors.New("too many bytes are in flight to it")
 
 // ingester returns the state of an ingester. The caller holds r.mu.
 func (r *Replicator) ingester(id portion.Identity) *ingester {

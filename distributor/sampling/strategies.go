@@ -150,7 +150,7 @@ func parse(doc []byte) (*strategies, error) {
 		case r.Service == "":
 			err = errors.New("has no service")
 		case out.byService[r.Service] != nil:
-			err = errors.New("is there twice")
+			err = errors.New("appears twice")
 		}
 		if err != nil {
 			errs = append(errs, fmt.Errorf("service %q: %w", r.Service, err))

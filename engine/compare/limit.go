@@ -63,7 +63,7 @@ func (all *comparedValues) of(f traceql.Field, bytes int) (*fieldValues, error) 
 		return of, nil
 	}
 	if int64(all.fieldBytesUsed+bytes) > all.maxBytes/2 {
-		return nil, &traceql.RequestError{Field: "q", Reason: fmt.Sprintf("compare() found more than %d attributes, too many to count at once (querier.max_memory_bytes); ask for one point, or for less time", len(all.fields))}
+		return nil, &traceql.RequestError{Field: "q", Reason: fmt.Sprintf("compare() found more than %d attributes, too many to count at once (querier.max_memory_bytes); request one point, or a shorter time range", len(all.fields))}
 	}
 	f.Name = strings.Clone(f.Name) // the name might otherwise keep a page in memory
 	of = &fieldValues{field: f, table: &valueTable{}}

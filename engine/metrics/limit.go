@@ -70,8 +70,8 @@ type rankedGroup struct {
 
 // tooMuchError returns the error for a query that exceeds the limit and cannot be truncated.
 func (t *seriesCounter) tooMuchError() error {
-	return &traceql.RequestError{Field: "q", Reason: fmt.Sprintf("there are more than %d series with %d points each, which is more than may be counted at once (querier.max_memory_bytes); "+
-		"use fewer attributes in by(), a longer step, or less time", len(t.series), t.points)}
+	return &traceql.RequestError{Field: "q", Reason: fmt.Sprintf("there are more than %d series with %d points each, which exceeds the query's memory budget (querier.max_memory_bytes); "+
+		"use fewer attributes in by(), a longer step, or a shorter time range", len(t.series), t.points)}
 }
 
 // rank returns the labels by which the series of a group are sorted in an answer.
@@ -237,7 +237,7 @@ func (t *seriesCounter) truncation() (string, error) {
 	case len(t.groups) == 0:
 		return "", t.tooMuchError()
 	}
-	return fmt.Sprintf("by() finds more than may be counted at once (querier.max_memory_bytes): only the first %d, by their labels, were counted; use fewer attributes in by(), a longer step, or less time", len(t.groups)), nil
+	return fmt.Sprintf("by() finds more series than fit into the query's memory budget (querier.max_memory_bytes): only the first %d, by their labels, were counted; use fewer attributes in by(), a longer step, or a shorter time range", len(t.groups)), nil
 }
 
 // MemoryUsed estimates the size of everything that the query has counted.

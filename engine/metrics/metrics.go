@@ -88,7 +88,7 @@ type counter interface {
 // limit.
 func New(req *traceql.MetricsRequest, o Options) (*Aggregator, error) {
 	if req.Query == nil || req.Query.Metrics == nil {
-		return nil, &traceql.RequestError{Field: "q", Reason: "is no metrics query: it needs a function like rate() at its end"}
+		return nil, &traceql.RequestError{Field: "q", Reason: "is not a metrics query: it needs a function like rate() at its end"}
 	}
 	steps, err := req.Steps(cmp.Or(o.MaxPoints, 10_000))
 	if err != nil {

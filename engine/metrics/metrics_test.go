@@ -263,7 +263,7 @@ func TestMetricsRefused(t *testing.T) {
 		query, field, says string
 		options            Options
 	}{
-		{`{}`, "q", "no metrics query", Options{}},
+		{`{}`, "q", "not a metrics query", Options{}},
 		{`{} | rate()`, "step", "2 are allowed", Options{MaxPoints: 2}},
 		{`{} | rate() by (name, status)`, "q", "2 attributes, and 1 are allowed", Options{MaxBy: 1}},
 	} {

@@ -122,7 +122,7 @@ func (e *Error) Unwrap() error { return e.Err }
 func (e *Error) HTTPStatus() int { return e.Status }
 
 // ErrRange is wrapped by the Error for a time range that exceeds the tenant's limit.
-var ErrRange = errors.New("ask for less time")
+var ErrRange = errors.New("use a shorter time range")
 
 func errorf(status int, format string, args ...any) error {
 	return &Error{status, fmt.Errorf(format, args...)}

@@ -151,9 +151,9 @@ func TestRefusals(t *testing.T) {
 	e := New(Config{MaxSeries: 100, MaxSamples: 2000}, Options{Source: src, Limits: withLimits(t, func(c *limits.Config) { c.Query.MaxRange = 2 * time.Hour })})
 	for query, want := range map[string]string{
 		"sum(":                             "400 parameter query: 1:5: parse error",
-		"rate(" + calls + "[121m])":        "400 the query is about 2h1m0s",
-		"max_over_time(" + calls + "[3h])": "400 the query is about",
-		"max_over_time(rate(" + calls + "[1m])[3h:])":          "400 the query is about",
+		"rate(" + calls + "[121m])":        "400 the query covers 2h1m0s",
+		"max_over_time(" + calls + "[3h])": "400 the query covers",
+		"max_over_time(rate(" + calls + "[1m])[3h:])":          "400 the query covers",
 		"rate(traces_spanmetrics_latency_bucket[1h])":          "422 the query selects more than 100 series",
 		"max_over_time(rate(" + calls + "[1m])[1h:1s])":        "422 the query would hold more than 2000 samples",
 		"max_over_time(vector(1)[1h:1s])":                      "422 the query would hold more than 2000 samples",
@@ -163,7 +163,7 @@ func TestRefusals(t *testing.T) {
 	} {
 		_, err := e.Instant(t.Context(), tenant.Single, query, noon.Add(time.Hour))
 		var own *Error
-		if !errors.As(err, &own) || !strings.HasPrefix(fmt.Sprint(own.Status, " ", err), want) || errors.Is(err, ErrRange) != strings.Contains(want, "is about") {
+		if !errors.As(err, &own) || !strings.HasPrefix(fmt.Sprint(own.Status, " ", err), want) || errors.Is(err, ErrRange) != strings.Contains(want, "query covers") {
 			t.Errorf("%s: %v, want %s", query, err, want)
 		}
 	}

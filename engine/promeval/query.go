@@ -102,7 +102,7 @@ func (q *query) reserve(series, samples int) error {
 }
 
 func (q *query) tooManySamples() error {
-	return errorf(http.StatusUnprocessableEntity, "the query would hold more than %d samples (frontend.promql.max_samples): take a longer step, less time or fewer series", q.cfg.MaxSamples)
+	return errorf(http.StatusUnprocessableEntity, "the query would hold more than %d samples (frontend.promql.max_samples): use a longer step, a shorter time range or fewer series", q.cfg.MaxSamples)
 }
 
 // checkRange rejects a time range that exceeds the tenant's limit.
@@ -110,7 +110,7 @@ func (q *query) checkRange(asked time.Duration) error {
 	if q.maxRange == 0 || asked <= q.maxRange {
 		return nil
 	}
-	return errorf(http.StatusBadRequest, "the query is about %s, and tenant %s may ask for %s at once (limits.query.max_range): %w", asked.Round(time.Second), q.id, q.maxRange, ErrRange)
+	return errorf(http.StatusBadRequest, "the query covers %s, but tenant %s is limited to %s (limits.query.max_range): %w", asked.Round(time.Second), q.id, q.maxRange, ErrRange)
 }
 
 // checkSpansRange applies querier.max_metrics_range to the query's whole time range, because the Source
@@ -127,7 +127,7 @@ func (q *query) checkSpansRange(s *selection) error {
 	if q.maxSpansRange == 0 || asked <= q.maxSpansRange {
 		return nil
 	}
-	return errorf(http.StatusBadRequest, "spans are read for the labels %s, of %s at most (querier.max_metrics_range), and the query is about %s: leave them out with sum by (…), or ask for less time",
+	return errorf(http.StatusBadRequest, "the labels %s require reading spans, which is limited to a range of %s (querier.max_metrics_range), but the query covers %s: drop them with sum by (…), or use a shorter time range",
 		strings.Join(q.attributeNames, ", "), q.maxSpansRange, asked)
 }
 

@@ -138,7 +138,7 @@ func (v *Values) checkMemory() error {
 	if v.texts.sort(); v.texts.bytes+others <= v.maxBytes {
 		return nil
 	}
-	return &traceql.RequestError{Field: "limit", Reason: fmt.Sprintf("there are more values than may be gathered at once (querier.max_memory_bytes), %d so far; ask for fewer, or for less time", len(v.texts.list)+len(v.others))}
+	return &traceql.RequestError{Field: "limit", Reason: fmt.Sprintf("there are more values than fit into the query's memory budget (querier.max_memory_bytes), %d so far; request fewer, or use a shorter time range", len(v.texts.list)+len(v.others))}
 }
 
 // everyValue adds all values of a column if every row is selected and the batch can list the values

@@ -41,7 +41,7 @@ func Evaluate(ctx context.Context, e traceql.MetricsExpr, next func() ([]Series,
 		}
 		return applyStages(ctx, e.Second, series)
 	}
-	return nil, &traceql.RequestError{Field: "q", Reason: e.String() + " is no metrics query"}
+	return nil, &traceql.RequestError{Field: "q", Reason: e.String() + " is not a metrics query"}
 }
 
 // calculated evaluates a binary operation. One operand may be a number.

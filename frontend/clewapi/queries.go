@@ -56,9 +56,9 @@ func authorOf(r *http.Request) (c queryAuthor) {
 func (q teamQueries) storeFor(r *http.Request, t tenant.ID) (*savedqueries.Store, error) {
 	switch {
 	case t.Many():
-		return nil, &frontend.Error{Code: http.StatusBadRequest, Msg: "the team's queries belong to one tenant: open that tenant alone to see or change them"}
+		return nil, &frontend.Error{Code: http.StatusBadRequest, Msg: "the team's queries belong to one tenant: open only that tenant to see or change them"}
 	case redact.FromContext(r.Context()) != nil:
-		return nil, &frontend.Error{Code: http.StatusForbidden, Msg: "readers of some namespaces neither see nor change the team's queries, which may name what is hidden from them"}
+		return nil, &frontend.Error{Code: http.StatusForbidden, Msg: "namespace-restricted users cannot see or change the team's queries, which may mention data that is hidden from them"}
 	}
 	s, err := q.open()
 	if err != nil {
@@ -70,7 +70,7 @@ func (q teamQueries) storeFor(r *http.Request, t tenant.ID) (*savedqueries.Store
 // storeToChange is like storeFor, but also rejects cross-origin requests.
 func (q teamQueries) storeToChange(r *http.Request, t tenant.ID) (*savedqueries.Store, error) {
 	if err := http.NewCrossOriginProtection().Check(r); err != nil {
-		return nil, &frontend.Error{Code: http.StatusForbidden, Msg: "this request was not sent by a page of this server; if a proxy is in front of it, that must pass on the header Host"}
+		return nil, &frontend.Error{Code: http.StatusForbidden, Msg: "this request was not sent by a page of this server; a proxy in front of it must forward the Host header"}
 	}
 	return q.storeFor(r, t)
 }

@@ -37,7 +37,7 @@ func TestSavedQueries(t *testing.T) {
 		{"DELETE", "b", "", "", "200 [] true"},
 		{"GET", "a|b", "", "", "200 [] false the team's queries belong to one tenant"},
 		{"PUT", "a|b", "", slow, "400 "},
-		{"GET", "a", tenant.NamespacesHeader + ": x", "", "200 [] false readers of some namespaces"},
+		{"GET", "a", tenant.NamespacesHeader + ": x", "", "200 [] false namespace-restricted users"},
 		{"PUT", "a", tenant.NamespacesHeader + ": x", slow, "403 "},
 		{"DELETE", "a", tenant.NamespacesHeader + ": ", "", "403 "},
 		{"PUT", "a", "Sec-Fetch-Site: cross-site", slow, "403 [] false this request was not sent by a page of this server"},

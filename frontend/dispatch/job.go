@@ -88,7 +88,7 @@ func (a *attempts[A]) wait(ctx context.Context) (out A, err error) {
 			if ctx.Err() != nil {
 				return out, context.Cause(ctx)
 			}
-			d.opts.Logger.Warn("a querier has not answered", "querier", gone.Querier, "err", gone.Err)
+			d.opts.Logger.Warn("a querier did not respond", "querier", gone.Querier, "err", gone.Err)
 			if a.start(ctx) {
 				d.metrics.retries.WithLabelValues("unavailable").Inc()
 			} else if a.running == 0 {
@@ -113,7 +113,7 @@ const maxAttempts = 3
 type noQuerierError struct{}
 
 func (*noQuerierError) Error() string {
-	return "no querier is there: start one (--target=querier), and look at /status/ring"
+	return "no querier is available: start one (--target=querier), and check /status/ring"
 }
 
 // HTTPStatus is 503, because a querier may become available later.

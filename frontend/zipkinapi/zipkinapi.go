@@ -160,7 +160,7 @@ func (a *api) traceMany(w http.ResponseWriter, r *http.Request) error {
 			return frontend.BadParam("traceIds", "%s", err)
 		}
 		if slices.Contains(ids, id) {
-			return frontend.BadParam("traceIds", "%.40s is there twice", s)
+			return frontend.BadParam("traceIds", "%.40s appears twice", s)
 		}
 		ids = append(ids, id)
 		if len(ids) > a.cfg.MaxTraceIDs {

@@ -36,7 +36,7 @@ func (g *Grant) WhyNotSave(ctx context.Context) string {
 	}
 	switch d, err := g.Tenant.decide(ctx, g.Caller, authz.Save, ""); {
 	case err != nil:
-		return "what decides on access does not say whether you may change the team's queries: try again, or ask whoever runs Clew"
+		return "the authorizer could not decide whether you may change the team's queries: try again, or ask your Clew administrator"
 	case !d.Allowed:
 		return g.Tenant.denied(g.Caller, authz.Save)
 	}

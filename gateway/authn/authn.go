@@ -89,7 +89,7 @@ func (a Any) Authenticate(ctx context.Context, c *Credentials) (*Caller, error) 
 		}
 	}
 	if n := len(c.bearer()); n > maxToken && errors.Is(no, ErrNone) {
-		no = refuse("bearer", "the token has %d bytes, of which at most %d are read: have its issuer leave out groups that mean nothing here", n, maxToken)
+		no = refuse("bearer", "the token has %d bytes, but at most %d are accepted: configure its issuer to omit groups that Clew does not need", n, maxToken)
 	}
 	return nil, no
 }

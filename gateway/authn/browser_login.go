@@ -42,7 +42,7 @@ type browserLogin struct {
 func newBrowserLogin(kind, tenant, secret, redirect string, at identityProvider, with LoginOptions) (*browserLogin, error) {
 	secure := strings.HasPrefix(redirect, "https:")
 	if u, err := url.Parse(redirect); err != nil || redirect != "" && !strings.HasPrefix(u.Path, with.Base+"/") {
-		return nil, fmt.Errorf("%s.redirectURL: does not lead to %s, where gateway.base_path says that the gateway is: the browser would not bring its cookies", kind, with.Base)
+		return nil, fmt.Errorf("%s.redirectURL: is not under %s, which gateway.base_path sets, so the browser would not send its cookies", kind, with.Base)
 	}
 	sessions, err := with.newSealer(kind, tenant, secret, secure)
 	if err != nil {
@@ -176,7 +176,7 @@ func (b *browserLogin) exchangeCode(r *http.Request, l *pendingLogin) (*session,
 func CheckSameOrigin(w http.ResponseWriter, r *http.Request) bool {
 	err := http.NewCrossOriginProtection().Check(r)
 	if err != nil {
-		http.Error(w, "this form was not sent by a page of this server; if a proxy is in front of it, that must pass on the header Host", http.StatusForbidden)
+		http.Error(w, "this form was not sent by a page of this server; a proxy in front of it must forward the Host header", http.StatusForbidden)
 	}
 	return err == nil
 }

@@ -21,7 +21,7 @@ func certPool(text, file string) (*x509.CertPool, error) {
 	var err error
 	switch {
 	case text != "" && file != "":
-		return nil, errors.New("a certificate and a file with one are given: leave one out")
+		return nil, errors.New("both a certificate and a certificate file are set: remove one")
 	case text != "":
 		if pem, err = base64.StdEncoding.DecodeString(text); err != nil {
 			return nil, fmt.Errorf("certificate: want PEM in base64: %w", err)

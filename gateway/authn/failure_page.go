@@ -27,7 +27,7 @@ type missingClaim string
 func (m missingClaim) Error() string { return "there is no " + string(m) }
 
 // errUnknownLogin is the error for a callback to which no pendingLogin belongs.
-var errUnknownLogin = errors.New("the login was begun too long ago, with another secret, or in another browser")
+var errUnknownLogin = errors.New("the login was started too long ago, with another secret, or in another browser")
 
 // failurePage explains a failed login to the user and to their administrator. The errors never contain an
 // authorization code or a token.
@@ -45,48 +45,48 @@ func (b *browserLogin) failurePage(err error) (int, *loginpage.Page) {
 	var large *sessionTooLarge
 	switch {
 	case errors.Is(err, errUnknownLogin):
-		return say(http.StatusBadRequest, "This login took too long", "It was begun too long ago, or in another browser. Log in again, and you will get to your page.")
+		return say(http.StatusBadRequest, "This login took too long", "The login has expired, or was started in another browser. Log in again to continue to your page.")
 	case no != nil || errors.As(err, &no):
 		return b.oauthErrorPage(no)
 	case errors.As(err, &late):
-		return say(http.StatusForbidden, "Two clocks do not agree",
-			fmt.Sprintf("What %s has just signed ended at %s, and Clew's clock says %s.", at, loginpage.FormatTime(late.Expiry), loginpage.FormatTime(now())), "Whoever runs Clew can set its clock right.")
+		return say(http.StatusForbidden, "The clocks are out of sync",
+			fmt.Sprintf("The token that %s just issued expired at %s, and Clew's clock says %s.", at, loginpage.FormatTime(late.Expiry), loginpage.FormatTime(now())), "Ask your Clew administrator to check the clock.")
 	case strings.Contains(err.Error(), "(not before)"): // go-oidc has no type for it
-		return say(http.StatusForbidden, "Two clocks do not agree",
-			fmt.Sprintf("What %s has just signed is not valid yet, as Clew's clock says %s.", at, loginpage.FormatTime(now())), "Whoever runs Clew can set its clock right.")
+		return say(http.StatusForbidden, "The clocks are out of sync",
+			fmt.Sprintf("The token that %s just issued is not valid yet: Clew's clock says %s.", at, loginpage.FormatTime(now())), "Ask your Clew administrator to check the clock.")
 	case errors.As(err, &claim):
-		return say(http.StatusForbidden, at+" does not say who you are",
-			fmt.Sprintf("Clew knows people by their “%s”. Your account has none, or Clew does not get to see it.", string(claim)),
-			"Ask whoever manages the accounts to add it. Whoever runs Clew can choose another one: usernameClaim.")
+		return say(http.StatusForbidden, at+" did not send your user name",
+			fmt.Sprintf("Clew identifies users by the claim “%s”. Your account does not have it, or it is not sent to Clew.", string(claim)),
+			"Ask your account administrator to add it, or your Clew administrator to choose another claim with usernameClaim.")
 	case errors.As(err, &large):
 		return say(http.StatusForbidden, "You are in too many groups",
-			fmt.Sprintf("%s names %d groups of yours, more than your browser can remember.", at, large.groups),
-			"Ask whoever manages the accounts to tell Clew only of the groups that matter to it.")
+			fmt.Sprintf("%s lists %d groups for you, more than fit into your browser's cookies.", at, large.groups),
+			"Ask your account administrator to send Clew only the groups that it needs.")
 	case isTemporary(err), errors.As(err, new(*unavailable)):
-		return say(http.StatusServiceUnavailable, at+" does not answer", "It is what logs you in. Try again in a moment.")
+		return say(http.StatusServiceUnavailable, at+" does not answer", "Clew needs this identity provider to log you in. Try again in a moment.")
 	}
-	return say(http.StatusForbidden, at+" and Clew do not agree", "Whoever runs Clew needs to know: “"+plain(err.Error())+"”")
+	return say(http.StatusForbidden, "Login with "+at+" failed", "Show this error to your Clew administrator: “"+plain(err.Error())+"”")
 }
 
 // oauthErrorPage explains an oauthError.
 func (b *browserLogin) oauthErrorPage(no *oauthError) (int, *loginpage.Page) {
 	at, code := b.provider.name(), http.StatusForbidden
-	title, todo := at+" did not log you in", "This is about how Clew is set up there. Show it to whoever runs Clew."
+	title, todo := at+" did not log you in", "Clew's configuration at the identity provider may be wrong. Show this page to your Clew administrator."
 	switch no.code {
 	case "access_denied":
-		title, todo = at+" did not let you in", "Ask whoever manages the accounts whether yours may use Clew."
+		title, todo = at+" did not let you in", "Ask your account administrator whether your account may use Clew."
 	case "server_error", "temporarily_unavailable":
 		code, title, todo = http.StatusServiceUnavailable, at+" cannot log you in now", "Try again in a moment."
 	case "invalid_grant":
 		todo = "The login took too long, or its last page was loaded twice. Log in again."
 	case "invalid_scope":
-		todo = "Clew asks for more than it may: whoever runs Clew can change oidc.scopes."
+		todo = "Clew requested a scope that is not allowed. Ask your Clew administrator to change oidc.scopes."
 	case "invalid_client", "unauthorized_client":
-		title, todo = at+" does not accept Clew", "Whoever runs Clew should look at its clientID and clientSecret."
+		title, todo = at+" does not accept Clew", "Ask your Clew administrator to check clientID and clientSecret."
 	}
 	out := &loginpage.Page{Title: title, Text: []string{todo}, Failed: true}
 	if said := plain(no.Error()); said != "" {
-		out.Text = []string{"It says: “" + said + "”", todo}
+		out.Text = []string{"The identity provider says: “" + said + "”", todo}
 	}
 	return code, out
 }
@@ -124,8 +124,8 @@ func (b *browserLogin) writeFailure(w http.ResponseWriter, err error, to string)
 	}
 	p.Actions = []loginpage.Action{
 		{Label: "Log in again", URL: to, Primary: true},
-		{Label: "As somebody else", URL: b.opts.Base + "/" + b.kind + "/" + url.PathEscape(b.tenant) + "/login?again=1&rd=" + url.QueryEscape(to)},
+		{Label: "Log in as somebody else", URL: b.opts.Base + "/" + b.kind + "/" + url.PathEscape(b.tenant) + "/login?again=1&rd=" + url.QueryEscape(to)},
 	}
-	p.Facts = []loginpage.Fact{{Name: "Tenant", Value: b.tenant}, {Name: "Time", Value: loginpage.FormatTime(now())}, {Name: "Mark in the log", Value: mark}}
+	p.Facts = []loginpage.Fact{{Name: "Tenant", Value: b.tenant}, {Name: "Time", Value: loginpage.FormatTime(now())}, {Name: "Log reference", Value: mark}}
 	p.Write(w, code)
 }

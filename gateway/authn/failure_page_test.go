@@ -74,19 +74,19 @@ func TestFailedLogins(t *testing.T) {
 		code   int
 		says   string
 	}{
-		"refused":        {back: "error=access_denied&error_description=ann+is+<b>not</b>+assigned%0A", code: 403, says: "did not let you in|ann is &lt;b&gt;not&lt;/b&gt; assigned|whether yours may use Clew"},
+		"refused":        {back: "error=access_denied&error_description=ann+is+<b>not</b>+assigned%0A", code: 403, says: "did not let you in|ann is &lt;b&gt;not&lt;/b&gt; assigned|whether your account may use Clew"},
 		"scope":          {back: "error=invalid_scope", code: 403, says: "invalid_scope|oidc.scopes"},
 		"busy":           {back: "error=temporarily_unavailable", code: 503, says: "cannot log you in now|Try again"},
-		"clock ahead":    {claims: map[string]any{"exp": time.Now().Add(-time.Hour).Unix()}, code: 403, says: "Two clocks|ended at"},
-		"clock behind":   {claims: map[string]any{"nbf": time.Now().Add(time.Hour).Unix()}, code: 403, says: "Two clocks|not valid yet"},
-		"claim":          {claims: map[string]any{"email": ""}, code: 403, says: "does not say who you are|“email”|usernameClaim"},
+		"clock ahead":    {claims: map[string]any{"exp": time.Now().Add(-time.Hour).Unix()}, code: 403, says: "out of sync|expired at"},
+		"clock behind":   {claims: map[string]any{"nbf": time.Now().Add(time.Hour).Unix()}, code: 403, says: "out of sync|not valid yet"},
+		"claim":          {claims: map[string]any{"email": ""}, code: 403, says: "did not send your user name|“email”|usernameClaim"},
 		"groups":         {claims: map[string]any{"roles": many}, code: 403, says: "too many groups|3000 groups"},
-		"audience":       {claims: map[string]any{"aud": "other"}, code: 403, says: "do not agree|the token is for [&#34;other&#34;], not for [&#34;clew&#34;]"},
-		"another login":  {claims: map[string]any{"nonce": "x"}, code: 403, says: "do not agree|another login"},
+		"audience":       {claims: map[string]any{"aud": "other"}, code: 403, says: "failed|the token is for [&#34;other&#34;], not for [&#34;clew&#34;]"},
+		"another login":  {claims: map[string]any{"nonce": "x"}, code: 403, says: "failed|another login"},
 		"secret":         {token: refuses(401, `{"error": "invalid_client"}`), code: 403, says: "does not accept Clew|clientSecret"},
 		"late":           {token: refuses(400, `{"error": "invalid_grant"}`), code: 403, says: "took too long"},
 		"away":           {token: refuses(502, "bad gateway"), code: 503, says: "does not answer|Try again"},
-		"without reason": {token: refuses(403, "<html>"), code: 403, says: "did not log you in|whoever runs Clew"},
+		"without reason": {token: refuses(403, "<html>"), code: 403, says: "did not log you in|your Clew administrator"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			i := newTestIssuer(t)

@@ -35,7 +35,7 @@ func (c certificates) Authenticate(_ context.Context, from *Credentials) (*Calle
 		between.AddCert(cert)
 	}
 	if _, err := own.Verify(x509.VerifyOptions{Roots: c.pool, Intermediates: between, CurrentTime: now(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}); err != nil {
-		return nil, refuse("mtls", "the certificate is not one of this tenant's authority, or not valid now")
+		return nil, refuse("mtls", "the certificate is not signed by this tenant's CA, or is expired or not yet valid")
 	}
 	name := ""
 	switch {

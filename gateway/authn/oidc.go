@@ -59,7 +59,7 @@ func NewOIDC(tenant string, cfg tenants.OIDC, with LoginOptions) (*OIDC, error) 
 		return nil, errors.New("oidc.audiences: one is empty: tokens with an empty audience would be accepted")
 	}
 	if u, err := url.Parse(cfg.IssuerURL); err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" {
-		return nil, fmt.Errorf("oidc.issuerURL: %q is not an address of http or https", cfg.IssuerURL)
+		return nil, fmt.Errorf("oidc.issuerURL: %q is not an http or https URL", cfg.IssuerURL)
 	}
 	client, err := newHTTPClient(cfg.IssuerCA, cfg.IssuerCAPath)
 	if err != nil {
@@ -92,7 +92,7 @@ func (o *OIDC) fetchMetadata(ctx context.Context, last *providerInfo) (*provider
 	var other *oidc.IssuerMismatchError
 	switch {
 	case errors.As(err, &other) && strings.Contains(other.Discovered, "{"): // Entra ID's common and organizations
-		return nil, fmt.Errorf("issuer %s lets in the users of all organisations: set oidc.issuerURL to %s, with your own there", o.cfg.IssuerURL, other.Discovered)
+		return nil, fmt.Errorf("issuer %s accepts the users of all organisations: set oidc.issuerURL to %s, with your own organisation filled in", o.cfg.IssuerURL, other.Discovered)
 	case errors.As(err, &other):
 		return nil, fmt.Errorf("issuer %s calls itself %s: set oidc.issuerURL to that", o.cfg.IssuerURL, other.Discovered)
 	case err != nil:

@@ -85,7 +85,7 @@ func (o *OpenShift) discover(ctx context.Context) (*oauth2.Endpoint, error) {
 	err := o.server.Get(ctx, "/.well-known/oauth-authorization-server", "", &at)
 	var no *kube.Status
 	if errors.As(err, &no) && no.Code == http.StatusNotFound {
-		return nil, errors.New("this cluster has no login of OpenShift: use bearer tokens, or oidc")
+		return nil, errors.New("this cluster has no OpenShift OAuth server: use bearer tokens, or oidc")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("discover OpenShift's OAuth endpoints: %w", err)

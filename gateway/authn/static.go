@@ -78,7 +78,7 @@ func newUsers(list []tenants.User) (*users, error) {
 			return nil, fmt.Errorf("users[%d].bcrypt: is not the hash of a password: make one with clew hash password", i)
 		}
 		if u.byName[list[i].Name] != nil {
-			return nil, fmt.Errorf("users[%d]: %q is there twice", i, list[i].Name)
+			return nil, fmt.Errorf("users[%d]: %q appears twice", i, list[i].Name)
 		}
 		u.byName[list[i].Name] = &list[i]
 		u.dummy = []byte(list[i].Bcrypt)

@@ -39,7 +39,7 @@ func OPA(cfg tenants.OPA, namespaces bool) (Authorizer, error) {
 	}
 	u, err := url.Parse(cfg.URL)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return nil, fmt.Errorf("opa.url: %q is not an address of http or https", cfg.URL)
+		return nil, fmt.Errorf("opa.url: %q is not an http or https URL", cfg.URL)
 	}
 	c := &http.Client{Timeout: hookTimeout, CheckRedirect: kube.NoRedirect}
 	return newCached(&opaHook{cfg.URL, cfg.WithAccessToken, namespaces, c}), nil

@@ -67,7 +67,7 @@ func Open(kubeconfig string) (*Server, error) {
 }
 
 // ErrNotInPod is the error for a process that has no kubeconfig and runs in no pod.
-var ErrNotInPod = errors.New("this process runs in no pod of Kubernetes: set kubeconfig")
+var ErrNotInPod = errors.New("this process is not running in a Kubernetes pod: set kubeconfig")
 
 func (s *Server) setTLS(ca []byte, own []tls.Certificate) error {
 	c := &tls.Config{MinVersion: tls.VersionTLS12, Certificates: own}

@@ -154,7 +154,7 @@ func Parse(doc []byte) (*File, error) {
 			continue
 		}
 		if names[t.Name] {
-			errs = append(errs, fmt.Errorf("tenant %q: is there twice", t.Name))
+			errs = append(errs, fmt.Errorf("tenant %q: appears twice", t.Name))
 		}
 		if other := ids[t.ID]; other != "" {
 			errs = append(errs, fmt.Errorf("tenant %q: has the id of tenant %q", t.Name, other))

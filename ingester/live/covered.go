@@ -63,7 +63,7 @@ const (
 // manifest. An unresponsive store delays them only once per manifestRetryAfter.
 func (s *Spans) List(ctx context.Context, id tenant.ID, t time.Time) (*manifest.State, error) {
 	if down := s.storeDownSince.Load(); down != nil && time.Since(*down) < manifestRetryAfter {
-		return nil, fmt.Errorf("read the list of blocks: %s has not answered %s ago", s.blocks.Store(), time.Since(*down).Round(time.Millisecond))
+		return nil, fmt.Errorf("read the manifest: %s did not respond %s ago", s.blocks.Store(), time.Since(*down).Round(time.Millisecond))
 	}
 	short, cancel := context.WithTimeout(ctx, manifestTimeout)
 	defer cancel()

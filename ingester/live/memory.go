@@ -51,7 +51,7 @@ func (s *Spans) reserve(n int64) (have int64, ok bool) {
 func (s *Spans) noMemory(have int64) *portion.Refusal {
 	detail := fmt.Sprintf("spans that are in no block yet take %d bytes of at most %d (ingester.max_live_bytes)", have, s.opts.MaxBytes)
 	if n := s.retained.Load(); n > 0 {
-		detail += fmt.Sprintf(", counting %d that are free when the queries end which began before their blocks were built", n)
+		detail += fmt.Sprintf(", including %d that are already in blocks but still held by running queries", n)
 	}
 	return &portion.Refusal{Reason: reasons.LiveBytes, RetryAfter: time.Second, Detail: detail}
 }

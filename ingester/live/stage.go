@@ -138,7 +138,7 @@ func (s *Spans) loadStagedBlock(ctx context.Context, id tenant.ID, name string) 
 		m, err = block.ParseMeta(raw)
 	}
 	if err == nil && (m.Tenant != id || m.Block != bid) {
-		err = fmt.Errorf("%s is of block %s of tenant %s", block.MetaObject, m.Block, m.Tenant)
+		err = fmt.Errorf("%s belongs to block %s of tenant %s", block.MetaObject, m.Block, m.Tenant)
 	}
 	if err == nil && s.isFlushed(m) { // adding it again would undo its removal from the store
 		return s.blocks.Discard(s.stage, id, bid)

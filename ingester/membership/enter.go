@@ -114,7 +114,7 @@ func (m *Member) reenter(ctx context.Context) error {
 		}
 		m.Logger.Warn("this ingester was missing from the roster or marked as lost, and has rejoined; check whether another process has the same ring.name", "name", m.Self.Name)
 	case err == nil && e == nil: // queries may be using a roster without it
-		again := &portion.Refusal{Reason: reasons.Starting, Detail: "this ingester was not in the roster any more, and enters it again", RetryAfter: time.Second}
+		again := &portion.Refusal{Reason: reasons.Starting, Detail: "this ingester was missing from the roster, and is rejoining it", RetryAfter: time.Second}
 		if m.refusal.CompareAndSwap(nil, again) {
 			m.Logger.Warn("this ingester is missing from the roster; it accepts no spans until it has rejoined", "name", m.Self.Name)
 			return m.enter(ctx)

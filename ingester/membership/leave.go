@@ -45,7 +45,7 @@ func (m *Member) Leave(ctx context.Context) error {
 		return err
 	}
 	sleep(ctx, roster.JoinDelay) // queries may still use the previous roster
-	m.Logger.Info("this ingester has left the cluster: nobody needs its data directory")
+	m.Logger.Info("this ingester has left the cluster: its data directory can be deleted")
 	return nil
 }
 

@@ -58,7 +58,7 @@ func (noRing) Members() []peer.Member { return nil }
 
 // Peer implements peer.Directory.
 func (noRing) Peer(id portion.Identity) (peer.Peer, error) {
-	return nil, fmt.Errorf("%s is not reached: this process has no ring", id)
+	return nil, fmt.Errorf("cannot reach %s: this process has no ring", id)
 }
 
 // Options configures a Member. All fields are required.

@@ -30,9 +30,9 @@ func (m *Member) CheckOwners(ctx context.Context, p *portion.Portion) error {
 	}
 	switch {
 	case unknown != nil && err != nil:
-		return refuse("ingester %s is to have these spans too, and it is not known whether queries ask it: %v", unknown, err)
+		return refuse("ingester %s should get a replica of these spans, but it is unknown whether queries read from it: %v", unknown, err)
 	case unknown != nil:
-		return refuse("ingester %s is to have these spans too, and is not in the roster, or has lost its disk: no query would ask it", unknown)
+		return refuse("ingester %s should get a replica of these spans, but is not in the roster or has lost its disk, so no query would read from it", unknown)
 	case p.Stream.Builder != m.Self && !slices.Contains(p.Owners, m.Self):
 		return refuse("these spans are for other ingesters, and this is %s", m.Self)
 	}

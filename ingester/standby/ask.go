@@ -143,7 +143,7 @@ func (a *ownerPoller) askAll(ctx context.Context, of map[portion.Identity][]*que
 		case e != nil && e.State == roster.Lost, m.Alive && m.Incarnation != id.Incarnation:
 			got.diskLost, got.err = true, errors.New("its disk is lost")
 		case !m.Alive:
-			got.err = errors.New("the ring does not know it to be alive")
+			got.err = errors.New("the ring does not list it as alive")
 		default:
 			wg.Go(func() { got.held, got.err = a.ask(ctx, id, questions, rank) })
 		}

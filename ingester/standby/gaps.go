@@ -73,7 +73,7 @@ func UnreadGaps(v *live.View, gaps []ledger.Gap) (out []storage.FailedSource) {
 		}
 	}
 	for id, n := range left {
-		out = append(out, storage.FailedSource{Name: "spans for ingester " + id.String(), Reason: fmt.Sprintf("%d portions that it should build are in the log of another one, which does not read them yet", n)})
+		out = append(out, storage.FailedSource{Name: "spans for ingester " + id.String(), Reason: fmt.Sprintf("%d portions that it should build are in the WAL of another ingester, which does not serve them yet", n)})
 	}
 	return out
 }

@@ -20,7 +20,7 @@ func (e *Full) Error() string { return e.Detail }
 func (l *Log) budgetLocked(n int64) *Full {
 	var full *Full
 	if used := l.usedLocked() + l.queued; used+n > l.opts.MaxBytes {
-		full = &Full{reasons.LogBytes, fmt.Sprintf("log in %s holds %d bytes of at most %d; it shrinks as blocks are stored, or raise ingester.log.max_bytes", l.dir, used, l.opts.MaxBytes)}
+		full = &Full{reasons.LogBytes, fmt.Sprintf("WAL in %s holds %d bytes of at most %d; it shrinks as blocks are stored, or raise ingester.log.max_bytes", l.dir, used, l.opts.MaxBytes)}
 	} else {
 		if now := time.Now(); now.Sub(l.freeAt) > time.Second {
 			l.freeAt = now
@@ -31,7 +31,7 @@ func (l *Log) budgetLocked(n int64) *Full {
 			l.free = free
 		}
 		if l.free-l.queued-n < l.opts.MinFree {
-			full = &Full{reasons.DiskFull, fmt.Sprintf("disk of %s has %d bytes free, and ingester.log.min_free_bytes keeps %d: free some space", l.dir, l.free, max(l.opts.MinFree, 0))}
+			full = &Full{reasons.DiskFull, fmt.Sprintf("disk of %s has %d bytes free, and ingester.log.min_free_bytes reserves %d: free some space", l.dir, l.free, max(l.opts.MinFree, 0))}
 		}
 	}
 	switch {

@@ -167,7 +167,7 @@ func readRecords(f vfs.File, s *segment, part []rec, buf []byte) error {
 		}
 		h, ok := parseRecordHead(b, s.base)
 		if !ok || h.pos != r.pos || h.size() != int64(r.size) || crc32.Checksum(b[recordHeader:], castagnoli) != h.dataCRC {
-			return fmt.Errorf("offset %d: no sound record", s.offset(r.pos))
+			return fmt.Errorf("offset %d: no valid record", s.offset(r.pos))
 		}
 	}
 	return nil

@@ -85,7 +85,7 @@ func encodeSegmentHeader(h segmentHead) ([]byte, error) {
 		out = binary.LittleEndian.AppendUint64(out, uint64(k.end))
 	}
 	if len(out)+4-12 > maxHeader {
-		return nil, fmt.Errorf("log has %d segments, more than a segment header can name: raise log.segment_bytes, or let blocks be stored so that segments go", len(h.before))
+		return nil, fmt.Errorf("the WAL has %d segments, more than a segment header can list: raise ingester.log.segment_bytes, or wait until blocks are stored and segments are deleted", len(h.before))
 	}
 	binary.LittleEndian.PutUint32(out[8:], uint32(len(out)+4-12))
 	return binary.LittleEndian.AppendUint32(out, crc32.Checksum(out, castagnoli)), nil

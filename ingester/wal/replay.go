@@ -27,7 +27,7 @@ type Damage struct {
 }
 
 func (d Damage) String() string {
-	return fmt.Sprintf("log segment %s: offset %d: %s: %d bytes passed over, positions %d to %d", d.Segment, d.Offset, d.Reason, d.Bytes, d.From, d.To)
+	return fmt.Sprintf("WAL segment %s: offset %d: %s: %d bytes skipped, positions %d to %d", d.Segment, d.Offset, d.Reason, d.Bytes, d.From, d.To)
 }
 
 // Report says what a replay found.
@@ -89,7 +89,7 @@ func (l *Log) replaySegment(ctx context.Context, sc *scanner, s *segment, rep *R
 		return fn(Record{r.origin, r.kind, r.data})
 	})
 	for _, b := range bad {
-		d := Damage{Segment: s.name, Offset: b.off, Bytes: b.end - b.off, From: s.at(b.off), To: min(s.at(b.end), s.end), Reason: "no sound record"}
+		d := Damage{Segment: s.name, Offset: b.off, Bytes: b.end - b.off, From: s.at(b.off), To: min(s.at(b.end), s.end), Reason: "no valid record"}
 		switch {
 		case b.err != nil:
 			d.Reason = b.err.Error()
@@ -108,7 +108,7 @@ func (l *Log) replaySegment(ctx context.Context, sc *scanner, s *segment, rep *R
 			d.Bytes, d.Reason = want-s.size, "the file is cut"
 			l.damaged(rep, d)
 		} else if s.size > want {
-			d.Bytes, d.From, d.Reason = s.size-want, s.end, "bytes behind the sealed end"
+			d.Bytes, d.From, d.Reason = s.size-want, s.end, "bytes after the sealed end"
 			l.damaged(rep, d)
 		}
 	}

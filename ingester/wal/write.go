@@ -83,7 +83,7 @@ func (l *Log) complete(b *batch, err error) {
 		l.synced = b.base + Position(n)
 	} else if err != nil {
 		if !errors.As(err, &full) && l.err == nil {
-			l.err = fmt.Errorf("log %s has failed and takes nothing more: %w", l.dir, err)
+			l.err = fmt.Errorf("WAL %s has failed and accepts no more writes: %w", l.dir, err)
 			l.opts.Logger.Error("WAL failed", "dir", l.dir, "err", err)
 			close(l.failed)
 		}

@@ -83,7 +83,7 @@ func TestGolden(t *testing.T) {
 			seen := map[string]bool{}
 			for _, o := range objects {
 				if id := check(t, o); seen[id] {
-					t.Errorf("%s is there twice", id)
+					t.Errorf("%s appears twice", id)
 				} else {
 					seen[id] = true
 				}

@@ -22,8 +22,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// balancer chooses among some members as a load balancer does that asks each for /ready now
-// and then: those that are take turns. It sends no request a second time.
+// balancer acts as a load balancer: it polls /ready of its members, and picks the ready ones round-robin.
+// It never retries a request.
 type balancer struct {
 	all  []*member
 	late atomic.Int64 // how often it may have sent to a process that had ended
@@ -34,9 +34,9 @@ type balancer struct {
 }
 
 const (
-	// lookEvery is how often a balancer asks.
+	// lookEvery is the polling interval of a balancer.
 	lookEvery = 250 * time.Millisecond
-	// shutdownDelay is that of the processes of a fleet.
+	// shutdownDelay is the shutdown_delay of the processes of a fleet.
 	shutdownDelay = time.Second
 )
 
@@ -44,7 +44,7 @@ func newBalancer(all []*member) *balancer {
 	return &balancer{all: slices.Clone(all), ready: slices.Clone(all)}
 }
 
-// run looks who is ready until ctx ends.
+// run polls the members' readiness until ctx ends.
 func (b *balancer) run(ctx context.Context) {
 	probe := &http.Client{Timeout: time.Second}
 	defer probe.CloseIdleConnections()
@@ -80,7 +80,7 @@ func (b *balancer) run(ctx context.Context) {
 	}
 }
 
-// pick returns whose turn it is; if none is ready, any.
+// pick returns the next ready member, or any member if none is ready.
 func (b *balancer) pick() *member {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -91,8 +91,8 @@ func (b *balancer) pick() *member {
 	return b.ready[b.next%len(b.ready)]
 }
 
-// dialAll returns a connection to all distributors, over which requests take turns: what
-// exporters do that balance by themselves.
+// dialAll returns a round-robin connection to all distributors, like an exporter with client-side load
+// balancing.
 func (c *fleet) dialAll() *grpc.ClientConn {
 	c.t.Helper()
 	r := manual.NewBuilderWithScheme("fleet")

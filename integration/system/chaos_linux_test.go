@@ -15,10 +15,10 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
-// TestChaos is TestFaults with faults of any kind and length, in any order, some of them
-// before the cluster has got over the last one, and some while the bucket fails too. With
-// CLEW_UPDATE, half of the processes are of the release before until half of the time is over.
-// CLEW_FAULT, a regular expression, chooses among the faults that are not the bucket's.
+// TestChaos is TestFaults with faults of random kind, length and order. Some begin before the cluster has
+// recovered from the previous one, and some while the bucket is failing too. With CLEW_UPDATE, half of the
+// processes run the previous release for the first half of the time. CLEW_FAULT, a regular expression,
+// selects among the faults other than those of the bucket.
 func TestChaos(t *testing.T) {
 	t.Parallel()
 	long, err := 10*time.Second, error(nil)
@@ -89,7 +89,7 @@ func TestChaos(t *testing.T) {
 	t.Logf("0 spans lost or doubled, 0 answers wrong in silence\n%s", &table)
 }
 
-// deck deals faults in a random order, and none twice before each was there.
+// deck deals faults in random order, and repeats none until all have been dealt.
 type deck struct{ all, left []fault }
 
 func (d *deck) deal(rng *rand.Rand) (f fault) {

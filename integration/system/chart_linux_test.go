@@ -11,8 +11,8 @@ import (
 	"github.com/clewtrace/clew/storage/backend/s3test"
 )
 
-// TestChart runs what the chart of deploy/helm/clew gives, as integration/chart has it in
-// testdata, and then what helm test runs.
+// TestChart runs the rendered manifests of deploy/helm/clew from integration/chart/testdata, and then the
+// pods of helm test.
 func TestChart(t *testing.T) {
 	harness.InOtherProcesses(t)
 	for _, name := range []string{"single", "cluster"} {
@@ -32,10 +32,10 @@ func TestChart(t *testing.T) {
 			if name == "single" {
 				return
 			}
-			// An ingester goes for good, as it knows of no Kubernetes that starts it again.
+			// The ingester leaves permanently, because it finds no Kubernetes that would restart it.
 			p := k.pod("ingester")
 			out, err := p.command(p.Containers[0].Lifecycle.PreStop.Exec.Command...).CombinedOutput()
-			if err != nil || !strings.Contains(string(out), "nobody needs this ingester any more") {
+			if err != nil || !strings.Contains(string(out), "this ingester is no longer needed") {
 				t.Errorf("%s does not leave: %v\n%s", p.name, err, out)
 			}
 			p.Stop(t, syscall.SIGTERM)

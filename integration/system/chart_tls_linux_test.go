@@ -48,7 +48,7 @@ func TestChartTLS(t *testing.T) {
 		p.write("/etc/hosts", hosts+k.pod("gateway").host.addr+" clew.example.com\n")
 		p.run(t)
 	}
-	// Kubernetes has no certificate, and trusts any.
+	// Kubernetes has no client certificate, and trusts any server certificate.
 	probe := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	for _, p := range k.pods {
 		url := fmt.Sprintf("https://%s:%d", p.host.addr, p.port("admin"))
@@ -112,7 +112,7 @@ func secretOf(t *testing.T, name string, data map[string]string) []byte {
 	return b
 }
 
-// signed makes the Secrets that cert-manager makes of Certificates, with one authority.
+// signed creates the Secrets that cert-manager would create for the Certificates, with one CA.
 func signed(t *testing.T, manifests []byte) (secrets [][]byte) {
 	t.Helper()
 	authority := certstest.New(t)

@@ -17,10 +17,9 @@ import (
 	"github.com/clewtrace/clew/integration/harness"
 )
 
-// offTime are the flags with which Go builds clew with a clock that is off by as many seconds
-// as are in the file CLEW_CLOCK, at any time. Go asks the kernel for the time, and nothing
-// stands between: the standard library has to be built with another time.Now, and everything
-// with it. That takes minutes.
+// offTime returns the build flags for a clew whose clock is offset by the number of seconds currently in
+// the file CLEW_CLOCK. Go gets the time directly from the kernel, so the standard library and everything
+// else must be rebuilt with a different time.Now. That takes minutes.
 var offTime = sync.OnceValues(func() ([]string, error) {
 	dir, err := harness.BinDir()
 	if err != nil {
@@ -75,7 +74,7 @@ var clewOffTime = sync.OnceValues(func() (string, error) {
 	return harness.Build("clew-off-time", flags...)
 })
 
-// clock is the file that says how far a clock is off, for processes that look at it.
+// clock is the file that holds a clock's offset, for the processes that read it.
 type clock string
 
 func newClock(t *testing.T) clock {
@@ -87,7 +86,7 @@ func newClock(t *testing.T) clock {
 	return c
 }
 
-// set has the clock jump, also that of a process that runs.
+// set changes the clock's offset, also for a running process.
 func (c clock) set(off time.Duration) error {
 	f, err := os.OpenFile(string(c), os.O_WRONLY, 0) // never shorter: processes have it in their memory
 	if err != nil {

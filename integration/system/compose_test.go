@@ -15,9 +15,8 @@ import (
 	"github.com/clewtrace/clew/storage/backend/s3test"
 )
 
-// TestCompose runs the two services of deploy/compose that are Clew as processes: with
-// their commands, their environment and their configuration, on a real S3 server. What
-// stands between them is left out.
+// TestCompose runs the two Clew services of deploy/compose as processes, with their commands, environment
+// and configuration, on a real S3 server. The services between them are left out.
 func TestCompose(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()

@@ -18,7 +18,7 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
-// missing is what the answer to a search of all spans says that it lacks.
+// missing returns what a search for all spans reports as missing.
 func (c *cluster) missing(t *testing.T) string {
 	t.Helper()
 	res, err := http.Get("http://" + c.host + ":3200/api/metrics/query?since=3h&q=" + url.QueryEscape("{} | count_over_time()"))
@@ -36,7 +36,8 @@ func (c *cluster) missing(t *testing.T) string {
 	return string(text)
 }
 
-// awaitMissing waits until answers lack what matches; "^$" is nothing.
+// awaitMissing waits until what results report as missing matches a pattern. "^$" means nothing is
+// missing.
 func (c *cluster) awaitMissing(t *testing.T, pattern string) {
 	t.Helper()
 	re := regexp.MustCompile(pattern)
@@ -70,9 +71,9 @@ func (c *cluster) end(t *testing.T, name string, s syscall.Signal, meanwhile fun
 	testwait.Until(t, name+" is started again", func() bool { return c.pid(t, name) != old })
 }
 
-// TestDepartures has ingesters go in a cluster with one replica, where nobody else has what
-// they had. One that leaves is not missing; one that loses its disk is, until it is given up.
-// The S3 server is killed too, and is back with its data.
+// TestDepartures removes ingesters from a cluster with one replica, where no other ingester has their
+// spans. An ingester that leaves is not reported as missing. One that loses its disk is, until it is given
+// up. The S3 server is killed too, and comes back with its data.
 func TestDepartures(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel() // it waits most of the time

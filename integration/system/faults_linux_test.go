@@ -22,21 +22,21 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
-// fault is something that happens to a cluster for a while, and is over when strike
-// returns.
+// fault is a temporary failure in a cluster. It has ended when strike returns.
 type fault struct {
 	name string
-	// quorum is whether two ingesters of three are there all the time, so that pushes and
-	// queries must go on.
+	// quorum is true if two of the three ingesters stay available, so that pushes and queries must keep
+	// working.
 	quorum bool
 	strike func(c *witness, rng *rand.Rand, long time.Duration)
-	// unnoticed is whether clients see nothing of it, if the cluster was well before.
+	// unnoticed is true if clients must not notice the fault, provided that the cluster was healthy
+	// before.
 	unnoticed bool
 }
 
 func one(rng *rand.Rand, of []*member) *member { return of[rng.IntN(len(of))] }
 
-// killed kills members, and starts them again when some time is over.
+// killed kills members, and restarts them after a delay.
 func killed(long time.Duration, all ...*member) {
 	for _, m := range all {
 		m.stop(syscall.SIGKILL)
@@ -44,7 +44,7 @@ func killed(long time.Duration, all ...*member) {
 	comeBack(long, all...)
 }
 
-// comeBack starts members that were stopped, when some time is over.
+// comeBack restarts stopped members after a delay.
 func comeBack(long time.Duration, all ...*member) {
 	time.Sleep(long)
 	var starts sync.WaitGroup
@@ -54,7 +54,7 @@ func comeBack(long time.Duration, all ...*member) {
 	starts.Wait()
 }
 
-// dice returns rng.IntN of a generator of its own, for many goroutines.
+// dice returns the IntN function of a new generator that is safe for concurrent use.
 func dice(rng *rand.Rand) func(n int) int {
 	var mu sync.Mutex
 	own := rand.New(rand.NewPCG(rng.Uint64(), 0))
@@ -65,7 +65,7 @@ func dice(rng *rand.Rand) func(n int) int {
 	}
 }
 
-// bucketFaults are those of the S3 server alone.
+// bucketFaults are the faults that affect only the S3 server.
 var bucketFaults = []fault{
 	{name: "S3 is away", quorum: true, strike: func(c *witness, _ *rand.Rand, long time.Duration) {
 		c.bucket.Down()
@@ -98,7 +98,7 @@ var bucketFaults = []fault{
 	{name: "S3 fails inside uploads in parts", quorum: true, strike: (*witness).partsFail},
 }
 
-// faults are those of processes, their disks and the network.
+// faults are the faults of processes, their disks and the network.
 var faults = []fault{
 	{name: "an ingester is killed", quorum: true, strike: func(c *witness, rng *rand.Rand, long time.Duration) {
 		killed(long, one(rng, c.of("ingester")))
@@ -230,8 +230,8 @@ var faults = []fault{
 	}},
 }
 
-// clocksJump is for a fleet whose clocks can. Most are right after it, and the others stay
-// wrong until the next one.
+// clocksJump is for a fleet with adjustable clocks. Most clocks are correct after the fault, and the
+// others stay wrong until the next one.
 var clocksJump = fault{name: "clocks jump by up to an hour", quorum: true, strike: func(c *witness, rng *rand.Rand, long time.Duration) {
 	for _, m := range c.members {
 		m.setClock([]time.Duration{0, 0, 0, c.clocks, -c.clocks, time.Duration(rng.Int64N(int64(c.clocks)))}[rng.IntN(6)])
@@ -239,7 +239,7 @@ var clocksJump = fault{name: "clocks jump by up to an hour", quorum: true, strik
 	time.Sleep(long)
 }}
 
-// faults are those that the fleet can have, beside those of its bucket.
+// faults returns the faults that apply to this fleet, other than bucket faults.
 func (c *fleet) faults() []fault {
 	all := slices.Concat(faults, mistakes)
 	if c.clocks > 0 {
@@ -248,9 +248,9 @@ func (c *fleet) faults() []fault {
 	return all
 }
 
-// TestFaults has a cluster of real processes go through faults, while spans are pushed
-// and queries asked without pause. No acknowledged span is lost, and an answer that
-// lacks one says that it is incomplete. CLEW_FAULT, a regular expression, chooses some.
+// TestFaults injects faults into a cluster of real processes under continuous pushes and queries. No
+// acknowledged span may be lost, and a result that lacks one must be marked incomplete. CLEW_FAULT, a
+// regular expression, selects faults.
 func TestFaults(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()
@@ -279,7 +279,7 @@ func TestFaults(t *testing.T) {
 	w.ends()
 }
 
-// goesThrough has a fault happen.
+// goesThrough injects a fault.
 func (w *witness) goesThrough(f fault, rng *rand.Rand, long time.Duration) {
 	w.t.Helper()
 	began, calm := time.Now(), w.calm()
@@ -300,7 +300,7 @@ func (w *witness) goesThrough(f fault, rng *rand.Rand, long time.Duration) {
 	}
 }
 
-// recovers waits until pushes and queries go on as if nothing had happened.
+// recovers waits until pushes and queries work normally again.
 func (w *witness) recovers() {
 	w.t.Helper()
 	const most = 2 * time.Minute
@@ -320,8 +320,7 @@ func (w *witness) recovers() {
 	}
 }
 
-// ends stops pushing, and compares everything that was ever acknowledged with what
-// there is.
+// ends stops pushing, and compares everything that was acknowledged with what is stored.
 func (w *witness) ends() {
 	w.t.Helper()
 	calm := w.calm()
@@ -339,8 +338,8 @@ func (w *witness) ends() {
 	for try := 1; ; try++ {
 		var lacking []string
 		open, wrongs, lacking = w.askFor(open)
-		// A process that got no processor for seconds is taken for dead, and answers say so.
-		// That is one more fault, after which they must be whole.
+		// A process that got no CPU for seconds is considered dead, and results say so. That counts as one
+		// more fault, after which results must be complete.
 		a := w.since()
 		for _, why := range a.whys {
 			w.t.Log(why)
@@ -366,8 +365,8 @@ func (w *witness) ends() {
 	}
 }
 
-// askFor asks all frontends for their share of some traces. It returns the answers that are
-// wrong and silent about it, those that are not whole, and the traces of the latter.
+// askFor divides some traces among all frontends and queries them. It returns the results that are wrong
+// without saying so, the incomplete results, and the traces of the latter.
 func (w *witness) askFor(traces []int) (open []int, wrongs, lacking []string) {
 	frontends := w.of("frontend")
 	var mu sync.Mutex

@@ -28,8 +28,8 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
-// fleet is a whole one, as it runs in production: each process on a host of its
-// own, and the bucket behind a proxy that makes it fail.
+// fleet is a whole cluster as in production: each process has its own host. The bucket is behind a proxy
+// that injects faults.
 type fleet struct {
 	t       *testing.T
 	bin     string // of members without their own
@@ -43,8 +43,8 @@ type fleet struct {
 	flags   []string      // with which its programs are built
 	small   *member       // an ingester with a disk of smallDisk bytes
 
-	// Processes that are restarted in turn become any of these releases, if there are some,
-	// except for one that stays with the oldest.
+	// In a rolling restart, processes switch to any of these releases, if there are any. One process stays
+	// on the oldest.
 	releases []string
 	behind   *member
 
@@ -56,7 +56,7 @@ const (
 	largeDisk = 4 << 30 // of which the test has what is used
 )
 
-// member is one process of a cluster, and those that follow it in its place.
+// member is one process of a cluster, across its restarts.
 type member struct {
 	fleet              *fleet
 	bin                string // of the next process
@@ -71,9 +71,9 @@ type member struct {
 	now *harness.Process // the last one that was started
 }
 
-// newFleet has three ingesters in three zones, and two of everything else. With
-// -artifacts the logs of its processes are kept. CLEW_CLOCKS, a time, has each host begin
-// with a clock of its own, up to so far off.
+// newFleet starts three ingesters in three zones, and two of every other component. With -artifacts, the
+// logs of the processes are kept. CLEW_CLOCKS, a duration, gives each host an initial clock offset of up
+// to that much.
 func newFleet(t *testing.T) *fleet {
 	t.Helper()
 	c := planFleet(t)
@@ -121,7 +121,7 @@ func planFleet(t *testing.T) *fleet {
 	return c
 }
 
-// begin starts all, and returns when they are ready.
+// begin starts all members, and returns when they are ready.
 func (c *fleet) begin() {
 	c.t.Helper()
 	var starts sync.WaitGroup
@@ -162,7 +162,7 @@ func (c *fleet) of(target string) (out []*member) {
 	return out
 }
 
-// awaitReady waits until members say that they are, without reservation.
+// awaitReady waits until members report ready, with no problem in the text.
 func (c *fleet) awaitReady(all ...*member) {
 	c.t.Helper()
 	for _, m := range all {
@@ -175,8 +175,8 @@ func (c *fleet) awaitReady(all ...*member) {
 	}
 }
 
-// restart restarts members as docs/cluster.md says, at the same time, and returns when they are
-// ready. What else they have to say of the cluster does not matter.
+// restart restarts members at the same time, as docs/cluster.md describes, and returns when they are
+// ready. It ignores other problems that they report.
 func (c *fleet) restart(all ...*member) {
 	c.t.Helper()
 	var restarts sync.WaitGroup
@@ -201,8 +201,7 @@ func (c *fleet) restart(all ...*member) {
 	}
 }
 
-// awaitNoneLost waits until all that was on a lost disk is in blocks, or in as many logs as
-// it should be.
+// awaitNoneLost waits until all spans of a lost disk are in blocks, or in enough WALs again.
 func (c *fleet) awaitNoneLost() {
 	c.t.Helper()
 	testwait.NoError(c.t, "no lost disk is needed any more", func() error {
@@ -217,10 +216,10 @@ func (c *fleet) awaitNoneLost() {
 	})
 }
 
-// client asks members, which may not answer.
+// client is the HTTP client for members, which may not respond.
 var client = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 10}}
 
-// waitsFor returns why the member is not ready; empty: it is.
+// waitsFor returns why the member is not ready, or "" if it is ready.
 func (m *member) waitsFor() string {
 	res, err := client.Get(m.url("/ready"))
 	if err != nil {
@@ -234,10 +233,10 @@ func (m *member) waitsFor() string {
 	return ""
 }
 
-// url is that of a path of Tempo's API, or of what operators look at.
+// url returns the URL of a path of Tempo's API or of the operational endpoints.
 func (m *member) url(path string) string { return "http://" + m.host.addr + ":3200" + path }
 
-// arguments are those of the process.
+// arguments returns the command line of the process.
 func (m *member) arguments() []string {
 	c := m.fleet
 	var join []string
@@ -251,7 +250,8 @@ func (m *member) arguments() []string {
 	return append(args, "--target", m.target, "--data-dir", m.dir,
 		"--set", "listen_host="+m.host.addr, "--set", "self_tracing.enabled=false",
 		"--set", "ring.enabled=true", "--set", "ring.name="+m.name, "--set", "ring.zone="+m.zone, "--set", "ring.join=["+strings.Join(join, ", ")+"]",
-		// Much is in blocks, and much is not; others soon build in place of who is away.
+		// These settings keep many spans in blocks and many live, and make followers take over from an
+		// unavailable builder soon.
 		"--set", "ingester.block.max_age=10s", "--set", "ingester.block.max_idle=5s", "--set", "ingester.log.segment_bytes=65536", "--set", "ingester.log.min_free_bytes=0",
 		"--set", "storage.s3.part_bytes=5MiB", "--set", "ingester.build_after=5s", "--set", "compactor.interval=5s")
 }
@@ -279,7 +279,7 @@ func (m *member) startWith(more ...string) {
 	m.now = p
 }
 
-// setClock has the clock of the host jump.
+// setClock changes the clock offset of the host.
 func (m *member) setClock(off time.Duration) {
 	if err := m.clock.set(off); err != nil {
 		m.fleet.t.Errorf("set the clock of %s: %v", m.name, err)
@@ -296,7 +296,7 @@ func (m *member) lastWords() string {
 	return strings.Join(lines[max(0, len(lines)-20):], "\n")
 }
 
-// signal is for the process that runs.
+// signal sends a signal to the running process.
 func (m *member) signal(s syscall.Signal) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -318,7 +318,7 @@ func (m *member) stop(s syscall.Signal) {
 	}
 }
 
-// wipe loses the disk.
+// wipe simulates the loss of the disk.
 func (m *member) wipe() {
 	entries, err := os.ReadDir(m.dir)
 	for _, e := range entries {

@@ -25,7 +25,7 @@ import (
 	"github.com/clewtrace/clew/integration/harness"
 )
 
-// imageOf is an image as an engine reads it from an archive.
+// imageOf is an image as a container engine reads it from an archive.
 type imageOf struct {
 	files  map[string][]byte // of the archive
 	used   map[string]bool
@@ -98,7 +98,7 @@ func openImage(t *testing.T, archive []byte) *imageOf {
 			t.Errorf("nothing refers to %s", name)
 		}
 	}
-	// Older engines of Docker read this file, and must find the same.
+	// Older Docker engines read this file, and must find the same image.
 	var docker []struct {
 		Config           string
 		Layers, RepoTags []string
@@ -128,7 +128,7 @@ func eachFile(t *testing.T, archive []byte, fn func(*tar.Header, []byte)) {
 	}
 }
 
-// unpack lays the image's files below a folder, with their owners.
+// unpack extracts the image's files into a folder, with their owners.
 func (im *imageOf) unpack(t *testing.T, root string) {
 	t.Helper()
 	if err := os.Chmod(root, 0o755); err != nil {
@@ -214,8 +214,8 @@ func checkRelease(t *testing.T, root string) {
 	}
 }
 
-// TestImage makes the container image twice, which must give the same bytes, and runs it
-// as an engine does: nothing but its files, its user, its environment, its entrypoint.
+// TestImage builds the container image twice and expects identical bytes. It then runs the image as a
+// container engine would, with only its files, user, environment and entrypoint.
 func TestImage(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()
@@ -276,7 +276,7 @@ func TestImage(t *testing.T) {
 	}
 }
 
-// checkFiles looks for what must be in the image, and that its user can write to /data alone.
+// checkFiles checks that the image has the required files, and that its user can write only to /data.
 func (im *imageOf) checkFiles(t *testing.T, root string) {
 	t.Helper()
 	err := filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {

@@ -17,8 +17,8 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 )
 
-// TestMakeRunOnS3 tries Clew out on a bucket as docs/storage.md says, ends it as the
-// terminal does, and finds its spans in the bucket when it is started again.
+// TestMakeRunOnS3 runs Clew on a bucket as docs/storage.md describes, stops it with Ctrl-C, and finds its
+// spans in the bucket after a restart.
 func TestMakeRunOnS3(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()
@@ -69,7 +69,7 @@ func TestMakeRunOnS3(t *testing.T) {
 	}
 }
 
-// objectsIn counts the lists and the blocks of the only tenant in a bucket of make run.
+// objectsIn counts the manifests and blocks of the only tenant in the bucket of make run.
 func objectsIn(t *testing.T, endpoint, bucket string) (lists, blocks int) {
 	t.Helper()
 	s := s3test.Server{Endpoint: endpoint, Bucket: bucket, AccessKey: "clew", SecretKey: "clew-secret", Region: "us-east-1"}

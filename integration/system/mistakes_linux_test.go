@@ -14,7 +14,7 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
-// mistakes are faults that operators make. Each is refused, or mended by the cluster itself.
+// mistakes are operator errors. The cluster either refuses each one or repairs it by itself.
 var mistakes = []fault{
 	{name: "a second process has an ingester's name", quorum: true, strike: (*witness).sameName},
 	{name: "a process without a ring starts on the bucket", quorum: true, strike: (*witness).withoutRing},
@@ -41,8 +41,8 @@ var mistakes = []fault{
 	}},
 }
 
-// sameName starts a process with the name of an ingester that is there, and stops it again. It
-// says what is wrong, and changes nothing.
+// sameName starts a process with the name of a running ingester, and stops it again. The process must
+// report the conflict and change nothing.
 func (w *witness) sameName(rng *rand.Rand, long time.Duration) {
 	m := one(rng, w.of("ingester"))
 	w.awaitReady(m) // else it would take the place of one that is gone
@@ -77,14 +77,14 @@ func (c *fleet) entriesOf(name string) (out []string) {
 	return out
 }
 
-// withoutRing starts a process alone on the bucket of the cluster. It refuses to start, or ends
-// as soon as it can read the bucket.
+// withoutRing starts a standalone process on the cluster's bucket. It must refuse to start, or exit as
+// soon as it can read the bucket.
 func (w *witness) withoutRing(*rand.Rand, time.Duration) {
 	cmd := w.network.host().command(w.bin, append(harness.OnS3(&w.bucket.Server), "--data-dir", w.t.TempDir(), "--set", "ingester.log.min_free_bytes=0")...)
-	w.wantRefusal("a process without a ring on the bucket of a cluster", cmd, "the bucket is that of a cluster")
+	w.wantRefusal("a process without a ring on the bucket of a cluster", cmd, "the bucket belongs to a cluster")
 }
 
-// withoutRoster deletes the list of ingesters from the bucket. They write it anew.
+// withoutRoster deletes the roster from the bucket. The ingesters recreate it.
 func (w *witness) withoutRoster(_ *rand.Rand, long time.Duration) {
 	ctx := w.t.Context()
 	if err := w.store.Delete(ctx, roster.Key); err != nil {

@@ -27,10 +27,11 @@ type host struct {
 	addr    string
 }
 
-// networks counts those of this process, from any number on: no two have the same addresses.
+// networks counts the networks of this process from an arbitrary start, so that no two have the same
+// addresses.
 var networks = rand.Uint32()
 
-// newNetwork makes one that is gone with the test. That takes root and nftables.
+// newNetwork creates a network that is removed when the test ends. It needs root and nftables.
 func newNetwork(t *testing.T) *network {
 	t.Helper()
 	lacks := ""
@@ -70,7 +71,7 @@ func (n *network) tool(lines []string, name string, args ...string) {
 	}
 }
 
-// host adds one.
+// host adds a host to the network.
 func (n *network) host() *host {
 	n.t.Helper()
 	n.hosts++
@@ -84,15 +85,15 @@ func (n *network) host() *host {
 	return h
 }
 
-// command is one that runs on the host, and ends with the test, however that ends.
+// command returns a command that runs on the host, and ends with the test in every case.
 func (h *host) command(bin string, args ...string) *exec.Cmd {
 	cmd := exec.Command("ip", append([]string{"netns", "exec", h.name, bin}, args...)...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	return cmd
 }
 
-// drops makes the host lose packets without a word, until it heals: those that match a
-// rule of nftables, such as "ip saddr 10.1.2.3", on their way in or out.
+// drops makes the host silently drop incoming or outgoing packets that match an nftables rule, such as "ip
+// saddr 10.1.2.3", until heals is called.
 func (h *host) drops(in, out string) {
 	h.network.t.Helper()
 	lines := []string{"table inet fault {"}
@@ -107,7 +108,7 @@ func (h *host) drops(in, out string) {
 // cut takes the host off the network.
 func (h *host) cut() { h.drops(`iif "eth0"`, `oif "eth0"`) }
 
-// deafTo makes the host hear nothing of others, which hear it.
+// deafTo drops the packets from other hosts to this one, but not those in the other direction.
 func (h *host) deafTo(others ...*host) {
 	var addrs []string
 	for _, o := range others {
@@ -116,7 +117,7 @@ func (h *host) deafTo(others ...*host) {
 	h.drops("ip saddr { "+strings.Join(addrs, ", ")+" }", "")
 }
 
-// heals ends what drops began.
+// heals removes the rules that drops added.
 func (h *host) heals() {
 	h.network.tool([]string{"delete table inet fault"}, "ip", "netns", "exec", h.name, "nft", "-f", "-")
 }

@@ -20,7 +20,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend/s3test"
 )
 
-// node is a cluster of Kubernetes of one node, on which pods really run.
+// node is a single-node Kubernetes cluster that runs real pods.
 type node struct {
 	*testing.T
 	host *host
@@ -28,7 +28,7 @@ type node struct {
 	path string // of the programs
 }
 
-// startNode starts one, with an image that is clew:1.2.3-test to it.
+// startNode starts a node that has the image as clew:1.2.3-test.
 func startNode(t *testing.T, h *host, image string) *node {
 	t.Helper()
 	cache := cmp.Or(os.Getenv("XDG_CACHE_HOME"), filepath.Join(os.Getenv("HOME"), ".cache"))
@@ -37,7 +37,7 @@ func startNode(t *testing.T, h *host, image string) *node {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Not by ip netns exec, which hides the control groups.
+	// This avoids ip netns exec, which hides the cgroups.
 	cmd := exec.Command("nsenter", "--net=/run/netns/"+h.name, "unshare", "--mount", "--uts", "--ipc", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", script, n.dir, h.addr)
 	cmd.Env = append(os.Environ(), "PATH="+n.path)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -75,7 +75,7 @@ func startNode(t *testing.T, h *host, image string) *node {
 	return n
 }
 
-// command is one with the node's programs, and with all rights in the cluster.
+// command returns a command that uses the node's programs, with full access to the cluster.
 func (n *node) command(name string, args ...string) *exec.Cmd {
 	return n.host.command("env", append([]string{"PATH=" + n.path, "KUBECONFIG=" + filepath.Join(n.dir, "kubeconfig"), "HOME=" + n.dir, name}, args...)...)
 }
@@ -90,7 +90,7 @@ func (n *node) run(name string, args ...string) string {
 	return string(out)
 }
 
-// pods is what went wrong with them.
+// pods describes what went wrong with the pods.
 func (n *node) pods() string {
 	out, _ := n.command("sh", "-c", "kubectl get pods -A -o wide; kubectl get events -A | grep Warning | tail -n 20; tail -n 3 "+n.dir+"/pods/*/clew/*.log").CombinedOutput()
 	return string(out)
@@ -107,7 +107,7 @@ func (n *node) tidy() {
 	}
 }
 
-// pauseImage makes the image of what holds the namespaces of a pod: a program that waits.
+// pauseImage builds the pause image, whose program waits and holds a pod's namespaces.
 func pauseImage(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -158,7 +158,7 @@ func pauseImage(t *testing.T) string {
 	return archive
 }
 
-// disks gives the cluster some that pods may claim.
+// disks adds volumes that pods can claim.
 func (n *node) disks(count int) {
 	n.Helper()
 	var all strings.Builder
@@ -185,10 +185,9 @@ spec:
 	n.run("kubectl", "apply", "-f", file)
 }
 
-// TestNode installs the image and the chart on a real cluster of one node, as
-// docs/kubernetes.md says, in a namespace with the restricted Pod Security Standard. Then it
-// upgrades them under load, takes an ingester away, goes back, uninstalls, and has all of it in
-// one pod.
+// TestNode installs the image and the chart on a real single-node cluster as docs/kubernetes.md describes,
+// in a namespace with the restricted Pod Security Standard. It then upgrades under load, removes an
+// ingester, rolls back, uninstalls, and runs everything in one pod.
 func TestNode(t *testing.T) {
 	if os.Getenv("CLEW_NODE") == "" {
 		t.Skip("CLEW_NODE runs a node of Kubernetes, with what integration/kubernetes.sh node installs")
@@ -256,7 +255,7 @@ distributor: {replicas: 2}
 	n.run("helm", "rollback", "clew", "1", "-n", "observability", "--wait", "--timeout", "10m")
 	check()
 
-	// Other disks need other StatefulSets, which take over the pods.
+	// Changing the disks requires new StatefulSets, which adopt the pods.
 	n.run("kubectl", "-n", "observability", "delete", "statefulset", "-l", "app.kubernetes.io/component=ingester", "--cascade=orphan")
 	chart("upgrade", "--set", "ingester.persistence.size=60Gi")
 	check()

@@ -50,10 +50,10 @@ func hastyRules(t *testing.T) string {
 	return file
 }
 
-// query is one of a panel.
+// query is a query of a dashboard panel.
 type query struct{ panel, expr string }
 
-// panelQueries are those of all dashboards, for a namespace and all tenants.
+// panelQueries returns the queries of all dashboards, for a namespace and all tenants.
 func panelQueries(t *testing.T, namespace string) (out []query) {
 	t.Helper()
 	files, err := filepath.Glob(harness.Dashboards)
@@ -81,7 +81,7 @@ func panelQueries(t *testing.T, namespace string) (out []query) {
 			}
 		}
 	}
-	// KEDA asks two more, as the chart has it.
+	// The chart has two more queries, for KEDA.
 	chart, err := os.ReadFile("../chart/testdata/observed.yaml")
 	if err != nil {
 		t.Fatal(err)
@@ -91,13 +91,13 @@ func panelQueries(t *testing.T, namespace string) (out []query) {
 		t.Fatalf("%d queries of KEDA", len(triggers))
 	}
 	for _, m := range triggers {
-		// Without what stands in for no data.
+		// Remove the fallback value for missing data.
 		out = append(out, query{"KEDA", strings.NewReplacer("[2m]", "[10s]", `"observability"`, fmt.Sprintf("%q", namespace), " > 0 or vector(0)", "").Replace(m[1])})
 	}
 	return out
 }
 
-// observed are three processes that form a cluster, with all that there can be metrics of.
+// observed is a cluster of three processes, with every feature that has metrics enabled.
 type observed struct {
 	t       *testing.T
 	all     []*harness.Process
@@ -149,7 +149,7 @@ func startObserved(t *testing.T, settings ...string) *observed {
 	return o
 }
 
-// watched has a Prometheus look at them.
+// watched starts a Prometheus that scrapes the processes.
 func (o *observed) watched(by *harness.Prometheus) *harness.Prometheus {
 	o.t.Helper()
 	var addresses []string
@@ -169,8 +169,8 @@ func (o *observed) load(ctx context.Context, args ...string) {
 	o.t.Cleanup(func() { cmd.Wait() })
 }
 
-// push sends spans of a tenant, again if they are refused: on a busy machine there may be no
-// quorum in time.
+// push sends spans for a tenant, and retries refusals, because a busy machine may not reach a quorum in
+// time.
 func (o *observed) push(tenant string, r *collectortrace.ExportTraceServiceRequest) {
 	o.t.Helper()
 	ctx := metadata.AppendToOutgoingContext(o.t.Context(), "x-scope-orgid", tenant)
@@ -180,8 +180,8 @@ func (o *observed) push(tenant string, r *collectortrace.ExportTraceServiceReque
 	})
 }
 
-// blocksUntil makes small blocks, of which compactors merge 16 at a time. It gives up after
-// thousands of them, not after a time: on a busy machine each takes seconds.
+// blocksUntil writes small blocks, which compactors merge 16 at a time. It gives up after thousands of
+// blocks instead of after a timeout, because each can take seconds on a busy machine.
 func (o *observed) blocksUntil(what string, done func() bool) {
 	o.t.Helper()
 	tr := harness.NewTraffic()
@@ -202,7 +202,7 @@ func (o *observed) blocksUntil(what string, done func() bool) {
 // noID has a span that is refused.
 var noID = &collectortrace.ExportTraceServiceRequest{ResourceSpans: []*tracepb.ResourceSpans{{ScopeSpans: []*tracepb.ScopeSpans{{Spans: []*tracepb.Span{{Name: "no ID"}}}}}}}
 
-// mistakes are requests that count where something is wrong with them.
+// mistakes sends invalid requests that increase the error counters.
 func (o *observed) mistakes() {
 	t, p := o.t, o.all[0]
 	t.Helper()
@@ -248,7 +248,7 @@ func (o *observed) mistakes() {
 	}
 }
 
-// look asks what people ask, and sends a span that is refused.
+// look sends typical queries, and a span that is refused.
 func (o *observed) look(ctx context.Context) {
 	for ctx.Err() == nil {
 		_, _ = o.all[0].Export(metadata.AppendToOutgoingContext(ctx, "x-scope-orgid", "acme"), noID)
@@ -262,7 +262,7 @@ func (o *observed) look(ctx context.Context) {
 	}
 }
 
-// ask makes a request for a tenant, whatever comes of it.
+// ask sends a request for a tenant, and ignores the result.
 func ask(ctx context.Context, address, tenant string) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address, nil)
 	if err != nil {
@@ -276,9 +276,9 @@ func ask(ctx context.Context, address, tenant string) {
 	}
 }
 
-// TestObserved has a real Prometheus look at real processes under load, and then in
-// trouble: every query of every dashboard returns data, examples lead to traces, and there
-// is no alert that no fault makes fire.
+// TestObserved scrapes real processes with a real Prometheus, first under load and then with faults. Every
+// dashboard query must return data, exemplars must lead to traces, and every alert must fire for some
+// fault.
 func TestObserved(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()
@@ -311,7 +311,7 @@ func TestObserved(t *testing.T) {
 	}
 }
 
-// clusterInTrouble has the store fail, and ingesters hang and die.
+// clusterInTrouble makes the store fail, and makes ingesters hang and die.
 func clusterInTrouble(t *testing.T, all *harness.Prometheus) {
 	began := time.Now()
 	step := func(what string) { t.Logf("%5.1f s: %s", time.Since(began).Seconds(), what) }
@@ -321,7 +321,7 @@ func clusterInTrouble(t *testing.T, all *harness.Prometheus) {
 	defer cancel()
 	open := panelQueries(t, p.Namespace)
 	total := len(open)
-	// again asks the queries that have had no data yet.
+	// again repeats the queries that have returned no data yet.
 	again := func() {
 		t.Helper()
 		var left []query
@@ -340,7 +340,7 @@ func clusterInTrouble(t *testing.T, all *harness.Prometheus) {
 	o.load(ctx, "--rate", "1000")
 	go o.look(ctx)
 	o.mistakes()
-	// Of a minute that is over, for remote write.
+	// These spans are in a minute that has ended, for remote write.
 	o.push("acme", checkouts(0, 1, time.Now().Add(-2*time.Minute)))
 	other := harness.NewTraffic() // a trace each of tenants that nobody asks for yet
 	for _, tenant := range []string{"slow", "lost"} {
@@ -362,7 +362,7 @@ func clusterInTrouble(t *testing.T, all *harness.Prometheus) {
 
 	p.Await(t, "ClewSpansDiscarded", "ClewCopiesDropped", "ClewGatewayFilesStale", "ClewRemoteWriteBehind", "ClewRemoteWriteRefused", "ClewRulesFailing", "ClewAlertsNotSent")
 
-	// Two of three ingesters stand still, again and again: spans wait for a quorum.
+	// Two of three ingesters are paused repeatedly, so that spans wait for a quorum.
 	b, c := o.all[1], o.all[2]
 	for n := 0; !p.Fired(t, "ClewWritesSlow"); n++ {
 		if n >= 40 { // each takes three seconds or more
@@ -377,12 +377,12 @@ func clusterInTrouble(t *testing.T, all *harness.Prometheus) {
 	}
 	step("ingesters stand still")
 
-	// Its list of blocks is known then, and none of them was read: there are no spans of 1970.
+	// This loads the manifest without reading any block, because there are no spans from 1970.
 	ask(ctx, o.all[0].Tempo+"/api/search?q=%7B%7D&start=1&end=2", "slow")
 
-	// For one tenant the store takes twelve seconds until it fails, again and again: queries are
-	// slow from ten on, whenever they begin, and the next ones ask the store too. Of the others
-	// nobody can read blocks, so merges fail, and so do queries for a trace that is nowhere else.
+	// For one tenant, every store request fails after twelve seconds. Queries count as slow from ten
+	// seconds, whenever they begin, and later ones reach the store too. The blocks of the other tenants
+	// cannot be read, so merges fail, and so do lookups of traces that are only in those blocks.
 	o.store.Hook(func(op, key string) s3test.Fault {
 		switch {
 		case op == "get" && strings.HasPrefix(key, "slow/"):
@@ -422,7 +422,7 @@ func clusterInTrouble(t *testing.T, all *harness.Prometheus) {
 	testwait.Until(t, "ClewQueriesSlow has fired", func() bool { return p.Fired(t, "ClewQueriesSlow") })
 	quick()
 
-	// Without the store logs fill up, until spans are refused.
+	// Without the store, the WALs fill up until pushes are refused.
 	o.store.Down()
 	o.load(ctx, "--replay", "--spans", "400000", "--ahead-mib", "32")
 	p.Await(t, "ClewStoreFailing", "ClewBlocksNotStored", "ClewLogNearlyFull", "ClewWritesRefused", "ClewNoWrites", "ClewWritesFailing", "ClewAnswersIncomplete")
@@ -436,8 +436,8 @@ func clusterInTrouble(t *testing.T, all *harness.Prometheus) {
 	}
 }
 
-// TestCalm has the alerts as they are watch a cluster under load that nothing is wrong
-// with, for CLEW_CALM_TIME: none fires.
+// TestCalm runs the unmodified alerts against a healthy cluster under load for CLEW_CALM_TIME. None may
+// fire.
 func TestCalm(t *testing.T) {
 	calm, err := time.ParseDuration(os.Getenv("CLEW_CALM_TIME"))
 	if err != nil {
@@ -463,7 +463,7 @@ func TestCalm(t *testing.T) {
 	}
 }
 
-// exemplar follows one from a metric to the trace.
+// exemplar follows an exemplar from a metric to its trace.
 func (o *observed) exemplar(p *harness.Prometheus) {
 	t := o.t
 	t.Helper()

@@ -22,7 +22,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceqltest"
 )
 
-// question is a GET.
+// question is a GET request.
 type question struct {
 	jaeger bool // of Jaeger's API, not of Tempo's
 	path   string
@@ -32,7 +32,7 @@ type question struct {
 
 func (q *question) String() string { return q.path + "?" + q.v.Encode() }
 
-// randomQuestions are for a set of traceqltest, of all kinds that the APIs have.
+// randomQuestions returns requests of every kind that the APIs support, for a traceqltest data set.
 func randomQuestions(rng *rand.Rand) (list []question) {
 	pick := func(of ...string) string { return of[rng.IntN(len(of))] }
 	ask := func(path string, v url.Values) { list = append(list, question{path: path, v: v}) }
@@ -67,7 +67,7 @@ func randomQuestions(rng *rand.Rand) (list []question) {
 		values, names := traceqltest.RandomTags(rng)
 		v := url.Values{}
 		if values.Filter != nil {
-			// Without a query, names are those of whole blocks, whatever the time.
+			// Without a query, names come from whole blocks, regardless of the time range.
 			v.Set("q", values.Filter.String())
 			between(v, values.Start, values.End)
 		}
@@ -115,7 +115,7 @@ func randomQuestions(rng *rand.Rand) (list []question) {
 	return append(list, question{path: "/api/services", jaeger: true}, question{path: "/api/services/" + pick("s1", "s2") + "/operations", jaeger: true})
 }
 
-// reply is an answer, and what continues it.
+// reply is a response and its continuation.
 type reply struct {
 	code       int
 	body, next string
@@ -141,7 +141,7 @@ func (q *question) request(base, tenant string) (*http.Request, error) {
 	return req, err
 }
 
-// answer is that of the truth.
+// answer returns the expected response, computed by truth.
 func (o *truth) answer(q *question, tenant string) (*reply, error) {
 	req, err := q.request("http://truth", tenant)
 	if err != nil {
@@ -155,19 +155,18 @@ func (o *truth) answer(q *question, tenant string) (*reply, error) {
 	return replyOf(w.Result())
 }
 
-// efforts are all the timings and counters that bodies have: what was read for an answer.
-// It depends on where spans lie, and on how many work on a query. In headers they are
-// Clew-Coverage and Clew-Reads.
+// efforts matches the timings and read counters in response bodies. They depend on where the spans are
+// stored, and on how many queriers work on a query. The corresponding headers are Clew-Coverage and
+// Clew-Reads.
 var efforts = []string{"inspectedTraces", "inspectedBytes", "inspectedSpans", "totalBlocks", "totalJobs", "completedJobs", "totalBlockBytes"}
 
 var effort = regexp.MustCompile(`"(` + strings.Join(efforts, "|") + `)":("\d+"|\d+),?`)
 
-// found is what an answer says of the spans.
+// found is the part of a response that describes the spans.
 func (r *reply) found() string { return effort.ReplaceAllString(r.body, "") }
 
-// same tells whether an answer is that of the truth. Numbers may differ in the last
-// digits. Neither which spans are examples is judged, nor in which words it says that there
-// is more.
+// same reports whether a response equals the expected one. Numbers may differ in their last digits. It
+// ignores which spans are exemplars, and the wording that says that there are more results.
 func (r *reply) same(truth *reply) bool {
 	if r.code != truth.code || r.next == "" && truth.next != "" {
 		return false
@@ -183,7 +182,7 @@ func (r *reply) same(truth *reply) bool {
 	return errA == nil && errB == nil && alike(a, b)
 }
 
-// sameTrace compares traces in protobuf, which has several forms for the same.
+// sameTrace compares traces in protobuf, which can encode the same trace in several ways.
 func sameTrace(a, b string) bool {
 	var json [2][]byte
 	for i, body := range []string{a, b} {

@@ -18,12 +18,11 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
-// TestClusterOracle puts random spans into a cluster and into a single process, and asks
-// both the same: while the spans are live, when some are in blocks, when all are, and when
-// those are merged. But for timings and counters the answers are the same to the last byte,
-// and they are those of an evaluator that loops over plain spans.
+// TestClusterOracle sends random spans to a cluster and to a single process, and runs the same queries on
+// both: while the spans are live, when some are in blocks, when all are, and after compaction. Except for
+// timings and counters, the responses must be identical, and must match a brute-force evaluator.
 //
-// CLEW_CLUSTER_ROUNDS is how many sets of spans there are, each of a tenant of its own.
+// CLEW_CLUSTER_ROUNDS is the number of data sets. Each has its own tenant.
 func TestClusterOracle(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()
@@ -34,7 +33,7 @@ func TestClusterOracle(t *testing.T) {
 			t.Fatalf("CLEW_CLUSTER_ROUNDS: %v", err)
 		}
 	}
-	// Spans are recent, and lie in the same way to the steps of metrics whenever this runs.
+	// The spans are recent, and have the same alignment to metrics steps in every run.
 	traceqltest.Now = uint64(time.Now().Add(-10*time.Minute).Truncate(time.Minute).UnixNano()) + 5e9
 	settings := []string{"multitenancy=true", "self_tracing.enabled=false", "compactor.interval=1s", "ingester.block.max_idle=1h", "ingester.block.max_age=1h",
 		"querier.names_lookback=1000h"} // traces pause for days, and names that are older are listed only while they are live
@@ -74,7 +73,7 @@ func TestClusterOracle(t *testing.T) {
 	}
 }
 
-// system is a process or a cluster, by the addresses that have each API.
+// system is a process or a cluster, given by the address of each API.
 type system struct {
 	name                                       string
 	otlp, tempo, jaeger, ingesters, compactors []string
@@ -92,7 +91,7 @@ type dataSet struct {
 	found     int // those that say something of the spans
 }
 
-// compareSystems takes sets through the places where spans lie.
+// compareSystems moves the data sets through every storage stage, and compares the systems at each.
 func compareSystems(t *testing.T, pair [2]*system, sets []*dataSet) {
 	each := func(do func(*dataSet)) {
 		var all sync.WaitGroup
@@ -127,7 +126,7 @@ func compareSystems(t *testing.T, pair [2]*system, sets []*dataSet) {
 	check("merged")
 }
 
-// push makes the next n pushes; when all were made, it makes any of them again.
+// push sends the next n pushes. After the last one, it repeats random earlier ones.
 func (s *dataSet) push(t *testing.T, pair [2]*system, n int) {
 	for range n {
 		b := s.pushes[s.rng.IntN(len(s.pushes))]
@@ -158,7 +157,7 @@ func flush(t *testing.T, systems ...*system) {
 	}
 }
 
-// merged tells whether each tenant has a block that was merged, in both.
+// merged reports whether each tenant has a merged block in both systems.
 func merged(t *testing.T, pair [2]*system, sets []*dataSet) bool {
 	t.Helper()
 	for _, sys := range pair {
@@ -219,7 +218,7 @@ func (s *dataSet) check(t *testing.T, pair [2]*system, where string) {
 	}
 }
 
-// ask returns a whole answer. One that lacks something says so, and is asked for again.
+// ask returns a complete response. It retries responses that are marked incomplete.
 func (s *dataSet) ask(t *testing.T, sys *system, q *question) *reply {
 	bases := sys.tempo
 	if q.jaeger {

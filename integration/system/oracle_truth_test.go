@@ -24,8 +24,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// truth answers by looping over plain spans. Behind the same APIs as the engine, its
-// answers can be compared with those of a process.
+// truth is a brute-force evaluator over plain spans. It is served by the same APIs as the engine, so that
+// its responses can be compared with those of a process.
 type truth struct {
 	data          *traceqltest.Data
 	traces        []*trace.Trace
@@ -92,7 +92,7 @@ func (o *truth) Traces(ctx context.Context, who tenant.ID, ids []trace.ID, withi
 	return list, c, nil
 }
 
-// Search is that of Jaeger's API.
+// Search implements the search of Jaeger's API.
 func (o *truth) Search(ctx context.Context, who tenant.ID, q *storage.Query, limit int) (list []storage.Summary, c storage.Completeness, err error) {
 	all, err := traceql.Parse("{}")
 	if err != nil {
@@ -156,7 +156,7 @@ func (s placed) service() string {
 	return "unknown-service"
 }
 
-// matches is what storage.Query says.
+// matches implements the contract of storage.Query.
 func (s placed) matches(q *storage.Query) bool {
 	start, lasts := uint64(s.StartTimestamp()), time.Duration(s.EndTimestamp()-s.StartTimestamp())
 	return start >= q.Start && (q.End == 0 || start < q.End) &&
@@ -165,7 +165,7 @@ func (s placed) matches(q *storage.Query) bool {
 		!slices.ContainsFunc(q.Tags, func(t storage.Tag) bool { return !s.has(t) })
 }
 
-// has is what storage.Tag says.
+// has implements the contract of storage.Tag.
 func (s placed) has(t storage.Tag) bool {
 	lists := []pcommon.Map{s.Attributes(), s.resource, s.scope.Attributes()}
 	for _, e := range s.Events().All() {
@@ -193,8 +193,8 @@ func (s placed) has(t storage.Tag) bool {
 	return false
 }
 
-// plainText tells whether text is that of a value, or of an element of a list. Maps and bytes
-// have none here.
+// plainText reports whether text is the string form of a value, or of an element of a list. Maps and bytes
+// have no string form here.
 func plainText(v pcommon.Value, text string) bool {
 	switch v.Type() {
 	case pcommon.ValueTypeStr, pcommon.ValueTypeBool, pcommon.ValueTypeInt:

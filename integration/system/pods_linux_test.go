@@ -20,9 +20,9 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
-// kube runs the pods of rendered manifests as processes of this machine. Each has an
-// address of its own, and a root folder in which there is nothing but the program and
-// what its volumes hold; only these can be written, and it is no root user.
+// kube runs the pods of rendered manifests as local processes. Each has its own address, and a root folder
+// that holds only the program and its volumes. Only the volumes are writable, and the process does not run
+// as root.
 type kube struct {
 	t       *testing.T
 	network *network
@@ -31,7 +31,8 @@ type kube struct {
 	pods    []*pod
 }
 
-// object is what is read of a manifest. JSON finds these names in any case.
+// object holds the fields that are read from a Kubernetes manifest. JSON matches their names
+// case-insensitively.
 type object struct {
 	Kind     string
 	Metadata struct {
@@ -92,7 +93,7 @@ type container struct {
 	}
 }
 
-// pod is one that runs.
+// pod is a running pod.
 type pod struct {
 	*podSpec
 	kube   *kube
@@ -194,7 +195,7 @@ func (k *kube) add(name string, labels map[string]string, spec *podSpec) *pod {
 	return p
 }
 
-// volume is what a volume holds, or that it is an empty disk.
+// volume returns the contents of a volume, or reports that it is an empty disk.
 func (k *kube) volume(spec *podSpec, name string) (files map[string]string, writable bool) {
 	for _, v := range spec.Volumes {
 		switch {
@@ -235,8 +236,8 @@ func (p *pod) write(path, text string) {
 	}
 }
 
-// hosts names the addresses behind each service, as the DNS of a cluster does. One with an
-// address of its own gets the first pod.
+// hosts lists the addresses behind each service, as cluster DNS does. A service with its own address
+// resolves to its first pod.
 func (k *kube) hosts() string {
 	var b strings.Builder
 	b.WriteString("127.0.0.1 localhost\n")
@@ -288,7 +289,7 @@ func (p *pod) port(name string) int {
 	return 0
 }
 
-// command is one that runs in the pod.
+// command returns a command that runs in the pod.
 func (p *pod) command(args ...string) *exec.Cmd {
 	id := fmt.Sprintf("--userspec=+%d:+%d", p.SecurityContext.RunAsUser, p.SecurityContext.RunAsGroup)
 	cmd := p.host.command("chroot", append([]string{id, "--groups=", p.root}, args...)...)
@@ -368,7 +369,7 @@ func (k *kube) test() {
 	}
 }
 
-// pod returns the first of a component.
+// pod returns the first pod of a component.
 func (k *kube) pod(component string) *pod {
 	for _, p := range k.pods {
 		if p.labels["app.kubernetes.io/component"] == component {

@@ -15,15 +15,15 @@ import (
 	"github.com/clewtrace/clew/integration/harness"
 )
 
-// disk is a file system of its own in a file. Without power it forgets what was not synced,
-// which a process that is killed does not show: the kernel still writes it.
+// disk is a file system in a file. On power loss it discards unsynced writes. Killing a process cannot
+// test that, because the kernel still writes them.
 type disk struct {
 	t          *testing.T
 	image, dir string
 }
 
-// newDisk makes one of so many bytes. That takes root. Where loop devices cannot be had, its
-// power never fails.
+// newDisk creates a disk of the given size. It needs root. If loop devices are unavailable, the disk never
+// loses power.
 func newDisk(t *testing.T, size int64) *disk {
 	t.Helper()
 	d := &disk{t: t, image: filepath.Join(t.TempDir(), "image"), dir: t.TempDir()}
@@ -81,8 +81,8 @@ func (d *disk) cut() {
 	}
 }
 
-// restore gives the power back, when nobody uses the disk. Processes on other hosts keep the
-// old file system for as long as they live, so the new one has a copy of what was written.
+// restore turns the power back on. The disk must not be in use. Processes on other hosts keep the old file
+// system while they run, so the new one is a copy of what was written.
 func (d *disk) restore() {
 	d.t.Helper()
 	if d.image == "" {
@@ -100,7 +100,7 @@ func (d *disk) restore() {
 	}
 }
 
-// TestPower has a disk forget what was not synced, and nothing else.
+// TestPower checks that a disk loses unsynced writes, and nothing else.
 func TestPower(t *testing.T) {
 	d := newDisk(t, smallDisk)
 	if d.image == "" {

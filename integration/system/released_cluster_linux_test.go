@@ -17,9 +17,9 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
-// TestReleasedCluster updates a cluster of the released program one process after the other, and takes it back,
-// while spans are pushed and asked for. Where queriers and ingesters are of different releases, answers about a
-// shop's traffic are those of one process of the queriers' release.
+// TestReleasedCluster does a rolling upgrade of a cluster from the released program, and a rollback, under
+// pushes and queries. While queriers and ingesters run different releases, results for the shop's traffic
+// must equal those of a single process of the queriers' release.
 func TestReleasedCluster(t *testing.T) {
 	old, present := bothReleases(t)
 	c := planFleet(t)
@@ -53,8 +53,8 @@ type rollingUpdate struct {
 // shopWindow is how long each traffic is.
 const shopWindow = 10 * time.Minute
 
-// roll restarts members with a program, one after the other. Some requests may be refused, as the released one stops
-// without a delay, and says that it is ready before others know of it.
+// roll restarts members with a program, one at a time. Some requests may be refused, because the released
+// program stops without a delay, and reports ready before other members know of it.
 func (r *rollingUpdate) roll(bin string, members ...*member) {
 	r.t.Helper()
 	for _, m := range members {
@@ -65,8 +65,8 @@ func (r *rollingUpdate) roll(bin string, members ...*member) {
 	r.recovers()
 }
 
-// compare gives the same spans to the cluster and to one process of a program, and asks both: while the spans are
-// live, and while they move into blocks. A part of them is pushed a second time.
+// compare sends the same spans to the cluster and to a single process of a program, and queries both while
+// the spans are live and while they move into blocks. Some spans are pushed twice.
 func (r *rollingUpdate) compare(bin string) {
 	t := r.t
 	t.Helper()
@@ -107,7 +107,7 @@ func (r *rollingUpdate) compare(bin string) {
 	}
 }
 
-// shopQuestions have ingesters do all that queriers can ask of them.
+// shopQuestions returns queries that cover every request that queriers can send to ingesters.
 func shopQuestions(from, to time.Time) (paths []string) {
 	ask := func(path, q string, more ...string) {
 		v := url.Values{"q": {q}, "start": {fmt.Sprint(from.Unix())}, "end": {fmt.Sprint(to.Unix())}}
@@ -129,7 +129,7 @@ func shopQuestions(from, to time.Time) (paths []string) {
 	return append(paths, fmt.Sprintf("/api/dependencies?links=graph&endTs=%d&lookback=%d", to.UnixMilli(), to.Sub(from).Milliseconds()))
 }
 
-// wholeAnswer returns one that lacks nothing, without what it took.
+// wholeAnswer returns a complete response, without its timings and counters.
 func (r *rollingUpdate) wholeAnswer(url string) string {
 	r.t.Helper()
 	var body []byte

@@ -22,7 +22,7 @@ var releasedCommit = func() string {
 	return "f494173"
 }()
 
-// errNoHistory is why there is no released program to test with.
+// errNoHistory means that the released program cannot be built, because the git history is missing.
 var errNoHistory = fmt.Errorf("git does not have %s here", releasedCommit)
 
 // released builds the program of that release from the history.
@@ -71,9 +71,9 @@ func bothReleases(t *testing.T) (old, present string) {
 	return old, present
 }
 
-// TestReleased updates a released program, goes back to it, and updates again, on one data
-// directory. Each finds whole what the others have stored, in blocks and in the log, and merges
-// their blocks.
+// TestReleased upgrades from a released program, rolls back, and upgrades again, on one data directory.
+// Each version must find everything that the others stored in blocks and in the WAL, and must merge their
+// blocks.
 func TestReleased(t *testing.T) {
 	old, present := bothReleases(t)
 	dir, tr, pushed := t.TempDir(), harness.NewTraffic(), 0

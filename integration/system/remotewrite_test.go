@@ -30,10 +30,11 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// spansPerCheckout are those of a trace of checkouts: web calls shop, which asks a database.
+// spansPerCheckout is the number of spans in a checkout trace: web calls shop, which queries a database.
 const spansPerCheckout = 3
 
-// checkouts returns n traces from a number on, which start within a second. The number decides all else.
+// checkouts returns n consecutively numbered traces that start within a second. A trace's number
+// determines its contents.
 func checkouts(first, n int, start time.Time) *collectortrace.ExportTraceServiceRequest {
 	text := func(k, v string) []*commonpb.KeyValue {
 		return []*commonpb.KeyValue{{Key: k, Value: &commonpb.AnyValue{Value: &commonpb.AnyValue_StringValue{StringValue: v}}}}
@@ -63,8 +64,8 @@ func checkouts(first, n int, start time.Time) *collectortrace.ExportTraceService
 	}}
 }
 
-// troubledDuties are the flags for a receiver that refuses samples and one that is away, a rule that fails,
-// and an Alertmanager that is away.
+// troubledDuties returns the flags for a receiver that rejects samples, an unavailable receiver, a failing
+// rule and an unavailable Alertmanager.
 func troubledDuties(t *testing.T) []string {
 	answering := func(status int) string {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
@@ -80,7 +81,7 @@ func troubledDuties(t *testing.T) []string {
 	return append(harness.RemoteWriteTo(t, targets, 5*time.Second), "--set", "ruler.path="+rules, "--set", "ruler.alertmanager.urls=["+away+"]")
 }
 
-// checkExemplars wants some at a selector, each a span of its series and its bucket.
+// checkExemplars checks that a selector has exemplars, and that each is a span of its series and bucket.
 func checkExemplars(t *testing.T, prometheus *harness.Prometheus, p *harness.Process, selector string) {
 	t.Helper()
 	var found []struct {
@@ -110,8 +111,8 @@ func checkExemplars(t *testing.T, prometheus *harness.Prometheus, p *harness.Pro
 	}
 }
 
-// TestRemoteWrite has a real Prometheus get 20 minutes of spans, some in a block and some sent twice, and
-// asks it and Clew's own API the same.
+// TestRemoteWrite sends the metrics of 20 minutes of spans to a real Prometheus, and compares its results
+// with those of Clew's own API. Some spans are in a block, and some are sent twice.
 func TestRemoteWrite(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()
@@ -154,7 +155,8 @@ func TestRemoteWrite(t *testing.T) {
 			}
 		}
 	}
-	// Prometheus's increase guesses at the ends of a range: what it has exactly is the difference of samples.
+	// Prometheus's increase extrapolates at the ends of a range. Only the difference between samples is
+	// exact.
 	grown := func(metric, over string) string {
 		return fmt.Sprintf("(%[1]s - (%[1]s offset %[2]s or 0 * %[1]s))", metric, over)
 	}
@@ -177,8 +179,8 @@ func TestRemoteWrite(t *testing.T) {
 	}
 }
 
-// TestRemoteWriteAfterAnHour has a real Prometheus come back when the first samples are too old for it. A
-// process that counts half an hour late begins an hour ago, and stands still from there.
+// TestRemoteWriteAfterAnHour brings a real Prometheus back when the first samples are too old for it. A
+// process with a delay of half an hour begins an hour ago, and makes no progress from there.
 func TestRemoteWriteAfterAnHour(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()
@@ -209,7 +211,7 @@ func TestRemoteWriteAfterAnHour(t *testing.T) {
 	first := time.Unix(int64(p.Metric(t, "clew_remote_write_reached_timestamp_seconds")), 0).Add(-30 * time.Minute)
 	p.Stop(t, syscall.SIGKILL)
 
-	// What it takes goes by the newest sample that it has.
+	// Prometheus decides which samples to accept by its newest sample.
 	prometheus.Watch(t, "itself", to.Host)
 	testwait.Until(t, "prometheus has samples of now", func() bool { ok, _ := prometheus.Has("up"); return ok })
 	back.Store(true)
@@ -226,8 +228,8 @@ func TestRemoteWriteAfterAnHour(t *testing.T) {
 	}
 }
 
-// TestRemoteWriteInACluster kills a process of each role in turn, while spans come whose senders try again.
-// The first to die is the tenant's frontend, between saving and sending.
+// TestRemoteWriteInACluster kills a process of each role in turn, while clients push with retries. The
+// tenant's frontend dies first, between saving and sending.
 func TestRemoteWriteInACluster(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()
@@ -258,10 +260,10 @@ func TestRemoteWriteInACluster(t *testing.T) {
 	for _, name := range []string{"ingester-a", "ingester-b", "ingester-c", "distributor", "querier", "compactor"} {
 		run(name)
 	}
-	// One frontend has the tenant until it dies; the other is there by then, or soon.
+	// One frontend owns the tenant until it dies. The other has joined by then, or soon after.
 	run("frontend-a", "CLEW_KILL_AT=remote-write-saved:3")
 	traces := 0
-	// during has spans of the last minutes come while something happens, and waits until all are counted.
+	// during pushes spans of the last minutes while an action runs, and waits until all are counted.
 	during := func(what string, happen func()) {
 		t.Helper()
 		began := time.Now()

@@ -8,9 +8,9 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
-// TestRestarts restarts all processes of a cluster, one of each kind at a time, as
-// docs/cluster.md says, while many clients push and ask. Nobody is refused, and no answer is
-// incomplete. TestFaults has them one by one.
+// TestRestarts restarts all processes of a cluster, one of each role at a time as docs/cluster.md
+// describes, while many clients push and query. No request may be refused, and no result may be
+// incomplete. TestFaults restarts them one by one.
 func TestRestarts(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()

@@ -10,9 +10,8 @@ import (
 	"github.com/clewtrace/clew/storage/backend/s3test"
 )
 
-// TestRingOfProcesses kills one of three processes and starts it again, then
-// restarts each in turn: all have their places again, and the others never lack a
-// quorum.
+// TestRingOfProcesses kills and restarts one of three processes, and then restarts each in turn. All must
+// regain their places in the ring, and the others must never lose the quorum.
 func TestRingOfProcesses(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()

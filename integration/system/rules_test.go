@@ -22,7 +22,7 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
-// startAlertmanager returns the URL of one that notifies nobody, and is in no cluster.
+// startAlertmanager starts a standalone Alertmanager that sends no notifications, and returns its URL.
 func startAlertmanager(t *testing.T) string {
 	t.Helper()
 	bin, err := exec.LookPath("alertmanager")
@@ -64,14 +64,14 @@ func yamlFile(t *testing.T, text string) string {
 	return file
 }
 
-// shownAlert is one as Alertmanager or Prometheus's API shows it.
+// shownAlert is an alert as the API of Alertmanager or Prometheus returns it.
 type shownAlert struct {
 	Labels, Annotations map[string]string
 	StartsAt, ActiveAt  time.Time
 	GeneratorURL, State string
 }
 
-// awaitAlerts waits until the alerts of Alertmanager have some names, in their order.
+// awaitAlerts waits until Alertmanager's alerts have the given names, in order.
 func awaitAlerts(t *testing.T, alertmanager string, want ...string) (all []shownAlert) {
 	t.Helper()
 	testwait.NoError(t, fmt.Sprint("Alertmanager has ", want), func() error {
@@ -88,7 +88,8 @@ func awaitAlerts(t *testing.T, alertmanager string, want ...string) (all []shown
 	return all
 }
 
-// tracesBehind returns how many traces the search of a link has, by Jaeger's API, whose parameters the UI has.
+// tracesBehind returns how many traces a link's search finds. It uses Jaeger's API, which has the same
+// parameters as the UI.
 func tracesBehind(t *testing.T, p *harness.Process, link string) int {
 	t.Helper()
 	u, err := url.Parse(link)
@@ -102,8 +103,8 @@ func tracesBehind(t *testing.T, p *harness.Process, link string) int {
 	return len(found.Data)
 }
 
-// TestAlertsInACluster has two frontends, of which the one that evaluates is killed while an alert is
-// pending. The other one fires it, keeps those that fire, and resolves them.
+// TestAlertsInACluster runs two frontends, and kills the evaluating one while an alert is pending. The
+// other must fire that alert, keep the firing ones, and resolve them.
 func TestAlertsInACluster(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()
@@ -206,7 +207,8 @@ objectives:
 	awaitAlerts(t, alertmanager, "Carts", "ErrorBudgetBurningFast")
 }
 
-// TestRulesBesidePrometheus gives both the same file. Clew's answers have all that Prometheus's have.
+// TestRulesBesidePrometheus gives Clew and Prometheus the same rule file. Clew's responses must contain
+// everything that Prometheus's contain.
 func TestRulesBesidePrometheus(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()
@@ -242,7 +244,7 @@ func TestRulesBesidePrometheus(t *testing.T) {
 	}
 }
 
-// hasAllOf reports whether some JSON has what another has, but for the values of times.
+// hasAllOf reports whether one JSON value contains another, ignoring the values of timestamps.
 func hasAllOf(ours, theirs any) bool {
 	switch theirs := theirs.(type) {
 	case map[string]any:

@@ -15,7 +15,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend/s3test"
 )
 
-// rushRate is what is pushed at a high rate: as much as two processors take beside all else.
+// rushRate is the high push rate: as much as two CPUs can handle beside the rest of the test.
 const rushRate = 10_000 // spans a second
 
 // rush pushes at a high rate while an ingester is killed and comes back. The spans are
@@ -53,7 +53,7 @@ func (w *witness) rush(rng *rand.Rand, long time.Duration) {
 	w.rushed.acked += report.Spans.Acked
 }
 
-// countRush compares what rush has pushed with what there is.
+// countRush compares what rush pushed with what is stored.
 func (w *witness) countRush() {
 	if w.rushed.acked == 0 {
 		return
@@ -61,7 +61,7 @@ func (w *witness) countRush() {
 	v := url.Values{"q": {`{ resource.service.name != "traffic" } | count_over_time()`}}
 	v.Set("start", strconv.FormatUint(w.Start(0)/1e9-1, 10))
 	v.Set("end", strconv.FormatInt(time.Now().Unix()+60, 10))
-	// All blocks are read for that, by two processors that may have much else to do.
+	// This reads all blocks, on two CPUs that may be busy.
 	began := time.Now()
 	body, whole, err := w.get(w.t.Context(), w.of("frontend")[0].url("")+"/api/metrics/query?"+v.Encode(), "application/json")
 	var answer struct{ Series []struct{ Value float64 } }
@@ -78,8 +78,8 @@ func (w *witness) countRush() {
 	}
 }
 
-// partsFail has blocks so large that they are uploaded in parts, of which many fail, and so
-// do the requests that put them together, or the answers to these are lost.
+// partsFail writes blocks that are large enough for multipart uploads. Many parts fail, and the requests
+// that complete the uploads fail or lose their responses.
 func (w *witness) partsFail(rng *rand.Rand, long time.Duration) {
 	var parts, ends atomic.Int64 // that failed
 	throw := dice(rng)

@@ -13,12 +13,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// slowPort is where connections from elsewhere lead on a host that is slow.
+// slowPort is the port to which a slow host redirects incoming connections.
 const slowPort = 19096
 
-// slow makes what others say to a port of the host, and what they hear, arrive later by
-// delay, until it is called. A proxy on the host does that: kernels for tests may have
-// nothing that delays packets. Connections that are there are reset.
+// slow delays the traffic to and from a port of the host by delay, until the returned function is called.
+// It uses a proxy on the host, because test kernels may be unable to delay packets. Existing connections
+// are reset.
 func (h *host) slow(port int, delay func() time.Duration) (end func()) {
 	t := h.network.t
 	t.Helper()
@@ -42,7 +42,7 @@ func (h *host) slow(port int, delay func() time.Duration) (end func()) {
 	}
 }
 
-// within has fn make sockets on the host. It must not start goroutines that do.
+// within runs fn so that its sockets are on the host. fn must not start goroutines that create sockets.
 func (h *host) within(fn func() error) error {
 	runtime.LockOSThread()
 	here, err := unix.Open("/proc/thread-self/ns/net", unix.O_RDONLY|unix.O_CLOEXEC, 0)
@@ -51,7 +51,8 @@ func (h *host) within(fn func() error) error {
 		return err
 	}
 	defer func() {
-		// The thread goes back, and lives on: processes that it has started end with it.
+		// The thread returns to its namespace and stays alive, because processes that it started would end
+		// with it.
 		if err := errors.Join(unix.Setns(here, unix.CLONE_NEWNET), unix.Close(here)); err != nil {
 			panic(fmt.Sprintf("a thread stays on %s: %v", h.name, err))
 		}
@@ -67,7 +68,7 @@ func (h *host) within(fn func() error) error {
 	return fn()
 }
 
-// slowProxy passes on what comes, later.
+// slowProxy forwards data after a delay.
 type slowProxy struct {
 	host  *host
 	to    string
@@ -103,7 +104,7 @@ func (p *slowProxy) accept(l net.Listener) {
 	}
 }
 
-// keep notes connections, which end with the proxy.
+// keep records connections, so that they are closed with the proxy.
 func (p *slowProxy) keep(all ...net.Conn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -123,7 +124,7 @@ func (p *slowProxy) close() {
 	p.running.Wait()
 }
 
-// pass copies, each piece after a delay, in their order. Both connections end with it.
+// pass copies data in order, each piece after a delay. It closes both connections when it ends.
 func (p *slowProxy) pass(to, from net.Conn) {
 	type piece struct {
 		due time.Time
@@ -157,7 +158,7 @@ func (p *slowProxy) pass(to, from net.Conn) {
 	reading.Wait()
 }
 
-// TestSlow asks a server on a host that is slow, and then no more.
+// TestSlow queries a server while its host is slow, and again after the delay is removed.
 func TestSlow(t *testing.T) {
 	n := newNetwork(t)
 	h := n.host()

@@ -122,7 +122,7 @@ func (c *cluster) verify(t *testing.T) {
 	}
 }
 
-// lists is how often ingesters, queriers and compactors have listed the bucket.
+// lists returns how many LIST requests ingesters, queriers and compactors have sent to the bucket.
 func (c *cluster) lists(t *testing.T) (n int) {
 	t.Helper()
 	for _, port := range []string{"3210", "3211", "3212", "3230", "3231", "3240", "3241"} {
@@ -139,8 +139,8 @@ func (c *cluster) lists(t *testing.T) (n int) {
 	return n
 }
 
-// swept waits until compactors have looked for what crashes left, as each does at its start:
-// that lists a lot, and the uploads last.
+// swept waits until the compactors have finished their startup sweep for leftovers of crashes. The sweep
+// sends many LIST requests, and lists the uploads last.
 func (c *cluster) swept(t *testing.T) {
 	t.Helper()
 	for _, port := range []string{"3240", "3241"} {
@@ -151,8 +151,8 @@ func (c *cluster) swept(t *testing.T) {
 	}
 }
 
-// limit sets a limit at one frontend, and waits until a distributor holds a tenant to it;
-// then it takes it back at the other one.
+// limit sets a limit at one frontend, waits until a distributor enforces it, and then removes it at the
+// other frontend.
 func (c *cluster) limit(t *testing.T) {
 	t.Helper()
 	ask := func(method, port, path, state, body string) (int, string) {
@@ -194,7 +194,7 @@ func (c *cluster) limit(t *testing.T) {
 	push(http.StatusOK)
 }
 
-// spans counts those that are not of Clew itself, and tells whether the answer is whole.
+// spans counts the spans other than Clew's own, and reports whether the result is complete.
 func (c *cluster) spans(t *testing.T) (n int, whole bool) {
 	t.Helper()
 	_, body := harness.Get(t, "http://"+c.host+":3201/api/metrics/query?since=3h&q=%7B%20resource.service.name%20!~%20%22clew.*%22%20%7D%20%7C%20count_over_time()")
@@ -206,8 +206,8 @@ func (c *cluster) spans(t *testing.T) (n int, whole bool) {
 	return n, !bytes.Contains(body, []byte("PARTIAL"))
 }
 
-// TestUp runs a whole cluster, and kills an ingester: what was acknowledged is there,
-// or the answer says that it lacks something, which passes.
+// TestUp runs a whole cluster, and kills an ingester. Acknowledged spans must be found, or the result must
+// be temporarily marked incomplete.
 func TestUp(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()
@@ -217,8 +217,8 @@ func TestUp(t *testing.T) {
 		t.Errorf("a second one at the same address: %v\n%s", err, out)
 	}
 	c.verify(t)
-	// Whoever first asks for a tenant that has no list of blocks looks for blocks without one.
-	// Which process is asked when is chance, so there is a list from here on.
+	// The first query for a tenant without a manifest lists the bucket to look for blocks. Which process
+	// gets that query is random, so a manifest is created here.
 	flush(t, &system{name: "the cluster", ingesters: []string{"http://" + c.host + ":3210", "http://" + c.host + ":3211", "http://" + c.host + ":3212"}})
 	c.swept(t)
 	lists := c.lists(t)

@@ -19,10 +19,10 @@ import (
 	"github.com/clewtrace/clew/storage/versions"
 )
 
-// Programs of two releases that follow each other. One reads and writes only the oldest
-// versions, and refuses later ones by name, as a release does that does not know them. The
-// other also knows a second one of each; where this code has none, it differs by its number
-// alone. So whoever writes too new a version too soon is found out by whoever reads it.
+// These programs simulate two consecutive releases. The older one reads and writes only the oldest format
+// versions, and refuses later ones by name, as a real release would. The newer one also knows a second
+// version of each format; where the code has none, only the number differs. If a process writes a new
+// version too early, the reader therefore detects it.
 var (
 	clewBefore = sync.OnceValues(func() (string, error) { return buildVersions("clew-before", "1 1 1") })
 	clewAfter  = sync.OnceValues(func() (string, error) { return buildVersions("clew-after", "2 2 2") })
@@ -33,7 +33,7 @@ func buildVersions(name, newest string, flags ...string) (string, error) {
 	return harness.BuildWith(name, "storage/versions.newest="+newest, flags...)
 }
 
-// mix has half of a fleet that does not run yet be of the release before.
+// mix assigns the previous release to half of a fleet that has not started yet.
 func (c *fleet) mix() {
 	c.t.Helper()
 	for _, newest := range []string{"1 1 1", "2 2 2"} {
@@ -51,7 +51,7 @@ func (c *fleet) mix() {
 	}
 }
 
-// update has all processes be of the newer release, from now on.
+// update switches all processes to the newer release.
 func (c *fleet) update() {
 	c.t.Helper()
 	c.releases = nil
@@ -67,9 +67,9 @@ func (c *fleet) update() {
 	c.awaitWrites(after)
 }
 
-// TestUpdate has half of the processes of each role run the release before, while spans are
-// pushed and queries asked. Then all are updated. With CLEW_UPDATE, some go back before that,
-// and one after it. Nothing that one of them cannot read is written as long as it is there.
+// TestUpdate runs half of the processes of each role on the previous release, under pushes and queries,
+// and then upgrades all. With CLEW_UPDATE, some roll back before that, and one after it. No process may
+// write a format that a running process cannot read.
 func TestUpdate(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()
@@ -124,7 +124,7 @@ func TestUpdate(t *testing.T) {
 		c.awaitWrites(after)
 		c.awaitBlock(2)
 		w.recovers()
-		// Too late: this one cannot read all blocks any more, and says so.
+		// It is too late to roll back: this process can no longer read all blocks, and says so.
 		late := c.of("querier")[1]
 		restart(before, late)
 		c.awaitWrites(versions.Oldest)
@@ -177,7 +177,7 @@ func (c *fleet) awaitBlock(version int) {
 	})
 }
 
-// blocks counts those of the list by their version.
+// blocks counts the blocks in the manifest by format version.
 func (c *fleet) blocks() map[int]int {
 	c.t.Helper()
 	lists, err := manifest.Open(c.store, manifest.Options{})

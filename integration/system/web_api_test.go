@@ -17,8 +17,9 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
-// TestWebAPIInACluster asks what the pages of the web app ask. A cluster on a bucket, with three copies
-// of the live spans, says the same as one process that was sent the same; its frontends share saved queries.
+// TestWebAPIInACluster sends the requests of the web app. A cluster on a bucket, with three replicas of
+// the live spans, must respond like a single process that got the same spans. Its frontends share saved
+// queries.
 func TestWebAPIInACluster(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()
@@ -78,7 +79,8 @@ func TestWebAPIInACluster(t *testing.T) {
 			t.Errorf("%s: want %s in %.1000s", c[0], c[1], want)
 			continue
 		}
-		// Processes learn of each other, and of new blocks, by and by: until then answers say that they lack something.
+		// Processes take a while to learn of each other and of new blocks. Until then, results are marked
+		// incomplete.
 		var got string
 		testwait.Until(t, c[0]+" is whole", func() bool {
 			got = ask(running["frontend-a"], c[0])

@@ -25,8 +25,8 @@ import (
 	"github.com/clewtrace/clew/integration/harness"
 )
 
-// witness pushes to a cluster and asks it without pause, and judges each answer by
-// what was acknowledged before it was asked for.
+// witness continuously pushes to a cluster and queries it. It checks each result against the spans that
+// were acknowledged before the query began.
 type witness struct {
 	*fleet
 	*harness.Traffic
@@ -47,7 +47,7 @@ type witness struct {
 	running sync.WaitGroup
 }
 
-// account counts what became of pushes and questions.
+// account counts the outcomes of pushes and queries.
 type account struct {
 	acked, refused           int           // pushes
 	whole, partial, unheard  int           // answers: complete, said to be incomplete, none
@@ -61,7 +61,7 @@ func (a *account) refuses() bool { return a.refused+a.partial+a.unheard > 0 }
 
 var notInTime = regexp.MustCompile(`no answer (within|after)|(?i)deadline ?exceeded|Client.Timeout`)
 
-// because notes why something was not.
+// because records the reason for a failure.
 func (a *account) because(format string, args ...any) {
 	why := fmt.Sprintf(format, args...)
 	a.slow = a.slow || notInTime.MatchString(why)
@@ -70,9 +70,9 @@ func (a *account) because(format string, args ...any) {
 	}
 }
 
-// calm returns a function that reports whether processes had time to run since: none was taken
-// for dead that had not said that it stops, all answered in time, and balancers looked in time.
-// Where they had not, a refusal says nothing of restarts.
+// calm returns a function that reports whether the processes have had enough CPU since the call: none was
+// considered dead without announcing its stop, all responded in time, and the balancers polled in time.
+// Otherwise a refusal says nothing about restarts.
 func (c *witness) calm() func(account) bool {
 	slow := func() (n int) {
 		for _, m := range c.members {
@@ -93,7 +93,7 @@ func (a account) String() string {
 		a.acked, a.refused, a.withoutPush.Round(100*time.Millisecond), a.whole, a.partial, a.unheard, a.withoutTell.Round(100*time.Millisecond))
 }
 
-// watch begins to push and to ask.
+// watch starts pushing and querying.
 func (c *fleet) watch(seed uint64) *witness {
 	c.t.Helper()
 	w := &witness{fleet: c, Traffic: harness.NewTraffic(), asks: client, pushed: time.Now(), told: time.Now(),
@@ -111,8 +111,8 @@ func (c *fleet) watch(seed uint64) *witness {
 	return w
 }
 
-// crowd has many more clients push and ask without a pause. They have one request and one
-// trace, so that there is no more to compare in the end.
+// crowd adds many clients that push and query continuously. They share one request and one trace, so that
+// they add nothing to the final comparison.
 func (w *witness) crowd() {
 	ctx, cancel := context.WithCancel(w.t.Context())
 	stopped := w.stopped
@@ -146,7 +146,7 @@ func (w *witness) exporter(n int) exporter {
 	}
 }
 
-// pushOn pushes as an exporter does: what is refused is sent again.
+// pushOn pushes as an exporter does, and retries refused requests.
 func (w *witness) pushOn(ctx context.Context, n int) {
 	export := w.exporter(n)
 	for ctx.Err() == nil {
@@ -163,7 +163,7 @@ func (w *witness) pushOn(ctx context.Context, n int) {
 	}
 }
 
-// again are the codes with which OTLP lets a client try again.
+// again holds the status codes that OTLP defines as retryable.
 var again = map[codes.Code]bool{codes.Canceled: true, codes.DeadlineExceeded: true, codes.Aborted: true, codes.OutOfRange: true, codes.Unavailable: true, codes.DataLoss: true, codes.ResourceExhausted: true}
 
 func (w *witness) export(ctx context.Context, export exporter, r *collectortrace.ExportTraceServiceRequest) error {
@@ -186,7 +186,7 @@ func (w *witness) export(ctx context.Context, export exporter, r *collectortrace
 	return nil
 }
 
-// wrong notes what must never be.
+// wrong records a violation that must never happen.
 func (w *witness) wrong(format string, args ...any) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -195,7 +195,7 @@ func (w *witness) wrong(format string, args ...any) {
 	}
 }
 
-// askOn asks any frontend, in any way.
+// askOn sends random kinds of queries to random frontends.
 func (w *witness) askOn(ctx context.Context, rng *rand.Rand) {
 	for ctx.Err() == nil {
 		k, ok := w.Any(rng)
@@ -235,7 +235,7 @@ func (w *witness) note(f *member, whole bool, err error) {
 	}
 }
 
-// incomplete finds what an answer says of what it lacks, in JSON and in protobuf.
+// incomplete matches the report of missing data in a JSON or protobuf response.
 var incomplete = regexp.MustCompile(`incomplete answer: [ -~]+`)
 
 // get reads an answer. whole is false if it says that something may be missing.
@@ -262,7 +262,7 @@ func (w *witness) get(ctx context.Context, url, accept string) (body []byte, who
 	return body, lacks == "", err
 }
 
-// byID asks for trace k, and says what is wrong with the answer.
+// byID looks up trace k, and returns what is wrong with the result.
 func (w *witness) byID(ctx context.Context, base string, k int) (problem string, whole bool, err error) {
 	owed := w.Owed(k)
 	body, whole, err := w.get(ctx, base+"/api/v2/traces/"+w.ID(k).String(), "application/protobuf")
@@ -320,7 +320,7 @@ func (w *witness) search(ctx context.Context, base string, k int) (problem strin
 			}
 		}
 		if _, ok := owed[id]; !ok {
-			return fmt.Sprintf("search for %s: trace %s is there twice, or was not asked for", harness.Operation(k), id), whole, nil
+			return fmt.Sprintf("search for %s: trace %s appears twice, or was not asked for", harness.Operation(k), id), whole, nil
 		}
 		sum = sum.And(harness.Judge(owed[id], spans))
 		delete(owed, id)
@@ -364,7 +364,7 @@ func (w *witness) metrics(ctx context.Context, base string, k int) (problem stri
 	return problem, whole, nil
 }
 
-// since returns what has come since the last call. Wrong answers end the test.
+// since returns the outcomes since the last call. Wrong results fail the test.
 func (w *witness) since() account {
 	w.t.Helper()
 	w.mu.Lock()

@@ -24,8 +24,8 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// machineInTrouble has one process on a machine that wears out: its clock is off, disks
-// forget bits and fill up, and it is killed again and again.
+// machineInTrouble runs one process on a failing machine: its clock is wrong, its disks flip bits and fill
+// up, and it is killed repeatedly.
 func machineInTrouble(t *testing.T, all *harness.Prometheus) {
 	began := time.Now()
 	step := func(what string) { t.Logf("%5.1f s: %s", time.Since(began).Seconds(), what) }
@@ -84,7 +84,7 @@ func machineInTrouble(t *testing.T, all *harness.Prometheus) {
 	p.Await(t, "ClewRestarts")
 	step("it was killed three times")
 
-	// Where blocks are built there is a file in place of the tenant's folder.
+	// A file takes the place of the tenant's folder in the directory where blocks are built.
 	stage := filepath.Join(dir, "stage", string(tenant.Single))
 	if err := os.RemoveAll(stage); err != nil {
 		t.Fatal(err)
@@ -102,8 +102,8 @@ func machineInTrouble(t *testing.T, all *harness.Prometheus) {
 	step("blocks cannot be built")
 }
 
-// spoilLog adds two records to the log of a process that has ended: one in which a bit has
-// changed since, and one whose payload no version can have written.
+// spoilLog appends two records to the WAL of a stopped process: one with a flipped bit, and one whose
+// payload no version could have written.
 func spoilLog(t *testing.T, dir string) {
 	t.Helper()
 	log, err := wal.Open(vfs.OS{}, dir, wal.Options{})

@@ -58,7 +58,7 @@ async function logIn(row) {
   await page.getByRole('button', { name: 'Sign-in' }).click();
   if (row.lines.includes('prompt: consent')) await page.getByRole('button', { name: 'Continue' }).click();
   const menu = page.getByLabel(`Logged in as ${row.like.user}, tenant ${row.name}`);
-  const failed = page.getByLabel('For those whom you ask for help');
+  const failed = page.getByLabel('Details for your administrator');
   await menu.or(failed).first().waitFor();
   if (await failed.isVisible()) assert.fail(await page.locator('main').innerText());
   assert.equal(page.url(), `${proxy.url}/api/traces/v1/${row.name}/services`);

@@ -140,7 +140,7 @@ func (q *query) result(ctx context.Context, answers []answer, r round) storage.R
 	}
 	out.Failed = append(out.Failed, q.ingesters.failures(needed, unsettled)...)
 	if unsettled && len(out.Failed) == 0 {
-		out.Failed = append(out.Failed, storage.FailedSource{Name: "ingesters", Reason: fmt.Sprintf("more of them were named each of %d times", maxRounds)})
+		out.Failed = append(out.Failed, storage.FailedSource{Name: "ingesters", Reason: fmt.Sprintf("the set of ingesters to query grew in each of %d rounds", maxRounds)})
 	}
 	return out
 }

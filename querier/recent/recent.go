@@ -96,9 +96,9 @@ func (g *Ingesters) members(list *roster.List) []member {
 		was, silent := g.silenceOf(id, now)
 		switch {
 		case lost:
-			m.skipped = "its data directory is lost, or it has been away for too long"
+			m.skipped = "its data directory is lost, or it has been unreachable for too long"
 		case !alive[id]:
-			m.skipped = "the ring does not know it to be alive"
+			m.skipped = "the ring does not list it as alive"
 		case silent:
 			m.skipped, m.retryable = fmt.Sprintf("it has not answered for %s", now.Sub(was.since).Round(100*time.Millisecond)), was.refused
 		}

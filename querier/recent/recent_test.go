@@ -36,7 +36,7 @@ func TestAnswers(t *testing.T) {
 		"the builder hangs": {func(_ *cluster, i []*ingester) { i[0].behave = hang }, 2, "", 0, askTimeout},
 		"two zones are away": {func(_ *cluster, i []*ingester) {
 			i[0].alive, i[1].behave = false, hang
-		}, 1, "ingester i0: the ring does not know it to be alive; ingester i1: no answer within 1s", 0, askTimeout},
+		}, 1, "ingester i0: the ring does not list it as alive; ingester i1: no answer within 1s", 0, askTimeout},
 		"two of one zone are away": {func(c *cluster, i []*ingester) {
 			i[0].alive, c.join("i3", "z0").alive = false, false
 		}, 2, "", 0, 0},
@@ -45,14 +45,14 @@ func TestAnswers(t *testing.T) {
 		"two ingesters read their log": {func(_ *cluster, i []*ingester) { i[0].reads, i[1].reads = true, true }, 1, "its log is read", 0, 0},
 		"one reads its log, and another zone is away": {func(_ *cluster, i []*ingester) {
 			i[0].reads, i[1].alive = true, false
-		}, 1, "its log is read; ingester i1: the ring does not know it to be alive", 0, 0},
+		}, 1, "its log is read; ingester i1: the ring does not list it as alive", 0, 0},
 		"the roster is gone, and two zones are away": {func(c *cluster, i []*ingester) {
 			if err := c.store.Delete(c.Context(), roster.Key); err != nil {
 				c.Fatal(err)
 			}
 			i[0].alive, i[1].alive = false, false
 			c.portions[0].holders = c.portions[0].holders[:2]
-		}, 0, "ingester i0: the ring does not know it to be alive; ingester i1: the ring does not know it to be alive", 0, 0},
+		}, 0, "ingester i0: the ring does not list it as alive; ingester i1: the ring does not list it as alive", 0, 0},
 		"one has lost its disk": {func(c *cluster, i []*ingester) {
 			i[0].alive = false
 			c.join("i0", "z0")
@@ -60,11 +60,11 @@ func TestAnswers(t *testing.T) {
 		"one has lost its disk, and another zone is away": {func(c *cluster, i []*ingester) {
 			i[0].alive, i[1].alive = false, false
 			c.join("i0", "z0")
-		}, 1, "ingester i0: its data directory is lost, or it has been away for too long; ingester i1: the ring does not know it to be alive", 0, 0},
+		}, 1, "ingester i0: its data directory is lost, or it has been unreachable for too long; ingester i1: the ring does not list it as alive", 0, 0},
 		"spans have moved": {func(_ *cluster, i []*ingester) { i[1].newer, i[2].newer = 3, 2 }, 0, "", 3, 0},
 		"the ring knows nobody": {func(_ *cluster, i []*ingester) {
 			i[0].hidden, i[1].hidden, i[2].hidden = true, true, true
-		}, 0, "ingester i0: the ring does not know it to be alive; ingester i1: the ring does not know it to be alive; ingester i2: the ring does not know it to be alive", 0, 0},
+		}, 0, "ingester i0: the ring does not list it as alive; ingester i1: the ring does not list it as alive; ingester i2: the ring does not list it as alive", 0, 0},
 		"each answer names another owner": {func(c *cluster, i []*ingester) {
 			for n := range maxRounds {
 				o := &ingester{cluster: c, Identity: portion.Identity{Name: fmt.Sprint("x", n)}, hidden: true}
@@ -72,7 +72,7 @@ func TestAnswers(t *testing.T) {
 				c.hold(i[0], o)
 				i[0] = o
 			}
-		}, 1 + maxRounds, "ingesters: more of them were named each of 3 times", 0, 0},
+		}, 1 + maxRounds, "ingesters: the set of ingesters to query grew in each of 3 rounds", 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -204,7 +204,7 @@ func TestIngesterLeaves(t *testing.T) {
 				want("one is back", "")
 				back.alive = false
 				if replicas == 1 {
-					want("and dies", "ingester i3: the ring does not know it to be alive")
+					want("and dies", "ingester i3: the ring does not list it as alive")
 				}
 			})
 		})

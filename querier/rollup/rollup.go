@@ -137,7 +137,7 @@ func (q *query) checkSize(bytes int64) error {
 	if bytes <= int64(q.set.MaxMemoryBytes) {
 		return nil
 	}
-	return q.set.OverMemoryLimit("query", "counts more series and points than fit into %s: ask for less time, longer steps or fewer labels")
+	return q.set.OverMemoryLimit("query", "has more series and points than fit into %s: use a shorter time range, a longer step or fewer labels")
 }
 
 // each is view.View.Each for a query that collects something in grows, which is charged to ctx.

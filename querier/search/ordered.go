@@ -47,7 +47,7 @@ func (s *traceSearch) findInOrder(ctx context.Context, out *traceql.SearchAnswer
 		return nil, &traceql.RequestError{Field: "q", Reason: s.truncated}
 	}
 	if len(all) == most {
-		return nil, s.set.OverMemoryLimit("q", "more traces match than can be put in order in %s; ask for less time, or for a minimum duration")
+		return nil, s.set.OverMemoryLimit("q", "more traces match than can be sorted in %s; use a shorter time range, or set a minimum duration")
 	}
 	out.Completeness = s.completeness()
 	var first []orderedTrace

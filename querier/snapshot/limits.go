@@ -36,7 +36,7 @@ func (s *Snapshot) CheckReadLimit(exempt, more int64) error {
 	if s.Private {
 		soFar = ""
 	}
-	return &ReadLimitError{&traceql.RequestError{Field: "q", Reason: fmt.Sprintf("would read more than %s (%s)%s; ask for less time, or for attributes that fewer spans have",
+	return &ReadLimitError{&traceql.RequestError{Field: "q", Reason: fmt.Sprintf("would read more than %s (%s)%s; use a shorter time range, or filter by attributes that fewer spans have",
 		most, key, soFar)}}
 }
 

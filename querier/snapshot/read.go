@@ -93,7 +93,7 @@ func (s *Snapshot) HandleError(ctx, step context.Context, i int32, err error) er
 		return fmt.Errorf("query %s: %w", src.Name(), context.Cause(ctx))
 	}
 	if step.Err() != nil {
-		err = fmt.Errorf("given up, so that there is time for an answer: %w", err)
+		err = fmt.Errorf("read abandoned to respond before the query timeout: %w", err)
 	}
 	if errors.As(err, new(*traceql.RequestError)) || memory.IsTentative(err) {
 		return err // not the fault of the source
@@ -157,8 +157,8 @@ func (s *Snapshot) Watch() (complete func() bool) {
 
 // Reasons why a source was not read.
 var (
-	ErrNoTime   = errors.New("not read: the time for the query was nearly over")
-	ErrAskAgain = fmt.Errorf("%w; ask again, as what was read is cached", ErrNoTime)
+	ErrNoTime   = errors.New("not read: the query was about to time out")
+	ErrAskAgain = fmt.Errorf("%w; retry, because the data read so far is cached", ErrNoTime)
 )
 
 // NearlyOver reports whether the query has used most of its time. It should then start no new

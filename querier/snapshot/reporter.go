@@ -46,21 +46,21 @@ func NewReporter(logger *slog.Logger, reg prometheus.Registerer) *Reporter {
 	r := &Reporter{logger: logger, logged: map[string]time.Time{},
 		failures: f.NewCounter(prometheus.CounterOpts{
 			Name: "clew_querier_source_failures_total",
-			Help: "Blocks and other sources that a query could not read; its answer said so.",
+			Help: "Blocks and other sources that a query could not read. Its result was marked incomplete.",
 		}),
 		gets: f.NewCounterVec(prometheus.CounterOpts{
 			Name: "clew_querier_gets_total",
-			Help: "Reads of objects of blocks, by kind of query (trace, search, names).",
+			Help: "Read requests for block objects, by kind of query (trace, search, names).",
 		}, []string{"query"}),
 		bytes: f.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "clew_querier_read_bytes",
-			Help:    "Bytes that a query read of blocks, by kind of query (trace, search, names).",
+			Help:    "Bytes that a query read from blocks, by kind of query (trace, search, names).",
 			Buckets: prometheus.ExponentialBuckets(16<<10, 4, 9),
 		}, []string{"query"}),
 	}
 	r.over = f.NewCounterVec(prometheus.CounterOpts{
 		Name: "clew_querier_queries_limited_total",
-		Help: "Queries that were refused, or cut short, because they went beyond a limit, by reason (read_bytes, memory, metrics_range).",
+		Help: "Queries that were refused, or truncated, because they exceeded a limit, by reason (read_bytes, memory, metrics_range).",
 	}, []string{"tenant", "reason"})
 	partials := f.NewCounterVec(prometheus.CounterOpts{
 		Name: "clew_querier_counts_cache_requests_total",
@@ -89,7 +89,7 @@ func (r *Reporter) queryDone(id tenant.ID, query string, c *storage.Completeness
 		if n := len(due) - maxNamed; n > 0 {
 			names = append(names, fmt.Sprintf("and %d more", n))
 		}
-		r.logger.Error("sources cannot be read; answers say so", "tenant", id, "sources", strings.Join(names, ", "), "err", due[0].Reason)
+		r.logger.Error("sources cannot be read; query results are marked incomplete", "tenant", id, "sources", strings.Join(names, ", "), "err", due[0].Reason)
 	}
 }
 
@@ -97,7 +97,7 @@ func (r *Reporter) queryDone(id tenant.ID, query string, c *storage.Completeness
 func (r *Reporter) OverLimit(id tenant.ID, reason, key string) {
 	r.over.WithLabelValues(string(id), reason).Inc()
 	if r.logLimit.Allow(string(id) + reason) {
-		r.logger.Warn("query is beyond a limit", "tenant", id, "reason", reason, "key", key)
+		r.logger.Warn("query exceeded a limit", "tenant", id, "reason", reason, "key", key)
 	}
 }
 

@@ -222,7 +222,7 @@ func (s *Snapshot) pin(ctx context.Context, id tenant.ID) error {
 				}
 				continue
 			}
-			err = fmt.Errorf("it may be too old: reading it and asking the ingesters took %s", took.Round(time.Second))
+			err = fmt.Errorf("it may be stale: reading it and querying the ingesters took %s", took.Round(time.Second))
 		}
 		if newer == 0 {
 			s.Manifests = append(s.Manifests, Manifest{Tenant: id, State: state})

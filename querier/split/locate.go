@@ -177,5 +177,5 @@ func (f *Finder) addNearest(t *Trace, list []foundFragment) {
 		t.add(o.Fragment, o.at)
 		taken++
 	}
-	f.s.NameTooLarge(t.ID, fmt.Sprintf("those in %d of %d other places count, the nearest in time", taken, len(list)))
+	f.s.NameTooLarge(t.ID, fmt.Sprintf("only its spans in %d of %d other sources are counted, the nearest in time", taken, len(list)))
 }

@@ -125,7 +125,7 @@ func (p *parser) checkBinary(pos int, o Op, l, r FieldExpr) {
 		return
 	}
 	if lt != anyType && rt != anyType && lt != rt && rt != Nil && (!lt.number() || !rt.number()) {
-		p.fail(pos, "`%s` is %s and `%s` is %s: `%s` needs two of a kind", shorten(l.String()), lt.article(), shorten(r.String()), rt.article(), o)
+		p.fail(pos, "`%s` is %s and `%s` is %s: `%s` needs operands of the same type", shorten(l.String()), lt.article(), shorten(r.String()), rt.article(), o)
 	}
 	if o == OpEqual || o == OpNotEqual {
 		completeID(l, r)
@@ -178,7 +178,7 @@ func Regexp(pattern string) (*regexp.Regexp, error) {
 		return nil, fmt.Errorf("regular expression %q: %w", shorten(pattern), err)
 	}
 	if RegexpSize(re) > maxRegexpSize {
-		return nil, fmt.Errorf("regular expression %q: is too large: what {…} repeats counts as often as it is repeated", shorten(pattern))
+		return nil, fmt.Errorf("regular expression %q: is too large once its {…} repetitions are expanded", shorten(pattern))
 	}
 	return regexp.Compile(`\A(?s:` + pattern + `)\z`)
 }

@@ -34,7 +34,7 @@ func (p *parser) atHas() bool {
 func (p *parser) has() *Has {
 	h, name := &Has{}, p.tok
 	if !p.inFilter {
-		p.fail(name.pos, "%s() selects spans: it stands in braces", name.text)
+		p.fail(name.pos, "%s() selects spans: put it in braces", name.text)
 	}
 	p.hasCalls++
 	p.advance()
@@ -42,7 +42,7 @@ func (p *parser) has() *Has {
 	text := func() string {
 		v := p.tok.value
 		if p.tok.kind != tokenValue || v.Type != String {
-			p.unexpected("a string in quotes, for a number too")
+			p.unexpected("a quoted string (quote numbers too)")
 		}
 		p.advance()
 		return v.S

@@ -19,14 +19,14 @@ func TestHas(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		`{ has(7) }`:                   "a string in quotes",
+		`{ has(7) }`:                   "a quoted string",
 		`{ has("a", "b") }`:            "expected `)`",
 		`{ tag("a") }`:                 "expected `,`",
 		`{ has = 1 }`:                  "unknown field",
 		`{ has("a") = true }`:          "`=` cannot be used",
 		`{ .a != (.b && has("a")) }`:   "`!=` cannot be used",
-		`{ } | by(.a && has("a"))`:     "stands in braces",
-		`{ } | max(tag("a", "b")) > 1`: "stands in braces",
+		`{ } | by(.a && has("a"))`:     "put it in braces",
+		`{ } | max(tag("a", "b")) > 1`: "put it in braces",
 	} {
 		if _, err := traceql.Parse(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", text, err, want)

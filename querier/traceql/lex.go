@@ -49,9 +49,9 @@ func (l *lexer) token() (t token, err *Error) {
 	case c == '"' || c == '`':
 		err = l.quoted(&t, byte(c))
 	case c == '\'':
-		err = l.errorf(t.pos, "strings stand in double quotes: write %s", strconv.Quote(upTo(rest[1:], "'")))
+		err = l.errorf(t.pos, "strings need double quotes: write %s", strconv.Quote(upTo(rest[1:], "'")))
 	case c == '“' || c == '”':
-		err = l.errorf(t.pos, "strings stand in straight quotes: write %s", strconv.Quote(upTo(rest[size:], "“”")))
+		err = l.errorf(t.pos, "strings need straight quotes: write %s", strconv.Quote(upTo(rest[size:], "“”")))
 	case isDigit(rest[0]), c == '.' && len(rest) > 1 && isDigit(rest[1]):
 		err = l.number(&t)
 	case c == '.':
@@ -85,7 +85,7 @@ func (l *lexer) skipSpace() *Error {
 		case strings.HasPrefix(rest, "/*"):
 			end := strings.Index(rest[2:], "*/")
 			if end < 0 {
-				return l.errorf(l.next, "the comment has no end: add `*/`")
+				return l.errorf(l.next, "the comment is not closed: add `*/`")
 			}
 			l.next += end + 4
 		default:
@@ -135,7 +135,7 @@ func (l *lexer) quoted(t *token, quote byte) *Error {
 			return nil
 		}
 	}
-	return l.errorf(t.pos, "the string has no end: add `%c`", quote)
+	return l.errorf(t.pos, "the string is not closed: add `%c`", quote)
 }
 
 // number reads an integer, a float or a duration. Text that starts with a dot and is none of these is read
@@ -174,7 +174,7 @@ func (l *lexer) number(t *token) *Error {
 		l.next = t.pos + 1
 		return l.attribute(t, Field{})
 	}
-	return l.errorf(t.pos, "`%s` is no number and no duration: durations are like 100ms, 1.5s or 1h30m", text)
+	return l.errorf(t.pos, "`%s` is not a number or a duration: durations look like 100ms, 1.5s or 1h30m", text)
 }
 
 var units = map[string]time.Duration{
@@ -305,7 +305,7 @@ func (l *lexer) quotedName(name *strings.Builder) *Error {
 		}
 		name.WriteByte(l.text[i])
 	}
-	return l.errorf(begin, "the quoted name has no end: add `\"`")
+	return l.errorf(begin, "the quoted name is not closed: add `\"`")
 }
 
 func endsName(c rune) bool {

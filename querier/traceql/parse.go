@@ -45,7 +45,7 @@ func (l Limits) Parse(text string) (*Query, error) {
 	}
 	p := parser{lexer: lexer{text: text}, limits: l}
 	if !utf8.ValidString(text) {
-		return nil, errorAt(text, len(strings.ToValidUTF8(upToInvalid(text), "")), "the query is no valid UTF-8")
+		return nil, errorAt(text, len(strings.ToValidUTF8(upToInvalid(text), "")), "the query is not valid UTF-8")
 	}
 	p.advance()
 	q := p.query()
@@ -91,7 +91,7 @@ func (p *parser) advance() {
 	}
 	p.tok = t
 	if p.tokens++; p.limits.Tokens > 0 && p.tokens > p.limits.Tokens {
-		p.fail(t.pos, "the query has more than %d words, values and signs", p.limits.Tokens)
+		p.fail(t.pos, "the query has more than %d tokens (words, values and operators)", p.limits.Tokens)
 	}
 }
 

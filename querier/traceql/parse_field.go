@@ -16,7 +16,7 @@ func (p *parser) fieldExpr(level int) FieldExpr {
 		}
 		t := p.tok
 		if o.field == OpNone {
-			p.fail(t.pos, "`%s` goes between selections of spans, as in `{ … } %s { … }`, not between fields", t.text, t.text)
+			p.fail(t.pos, "`%s` goes between spansets, as in `{ … } %s { … }`, not between fields", t.text, t.text)
 			break
 		}
 		p.advance()

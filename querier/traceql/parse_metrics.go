@@ -91,7 +91,7 @@ func (p *parser) secondStages(e any) MetricsExpr {
 		case p.accept("|"):
 			f := index(secondNames[:], p.tok.text)
 			if f < 0 {
-				p.unexpected("`topk` or `bottomk`: nothing else follows series")
+				p.unexpected("`topk` or `bottomk`: no other stage can follow a metrics function")
 				return s
 			}
 			p.advance()

@@ -102,7 +102,7 @@ func (p *parser) join(t token, left, right any) any {
 	rs, rok := right.(SpansetExpr)
 	if lok && rok {
 		if o.spanset == OpNone {
-			p.fail(t.pos, "`%s` cannot stand between selections of spans: use `&&`, `||`, or a structural operator such as `>>`", t.text)
+			p.fail(t.pos, "`%s` cannot be used between spansets: use `&&`, `||`, or a structural operator such as `>>`", t.text)
 		}
 		return &SpansetOp{Op: o.spanset, L: ls, R: rs}
 	}
@@ -119,7 +119,7 @@ func (p *parser) join(t token, left, right any) any {
 		}
 		return &ScalarOp{Op: o.field, L: l, R: r}
 	case !o.field.compares() || o.field == OpRegex || o.field == OpNotRegex:
-		p.fail(t.pos, "`%s` cannot stand between numbers", t.text)
+		p.fail(t.pos, "`%s` cannot be used between numbers", t.text)
 	default:
 		_, aok := l.(*Literal)
 		_, bok := r.(*Literal)
@@ -178,7 +178,7 @@ func (p *parser) parenthesis(pos int) any {
 // filter reads `{ … }`.
 func (p *parser) filter() *Filter {
 	if p.filters++; p.filters > p.limits.Selections {
-		p.fail(p.tok.pos, "the query has more than %d selections of spans", p.limits.Selections)
+		p.fail(p.tok.pos, "the query has more than %d spanset filters", p.limits.Selections)
 	}
 	p.expect("{")
 	if p.accept("}") {
@@ -214,7 +214,7 @@ func (p *parser) stageWord() any {
 		}
 		p.expect(")")
 		if p.err == nil && !refersToSpan(e) {
-			p.fail(pos, "by() needs a field of the span: `%s` is the same for all", shorten(e.String()))
+			p.fail(pos, "by() needs a field of the span: `%s` is the same for all spans", shorten(e.String()))
 		}
 		return &GroupBy{e}
 	case "coalesce":
@@ -251,7 +251,7 @@ func (p *parser) aggregate(pos int, f AggregateFunc) *Aggregate {
 		a.Expr = p.fieldExpr(0)
 		t := typeOf(a.Expr)
 		if p.err == nil && !refersToSpan(a.Expr) {
-			p.fail(pos, "%s() needs a field of the span: `%s` is the same for all", f, shorten(a.Expr.String()))
+			p.fail(pos, "%s() needs a field of the span: `%s` is the same for all spans", f, shorten(a.Expr.String()))
 		}
 		if f != CountDistinct && t != anyType && !t.number() {
 			p.fail(pos, "%s() needs a number, and `%s` is %s", f, shorten(a.Expr.String()), t.article())

@@ -116,28 +116,28 @@ func TestErrors(t *testing.T) {
 		{`{ satus = error }`, "column 3: unknown field \"satus\": did you mean \"status\"? Attributes begin with a dot: `.satus`"},
 		{`{ .a == 1 }`, "column 6: found `==`, expected an operator or `}`: equality is `=`"},
 		{`{ .a = 1 and .b = 2 }`, "column 10: found `and`, expected an operator or `}`: both conditions: `&&`"},
-		{`{ name = 'x' }`, "column 10: strings stand in double quotes: write \"x\""},
+		{`{ name = 'x' }`, "column 10: strings need double quotes: write \"x\""},
 		{`{ service.name = "a" }`, "column 3: unknown field `service.name`: attributes begin with a dot or a scope: `.service.name`, `span.service.name` or `resource.service.name`"},
 		{`{ .a*(2 + 1) > 3 }`, "column 6: found `(`, expected an operator or `}`: `.a*` is one name; put spaces around the `*` to calculate"},
 		{"{ .a = 1 &&\n  .ü = 1 !! }", "line 2, column 10: found `!`, expected an operator or `}`"},
 		{`{ status }`, "column 3: `status` is a status, not a condition: compare it with something"},
-		{`{ name = 1 }`, "column 8: `name` is a string and `1` is a number: `=` needs two of a kind"},
+		{`{ name = 1 }`, "column 8: `name` is a string and `1` is a number: `=` needs operands of the same type"},
 		{`{ status > ok }`, "column 10: `>` cannot be used with `status`, which is a status"},
 		{`{ status = nil }`, "column 10: every span has a `status`: it is never nil"},
 		{`{ name =~ "(" }`, "column 8: regular expression \"(\": error parsing regexp: missing closing ): `(`"},
 		{`{ name =~ "(a{100}){20}" }`, "column 8: regular expression \"(a{100}){20}\": error parsing regexp: invalid repeat count: `{20}`"},
-		{`{ name =~ "` + strings.Repeat(".{1000}", 8) + `" }`, "column 8: regular expression \".{1000}.{1000}.{1000}.{1000}.{1000}.{100…\": is too large: what {…} repeats counts as often as it is repeated"},
+		{`{ name =~ "` + strings.Repeat(".{1000}", 8) + `" }`, "column 8: regular expression \".{1000}.{1000}.{1000}.{1000}.{1000}.{100…\": is too large once its {…} repetitions are expanded"},
 		{`{ } | count()`, "column 7: `count()` is a number: compare it, as in `count() > 1`"},
 		{`({ .a } | count()) > ({ .b } | count())`, "column 11: `count()` must be compared within its parentheses, as in `count() > 1`"},
 		{`{ } | cuont() > 1`, "column 7: unknown stage \"cuont\": did you mean \"count\"?"},
 		{`coalesce() | { }`, "column 1: `coalesce()` needs spansets: it cannot be the first stage"},
 		{`{ } | rate() + 5`, "column 14: to calculate with series, put the query in parentheses: `({ } | rate()) + …`"},
-		{`{ } = { }`, "column 5: `=` cannot stand between selections of spans: use `&&`, `||`, or a structural operator such as `>>`"},
+		{`{ } = { }`, "column 5: `=` cannot be used between spansets: use `&&`, `||`, or a structural operator such as `>>`"},
 		{`{ } | order by start | { }`, "column 7: `order by` can only be the last stage of a query"},
-		{`{ duration > 5sec }`, "column 14: `5sec` is no number and no duration: durations are like 100ms, 1.5s or 1h30m"},
-		{`{ name = "x }`, "column 10: the string has no end: add `\"`"},
-		{"{ name = \"\xff\" }", "column 11: the query is no valid UTF-8"},
-		{"{}" + strings.Repeat(">>{}", 300), "column 801: the query has more than 200 selections of spans"},
+		{`{ duration > 5sec }`, "column 14: `5sec` is not a number or a duration: durations look like 100ms, 1.5s or 1h30m"},
+		{`{ name = "x }`, "column 10: the string is not closed: add `\"`"},
+		{"{ name = \"\xff\" }", "column 11: the query is not valid UTF-8"},
+		{"{}" + strings.Repeat(">>{}", 300), "column 801: the query has more than 200 spanset filters"},
 		{strings.Repeat("(", 300) + "{ }", "column 101: the query is nested deeper than 200 levels"},
 	} {
 		_, err := Parse(c[0])
@@ -180,7 +180,7 @@ func TestLongQuery(t *testing.T) {
 		t.Error(err)
 	}
 	_, err := Parse("{ .a = 1" + strings.Repeat(" || .a = 1", 40_000) + " }")
-	if want := "more than 131072 words, values and signs"; err == nil || !strings.Contains(err.Error(), want) {
+	if want := "more than 131072 tokens"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("%.200v, want %s", err, want)
 	}
 	if Matchers("{ .a = 1"+strings.Repeat(" && .a = 1", 40_000)) != nil {

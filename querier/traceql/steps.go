@@ -41,7 +41,7 @@ func (r *MetricsRequest) Steps(maxPoints int) (Steps, error) {
 	first, last := r.Start/step, (r.End+step-1)/step
 	if n := last - first + 1; n > uint64(maxPoints) {
 		least := time.Duration((r.End-r.Start)/uint64(max(maxPoints-2, 1))).Truncate(time.Second) + time.Second
-		return Steps{}, &RequestError{"step", fmt.Sprintf("%v gives %d points, and %d are allowed; ask for a step of %v or more, or for less time", time.Duration(step), n, maxPoints, least)}
+		return Steps{}, &RequestError{"step", fmt.Sprintf("%v gives %d points, and %d are allowed; use a step of %v or more, or a shorter time range", time.Duration(step), n, maxPoints, least)}
 	}
 	return Steps{First: first * step, Step: step, Points: int(last - first + 1)}, nil
 }

@@ -73,7 +73,7 @@ func (s *Set) readFragments(ctx context.Context, ids []trace.ID, within storage.
 	fragments := make([][]byte, len(sources))
 	err := s.ReadN(ctx, sources, atOnce, func(ctx context.Context, k int, src storage.Source) (err error) {
 		if len(wanted) > 1 && held.Load() > int64(s.MaxMemoryBytes) { // a single trace is returned whole, however large
-			return s.OverMemoryLimit("limit", "the traces together have more than %s: ask for fewer at once")
+			return s.OverMemoryLimit("limit", "the traces exceed %s in total: request fewer at once")
 		}
 		var from snapshot.FragmentReader = src
 		if part, ok := src.(*block.Part); ok {

@@ -118,7 +118,7 @@ func (s *Set) toHide(list []dedup.Found) (out []dedup.Found) {
 			continue
 		}
 		for _, id := range d.TooLarge() {
-			s.NameTooLarge(id, "those that were pushed more than once may count as often")
+			s.NameTooLarge(id, "its duplicate spans may be counted more than once")
 		}
 		if d.Len() > 0 {
 			s.RelyOn(d.Earlier.Source)

@@ -37,7 +37,7 @@ func Read(path string, multitenancy bool) (map[tenant.ID]Tenant, error) {
 		return nil, err
 	}
 	if len(files) > 0 {
-		return nil, fmt.Errorf("%s is of no tenant: with multitenancy, put it into a folder with the tenant's name", files[0])
+		return nil, fmt.Errorf("%s belongs to no tenant: with multitenancy, move it into a folder named after the tenant", files[0])
 	}
 	out := map[tenant.ID]Tenant{}
 	for _, folder := range folders {

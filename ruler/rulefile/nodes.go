@@ -106,7 +106,7 @@ func (r *reader) merged(n *yaml.Node, what string, depth int) (out []entry) {
 		case key.Tag == "!!merge":
 			more = append(more, value)
 		case seen[key.Value]:
-			r.failf(key.Line, "%.80s is there twice; is a - missing before an item of a list?", key.Value)
+			r.failf(key.Line, "%.80s appears twice; is a - missing before an item of a list?", key.Value)
 		default:
 			seen[key.Value] = true
 			out = append(out, entry{key.Value, key.Line, value})
@@ -143,7 +143,7 @@ func (r *reader) text(e entry) string {
 		return ""
 	}
 	if e.value.Kind != yaml.ScalarNode {
-		r.failf(e.line, "%.80s: want a text; one that begins with { or [ needs quotes", e.key)
+		r.failf(e.line, "%.80s: want a string; one that begins with { or [ needs quotes", e.key)
 	}
 	return e.value.Value
 }

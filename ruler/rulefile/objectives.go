@@ -111,7 +111,7 @@ func (r *reader) share(e entry) float64 {
 		v, err = strconv.ParseFloat(number+"e-2", 64) // 99.9/100 is not 0.999
 	}
 	if err != nil || !(v > 0 && v <= objective.MaxTarget) {
-		r.failf(e.line, "target: %.80q: want a share above 0 and below 100%%, such as 99.9%% or 0.999, with at most 6 digits behind the point of a percentage", text)
+		r.failf(e.line, "target: %.80q: want a share above 0 and below 100%%, such as 99.9%% or 0.999, with at most 6 decimal places in a percentage", text)
 	}
 	return v
 }

@@ -124,7 +124,7 @@ func (r *reader) readDocument(n *yaml.Node, first int) {
 			}
 		case "namespace": // written by Mimir's tools; Clew uses the file name instead
 		case "apiVersion":
-			r.failf(e.line, "this is an object of Kubernetes: the file has to have what stands below its spec, from groups on")
+			r.failf(e.line, "this is a Kubernetes object: the file must contain only the contents of its spec, starting with groups")
 			return
 		default:
 			r.unknown(e, "a file of rules", "groups, objectives")

@@ -81,7 +81,7 @@ func TestMistakes(t *testing.T) {
 	}
 	for _, c := range [][2]string{
 		{"group: []", `1: a file of rules has no key "group"`},
-		{"apiVersion: monitoring.coreos.com/v1\nkind: PrometheusRule", "1: this is an object of Kubernetes"},
+		{"apiVersion: monitoring.coreos.com/v1\nkind: PrometheusRule", "1: this is a Kubernetes object"},
 		{"groups:\n\t- name: g", "2: no YAML: found a tab; indent with spaces"},
 		{"groups:\n- name:\u00a0g\n  rules: []", "2: no YAML: found a no-break space"},
 		{"groups:\n- name: gr\xf6\xdfe\n", "2: no YAML"},
@@ -90,7 +90,7 @@ func TestMistakes(t *testing.T) {
 		{"groups:\n- name: g\n  interval: 60", `3: interval: "60": want a duration`},
 		{"groups:\n- name: g\n  interval: 10ms", "3: interval: 10ms: want whole seconds"},
 		{rules + "  - alert: A\n    expr: { status = error } | rate()\n", "need quotes"},
-		{rules + "  - alert: A\n    expr: '1'\n    alert: B", "6: alert is there twice"},
+		{rules + "  - alert: A\n    expr: '1'\n    alert: B", "6: alert appears twice"},
 		{rules + "  - alert: A\n    expr: |\n      sum(\n        rate(x[5m]) by\n      )\n", "7: expr: PromQL: 2:15: parse error"},
 		{rules + "  - alert: A\n    expr: |\n      { name = \"x\" }\n      | rat()\n", "7: expr: TraceQL:"},
 		{rules + "  - alert: A\n    expr: '{ status = error }'", "5: expr: this TraceQL finds traces"},
@@ -98,7 +98,7 @@ func TestMistakes(t *testing.T) {
 		{rules + "  - alert: A\n    expr: x[5m]", "5: expr: gives a range vector"},
 		{rules + "  - alert: A\n    expr: x\n    For: 5m", `6: a rule has no key "For"`},
 		{rules + "  - alert: A\n    expr: x\n    annotations:\n      a: '{{ $lables.x }}'", `7: annotations: a: template: text:1: undefined variable "$lables"`},
-		{rules + "  - alert: A\n    expr: x\n    annotations:\n      a: {{ $value }}", "7: a: want a text; one that begins with { or [ needs quotes"},
+		{rules + "  - alert: A\n    expr: x\n    annotations:\n      a: {{ $value }}", "7: a: want a string; one that begins with { or [ needs quotes"},
 		{rules + "  - {alert: A}", `4: rule "A" has no expr`},
 		{rules + "  - {alert: A, record: a, expr: x}", "4: a rule has either alert or record"},
 		{rules + "  - {alert: A, expr: x, range: 5m}", "4: rule \"A\": range is for TraceQL"},
@@ -155,7 +155,7 @@ func TestRead(t *testing.T) {
 		{"acme", false, "map[single-tenant:{[{/acme/a.YAML a}] <nil>}]"},
 		{"acme/a.YAML", false, "map[single-tenant:{[{/acme/a.YAML a}] <nil>}]"},
 		{"", false, "/acme is a folder, and would not be read"},
-		{"acme", true, "/acme/a.YAML is of no tenant"},
+		{"acme", true, "/acme/a.YAML belongs to no tenant"},
 		{"acme/a.YAML", true, "with multitenancy it has to be a folder"},
 	} {
 		if got := strings.ReplaceAll(fmt.Sprint(Read(at(c.path), c.many)), dir, ""); !strings.Contains(got, c.want) {

@@ -84,7 +84,7 @@ func (r *reader) checkUses() {
 		path = append(path, rule.Name)
 		if d, seen := depths[rule]; seen {
 			if d == onPath {
-				r.failAt(rule.Place, "rule %.80q uses itself (%.400s): recorded series are worked out when they are read, so none can follow from its own past", rule.Name, strings.Join(path, " uses "))
+				r.failAt(rule.Place, "rule %.80q uses itself (%.400s): recorded series are computed when they are read, so a rule cannot depend on its own earlier values", rule.Name, strings.Join(path, " uses "))
 			}
 			return d
 		}

@@ -16,7 +16,7 @@ var (
 	ErrRefused = errors.New("refused")
 	// ErrAborted is ErrRefused for a block that can never be added, because it was, or may have been,
 	// aborted as an orphan. Build the block again under a new ID.
-	ErrAborted = fmt.Errorf("%w: the block was given up as an orphan", ErrRefused)
+	ErrAborted = fmt.Errorf("%w: the block was aborted as an orphan", ErrRefused)
 	// ErrCovered is ErrRefused for a block whose portions are all in other blocks. The caller has nothing
 	// left to do.
 	ErrCovered = fmt.Errorf("%w: other blocks cover it", ErrRefused)

@@ -70,7 +70,7 @@ func (m *Manifests) nameTenant(ctx context.Context, id tenant.ID) error {
 			return nil
 		}
 		if n == attempts {
-			return fmt.Errorf("register tenant %s in %s: other processes change it all the time", id, TenantsKey)
+			return fmt.Errorf("register tenant %s in %s: too many conflicting updates from other processes", id, TenantsKey)
 		}
 		raw := encodeNames(append(slices.Clip(m.tenantNames.ids), id))
 		// The next iteration reads the object again to see whether the write succeeded.

@@ -15,12 +15,12 @@ func Locate(name, from string) (string, error) {
 	if name == "~" || strings.HasPrefix(name, "~/") {
 		home, err := os.UserHomeDir()
 		if err != nil {
-			return "", errors.New("~ is the home folder, and this process has none: write the whole path")
+			return "", errors.New("cannot expand ~, because this process has no home directory: use the full path")
 		}
 		return filepath.Join(home, name[1:]), nil
 	}
 	if strings.HasPrefix(name, "~") {
-		return "", fmt.Errorf("%.80q: ~ is known as the home folder alone: write the whole path", name)
+		return "", fmt.Errorf("%.80q: ~ is supported only for the current user's home directory: use the full path", name)
 	}
 	if name == "" || from == "" || filepath.IsAbs(name) {
 		return name, nil

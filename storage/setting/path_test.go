@@ -24,7 +24,7 @@ func TestLocate(t *testing.T) {
 			t.Errorf("%q in %q: %q, %v; want %q", c.name, c.from, got, err, c.want)
 		}
 	}
-	if _, err := Locate("~root/a.pem", from); err == nil || !strings.Contains(err.Error(), "write the whole path") {
+	if _, err := Locate("~root/a.pem", from); err == nil || !strings.Contains(err.Error(), "use the full path") {
 		t.Errorf("another's home: %v", err)
 	}
 	t.Setenv("HOME", "")

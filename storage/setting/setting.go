@@ -161,7 +161,7 @@ func SetText(v reflect.Value, text string) error {
 		return nil
 	case typeSecret:
 		if text == hidden {
-			return fmt.Errorf("%s stands for a secret where one is printed: put the secret itself", hidden)
+			return fmt.Errorf("%s is the placeholder that Clew prints instead of a secret: set the real secret", hidden)
 		}
 	}
 	switch v.Kind() {

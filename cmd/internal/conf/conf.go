@@ -72,7 +72,7 @@ func Set(dst any, assignment string) (key string, err error) {
 	case !ok:
 		return "", d.unknown(key, nil)
 	case f.Section:
-		return "", fmt.Errorf("--set %s: a section; set its keys one by one, such as %s", key, d.example(key))
+		return "", fmt.Errorf("--set %s: this is a section; set its keys one by one, such as %s", key, d.example(key))
 	}
 	n := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: value, Style: yaml.DoubleQuotedStyle}
 	if k := f.Value.Kind(); k == reflect.Slice || k == reflect.Map {

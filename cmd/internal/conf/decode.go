@@ -60,7 +60,7 @@ func (d *decoder) unknown(key string, n *yaml.Node) error {
 		return fmt.Errorf("%w; did you mean %s?", err, near)
 	}
 	section := key[:strings.LastIndexByte(key, '.')+1]
-	return fmt.Errorf("%w; the keys there are %s", err, strings.Join(d.names(section), ", "))
+	return fmt.Errorf("%w; valid keys are %s", err, strings.Join(d.names(section), ", "))
 }
 
 // names returns the names of the keys in the section with the given prefix.
@@ -114,7 +114,7 @@ func (d *decoder) section(prefix string, n *yaml.Node) {
 		}
 		key := prefix + k.Value
 		if line, twice := lines[k.Value]; twice {
-			d.fail(key, k, "the key is there twice, first in line %d", line)
+			d.fail(key, k, "the key appears twice, first in line %d", line)
 			continue
 		}
 		lines[k.Value] = k.Line
@@ -123,7 +123,7 @@ func (d *decoder) section(prefix string, n *yaml.Node) {
 		case f == nil:
 			d.errs = append(d.errs, d.unknown(key, k))
 		case strings.Contains(k.Value, "."):
-			d.fail(key, k, "a key with dots is for --set; in a file, write each section in a line of its own")
+			d.fail(key, k, "dotted keys work only with --set; in a file, nest each section on its own line")
 		default:
 			d.value(f, v)
 		}
@@ -135,7 +135,7 @@ func (d *decoder) value(f *setting.Field, n *yaml.Node) {
 	place := n
 	n = resolve(n)
 	if n.Style&yaml.TaggedStyle != 0 {
-		d.fail(f.Key, place, "tags such as %s are not read", n.Tag)
+		d.fail(f.Key, place, "YAML tags such as %s are not supported", n.Tag)
 		return
 	}
 	before := len(d.errs)
@@ -183,7 +183,7 @@ func (d *decoder) dict(f *setting.Field, n *yaml.Node) {
 		}
 		name := reflect.ValueOf(k.Value)
 		if out.MapIndex(name).IsValid() {
-			d.fail(f.Key, k, "%s is there twice", k.Value)
+			d.fail(f.Key, k, "%s appears twice", k.Value)
 			continue
 		}
 		e := reflect.New(out.Type().Elem()).Elem()

@@ -36,11 +36,11 @@ func expand(s string, env Lookup) (string, error) {
 func expandOne(s string, env Lookup) (value string, n int, err error) {
 	end := strings.IndexByte(s, '}')
 	if end < 0 {
-		return "", 0, errors.New("${ is not closed by }; write $${ for the characters themselves")
+		return "", 0, errors.New("${ is not closed by }; write $${ for a literal ${")
 	}
 	name, def, hasDefault := strings.Cut(s[len("${"):end], ":-")
 	if !isName(name) {
-		return "", 0, fmt.Errorf("${%.80s} is not ${NAME} or ${NAME:-default}; write $${ for the characters themselves", s[len("${"):end])
+		return "", 0, fmt.Errorf("${%.80s} is not ${NAME} or ${NAME:-default}; write $${ for a literal ${", s[len("${"):end])
 	}
 	if strings.Contains(def, "${") {
 		return "", 0, fmt.Errorf("the default of ${%s} holds a variable, which is not expanded", name)

@@ -57,7 +57,7 @@ func Convert(doc []byte) (*Result, error) {
 		known = known || rules[key] != nil || reasons[key] != "" || deeper(key)
 	}
 	if !known && len(tree) > 0 {
-		return nil, fmt.Errorf("it has no key of Tempo's, only %s: want the file that tempo -config.file reads", strings.Join(slices.Sorted(maps.Keys(tree)), ", "))
+		return nil, fmt.Errorf("it has no Tempo keys, only %s: want the file that tempo -config.file reads", strings.Join(slices.Sorted(maps.Keys(tree)), ", "))
 	}
 	for _, key := range []string{"live_store", "ingest", "block_builder", "backend_scheduler", "backend_worker"} {
 		c.newer = c.newer || tree[key] != nil
@@ -182,7 +182,7 @@ func reason(key string) string {
 			return r
 		}
 	}
-	return "is no key of Tempo 2 or 3 that Clew knows"
+	return "is not a known key of Tempo 2 or 3"
 }
 
 // text formats a scalar as it would appear in a file.

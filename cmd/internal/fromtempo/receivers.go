@@ -39,7 +39,7 @@ func (c *converter) receivers() {
 	known := map[string]bool{"otlp": true, "jaeger": true, "zipkin": true}
 	for _, name := range slices.Sorted(maps.Keys(c.receiverSettings)) {
 		if !known[name] {
-			c.note(receivers+"."+name, "Clew takes OTLP, Jaeger's and Zipkin's formats: put an OpenTelemetry Collector before it for others")
+			c.note(receivers+"."+name, "Clew accepts the OTLP, Jaeger and Zipkin formats: for others, put an OpenTelemetry Collector in front of it")
 		}
 	}
 	for _, d := range receiverPorts {
@@ -85,9 +85,9 @@ func (c *converter) open(d receiverPort, settings map[string]any) {
 		case name == "tls":
 			c.note(key, "clients that need TLS send to the gateway (gateway.tls), or to a proxy")
 		case name == "max_recv_msg_size_mib", name == "max_request_body_size":
-			c.note(key, "the largest request, over whatever port, is distributor.max_request_bytes")
+			c.note(key, "distributor.max_request_bytes limits the request size on all ports")
 		default:
-			c.note(key, "is nothing that Clew's receivers need to be told")
+			c.note(key, "Clew's receivers need no such setting")
 		}
 	}
 }
@@ -101,7 +101,7 @@ func (c *converter) endpoint(d receiverPort, key string, v any) {
 	}
 	c.set(d.port, key, port)
 	if plainHost(host) != plainHost(c.result.Settings["listen_host"].Text) {
-		c.note(key, "all ports are open on one address, listen_host; those of the gateway may have another one, gateway.listen_host")
+		c.note(key, "all ports listen on listen_host; only the gateway's ports can use another address, gateway.listen_host")
 	}
 }
 

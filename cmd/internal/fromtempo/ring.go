@@ -13,13 +13,13 @@ import (
 func members(c *converter, key string, v any) {
 	list, ok := texts(v)
 	if !ok {
-		c.note(key, "is no list of hosts")
+		c.note(key, "is not a list of hosts")
 		return
 	}
 	for _, m := range list {
 		m = strings.TrimPrefix(m, "dns+")
 		if strings.HasPrefix(m, "dnssrv") {
-			c.note(key, "SRV records are not asked for: name a host that has the addresses of all, and the port, in ring.join")
+			c.note(key, "SRV records are not supported: set ring.join to a host:port whose host resolves to all members")
 			continue
 		}
 		c.members = append(c.members, m)
@@ -51,7 +51,7 @@ func (c *converter) join() {
 		c.note(from, "Tempo 3 keeps new spans in Kafka, and Clew on the disks of 3 ingesters in different zones (ring.zone): set ring.replication_factor if there are fewer")
 	case n == "" || n == "1":
 		c.set("ring.replication_factor", factor, "1") // Tempo's default
-		c.note(factor, "with 1, the newest spans are lost with the disk of an ingester: 3 keeps them, with ingesters in three zones")
+		c.note(factor, "with 1, the newest spans are lost with the disk of an ingester: use 3, with ingesters in three zones")
 	default:
 		c.set("ring.replication_factor", factor, n)
 	}

@@ -23,7 +23,7 @@ func init() { // in init, because some rules refer back to the map
 		"http_api_prefix":      to("frontend.tempo_prefix"),
 		"shutdown_delay":       duration("shutdown_delay"),
 
-		"usage_report.reporting_enabled": unless("Clew reports to nobody", "false"),
+		"usage_report.reporting_enabled": unless("Clew sends no usage reports", "false"),
 
 		"server.http_listen_address": keep,
 		"server.http_listen_port":    to("ports.tempo"),
@@ -34,7 +34,7 @@ func init() { // in init, because some rules refer back to the map
 		"distributor.receivers": func(c *converter, _ string, v any) { c.receiverSettings, _ = v.(map[string]any) },
 
 		"ingester.lifecycler.ring.replication_factor": keep,
-		"ingester.lifecycler.ring.kvstore.store":      unless("the processes find each other by gossip alone: name some of them in ring.join", "memberlist", "inmemory"),
+		"ingester.lifecycler.ring.kvstore.store":      unless("the processes find each other only by gossip: list some of them in ring.join", "memberlist", "inmemory"),
 		"ingester.lifecycler.availability_zone":       to("ring.zone"),
 		"memberlist.join_members":                     members,
 		"memberlist.bind_port":                        keep,
@@ -61,7 +61,7 @@ func init() { // in init, because some rules refer back to the map
 		"storage.trace.s3.sse.kms_key_id":           keep,
 		"storage.trace.s3.sse.encryption_key":       keep,
 		"storage.trace.s3.native_aws_auth_enabled":  ignore, // this is Clew's behavior when no keys are set
-		"storage.trace.s3.tls_insecure_skip_verify": unless("Clew trusts no server that it cannot check: name its authority in storage.s3.ca_file", "false"),
+		"storage.trace.s3.tls_insecure_skip_verify": unless("Clew always verifies the server's certificate: set storage.s3.ca_file to its CA", "false"),
 		"storage.trace.gcs.bucket_name":             keep,
 		"storage.trace.gcs.prefix":                  keep,
 
@@ -80,8 +80,8 @@ func init() { // in init, because some rules refer back to the map
 		"querier.search.query_timeout":                     duration("frontend.query_timeout"),
 		"query_frontend.search.max_result_limit":           positive("frontend.max_traceql_results"),
 		"query_frontend.metrics.max_duration":              duration("querier.max_metrics_range"),
-		"query_frontend.search.default_result_limit":       unless("is 20 here: clients may ask for another number with the parameter limit", "20"),
-		"query_frontend.search.default_spans_per_span_set": unless("is 3 here: clients may ask for another number with the parameter spss", "3"),
+		"query_frontend.search.default_result_limit":       unless("is 20 in Clew: clients can override it with the parameter limit", "20"),
+		"query_frontend.search.default_spans_per_span_set": unless("is 3 in Clew: clients can override it with the parameter spss", "3"),
 
 		"query_frontend.search.max_duration":          duration("limits.query.max_range"),
 		"query_frontend.multi_tenant_queries_enabled": to("frontend.multi_tenant_queries"),
@@ -89,7 +89,7 @@ func init() { // in init, because some rules refer back to the map
 		"distributor.max_attribute_bytes":             positive("limits.ingest.max_attribute_bytes"),
 
 		"overrides.per_tenant_override_config": func(c *converter, key string, _ any) {
-			c.note(key, "clew config from-tempo --tenants makes of that file the one of limits.file")
+			c.note(key, "convert that file with clew config from-tempo --tenants, and set limits.file to the result")
 		},
 	}
 	for name, r := range tenantRules {
@@ -113,7 +113,7 @@ var tenantRules = map[string]rule{
 	"compaction.block_retention":    retentionOfAll,
 	"global.max_bytes_per_trace": func(c *converter, key string, v any) {
 		positive("limits.ingest.max_trace_bytes")(c, key, v)
-		c.note(key, "larger traces are kept, and marked")
+		c.note(key, "larger traces are still stored, and reported as large")
 	},
 }
 
@@ -130,66 +130,66 @@ var olderNames = map[string]string{
 	"block_retention":               "compaction.block_retention",
 }
 
-const noGenerator = "span metrics and service graphs need no generator: Clew answers PromQL below /prometheus. Dimensions are limits.metrics.attributes, and remote_write.file names receivers"
+const noGenerator = "span metrics and service graphs need no generator: Clew serves PromQL at /prometheus. Set dimensions in limits.metrics.attributes, and remote write receivers in remote_write.file"
 
 // reasons explains why a key is not converted and what to do instead. An entry also covers the keys below
 // it that have no rule.
 var reasons = map[string]string{
-	"memory":                                "memory_limit_bytes, or GOMEMLIMIT, or the limit of the container",
-	"live_store":                            "Clew finds spans at once, and cuts blocks by limits of its own: ingester.block",
-	"live_store_client":                     "the processes need no such setting; TLS between them is the section tls",
-	"ingest":                                "Clew needs no Kafka: ingesters keep new spans on their disks, each on several (ring.replication_factor)",
-	"distributor.kafka_config":              "Clew needs no Kafka: ingesters keep new spans on their disks, each on several (ring.replication_factor)",
+	"memory":                                "use memory_limit_bytes, GOMEMLIMIT or the container's memory limit",
+	"live_store":                            "spans are queryable immediately, and ingester.block sets when blocks are cut",
+	"live_store_client":                     "the processes need no such setting; the tls section configures TLS between them",
+	"ingest":                                "Clew needs no Kafka: each new span is replicated to the disks of several ingesters (ring.replication_factor)",
+	"distributor.kafka_config":              "Clew needs no Kafka: each new span is replicated to the disks of several ingesters (ring.replication_factor)",
 	"block_builder":                         "ingesters build blocks: ingester.block",
-	"backend_scheduler":                     "compactors know what to do without being told: compactor",
-	"backend_scheduler_client":              "compactors know what to do without being told: compactor",
-	"backend_worker":                        "merges are planned without being told how: compactor",
-	"server":                                "is nothing that Clew's ports need to be told",
-	"server.http_tls_config":                "clients that need TLS come to the gateway (gateway.tls), or to a proxy; between the processes it is the section tls",
-	"server.grpc_tls_config":                "clients that need TLS come to the gateway (gateway.tls), or to a proxy; between the processes it is the section tls",
+	"backend_scheduler":                     "compactors need no scheduler; see the compactor section",
+	"backend_scheduler_client":              "compactors need no scheduler; see the compactor section",
+	"backend_worker":                        "compaction is planned automatically; see the compactor section",
+	"server":                                "Clew's listeners need no such setting",
+	"server.http_tls_config":                "clients that need TLS connect to the gateway (gateway.tls) or a proxy; the tls section configures TLS between processes",
+	"server.grpc_tls_config":                "clients that need TLS connect to the gateway (gateway.tls) or a proxy; the tls section configures TLS between processes",
 	"server.http_path_prefix":               "only Tempo's API can have a prefix: frontend.tempo_prefix",
 	"internal_server":                       "/ready and /metrics are on ports.tempo",
-	"distributor":                           "spans are spread over the ingesters without being told how",
+	"distributor":                           "spans are distributed among the ingesters automatically",
 	"distributor.forwarders":                "put the endpoints into a file, and name it in distributor.forward_file",
 	"distributor.log_received_spans":        "spans are not logged: search for them",
 	"distributor.log_received_traces":       "spans are not logged: search for them",
-	"ingester":                              "Clew finds spans at once, and cuts blocks by limits of its own: ingester.block",
-	"ingester.lifecycler":                   "the section ring says all that there is to say",
-	"ingester_client":                       "the processes need no such setting; TLS between them is the section tls",
+	"ingester":                              "spans are queryable immediately, and ingester.block sets when blocks are cut",
+	"ingester.lifecycler":                   "the ring section has all ring settings",
+	"ingester_client":                       "the processes need no such setting; the tls section configures TLS between them",
 	"metrics_generator":                     noGenerator,
 	"metrics_generator_client":              noGenerator,
 	"metrics_generator_enabled":             noGenerator,
-	"querier":                               "queriers are found and given work by the frontends: frontend.queriers",
-	"querier.trace_by_id":                   "one timeout is for all queries: frontend.query_timeout",
-	"query_frontend":                        "queries are divided by what they read, without being told how: frontend.queriers",
-	"compactor":                             "merges are planned without being told how: compactor",
-	"storage":                               "Clew stores in a format of its own, which needs no such setting",
-	"storage.trace.azure":                   "Clew has no Azure Blob Storage: use a bucket that speaks S3",
-	"storage.trace.gcs":                     "Clew speaks to Google's buckets as to S3, and needs no such setting",
-	"storage.trace.cache":                   "each process keeps what it has read in storage.cache_bytes: there is no other cache",
-	"storage.trace.memcached":               "each process keeps what it has read in storage.cache_bytes: there is no other cache",
-	"storage.trace.redis":                   "each process keeps what it has read in storage.cache_bytes: there is no other cache",
-	"storage.trace.s3":                      "is nothing that Clew's requests to the bucket need, or a matter of the bucket's own rules",
-	"cache":                                 "each process keeps what it has read in storage.cache_bytes: there is no other cache",
+	"querier":                               "frontends discover the queriers and send them work; see frontend.queriers",
+	"querier.trace_by_id":                   "one timeout applies to all queries: frontend.query_timeout",
+	"query_frontend":                        "queries are sharded automatically by how much they read; see frontend.queriers",
+	"compactor":                             "compaction is planned automatically; see the compactor section",
+	"storage":                               "Clew has its own block format, which needs no such setting",
+	"storage.trace.azure":                   "Clew does not support Azure Blob Storage: use an S3-compatible bucket",
+	"storage.trace.gcs":                     "Clew uses Google Cloud Storage through its S3 API, and needs no such setting",
+	"storage.trace.cache":                   "Clew uses no external cache: each process has its own, sized by storage.cache_bytes",
+	"storage.trace.memcached":               "Clew uses no external cache: each process has its own, sized by storage.cache_bytes",
+	"storage.trace.redis":                   "Clew uses no external cache: each process has its own, sized by storage.cache_bytes",
+	"storage.trace.s3":                      "Clew's S3 client needs no such setting, or it is configured on the bucket itself",
+	"cache":                                 "Clew uses no external cache: each process has its own, sized by storage.cache_bytes",
 	"memberlist":                            "gossip needs no such setting",
 	"memberlist.tls_enabled":                "gossip is encrypted with ring.keys",
-	"memberlist.advertise_port":             "it is ring.port",
-	"overrides":                             "Clew has no such limit: the section limits has those that there are",
-	"overrides.user_configurable_overrides": "/api/overrides is always there, and keeps limits in the store",
-	"overrides.defaults.ingestion.max_traces_per_user":        "the number of traces is not limited, but the memory for them: limits.ingest.max_live_bytes",
-	"overrides.defaults.ingestion.max_global_traces_per_user": "the number of traces is not limited, but the memory for them: limits.ingest.max_live_bytes",
-	"overrides.max_traces_per_user":                           "the number of traces is not limited, but the memory for them: limits.ingest.max_live_bytes",
-	"overrides.defaults.cost_attribution":                     "name an attribute of resources in limits.ingest.usage_attribute",
-	"overrides.defaults.read":                                 "what a query may use is limited otherwise: limits.query",
+	"memberlist.advertise_port":             "Clew always advertises ring.port",
+	"overrides":                             "Clew has no such limit: see the limits section for the available ones",
+	"overrides.user_configurable_overrides": "/api/overrides is always enabled, and saves overrides in the store",
+	"overrides.defaults.ingestion.max_traces_per_user":        "Clew limits the memory of live spans instead of the number of traces: limits.ingest.max_live_bytes",
+	"overrides.defaults.ingestion.max_global_traces_per_user": "Clew limits the memory of live spans instead of the number of traces: limits.ingest.max_live_bytes",
+	"overrides.max_traces_per_user":                           "Clew limits the memory of live spans instead of the number of traces: limits.ingest.max_live_bytes",
+	"overrides.defaults.cost_attribution":                     "name a resource attribute in limits.ingest.usage_attribute",
+	"overrides.defaults.read":                                 "Clew has different query limits; see limits.query",
 	"overrides.defaults.metrics_generator":                    noGenerator,
 	"overrides.defaults.storage":                              "every attribute has a column of its own",
-	"overrides.defaults.forwarders":                           "distributor.forward_file says whose spans are passed on",
-	"overrides.forwarders":                                    "distributor.forward_file says whose spans are passed on",
-	"usage_report":                                            "Clew reports to nobody",
-	"stream_over_http_enabled":                                "streams are on both ports of Tempo's API, always",
-	"autocomplete_filtering_enabled":                          "it always is",
+	"overrides.defaults.forwarders":                           "distributor.forward_file sets which tenants' spans are forwarded",
+	"overrides.forwarders":                                    "distributor.forward_file sets which tenants' spans are forwarded",
+	"usage_report":                                            "Clew sends no usage reports",
+	"stream_over_http_enabled":                                "streaming is always enabled on both ports of Tempo's API",
+	"autocomplete_filtering_enabled":                          "this is always enabled",
 	"use_otel_tracer":                                         "Clew traces itself: self_tracing",
-	"enable_go_runtime_metrics":                               "they are always at /metrics",
+	"enable_go_runtime_metrics":                               "Go runtime metrics are always at /metrics",
 }
 
 // to returns a rule that copies a value unchanged to a Clew key.
@@ -249,7 +249,7 @@ func retention(c *converter, key string, v any) {
 func retentionOfAll(c *converter, key string, v any) {
 	s, _ := text(v)
 	if _, ok := parseDuration(s); !ok && !strings.Contains(s, "${") {
-		c.errs = append(c.errs, fmt.Errorf("%s: %.40q is no duration: Clew would delete blocks after 14 days instead", key, s))
+		c.errs = append(c.errs, fmt.Errorf("%s: %.40q is not a duration: Clew would delete blocks after 14 days instead", key, s))
 		return
 	}
 	duration("compactor.retention")(c, key, v)
@@ -311,11 +311,11 @@ func target(c *converter, key string, v any) {
 		c.set("target", key, map[string]string{"live-store": "ingester", "backend-worker": "compactor"}[s])
 		c.tempo[key] = s
 	case "block-builder", "backend-scheduler":
-		c.note(key, "Clew needs no such part: ingesters build blocks, and compactors know what to do")
+		c.note(key, "Clew needs no such component: ingesters build blocks, and compactors need no scheduler")
 	case "query-frontend":
 		c.set("target", key, "frontend")
 		c.tempo[key] = s
 	default:
-		c.note(key, "Clew has no such part: the parts are distributor, ingester, frontend, querier and compactor")
+		c.note(key, "Clew has no such component: the components are distributor, ingester, frontend, querier and compactor")
 	}
 }

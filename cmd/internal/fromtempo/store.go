@@ -28,11 +28,11 @@ func (c *converter) storage() {
 	case "gcs":
 		c.bucket(trace+"gcs.bucket_name", trace+"gcs.prefix")
 		c.set("storage.s3.endpoint", trace+"backend", "https://storage.googleapis.com")
-		c.note(trace+"backend", "Clew speaks to Google's buckets as to S3: make an HMAC key for it, and set storage.s3.access_key_id and storage.s3.secret_access_key")
+		c.note(trace+"backend", "Clew uses Google Cloud Storage through its S3 API: make an HMAC key for it, and set storage.s3.access_key_id and storage.s3.secret_access_key")
 	case "azure":
 		c.note(trace+"backend", reasons["storage.trace.azure"]+", and set storage.backend=s3 and storage.s3; until then blocks are on the local disk")
 	default:
-		c.note(trace+"backend", "Clew has local and s3")
+		c.note(trace+"backend", "Clew supports the backends local and s3")
 	}
 }
 
@@ -44,7 +44,7 @@ func (c *converter) bucket(name, prefix string) {
 	if p := strings.Trim(c.tempo[prefix], "/"); p != "" {
 		folder = p + "-clew"
 	} else {
-		c.note(name, "Tempo takes every folder of its bucket for a tenant: give Clew another bucket if Tempo goes on using this one")
+		c.note(name, "Tempo treats every folder in its bucket as a tenant: give Clew another bucket if Tempo keeps using this one")
 	}
 	c.set("storage.prefix", cmp.Or(prefix, name), folder)
 }

@@ -45,7 +45,7 @@ func compareTraces(wrote, read *tracepb.TracesData) (d differences) {
 	got := map[string]placed{}
 	eachSpan(read, func(p placed) {
 		if _, twice := got[string(p.span.SpanId)]; twice {
-			d.add("span %x: it is there twice", p.span.SpanId)
+			d.add("span %x: it appears twice", p.span.SpanId)
 		}
 		got[string(p.span.SpanId)] = p
 	})

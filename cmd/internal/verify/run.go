@@ -79,7 +79,7 @@ func (v *Verifier) Run(ctx context.Context, every, keep time.Duration, m *Metric
 			m.good.SetToCurrentTime()
 		}
 		if len(now) == 0 && (first || len(bad) > 0) {
-			log.Info("all that was written is read as it should be", "checks", len(checks))
+			log.Info("all written traces were read back correctly", "checks", len(checks))
 		}
 		bad = now
 		select {

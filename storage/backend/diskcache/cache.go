@@ -123,7 +123,7 @@ func (c *Cache) scan() {
 	c.mu.Lock()
 	files, held, limit := c.order.Len(), c.held, c.limit
 	c.mu.Unlock()
-	c.log.Info("parts of blocks that were read stay on the local disk", "folder", c.dir, "files", files, "bytes", held, "max_bytes", limit, "took", time.Since(began).Round(time.Millisecond))
+	c.log.Info("opened the disk cache", "folder", c.dir, "files", files, "bytes", held, "max_bytes", limit, "took", time.Since(began).Round(time.Millisecond))
 }
 
 // blockOf returns the block prefix of an object key.

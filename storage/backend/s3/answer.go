@@ -17,16 +17,16 @@ const maxDocument = 8 << 20
 
 var (
 	errShort   = errors.New("the answer ended early")
-	errForeign = errors.New("the answer is not an S3 server's")
+	errForeign = errors.New("the response is not from an S3 server")
 	// errWhole reports a server that ignores the Range header, as RFC 9110 allows. Tolerating that would
 	// transfer the whole object for every range.
-	errWhole = errors.New("the answer is the whole object, not the part that was asked for")
+	errWhole = errors.New("the response has the whole object instead of the requested range")
 )
 
 // wrongServer is the target of a redirect that did not come from an S3 server.
 type wrongServer string
 
-func (e wrongServer) Error() string { return "the answer sends requests on to " + string(e) }
+func (e wrongServer) Error() string { return "the response redirects to " + string(e) }
 
 // inspect checks a response for failures that its status does not show. If a successful response contains
 // an S3 error, it returns the error's kind.

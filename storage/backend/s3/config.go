@@ -98,7 +98,7 @@ func (c *Config) Check() (out []*setting.Violation) {
 		problem := fmt.Sprintf("%.80q is not the name of a bucket: %s", c.Bucket, strings.TrimSuffix(err.Error(), "."))
 		if _, rest, ok := strings.Cut(c.Bucket, "://"); ok {
 			name, _, _ := strings.Cut(rest, "/")
-			problem = fmt.Sprintf("%.80q is an address: want the name alone, %s. A folder in it is storage.prefix", c.Bucket, name)
+			problem = fmt.Sprintf("%.80q is an address: want only the bucket name, %s. Put a folder in storage.prefix", c.Bucket, name)
 		}
 		check(true, "bucket", problem)
 	}
@@ -129,7 +129,7 @@ func (c *Config) endpoint() (*url.URL, error) {
 	}
 	u, err := url.Parse(c.Endpoint)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.User != nil {
-		return nil, fmt.Errorf("%q: want https:// or http://, a host, and maybe a port", c.Endpoint)
+		return nil, fmt.Errorf("%q: want https:// or http://, a host, and an optional port", c.Endpoint)
 	}
 	return &url.URL{Scheme: u.Scheme, Host: u.Host}, nil
 }

@@ -55,7 +55,7 @@ func (s *ambientCredentials) RetrieveWithCredContext(cc *credentials.CredContext
 		err = errors.New("the role has none")
 	}
 	if err != nil {
-		return credentials.Value{}, fmt.Errorf("%w: none configured, none in the environment, and none of a role: %w", errNoCredentials, err)
+		return credentials.Value{}, fmt.Errorf("%w: none in the configuration, in the environment or from an IAM role: %w", errNoCredentials, err)
 	}
 	s.current = &s.role
 	return v, nil

@@ -33,7 +33,7 @@ func TestNoSuchHost(t *testing.T) {
 	}
 	lookup := &net.OpError{Op: "dial", Net: "tcp", Err: &net.DNSError{Err: "no such host", Name: "s3.example", IsNotFound: true}}
 	err = s.failed("read", "x", &url.Error{Op: "Get", URL: "http://s3.example/bucket/x", Err: lookup})
-	if !IsTemporary(err) || !strings.Contains(err.Error(), "no such host: see whether the server runs, and whether storage.s3.endpoint") {
+	if !IsTemporary(err) || !strings.Contains(err.Error(), "no such host: check that the server is running, and that storage.s3.endpoint") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -43,11 +43,11 @@ func TestBucketNames(t *testing.T) {
 		"clew-traces":              "",
 		"clew.traces.2":            "",
 		"":                         "must not be empty",
-		"s3://clew-traces/folder":  "want the name alone, clew-traces",
+		"s3://clew-traces/folder":  "want only the bucket name, clew-traces",
 		"clew traces":              "is not the name of a bucket",
 		"ab":                       "is not the name of a bucket",
 		"clew-traces/folder":       "is not the name of a bucket",
-		"https://clew.example.com": "want the name alone",
+		"https://clew.example.com": "want only the bucket name",
 	} {
 		c := DefaultConfig()
 		c.Bucket = name

@@ -183,14 +183,14 @@ func TestErrors(t *testing.T) {
 		"no bucket":          {func(_ *testing.T, c *s3.Config) { c.Bucket = "no-such-bucket" }, "NoSuchBucket…create the bucket"},
 		"wrong region":       {func(_ *testing.T, c *s3.Config) { c.Region = "mars-1" }, "AuthorizationHeaderMalformed…storage.s3.region"},
 		"TLS to a plain one": {func(_ *testing.T, c *s3.Config) { c.Endpoint = strings.Replace(c.Endpoint, "http", "https", 1) }, "HTTP response to HTTPS client…http://"},
-		"no server":          {func(t *testing.T, c *s3.Config) { p := srv.Proxy(t); p.Down(); c.Endpoint = p.Endpoint }, "connection refused…see whether the server runs"},
+		"no server":          {func(t *testing.T, c *s3.Config) { p := srv.Proxy(t); p.Down(); c.Endpoint = p.Endpoint }, "connection refused…check that the server is running"},
 		"expired":            {inject(400, "ExpiredToken"), "ExpiredToken…storage.s3.session_token"},
 		"clock":              {inject(403, "RequestTimeTooSkewed"), "RequestTimeTooSkewed…clock of this machine"},
 		"denied":             {inject(403, "AccessDenied"), "AccessDenied…docs/storage.md"},
 		"other region":       {inject(301, "PermanentRedirect"), "PermanentRedirect…storage.s3.region to eu-north-1"},
-		"overload":           {inject(503, "SlowDown"), "SlowDown…fewer requests"},
+		"overload":           {inject(503, "SlowDown"), "SlowDown…throttling requests"},
 		"broken":             {inject(500, "InternalError"), "InternalError…log"},
-		"damaged":            {inject(400, "BadDigest"), "BadDigest…other bytes than were sent"},
+		"damaged":            {inject(400, "BadDigest"), "BadDigest…corrupted in transit"},
 		"full":               {inject(507, "XMinioStorageFull"), "XMinioStorageFull…no space left"},
 		"http to https": {func(t *testing.T, c *s3.Config) {
 			p := srv.Proxy(t)
@@ -198,17 +198,17 @@ func TestErrors(t *testing.T) {
 				return s3test.Fault{Status: 308, Location: srv.Endpoint + "/login", Foreign: "moved"}
 			})
 			c.Endpoint = p.Endpoint
-		}, "sends requests on to " + srv.Endpoint + "/login…storage.s3.endpoint"},
+		}, "redirects to " + srv.Endpoint + "/login…storage.s3.endpoint"},
 		"truncated": {func(t *testing.T, c *s3.Config) {
 			p := srv.Proxy(t)
 			p.Hook(func(string, string) s3test.Fault { return s3test.Fault{Truncate: true} })
 			c.Endpoint = p.Endpoint
-		}, "after 2 of 4 bytes…ends answers early"},
+		}, "after 2 of 4 bytes…truncates responses"},
 		"no ranges": {func(t *testing.T, c *s3.Config) {
 			p := srv.Proxy(t)
 			p.Hook(func(string, string) s3test.Fault { return s3test.Fault{Whole: true} })
 			c.Endpoint = p.Endpoint
-		}, "the answer is the whole object…ignores the header Range"},
+		}, "the response has the whole object…ignores the Range header"},
 		"slow": {func(t *testing.T, c *s3.Config) {
 			p := srv.Proxy(t)
 			p.Hook(func(string, string) s3test.Fault { return s3test.Fault{Stall: true} })

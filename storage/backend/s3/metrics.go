@@ -25,7 +25,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		return prometheus.CounterOpts{Name: "clew_storage_s3_" + name, Help: help}
 	}
 	return &metrics{
-		requests: f.NewCounterVec(opts("requests_total", "Requests to the S3 server, by operation and tenant (empty for objects of no tenant). Writing and reading blocks needs no list requests."), []string{"operation", "tenant"}),
+		requests: f.NewCounterVec(opts("requests_total", "Requests to the S3 server, by operation and tenant (empty for objects that belong to no tenant). Writing and reading blocks needs no list requests."), []string{"operation", "tenant"}),
 		errors:   f.NewCounterVec(opts("errors_total", "Requests to the S3 server that failed, by reason: docs/storage.md has a remedy for each."), []string{"operation", "reason"}),
 		seconds: f.NewHistogramVec(prometheus.HistogramOpts{Name: "clew_storage_s3_request_seconds", Help: "Duration of requests to the S3 server, until the last byte.",
 			Buckets: prometheus.ExponentialBuckets(0.002, 2, 14)}, []string{"operation"}),

@@ -47,7 +47,7 @@ func (s *Store) probe(ctx context.Context) error {
 	if err == nil {
 		var now backend.Tag
 		if _, now, err = s.Read(ctx, key, ""); err == nil && now != tag {
-			err = fmt.Errorf("read %s in %s: it is not what was written last: Clew needs a store with read-after-write consistency", key, s)
+			err = fmt.Errorf("read %s in %s: it differs from the last write: Clew needs a store with read-after-write consistency", key, s)
 		}
 	}
 	if ctx.Err() != nil { // the process may be stopping: one short attempt, else SweepProbes deletes it
@@ -95,7 +95,7 @@ func (s *Store) SweepProbes(ctx context.Context, minAge time.Duration) (deleted,
 }
 
 // errNoWinner reports a race that no writer has won.
-var errNoWinner = errors.New("both writers were refused, and neither has written it")
+var errNoWinner = errors.New("both conditional writes were refused, and neither was applied")
 
 // race lets two writers swap the same tag concurrently, and returns the resulting tag. A server may reject
 // both concurrent writes with 409, in which case race tries again.

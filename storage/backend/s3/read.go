@@ -66,7 +66,7 @@ func (s *Store) readRange(ctx context.Context, key string, off, length int64) ([
 
 // errRange returns the error for a range that is outside the object.
 func errRange(off, length int64) error {
-	return minio.ErrorResponse{StatusCode: http.StatusRequestedRangeNotSatisfiable, Code: "InvalidRange", Message: fmt.Sprintf("the object has no %d bytes at %d", length, off)}
+	return minio.ErrorResponse{StatusCode: http.StatusRequestedRangeNotSatisfiable, Code: "InvalidRange", Message: fmt.Sprintf("the object is too short for %d bytes at offset %d", length, off)}
 }
 
 // Read implements backend.Store. Tags are ETags.
@@ -140,7 +140,7 @@ func (s *Store) getOnce(ctx context.Context, name string, opts minio.GetObjectOp
 	}
 	b := make([]byte, info.Size)
 	if n, err := io.ReadFull(body, b); err != nil {
-		return content{}, fmt.Errorf("the answer ended after %d of %d bytes: %w", n, len(b), err)
+		return content{}, fmt.Errorf("the response ended after %d of %d bytes: %w", n, len(b), err)
 	}
 	return content{b, tagOf(info.ETag)}, nil
 }

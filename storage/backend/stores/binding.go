@@ -11,7 +11,7 @@ import (
 )
 
 // errStarting keeps a start that may still fail from claiming the bucket.
-var errStarting = errors.New("the store is not written to before the process has started")
+var errStarting = errors.New("the store cannot be written to until the process has started")
 
 // binding ties a data directory to its store. It implements owner.
 type binding struct {

@@ -41,7 +41,7 @@ type Config struct {
 	Breaker breaker.Config `yaml:"breaker"`
 	// CacheBytes limits the in-memory cache of decoded parts of blocks.
 	CacheBytes setting.Bytes `yaml:"cache_bytes" min:"1MiB"`
-	// DiskCacheBytes limits the disk cache in data_dir/cache, which keeps the parts of blocks that queries
+	// DiskCacheBytes limits the disk cache in data_dir, which keeps the parts of blocks that queries
 	// read from a bucket and survives restarts. The cache never uses more space than the disk has free. 0
 	// disables it.
 	DiskCacheBytes setting.Bytes `yaml:"disk_cache_bytes" min:"0"`

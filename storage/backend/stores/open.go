@@ -232,7 +232,7 @@ func (s *Stores) Close() error {
 
 // errReading stops read-only commands from changing a bucket. Reading a manifest that needs conversion
 // would otherwise write to it.
-var errReading = errors.New("the store is open for reading alone")
+var errReading = errors.New("the store is open read-only")
 
 // OpenReadOnly opens the store for reading. Other processes may use it at the same time.
 func OpenReadOnly(c *Config, dataDir string) (backend.Store, error) {

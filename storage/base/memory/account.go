@@ -276,7 +276,7 @@ type FullError struct {
 }
 
 func (e *FullError) Error() string {
-	return fmt.Sprintf("queries hold all of the %s that they may take together (%s): ask for less time, or for fewer traces or attributes, or try again when others have ended", e.max, e.key)
+	return fmt.Sprintf("queries have used up their shared memory budget of %s (%s): use a shorter time range, request fewer traces or attributes, or retry when other queries have finished", e.max, e.key)
 }
 
 // HTTPStatus returns 503, because the process is overloaded.

@@ -45,7 +45,7 @@ func (m *Metrics) dimensions() (fields []storage.Field, labels []string, bad *se
 		return nil, nil, &setting.Violation{Key: "metrics.attributes", Problem: fmt.Sprintf(format, args...)}
 	}
 	if len(m.Attributes) > maxDimensions {
-		return refuse("there are %d: name %d at most", len(m.Attributes), maxDimensions)
+		return refuse("has %d entries, but at most %d are allowed", len(m.Attributes), maxDimensions)
 	}
 	for _, text := range m.Attributes {
 		scope, key, _ := strings.Cut(strings.TrimSpace(text), ".")
@@ -55,13 +55,13 @@ func (m *Metrics) dimensions() (fields []storage.Field, labels []string, bad *se
 		}
 		label := labelName(key)
 		if strings.HasPrefix(label, "__") {
-			return refuse("%.80q would be the label %.80s: Prometheus keeps names that begin with __ for itself", text, label)
+			return refuse("%.80q would be the label %.80s: Prometheus reserves names that begin with __", text, label)
 		}
 		if slices.Contains(ownLabels, label) {
 			label = "__" + label
 		}
 		if i := slices.Index(labels, label); i >= 0 {
-			return refuse("%.80q and %.80q would both be the label %.80s: name one of them", m.Attributes[i], text, label)
+			return refuse("%.80q and %.80q would both be the label %.80s: keep only one of them", m.Attributes[i], text, label)
 		}
 		fields, labels = append(fields, storage.Field{Of: of, Key: key}), append(labels, label)
 	}

@@ -35,9 +35,9 @@ func TestDimensions(t *testing.T) {
 		"http.route":             "want span.KEY or resource.KEY",
 		"span.":                  "want span.KEY or resource.KEY",
 		"span.http.*":            "want span.KEY or resource.KEY",
-		"span.__name__":          "for itself",
+		"span.__name__":          "reserves names",
 		"span.a.b,resource.a_b":  "both be the label a_b",
-		strings.Repeat("a,", 10): "10 at most",
+		strings.Repeat("a,", 10): "at most 10",
 	} {
 		if _, err := s.parse([]byte(`{"metrics": {"attributes": ["` + strings.ReplaceAll(list, ",", `","`) + `"]}}`)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", list, err, want)

@@ -27,14 +27,14 @@ func parseFile(b []byte) (map[tenant.ID]document, error) {
 		return nil, err
 	}
 	if n.Kind != yaml.MappingNode {
-		return nil, errors.New("want a map from names of tenants to their limits")
+		return nil, errors.New("want a map from tenant names to their limits")
 	}
 	out := map[tenant.ID]document{}
 	var errs []error
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		id, err := tenant.Parse(n.Content[i].Value)
 		if err == nil && out[id] != nil {
-			err = fmt.Errorf("tenant %s is there twice", id)
+			err = fmt.Errorf("tenant %s appears twice", id)
 		}
 		if err != nil {
 			errs = append(errs, fmt.Errorf("line %d: %w", n.Content[i].Line, err))
@@ -92,9 +92,9 @@ func (a *applying) section(prefix string, n *yaml.Node) {
 		f := a.field(key)
 		switch {
 		case f == nil:
-			a.fail(key, n.Content[i], "there is no such limit; there are %s", strings.Join(a.names(prefix), ", "))
+			a.fail(key, n.Content[i], "there is no such limit; valid limits are %s", strings.Join(a.names(prefix), ", "))
 		case a.seen[key]:
-			a.fail(key, n.Content[i], "is there twice")
+			a.fail(key, n.Content[i], "appears twice")
 		case f.Section:
 			a.seen[key] = true
 			a.section(key+".", value)
@@ -143,7 +143,7 @@ func set(v reflect.Value, n *yaml.Node) error {
 	list := make([]string, 0, len(n.Content))
 	for _, e := range n.Content {
 		if e.Kind != yaml.ScalarNode || null(e) {
-			return errors.New("want a list of texts; put one with a colon or a brace in quotes")
+			return errors.New("want a list of strings; quote any that contain a colon or a brace")
 		}
 		list = append(list, e.Value)
 	}

@@ -173,13 +173,13 @@ func TestPatch(t *testing.T) {
 func TestRefused(t *testing.T) {
 	s := open(t, quick(), newStore(t))
 	for doc, want := range map[string]string{
-		`{"ingest":{"rate":1}}`:                       "ingest.rate: there is no such limit; there are rate_bytes, burst_bytes",
-		`{"rate_bytes":1}`:                            "there are ingest, query",
+		`{"ingest":{"rate":1}}`:                       "ingest.rate: there is no such limit; valid limits are rate_bytes, burst_bytes",
+		`{"rate_bytes":1}`:                            "valid limits are ingest, query",
 		`{"ingest":{"rate_bytes":-1}}`:                "ingest.rate_bytes: want bytes",
 		`{"ingest":{"rate_bytes":null}}`:              "want a value: bytes",
 		`{"ingest":{"rate_strategy":"both"}}`:         `"both" is not local or global`,
 		`{"query":{"max_results":-1}}`:                "query.max_results: -1 is below",
-		`{"query":{"max_results":1,"max_results":2}}`: "is there twice",
+		`{"query":{"max_results":1,"max_results":2}}`: "appears twice",
 		`{"ingest":{"drop_attributes":"span.a"}}`:     "want a list",
 		`{"ingest":{"drop_attributes":["password"]}}`: "want span.KEY",
 		`{"ingest":{"drop_attributes":["span.a*b"]}}`: "want span.KEY",

@@ -38,7 +38,7 @@ func (l *Links) check() *setting.Violation {
 
 func parseLinks(key string, list []string) ([]linkpattern.Pattern, *setting.Violation) {
 	if len(list) > maxLinks {
-		return nil, &setting.Violation{Key: key, Problem: fmt.Sprintf("there are %d: name %d at most", len(list), maxLinks)}
+		return nil, &setting.Violation{Key: key, Problem: fmt.Sprintf("has %d entries, but at most %d are allowed", len(list), maxLinks)}
 	}
 	out := make([]linkpattern.Pattern, len(list))
 	for i, text := range list {

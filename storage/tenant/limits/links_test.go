@@ -30,12 +30,12 @@ func TestLinks(t *testing.T) {
 		}
 	}
 
-	if _, err := s.parse([]byte(`{"links": {"span": [` + strings.Repeat(`"a",`, maxLinks) + `"a"]}}`)); err == nil || !strings.Contains(err.Error(), "50 at most") {
+	if _, err := s.parse([]byte(`{"links": {"span": [` + strings.Repeat(`"a",`, maxLinks) + `"a"]}}`)); err == nil || !strings.Contains(err.Error(), "at most 50") {
 		t.Errorf("too many: %v", err)
 	}
 	for text, want := range map[string]string{
 		"[Code ftp://example.com]":      "links.span: link 1: the address begins with ftp://",
-		"[Code: 'https://example.com']": "in quotes",
+		"[Code: 'https://example.com']": "quote any",
 	} {
 		write("b: {links: {span: " + text + "}}")
 		if _, err := New(cfg, Options{}); err == nil || !strings.Contains(err.Error(), want) {

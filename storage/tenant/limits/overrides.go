@@ -26,7 +26,7 @@ var (
 	// ErrNone reports that a tenant has no stored overrides.
 	ErrNone = errors.New("no limits were set for this tenant")
 	// ErrChanged reports that the overrides have changed since the caller read them.
-	ErrChanged = errors.New("the limits were changed meanwhile: read them again")
+	ErrChanged = errors.New("the limits have changed since they were read: read them again")
 	// ErrNoStore reports a Source that cannot change anything.
 	ErrNoStore = errors.New("this process has no store for limits")
 )
@@ -199,7 +199,7 @@ func (s *Source) normal(doc []byte) ([]byte, error) {
 		return nil, err
 	}
 	if len(doc) > maxObject {
-		return nil, &InvalidError{fmt.Errorf("%d bytes, at most %d are kept", len(doc), maxObject)}
+		return nil, &InvalidError{fmt.Errorf("%d bytes, but at most %d can be stored", len(doc), maxObject)}
 	}
 	if _, err := s.parse(doc); err != nil {
 		return nil, &InvalidError{err}

@@ -67,7 +67,7 @@ func (list patterns) match(key []byte) bool {
 	return false
 }
 
-var errHashKey = errors.New("needs a secret: set limits.hash_key to a long random text, the same for all distributors")
+var errHashKey = errors.New("needs a secret: set limits.hash_key to a long random string, the same for all distributors")
 
 // newRules compiles the rules in l. It returns nil if there are none. A Violation names the invalid key.
 func newRules(l *Ingest, key setting.Secret) (*Rules, *setting.Violation) {
@@ -113,7 +113,7 @@ func add(to *[scopes]patterns, text string) error {
 		}
 	}
 	if !ok {
-		return fmt.Errorf("%.80q: want span.KEY, resource.KEY, event.KEY, link.KEY or instrumentation.KEY, or .KEY for all of them; a * may stand for the end of the key", text)
+		return fmt.Errorf("%.80q: want span.KEY, resource.KEY, event.KEY, link.KEY or instrumentation.KEY, or .KEY for all of them; a trailing * matches the rest of the key", text)
 	}
 	return nil
 }

@@ -45,14 +45,14 @@ func Parse(pattern string) (Pattern, error) {
 	}
 	at := scheme.FindStringSubmatchIndex(pattern)
 	if at == nil {
-		return Pattern{}, fmt.Errorf("want a text and then an address with http:// or https://, such as %q", example)
+		return Pattern{}, fmt.Errorf("want a label and then an address with http:// or https://, such as %q", example)
 	}
 	if s := strings.ToLower(pattern[at[4]:at[5]]); s != "http" && s != "https" {
 		return Pattern{}, fmt.Errorf("the address begins with %.20s://: only http:// and https:// are opened", s)
 	}
 	text := strings.TrimSuffix(strings.TrimSpace(pattern[:at[2]]), ":")
 	if text == "" {
-		return Pattern{}, fmt.Errorf("write the text of the link before its address, such as %q", example)
+		return Pattern{}, fmt.Errorf("write the link's label before its address, such as %q", example)
 	}
 	var p Pattern
 	var err error
@@ -124,10 +124,10 @@ func place(address []Part) error {
 	case strings.Contains(host, "@"):
 		return errors.New("take the user and password out of the address: every user would see them")
 	case err != nil || u.Hostname() == "":
-		return errors.New("the address has no host that can be read: want one such as logs.example.com")
+		return errors.New("the address has no valid host: want one such as logs.example.com")
 	}
 	if i := strings.LastIndex(host, mark); i >= 0 && strings.Count(strings.TrimRight(strings.Split(host[i:], ":")[0], "."), ".") < 2 {
-		return errors.New("a span would choose the host: let its last two parts be fixed, as in #{cluster}.example.com")
+		return errors.New("span data could choose the host: its last two parts must be fixed, as in #{cluster}.example.com")
 	}
 	return nil
 }
