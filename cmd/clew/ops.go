@@ -102,7 +102,7 @@ func (o *ops) readiness() (text string, ok bool) {
 	text = "ready"
 	if o.ingester != nil && o.ingester.Replaying() {
 		// Pushes and queries are served, but results are marked incomplete.
-		text += ", reading the log (WAL replay)"
+		text += ", reading the log"
 	}
 	problem, ok := "", true
 	if o.cluster != nil {
@@ -145,5 +145,5 @@ func (o *ops) flush(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
-	fmt.Fprintln(w, "all spans pushed before the flush are in blocks")
+	fmt.Fprintln(w, "all that was pushed before is in blocks")
 }

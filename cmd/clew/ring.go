@@ -26,7 +26,7 @@ func (o *ops) prepareShutdown(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
-	fmt.Fprintln(w, "this ingester is no longer needed: stop it; its data directory can be deleted")
+	fmt.Fprintln(w, "nobody needs this ingester any more: stop it; its data directory can be deleted")
 }
 
 // forget removes the ingester named by the parameter name from the ring. With spans=lost it also removes
