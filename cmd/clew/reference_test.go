@@ -187,7 +187,7 @@ func sentence(s string) string {
 
 // code sets keys, paths and addresses as code.
 func code(s string) string {
-	return regexp.MustCompile(`https?://[a-z0-9{}/:.]*[a-z0-9}]|(?:/[a-z0-9{}]+)+(?:[._][a-z0-9]+)*|[a-z0-9]+(?:[._][a-z0-9]+)+`).ReplaceAllString(s, "`$0`")
+	return regexp.MustCompile(`https?://[a-z0-9{}/:.]*[a-z0-9}]|\B(?:/[a-z0-9{}]+)+(?:[._][a-z0-9]+)*|[a-z0-9]+(?:[._][a-z0-9]+)+`).ReplaceAllString(s, "`$0`")
 }
 
 // TestSecretKeys checks that keys that look like credentials are secrets. The path of a credentials file
