@@ -4,21 +4,11 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/traceqltest"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
-
-func stepsNamed(a *traceql.MetricsAnswer, name string) (n int) {
-	for _, s := range a.Plan {
-		if s.Step == name {
-			n++
-		}
-	}
-	return n
-}
 
 // TestExemplarSearchIsBounded has a block of 12 row groups. A rare service has its only span in the
 // third, and another in the last. The search ends after the first row group unless a series has no

@@ -67,7 +67,7 @@ func TestUnread(t *testing.T) {
 		withFields(`"attributes":[{"key":"k","value":{"long":7}}]`):       {reasons.UnknownField, `"long"`},
 		withFields(`"events":[{"name":"e","timestamp":5}]`):               {reasons.UnknownField, "did you mean timeUnixNano?"},
 		withFields(`"startTimeUnixNano":1700000000000`):                   {reasons.InvalidTime, "want nanoseconds"},
-		strings.Replace(plain, `"attributes"`, `"atributes"`, 1):          {reasons.UnknownField, "did you mean attributes?"},
+		strings.Replace(plain, `"attributes"`, `"attrbutes"`, 1):          {reasons.UnknownField, "did you mean attributes?"},
 		strings.Replace(plain, `{"resource":`, `{"resources":`, 1):        {reasons.UnknownField, "did you mean resource?"},
 		strings.Replace(plain, `[{"res`, `[{"spans":[{"a":1}]},{"res`, 1): {reasons.UnknownField, "did you mean scopeSpans?"},
 	} {

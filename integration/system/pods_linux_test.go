@@ -316,7 +316,7 @@ func (p *pod) run(t *testing.T) {
 	t.Helper()
 	c := &p.Containers[0]
 	p.Process = &harness.Process{Cmd: p.command(slices.Concat(c.Command, c.Args)...)}
-	if err := p.Process.Run(t, p.log); err != nil {
+	if err := p.Run(t, p.log); err != nil {
 		t.Fatalf("start %s: %v\n%s", p.name, err, p.lastWords())
 	}
 }
