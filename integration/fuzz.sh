@@ -43,7 +43,7 @@ package() {
   done
 }
 packages() {
-  grep -rlE '^func Fuzz' --include='*_test.go' . | sed 's,/[^/]*$,,' | sort -u
+  grep -rlE '^func Fuzz' --exclude-dir=testdata --include='*_test.go' . | sed 's,/[^/]*$,,' | sort -u
 }
 case $# in
 0) packages ;;

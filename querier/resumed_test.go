@@ -154,7 +154,7 @@ func TestEndlessTrace(t *testing.T) {
 		}
 	}
 	got, c, err := ask(8192).Search(t.Context(), tenant.Single, &storage.Query{Start: base + 6*uint64(time.Hour)}, 1)
-	if err != nil || len(got) != 1 || got[0].Spans != 3*each || got[0].Start != base+3*uint64(time.Hour) || len(c.Failed) != 1 || !strings.Contains(c.Failed[0].Reason, "2 of 5 other places") {
+	if err != nil || len(got) != 1 || got[0].Spans != 3*each || got[0].Start != base+3*uint64(time.Hour) || len(c.Failed) != 1 || !strings.Contains(c.Failed[0].Reason, "2 of 5 other sources") {
 		t.Errorf("%+v, %+v, %v", got, c, err)
 	}
 }

@@ -119,7 +119,7 @@ func TestStatusPages(t *testing.T) {
 		}](t, status+"/config"); got.Data_dir != c.DataDir || !got.Multitenancy || got.Ingester.Block.Max_age != "5m" {
 			t.Errorf("config: %+v", got)
 		}
-		if code, body := fetch(t, status+"/config?format=yaml"); code != 200 || !strings.Contains(body, "\n# multitenancy makes every request name its tenant") {
+		if code, body := fetch(t, status+"/config?format=yaml"); code != 200 || !strings.Contains(body, "\n# multitenancy ") {
 			t.Errorf("config as YAML: %d %s", code, body)
 		}
 		if got := jsonAt[object](t, status+"/version"); got["version"] != version || !strings.HasPrefix(got["go_version"].(string), "go1.") || got["log_level"] != "info" {

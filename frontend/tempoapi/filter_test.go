@@ -113,7 +113,7 @@ func TestBadFilters(t *testing.T) {
 	}
 	// What could not be read is told besides.
 	q.Completeness = storage.Completeness{Replaying: true}
-	if w := ft.Get(h, "/api/v2/traces/1?q={name=`a`}"); w.Code != 200 || !strings.Contains(w.Body.String(), "than q selects; incomplete answer: the log") {
+	if w := ft.Get(h, "/api/v2/traces/1?q={name=`a`}"); w.Code != 200 || !strings.Contains(w.Body.String(), "than q selects; incomplete answer: the WAL") {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
 	if w := ft.Get(h, "/api/traces/1?q={"); w.Code != 200 {

@@ -86,7 +86,7 @@ func TestStatuses(t *testing.T) {
 		{&ft.Querier{Completeness: storage.Completeness{Bytes: 5}}, "/api/v2/traces/1", 200, `"metrics":{"inspectedBytes":"5"}`},
 		{partial, "/api/traces/1", 503, "recent spans may be missing"},
 		{partial, "/api/v2/traces/1", 503, "recent spans may be missing"},
-		{partial, "/api/v2/traces/5b4c3d2e1f001122", 200, `"status":"PARTIAL","message":"incomplete answer: the log`},
+		{partial, "/api/v2/traces/5b4c3d2e1f001122", 200, `"status":"PARTIAL","message":"incomplete answer: the WAL`},
 	} {
 		cfg := frontend.DefaultConfig()
 		if tc.q.Wait {

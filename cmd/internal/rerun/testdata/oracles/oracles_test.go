@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 func first(t *testing.T) bool {

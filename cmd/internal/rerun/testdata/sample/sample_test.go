@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 func TestGood(t *testing.T) { t.Log("nobody needs to read this") }
