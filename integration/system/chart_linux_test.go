@@ -35,7 +35,7 @@ func TestChart(t *testing.T) {
 			// The ingester leaves permanently, because it finds no Kubernetes that would restart it.
 			p := k.pod("ingester")
 			out, err := p.command(p.Containers[0].Lifecycle.PreStop.Exec.Command...).CombinedOutput()
-			if err != nil || !strings.Contains(string(out), "this ingester is no longer needed") {
+			if err != nil || !strings.Contains(string(out), "nobody needs this ingester any more") {
 				t.Errorf("%s does not leave: %v\n%s", p.name, err, out)
 			}
 			p.Stop(t, syscall.SIGTERM)

@@ -315,7 +315,8 @@ func TestObserved(t *testing.T) {
 func clusterInTrouble(t *testing.T, all *harness.Prometheus) {
 	began := time.Now()
 	step := func(what string) { t.Logf("%5.1f s: %s", time.Since(began).Seconds(), what) }
-	o := startObserved(t, troubledDuties(t)...)
+	// With its default timeout, the circuit breaker would end the slow queries that ClewQueriesSlow needs.
+	o := startObserved(t, append(troubledDuties(t), "--set", "storage.breaker.timeout=20s")...)
 	p := o.watched(all)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -425,7 +426,7 @@ func clusterInTrouble(t *testing.T, all *harness.Prometheus) {
 	// Without the store, the WALs fill up until pushes are refused.
 	o.store.Down()
 	o.load(ctx, "--replay", "--spans", "400000", "--ahead-mib", "32")
-	p.Await(t, "ClewStoreFailing", "ClewBlocksNotStored", "ClewLogNearlyFull", "ClewWritesRefused", "ClewNoWrites", "ClewWritesFailing", "ClewAnswersIncomplete")
+	p.Await(t, "ClewStoreFailing", "ClewStoreUnavailable", "ClewBlocksNotStored", "ClewLogNearlyFull", "ClewWritesRefused", "ClewNoWrites", "ClewWritesFailing", "ClewAnswersIncomplete")
 	step("the store is away")
 	for n := 0; len(open) > 0 && n < 60; n++ {
 		time.Sleep(500 * time.Millisecond)
