@@ -76,9 +76,8 @@ func randomProbes(f *fleet) []probe {
 	selection := func() string {
 		return pick(rng, `{ }`, `{ status = error }`, `{ span.code != nil }`, `{ resource.pod = "p1" }`, `{ } >> { kind = server }`, `{ } | count() > 2`, `{ nestedSetParent < 0 }`, `{ trace:duration > 10s }`)
 	}
-	metrics := func(text string) probe {
-		req := &traceql.MetricsRequest{Query: parse(f.t, text), Start: start, End: end, Step: uint64(pick(rng, time.Minute, time.Minute, 100*time.Second)), Instant: rng.IntN(4) == 0, Exemplars: pick(rng, 0, 0, 20), Explain: true}
-		return probe{fmt.Sprintf("%s %+v", text, req), func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+	metricsOf := func(req *traceql.MetricsRequest) probe {
+		return probe{fmt.Sprintf("%v %+v", req.Query, req), func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
 			a, err := q.QueryMetrics(w.ctx, tenant.Single, req)
 			if err != nil || !a.Complete() {
 				return fmt.Sprintf("%v, %+v", err, a), nil
@@ -92,6 +91,14 @@ func randomProbes(f *fleet) []probe {
 			}
 			return traceqltest.DiffMetrics(a, w.data.Metrics(req)), a.Plan
 		}}
+	}
+	var weighted []probe // each differs from another probe only in the hint, so they must not share cached counts
+	metrics := func(text string) probe {
+		req := &traceql.MetricsRequest{Query: parse(f.t, text), Start: start, End: end, Step: uint64(pick(rng, time.Minute, time.Minute, 100*time.Second)), Instant: rng.IntN(4) == 0, Exemplars: pick(rng, 0, 0, 20), Explain: true}
+		hinted := *req
+		hinted.Query = parse(f.t, text+extrapolate)
+		weighted = append(weighted, metricsOf(&hinted))
+		return metricsOf(req)
 	}
 	counts := func(subject rollups.Subject) probe {
 		req := rollupstest.RandomRequest(rng, minutesBegin)
@@ -113,9 +120,9 @@ func randomProbes(f *fleet) []probe {
 		`histogram_quantile(0.9, sum by (le) (rate(traces_spanmetrics_latency_bucket[1h])))`)
 	filter := pick(rng, nil, nil, parse(f.t, `{ kind = client }`).Pipeline.Stages[0].(*traceql.Filter), parse(f.t, `{ trace:rootService = "a" }`).Pipeline.Stages[0].(*traceql.Filter))
 	field := parse(f.t, `{ } | select(`+pick(rng, "name", "resource.service.name", "resource.pod", "span.only")+`)`).Pipeline.Stages[1].(*traceql.Select).Fields[0]
-	return []probe{
+	probes := []probe{
 		metrics(pick(rng, `{ }`, `{ status = error }`) + pick(rng, ` | rate() by (name)`, ` | count_over_time() by (resource.service.name, kind)`, ` | quantile_over_time(duration, 0.5)`)),
-		metrics(selection() + pick(rng, ` | rate() by (resource.pod)`, ` | count_over_time() by (trace:rootService)`, ` | histogram_over_time(duration)`, ` | max_over_time(duration)`)),
+		metrics(selection() + pick(rng, ` | rate() by (resource.pod)`, ` | count_over_time() by (trace:rootService)`, ` | histogram_over_time(duration)`, ` | max_over_time(duration)`, ` | avg_over_time(duration)`)),
 		metrics(selection() + ` | compare({ status = error })`),
 		counts(rollups.Operations),
 		counts(rollups.Edges),
@@ -185,6 +192,7 @@ func randomProbes(f *fleet) []probe {
 			return differ(got, want["a"], c, err), nil
 		}},
 	}
+	return append(probes, weighted...)
 }
 
 func (w *truth) search(q *storage.Query, limit int) (out []storage.Summary) {
@@ -258,6 +266,7 @@ func TestCombinedOracle(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		f := newFleet(t, rng)
 		withRestartsAndRareNames(f)
+		withSampling(f)
 		f.blocks.notes = notes{}
 		queriers := map[string]*querier.Querier{"all rules": f.querierWithout()}
 		for _, r := range []plan.Rule{rules[round%len(rules)], rules[(round+2)%len(rules)]} {

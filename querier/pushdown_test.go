@@ -51,9 +51,11 @@ func TestPushdown(t *testing.T) {
 		return got.Series
 	}
 	for name, ask := range map[string]func(context.Context, *querier.Querier) any{
-		"compare":   metrics(`{ } | compare({ kind = client })`, 0),
-		"quantiles": metrics(`{ } | quantile_over_time(duration, .9) by (span.peer.service)`, 10),
-		"graph":     graph,
+		"compare":          metrics(`{ } | compare({ kind = client })`, 0),
+		"quantiles":        metrics(`{ } | quantile_over_time(duration, .9) by (span.peer.service)`, 10),
+		"weighted compare": metrics(`{ } | compare({ kind = client })`+extrapolate, 0),
+		"weighted average": metrics(`{ } | avg_over_time(duration) by (span.peer.service)`+extrapolate, 10),
+		"graph":            graph,
 	} {
 		for _, ctx := range []context.Context{t.Context(), redact.NewContext(t.Context(), redact.Parse("other"))} {
 			far := overGRPC(t, here, pushdown.Evaluate).(remoteRecent)

@@ -204,8 +204,17 @@ func (c *Client) SearchTraceQL(ctx context.Context, id tenant.ID, r *traceql.Sea
 
 // CountMetrics implements Querier.
 func (c *Client) CountMetrics(ctx context.Context, id tenant.ID, r *traceql.MetricsRequest, progress func(*wire.MetricsCount)) (*wire.MetricsCount, error) {
-	return callTraceQL(ctx, c, "CountMetrics", id, *r, r.Query.String(), progress)
+	if !r.Query.Extrapolates() {
+		return callTraceQL(ctx, c, "CountMetrics", id, *r, r.Query.String(), progress)
+	}
+	a, err := callTraceQL(ctx, c, "CountWeightedMetrics", id, *r, r.Query.String(), progress)
+	if gone := new(Unavailable); errors.As(err, &gone) && status.Code(gone.Err) == codes.Unimplemented {
+		return nil, &Unavailable{c.name, errNoWeights}
+	}
+	return a, err
 }
+
+var errNoWeights = errors.New("it runs an earlier release that does not support with(extrapolate=true): upgrade the queriers")
 
 // TagNames implements Querier.
 func (c *Client) TagNames(ctx context.Context, id tenant.ID, r *traceql.TagNamesRequest) (*traceql.TagNamesAnswer, error) {

@@ -132,20 +132,9 @@ var methods = map[string]serve{
 		}
 		return q.SearchTraceQL(ctx, id, &r.Request)
 	},
-	"CountMetrics": func(ctx context.Context, q Querier, id tenant.ID, b []byte, interim func(any)) (any, error) {
-		r, err := read[traceql.MetricsRequest](b)
-		if err != nil {
-			return nil, err
-		}
-		if r.Request.Query, err = parse(r.Text); err != nil {
-			return nil, err
-		}
-		var progress func(*wire.MetricsCount)
-		if r.Progress {
-			progress = func(a *wire.MetricsCount) { interim(a) }
-		}
-		return q.CountMetrics(ctx, id, &r.Request, progress)
-	},
+	"CountMetrics": countMetrics(false),
+	// A query with the hint extrapolate=true has its own method, because earlier releases ignore the hint.
+	"CountWeightedMetrics": countMetrics(true),
 	"TagNames": func(ctx context.Context, q Querier, id tenant.ID, b []byte, interim func(any)) (any, error) {
 		r, err := read[traceql.TagNamesRequest](b)
 		if err != nil {
@@ -175,6 +164,31 @@ var methods = map[string]serve{
 		}
 		return q.TagValues(ctx, id, &r.Request)
 	},
+}
+
+// errOldFrontend refuses the hint extrapolate=true from a frontend that cannot merge weighted counts.
+var errOldFrontend = &traceql.RequestError{Field: "q", Reason: "with(extrapolate=true) is not supported by a frontend that runs an earlier release: upgrade the frontends"}
+
+// countMetrics returns the handler of Querier.CountMetrics. weights says whether its callers can merge
+// weighted counts.
+func countMetrics(weights bool) serve {
+	return func(ctx context.Context, q Querier, id tenant.ID, b []byte, interim func(any)) (any, error) {
+		r, err := read[traceql.MetricsRequest](b)
+		if err != nil {
+			return nil, err
+		}
+		if r.Request.Query, err = parse(r.Text); err != nil {
+			return nil, err
+		}
+		if !weights && r.Request.Query.Extrapolates() {
+			return nil, errOldFrontend
+		}
+		var progress func(*wire.MetricsCount)
+		if r.Progress {
+			progress = func(a *wire.MetricsCount) { interim(a) }
+		}
+		return q.CountMetrics(ctx, id, &r.Request, progress)
+	}
 }
 
 func read[R any](b []byte) (out traceqlRequest[R], err error) {

@@ -2,8 +2,14 @@ package remote
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/clewtrace/clew/cluster/remote/remotepb"
 	"github.com/clewtrace/clew/cluster/rpc"
@@ -105,7 +111,7 @@ func (b *fetcher) fetch(ctx context.Context, fields []storage.Field) (first stor
 	for first == nil {
 		r, err := b.rpc.Columns(ctx, &remotepb.ColumnsRequest{At: b.at, Fields: fromFields(fields), From: uint32(len(begun.numbers))})
 		if err != nil {
-			return nil, rpc.Reason(err)
+			return nil, columnsError(err)
 		}
 		if n := len(r.GetColumns()); n == 0 || n > len(fields) {
 			return nil, badMessage("%d columns for %d fields", n, len(fields))
@@ -130,6 +136,17 @@ func (b *fetcher) fetch(ctx context.Context, fields []storage.Field) (first stor
 	}
 	return first, nil
 }
+
+// columnsError explains why a request for columns failed.
+func columnsError(err error) error {
+	// Releases without weights report the field only by its number.
+	if s := status.Convert(err); s.Code() == codes.InvalidArgument && strings.Contains(s.Message(), fmt.Sprintf("field %d,", storage.OfWeight)) {
+		return errNoWeights
+	}
+	return rpc.Reason(err)
+}
+
+var errNoWeights = errors.New("it runs an earlier release that does not support with(extrapolate=true): upgrade the ingesters")
 
 // kept returns a cached column, or nil.
 func (b *fetcher) kept(f storage.Field) storage.Column {

@@ -19,19 +19,20 @@ type Query struct {
 	steps         traceql.Steps
 	topN          int
 	wantExemplars bool
+	weighted      bool            // spans count by their weights; see weighted.go
 	selection     *engine.Program // selects the spans of side 1
 	values        *comparedValues
 	roots         *SplitRoots // nil until SplitRoots is called
 }
 
 // New compiles a compare(). One counter takes at most about maxBytes.
-func New(c *traceql.Compare, steps traceql.Steps, wantExemplars bool, maxBytes int64) (*Query, error) {
+func New(c *traceql.Compare, steps traceql.Steps, wantExemplars, weighted bool, maxBytes int64) (*Query, error) {
 	var within storage.TimeRange // the selection excludes its start and includes its end
 	if c.End != 0 {
 		within = storage.TimeRange{Start: c.Start + 1, End: c.End + 1}
 	}
 	chosen, err := engine.New(&traceql.Pipeline{Stages: []traceql.Stage{c.Selection}}, within)
-	return &Query{steps: steps, topN: c.TopN, wantExemplars: wantExemplars, selection: chosen, values: newComparedValues(maxBytes)}, err
+	return &Query{steps: steps, topN: c.TopN, wantExemplars: wantExemplars, weighted: weighted, selection: chosen, values: newComparedValues(maxBytes)}, err
 }
 
 // Counter counts, for every field, how many spans have each value. It counts the selection (side 1)
@@ -41,7 +42,7 @@ func New(c *traceql.Compare, steps traceql.Steps, wantExemplars bool, maxBytes i
 // reads a column only where the groups do not determine the values.
 type Counter struct {
 	*Query
-	points int
+	points int // the cells of one side: the number of points, times words
 	fields map[traceql.Field]*comparedField
 
 	overflows int32 // values.overflows at the time when the counts of overflowed fields were last freed
@@ -81,7 +82,7 @@ var compareFields = []traceql.Intrinsic{traceql.SpanName, traceql.SpanKind, trac
 
 // NewCounter returns an empty counter.
 func (q *Query) NewCounter() *Counter {
-	return &Counter{Query: q, points: q.steps.Points,
+	return &Counter{Query: q, points: q.steps.Points * q.words(),
 		fields: map[traceql.Field]*comparedField{}, tables: map[traceql.Scope]*tableFields{}, events: map[string]*comparedField{}}
 }
 
@@ -94,8 +95,10 @@ func (c *Counter) Count(r *scan.Scan, rows storage.Bitmap) error {
 	if err := c.countRoots(r, b); err != nil || c.RootsOnly {
 		return err
 	}
-	if b, err = c.countByGroups(r, b); b == nil || err != nil {
-		return err // exemplars in blocks are read later, once it is known which are needed
+	if !c.weighted { // the rows of a group can have different weights
+		if b, err = c.countByGroups(r, b); b == nil || err != nil {
+			return err // exemplars in blocks are read later, once it is known which are needed
+		}
 	}
 	fields, err := c.comparableFields(r, b.rows)
 	if err != nil {
@@ -114,13 +117,14 @@ func (c *Counter) Count(r *scan.Scan, rows storage.Bitmap) error {
 
 // comparedBatch holds the per-row data that is shared by all fields of a batch.
 type comparedBatch struct {
-	rows   storage.Bitmap
-	cells  []int32        // the cell of each row, which is its side and point
-	others storage.Bitmap // the rows whose cell is not 0
-	starts []int64        // nil if neither points nor exemplars need them
-	hashes []uint64       // the trace hash of each row; nil without exemplars
-	from   *exemplars.Batch
-	found  []*exemplars.Span
+	rows    storage.Bitmap
+	cells   []int32        // the cell of each row, which is its side and point
+	others  storage.Bitmap // the rows whose cell is not 0
+	starts  []int64        // nil if neither points nor exemplars need them
+	hashes  []uint64       // the trace hash of each row; nil without exemplars
+	weights *scan.Weights  // nil unless the query is weighted
+	from    *exemplars.Batch
+	found   []*exemplars.Span
 }
 
 func (c *Counter) prepare(r *scan.Scan, rows storage.Bitmap) (*comparedBatch, error) {
@@ -147,10 +151,18 @@ func (c *Counter) prepare(r *scan.Scan, rows storage.Bitmap) (*comparedBatch, er
 			p, _ = c.steps.Of(uint64(b.starts[row]))
 		}
 		if chosen.Has(row) {
-			p += c.points
+			p += c.steps.Points
 		}
 		if b.cells[row] = int32(p); p != 0 {
 			b.others.Set(row)
+		}
+	}
+	if c.weighted {
+		if b.weights, err = r.Weights(); err != nil {
+			return nil, err
+		}
+		for row := range rows.Each {
+			b.cells[row] *= int32(c.words())
 		}
 	}
 	if !c.wantExemplars {
@@ -181,7 +193,7 @@ func (c *Counter) comparableFields(r *scan.Scan, rows storage.Bitmap) (out []tra
 	} {
 		var keys []string
 		err := r.WhileReading(func() (err error) {
-			if _, masked := r.Batch.(storage.Masked); masked { // the redacted rows that remain have few keys
+			if _, masked := r.Batch.(storage.Masked); masked || c.weighted { // these rows may have far fewer keys than their block
 				keys, err = r.Batch.KeysOf(r.Ctx, of, rows)
 			} else { // Keys reads no columns
 				keys, err = r.Batch.Keys(r.Ctx, of)
@@ -205,7 +217,7 @@ func (c *Counter) offerExemplar(r *scan.Scan, b *comparedBatch, of *comparedFiel
 	if hash, last := b.hashes[row], of.exemplars[side]; hash > of.minHash[side] || hash == of.minHash[side] && (last == nil || last.Batch != b.from || last.Row <= row) {
 		return
 	}
-	e := &exemplars.Span{Batch: b.from, Row: row, Trace: r.Traces.IDs[r.TraceOf(row)], Start: uint64(b.starts[row]), Point: int(b.cells[row]) % c.points, Value: math.NaN(), Field: &of.field}
+	e := &exemplars.Span{Batch: b.from, Row: row, Trace: r.Traces.IDs[r.TraceOf(row)], Start: uint64(b.starts[row]), Point: int(b.cells[row]) % c.points / c.words(), Value: math.NaN(), Field: &of.field}
 	of.minHash[side], of.exemplars[side], b.found = b.hashes[row], e, append(b.found, e)
 }
 
@@ -261,13 +273,13 @@ func (c *Counter) countField(r *scan.Scan, f traceql.Field, b *comparedBatch) er
 		if at[0] == at[1] {
 			continue
 		}
-		to.totals[b.cells[row]]++
+		b.countRow(to.totals, row)
 		if b.hashes != nil {
 			c.offerExemplar(r, b, to, row)
 		}
 		if !to.overflowSeen {
 			for _, p := range list[at[0]:at[1]] {
-				to.counts[int(p)*2*c.points+int(b.cells[row])]++
+				b.countRow(to.counts[int(p)*2*c.points:], row)
 			}
 		}
 	}

@@ -22,9 +22,7 @@ func (c *Counter) Merge(ctx context.Context, other *Counter) error {
 			c.fields[f] = o
 			continue
 		}
-		for i, n := range o.totals {
-			to.totals[i] += n
-		}
+		c.addAll(to.totals, o.totals)
 		for side, hash := range o.minHash {
 			if hash < to.minHash[side] {
 				to.minHash[side], to.exemplars[side] = hash, o.exemplars[side]
@@ -42,9 +40,7 @@ func (c *Counter) Merge(ctx context.Context, other *Counter) error {
 		if len(o.counts) > len(to.counts) {
 			to.counts, o.counts = o.counts, to.counts
 		}
-		for i, n := range o.counts {
-			to.counts[i] += n
-		}
+		c.addAll(to.counts, o.counts)
 	}
 	return nil
 }
@@ -103,7 +99,7 @@ func (c *Counter) Load(ctx context.Context, p *wire.CounterPart) error {
 		copy(of.totals, f.Totals)
 		for len(shown) > 0 && int(shown[0].Slot)/2 == i {
 			e := &shown[0]
-			if e.Point < 0 || int(e.Point) >= c.points {
+			if e.Point < 0 || int(e.Point) >= c.steps.Points {
 				return wire.ErrBadPart
 			}
 			of.exemplars[e.Slot%2], of.minHash[e.Slot%2] = e.Exemplar(), e.Hash

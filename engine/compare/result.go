@@ -1,7 +1,6 @@
 package compare
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/engine/timeseries"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/trace/weight"
 )
 
 // Result returns, for each field and side, a series with the total and one for each of the top values. A
@@ -22,9 +22,7 @@ func (c *Counter) Result(ctx context.Context) ([]timeseries.Series, error) {
 			{Name: label, Value: traceql.Value{Type: traceql.String, S: kind}},
 			{Name: field, Value: v},
 		}}
-		for _, n := range counts {
-			l.Values = append(l.Values, float64(n))
-		}
+		l.Values = c.floats(counts)
 		out = append(out, l)
 	}
 	for f, of := range c.fields {
@@ -65,7 +63,7 @@ func isZero(counts []uint64) bool {
 // frequentValue is the index of a value and the number of spans of one side that have it.
 type frequentValue struct {
 	place int
-	spans uint64
+	spans weight.Sum // see Query.total
 }
 
 // mostFrequent returns the top values of a side, most frequent first, and whether there are more. Ties are
@@ -76,7 +74,7 @@ func (c *Counter) mostFrequent(ctx context.Context, of *comparedField, values va
 	}
 	check := storage.NewCancelCheck(ctx)
 	order := func(a, b frequentValue) int {
-		if c := cmp.Compare(b.spans, a.spans); c != 0 {
+		if c := b.spans.Compare(a.spans); c != 0 {
 			return c
 		}
 		return datum.Order(values.at(a.place), values.at(b.place))
@@ -85,11 +83,8 @@ func (c *Counter) mostFrequent(ctx context.Context, of *comparedField, values va
 		if err := check.Step(scan.CheckSteps(c.points)); err != nil {
 			return nil, false, err
 		}
-		v := frequentValue{place: p}
-		for _, n := range of.side(p, side, c.points) {
-			v.spans += n
-		}
-		if v.spans == 0 {
+		v := frequentValue{p, c.total(of.side(p, side, c.points))}
+		if v.spans.IsZero() {
 			continue
 		}
 		if last := len(top) - 1; len(top) == c.topN {

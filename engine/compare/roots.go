@@ -152,8 +152,8 @@ func (c *Counter) countRoots(r *scan.Scan, b *comparedBatch) (err error) {
 	split := c.roots.Lookup(r.Traces.IDs)
 	var fields [2]*comparedField
 	var places [2][]int32  // for each string of listed.Texts, 1 + its value index
-	listedRows := b.others // rows of cell 0 are counted in bulk, unless they may become exemplars
-	if b.hashes != nil {
+	listedRows := b.others // rows of cell 0 are counted in bulk, unless they may become exemplars or have weights
+	if b.hashes != nil || c.weighted {
 		listedRows = b.rows
 	}
 	return r.EachTrace(b.rows, func(t, from, to int) (err error) {
@@ -205,13 +205,13 @@ func (c *Counter) countRoots(r *scan.Scan, b *comparedBatch) (err error) {
 func (c *Counter) countRows(r *scan.Scan, b *comparedBatch, of *comparedField, place int32, first int, rows []int32) {
 	of.totals[0] += uint64(first)
 	for _, row := range rows {
-		of.totals[b.cells[row]]++
+		b.countRow(of.totals, int(row))
 	}
 	if !of.overflowSeen {
 		counts := of.counts[int(place)*2*c.points:]
 		counts[0] += uint64(first)
 		for _, row := range rows {
-			counts[b.cells[row]]++
+			b.countRow(counts, int(row))
 		}
 	}
 	if b.hashes != nil {

@@ -42,6 +42,7 @@ type Span struct {
 	Events     []map[string]any // the keys "name" and "at" set the event's name and time
 	Links      []byte           // IDs of spans in trace 9
 	Scope      string
+	TraceState string
 }
 
 // BatchOf returns a live batch with the traces. Their IDs are numbered from 1.
@@ -87,6 +88,7 @@ func (s *Span) appendTo(t testing.TB, all ptrace.Traces, traceID byte) {
 	out.SetSpanID(pcommon.SpanID{7: s.ID})
 	out.SetParentSpanID(pcommon.SpanID{7: s.Parent})
 	out.SetName(s.Name)
+	out.TraceState().FromRaw(s.TraceState)
 	out.SetStartTimestamp(pcommon.Timestamp(Epoch + uint64(s.At)))
 	out.SetEndTimestamp(pcommon.Timestamp(Epoch + uint64(s.At+s.Takes)))
 	out.SetKind(s.Kind)

@@ -38,6 +38,17 @@ func (s *Sum) Add(v float64) (grown bool) {
 	return grown
 }
 
+// AddProduct adds a times b without rounding, apart from bits below the smallest float. grown is as for
+// Add. If the product is not finite, ok is false and nothing is added.
+func (s *Sum) AddProduct(a, b float64) (grown, ok bool) {
+	p := float64(a * b) // the conversion keeps the compiler from fusing the product with what follows
+	if math.IsInf(p, 0) || math.IsNaN(p) {
+		return false, false
+	}
+	grown = s.Add(p)
+	return s.Add(math.FMA(a, b, -p)) || grown, true
+}
+
 // widen allocates the wide accumulator. If counts is true, it reports whether the accumulator is charged
 // for the first time.
 func (s *Sum) widen(counts bool) (grown bool) {
@@ -97,6 +108,11 @@ func (s Sum) DividedBy(d uint64) float64 {
 	if s.rest == nil && s.whole <= exact && s.whole >= -exact && d <= exact {
 		return float64(s.whole) / float64(d)
 	}
+	return s.DividedByRat(new(big.Rat).SetUint64(d))
+}
+
+// DividedByRat is DividedBy for any divisor but 0.
+func (s Sum) DividedByRat(d *big.Rat) float64 {
 	rest := new(wideSum)
 	if s.rest != nil {
 		*rest = *s.rest
@@ -104,7 +120,7 @@ func (s Sum) DividedBy(d uint64) float64 {
 	s.rest = rest
 	s.spill()
 	x := rest.rat()
-	v, _ := x.Quo(x, new(big.Rat).SetInt(new(big.Int).SetUint64(d))).Float64()
+	v, _ := x.Quo(x, d).Float64()
 	return v
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/trace/weight"
 )
 
 // seriesCounter counts spans by series and point. Its slices have one cell per series and point, ordered
@@ -29,6 +30,7 @@ type seriesCounter struct {
 	droppedFrom []traceql.Attribute
 
 	spans     []uint64       // span counts; nil for min and max
+	weights   []weight.Sum   // the spans' total weights; nil unless the pipeline is weighted
 	best      []float64      // for min and max; NaN means no value
 	sums      []exactsum.Sum // for sum and avg
 	exemplars *exemplarSlots
@@ -92,6 +94,12 @@ func (t *seriesCounter) Count(r *scan.Scan, rows storage.Bitmap) error {
 			return err
 		}
 	}
+	var weights *scan.Weights
+	if t.weighted {
+		if weights, err = r.Weights(); err != nil {
+			return err
+		}
+	}
 	grown := t.meter(r.Ctx)
 	defer grown.release()
 	// put counts the first n rows of the chunk, whose values and groups are set.
@@ -108,7 +116,13 @@ func (t *seriesCounter) Count(r *scan.Scan, rows storage.Bitmap) error {
 		if t.inBuckets() {
 			t.inBucketsOf(c.series[:len(at)])
 		}
-		if !t.exemplarsOnly {
+		switch {
+		case t.exemplarsOnly:
+		case t.weighted:
+			if err := t.addWeighted(len(at), weights); err != nil {
+				return err
+			}
+		default:
 			t.add(len(at))
 		}
 		if t.exemplars != nil {
@@ -277,6 +291,9 @@ func (t *seriesCounter) seriesBytes() int64 {
 	if t.Func == traceql.SumOverTime || t.Func == traceql.AvgOverTime {
 		cell = 24
 	}
+	if t.weighted {
+		cell += 16
+	}
 	if t.exemplars != nil {
 		cell += 16 * t.exemplars.slots / t.points
 	}
@@ -295,6 +312,9 @@ func (t *seriesCounter) addSeries(s seriesOf) int32 {
 		t.spans = append(t.spans, make([]uint64, t.points)...)
 	default:
 		t.spans = append(t.spans, make([]uint64, t.points)...)
+	}
+	if t.weighted {
+		t.weights = append(t.weights, make([]weight.Sum, t.points)...)
 	}
 	if t.exemplars != nil {
 		t.exemplars.grow()

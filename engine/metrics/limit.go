@@ -191,6 +191,7 @@ func (t *seriesCounter) dropSeries(check *storage.CancelCheck, groups []int32) e
 			t.buckets[s.group][s.bucket] = int32(n + 1)
 		}
 		moveCells(t.spans, t.points, n, i)
+		moveCells(t.weights, t.points, n, i)
 		moveCells(t.best, t.points, n, i)
 		moveCells(t.sums, t.points, n, i)
 		if x := t.exemplars; x != nil {
@@ -199,7 +200,7 @@ func (t *seriesCounter) dropSeries(check *storage.CancelCheck, groups []int32) e
 		}
 		n++
 	}
-	t.series = t.series[:n]
+	t.series, t.weights = t.series[:n], firstCells(t.weights, n*t.points)
 	t.spans, t.best, t.sums = firstCells(t.spans, n*t.points), firstCells(t.best, n*t.points), firstCells(t.sums, n*t.points)
 	if x := t.exemplars; x != nil {
 		x.minRank, x.bySlot, x.count = firstCells(x.minRank, n*x.slots), firstCells(x.bySlot, n*x.slots), 0
@@ -253,7 +254,7 @@ func (m *Aggregator) MemoryUsed() (n int64) {
 
 // spareBytes returns the memory that MemoryUsed leaves out: unused capacity and scratch space.
 func (t *seriesCounter) spareBytes() int64 {
-	n := spareCapacity(t.spans) + spareCapacity(t.best) + spareCapacity(t.sums)
+	n := spareCapacity(t.spans) + spareCapacity(t.weights) + spareCapacity(t.best) + spareCapacity(t.sums)
 	if x := t.exemplars; x != nil {
 		n += spareCapacity(x.minRank) + spareCapacity(x.bySlot)
 	}

@@ -110,4 +110,9 @@ func (t *seriesCounter) mergeSeries(to int, o *seriesCounter, from int, c cells)
 		}
 		t.spans[a+p] += o.spans[b+p]
 	}
+	if t.weighted {
+		for p := range c.to - c.from {
+			t.weights[a+p].Add(o.weights[b+p])
+		}
+	}
 }

@@ -67,6 +67,7 @@ type metricsPipeline struct {
 	*traceql.MetricsPipeline
 	query      *metricsQuery
 	program    *engine.Program
+	weighted   bool                // spans count by their weights; see weighted.go
 	comparison *compare.Query      // nil unless the function is compare()
 	roots      *compare.SplitRoots // for compare(); nil until SplitRoots is called
 }
@@ -89,6 +90,9 @@ type counter interface {
 func New(req *traceql.MetricsRequest, o Options) (*Aggregator, error) {
 	if req.Query == nil || req.Query.Metrics == nil {
 		return nil, &traceql.RequestError{Field: "q", Reason: "is not a metrics query: it needs a function like rate() at its end"}
+	}
+	if err := req.Query.CheckHints(); err != nil {
+		return nil, err
 	}
 	steps, err := req.Steps(cmp.Or(o.MaxPoints, 10_000))
 	if err != nil {
@@ -133,13 +137,16 @@ func (q *metricsQuery) compile(e traceql.MetricsExpr, maxBy int) error {
 			return &traceql.RequestError{Field: "q", Reason: fmt.Sprintf("by() has %d attributes, and %d are allowed (querier.max_by)", len(e.By), maxBy)}
 		}
 		p := &metricsPipeline{MetricsPipeline: e, query: q}
+		if q.request.Query.Extrapolates() && e.Func != traceql.MinOverTime && e.Func != traceql.MaxOverTime {
+			p.weighted, q.reads = true, append(q.reads, storage.Field{Of: storage.OfWeight})
+		}
 		var err error
 		if p.program, err = engine.New(e.Pipeline, q.within()); err != nil {
 			return err
 		}
 		if c := e.Compare; c != nil {
 			q.compares = true
-			p.comparison, err = compare.New(c, q.steps, q.maxExemplars > 0, q.maxBytes)
+			p.comparison, err = compare.New(c, q.steps, q.maxExemplars > 0, p.weighted, q.maxBytes)
 		}
 		q.pipelines = append(q.pipelines, p)
 		q.reads = append(q.reads, storage.Field{Of: storage.OfStart})

@@ -51,6 +51,9 @@ func (t *seriesCounter) Part(ctx context.Context) (wire.CounterPart, error) {
 	if p.Spans, err = copied(&check, t.spans); err != nil {
 		return p, err
 	}
+	if p.Weights, err = copied(&check, t.weights); err != nil {
+		return p, err
+	}
 	if p.Best, err = copied(&check, t.best); err != nil {
 		return p, err
 	}
@@ -112,7 +115,7 @@ func (t *seriesCounter) Load(ctx context.Context, p *wire.CounterPart) error {
 	want := func(n int, there bool) bool { return n == cells && there || n == 0 && !there }
 	ends := t.Func == traceql.MinOverTime || t.Func == traceql.MaxOverTime
 	sums := t.Func == traceql.SumOverTime || t.Func == traceql.AvgOverTime
-	if !want(len(p.Best), ends) || !want(len(p.Spans), !ends) || !want(len(p.Sums), sums) {
+	if !want(len(p.Best), ends) || !want(len(p.Spans), !ends) || !want(len(p.Sums), sums) || !want(len(p.Weights), t.weighted) {
 		return wire.ErrBadPart
 	}
 	for _, s := range p.Series {
@@ -121,7 +124,7 @@ func (t *seriesCounter) Load(ctx context.Context, p *wire.CounterPart) error {
 		}
 		t.series = append(t.series, seriesOf{s.Group, s.Bucket})
 	}
-	t.groups, t.spans, t.best, t.droppedFrom = p.Groups, p.Spans, p.Best, p.Cut
+	t.groups, t.spans, t.weights, t.best, t.droppedFrom = p.Groups, p.Spans, p.Weights, p.Best, p.Cut
 	t.sums = make([]exactsum.Sum, len(p.Sums))
 	for i, s := range p.Sums {
 		if err := check.Step(1); err != nil {

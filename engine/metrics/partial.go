@@ -36,6 +36,9 @@ func (m *Aggregator) PartialKey() string {
 		first := *p.MetricsPipeline
 		first.Second = nil // these stages run after all sources are merged
 		b.WriteString(first.String())
+		if p.weighted {
+			b.WriteString(" with (extrapolate=true)")
+		}
 		b.WriteByte('\n')
 	}
 	if m.query.maxExemplars > 0 {
@@ -78,7 +81,7 @@ func (m *Aggregator) forPoints(steps traceql.Steps, maxBytes int64) *Aggregator 
 	}
 	q.noPushdown.Store(true) // a pushdown request would cover all points
 	for _, p := range all.pipelines {
-		q.pipelines = append(q.pipelines, &metricsPipeline{MetricsPipeline: p.MetricsPipeline, query: q, program: p.program.WithRange(q.within())})
+		q.pipelines = append(q.pipelines, &metricsPipeline{MetricsPipeline: p.MetricsPipeline, query: q, weighted: p.weighted, program: p.program.WithRange(q.within())})
 	}
 	return (&Aggregator{query: q}).Fork()
 }
@@ -137,7 +140,7 @@ func (m *Aggregator) Partial(numberOf func(storage.Batch) int) *Partial {
 	out := &Partial{steps: m.query.steps, inOnePoint: m.query.inOnePoint, related: m.query.related}
 	for i := range m.counts {
 		t := m.counts[i].(*seriesCounter)
-		c := &partialCounter{seriesCounter: &seriesCounter{points: t.points, groups: t.groups, series: exact(t.series), spans: exact(t.spans), best: exact(t.best), sums: exact(t.sums)}}
+		c := &partialCounter{seriesCounter: &seriesCounter{points: t.points, groups: t.groups, series: exact(t.series), spans: exact(t.spans), weights: exact(t.weights), best: exact(t.best), sums: exact(t.sums)}}
 		out.bytes += t.bytes + partialCounterBytes
 		if t.exemplars != nil {
 			c.exemplars = newPartialExemplars(t.exemplars, numberOf)

@@ -17,7 +17,7 @@ func (m *Aggregator) ObserveRemote(ctx context.Context, batches []storage.Batch,
 	if q.noPushdown.Load() {
 		return false, nil
 	}
-	req := &wire.Request{What: wire.Count, Query: q.request.Query.String(), Metrics: q.request, Options: wire.Options(q.options)}
+	req := &wire.Request{What: q.requestName(wire.Count, wire.WeightedCount), Query: q.request.Query.String(), Metrics: q.request, Options: wire.Options(q.options)}
 	var asked []storage.Batch
 	for n, b := range batches {
 		if only := rows[n].Only; !q.mayCount(b) || only != nil && !only.Any() {
@@ -44,13 +44,21 @@ func (m *Aggregator) ObserveRemote(ctx context.Context, batches []storage.Batch,
 	return true, m.Add(ctx, r.Metrics)
 }
 
+// requestName chooses the name of a pushdown request.
+func (q *metricsQuery) requestName(plain, weighted string) string {
+	if q.request.Query.Extrapolates() {
+		return weighted
+	}
+	return plain
+}
+
 // pushDownCount has one batch counted by the process that holds it.
 func (m *Aggregator) pushDownCount(ctx context.Context, b storage.Batch, only storage.Bitmap) (part wire.MetricsPart, done bool, err error) {
 	if m.query.noPushdown.Load() {
 		return nil, false, nil
 	}
 	r, done, err := wire.Call(ctx, b, func() *wire.Request {
-		return &wire.Request{What: wire.Metrics, Query: m.query.request.Query.String(), Only: only, Metrics: m.query.request, Options: wire.Options(m.query.options)}
+		return &wire.Request{What: m.query.requestName(wire.Metrics, wire.WeightedMetrics), Query: m.query.request.Query.String(), Only: only, Metrics: m.query.request, Options: wire.Options(m.query.options)}
 	})
 	if err != nil {
 		return nil, done, err

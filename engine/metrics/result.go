@@ -55,10 +55,13 @@ func (t *seriesCounter) newSeries(group int32, series int) timeseries.Series {
 func (t *seriesCounter) value(cell int) float64 {
 	switch t.Func {
 	case traceql.Rate:
-		return float64(t.spans[cell]) / (float64(t.query.steps.Step) / 1e9)
+		return t.count(cell) / (float64(t.query.steps.Step) / 1e9)
 	case traceql.MinOverTime, traceql.MaxOverTime:
 		return t.unit(t.best[cell])
 	case traceql.SumOverTime, traceql.AvgOverTime:
+		if t.weighted && t.Func == traceql.AvgOverTime {
+			return t.weightedAverage(cell)
+		}
 		n := t.spans[cell]
 		if n == 0 {
 			return math.NaN()
@@ -71,7 +74,7 @@ func (t *seriesCounter) value(cell int) float64 {
 		}
 		return t.sums[cell].DividedBy(n)
 	}
-	return float64(t.spans[cell])
+	return t.count(cell)
 }
 
 // unit converts nanoseconds to seconds if the values are durations.
@@ -165,6 +168,9 @@ func (t *seriesCounter) bucketsOf(group int) (series []int) {
 // quantile returns a quantile at one point, and the series that contains it. It returns NaN and -1 if
 // there are no spans.
 func (t *seriesCounter) quantile(q float64, buckets []int, point int) (float64, int) {
+	if t.weighted {
+		return t.weightedQuantile(q, buckets, point)
+	}
 	v, at := Quantile(q, len(buckets), func(i int) (upTo float64, count uint64) {
 		s := buckets[i]
 		return t.unit(upperBound(t.series[s].bucket)), t.spans[s*t.points+point]

@@ -24,6 +24,9 @@ func (q *metricsQuery) fitsRollups() bool {
 }
 
 func (p *metricsPipeline) fitsRollups() bool {
+	if p.weighted {
+		return false // rollups count each stored span once
+	}
 	switch p.Func {
 	case traceql.Rate, traceql.CountOverTime:
 	case traceql.QuantileOverTime, traceql.HistogramOverTime:

@@ -45,15 +45,15 @@ func answer(ctx context.Context, req *wire.Request, batches []storage.Batch) (*w
 	if req.What == wire.Edges {
 		return serveEdges(ctx, batches[0])
 	}
-	evaluate := evaluators[req.What]
-	if evaluate == nil && req.What != wire.Count {
+	evaluate, count := evaluators[req.What], req.What == wire.Count || req.What == wire.WeightedCount
+	if evaluate == nil && !count {
 		return nil, storage.ErrNotEvaluated // a request from a newer version
 	}
 	query, err := traceql.ParseSent(req.Query)
 	if err != nil {
 		return nil, fmt.Errorf("invalid query in a pushdown request: %w", err)
 	}
-	if req.What == wire.Count {
+	if count {
 		return serveCount(ctx, batches, req, query)
 	}
 	if err := checkRows(ctx, &wire.Rows{Only: req.Only}, batches[0]); err != nil {
@@ -86,10 +86,8 @@ var evaluators = map[string]func(context.Context, storage.Batch, *wire.Request, 
 		sets, err := p.Spansets(ctx, b, traces, req.Most)
 		return &wire.Response{Spansets: sets}, err
 	},
-	wire.Metrics: func(ctx context.Context, b storage.Batch, req *wire.Request, q *traceql.Query) (*wire.Response, error) {
-		req.Batches = []wire.Rows{{Only: req.Only}}
-		return serveCount(ctx, []storage.Batch{b}, req, q)
-	},
+	wire.Metrics:         serveMetrics,
+	wire.WeightedMetrics: serveMetrics,
 	wire.Names: func(ctx context.Context, b storage.Batch, req *wire.Request, q *traceql.Query) (*wire.Response, error) {
 		f, err := filterOf(q)
 		if err != nil {

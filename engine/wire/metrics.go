@@ -8,6 +8,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
+	"github.com/clewtrace/clew/storage/trace/weight"
 )
 
 // MetricsCount is one querier's result for its shard of a metrics query.
@@ -30,6 +31,7 @@ type CounterPart struct {
 	Groups   [][]traceql.Value `json:"g,omitempty"` // the by() values of each group
 	Series   []SeriesPart      `json:"s,omitempty"`
 	Spans    []uint64          `json:"n,omitempty"` // by cell
+	Weights  []weight.Sum      `json:"w,omitempty"` // by cell, if spans are weighted
 	Best     []float64         `json:"b,omitempty"` // by cell
 	Sums     []SumPart         `json:"u,omitempty"` // by cell
 	Examples []ExemplarPart    `json:"x,omitempty"`
@@ -54,7 +56,7 @@ type SumPart struct {
 }
 
 // ComparedPart holds the counts of one field of compare(). Counts is ordered by value, side and point, and
-// Totals by side and point.
+// Totals by side and point. If spans are weighted, each count is the two words of a weight.Sum.
 type ComparedPart struct {
 	Field  traceql.Field   `json:"f"`
 	Full   bool            `json:"m,omitempty"` // the field has too many values, so only Totals is set
@@ -92,7 +94,7 @@ func (e *ExemplarPart) Exemplar() *exemplars.Span {
 // Cells returns how many numbers the part holds.
 func (m MetricsPart) Cells() (n int) {
 	for i := range m {
-		n += len(m[i].Spans) + len(m[i].Best) + len(m[i].Sums)
+		n += len(m[i].Spans) + len(m[i].Weights) + len(m[i].Best) + len(m[i].Sums)
 		for k := range m[i].Compared {
 			n += len(m[i].Compared[k].Counts) + len(m[i].Compared[k].Totals)
 		}
@@ -106,7 +108,7 @@ func (p MetricsPart) MemoryUsed() int64 {
 	n := 0
 	for i := range p {
 		c := &p[i]
-		n += 8*(len(c.Series)+len(c.Spans)+len(c.Best)) + len(c.Sums)*int(unsafe.Sizeof(SumPart{})) + len(c.Examples)*exemplars.Bytes
+		n += 8*(len(c.Series)+len(c.Spans)+2*len(c.Weights)+len(c.Best)) + len(c.Sums)*int(unsafe.Sizeof(SumPart{})) + len(c.Examples)*exemplars.Bytes
 		for _, values := range c.Groups {
 			n += 24 + len(values)*value
 		}

@@ -54,6 +54,10 @@ const (
 	// Count is Metrics for several batches at once. Answers for single batches repeat the same series and
 	// values, which cost more to send than to count.
 	Count = "count"
+	// WeightedMetrics and WeightedCount are Metrics and Count for a query with the hint extrapolate=true.
+	// They have their own names because earlier releases would ignore the hint.
+	WeightedMetrics = "weighted metrics"
+	WeightedCount   = "weighted count"
 	// Edges counts the edges of the service graph. The querier later subtracts the fragments of split
 	// traces, so both processes must count alike: a release that changes the rules needs a new name here.
 	Edges = "edges"

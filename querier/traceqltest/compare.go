@@ -15,8 +15,8 @@ func (d *Data) compared(m *traceql.MetricsPipeline, steps traceql.Steps) (out []
 		value      string // "" for totals
 	}
 	lines := map[line]*series{}
-	sums := map[line]int{}
-	count := func(meta, name string, v traceql.Value, point int) {
+	sums := map[line]float64{}
+	count := func(meta, name string, v traceql.Value, point int, weight float64) {
 		l := line{meta, name, ""}
 		if v.Type != traceql.Nil {
 			l.value = keyOf(v)
@@ -27,12 +27,12 @@ func (d *Data) compared(m *traceql.MetricsPipeline, steps traceql.Steps) (out []
 				lines[l].points[i] = 0
 			}
 		}
-		lines[l].points[point]++
-		sums[l]++
+		lines[l].points[point] += weight
+		sums[l] += weight
 	}
 	fields := d.comparable()
 	for s, point := range d.selected(m.Pipeline, steps) {
-		c := m.Compare
+		c, weight := m.Compare, d.weight(s)
 		meta, total := traceql.MetaBaseline, traceql.MetaBaselineTotal
 		if holds(eval(c.Selection.Expr, s)) && (c.End == 0 || s.start > c.Start && s.start <= c.End) {
 			meta, total = traceql.MetaSelection, traceql.MetaSelectionTotal
@@ -40,10 +40,10 @@ func (d *Data) compared(m *traceql.MetricsPipeline, steps traceql.Steps) (out []
 		for _, f := range fields {
 			values := elements(s.field(f))
 			for _, v := range values {
-				count(meta, f.String(), v, point)
+				count(meta, f.String(), v, point, weight)
 			}
 			if len(values) > 0 {
-				count(total, f.String(), traceql.Value{}, point)
+				count(total, f.String(), traceql.Value{}, point, weight)
 			}
 		}
 	}

@@ -107,5 +107,6 @@
 //     the query text. As in Tempo, attributes are named without their scope. Other fields, and fields of
 //     parents, are named by their canonical text. Fields that appear elsewhere in the answer are omitted:
 //     name, duration, span:id, traceDuration, rootName, rootServiceName and trace:id.
-//   - Hints never change an answer.
+//   - With the hint extrapolate=true, metrics count each span by its weight; see weightOf. Redacted spans
+//     weigh 1. Other hints never change an answer.
 package traceqltest

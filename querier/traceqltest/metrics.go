@@ -23,6 +23,7 @@ func (d *Data) Metrics(r *traceql.MetricsRequest) *traceql.MetricsAnswer {
 		panic(err)
 	}
 	a := &traceql.MetricsAnswer{}
+	d = &Data{d.traces, r.Query.Extrapolates()}
 	for _, s := range d.seriesOf(r.Query.Metrics, steps) {
 		line := traceql.Series{Labels: s.labels}
 		for i := range steps.Points {
@@ -109,9 +110,9 @@ func (d *Data) counted(m *traceql.MetricsPipeline, steps traceql.Steps) []series
 				groups[attributesText(c.labels)] = g
 			}
 			if g.values == nil {
-				g.values = map[int][]traceql.Value{}
+				g.values = map[int][]sample{}
 			}
-			g.values[point] = append(g.values[point], c.value)
+			g.values[point] = append(g.values[point], sample{c.value, d.weight(s)})
 		}
 	}
 	var out []series
@@ -195,11 +196,31 @@ const whole traceql.Type = 201
 // group holds the values of the spans with the same labels, keyed by step index.
 type group struct {
 	labels []traceql.Attribute
-	values map[int][]traceql.Value
+	values map[int][]sample
 }
 
+// sample is a value with the weight of its span.
+type sample struct {
+	traceql.Value
+	weight float64
+}
+
+// weigh returns the total weight of the samples whose values meet a condition.
+func weigh(list []sample, counts func(traceql.Value) bool) float64 {
+	sum := new(big.Rat)
+	for _, s := range list {
+		if counts(s.Value) {
+			sum.Add(sum, new(big.Rat).SetFloat64(s.weight))
+		}
+	}
+	x, _ := sum.Float64()
+	return x
+}
+
+func anyValue(traceql.Value) bool { return true }
+
 func (g *group) series(m *traceql.MetricsPipeline, steps traceql.Steps) (out []series) {
-	line := func(of func(list []traceql.Value) (float64, bool), more ...traceql.Attribute) {
+	line := func(of func(list []sample) (float64, bool), more ...traceql.Attribute) {
 		s := series{append(slices.Clone(g.labels), more...), map[int]float64{}}
 		if len(s.labels) == 0 {
 			s.labels = []traceql.Attribute{{Name: traceql.LabelName, Value: text(m.Func.String())}}
@@ -216,47 +237,43 @@ func (g *group) series(m *traceql.MetricsPipeline, steps traceql.Steps) (out []s
 	}
 	switch m.Func {
 	case traceql.Rate, traceql.CountOverTime:
-		line(func(list []traceql.Value) (float64, bool) {
+		line(func(list []sample) (float64, bool) {
 			if m.Func == traceql.Rate {
-				return float64(len(list)) / (float64(steps.Step) / 1e9), true
+				return weigh(list, anyValue) / (float64(steps.Step) / 1e9), true
 			}
-			return float64(len(list)), true
+			return weigh(list, anyValue), true
 		})
 	case traceql.HistogramOverTime:
 		uppers := map[float64]bool{}
 		for _, list := range g.values {
 			for _, v := range list {
-				uppers[bucket(v)] = true
+				uppers[bucket(v.Value)] = true
 			}
 		}
 		for upper := range uppers {
-			line(func(list []traceql.Value) (n float64, ok bool) {
-				for _, v := range list {
-					if bucket(v) == upper {
-						n++
-					}
-				}
-				return n, true
+			line(func(list []sample) (float64, bool) {
+				return weigh(list, func(v traceql.Value) bool { return bucket(v) == upper }), true
 			}, label(traceql.LabelBucket, upper))
 		}
 	case traceql.QuantileOverTime:
 		for _, q := range m.Quantiles {
-			line(func(list []traceql.Value) (float64, bool) { return quantile(list, q) }, label(traceql.LabelQuantile, q))
+			line(func(list []sample) (float64, bool) { return quantile(list, q) }, label(traceql.LabelQuantile, q))
 		}
 	default:
-		line(func(list []traceql.Value) (float64, bool) { return reduce(m.Func, list) })
+		line(func(list []sample) (float64, bool) { return reduce(m.Func, list) })
 	}
 	return out
 }
 
-func reduce(f traceql.MetricsFunc, list []traceql.Value) (float64, bool) {
+func reduce(f traceql.MetricsFunc, list []sample) (float64, bool) {
 	if len(list) == 0 {
 		return 0, false
 	}
-	sum, low, high := new(big.Rat), seconds(list[0]), seconds(list[0])
+	sum, weights, low, high := new(big.Rat), new(big.Rat), seconds(list[0].Value), seconds(list[0].Value)
 	for _, v := range list {
-		x := seconds(v)
-		sum.Add(sum, x)
+		x, w := seconds(v.Value), new(big.Rat).SetFloat64(v.weight)
+		weights.Add(weights, w)
+		sum.Add(sum, w.Mul(w, x))
 		if x.Cmp(low) < 0 {
 			low = x
 		}
@@ -270,7 +287,7 @@ func reduce(f traceql.MetricsFunc, list []traceql.Value) (float64, bool) {
 	case traceql.MaxOverTime:
 		sum = high
 	case traceql.AvgOverTime:
-		sum.Quo(sum, big.NewRat(int64(len(list)), 1))
+		sum.Quo(sum, weights)
 	}
 	x, _ := sum.Float64()
 	return x, true
@@ -291,24 +308,23 @@ func bucket(v traceql.Value) float64 {
 	return upper
 }
 
-func quantile(list []traceql.Value, q float64) (float64, bool) {
+func quantile(list []sample, q float64) (float64, bool) {
 	if len(list) == 0 {
 		return 0, false
 	}
 	var uppers []float64
 	for _, v := range list {
-		uppers = append(uppers, bucket(v))
+		uppers = append(uppers, bucket(v.Value))
 	}
 	slices.Sort(uppers)
-	place := max(1, int(math.Ceil(q*float64(len(list)))))
-	upper := uppers[place-1]
-	first, k := slices.Index(uppers, upper), 0
-	for _, u := range uppers {
-		if u == upper {
-			k++
-		}
-	}
-	return upper * math.Exp2(float64(place-first)/float64(k)-1), true
+	uppers = slices.Compact(uppers)
+	rank := q * weigh(list, anyValue)
+	upper := uppers[slices.IndexFunc(uppers, func(u float64) bool {
+		return weigh(list, func(v traceql.Value) bool { return bucket(v) <= u }) >= rank
+	})]
+	below := weigh(list, func(v traceql.Value) bool { return bucket(v) < upper })
+	within := weigh(list, func(v traceql.Value) bool { return bucket(v) == upper })
+	return upper * math.Exp2(min(max(1, math.Ceil(rank))-below, within)/within-1), true
 }
 
 // seconds returns a number as an exact fraction, in seconds for durations.

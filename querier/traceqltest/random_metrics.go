@@ -15,6 +15,9 @@ func RandomMetrics(rng *rand.Rand) *traceql.MetricsRequest {
 	r.End = r.Start + uint64(1+rng.IntN(8000))*uint64(time.Millisecond)
 	r.Step = uint64(pick(rng, 100*time.Millisecond, time.Second, 3*time.Second, time.Minute))
 	r.Exemplars = pick(rng, 0, 3, 100) // the evaluator has no exemplars, but all places must return the same
+	if r.End/uint64(time.Millisecond)%3 == 0 {
+		r.Query = parse(r.Query.String() + " with (extrapolate=true)")
+	}
 	return r
 }
 

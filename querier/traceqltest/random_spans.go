@@ -24,6 +24,7 @@ type Span struct {
 	ID, Parent          [8]byte
 	Start, End          uint64
 	Name, Message       string
+	TraceState          string
 	Kind, Status        int
 	Scope, Version      string
 	Attributes          []Attribute
@@ -52,6 +53,8 @@ func oneIn(rng *rand.Rand, n int) bool { return rng.IntN(n) == 0 }
 var (
 	keys  = []string{"a", "b", "c"}
 	texts = []string{"x", "y", "xy", ""}
+	// traceStates have whole, fractional and large weights, or are malformed.
+	traceStates = []string{"", "ot=th:c", "ot=th:e666", "", "a=b, ot=rv:0123456789abcd;th:4", "ot=th:0", "ot=th:C", "ot=th:8,a=b", "ot=th:ffffd", "ot=th:c;th:8", "a=th:c"}
 )
 
 func randomValue(rng *rand.Rand) any {
@@ -143,6 +146,7 @@ func RandomSet(rng *rand.Rand) Set {
 			for range pick(rng, 0, 0, 0, 0, 1, 2) {
 				s.Links = append(s.Links, Item{Trace: byte(rng.IntN(3)), Attributes: randomAttributes(rng, 3)})
 			}
+			s.TraceState = traceStates[(t+i/2+s.Kind+s.Status)%len(traceStates)]
 			all = append(all, s)
 		}
 	}
@@ -184,6 +188,7 @@ func (s *Span) put(rs ptrace.ResourceSpans) {
 	sp.SetSpanID(s.ID)
 	sp.SetParentSpanID(s.Parent)
 	sp.SetName(s.Name)
+	sp.TraceState().FromRaw(s.TraceState)
 	sp.SetKind(ptrace.SpanKind(s.Kind))
 	sp.SetStartTimestamp(pcommon.Timestamp(s.Start))
 	sp.SetEndTimestamp(pcommon.Timestamp(s.End))
@@ -218,9 +223,9 @@ func (s Set) String() string {
 	for i, push := range s {
 		fmt.Fprintf(&b, "push %d\n", i+1)
 		for _, sp := range push {
-			fmt.Fprintf(&b, "  trace %x%02x span %d parent %d %q kind %d status %d %q start %v takes %v %v resource %v scope %q %q %v events %+v links %+v\n",
+			fmt.Fprintf(&b, "  trace %x%02x span %d parent %d %q kind %d status %d %q start %v takes %v %v resource %v scope %q %q %v events %+v links %+v state %q\n",
 				sp.Trace[0], sp.Trace[15], sp.ID[7], sp.Parent[7], sp.Name, sp.Kind, sp.Status, sp.Message, time.Duration(sp.Start-Now), time.Duration(sp.End-sp.Start),
-				sp.Attributes, sp.Resource, sp.Scope, sp.Version, sp.ScopeAttr, sp.Events, sp.Links)
+				sp.Attributes, sp.Resource, sp.Scope, sp.Version, sp.ScopeAttr, sp.Events, sp.Links, sp.TraceState)
 		}
 	}
 	return b.String()

@@ -16,7 +16,10 @@ import (
 )
 
 // Data holds the traces that the reference evaluator queries.
-type Data struct{ traces []*tree }
+type Data struct {
+	traces   []*tree
+	weighted bool // set on a copy, for a metrics query with the hint extrapolate=true
+}
 
 // tree is a trace: its spans in preorder.
 type tree struct {
@@ -34,6 +37,7 @@ type span struct {
 	kind        int64
 	status      int64
 	message     string
+	traceState  string
 	scope       [2]string // name, version
 	attributes  map[traceql.Scope]map[string]traceql.Value
 	events      []event
@@ -92,7 +96,7 @@ func newSpan(r pcommon.Resource, scope pcommon.InstrumentationScope, sp ptrace.S
 		id: trace.SpanID(sp.SpanID()), names: trace.SpanID(sp.ParentSpanID()),
 		start: uint64(sp.StartTimestamp()), end: max(uint64(sp.StartTimestamp()), uint64(sp.EndTimestamp())),
 		name: sp.Name(), kind: int64(sp.Kind()), status: int64(sp.Status().Code()), message: sp.Status().Message(),
-		scope: [2]string{scope.Name(), scope.Version()},
+		scope: [2]string{scope.Name(), scope.Version()}, traceState: sp.TraceState().AsRaw(),
 		attributes: map[traceql.Scope]map[string]traceql.Value{
 			traceql.ScopeSpan:            valuesOf(sp.Attributes()),
 			traceql.ScopeResource:        valuesOf(r.Attributes()),

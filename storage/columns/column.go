@@ -32,6 +32,8 @@ func (b *batch) Column(ctx context.Context, f storage.Field) (storage.Column, er
 		return b.ids(hasParentID, func(r *Row) *trace.SpanID { return &r.Parent }), nil
 	case storage.OfStatus:
 		return b.statuses(), nil
+	case storage.OfWeight:
+		return b.weights(ctx)
 	}
 	return b.listed(f), nil
 }

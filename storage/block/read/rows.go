@@ -250,6 +250,8 @@ func (r *columnReader) column(ctx context.Context, g *rowGroup, f storage.Field)
 		return r.listField(ctx, g, r.f.Events, f)
 	case storage.OfLink, storage.OfLinkTrace, storage.OfLinkSpan:
 		return r.listField(ctx, g, r.f.Links, f)
+	case storage.OfWeight:
+		return r.weights(ctx, g)
 	}
 	return nil, fmt.Errorf("block %s: no field %d", r.b.id, f.Of)
 }

@@ -195,6 +195,8 @@ func (r *columnReader) columnsOf(rg *index.RowGroup, f storage.Field) []int {
 		return []int{r.f.Events}
 	case storage.OfLink, storage.OfLinkTrace, storage.OfLinkSpan:
 		return []int{r.f.Links}
+	case storage.OfWeight:
+		return []int{r.f.SpanRest}
 	case storage.OfSpan:
 		var out []int
 		w := r.storageOf(rg, r.attrPlaces(f.Key))

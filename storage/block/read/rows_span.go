@@ -68,6 +68,23 @@ func (r *columnReader) lists(ctx context.Context, g *rowGroup, col int) (*vector
 	return whileInMemory(r, &g.events, read)
 }
 
+// weights returns the weight of each span, which it computes from the trace state in span_rest.
+func (r *columnReader) weights(ctx context.Context, g *rowGroup) (storage.Column, error) {
+	if g.group.Chunks[r.f.SpanRest].Nulls == g.group.Rows {
+		return nullColumn{}, nil
+	}
+	v, err := g.column(ctx, r.f.SpanRest)
+	if err != nil {
+		return nil, err
+	}
+	slots := storage.ComputeSlotsOf(ctx)
+	if err := slots.Acquire(ctx); err != nil {
+		return nil, err
+	}
+	defer slots.Release()
+	return columns.NewWeights(ctx, g.rows(), v.BytesOf)
+}
+
 // parentIDs returns the parent ID of each span: the stored parent ID if there is one, and otherwise the
 // span ID of its parent in the tree.
 func (b *batch) parentIDs(ctx context.Context) (storage.Column, error) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
+	"github.com/clewtrace/clew/storage/trace/weight"
 )
 
 // span is a span with its resource and scope, as pdata decodes them.
@@ -110,6 +111,9 @@ func (s *span) field(f storage.Field) (storage.Value, bool) {
 		return number(int64(s.span.Status().Code())), true
 	case storage.OfStatusMessage:
 		return text(s.span.Status().Message()), s.span.Status().Message() != ""
+	case storage.OfWeight:
+		w := weight.Of([]byte(s.span.TraceState().AsRaw()))
+		return storage.Value{Type: storage.Double, Num: math.Float64bits(w)}, w != 1
 	case storage.OfSpanID:
 		b := s.span.SpanID()
 		return id(b[:]), true
@@ -175,7 +179,7 @@ func attributes(of storage.FieldOf) bool {
 
 // fields returns every field that one of the traces has, and some that none has.
 func fields(traces []*trace.Trace) (out []storage.Field) {
-	for of := storage.OfStart; of <= storage.OfLinkSpan; of++ {
+	for of := storage.OfStart; of <= storage.OfWeight; of++ {
 		if attributes(of) {
 			out = append(out, storage.Field{Of: of, Key: "no.such.key"})
 		} else {

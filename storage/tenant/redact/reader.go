@@ -61,7 +61,8 @@ func FromContext(ctx context.Context) *Reader {
 	return r
 }
 
-// shown reports whether a field is visible even in redacted spans.
+// shown reports whether a field is visible even in redacted spans. The weight is not, because it is part
+// of the trace state: a redacted span counts as one.
 func shown(f storage.Field) bool {
 	switch f.Of {
 	case storage.OfStart, storage.OfDuration, storage.OfName, storage.OfService, storage.OfKind, storage.OfStatus, storage.OfSpanID, storage.OfParentID,

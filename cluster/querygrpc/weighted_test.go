@@ -1,0 +1,57 @@
+package querygrpc_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc"
+
+	"github.com/clewtrace/clew/cluster/querygrpc"
+	"github.com/clewtrace/clew/cluster/querygrpc/querygrpctest"
+	"github.com/clewtrace/clew/engine/wire"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// countsNothing is a querier that answers every metrics query.
+type countsNothing struct{ querygrpc.Querier }
+
+func (countsNothing) CountMetrics(context.Context, tenant.ID, *traceql.MetricsRequest, func(*wire.MetricsCount)) (*wire.MetricsCount, error) {
+	return &wire.MetricsCount{}, nil
+}
+
+// weightedAs calls another method instead of the one for weighted counts.
+type weightedAs struct {
+	*grpc.ClientConn
+	method string
+}
+
+func (w weightedAs) NewStream(ctx context.Context, d *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+	return w.ClientConn.NewStream(ctx, d, strings.Replace(method, "CountWeightedMetrics", w.method, 1), opts...)
+}
+
+// TestWeightsBetweenReleases checks that a query with the hint extrapolate=true is answered only if both
+// the frontend and the querier know the hint.
+func TestWeightsBetweenReleases(t *testing.T) {
+	conn, _ := querygrpctest.Serve(t, countsNothing{})
+	oldQuerier, oldFrontend := weightedAs{conn, "NotThere"}, weightedAs{conn, "CountMetrics"}
+	ask := func(conn grpc.ClientConnInterface, hint string) error {
+		q, err := traceql.Parse("{ } | rate() with (extrapolate=" + hint + ")")
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = querygrpc.NewClient("q", conn, 1<<20).CountMetrics(t.Context(), "t", &traceql.MetricsRequest{Query: q}, nil)
+		return err
+	}
+	if err := errors.Join(ask(conn, "true"), ask(oldQuerier, "false"), ask(oldFrontend, "false")); err != nil {
+		t.Error(err)
+	}
+	if err := ask(oldQuerier, "true"); !errors.As(err, new(*querygrpc.Unavailable)) || !strings.Contains(err.Error(), "upgrade the queriers") {
+		t.Errorf("an older querier: %v", err)
+	}
+	if err := ask(oldFrontend, "true"); !errors.As(err, new(*traceql.RequestError)) || !strings.Contains(err.Error(), "upgrade the frontends") {
+		t.Errorf("an older frontend: %v", err)
+	}
+}

@@ -1,0 +1,84 @@
+package metrics
+
+import (
+	"math"
+	"math/big"
+
+	"github.com/clewtrace/clew/engine/exactsum"
+	"github.com/clewtrace/clew/engine/scan"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/trace/weight"
+)
+
+// With the hint extrapolate=true, a span counts as many times as its weight says. A weighted counter keeps
+// the sum of the weights of each cell beside its number of spans, and its sums are of values times
+// weights. Both are exact, so they do not depend on the order of the spans.
+
+var errProductTooLarge = &traceql.RequestError{Field: "q", Reason: "a value times the weight of its span is too large for a floating-point number; " +
+	"filter out such values, or remove the hint extrapolate"}
+
+// addWeighted is add for a weighted pipeline.
+func (t *seriesCounter) addWeighted(n int, weights *scan.Weights) error {
+	c := t.chunk
+	for i, row := range c.rows[:n] {
+		cell, w := int(c.series[i])*t.points+int(c.points[i]), weights.Of(int(row))
+		t.spans[cell]++
+		t.weights[cell].Add(weight.SumOf(w))
+		if t.sums == nil {
+			continue
+		}
+		for _, v := range [2]float64{c.values[i].value, c.values[i].rest} {
+			grown, ok := t.sums[cell].AddProduct(v, w)
+			if !ok {
+				return errProductTooLarge
+			}
+			if grown {
+				t.bytes += exactsum.WideBytes
+			}
+		}
+	}
+	return nil
+}
+
+// count returns the number of spans that a cell stands for.
+func (t *seriesCounter) count(cell int) float64 {
+	if t.weighted {
+		return t.weights[cell].Float()
+	}
+	return float64(t.spans[cell])
+}
+
+// weightedAverage returns the result of avg_over_time() for one cell.
+func (t *seriesCounter) weightedAverage(cell int) float64 {
+	total, perUnit := t.weights[cell], uint64(1)
+	if total.IsZero() {
+		return math.NaN()
+	}
+	if t.seconds {
+		perUnit = 1e9
+	}
+	if n, ok := total.Whole(); ok {
+		return t.sums[cell].DividedBy(n * perUnit)
+	}
+	d := total.Rat()
+	return t.sums[cell].DividedByRat(d.Mul(d, new(big.Rat).SetUint64(perUnit)))
+}
+
+// weightedQuantile is quantile for a weighted pipeline. If all weights are whole numbers, the result is
+// that of Quantile with each span repeated by its weight.
+func (t *seriesCounter) weightedQuantile(q float64, buckets []int, point int) (float64, int) {
+	var all, through weight.Sum
+	for _, s := range buckets {
+		all.Add(t.weights[s*t.points+point])
+	}
+	// The rank is rounded up only within its bucket. Otherwise a fraction could move it to the next one.
+	rank := q * all.Float()
+	for _, s := range buckets {
+		own, before := t.weights[s*t.points+point], through.Float()
+		if through.Add(own); !own.IsZero() && through.Float() >= rank {
+			share := min((max(math.Ceil(rank), 1)-before)/own.Float(), 1)
+			return t.unit(upperBound(t.series[s].bucket)) * math.Exp2(share-1), s
+		}
+	}
+	return math.NaN(), -1
+}

@@ -1,0 +1,29 @@
+package traceql
+
+import "slices"
+
+// extrapolateHint is the hint with which a metrics query counts each sampled span for the number of spans
+// that it stands for.
+const extrapolateHint = "extrapolate"
+
+// Extrapolates reports whether the query has the hint extrapolate=true.
+func (q *Query) Extrapolates() bool {
+	return slices.ContainsFunc(q.Hints, func(h Hint) bool {
+		return h.Name == extrapolateHint && h.Value.Type == Bool && h.Value.N != 0
+	})
+}
+
+// CheckHints returns a *RequestError if a hint that changes the numbers of a metrics query is ambiguous.
+func (q *Query) CheckHints() error {
+	on := q.Extrapolates()
+	for _, h := range q.Hints {
+		switch {
+		case h.Name != extrapolateHint:
+		case h.Value.Type != Bool:
+			return &RequestError{"q", "the hint extrapolate must be true or false, without quotes"}
+		case on && h.Value.N == 0:
+			return &RequestError{"q", "the hint extrapolate is both true and false; remove one of them"}
+		}
+	}
+	return nil
+}
