@@ -34,6 +34,11 @@ type loadFlags struct {
 	faults          []string
 	regions, daily  bool
 
+	sample                      loadSampleFlags
+	idsInNames, idsWithoutRoute float64
+	podRestarts                 time.Duration
+	given                       func(flag string) bool // whether the command line has a flag
+
 	replay      bool
 	connections int
 	aheadMiB    int64
@@ -79,12 +84,28 @@ followed by any of these options. An unknown name prints the valid ones.
   share=0.3             errors: the share that fails, with exception=TYPE message=TEXT
   from=-10m until=-2m   relative to --at, or absolute times; default: always
 
+--sample sends only a share of the traces, chosen by the last 56 bits of the trace
+ID as OpenTelemetry's consistent samplers do. They are a subset of the traffic
+without --sample: --rate, --spans and --traces count before sampling. The report
+shows what was sent, and the true totals. --sample-as chooses how each span
+records its probability. With --sample 0.25:
+
+  tracestate    the trace state is ot=th:c
+  probability   the attribute sampling.probability is 0.25
+  one-in-n      the attribute SampleRate is 4
+
+--ids-in-names puts numbers, UUIDs, hashes and SQL literals into span names, as
+badly instrumented services do. --pod-restarts replaces each pod from time to
+time by one with a new name, k8s.pod.uid and service.instance.id.
+
 Progress goes to standard error once a second, and the report to standard output.`,
 		Example: `  clew load                                     # 1,000 spans a second until ctrl-C
   clew load --rate 200 --duration 10m --tenant acme
   clew load --replay --spans 1000000            # as fast as possible
   clew load --fault 'errors service=payment region=us-east-1 from=5m'
   clew load --replay --spans 400000 --window 1h --fault 'slow service=checkout version=5.2.0 from=-10m'
+  clew load --sample 0.01 --sample-errors 1     # all traces with errors, 1 % of the rest
+  clew load --replay --spans 1000000 --window 24h --ids-in-names 0.2 --pod-restarts 6h
   clew load --protocol http/protobuf --endpoint https://otlp.example.com --ca ca.pem
   clew load --replay --spans 100000 --at 2026-01-02T03:04:05Z --out spans.bin`,
 		Args: cobra.NoArgs,
@@ -95,6 +116,7 @@ Progress goes to standard error once a second, and the report to standard output
 			if !cmd.Flags().Changed("seed") {
 				o.seed = uint64(rand.Uint32())
 			}
+			o.given = cmd.Flags().Changed
 			return o.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
 	}
@@ -116,6 +138,10 @@ Progress goes to standard error once a second, and the report to standard output
 	f.StringArrayVar(&o.faults, "fault", nil, "fault to inject, as in 'slow service=checkout factor=4 from=-10m'; may be repeated")
 	f.BoolVar(&o.regions, "regions", false, "put the pods into four regions, as any --fault does")
 	f.BoolVar(&o.daily, "daily", false, "follow a daily curve: 60 % more than the mean at 15:00 UTC, 60 % less at 03:00")
+	o.sample.register(f)
+	f.Float64Var(&o.idsInNames, "ids-in-names", 0, "share of spans with a unique ID in their name, from 0 to 1")
+	f.Float64Var(&o.idsWithoutRoute, "ids-without-route", 0.5, "with --ids-in-names, the share of the renamed HTTP server spans that lack http.route, from 0 to 1")
+	f.Var(setting.Duration{To: &o.podRestarts}, "pod-restarts", "mean time between two restarts of each pod, in span time, from 1m to 365d; 0 means never")
 	f.BoolVar(&o.replay, "replay", false, "encode requests beforehand and send them without an SDK")
 	f.Int64Var(&o.aheadMiB, "ahead-mib", 256, "memory for requests that are generated in advance, in MiB")
 	f.StringVar(&o.out, "out", "", "write the requests to this file, each prefixed with its length as a varint, instead of sending them")
@@ -135,6 +161,16 @@ func (o *loadFlags) complete() error {
 	if o.window != 0 && (o.rate > 0 || o.spans <= 0 || o.window < 0) {
 		return errors.New("--window must be positive, and requires --spans and --rate 0")
 	}
+	switch {
+	case !isShare(o.idsInNames, 0):
+		return fmt.Errorf("--ids-in-names %v: want a share from 0 to 1, such as 0.1 for 10 %%", o.idsInNames)
+	case !isShare(o.idsWithoutRoute, 0):
+		return fmt.Errorf("--ids-without-route %v: want a share from 0 to 1, such as 0.1 for 10 %%", o.idsWithoutRoute)
+	case o.given("ids-without-route") && !o.given("ids-in-names"):
+		return errors.New("--ids-without-route requires --ids-in-names")
+	case o.podRestarts != 0 && (o.podRestarts < loadgen.MinPodLifetime || o.podRestarts > loadgen.MaxPodLifetime):
+		return fmt.Errorf("--pod-restarts %v: want a duration from 1m to 365d, or 0 for no restarts", o.podRestarts)
+	}
 	return o.targetFlags.complete()
 }
 
@@ -152,13 +188,17 @@ func (o *loadFlags) traffic(now time.Time) (gen loadgen.Config, run drive.Config
 	gen.SpansPerRequest, gen.LateTraces = o.spansPerRequest, o.lateTraces
 	gen.PausedTraces, gen.Retried = o.pausedTraces, o.retried
 	gen.Regions, gen.Daily = o.regions, o.daily
+	gen.IDsInNames, gen.IDsWithoutRoute, gen.PodLifetime = o.idsInNames, o.idsWithoutRoute, o.podRestarts
+	if gen.Sampling, err = o.sample.sampling(o.given); err != nil {
+		return gen, run, err
+	}
 	if gen.Faults, err = o.parseFaults(at); err != nil {
 		return gen, run, err
 	}
 	run = drive.Config{Duration: o.duration, AheadBytes: o.aheadMiB << 20, Grace: 3 * time.Second}
 	if o.rate > 0 {
 		gen.SpansPerSecond, gen.BatchTimeout, gen.Origin = o.rate, time.Second, at
-		run.Paced, run.Origin, run.AheadBytes = true, at, min(run.AheadBytes, 8<<20)
+		run.Paced, run.Origin, run.AheadBytes = true, at, sampledAhead(min(run.AheadBytes, 8<<20), gen.Sampling)
 		return gen, run, nil
 	}
 	if o.window > 0 {
@@ -177,6 +217,9 @@ func (o *loadFlags) traffic(now time.Time) (gen loadgen.Config, run drive.Config
 	}
 	if !o.replay && o.out == "" {
 		run.AheadBytes = min(run.AheadBytes, 32<<20)
+	}
+	if o.spans == 0 && o.traces == 0 {
+		run.AheadBytes = sampledAhead(run.AheadBytes, gen.Sampling)
 	}
 	return gen, run, nil
 }
@@ -234,8 +277,15 @@ func (o *loadFlags) run(ctx context.Context, stdout, stderr io.Writer) (err erro
 	if made := gen.Stats(); made.Spans+made.RetriedSpans == rep.Spans.Sent {
 		full.Made = &madeReport{
 			Traces: made.Traces, Spans: made.Spans, Errors: made.Errors, Late: made.Late, Resumed: made.Resumed, Exceptions: made.Exceptions,
-			Links: made.Links, WithUser: made.WithUser, LargestTrace: made.LargestTrace, Services: gen.Services(),
+			Links: made.Links, WithUser: made.WithUser, LargestTrace: made.LargestTrace, Services: gen.Services(), IDsInNames: made.IDsInNames,
 		}
+	}
+	if genConfig.Sampling.Share > 0 {
+		tally := rep.Sampled
+		if full.Made != nil {
+			tally = gen.Sampled() // also has the spans that a node dropped after its last request
+		}
+		full.Sampling = newSamplingReport(tally)
 	}
 	return errors.Join(err, full.print(stdout, o.output))
 }
@@ -270,8 +320,10 @@ type loadReport struct {
 	Protocol string `json:"protocol"`
 	Endpoint string `json:"endpoint"`
 	*drive.Report
-	// Made describes the generated traffic. It is omitted unless all of it was sent.
+	// Made describes the generated traffic, after sampling. It is omitted unless all of it was sent.
 	Made *madeReport `json:"made,omitempty"`
+	// Sampling is omitted without --sample.
+	Sampling *samplingReport `json:"sampling,omitempty"`
 }
 
 type madeReport struct {
@@ -283,6 +335,7 @@ type madeReport struct {
 	Exceptions   int64            `json:"exceptions"`
 	Links        int64            `json:"links"`
 	WithUser     int64            `json:"with_user_id"`
+	IDsInNames   int64            `json:"ids_in_names,omitempty"`
 	LargestTrace int              `json:"largest_trace"`
 	Services     map[string]int64 `json:"services"`
 }
@@ -301,8 +354,14 @@ func (r *loadReport) print(w io.Writer, form string) error {
 	if r.Made != nil && r.Made.Resumed > 0 {
 		fmt.Fprintf(&b, "; %d traces went on after a pause", r.Made.Resumed)
 	}
+	if r.Made != nil && r.Made.IDsInNames > 0 {
+		fmt.Fprintf(&b, "; %d spans with an ID in their name", r.Made.IDsInNames)
+	}
 	if n := r.SentTwice; n.Requests > 0 {
 		fmt.Fprintf(&b, "\nof these   %d spans in %d requests were sent for the second time", n.Spans, n.Requests)
+	}
+	if s := r.Sampling; s != nil {
+		fmt.Fprintf(&b, "\nsampled    %s\nweighted   %s\ntrue total %s", s.Sent, s.Weighted, s.True)
 	}
 	fmt.Fprintf(&b, "\naccepted   %d spans; %d rejected, %d given up; %d attempts refused\n", r.Spans.Acked, r.Spans.Rejected, r.Spans.GivenUp, r.Refused)
 	fmt.Fprintf(&b, "took       %.2f s: %.0f spans/s\n", r.Seconds, r.SpansPerSecond)

@@ -1,58 +1,93 @@
 package loadgen
 
-import "container/heap"
+import (
+	"container/heap"
+	"slices"
+)
 
 // A node batches the spans of its pods and sends them when it has enough, like a per-node collector. One
 // request therefore holds several resources, and a trace is spread over the requests of several nodes.
 type node struct {
-	pods  []int32
-	spans int
-	since uint64 // when the oldest pending span arrived
+	pods      []*pod
+	restarted []*pod // with Config.PodLifetime, the pods that have pending spans
+	spans     int
+	since     uint64 // when the oldest pending span arrived
+	sampled   Tally  // since the previous request
+}
+
+// A batcher holds the spans that wait for a request.
+type batcher struct {
+	nodes   [nodeCount]node
+	late    lateHeap
+	delayed int // the number of late spans so far
+	// A dry batcher only counts spans, and makes no requests. See sampler.unsampled.
+	dry bool
+}
+
+// batchClock returns the virtual time for a batcher. Reading the daily clock advances it, so the batches of
+// sampled traffic use its last reading. See sampler.unsampled.
+func (g *Generator) batchClock(b *batcher) uint64 {
+	if g.cfg.Daily && g.sampler != nil && !b.dry {
+		return g.daily.now
+	}
+	return g.clock()
 }
 
 // place adds an encoded span to its node's batch, and flushes the batch if it is full.
-func (g *Generator) place(pod, scope int32, span []byte) {
-	p := &g.pods[pod]
-	gr := &p.groups[scope]
-	gr.spans = appendField(gr.spans, tagSpan, span)
-	n := &g.nodes[p.node]
+func (g *Generator) place(b *batcher, p *pod, scope int32, span []byte) {
+	n := &b.nodes[p.node]
+	if !b.dry {
+		if g.restarts != nil && !p.pending {
+			p.pending, n.restarted = true, append(n.restarted, p)
+		}
+		gr := &p.groups[scope]
+		gr.spans = appendField(gr.spans, tagSpan, span)
+	}
 	if n.spans == 0 {
-		n.since = g.clock()
+		n.since = g.batchClock(b)
 	}
 	n.spans++
 	if n.spans >= g.cfg.SpansPerRequest {
-		g.flush(n)
+		g.flush(b, n)
 	}
 }
 
 // flushOld sends batches that have waited for the batch timeout.
-func (g *Generator) flushOld(now uint64) {
+func (g *Generator) flushOld(b *batcher, now uint64) {
 	if g.cfg.BatchTimeout <= 0 {
 		return
 	}
-	for i := range g.nodes {
-		if n := &g.nodes[i]; n.spans > 0 && now-n.since >= uint64(g.cfg.BatchTimeout) {
-			g.flush(n)
+	for i := range b.nodes {
+		if n := &b.nodes[i]; n.spans > 0 && now-n.since >= uint64(g.cfg.BatchTimeout) {
+			g.flush(b, n)
 		}
 	}
 }
 
 // flush encodes a node's waiting spans as one request.
-func (g *Generator) flush(n *node) {
+func (g *Generator) flush(b *batcher, n *node) {
+	r := Request{Spans: n.spans, Clock: int64(g.batchClock(b)), Sampled: n.sampled}
+	n.spans, n.sampled = 0, Tally{}
+	if b.dry {
+		return
+	}
 	var buf []byte
 	if k := len(g.free); k > 0 {
 		buf, g.free = g.free[k-1], g.free[:k-1]
 	}
 	buf = buf[:0]
-	for _, i := range n.pods {
-		buf = g.appendPod(buf, &g.pods[i])
+	for _, p := range n.pods {
+		buf = g.appendPod(buf, p)
 	}
-	r := Request{Body: buf, Spans: n.spans, Clock: int64(g.clock())}
+	for _, p := range n.restarted {
+		buf, p.pending = g.appendPod(buf, p), false
+	}
+	n.restarted = slices.Delete(n.restarted, 0, len(n.restarted))
+	r.Body = buf
 	g.ready = append(g.ready, r)
 	g.maybeRetry(r)
 	g.stats.Requests++
 	g.stats.Bytes += int64(len(buf))
-	n.spans = 0
 }
 
 // appendPod appends a pod's pending spans as a resource_spans field, and clears them.
@@ -87,10 +122,12 @@ func (g *Generator) appendPod(b []byte, p *pod) []byte {
 
 // lateEntry is an encoded span that arrives after its trace.
 type lateEntry struct {
-	due        uint64
-	order      int // tie-breaker for spans that are due at the same time
-	pod, scope int32
-	span       []byte
+	due     uint64
+	order   int // tie-breaker for spans that are due at the same time
+	pod     *pod
+	scope   int32
+	span    []byte
+	sampled Tally
 }
 
 type lateHeap []lateEntry
@@ -108,16 +145,21 @@ func (h *lateHeap) Pop() any {
 	return x
 }
 
-// keepLate holds a span back for two seconds to five minutes.
-func (g *Generator) keepLate(pod, scope int32, span []byte) {
-	due := g.clock() + g.rnd.logUniform(2e9, 300e9)
-	heap.Push(&g.late, lateEntry{due, int(g.stats.Late), pod, scope, append([]byte(nil), span...)})
+// submit adds a span to its node's batch. If due is not 0, it holds a copy back until then.
+func (g *Generator) submit(b *batcher, p *pod, scope int32, span []byte, due uint64, sampled Tally) {
+	if due != 0 {
+		b.delayed++
+		heap.Push(&b.late, lateEntry{due, b.delayed, p, scope, slices.Clone(span), sampled})
+		return
+	}
+	b.nodes[p.node].sampled.Add(sampled)
+	g.place(b, p, scope, span)
 }
 
 // releaseLate puts the spans that are due in their batches.
-func (g *Generator) releaseLate(now uint64) {
-	for len(g.late) > 0 && g.late[0].due <= now {
-		e := heap.Pop(&g.late).(lateEntry)
-		g.place(e.pod, e.scope, e.span)
+func (g *Generator) releaseLate(b *batcher, now uint64) {
+	for len(b.late) > 0 && b.late[0].due <= now {
+		e := heap.Pop(&b.late).(lateEntry)
+		g.submit(b, e.pod, e.scope, e.span, 0, e.sampled)
 	}
 }

@@ -16,6 +16,7 @@ type operation struct {
 	index      int32
 	service    int32
 	scope      int32
+	library    library
 	kind       uint8
 	name       string
 	head       []byte // the encoded name and kind
@@ -26,7 +27,7 @@ type operation struct {
 	consumers  []*operation // for a producer: the operations that process the message
 	links      bool         // has links to earlier producers
 	rpc        [2]string    // service and method
-	route      [2]string    // method and route
+	route      [2]string    // method and route of an HTTP server or client
 	okStatus   []uint16     // HTTP statuses of successful calls, most likely first
 	fails      chance
 	faults     []*failure
@@ -79,7 +80,8 @@ type topology struct {
 	roots      []root
 	rootPick   []uint8 // index into roots, by weight
 	rareKeys   []string
-	consumers  []*operation // all operations that consume a message within a trace
+	keys       map[string]bool // of all span attributes
+	consumers  []*operation    // all operations that consume a message within a trace
 }
 
 // builder makes a topology; its methods add operations.
@@ -102,12 +104,13 @@ func (b *builder) service(name string) (int32, *service) {
 func (b *builder) add(svc string, lib library, kind uint8, name string, work uint64, attributes []spec, steps ...step) *operation {
 	si, s := b.service(svc)
 	op := &operation{
-		index: int32(len(b.operations)), service: si, scope: s.scopeOf(lib), kind: kind, name: name,
+		index: int32(len(b.operations)), service: si, scope: s.scopeOf(lib), library: lib, kind: kind, name: name,
 		work: work * 1000, okStatus: []uint16{200},
 	}
 	op.head = append(appendText(nil, tagName, name), tagKind, kind)
 	op.attributes = compile(tagAttribute, attributes)
 	for _, a := range attributes {
+		b.keys[a.name] = true
 		op.hasHTTPStatus = op.hasHTTPStatus || a.kind == httpStatus
 		op.hasUser = op.hasUser || a.kind == userID
 	}
@@ -142,6 +145,7 @@ func (b *builder) clientOf(svc string, target *operation) *operation {
 			name = "HTTP " + method
 		}
 		op = b.add(svc, libHTTP, kindClient, name, 0, httpClient(s, method, t.host(), "8080", path))
+		op.route = target.route
 	}
 	op.target = target
 	b.clients[key] = op
@@ -187,7 +191,7 @@ func (b *builder) internal(svc, function string, work uint64, own []spec, steps 
 func (b *builder) external(svc, method, host, path string, work uint64) *operation {
 	_, s := b.service(svc)
 	op := b.add(svc, libHTTP, kindClient, method, work, httpClient(s, method, host, "443", path))
-	op.dependency = host
+	op.dependency, op.route = host, [2]string{method, path}
 	return b.failing(op, 0.03, failedCalls[503], failedCalls[504], failedCalls[429])
 }
 

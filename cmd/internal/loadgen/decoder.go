@@ -23,6 +23,9 @@ type Decoder struct {
 	resources map[string]*resource.Resource // by service.instance.id
 }
 
+// maxResources bounds a Decoder's cache, because there is no end to new resources when pods restart.
+const maxResources = 1024
+
 // NewDecoder returns a Decoder with an empty cache.
 func NewDecoder() *Decoder {
 	return &Decoder{resources: make(map[string]*resource.Resource)}
@@ -71,6 +74,9 @@ func (d *Decoder) resource(rs *tracepb.ResourceSpans) (*resource.Resource, error
 		return nil, err
 	}
 	res := resource.NewWithAttributes(rs.SchemaUrl, attrs...)
+	if len(d.resources) >= maxResources {
+		clear(d.resources)
+	}
 	d.resources[instance] = res
 	return res, nil
 }
@@ -82,6 +88,13 @@ func spanStub(s *tracepb.Span) (tracetest.SpanStub, error) {
 		SpanKind:    trace.SpanKind(s.Kind),
 		StartTime:   time.Unix(0, int64(s.StartTimeUnixNano)),
 		EndTime:     time.Unix(0, int64(s.EndTimeUnixNano)),
+	}
+	if s.TraceState != "" {
+		state, err := trace.ParseTraceState(s.TraceState)
+		if err != nil {
+			return stub, fmt.Errorf("trace state %q: %w", s.TraceState, err)
+		}
+		stub.SpanContext = stub.SpanContext.WithTraceState(state)
 	}
 	if len(s.ParentSpanId) > 0 {
 		stub.Parent = spanContext(s.TraceId, s.ParentSpanId, s.Flags == flagsRemote)

@@ -74,7 +74,7 @@ func (b *builder) giveRareKeys() {
 		default:
 			s = str(key, "{n:300}-{n:3}")
 		}
-		b.rareKeys = append(b.rareKeys, key)
+		b.rareKeys, b.keys[key] = append(b.rareKeys, key), true
 		own[i%len(owners)] = append(own[i%len(owners)], compile(tagAttribute, []spec{s}))
 	}
 	for i, op := range owners {

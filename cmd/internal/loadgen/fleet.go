@@ -16,7 +16,8 @@ var (
 // Regions returns the values of cloud.region.
 func Regions() []string { return slices.Clone(regionNames) }
 
-// PodName returns the k8s.pod.name of one of a service's initial pods. number is as in Fault.Pod.
+// PodName returns the k8s.pod.name of one of a service's initial pods. number is as in Fault.Pod. With
+// Config.PodLifetime, pods have other names.
 func (g *Generator) PodName(name string, number int) string {
 	i := slices.IndexFunc(g.top.services, func(s service) bool { return s.name == name })
 	return g.pods[i*podsPerService+number-1].name

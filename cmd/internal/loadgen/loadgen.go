@@ -50,10 +50,20 @@ type Config struct {
 	Daily bool
 	// Faults are injected in addition to the normal background failures.
 	Faults []Fault
+	// Sampling selects the traces that are sent. The zero value sends all. SpansPerSecond, Spans and Traces
+	// count the traffic before sampling.
+	Sampling Sampling
+	// IDsInNames is the fraction of spans that have a number, a UUID, a hash or SQL literals in their name.
+	// IDsWithoutRoute is the fraction of the HTTP server spans among them that also lack http.route.
+	// Neither affects the rest of the traffic.
+	IDsInNames, IDsWithoutRoute float64
+	// PodLifetime, if not 0, is the mean span time after which each pod is replaced. It affects only the
+	// resources.
+	PodLifetime time.Duration
 	// Sequel, if not 0, generates different traces from the same pods.
 	Sequel uint64
-	// Watch, if set, is called for each span as it is generated. The spans of a trace are consecutive,
-	// unless the trace pauses. The Span is valid only until Watch returns.
+	// Watch, if set, is called for each span as it is generated, unless Sampling drops it. The spans of a
+	// trace are consecutive, unless the trace pauses. The Span is valid only until Watch returns.
 	Watch func(*Span)
 }
 
@@ -85,9 +95,18 @@ func (c *Config) Validate() error {
 		return errors.New("the share of retried requests must lie in [0, 1]")
 	case c.Users < 1:
 		return errors.New("users must be positive")
+	case !within(c.IDsInNames, 0, 1):
+		return errors.New("the share of names with IDs must lie in [0, 1]")
+	case !within(c.IDsWithoutRoute, 0, 1):
+		return errors.New("the share of spans without http.route must lie in [0, 1]")
+	case c.PodLifetime != 0 && (c.PodLifetime < MinPodLifetime || c.PodLifetime > MaxPodLifetime):
+		return fmt.Errorf("the lifetime of pods must lie between %v and %v", MinPodLifetime, MaxPodLifetime)
 	}
-	return nil
+	return c.Sampling.validate()
 }
+
+// within reports whether v lies in [lo, hi]. NaN does not.
+func within(v, lo, hi float64) bool { return lo <= v && v <= hi }
 
 // MeanTrace is the approximate mean number of spans per trace.
 const MeanTrace = 19.5
@@ -108,6 +127,9 @@ type Request struct {
 	Clock int64
 	// Retry is set if this request repeats an earlier one.
 	Retry bool
+	// Sampled is zero without Config.Sampling. Its true counts include the spans that the request's node
+	// has dropped since its previous request.
+	Sampled Tally
 }
 
 // Generator generates requests. It is not safe for concurrent use.
@@ -117,11 +139,17 @@ type Generator struct {
 	rnd   random
 	users *zipf
 	pods  []pod
-	nodes []node
+	out   batcher
 
+	sampler  *sampler  // nil without Config.Sampling
+	namer    *namer    // nil without Config.IDsInNames
+	restarts *restarts // nil without Config.PodLifetime
+
+	spans      int64 // generated so far, before sampling
+	traces     int64 // likewise
 	daily      dailyClock
 	flow       flow
-	late       lateHeap
+	entered    uint64 // when the request that is being generated entered its current pod
 	lateTrace  chance
 	pause      chance
 	paused     pausedHeap
@@ -163,10 +191,21 @@ func New(cfg Config) (*Generator, error) {
 		g.rnd = newRandom(g.rnd.uint64() + cfg.Sequel)
 	}
 	g.daily.now = uint64(cfg.Origin.UnixNano())
-	g.nodes = make([]node, nodeCount)
 	for i := range g.pods {
-		n := &g.nodes[g.pods[i].node]
-		n.pods = append(n.pods, int32(i))
+		n := &g.out.nodes[g.pods[i].node]
+		n.pods = append(n.pods, &g.pods[i])
+	}
+	if cfg.Sampling.Share > 0 {
+		if key := cfg.Sampling.Attribute; g.top.keys[key] {
+			return nil, fmt.Errorf("the spans already have an attribute %q: choose another key for the sampling attribute", key)
+		}
+		g.sampler = newSampler(cfg.Sampling)
+	}
+	if cfg.IDsInNames > 0 {
+		g.namer = newNamer(&cfg, g.top)
+	}
+	if cfg.PodLifetime > 0 {
+		g.restarts = newRestarts(&cfg, g.top, g.pods)
 	}
 	g.counts = make([]int64, len(g.top.operations))
 	g.errors = make([]int64, len(g.top.operations))
@@ -189,7 +228,7 @@ func (g *Generator) Next(buf []byte) (Request, bool) {
 			g.drain()
 		default:
 			g.makeTrace()
-			g.finished = g.cfg.Spans > 0 && g.stats.Spans >= g.cfg.Spans || g.cfg.Traces > 0 && g.stats.Traces >= g.cfg.Traces
+			g.finished = g.cfg.Spans > 0 && g.spans >= g.cfg.Spans || g.cfg.Traces > 0 && g.traces >= g.cfg.Traces
 		}
 	}
 	r := g.ready[g.next]
@@ -203,10 +242,10 @@ func (g *Generator) Finish() { g.finished = true }
 
 // drain flushes everything that is pending, including late spans and retries. Paused traces do not resume.
 func (g *Generator) drain() {
-	g.releaseLate(math.MaxUint64)
-	for i := range g.nodes {
-		if g.nodes[i].spans > 0 {
-			g.flush(&g.nodes[i])
+	g.releaseLate(&g.out, math.MaxUint64)
+	for i := range g.out.nodes {
+		if n := &g.out.nodes[i]; n.spans > 0 {
+			g.flush(&g.out, n)
 		}
 	}
 	g.releaseRetries(math.MaxUint64)
@@ -216,13 +255,13 @@ func (g *Generator) drain() {
 // clock is the virtual time in ns since the Unix epoch.
 func (g *Generator) clock() uint64 {
 	if g.cfg.Daily {
-		return g.daily.after(g.stats.Spans, g.cfg.SpansPerSecond)
+		return g.daily.after(g.spans, g.cfg.SpansPerSecond)
 	}
-	return uint64(g.cfg.Origin.UnixNano()) + uint64(float64(g.stats.Spans)*(1e9/g.cfg.SpansPerSecond))
+	return uint64(g.cfg.Origin.UnixNano()) + uint64(float64(g.spans)*(1e9/g.cfg.SpansPerSecond))
 }
 
-// Stats counts what a generator has generated. Once Next has returned false, that equals what it has
-// returned.
+// Stats counts what a generator has generated, except for traces that Config.Sampling drops. Once Next has
+// returned false, that equals what it has returned.
 type Stats struct {
 	Traces, Spans, Errors, Late, Events, Exceptions, Links int64
 	// WithUser counts spans that carry user.id, RareKeys those with one of the
@@ -232,6 +271,8 @@ type Stats struct {
 	LargestTrace       int
 	// Resumed counts the traces that resumed after a pause.
 	Resumed int64
+	// IDsInNames counts the spans that have an ID in their name.
+	IDsInNames int64
 	// Retries counts the repeated requests, and RetriedSpans counts their spans. The other counts exclude
 	// them.
 	Retries, RetriedSpans int64
@@ -256,7 +297,8 @@ func (g *Generator) Stats() Stats {
 }
 
 // Operations returns the counts so far by service, name and kind, in that
-// order. Operations that made no span are left out.
+// order. Operations that made no span are left out. A span with an ID in its name counts under its usual
+// name.
 func (g *Generator) Operations() []OperationCount {
 	type key struct {
 		service, name string

@@ -331,6 +331,14 @@ func TestValidate(t *testing.T) {
 		"origin": func(c *Config) { c.Origin = time.Time{} }, "rate": func(c *Config) { c.SpansPerSecond = 0 },
 		"spans": func(c *Config) { c.Spans = -1 }, "request": func(c *Config) { c.SpansPerRequest = 0 },
 		"late": func(c *Config) { c.LateTraces = 2 }, "users": func(c *Config) { c.Users = 0 },
+		"names": func(c *Config) { c.IDsInNames = math.NaN() }, "routes": func(c *Config) { c.IDsWithoutRoute = 2 },
+		"lifetime":     func(c *Config) { c.PodLifetime = time.Second },
+		"share":        func(c *Config) { c.Sampling.Share = 1e-9 },
+		"errors alone": func(c *Config) { c.Sampling.ErrorShare = 1 },
+		"fewer errors": func(c *Config) { c.Sampling = Sampling{Share: 0.5, ErrorShare: 0.1} },
+		"no key":       func(c *Config) { c.Sampling = Sampling{Share: 0.5, As: AsProbability} },
+		"used key":     func(c *Config) { c.Sampling = Sampling{Share: 0.5, As: AsProbability, Attribute: "user.id"} },
+		"fractional N": func(c *Config) { c.Sampling = Sampling{Share: 0.3, As: AsOneInN, Attribute: "n"} },
 	} {
 		cfg := DefaultConfig()
 		change(&cfg)

@@ -4,6 +4,7 @@ package loadgen
 // callers, so the graph has no cycles. Times are the median self time of an operation in microseconds.
 func newTopology() *topology {
 	b := &builder{clients: make(map[[2]int32]*operation)}
+	b.keys = make(map[string]bool)
 	b.services = append(b.services, serviceTable...)
 	for i := range b.services {
 		b.services[i].scopes = nil

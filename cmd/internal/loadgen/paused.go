@@ -69,9 +69,11 @@ func (g *Generator) resume(now uint64) {
 		g.flow.late, g.flow.resumed = false, true
 		op := g.top.consumers[g.rnd.below(uint32(len(g.top.consumers)))]
 		to := g.podFor(p.pod, op.service, now-resumedLead)
+		g.beginSample()
 		g.visit(op, to, p.pod, g.flow.root, flagsRemote, now-resumedLead)
 		g.stats.Resumed++
 		g.stats.LargestTrace = max(g.stats.LargestTrace, g.flow.spans)
+		g.endSample()
 	}
 }
 

@@ -8,9 +8,10 @@ import (
 // The simulated system is a shop: twenty services in eight languages, with ten pods each, on the ten nodes
 // of one cluster.
 const (
-	podsPerService = 10
-	nodeCount      = 10
-	schemaURL      = "https://opentelemetry.io/schemas/1.26.0"
+	podsPerService  = 10
+	nodeCount       = 10
+	podSuffixDigits = 5 // hexadecimal digits at the end of a pod's name
+	schemaURL       = "https://opentelemetry.io/schemas/1.26.0"
 )
 
 type service struct {
@@ -118,6 +119,7 @@ type pod struct {
 	successors        []successor
 	resource          []byte // the encoded resource field
 	groups            []group
+	pending           bool // listed in its node's restarted
 }
 
 // group holds the waiting spans of one scope, as encoded ScopeSpans.spans.
@@ -150,15 +152,22 @@ func newPod(services []service, si, node int32, version string, replicaSet []byt
 	svc := &services[si]
 	p := pod{service: si, node: node, version: version, groups: make([]group, len(svc.scopes))}
 	p.ip = fmt.Sprintf("10.4.%d.%d", node, 10+si)
-	p.name = fmt.Sprintf("%s-%s-%s", svc.name, replicaSet, appendHex(nil, rnd.uint64(), 5))
+	p.name = fmt.Sprintf("%s-%s-%s", svc.name, replicaSet, appendHex(nil, rnd.uint64(), podSuffixDigits))
+	p.resource = p.encodeResource(svc, "", regions, rnd)
+	return p
+}
+
+// encodeResource returns the resource field of a pod, with a new process ID and instance ID. It omits an
+// empty uid.
+func (p *pod) encodeResource(svc *service, uid string, regions bool, rnd *random) []byte {
 	// Sorted by key, as the Go SDK sends them.
 	var attributes []spec
 	region := regionNames[0]
 	if regions {
-		region = regionNames[regionOf[node]]
+		region = regionNames[regionOf[p.node]]
 		attributes = append(attributes, str("cloud.region", region))
 	}
-	host := fmt.Sprintf("node-%02d.%s", node, region)
+	host := fmt.Sprintf("node-%02d.%s", p.node, region)
 	attributes = append(attributes,
 		str("deployment.environment.name", "production"),
 		str("host.name", host),
@@ -166,16 +175,20 @@ func newPod(services []service, si, node int32, version string, replicaSet []byt
 		str("k8s.namespace.name", "shop-"+svc.team),
 		str("k8s.node.name", host),
 		str("k8s.pod.name", p.name),
+	)
+	if uid != "" {
+		attributes = append(attributes, str("k8s.pod.uid", uid))
+	}
+	attributes = append(attributes,
 		integer("process.pid", int64(7+rnd.below(90))),
 		str("service.instance.id", string(appendUUID(nil, rnd.uint64(), rnd.uint64()))),
 		str("service.name", svc.name),
-		plain("service.version", version),
+		plain("service.version", p.version),
 		str("telemetry.sdk.language", svc.language),
 		str("telemetry.sdk.name", "opentelemetry"),
 		str("telemetry.sdk.version", sdkVersions[svc.language]),
 	)
-	p.resource = appendField(nil, tagResource, compile(tagResourceAttr, attributes)[0].key)
-	return p
+	return appendField(nil, tagResource, compile(tagResourceAttr, attributes)[0].key)
 }
 
 // host returns a service's DNS name in the cluster.

@@ -7,6 +7,7 @@ type Span struct {
 	Trace                [16]byte
 	ID, Parent           uint64 // as big-endian numbers; Parent is 0 for a root
 	Service, Name        string
+	Operation            string // the usual name, which differs from Name if that has an ID in it
 	Caller               string // the parent's service, or the span's own for a root
 	Pod, Version, Region string // of the resource; Region only with Config.Regions
 	Kind                 uint8
@@ -17,9 +18,12 @@ type Span struct {
 	Resumed              bool // generated after the trace's pause
 	// User is the value of user.id, empty on spans without it.
 	User string
+	// Weight is the number of spans that this one stands for: 1 without Config.Sampling.
+	Weight float64
 }
 
-// emit encodes a span and adds it to its pod's batch, or holds it back if it is a late span.
+// emit encodes a span and adds it to its pod's batch, or holds it back if it is a late span or awaits the
+// sampling decision.
 func (g *Generator) emit(op *operation, s *spanState, id, parent uint64, flags uint32, start, end uint64) {
 	b := append(g.span[:0], tagTraceID, 16)
 	b = append(b, g.flow.id[:]...)
@@ -31,10 +35,25 @@ func (g *Generator) emit(op *operation, s *spanState, id, parent uint64, flags u
 	} else {
 		g.flow.root = id
 	}
-	b = append(b, op.head...)
+	var name []byte // nil for the usual name
+	withoutRoute := false
+	if g.namer != nil {
+		name, withoutRoute = g.nameWithID(op, id)
+	}
+	if name == nil {
+		b = append(b, op.head...)
+	} else {
+		b = append(appendField(b, tagName, name), tagKind, op.kind)
+		g.stats.IDsInNames++
+	}
 	b = binary.LittleEndian.AppendUint64(append(b, tagStart), start)
 	b = binary.LittleEndian.AppendUint64(append(b, tagEnd), end)
+	attributesAt := len(b)
 	b = g.run(b, op.attributes, s)
+	if withoutRoute {
+		b = g.namer.removeRoute(b, attributesAt, op)
+	}
+	attributesEnd := len(b)
 
 	fault := s.outcome.fault
 	if op.event != nil && g.rnd.happens(op.event.p) {
@@ -59,18 +78,32 @@ func (g *Generator) emit(op *operation, s *spanState, id, parent uint64, flags u
 	g.span = b
 
 	g.counts[op.index]++
+	g.spans++
 	g.stats.Spans++
 	g.flow.spans++
-	late := g.flow.late && g.rnd.happens(lateSpan)
-	if g.cfg.Watch != nil {
-		g.watch(op, s, id, parent, start, end, late)
-	}
-	if late {
+	var due uint64 // of a late span, which arrives after two seconds to five minutes
+	if g.flow.late && g.rnd.happens(lateSpan) {
 		g.stats.Late++
-		g.keepLate(s.pod, op.scope, b)
-		return
+		due = g.clock() + g.rnd.logUniform(2e9, 300e9)
 	}
-	g.place(s.pod, op.scope, b)
+	p := &g.pods[s.pod]
+	if g.restarts != nil {
+		p = g.restarts.podAt(s.pod, g.entered)
+	}
+	if g.cfg.Watch != nil {
+		g.describe(op, s, p, name, id, parent, start, end, due != 0)
+		if g.sampler == nil {
+			g.cfg.Watch(&g.seen)
+		}
+	}
+	switch {
+	case g.sampler != nil:
+		g.hold(heldSpan{op: op, pod: p, due: due, failed: fault != nil, attributesEnd: attributesEnd}, b)
+	case due != 0:
+		g.submit(&g.out, p, op.scope, b, due, Tally{})
+	default:
+		g.place(&g.out, p, op.scope, b)
+	}
 }
 
 func (g *Generator) appendEvent(b []byte, name string, attributes program, s *spanState, at uint64) []byte {
@@ -104,16 +137,20 @@ func (g *Generator) appendLinks(b []byte) []byte {
 
 var linkAttributes = compile(tagLinkAttribute, []spec{str("messaging.system", "kafka"), intIn("messaging.kafka.message.offset", 1_000_000, 9_000_000)})
 
-func (g *Generator) watch(op *operation, s *spanState, id, parent uint64, start, end uint64, late bool) {
+// describe fills in g.seen. name is nil for the usual name.
+func (g *Generator) describe(op *operation, s *spanState, p *pod, name []byte, id, parent uint64, start, end uint64, late bool) {
 	sp := &g.seen
 	*sp = Span{
 		Trace: g.flow.id, ID: id, Parent: parent, Service: g.top.services[op.service].name, Name: op.name, Kind: op.kind,
 		Start: start, End: end, Error: s.outcome.fault != nil, Late: late, Resumed: g.flow.resumed,
 		Caller: g.top.services[g.pods[s.caller].service].name,
-		Pod:    g.pods[s.pod].name, Version: g.pods[s.pod].version,
+		Pod:    p.name, Version: p.version, Operation: op.name, Weight: 1,
+	}
+	if name != nil {
+		sp.Name = string(name)
 	}
 	if g.cfg.Regions {
-		sp.Region = regionNames[regionOf[g.pods[s.pod].node]]
+		sp.Region = regionNames[regionOf[p.node]]
 	}
 	if op.hasHTTPStatus {
 		sp.HTTPStatus = int(s.outcome.http)
@@ -121,5 +158,4 @@ func (g *Generator) watch(op *operation, s *spanState, id, parent uint64, start,
 	if op.hasUser {
 		sp.User = string(appendUser(nil, g.flow.user))
 	}
-	g.cfg.Watch(sp)
 }

@@ -12,6 +12,7 @@ type flow struct {
 	resumed bool // after a pause
 	root    uint64
 	spans   int
+	kept    *sampleClass // with Config.Sampling; nil if the trace is dropped
 }
 
 // producerSpan identifies the span that produced a message, for links.
@@ -23,8 +24,12 @@ type producerSpan struct {
 // makeTrace makes one trace, whose spans end up in the batches of their nodes.
 func (g *Generator) makeTrace() {
 	now := g.clock()
-	g.releaseLate(now)
-	g.flushOld(now)
+	if g.sampler != nil {
+		g.releaseLate(&g.sampler.unsampled, now)
+		g.flushOld(&g.sampler.unsampled, now)
+	}
+	g.releaseLate(&g.out, now)
+	g.flushOld(&g.out, now)
 	g.releaseRetries(now)
 	g.resume(now)
 
@@ -42,9 +47,12 @@ func (g *Generator) makeTrace() {
 	// Start the trace far enough in the past that it is complete by now.
 	start := now - r.lead - uint64(g.rnd.below(1<<30))
 	pod := g.podOn(r.op.service, node, start)
+	g.beginSample()
 	g.visit(r.op, pod, pod, 0, flagsLocal, start)
+	g.traces++
 	g.stats.Traces++
 	g.stats.LargestTrace = max(g.stats.LargestTrace, f.spans)
+	g.endSample()
 	g.maybePause(now, pod)
 }
 
@@ -53,6 +61,10 @@ func (g *Generator) makeTrace() {
 // ended.
 func (g *Generator) visit(op *operation, pod, peer int32, parent uint64, flags uint32, start uint64) (end uint64, out outcome) {
 	id, caller := g.rnd.uint64()|1<<63, peer
+	outer := g.entered
+	if parent == 0 || flags == flagsRemote {
+		g.entered = start
+	}
 	switch {
 	case op.target != nil:
 		peer = g.podFor(pod, op.target.service, start)
@@ -69,6 +81,7 @@ func (g *Generator) visit(op *operation, pod, peer int32, parent uint64, flags u
 		}
 	}
 	g.emit(op, &spanState{op: op, pod: pod, peer: peer, caller: caller, outcome: out}, id, parent, flags, start, end)
+	g.entered = outer
 	for _, consumer := range op.consumers {
 		at := end + g.rnd.duration(6_000_000)
 		to := g.podFor(pod, consumer.service, at)

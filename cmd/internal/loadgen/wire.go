@@ -15,6 +15,7 @@ const (
 	tagSpan           = 0x12 // ScopeSpans.spans
 	tagTraceID        = 0x0a // Span, and Link
 	tagSpanID         = 0x12
+	tagTraceState     = 0x1a
 	tagParentSpanID   = 0x22
 	tagName           = 0x2a
 	tagKind           = 0x30

@@ -211,6 +211,50 @@ func TestEveryWaySendsTheSameSpans(t *testing.T) {
 	}
 }
 
+// TestSDKSendsSampledTraffic checks that the SDK carries the trace state, the sampling attributes, names with
+// IDs and the resources of restarted pods as the encoded requests do.
+func TestSDKSendsSampledTraffic(t *testing.T) {
+	for _, sampling := range []loadgen.Sampling{
+		{Share: 0.25, ErrorShare: 1},
+		{Share: 0.25, As: loadgen.AsProbability, Attribute: "p"},
+		{Share: 0.25, As: loadgen.AsOneInN, Attribute: "n"},
+	} {
+		cfg := loadgen.DefaultConfig()
+		cfg.Spans, cfg.SpansPerSecond, cfg.SpansPerRequest, cfg.Retried = 3000, 5, 20, 0.2
+		cfg.Sampling, cfg.IDsInNames, cfg.IDsWithoutRoute, cfg.PodLifetime = sampling, 0.5, 0.5, time.Minute
+		var want []string
+		for i, protocol := range []string{GRPC, GRPC, HTTPProtobuf, HTTPJSON} {
+			b, m := &backend{}, NewMeter()
+			target := b.start(t, protocol)
+			if err := target.Validate(); err != nil {
+				t.Fatal(err)
+			}
+			senders, err := Open(t.Context(), target, m, 1, i == 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			g, err := loadgen.New(cfg)
+			if err != nil {
+				t.Fatal(err)
+			}
+			rep, err := Run(t.Context(), g, senders, m, Config{AheadBytes: 1 << 20, Grace: time.Second})
+			if err := errors.Join(err, senders[0].Close()); err != nil {
+				t.Fatal(err)
+			}
+			if made := g.Sampled(); rep.SentTwice.Spans == 0 || rep.Sampled.Spans != made.Spans || rep.Sampled.Errors != made.Errors {
+				t.Errorf("%+v: the report has %+v and %+v, the generator %+v", sampling, rep.Sampled, rep.SentTwice, made)
+			}
+			slices.Sort(b.spans)
+			if i == 0 {
+				want = b.spans
+			}
+			if len(want) == 0 || !slices.Equal(b.spans, want) {
+				t.Errorf("%+v: the %d spans of the SDK over %s differ from the %d replayed ones", sampling, len(b.spans), protocol, len(want))
+			}
+		}
+	}
+}
+
 func TestRefusedIsSentAgain(t *testing.T) {
 	busy, err := status.New(codes.ResourceExhausted, "busy").WithDetails(&errdetails.RetryInfo{RetryDelay: durationpb.New(10 * time.Millisecond)})
 	if err != nil {

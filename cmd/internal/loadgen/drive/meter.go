@@ -24,6 +24,7 @@ type counts struct {
 	refused                                 int64 // attempts that were refused or failed
 	bytes                                   int64
 	twice                                   SentTwice
+	sampled                                 loadgen.Tally
 }
 
 // NewMeter returns a meter that has counted nothing.
@@ -44,6 +45,8 @@ func (m *Meter) sent(r loadgen.Request) {
 	if r.Retry {
 		m.now.twice.Requests++
 		m.now.twice.Spans += int64(r.Spans)
+	} else {
+		m.now.sampled.Add(r.Sampled)
 	}
 }
 
@@ -113,6 +116,8 @@ type Report struct {
 	Spans    SpanCounts `json:"spans"`
 	// SentTwice is the part of Requests and Spans.Sent that repeated earlier requests.
 	SentTwice SentTwice `json:"sent_twice,omitzero"`
+	// Sampled adds up Request.Sampled of the requests that were sent, without the repeated ones.
+	Sampled loadgen.Tally `json:"-"`
 	// Refused counts the attempts that the server refused or that failed. Each was retried, unless the
 	// sender gave up on its spans.
 	Refused        int64      `json:"refused_attempts"`
@@ -162,7 +167,7 @@ func (m *Meter) report(elapsed time.Duration) *Report {
 	c := &m.now
 	rep := &Report{
 		Requests: c.requests, Spans: SpanCounts{c.sent, c.acked, c.rejected, c.gaveUp}, SentTwice: c.twice, Refused: c.refused,
-		Bytes: c.bytes, Seconds: elapsed.Seconds(), LastError: m.lastErr,
+		Bytes: c.bytes, Seconds: elapsed.Seconds(), LastError: m.lastErr, Sampled: c.sampled,
 		AckMS: AckMS{ms(m.total.quantile(0.5)), ms(m.total.quantile(0.9)), ms(m.total.quantile(0.99)), ms(m.total.max)},
 	}
 	if rep.Seconds > 0 {
