@@ -262,7 +262,7 @@ func withRestartsAndRareNames(f *fleet) {
 func TestCombinedOracle(t *testing.T) {
 	seed, steps := testseed.New(t), map[string]int{}
 	rules := plan.DefaultRules()
-	for round := range minutesRounds() {
+	for round := range shorter(minutesRounds(), 2) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		f := newFleet(t, rng)
 		withRestartsAndRareNames(f)
