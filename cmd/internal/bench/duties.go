@@ -57,7 +57,7 @@ func dutiesCPU(l *lab, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "| %d spans a second, %.0f series | CPU-s per million spans | more; reach ≤ 5 %% |\n|---|---|---|\n", dutiesRate, last["clew_remote_write_series"])
+	fmt.Fprintf(out, "| %d spans a second, %.0f series | CPU-s per million spans | overhead |\n|---|---|---|\n", dutiesRate, last["clew_remote_write_series"])
 	for i, name := range names {
 		fmt.Fprintf(out, "| %s | %.2f | %.1f %% |\n", name, cpu[i]*1e6/(dutiesRate*dutiesWindow.Seconds()), 100*(cpu[i]/cpu[0]-1))
 	}
