@@ -96,6 +96,9 @@ func wholeAnswers(t *testing.T, q *querier.Querier) map[string]string {
 // TestTraceTablesOutgrowTheBudget uses blocks whose trace tables are several times the memory budget. The
 // answers must be complete, and cached results must not keep a block in memory.
 func TestTraceTablesOutgrowTheBudget(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it needs 200,000 spans")
+	}
 	blocks := chainOfBlocks(t, 40, 5000)
 	want := wholeAnswers(t, newQuerier(sets{}, blocks))
 	inUse := func() int64 {

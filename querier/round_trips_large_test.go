@@ -22,6 +22,9 @@ import (
 // TestRoundTripsOfLargeBlocks checks that no kind of query waits for object storage once per row group,
 // for any user. A compacted block has about a hundred row groups.
 func TestRoundTripsOfLargeBlocks(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it needs large blocks; TestRoundTrips covers small ones")
+	}
 	const few, many = 2, 60
 	inSimulatedTime(t, func(t *testing.T) {
 		small, large, questions := remoteTraces(t, few), remoteTraces(t, many), farQuestions(t)
