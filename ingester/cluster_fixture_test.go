@@ -73,7 +73,9 @@ func startCluster(t *testing.T, replicas int, zones ...string) *cluster {
 	c := &cluster{T: t, replicas: replicas, cfg: smallConfig(), store: &backendtest.Memory{}, boot: uuid.New(), seq: map[portion.Stream]uint64{}}
 	c.cfg.Block.MaxAge, c.cfg.Block.MaxIdle = 5*time.Minute, 5*time.Minute
 	for k, zone := range zones {
+		c.mu.Lock() // the ingesters that are up already call Members
 		c.nodes = append(c.nodes, &node{name: fmt.Sprint("i", k), zone: zone, mem: vfs.NewMemory()})
+		c.mu.Unlock()
 		c.start(k)
 	}
 	c.ask = recent.New(newRoster(c.store), c, replicas)

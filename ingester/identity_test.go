@@ -63,7 +63,9 @@ func TestChangedZone(t *testing.T) {
 		c.push(0, 0, 1, 2)
 		c.setReachable(2, true)
 		c.kill(0)
+		c.mu.Lock()
 		c.nodes[0].zone = "b"
+		c.mu.Unlock()
 		c.start(0)
 		time.Sleep(2 * time.Second)
 		c.wantComplete("in the new zone")

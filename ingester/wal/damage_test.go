@@ -130,9 +130,10 @@ func TestDeletedSegmentIsNotMissed(t *testing.T) {
 		if want := without(all, 8, 9, 10, 11); len(rep.Damaged) > 0 || fmt.Sprint(got) != fmt.Sprint(want) {
 			t.Errorf("file is back %v: got %.10q, damage %v", again, got, rep.Damaged)
 		}
-		if n := len(segments(t, mem)); n != 6 {
-			t.Errorf("file is back %v: %d segments", again, n)
-		}
+		eventually(t, l, "the file of segment 2 is gone", func(Stats) bool {
+			_, err := mem.Stat(name)
+			return err != nil
+		})
 		l.Close()
 	}
 }

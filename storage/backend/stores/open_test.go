@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"reflect"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/clewtrace/clew/storage/backend"
@@ -27,8 +28,26 @@ func bucket(t *testing.T, s *s3test.Server) *place {
 	return p
 }
 
+// sharedLog is a log that a test reads while the goroutines of open stores write to it.
+type sharedLog struct {
+	mu   sync.Mutex
+	text bytes.Buffer
+}
+
+func (l *sharedLog) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(p)
+}
+
+func (l *sharedLog) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
+}
+
 func TestOpen(t *testing.T) {
-	var logged bytes.Buffer
+	var logged sharedLog
 	log := slog.New(slog.NewTextHandler(&logged, nil))
 	open := func(p *place) (*Stores, error) {
 		s, err := Open(t.Context(), &p.Config, p.dir, nil, log)
