@@ -56,7 +56,7 @@ func TestCopiesReachQueriers(t *testing.T) {
 		}
 		return p.Metric(t, "clew_querier_read_bytes_sum")
 	}
-	noted, file := firstCount("a sound"), filepath.Join(dir, "store", duplicates.TableKey(tenant.Single))
+	indexed, file := firstCount("a sound"), filepath.Join(dir, "store", duplicates.TableKey(tenant.Single))
 	if err := os.Truncate(file, 20); err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +64,7 @@ func TestCopiesReachQueriers(t *testing.T) {
 	if err := os.Remove(file); err != nil {
 		t.Fatal(err)
 	}
-	if lost := firstCount("no"); 3*noted > min(damaged, lost) {
-		t.Errorf("the first count reads %.0f bytes with the table, %.0f with a damaged one, %.0f without", noted, damaged, lost)
+	if lost := firstCount("no"); 3*indexed > min(damaged, lost) {
+		t.Errorf("the first count reads %.0f bytes with the table, %.0f with a damaged one, %.0f without", indexed, damaged, lost)
 	}
 }

@@ -51,7 +51,7 @@ var figures = []figure{
 	{"s3-warm", "… warm, by names and tags", "≤ 60 ms", 60, false, searchWarm(false)},
 	{"s3-duration", "… warm, by duration", "≤ 120 ms", 120, false, searchWarm(true)},
 	{"distant-rate", "a bucket 30 ms away, six times as many spans: rate() by (resource.service.name), the process just started", "≤ 700 ms", 700, false, onDistant((*dataset).refreshedRate, onFirst)},
-	{"distant-noted", "… once the compactor has noted the copies, which it has not for the other rows", "≤ 700 ms", 700, false, withDuplicateIndex(onDistant((*dataset).refreshedRate, onFirst))},
+	{"distant-noted", "… with the duplicate index, which the other rows do not have", "≤ 700 ms", 700, false, withDuplicateIndex(onDistant((*dataset).refreshedRate, onFirst))},
 	{"distant-refresh", "… each refresh, p50", "≤ 100 ms", 100, false, onDistant((*dataset).refreshedRate, onRefresh)},
 	{"distant-compare", "… compare() of errors, the process just started", "≤ 3 s", 3000, false, onDistant((*dataset).compareErrors, onFirst)},
 	{"distant-newest", "… 20 newest by service and error, the process just started", "≤ 400 ms", 400, false, onDistant((*dataset).newestErrors, onFirst)},
