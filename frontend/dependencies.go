@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -31,7 +31,7 @@ func (f *Frontend) Edges(ctx context.Context, g *Graph) []Edge {
 	edges, _ := LimitList(ctx, f, g.Edges, ListLimit[Edge]{
 		What:  "links",
 		Bytes: func(e *Edge) int { return edgeBytes + len(e.Client.Name) + len(e.Server.Name) },
-		Calls: func(e *Edge) float64 { return float64(e.Calls) },
+		Calls: func(e *Edge) float64 { return e.Calls },
 	})
 	return edges
 }
@@ -42,7 +42,7 @@ func (f *Frontend) Dependencies(ctx context.Context, g *Graph) (out []Dependency
 	var all []Dependency
 	for i := range g.Edges {
 		if e := &g.Edges[i]; e.Client.Kind != rollups.User && e.Client.Name != e.Server.Name {
-			all = append(all, Dependency{e.Client.Name, e.Server.Name, e.Calls, e.Errors})
+			all = append(all, Dependency{e.Client.Name, e.Server.Name, uint64(e.Calls), uint64(e.Errors)})
 		}
 	}
 	byNames := func(a, b Dependency) int {

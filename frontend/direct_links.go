@@ -10,8 +10,8 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -77,8 +77,8 @@ func (f *Frontend) directLinks(ctx context.Context, ql TraceQL, id tenant.ID, r 
 		}
 		for _, p := range a.Series[i].Points {
 			e := &g.Edges[places[k]]
-			if e.Calls += uint64(p.Value); failed {
-				e.Errors += uint64(p.Value)
+			if e.Calls += p.Value; failed {
+				e.Errors += p.Value
 			}
 		}
 	}
@@ -143,7 +143,7 @@ func (f *Frontend) addDirectLinks(ctx context.Context, q Counter, id tenant.ID, 
 		links[pairOf(&direct.Edges[i])] = &direct.Edges[i]
 	}
 	if from, to := rollups.OfNanos(r.start()), rollups.OfNanos(recent.start()); from < to {
-		older, err := q.Minutes(ctx, id, &rollups.Request{Subject: rollups.Edges, From: from, To: to, Step: uint32(to - from), By: rollups.ByAll})
+		older, err := q.Rollups(ctx, id, &rollups.Request{Subject: rollups.Edges, From: from, To: to, Step: uint32(to - from), By: rollups.ByAll})
 		if err != nil {
 			return err
 		}

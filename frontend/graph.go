@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -101,7 +101,7 @@ func (f *Frontend) Graph(ctx context.Context, q Counter, id tenant.ID, r GraphRe
 func graphOfRollups(ctx context.Context, q rollups.Source, id tenant.ID, r GraphRequest) (*Graph, error) {
 	now := time.Now()
 	from, last := rollups.OfNanos(r.start()), rollups.OfNanos(OpenEnd(r.End, now))
-	a, err := q.Minutes(ctx, id, &rollups.Request{Subject: rollups.Edges, From: from, To: last + 1, Step: uint32(last + 1 - from), By: rollups.ByAll, Durations: r.Durations})
+	a, err := q.Rollups(ctx, id, &rollups.Request{Subject: rollups.Edges, From: from, To: last + 1, Step: uint32(last + 1 - from), By: rollups.ByAll, Percentiles: r.Durations})
 	if err != nil {
 		return nil, err
 	}

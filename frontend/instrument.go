@@ -3,9 +3,9 @@ package frontend
 import (
 	"context"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
@@ -77,8 +77,8 @@ func InstrumentRollups(s rollups.Source) rollups.Source { return instrumentedRol
 
 type instrumentedRollups struct{ rollups.Source }
 
-func (q instrumentedRollups) Minutes(ctx context.Context, t tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
-	a, err := q.Source.Minutes(ctx, t, req)
+func (q instrumentedRollups) Rollups(ctx context.Context, t tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
+	a, err := q.Source.Rollups(ctx, t, req)
 	if err != nil {
 		return nil, err
 	}

@@ -3,9 +3,9 @@ package frontend
 import (
 	"context"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )

@@ -25,10 +25,10 @@ import (
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 
 	"github.com/clewtrace/clew/cluster/duty"
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/remotewrite"
 	"github.com/clewtrace/clew/storage/backend/stores"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -152,7 +152,7 @@ func trafficWithGaps(r *rand.Rand, begin time.Time) *collectortrace.ExportTraceS
 // noSpans is a rollups.Source without spans, which reports that it was asked.
 type noSpans struct{ asked func() }
 
-func (s noSpans) Minutes(context.Context, tenant.ID, *rollups.Request) (*rollups.Answer, error) {
+func (s noSpans) Rollups(context.Context, tenant.ID, *rollups.Request) (*rollups.Answer, error) {
 	s.asked()
 	return nil, context.Canceled
 }

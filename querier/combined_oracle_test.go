@@ -16,12 +16,12 @@ import (
 
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/engine/promeval"
-	"github.com/clewtrace/clew/engine/rollups"
-	"github.com/clewtrace/clew/engine/rollups/rollupstest"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/traceqltest"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/rollupstest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -107,7 +107,7 @@ func randomProbes(f *fleet) []probe {
 		}
 		req.Explain = true
 		return probe{fmt.Sprintf("rollups %+v", req), func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
-			a, err := q.Minutes(w.ctx, tenant.Single, req)
+			a, err := q.Rollups(w.ctx, tenant.Single, req)
 			if err != nil || !a.Completeness.Complete() {
 				return fmt.Sprintf("%v, %+v", err, a), nil
 			}

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -17,7 +17,7 @@ func TestDuplicatesTableOfTheCompactor(t *testing.T) {
 	}
 	count := func() *rollups.Answer {
 		from := rollups.OfNanos(base)
-		got, err := newQuerier(sets(nil), store).Minutes(t.Context(), tenant.Single, &rollups.Request{From: from, To: from + farMinutes, Step: 1, By: rollups.ByAll})
+		got, err := newQuerier(sets(nil), store).Rollups(t.Context(), tenant.Single, &rollups.Request{From: from, To: from + farMinutes, Step: 1, By: rollups.ByAll})
 		if err != nil || len(got.Series) == 0 || len(got.Completeness.Failed) > 0 {
 			t.Fatal(got, err)
 		}

@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/engine/pushdown"
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -30,7 +30,7 @@ func TestRemoteSpansInLittleMemory(t *testing.T) {
 	small := querier.New(querier.DefaultConfig(), far, blocks, querier.Options{Memory: memory.New(6<<20, "key", nil, nil)})
 
 	graph := func(q *querier.Querier) []rollups.Series {
-		got, err := q.Minutes(t.Context(), tenant.Single, allMinutes(rollups.Edges))
+		got, err := q.Rollups(t.Context(), tenant.Single, allMinutes(rollups.Edges))
 		if err != nil || !got.Completeness.Complete() {
 			t.Fatal(err, got)
 		}

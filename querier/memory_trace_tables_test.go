@@ -8,12 +8,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -85,7 +85,7 @@ func wholeAnswers(t *testing.T, q *querier.Querier) map[string]string {
 		t.Fatal(err)
 	}
 	note("Jaeger's search", c, len(found), found)
-	graph, err := q.Minutes(t.Context(), tenant.Single, allMinutes(rollups.Edges))
+	graph, err := q.Rollups(t.Context(), tenant.Single, allMinutes(rollups.Edges))
 	if err != nil {
 		t.Fatal(err)
 	}

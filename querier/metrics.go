@@ -8,7 +8,6 @@ import (
 
 	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/engine/plan"
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/rollup"
@@ -18,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
@@ -86,8 +86,8 @@ func (q *Querier) countMetrics(ctx context.Context, id tenant.ID, req *traceql.M
 	})
 }
 
-// Minutes implements rollups.Source.
-func (q *Querier) Minutes(ctx context.Context, id tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
+// Rollups implements rollups.Source.
+func (q *Querier) Rollups(ctx context.Context, id tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
 	if err := req.Check(); err != nil {
 		return nil, err
 	}

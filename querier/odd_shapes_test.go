@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
@@ -51,7 +51,7 @@ var oddQueries = map[string]oddQuery{
 		return -1, err
 	},
 	"service graph": func(t *testing.T, q *querier.Querier) (int, error) {
-		_, err := q.Minutes(t.Context(), tenant.Single, allMinutes(rollups.Edges))
+		_, err := q.Rollups(t.Context(), tenant.Single, allMinutes(rollups.Edges))
 		return -1, err
 	},
 }

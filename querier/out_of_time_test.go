@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -35,7 +35,7 @@ func retriedBlocks(t *testing.T, n int, newestFirst bool) *memoryBlocks {
 // spansAndFailures answers a metrics query with one series, or counts operations if text is empty.
 func spansAndFailures(ctx context.Context, t *testing.T, q *querier.Querier, text string) (spans, failed int) {
 	if text == "" {
-		a, err := q.Minutes(ctx, tenant.Single, &rollups.Request{To: 1 << 25, Step: 1 << 25})
+		a, err := q.Rollups(ctx, tenant.Single, &rollups.Request{To: 1 << 25, Step: 1 << 25})
 		if err != nil {
 			t.Fatal(err)
 		}

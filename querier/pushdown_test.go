@@ -10,10 +10,10 @@ import (
 
 	"github.com/clewtrace/clew/cluster/remote/remotetest"
 	"github.com/clewtrace/clew/engine/pushdown"
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -44,7 +44,7 @@ func TestPushdown(t *testing.T) {
 		}
 	}
 	graph := func(ctx context.Context, q *querier.Querier) any {
-		got, err := q.Minutes(ctx, tenant.Single, allMinutes(rollups.Edges))
+		got, err := q.Rollups(ctx, tenant.Single, allMinutes(rollups.Edges))
 		if err != nil || !got.Completeness.Complete() || len(got.Series) == 0 {
 			t.Fatal(err, got)
 		}

@@ -12,12 +12,12 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/clewtrace/clew/engine/rollups"
-	"github.com/clewtrace/clew/engine/rollups/rollupstest"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/rollupstest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -85,7 +85,7 @@ func TestStoredCorrectionsOracle(t *testing.T) {
 				if rng.IntN(5) == 0 {
 					ctx = redact.NewContext(ctx, redact.Parse("n1"))
 				}
-				got, err := pick(rng, f.querier, newCaching(f.live, f.blocks, 1<<20)).Minutes(ctx, tenant.Single, req)
+				got, err := pick(rng, f.querier, newCaching(f.live, f.blocks, 1<<20)).Rollups(ctx, tenant.Single, req)
 				if err != nil || !got.Completeness.Complete() {
 					t.Fatalf("round %d, change %d: %v, %+v", round, change, err, got)
 				}
@@ -157,7 +157,7 @@ func TestCorrectionsVersion1(t *testing.T) {
 			req := allMinutes(rollups.Edges)
 			req.From += minute
 			req.To = req.From + 1
-			got, err := newCaching(f.live, f.blocks, 1<<20).Minutes(t.Context(), tenant.Single, req)
+			got, err := newCaching(f.live, f.blocks, 1<<20).Rollups(t.Context(), tenant.Single, req)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -181,7 +181,7 @@ func TestCorrectionsNearLiveSpans(t *testing.T) {
 		if _, err := f.live.sets[0].Append(linkingSpan(t, "other", byte(9+n), 0), base); err != nil {
 			t.Fatal(err)
 		}
-		got, err := q.Minutes(t.Context(), tenant.Single, allMinutes(rollups.Edges))
+		got, err := q.Rollups(t.Context(), tenant.Single, allMinutes(rollups.Edges))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -206,7 +206,7 @@ func TestCorrectionsOfFailingBlock(t *testing.T) {
 		o.read = nil
 		o.fail.Store(false)
 		req := allMinutes(rollups.Edges)
-		got, err := newCaching(f.live, f.blocks, 1<<20).Minutes(t.Context(), tenant.Single, req)
+		got, err := newCaching(f.live, f.blocks, 1<<20).Rollups(t.Context(), tenant.Single, req)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/clewtrace/clew/engine/rollups"
-	"github.com/clewtrace/clew/engine/rollups/rollupstest"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/rollupstest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -25,11 +25,11 @@ func TestRollupExemplars(t *testing.T) {
 			if req.Subject, req.Exemplars = rollups.Operations, pick(rng, 2, 1000, 1000); rng.IntN(5) == 0 {
 				ctx = redact.NewContext(ctx, redact.Parse("n1"))
 			}
-			got, err := f.querier.Minutes(ctx, tenant.Single, req)
+			got, err := f.querier.Rollups(ctx, tenant.Single, req)
 			if err != nil || !got.Completeness.Complete() {
 				t.Fatalf("round %d, change %d: %v, %+v", round, change, err, got)
 			}
-			want, err := f.traces(nil).Minutes(ctx, tenant.Single, req)
+			want, err := f.traces(nil).Rollups(ctx, tenant.Single, req)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -62,11 +62,11 @@ func TestRangeOfRollups(t *testing.T) {
 		}
 	}
 	req := &rollups.Request{From: rollups.Of(start), To: rollups.Of(end), Step: 60}
-	if got, err := usual.Minutes(t.Context(), tenant.Single, req); err != nil || len(got.Series) != 1 {
+	if got, err := usual.Rollups(t.Context(), tenant.Single, req); err != nil || len(got.Series) != 1 {
 		t.Errorf("minutes: %v, %+v", err, got)
 	}
 	req.Attributes = []storage.Field{{Of: storage.OfSpan, Key: "a"}}
-	if _, err := usual.Minutes(t.Context(), tenant.Single, req); refusedBy(t, err) != "querier.max_metrics_range" {
+	if _, err := usual.Rollups(t.Context(), tenant.Single, req); refusedBy(t, err) != "querier.max_metrics_range" {
 		t.Errorf("minutes for which spans are read: %v", err)
 	}
 }
@@ -82,7 +82,7 @@ func TestManyOperations(t *testing.T) {
 	cfg.MaxMemoryBytes = 1 << 20
 	q := querier.New(cfg, sets{setOf(t, encode(t, spans))}, newMemoryBlocks(nil), querier.Options{})
 	for by, want := range map[rollups.Fields]string{rollups.ByService: "", rollups.ByName: "querier.max_memory_bytes"} {
-		got, err := q.Minutes(t.Context(), tenant.Single, &rollups.Request{From: rollups.Of(minutesBegin), To: rollups.Of(minutesBegin) + 1, Step: 1, By: by})
+		got, err := q.Rollups(t.Context(), tenant.Single, &rollups.Request{From: rollups.Of(minutesBegin), To: rollups.Of(minutesBegin) + 1, Step: 1, By: by})
 		if refusedBy(t, err) != want || err == nil && got.Series[0].Total().Calls != 5000 {
 			t.Errorf("by %d: %v, %+v", by, err, got)
 		}
@@ -97,7 +97,7 @@ func TestOperationsOfManyBatches(t *testing.T) {
 		spans[i] = &oSpan{trace: [16]byte{1, byte(i), byte(i >> 8)}, id: [8]byte{1}, service: fmt.Sprint("s", i/20_000), name: fmt.Sprint("GET /", i), start: base}
 	}
 	q := newCaching(sets{setOf(t, encode(t, spans))}, newMemoryBlocks(nil), 64<<20)
-	got, err := q.Minutes(t.Context(), tenant.Single, &rollups.Request{From: rollups.Of(minutesBegin), To: rollups.Of(minutesBegin) + 1, Step: 1, By: rollups.ByService})
+	got, err := q.Rollups(t.Context(), tenant.Single, &rollups.Request{From: rollups.Of(minutesBegin), To: rollups.Of(minutesBegin) + 1, Step: 1, By: rollups.ByService})
 	if err != nil || len(got.Series) != 3 {
 		t.Fatalf("%v, %+v", err, got)
 	}
@@ -118,7 +118,7 @@ func TestCallInManyBlocks(t *testing.T) {
 		f.blocks.writeGroups(t, f.rng, setOf(t, call), 100, 0)
 		for _, s := range []rollups.Subject{rollups.Operations, rollups.Edges} {
 			req := allMinutes(s)
-			got, err := q.Minutes(t.Context(), tenant.Single, req)
+			got, err := q.Rollups(t.Context(), tenant.Single, req)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -142,7 +142,7 @@ func TestRollupsAreCached(t *testing.T) {
 	for _, subject := range []rollups.Subject{rollups.Operations, rollups.Edges} {
 		req := &rollups.Request{Subject: subject, To: 1 << 25, Step: 1, By: rollups.ByAll, Durations: true}
 		for _, again := range []bool{false, true} {
-			got, err := q.Minutes(t.Context(), tenant.Single, req)
+			got, err := q.Rollups(t.Context(), tenant.Single, req)
 			if err != nil || again == (got.Completeness.Gets > 0) {
 				t.Errorf("subject %d, again %t: %v, %+v", subject, again, err, got.Completeness)
 			}
@@ -174,7 +174,7 @@ func TestRollupsOfSlowBlocks(t *testing.T) {
 			q, before := querier.New(cfg, sets{}, blocks, querier.Options{}), uint64(0)
 			for try := 0; ; try++ {
 				ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-				got, err := q.Minutes(ctx, tenant.Single, &rollups.Request{Subject: subject, To: 1 << 25, Step: 1 << 25})
+				got, err := q.Rollups(ctx, tenant.Single, &rollups.Request{Subject: subject, To: 1 << 25, Step: 1 << 25})
 				cancel()
 				if err != nil || len(got.Series) != 1 || try > n {
 					t.Fatalf("subject %d, try %d: %v, %+v", subject, try, err, got)

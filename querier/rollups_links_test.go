@@ -11,7 +11,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -57,7 +57,7 @@ func TestRollupsOfLinksToLiveSpans(t *testing.T) {
 		if _, err := f.live.sets[0].Append(step.comes, base); err != nil {
 			t.Fatal(err)
 		}
-		got, err := q.Minutes(t.Context(), tenant.Single, allMinutes(rollups.Edges))
+		got, err := q.Rollups(t.Context(), tenant.Single, allMinutes(rollups.Edges))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -109,7 +109,7 @@ func TestCostOfLinks(t *testing.T) {
 		blocks := newMemoryBlocks(nil)
 		blocks.read = func() { reads.Add(1) }
 		blocks.writeGroups(t, rand.New(rand.NewPCG(1, 1)), setOf(t, raw), tracesInGroup, 0)
-		got, err := newQuerier(sets(nil), blocks).Minutes(t.Context(), tenant.Single, allMinutes(rollups.Edges))
+		got, err := newQuerier(sets(nil), blocks).Rollups(t.Context(), tenant.Single, allMinutes(rollups.Edges))
 		if err != nil || len(got.Series) != 1 || got.Series[0].Client.Name != "shop" || got.Series[0].Points[0].Calls != groups*tracesInGroup/2 {
 			t.Fatalf("links to spans of kind %v: %+v, %v", kind, got, err)
 		}
@@ -146,7 +146,7 @@ func TestLinksToOneID(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	got, err := newQuerier(sets{setOf(t, raw)}, newMemoryBlocks(nil)).Minutes(ctx, tenant.Single, allMinutes(rollups.Edges))
+	got, err := newQuerier(sets{setOf(t, raw)}, newMemoryBlocks(nil)).Rollups(ctx, tenant.Single, allMinutes(rollups.Edges))
 	if err != nil || ctx.Err() != nil || len(got.Series) != 1 || got.Series[0].Client.Name != "shop" || got.Series[0].Points[0].Calls != uint64(n) {
 		t.Fatalf("%+v, %v, %v", got, err, ctx.Err())
 	}

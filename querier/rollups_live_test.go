@@ -13,12 +13,12 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/engine/rollups"
-	"github.com/clewtrace/clew/engine/rollups/rollupstest"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/rollupstest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -66,7 +66,7 @@ func TestRollupsOfGrowingColumns(t *testing.T) {
 	ask := func(m moment, s rollups.Subject) (read int64) {
 		*seen = m
 		req := allMinutes(s)
-		got, err := q.Minutes(t.Context(), tenant.Single, req)
+		got, err := q.Rollups(t.Context(), tenant.Single, req)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -154,7 +154,7 @@ func TestRollupsSkipNewerTraces(t *testing.T) {
 		for _, s := range []rollups.Subject{rollups.Operations, rollups.Edges} {
 			req := allMinutes(s)
 			req.To = req.From + upTo
-			got, err := q.Minutes(t.Context(), tenant.Single, req)
+			got, err := q.Rollups(t.Context(), tenant.Single, req)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -235,7 +235,7 @@ func TestRollupsOfOddLiveSpans(t *testing.T) {
 	for _, s := range []rollups.Subject{rollups.Operations, rollups.Edges} {
 		req := allMinutes(s)
 		req.From = 0
-		got, err := q.Minutes(t.Context(), tenant.Single, req)
+		got, err := q.Rollups(t.Context(), tenant.Single, req)
 		if err != nil || len(got.Series) == 0 {
 			t.Fatalf("%v, %+v", err, got)
 		}
@@ -298,7 +298,7 @@ func stepsForQueue(t *testing.T, queue string) map[string]bool {
 	f.inBlock[nil] = [][]byte{raw}
 	f.blocks.writeGroups(t, f.rng, setOf(t, raw), 100, 0)
 	req := allMinutes(rollups.Edges)
-	got, err := f.querier.Minutes(t.Context(), tenant.Single, req)
+	got, err := f.querier.Rollups(t.Context(), tenant.Single, req)
 	if err != nil || len(got.Series) < 6 {
 		t.Fatalf("%v, %+v", err, got)
 	}
@@ -338,7 +338,7 @@ func TestRollupsSkipLateSpansOfOtherTimes(t *testing.T) {
 		req := allMinutes(rollups.Edges)
 		req.From += rollups.Minute(minute)
 		req.To = req.From + 1
-		got, err := newCaching(f.live, f.blocks, 64<<20).Minutes(t.Context(), tenant.Single, req)
+		got, err := newCaching(f.live, f.blocks, 64<<20).Rollups(t.Context(), tenant.Single, req)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -373,7 +373,7 @@ func TestLateSpansWithoutEnds(t *testing.T) {
 	batches := now.sources[0].(*openedSource).batches
 	batches[0] = endlessBatch{batches[0]}
 	req.From++
-	got, err := newCaching(&now, f.blocks, 64<<20).Minutes(t.Context(), tenant.Single, req)
+	got, err := newCaching(&now, f.blocks, 64<<20).Rollups(t.Context(), tenant.Single, req)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -392,7 +392,7 @@ func TestLiveBatchesAreOneWave(t *testing.T) {
 	f.blocks.writeGroups(t, f.rng, setOf(t, slices.Concat(f.inBlock[nil]...)), 100, 0)
 	cfg, req := querier.DefaultConfig(), allMinutes(rollups.Edges)
 	cfg.Concurrency = 1
-	got, err := querier.New(cfg, sets{setOf(t, slices.Concat(f.inLive[0]...))}, f.blocks, querier.Options{}).Minutes(t.Context(), tenant.Single, req)
+	got, err := querier.New(cfg, sets{setOf(t, slices.Concat(f.inLive[0]...))}, f.blocks, querier.Options{}).Rollups(t.Context(), tenant.Single, req)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,11 +14,11 @@ import (
 	"github.com/clewtrace/clew/cluster/remote"
 	"github.com/clewtrace/clew/cluster/remote/remotetest"
 	"github.com/clewtrace/clew/engine/pushdown"
-	"github.com/clewtrace/clew/engine/rollups"
-	"github.com/clewtrace/clew/engine/rollups/rollupstest"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/rollupstest"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -157,7 +157,7 @@ func (f *fleet) traces(without *manifest.Entry) rollupstest.Traces {
 
 // differs describes how the querier's answer differs from brute force, or returns "".
 func (f *fleet) differs(ctx context.Context, req *rollups.Request, got *rollups.Answer, all rollupstest.Traces) string {
-	want, err := all.Minutes(ctx, tenant.Single, req)
+	want, err := all.Rollups(ctx, tenant.Single, req)
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -209,7 +209,7 @@ func TestRollupsOracle(t *testing.T) {
 					ctx = redact.NewContext(ctx, redact.Parse(pick(rng, "n1", "n2")))
 				}
 				req.Explain = true
-				got, err := f.querier.Minutes(ctx, tenant.Single, req)
+				got, err := f.querier.Rollups(ctx, tenant.Single, req)
 				if err != nil || !got.Completeness.Complete() {
 					t.Fatalf("round %d, change %d: %v, %+v", round, change, err, got)
 				}
@@ -248,7 +248,7 @@ func TestRollupsOfFailingBlocks(t *testing.T) {
 		o.read = func() { o.fail.Store(o.gets.Load() >= reads) }
 		req := rollupstest.RandomRequest(rng, minutesBegin)
 		for _, back := range []bool{false, true} {
-			got, err := f.querier.Minutes(t.Context(), tenant.Single, req)
+			got, err := f.querier.Rollups(t.Context(), tenant.Single, req)
 			if err != nil || back && !got.Completeness.Complete() {
 				t.Fatalf("round %d: %v, %+v", round, err, got)
 			}

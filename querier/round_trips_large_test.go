@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
@@ -127,7 +127,7 @@ func farQuestions(t *testing.T) map[string]farQuestion {
 	} {
 		req.From, req.To, req.Step = rollups.OfNanos(base), rollups.OfNanos(end), 1
 		all[name] = func(ctx context.Context, q *querier.Querier) (int, storage.Completeness) {
-			got, err := q.Minutes(ctx, tenant.Single, &req)
+			got, err := q.Rollups(ctx, tenant.Single, &req)
 			if err != nil {
 				t.Fatal(name, err)
 			}

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/engine/plan"
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -43,7 +43,7 @@ func TestTombstoneCostsOnlyItsBlock(t *testing.T) {
 			steps = append(steps, a.Plan...)
 		}
 		for _, subject := range []rollups.Subject{rollups.Operations, rollups.Edges} {
-			a, err := q.Minutes(t.Context(), tenant.Single, &rollups.Request{Subject: subject, From: rollups.Of(from), To: rollups.Of(from) + 540, Step: 60, Explain: true})
+			a, err := q.Rollups(t.Context(), tenant.Single, &rollups.Request{Subject: subject, From: rollups.Of(from), To: rollups.Of(from) + 540, Step: 60, Explain: true})
 			if err != nil {
 				t.Fatal(err)
 			}

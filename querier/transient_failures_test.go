@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups/rollupstest"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups/rollupstest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -46,7 +46,7 @@ func randomQuestion(f *fleet) question {
 	case 3, 4:
 		req := rollupstest.RandomRequest(rng, minutesBegin)
 		return question{fmt.Sprintf("minutes %+v", req), false, func(ctx context.Context, q *querier.Querier) (any, storage.Completeness, error) {
-			a, err := q.Minutes(ctx, tenant.Single, req)
+			a, err := q.Rollups(ctx, tenant.Single, req)
 			if err != nil {
 				return nil, storage.Completeness{}, err
 			}

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -60,7 +60,7 @@ func TestWideBlocks(t *testing.T) {
 			t.Fatalf("[%d, %d): %d spans in %d blocks, %d not needed; want %d in %d", from, to, counted, m.SourcesRead, m.SourcesPruned, spans, needed)
 		}
 		req := &rollups.Request{From: rollups.OfNanos(from), To: rollups.OfNanos(to-1) + 1, Step: 1, Subject: pick(rng, rollups.Operations, rollups.Edges)}
-		if a, err := q.Minutes(t.Context(), tenant.Single, req); err != nil || !a.Completeness.Complete() || a.Completeness.SourcesRead != needed {
+		if a, err := q.Rollups(t.Context(), tenant.Single, req); err != nil || !a.Completeness.Complete() || a.Completeness.SourcesRead != needed {
 			t.Fatalf("[%d, %d): minutes %+v, want those of %d blocks: %v", from, to, a, needed, err)
 		}
 		found, err := q.SearchTraceQL(t.Context(), tenant.Single, &traceql.SearchRequest{Query: parse(t, `{ duration > 1ns }`), Start: from, End: to, Limit: 1000})

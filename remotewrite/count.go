@@ -9,10 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/blocklist"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -41,7 +41,7 @@ type counter struct {
 func (c *counter) query(ctx context.Context, r *rollups.Request) (a *rollups.Answer, gap, err error) {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	if a, err = c.source.Minutes(ctx, c.tenant, r); err != nil {
+	if a, err = c.source.Rollups(ctx, c.tenant, r); err != nil {
 		return nil, nil, fmt.Errorf("count the minutes from %s: %w", r.From.Time().UTC().Format(time.RFC3339), err)
 	}
 	if failed := a.Completeness.Failed; len(failed) > 0 {
@@ -194,7 +194,7 @@ func (c *counter) skipIfUnchanged(ctx context.Context, to rollups.Minute) bool {
 func (c *counter) countSpans(ctx context.Context, from, to rollups.Minute) (spans float64, gap, err error) {
 	a, gap, err := c.query(ctx, &rollups.Request{Subject: rollups.Operations, From: from, To: to, Step: uint32(to - from)})
 	for i := 0; err == nil && i < len(a.Series); i++ {
-		spans += float64(a.Series[i].Total().Calls)
+		spans += a.Series[i].Total().Calls
 	}
 	return spans, gap, err
 }

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // maxExemplars is the number of operations that get an exemplar in one round.

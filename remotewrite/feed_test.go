@@ -15,7 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/exp/api/remote"
 
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )

@@ -3,7 +3,7 @@ package remotewrite
 import (
 	"slices"
 
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // Minutes that can still change are grouped into tiers, newest first. An entry keeps one sum per tier, so

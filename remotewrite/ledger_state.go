@@ -5,7 +5,7 @@ import (
 	"errors"
 	"math"
 
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // stateVersion is the version of the stored ledger; see storage/FORMAT.md. Other histogram buckets need a new

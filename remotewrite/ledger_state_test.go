@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/cluster/duty"
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/duty"
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

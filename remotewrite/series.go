@@ -1,7 +1,7 @@
 package remotewrite
 
 import (
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // counters are the values of an operation or an edge: calls, errors, and then each histogram with its
@@ -56,12 +56,12 @@ func isSum(i int) bool { return i >= atHistograms && (i-atHistograms)%histogramW
 func bucketOf(e int) int { return min(max(e-int(rollups.FirstBound), 0), buckets-1) }
 
 func (c counters) addPoint(p *rollups.Point) {
-	c[atCalls] += float64(p.Calls)
-	c[atErrors] += float64(p.Errors)
+	c[atCalls] += p.Calls
+	c[atErrors] += p.Errors
 	rest := c[atHistograms:]
 	for _, h := range []*rollups.Histogram{&p.Durations, &p.ClientDurations}[:len(rest)/histogramWidth] {
-		for i, n := range h.Counts {
-			rest[bucketOf(int(h.First)+i)] += float64(n)
+		for _, c := range h.Counts {
+			rest[bucketOf(int(c.Bucket.Exponent()))] += c.Count
 		}
 		rest[buckets] += h.Seconds()
 		rest = rest[histogramWidth:]
@@ -122,7 +122,7 @@ func (b *batch) add(e *entry, at int64, example *exemplar) {
 		h, name, count := e.sent[atHistograms+i*histogramWidth:], f.name+"_bucket", 0.0
 		for j, le := range bounds {
 			count += h[j]
-			if bucket := add(f, name, le, count); example != nil && j == bucketOf(int(rollups.BucketOf(int64(example.value*1e9+0.5)))) {
+			if bucket := add(f, name, le, count); example != nil && j == bucketOf(int(rollups.BucketOf(int64(example.value*1e9+0.5)).Exponent())) {
 				bucket.exemplar = example
 			}
 		}

@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/blocklist"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -55,7 +55,7 @@ func (s *source) add(c ...*call) { s.change(func() { s.calls = append(s.calls, c
 
 func (c *call) of(id tenant.ID) bool { return c.tenant == id || c.tenant == "" && id == tenant.Single }
 
-func (s *source) Minutes(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+func (s *source) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if blocklist.MaxAge(ctx) == 0 {

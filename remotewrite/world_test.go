@@ -20,8 +20,8 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/clewtrace/clew/cluster/duty"
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )

@@ -10,8 +10,8 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/clewtrace/clew/engine/promeval"
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/ruler/rulefile"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -112,7 +112,7 @@ func (c *checkedRules) lines() (lines []string) {
 // noSpans is a rollups.Source without spans.
 type noSpans struct{}
 
-func (noSpans) Minutes(context.Context, tenant.ID, *rollups.Request) (*rollups.Answer, error) {
+func (noSpans) Rollups(context.Context, tenant.ID, *rollups.Request) (*rollups.Answer, error) {
 	return &rollups.Answer{}, nil
 }
 

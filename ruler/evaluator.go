@@ -13,10 +13,10 @@ import (
 	"github.com/prometheus/prometheus/promql"
 
 	"github.com/clewtrace/clew/engine/promeval"
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -83,9 +83,9 @@ type spansOf struct {
 	id      tenant.ID
 }
 
-// Minutes implements objective.Source.
-func (s spansOf) Minutes(ctx context.Context, req *rollups.Request) ([]rollups.Series, string, error) {
-	a, err := s.querier.Minutes(ctx, s.id, req)
+// Rollups implements objective.Source.
+func (s spansOf) Rollups(ctx context.Context, req *rollups.Request) ([]rollups.Series, string, error) {
+	a, err := s.querier.Rollups(ctx, s.id, req)
 	if err != nil {
 		return nil, "", reasonOf(ctx, err)
 	}

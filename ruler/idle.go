@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage/blocklist"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // The rules of an idle tenant are evaluated as usual, but cost few requests to the store.
@@ -26,7 +26,7 @@ func (w *worker) watchIdle(ctx context.Context) {
 	for {
 		w.withLimits(ctx, func(ctx context.Context) {
 			to := rollups.Of(time.Now().Add(-w.cfg.QueryOffset))
-			a, err := w.o.Querier.Minutes(ctx, w.id, &rollups.Request{Subject: rollups.Operations, From: to - window, To: to, Step: uint32(window)})
+			a, err := w.o.Querier.Rollups(ctx, w.id, &rollups.Request{Subject: rollups.Operations, From: to - window, To: to, Step: uint32(window)})
 			w.idle.Store(err == nil && len(a.Series) == 0 && a.Completeness.Complete())
 		})
 		// Queries at the same moment share one read of the manifest, and most rules are due at this one.

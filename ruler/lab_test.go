@@ -25,12 +25,12 @@ import (
 	"github.com/clewtrace/clew/cluster/duty"
 	enginemetrics "github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/engine/promeval"
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/ruler/alertmanager"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -73,7 +73,7 @@ func (s *spans) read(id tenant.ID) (list []span, c storage.Completeness) {
 	return s.of[id], c
 }
 
-func (s *spans) Minutes(_ context.Context, id tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
+func (s *spans) Rollups(_ context.Context, id tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
 	if req.To <= req.From || uint32(req.To-req.From)%req.Step != 0 {
 		return nil, fmt.Errorf("no whole number of steps: %+v", req)
 	}

@@ -13,9 +13,9 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/ruler/rulefile"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
@@ -163,7 +163,7 @@ func (c *spanHints) gatherMetric(name string) {
 // so the spans behind it may be as short as the lower bound of the threshold's bucket.
 func (c *spanHints) above(seconds float64) {
 	if seconds > 0.002 && seconds < 1e6 {
-		c.minDuration = time.Duration(1 << (rollups.BucketOf(int64(seconds*1e9)) - 1)).Truncate(time.Millisecond)
+		c.minDuration = time.Duration(1 << (rollups.BucketOf(int64(seconds*1e9)).Exponent() - 1)).Truncate(time.Millisecond)
 	}
 }
 

@@ -11,9 +11,9 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/ruler/objective"
 	"github.com/clewtrace/clew/ruler/rulefile"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // backlogTime is how long the objectives of a tenant together may spend on older spans in one evaluation.

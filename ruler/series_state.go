@@ -11,9 +11,9 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/ruler/objective"
 	"github.com/clewtrace/clew/ruler/rulefile"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // fromState returns the series of objectives and alerts that match a selector. The state reaches back at

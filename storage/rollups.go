@@ -1,22 +1,6 @@
 package storage
 
-import "context"
-
-// MinuteCounter is a Source that may have rollups: per-minute counts that are available without reading
-// spans.
-type MinuteCounter interface {
-	Source
-	// Minutes returns the span rollups of the source, which the caller must not modify. ok is false if the
-	// source has none.
-	Minutes(ctx context.Context) (list []SpanMinutes, ok bool, err error)
-	// Calls is like Minutes, but returns the rollups of the service graph, computed from this source's
-	// spans alone.
-	Calls(ctx context.Context) (calls *Calls, ok bool, err error)
-	// EachResource calls yield with the service of each resource and its values for the given attributes.
-	// A missing attribute has type None. Some resources may have no spans. The values slice is reused
-	// between calls.
-	EachResource(ctx context.Context, attributes []Field, yield func(service string, values []Value)) error
-}
+// This file has the rollups of blocks of format 3. Package rollups defines those that queries use.
 
 // SpanMinutes is the rollup of the spans that agree in the fields below, by the minute in which they
 // start.

@@ -12,12 +12,12 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/blocklist"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
@@ -188,13 +188,22 @@ func (c *Client) Rows(ctx context.Context, id tenant.ID, within storage.TimeRang
 	return *n, nil
 }
 
-// Minutes implements Querier.
-func (c *Client) Minutes(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
-	a, err := call[rollups.Answer](ctx, c, "Minutes", id, r)
-	if gone := new(Unavailable); errors.As(err, &gone) && status.Code(gone.Err) == codes.Unimplemented {
+// Rollups implements Querier.
+func (c *Client) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+	a, err := call[rollups.Answer](ctx, c, "Rollups", id, r)
+	if unimplemented(err) {
+		a, err = c.askMinutes(ctx, id, r)
+	}
+	if unimplemented(err) {
 		return nil, &Unavailable{c.name, rollups.ErrOldQuerier}
 	}
 	return a, err
+}
+
+// unimplemented reports whether a querier lacks the method that was called.
+func unimplemented(err error) bool {
+	gone := new(Unavailable)
+	return errors.As(err, &gone) && status.Code(gone.Err) == codes.Unimplemented
 }
 
 // SearchTraceQL implements Querier.
@@ -208,7 +217,7 @@ func (c *Client) CountMetrics(ctx context.Context, id tenant.ID, r *traceql.Metr
 		return callTraceQL(ctx, c, "CountMetrics", id, *r, r.Query.String(), progress)
 	}
 	a, err := callTraceQL(ctx, c, "CountWeightedMetrics", id, *r, r.Query.String(), progress)
-	if gone := new(Unavailable); errors.As(err, &gone) && status.Code(gone.Err) == codes.Unimplemented {
+	if unimplemented(err) {
 		return nil, &Unavailable{c.name, errNoWeights}
 	}
 	return a, err

@@ -12,12 +12,12 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/blocklist"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
@@ -112,12 +112,13 @@ var methods = map[string]serve{
 		}
 		return q.Rows(ctx, id, r)
 	},
-	"Minutes": func(ctx context.Context, q Querier, id tenant.ID, b []byte, _ func(any)) (any, error) {
+	"Minutes": serveMinutes,
+	"Rollups": func(ctx context.Context, q Querier, id tenant.ID, b []byte, _ func(any)) (any, error) {
 		var r rollups.Request
 		if err := wire.Decoding.Unmarshal(b, &r); err != nil {
 			return nil, err
 		}
-		return q.Minutes(ctx, id, &r)
+		return q.Rollups(ctx, id, &r)
 	},
 	"SearchTraceQL": func(ctx context.Context, q Querier, id tenant.ID, b []byte, interim func(any)) (any, error) {
 		r, err := read[traceql.SearchRequest](b)

@@ -8,12 +8,13 @@ import (
 	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// nanosPerMinute is the width of a storage.MinuteCount.
+// nanosPerMinute is the step of a rollup.
 const nanosPerMinute = 60e9
 
-// fitsRollups reports whether the rollups of a storage.MinuteCounter can answer the query, apart from
+// fitsRollups reports whether the rollups of a block can answer the query, apart from
 // exemplars. The result is then the same as from the spans.
 func (q *metricsQuery) fitsRollups() bool {
 	s := q.steps
@@ -41,7 +42,7 @@ func (p *metricsPipeline) fitsRollups() bool {
 	return known && p.program.PerSpan()
 }
 
-// inRollups reports whether storage.SpanMinutes has a field.
+// inRollups reports whether rollups.Key has a field.
 func inRollups(f *traceql.Field) bool {
 	if f.Parent {
 		return false
@@ -55,15 +56,33 @@ func inRollups(f *traceql.Field) bool {
 	return false
 }
 
-// ObserveRollup counts a source from its rollup instead of its spans.
-func (m *Aggregator) ObserveRollup(ctx context.Context, list []storage.SpanMinutes) error {
+// RollupView returns the view of the rollup that ObserveRollup needs.
+func (m *Aggregator) RollupView() rollups.View {
+	return rollups.View{By: rollups.ByService | rollups.ByName | rollups.ByKind | rollups.ByStatus | rollups.ByState, Step: 1,
+		Durations: slices.ContainsFunc(m.query.pipelines, (*metricsPipeline).inBuckets)}
+}
+
+// ObserveRollup counts a source from its rollup instead of its spans. If ok is false, it has counted
+// nothing, and the spans must be scanned.
+func (m *Aggregator) ObserveRollup(ctx context.Context, series rollups.Packed) (ok bool, err error) {
 	b := &rollupBatch{within: m.query.within()}
-	for i := range list {
-		if some := m.query.minutesWithin(list[i].Minutes, list[i].OnMinute); len(some) > 0 {
-			b.list = append(b.list, list[i])
-			b.list[len(b.list)-1].Minutes = some
+	var r rollups.Reader
+	for e := range series.Entries {
+		k := e.Key()
+		if k.State&rollups.Unusual != 0 {
+			return false, nil
+		}
+		for p := range r.Points(e) {
+			if p.Calls > 0 && m.query.pointOf(p.Minute, k.State) >= 0 {
+				b.list = append(b.list, rollupRow{k, e})
+				break
+			}
 		}
 	}
+	return true, m.observeRollup(ctx, b)
+}
+
+func (m *Aggregator) observeRollup(ctx context.Context, b *rollupBatch) error {
 	if len(b.list) == 0 {
 		return nil
 	}
@@ -77,24 +96,10 @@ func (m *Aggregator) ObserveRollup(ctx context.Context, list []storage.SpanMinut
 	})
 }
 
-// minutesWithin returns the minutes that are in the query's range. The steps are aligned to minutes, so no
-// minute is partly in range.
-func (q *metricsQuery) minutesWithin(list []storage.MinuteCount, onMinute bool) []storage.MinuteCount {
-	first := slices.IndexFunc(list, func(m storage.MinuteCount) bool { return q.pointOf(m.Minute, onMinute) >= 0 })
-	if first < 0 {
-		return nil
-	}
-	end := first
-	for end < len(list) && q.pointOf(list[end].Minute, onMinute) >= 0 {
-		end++
-	}
-	return list[first:end]
-}
-
 // pointOf returns the point of the spans that start in a minute, or -1 if they are out of range.
-func (q *metricsQuery) pointOf(minute uint32, onMinute bool) int {
+func (q *metricsQuery) pointOf(minute rollups.Minute, state rollups.State) int {
 	start := uint64(minute) * nanosPerMinute
-	if !onMinute {
+	if state&rollups.OnMinute == 0 {
 		start++
 	}
 	w := q.within()
@@ -106,7 +111,8 @@ func (q *metricsQuery) pointOf(minute uint32, onMinute bool) int {
 }
 
 // countRollup counts the spans of the selected rollup rows.
-func (t *seriesCounter) countRollup(r *scan.Scan, rows storage.Bitmap, list []storage.SpanMinutes) error {
+func (t *seriesCounter) countRollup(r *scan.Scan, rows storage.Bitmap, list []rollupRow) error {
+	var reader rollups.Reader
 	if t.chunk == nil {
 		t.chunk = new(chunk)
 	}
@@ -122,11 +128,11 @@ func (t *seriesCounter) countRollup(r *scan.Scan, rows storage.Bitmap, list []st
 			return err
 		}
 		for i, row := range c.rows[:n] {
-			if err := r.Check.Step(1 + len(list[row].Minutes)); err != nil {
+			if err := r.Check.Step(64); err != nil {
 				return err
 			}
 			if c.series[i] != notCounted {
-				t.addRollup(c.series[i], &list[row])
+				t.addRollup(c.series[i], &list[row], &reader)
 			}
 		}
 		if err := t.enforceLimit(r.Ctx, t.slack()); err != nil {
@@ -137,23 +143,19 @@ func (t *seriesCounter) countRollup(r *scan.Scan, rows storage.Bitmap, list []st
 }
 
 // addRollup adds one rollup row to a group. Without buckets, the group index is also the series index.
-func (t *seriesCounter) addRollup(group int32, s *storage.SpanMinutes) {
-	for i := range s.Minutes {
-		m := &s.Minutes[i]
-		point := t.query.pointOf(m.Minute, s.OnMinute)
-		if !t.inBuckets() {
-			t.spans[int(group)*t.points+point] += uint64(m.Spans)
+func (t *seriesCounter) addRollup(group int32, row *rollupRow, r *rollups.Reader) {
+	for p := range r.Points(row.entry) {
+		point := t.query.pointOf(p.Minute, row.State)
+		if point < 0 {
 			continue
 		}
-		for _, d := range m.Durations {
-			if d.Spans == 0 {
-				continue
-			}
-			bucket := bucketOf(float64(uint64(1) << d.Exp))
-			if s.NoDuration {
-				bucket = 0
-			}
-			t.spans[int(t.inBucket(group, bucket))*t.points+point] += uint64(d.Spans)
+		if !t.inBuckets() {
+			t.spans[int(group)*t.points+point] += uint64(p.Calls)
+			continue
+		}
+		for _, c := range r.Durations().Counts {
+			_, longest := c.Bucket.Range()
+			t.spans[int(t.inBucket(group, bucketOf(float64(longest))))*t.points+point] += uint64(c.Count)
 		}
 	}
 }

@@ -5,13 +5,19 @@ import (
 	"errors"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // rollupBatch presents a rollup as a storage.Batch, so that filters and by() can run on it. Each row is
-// one storage.SpanMinutes, and stands for all of its spans. The rows have no IDs and no traces.
+// one entry of the rollup, and stands for all of its spans. The rows have no IDs and no traces.
 type rollupBatch struct {
-	list   []storage.SpanMinutes
+	list   []rollupRow
 	within storage.TimeRange // the query's range, which contains all rows
+}
+
+type rollupRow struct {
+	rollups.Key
+	entry rollups.Entry
 }
 
 var errNotInRollup = errors.New("a rollup does not have this data")
@@ -54,7 +60,7 @@ func (b *rollupBatch) Column(_ context.Context, f storage.Field) (storage.Column
 		case storage.Field{Of: storage.OfStatus}:
 			*v = storage.Value{Type: storage.Int, Num: uint64(s.Status)}
 		case storage.Field{Of: storage.OfResource, Key: "service.name"}:
-			if s.HasService {
+			if s.State&rollups.NoServiceName == 0 {
 				*v = storage.Value{Type: storage.Text, Text: s.Service}
 			}
 		default:

@@ -32,8 +32,9 @@ const (
 	Edges                              // calls between services, by minute and duration
 	OperationNames                     // the names of services and spans
 	AttributeNames                     // the keys of attributes
+	Derived                            // Operations by what depends on attributes: operation, namespace, weight and HTTP status
 
-	AllRollups = Operations | Resources | Edges | OperationNames | AttributeNames
+	AllRollups = Operations | Resources | Edges | OperationNames | AttributeNames | Derived
 )
 
 // Needs describes a query to the planner.

@@ -6,14 +6,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // dense has calls of 50 services in every step, and makes each answer once.
 type dense map[string]*rollups.Answer
 
-func (d dense) Minutes(_ context.Context, _ tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+func (d dense) Rollups(_ context.Context, _ tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
 	key := fmt.Sprint(*r)
 	if d[key] != nil {
 		return d[key], nil

@@ -11,7 +11,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // fetch fills the tables of all selections.
@@ -101,7 +101,7 @@ func (q *query) ask(ctx context.Context, req *rollups.Request) (*rollups.Answer,
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	a, err := q.opts.Source.Minutes(ctx, q.id, req)
+	a, err := q.opts.Source.Rollups(ctx, q.id, req)
 	if err == nil {
 		q.addCompleteness(&a.Completeness)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
 
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
@@ -70,11 +70,11 @@ type scanLimit struct {
 	most time.Duration
 }
 
-func (s scanLimit) Minutes(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+func (s scanLimit) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
 	if len(r.Attributes) > 0 && r.To.Time().Sub(r.From.Time()) > s.most {
 		return nil, fmt.Errorf("too long: %+v", r)
 	}
-	return s.source.Minutes(ctx, id, r)
+	return s.source.Rollups(ctx, id, r)
 }
 
 func withRoutes(c *limits.Config) { c.Metrics.Attributes = []string{"span.http.route"} }

@@ -7,8 +7,8 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
@@ -94,7 +94,7 @@ func (m *metric) hasAttribute(label string) bool {
 // numBuckets includes +Inf.
 const numBuckets = int(rollups.LastBound-rollups.FirstBound) + 2
 
-func countCalls(p *rollups.Point) float64                 { return float64(p.Calls) }
+func countCalls(p *rollups.Point) float64                 { return p.Calls }
 func serverDurations(p *rollups.Point) *rollups.Histogram { return &p.Durations }
 func clientDurations(p *rollups.Point) *rollups.Histogram { return &p.ClientDurations }
 
@@ -108,7 +108,7 @@ func (n *Naming) metricsOf(name string, base metric, of func(*rollups.Point) *ro
 	buckets.bounds, buckets.boundTexts = append(buckets.bounds, math.Inf(1)), append(buckets.boundTexts, "+Inf")
 	count.name, count.value = name+"_count", countCalls
 	if base.subject == rollups.Edges { // not every call has a span at each end
-		count.value, count.durations = func(p *rollups.Point) float64 { return float64(of(p).Count()) }, true
+		count.value, count.durations = func(p *rollups.Point) float64 { return of(p).Count() }, true
 	}
 	perSecond := 1e9 / n.Nanos
 	sum.name, sum.value, sum.durations = name+"_sum", func(p *rollups.Point) float64 { return of(p).Seconds() * perSecond }, true
@@ -128,7 +128,7 @@ func edgeMetrics() []*metric {
 	tempo, edge := &namings[0], metric{subject: rollups.Edges, fields: rollups.Edges.Labels()}
 	requests, failed := edge, edge
 	requests.name, requests.value = rollups.MetricRequests, countCalls
-	failed.name, failed.value = rollups.MetricFailed, func(p *rollups.Point) float64 { return float64(p.Errors) }
+	failed.name, failed.value = rollups.MetricFailed, func(p *rollups.Point) float64 { return p.Errors }
 	return slices.Concat([]*metric{&requests, &failed},
 		tempo.metricsOf(rollups.MetricServerSeconds, edge, serverDurations), tempo.metricsOf(rollups.MetricClientSeconds, edge, clientDurations))
 }

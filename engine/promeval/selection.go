@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // function says what the values of a selection are.

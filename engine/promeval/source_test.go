@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -30,7 +30,7 @@ type source struct {
 	err      error
 }
 
-func (s *source) Minutes(_ context.Context, _ tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+func (s *source) Rollups(_ context.Context, _ tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
 	s.asked = append(s.asked, *r)
 	if r.To <= r.From || uint32(r.To-r.From)%r.Step != 0 {
 		return nil, fmt.Errorf("no whole steps: %+v", r)

@@ -11,7 +11,7 @@ import (
 	promstorage "github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // table holds the values for one label set.
@@ -78,8 +78,8 @@ func (t *table) add(segment int, p *rollups.Point) {
 		return
 	}
 	h := t.histogram(p)
-	for j, n := range h.Counts {
-		row[min(max(int(h.First)+j-int(rollups.FirstBound), 0), numBuckets-1)] += float64(n)
+	for _, c := range h.Counts {
+		row[min(max(int(c.Bucket.Exponent())-int(rollups.FirstBound), 0), numBuckets-1)] += c.Count
 	}
 }
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 const minuteMillis = 60_000

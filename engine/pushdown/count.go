@@ -3,14 +3,15 @@ package pushdown
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/clewtrace/clew/engine/metrics"
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // copiesOfCounts is how many times the counts are in memory at the end: in the aggregator, as a
@@ -98,9 +99,10 @@ func CountEdges(ctx context.Context, b storage.Batch, to *rollups.Table) (done b
 	if !done || err != nil {
 		return done, err
 	}
-	if err := to.AddSeries(r.Edges); err != nil {
-		return true, fmt.Errorf("invalid pushdown response: %w", err)
+	if !r.PackedEdges.Valid() {
+		return true, errors.New("invalid pushdown response: malformed edges")
 	}
+	to.Add(r.PackedEdges)
 	return true, nil
 }
 
@@ -110,5 +112,5 @@ func serveEdges(ctx context.Context, b storage.Batch) (*wire.Response, error) {
 	if err := rollups.CountEdges(ctx, b, func(int) *rollups.Table { return t }); err != nil {
 		return nil, err
 	}
-	return &wire.Response{Edges: t.Series()}, nil
+	return &wire.Response{PackedEdges: t.Pack()}, nil
 }

@@ -13,9 +13,9 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -60,7 +60,7 @@ const (
 	WeightedCount   = "weighted count"
 	// Edges counts the edges of the service graph. The querier later subtracts the fragments of split
 	// traces, so both processes must count alike: a release that changes the rules needs a new name here.
-	Edges = "edges"
+	Edges = "edges 2"
 )
 
 // Options is metrics.Options as it is sent.
@@ -71,13 +71,13 @@ type Options struct {
 
 // Response is the answer to a Request.
 type Response struct {
-	Traces   []byte // trace indexes, see EncodeIndexes
-	Spansets [][]traceql.Spanset
-	Metrics  MetricsPart
-	Edges    []rollups.Series
-	Names    []traceql.ScopeNames
-	Values   []traceql.Value
-	Refused  *traceql.RequestError
+	Traces      []byte // trace indexes, see EncodeIndexes
+	Spansets    [][]traceql.Spanset
+	Metrics     MetricsPart
+	PackedEdges rollups.Packed `cbor:",omitempty"`
+	Names       []traceql.ScopeNames
+	Values      []traceql.Value
+	Refused     *traceql.RequestError
 }
 
 // Encoding and Decoding are the CBOR modes for these messages and for those between frontends and

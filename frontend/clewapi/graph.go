@@ -6,9 +6,9 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/servicemap"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -60,7 +60,7 @@ func (a *api) graph(r *http.Request, t tenant.ID) (answerer, error) {
 		if sofar := now.Sub(from.Time()); sofar > 0 {
 			p.Length = min(p.Length, sofar)
 		}
-		counted, err := a.ql.Minutes(r.Context(), t, &rollups.Request{Subject: rollups.Edges, From: from, To: to, Step: uint32(to - from), By: rollups.ByAll, Durations: true})
+		counted, err := a.ql.Rollups(r.Context(), t, &rollups.Request{Subject: rollups.Edges, From: from, To: to, Step: uint32(to - from), By: rollups.ByAll, Durations: true})
 		if err != nil {
 			return p, err
 		}

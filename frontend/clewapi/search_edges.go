@@ -1,8 +1,8 @@
 package clewapi
 
 import (
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // edgeConditions removes the tags that select a service graph edge from tags, and returns them as TraceQL.

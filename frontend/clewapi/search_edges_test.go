@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceqltest"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -84,7 +84,7 @@ func TestSearchByEdge(t *testing.T) {
 	pushes := 0
 	l := newSearchLab(t, set, func() bool { pushes++; return pushes == len(set)/2 })
 	now := rollups.OfNanos(traceqltest.Now)
-	graph, err := l.querier.Minutes(t.Context(), tenant.Single, &rollups.Request{Subject: rollups.Edges, From: now - 59, To: now + 1, Step: 1, By: rollups.ByAll})
+	graph, err := l.querier.Rollups(t.Context(), tenant.Single, &rollups.Request{Subject: rollups.Edges, From: now - 59, To: now + 1, Step: 1, By: rollups.ByAll})
 	if err != nil || len(graph.Series) < 20 {
 		t.Fatalf("the graph is %+v: %v", graph, err)
 	}

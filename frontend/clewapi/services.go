@@ -5,8 +5,8 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/frontend/servicemap"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -65,7 +65,7 @@ func (a *api) services(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, err
 	}
 	req.From, req.To, req.Step = w.Before().From, w.To, w.Step
-	got, err := a.ql.Minutes(r.Context(), t, req)
+	got, err := a.ql.Rollups(r.Context(), t, req)
 	if err != nil {
 		return nil, err
 	}

@@ -4,10 +4,10 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/servicemap"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -39,7 +39,7 @@ func (a *api) deployments(r *http.Request, t tenant.ID) (answerer, error) {
 		before = min(before, uint32(max(most-w.To.Time().Sub(w.From.Time()), 0)/time.Minute)/w.Step)
 	}
 	from := w.From - rollups.Minute(min(before, uint32(w.From)/w.Step)*w.Step)
-	got, err := a.ql.Minutes(r.Context(), t, &rollups.Request{From: from, To: w.To, Step: w.Step,
+	got, err := a.ql.Rollups(r.Context(), t, &rollups.Request{From: from, To: w.To, Step: w.Step,
 		By: rollups.ByService, Services: v["service"], Attributes: []storage.Field{servicemap.VersionField}})
 	if err != nil {
 		return nil, err
@@ -68,7 +68,7 @@ func (a *api) versions(r *http.Request, t tenant.ID) (answerer, error) {
 	if err != nil {
 		return nil, err
 	}
-	got, err := a.ql.Minutes(r.Context(), t, &rollups.Request{From: w.From, To: w.To, Step: w.Step, Durations: true,
+	got, err := a.ql.Rollups(r.Context(), t, &rollups.Request{From: w.From, To: w.To, Step: w.Step, Durations: true,
 		By: rollups.ByService | rollups.ByName | rollups.ByKind, Services: []string{v.Get("service")}, Attributes: []storage.Field{servicemap.VersionField}})
 	if err != nil {
 		return nil, err

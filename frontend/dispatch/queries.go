@@ -4,10 +4,10 @@ import (
 	"context"
 
 	"github.com/clewtrace/clew/cluster/querygrpc"
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/engine/tags"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
@@ -78,11 +78,11 @@ func (d *Dispatcher) Operations(ctx context.Context, id tenant.ID, service strin
 	})
 }
 
-// Minutes implements rollups.Source. The request is not sharded, because a block's rollups cover all of
+// Rollups implements rollups.Source. The request is not sharded, because a block's rollups cover all of
 // its traces, and the querier caches each block's partial aggregate.
-func (d *Dispatcher) Minutes(ctx context.Context, id tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
+func (d *Dispatcher) Rollups(ctx context.Context, id tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
 	return runJob(ctx, d, id, affinityKey(id, storage.Shard{}), func(ctx context.Context, q querygrpc.Querier, _ bool) (*rollups.Answer, error) {
-		return q.Minutes(ctx, id, req)
+		return q.Rollups(ctx, id, req)
 	})
 }
 

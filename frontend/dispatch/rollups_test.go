@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
-	"github.com/clewtrace/clew/engine/rollups/rollupstest"
 	"github.com/clewtrace/clew/querier/traceqltest"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/rollupstest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -32,11 +32,11 @@ func TestMinutesOfQueriers(t *testing.T) {
 				req := rollupstest.RandomRequest(rng, at)
 				for _, reader := range []*redact.Reader{nil, redact.Parse("n1")} {
 					ctx := redact.NewContext(t.Context(), reader)
-					got, err := q.Minutes(ctx, tenant.Single, req)
+					got, err := q.Rollups(ctx, tenant.Single, req)
 					if err != nil || !got.Completeness.Complete() {
 						t.Fatalf("%s: %v, %+v", name, err, got)
 					}
-					want, _ := rollupstest.Traces(all).Minutes(ctx, tenant.Single, req)
+					want, _ := rollupstest.Traces(all).Rollups(ctx, tenant.Single, req)
 					if len(want.Series)+len(got.Series) > 0 && !reflect.DeepEqual(got.Series, want.Series) {
 						t.Fatalf("round %d, %s, a reader of %v, %+v:\ngot  %+v\nwant %+v", round, name, reader, req, got.Series, want.Series)
 					}

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -55,7 +55,7 @@ func (flows) QueryMetrics(context.Context, tenant.ID, *traceql.MetricsRequest) (
 	return nil, errors.New("a secret block is damaged")
 }
 
-func (s flows) Minutes(_ context.Context, _ tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+func (s flows) Rollups(_ context.Context, _ tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
 	if err := r.Check(); err != nil {
 		return nil, err
 	}

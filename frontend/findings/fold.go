@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 const (
@@ -199,7 +199,7 @@ func (g *graph) waited(e *episode) (lost []float64) {
 func (fl *fleet) sumOf(points []rollups.Point, in func(step int) bool) (t tally) {
 	for i := range points {
 		if p := &points[i]; in(fl.line.stepOf(p.Minute)) {
-			t.calls, t.bad[failed], t.seconds = t.calls+float64(p.Calls), t.bad[failed]+float64(p.Errors), t.seconds+p.Durations.Seconds()
+			t.calls, t.bad[failed], t.seconds = t.calls+p.Calls, t.bad[failed]+p.Errors, t.seconds+p.Durations.Seconds()
 		}
 	}
 	return t

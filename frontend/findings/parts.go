@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // If one pod in ten is four times slower, that hardly shows in the whole operation but is obvious in the

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // timeline covers the steps to analyze, preceded by up to maxBaselineSteps baseline steps.
@@ -95,7 +95,7 @@ const byOperation = rollups.ByService | rollups.ByName | rollups.ByKind
 func isAnalyzed(kind int32) bool { return kind != kindClient && kind != kindProducer }
 
 func (f *finder) minutes(ctx context.Context, r *rollups.Request) ([]rollups.Series, error) {
-	a, err := f.source.Minutes(ctx, f.tenant, r)
+	a, err := f.source.Rollups(ctx, f.tenant, r)
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +118,7 @@ func (f *finder) readFleet(ctx context.Context, line *timeline) (*fleet, error) 
 		s := &operations[i]
 		services[s.Service] = true
 		for j := range s.Points {
-			fl.spans[line.stepOf(s.Points[j].Minute)] += float64(s.Points[j].Calls)
+			fl.spans[line.stepOf(s.Points[j].Minute)] += s.Points[j].Calls
 		}
 		if isAnalyzed(s.Kind) {
 			fl.subjects = append(fl.subjects, &subject{service: s.Service, operation: s.Name, kind: s.Kind, points: s.Points})

@@ -3,7 +3,7 @@ package findings
 import (
 	"math"
 
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // Duration bounds are powers of two from 2^firstBound ns, about a microsecond, to more than an hour.
@@ -34,16 +34,12 @@ type tally struct {
 }
 
 func (t *tally) addPoint(p *rollups.Point) {
-	t.calls += float64(p.Calls)
-	t.bad[failed] += float64(p.Errors)
+	t.calls += p.Calls
+	t.bad[failed] += p.Errors
 	t.seconds += p.Durations.Seconds()
-	h, longer := &p.Durations, 0.0
-	for bucket := int(h.First) + len(h.Counts) - 1; bucket > firstBound; bucket-- {
-		if i := bucket - int(h.First); i >= 0 {
-			longer += float64(h.Counts[i])
-		}
-		if k := bucket - 1 - firstBound; k < bounds {
-			t.bad[k] += longer
+	for _, c := range p.Durations.Counts {
+		for k := range min(int(c.Bucket.Exponent())-firstBound, bounds) {
+			t.bad[k] += c.Count
 		}
 	}
 }

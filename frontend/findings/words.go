@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // maxNamed is the maximum number of affected services that a summary names.

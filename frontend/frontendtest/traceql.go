@@ -3,10 +3,10 @@ package frontendtest
 import (
 	"context"
 
-	"github.com/clewtrace/clew/engine/rollups"
-	"github.com/clewtrace/clew/engine/rollups/rollupstest"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/rollupstest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -31,13 +31,13 @@ type TraceQL struct {
 	Counted rollupstest.Traces
 }
 
-// Minutes implements rollups.Source.
-func (q *TraceQL) Minutes(ctx context.Context, t tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+// Rollups implements rollups.Source.
+func (q *TraceQL) Rollups(ctx context.Context, t tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
 	q.Counts = r
 	if err := q.begin(ctx, t); err != nil {
 		return nil, err
 	}
-	return q.Counted.Minutes(ctx, t, r)
+	return q.Counted.Rollups(ctx, t, r)
 }
 
 func (q *TraceQL) begin(ctx context.Context, t tenant.ID) error {

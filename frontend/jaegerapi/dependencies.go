@@ -3,9 +3,8 @@ package jaegerapi
 import (
 	"net/http"
 
-	"github.com/clewtrace/clew/engine/metrics"
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // dependencies returns links in Jaeger's format. details=true adds errors and latencies. Only the service
@@ -65,11 +64,11 @@ func (e encoder) beginDependency(parent, child string, calls uint64) {
 
 // edge writes an edge with its details. seconds is the time over which it was counted.
 func (e encoder) edge(d *frontend.Edge, seconds float64) {
-	e.beginDependency(d.Client.Name, d.Server.Name, d.Calls)
+	e.beginDependency(d.Client.Name, d.Server.Name, uint64(d.Calls))
 	e.Key("errorCount")
-	e.Uint(d.Errors)
+	e.Uint(uint64(d.Errors))
 	e.Key("callsPerSecond")
-	e.Float(float64(d.Calls) / seconds)
+	e.Float(d.Calls / seconds)
 	e.Key("parentKind")
 	e.Str(d.Client.Kind.String())
 	e.Key("childKind")
@@ -90,16 +89,15 @@ func (e encoder) latency(key string, h *rollups.Histogram) {
 	e.Key(key)
 	e.Object()
 	e.Key("count")
-	e.Uint(n)
+	e.Uint(uint64(n))
 	e.Key("mean")
-	e.Float(h.Seconds() / float64(n))
+	e.Float(h.Seconds() / n)
 	for _, q := range []struct {
 		key   string
 		share float64
 	}{{"p50", .5}, {"p95", .95}, {"p99", .99}} {
-		v, _ := metrics.Quantile(q.share, len(h.Counts), func(i int) (float64, uint64) { return float64(uint64(1)<<(int(h.First)+i)) / 1e9, h.Counts[i] })
 		e.Key(q.key)
-		e.Float(v)
+		e.Float(h.Quantile(q.share))
 	}
 	e.EndObject()
 }

@@ -8,11 +8,11 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/frontend"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/traceqltest"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -24,11 +24,11 @@ type evaluated struct {
 	old  bool // it knows no minutes
 }
 
-func (e *evaluated) Minutes(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+func (e *evaluated) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
 	if e.old {
 		return nil, rollups.ErrOldQuerier
 	}
-	return e.TraceQL.Minutes(ctx, id, r)
+	return e.TraceQL.Rollups(ctx, id, r)
 }
 
 func (e *evaluated) QueryMetrics(_ context.Context, _ tenant.ID, r *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {

@@ -8,9 +8,9 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/clewtrace/clew/engine/promeval"
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 

@@ -15,10 +15,10 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/clewtrace/clew/engine/promeval"
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/jsonenc"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 const (
@@ -139,7 +139,7 @@ func (s *spans) collect(to map[string]*exemplarSeries, list []traceql.Series, ma
 
 // boundOf returns the le value of the smallest bucket that contains a duration.
 func boundOf(n *promeval.Naming, seconds float64) string {
-	if e := rollups.BucketOf(int64(math.Round(min(seconds, 1e6) * 1e9))); e <= rollups.LastBound {
+	if e := rollups.BucketOf(int64(math.Round(min(seconds, 1e6) * 1e9))).Exponent(); e <= rollups.LastBound {
 		return n.Bound(max(e, rollups.FirstBound))
 	}
 	return "+Inf"

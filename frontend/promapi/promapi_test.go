@@ -16,10 +16,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -32,7 +32,7 @@ type stub struct {
 	searched []*traceql.MetricsRequest
 }
 
-func (s *stub) Minutes(ctx context.Context, _ tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+func (s *stub) Rollups(ctx context.Context, _ tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
 	if s.before != nil {
 		if err := s.before(ctx); err != nil {
 			return nil, err

@@ -4,8 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/clewtrace/clew/engine/metrics"
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // Health holds the figures of a node or an edge, and their assessment.
@@ -79,15 +78,12 @@ func healthOf(c *counts, periods [2]Period) Health {
 }
 
 func figuresOf(p *rollups.Point, length time.Duration) Figures {
-	f := Figures{Calls: p.Calls, Errors: p.Errors}
+	f := Figures{Calls: uint64(p.Calls), Errors: uint64(p.Errors)}
 	if length > 0 {
-		f.Rate = rounded(float64(p.Calls) / length.Seconds())
+		f.Rate = rounded(p.Calls / length.Seconds())
 	}
 	if h := &p.Durations; h.Count() > 0 {
-		bucket := func(i int) (float64, uint64) { return math.Ldexp(1e-9, int(h.First)+i), h.Counts[i] }
-		p50, _ := metrics.Quantile(.5, len(h.Counts), bucket)
-		p95, _ := metrics.Quantile(.95, len(h.Counts), bucket)
-		f.Mean, f.P50, f.P95 = rounded(h.Seconds()/float64(h.Count())), rounded(p50), rounded(p95)
+		f.Mean, f.P50, f.P95 = rounded(h.Seconds()/h.Count()), rounded(h.Quantile(.5)), rounded(h.Quantile(.95))
 	}
 	return f
 }
@@ -100,7 +96,7 @@ func failing(now, before *rollups.Point) bool {
 	if now.Errors < minErrors {
 		return false
 	}
-	above := func(percent uint64) bool { return larger(now.Errors, now.Calls, percent*1e10, 1e12) }
+	above := func(percent float64) bool { return larger(now.Errors, now.Calls, percent*1e10, 1e12) }
 	if now.Errors >= manyCalls/2 && 100*now.Errors >= plainlyFailing*now.Calls { // too few calls for significance, but clearly unhealthy
 		return true
 	}
@@ -108,7 +104,7 @@ func failing(now, before *rollups.Point) bool {
 		return above(newlyFailing)
 	}
 	return above(alwaysFailing) ||
-		larger(now.Errors, now.Calls, before.Errors, before.Calls) && float64(now.Errors)/float64(now.Calls) >= minErrorFactor*float64(before.Errors)/float64(before.Calls)
+		larger(now.Errors, now.Calls, before.Errors, before.Calls) && now.Errors/now.Calls >= minErrorFactor*before.Errors/before.Calls
 }
 
 func grew(now, before float64) bool {
@@ -119,8 +115,8 @@ func grew(now, before float64) bool {
 // before.
 func shifted(now, before *rollups.Histogram) bool {
 	n, m := now.Count(), before.Count()
-	for e := max(int(now.First)-1, 0); e < int(now.First)+len(now.Counts); e++ {
-		if larger(n-now.UpTo(uint8(e)), n, m-before.UpTo(uint8(e)), m) {
+	for e := range uint8(64) {
+		if larger(n-now.UpTo(e), n, m-before.UpTo(e), m) {
 			return true
 		}
 	}
@@ -129,16 +125,16 @@ func shifted(now, before *rollups.Histogram) bool {
 
 // larger reports whether a/n is significantly larger than b/m. It uses the G-test, which, unlike the
 // normal approximation, is not misled by a single rare call.
-func larger(a, n, b, m uint64) bool {
-	if n == 0 || m == 0 || float64(a)/float64(n) <= float64(b)/float64(m) {
+func larger(a, n, b, m float64) bool {
+	if n == 0 || m == 0 || a/n <= b/m {
 		return false
 	}
-	pooled := float64(a+b) / float64(n+m)
-	term := func(seen, of uint64, share float64) float64 {
+	pooled := (a + b) / (n + m)
+	term := func(seen, of, share float64) float64 {
 		if seen == 0 {
 			return 0
 		}
-		return float64(seen) * math.Log(float64(seen)/(float64(of)*share))
+		return seen * math.Log(seen/(of*share))
 	}
 	return 2*(term(a, n, pooled)+term(n-a, n, 1-pooled)+term(b, m, pooled)+term(m-b, m, 1-pooled)) >= minZScore*minZScore
 }

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -33,14 +33,14 @@ func (m *Map) FindNamespaces(ctx context.Context, q rollups.Source, t tenant.ID,
 	}
 	for back := rollups.Minute(4); len(unseen) > 0 && from < to; back *= 8 {
 		back = min(back, to-from)
-		a, err := q.Minutes(ctx, t, &rollups.Request{
+		a, err := q.Rollups(ctx, t, &rollups.Request{
 			Subject: rollups.Operations, From: to - back, To: to, Step: uint32(back),
 			By: rollups.ByService, Services: slices.Sorted(maps.Keys(unseen)), Attributes: namespaceFields,
 		})
 		if err != nil {
 			return err
 		}
-		most := map[string]uint64{}
+		most := map[string]float64{}
 		for i := range a.Series {
 			s := &a.Series[i]
 			namespace, spans := cmp.Or(s.AttributeValues()...), s.Total().Calls

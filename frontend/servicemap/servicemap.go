@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // Map is a service graph.

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // VersionField is the attribute that identifies a version. The series that Marks and Versions take must be
@@ -40,13 +40,13 @@ func Marks(series []rollups.Series, from rollups.Minute) []Mark {
 
 // minuteOfManyCalls returns the first point at which the series have accumulated manyCalls calls in total.
 func minuteOfManyCalls(series []rollups.Series) (at rollups.Minute, ok bool) {
-	calls := map[rollups.Minute]uint64{}
+	calls := map[rollups.Minute]float64{}
 	for i := range series {
 		for _, p := range series[i].Points {
 			calls[p.Minute] += p.Calls
 		}
 	}
-	var sum uint64
+	var sum float64
 	for _, at := range slices.Sorted(maps.Keys(calls)) {
 		if sum += calls[at]; sum >= manyCalls {
 			return at, true

@@ -3,7 +3,7 @@ package servicemap
 import (
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // Window is a time range that is divided into points of Step whole minutes.

@@ -12,14 +12,14 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/engine/rollups"
-	"github.com/clewtrace/clew/engine/rollups/rollupstest"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/jaegerapi"
 	"github.com/clewtrace/clew/frontend/tempoapi"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/traceqltest"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/rollupstest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -65,8 +65,8 @@ func (o *truth) QueryMetrics(_ context.Context, _ tenant.ID, r *traceql.MetricsR
 	return a, nil
 }
 
-func (o *truth) Minutes(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
-	return rollupstest.Traces(o.traces).Minutes(ctx, id, r)
+func (o *truth) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+	return rollupstest.Traces(o.traces).Rollups(ctx, id, r)
 }
 
 func (o *truth) TagNames(_ context.Context, _ tenant.ID, r *traceql.TagNamesRequest) (*traceql.TagNamesAnswer, error) {

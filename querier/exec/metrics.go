@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // Counted is the state of a TraceQL metrics query.
@@ -91,12 +92,12 @@ const minExemplarRows, maxExemplarBatches = 8 << 10, 8
 
 // metricsFromRollup is Job.Rollup.
 func metricsFromRollup(ctx context.Context, j *Job[*metrics.Aggregator], to *metrics.Aggregator, v view.View) (ok bool, err error) {
-	list, ok, err := v.Rollup().Minutes(ctx)
-	if !ok || err != nil {
-		return false, err
+	stored, ok, err := v.Rollup().Rollup(ctx, rollups.Operations, to.RollupView())
+	if ok && err == nil {
+		ok, err = to.ObserveRollup(ctx, stored.Series)
 	}
-	if err := to.ObserveRollup(ctx, list); err != nil || !to.WantsExemplars() {
-		return true, err
+	if !ok || err != nil || !to.WantsExemplars() {
+		return ok, err
 	}
 	batches, err := v.Batches(ctx)
 	first := 0 // batches that are searched in any case, and so prefetched

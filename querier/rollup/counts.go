@@ -4,11 +4,11 @@ import (
 	"context"
 
 	"github.com/clewtrace/clew/engine/pushdown"
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // counts is the exec.Aggregator of one part. It has either counted spans or read a rollup.
@@ -25,11 +25,11 @@ func (c *counts) Merge(_ context.Context, fork *counts) error {
 	return c.q.checkSize(c.spans.Bytes())
 }
 
-func (c *counts) Reads(context.Context, storage.Batch) []storage.Field {
+func (c *counts) Reads(ctx context.Context, _ storage.Batch) []storage.Field {
 	if c.q.req.Subject == rollups.Edges {
-		return rollups.EdgeFields
+		return rollups.EdgeFields(ctx)
 	}
-	return rollups.OperationFields(c.q.req.Attributes)
+	return rollups.OperationFields(ctx, c.q.fine.View, c.q.req.Attributes)
 }
 
 func (c *counts) Bytes(storage.Batch) int64 { return 0 }
@@ -75,11 +75,16 @@ type remainder struct {
 // fromRollup is exec.Job.Rollup.
 func fromRollup(ctx context.Context, c *counts, v view.View) (ok bool, err error) {
 	q, in := c.q, inputsOf(v)
+	resolution, _ := q.resolutionFor(in)
+	stored, ok, err := v.Rollup().Rollup(ctx, q.req.Subject, resolution.View)
+	if !ok || err != nil {
+		return false, err
+	}
 	t, add := q.newTable(in), q.addOperations
 	if q.req.Subject == rollups.Edges {
 		add = addEdges
 	}
-	rest, ok, err := add(ctx, v.Rollup(), t)
+	rest, ok, err := add(ctx, v.Rollup(), stored, t)
 	if !ok || err != nil {
 		return false, err
 	}
@@ -103,31 +108,30 @@ func fromRollup(ctx context.Context, c *counts, v view.View) (ok bool, err error
 	return true, nil
 }
 
-// addEdges adds the rollup of a block's edges. It lacks consumers whose queues are not known.
-func addEdges(ctx context.Context, from storage.MinuteCounter, t *rollups.Table) (rest *remainder, ok bool, err error) {
-	calls, ok, err := from.Calls(ctx)
-	if ok && t.AddCalls(calls) {
-		rest = &remainder{"count consumers", rollups.SpanFields, func(ctx context.Context, b storage.Batch, _ storage.Bitmap, to *rollups.Table) error {
-			return rollups.CountConsumers(ctx, b, func(int) *rollups.Table { return to })
+// addEdges adds the rollup of a block's edges. It lacks the traces that are larger than a row group.
+func addEdges(_ context.Context, _ rollups.Block, stored rollups.Stored, t *rollups.Table) (rest *remainder, ok bool, err error) {
+	if t.Add(stored.Series); len(stored.Uncounted) > 0 {
+		rest = &remainder{"count", nil, func(ctx context.Context, b storage.Batch, _ storage.Bitmap, to *rollups.Table) error {
+			return rollups.CountEdgesOf(ctx, b, stored.Uncounted, to)
 		}, (*rollups.Table).Pack}
 	}
-	return rest, ok, err
+	return rest, true, nil
 }
 
 // addOperations adds the rollup of a block's operations. It gives each service the resource
 // attributes that most of its resources have. The remainder moves the other spans to their own.
-func (q *query) addOperations(ctx context.Context, from storage.MinuteCounter, t *rollups.Table) (rest *remainder, ok bool, err error) {
+func (q *query) addOperations(ctx context.Context, from rollups.Block, stored rollups.Stored, t *rollups.Table) (rest *remainder, ok bool, err error) {
 	attributes := q.req.Attributes
-	list, ok, err := from.Minutes(ctx)
-	var usual *rollups.UsualAttributes
-	if ok && len(attributes) > 0 {
-		usual, err = rollups.ReadUsualAttributes(ctx, from, attributes)
+	if len(attributes) == 0 {
+		t.Add(stored.Series)
+		return nil, true, nil
 	}
-	if !ok || err != nil {
+	usual, err := rollups.ReadUsualAttributes(ctx, from, attributes)
+	if err != nil || usual.Others && stored.Folded {
 		return nil, false, err
 	}
-	if t.AddOperations(list, usual); usual != nil && usual.Others {
-		rest = &remainder{"count", rollups.OperationFields(attributes), func(ctx context.Context, b storage.Batch, counted storage.Bitmap, to *rollups.Table) error {
+	if usual.Add(stored.Series, t); usual.Others {
+		rest = &remainder{"count", rollups.OperationFields(ctx, q.fine.View, attributes), func(ctx context.Context, b storage.Batch, counted storage.Bitmap, to *rollups.Table) error {
 			rows, err := usual.OtherRows(ctx, b)
 			for w := range rows {
 				rows[w] &= counted[w]

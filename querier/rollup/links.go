@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
@@ -15,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -54,7 +54,7 @@ func (q *query) addLinks(ctx context.Context) error {
 		if reach == nil {
 			reach = q.partsByTime()
 		}
-		list = append(list, &linking{correction{corrections.Links, p, reach.digest(reachOf(p)), p.Starts}, links})
+		list = append(list, &linking{correction{corrections.Links, p, reach.digest(reachOf(p)) + weightsDigest(q.set.Derived), p.Starts}, links})
 	}
 	of := func(l *linking) correction { return l.correction }
 	list, err := addCached(ctx, q, list, of)

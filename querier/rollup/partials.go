@@ -3,10 +3,10 @@ package rollup
 import (
 	"fmt"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -51,8 +51,10 @@ func newPartials(s *view.Set, req *rollups.Request, store bool) partials {
 		return resolution{v, cache.With(s.Digest(), fmt.Sprintf("%d %#v %#v", req.Subject, req.Attributes, v))}
 	}
 	fine, whole := rollups.Finest, req.View()
-	if req.Subject == rollups.Operations && req.By&rollups.ByName == 0 { // there may be as many names as spans
-		fine.By &^= rollups.ByName
+	if req.Subject == rollups.Operations { // there may be as many names as spans, and attributes take time to read
+		fine = whole
+		fine.By |= rollups.ByService | rollups.ByKind | rollups.ByStatus
+		fine.Services, fine.Step, fine.Phase, fine.Durations = nil, 1, 0, true
 	}
 	whole.Step, whole.Phase = 0, 0
 	p := partials{nil, s.Tenant, s.MaxPartialBytes, named(fine), named(req.View()), named(whole)}

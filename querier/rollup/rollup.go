@@ -17,13 +17,13 @@ import (
 	"sync"
 
 	"github.com/clewtrace/clew/engine/plan"
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // Needs describes a request to the planner.
@@ -35,10 +35,15 @@ func Needs(req *rollups.Request) plan.Needs {
 		// Edges need some twenty columns, so they are counted where the spans are. Operations need
 		// six, which cost less to send than their series.
 		return plan.Needs{Rollups: plan.Edges, Pushdown: true}
-	case len(req.Attributes) > 0:
-		return plan.Needs{Rollups: plan.Operations | plan.Resources, SomeSpans: true}
 	}
-	return plan.Needs{Rollups: plan.Operations}
+	needs := plan.Needs{Rollups: plan.Operations}
+	if v := req.View(); v.UsesAttributes() {
+		needs.Rollups |= plan.Derived
+	}
+	if len(req.Attributes) > 0 {
+		needs.Rollups, needs.SomeSpans = needs.Rollups|plan.Resources, true
+	}
+	return needs
 }
 
 // Answer answers a request that has passed its Check.
@@ -81,7 +86,7 @@ func newQuery(s *view.Set, req *rollups.Request) *query {
 func (q *query) count(ctx context.Context, sources []int32) error {
 	j := &exec.Job[*counts]{Set: q.set, Needs: Needs(q.req), Unit: view.Spans, Sources: sources, Empty: &counts{q: q},
 		Observe: observe, Rollup: fromRollup, Partials: q, Views: q.views,
-		BeforePass: func() { q.total = rollups.NewTable(rollups.Finest) }}
+		BeforePass: func() { q.total = rollups.NewTotal(q.req) }}
 	if q.req.Subject == rollups.Edges && len(sources) > 0 {
 		// Duplicates make split traces, so the corrections take them away.
 		j.Unit, j.AfterPass = view.Fragments, q.correct
@@ -169,7 +174,7 @@ func (q *query) exemplars(ctx context.Context, sources []int32) ([]rollups.Exemp
 	found := rollups.NewExemplars(q.req)
 	for k := 0; k < len(views) && err == nil; k++ {
 		err = q.set.ReadOne(ctx, views[k].Source, func(ctx context.Context, _ storage.Source) error {
-			return q.each(ctx, views[k], "find exemplars", rollups.OperationFields(q.req.Attributes), found,
+			return q.each(ctx, views[k], "find exemplars", rollups.OperationFields(ctx, q.req.View(), q.req.Attributes), found,
 				func(ctx context.Context, _ int, b storage.Batch, rows storage.Bitmap) error {
 					return found.Find(ctx, b, rows)
 				})

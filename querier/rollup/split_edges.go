@@ -6,20 +6,20 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // A part counts the edges of its fragment of a trace. A client whose server span is in another part
 // therefore seems to call an external peer. The correction adds the edges of each whole split
 // trace, and subtracts those that its fragments have counted.
 
-func splitCorrection(o *split.Owner) correction {
-	return correction{corrections.Split, o.Part, o.Digest, o.Starts}
+func (q *query) splitCorrection(o *split.Owner) correction {
+	return correction{corrections.Split, o.Part, o.Digest + weightsDigest(q.set.Derived), o.Starts}
 }
 
 // addSplitEdges adds the corrections for split traces.
@@ -30,7 +30,7 @@ func (q *query) addSplitEdges(ctx context.Context) error {
 		return err
 	}
 	among := inRange
-	of := func(o *split.Owner) correction { return splitCorrection(among.Of[o.Part]) }
+	of := func(o *split.Owner) correction { return q.splitCorrection(among.Of[o.Part]) }
 	unknown, err := addCached(ctx, q, slices.Collect(maps.Values(inRange.Of)), of)
 	if err != nil {
 		return err
@@ -58,7 +58,7 @@ func (q *query) correctOwners(ctx context.Context, owners []*split.Owner, traces
 		sum.tables = append(sum.tables, rollups.NewTable(q.fine.View))
 	}
 	err := q.set.Join(ctx, traces, view.Joining{
-		Fields: rollups.EdgeFields,
+		Fields: rollups.EdgeFields(ctx),
 		Whole:  func(ctx context.Context, b storage.Batch) error { return sum.count(ctx, b, nil, (*rollups.Table).Add) },
 		Fragments: func(ctx context.Context, b storage.Batch, traces []uint32) error {
 			ctx, leave := q.set.EnterBatch(ctx, b)
@@ -67,7 +67,7 @@ func (q *query) correctOwners(ctx context.Context, owners []*split.Owner, traces
 		},
 	})
 	for k := 0; k < len(owners) && err == nil; k++ {
-		err = q.addCorrection(ctx, splitCorrection(owners[k]), sum.tables[k], complete())
+		err = q.addCorrection(ctx, q.splitCorrection(owners[k]), sum.tables[k], complete())
 	}
 	return err
 }

@@ -1,6 +1,7 @@
 package rollup
 
 import (
+	"hash/fnv"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/traceql"
@@ -17,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // correction identifies what the edges of a part lack because of other parts. A query takes it from
@@ -26,6 +28,13 @@ type correction struct {
 	part   *snapshot.Part
 	digest uint64 // of everything else that it depends on
 	starts snapshot.Extent
+}
+
+// weightsDigest is added to the digest of every correction, because corrections count each weight apart.
+func weightsDigest(rules *derived.Rules) uint64 {
+	h := fnv.New64a()
+	h.Write([]byte(rules.WeightsID()))
+	return h.Sum64()
 }
 
 func (c correction) name() corrections.Name {

@@ -92,15 +92,7 @@ type Completeness struct {
 func (c *Completeness) RestsOn() *Completeness { return c }
 
 // PlanStep is one step of a query plan, with its estimated and actual reads.
-type PlanStep struct {
-	Step, On              string
-	EstimatedBytes, Bytes int64
-	Requests              int64   // to object storage
-	Dollars               float64 // cost of the requests
-	Spans                 int64
-	Nanoseconds           int64
-	Note                  string
-}
+type PlanStep = storage.PlanStep
 
 // MetricsRequest is a request for time series. Times are nanoseconds since the Unix epoch.
 type MetricsRequest struct {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math"
 	"time"
+
+	"github.com/clewtrace/clew/storage"
 )
 
 // Steps are the timestamps at which a metrics query has values. Point i, counted from 0, is at First +
@@ -14,9 +16,7 @@ type Steps struct {
 }
 
 // RequestError reports an invalid request.
-type RequestError struct{ Field, Reason string }
-
-func (e *RequestError) Error() string { return e.Field + ": " + e.Reason }
+type RequestError = storage.RequestError
 
 // Steps aligns the request by rounding Start down and End up to a multiple of Step, so that the same spans
 // give the same points whenever the query runs. Both ends are points. An instant query has one point, at

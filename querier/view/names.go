@@ -165,3 +165,17 @@ func (s *Set) scanOperations(ctx context.Context, src storage.Source, to lastSta
 	}
 	return err
 }
+
+// valueAt returns the value of a row, which is of type None if it has none.
+func valueAt(c storage.Column, row int) storage.Value {
+	if n := c.Number(row); n >= 0 {
+		return c.Value(n)
+	}
+	return storage.Value{}
+}
+
+// operation is a service, a span name and a kind.
+type operation struct {
+	service, name string
+	kind          int32
+}

@@ -22,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
@@ -44,6 +45,8 @@ const (
 type Set struct {
 	*snapshot.Snapshot
 	Split *split.Finder
+	// Derived are the tenant's rules for operations and weights. The context of the query has them too.
+	Derived *derived.Rules
 
 	reader     *redact.Reader // nil: the user sees everything
 	tombstones tombstones
@@ -64,7 +67,9 @@ type prepared struct {
 // Run takes a snapshot and calls answer with its views. See snapshot.Env.Run.
 func Run(ctx context.Context, env *snapshot.Env, req snapshot.Request, answer func(context.Context, *Set) error) (storage.Completeness, error) {
 	return env.Run(ctx, req, func(ctx context.Context, snap *snapshot.Snapshot) error {
-		s := &Set{Snapshot: snap, Split: split.NewFinder(snap), reader: redact.FromContext(ctx)}
+		rules := env.Limits.Of(req.Tenant).Derived()
+		ctx = derived.NewContext(ctx, rules)
+		s := &Set{Snapshot: snap, Derived: rules, Split: split.NewFinder(snap), reader: redact.FromContext(ctx)}
 		s.tombstones.init(snap)
 		s.Begin(Fragments, nil)
 		return answer(ctx, s)
@@ -142,10 +147,11 @@ func (s *Set) Stale() bool {
 	return false
 }
 
-// Digest identifies the shard of the query and what its user may see. It is part of the digest of
+// Digest identifies the shard of the query, its rules and what its user may see. It is part of the digest of
 // each view.
 func (s *Set) Digest() cache.Digest {
 	d := cache.DigestOf(storage.Shard{N: s.Shard.N, Of: max(s.Shard.Of, 1)})
+	d = cache.With(d, s.Derived.ID())
 	if s.reader != nil {
 		return cache.With(d, s.reader.String())
 	}

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 const (
@@ -22,7 +22,7 @@ const (
 // Source runs queries for one tenant. lacks describes what is missing from an answer, and is empty if it is
 // complete.
 type Source interface {
-	Minutes(context.Context, *rollups.Request) (series []rollups.Series, lacks string, err error)
+	Rollups(context.Context, *rollups.Request) (series []rollups.Series, lacks string, err error)
 	TraceQL(context.Context, *traceql.MetricsRequest) (series []traceql.Series, lacks string, err error)
 }
 
@@ -63,7 +63,7 @@ func (l *Ledger) count(ctx context.Context, src Source, i *Indicator, from, to r
 	if req.Durations && !i.IgnoreErrors {
 		req.By |= rollups.ByStatus // a slow error is one bad call
 	}
-	series, lacks, err := src.Minutes(ctx, req)
+	series, lacks, err := src.Rollups(ctx, req)
 	if err != nil {
 		return err.Error()
 	}
@@ -86,19 +86,19 @@ func (l *Ledger) count(ctx context.Context, src Source, i *Indicator, from, to r
 }
 
 // nearBucket is the bucket of the longest good duration.
-func (i *Indicator) nearBucket() uint8 { return rollups.BucketOf(int64(i.FasterThan) - 1) }
+func (i *Indicator) nearBucket() uint8 { return rollups.BucketOf(int64(i.FasterThan) - 1).Exponent() }
 
 func (i *Indicator) slotOf(p *rollups.Point, status int32) *Slot {
-	s := &Slot{Calls: p.Calls}
+	s := &Slot{Calls: uint64(p.Calls)}
 	if !i.IgnoreErrors {
-		s.Errors = p.Errors
+		s.Errors = uint64(p.Errors)
 	}
 	if i.FasterThan > 0 && status != statusError {
 		e := i.nearBucket()
-		s.Near = p.Durations.UpTo(e)
-		s.Slow = p.Durations.Count() - s.Near
+		s.Near = uint64(p.Durations.UpTo(e))
+		s.Slow = uint64(p.Durations.Count()) - s.Near
 		if e > 0 {
-			s.Near -= p.Durations.UpTo(e - 1)
+			s.Near -= uint64(p.Durations.UpTo(e - 1))
 		}
 	}
 	return s

@@ -16,7 +16,7 @@ const TraceIndex = 1
 const DuplicateIndex = 1
 
 // Corrections is the newest version of the cross-block edge deltas. It is not negotiated either.
-const Corrections = 1
+const Corrections = 2
 
 // Set holds one version for each format. A process that reads a version also reads all earlier ones.
 type Set struct {
@@ -30,7 +30,7 @@ var Oldest = Set{RPC: 1, Log: 1, Block: 1}
 
 // newest is a variable so that tests can link a program that knows other versions, as one
 // of another release does: with -ldflags "-X …/storage/versions.newest=1 1 1".
-var newest = "1 1 3"
+var newest = "1 1 4"
 
 var own = parse(newest)
 

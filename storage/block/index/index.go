@@ -11,6 +11,7 @@ package index
 
 import (
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // Index is the decoded `index` object. All readers of a block share its slices, so they must not be
@@ -43,6 +44,9 @@ type Index struct {
 	MorePeers MorePeers
 	// LinkEnds is nil where a block lacks it.
 	LinkEnds *LinkEnds
+	// RollupInfo is nil, and Rollups are empty, before format 4.
+	RollupInfo *rollups.Info
+	Rollups    [rollups.Subjects][rollups.Tiers]Rollup
 }
 
 // Tables holds the entries that rows refer to by number. They are stored in `index` and repeated in the

@@ -2,6 +2,8 @@ package index
 
 import (
 	"fmt"
+
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // Section identifies a section of the index. The numbers are part of the format.
@@ -26,8 +28,10 @@ const (
 	SectionPeers      Section = 15
 	SectionMorePeers  Section = 16 // early blocks of format 3 lack this and the following section
 	SectionLinkEnds   Section = 17
+	SectionRollupInfo Section = 19 // from format 4 on, this and the following sections replace 13 to 17
+	SectionRollups    Section = 20 // the first of six; see RollupSection
 
-	LastSection = SectionLinkEnds
+	LastSection = SectionRollups + rollups.Subjects*rollups.Tiers - 1
 )
 
 // sectionInfo holds the name and the decoder of a section.
@@ -49,23 +53,31 @@ type sectionInfo struct {
 //
 // TestEverySection in storage/block fails while something is missing.
 var sections = [LastSection + 1]sectionInfo{
-	SectionTables:     {name: "tables", decode: func(p *Parser, x *Index) { x.Tables.Resources, x.Tables.Scopes = ParseTables(p) }},
-	SectionShapes:     {name: "shapes", decode: parseShapes},
-	SectionRowGroups:  {name: "row_groups", needs: []Section{SectionShapes}, decode: ParseRowGroups},
-	SectionPages:      {name: "pages", needs: []Section{SectionShapes, SectionRowGroups}, decode: func(p *Parser, x *Index) { ParsePages(p, x.RowGroups) }},
-	SectionTraceIDs:   {name: "trace_ids", decode: func(p *Parser, x *Index) { parseTraceIDs(p, &x.Traces) }},
-	SectionTraces:     {name: "traces", needs: []Section{SectionTraceIDs}, decode: func(p *Parser, x *Index) { parseTraces(p, &x.Traces) }},
-	SectionOperations: {name: "operations", decode: func(p *Parser, x *Index) { x.Operations = parseOperations(p) }},
-	SectionEdges:      {name: "edges", decode: func(p *Parser, x *Index) { x.Edges = parseEdges(p) }},
-	SectionHalfEdges:  {name: "half_edges", needs: []Section{SectionTraceIDs}, decode: func(p *Parser, x *Index) { x.HalfEdges = ParseHalfEdges(p, x.Traces.IDs) }},
-	SectionLinked:     {name: "links", needs: []Section{SectionTraceIDs}, decode: func(p *Parser, x *Index) { x.Linked = parseLinked(p, x.Traces.IDs) }},
-	SectionNames:      {name: "names", decode: func(p *Parser, x *Index) { x.Names = parseNames(p) }},
-	SectionCuts:       {name: "cuts", needs: []Section{SectionShapes, SectionRowGroups}, optional: true, decode: func(p *Parser, x *Index) { x.Cuts = parseCuts(p, len(x.RowGroups)) }},
-	SectionStates:     {name: "states", needs: []Section{SectionOperations}, optional: true, decode: func(p *Parser, x *Index) { x.States = parseStates(p, len(x.Operations)) }},
-	SectionCallers:    {name: "callers", needs: []Section{SectionEdges}, optional: true, decode: func(p *Parser, x *Index) { x.Callers = parseCallers(p, len(x.Edges)) }},
-	SectionPeers:      {name: "peers", optional: true, decode: func(p *Parser, x *Index) { x.Peers = parsePeers(p) }},
-	SectionMorePeers:  {name: "more_peers", optional: true, decode: func(p *Parser, x *Index) { x.MorePeers = parseMorePeers(p) }},
-	SectionLinkEnds:   {name: "link_ends", needs: []Section{SectionShapes, SectionRowGroups}, optional: true, decode: func(p *Parser, x *Index) { x.LinkEnds = parseLinkEnds(p, x.RowGroups) }},
+	SectionTables:      {name: "tables", decode: func(p *Parser, x *Index) { x.Tables.Resources, x.Tables.Scopes = ParseTables(p) }},
+	SectionShapes:      {name: "shapes", decode: parseShapes},
+	SectionRowGroups:   {name: "row_groups", needs: []Section{SectionShapes}, decode: ParseRowGroups},
+	SectionPages:       {name: "pages", needs: []Section{SectionShapes, SectionRowGroups}, decode: func(p *Parser, x *Index) { ParsePages(p, x.RowGroups) }},
+	SectionTraceIDs:    {name: "trace_ids", decode: func(p *Parser, x *Index) { parseTraceIDs(p, &x.Traces) }},
+	SectionTraces:      {name: "traces", needs: []Section{SectionTraceIDs}, decode: func(p *Parser, x *Index) { parseTraces(p, &x.Traces) }},
+	SectionOperations:  {name: "operations", decode: func(p *Parser, x *Index) { x.Operations = parseOperations(p) }},
+	SectionEdges:       {name: "edges", decode: func(p *Parser, x *Index) { x.Edges = parseEdges(p) }},
+	SectionHalfEdges:   {name: "half_edges", needs: []Section{SectionTraceIDs}, decode: func(p *Parser, x *Index) { x.HalfEdges = ParseHalfEdges(p, x.Traces.IDs) }},
+	SectionLinked:      {name: "links", needs: []Section{SectionTraceIDs}, decode: func(p *Parser, x *Index) { x.Linked = parseLinked(p, x.Traces.IDs) }},
+	SectionNames:       {name: "names", decode: func(p *Parser, x *Index) { x.Names = parseNames(p) }},
+	SectionCuts:        {name: "cuts", needs: []Section{SectionShapes, SectionRowGroups}, optional: true, decode: func(p *Parser, x *Index) { x.Cuts = parseCuts(p, len(x.RowGroups)) }},
+	SectionStates:      {name: "states", needs: []Section{SectionOperations}, optional: true, decode: func(p *Parser, x *Index) { x.States = parseStates(p, len(x.Operations)) }},
+	SectionCallers:     {name: "callers", needs: []Section{SectionEdges}, optional: true, decode: func(p *Parser, x *Index) { x.Callers = parseCallers(p, len(x.Edges)) }},
+	SectionPeers:       {name: "peers", optional: true, decode: func(p *Parser, x *Index) { x.Peers = parsePeers(p) }},
+	SectionMorePeers:   {name: "more_peers", optional: true, decode: func(p *Parser, x *Index) { x.MorePeers = parseMorePeers(p) }},
+	SectionLinkEnds:    {name: "link_ends", needs: []Section{SectionShapes, SectionRowGroups}, optional: true, decode: func(p *Parser, x *Index) { x.LinkEnds = parseLinkEnds(p, x.RowGroups) }},
+	18:                 {name: "section 18", optional: true, decode: func(p *Parser, _ *Index) { p.Raw(len(p.B)) }},
+	SectionRollupInfo:  {name: "rollup_info", optional: true, decode: func(p *Parser, x *Index) { x.RollupInfo = parseRollupInfo(p) }},
+	SectionRollups:     rollupSection("operations_coarse", rollups.Operations, rollups.CoarseMinutes),
+	SectionRollups + 1: rollupSection("operations_fine", rollups.Operations, rollups.FineMinutes),
+	SectionRollups + 2: rollupSection("operations_hourly", rollups.Operations, rollups.FineHours),
+	SectionRollups + 3: rollupSection("edges_coarse", rollups.Edges, rollups.CoarseMinutes),
+	SectionRollups + 4: rollupSection("edges_fine", rollups.Edges, rollups.FineMinutes),
+	SectionRollups + 5: rollupSection("edges_hourly", rollups.Edges, rollups.FineHours),
 }
 
 // SectionSet is a set of sections; the zero value means all of them.

@@ -14,8 +14,12 @@
 package indexer
 
 import (
+	"context"
+
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/meta"
+	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -27,19 +31,24 @@ type Builder struct {
 	Index              index.Index // Columns, Tables, RowGroups, Rows
 	stats              *collector
 	refs               *references
+	rollups            *rollupBuilder     // nil before format 4
 	rowGroupIndexBytes []uint64           // sizes of the row groups' row-group indexes
 	references         []index.References // in version 1: by row group
 }
 
-// New returns a Builder for a block of the given version of the format.
-func New(l *Layout, format int) *Builder {
-	return &Builder{format: format, Layout: l, Index: index.Index{Columns: l.Columns}, stats: newCollector(l, format), refs: newReferences(l)}
+// New returns a Builder for a block of the given version of the format. rules may be nil.
+func New(l *Layout, format int, rules *derived.Rules) *Builder {
+	b := &Builder{format: format, Layout: l, Index: index.Index{Columns: l.Columns}, stats: newCollector(l, format), refs: newReferences(l)}
+	if format >= 4 {
+		b.rollups = &rollupBuilder{Builder: rollups.NewBuilder(rules), batch: batch{l: l}}
+	}
+	return b
 }
 
 // Add adds a row group and returns its uncompressed row-group index, or nil in version 1.
 // RowGroupIndexSize must be called next.
-func (b *Builder) Add(rg *index.RowGroup, g *RowGroup) ([]byte, error) {
-	if err := b.collect(g); err != nil {
+func (b *Builder) Add(ctx context.Context, rg *index.RowGroup, g *RowGroup) ([]byte, error) {
+	if err := b.collect(ctx, g); err != nil {
 		return nil, err
 	}
 	use := b.refs.of(g)
@@ -63,7 +72,7 @@ func (b *Builder) RowGroupIndexSize(n int) {
 }
 
 // collect passes the traces, events, links and peers of a row group to the collector.
-func (b *Builder) collect(g *RowGroup) error {
+func (b *Builder) collect(ctx context.Context, g *RowGroup) error {
 	if b.stats.more != nil {
 		b.stats.more.begin(g)
 	}
@@ -79,6 +88,9 @@ func (b *Builder) collect(g *RowGroup) error {
 	b.stats.addEventsAndLinks(g)
 	if b.stats.more != nil {
 		return b.stats.more.addPeers(g)
+	}
+	if b.rollups != nil {
+		return b.rollups.add(ctx, g)
 	}
 	return nil
 }
@@ -105,6 +117,13 @@ func (b *Builder) Sections() []index.Packed {
 	}
 	s, x := b.stats, &b.Index
 	s.names.tables(b.Layout)
+	var operations []byte
+	var newer []index.Packed
+	if b.rollups != nil {
+		operations, newer = b.rollups.finish()
+	} else {
+		operations = s.finishOperations()
+	}
 	out := []index.Packed{
 		section(index.SectionTables, func() { index.AppendTables(&e, &x.Tables, nil) }),
 		section(index.SectionShapes, func() { index.AppendShapes(&e, x.Rows, x.Columns, x.Tables.Shapes, nil) }),
@@ -112,7 +131,7 @@ func (b *Builder) Sections() []index.Packed {
 		section(index.SectionPages, func() { index.AppendPages(&e, x.RowGroups) }),
 		index.Pack(index.SectionTraceIDs, s.traces.IDs),
 		index.Pack(index.SectionTraces, s.traces.Finish()),
-		index.Pack(index.SectionOperations, s.finishOperations()),
+		index.Pack(index.SectionOperations, operations),
 		index.Pack(index.SectionEdges, s.finishEdges()),
 		index.Pack(index.SectionHalfEdges, s.halfEdges.Finish()),
 		section(index.SectionLinked, func() { index.AppendLinked(&e, s.sortedLinks()) }),
@@ -124,7 +143,7 @@ func (b *Builder) Sections() []index.Packed {
 			index.Pack(index.SectionPeers, s.more.finishPeers()), index.Pack(index.SectionMorePeers, s.more.peers.finishMore()),
 			index.Pack(index.SectionLinkEnds, s.more.peers.ends.out.Finish()))
 	}
-	return out
+	return append(out, newer...)
 }
 
 // Parts returns the summaries of the normal and the out-of-window traces for meta.json.

@@ -16,13 +16,14 @@ import (
 // collector visits the rows of each row group once and collects the index sections that describe spans and
 // traces, as opposed to columns. It needs only the layout's operations, services and tables, not the Set.
 type collector struct {
-	l *Layout
+	l      *Layout
+	format int
 
 	traces      index.TraceEncoder
 	halfEdges   index.HalfEdgeEncoder
 	operations  rollupTable
 	edges       rollupTable
-	more        *moreStats // nil before format 3
+	more        *moreStats // only in format 3
 	edgeNumber  map[edgeKey]uint32
 	edgeKeys    []edgeKey // by number
 	linked      []index.LinkedEntry
@@ -65,8 +66,8 @@ type parentlessSpan struct {
 type serviceCount struct{ spans, errors uint32 }
 
 func newCollector(l *Layout, format int) *collector {
-	c := &collector{l: l, edgeNumber: map[edgeKey]uint32{}, services: make([]serviceCount, len(l.Services))}
-	if format >= 3 {
+	c := &collector{l: l, format: format, edgeNumber: map[edgeKey]uint32{}, services: make([]serviceCount, len(l.Services))}
+	if format == 3 {
 		c.more = newMoreStats(l)
 	}
 	for _, s := range l.Services { // intern them first, so that their numbers match the layout
@@ -107,7 +108,9 @@ func (c *collector) addRows(t *traceRows) {
 		}
 		c.spanIDs = append(c.spanIDs, r.SpanID)
 		bucket := durationBucket(r.Duration())
-		c.operations.add(r.Op, r.Start, bucket, failed, r.Duration())
+		if c.format < 4 { // later formats derive the section from their rollups
+			c.operations.add(r.Op, r.Start, bucket, failed, r.Duration())
+		}
 		if c.more != nil {
 			c.more.state(r, bucket, failed)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/read"
 	"github.com/clewtrace/clew/storage/block/vector"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/derived"
 )
 
 // RebuildIndex rebuilds the index of a block from data.parquet. The result is identical to the original
@@ -109,6 +110,10 @@ func (r *rebuilder) open(ctx context.Context, f *parquet.Footer) error {
 	}
 	r.rows = x.Rows
 	r.cols = make([]vector.Vector, len(x.Columns))
-	r.index = indexer.New(indexer.LayoutOf(x), r.format)
+	rules, err := derived.Parse(f.KeyValues["clew.rules"])
+	if err != nil {
+		return err
+	}
+	r.index = indexer.New(indexer.LayoutOf(x), r.format, rules)
 	return nil
 }

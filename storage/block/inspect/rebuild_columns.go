@@ -52,7 +52,7 @@ func (r *rebuilder) rowGroup(ctx context.Context, f *parquet.RowGroup) error {
 	if err := r.spans(&rg); err != nil {
 		return err
 	}
-	says, err := r.index.Add(&rg, &r.group)
+	says, err := r.index.Add(ctx, &rg, &r.group)
 	if err != nil {
 		return err
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/read"
 	"github.com/clewtrace/clew/storage/block/write"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -29,10 +30,11 @@ import (
 type Options struct {
 	Tenant    tenant.ID
 	ClusterID string
-	Created   time.Time   // zero: now
-	Level     int         // of the outputs, see Meta
-	Lineage   []ulid.ULID // see Meta
-	Format    int         // of the outputs, see WriteOptions
+	Created   time.Time      // zero: now
+	Level     int            // of the outputs, see Meta
+	Lineage   []ulid.ULID    // see Meta
+	Format    int            // of the outputs, see WriteOptions
+	Rules     *derived.Rules // likewise
 
 	// Hidden reports whether a trace must be dropped. If it is nil, no trace is dropped. It must not
 	// retain id.

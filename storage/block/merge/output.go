@@ -48,7 +48,7 @@ const maxMergeShapes = 1 << 16
 func newMergeOutput(m *merger) *outputWriter {
 	o := &outputWriter{m: m, texts: make([]*textTable, len(m.tables.cols)), maxShapes: cmp.Or(m.opts.maxShapes, maxMergeShapes)}
 	base := write.Options{Tenant: m.opts.Tenant, ClusterID: m.opts.ClusterID, Created: m.opts.Created, Level: m.opts.Level,
-		Lineage: m.opts.Lineage, Format: m.opts.Format, Promotion: m.opts.Promotion,
+		Lineage: m.opts.Lineage, Format: m.opts.Format, Rules: m.opts.Rules, Promotion: m.opts.Promotion,
 		RowGroupRows: m.opts.rowGroupRows, PageRows: m.opts.pageRows, ShardTraces: m.opts.shardTraces}
 	o.opts = base.WithDefaults()
 	o.group.Before = o.before

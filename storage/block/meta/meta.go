@@ -30,7 +30,12 @@ func FormatVersion() int { return versions.Newest().Block }
 
 // MinReaderOf returns the oldest reader version that can read blocks of the given format. Version 3 only
 // adds index sections, which readers of version 2 skip.
-func MinReaderOf(format int) int { return min(format, 2) }
+func MinReaderOf(format int) int {
+	if format == 3 {
+		return 2
+	}
+	return format
+}
 
 // maxMetaBytes limits the size of the input that Parse accepts.
 const maxMetaBytes = 64 << 20
@@ -53,11 +58,13 @@ type Meta struct {
 	Normal Part `json:"normal"`
 	Wild   Part `json:"wild"`
 	// IDs is the range of all trace IDs.
-	IDs       IDRange       `json:"ids"`
-	Codec     string        `json:"codec"`     // compression of pages
-	Promotion string        `json:"promotion"` // rule that chose the columns
-	Objects   []object.Info `json:"objects"`   // all objects except meta.json
-	Blooms    []Bloom       `json:"blooms"`    // bloom-N is at index N
+	IDs       IDRange `json:"ids"`
+	Codec     string  `json:"codec"`     // compression of pages
+	Promotion string  `json:"promotion"` // rule that chose the columns
+	// Rules is the derived.Rules.ID by which the rollups were counted. It is empty before format 4.
+	Rules   string        `json:"rules,omitempty"`
+	Objects []object.Info `json:"objects"` // all objects except meta.json
+	Blooms  []Bloom       `json:"blooms"`  // bloom-N is at index N
 	// Coverage lists the portions that the block fully covers. Quarantined lists the covered portions that
 	// could not be decoded, so their spans are not in the block.
 	Coverage    []Coverage  `json:"coverage,omitempty"`

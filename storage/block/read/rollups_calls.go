@@ -12,9 +12,10 @@ import (
 // maxNamedPeers is the number of peers from which a block may have dropped some peer names. See FORMAT.md.
 const maxNamedPeers = 1 << 14
 
-// Calls implements storage.MinuteCounter. Its result is not cached.
+// Calls returns the edges, callers and peers of a block of format 3. ok is false for other blocks. Queries
+// do not use them, because they lack what the semantic conventions need.
 func (p *Part) Calls(ctx context.Context) (calls *storage.Calls, ok bool, err error) {
-	if ok, err := p.hasRollup(ctx, index.SectionPeers); !ok {
+	if ok, err := p.hasFormat3Section(ctx, index.SectionPeers); !ok {
 		return nil, false, err
 	}
 	want := index.Sections(index.SectionCallers, index.SectionPeers, index.SectionMorePeers, index.SectionNames)

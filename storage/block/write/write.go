@@ -25,6 +25,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/page"
 	"github.com/clewtrace/clew/storage/block/parquet"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -42,6 +43,8 @@ type Options struct {
 	// Format is the format version to write; 0 means FormatVersion. Every readable version can be written,
 	// because other processes may not read newer ones yet.
 	Format int
+	// Rules give spans their operations and weights in the rollups. nil means the defaults.
+	Rules *derived.Rules
 
 	// Coverage lists the portions that the Set fully covers. Quarantined lists the covered portions that
 	// could not be decoded.
@@ -134,7 +137,7 @@ func writeSet(ctx context.Context, out object.Output, set *columns.Set, order *c
 
 // NewWriter starts data.parquet. opts must come from WithDefaults.
 func NewWriter(out object.Output, opts *Options, l *indexer.Layout) (*Writer, error) {
-	w := &Writer{out: out, opts: opts, layout: l, index: indexer.New(l, opts.Format)}
+	w := &Writer{out: out, opts: opts, layout: l, index: indexer.New(l, opts.Format, opts.Rules)}
 	var err error
 	if w.data, err = object.Create(out, object.Data); err != nil {
 		return nil, err
@@ -163,7 +166,7 @@ func (w *Writer) rowGroup(ctx context.Context, g *indexer.RowGroup) error {
 	rg, err := w.chunks.rowGroup(ctx, w.layout, g)
 	if err == nil {
 		var raw []byte
-		if raw, err = w.index.Add(&rg, g); err != nil {
+		if raw, err = w.index.Add(ctx, &rg, g); err != nil {
 			return fmt.Errorf("row group %d: %w", len(w.index.Index.RowGroups), err)
 		}
 		if w.opts.Format == 1 {
@@ -241,6 +244,9 @@ func (w *Writer) footer(file *parquet.Writer) error {
 	if w.opts.Format == 1 {
 		w.index.EachFooterTable(file.AddKeyValue)
 	}
+	if w.opts.Format >= 4 && w.opts.Rules != nil {
+		file.AddKeyValue("clew.rules", w.opts.Rules.String())
+	}
 	return file.Close()
 }
 
@@ -252,6 +258,9 @@ func (w *Writer) meta(duplicates int) *meta.Meta {
 		Created: o.Created, Rows: uint64(w.index.Index.Rows), Traces: normal.Traces + outOfWindow.Traces, Duplicates: uint64(duplicates),
 		Normal: normal, Wild: outOfWindow, Codec: page.Codec, Promotion: o.Promotion.String(), Objects: w.objects, Blooms: w.blooms,
 		Coverage: meta.MergeCoverage(o.Coverage), Quarantined: meta.MergeCoverage(o.Quarantined), Lineage: o.Lineage,
+	}
+	if o.Format >= 4 {
+		m.Rules = o.Rules.ID()
 	}
 	first := true
 	for _, p := range []*meta.Part{&m.Normal, &m.Wild} {

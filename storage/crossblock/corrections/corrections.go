@@ -29,10 +29,10 @@ import (
 // Kind is the type of calls that a correction covers.
 type Kind string
 
-// The kinds, as they appear in object keys.
+// The kinds, as they appear in object keys. The number is the version of the format.
 const (
-	Split Kind = "split" // traces whose last fragment is in the block
-	Links Kind = "links" // calls known from the block's span links
+	Split Kind = "split2" // traces whose last fragment is in the block
+	Links Kind = "links2" // calls known from the block's span links
 )
 
 // Name identifies a correction.

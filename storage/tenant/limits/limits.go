@@ -9,6 +9,7 @@ package limits
 import (
 	"time"
 
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/setting"
 )
 
@@ -23,7 +24,8 @@ type Limits struct {
 	// Links are links from the web app to other tools.
 	Links Links `yaml:"links"`
 
-	rules *Rules // compiled from Ingest; nil if there are no rules
+	rules   *Rules         // compiled from Ingest; nil if there are no rules
+	derived *derived.Rules // compiled from Metrics; nil for the defaults
 }
 
 // Ingest are limits for the spans that a tenant sends.
@@ -136,6 +138,9 @@ func (i *Ingest) Rate(n int) (perSecond, burst float64) {
 
 // Rules returns the rules for individual spans and attributes, or nil if there are none.
 func (l *Limits) Rules() *Rules { return l.rules }
+
+// Derived returns the rules that give spans their operations and weights.
+func (l *Limits) Derived() *derived.Rules { return l.derived }
 
 // strictest sets l to the stricter of l and o, for a multi-tenant query.
 func (l *Limits) strictest(o *Limits) {

@@ -7,8 +7,12 @@ import (
 
 // Key identifies a series. Operations use the first group of fields, and edges the second.
 type Key struct {
-	Service, Name string
-	Kind, Status  int32 // as OTLP numbers them; an unknown status counts as unset
+	Service      string
+	Namespace    string // the resource's service.namespace
+	Name         string // the span name, exactly as it was sent
+	Operation    string // see package derived, and OtherOperations
+	Kind, Status int32  // as OTLP numbers them; an unknown status counts as unset
+	State        State
 	// Attributes encodes the values of Request.Attributes; see AttributeValues.
 	Attributes string
 
@@ -16,10 +20,29 @@ type Key struct {
 	Connection     Connection
 }
 
+// texts returns the key's strings, in the order in which they are packed.
+func (k *Key) texts() [10]*string {
+	return [...]*string{&k.Service, &k.Namespace, &k.Name, &k.Operation, &k.Attributes,
+		&k.Client.Name, &k.Client.Namespace, &k.Server.Name, &k.Server.Namespace, (*string)(&k.Connection)}
+}
+
+// State is a set of the properties of a span that only TraceQL distinguishes. It is 0 for most spans.
+type State uint8
+
+// The properties. The numbers are part of the block format.
+const (
+	OnMinute      State = 1 << 0 // the span starts exactly on a minute boundary
+	NoServiceName State = 1 << 1 // the resource has no service.name
+	// Unusual means that the Key lacks the true status or service.name: OTLP does not define the status, or
+	// the name is empty or not a string.
+	Unusual State = 1 << 2
+)
+
 // Node is a node of the service graph.
 type Node struct {
-	Name string
-	Kind NodeKind
+	Name      string
+	Kind      NodeKind
+	Namespace string // the service.namespace of a Service
 }
 
 // NodeKind is the type of a node. Only a Service sends spans. The other kinds are inferred from the spans
@@ -58,7 +81,7 @@ const (
 
 // Fields is a set of fields of Key. Attributes is not among them: series are always separated by the
 // attributes that a Request names.
-type Fields uint8
+type Fields uint16
 
 // The fields. Processes exchange these numbers, so they must not change.
 const (
@@ -69,8 +92,13 @@ const (
 	ByClient     Fields = 1 << 4
 	ByServer     Fields = 1 << 5
 	ByConnection Fields = 1 << 6
+	ByOperation  Fields = 1 << 7
+	ByNamespace  Fields = 1 << 8 // of the service, and of the nodes that are asked for
+	ByState      Fields = 1 << 9
 
-	ByAll Fields = 1<<7 - 1
+	// ByAll is the fields of Tempo's labels.
+	ByAll        Fields = 1<<7 - 1
+	byEverything Fields = 1<<10 - 1
 )
 
 // Only returns the key with the fields outside by cleared.
@@ -97,18 +125,32 @@ func (k Key) Only(by Fields) Key {
 	if by&ByConnection != 0 {
 		out.Connection = k.Connection
 	}
+	if by&ByOperation != 0 {
+		out.Operation = k.Operation
+	}
+	if by&ByState != 0 {
+		out.State = k.State
+	}
+	if by&ByNamespace != 0 {
+		out.Namespace = k.Namespace
+	} else {
+		out.Client.Namespace, out.Server.Namespace = "", ""
+	}
 	return out
 }
 
 // Compare orders keys, field by field.
 func (k *Key) Compare(o *Key) int {
-	return cmp.Or(cmp.Compare(k.Service, o.Service), cmp.Compare(k.Name, o.Name), cmp.Compare(k.Kind, o.Kind), cmp.Compare(k.Status, o.Status), cmp.Compare(k.Attributes, o.Attributes),
-		k.Client.Compare(o.Client), k.Server.Compare(o.Server), cmp.Compare(k.Connection, o.Connection))
+	if k.Service != o.Service { // most keys differ here, and cmp.Or evaluates all its arguments
+		return cmp.Compare(k.Service, o.Service)
+	}
+	return cmp.Or(cmp.Compare(k.Namespace, o.Namespace), cmp.Compare(k.Name, o.Name), cmp.Compare(k.Operation, o.Operation), cmp.Compare(k.Kind, o.Kind), cmp.Compare(k.Status, o.Status),
+		cmp.Compare(k.State, o.State), cmp.Compare(k.Attributes, o.Attributes), k.Client.Compare(o.Client), k.Server.Compare(o.Server), cmp.Compare(k.Connection, o.Connection))
 }
 
-// Compare orders nodes by name, then kind.
+// Compare orders nodes by name, kind and namespace.
 func (n Node) Compare(o Node) int {
-	return cmp.Or(cmp.Compare(n.Name, o.Name), cmp.Compare(n.Kind, o.Kind))
+	return cmp.Or(cmp.Compare(n.Name, o.Name), cmp.Compare(n.Kind, o.Kind), cmp.Compare(n.Namespace, o.Namespace))
 }
 
 // JoinAttributes encodes the values of Request.Attributes as Key.Attributes.

@@ -5,17 +5,16 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
 
 // ErrOldQuerier means that a querier runs a release without rollups.
 var ErrOldQuerier = errors.New("it runs an earlier release that has no span metrics: upgrade the queriers")
 
-// Check returns a *traceql.RequestError for a request that cannot be answered.
+// Check returns a *storage.RequestError for a request that cannot be answered.
 func (r *Request) Check() error {
 	bad := func(field, format string, args ...any) error {
-		return &traceql.RequestError{Field: field, Reason: fmt.Sprintf(format, args...)}
+		return &storage.RequestError{Field: field, Reason: fmt.Sprintf(format, args...)}
 	}
 	switch {
 	case r.Subject > Edges:

@@ -48,7 +48,7 @@ func (x *Exemplars) Find(ctx context.Context, b storage.Batch, rows storage.Bitm
 	if times.MaxStart < within.Start || times.MinStart >= within.End {
 		return nil
 	}
-	o, err := readOperations(ctx, b, x.req.By, x.req.Attributes)
+	o, err := readOperations(ctx, b, x.req.View(), x.req.Attributes)
 	if err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func (x *Exemplars) Find(ctx context.Context, b storage.Batch, rows storage.Bitm
 		}
 	}
 	var byNumber []*Exemplar // nil for an operation that is not wanted
-	return o.each(rows, func(row int32) { byNumber = append(byNumber, x.of(o.key(int(row)))) }, func(rows, numbers []int32) {
+	return o.each(rows, func(k Key) { byNumber = append(byNumber, x.of(k)) }, func(rows, numbers []int32) {
 		for i, row := range rows {
 			has := byNumber[numbers[i]]
 			if has == nil || o.durations[row] < has.Duration {
@@ -84,9 +84,12 @@ func (x *Exemplars) of(k Key) *Exemplar {
 	}
 	k = k.Only(x.req.By)
 	if x.found[k] == nil && len(x.found) < x.req.Exemplars {
-		k.Service, k.Name = strings.Clone(k.Service), strings.Clone(k.Name) // otherwise a page of a block would stay in memory
+		for _, s := range k.texts() {
+			*s = strings.Clone(*s) // otherwise a page of a block would stay in memory
+			x.bytes += int64(len(*s))
+		}
 		x.found[k] = &Exemplar{Key: k, Duration: math.MinInt64}
-		x.bytes += rowBytes + int64(len(k.Service)+len(k.Name)+len(k.Attributes))
+		x.bytes += rowBytes
 	}
 	return x.found[k]
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
 )
 
 // Span kinds, as OTLP numbers them.
@@ -28,6 +29,9 @@ type columns struct {
 	service, kind, status storage.Column
 	starts, durations     []int64
 	parentIDs             storage.Column
+	httpStatus            []numbered // nil until httpFailed reads the columns
+	weights               *derived.Weights
+	hasWeights            bool // weights has been read
 	others                map[storage.Field]storage.Column
 	peers                 [len(storage.PeerAttributes)][]storage.Column
 }
@@ -69,20 +73,41 @@ func valueAt(c storage.Column, row int) storage.Value {
 	return storage.Value{}
 }
 
+// textAt returns the value of a row if it is a string.
+func textAt(c storage.Column, row int) string {
+	if v := valueAt(c, row); v.Type == storage.Text {
+		return v.Text
+	}
+	return ""
+}
+
+// weight returns the weight of a span. The weights are read on first use.
+func (c *columns) weight(row int) float64 {
+	if !c.hasWeights && c.err == nil {
+		c.weights, c.err = derived.ReadWeights(c.ctx, c.batch)
+		c.hasWeights = true
+	}
+	return c.weights.Of(row)
+}
+
 // span has the fields of a span that edges need.
 type span struct {
-	service  string
-	kind     int32
-	failed   bool
-	start    uint64
-	duration int64
+	service    string
+	kind       int32
+	failed     bool
+	start      uint64
+	duration   int64
+	weight     float64
+	httpFailed bool // see columns.httpFailed; only for a SERVER span
 }
 
 func (c *columns) span(row int) span {
-	return span{
+	s := span{
 		service: valueAt(c.service, row).Text, kind: int32(valueAt(c.kind, row).Num), failed: valueAt(c.status, row).Num == storage.StatusError,
-		start: uint64(c.starts[row]), duration: c.durations[row],
+		start: uint64(c.starts[row]), duration: c.durations[row], weight: c.weight(row),
 	}
+	s.httpFailed = s.kind == kindServer && c.httpFailed(row)
+	return s
 }
 
 // namesParent reports whether a span has a parent ID.

@@ -304,7 +304,7 @@ func (l *link) count() {
 		l.table.row(k).countBothEnds(&to.span, &own.span)
 	case own.queue:
 	default:
-		k.Client = Node{to.queue, Queue}
+		k.Client = Node{Name: to.queue, Kind: Queue}
 		l.table.row(k).countOneEnd(&own.span)
 	}
 }

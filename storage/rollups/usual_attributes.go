@@ -24,7 +24,7 @@ type usualValues struct {
 
 // ReadUsualAttributes finds the usual values in a source. The result is deterministic. All fields must be
 // OfResource.
-func ReadUsualAttributes(ctx context.Context, from storage.MinuteCounter, fields []storage.Field) (*UsualAttributes, error) {
+func ReadUsualAttributes(ctx context.Context, from Block, fields []storage.Field) (*UsualAttributes, error) {
 	a, texts := &UsualAttributes{fields: fields, of: map[string]*usualValues{}}, make([]string, len(fields))
 	all := map[[2]string]*usualValues{} // by service and values
 	return a, from.EachResource(ctx, fields, func(service string, values []storage.Value) {
@@ -42,9 +42,9 @@ func ReadUsualAttributes(ctx context.Context, from storage.MinuteCounter, fields
 	})
 }
 
-// forService returns the usual Key.Attributes of a service, or "" if a is nil.
+// forService returns the usual Key.Attributes of a service.
 func (a *UsualAttributes) forService(service string) string {
-	if a == nil || a.of[service] == nil {
+	if a.of[service] == nil {
 		return ""
 	}
 	return a.of[service].joined
@@ -52,7 +52,7 @@ func (a *UsualAttributes) forService(service string) string {
 
 // OtherRows returns the spans of a batch that do not have the usual values.
 func (a *UsualAttributes) OtherRows(ctx context.Context, b storage.Batch) (storage.Bitmap, error) {
-	ctx = storage.WithFields(ctx, OperationFields(a.fields))
+	ctx = storage.WithFields(ctx, append([]storage.Field{{Of: storage.OfService}}, a.fields...))
 	services, err := b.Column(ctx, storage.Field{Of: storage.OfService})
 	if err != nil {
 		return nil, err
@@ -94,15 +94,25 @@ type checkedValue struct {
 	other   bool
 }
 
+// Add adds packed counts to a table, with the usual values as their attributes.
+func (a *UsualAttributes) Add(p Packed, to *Table) { a.add(p, 1, to) }
+
+func (a *UsualAttributes) add(p Packed, sign float64, to *Table) {
+	var one pointReader
+	for e := range p.Entries {
+		k := e.Key()
+		k.Attributes = a.forService(k.Service)
+		if r := to.weightedRow(k, e.Weight()); r != nil {
+			r.addEntry(e, &one, sign, nil)
+		}
+	}
+}
+
 // Correction takes a table in which OtherRows were counted. It returns the correction that moves those
 // spans from the usual values to their own.
 func (a *UsualAttributes) Correction(others *Table) Packed {
-	out, usual := NewTable(others.view), NewTable(others.view)
-	for _, s := range others.Series() {
-		out.addSeries(&s)
-		s.Attributes = a.forService(s.Service)
-		usual.addSeries(&s)
-	}
-	out.Subtract(usual.Pack())
+	out, counted := NewTable(others.view), others.Pack()
+	out.Add(counted)
+	a.add(counted, -1, out)
 	return out.Pack()
 }

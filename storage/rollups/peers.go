@@ -21,7 +21,7 @@ func (names peerNames) first(of ...int) string {
 }
 
 // userNode is the caller of services that have no other caller. The name is Tempo's.
-var userNode = Node{"user", User}
+var userNode = Node{Name: "user", Kind: User}
 
 // peerEdge returns the edge for a span whose peer has no span. ok is false if the span does not name a
 // peer.
@@ -29,7 +29,7 @@ func peerEdge(service string, kind int32, names peerNames) (k Key, ok bool) {
 	own := Node{Name: service}
 	switch kind {
 	case kindServer: // a server span's addresses are its own, not its peer's
-		k = Key{Client: Node{names(storage.PeerService), External}, Server: own, Connection: VirtualNode}
+		k = Key{Client: Node{Name: names(storage.PeerService), Kind: External}, Server: own, Connection: VirtualNode}
 		if k.Client.Name == "" {
 			k.Client = userNode
 		}
@@ -46,7 +46,7 @@ func peerEdge(service string, kind int32, names peerNames) (k Key, ok bool) {
 
 // queueOf returns the queue of a producer or consumer. Its name may be empty.
 func queueOf(names peerNames) Node {
-	return Node{names.first(storage.QueueNames...), Queue}
+	return Node{Name: names.first(storage.QueueNames...), Kind: Queue}
 }
 
 // calledBy returns the node that a client span calls. Its name may be empty.
@@ -56,12 +56,12 @@ func calledBy(names peerNames) (Node, Connection) {
 	case names(storage.PeerDestination) != "" || slices.Contains(messagingSystems, system):
 		return queueOf(names), MessagingSystem
 	case slices.Contains(cacheSystems, system): // their database names are only numbers
-		return Node{names.first(storage.PeerService, storage.PeerAddress, storage.PeerSystem), Cache}, ToDatabase
+		return Node{Name: names.first(storage.PeerService, storage.PeerAddress, storage.PeerSystem), Kind: Cache}, ToDatabase
 	// As in Tempo, the address takes precedence, because databases are often named after their services.
 	case names(storage.PeerDatabase) != "" || system != "" && !strings.Contains(system, "rpc") && !slices.Contains(rpcSystems, system):
-		return Node{names.first(storage.PeerService, storage.PeerAddress, storage.PeerDatabase, storage.PeerSystem), Database}, ToDatabase
+		return Node{Name: names.first(storage.PeerService, storage.PeerAddress, storage.PeerDatabase, storage.PeerSystem), Kind: Database}, ToDatabase
 	}
-	return Node{names.first(storage.PeerService, storage.PeerAddress), External}, VirtualNode
+	return Node{Name: names.first(storage.PeerService, storage.PeerAddress), Kind: External}, VirtualNode
 }
 
 // Blocks record a span's system, but not which attribute named it. These lists therefore have the

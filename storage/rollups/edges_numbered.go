@@ -10,50 +10,14 @@ import (
 // Most spans are not an end of an edge, and most edges have been seen before. This file decides both from
 // the value numbers of columns, without comparing strings.
 
-// numbered maps each value of a column to a number, which it computes on first use.
-type numbered struct {
-	column storage.Column
-	known  []int64 // indexed by 1 + Column.Number: twice the number plus 1, or 0 if not computed yet
-	of     func(storage.Value) int32
-}
-
-func newNumbered(c storage.Column, of func(storage.Value) int32) numbered {
-	return numbered{c, make([]int64, c.Values()+1), of}
-}
-
-// pick returns the numbers of some rows, as storage.Pick does.
-func (n *numbered) pick(rows, dst []int32) []int32 {
-	dst = storage.Pick(n.column, rows, dst)
-	for i, value := range dst {
-		known := &n.known[value+1]
-		if *known == 0 {
-			*known = int64(n.of(valueAt(n.column, int(rows[i]))))<<1 | 1
-		}
-		dst[i] = int32(*known >> 1)
-	}
-	return dst
-}
-
 func (e *edgeCounter) numberValues() {
-	e.serviceNumbers = map[string]int32{}
-	e.services = newNumbered(e.service, e.serviceNumber)
-	e.kinds = newNumbered(e.kind, func(v storage.Value) int32 { return int32(v.Num) })
-	e.errors = newNumbered(e.status, func(v storage.Value) int32 {
+	e.services, e.kinds = newNumbered(e.service, textNumbers()), newNumbered(e.kind, integer)
+	e.errors = newNumbered(e.status, func(v storage.Value, _ bool) int32 {
 		if v.Num == storage.StatusError {
 			return 1
 		}
 		return 0
 	})
-}
-
-// serviceNumber numbers the distinct services from 1.
-func (e *edgeCounter) serviceNumber(v storage.Value) int32 {
-	n := e.serviceNumbers[v.Text]
-	if n == 0 {
-		n = int32(len(e.serviceNumbers) + 1)
-		e.serviceNumbers[v.Text] = n
-	}
-	return n
 }
 
 // readNodes returns the nodes of the waiting rows.
@@ -87,7 +51,8 @@ func (e *edgeCounter) appendPickedNodes() {
 
 // end returns the span in a row, without its service.
 func (e *edgeCounter) end(row int, n *node) span {
-	return span{kind: n.kind, failed: n.failed, start: uint64(e.starts[row]), duration: e.durations[row]}
+	return span{kind: n.kind, failed: n.failed, start: uint64(e.starts[row]), duration: e.durations[row],
+		weight: e.weight(row), httpFailed: n.kind == kindServer && e.httpFailed(row)}
 }
 
 // edgeOf identifies a direct edge in a table.

@@ -8,7 +8,7 @@ import (
 func somePacked() Packed {
 	t := NewTable(Finest)
 	for i, d := range []int64{0, 1000, 1 << 62} {
-		t.row(Key{Client: Node{Name: "shop"}, Server: Node{"orders", Queue}}).countOneEnd(&span{start: uint64(i/2) * 60e9, duration: d})
+		t.row(Key{Client: Node{Name: "shop"}, Server: Node{Name: "orders", Kind: Queue}}).countOneEnd(&span{start: uint64(i/2) * 60e9, duration: d})
 	}
 	return t.Pack()
 }

@@ -8,7 +8,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 const (
@@ -58,7 +58,7 @@ func queue(name string) rollups.Node { return rollups.Node{Name: name, Kind: rol
 // alone counts an edge of which one span tells, if both ends have a name.
 func (t *sum) alone(from, to rollups.Node, by rollups.Connection, s *span) {
 	if from.Name != "" && to.Name != "" {
-		t.count(rollups.Key{Client: from, Server: to, Connection: by}, s, s, s.failed())
+		t.count(rollups.Key{Client: from, Server: to, Connection: by}, s, s, nil, s.failed())
 	}
 }
 
@@ -66,9 +66,9 @@ func (t *sum) alone(from, to rollups.Node, by rollups.Connection, s *span) {
 func (t *sum) between(from, to *span, by rollups.Connection) {
 	k := rollups.Key{Client: from.node(), Server: to.node(), Connection: by}
 	if from.is(client, producer) {
-		t.count(k, to, from, from.failed() || to.failed())
+		t.count(k, to, from, nil, from.failed() || to.failed())
 	} else {
-		t.count(k, to, nil, to.failed())
+		t.count(k, to, nil, from, to.failed())
 	}
 }
 

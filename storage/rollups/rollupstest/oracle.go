@@ -1,21 +1,24 @@
-// Package rollupstest works out minutes by brute force, from whole traces in pdata. It follows the words
-// of docs/components/rollups.md, and shares no counting with package minutes.
+// Package rollupstest computes rollups by brute force, from whole traces in pdata. It follows the words of
+// docs/components/rollups.md, and shares no counting with package rollups.
 package rollupstest
 
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
+	"strconv"
 	"strings"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
+	"github.com/clewtrace/clew/storage/trace/weight"
 )
 
 // Traces are a rollups.Source, the same for all tenants.
@@ -30,8 +33,8 @@ type span struct {
 	parent   *span
 }
 
-// Minutes implements rollups.Source.
-func (all Traces) Minutes(ctx context.Context, _ tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
+// Rollups implements rollups.Source.
+func (all Traces) Rollups(ctx context.Context, _ tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
 	if err := req.Check(); err != nil {
 		return nil, err
 	}
@@ -83,6 +86,38 @@ func (s *span) failed() bool { return s.Status().Code() == ptrace.StatusCodeErro
 
 func (s *span) duration() int64 { return int64(s.EndTimestamp() - s.StartTimestamp()) }
 
+// httpFailed reports whether a span is an error only by its HTTP status.
+func (s *span) httpFailed() bool {
+	if !s.is(server) || s.hidden || s.Status().Code() != ptrace.StatusCodeUnset {
+		return false
+	}
+	for _, key := range []string{"http.response.status_code", "http.status_code"} {
+		if v, ok := s.Attributes().Get(key); ok {
+			if status, err := strconv.ParseFloat(v.AsString(), 64); err == nil {
+				return status >= 500 && status < 600
+			}
+		}
+	}
+	return false
+}
+
+// weight returns how many spans a span stands for.
+func (s *span) weight() float64 {
+	if s.hidden {
+		return 1
+	}
+	return weight.Of([]byte(s.TraceState().AsRaw()))
+}
+
+func (s *span) namespace() string {
+	if s.hidden {
+		return ""
+	}
+	return text(s.resource, "service.namespace")
+}
+
+func (s *span) operation() string { return s.Name() }
+
 // label returns an attribute as the value of a label.
 func (s *span) label(f storage.Field) string {
 	from, shown := s.Attributes(), !s.hidden
@@ -106,8 +141,9 @@ type sum struct {
 	spans  []rollups.Exemplar // all that count, if some are asked for
 }
 
-// count counts a call in the minute of a span, with the durations of a caller unless that is nil.
-func (t *sum) count(k rollups.Key, s, caller *span, failed bool) {
+// count counts a call in the minute of a span, with the durations of a caller unless that is nil. The call
+// has the largest weight of s, caller and other, which may be nil too.
+func (t *sum) count(k rollups.Key, s, caller, other *span, failed bool) {
 	r, at := t.req, rollups.OfNanos(uint64(s.StartTimestamp()))
 	wanted := len(r.Services) == 0 || slices.ContainsFunc(r.Services, func(name string) bool {
 		return name != "" && (name == k.Service || name == k.Client.Name || name == k.Server.Name)
@@ -124,15 +160,59 @@ func (t *sum) count(k rollups.Key, s, caller *span, failed bool) {
 	}
 	p := cmp.Or(t.points[k][at], &rollups.Point{Minute: at})
 	t.points[k][at] = p
-	if p.Calls++; failed {
-		p.Errors++
+	w := s.weight()
+	for _, end := range []*span{caller, other} {
+		if end != nil {
+			w = max(w, end.weight())
+		}
 	}
-	if r.Durations {
-		p.Durations.Observe(s.duration())
+	one := rollups.Point{}
+	if w > 1 {
+		one.Sampled = 1
 	}
-	if r.Durations && caller != nil {
-		p.ClientDurations.Observe(caller.duration())
+	if !r.Weighted {
+		w = 1
 	}
+	if one.Calls, one.Extrapolated = w, w-1; failed || r.HTTPErrors && s.httpFailed() {
+		one.Errors, one.ExtrapolatedErrors = w, w-1
+	}
+	if r.Durations || r.Percentiles {
+		if one.Durations = histogramOf(s, w); caller != nil {
+			one.ClientDurations = histogramOf(caller, w)
+		}
+	}
+	p.Add(&one)
+}
+
+func histogramOf(s *span, weight float64) (h rollups.Histogram) {
+	h.Observe(s.duration())
+	if h.Counts[0].Count = weight; weight != 1 {
+		high, low := math.Modf(float64(h.SumLow) * weight / (1 << 64))
+		h.SumHigh, h.SumLow = uint64(high), uint64(low*(1<<64))
+	}
+	return h
+}
+
+// Comparable returns a copy of the series that answer a request. It takes from want what may depend on the
+// layout of blocks: the count of sampled spans if the request is not weighted, and else the last digits of sums.
+func Comparable(req *rollups.Request, list []rollups.Series, want []rollups.Series) []rollups.Series {
+	list = slices.Clone(list)
+	for i := range list[:min(len(list), len(want))] {
+		list[i].Points = slices.Clone(list[i].Points)
+		for k := range list[i].Points[:min(len(list[i].Points), len(want[i].Points))] {
+			p, q := &list[i].Points[k], &want[i].Points[k]
+			if !req.Weighted {
+				p.Sampled = q.Sampled
+				continue
+			}
+			for _, h := range [][2]*rollups.Histogram{{&p.Durations, &q.Durations}, {&p.ClientDurations, &q.ClientDurations}} {
+				if math.Abs(h[0].Seconds()-h[1].Seconds()) <= 1e-12*h[1].Seconds()+1e-5 {
+					h[0].SumHigh, h[0].SumLow = h[1].SumHigh, h[1].SumLow
+				}
+			}
+		}
+	}
+	return list
 }
 
 func (t *sum) operations(spans []*span) {
@@ -141,11 +221,11 @@ func (t *sum) operations(spans []*span) {
 		for _, f := range t.req.Attributes {
 			values = append(values, s.label(f))
 		}
-		k := rollups.Key{Service: s.service, Name: s.Name(), Kind: int32(s.Kind()), Attributes: rollups.JoinAttributes(values...)}
+		k := rollups.Key{Service: s.service, Namespace: s.namespace(), Name: s.Name(), Operation: s.operation(), Kind: int32(s.Kind()), Attributes: rollups.JoinAttributes(values...)}
 		if code := s.Status().Code(); code == ptrace.StatusCodeOk || code == ptrace.StatusCodeError {
 			k.Status = int32(code)
 		}
-		t.count(k, s, nil, s.failed())
+		t.count(k, s, nil, nil, s.failed())
 	}
 }
 
@@ -154,6 +234,10 @@ func (t *sum) series() []rollups.Series {
 	for k, points := range t.points {
 		s := rollups.Series{Key: k}
 		for _, p := range points {
+			if !t.req.Percentiles {
+				p.Durations.Coarsen()
+				p.ClientDurations.Coarsen()
+			}
 			s.Points = append(s.Points, *p)
 		}
 		slices.SortFunc(s.Points, func(a, b rollups.Point) int { return cmp.Compare(a.Minute, b.Minute) })

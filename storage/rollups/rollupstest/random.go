@@ -8,8 +8,8 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 func pick[T any](rng *rand.Rand, list ...T) T { return list[rng.IntN(len(list))] }
@@ -65,6 +65,7 @@ var randomAttributes = []struct {
 	{"db.name", []any{"orders"}}, {"db.namespace", []any{"0"}},
 	{"db.system", []any{"postgresql", "Redis"}}, {"messaging.system", []any{"kafka"}}, {"rpc.system", []any{"grpc", "aws-api"}},
 	{"messaging.destination.name", []any{"jobs", "mails"}}, {"server.address", []any{"example.com"}},
+	{"http.response.status_code", []any{int64(200), int64(503), "500", "soon"}}, {"http.status_code", []any{int64(404), 502.0}},
 	{"code", []any{int64(200), "200", true, 1.5, []any{"x", int64(7)}}},
 }
 
@@ -75,12 +76,16 @@ func randomSpan(rng *rand.Rand, td ptrace.Traces, start time.Time) ptrace.Span {
 		rs.Resource().Attributes().PutStr("service.name", service)
 		rs.Resource().Attributes().PutStr("service.version", map[string]string{"a": "1", "b": "2", "c": pick(rng, "1", "3")}[service])
 	}
+	if rng.IntN(4) == 0 {
+		rs.Resource().Attributes().PutStr("service.namespace", pick(rng, "shop", "bank"))
+	}
 	if rng.IntN(3) > 0 {
 		rs.Resource().Attributes().PutStr("k8s.namespace.name", pick(rng, "n1", "n2"))
 		rs.Resource().Attributes().PutStr("pod", pick(rng, "p1", "p2"))
 	}
 	s := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
 	s.SetName(pick(rng, "get", "put", ""))
+	s.TraceState().FromRaw(pick(rng, "", "", "", "ot=th:c", "ot=th:4", "a=b"))
 	s.SetKind(ptrace.SpanKind(rng.IntN(6)))
 	if s.Status().SetCode(ptrace.StatusCode(rng.IntN(3))); rng.IntN(200) == 0 {
 		s.Status().SetCode(7)
@@ -105,7 +110,16 @@ func randomSpan(rng *rand.Rand, td ptrace.Traces, start time.Time) ptrace.Span {
 func RandomRequest(rng *rand.Rand, at time.Time) *rollups.Request {
 	r := &rollups.Request{Subject: pick(rng, rollups.Operations, rollups.Edges), Step: pick[uint32](rng, 1, 1, 2, 5, 600), Durations: rng.IntN(3) > 0,
 		By: pick(rng, rollups.ByAll, rollups.ByAll, rollups.ByService|rollups.ByServer, rollups.Fields(rng.IntN(128)))}
+	if rng.IntN(2) == 0 {
+		r.Percentiles, r.Weighted, r.HTTPErrors = rng.IntN(2) == 0, rng.IntN(2) == 0, rng.IntN(2) == 0
+		if r.Subject == rollups.Operations {
+			r.By |= pick(rng, 0, rollups.ByOperation, rollups.ByNamespace, rollups.ByOperation|rollups.ByNamespace)
+		}
+	}
 	r.From = rollups.Of(at.Add(pick(rng, -time.Hour, 0, time.Minute, 3*time.Minute, time.Hour)))
+	if r.Step == 600 && rng.IntN(2) == 0 {
+		r.From -= r.From % 60
+	}
 	r.To = r.From + rollups.Minute(r.Step*pick[uint32](rng, 1, 2, 300))
 	if rng.IntN(5) == 0 {
 		r.From, r.To = 0, rollups.Minute(r.Step*(1<<25/r.Step))

@@ -11,18 +11,18 @@ package rollups
 
 import (
 	"context"
+	"math"
 	"time"
 
-	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // Source returns the rollups of one or more tenants, as the user in the context may see them (package
 // redact). An answer is exact for the data that could be read, and its Completeness says what could not.
-// The caller owns the answer. An invalid request fails with a *traceql.RequestError.
+// The caller owns the answer. An invalid request fails with a *storage.RequestError.
 type Source interface {
-	Minutes(context.Context, tenant.ID, *Request) (*Answer, error)
+	Rollups(context.Context, tenant.ID, *Request) (*Answer, error)
 }
 
 // Minute is a number of minutes since the Unix epoch. A span belongs to the minute in which it starts.
@@ -46,6 +46,8 @@ type Subject uint8
 const (
 	Operations Subject = 0 // spans
 	Edges      Subject = 1 // calls from one node of the service graph to another
+
+	Subjects = 2 // the number of subjects
 )
 
 // MaxAttributes is the limit on Request.Attributes.
@@ -66,8 +68,15 @@ type Request struct {
 	// Attributes are additional fields to group operations by; see Key.Attributes. Each is OfSpan or
 	// OfResource. They require reading spans.
 	Attributes []storage.Field
-	// Durations asks for Point.Durations and Point.ClientDurations.
-	Durations bool
+	// Durations asks for Point.Durations and Point.ClientDurations as coarse histograms. Percentiles asks
+	// for fine ones, which can be 30 times as large.
+	Durations, Percentiles bool
+	// Weighted has each span count for as many spans as it stands for; see package derived. A call has the
+	// larger weight of its two ends.
+	Weighted bool
+	// HTTPErrors has a SERVER span with an HTTP status of 500 to 599 and no span status count in
+	// Point.Errors. Its Key.Status stays unset.
+	HTTPErrors bool
 	// Exemplars, if not 0, asks for exemplars instead of series: one span for the whole range from each of
 	// at most this many operations. It requires reading spans.
 	Exemplars int
@@ -79,7 +88,7 @@ type Answer struct {
 	Series       []Series
 	Exemplars    []Exemplar // for Request.Exemplars; also sorted by key
 	Completeness storage.Completeness
-	Plan         []traceql.PlanStep // for Request.Explain
+	Plan         []storage.PlanStep // for Request.Explain
 }
 
 // Series has the points that have calls, in time order.
@@ -93,7 +102,14 @@ type Point struct {
 	Minute Minute // the first minute of the step
 	// Calls counts spans, or calls along an edge. Errors counts those with status error, which for an edge
 	// may be at either end.
-	Calls, Errors uint64
+	Calls, Errors float64
+	// Extrapolated and ExtrapolatedErrors are the parts of Calls and Errors that weights have added.
+	Extrapolated, ExtrapolatedErrors float64
+	// Sampled counts the stored spans or calls whose weight is above 1, even if the request is not weighted.
+	// It may then lack those of blocks that were written before format 4, or under other rules for weights.
+	Sampled float64
+	// httpErrors counts the calls that are errors only by Request.HTTPErrors. A total moves them to Errors.
+	httpErrors float64
 	// Durations has the durations of the spans. For an edge, these are the server's spans.
 	Durations Histogram
 	// ClientDurations has the durations of an edge's calling spans, if those are CLIENT or PRODUCER spans.
@@ -105,8 +121,17 @@ type Point struct {
 func (p *Point) Add(o *Point) {
 	p.Calls += o.Calls
 	p.Errors += o.Errors
+	p.Extrapolated += o.Extrapolated
+	p.ExtrapolatedErrors += o.ExtrapolatedErrors
+	p.Sampled += o.Sampled
+	p.httpErrors += o.httpErrors
 	p.Durations.Add(&o.Durations)
 	p.ClientDurations.Add(&o.ClientDurations)
+}
+
+// Stored returns the numbers of stored calls and errors. Tests of significance must use these.
+func (p *Point) Stored() (calls, errors float64) {
+	return math.Round(p.Calls - p.Extrapolated), math.Round(p.Errors - p.ExtrapolatedErrors)
 }
 
 // Total returns the sum of all points.

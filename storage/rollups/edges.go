@@ -5,12 +5,13 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // A span calls its child if the child belongs to another service, or if a CLIENT or PRODUCER span has a
 // SERVER or CONSUMER child. A call is one edge, or two if it goes through a queue. A span whose peer sends
-// no spans makes an edge to that peer. The rollups in block indexes follow the same rules
-// (storage/block/indexer), but older indexes do not record the queues of calls.
+// no spans makes an edge to that peer.
 
 func isCaller(kind int32) bool { return kind == kindClient || kind == kindProducer }
 
@@ -22,27 +23,14 @@ func kindsCall(parent, child int32) bool {
 	return isCaller(parent) && (child == kindServer || child == kindConsumer)
 }
 
-// EdgeFields are the fields that CountEdges may read.
-var EdgeFields = slices.Concat(SpanFields, edgeExtras)
-
-var edgeExtras = append([]storage.Field{{Of: storage.OfParentID}}, peerFields...)
+// EdgeFields returns the fields that CountEdges may read.
+func EdgeFields(ctx context.Context) []storage.Field {
+	return slices.Concat(SpanFields, []storage.Field{{Of: storage.OfParentID}}, peerFields, httpStatusFields[:], derived.WeightFields(ctx))
+}
 
 // CountEdges counts the calls in the traces of a batch. into returns the table for the trace at an index,
 // or nil to skip the trace. After an error, the tables hold incomplete counts.
 func CountEdges(ctx context.Context, b storage.Batch, into func(trace int) *Table) error {
-	return countEdges(ctx, b, into, false)
-}
-
-// CountConsumers is like CountEdges, but counts only calls to CONSUMER spans, which AddCalls leaves out.
-func CountConsumers(ctx context.Context, b storage.Batch, into func(trace int) *Table) error {
-	kinds, _, ok := b.Domain(storage.Field{Of: storage.OfKind})
-	if ok && !slices.ContainsFunc(kinds, func(v storage.Value) bool { return v.Num == kindConsumer }) {
-		return nil
-	}
-	return countEdges(ctx, b, into, true)
-}
-
-func countEdges(ctx context.Context, b storage.Batch, into func(int) *Table, consumersAlone bool) error {
 	traces, err := storage.TraceIDsOf(ctx, b)
 	if err != nil {
 		return err
@@ -51,55 +39,40 @@ func countEdges(ctx context.Context, b storage.Batch, into func(int) *Table, con
 	if err != nil {
 		return err
 	}
-	var more []storage.Field
-	if !consumersAlone {
-		more = edgeExtras
-	}
-	read, err := readColumns(storage.WithRowByRow(ctx), b, more...)
+	read, err := readColumns(storage.WithRowByRow(ctx), b, EdgeFields(ctx)[len(SpanFields):]...)
 	if err != nil {
 		return err
 	}
 	e := edgeCounter{columns: read, parents: tree.Parent, sent: map[sentMessage]bool{}}
-	var consumers storage.Bitmap
-	if consumersAlone {
-		consumers = read.ofKind(kindConsumer)
-	} else {
-		e.numberValues()
-	}
+	e.numberValues()
 	check := storage.NewCancelCheck(ctx)
 	for at := range traces.IDs {
 		from, to := int(traces.First[at]), int(traces.First[at+1])
-		if consumersAlone && consumers.CountRange(from, to) == 0 {
-			continue
-		}
 		if e.table = into(at); e.table == nil {
 			continue
 		}
 		if err := check.Step(to - from); err != nil {
 			return err
 		}
-		if consumersAlone {
-			e.countConsumers(from, to, consumers)
-		} else {
-			e.addTrace(from, to)
-		}
+		e.addTrace(from, to)
 	}
 	e.countWaiting()
 	return read.err
 }
 
-// ofKind returns the rows of the spans of a kind.
-func (c *columns) ofKind(kind uint64) storage.Bitmap {
-	set, rows := make([]uint8, c.kind.Values()), c.batch.Rows()
-	for i := range set {
-		if c.kind.Value(i).Num == kind {
-			set[i] = 1
-		}
+// CountEdgesOf is CountEdges for the traces with the given IDs. It reads no columns of a batch that has
+// none of them.
+func CountEdgesOf(ctx context.Context, b storage.Batch, ids []trace.ID, into *Table) error {
+	traces, err := storage.TraceIDsOf(ctx, b)
+	if err != nil || !slices.ContainsFunc(ids, func(id trace.ID) bool { return slices.Contains(traces.IDs, id) }) {
+		return err
 	}
-	all, out := storage.NewBitmap(rows), storage.NewBitmap(rows)
-	all.SetRange(0, rows)
-	c.kind.Select(set, all, out)
-	return out
+	return CountEdges(ctx, b, func(at int) *Table {
+		if slices.Contains(ids, traces.IDs[at]) {
+			return into
+		}
+		return nil
+	})
 }
 
 // edgeCounter counts the edges of one batch.
@@ -111,7 +84,6 @@ type edgeCounter struct {
 
 	// These map a column's value numbers to a service number, to a kind, and to 1 for an error.
 	services, kinds, errors numbered
-	serviceNumbers          map[string]int32
 	edges                   memo[edgeOf, *row]
 	peerEdges               memo[peerEdgeOf, *row]
 
@@ -227,16 +199,6 @@ func (e *edgeCounter) hasNoCaller(row int, n *node) bool {
 	return n.kind == kindConsumer && e.parents[row] != 0 || !e.namesParent(row)
 }
 
-func (e *edgeCounter) countConsumers(from, to int, consumers storage.Bitmap) {
-	for row := from; row < to; row++ {
-		if up := int(e.parents[row]); up != 0 && consumers.Has(row) {
-			if parent, child := e.span(row-up), e.span(row); isCall(&parent, &child) {
-				e.countCall(row, &parent, &child)
-			}
-		}
-	}
-}
-
 // countCall counts the call to the span in a row.
 func (e *edgeCounter) countCall(row int, parent, child *span) {
 	client, server := Node{Name: parent.service}, Node{Name: child.service}
@@ -266,31 +228,21 @@ func (e *edgeCounter) countCall(row int, parent, child *span) {
 
 // countBothEnds counts a call in the minute in which the called span starts.
 func (r *row) countBothEnds(caller, called *span) {
-	p := r.point(OfNanos(called.start))
+	// Samplers decide by the same randomness, so a call is kept if the end that is sampled less often is.
+	p := r.count(call{called.start, max(caller.weight, called.weight), called.failed || caller.failed && isCaller(caller.kind), called.httpFailed})
 	if p == nil {
 		return
 	}
-	p.count(called.failed || caller.failed && isCaller(caller.kind))
-	if r.table.view.Durations {
-		p.Durations.observeOneOfMany(called.duration)
-		if isCaller(caller.kind) {
-			p.ClientDurations.observeOneOfMany(caller.duration)
-		}
+	r.table.observe(&p.Durations, called.duration)
+	if isCaller(caller.kind) {
+		r.table.observe(&p.ClientDurations, caller.duration)
 	}
 }
 
 // countOneEnd counts a call for which only one end has a span.
 func (r *row) countOneEnd(s *span) {
-	if p := r.point(OfNanos(s.start)); p != nil {
-		if p.count(s.failed); r.table.view.Durations {
-			p.Durations.observeOneOfMany(s.duration)
-			p.ClientDurations.observeOneOfMany(s.duration)
-		}
-	}
-}
-
-func (p *Point) count(failed bool) {
-	if p.Calls++; failed {
-		p.Errors++
+	if p := r.count(call{s.start, s.weight, s.failed, s.httpFailed}); p != nil {
+		r.table.observe(&p.Durations, s.duration)
+		r.table.observe(&p.ClientDurations, s.duration)
 	}
 }

@@ -40,7 +40,7 @@ func (l *Links) gatherListed(ctx context.Context, n int, b storage.Batch, rows s
 
 // listedEnd is like columns.linkEnd, for a span from the list.
 func listedEnd(e *storage.LinkEnd, kind int32) *linkEnd {
-	out := &linkEnd{span: span{service: strings.Clone(e.Service), kind: e.Kind, failed: e.Failed, start: e.Start, duration: e.Duration}}
+	out := &linkEnd{span: span{service: strings.Clone(e.Service), kind: e.Kind, failed: e.Failed, start: e.Start, duration: e.Duration, weight: 1}}
 	if e.Kind == kind {
 		out.queue = strings.Clone(e.Queue)
 	}

@@ -1,0 +1,220 @@
+package indexer
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block/index"
+	"github.com/clewtrace/clew/storage/columns"
+)
+
+// batch presents a row group that is being written as a storage.Batch, so that the code of queries can
+// count its rollups. It has the fields that rollups need, and is not safe for concurrent use.
+type batch struct {
+	l *Layout
+	g *RowGroup
+
+	columns map[storage.Field]storage.Column
+	shapes  []uint32 // the distinct shapes of the rows, by their numbers in the rows
+	spare   [][]int32
+	used    [][]int32
+	local   []int32 // all zeros between calls; see renumber
+}
+
+var errNotWhileWriting = errors.New("a row group that is being written does not have this data")
+
+// reset makes the batch present another row group. Earlier columns become invalid.
+func (b *batch) reset(g *RowGroup) {
+	b.g, b.columns = g, map[storage.Field]storage.Column{}
+	b.spare, b.used = append(b.spare, b.used...), b.used[:0]
+	_, b.shapes = b.renumber(func(r *columns.Row) uint32 { return r.Shape })
+}
+
+// numbers returns a slice with an element for each row. Its contents are undefined.
+func (b *batch) numbers() (list []int32) {
+	if last := len(b.spare) - 1; last >= 0 {
+		list, b.spare = b.spare[last], b.spare[:last]
+	}
+	list = slices.Grow(list[:0], b.Rows())[:b.Rows()]
+	b.used = append(b.used, list)
+	return list
+}
+
+// renumber is compact for a code that every row has.
+func (b *batch) renumber(code func(*columns.Row) uint32) (byRow []int32, codes []uint32) {
+	byRow = b.numbers()
+	for i := range byRow {
+		byRow[i] = int32(code(&b.g.Rows[i]))
+	}
+	return byRow, b.compact(byRow)
+}
+
+// compact replaces the codes of the block's dictionaries, which may be millions, by numbers from 0. It
+// returns the code of each number. -1 stays.
+func (b *batch) compact(byRow []int32) (codes []uint32) {
+	for i, code := range byRow {
+		if code < 0 {
+			continue
+		}
+		if int(code) >= len(b.local) {
+			b.local = append(b.local, make([]int32, int(code)+1)...)
+		}
+		if b.local[code] == 0 {
+			codes = append(codes, uint32(code))
+			b.local[code] = int32(len(codes))
+		}
+		byRow[i] = b.local[code] - 1
+	}
+	for _, code := range codes {
+		b.local[code] = 0
+	}
+	return codes
+}
+
+func (b *batch) Rows() int { return len(b.g.Rows) }
+
+func (b *batch) Times() storage.Times {
+	return storage.Times{MaxStart: 1<<64 - 1, MaxDuration: 1<<63 - 1}
+}
+
+func (b *batch) Bytes(storage.Field) int64 { return 0 }
+
+func (b *batch) Keys(context.Context, storage.FieldOf) ([]string, error) {
+	return nil, errNotWhileWriting
+}
+
+func (b *batch) KeysOf(context.Context, storage.FieldOf, storage.Bitmap) ([]string, error) {
+	return nil, errNotWhileWriting
+}
+
+// Domain knows only of span attributes that no row has.
+func (b *batch) Domain(f storage.Field) (values []storage.Value, null, ok bool) {
+	return nil, true, f.Of == storage.OfSpan && !slices.ContainsFunc(b.shapes, func(s uint32) bool { return b.position(s, f.Key) >= 0 })
+}
+
+// Traces returns the traces without their times.
+func (b *batch) Traces(context.Context) (*storage.TraceRows, error) {
+	t := &storage.TraceRows{First: make([]uint32, 1, len(b.g.Traces)+1)}
+	for i, part := range b.g.Traces {
+		t.IDs, t.First = append(t.IDs, part.ID), append(t.First, t.First[i]+uint32(part.Rows))
+	}
+	return t, nil
+}
+
+// Tree treats a span whose parent is in an earlier row group as a root.
+func (b *batch) Tree(context.Context) (*storage.Tree, error) {
+	t, first := &storage.Tree{Parent: make([]uint32, b.Rows()), Subtree: b.g.Subtree}, uint32(b.g.First)
+	for i, p := range b.g.Parents {
+		if p > first {
+			t.Parent[i] = first + uint32(i) - (p - 1)
+		}
+	}
+	return t, nil
+}
+
+func (b *batch) Column(ctx context.Context, f storage.Field) (c storage.Column, err error) {
+	if c = b.columns[f]; c == nil {
+		if c, err = b.column(ctx, f); err == nil {
+			b.columns[f] = c
+		}
+	}
+	return c, err
+}
+
+func text(s string) storage.Value { return storage.Value{Type: storage.Text, Text: s} }
+
+func (b *batch) column(ctx context.Context, f storage.Field) (storage.Column, error) {
+	l, rows := b.l, b.g.Rows
+	switch f.Of {
+	case storage.OfStart, storage.OfDuration:
+		ints := make([]int64, len(rows))
+		for i := range rows {
+			if ints[i] = int64(rows[i].Start); f.Of == storage.OfDuration {
+				ints[i] = rows[i].Duration()
+			}
+		}
+		return columns.NewIntegers(ints), nil
+	case storage.OfService:
+		return b.coded(func(r *columns.Row) uint32 { return l.OpService[r.Op] }, func(n uint32) storage.Value { return text(l.Services[n]) }), nil
+	case storage.OfName:
+		return b.coded(func(r *columns.Row) uint32 { return l.OpName[r.Op] }, func(n uint32) storage.Value { return text(index.UnsafeString(l.Names[n])) }), nil
+	case storage.OfKind:
+		return b.enum(func(r *columns.Row) int32 { return l.OpKind[r.Op] }), nil
+	case storage.OfStatus:
+		return b.enum(func(r *columns.Row) int32 { return r.Status }), nil
+	case storage.OfSpanID:
+		return b.sparse(func(row int) bool { return true }, func(row int) []byte { return rows[row].SpanID[:] }), nil
+	case storage.OfParentID:
+		return b.sparse(func(row int) bool { return !rows[row].Parent.IsZero() }, func(row int) []byte { return rows[row].Parent[:] }), nil
+	case storage.OfResource:
+		return b.resourceAttribute(f.Key), nil
+	case storage.OfSpan:
+		return b.spanAttribute(f.Key)
+	case storage.OfWeight:
+		return b.weights(ctx)
+	}
+	return nil, errNotWhileWriting
+}
+
+func (b *batch) coded(code func(*columns.Row) uint32, value func(code uint32) storage.Value) storage.Column {
+	byRow, codes := b.renumber(code)
+	return columns.NewColumnOf(byRow, len(codes), func(i int) storage.Value { return value(codes[i]) })
+}
+
+// enum returns a column of an OTLP enum. Its usual values are their own numbers.
+func (b *batch) enum(of func(*columns.Row) int32) storage.Column {
+	byRow, values := b.numbers(), []int32{0, 1, 2, 3, 4, 5}
+	usual := uint32(len(values))
+	for i := range byRow {
+		if byRow[i] = of(&b.g.Rows[i]); uint32(byRow[i]) >= usual {
+			values, byRow[i] = append(values, byRow[i]), int32(len(values))
+		}
+	}
+	return columns.NewColumnOf(byRow, len(values), func(i int) storage.Value { return storage.Value{Type: storage.Int, Num: uint64(values[i])} })
+}
+
+// sparse returns a column of Bytes that numbers its values by row.
+func (b *batch) sparse(has func(row int) bool, value func(row int) []byte) storage.Column {
+	byRow := b.numbers()
+	for i := range byRow {
+		if byRow[i] = -1; has(i) {
+			byRow[i] = int32(i)
+		}
+	}
+	return columns.NewColumnOf(byRow, len(byRow), func(row int) storage.Value {
+		return storage.Value{Type: storage.Bytes, Text: index.UnsafeString(value(row))}
+	})
+}
+
+// nulls returns a column without values.
+func (b *batch) nulls() storage.Column {
+	none := storage.Field{Of: storage.OfLink} // which no caller asks for
+	if b.columns[none] == nil {
+		b.columns[none] = columns.NewColumn(b.noNumbers(), nil)
+	}
+	return b.columns[none]
+}
+
+func (b *batch) noNumbers() []int32 {
+	byRow := b.numbers()
+	for i := range byRow {
+		byRow[i] = -1
+	}
+	return byRow
+}
+
+func (b *batch) weights(ctx context.Context) (storage.Column, error) {
+	rest, next := &b.g.SpanRest, 0
+	if len(rest.Rows) == 0 {
+		return b.nulls(), nil
+	}
+	return columns.NewWeights(ctx, b.Rows(), func(row int) []byte { // it asks for the rows in order
+		if next == len(rest.Rows) || int(rest.Rows[next]) != row {
+			return nil
+		}
+		next++
+		return rest.Vals[next-1]
+	})
+}

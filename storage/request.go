@@ -1,0 +1,17 @@
+package storage
+
+// RequestError reports an invalid request.
+type RequestError struct{ Field, Reason string }
+
+func (e *RequestError) Error() string { return e.Field + ": " + e.Reason }
+
+// PlanStep is one step of a query plan, with its estimated and actual reads.
+type PlanStep struct {
+	Step, On              string
+	EstimatedBytes, Bytes int64
+	Requests              int64   // to object storage
+	Dollars               float64 // cost of the requests
+	Spans                 int64
+	Nanoseconds           int64
+	Note                  string
+}

@@ -1,0 +1,215 @@
+package rollups
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// Builder counts the rollups of a block while it is written. It uses the code that queries use for spans,
+// so the two cannot disagree.
+type Builder struct {
+	rules     *derived.Rules
+	censuses  map[string]*census
+	counts    [Parts][Subjects]spilling
+	uncounted []trace.ID
+}
+
+// Parts is the number of parts of a block: its normal traces, and those that are out of window.
+const Parts = 2
+
+// spilling is a table that is packed whenever it grows large, which takes a tenth of the memory.
+type spilling struct {
+	table  *Table
+	packed []Packed
+}
+
+const spillBytes = 16 << 20
+
+// NewBuilder returns a Builder without spans.
+func NewBuilder(rules *derived.Rules) *Builder {
+	return &Builder{rules: rules, censuses: map[string]*census{}}
+}
+
+func (b *Builder) table(part int, subject Subject) *Table {
+	s := &b.counts[part][subject]
+	if s.table != nil && s.table.Bytes() > spillBytes {
+		s.spill()
+	}
+	if s.table == nil {
+		s.table = NewTable(Finest)
+		s.table.folding = folding{dropsNames: true, censuses: b.censuses}
+	}
+	return s.table
+}
+
+func (s *spilling) spill() {
+	if s.table != nil {
+		s.packed, s.table = append(s.packed, s.table.Pack()), nil
+	}
+}
+
+// Add counts a batch. whole reports whether the batch has all of the block's spans of the trace at an
+// index. The edges of other traces are left out.
+func (b *Builder) Add(ctx context.Context, part int, batch storage.Batch, whole func(trace int) bool) error {
+	ctx = derived.NewContext(ctx, b.rules)
+	traces, err := storage.TraceIDsOf(ctx, batch)
+	if err != nil {
+		return err
+	}
+	rows := storage.NewBitmap(batch.Rows())
+	rows.SetRange(0, batch.Rows())
+	if err := CountOperations(ctx, batch, rows, nil, b.table(part, Operations)); err != nil {
+		return err
+	}
+	for at, id := range traces.IDs {
+		if !whole(at) && !slices.Contains(b.uncounted, id) {
+			b.uncounted = append(b.uncounted, id)
+		}
+	}
+	edges := b.table(part, Edges)
+	return CountEdges(ctx, batch, func(at int) *Table {
+		if whole(at) {
+			return edges
+		}
+		return nil
+	})
+}
+
+// Built is the result of a Builder. It depends only on the batches and the rules.
+type Built struct {
+	Info
+	Series [Subjects][Tiers][Parts]Packed
+}
+
+// Finish returns the rollups. The Builder must not be used again.
+func (b *Builder) Finish() *Built {
+	out := &Built{Info: Info{OperationsID: b.rules.OperationsID(), WeightsID: b.rules.WeightsID(), Uncounted: b.uncounted}}
+	for service, c := range b.censuses {
+		if c.namesAreFolded {
+			out.WithoutNames = append(out.WithoutNames, service)
+		}
+		if c.folded {
+			out.Folded = append(out.Folded, service)
+		}
+	}
+	slices.Sort(out.WithoutNames)
+	slices.Sort(out.Folded)
+	for part := range b.counts {
+		for subject := range b.counts[part] {
+			s := &b.counts[part][subject]
+			s.spill()
+			entries := keyedEntries(s.packed...)
+			if Subject(subject) == Operations && len(out.WithoutNames) > 0 {
+				b.fold(entries)
+			}
+			for tier, p := range packTiers(entries) {
+				out.Series[subject][tier][part] = p
+			}
+			s.packed = nil
+		}
+	}
+	return out
+}
+
+// keyedEntry is an Entry that is to be counted under another key.
+type keyedEntry struct {
+	Entry
+	as weightedKey
+}
+
+func keyedEntries(list ...Packed) (out []keyedEntry) {
+	for _, p := range list {
+		for e := range p.Entries {
+			out = append(out, keyedEntry{e, weightedKey{e.Key(), e.Weight()}})
+		}
+	}
+	return out
+}
+
+// fold gives the entries that were counted before their service had too many operations or names the keys
+// of the later ones.
+func (b *Builder) fold(entries []keyedEntry) {
+	busiest := callsByOperation{}
+	var r Reader
+	for i := range entries {
+		if e := &entries[i]; b.censuses[e.as.Service].folded {
+			for p := range r.Points(e.Entry) {
+				busiest.add(&e.as.Key, p.Calls)
+			}
+		}
+	}
+	busiest.keepBusiest(func(string) bool { return true })
+	for i := range entries {
+		k := &entries[i].as
+		if busiest.isFolded(&k.Key) {
+			k.Operation = OtherOperations
+		}
+		if b.censuses[k.Service].namesAreFolded {
+			k.Name = ""
+		}
+	}
+}
+
+// eachGroup sorts entries, and yields those of each key together.
+func eachGroup(entries []keyedEntry, yield func([]keyedEntry)) {
+	slices.SortFunc(entries, func(a, b keyedEntry) int {
+		return cmp.Or(a.as.Compare(&b.as.Key), cmp.Compare(a.as.weight, b.as.weight))
+	})
+	for len(entries) > 0 {
+		n := 1
+		for n < len(entries) && entries[n].as == entries[0].as {
+			n++
+		}
+		yield(entries[:n])
+		entries = entries[n:]
+	}
+}
+
+// merged returns the sum of a group of entries, as a row that is not in the table.
+func (t *Table) merged(group []keyedEntry, one *pointReader) *row {
+	r := &row{table: t, key: group[0].as}
+	for i := range group {
+		r.addEntry(group[i].Entry, one, 1, nil)
+	}
+	return r
+}
+
+// packTiers merges the entries of each key, one key at a time, and packs them in each resolution.
+func packTiers(entries []keyedEntry) (out [Tiers]Packed) {
+	var packers [Tiers]packer
+	var tables [Tiers]Table
+	var one pointReader
+	for tier := range tables {
+		tables[tier].view = Tier(tier).view()
+	}
+	eachGroup(entries, func(group []keyedEntry) {
+		for tier := range tables {
+			packers[tier].row(tables[tier].merged(group, &one))
+		}
+	})
+	for tier := range out {
+		out[tier] = packers[tier].out
+	}
+	return out
+}
+
+// EachSeries yields the sum of some Packed in a view, in the order of the keys. Unlike a Table, it holds
+// only one series at a time. The view must be neither weighted nor restricted to services.
+func EachSeries(v View, list []Packed, yield func(Key, []*Point)) {
+	entries := keyedEntries(list...)
+	for i := range entries {
+		entries[i].as = weightedKey{entries[i].as.Only(v.By), 1}
+	}
+	t := &Table{view: v}
+	var one pointReader
+	var points []*Point
+	eachGroup(entries, func(group []keyedEntry) {
+		points = t.merged(group, &one).sorted(points[:0])
+		yield(group[0].as.Key, points)
+	})
+}

@@ -1,0 +1,153 @@
+package rollups
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// IDs that look like words defeat every pattern, so a service can have as many operations as spans.
+// Rollups stay bounded by folding: the rare operations of such a service are counted together. Its totals
+// stay exact. A block also drops the span names of a service that has too many, and a query for those
+// names scans the block.
+const (
+	// MaxOperations is the number of operations of one service up to which nothing is folded.
+	MaxOperations = 1000
+	// KeptOperations is the number of its busiest operations that a service with more than MaxOperations
+	// keeps. Their counts are lower bounds, because they may have been folded in some blocks.
+	KeptOperations = 100
+	// OtherOperations is the Key.Operation of what was folded.
+	OtherOperations = "<other>"
+	// maxAliases is the number of span names of one service, besides those that equal their operation, up
+	// to which a block keeps them.
+	maxAliases = 250
+)
+
+// folding is the state of a Table's folding.
+type folding struct {
+	dropsNames    bool // the table is for a block
+	censuses      map[string]*census
+	rowsAfterFold int
+}
+
+// census records the operations and span names of one service, until there are too many.
+type census struct {
+	operations, aliases    map[string]bool
+	folded, namesAreFolded bool
+}
+
+// folds reports whether the table folds operations. It does not if exact span names are asked for.
+func (t *Table) folds() bool {
+	return t.view.By&ByOperation != 0 && (t.dropsNames || t.view.By&ByName == 0)
+}
+
+func (f *folding) censusOf(service string) *census {
+	c := f.censuses[service]
+	if c == nil {
+		if f.censuses == nil {
+			f.censuses = map[string]*census{}
+		}
+		c = &census{operations: map[string]bool{}, aliases: map[string]bool{}}
+		f.censuses[strings.Clone(service)] = c
+	}
+	return c
+}
+
+// admits reports whether an operation gets a row of its own. Once the service has too many, a new one must
+// be frequent.
+func (c *census) admits(operation string, frequent bool) bool {
+	switch {
+	case c.operations[operation]:
+	case len(c.operations) < MaxOperations:
+		c.operations[strings.Clone(operation)] = true
+	default:
+		c.folded, c.namesAreFolded = true, true
+		return frequent
+	}
+	return true
+}
+
+// addName records the name of a span.
+func (c *census) addName(name, operation string) {
+	if name != operation && !c.namesAreFolded && !c.aliases[name] {
+		c.aliases[strings.Clone(name)] = true
+		c.namesAreFolded = len(c.aliases) > maxAliases
+	}
+}
+
+// callsByOperation has the calls of each operation, by service.
+type callsByOperation map[string]map[string]float64
+
+func (c callsByOperation) add(k *Key, calls float64) {
+	if c[k.Service] == nil {
+		c[k.Service] = map[string]float64{}
+	}
+	c[k.Service][k.Operation] += calls
+}
+
+// keepBusiest leaves only the services that must be folded, and only the operations that they keep.
+func (c callsByOperation) keepBusiest(mustFold func(service string) bool) {
+	for service, calls := range c {
+		if _, has := calls[OtherOperations]; !has && len(calls) <= MaxOperations && !mustFold(service) {
+			delete(c, service)
+			continue
+		}
+		delete(calls, OtherOperations)
+		names := slices.SortedFunc(maps.Keys(calls), func(a, b string) int { return cmp.Or(cmp.Compare(calls[b], calls[a]), cmp.Compare(a, b)) })
+		for _, name := range names[min(len(names), KeptOperations):] {
+			delete(calls, name)
+		}
+	}
+}
+
+// isFolded reports whether a key is folded, after keepBusiest.
+func (c callsByOperation) isFolded(k *Key) bool {
+	kept, folds := c[k.Service]
+	_, isKept := kept[k.Operation]
+	return folds && !isKept && k.Operation != OtherOperations
+}
+
+// foldIfGrown folds often enough to bound the table, and seldom enough to take linear time.
+func (t *Table) foldIfGrown() {
+	if len(t.rows) > 2*t.rowsAfterFold+4*MaxOperations {
+		t.fold()
+	}
+}
+
+// fold moves the rare operations of services that have too many to OtherOperations. Without ByService the
+// limit cannot be applied to each service, so nothing is folded here.
+func (t *Table) fold() {
+	if !t.folds() || t.view.By&ByService == 0 {
+		return
+	}
+	busiest := callsByOperation{}
+	for k, r := range t.rows {
+		for p := range r.each {
+			if !isZero(p.Calls) {
+				busiest.add(&k.Key, p.Calls)
+			}
+		}
+	}
+	busiest.keepBusiest(func(string) bool { return false })
+	for k, r := range t.rows {
+		if !busiest.isFolded(&k.Key) {
+			continue
+		}
+		delete(t.rows, k)
+		k.Operation = OtherOperations
+		to := t.rowOf(k)
+		t.bytes -= rowBytes
+		for p := range r.each {
+			to.add(p)
+			t.bytes -= pointBytes + p.bucketBytes()
+		}
+	}
+	if len(busiest) > 0 {
+		for key := range t.byPacked {
+			t.bytes -= int64(len(key)) + 48
+		}
+		t.byPacked = nil
+	}
+	t.rowsAfterFold = len(t.rows)
+}

@@ -1,0 +1,201 @@
+package rollups
+
+import (
+	"math"
+	"math/bits"
+	"slices"
+	"sort"
+)
+
+// Histogram counts durations. The zero value is empty.
+//
+// A fine histogram counts each duration in its own Bucket. A coarse one, which is much smaller, uses one
+// bucket for each power of two of nanoseconds; see OfExponent.
+type Histogram struct {
+	Counts []BucketCount // in ascending order of buckets
+	// The sum of the durations in nanoseconds has 128 bits, because two weeks of a large fleet overflow
+	// 64. Negative durations count as 0.
+	SumHigh, SumLow uint64
+}
+
+// BucketCount is the number of durations in a bucket. Only weights give it a fraction.
+type BucketCount struct {
+	Bucket Bucket
+	Count  float64
+}
+
+// Observe counts a duration in nanoseconds, in a fine histogram.
+func (h *Histogram) Observe(duration int64) { h.observe(BucketOf(duration), duration) }
+
+func (h *Histogram) observe(b Bucket, duration int64) {
+	h.addSum(0, uint64(max(duration, 0)))
+	if at := search(h.Counts, b); at < len(h.Counts) && h.Counts[at].Bucket == b {
+		h.Counts[at].Count++
+	} else {
+		h.Counts = slices.Insert(h.Counts, at, BucketCount{b, 1})
+	}
+}
+
+// search returns the number of elements whose bucket is below b.
+func search(list []BucketCount, b Bucket) int {
+	from, n := 0, len(list)
+	for n > 1 {
+		half := n / 2
+		from += half & ((int(list[from+half-1].Bucket) - int(b)) >> 31) // without a branch, which the CPU could not predict
+		n -= half
+	}
+	if n == 1 && list[from].Bucket < b {
+		from++
+	}
+	return from
+}
+
+func (h *Histogram) addSum(high, low uint64) {
+	var carry uint64
+	h.SumLow, carry = bits.Add64(h.SumLow, low, 0)
+	h.SumHigh += high + carry
+}
+
+// Add adds the durations of another histogram.
+func (h *Histogram) Add(o *Histogram) {
+	h.addSum(o.SumHigh, o.SumLow)
+	at, missing := 0, 0
+	for _, c := range o.Counts {
+		for at < len(h.Counts) && h.Counts[at].Bucket < c.Bucket {
+			if at++; at+8 < len(h.Counts) && h.Counts[at+8].Bucket < c.Bucket {
+				at += search(h.Counts[at:], c.Bucket)
+			}
+		}
+		if at < len(h.Counts) && h.Counts[at].Bucket == c.Bucket {
+			h.Counts[at].Count += c.Count
+		} else {
+			missing++
+		}
+	}
+	if missing > 0 {
+		h.insert(o.Counts, missing)
+	}
+}
+
+// insert adds the elements of list whose buckets the histogram lacks, of which there are n.
+func (h *Histogram) insert(list []BucketCount, n int) {
+	old := len(h.Counts)
+	all := slices.Grow(h.Counts, n)[:old+n]
+	for last := len(list) - 1; n > 0; last-- {
+		for ; old > 0 && all[old-1].Bucket > list[last].Bucket; old-- {
+			all[old-1+n] = all[old-1]
+		}
+		if old == 0 || all[old-1].Bucket != list[last].Bucket {
+			n--
+			all[old+n] = list[last]
+		}
+	}
+	h.Counts = all
+}
+
+// Coarsen makes the histogram coarse.
+func (h *Histogram) Coarsen() {
+	out := h.Counts[:0]
+	for _, c := range h.Counts {
+		if c.Bucket = coarseBuckets[c.Bucket]; len(out) > 0 && out[len(out)-1].Bucket == c.Bucket {
+			out[len(out)-1].Count += c.Count
+		} else {
+			out = append(out, c)
+		}
+	}
+	h.Counts = out
+}
+
+// scale multiplies the histogram by a factor, which may be negative.
+func (h *Histogram) scale(factor float64) {
+	for i := range h.Counts {
+		h.Counts[i].Count *= factor
+	}
+	negative := int64(h.SumHigh) < 0
+	if negative {
+		h.negateSum()
+	}
+	if size := math.Abs(factor); size != 1 {
+		high, low := math.Modf(min(math.Round(h.nanoseconds()*size), 1<<126) / (1 << 64))
+		h.SumHigh, h.SumLow = uint64(high), uint64(low*(1<<64))
+	}
+	if negative != (factor < 0) {
+		h.negateSum()
+	}
+}
+
+func (h *Histogram) negateSum() {
+	h.SumHigh, h.SumLow = ^h.SumHigh, ^h.SumLow
+	h.addSum(0, 1)
+}
+
+// isZero reports whether a count is 0. Every span counts at least 1, so a smaller count is what rounding
+// has left of weights that cancel.
+func isZero(count float64) bool { return math.Abs(count) < 0.5 }
+
+// trim removes empty buckets, so that equal histograms have equal representations.
+func (h *Histogram) trim() {
+	if h.Counts = slices.DeleteFunc(h.Counts, func(c BucketCount) bool { return isZero(c.Count) }); len(h.Counts) == 0 {
+		h.Counts = nil
+	}
+}
+
+func (h *Histogram) empty() bool { return len(h.Counts) == 0 && h.SumHigh == 0 && h.SumLow == 0 }
+
+func (h *Histogram) equal(o *Histogram) bool {
+	return h.SumHigh == o.SumHigh && h.SumLow == o.SumLow && slices.Equal(h.Counts, o.Counts)
+}
+
+// Count returns the number of durations.
+func (h *Histogram) Count() float64 { return sumOf(h.Counts) }
+
+func sumOf(list []BucketCount) (n float64) {
+	for _, c := range list {
+		n += c.Count
+	}
+	return n
+}
+
+// UpTo returns how many durations are at most 2^e nanoseconds. It is exact in a coarse histogram too.
+func (h *Histogram) UpTo(e uint8) float64 {
+	return sumOf(h.Counts[:sort.Search(len(h.Counts), func(i int) bool { return h.Counts[i].Bucket.Exponent() > e })])
+}
+
+// AtMost returns how many durations of a fine histogram are at most the given nanoseconds. unsure more
+// may be, because the limit divides their bucket. Those are within 2.2 % of the limit.
+func (h *Histogram) AtMost(limit int64) (sure, unsure float64) {
+	if limit < 0 {
+		return 0, 0
+	}
+	b := BucketOf(limit)
+	at := search(h.Counts, b)
+	if sure = sumOf(h.Counts[:at]); at < len(h.Counts) && h.Counts[at].Bucket == b {
+		unsure = h.Counts[at].Count
+	}
+	if bounds[b] == uint64(limit) {
+		return sure + unsure, 0
+	}
+	return sure, unsure
+}
+
+// Quantile returns, in seconds, the shortest duration that the share q of the durations do not exceed. In
+// a fine histogram it is within 1.1 %. It is NaN if the histogram is empty.
+func (h *Histogram) Quantile(q float64) float64 {
+	if len(h.Counts) == 0 {
+		return math.NaN()
+	}
+	rank, at := Rank(q, h.Count()), 0
+	for seen := h.Counts[0].Count; seen < rank && at+1 < len(h.Counts); seen += h.Counts[at].Count {
+		at++
+	}
+	return h.Counts[at].Bucket.Middle() / 1e9
+}
+
+// Rank returns how many of n values must be at most their quantile q. It allows for rounding: 0.07 × 100
+// is a little more than 7 in floating point.
+func Rank(q, n float64) float64 { return q * n * (1 - 1e-12) }
+
+// Seconds returns the sum of the durations in seconds.
+func (h *Histogram) Seconds() float64 { return h.nanoseconds() / 1e9 }
+
+func (h *Histogram) nanoseconds() float64 { return float64(h.SumHigh)*(1<<64) + float64(h.SumLow) }

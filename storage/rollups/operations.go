@@ -1,0 +1,293 @@
+package rollups
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"math"
+	"math/bits"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
+)
+
+// OperationFields returns the fields that CountOperations reads for a view.
+func OperationFields(ctx context.Context, v View, attributes []storage.Field) []storage.Field {
+	fields := slices.Concat(SpanFields, derived.WeightFields(ctx), attributes)
+	if v.By&ByName != 0 {
+		fields = append(fields, nameField)
+	}
+	if v.By&ByOperation != 0 {
+		fields = append(fields, derived.OperationFields(ctx)...)
+	}
+	if v.By&ByNamespace != 0 {
+		fields = append(fields, namespaceField)
+	}
+	if v.By&ByState != 0 {
+		fields = append(fields, serviceNameField)
+	}
+	if v.HTTPErrors {
+		fields = append(fields, httpStatusFields[:]...)
+	}
+	return fields
+}
+
+var (
+	nameField        = storage.Field{Of: storage.OfName}
+	namespaceField   = storage.Field{Of: storage.OfResource, Key: "service.namespace"}
+	serviceNameField = storage.Field{Of: storage.OfResource, Key: "service.name"}
+)
+
+// series identifies a Key by numbers that hold within one batch.
+type series struct {
+	service, namespace, name, operation, kind, status, state int32
+	others                                                   int32 // the combination of attributes; see attributeSets
+}
+
+func (s *series) hash() uint64 {
+	return mix(mix(0, s.service^s.kind<<16^s.namespace<<20, s.name^s.status<<24^s.state<<28), s.others, s.operation)
+}
+
+// operations numbers the series of one batch.
+type operations struct {
+	*columns
+	bySeries memo[series, int32] // numbers from 0, in order of appearance
+	// These columns are nil if the view does not group by them.
+	names, operations           storage.Column
+	services, namespaces, state numbered
+	kinds, statuses             numbered
+	others                      attributeSets
+	admitted                    memo[[2]int32, admission] // by service and operation; empty if nothing is folded
+	dropsNames                  bool
+}
+
+// admission says whether an operation of a service is counted by itself.
+type admission struct {
+	census     *census
+	row, spans int32 // its first row, and its number of rows
+	admitted   bool
+}
+
+// readOperations reads the columns of a batch that a view needs.
+func readOperations(ctx context.Context, b storage.Batch, v View, attributes []storage.Field) (*operations, error) {
+	c, err := readColumns(ctx, b, OperationFields(ctx, v, attributes)[len(SpanFields):]...)
+	if err != nil {
+		return nil, err
+	}
+	o := &operations{columns: c, others: attributeSets{numbers: map[[2]int32]int32{}}}
+	o.services, o.kinds, o.statuses = newNumbered(c.service, textNumbers()), newNumbered(c.kind, integer), newNumbered(c.status, integer)
+	if v.By&ByName != 0 {
+		o.names = c.column(nameField)
+	}
+	if v.By&ByNamespace != 0 {
+		o.namespaces = newNumbered(c.column(namespaceField), textNumbers())
+	}
+	if v.By&ByState != 0 {
+		o.state = newNumbered(c.column(serviceNameField), stateOfServiceName)
+	}
+	for _, f := range attributes {
+		o.others.columns = append(o.others.columns, c.column(f))
+	}
+	if v.By&ByOperation != 0 && c.err == nil {
+		o.operations, c.err = derived.Operations(c.ctx, b)
+	}
+	return o, c.err
+}
+
+func stateOfServiceName(v storage.Value, present bool) int32 {
+	switch {
+	case !present:
+		return int32(NoServiceName)
+	case v.Type != storage.Text || v.Text == "":
+		return int32(Unusual)
+	}
+	return 0
+}
+
+// eachChunk yields the rows of a set in chunks.
+func (o *operations) eachChunk(set storage.Bitmap, yield func(rows []int32)) error {
+	var rows []int32
+	check := storage.NewCancelCheck(o.ctx)
+	for w := 0; w < len(set); {
+		if err := check.Step(pickedRows); err != nil {
+			return err
+		}
+		for rows = slices.Grow(rows[:0], min(pickedRows, 64*len(set))); w < len(set) && len(rows)+64 <= pickedRows; w++ {
+			for word := set[w]; word != 0; word &= word - 1 {
+				rows = append(rows, int32(w<<6|bits.TrailingZeros64(word)))
+			}
+		}
+		yield(rows)
+	}
+	return nil
+}
+
+// admit decides which operations of some rows a table folds.
+func (o *operations) admit(set storage.Bitmap, into *Table) error {
+	var services, operations []int32
+	err := o.eachChunk(set, func(rows []int32) {
+		services, operations = o.services.pick(rows, services), storage.Pick(o.operations, rows, operations)
+		for i, row := range rows {
+			a, known := o.admission(services[i], operations[i])
+			if a.spans++; !known {
+				a.row = row
+			}
+		}
+	})
+	frequent := int32(max(2, o.batch.Rows()/MaxOperations))
+	for i := range o.admitted.entries {
+		a := &o.admitted.entries[i].value
+		a.census = into.censusOf(valueAt(o.service, int(a.row)).Text)
+		a.admitted = a.census.admits(valueAt(o.operations, int(a.row)).Text, a.spans >= frequent)
+	}
+	o.dropsNames = into.dropsNames
+	return err
+}
+
+func (o *operations) admission(service, operation int32) (a *admission, known bool) {
+	return o.admitted.of([2]int32{service, operation}, mix(0, service, operation))
+}
+
+// folded replaces the number of a name or an operation that is not counted by itself.
+const folded = -2
+
+// each yields the rows of a set in chunks, with the numbers of their series. For each new series, it first
+// calls first with its key.
+func (o *operations) each(set storage.Bitmap, first func(Key), yield func(rows, numbers []int32)) error {
+	var services, namespaces, names, operations, kinds, statuses, states []int32
+	return o.eachChunk(set, func(rows []int32) {
+		services, kinds, statuses = o.services.pick(rows, services), o.kinds.pick(rows, kinds), o.statuses.pick(rows, statuses)
+		namespaces, states = o.namespaces.pick(rows, namespaces), o.state.pick(rows, states)
+		names, operations = pick(o.names, rows, names), pick(o.operations, rows, operations)
+		for i, row := range rows {
+			s := series{services[i], namespaces[i], names[i], operations[i], kinds[i], statuses[i], states[i], 0}
+			if o.state.column != nil && uint64(o.starts[row])%nanosPerMinute == 0 {
+				s.state |= int32(OnMinute)
+			}
+			if len(o.others.columns) > 0 {
+				s.others = o.others.of(int(row))
+			}
+			var a *admission
+			if len(o.admitted.entries) > 0 {
+				if a, _ = o.admission(s.service, s.operation); !a.admitted {
+					s.operation = folded
+				}
+				if a.census.namesAreFolded {
+					s.name = folded
+				}
+			}
+			n, known := o.bySeries.of(s, s.hash())
+			if !known {
+				*n = int32(len(o.bySeries.entries) - 1)
+				k := o.key(&s, int(row))
+				if o.dropsNames {
+					a.census.addName(k.Name, k.Operation)
+				}
+				first(k)
+			}
+			services[i] = *n
+		}
+		yield(rows, services)
+	})
+}
+
+// key returns the Key of a series, of which row is one.
+func (o *operations) key(s *series, row int) Key {
+	k := Key{Service: valueAt(o.service, row).Text, Namespace: textAt(o.namespaces.column, row), Operation: OtherOperations,
+		Kind: s.kind, State: State(s.state), Attributes: o.others.text(row)}
+	if s.name != folded {
+		k.Name = valueAt(o.names, row).Text
+	}
+	if s.operation != folded {
+		k.Operation = valueAt(o.operations, row).Text
+	}
+	if uint32(s.status) <= storage.StatusError {
+		k.Status = s.status
+	} else {
+		k.State |= Unusual
+	}
+	return k
+}
+
+// countedSeries is what CountOperations needs to know of a series.
+type countedSeries struct {
+	row             *row // nil if the series is not counted
+	failed, mayFail bool // mayFail: an HTTP status can make a span an error
+}
+
+// CountOperations counts some rows of a batch into a table. After an error, the table holds incomplete
+// counts.
+func CountOperations(ctx context.Context, b storage.Batch, rows storage.Bitmap, attributes []storage.Field, into *Table) error {
+	o, err := readOperations(ctx, b, into.view, attributes)
+	if err == nil && into.folds() {
+		err = o.admit(rows, into)
+	}
+	if err != nil {
+		return err
+	}
+	var all []countedSeries // by number
+	err = o.each(rows, func(k Key) {
+		all = append(all, countedSeries{into.row(k), k.Status == storage.StatusError, into.view.HTTPErrors && k.Kind == kindServer && k.Status == 0})
+	}, func(rows, numbers []int32) {
+		for i, row := range rows {
+			s := &all[numbers[i]]
+			c := call{uint64(o.starts[row]), o.weight(int(row)), s.failed, s.mayFail && o.httpFailed(int(row))}
+			if p := s.row.count(c); p != nil {
+				into.observe(&p.Durations, o.durations[row])
+			}
+		}
+	})
+	return cmp.Or(err, o.err)
+}
+
+// attributeSets numbers the combinations of values of several attributes.
+type attributeSets struct {
+	columns []storage.Column
+	numbers map[[2]int32]int32 // keyed by the number of the preceding values' combination and the next value's number
+}
+
+func (a *attributeSets) of(row int) (n int32) {
+	for _, c := range a.columns {
+		k := [2]int32{n, int32(c.Number(row))}
+		if n = a.numbers[k]; n == 0 {
+			n = int32(len(a.numbers) + 1)
+			a.numbers[k] = n
+		}
+	}
+	return n
+}
+
+// text returns the Key.Attributes of a row.
+func (a *attributeSets) text(row int) string {
+	values := make([]string, len(a.columns))
+	for i, c := range a.columns {
+		values[i] = textOf(valueAt(c, row))
+	}
+	return JoinAttributes(values...)
+}
+
+// textOf formats an attribute value as a label value. A map becomes "".
+func textOf(v storage.Value) string {
+	switch v.Type {
+	case storage.Text:
+		return strings.ToValidUTF8(v.Text, "\uFFFD")
+	case storage.Bool:
+		return strconv.FormatBool(v.Num != 0)
+	case storage.Int:
+		return strconv.FormatInt(int64(v.Num), 10)
+	case storage.Double:
+		return strconv.FormatFloat(math.Float64frombits(v.Num), 'g', -1, 64)
+	case storage.Bytes:
+		return hex.EncodeToString([]byte(v.Text))
+	case storage.List:
+		texts := make([]string, len(v.List))
+		for i := range v.List {
+			texts[i] = textOf(v.List[i])
+		}
+		return "[" + strings.Join(texts, ",") + "]"
+	}
+	return ""
+}

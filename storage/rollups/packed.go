@@ -1,0 +1,166 @@
+package rollups
+
+import (
+	"encoding/binary"
+	"math"
+	"slices"
+)
+
+// Packed is the serialized content of a Table. It takes a tenth of the memory and has no pointers. Caches,
+// blocks and stored corrections keep this form, and storage/FORMAT.md specifies it. It is a sequence of
+// entries, each a length-prefixed key followed by length-prefixed points. Several entries may have the
+// same key, so the concatenation of two Packed is their sum.
+type Packed []byte
+
+// Pack serializes the table, which must not be used again.
+func (t *Table) Pack() Packed {
+	var p packer
+	for _, r := range t.rows {
+		p.row(r)
+	}
+	t.rows, t.byPacked = nil, nil
+	return slices.Clone(p.out)
+}
+
+type packer struct {
+	out, key, points, histogram []byte
+	sorted                      []*Point
+}
+
+func (p *packer) row(r *row) {
+	if p.sorted = r.sorted(p.sorted[:0]); len(p.sorted) == 0 {
+		return
+	}
+	p.points = p.points[:0]
+	last := Minute(0)
+	for _, point := range p.sorted {
+		p.points = binary.AppendUvarint(p.points, uint64(point.Minute-last))
+		p.points = appendNumbers(p.points, int64(point.Calls), int64(point.Errors), int64(point.httpErrors), int64(point.Sampled))
+		p.durations(&point.Durations)
+		if !point.Durations.empty() && point.ClientDurations.equal(&point.Durations) {
+			p.points = append(p.points, sameHistogram)
+		} else {
+			p.durations(&point.ClientDurations)
+		}
+		last = point.Minute
+	}
+	p.key = r.key.appendTo(p.key[:0])
+	p.out = appendText(appendText(p.out, p.key), p.points)
+}
+
+// sameHistogram replaces the length of a client's histogram that equals the server's. No histogram has
+// this length.
+const sameHistogram = 1
+
+func (p *packer) durations(h *Histogram) {
+	b := p.histogram[:0]
+	if !h.empty() {
+		b = appendNumbers(b, int64(h.SumHigh), int64(h.SumLow))
+	}
+	next := Bucket(0)
+	for _, c := range h.Counts {
+		if skipped := uint64(c.Bucket-next) << 1; c.Count == 1 {
+			b = binary.AppendUvarint(b, skipped)
+		} else {
+			b = binary.AppendVarint(binary.AppendUvarint(b, skipped|1), int64(c.Count))
+		}
+		next = c.Bucket + 1
+	}
+	p.points, p.histogram = appendText(p.points, b), b
+}
+
+func appendText[T ~string | ~[]byte](b []byte, text T) []byte {
+	return append(binary.AppendUvarint(b, uint64(len(text))), text...)
+}
+
+// appendNumbers encodes the numbers as signed, so that the negative numbers of corrections are short too.
+func appendNumbers(b []byte, list ...int64) []byte {
+	for _, n := range list {
+		b = binary.AppendVarint(b, n)
+	}
+	return b
+}
+
+// appendTo puts the weight first, where Table.add finds it without decoding the rest.
+func (k *weightedKey) appendTo(b []byte) []byte {
+	b = binary.LittleEndian.AppendUint64(b, math.Float64bits(k.weight))
+	for _, text := range k.texts() {
+		b = appendText(b, *text)
+	}
+	return appendNumbers(b, int64(k.Kind), int64(k.Status), int64(k.State), int64(k.Client.Kind), int64(k.Server.Kind))
+}
+
+// Add adds packed counts, whose view must be at least as fine as the table's.
+func (t *Table) Add(p Packed) { t.add(p, 1, nil) }
+
+// Subtract undoes Add.
+func (t *Table) Subtract(p Packed) { t.add(p, -1, nil) }
+
+// AddMoved is like Add, but move can assign each point to another minute or skip it.
+func (t *Table) AddMoved(p Packed, move func(Minute) (Minute, bool)) {
+	t.add(p, 1, move)
+	t.foldIfGrown()
+}
+
+func (t *Table) add(p Packed, sign float64, move func(Minute) (Minute, bool)) {
+	var one pointReader
+	for e := range p.Entries {
+		if r := t.packedRow(e); r != nil {
+			r.addEntry(e, &one, sign, move)
+		}
+	}
+}
+
+func (r *row) addEntry(e Entry, one *pointReader, sign float64, move func(Minute) (Minute, bool)) {
+	t, p, weight := r.table, &one.Point, 1.0
+	if t.total && t.view.Weighted {
+		weight = e.Weight()
+	}
+	for one.start(e); one.next(); {
+		if move != nil {
+			var ok bool
+			if p.Minute, ok = move(p.Minute); !ok {
+				continue
+			}
+		}
+		if t.view.Durations {
+			one.histograms(t.view.Percentiles)
+		}
+		if !t.view.HTTPErrors {
+			p.httpErrors = 0
+		} else if t.total {
+			p.Errors, p.httpErrors = p.Errors+p.httpErrors, 0
+		}
+		if sign != 1 || weight != 1 {
+			p.scale(sign, weight)
+		}
+		r.add(p)
+	}
+}
+
+// scale multiplies the numbers of stored spans by a sign and by their weight.
+func (p *Point) scale(sign, weight float64) {
+	factor := sign * weight
+	p.Extrapolated, p.ExtrapolatedErrors = (factor-sign)*p.Calls, (factor-sign)*p.Errors
+	p.Calls, p.Errors, p.httpErrors, p.Sampled = factor*p.Calls, factor*p.Errors, factor*p.httpErrors, sign*p.Sampled
+	p.Durations.scale(factor)
+	p.ClientDurations.scale(factor)
+}
+
+// packedRow is like weightedRow, for a packed key, which is faster to look up.
+func (t *Table) packedRow(e Entry) *row {
+	key := e.key
+	if !t.view.Weighted || t.total {
+		key = key[weightBytes:]
+	}
+	r, ok := t.byPacked[string(key)]
+	if !ok {
+		if t.byPacked == nil {
+			t.byPacked = map[string]*row{}
+		}
+		r = t.weightedRow(e.Key(), e.Weight())
+		t.byPacked[string(key)] = r
+		t.bytes += int64(len(key)) + 48
+	}
+	return r
+}

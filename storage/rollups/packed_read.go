@@ -1,0 +1,164 @@
+package rollups
+
+import (
+	"encoding/binary"
+	"math"
+)
+
+// Reading a Packed never panics. It stops where the bytes are malformed, and Valid says whether they are.
+
+// Entry is one key of a Packed, with its points.
+type Entry struct{ key, points []byte }
+
+const weightBytes = 8
+
+// Entries yields the entries.
+func (p Packed) Entries(yield func(Entry) bool) { p.entries(yield) }
+
+func (p Packed) entries(yield func(Entry) bool) (complete bool) {
+	for u := (unpacker{left: p}); len(u.left) > 0; {
+		if e := (Entry{u.text(), u.text()}); u.bad || len(e.key) < weightBytes || !yield(e) {
+			return false
+		}
+	}
+	return true
+}
+
+// Weight returns the weight of each of the entry's spans. It is 1 in a view that is not weighted.
+func (e Entry) Weight() float64 { return math.Float64frombits(binary.LittleEndian.Uint64(e.key)) }
+
+// Key returns the entry's key.
+func (e Entry) Key() Key {
+	k, _ := e.decodeKey()
+	return k
+}
+
+func (e Entry) decodeKey() (k Key, ok bool) {
+	u := unpacker{left: e.key[weightBytes:]}
+	for _, text := range k.texts() {
+		*text = string(u.text())
+	}
+	k.Kind, k.Status, k.State = int32(u.signed()), int32(u.signed()), State(u.signed())
+	k.Client.Kind, k.Server.Kind = NodeKind(u.signed()), NodeKind(u.signed())
+	return k, !u.bad && len(u.left) == 0
+}
+
+// Reader reads the points of entries. It reuses its memory for each point.
+type Reader struct{ one pointReader }
+
+// Points yields the points of an entry in time order, without their histograms.
+func (r *Reader) Points(e Entry) func(yield func(*Point) bool) {
+	return func(yield func(*Point) bool) {
+		for r.one.start(e); r.one.next() && yield(&r.one.Point); {
+		}
+	}
+}
+
+// Durations returns the histogram of the current point.
+func (r *Reader) Durations() *Histogram {
+	r.one.histograms(true)
+	return &r.one.Durations
+}
+
+// Valid reports whether untrusted bytes are well-formed.
+func (p Packed) Valid() bool {
+	var one pointReader
+	return p.entries(func(e Entry) bool {
+		for one.start(e); one.next(); {
+			one.histograms(true)
+		}
+		_, ok := e.decodeKey()
+		return ok && !one.u.bad && e.Weight() >= 1 && e.Weight() <= 1<<56
+	})
+}
+
+// pointReader decodes one point at a time, and its histograms only on demand.
+type pointReader struct {
+	Point
+	u              unpacker
+	minute         Minute
+	server, client []byte
+}
+
+func (r *pointReader) start(e Entry) { r.u, r.minute = unpacker{left: e.points}, 0 }
+
+func (r *pointReader) next() bool {
+	u := &r.u
+	if len(u.left) == 0 {
+		return false
+	}
+	r.minute += Minute(u.number())
+	r.Point = Point{Minute: r.minute, Calls: float64(u.signed()), Errors: float64(u.signed()), httpErrors: float64(u.signed()), Sampled: float64(u.signed()),
+		Durations: Histogram{Counts: r.Durations.Counts[:0]}, ClientDurations: Histogram{Counts: r.ClientDurations.Counts[:0]}}
+	if r.server = u.text(); len(u.left) > 0 && u.left[0] == sameHistogram {
+		r.client, u.left = r.server, u.left[1:]
+	} else {
+		r.client = u.text()
+	}
+	return !u.bad
+}
+
+func (r *pointReader) histograms(fine bool) {
+	if !r.Durations.decode(r.server) || !r.ClientDurations.decode(r.client) {
+		r.u = unpacker{bad: true}
+	}
+	if !fine {
+		r.Durations.Coarsen()
+		r.ClientDurations.Coarsen()
+	}
+}
+
+// decode replaces the histogram, and reports whether the bytes are well-formed.
+func (h *Histogram) decode(b []byte) bool {
+	if h.Counts = h.Counts[:0]; len(b) == 0 {
+		return true
+	}
+	u := unpacker{left: b}
+	h.SumHigh, h.SumLow = uint64(u.signed()), uint64(u.signed())
+	for next := uint64(0); len(u.left) > 0; next++ {
+		head, count := u.number(), 1.0
+		if next += head >> 1; next >= uint64(len(bounds)) {
+			return false
+		}
+		if head&1 != 0 {
+			count = float64(u.signed())
+		}
+		h.Counts = append(h.Counts, BucketCount{Bucket(next), count})
+	}
+	return !u.bad
+}
+
+// unpacker decodes numbers and texts. After an error, bad is set and nothing is left.
+type unpacker struct {
+	left []byte
+	bad  bool
+}
+
+func (u *unpacker) number() uint64 {
+	if b := u.left; len(b) > 0 && b[0] < 0x80 {
+		u.left = b[1:]
+		return uint64(b[0])
+	}
+	n, size := binary.Uvarint(u.left)
+	if size <= 0 {
+		*u = unpacker{bad: true}
+		return 0
+	}
+	u.left = u.left[size:]
+	return n
+}
+
+func (u *unpacker) signed() int64 {
+	n := u.number()
+	return int64(n>>1) ^ -int64(n&1)
+}
+
+func (u *unpacker) text() (b []byte) {
+	n := u.number()
+	if n > uint64(len(u.left)) {
+		*u = unpacker{bad: true}
+		return nil
+	}
+	b, u.left = u.left[:n], u.left[n:]
+	return b
+}

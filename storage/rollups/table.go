@@ -1,0 +1,246 @@
+package rollups
+
+import (
+	"cmp"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"unsafe"
+)
+
+// Table accumulates rollups. Subtracting can make its numbers negative. Such a table is a correction,
+// which is meant to be added to another table. A Table is not safe for concurrent use.
+//
+// A table counts stored spans. If its view is weighted, it has a row for each weight of each key, so that
+// its numbers are whole and cancel exactly. Only a total multiplies by the weights.
+type Table struct {
+	view     View
+	total    bool
+	services map[string]bool
+	rows     map[weightedKey]*row
+	byPacked map[string]*row // rows by packed key; nil for keys that the view excludes
+	bytes    int64
+	hash     uint64 // a random seed for hashes that include the table
+	folding
+}
+
+type weightedKey struct {
+	Key
+	weight float64
+}
+
+// row is one series of a Table.
+type row struct {
+	table   *Table
+	key     weightedKey
+	points  map[Minute]*Point // nil as long as last is the only point
+	last    *Point            // the most recently used point
+	sibling *row              // the most recently used row of another weight
+}
+
+// NewTable returns an empty table.
+func NewTable(v View) *Table {
+	t := &Table{view: v, rows: map[weightedKey]*row{}, hash: rand.Uint64()}
+	if len(v.Services) > 0 {
+		t.services = make(map[string]bool, len(v.Services))
+		for _, name := range v.Services {
+			t.services[name] = true
+		}
+	}
+	return t
+}
+
+// NewTotal returns a table for the answer to a request. It sums Packed tables that have the request's
+// view, and cannot be packed itself.
+func NewTotal(r *Request) *Table {
+	v := r.View()
+	v.Services, v.Step, v.Phase = nil, 1, 0
+	t := NewTable(v)
+	t.total = true
+	return t
+}
+
+// Estimated sizes of the parts of a table.
+const (
+	rowBytes    = 2*int64(unsafe.Sizeof(weightedKey{})) + 200
+	pointBytes  = int64(unsafe.Sizeof(Point{})) + 32
+	bucketBytes = int64(unsafe.Sizeof(BucketCount{}))
+)
+
+// Bytes estimates the size of the table.
+func (t *Table) Bytes() int64 { return t.bytes }
+
+// row returns the row for the unsampled spans of a key, or nil if the view excludes the key.
+func (t *Table) row(k Key) *row { return t.weightedRow(k, 1) }
+
+func (t *Table) weightedRow(k Key, weight float64) *row {
+	if t.services != nil && !t.wanted(&k) {
+		return nil
+	}
+	if !t.view.Weighted || t.total {
+		weight = 1
+	}
+	return t.rowOf(weightedKey{k.Only(t.view.By), weight})
+}
+
+// rowOf returns the row for a key that is in the table's view.
+func (t *Table) rowOf(k weightedKey) *row {
+	r := t.rows[k]
+	if r == nil {
+		for _, s := range k.texts() {
+			*s = strings.Clone(*s) // otherwise a page of a block would stay in memory
+			t.bytes += int64(len(*s))
+		}
+		r = &row{table: t, key: k}
+		t.rows[k] = r
+		t.bytes += rowBytes
+	}
+	return r
+}
+
+func (t *Table) wanted(k *Key) bool {
+	if k.Service != "" {
+		return t.services[k.Service]
+	}
+	return t.services[k.Client.Name] || t.services[k.Server.Name]
+}
+
+// call is one span, or one call along an edge.
+type call struct {
+	start              uint64
+	weight             float64
+	failed, httpFailed bool
+}
+
+// count counts a call, and returns its point for the durations. It returns nil if the view excludes the
+// call or r is nil.
+func (r *row) count(c call) *Point {
+	if r == nil {
+		return nil
+	}
+	if c.weight > 1 && r.table.view.Weighted {
+		if r.sibling == nil || r.sibling.key.weight != c.weight {
+			r.sibling = r.table.rowOf(weightedKey{r.key.Key, c.weight})
+		}
+		r = r.sibling
+	}
+	p := r.point(OfNanos(c.start))
+	if p == nil {
+		return nil
+	}
+	if p.Calls++; c.failed {
+		p.Errors++
+	} else if c.httpFailed {
+		p.httpErrors++
+	}
+	if c.weight > 1 {
+		p.Sampled++
+	}
+	return p
+}
+
+// observe counts a duration in a histogram of one of the table's points.
+func (t *Table) observe(h *Histogram, duration int64) {
+	if !t.view.Durations {
+		return
+	}
+	b, before := BucketOf(duration), cap(h.Counts)
+	if !t.view.Percentiles {
+		b = coarseBuckets[b]
+	}
+	h.observe(b, duration)
+	t.bytes += int64(cap(h.Counts)-before) * bucketBytes
+}
+
+// point returns the point for a minute, or nil if the view excludes the minute.
+func (r *row) point(m Minute) *Point {
+	m, ok := r.table.view.StepOf(m)
+	if !ok {
+		return nil
+	}
+	if r.last != nil && r.last.Minute == m {
+		return r.last
+	}
+	p := r.points[m]
+	if p == nil {
+		p = &Point{Minute: m}
+		if r.last != nil {
+			if r.points == nil {
+				r.points = map[Minute]*Point{r.last.Minute: r.last}
+			}
+			r.points[m] = p
+		}
+		r.table.bytes += pointBytes
+	}
+	r.last = p
+	return p
+}
+
+// add adds a point whose histograms have the table's resolution.
+func (r *row) add(p *Point) {
+	if to := r.point(p.Minute); to != nil {
+		before := to.bucketBytes()
+		to.Add(p)
+		r.table.bytes += to.bucketBytes() - before
+	}
+}
+
+func (p *Point) bucketBytes() int64 {
+	return int64(cap(p.Durations.Counts)+cap(p.ClientDurations.Counts)) * bucketBytes
+}
+
+// each yields the points, in no order.
+func (r *row) each(yield func(*Point) bool) {
+	if r.points == nil && r.last != nil {
+		yield(r.last)
+	}
+	for _, p := range r.points {
+		if !yield(p) {
+			return
+		}
+	}
+}
+
+// sorted appends the points that are not all zero to an empty list, in time order.
+func (r *row) sorted(list []*Point) []*Point {
+	for p := range r.each {
+		if p.trim() {
+			list = append(list, p)
+		}
+	}
+	slices.SortFunc(list, func(a, b *Point) int { return cmp.Compare(a.Minute, b.Minute) })
+	return list
+}
+
+// Series returns the sorted counts of a table that is a total or is not weighted, without points that have
+// no calls. The table must not be used again.
+func (t *Table) Series() []Series {
+	t.fold()
+	out := make([]Series, 0, len(t.rows))
+	var list []*Point
+	for k, r := range t.rows {
+		list = slices.DeleteFunc(r.sorted(list[:0]), func(p *Point) bool { return p.Calls < 0.5 })
+		if len(list) == 0 {
+			continue
+		}
+		points := make([]Point, len(list))
+		for i, p := range list {
+			points[i] = *p
+			points[i].Sampled = max(p.Sampled, 0) // an old block's rollup lacks the hidden spans that were subtracted here
+		}
+		out = append(out, Series{k.Key, points})
+	}
+	slices.SortFunc(out, func(a, b Series) int { return a.Compare(&b.Key) })
+	t.rows, t.byPacked = nil, nil
+	return out
+}
+
+// trim trims the histograms of a point, and reports whether any of its numbers is not 0.
+func (p *Point) trim() bool {
+	p.Durations.trim()
+	p.ClientDurations.trim()
+	if isZero(p.Errors) {
+		p.Errors, p.ExtrapolatedErrors = 0, 0
+	}
+	return !isZero(p.Calls) || p.Errors != 0 || p.httpErrors != 0 || p.Sampled != 0 || !p.Durations.empty() || !p.ClientDurations.empty()
+}

@@ -1,0 +1,48 @@
+package rollups
+
+import "slices"
+
+// View is the resolution of a Table. The fields mean what they do in Request.
+type View struct {
+	By       Fields
+	Services []string
+	// Steps begin at minute Phase and every Step minutes after it. If Step is 0, all time is one point, at
+	// minute 0.
+	Step, Phase            uint32
+	Durations, Percentiles bool // Percentiles requires Durations
+	HTTPErrors             bool
+	Weighted               bool // spans of different weights are counted apart
+}
+
+// Finest is the view from which every other view can be derived.
+var Finest = View{By: byEverything, Step: 1, Durations: true, Percentiles: true, HTTPErrors: true, Weighted: true}
+
+// View returns the view of the answer.
+func (r *Request) View() View {
+	return View{By: r.By, Services: r.Services, Step: r.Step, Phase: uint32(r.From) % r.Step,
+		Durations: r.Durations || r.Percentiles, Percentiles: r.Percentiles, HTTPErrors: r.HTTPErrors, Weighted: r.Weighted}
+}
+
+// StepOf returns the first minute of the step that contains m. ok is false if m is before the first step.
+func (v *View) StepOf(m Minute) (first Minute, ok bool) {
+	switch {
+	case v.Step == 1:
+		return m, true
+	case v.Step == 0:
+		return 0, true
+	case uint32(m) < v.Phase:
+		return 0, false
+	}
+	return m - Minute((uint32(m)-v.Phase)%v.Step), true
+}
+
+// UsesAttributes reports whether operations in this view depend on more than the service, name, kind,
+// status and times of spans.
+func (v *View) UsesAttributes() bool {
+	return v.By&(ByOperation|ByNamespace) != 0 || v.HTTPErrors || v.Weighted
+}
+
+// hasAny reports whether the view includes one of some services.
+func (v *View) hasAny(services []string) bool {
+	return slices.ContainsFunc(services, func(s string) bool { return len(v.Services) == 0 || slices.Contains(v.Services, s) })
+}
