@@ -171,7 +171,7 @@ func TestRollupsOfSlowBlocks(t *testing.T) {
 		cfg := querier.DefaultConfig()
 		cfg.Concurrency = 1
 		testwait.Bubble(t, func(t *testing.T) {
-			q, before := querier.New(cfg, sets{}, blocks, querier.Options{}), uint64(0)
+			q, before := querier.New(cfg, sets{}, blocks, querier.Options{}), 0.0
 			for try := 0; ; try++ {
 				ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 				got, err := q.Rollups(ctx, tenant.Single, &rollups.Request{Subject: subject, To: 1 << 25, Step: 1 << 25})

@@ -147,7 +147,7 @@ func TestLinksToOneID(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	got, err := newQuerier(sets{setOf(t, raw)}, newMemoryBlocks(nil)).Rollups(ctx, tenant.Single, allMinutes(rollups.Edges))
-	if err != nil || ctx.Err() != nil || len(got.Series) != 1 || got.Series[0].Client.Name != "shop" || got.Series[0].Points[0].Calls != uint64(n) {
+	if err != nil || ctx.Err() != nil || len(got.Series) != 1 || got.Series[0].Client.Name != "shop" || got.Series[0].Points[0].Calls != float64(n) {
 		t.Fatalf("%+v, %v, %v", got, err, ctx.Err())
 	}
 }

@@ -87,7 +87,7 @@ func (f *fleet) cut() {
 	set.Seal()
 	id, o := f.blocks.create(f.rng)
 	m, err := block.Write(f.t.Context(), o, set, set.Order(), block.WriteOptions{ID: id, Tenant: tenant.Single, ClusterID: "c",
-		RowGroupRows: pick(f.rng, 3, 20, 0), Format: pick(f.rng, 0, 0, 0, 0, 1, 2)})
+		RowGroupRows: pick(f.rng, 3, 20, 0), Format: pick(f.rng, 0, 0, 0, 0, 0, 1, 2, 3, 3)})
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -169,7 +169,7 @@ func (f *fleet) differs(ctx context.Context, req *rollups.Request, got *rollups.
 		}
 		return out
 	}
-	a, b := lines(got.Series), lines(want.Series)
+	a, b := lines(rollupstest.Comparable(req, got.Series, want.Series)), lines(want.Series)
 	if slices.Equal(a, b) {
 		return ""
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -43,10 +44,6 @@ func TestRollups(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	for range 20 {
 		part := countedBlock(t, rng)
-		list, ok, err := part.(storage.MinuteCounter).Minutes(t.Context())
-		if err != nil || !ok {
-			t.Fatal(ok, err)
-		}
 		for range 30 {
 			by := pickOf(rng, "", "by (resource.service.name)", "by (name, status)", "by (kind)", "by (resource.service.name, name, kind, status)")
 			query := fmt.Sprintf("{ %s } | %s %s",
@@ -66,8 +63,12 @@ func TestRollups(t *testing.T) {
 			}
 			want := text(answerOf(t, m.Fork(), enginetest.BatchesOf(t, part)...))
 			fork := m.Fork()
-			if err := fork.ObserveRollup(t.Context(), list); err != nil {
-				t.Fatal(query, err)
+			stored, ok, err := part.(rollups.Block).Rollup(t.Context(), rollups.Operations, m.RollupView())
+			if ok {
+				ok, err = fork.ObserveRollup(t.Context(), stored.Series)
+			}
+			if err != nil || !ok {
+				t.Fatal(query, ok, err)
 			}
 			if got := text(answerOf(t, fork)); got != want {
 				t.Fatalf("%s\ncounts give\n%s\nand spans\n%s", query, got, want)

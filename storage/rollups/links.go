@@ -89,7 +89,7 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 	if err != nil || traces.Values() == 0 {
 		return err
 	}
-	if ends, ok, err := storage.LinkEndsOf(ctx, b); ok {
+	if ends, ok, err := linkEndsOf(ctx, b); ok {
 		return l.gatherListed(ctx, n, b, rows, traces, ends)
 	} else if err != nil {
 		return err

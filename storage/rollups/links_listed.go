@@ -50,7 +50,7 @@ func listedEnd(e *storage.LinkEnd, kind int32) *linkEnd {
 // FindListed is like Find, but searches only the batch's list of link ends. It returns the indexes of the
 // traces that still have unresolved targets, in ascending order like places.
 func (l *Links) FindListed(ctx context.Context, b storage.Batch, places []uint32) (left []uint32, err error) {
-	ends, ok, err := storage.LinkEndsOf(ctx, b)
+	ends, ok, err := linkEndsOf(ctx, b)
 	if !ok {
 		return places, err
 	}
@@ -73,4 +73,9 @@ func (l *Links) FindListed(ctx context.Context, b storage.Batch, places []uint32
 		}
 	}
 	return left, nil
+}
+
+// linkEndsOf uses no list, because the lists lack the weights and HTTP statuses of their spans.
+func linkEndsOf(context.Context, storage.Batch) (list []storage.LinkEnd, ok bool, err error) {
+	return nil, false, nil
 }
