@@ -19,7 +19,7 @@ const (
 // different kinds may share a name, and keys with the same labels form one series.
 type Label struct {
 	Name  string
-	Field Fields
+	Field Fields // what a Request must group by for the label
 	Value func(*Key) string
 }
 
@@ -31,7 +31,33 @@ func (s Subject) Labels() []Label {
 	return operationLabels
 }
 
+// OptionalLabels returns the labels that a subject's series have only if a query or a remote write target
+// names them. An attribute label of the same name takes precedence. The result must not be modified.
+func (s Subject) OptionalLabels() []Label {
+	if s == Edges {
+		return optionalEdgeLabels
+	}
+	return optionalOperationLabels
+}
+
+// The names of the optional labels.
+const (
+	LabelOperation       = "operation"
+	LabelNamespace       = "service_namespace"
+	LabelClientNamespace = "client_service_namespace"
+	LabelServerNamespace = "server_service_namespace"
+)
+
 var (
+	optionalOperationLabels = []Label{
+		{LabelOperation, ByService | ByOperation, func(k *Key) string { return k.Operation }}, // each service is folded separately
+		{LabelNamespace, ByNamespace, func(k *Key) string { return k.Namespace }},
+	}
+	optionalEdgeLabels = []Label{
+		{LabelClientNamespace, ByClient | ByNamespace, func(k *Key) string { return k.Client.Namespace }},
+		{LabelServerNamespace, ByServer | ByNamespace, func(k *Key) string { return k.Server.Namespace }},
+	}
+
 	operationLabels = []Label{
 		{"service", ByService, func(k *Key) string { return k.Service }},
 		{"span_kind", ByKind, func(k *Key) string { return nameOf(k.Kind, spanKinds) }},
