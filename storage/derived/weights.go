@@ -1,34 +1,126 @@
 package derived
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"math"
+	"strconv"
+	"strings"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/trace/weight"
 )
 
+// The values of Config.WeightAttributeIs. Empty means OneInN.
+const (
+	OneInN      = "one_in_n"
+	Probability = "probability"
+)
+
+const maxWeightAttributeBytes = 256
+
+// compileWeights returns the fields that the weight attribute stands for. It normalizes the configuration,
+// so that equal rules have equal IDs.
+func (c *Config) compileWeights() ([]storage.Field, error) {
+	is, text := cmp.Or(c.WeightAttributeIs, OneInN), strings.TrimSpace(c.WeightAttribute)
+	if is != OneInN && is != Probability {
+		return nil, &ConfigError{"weight_attribute_is", fmt.Sprintf("is %.80q, but must be %s or %s", is, OneInN, Probability)}
+	}
+	if c.WeightAttribute, c.WeightAttributeIs = "", ""; text == "" {
+		return nil, nil
+	}
+	scope, key, _ := strings.Cut(text, ".")
+	var fields []storage.Field
+	switch scope {
+	case "span":
+		fields = []storage.Field{{Of: storage.OfSpan, Key: key}}
+	case "resource":
+		fields = []storage.Field{{Of: storage.OfResource, Key: key}}
+	default:
+		scope, key = "", strings.TrimPrefix(text, ".")
+		fields = []storage.Field{{Of: storage.OfSpan, Key: key}, {Of: storage.OfResource, Key: key}}
+	}
+	if key == "" || len(key) > maxWeightAttributeBytes || strings.ContainsAny(key, "*,") {
+		return nil, &ConfigError{"weight_attribute", fmt.Sprintf("%.80q: want one key of at most %d bytes, as KEY, span.KEY or resource.KEY, such as SampleRate", text, maxWeightAttributeBytes)}
+	}
+	c.WeightAttribute, c.WeightAttributeIs = scope+"."+key, is
+	return fields, nil
+}
+
+// weightOf returns the weight for a value of the weight attribute. It is 1 if the value makes no sense.
+func (r *Rules) weightOf(v storage.Value) float64 {
+	var n float64
+	switch v.Type {
+	case storage.Int:
+		n = float64(int64(v.Num))
+	case storage.Double:
+		n = math.Float64frombits(v.Num)
+	case storage.Text:
+		n, _ = strconv.ParseFloat(strings.TrimSpace(v.Text), 64) // 0 or infinite after an error
+	}
+	if r.config.WeightAttributeIs == Probability {
+		n = 1 / n
+	}
+	return weight.Rounded(n)
+}
+
+var thresholdField = storage.Field{Of: storage.OfWeight}
+
 // WeightFields returns the fields that ReadWeights may read.
-func WeightFields(context.Context) []storage.Field { return []storage.Field{{Of: storage.OfWeight}} }
+func WeightFields(ctx context.Context) []storage.Field {
+	return append([]storage.Field{thresholdField}, FromContext(ctx).orDefaults().weightFields...)
+}
 
 // Weights says how many spans each span of a batch stands for. A weight is a multiple of 2^-32, and at
 // least 1. The nil value gives every span the weight 1.
 type Weights struct {
+	sources []weightSource // the first that has a value for a row counts
+}
+
+type weightSource struct {
 	column   storage.Column
-	byNumber []float64 // indexed by 1 + the value number
+	byNumber []float64
 }
 
 // ReadWeights returns the weights of the spans of a batch. It returns nil if all are 1.
+//
+// A span's weight comes from the threshold `th` in its trace state. Without a threshold it comes from the
+// tenant's weight attribute.
 func ReadWeights(ctx context.Context, b storage.Batch) (*Weights, error) {
-	c, err := b.Column(ctx, storage.Field{Of: storage.OfWeight})
-	if err != nil || c.Values() == 0 {
-		return nil, err
+	var w Weights
+	rules, sampled := FromContext(ctx), false
+	for _, f := range WeightFields(ctx) {
+		if f != thresholdField && lacks(b, f) {
+			continue
+		}
+		c, err := b.Column(ctx, f)
+		if err != nil {
+			return nil, err
+		}
+		s := weightSource{c, make([]float64, c.Values())}
+		for i := range s.byNumber {
+			if v := c.Value(i); f == thresholdField {
+				s.byNumber[i] = math.Float64frombits(v.Num)
+			} else {
+				s.byNumber[i] = rules.weightOf(v)
+			}
+			sampled = sampled || s.byNumber[i] != 1
+		}
+		if len(s.byNumber) > 0 {
+			w.sources = append(w.sources, s)
+		}
 	}
-	w := &Weights{c, make([]float64, 1+c.Values())}
-	w.byNumber[0] = 1
-	for i := range c.Values() {
-		w.byNumber[1+i] = math.Float64frombits(c.Value(i).Num)
+	if !sampled {
+		return nil, nil
 	}
-	return w, nil
+	return &w, nil
+}
+
+// lacks reports whether a batch knows, without reading a column, that no span has a field.
+func lacks(b storage.Batch, f storage.Field) bool {
+	values, _, known := b.Domain(f)
+	return known && len(values) == 0
 }
 
 // Of returns the weight of a row.
@@ -36,5 +128,10 @@ func (w *Weights) Of(row int) float64 {
 	if w == nil {
 		return 1
 	}
-	return w.byNumber[1+w.column.Number(row)]
+	for i := range w.sources {
+		if n := w.sources[i].column.Number(row); n >= 0 {
+			return w.sources[i].byNumber[n]
+		}
+	}
+	return 1
 }

@@ -1,11 +1,13 @@
 package limits
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/setting"
 )
 
@@ -19,11 +21,39 @@ type Metrics struct {
 	// OpenTelemetry Collector too: traces_span_metrics_calls_total and
 	// traces_span_metrics_duration_milliseconds (or _seconds), with the label service_name.
 	CollectorNames bool `yaml:"collector_names"`
+	// OperationPatterns lists up to 50 patterns for IDs in span names that Clew does not recognize. Each
+	// is a template, such as "/users/{name}", or a regular expression and its replacement, such as
+	// "^job-[a-z]+$ => job-{name}". They change operations, and never the stored span names.
+	OperationPatterns []string `yaml:"operation_patterns"`
+	// WeightAttribute is the attribute that says how a span was sampled, such as SampleRate. It is looked
+	// up in the span and then in its resource, unless it begins with "span." or "resource.". A threshold
+	// (th) in the span's trace state takes precedence. Empty means that only thresholds are used.
+	WeightAttribute string `yaml:"weight_attribute"`
+	// WeightAttributeIs says what the value of WeightAttribute means: one_in_n (20 if one span in 20 was
+	// kept) or probability (0.05).
+	WeightAttributeIs string `yaml:"weight_attribute_is"`
+	// Weighted makes PromQL series, objectives, recording rules and remote write count each sampled span
+	// for the number of spans that it stands for. Otherwise they count stored spans.
+	Weighted bool `yaml:"weighted"`
 }
 
 // Equal reports whether both give the same metrics and labels.
 func (m *Metrics) Equal(o *Metrics) bool {
-	return m.CollectorNames == o.CollectorNames && slices.Equal(m.Attributes, o.Attributes)
+	return m.CollectorNames == o.CollectorNames && slices.Equal(m.Attributes, o.Attributes) &&
+		slices.Equal(m.OperationPatterns, o.OperationPatterns) && m.Weighted == o.Weighted &&
+		m.WeightAttribute == o.WeightAttribute && (m.WeightAttribute == "" || m.WeightAttributeIs == o.WeightAttributeIs)
+}
+
+// compile checks the keys, and returns the rules for operations and weights.
+func (m *Metrics) compile() (*derived.Rules, *setting.Violation) {
+	if _, _, bad := m.dimensions(); bad != nil {
+		return nil, bad
+	}
+	rules, err := derived.Compile(derived.Config{OperationPatterns: m.OperationPatterns, WeightAttribute: m.WeightAttribute, WeightAttributeIs: m.WeightAttributeIs})
+	if bad := (*derived.ConfigError)(nil); errors.As(err, &bad) {
+		return nil, &setting.Violation{Key: "metrics." + bad.Key, Problem: bad.Problem}
+	}
+	return rules, nil
 }
 
 // maxDimensions is rollups.MaxAttributes.
@@ -81,8 +111,8 @@ func labelName(key string) string {
 	}, key)
 }
 
-// shared keeps only the attributes and metric names that o also has.
+// shared keeps only the attributes, metric names and weighting that o also has.
 func (m *Metrics) shared(o *Metrics) {
-	m.CollectorNames = m.CollectorNames && o.CollectorNames
+	m.CollectorNames, m.Weighted = m.CollectorNames && o.CollectorNames, m.Weighted && o.Weighted
 	m.Attributes = slices.DeleteFunc(slices.Clone(m.Attributes), func(a string) bool { return !slices.Contains(o.Attributes, a) })
 }

@@ -107,7 +107,7 @@ type Config struct {
 
 // DefaultConfig limits nothing, and looks for changes every 10 s.
 func DefaultConfig() Config {
-	return Config{Reload: 10 * time.Second, Ingest: Ingest{RateStrategy: "local"}}
+	return Config{Reload: 10 * time.Second, Ingest: Ingest{RateStrategy: "local"}, Metrics: Metrics{WeightAttributeIs: derived.OneInN}}
 }
 
 // Check reports, by key, the invalid values that struct tags cannot detect.
@@ -115,7 +115,7 @@ func (c *Config) Check() (out []*setting.Violation) {
 	if _, err := newRules(&c.Ingest, c.HashKey); err != nil {
 		out = append(out, err)
 	}
-	if _, _, err := c.Metrics.dimensions(); err != nil {
+	if _, err := c.Metrics.compile(); err != nil {
 		out = append(out, err)
 	}
 	if err := c.Links.check(); err != nil {
@@ -139,7 +139,8 @@ func (i *Ingest) Rate(n int) (perSecond, burst float64) {
 // Rules returns the rules for individual spans and attributes, or nil if there are none.
 func (l *Limits) Rules() *Rules { return l.rules }
 
-// Derived returns the rules that give spans their operations and weights.
+// Derived returns the rules that give spans their operations and weights. For several tenants, see
+// derived.Rules.Shared.
 func (l *Limits) Derived() *derived.Rules { return l.derived }
 
 // strictest sets l to the stricter of l and o, for a multi-tenant query.
@@ -150,6 +151,7 @@ func (l *Limits) strictest(o *Limits) {
 	q.MaxReadBytes = least(q.MaxReadBytes, r.MaxReadBytes)
 	l.Ingest.MaxTraceBytes = least(l.Ingest.MaxTraceBytes, o.Ingest.MaxTraceBytes)
 	l.Metrics.shared(&o.Metrics)
+	l.derived = l.derived.Shared(o.derived)
 	l.Links.shared(&o.Links)
 }
 

@@ -162,7 +162,7 @@ func (s *Source) merged(documents ...document) (*Limits, error) {
 	if bad != nil {
 		return nil, bad
 	}
-	if _, _, bad := l.Metrics.dimensions(); bad != nil {
+	if l.derived, bad = l.Metrics.compile(); bad != nil {
 		return nil, bad
 	}
 	if bad := l.Links.check(); bad != nil {

@@ -22,6 +22,15 @@ func Of(traceState []byte) float64 {
 	return math.Round(all*unit/float64(all-rejected)) / unit
 }
 
+// Rounded returns the weight of a span that is said to stand for n spans. It is 1 unless n is between 1
+// and 2^56.
+func Rounded(n float64) float64 {
+	if n >= 1 && n <= 1<<(4*digits) {
+		return math.Round(n*unit) / unit
+	}
+	return 1
+}
+
 const (
 	digits        = 14  // hexadecimal digits of a threshold or a randomness value
 	maxEntryBytes = 256 // of the value of an entry

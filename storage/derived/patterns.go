@@ -1,0 +1,118 @@
+package derived
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"regexp/syntax"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Patterns run on every distinct span name while a block is written, so their number and size are limited.
+const (
+	maxPatterns     = 50
+	maxPatternBytes = 500
+	maxPatternSteps = 2000 // instructions of the compiled expression, which repetition multiplies
+)
+
+// pattern is one of a tenant's operation patterns.
+type pattern struct {
+	re *regexp.Regexp
+	// replacement is the text for a match, in which $1 is a group. A template is its own replacement.
+	replacement string
+	isTemplate  bool
+	literal     string // every match contains it
+}
+
+func compilePatterns(list []string) ([]pattern, error) {
+	if len(list) > maxPatterns {
+		return nil, fmt.Errorf("has %d entries, but at most %d are allowed", len(list), maxPatterns)
+	}
+	out := make([]pattern, len(list))
+	for i, text := range list {
+		if len(text) > maxPatternBytes {
+			return nil, fmt.Errorf("pattern %d has %d bytes, but at most %d are allowed", i+1, len(text), maxPatternBytes)
+		}
+		var err error
+		if expr, replacement, ok := strings.Cut(text, "=>"); ok {
+			out[i], err = compileRegexp(strings.TrimSpace(expr), strings.TrimSpace(replacement))
+		} else {
+			out[i], err = compileTemplate(strings.TrimSpace(text))
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%.80q: %w", text, err)
+		}
+	}
+	return out, nil
+}
+
+var (
+	placeholder = regexp.MustCompile(`\{[A-Za-z_][\w.-]*\}`)
+	reference   = regexp.MustCompile(`\$(?:\$|\{\w+\}|\w+)`)
+)
+
+// compileTemplate compiles a pattern such as /users/{name}.
+func compileTemplate(text string) (pattern, error) {
+	literals := placeholder.Split(text, -1)
+	if len(literals) == 1 || strings.ContainsAny(text, `\^`) || strings.Contains(text, ".*") || strings.Contains(text, ".+") {
+		return pattern{}, errors.New(`want a template with placeholders, such as "/users/{name}", or REGEXP => REPLACEMENT, such as "^job-[a-z]+$ => job-{name}"`)
+	}
+	p := pattern{replacement: text, isTemplate: true}
+	for i, l := range literals {
+		if len(l) > len(p.literal) {
+			p.literal = l
+		}
+		literals[i] = regexp.QuoteMeta(l)
+	}
+	if strings.TrimSpace(p.literal) == "" {
+		return p, errors.New("a template needs text besides its placeholders, because it would match every name")
+	}
+	var err error
+	p.re, err = regexp.Compile(strings.Join(literals, `[^/?\s]+`))
+	return p, err
+}
+
+// compileRegexp compiles the two sides of REGEXP => REPLACEMENT.
+func compileRegexp(expr, replacement string) (p pattern, err error) {
+	if p.re, err = regexp.Compile(expr); err != nil {
+		return p, err
+	}
+	tree, err := syntax.Parse(expr, syntax.Perl)
+	if err != nil {
+		return p, err
+	}
+	if prog, err := syntax.Compile(tree.Simplify()); err != nil || len(prog.Inst) > maxPatternSteps {
+		return p, errors.New("the regular expression is too large: use smaller counts of repetitions")
+	}
+	if p.re.MatchString("") {
+		return p, errors.New("the regular expression matches the empty text: use + instead of *")
+	}
+	for _, ref := range reference.FindAllString(replacement, -1) {
+		name := strings.Trim(ref, "${}")
+		n, err := strconv.Atoi(name)
+		if ref != "$$" && (err != nil || n > p.re.NumSubexp()) && !slices.Contains(p.re.SubexpNames(), name) {
+			return p, fmt.Errorf("the regular expression has no group %s: write ${1}x for group 1 followed by x, and $$ for a dollar sign", ref)
+		}
+	}
+	p.replacement, p.literal = replacement, requiredLiteral(tree)
+	return p, nil
+}
+
+// requiredLiteral returns a text that every match of an expression contains. It may be empty.
+func requiredLiteral(re *syntax.Regexp) (longest string) {
+	switch re.Op {
+	case syntax.OpLiteral:
+		if re.Flags&syntax.FoldCase == 0 && !slices.Contains(re.Rune, '\uFFFD') {
+			return string(re.Rune)
+		}
+	case syntax.OpConcat, syntax.OpCapture, syntax.OpPlus:
+		for _, sub := range re.Sub {
+			if l := requiredLiteral(sub); len(l) > len(longest) {
+				longest = l
+			}
+		}
+	}
+	return longest
+}
