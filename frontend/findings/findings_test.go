@@ -74,7 +74,7 @@ func (s flows) Rollups(_ context.Context, _ tenant.ID, r *rollups.Request) (*rol
 		for m := r.From; m < min(r.To, rollups.Of(now)); m++ {
 			rng := rand.New(rand.NewPCG(uint64(n), uint64(m)))
 			calls, failing, ms := f.at(int(m) - int(rollups.Of(now)))
-			p := rollups.Point{Minute: m - (m-r.From)%rollups.Minute(r.Step), Calls: uint64(calls)}
+			p := rollups.Point{Minute: m - (m-r.From)%rollups.Minute(r.Step), Calls: float64(calls)}
 			for range calls {
 				if rng.Float64() < failing {
 					p.Errors++

@@ -17,7 +17,7 @@ func service(name string) rollups.Node { return rollups.Node{Name: name} }
 
 // calls returns an edge whose callers wait a millisecond longer than its server takes.
 func calls(from, to rollups.Node, n, errors uint64, took func() time.Duration) rollups.Series {
-	p := rollups.Point{Calls: n, Errors: errors}
+	p := rollups.Point{Calls: float64(n), Errors: float64(errors)}
 	for range n {
 		d := took()
 		p.Durations.Observe(int64(d))
