@@ -33,6 +33,8 @@ type seriesCounter struct {
 	weights   []weight.Sum   // the spans' total weights; nil unless the pipeline is weighted
 	best      []float64      // for min and max; NaN means no value
 	sums      []exactsum.Sum // for sum and avg
+	slices    []*sliceCounts // for quantiles; nil for a cell without spans
+	coarse    bool           // some slices are estimates; see loadSlices
 	exemplars *exemplarSlots
 
 	exemplarsOnly bool   // the spans have already been counted; see FindExemplars
@@ -200,6 +202,10 @@ func (t *seriesCounter) add(n int) {
 			}
 		}
 		return
+	case traceql.QuantileOverTime:
+		for i, s := range series {
+			t.addToSlice(t.slicesOf(int(s)*width+int(points[i])), sliceOf(values[i].float()), 1, 1)
+		}
 	case traceql.SumOverTime, traceql.AvgOverTime:
 		for i, s := range series {
 			sum, v := &t.sums[int(s)*width+int(points[i])], values[i]
@@ -285,11 +291,14 @@ func (t *seriesCounter) inBucket(group, bucket int32) int32 {
 	return *at - 1
 }
 
-// seriesBytes returns the size of a series, without its exemplars and wide sums.
+// seriesBytes returns the size of a series, without its exemplars, slices and wide sums.
 func (t *seriesCounter) seriesBytes() int64 {
 	cell := 8
 	if t.Func == traceql.SumOverTime || t.Func == traceql.AvgOverTime {
 		cell = 24
+	}
+	if t.Func == traceql.QuantileOverTime {
+		cell = 16
 	}
 	if t.weighted {
 		cell += 16
@@ -310,6 +319,9 @@ func (t *seriesCounter) addSeries(s seriesOf) int32 {
 	case traceql.SumOverTime, traceql.AvgOverTime:
 		t.sums = append(t.sums, make([]exactsum.Sum, t.points)...)
 		t.spans = append(t.spans, make([]uint64, t.points)...)
+	case traceql.QuantileOverTime:
+		t.slices = append(t.slices, make([]*sliceCounts, t.points)...)
+		fallthrough
 	default:
 		t.spans = append(t.spans, make([]uint64, t.points)...)
 	}

@@ -101,6 +101,11 @@ func (t *seriesCounter) bytesOfGroups() []int64 {
 	}
 	for i, s := range t.series {
 		out[s.group] += t.seriesBytes()
+		if t.slices != nil {
+			for _, cell := range t.slices[i*t.points:][:t.points] {
+				out[s.group] += cell.bytes()
+			}
+		}
 		if t.sums != nil {
 			for k := range t.points {
 				if t.sums[i*t.points+k].IsWide() {
@@ -193,6 +198,7 @@ func (t *seriesCounter) dropSeries(check *storage.CancelCheck, groups []int32) e
 		moveCells(t.spans, t.points, n, i)
 		moveCells(t.weights, t.points, n, i)
 		moveCells(t.best, t.points, n, i)
+		moveCells(t.slices, t.points, n, i)
 		moveCells(t.sums, t.points, n, i)
 		if x := t.exemplars; x != nil {
 			moveCells(x.minRank, x.slots, n, i)
@@ -200,7 +206,7 @@ func (t *seriesCounter) dropSeries(check *storage.CancelCheck, groups []int32) e
 		}
 		n++
 	}
-	t.series, t.weights = t.series[:n], firstCells(t.weights, n*t.points)
+	t.series, t.weights, t.slices = t.series[:n], firstCells(t.weights, n*t.points), firstCells(t.slices, n*t.points)
 	t.spans, t.best, t.sums = firstCells(t.spans, n*t.points), firstCells(t.best, n*t.points), firstCells(t.sums, n*t.points)
 	if x := t.exemplars; x != nil {
 		x.minRank, x.bySlot, x.count = firstCells(x.minRank, n*x.slots), firstCells(x.bySlot, n*x.slots), 0
@@ -229,10 +235,12 @@ func firstCells[T any](cells []T, n int) []T {
 	return cells[:n]
 }
 
-// truncation returns a message if groups were dropped, and otherwise "". It returns an error if all were
+// truncation returns a message if groups were dropped or quantiles are coarse, and otherwise "". It returns an error if all were
 // dropped.
 func (t *seriesCounter) truncation() (string, error) {
 	switch {
+	case t.droppedFrom == nil && t.coarse:
+		return coarseQuantiles, nil
 	case t.droppedFrom == nil:
 		return "", nil
 	case len(t.groups) == 0:
@@ -254,7 +262,7 @@ func (m *Aggregator) MemoryUsed() (n int64) {
 
 // spareBytes returns the memory that MemoryUsed leaves out: unused capacity and scratch space.
 func (t *seriesCounter) spareBytes() int64 {
-	n := spareCapacity(t.spans) + spareCapacity(t.weights) + spareCapacity(t.best) + spareCapacity(t.sums)
+	n := spareCapacity(t.spans) + spareCapacity(t.weights) + spareCapacity(t.best) + spareCapacity(t.sums) + spareCapacity(t.slices)
 	if x := t.exemplars; x != nil {
 		n += spareCapacity(x.minRank) + spareCapacity(x.bySlot)
 	}

@@ -34,6 +34,7 @@ type cells struct{ from, to, at int }
 // merge exemplars.
 func (t *seriesCounter) mergeCells(ctx context.Context, o *seriesCounter, c cells, merged func(to, from int) error) error {
 	check := storage.NewCancelCheck(ctx)
+	t.coarse = t.coarse || o.coarse
 	var key []byte
 	groups := make([]int32, len(o.groups))
 	forget := func() {
@@ -44,8 +45,8 @@ func (t *seriesCounter) mergeCells(ctx context.Context, o *seriesCounter, c cell
 	forget()
 	for i, s := range o.series {
 		work := 1 + scan.CheckSteps(t.points)
-		if t.sums != nil {
-			work = t.points // wide sums are slow to merge
+		if t.sums != nil || t.slices != nil {
+			work = t.points // wide sums and slices are slow to merge
 		}
 		if err := check.Step(work); err != nil {
 			return err
@@ -103,6 +104,8 @@ func (t *seriesCounter) mergeSeries(to int, o *seriesCounter, from int, c cells)
 				t.best[a+p] = v
 			}
 			continue
+		case traceql.QuantileOverTime:
+			t.mergeSlices(a+p, o.slices[b+p])
 		case traceql.SumOverTime, traceql.AvgOverTime:
 			if t.sums[a+p].Merge(&o.sums[b+p]) {
 				t.bytes += exactsum.WideBytes

@@ -130,9 +130,9 @@ func TestMetrics(t *testing.T) {
 			{name="x", __bucket=0.134217728} 0:0 10:1 20:0
 			{name="x", __bucket=2.147483648} 0:0 10:0 20:1`},
 		{`{} | quantile_over_time(span.size, 0, .5, 1)`, `
-			{p=0.0} 0:0 10:16
-			{p=0.5} 0:0 10:32
-			{p=1.0} 0:0 10:64`},
+			{p=0.0} 0:0 10:9.98072
+			{p=0.5} 0:0 10:19.9614
+			{p=1.0} 0:0 10:39.9229`},
 		{`{} | rate() by (resource.service.name) > 0.1`, `{resource.service.name="b"} 10:0.2`},
 		{`{} | avg_over_time(duration) > 500ms`, `{__name__="avg_over_time"} 20:1.2`},
 		{`{} | count_over_time() by (resource.service.name) | topk(1)`, `
@@ -342,7 +342,7 @@ func TestMetricsOfLists(t *testing.T) {
 		{`{ } | avg_over_time(span.list)`, `{__name__="avg_over_time"} 10:2`},
 		{`{ } | max_over_time(.list)`, `{__name__="max_over_time"} 10:3`},
 		{`{ } | sum_over_time(span.one)`, `{__name__="sum_over_time"} 10:10`},
-		{`{ } | quantile_over_time(event.n, 1)`, `{p=1.0} 10:8`},
+		{`{ } | quantile_over_time(event.n, 1)`, `{p=1.0} 10:7.05743`},
 		{`{ } | histogram_over_time(event.n)`, `
 			{__bucket=2.0} 0:0 10:1 20:0
 			{__bucket=8.0} 0:0 10:2 20:0`},
@@ -396,7 +396,7 @@ func TestMetricsOfInvertedSpans(t *testing.T) {
 	for _, c := range []struct{ query, want string }{
 		{`{ } | avg_over_time(duration)`, `{__name__="avg_over_time"} 10:0.333333`},
 		{`{ } | min_over_time(duration)`, `{__name__="min_over_time"} 10:0`},
-		{`{ } | quantile_over_time(duration, .5, 1)`, "{p=0.5} 10:0\n{p=1.0} 10:1.07374"},
+		{`{ } | quantile_over_time(duration, .5, 1)`, "{p=0.5} 10:0\n{p=1.0} 10:0.98917"},
 		{`{ } | histogram_over_time(duration)`, "{__bucket=0.0} 0:0 10:2 20:0\n{__bucket=1.073741824} 0:0 10:1 20:0"},
 	} {
 		if got := text(answerOf(t, metricsOf(t, c.query, nil), b)); got != c.want {

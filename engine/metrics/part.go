@@ -57,6 +57,9 @@ func (t *seriesCounter) Part(ctx context.Context) (wire.CounterPart, error) {
 	if p.Best, err = copied(&check, t.best); err != nil {
 		return p, err
 	}
+	if p.Slices, err = t.appendSlices(&check); err != nil {
+		return p, err
+	}
 	for _, s := range t.series {
 		p.Series = append(p.Series, wire.SeriesPart{Group: s.group, Bucket: s.bucket})
 	}
@@ -125,6 +128,11 @@ func (t *seriesCounter) Load(ctx context.Context, p *wire.CounterPart) error {
 		t.series = append(t.series, seriesOf{s.Group, s.Bucket})
 	}
 	t.groups, t.spans, t.weights, t.best, t.droppedFrom = p.Groups, p.Spans, p.Weights, p.Best, p.Cut
+	if t.Func == traceql.QuantileOverTime {
+		if err := t.loadSlices(&check, p.Slices); err != nil {
+			return err
+		}
+	}
 	t.sums = make([]exactsum.Sum, len(p.Sums))
 	for i, s := range p.Sums {
 		if err := check.Step(1); err != nil {

@@ -41,6 +41,10 @@ func (m *Aggregator) ObserveRemote(ctx context.Context, batches []storage.Batch,
 	if !done || err != nil {
 		return done, err
 	}
+	if m.lacksSlices(r.Metrics) {
+		q.noPushdown.Store(true)
+		return false, nil
+	}
 	return true, m.Add(ctx, r.Metrics)
 }
 
@@ -63,7 +67,7 @@ func (m *Aggregator) pushDownCount(ctx context.Context, b storage.Batch, only st
 	if err != nil {
 		return nil, done, err
 	}
-	if !done {
+	if !done || m.lacksSlices(r.Metrics) {
 		if _, remote := b.(storage.Evaluator); remote {
 			m.query.noPushdown.Store(true)
 		}

@@ -128,59 +128,6 @@ func upperBound(bucket int32) float64 {
 	return math.Ldexp(1, int(bucket)-63)
 }
 
-// quantileSeries returns a series for each group and quantile.
-func (t *seriesCounter) quantileSeries(ctx context.Context) ([]timeseries.Series, error) {
-	check := storage.NewCancelCheck(ctx)
-	var out []timeseries.Series
-	for g := range t.groups {
-		buckets := t.bucketsOf(g)
-		for _, q := range t.Quantiles {
-			l := timeseries.Series{Values: make([]float64, t.points)}
-			l.Labels = append(t.labels(t.groups[g]), traceql.Attribute{Name: traceql.LabelQuantile, Value: traceql.Value{Type: traceql.Float, F: q}})
-			in := make([]int, t.points) // for each point, the series whose bucket contains the quantile
-			for p := range l.Values {
-				if err := check.Step(1); err != nil {
-					return nil, err
-				}
-				l.Values[p], in[p] = t.quantile(q, buckets, p)
-			}
-			if t.exemplars != nil { // exemplars come from the bucket that contains the quantile
-				for _, s := range buckets {
-					l.Exemplars = append(l.Exemplars, t.exemplars.of(s, t.unit, func(point int) bool { return in[point] == s })...)
-				}
-			}
-			out = append(out, l)
-		}
-	}
-	return out, nil
-}
-
-// bucketsOf returns the series of a group in ascending bucket order.
-func (t *seriesCounter) bucketsOf(group int) (series []int) {
-	for _, s := range t.buckets[group] {
-		if s > 0 {
-			series = append(series, int(s-1))
-		}
-	}
-	return series
-}
-
-// quantile returns a quantile at one point, and the series that contains it. It returns NaN and -1 if
-// there are no spans.
-func (t *seriesCounter) quantile(q float64, buckets []int, point int) (float64, int) {
-	if t.weighted {
-		return t.weightedQuantile(q, buckets, point)
-	}
-	v, at := Quantile(q, len(buckets), func(i int) (upTo float64, count uint64) {
-		s := buckets[i]
-		return t.unit(upperBound(t.series[s].bucket)), t.spans[s*t.points+point]
-	})
-	if at < 0 {
-		return v, -1
-	}
-	return v, buckets[at]
-}
-
 // Quantile estimates quantile q from a histogram of n buckets, and returns the index of the bucket that
 // contains it. It returns NaN and -1 if the histogram is empty.
 //

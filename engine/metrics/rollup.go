@@ -3,12 +3,14 @@ package metrics
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/trace/weight"
 )
 
 // nanosPerMinute is the step of a rollup.
@@ -25,9 +27,6 @@ func (q *metricsQuery) fitsRollups() bool {
 }
 
 func (p *metricsPipeline) fitsRollups() bool {
-	if p.weighted {
-		return false // rollups count each stored span once
-	}
 	switch p.Func {
 	case traceql.Rate, traceql.CountOverTime:
 	case traceql.QuantileOverTime, traceql.HistogramOverTime:
@@ -37,37 +36,62 @@ func (p *metricsPipeline) fitsRollups() bool {
 	default:
 		return false
 	}
-	known := !slices.ContainsFunc(p.By, func(f *traceql.Field) bool { return !inRollups(f) })
-	p.program.EachField(func(f *traceql.Field) { known = known && inRollups(f) })
+	_, known := p.rollupFields()
 	return known && p.program.PerSpan()
 }
 
-// inRollups reports whether rollups.Key has a field.
-func inRollups(f *traceql.Field) bool {
-	if f.Parent {
-		return false
+// rollupFields returns the fields of a rollup that the pipeline uses. ok is false if it uses others too.
+func (p *metricsPipeline) rollupFields() (by rollups.Fields, ok bool) {
+	ok = true
+	add := func(f *traceql.Field) { by, ok = by|inRollups(f), ok && inRollups(f) != 0 }
+	for _, f := range p.By {
+		add(f)
 	}
-	switch f.Intrinsic {
-	case traceql.NotIntrinsic:
-		return f.Scope == traceql.ScopeResource && f.Name == "service.name"
-	case traceql.SpanName, traceql.SpanKind, traceql.SpanStatus:
-		return true
-	}
-	return false
+	p.program.EachField(add)
+	return by, ok
 }
+
+// inRollups returns the field of rollups.Key that is the same as f, or 0.
+func inRollups(f *traceql.Field) rollups.Fields {
+	switch {
+	case f.Parent:
+		return 0
+	case f.Intrinsic == traceql.NotIntrinsic && f.Scope == traceql.ScopeResource && f.Name == "service.name":
+		return rollups.ByService
+	}
+	return rollupIntrinsics[f.Intrinsic]
+}
+
+var rollupIntrinsics = map[traceql.Intrinsic]rollups.Fields{traceql.SpanName: rollups.ByName, traceql.SpanKind: rollups.ByKind, traceql.SpanStatus: rollups.ByStatus}
 
 // RollupView returns the view of the rollup that ObserveRollup needs.
 func (m *Aggregator) RollupView() rollups.View {
-	return rollups.View{By: rollups.ByService | rollups.ByName | rollups.ByKind | rollups.ByStatus | rollups.ByState, Step: 1,
-		Durations: slices.ContainsFunc(m.query.pipelines, (*metricsPipeline).inBuckets)}
+	v := rollups.View{By: rollups.ByService | rollups.ByState, Step: 1}
+	if m.query.hourly() {
+		v.Step = 60
+	}
+	for _, p := range m.query.pipelines {
+		by, _ := p.rollupFields()
+		v.By |= by
+		v.Durations, v.Percentiles, v.Weighted = v.Durations || p.inBuckets(), v.Percentiles || p.Func == traceql.QuantileOverTime, v.Weighted || p.weighted
+	}
+	return v
+}
+
+// hourly reports whether the steps are whole hours.
+func (q *metricsQuery) hourly() bool {
+	return q.steps.First%uint64(time.Hour) == 0 && q.steps.Step%uint64(time.Hour) == 0
 }
 
 // ObserveRollup counts a source from its rollup instead of its spans. If ok is false, it has counted
 // nothing, and the spans must be scanned.
-func (m *Aggregator) ObserveRollup(ctx context.Context, series rollups.Packed) (ok bool, err error) {
+func (m *Aggregator) ObserveRollup(ctx context.Context, stored rollups.Stored) (ok bool, err error) {
+	if stored.Folded {
+		return false, nil
+	}
 	b := &rollupBatch{within: m.query.within()}
 	var r rollups.Reader
-	for e := range series.Entries {
+	for e := range stored.Series.Entries {
 		k := e.Key()
 		if k.State&rollups.Unusual != 0 {
 			return false, nil
@@ -96,10 +120,11 @@ func (m *Aggregator) observeRollup(ctx context.Context, b *rollupBatch) error {
 	})
 }
 
-// pointOf returns the point of the spans that start in a minute, or -1 if they are out of range.
+// pointOf returns the point of the spans that start in a minute, or in an hour if the steps are hourly. It
+// returns -1 if they are out of range. A step includes its end, but a rollup's minute includes its start.
 func (q *metricsQuery) pointOf(minute rollups.Minute, state rollups.State) int {
 	start := uint64(minute) * nanosPerMinute
-	if state&rollups.OnMinute == 0 {
+	if state&rollups.OnMinute == 0 || state&rollups.OnHour == 0 && q.hourly() {
 		start++
 	}
 	w := q.within()
@@ -144,27 +169,54 @@ func (t *seriesCounter) countRollup(r *scan.Scan, rows storage.Bitmap, list []ro
 
 // addRollup adds one rollup row to a group. Without buckets, the group index is also the series index.
 func (t *seriesCounter) addRollup(group int32, row *rollupRow, r *rollups.Reader) {
+	w := 1.0
+	if t.weighted {
+		w = row.entry.Weight()
+	}
+	add := func(cell int, spans float64) {
+		if t.spans[cell] += uint64(spans); t.weighted {
+			t.weights[cell].Add(weight.SumOf(w).Times(uint64(spans)))
+		}
+	}
 	for p := range r.Points(row.entry) {
 		point := t.query.pointOf(p.Minute, row.State)
 		if point < 0 {
 			continue
 		}
 		if !t.inBuckets() {
-			t.spans[int(group)*t.points+point] += uint64(p.Calls)
+			add(int(group)*t.points+point, p.Calls)
 			continue
 		}
 		for _, c := range r.Durations().Counts {
-			_, longest := c.Bucket.Range()
-			t.spans[int(t.inBucket(group, bucketOf(float64(longest))))*t.points+point] += uint64(c.Count)
+			in := placesOfBuckets[c.Bucket]
+			cell := int(t.inBucket(group, int32(in.bucket)))*t.points + point
+			if add(cell, c.Count); t.slices != nil {
+				t.addToSlice(t.slicesOf(cell), int(in.slice), c.Count, w)
+			}
 		}
 	}
 }
+
+type place struct{ bucket, slice uint8 }
+
+// placesOfBuckets says where each bucket of a rollup is counted.
+var placesOfBuckets = func() []place {
+	out := make([]place, rollups.Buckets())
+	for b := range out {
+		_, longest := rollups.Bucket(b).Range()
+		out[b] = place{uint8(bucketOf(float64(longest))), uint8(sliceOf(float64(longest)))}
+	}
+	return out
+}()
 
 // Needs describes the query to the planner.
 func (m *Aggregator) Needs() plan.Needs {
 	n := plan.Needs{SomeSpans: m.WantsExemplars(), Pushdown: true, RootsOnly: m.TrustingRoots() != nil}
 	if m.query.fitsRollups() {
 		n.Rollups = plan.Operations
+		if v := m.RollupView(); v.UsesAttributes() {
+			n.Rollups |= plan.Derived
+		}
 	}
 	return n
 }

@@ -50,7 +50,7 @@ func TestRollups(t *testing.T) {
 				pickOf(rng, "", `name = "x"`, `resource.service.name != "a"`, `status = error || kind = client`, `resource.service.name = nil`, `name =~ "x|y" && status != ok`),
 				pickOf(rng, "rate()", "count_over_time()", "quantile_over_time(duration, .5, .99)", "histogram_over_time(duration)"), by)
 			change := func(r *traceql.MetricsRequest) {
-				r.Step = uint64(pickOf(rng, 1, 2, 7)) * 60e9
+				r.Step = uint64(pickOf(rng, 1, 2, 7, 60)) * 60e9
 				r.Start = enginetest.Hour + uint64(rng.IntN(15))*60e9
 				r.End = r.Start + uint64(1+rng.IntN(20))*60e9
 				if r.Instant = rng.IntN(4) == 0; r.Instant {
@@ -65,7 +65,7 @@ func TestRollups(t *testing.T) {
 			fork := m.Fork()
 			stored, ok, err := part.(rollups.Block).Rollup(t.Context(), rollups.Operations, m.RollupView())
 			if ok {
-				ok, err = fork.ObserveRollup(t.Context(), stored.Series)
+				ok, err = fork.ObserveRollup(t.Context(), stored)
 			}
 			if err != nil || !ok {
 				t.Fatal(query, ok, err)

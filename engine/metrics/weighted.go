@@ -24,6 +24,9 @@ func (t *seriesCounter) addWeighted(n int, weights *scan.Weights) error {
 		cell, w := int(c.series[i])*t.points+int(c.points[i]), weights.Of(int(row))
 		t.spans[cell]++
 		t.weights[cell].Add(weight.SumOf(w))
+		if t.slices != nil {
+			t.addToSlice(t.slicesOf(cell), sliceOf(c.values[i].float()), 1, w)
+		}
 		if t.sums == nil {
 			continue
 		}
@@ -62,23 +65,4 @@ func (t *seriesCounter) weightedAverage(cell int) float64 {
 	}
 	d := total.Rat()
 	return t.sums[cell].DividedByRat(d.Mul(d, new(big.Rat).SetUint64(perUnit)))
-}
-
-// weightedQuantile is quantile for a weighted pipeline. If all weights are whole numbers, the result is
-// that of Quantile with each span repeated by its weight.
-func (t *seriesCounter) weightedQuantile(q float64, buckets []int, point int) (float64, int) {
-	var all, through weight.Sum
-	for _, s := range buckets {
-		all.Add(t.weights[s*t.points+point])
-	}
-	// The rank is rounded up only within its bucket. Otherwise a fraction could move it to the next one.
-	rank := q * all.Float()
-	for _, s := range buckets {
-		own, before := t.weights[s*t.points+point], through.Float()
-		if through.Add(own); !own.IsZero() && through.Float() >= rank {
-			share := min((max(math.Ceil(rank), 1)-before)/own.Float(), 1)
-			return t.unit(upperBound(t.series[s].bucket)) * math.Exp2(share-1), s
-		}
-	}
-	return math.NaN(), -1
 }

@@ -34,6 +34,7 @@ type CounterPart struct {
 	Weights  []weight.Sum      `json:"w,omitempty"` // by cell, if spans are weighted
 	Best     []float64         `json:"b,omitempty"` // by cell
 	Sums     []SumPart         `json:"u,omitempty"` // by cell
+	Slices   []byte            `json:"f,omitempty"` // the fine histograms of quantiles; earlier releases send none
 	Examples []ExemplarPart    `json:"x,omitempty"`
 	// Cut is set if groups were dropped to stay within the memory limit. It has the labels of the first
 	// dropped group.

@@ -94,7 +94,7 @@ const minExemplarRows, maxExemplarBatches = 8 << 10, 8
 func metricsFromRollup(ctx context.Context, j *Job[*metrics.Aggregator], to *metrics.Aggregator, v view.View) (ok bool, err error) {
 	stored, ok, err := v.Rollup().Rollup(ctx, rollups.Operations, to.RollupView())
 	if ok && err == nil {
-		ok, err = to.ObserveRollup(ctx, stored.Series)
+		ok, err = to.ObserveRollup(ctx, stored)
 	}
 	if !ok || err != nil || !to.WantsExemplars() {
 		return ok, err

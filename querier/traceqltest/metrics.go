@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/big"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/clewtrace/clew/querier/traceql"
@@ -308,23 +309,25 @@ func bucket(v traceql.Value) float64 {
 	return upper
 }
 
+// quantile returns the middle of the fine bucket that holds the true quantile. The fine buckets end at
+// powers of two, and at 10^9 times powers of the 32nd root of two.
 func quantile(list []sample, q float64) (float64, bool) {
 	if len(list) == 0 {
 		return 0, false
 	}
-	var uppers []float64
-	for _, v := range list {
-		uppers = append(uppers, bucket(v.Value))
+	list = slices.SortedFunc(slices.Values(list), func(a, b sample) int { return cmp.Compare(float(a.Value), float(b.Value)) })
+	rank := q * weigh(list, anyValue) * (1 - 1e-12)
+	v := list[sort.Search(len(list), func(i int) bool { return weigh(list[:i+1], anyValue) >= rank })].Value
+	if float(v) <= 0 {
+		return 0, true
 	}
-	slices.Sort(uppers)
-	uppers = slices.Compact(uppers)
-	rank := q * weigh(list, anyValue)
-	upper := uppers[slices.IndexFunc(uppers, func(u float64) bool {
-		return weigh(list, func(v traceql.Value) bool { return bucket(v) <= u }) >= rank
-	})]
-	below := weigh(list, func(v traceql.Value) bool { return bucket(v) < upper })
-	within := weigh(list, func(v traceql.Value) bool { return bucket(v) == upper })
-	return upper * math.Exp2(min(max(1, math.Ceil(rank))-below, within)/within-1), true
+	x := min(max(float(v), math.Nextafter(math.Exp2(-63), 1)), math.Exp2(64))
+	upper, root := bucket(traceql.Value{Type: traceql.Float, F: x}), math.Ceil(32*math.Log2(x/1e9))
+	middle := 2 / (1/max(upper/2, 1e9*math.Exp2((root-1)/32)) + 1/min(upper, 1e9*math.Exp2(root/32)))
+	if v.Type == traceql.Duration {
+		middle /= 1e9
+	}
+	return middle, true
 }
 
 // seconds returns a number as an exact fraction, in seconds for durations.

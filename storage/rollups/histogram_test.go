@@ -56,9 +56,11 @@ func TestRoundThresholdsAreExact(t *testing.T) {
 func TestQuantiles(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	for name, draw := range map[string]func(scale float64) float64{
-		"constant":     func(s float64) float64 { return s },
-		"narrow":       func(s float64) float64 { return s * math.Exp(0.02*rng.NormFloat64()) },
-		"bimodal":      func(s float64) float64 { return s * []float64{1, 40}[rng.IntN(20)/19] * math.Exp(0.1*rng.NormFloat64()) },
+		"constant": func(s float64) float64 { return s },
+		"narrow":   func(s float64) float64 { return s * math.Exp(0.02*rng.NormFloat64()) },
+		"bimodal": func(s float64) float64 {
+			return s * []float64{1, 40}[rng.IntN(20)/19] * math.Exp(0.1*rng.NormFloat64())
+		},
 		"heavy-tailed": func(s float64) float64 { return s / math.Sqrt(1-rng.Float64()) / (1 - rng.Float64()) },
 	} {
 		for range 50 {

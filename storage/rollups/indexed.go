@@ -15,13 +15,15 @@ func FromMinutes(list []storage.SpanMinutes) Packed {
 	var p Point
 	for i := range list {
 		s := &list[i]
-		r := &row{table: t, key: weightedKey{Key{Service: s.Service, Name: s.Name, Kind: s.Kind, Status: s.Status}, 1}}
+		k := Key{Service: s.Service, Name: s.Name, Kind: s.Kind, Status: s.Status}
 		if s.OnMinute {
-			r.key.State |= OnMinute
+			k.State |= OnMinute
 		}
 		if !s.HasService {
-			r.key.State |= NoServiceName
+			k.State |= NoServiceName
 		}
+		r, onHour := &row{table: t, key: weightedKey{k, 1}}, &row{table: t, key: weightedKey{k, 1}}
+		onHour.key.State |= OnHour
 		for _, m := range s.Minutes {
 			p = Point{Minute: Minute(m.Minute), Calls: float64(m.Spans), Errors: float64(m.Errors), Durations: Histogram{Counts: p.Durations.Counts[:0], SumLow: m.Sum}}
 			for _, d := range m.Durations {
@@ -31,9 +33,14 @@ func FromMinutes(list []storage.SpanMinutes) Packed {
 				}
 				p.Durations.Counts = append(p.Durations.Counts, c)
 			}
-			r.add(&p)
+			if s.OnMinute && m.Minute%60 == 0 {
+				onHour.add(&p)
+			} else {
+				r.add(&p)
+			}
 		}
 		out.row(r)
+		out.row(onHour)
 	}
 	return out.out
 }

@@ -36,7 +36,19 @@ const (
 	// Unusual means that the Key lacks the true status or service.name: OTLP does not define the status, or
 	// the name is empty or not a string.
 	Unusual State = 1 << 2
+	OnHour  State = 1 << 3 // the span starts exactly on an hour boundary, and so OnMinute too
 )
+
+// startState returns the properties of a span that depend on its start.
+func startState(start uint64) State {
+	switch {
+	case start%nanosPerMinute != 0:
+		return 0
+	case start%(60*nanosPerMinute) != 0:
+		return OnMinute
+	}
+	return OnMinute | OnHour
+}
 
 // Node is a node of the service graph.
 type Node struct {

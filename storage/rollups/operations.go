@@ -164,8 +164,8 @@ func (o *operations) each(set storage.Bitmap, first func(Key), yield func(rows, 
 		names, operations = pick(o.names, rows, names), pick(o.operations, rows, operations)
 		for i, row := range rows {
 			s := series{services[i], namespaces[i], names[i], operations[i], kinds[i], statuses[i], states[i], 0}
-			if o.state.column != nil && uint64(o.starts[row])%nanosPerMinute == 0 {
-				s.state |= int32(OnMinute)
+			if o.state.column != nil {
+				s.state |= int32(startState(uint64(o.starts[row])))
 			}
 			if len(o.others.columns) > 0 {
 				s.others = o.others.of(int(row))

@@ -28,6 +28,12 @@ func (s *Sum) Add(o Sum) {
 	s[0], s[1] = low, s[1]+o[1]+carry
 }
 
+// Times returns the sum of n such sums.
+func (s Sum) Times(n uint64) Sum {
+	high, low := bits.Mul64(s[0], n)
+	return Sum{low, high + s[1]*n}
+}
+
 // IsZero reports whether nothing has been added.
 func (s Sum) IsZero() bool { return s == Sum{} }
 
