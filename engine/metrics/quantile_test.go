@@ -62,7 +62,7 @@ func TestQuantilesAreClose(t *testing.T) {
 				}
 				want := durations[max(percent*len(durations)/100, 1)-1].Seconds()
 				for i, from := range []*Aggregator{scanned, fromRollup, sent} {
-					if a := answerOf(t, from); math.Abs(a.Series[0].Points[0].Value/want-1) > 0.011 || a.Truncated != "" {
+					if a := answerOf(t, from); math.Abs(a[0].Points[0].Value/want-1) > 0.011 {
 						t.Errorf("%s, p%d, way %d: %+v, want %v", name, percent, i, a, want)
 					}
 				}
