@@ -32,6 +32,7 @@ type options struct {
 	out      string
 	binary   string
 	against  string
+	rounds   int
 	dir      string
 	cacheDir string
 	keep     bool
@@ -60,6 +61,7 @@ func parseFlags(args []string, stderr io.Writer) (*options, error) {
 	f.StringVar(&o.out, "out", "", "also write the table to this `file`")
 	f.StringVar(&o.binary, "clew", "", "measure this `binary` instead of building ./cmd/clew")
 	f.StringVar(&o.against, "against", "", "in the tables of scale, also measure this other `binary`, and print the ratio of the CPU times")
+	f.IntVar(&o.rounds, "rounds", 3, "with -against, how often to run each table, on restarted servers; the table reports the medians")
 	f.StringVar(&o.dir, "dir", "", "`folder` on the disk to measure (default: the system's temporary directory)")
 	f.StringVar(&o.cacheDir, "stocks", "build/bench", "`folder` that caches generated blocks between runs; remove it to free disk space")
 	f.StringVar(&o.data, "data", "", "`folder` in which a long benchmark creates or reuses its data, which is kept (see -list)")
@@ -80,8 +82,8 @@ func parseFlags(args []string, stderr io.Writer) (*options, error) {
 	switch {
 	case f.NArg() > 0:
 		return nil, fmt.Errorf("unexpected argument %q", f.Arg(0))
-	case o.spans < 1000 || o.runs < 1 || o.queries < 1:
-		return nil, errors.New("-spans must be at least 1000, -runs and -queries at least 1")
+	case o.spans < 1000 || o.runs < 1 || o.queries < 1 || o.rounds < 1:
+		return nil, errors.New("-spans must be at least 1000, -runs, -rounds and -queries at least 1")
 	}
 	return o, nil
 }

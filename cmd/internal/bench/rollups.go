@@ -120,9 +120,9 @@ func (d *day) askMinutes(of timeRange, out io.Writer) error {
 	var failed error
 	for _, q := range minuteQuestions() {
 		q.times = 1
-		first, firstCPU, err := t.cell(q, in)
+		first, firstCPU, err := t.cell(d, q, in)
 		q.times = 51
-		warm, warmCPU, again := t.cell(q, in)
+		warm, warmCPU, again := t.cell(d, q, in)
 		verdict := "right"
 		if err = errors.Join(err, again); err != nil {
 			verdict, failed = firstLine(err.Error()), errors.Join(failed, err)

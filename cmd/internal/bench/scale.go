@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -30,18 +32,12 @@ func onDay(measure func(*day, io.Writer) error) func(*lab, io.Writer) error {
 
 // metrics runs queries that must examine every span.
 func (d *day) metrics(out io.Writer) error {
-	if err := d.restart(); err != nil {
-		return err
-	}
 	return d.queries(out, questions(), false)
 }
 
 // curves runs the heavy queries in newly started processes. In a single process each column of the table
 // would hit the caches of the previous columns, which hides how the cost grows.
 func (d *day) curves(out io.Writer) error {
-	if err := d.restart(); err != nil {
-		return err
-	}
 	some := slices.DeleteFunc(questions(), func(q question) bool { return !q.heavy })
 	for i := range some {
 		some[i].times = 3
@@ -66,23 +62,35 @@ func (d *day) searches(out io.Writer) error {
 // should grow no faster than the data.
 func (d *day) queries(out io.Writer, some []question, cold bool) error {
 	t := &scaleTable{day: d, out: out, cold: cold}
+	days, rounds := []*day{d}, 1
 	if d.other != nil {
 		defer d.other.close()
-		t.other = &scaleTable{day: d.other, out: io.Discard, cold: cold}
-		if err := d.other.restart(); err != nil {
-			return err
-		}
-		if err := t.other.head(); err != nil { // so that its caches hold the same
-			return err
-		}
+		days, rounds = append(days, d.other), d.l.rounds
 	}
-	if err := t.head(); err != nil {
-		return err
-	}
-	for _, q := range some {
-		if t.row(q); d.l.ctx.Err() != nil {
-			return d.l.ctx.Err()
+
+	rows := make([]scaleRow, len(some))
+	for round := range rounds {
+		for _, each := range days {
+			if err := t.prepare(each); err != nil {
+				return err
+			}
 		}
+		last := round == rounds-1
+		if last {
+			t.printHead()
+		}
+		for i, q := range some {
+			if t.measure(&rows[i], q, days); d.l.ctx.Err() != nil {
+				return d.l.ctx.Err()
+			}
+			if last {
+				t.printRow(rows[i], q)
+			}
+		}
+		slices.Reverse(days) // so that neither binary always goes first
+	}
+	if d.other != nil {
+		printSlower(out, some, t.columns, rows)
 	}
 	return nil
 }
@@ -92,22 +100,44 @@ var shares = []float64{0.01, 0.03, hourShare, 0.1, 0.3, 1}
 
 const hourShare = 1.0 / 24
 
-// scaleTable prints each row as soon as it is complete.
+// scaleTable measures queries, and prints each row as soon as its last round is complete.
 type scaleTable struct {
 	day     *day
 	out     io.Writer
 	cold    bool // restart the server for each query
 	columns []interval
-	spans   []float64   // spans in each column
-	other   *scaleTable // of -against, or nil
+	spans   []float64 // spans in each column
 }
 
-// head counts and verifies the spans of each column, and prints the table's header.
-func (t *scaleTable) head() error {
-	var names []string
+// scaleRow holds the measurements of one query, by column.
+type scaleRow []scaleCell
+
+// scaleCell holds the measurements of one query over one time range.
+type scaleCell struct {
+	ours, theirs samples // theirs is empty without -against
+}
+
+// samples holds one measurement for each round, in nanoseconds.
+type samples struct {
+	took, cpu []float64
+	err       error // the first error of any round
+}
+
+func (s *samples) add(took, cpu time.Duration, err error) {
+	s.took, s.cpu, s.err = append(s.took, float64(took)), append(s.cpu, float64(cpu)), cmp.Or(s.err, err)
+}
+
+func (s *samples) medianCPU() time.Duration { return time.Duration(median(s.cpu)) }
+
+// prepare restarts the server of d, and counts and verifies the spans of each column.
+func (t *scaleTable) prepare(d *day) error {
+	if err := d.restart(); err != nil {
+		return err
+	}
+	t.columns, t.spans = nil, nil
 	for _, share := range shares {
-		in := t.day.newest(time.Duration(share * float64(t.day.length)))
-		r, err := t.day.server.ask(t.day.l.ctx, portTempo, ranged(countAll)(in))
+		in := d.newest(time.Duration(share * float64(d.length)))
+		r, err := d.server.ask(d.l.ctx, portTempo, ranged(countAll)(in))
 		if err != nil {
 			return err
 		}
@@ -116,13 +146,20 @@ func (t *scaleTable) head() error {
 			return err
 		}
 		n := sumOf(all)
-		if want := t.day.truth.last(in.length); want != nil {
+		if want := d.truth.last(in.length); want != nil {
 			if err := about("spans", n, want.Spans); err != nil {
 				return err
 			}
 		}
 		t.columns, t.spans = append(t.columns, in), append(t.spans, n)
-		names = append(names, fmt.Sprintf("%.3g M spans (%s)", n/1e6, shortTime(in.length)))
+	}
+	return nil
+}
+
+func (t *scaleTable) printHead() {
+	var names []string
+	for i, in := range t.columns {
+		names = append(names, fmt.Sprintf("%.3g M spans (%s)", t.spans[i]/1e6, shortTime(in.length)))
 	}
 	checked := "What was sent is not known: answers are not checked."
 	if t.day.truth != nil {
@@ -133,9 +170,8 @@ func (t *scaleTable) head() error {
 		fmt.Fprintf(t.out, "\nMachine: %s. %s\n\nEach cell: time to the answer, and CPU time of the server. Growth: by how much more than the data the CPU time grows from one column to the next, at most.\n",
 			describeMachine(t.day.l.dir), checked)
 	}
-	_, err := fmt.Fprintf(t.out, "\n| query | %s | growth | answers |\n|---|%s---|---|\n",
+	fmt.Fprintf(t.out, "\n| query | %s | growth | answers |\n|---|%s---|---|\n",
 		strings.Join(names, " | "), strings.Repeat("---|", len(names)))
-	return err
 }
 
 // shortTime formats a duration in hours or minutes.
@@ -146,8 +182,29 @@ func shortTime(d time.Duration) string {
 	return fmt.Sprintf("%.0f min", d.Minutes())
 }
 
-// row runs one query for all columns.
-func (t *scaleTable) row(q question) {
+// measure runs one query for all columns on each of the servers, and adds the results to row.
+func (t *scaleTable) measure(row *scaleRow, q question, days []*day) {
+	if *row == nil {
+		*row = make(scaleRow, len(t.columns))
+	}
+	for i, in := range t.columns {
+		for _, d := range days {
+			took, cpu, err := t.cell(d, q, in)
+			t.day.l.progress("%s: %s, %.3g M spans: %v, %v CPU", filepath.Base(d.l.binary), q.what, t.spans[i]/1e6, took, cpu)
+			if err != nil {
+				t.day.l.progress("%v", err)
+			}
+			if d == t.day {
+				(*row)[i].ours.add(took, cpu, err)
+			} else {
+				(*row)[i].theirs.add(took, cpu, err)
+			}
+		}
+	}
+}
+
+// printRow prints the medians of all rounds.
+func (t *scaleTable) printRow(row scaleRow, q question) {
 	var cells []string
 	var costs []time.Duration
 	var spans []float64
@@ -156,17 +213,13 @@ func (t *scaleTable) row(q question) {
 	if q.check != nil && t.day.truth != nil {
 		verdict = "right"
 	}
-	for i, in := range t.columns {
-		took, cpu, err := t.cell(q, in)
-		t.day.l.progress("%s, %.3g M spans: %v, %v CPU", q.what, t.spans[i]/1e6, took, cpu)
-		if err != nil {
-			t.day.l.progress("%v", err)
-			if failed == nil {
-				failed = fmt.Errorf("from %.3g M on: %w", t.spans[i]/1e6, err)
-				verdict = firstLine(failed.Error())
-			}
+	for i, c := range row {
+		if c.ours.err != nil && failed == nil {
+			failed = fmt.Errorf("from %.3g M on: %w", t.spans[i]/1e6, c.ours.err)
+			verdict = firstLine(failed.Error())
 		}
-		cells = append(cells, fmt.Sprintf("%s (%s%s)", seconds(took), seconds(cpu), t.other.ratio(q, in, cpu)))
+		cpu := c.ours.medianCPU()
+		cells = append(cells, fmt.Sprintf("%s (%s%s)", seconds(time.Duration(median(c.ours.took))), seconds(cpu), c.comparison()))
 		if shares[i] != hourShare { // the step to one hour is so small that noise would dominate
 			costs, spans = append(costs, cpu), append(spans, t.spans[i])
 		}
@@ -182,15 +235,15 @@ func (t *scaleTable) row(q question) {
 const cellTime = 3 * time.Second
 
 // cell returns the median time and the mean CPU time.
-func (t *scaleTable) cell(q question, in interval) (took, cpu time.Duration, err error) {
+func (t *scaleTable) cell(d *day, q question, in interval) (took, cpu time.Duration, err error) {
 	var times []float64
 	for began := time.Now(); len(times) == 0 || len(times) < q.times && time.Since(began) < cellTime; {
 		if t.cold {
-			if err := t.day.restart(); err != nil {
+			if err := d.restart(); err != nil {
 				return 0, 0, err
 			}
 		}
-		r, failed := t.day.server.ask(t.day.l.ctx, q.port, q.path(in))
+		r, failed := d.server.ask(d.l.ctx, q.port, q.path(in))
 		if r == nil {
 			return 0, 0, failed
 		}
@@ -201,7 +254,7 @@ func (t *scaleTable) cell(q question, in interval) (took, cpu time.Duration, err
 		case !r.whole:
 			err = errIncomplete
 		case q.check != nil:
-			err = q.check(r.body, in, t.day.truth)
+			err = q.check(r.body, in, d.truth)
 		}
 	}
 	return time.Duration(median(times)), cpu / time.Duration(len(times)), err

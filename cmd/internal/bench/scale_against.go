@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -38,18 +39,56 @@ func (d *day) addOther() error {
 	})
 }
 
-// ratio runs a query on the server of -against, and returns text that compares cpu with its CPU time.
-// t may be nil.
-func (t *scaleTable) ratio(q question, in interval, cpu time.Duration) string {
-	if t == nil {
-		return ""
+// slowerRatio is the ratio of CPU times above which a query counts as slower than on the other binary.
+const slowerRatio = 1.25
+
+// ratio divides the median CPU times of the two binaries. It returns 0 if the other binary did not answer,
+// or if both times are too short to compare.
+func (c *scaleCell) ratio() float64 {
+	if len(c.theirs.cpu) == 0 || c.theirs.err != nil {
+		return 0
 	}
-	_, theirs, err := t.cell(q, in)
-	switch {
-	case err != nil:
-		return "; the other binary: " + firstLine(err.Error())
-	case max(cpu, theirs) <= measurable:
-		return ""
+	ours, theirs := c.ours.medianCPU(), c.theirs.medianCPU()
+	if max(ours, theirs) <= measurable {
+		return 0
 	}
-	return fmt.Sprintf(" = %.2f × %s", float64(cpu)/float64(max(theirs, time.Millisecond)), seconds(theirs))
+	return float64(ours) / float64(max(theirs, time.Millisecond))
+}
+
+// comparison returns the text that follows the CPU time in the cell.
+func (c *scaleCell) comparison() string {
+	if c.theirs.err != nil {
+		return "; the other binary: " + firstLine(c.theirs.err.Error())
+	}
+	if ratio := c.ratio(); ratio > 0 {
+		return fmt.Sprintf(" = %.2f × %s", ratio, seconds(c.theirs.medianCPU()))
+	}
+	return ""
+}
+
+// printSlower lists the cells whose ratio is above slowerRatio. It shows the CPU time of every round, so
+// that the reader can tell noise from a real difference.
+func printSlower(out io.Writer, some []question, columns []interval, rows []scaleRow) {
+	var lines []string
+	for i, row := range rows {
+		what := some[i].what
+		if i > 0 && strings.HasPrefix(what, "…") { // the row continues the previous one
+			what = some[i-1].what + " " + what
+		}
+		for j, c := range row {
+			if ratio := c.ratio(); ratio > slowerRatio {
+				lines = append(lines, fmt.Sprintf("- %s, %s: %.2f × (%s against %s)\n", what, shortTime(columns[j].length), ratio, c.ours.allCPU(), c.theirs.allCPU()))
+			}
+		}
+	}
+	fmt.Fprintf(out, "\nCells above %.2f times the CPU time of the other binary: %d\n\n%s", slowerRatio, len(lines), strings.Join(lines, ""))
+}
+
+// allCPU formats the CPU time of every round.
+func (s *samples) allCPU() string {
+	var all []string
+	for _, cpu := range s.cpu {
+		all = append(all, seconds(time.Duration(cpu)))
+	}
+	return strings.Join(all, ", ")
 }
