@@ -30,8 +30,8 @@ type Config struct {
 	// budgets.
 	MaxTotalMemoryBytes setting.Bytes `yaml:"max_total_memory_bytes" min:"0"`
 	// CountsCacheBytes is the size of the cache for the partial aggregates of blocks, with which a
-	// refreshed dashboard counts only new spans. The cache gets up to 64 MiB more, because it also
-	// holds split traces, duplicates and names. 0: partial aggregates are not cached.
+	// refreshed dashboard counts only new spans. The cache gets up to 128 MiB more, because it also
+	// holds split traces, duplicates, their indexes, and names. 0: partial aggregates are not cached.
 	CountsCacheBytes setting.Bytes `yaml:"counts_cache_bytes" min:"0"`
 	// MaxMetricsRange is the longest time range of a metrics query that reads spans. It does not
 	// limit a query that rollups answer.

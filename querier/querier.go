@@ -55,9 +55,9 @@ type Querier struct {
 	turns *memory.Turns // for lookups that must wait for memory
 }
 
-// indexCacheBytes is the size of the cache in addition to querier.counts_cache_bytes. Split traces
-// and duplicates must be cached even if partial aggregates are not.
-const indexCacheBytes = 64 << 20
+// indexCacheBytes is the size of the cache in addition to querier.counts_cache_bytes. Split traces,
+// duplicates and their indexes must be cached even if partial aggregates are not.
+const indexCacheBytes = 128 << 20
 
 // New returns a Querier over blocks and live spans. cfg must be valid.
 func New(cfg Config, recent Recent, blocks Blocks, o Options) *Querier {

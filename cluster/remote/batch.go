@@ -47,7 +47,8 @@ func (b *batch) Traces(ctx context.Context) (*storage.TraceRows, error) {
 	if t := b.traces.Load(); t != nil {
 		return t, nil
 	}
-	if t := b.cache.get(b.mark); t != nil {
+	shared, key := b.tracesCache(ctx)
+	if t, ok := cachedTraces.Get(shared, key); ok {
 		b.traces.Store(t)
 		return t, nil
 	}
@@ -63,7 +64,7 @@ func (b *batch) Traces(ctx context.Context) (*storage.TraceRows, error) {
 		return nil, err
 	}
 	t.Mark = b.mark
-	b.cache.put(t)
+	cachedTraces.Put(shared, key, t)
 	b.traces.Store(t)
 	return t, nil
 }

@@ -19,9 +19,8 @@ import (
 
 // Client reads sources of another process. It is safe for concurrent use.
 type Client struct {
-	name  string
-	rpc   remotepb.SourcesClient
-	cache columnCache
+	name string
+	rpc  remotepb.SourcesClient
 }
 
 // NewClient returns a client for the process at the other end of conn. name is the prefix of its sources'

@@ -136,6 +136,7 @@ func (e *Env) Run(ctx context.Context, req Request, answer func(context.Context,
 		return storage.Completeness{}, err
 	}
 	defer leave()
+	ctx = cache.NewContext(ctx, e.Cache)
 	var u block.Usage
 	ctx, end := block.WithReadahead(storage.WithComputeSlots(block.WithUsage(ctx, &u)), prefetchBytes)
 	defer end()

@@ -1,10 +1,12 @@
 // Package cache holds results that queries derive from immutable inputs, such as the partial
-// aggregate of a block or the duplicates that two blocks share.
+// aggregate of a block or the duplicates that two blocks share. It also holds the indexes across
+// blocks and the trace rows of remote batches. Only the parts of blocks have a cache of their own.
 //
 // All entries follow one contract:
 //
 //   - The key contains a digest of every input of the value. An entry therefore never goes stale
-//     and is never invalidated: when an input changes, queries look for another key.
+//     and is never invalidated: when an input changes, queries look for another key. A value
+//     that can become incomplete but never wrong may be replaced by a more complete one.
 //   - Values are immutable, so that many queries can use one at the same time.
 //   - A result is stored only if every input could be read.
 //   - All kinds of entries share one budget and one eviction policy.

@@ -156,21 +156,24 @@ func TestTableLeavesOpen(t *testing.T) {
 	}
 }
 
-// TestTablesAskSeldom reads a table only where the one at hand lacks much, and does without one that is damaged.
-func TestTablesAskSeldom(t *testing.T) {
+// TestTablesAreCached checks that the index is read only if the cached one lacks many blocks, and that a
+// damaged index is ignored.
+func TestTablesAreCached(t *testing.T) {
 	u, store := retriedBlocks(t, maxLackingBlocks+1)
 	reads, log := 0, new(bytes.Buffer)
 	tables := NewTables(store.Client(func(_, _ string, do func() error) error { reads++; return do() }), slog.New(slog.NewTextHandler(log, nil)))
+	shared := cache.New(1<<20, nil)
+	ctx := cache.NewContext(t.Context(), shared)
 	ask := func(what string, list []*manifest.Entry, there bool, want int) {
 		t.Helper()
-		if got := tables.Of(t.Context(), "t", list); got.Has(u.List[0].ID) != there || reads != want {
+		if got := tables.Of(ctx, "t", list); got.Has(u.List[0].ID) != there || reads != want {
 			t.Errorf("%s: a table: %v, after %d reads; want %v, %d", what, got != nil, reads, there, want)
 		}
 	}
 	later := func() {
-		k, _ := cachedTables.Get(tables.cache, cache.Key{Tenant: "t"})
+		k, _ := cachedTables.Get(shared, cache.Key{Tenant: "t"})
 		k.checkedAt = k.checkedAt.Add(-refreshInterval)
-		cachedTables.Put(tables.cache, cache.Key{Tenant: "t"}, k)
+		cachedTables.Put(shared, cache.Key{Tenant: "t"}, k)
 	}
 	ask("few blocks", u.List[1:], false, 0)
 	if err := store.Put(t.Context(), TableKey("t"), []byte("damaged")); err != nil {
@@ -185,8 +188,17 @@ func TestTablesAskSeldom(t *testing.T) {
 	ask("made anew", u.List, true, 2)
 	later()
 	ask("nothing new", u.List, true, 2)
-	if tables.Of(t.Context(), "other", u.List) != nil {
+	if tables.Of(ctx, "other", u.List) != nil {
 		t.Error("another tenant gets the table")
+	}
+	if got, least := shared.Bytes(cachedTables.Name), int64(tables.Of(ctx, "t", u.List).bytes()); got < least {
+		t.Errorf("the shared cache accounts for %d bytes, but the table takes %d", got, least)
+	}
+	ctx, reads = cache.NewContext(t.Context(), cache.New(1<<20, nil)), 0
+	ask("evicted", u.List, true, 1)
+	ctx = cache.NewContext(t.Context(), cache.New(2, nil))
+	if ask("too large", u.List, false, 2); !strings.Contains(log.String(), "memory_limit_bytes") {
+		t.Errorf("log: %q", log)
 	}
 }
 

@@ -10,27 +10,21 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-const (
-	// maxTablesBytes bounds the tables of all tenants in memory.
-	maxTablesBytes = 4 * maxTableBytes
-	// refreshInterval is how often the store is checked for a newer table while the cached table is
-	// outdated.
-	refreshInterval = 30 * time.Second
-)
+// refreshInterval is how often the store is checked for a newer table while the cached table is outdated.
+const refreshInterval = 30 * time.Second
 
-// Tables reads and caches the duplicate indexes of a store for queries. It is safe for concurrent use.
+// Tables reads the duplicate indexes of a store, and keeps them in the cache of the query's context. It is
+// safe for concurrent use.
 type Tables struct {
 	store   backend.Store
 	log     *slog.Logger
 	flights singleflight.Group
-	cache   *cache.Cache // by tenant
 }
 
 type cachedTable struct {
@@ -41,15 +35,15 @@ type cachedTable struct {
 
 var cachedTables = cache.Kind[cachedTable]{Name: "duplicate_index", Size: func(k cachedTable) int64 { return int64(k.table.bytes()) }}
 
-// NewTables returns a cache of the duplicate indexes in a store.
+// NewTables returns a reader of the duplicate indexes in a store.
 func NewTables(store backend.Store, log *slog.Logger) *Tables {
-	return &Tables{store: store, log: log, cache: cache.New(int64(memory.Fit(maxTablesBytes)), nil)}
+	return &Tables{store: store, log: log}
 }
 
 // Of returns the tenant's duplicate index, or nil. The entries of an index never become wrong, so Of
 // checks the store only if the cached index is outdated for the given blocks.
 func (t *Tables) Of(ctx context.Context, id tenant.ID, list []*manifest.Entry) *Table {
-	k, _ := cachedTables.Get(t.cache, cache.Key{Tenant: id})
+	k, _ := cachedTables.Get(cache.FromContext(ctx), cache.Key{Tenant: id})
 	if time.Since(k.checkedAt) < refreshInterval || !Outdated(list, k.table.Has) {
 		return k.table
 	}
@@ -70,7 +64,7 @@ func (t *Tables) refresh(ctx context.Context, id tenant.ID, k cachedTable) *Tabl
 		t.log.Warn("cannot read the duplicate index: queries compare the blocks instead, which is slower", "tenant", id, "object", TableKey(id), "err", err)
 	}
 	k.checkedAt = time.Now()
-	cachedTables.Put(t.cache, cache.Key{Tenant: id}, k)
+	cachedTables.Put(cache.FromContext(ctx), cache.Key{Tenant: id}, k)
 	return k.table
 }
 
@@ -89,7 +83,7 @@ func (t *Tables) read(ctx context.Context, id tenant.ID, k *cachedTable) error {
 	if err != nil {
 		return err
 	}
-	if n := int64(table.bytes()); n > t.cache.MaxValueBytes() {
+	if c, n := cache.FromContext(ctx), int64(table.bytes()); c != nil && n > c.MaxValueBytes() {
 		return fmt.Errorf("it takes %d bytes, too many for the memory of this process (memory_limit_bytes)", n)
 	}
 	k.table = table

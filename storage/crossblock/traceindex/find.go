@@ -9,6 +9,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/cache"
 )
 
 // A query has at most readers concurrent requests, each for at most pagesAtOnce consecutive pages.
@@ -20,9 +21,19 @@ type Place struct {
 	Part int
 }
 
+// cachedPages holds pages in their stored form, which is smaller than their keys.
+var cachedPages = cache.Kind[[]byte]{Name: "trace_index_pages", Size: func(b []byte) int64 { return int64(cap(b)) }}
+
+// pageKey returns the cache key of page n. Each version of the index has its own object, whose name
+// includes the tenant.
+func (t *Table) pageKey(n int) cache.Key {
+	return cache.Key{Inputs: cache.With(cache.DigestOf(t.object), n)}
+}
+
 // pageJob is a set of hashes to look up in one page.
 type pageJob struct {
 	page   int
+	cached []byte // nil if the page must be read
 	hashes []uint64
 	found  []Place
 }
@@ -45,14 +56,15 @@ func (t *Table) Find(ctx context.Context, hashes []uint64) ([]Place, error) {
 			end = len(hashes)
 		}
 		for p := n; p < len(t.pages) && (p == n || t.pages[p].first.trace() <= hashes[end-1]>>partBits); p++ {
-			jobs = append(jobs, pageJob{page: p, hashes: hashes[at:end]})
+			cached, _ := cachedPages.Get(cache.FromContext(ctx), t.pageKey(p))
+			jobs = append(jobs, pageJob{page: p, cached: cached, hashes: hashes[at:end]})
 		}
 		at = end
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(readers)
 	for rest := jobs; len(rest) > 0; {
-		run := rest[:t.together(rest)]
+		run := rest[:together(rest)]
 		rest = rest[len(run):]
 		g.Go(func() error { return t.findIn(ctx, run) })
 	}
@@ -66,8 +78,8 @@ func (t *Table) Find(ctx context.Context, hashes []uint64) ([]Place, error) {
 
 // together returns how many of the first jobs can share one request. Batching matters because the traces
 // of a new block are spread over all pages.
-func (t *Table) together(jobs []pageJob) int {
-	unread := func(n int) bool { return t.read[jobs[n].page].Load() == nil }
+func together(jobs []pageJob) int {
+	unread := func(n int) bool { return jobs[n].cached == nil }
 	n := 1
 	for n < min(len(jobs), pagesAtOnce) && jobs[n].page == jobs[0].page+n && unread(0) && unread(n) {
 		n++
@@ -77,7 +89,7 @@ func (t *Table) together(jobs []pageJob) int {
 
 // findIn runs jobs whose pages are consecutive.
 func (t *Table) findIn(ctx context.Context, jobs []pageJob) error {
-	data, err := t.stored(ctx, jobs[0].page, len(jobs))
+	data, err := t.stored(ctx, jobs)
 	if err != nil {
 		return err
 	}
@@ -86,6 +98,9 @@ func (t *Table) findIn(ctx context.Context, jobs []pageJob) error {
 		keys, err := t.keys(ctx, j.page, data[:length])
 		if err != nil {
 			return err
+		}
+		if j.cached == nil {
+			cachedPages.Put(cache.FromContext(ctx), t.pageKey(j.page), slices.Clone(data[:length]))
 		}
 		data = data[length:]
 		at := 0
@@ -101,12 +116,12 @@ func (t *Table) findIn(ctx context.Context, jobs []pageJob) error {
 	return nil
 }
 
-// stored returns the bytes of n pages, starting at page first.
-func (t *Table) stored(ctx context.Context, first, n int) ([]byte, error) {
-	if b := t.read[first].Load(); b != nil && n == 1 {
-		return *b, nil
+// stored returns the bytes of the pages of jobs that share one request.
+func (t *Table) stored(ctx context.Context, jobs []pageJob) ([]byte, error) {
+	if jobs[0].cached != nil { // such a job is alone
+		return jobs[0].cached, nil
 	}
-	from, last := t.pages[first].offset, &t.pages[first+n-1]
+	from, last := t.pages[jobs[0].page].offset, &t.pages[jobs[len(jobs)-1].page]
 	data, err := t.all.store.ReadRange(ctx, t.object, from, last.offset+int64(last.length)-from)
 	if err == nil {
 		block.Count(ctx, len(data))
@@ -114,7 +129,7 @@ func (t *Table) stored(ctx context.Context, first, n int) ([]byte, error) {
 	return data, err
 }
 
-// keys decodes page n, and caches its bytes if the cache has space.
+// keys decodes page n.
 func (t *Table) keys(ctx context.Context, n int, b []byte) ([]key, error) {
 	slots := storage.ComputeSlotsOf(ctx)
 	if err := slots.Acquire(ctx); err != nil {
@@ -124,9 +139,6 @@ func (t *Table) keys(ctx context.Context, n int, b []byte) ([]key, error) {
 	keys, err := t.pages[n].decode(b)
 	if err != nil {
 		return nil, fmt.Errorf("%s, page %d: %w", t.object, n, err)
-	}
-	if t.read[n].Load() == nil && t.reserve(int64(len(b))) && !t.read[n].CompareAndSwap(nil, new(slices.Clone(b))) {
-		t.reserve(-int64(len(b))) // another goroutine cached the page first
 	}
 	return keys, nil
 }

@@ -6,29 +6,23 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-const (
-	// maxAge is how long a cached table is used before the store is checked for a newer one.
-	maxAge = 30 * time.Second
-	// maxCachedBytes limits the memory for cached pages and table metadata, across all tenants.
-	maxCachedBytes = 64 << 20
-)
+// maxAge is how long a table is used before the store is checked for a newer one.
+const maxAge = 30 * time.Second
 
-// Tables caches the trace indexes of all tenants in a store. It is safe for concurrent use.
+// Tables holds the root of the current trace index of each tenant in a store. Pages are read on demand,
+// and kept in the cache of the query's context. It is safe for concurrent use.
 type Tables struct {
-	store       backend.Store
-	log         *slog.Logger
-	cachedBytes atomic.Int64
+	store backend.Store
+	log   *slog.Logger
 
 	mu sync.Mutex
 	of map[tenant.ID]*entry
@@ -41,7 +35,7 @@ type entry struct {
 	table     *Table // nil if the tenant has no usable index
 }
 
-// New returns a cache of the trace indexes in a store. log may be nil.
+// New returns a reader of the trace indexes in a store. log may be nil.
 func New(store backend.Store, log *slog.Logger) *Tables {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
@@ -80,8 +74,7 @@ func (t *Tables) Of(ctx context.Context, id tenant.ID) *Table {
 	case err == nil:
 		block.Count(ctx, len(b))
 	}
-	e.checkedAt, e.tag = time.Now(), tag
-	e.drop(t)
+	e.checkedAt, e.tag, e.table = time.Now(), tag, nil
 	if errors.Is(err, backend.ErrNotFound) {
 		return nil
 	}
@@ -98,34 +91,21 @@ func (t *Tables) Of(ctx context.Context, id tenant.ID) *Table {
 	return e.table
 }
 
-func (e *entry) drop(t *Tables) {
-	if e.table != nil {
-		t.cachedBytes.Add(-e.table.cachedBytes.Swap(retired))
-		e.table = nil
-	}
-}
-
-// retired is the value of Table.cachedBytes once a newer table has replaced the table. It stops the table
-// from caching more pages.
-const retired = -1 << 62
-
 // Table is a tenant's trace index: it records which blocks contain which traces. It is safe for concurrent
 // use.
 type Table struct {
 	*root
-	all         *Tables
-	object      string
-	numbers     map[ulid.ULID]int
-	filter      []uint64 // bitmap of the hashes in shared, which rules out most traces without a search
-	shift       int
-	read        []atomic.Pointer[[]byte] // by page
-	cachedBytes atomic.Int64
+	all     *Tables
+	object  string
+	numbers map[ulid.ULID]int
+	filter  []uint64 // bitmap of the hashes in shared, which rules out most traces without a search
+	shift   int
 
 	overlaps func() []Overlap
 }
 
 func newTable(all *Tables, object string, r *root) *Table {
-	t := &Table{root: r, all: all, object: object, numbers: make(map[ulid.ULID]int, len(r.blocks)), read: make([]atomic.Pointer[[]byte], len(r.pages))}
+	t := &Table{root: r, all: all, object: object, numbers: make(map[ulid.ULID]int, len(r.blocks))}
 	for n, id := range r.blocks {
 		if id != (ulid.ULID{}) { // the zero ID stands for a block that could not be read
 			t.numbers[id] = 2 * n
@@ -141,18 +121,7 @@ func newTable(all *Tables, object string, r *root) *Table {
 		t.filter[at>>6] |= 1 << (at & 63)
 	}
 	t.overlaps = sync.OnceValue(func() []Overlap { return OverlapsOf(t.eachShared) })
-	t.reserve(int64(40*len(r.blocks) + 32*len(r.pages) + 16*len(r.shared) + 8*words))
 	return t
-}
-
-// reserve accounts for n more cached bytes. It returns false if they exceed the memory budget or the table
-// is retired.
-func (t *Table) reserve(n int64) bool {
-	if t.all.cachedBytes.Add(n) > int64(memory.Fit(maxCachedBytes)) || t.cachedBytes.Add(n) < 0 {
-		t.all.cachedBytes.Add(-n)
-		return false
-	}
-	return true
 }
 
 // Parts returns the number of part numbers: two for each block.

@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -117,9 +118,11 @@ func TestPages(t *testing.T) {
 		t.Fatal(err)
 	}
 	table := New(store, nil).Of(t.Context(), tenant.Single)
+	shared := cache.New(1<<20, nil)
+	ctx := cache.NewContext(t.Context(), shared)
 	for _, ask := range [][]uint64{{0}, {2 << 40}, {4 << 40}, {1 << 40, 3 << 40}, {0, 1 << 40, 2 << 40, 3 << 40, 4 << 40}, {7, 5 << 40}} {
 		var u block.Usage
-		found, err := table.Find(block.WithUsage(t.Context(), &u), ask)
+		found, err := table.Find(block.WithUsage(ctx, &u), ask)
 		if n := u.Gets.Load(); len(ask) == 1 && n != 1 {
 			t.Errorf("%x: %d requests for pages that follow each other", ask, n)
 		}
@@ -130,6 +133,13 @@ func TestPages(t *testing.T) {
 		if err != nil || len(found) != want {
 			t.Errorf("%x: %d places, want %d, %v", ask, len(found), want, err)
 		}
+		var second block.Usage
+		if again, err := table.Find(block.WithUsage(ctx, &second), ask); err != nil || !slices.Equal(again, found) || second.Gets.Load() != 0 {
+			t.Errorf("%x from the cache: %d places after %d requests, want %d after none; %v", ask, len(again), second.Gets.Load(), len(found), err)
+		}
+	}
+	if shared.Bytes(cachedPages.Name) == 0 {
+		t.Error("the shared cache accounts for no pages")
 	}
 }
 
@@ -179,8 +189,8 @@ func TestDamagedBlock(t *testing.T) {
 	}
 	made, err := Build(t.Context(), store, tenant.Single, blocks)
 	table := New(store, nil).Of(t.Context(), tenant.Single)
-	if _, noted := table.Part(gone, false); err != nil || made.Blocks != 1 || noted {
-		t.Errorf("%+v, %v, noted: %v", made, err, noted)
+	if _, indexed := table.Part(gone, false); err != nil || made.Blocks != 1 || indexed {
+		t.Errorf("%+v, %v, indexed: %v", made, err, indexed)
 	}
 	store.Around = func(_, key string, do func() error) error {
 		if key == Prefix(tenant.Single)+rootObject {
