@@ -99,9 +99,9 @@ func (s slowPusher) Push(ctx context.Context, p *portion.Portion) (portion.Recei
 	return portion.Receipt{}, nil
 }
 
-// TestRequestsWaitForRoom sends concurrent requests of many sizes, which together are several times the
+// TestRequestsWaitForMemory sends concurrent requests of many sizes, which together are several times the
 // in-flight limit.
-func TestRequestsWaitForRoom(t *testing.T) {
+func TestRequestsWaitForMemory(t *testing.T) {
 	cfg := DefaultConfig()
 	cfg.MaxRequestBytes, cfg.MaxInFlightBytes, cfg.PushTimeout = 1<<20, 2<<20, time.Minute
 	d, err := New(cfg, replicate.Alone(portion.Identity{Name: "i", Incarnation: uuid.New()}, slowPusher{hold: time.Millisecond}), Options{})

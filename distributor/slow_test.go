@@ -24,8 +24,8 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
-// slowClients has clients begin requests that never come, more than there is room for. It
-// returns where others ask, and the calls.
+// slowClients starts requests that never finish, more than the memory budget allows. It returns the
+// endpoints for other clients, and the calls.
 func slowClients(t *testing.T, maxReading time.Duration) (web *httptest.Server, conn *grpc.ClientConn, calls []grpc.ClientStream) {
 	t.Helper()
 	cfg := DefaultConfig()

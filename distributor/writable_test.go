@@ -71,7 +71,7 @@ func TestWritable(t *testing.T) {
 		push(10, true)
 		time.Sleep(unwritableGrace / 2)
 		is("", 1)
-		push(1, false) // there was room after all
+		push(1, false) // the disk had space after all
 		time.Sleep(unwritableGrace)
 		is("", 1)
 		push(10, true)

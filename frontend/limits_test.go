@@ -125,7 +125,7 @@ func TestConcurrency(t *testing.T) {
 	h := f.Wrap("test", f.Route("/x", func(w http.ResponseWriter, r *http.Request) {
 		running <- struct{}{}
 		if there.CompareAndSwap(false, true) {
-			<-release // the first one makes room when it is told to, however late that is
+			<-release // the first query frees its slot only when it is told to, however late that is
 			return
 		}
 		select {

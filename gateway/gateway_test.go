@@ -53,7 +53,7 @@ roleBindings:
 `
 )
 
-// seen is a component that remembers its last request.
+// seen is a component that records its last request.
 type seen struct{ last *http.Request }
 
 func (s *seen) ServeHTTP(w http.ResponseWriter, r *http.Request) {

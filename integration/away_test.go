@@ -74,7 +74,7 @@ func TestS3Away(t *testing.T) {
 					_, said, _ := p.Ask(t.Context(), tr.ID(begun-harness.Parts))
 					return said != ""
 				})
-				most := 10 * time.Second // the list of blocks is given up after 5
+				most := 10 * time.Second // reading the manifest times out after 5 s
 				if how == "hangs" && started == "before" {
 					// The process may have read the manifest already. Reading its blocks then gets half of
 					// the remaining 30 s.

@@ -105,7 +105,7 @@ func TestBitFlips(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var many manifest.Abort // so many blocks that the list takes more than its root
+	var many manifest.Abort // so many blocks that the manifest does not fit in its root
 	for range 5000 {
 		many.Blocks = append(many.Blocks, manifest.Removed{ID: ulid.Make(), Job: ulid.Make()})
 	}

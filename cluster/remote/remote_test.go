@@ -55,7 +55,7 @@ func release(sources []storage.Source) {
 // TestRows checks remote batches against the column contract of all sources.
 func TestRows(t *testing.T) {
 	seed := testseed.New(t)
-	far := remotetest.New(t, nil)
+	ingester := remotetest.New(t, nil)
 	for i := range 4 {
 		set, sent := anySet(t, rand.New(rand.NewPCG(seed, uint64(i))), 20)
 		traces, err := trace.AssembleAll(sent...)
@@ -63,7 +63,7 @@ func TestRows(t *testing.T) {
 			t.Fatal(err)
 		}
 		parts := set.Parts()
-		sources := far.Sources(parts[:])
+		sources := ingester.Sources(parts[:])
 		rowstest.Check(t, sources, traces)
 		release(sources)
 	}
@@ -73,7 +73,7 @@ func TestRows(t *testing.T) {
 func TestSameAnswers(t *testing.T) {
 	seed := testseed.New(t)
 	ctx := t.Context()
-	far := remotetest.New(t, nil)
+	ingester := remotetest.New(t, nil)
 	set, sent := anySet(t, rand.New(rand.NewPCG(seed, 0)), 40)
 	traces, err := trace.AssembleAll(sent...)
 	if err != nil {
@@ -84,7 +84,7 @@ func TestSameAnswers(t *testing.T) {
 		ids = append(ids, tr.ID)
 	}
 	parts := set.Parts()
-	sources := far.Sources(parts[:])
+	sources := ingester.Sources(parts[:])
 	defer release(sources)
 	for k, here := range parts {
 		there := sources[k]
@@ -161,15 +161,15 @@ func TestSameAnswers(t *testing.T) {
 
 // TestOver checks that a request after the end of a session fails with an error that says what to do.
 func TestOver(t *testing.T) {
-	far := remotetest.New(t, nil)
+	ingester := remotetest.New(t, nil)
 	set, _ := anySet(t, rand.New(rand.NewPCG(1, 2)), 1)
 	parts := set.Parts()
-	sources := far.Sources(parts[:])
+	sources := ingester.Sources(parts[:])
 	release(sources)
 	if _, err := sources[0].Summaries(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "ask again") {
 		t.Errorf("a source that was released answers: %v", err)
 	}
-	sources = far.Sources(parts[:])
+	sources = ingester.Sources(parts[:])
 	defer release(sources)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -244,10 +244,10 @@ func TestLarge(t *testing.T) {
 // so that the client reads the columns instead.
 func TestLongAnswers(t *testing.T) {
 	size := 0
-	far := remotetest.New(t, func(context.Context, []storage.Batch, []byte) ([]byte, error) { return make([]byte, size), nil })
+	ingester := remotetest.New(t, func(context.Context, []storage.Batch, []byte) ([]byte, error) { return make([]byte, size), nil })
 	set, _ := anySet(t, rand.New(rand.NewPCG(1, 1)), 3)
 	parts := set.Parts()
-	sources := far.Sources(parts[:])
+	sources := ingester.Sources(parts[:])
 	defer release(sources)
 	batches, err := sources[0].(storage.Scanner).Batches(t.Context())
 	if err != nil {
@@ -263,12 +263,12 @@ func TestLongAnswers(t *testing.T) {
 
 // TestExcerpts reads some traces of each batch.
 func TestExcerpts(t *testing.T) {
-	seed, far, made := testseed.New(t), remotetest.New(t, noEvaluation), 0
+	seed, ingester, made := testseed.New(t), remotetest.New(t, noEvaluation), 0
 	for i := range uint64(8) {
 		rng := rand.New(rand.NewPCG(seed, i))
 		set, _ := anySet(t, rng, 20)
 		parts := set.Parts()
-		sources := far.Sources(parts[:])
+		sources := ingester.Sources(parts[:])
 		for _, s := range sources {
 			batches, err := s.(storage.Scanner).Batches(t.Context())
 			if err != nil {
@@ -321,8 +321,8 @@ func TestIdentities(t *testing.T) {
 // step that fetched them ends.
 func TestFetchedCounts(t *testing.T) {
 	set, _ := anySet(t, rand.New(rand.NewPCG(1, 1)), 20)
-	parts, far := set.Parts(), remotetest.New(t, nil)
-	sources := far.Sources(parts[:1])
+	parts, ingester := set.Parts(), remotetest.New(t, nil)
+	sources := ingester.Sources(parts[:1])
 	defer release(sources)
 	batches, err := sources[0].(storage.Scanner).Batches(t.Context())
 	if err != nil {
@@ -339,11 +339,11 @@ func TestFetchedCounts(t *testing.T) {
 		query, leave := memory.New(1<<30, "key", nil, nil).Account(t.Context())
 		for range 2 {
 			step, done := memory.Step(query)
-			before := far.Bytes()
+			before := ingester.Bytes()
 			if err := errors.Join(read(step), read(step)); err != nil {
 				t.Fatal(err)
 			}
-			if held, sent := memory.Of(query).Held(), far.Bytes()-before; held != size || sent < size || sent >= 2*size {
+			if held, sent := memory.Of(query).Held(), ingester.Bytes()-before; held != size || sent < size || sent >= 2*size {
 				t.Errorf("%s of %d bytes, read twice: %d count, %d were sent", name, size, held, sent)
 			}
 			done()

@@ -248,7 +248,7 @@ func TestLostReplies(t *testing.T) {
 	}
 }
 
-// live is some of the life of an ingester. note is told what must be in the list.
+// live runs part of the life of an ingester. It calls note with each state that the roster must record.
 func live(t *testing.T, r *Roster, rng *rand.Rand, name string, note func(portion.Identity, State)) {
 	now := id(name, 1)
 	do := func(what func(context.Context, portion.Identity) (*List, error), id portion.Identity, s State) {

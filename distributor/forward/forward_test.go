@@ -31,8 +31,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// backend is what gets copies. It keeps the names of spans, each with the tenant and the
-// token that it came with.
+// backend receives the forwarded spans. It records the name of each span, with its tenant and token.
 type backend struct {
 	ptraceotlp.UnimplementedGRPCServer
 	mu   sync.Mutex

@@ -182,8 +182,8 @@ func TestSuspect(t *testing.T) {
 	})
 }
 
-// TestRefusalIsRemembered checks that a builder's refusal is cached for a second.
-func TestRefusalIsRemembered(t *testing.T) {
+// TestRefusalIsCached checks that a builder's refusal is cached for a second.
+func TestRefusalIsCached(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, DefaultConfig(), 3, 3)
 		c.ingesters[0].push = func(*portion.Portion) (time.Duration, error) {

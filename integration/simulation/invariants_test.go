@@ -56,8 +56,8 @@ const (
 	// gcEvery is after how many steps there is a garbage collection. In a process that leaves
 	// nothing to chance there is no other, so that it takes some hundred megabytes.
 	gcEvery = 150
-	// collecting is noted before each. What happens at the same instant may have another order
-	// from then on.
+	// collecting is logged before each collection. From then on, simultaneous events may have another
+	// order.
 	collecting = "garbage is collected"
 )
 
@@ -104,7 +104,7 @@ func permission(before, now *state) error {
 	return nil
 }
 
-// stored reports whether a block of the list has a span.
+// stored reports whether a block in the manifest has a span.
 func (s *state) stored(of span) bool {
 	for _, c := range s.blocks {
 		if c.spans[of] {

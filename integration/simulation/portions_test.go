@@ -46,8 +46,7 @@ type portions struct {
 	of map[portion.ID]*sent
 }
 
-// note remembers a portion the first time that it is sent. It is dated by the clock of the
-// distributor.
+// note records a portion the first time that it is sent, with the time of the distributor's clock.
 func (l *portions) note(ctx context.Context, p *portion.Portion, clock time.Duration) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

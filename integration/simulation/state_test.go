@@ -32,9 +32,9 @@ type state struct {
 	lostLog  *logged              // of the last disk that was lost, since then; nil: none
 	list     *manifest.State      // the newest
 	blocks   map[ulid.ULID]*content
-	lacking  []string // objects of blocks in the list that the store does not have
+	lacking  []string // objects of blocks in the manifest that the store does not have
 	roster   *roster.List
-	dropped  map[portion.Identity]uint64 // up to which version of the list, at least
+	dropped  map[portion.Identity]uint64 // up to which version of the manifest, at least
 	told     []answer                    // to queries, since the state before
 	recent   []liveAnswer                // likewise, by ingesters
 }
@@ -56,7 +56,7 @@ func (l *logged) mayBuild(id portion.ID) bool { return id.Builder == l.Identity 
 // content is what a block has.
 type content struct {
 	spans map[span]bool
-	// covers are its portions; nil for a merged block, of which the list knows them.
+	// covers are its portions. It is nil for a merged block, whose portions the manifest records.
 	covers []block.Coverage
 }
 
@@ -72,12 +72,12 @@ type answer struct {
 // liveAnswer is what an ingester had for a query.
 type liveAnswer struct {
 	by      portion.Identity
-	version uint64 // of the list with which the query was planned
+	version uint64 // of the manifest with which the query was planned
 	dropped uint64 // up to which version it had dropped something before
 	whole   bool   // it says neither that the query is too old, nor that it lacks something
 }
 
-// covered reports whether a version of the list has a portion.
+// covered reports whether a version of the manifest has a portion.
 func covered(s *manifest.State, id portion.ID) bool {
 	return s.Covered(&block.Coverage{Boot: id.Boot, Builder: id.Builder.Name, Incarnation: id.Builder.Incarnation}, id.Seq)
 }

@@ -64,7 +64,7 @@ func describe(t *testing.T, s *manifest.State) string {
 	return string(b) + "\n"
 }
 
-// writeKept makes a list with a thing of every kind, in chunks and in the root.
+// writeKept writes a manifest with an entry of every kind, in chunks and in the root.
 func writeKept(t *testing.T, dir string) {
 	t.Helper()
 	store := &backendtest.Memory{}

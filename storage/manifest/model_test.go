@@ -122,7 +122,7 @@ func (w *world) start(n int) *process {
 
 const objects = 2
 
-// put writes the objects of a block. The portions are noted before it can be found.
+// put writes the objects of a block. It records the portions before the block can be found.
 func (w *world) put(p *process, portions []uint64) (id ulid.ULID, err error) {
 	id = ulid.Make()
 	w.mu.Lock()
@@ -145,8 +145,8 @@ func coverage(portions []uint64) []block.Coverage {
 	return []block.Coverage{c}
 }
 
-// build makes a block of portions in a log, some of which others may work on too,
-// and leaves the log alone until it is in the list.
+// build makes a block from the portions in a WAL, some of which others may work on too. It does not trim
+// the WAL until the block is in the manifest.
 func (w *world) build(p *process, rng *rand.Rand) {
 	w.mu.Lock()
 	var portions []uint64
@@ -253,11 +253,11 @@ func (w *world) expire(p *process, rng *rand.Rand) {
 	}
 }
 
-// long is how many versions removed blocks are remembered in LIST mode, where no
-// request may come later than that.
+// long is for how many versions removed blocks are recorded in LIST mode. No request may arrive later than
+// that.
 const long = 6
 
-// retire deletes the objects of blocks that left the list.
+// retire deletes the objects of blocks that left the manifest.
 func (w *world) retire(p *process, rng *rand.Rand) {
 	s := w.read(p)
 	if s == nil {
@@ -287,8 +287,8 @@ func (w *world) delete(p *process, id ulid.ULID) error {
 	return p.store.Delete(p.ctx, keys...)
 }
 
-// abort gives up what is in the store and in no list, without waiting until nobody
-// works on it.
+// abort gives up the blocks that are in the store but in no manifest, without waiting until nobody works
+// on them.
 func (w *world) abort(p *process, rng *rand.Rand) {
 	if rng.IntN(2) > 0 {
 		return
@@ -383,7 +383,7 @@ func (w *world) step(processes []*process) {
 	r.done <- err
 }
 
-// check reads the list past all faults, and holds it to its invariants.
+// check reads the manifest without injected faults, and verifies its invariants.
 func (w *world) check() {
 	m, err := manifest.Open(w.store, manifest.Options{ListMode: w.listMode})
 	if err != nil {

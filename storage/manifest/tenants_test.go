@@ -21,7 +21,7 @@ func TestNames(t *testing.T) {
 	for bit := range 8 * len(sound) {
 		bad := bytes.Clone(sound)
 		bad[bit/8] ^= 1 << (bit % 8)
-		// A name more costs a look at a list that is not there.
+		// An extra name only costs a request for a manifest that does not exist.
 		if got, err := decodeNames(bad); err == nil && !slices.Equal(got[:min(len(got), len(want))], want) {
 			t.Errorf("bit %d: %s is read as %q", bit, bad, got)
 		}

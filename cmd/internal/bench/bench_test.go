@@ -57,15 +57,15 @@ func TestParseMetrics(t *testing.T) {
 
 func TestTable(t *testing.T) {
 	tab := &table{machine: machine{cpu: "x"}}
-	low := figure{what: "a|b", reach: "≤ 4 s", limit: 4}
-	high := figure{what: "rate", reach: "≥ 200", limit: 200, atLeast: true}
+	low := figure{what: "a|b", target: "≤ 4 s", limit: 4}
+	high := figure{what: "rate", target: "≥ 200", limit: 200, atLeast: true}
 	tab.add(low, measured{values: []float64{3, 5, 4}, format: "%.1f s"}, nil)
 	tab.add(low, measured{values: []float64{5}, format: "%.1f s", note: "n"}, nil)
 	tab.add(high, measured{values: []float64{100, 200}, format: "%.0f"}, nil)
 	tab.add(high, measured{}, errors.New("no server\nat all"))
 	text := tab.markdown(&options{spans: 10})
 	for _, want := range []string{
-		"| a\\|b | ≤ 4 s | 4.0 s | reached | 3 runs, 3.0 s to 5.0 s |",
+		"| a\\|b | ≤ 4 s | 4.0 s | met | 3 runs, 3.0 s to 5.0 s |",
 		"| 5.0 s | misses by 25 % | n |",
 		"| rate | ≥ 200 | 150 | misses by 25 % |",
 		"| not measured | – | no server |",
@@ -105,7 +105,7 @@ func TestTruth(t *testing.T) {
 func TestFigures(t *testing.T) {
 	names := map[string]bool{}
 	for _, f := range figures {
-		if names[f.name] || f.measure == nil || f.limit <= 0 || f.atLeast != strings.HasPrefix(f.reach, "≥") {
+		if names[f.name] || f.measure == nil || f.limit <= 0 || f.atLeast != strings.HasPrefix(f.target, "≥") {
 			t.Errorf("figure %q is badly described", f.name)
 		}
 		names[f.name] = true

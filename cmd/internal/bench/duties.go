@@ -52,7 +52,7 @@ func dutiesCPU(l *lab, out io.Writer) error {
 		return err
 	}
 	writes := "remote_write.file=" + targets
-	names := []string{"ingest alone", "… once more, which shows the noise", "with remote write", "… of minutes that are in blocks (`remote_write.delay=7m`)", "with remote write, 2 objectives and 4 rules"}
+	names := []string{"ingest alone", "… once more, which shows the noise", "with remote write", "… from the rollups of blocks (`remote_write.delay=7m`)", "with remote write, 2 objectives and 4 rules"}
 	cpu, last, err := l.sideBySide(nil, nil, []string{writes}, []string{writes, "remote_write.delay=7m"}, []string{writes, "ruler.path=" + rules, "ruler.alertmanager.urls=[" + receiver.URL + "]"})
 	if err != nil {
 		return err

@@ -37,7 +37,7 @@ func BenchmarkFind(b *testing.B) {
 		{"absent text", "", false, absent},
 		{"absent number", "", false, text(func(n int) string { return fmt.Sprint(987654321 + n) })},
 		{"absent span", "", false, text(func(n int) string { return fmt.Sprintf("abcdef012345%04x", n) })},
-		{"absent text, limited reader", "shop-orders", false, absent},
+		{"absent text, namespace-restricted user", "shop-orders", false, absent},
 		{"slowest", "", true, func(int) string { return "search?sort=slowest" }},
 		{"slowest of service", "", true, func(int) string { return "search?sort=slowest&service=checkout" }},
 	} {

@@ -24,22 +24,22 @@ type lab struct {
 	log    io.Writer
 	count  int // servers started so far, for unique names
 
-	writes    []writeRun
-	writesErr error
-	big       *dataset
-	bigErr    error
-	recovery  *recovery
-	recovErr  error
-	merged    once[[]*compaction]
-	bucket    once[*bucket]
-	stamps    once[stamps]
-	archive   once[*remote]
-	longList  once[*remote]
-	listing   once[*listing]
-	distant   once[*distantStore]
-	three     once[*clusterRun]
-	guarded   once[*gatewaySetup]
-	one       once[*clusterRun]
+	writes     []writeRun
+	writesErr  error
+	big        *dataset
+	bigErr     error
+	recovery   *recovery
+	recovErr   error
+	merged     once[[]*compaction]
+	bucket     once[*bucket]
+	stamps     once[stamps]
+	archive    once[*remote]
+	manyBlocks once[*remote]
+	listing    once[*listing]
+	distant    once[*distantStore]
+	three      once[*clusterRun]
+	guarded    once[*gatewaySetup]
+	one        once[*clusterRun]
 }
 
 // once makes a value at its first use.
@@ -61,7 +61,7 @@ func (l *lab) close() {
 	if l.big != nil && l.big.server != nil {
 		l.big.server.kill()
 	}
-	for _, r := range []*remote{l.archive.value, l.longList.value} {
+	for _, r := range []*remote{l.archive.value, l.manyBlocks.value} {
 		if r != nil && r.server != nil {
 			r.server.kill()
 		}

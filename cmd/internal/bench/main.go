@@ -105,7 +105,7 @@ func bench(ctx context.Context, args []string, stdout, stderr io.Writer) (err er
 	}
 	if o.list {
 		for _, f := range figures {
-			fmt.Fprintf(stdout, "%-16s %s (%s)\n", f.name, f.what, f.reach)
+			fmt.Fprintf(stdout, "%-16s %s (%s)\n", f.name, f.what, f.target)
 		}
 		for _, p := range parts {
 			fmt.Fprintf(stdout, "%-16s %s (a table of its own, only with -run %s)\n", p.name, p.what, p.name)

@@ -18,14 +18,14 @@ type part struct {
 
 // parts run one after the other. Each is implemented in its own file.
 var parts = []part{
-	{"minutes", "PromQL and the service graph: of an hour with 4 million spans, and of 14 days in 1,000 blocks", minutesPart},
+	{"rollups", "PromQL and the service graph: of an hour with 4 million spans, and of 14 days in 1,000 blocks", rollupsPart},
 	{"scale", "the five below, half an hour", scale},
 	{"scale-metrics", "metrics and other queries of all spans: of 1, 3, 10, 30 and 100 million", onDay((*day).metrics)},
 	{"scale-curves", "the same, each in a process that has just started", onDay((*day).curves)},
 	{"scale-searches", "searches that find few, among as many", onDay((*day).searches)},
-	{"scale-copies", "counting 100 million spans, of which some came twice", onDay((*day).copies)},
+	{"scale-duplicates", "counting 100 million spans, some of them duplicates", onDay((*day).duplicates)},
 	{"scale-memory", "resident memory after heavy queries on 100 million spans", onDay((*day).memory)},
-	{"scale-bucket", "the same queries where these lie in a bucket that is far away", onDay((*day).inBucket)},
+	{"scale-bucket", "the same queries on remote object storage", onDay((*day).inBucket)},
 	{"duties", "CPU that remote write and rules add to ingest, 17 minutes", dutiesCPU},
 	{"ui", "pages of the web app in Chromium, on 400,000 spans", uiPart},
 }

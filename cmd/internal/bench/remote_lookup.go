@@ -6,9 +6,9 @@ import (
 	"strconv"
 )
 
-// newLongList puts a thousand small blocks into the bucket, each with 5 minutes of
+// newManyBlocks puts a thousand small blocks into the bucket, each with 5 minutes of
 // traffic.
-func (l *lab) newLongList() (*remote, error) {
+func (l *lab) newManyBlocks() (*remote, error) {
 	size := int(l.spans * 8 / 1000)
 	s, err := l.cut(blockPlan{name: "long-list", spans: 1000 * int64(size), perSecond: float64(size) / 300, least: size, most: size})
 	if err != nil {
@@ -44,7 +44,7 @@ func (q query) among(k int) query {
 
 // lookupWarm looks up traces across all blocks with warm caches.
 func lookupWarm(l *lab) (measured, error) {
-	r, err := l.longList.get(l.newLongList)
+	r, err := l.manyBlocks.get(l.newManyBlocks)
 	if err != nil {
 		return measured{}, err
 	}
@@ -65,7 +65,7 @@ func lookupWarm(l *lab) (measured, error) {
 
 // lookupCold looks up traces with a time range hint, each in blocks that have not been read before.
 func lookupCold(l *lab) (measured, error) {
-	r, err := l.longList.get(l.newLongList)
+	r, err := l.manyBlocks.get(l.newManyBlocks)
 	if err != nil {
 		return measured{}, err
 	}
@@ -75,7 +75,7 @@ func lookupCold(l *lab) (measured, error) {
 
 // missCold looks up missing traces. Each block that may contain one costs a request.
 func missCold(l *lab) (measured, error) {
-	r, err := l.longList.get(l.newLongList)
+	r, err := l.manyBlocks.get(l.newManyBlocks)
 	if err != nil {
 		return measured{}, err
 	}

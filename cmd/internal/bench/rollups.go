@@ -29,8 +29,8 @@ var timeRanges = []timeRange{{"hour", time.Hour, time.Minute, 4}, {"weeks", 14 *
 // stretchSpans is the number of spans per timeRange if -spans is not set.
 const stretchSpans = 4_000_000
 
-// minutesPart measures dashboard queries that use rollups, first in a newly started process and then warm.
-func minutesPart(l *lab, out io.Writer) error {
+// rollupsPart measures dashboard queries that use rollups, first in a newly started process and then warm.
+func rollupsPart(l *lab, out io.Writer) error {
 	fmt.Fprintf(out, "\nMachine: %s. Answers are compared with what was sent.\n\n| data | query | first (CPU) | warm (CPU) | answers |\n|---|---|---|---|---|\n", describeMachine(l.dir))
 	for _, of := range timeRanges {
 		d := &day{l: l, dir: filepath.Join(cmp.Or(l.data, l.dir), of.name), length: of.length}

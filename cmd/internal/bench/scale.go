@@ -14,7 +14,7 @@ import (
 // scale runs the 24-hour benchmark.
 func scale(l *lab, out io.Writer) error {
 	return onDay(func(d *day, out io.Writer) error {
-		return errors.Join(d.metrics(out), d.curves(out), d.searches(out), d.memory(out), d.copies(out))
+		return errors.Join(d.metrics(out), d.curves(out), d.searches(out), d.memory(out), d.duplicates(out))
 	})(l, out)
 }
 
@@ -209,7 +209,7 @@ func (t *scaleTable) printRow(row scaleRow, q question) {
 	var costs []time.Duration
 	var spans []float64
 	var failed error
-	verdict := "whole"
+	verdict := "complete"
 	if q.check != nil && t.day.truth != nil {
 		verdict = "right"
 	}

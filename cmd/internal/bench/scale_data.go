@@ -140,29 +140,29 @@ func (d *day) compared() (done bool) {
 
 // corrected reports whether the edge deltas that were due at the given time have been stored.
 func (d *day) corrected(at time.Time) bool {
-	notes := missingNotes{at: at}
+	deltas := missingDeltas{at: at}
 	err := d.read(func(store backend.Store, _ *manifest.State) error {
 		lists, err := manifest.Open(store, manifest.Options{})
 		if err == nil {
-			notes.stored, err = corrections.List(d.l.ctx, store, tenant.Single)
+			deltas.stored, err = corrections.List(d.l.ctx, store, tenant.Single)
 		}
 		if err == nil {
-			_, err = querier.StoreCorrections(d.l.ctx, blocklist.New(store, lists, blocklist.Options{}), nil, tenant.Single, &notes)
+			_, err = querier.StoreCorrections(d.l.ctx, blocklist.New(store, lists, blocklist.Options{}), nil, tenant.Single, &deltas)
 		}
 		return err
 	})
-	return err == nil && !notes.missing
+	return err == nil && !deltas.missing
 }
 
-// missingNotes requests no edge deltas, but records whether a compactor would compute any.
-type missingNotes struct {
+// missingDeltas requests no edge deltas, but records whether a compactor would compute any.
+type missingDeltas struct {
 	corrections.Sink
 	stored  map[corrections.Name]bool
 	at      time.Time
 	missing bool
 }
 
-func (m *missingNotes) Wants(e *manifest.Entry, n corrections.Name) bool {
+func (m *missingDeltas) Wants(e *manifest.Entry, n corrections.Name) bool {
 	m.missing = m.missing || corrections.Due(e, m.at) && !m.stored[n]
 	return false
 }

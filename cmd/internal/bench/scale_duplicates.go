@@ -12,18 +12,18 @@ import (
 	"time"
 )
 
-// copiedSpans is the number of extra spans that are pushed into the middle of the day.
-const copiedSpans = 100_000
+// extraSpans is the number of extra spans that are pushed into the middle of the day.
+const extraSpans = 100_000
 
-// copies measures the cost of duplicates. Two servers count the day plus some extra spans, which one
+// duplicates measures the cost of duplicates. Two servers count the day plus some extra spans, which one
 // server received twice. The duplicates must not change the count, and should barely change its cost. The
 // original dataset is not modified.
-func (d *day) copies(out io.Writer) (err error) {
+func (d *day) duplicates(out io.Writer) (err error) {
 	d.close()
-	once, twice := &copiedDay{day: *d}, &copiedDay{day: *d}
-	both := []*copiedDay{once, twice}
+	once, twice := &extendedDay{day: *d}, &extendedDay{day: *d}
+	both := []*extendedDay{once, twice}
 	for i, c := range both {
-		c.dir = fmt.Sprintf("%s-copies-%d", d.dir, i)
+		c.dir = fmt.Sprintf("%s-duplicates-%d", d.dir, i)
 		defer func() {
 			c.close()
 			err = errors.Join(err, os.RemoveAll(c.dir))
@@ -47,12 +47,12 @@ func (d *day) copies(out io.Writer) (err error) {
 			c.later = append(c.later, float64(r.took))
 		}
 	}
-	fmt.Fprintf(out, "\n| `{} \\| count_over_time()`, the whole day and %d spans more | the first time (CPU time) | after that |\n|---|---|---|\n", copiedSpans)
+	fmt.Fprintf(out, "\n| `{} \\| count_over_time()`, the whole day and %d spans more | the first time (CPU time) | after that |\n|---|---|---|\n", extraSpans)
 	for i, what := range []string{"pushed once", "pushed twice"} {
 		c := both[i]
 		fmt.Fprintf(out, "| %s | %s (%s) | %s |\n", what, seconds(c.first.took), seconds(c.first.cpu), seconds(time.Duration(median(c.later))))
 	}
-	fmt.Fprintf(out, "| twice over once; reach ≤ 1.2 × | %.1f × | %.2f × |\n", float64(twice.first.took)/float64(once.first.took), median(twice.later)/median(once.later))
+	fmt.Fprintf(out, "| twice over once; target ≤ 1.2 × | %.1f × | %.2f × |\n", float64(twice.first.took)/float64(once.first.took), median(twice.later)/median(once.later))
 	fmt.Fprintf(out, "\nBefore that, the first count of a process that had just started took %s (%s).\n", seconds(twice.cold.took), seconds(twice.cold.cpu))
 	return nil
 }
@@ -82,8 +82,8 @@ func cloneData(from, to string) error {
 	})
 }
 
-// copiedDay is a day with copiedSpans extra spans.
-type copiedDay struct {
+// extendedDay is a day with extraSpans extra spans.
+type extendedDay struct {
 	day
 	spans       float64
 	cold, first *reply    // the count queries before and after the push
@@ -92,7 +92,7 @@ type copiedDay struct {
 
 // push starts a server and sends it the extra spans the given number of times, flushing after each. It
 // counts all spans before and after.
-func (c *copiedDay) push(times int) error {
+func (c *extendedDay) push(times int) error {
 	if err := c.restart(); err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (c *copiedDay) push(times int) error {
 		return err
 	}
 	c.cold = cold
-	more := traffic{to: []*server{c.server}, seed: c.l.seed + 1, spans: copiedSpans, window: 30 * time.Minute, end: c.to.Add(-c.length / 2)}
+	more := traffic{to: []*server{c.server}, seed: c.l.seed + 1, spans: extraSpans, window: 30 * time.Minute, end: c.to.Add(-c.length / 2)}
 	for range times {
 		if _, err := c.l.send(c.l.ctx, more); err != nil {
 			return err
@@ -110,8 +110,8 @@ func (c *copiedDay) push(times int) error {
 			return err
 		}
 	}
-	if c.spans, c.first, err = c.count(0); err == nil && c.spans < before+copiedSpans {
-		err = fmt.Errorf("%.0f spans are counted after %d have come to %.0f", c.spans, copiedSpans, before)
+	if c.spans, c.first, err = c.count(0); err == nil && c.spans < before+extraSpans {
+		err = fmt.Errorf("%.0f spans are counted after %d have come to %.0f", c.spans, extraSpans, before)
 	}
 	return err
 }

@@ -88,7 +88,7 @@ func incomplete(r *reply) error {
 // wholeOf formats the number of successful answers, and the first error.
 func wholeOf(all []error) string {
 	failed := slices.DeleteFunc(slices.Clone(all), func(err error) bool { return err == nil })
-	text := fmt.Sprintf("%d of %d whole", len(all)-len(failed), len(all))
+	text := fmt.Sprintf("%d of %d complete", len(all)-len(failed), len(all))
 	if len(failed) > 0 {
 		text += "; " + firstLine(failed[0].Error())
 	}

@@ -126,8 +126,8 @@ func TestGrowth(t *testing.T) {
 	}
 }
 
-// TestCrowded checks that sparse points outside the traffic are ignored.
-func TestCrowded(t *testing.T) {
+// TestBusyRange checks that sparse points outside the traffic are ignored.
+func TestBusyRange(t *testing.T) {
 	all, err := seriesOf([]byte(`{"series":[{"samples":[{"timestampMs":"1000","value":3},{"timestampMs":"2000","value":200},{"timestampMs":3000,"value":100}]},
 		{"samples":[{"timestampMs":"3000","value":1},{"timestampMs":"9000","value":7},{"timestampMs":"4000","value":0}]}]}`))
 	if err != nil {
@@ -138,5 +138,26 @@ func TestCrowded(t *testing.T) {
 	}
 	if from, _ := busyRange(nil); !from.IsZero() {
 		t.Errorf("nothing is busy, but from %v", from)
+	}
+}
+
+// TestSlowerCells checks that only a median above the bound is listed, and that one noisy round is not.
+func TestSlowerCells(t *testing.T) {
+	of := func(milliseconds ...time.Duration) (s samples) {
+		for _, ms := range milliseconds {
+			s.add(0, ms*time.Millisecond, nil)
+		}
+		return s
+	}
+	rows := []scaleRow{
+		{{of(200, 700, 210), of(200, 200, 60)}, {of(90, 90, 90), of(10, 10, 10)}},
+		{{of(250, 250, 250), of(200, 200, 200)}, {of(300, 100, 310), of(200, 900, 190)}},
+	}
+	var out bytes.Buffer
+	printSlower(&out, []question{{what: "rate"}, {what: "… refreshed"}}, []interval{{length: time.Hour}, {length: 24 * time.Hour}}, rows)
+	want := "\nCells above 1.25 times the CPU time of the other binary: 1\n\n" +
+		"- rate … refreshed, 24 h: 1.50 × (300 ms, 100 ms, 310 ms against 200 ms, 900 ms, 190 ms)\n"
+	if out.String() != want {
+		t.Errorf("got %q, want %q", out.String(), want)
 	}
 }

@@ -10,8 +10,8 @@ import (
 // figure is one line of the table.
 type figure struct {
 	name, what string
-	// reach is the target as text, such as "≤ 4 CPU-s". limit is its number, and atLeast its direction.
-	reach   string
+	// target is the target as text, such as "≤ 4 CPU-s". limit is its number, and atLeast its direction.
+	target  string
 	limit   float64
 	atLeast bool
 	measure func(*lab) (measured, error)
@@ -38,7 +38,7 @@ func median(values []float64) float64 {
 	return (v[(len(v)-1)/2] + v[len(v)/2]) / 2
 }
 
-type row struct{ what, reach, measured, verdict, note string }
+type row struct{ what, target, measured, verdict, note string }
 
 type table struct {
 	machine machine
@@ -46,7 +46,7 @@ type table struct {
 }
 
 func (t *table) add(f figure, m measured, err error) {
-	r := row{what: f.what, reach: f.reach, note: m.note}
+	r := row{what: f.what, target: f.target, note: m.note}
 	if err != nil {
 		r.measured, r.verdict, r.note = "not measured", "–", firstLine(err.Error())
 		t.rows = append(t.rows, r)
@@ -62,7 +62,7 @@ func (t *table) add(f figure, m measured, err error) {
 	if f.atLeast {
 		missed = f.limit - v
 	}
-	r.verdict = "reached"
+	r.verdict = "met"
 	if missed > 0 {
 		r.verdict = fmt.Sprintf("misses by %.0f %%", 100*missed/f.limit)
 	}
@@ -75,9 +75,9 @@ func (t *table) add(f figure, m measured, err error) {
 func (t *table) markdown(o *options) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Machine: %s. Server and generator share it. Traffic: seed %d, %d spans a write run, %d in blocks for searches.\n\n", t.machine, o.seed, o.spans, 4*o.spans)
-	b.WriteString("| figure | reach | measured (median) | | notes |\n|---|---|---|---|---|\n")
+	b.WriteString("| figure | target | measured (median) | | notes |\n|---|---|---|---|---|\n")
 	for _, r := range t.rows {
-		cells := []string{r.what, r.reach, r.measured, r.verdict, r.note}
+		cells := []string{r.what, r.target, r.measured, r.verdict, r.note}
 		for i, c := range cells {
 			cells[i] = strings.ReplaceAll(c, "|", "\\|")
 		}

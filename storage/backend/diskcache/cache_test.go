@@ -20,7 +20,7 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
-// counted is a far store that counts what is read.
+// counted is a remote store that counts its reads.
 type counted struct {
 	backendtest.Memory
 	reads, bytes atomic.Int64

@@ -158,7 +158,7 @@ func TestEqualSpans(t *testing.T) {
 		}
 	}
 	if !maps.Equal(got, want) {
-		t.Errorf("traces with copies: %v, want %v", got, want)
+		t.Errorf("traces with duplicates: %v, want %v", got, want)
 	}
 	if got := int(asked.Load()); got != len(cases)-1 {
 		t.Errorf("%d spans are asked what they mean, want all but the first of %d", got, len(cases))

@@ -67,7 +67,7 @@ func run(t *testing.T, u *Update) Updated {
 
 // checkTable checks the stored result of each pair against a fresh comparison. It returns the numbers of
 // pairs without a result and of pairs with duplicates.
-func checkTable(t *testing.T, u *Update) (unknown, withCopies int) {
+func checkTable(t *testing.T, u *Update) (unknown, withDuplicates int) {
 	t.Helper()
 	stored, _, _ := u.Store.Read(t.Context(), TableKey("t"), "")
 	table, err := decodeTable(stored)
@@ -96,15 +96,15 @@ func checkTable(t *testing.T, u *Update) (unknown, withCopies int) {
 			if err != nil || !reflect.DeepEqual(slices.Collect(got.Each), slices.Collect(want.Each)) {
 				t.Errorf("%s and %s: %+v, want %+v, %v", earlier.ID, later.ID, got, want, err)
 			}
-			withCopies += min(1, got.Len())
+			withDuplicates += min(1, got.Len())
 		}
 	}
-	return unknown, withCopies
+	return unknown, withDuplicates
 }
 
-// TestTableFollowsTheList adds blocks one at a time, including older blocks, and checks that removed
+// TestTableFollowsTheManifest adds blocks one at a time, including older blocks, and checks that removed
 // blocks are dropped.
-func TestTableFollowsTheList(t *testing.T) {
+func TestTableFollowsTheManifest(t *testing.T) {
 	u, _ := retriedBlocks(t, 6)
 	all := u.List
 	u.List, u.Time = all[2:], 0
@@ -118,8 +118,8 @@ func TestTableFollowsTheList(t *testing.T) {
 	if done := run(t, u); done.Blocks != 2 || done.Table.Has(all[5].ID) {
 		t.Errorf("%d blocks were added, want 2; one that has left is kept: %v", done.Blocks, done.Table.Has(all[5].ID))
 	}
-	if unknown, withCopies := checkTable(t, u); unknown > 0 || withCopies < 6 {
-		t.Errorf("%d pairs are unknown, %d have copies", unknown, withCopies)
+	if unknown, withDuplicates := checkTable(t, u); unknown > 0 || withDuplicates < 6 {
+		t.Errorf("%d pairs are unknown, %d have duplicates", unknown, withDuplicates)
 	}
 }
 

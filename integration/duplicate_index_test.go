@@ -17,9 +17,9 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// TestCopiesReachQueriers checks that the duplicate index from one process's compactor saves the next
+// TestDuplicateIndexReachesQueriers checks that the duplicate index from one process's compactor saves the next
 // process from comparing blocks. The count stays the same if the index is damaged or lost.
-func TestCopiesReachQueriers(t *testing.T) {
+func TestDuplicateIndexReachesQueriers(t *testing.T) {
 	harness.InOtherProcesses(t)
 	t.Parallel()
 	const blocks, pushes, retried = 10, 20, 10
@@ -27,7 +27,7 @@ func TestCopiesReachQueriers(t *testing.T) {
 	p := harness.Start(t, dir, "--set", "self_tracing.enabled=false", "--set", "compactor.interval=1s", "--set", "compactor.block_bytes=1MiB")
 	for b := range blocks {
 		for n := max(0, b*pushes-retried); n < (b+1)*pushes; n++ {
-			tr.Weights[n] = 60 << 10 // full blocks are not merged, which would take the copies out
+			tr.Weights[n] = 60 << 10 // full blocks are not merged, which would remove the duplicates
 			r := tr.Request(n)
 			if err := p.Send(t.Context(), r); err != nil {
 				t.Fatal(err)
