@@ -182,6 +182,7 @@ func TestPeers(t *testing.T) {
 		}
 		s.Seal()
 		opts := formattest.TestOptions()
+		opts.Format = 3
 		opts.RowGroupRows, opts.PageRows = 1+rng.IntN(40), 1+rng.IntN(20)
 		opts.Promotion = write.Promotion{MaxColumns: rng.IntN(6), MinShare: 0.01, OperationShare: 2, ConventionShare: 2}
 		objects, m := formattest.WriteSet(t, s, opts)

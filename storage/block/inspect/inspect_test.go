@@ -45,7 +45,11 @@ func TestInspect(t *testing.T) {
 		if spans != m.Rows || operations != len(x.Operations) {
 			t.Errorf("services of %d spans and %d operations, want %d and %d", spans, operations, m.Rows, len(x.Operations))
 		}
-		if len(r.Blooms) != len(m.Blooms) || len(r.RowGroups) != len(x.RowGroups) || len(r.Sections) != int(index.LastSection) {
+		h, err := index.ParseHeader(objects[object.Index])
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(r.Blooms) != len(m.Blooms) || len(r.RowGroups) != len(x.RowGroups) || len(r.Sections) != len(h.Sections) {
 			t.Errorf("%d blooms, %d row groups, %d sections", len(r.Blooms), len(r.RowGroups), len(r.Sections))
 		}
 		for i, b := range r.Blooms {

@@ -85,7 +85,6 @@ func rebuild(ctx context.Context, b *read.Block) (*rebuilder, error) {
 			return nil, fmt.Errorf("row group %d: %w", i, err)
 		}
 	}
-	r.index.EndTrace()
 	if got := r.index.Index.Rows; got != r.rows {
 		return nil, object.Corruptf("%d rows: want %d", got, r.rows)
 	}

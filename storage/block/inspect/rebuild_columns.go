@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/page"
 	"github.com/clewtrace/clew/storage/block/parquet"
 	"github.com/clewtrace/clew/storage/block/vector"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // rowGroup reads a row group and adds it to the index.
@@ -52,6 +53,10 @@ func (r *rebuilder) rowGroup(ctx context.Context, f *parquet.RowGroup) error {
 	if err := r.spans(&rg); err != nil {
 		return err
 	}
+	last := &r.group.Traces[len(r.group.Traces)-1]
+	if last.Cut, err = r.continues(ctx, g+1, &rg, &last.ID); err != nil {
+		return err
+	}
 	says, err := r.index.Add(ctx, &rg, &r.group)
 	if err != nil {
 		return err
@@ -64,27 +69,46 @@ func (r *rebuilder) rowGroup(ctx context.Context, f *parquet.RowGroup) error {
 	return nil
 }
 
-// chunk decodes column i of a row group into r.cols and fills in its index entry. data holds the column's
-// pages, which start at offset in the file.
-func (r *rebuilder) chunk(rg *index.RowGroup, i int, offset uint64, data []byte) error {
-	c, info, v := &rg.Chunks[i], &r.index.Index.Columns[i], &r.cols[i]
+// continues reports whether row group next begins with the given trace, which ends row group rg.
+func (r *rebuilder) continues(ctx context.Context, next int, rg *index.RowGroup, id *trace.ID) (bool, error) {
+	if next == len(r.footer.Groups) || uint64(rg.FirstRow+rg.Rows) == r.normal {
+		return false, nil
+	}
+	chunks := r.footer.Groups[next].Chunks
+	if r.fixed.TraceID >= len(chunks) || chunks[r.fixed.TraceID].Size > page.MaxBytes {
+		return false, object.Corruptf("the next row group has no trace IDs")
+	}
+	c := chunks[r.fixed.TraceID]
+	data, err := r.b.Read(ctx, object.Data, c.Offset, c.Size)
+	if err != nil {
+		return false, err
+	}
+	var ids vector.Vector
+	if _, err := decodeChunk(&ids, new(index.Chunk), &r.index.Index.Columns[r.fixed.TraceID], c.Offset, data); err != nil {
+		return false, fmt.Errorf("the trace IDs of the next row group: %w", err)
+	}
+	return ids.Rows > 0 && bytes.Equal(ids.BytesOf(0), id[:]), nil
+}
+
+// decodeChunk decodes a chunk into v, and records the locations of its pages in c. data holds the pages,
+// which start at offset in the file. It returns the number of rows of each page.
+func decodeChunk(v *vector.Vector, c *index.Chunk, info *index.Column, offset uint64, data []byte) (rows []uint32, err error) {
 	var dict *vector.Values
 	var pages [][]byte
-	var rows []uint32 // by page
 	for len(data) > 0 {
 		h, n, err := page.ParseHeader(data)
 		if err != nil {
-			return object.Corruptf("page at %d: %v", offset, err)
+			return nil, object.Corruptf("page at %d: %v", offset, err)
 		}
 		if h.Compressed > len(data)-n {
-			return object.Corruptf("a page of %d bytes: %d are left", h.Compressed, len(data)-n)
+			return nil, object.Corruptf("a page of %d bytes: %d are left", h.Compressed, len(data)-n)
 		}
 		raw := data[:n+h.Compressed]
 		p := page.Place{Offset: offset, Size: uint32(len(raw))}
 		if h.Kind == page.KindDictionary {
 			c.Dict, c.DictValues = p, uint32(h.Values)
 			if dict, err = vector.DecodeDictionary(raw, p, info.Physical, h.Values); err != nil {
-				return fmt.Errorf("dictionary: %w", err)
+				return nil, fmt.Errorf("dictionary: %w", err)
 			}
 		} else {
 			c.Pages, pages, rows = append(c.Pages, p), append(pages, raw), append(rows, uint32(h.Values))
@@ -94,10 +118,20 @@ func (r *rebuilder) chunk(rg *index.RowGroup, i int, offset uint64, data []byte)
 	v.Reset(info.Physical, dict)
 	for k, raw := range pages {
 		if err := v.AppendPage(raw, c.Pages[k], info.Optional, int(rows[k])); err != nil {
-			return fmt.Errorf("page %d: %w", k, err)
+			return nil, fmt.Errorf("page %d: %w", k, err)
 		}
 	}
 	v.Seal()
+	return rows, nil
+}
+
+// chunk decodes column i of a row group into r.cols and fills in its index entry.
+func (r *rebuilder) chunk(rg *index.RowGroup, i int, offset uint64, data []byte) error {
+	c, info, v := &rg.Chunks[i], &r.index.Index.Columns[i], &r.cols[i]
+	rows, err := decodeChunk(v, c, info, offset, data)
+	if err != nil {
+		return err
+	}
 	if v.Rows != int(rg.Rows) {
 		return object.Corruptf("%d rows: want %d", v.Rows, rg.Rows)
 	}

@@ -18,7 +18,7 @@ import (
 func (r *rebuilder) spans(rg *index.RowGroup) error {
 	g := &r.group
 	g.Reset()
-	g.First, g.OutOfWindow, g.Parents = int(rg.FirstRow), rg.Wild, g.Parents[:0]
+	g.First, g.OutOfWindow, g.Parents, g.Subtree = int(rg.FirstRow), rg.Wild, g.Parents[:0], g.Subtree[:0]
 	before, first := r.trace, r.first // of a trace that began in an earlier row group
 	g.Before = func(at uint32) indexer.Ancestor { return before[at-first] }
 	for i := range int(rg.Rows) {
@@ -32,29 +32,36 @@ func (r *rebuilder) spans(rg *index.RowGroup) error {
 		g.Pages = append(g.Pages, end)
 	}
 	g.Zones(rg)
-	for i := range int(rg.Rows) {
-		if v := r.cols[r.fixed.Events].BytesOf(i); v != nil {
-			g.Events.Add(uint32(i), v)
-		}
-		if v := r.cols[r.fixed.Links].BytesOf(i); v != nil {
-			g.Links.Add(uint32(i), v)
-		}
-		if v := r.cols[r.fixed.Rest].BytesOf(i); v != nil {
-			g.Rest.Add(uint32(i), v)
+	f := &r.fixed
+	for col, to := range map[int]*indexer.Blobs{f.Rest: &g.Rest, f.Events: &g.Events, f.Links: &g.Links, f.SpanRest: &g.SpanRest, f.StatusMessage: &g.Messages} {
+		for i := range int(rg.Rows) {
+			if v := r.cols[col].BytesOf(i); v != nil {
+				to.Add(uint32(i), v)
+			}
 		}
 	}
 	g.Attribute = r.attribute
 	return nil
 }
 
-// attribute returns the values of a promoted attribute that is a string.
+// attribute returns the values of a promoted attribute.
 func (r *rebuilder) attribute(i int) (*indexer.AttrValues, error) {
-	v := &r.cols[r.index.Layout.FirstAttribute+i]
+	l := r.index.Layout
+	v, typ := &r.cols[l.FirstAttribute+i], l.Columns[l.FirstAttribute+i].Type
 	out := &indexer.AttrValues{Present: make(indexer.Presence, (v.Rows+7)/8), Dict: eachValue{v}}
 	for row := range v.Rows {
-		if at, ok := v.Index(row); ok {
-			out.Present.Set(row)
+		at, ok := v.Index(row)
+		if !ok {
+			continue
+		}
+		out.Present.Set(row)
+		switch {
+		case typ.HasDict():
 			out.Codes = append(out.Codes, uint32(at))
+		case typ == columns.Bool:
+			out.Codes = append(out.Codes, uint32(v.Number(at)))
+		default:
+			out.Nums = append(out.Nums, v.Number(at))
 		}
 	}
 	return out, nil
@@ -71,7 +78,7 @@ func (v eachValue) Distinct() bool           { return false }
 func (r *rebuilder) span(i int) error {
 	f, c, g, at := r.cols, &r.fixed, &r.group, uint32(r.group.First+i)
 	row := columns.Row{Start: f[c.Start].NumberOf(i), Resource: uint32(f[c.Resource].NumberOf(i)), Scope: uint32(f[c.Scope].NumberOf(i)),
-		Shape: uint32(f[c.Shape].NumberOf(i)), Status: int32(f[c.Status].NumberOf(i))}
+		Shape: uint32(f[c.Shape].NumberOf(i)), Status: int32(f[c.Status].NumberOf(i)), Flags: uint32(f[c.Flags].NumberOf(i))}
 	row.End = row.Start + f[c.Duration].NumberOf(i)
 	l := r.index.Layout
 	if int(row.Resource) >= len(l.Resources) || int(row.Scope) >= len(l.Scopes) || int(row.Shape) >= len(l.ShapeNumber) {
@@ -98,13 +105,16 @@ func (r *rebuilder) span(i int) error {
 		copy(row.Parent[:], own)
 	}
 	r.trace = append(r.trace, indexer.AncestorOf(&row))
-	g.Rows, g.Parents = append(g.Rows, row), append(g.Parents, parent)
+	subtree := uint32(f[c.Subtree].NumberOf(i))
+	if subtree == 0 || subtree > r.rows-min(at, r.rows) {
+		return fmt.Errorf("its subtree has %d rows", subtree)
+	}
+	g.Rows, g.Parents, g.Subtree = append(g.Rows, row), append(g.Parents, parent), append(g.Subtree, subtree)
 	g.Traces[len(g.Traces)-1].Rows++
 	return nil
 }
 
-// enter begins a new trace unless id is the current one. The last trace of a row group is assumed to
-// continue until the next row shows otherwise.
+// enter begins a new trace unless id is the current one.
 func (r *rebuilder) enter(id *trace.ID, at uint32) error {
 	g := &r.group
 	if n := len(g.Traces); n > 0 {
@@ -114,17 +124,14 @@ func (r *rebuilder) enter(id *trace.ID, at uint32) error {
 		case 1:
 			return fmt.Errorf("trace %s is out of order: it follows %s", id, g.Traces[n-1].ID)
 		}
-		g.Traces[n-1].Cut = false
 		if n == 1 {
 			r.trace = nil // group.Before still needs the old slice
 		}
 	} else if r.index.IsOpen(id, g.OutOfWindow) {
-		g.Traces = append(g.Traces, indexer.TracePart{ID: *id, Cut: true})
+		g.Traces = append(g.Traces, indexer.TracePart{ID: *id})
 		return nil
-	} else {
-		r.index.EndTrace()
 	}
-	g.Traces = append(g.Traces, indexer.TracePart{ID: *id, Cut: true})
+	g.Traces = append(g.Traces, indexer.TracePart{ID: *id})
 	r.trace, r.first = r.trace[:0], at
 	return nil
 }
