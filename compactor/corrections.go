@@ -8,6 +8,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
@@ -128,7 +129,7 @@ func (c *Compactor) runCorrector(ctx context.Context, id tenant.ID, notes correc
 		return false, err
 	}
 	defer cache.Close()
-	ctx, cancel := context.WithTimeout(ctx, correctTime)
+	ctx, cancel := context.WithTimeout(derived.NewContext(ctx, c.opts.Rules(id)), correctTime)
 	defer cancel()
 	return c.opts.Correct(ctx, blocklist.New(c.reads, c.manifests, blocklist.Options{Cache: cache, Logger: c.log}), budget, id, notes)
 }

@@ -59,10 +59,19 @@ func (c *Compactor) mergeNext(ctx context.Context, id tenant.ID) (bool, error) {
 		limits.Exclude = damaged
 		debt = Plan(s, limits)
 	}
+	var outdated []*manifest.Entry
 	if !c.owns(id) {
-		c.setDebt(id, nil) // the owner reports the debt
-	} else if c.setDebt(id, debt); len(jobs) == 0 {
+		debt = nil // the owner reports the debt
+	} else {
+		outdated = c.outdatedBlocks(id, s)
+	}
+	c.setDebt(id, debt)
+	c.setOutdated(id, len(outdated))
+	if c.owns(id) && len(jobs) == 0 {
 		j, more, err := c.nextRewrite(ctx, id, s, now)
+		if j == nil && !more && err == nil {
+			j = c.nextUpgrade(outdated, excluded)
+		}
 		if j == nil || err != nil {
 			return more, err
 		}
@@ -76,11 +85,17 @@ func (c *Compactor) mergeNext(ctx context.Context, id tenant.ID) (bool, error) {
 	if j == nil || err != nil {
 		return false, err
 	}
+	if j.upgrade {
+		c.chargeUpgrade(j)
+	}
 	c.mergeStarted(id, j)
 	m, err := c.merge(ctx, id, s, j, newJob(now))
 	c.mergeEnded(m, err)
 	switch {
 	case err == nil:
+		if j.upgrade {
+			c.m.upgraded.Inc()
+		}
 		return true, nil
 	case ctx.Err() != nil:
 		return false, ctx.Err()
@@ -151,7 +166,7 @@ func (c *Compactor) merge(ctx context.Context, id tenant.ID, s *manifest.State, 
 	}
 	m, err := block.Merge(ctx, inputs, next, block.MergeOptions{
 		Tenant: id, ClusterID: c.opts.ClusterID, Level: j.Level, Format: c.opts.Writes().Block, Lineage: ids, MaxRows: j.MaxSpans,
-		Hidden: isDeleted(s), Scratch: c.opts.Scratch,
+		Rules: c.opts.Rules(id), Hidden: isDeleted(s), Scratch: c.opts.Scratch,
 	})
 	if err == nil {
 		err = m.Verify(ctx, func(m *block.Meta) (*block.Block, error) { return c.open(id, m) })

@@ -19,6 +19,8 @@ type Job struct {
 	Bytes  uint64            // of the inputs
 	// MaxSpans is the number of spans in a full output block.
 	MaxSpans uint64
+
+	upgrade bool // the job rewrites an outdated block
 }
 
 // Limits are the inputs of Plan besides the manifest. Blocks are neighbours if they were stored

@@ -45,6 +45,7 @@ type Tenant struct {
 	Tenant    tenant.ID `json:"tenant"`
 	Levels    [5]int    `json:"levels"` // number of blocks, by level; see Plan
 	Debt      Debt      `json:"debt"`
+	Outdated int `json:"outdated_blocks"` // waiting to be rewritten
 	Retention float64   `json:"retention_seconds"` // 0 means forever
 	// OldestSpan is the earliest span start in the tenant's blocks, ignoring out-of-window traces.
 	OldestSpan time.Time `json:"oldest_span,omitzero"`
@@ -74,7 +75,8 @@ func (c *Compactor) Status() Status {
 	defer c.mu.Unlock()
 	s.Last, s.WaitingForDisk = append([]Merge{}, c.last...), !c.waitedForDisk.IsZero()
 	for i := range s.Tenants {
-		s.Tenants[i].Debt = c.state(s.Tenants[i].Tenant).debt
+		w := c.state(s.Tenants[i].Tenant)
+		s.Tenants[i].Debt, s.Tenants[i].Outdated = w.debt, w.outdated
 	}
 	if c.running != nil {
 		m := *c.running

@@ -33,6 +33,11 @@ func (p *process) openLimits(context.Context) error {
 	}
 	var err error
 	p.limits, err = limits.New(p.c.Limits, limits.Options{Store: p.store, AllPeersNotify: p.allPeersNotify(ring.LimitsChanged), Notify: p.notifier(ring.LimitsChanged), Logger: p.component("limits"), Registerer: p.reg})
+	if err != nil && !p.hasRole(limited) { // compactors of earlier releases ran without the file
+		p.log.Warn("cannot load the tenants' limits, so merged blocks get the default operations and weights, and queries may have to scan them", "err", err)
+		p.limits = nil
+		return nil
+	}
 	if err != nil {
 		return err
 	}

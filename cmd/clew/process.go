@@ -91,7 +91,7 @@ func newProcess(c *config, out io.Writer) (*process, error) {
 	p := &process{c: c, roles: c.roles(), out: out, level: level, memory: processMemoryLimit(c), reg: newRegistry(), bucketIsOwn: make(chan struct{})}
 	p.logs = slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: level}))
 	p.log = p.component("clew")
-	p.writes = upgrade.New(!c.Ring.Enabled, p.component("upgrade"), p.reg)
+	p.writes = upgrade.New(!c.Ring.Enabled, c.Storage.BlockFormat, p.component("upgrade"), p.reg)
 	slog.SetDefault(p.component("library")) // for the logs of net/http and OpenTelemetry
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(gcPercent)

@@ -73,7 +73,7 @@ func run(ctx context.Context, c *config, out io.Writer, ready func(*process)) er
 	}{
 		{ring.Ingester, p.resolveIngesterName},
 		{blockRoles, p.openBlocks},
-		{limited, p.openLimits},
+		{limited | ring.Compactor, p.openLimits},
 		{ring.Compactor, p.buildCompactor},
 		{ring.Ingester, p.buildIngester},
 		{everything, p.joinCluster},

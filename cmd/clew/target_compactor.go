@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/querier"
@@ -35,7 +36,8 @@ func (p *process) buildCompactor(context.Context) error {
 		Correct: func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Sink) (bool, error) {
 			return querier.StoreCorrections(ctx, blocks, budget, id, notes)
 		},
-		Writes: p.writes.Writes,
+		Writes: p.writes.Writes, PinnedFormat: p.c.Storage.BlockFormat,
+		Rules: func(id tenant.ID) *derived.Rules { return p.limits.Of(id).Derived() },
 		Logger: p.component("compactor"), Registerer: p.reg,
 	})
 	if err != nil {

@@ -44,7 +44,8 @@ func (s *Spans) build(ctx context.Context, of *sealedHead) error {
 			return err
 		}
 	}
-	m, err := s.blocks.Build(ctx, s.stage, h.set, block.WriteOptions{Tenant: t.id, ClusterID: s.opts.ClusterID, Format: s.opts.Writes().Block, Coverage: h.coverage()})
+	m, err := s.blocks.Build(ctx, s.stage, h.set, block.WriteOptions{Tenant: t.id, ClusterID: s.opts.ClusterID, Format: s.opts.Writes().Block,
+ Rules: s.opts.Limits.Known(t.id).Derived(), Coverage: h.coverage()})
 	switch {
 	case errors.Is(err, block.ErrEmpty):
 		// Every span of every portion was rejected, so there is nothing to store.

@@ -32,6 +32,7 @@ const (
 type Choice struct {
 	log    *slog.Logger
 	now    atomic.Pointer[Status]
+	maxBlock int // 0 if the operator has not limited the block format
 	metric *prometheus.GaugeVec
 
 	// Only Follow uses these fields.
@@ -48,16 +49,25 @@ type Status struct {
 }
 
 // New returns a Choice. A process that runs alone writes the newest versions. A process in a cluster
-// writes the oldest versions until Follow has learned what the others read.
-func New(alone bool, log *slog.Logger, reg prometheus.Registerer) *Choice {
-	c := &Choice{log: log, metric: promauto.With(reg).NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ingester_upgrade_written_version",
+// writes the oldest versions until Follow has learned what the others read. maxBlock, unless it is 0, is
+// the newest block format to write.
+func New(alone bool, maxBlock int, log *slog.Logger, reg prometheus.Registerer) *Choice {
+	c := &Choice{log: log, maxBlock: maxBlock, metric: promauto.With(reg).NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ingester_upgrade_written_version",
 		Help: "Format version that this process writes for RPC messages (rpc), the WAL (log) and blocks (block). It is the newest version that all processes in the cluster can read."}, []string{"of"})}
 	s := &Status{Writes: versions.Oldest, Reads: versions.Newest(), Older: []string{}}
 	if alone {
-		s.Writes = s.Reads
+		s.Writes = c.allowed(s.Reads)
 	}
 	c.set(s)
 	return c
+}
+
+// allowed lowers the block format to the operator's limit.
+func (c *Choice) allowed(v versions.Set) versions.Set {
+	if c.maxBlock > 0 {
+		v.Block = min(v.Block, c.maxBlock)
+	}
+	return v
 }
 
 func (c *Choice) set(s *Status) {
@@ -129,7 +139,7 @@ func (c *Choice) step(now time.Time, reads versions.Set, older []string, all boo
 	old := c.now.Load()
 	next := Status{Writes: old.Writes.Common(reads), Reads: old.Reads, Older: older}
 	if now.Sub(c.since) >= stableFor {
-		next.Writes = reads
+		next.Writes = c.allowed(reads)
 	}
 	if next.Writes != old.Writes {
 		c.log.Info("changed the format versions that this process writes", "writes", next.Writes, "before", old.Writes, "reads", next.Reads, "older", older)

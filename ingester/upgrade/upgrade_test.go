@@ -50,7 +50,7 @@ func TestCommon(t *testing.T) {
 // versions immediately.
 func TestChoice(t *testing.T) {
 	newest, now := versions.Newest(), time.Unix(1000, 0)
-	c := New(false, slog.New(slog.DiscardHandler), nil)
+	c := New(false, 0, slog.New(slog.DiscardHandler), nil)
 	if c.Writes() != versions.Oldest {
 		t.Fatalf("a process that knows nobody writes %v", c.Writes())
 	}
@@ -77,7 +77,7 @@ func TestChoice(t *testing.T) {
 			t.Errorf("%v after the start: %v is written, want %v", now.Sub(time.Unix(1000, 0)), c.Writes(), s.want)
 		}
 	}
-	if c := New(true, slog.New(slog.DiscardHandler), nil); c.Writes() != newest {
+	if c := New(true, 0, slog.New(slog.DiscardHandler), nil); c.Writes() != newest {
 		t.Errorf("a process that is alone writes %v", c.Writes())
 	}
 }

@@ -67,9 +67,10 @@ type prepared struct {
 // Run takes a snapshot and calls answer with its views. See snapshot.Env.Run.
 func Run(ctx context.Context, env *snapshot.Env, req snapshot.Request, answer func(context.Context, *Set) error) (storage.Completeness, error) {
 	return env.Run(ctx, req, func(ctx context.Context, snap *snapshot.Snapshot) error {
-		rules := env.Limits.Of(req.Tenant).Derived()
-		ctx = derived.NewContext(ctx, rules)
-		s := &Set{Snapshot: snap, Derived: rules, Split: split.NewFinder(snap), reader: redact.FromContext(ctx)}
+		if env.Limits != nil { // otherwise the caller's rules apply
+			ctx = derived.NewContext(ctx, env.Limits.Of(req.Tenant).Derived())
+		}
+		s := &Set{Snapshot: snap, Derived: derived.FromContext(ctx), Split: split.NewFinder(snap), reader: redact.FromContext(ctx)}
 		s.tombstones.init(snap)
 		s.Begin(Fragments, nil)
 		return answer(ctx, s)

@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"hash/crc32"
 	"math"
 	"time"
 
@@ -28,7 +29,12 @@ type Entry struct {
 	Cuts                  []Cut   `json:",omitempty"`
 	Level                 uint8   // 0 if an ingester built the block; merges produce higher levels
 	MinReader             uint8   // oldest format version that can read the block
+	// Rules is the RulesChecksum of block.Meta.Rules. It is 0 before format 4.
+	Rules uint32 `json:",omitempty"`
 }
+
+// RulesChecksum shortens the ID of the rules by which a block's rollups were counted.
+func RulesChecksum(id string) uint32 { return crc32.Checksum([]byte(id), castagnoli) }
 
 // Part summarizes a block's normal or out-of-window traces, like block.PartMeta.
 type Part struct {
@@ -54,7 +60,7 @@ type Cut struct {
 // NewEntry returns the entry for a block that was stored at the given time.
 func NewEntry(m *block.Meta, committed time.Time) *Entry {
 	e := &Entry{ID: m.Block, Committed: committed.UnixNano(), Normal: newPart(&m.Normal), OutOfWindow: newPart(&m.Wild),
-		Level: uint8(min(m.Level, math.MaxUint8)), MinReader: uint8(min(m.MinReader, math.MaxUint8))}
+		Level: uint8(min(m.Level, math.MaxUint8)), MinReader: uint8(min(m.MinReader, math.MaxUint8)), Rules: RulesChecksum(m.Rules)}
 	index, _ := m.Object(block.IndexObject)
 	data, _ := m.Object(block.DataObject)
 	e.IndexBytes, e.DataBytes = index.Size, data.Size

@@ -21,7 +21,7 @@ func (e *Entry) encode() []byte {
 	for _, c := range e.Cuts {
 		cuts = append(binary.AppendUvarint(cuts, uint64(c.Bloom)), c.ID[:]...)
 	}
-	return putBytes(b, 11, cuts)
+	return putNumber(putBytes(b, 11, cuts), 12, uint64(e.Rules))
 }
 
 // encode writes the other times as offsets from MinStart, modulo 2^64.
@@ -60,6 +60,8 @@ func decodeEntry(b []byte) (*Entry, error) {
 			e.Blooms, err = decodeBlooms(f.bytes)
 		case 11:
 			e.Cuts, err = decodeCuts(f.bytes)
+		case 12:
+			e.Rules = uint32(f.value)
 		}
 		return err
 	})

@@ -45,6 +45,10 @@ type Config struct {
 	// read from a bucket and survives restarts. The cache never uses more space than the disk has free. 0
 	// disables it.
 	DiskCacheBytes setting.Bytes `yaml:"disk_cache_bytes" min:"0"`
+	// BlockFormat is the newest block format to write. 0 means the newest that all processes can read. Set
+	// it to 3 on all ingesters and compactors while a rollback to f494173 or bf2859b0 must stay possible.
+	// The compactor then also rewrites blocks of later formats.
+	BlockFormat int `yaml:"block_format" min:"0" max:"4"`
 }
 
 // DefaultConfig keeps blocks in a folder.
