@@ -12,9 +12,9 @@ import (
 	"github.com/oklog/ulid/v2"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/base/loglimit"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/versions"
@@ -40,12 +40,12 @@ type Options struct {
 	Correct Corrector
 	// Writes returns the format versions to write. If it is nil, no other process reads the store, and the
 	// compactor writes the newest versions.
-	Writes     func() versions.Set
+	Writes func() versions.Set
 	// PinnedFormat is the block format that the operator has chosen, or 0. Blocks of later formats are then
 	// outdated.
 	PinnedFormat int
 	// Rules returns a tenant's rules for operations and weights. If it is nil, the defaults apply.
-	Rules func(tenant.ID) *derived.Rules
+	Rules      func(tenant.ID) *derived.Rules
 	Logger     *slog.Logger          // may be nil
 	Registerer prometheus.Registerer // may be nil
 }
@@ -63,7 +63,7 @@ type Compactor struct {
 	m             *metrics
 	clock         storeClock
 	lastDiscovery time.Time        // of new tenants; used only by the merge loop
-	upgradeFrom time.Time // when the next upgrade may start; used only by the merge loop
+	upgradeFrom   time.Time        // when the next upgrade may start; used only by the merge loop
 	now           func() time.Time // the local monotonic clock; tests replace it
 	// started is when the compactor was created. No other process was writing to a local store then.
 	started time.Time
@@ -91,7 +91,7 @@ type tenantState struct {
 	changed    time.Time // when that version was first read
 	debt       Debt
 	debtSince  time.Time                   // since when debt has been nonzero; zero if there is no debt
-	outdated int // number of blocks that need an upgrade
+	outdated   int                         // number of blocks that need an upgrade
 	excluded   map[ulid.ULID]*exclusion    // blocks that are excluded from merges
 	removed    map[ulid.ULID]*removedBlock // blocks that were removed from the manifest
 	traceIndex traceIndexState

@@ -33,7 +33,7 @@ type lab struct {
 	reg       prometheus.Registerer
 	boot      uuid.UUID
 	seq       uint64
-	format int // of the blocks that are added; 0 is the newest
+	format    int // of the blocks that are added; 0 is the newest
 	// stored says of the identity of each span when it was stored last.
 	stored map[tenant.ID]map[[32]byte]time.Time
 }

@@ -11,13 +11,13 @@ import (
 )
 
 type metrics struct {
-	merges, blocks, spans, equal, hidden     prometheus.Counter
-	expired, deleted, orphans, indexedTraces prometheus.Counter
-	compared, leftOpen, corrections, upgraded          prometheus.Counter
-	failures                                 *prometheus.CounterVec
-	oldestSpan, blockBytes, blockSpans       *prometheus.GaugeVec
-	unlisted                                 prometheus.Gauge
-	seconds                                  prometheus.Histogram
+	merges, blocks, spans, equal, hidden      prometheus.Counter
+	expired, deleted, orphans, indexedTraces  prometheus.Counter
+	compared, leftOpen, corrections, upgraded prometheus.Counter
+	failures                                  *prometheus.CounterVec
+	oldestSpan, blockBytes, blockSpans        *prometheus.GaugeVec
+	unlisted                                  prometheus.Gauge
+	seconds                                   prometheus.Histogram
 }
 
 func newMetrics(reg prometheus.Registerer, c *Compactor) *metrics {
@@ -38,7 +38,7 @@ func newMetrics(reg prometheus.Registerer, c *Compactor) *metrics {
 		compared:      counter("compared_blocks_total", "Blocks that were checked for duplicate spans and added to the duplicate index, so that queries need not compare them."),
 		leftOpen:      counter("uncompared_pairs_total", "Pairs of blocks that queries must check for duplicates themselves, because one block is damaged or the two share too much."),
 		corrections:   counter("noted_corrections_total", "Precomputed edge deltas for calls that cross blocks or are known from span links, so that service graph queries need not read the block's spans."),
-		upgraded: counter("upgraded_blocks_total", "Outdated blocks that were rewritten; see compactor.upgrade_rate_bytes."),
+		upgraded:      counter("upgraded_blocks_total", "Outdated blocks that were rewritten; see compactor.upgrade_rate_bytes."),
 		failures:      f.NewCounterVec(prometheus.CounterOpts{Name: "clew_compactor_merge_failures_total", Help: "Failed merges, by reason: damaged (an input block is damaged), refused (another compactor merged or removed an input) or failed (any other error)."}, []string{"reason"}),
 		oldestSpan:    f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_compactor_oldest_span_timestamp_seconds", Help: "Start time of the oldest span in a tenant's blocks, ignoring out-of-window traces."}, []string{"tenant"}),
 		blockBytes:    f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_compactor_block_bytes", Help: "Total size of a tenant's blocks in bytes, reported by the compactor that owns the tenant."}, []string{"tenant"}),

@@ -45,7 +45,7 @@ type Tenant struct {
 	Tenant    tenant.ID `json:"tenant"`
 	Levels    [5]int    `json:"levels"` // number of blocks, by level; see Plan
 	Debt      Debt      `json:"debt"`
-	Outdated int `json:"outdated_blocks"` // waiting to be rewritten
+	Outdated  int       `json:"outdated_blocks"`   // waiting to be rewritten
 	Retention float64   `json:"retention_seconds"` // 0 means forever
 	// OldestSpan is the earliest span start in the tenant's blocks, ignoring out-of-window traces.
 	OldestSpan time.Time `json:"oldest_span,omitzero"`

@@ -14,17 +14,15 @@ import (
 
 // TestUpgrade takes four blocks from format 3 to the newest, to other rules, and back.
 func TestUpgrade(t *testing.T) {
-	l, id := memoryLab(t), tenant.ID("shop")
-	l.format = 3
+	l, _ := newMemoryLab(t, 1)
+	id := tenant.ID("shop")
+	l.format, l.now = 3, l.now.Truncate(time.Hour) // no hour ends, so nothing is merged
 	for range 4 {
 		l.add(id, 5)
+		l.now = l.now.Add(time.Second)
 	}
 	blocks := func() []*manifest.Entry {
-		s, err := l.manifests.Read(t.Context(), id, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return slices.SortedFunc(slices.Values(s.Blocks), func(a, b *manifest.Entry) int { return int(a.Committed - b.Committed) })
+		return slices.SortedFunc(slices.Values(l.blocks(id)), func(a, b *manifest.Entry) int { return int(a.Committed - b.Committed) })
 	}
 	before := blocks()
 	// pass runs the compactor once, and checks the oldest reader of each block and how many it rewrote.
@@ -84,5 +82,5 @@ func TestUpgrade(t *testing.T) {
 	if pass(c, 4, 2, 2, 2, 2); c.outdated() != 0 {
 		t.Errorf("%d blocks are still reported as outdated", c.outdated())
 	}
-	l.check(id)
+	l.check(nil)
 }

@@ -302,7 +302,8 @@ func (s *source) Batches(ctx context.Context) ([]storage.Batch, error) {
 	}
 	out := make([]storage.Batch, len(r.GetBatches()))
 	for i, b := range r.Batches {
-		out[i] = newBatch(s.remoteSession, b)
+		one := newBatch(s.remoteSession, b)
+		one.source, one.tracesOf, out[i] = s, one.Traces, one
 	}
 	return out, nil
 }

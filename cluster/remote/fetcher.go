@@ -2,14 +2,9 @@ package remote
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"strings"
+	"slices"
 	"sync"
 	"sync/atomic"
-
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/clewtrace/clew/cluster/remote/remotepb"
 	"github.com/clewtrace/clew/cluster/rpc"
@@ -24,6 +19,10 @@ type fetcher struct {
 	*remoteSession
 	at   *remotepb.BatchAt
 	rows int
+	// The source and the traces of the rows; see fetchWithoutWeights.
+	source   *source
+	tracesOf func(context.Context) (*storage.TraceRows, error)
+
 	tree atomic.Pointer[storage.Tree]
 
 	reading chan struct{} // holds a token while columns are fetched
@@ -110,8 +109,11 @@ func (b *fetcher) fetch(ctx context.Context, fields []storage.Field) (first stor
 	var begun columnChunk // the rows received so far of an incomplete column
 	for first == nil {
 		r, err := b.rpc.Columns(ctx, &remotepb.ColumnsRequest{At: b.at, Fields: fromFields(fields), From: uint32(len(begun.numbers))})
+		if lacksWeights(err) && slices.Contains(fields, weightField) {
+			return b.fetchWithoutWeights(ctx, fields)
+		}
 		if err != nil {
-			return nil, columnsError(err)
+			return nil, rpc.Reason(err)
 		}
 		if n := len(r.GetColumns()); n == 0 || n > len(fields) {
 			return nil, badMessage("%d columns for %d fields", n, len(fields))
@@ -136,17 +138,6 @@ func (b *fetcher) fetch(ctx context.Context, fields []storage.Field) (first stor
 	}
 	return first, nil
 }
-
-// columnsError explains why a request for columns failed.
-func columnsError(err error) error {
-	// Releases without weights report the field only by its number.
-	if s := status.Convert(err); s.Code() == codes.InvalidArgument && strings.Contains(s.Message(), fmt.Sprintf("field %d,", storage.OfWeight)) {
-		return errNoWeights
-	}
-	return rpc.Reason(err)
-}
-
-var errNoWeights = errors.New("it runs an earlier release that does not support with(extrapolate=true): upgrade the ingesters")
 
 // kept returns a cached column, or nil.
 func (b *fetcher) kept(f storage.Field) storage.Column {

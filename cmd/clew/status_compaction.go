@@ -17,13 +17,13 @@ func (o *ops) compactionPage(*http.Request) (*status.View, error) {
 	} else if st.WaitingForDisk {
 		now = status.Text("compaction is paused: not enough disk space").BadIf(true)
 	}
-	tenants := &status.Table{Columns: []string{"Tenant", "Level 0", "1", "2", "3", "4", "Blocks to merge", "Bytes to merge", "Retention", "Oldest span"}, Empty: "There are no blocks yet."}
+	tenants := &status.Table{Columns: []string{"Tenant", "Level 0", "1", "2", "3", "4", "Blocks to merge", "Bytes to merge", "Outdated blocks", "Retention", "Oldest span"}, Empty: "There are no blocks yet."}
 	for _, t := range st.Tenants {
 		row := []status.Cell{status.Link(string(t.Tenant), "blocks?tenant="+url.QueryEscape(string(t.Tenant)))}
 		for _, n := range t.Levels {
 			row = append(row, status.Count(n))
 		}
-		tenants.Rows = append(tenants.Rows, append(row, status.Count(t.Debt.Blocks), status.Bytes(t.Debt.Bytes), retention(seconds(t.Retention)), status.Time(t.OldestSpan)))
+		tenants.Rows = append(tenants.Rows, append(row, status.Count(t.Debt.Blocks), status.Bytes(t.Debt.Bytes), status.Count(t.Outdated), retention(seconds(t.Retention)), status.Time(t.OldestSpan)))
 	}
 	merges := &status.Table{Columns: []string{"Tenant", "Began", "Took", "Level", "Inputs", "Outputs", "Spans", "Size", "Failed"}, Empty: "None yet."}
 	for _, m := range st.Last {

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 
-	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/querier"
@@ -11,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -37,7 +37,7 @@ func (p *process) buildCompactor(context.Context) error {
 			return querier.StoreCorrections(ctx, blocks, budget, id, notes)
 		},
 		Writes: p.writes.Writes, PinnedFormat: p.c.Storage.BlockFormat,
-		Rules: func(id tenant.ID) *derived.Rules { return p.limits.Of(id).Derived() },
+		Rules:  func(id tenant.ID) *derived.Rules { return p.limits.Of(id).Derived() },
 		Logger: p.component("compactor"), Registerer: p.reg,
 	})
 	if err != nil {

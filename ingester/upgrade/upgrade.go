@@ -30,10 +30,10 @@ const (
 
 // Choice holds the versions that a process writes. It is safe for concurrent use.
 type Choice struct {
-	log    *slog.Logger
-	now    atomic.Pointer[Status]
+	log      *slog.Logger
+	now      atomic.Pointer[Status]
 	maxBlock int // 0 if the operator has not limited the block format
-	metric *prometheus.GaugeVec
+	metric   *prometheus.GaugeVec
 
 	// Only Follow uses these fields.
 	seen  versions.Set

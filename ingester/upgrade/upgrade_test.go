@@ -80,4 +80,14 @@ func TestChoice(t *testing.T) {
 	if c := New(true, 0, slog.New(slog.DiscardHandler), nil); c.Writes() != newest {
 		t.Errorf("a process that is alone writes %v", c.Writes())
 	}
+	for _, alone := range []bool{true, false} {
+		c := New(alone, 3, slog.New(slog.DiscardHandler), nil)
+		if !alone {
+			c.step(now, newest, []string{}, true)
+			c.step(now.Add(stableFor), newest, []string{}, true)
+		}
+		if want := (versions.Set{RPC: newest.RPC, Log: newest.Log, Block: 3}); c.Writes() != want {
+			t.Errorf("with storage.block_format 3, a process writes %v", c.Writes())
+		}
+	}
 }

@@ -48,7 +48,8 @@ type fleet struct {
 	releases []string
 	behind   *member
 
-	released string // the program of releasedCommit, which has no shutdown_delay
+	released    string // the program of releasedCommit, which has no shutdown_delay
+	blockFormat int    // storage.block_format of the other programs
 }
 
 const (
@@ -246,6 +247,9 @@ func (m *member) arguments() []string {
 	args := harness.OnS3(&c.bucket.Server)
 	if m.bin != c.released {
 		args = append(args, "--set", "shutdown_delay="+shutdownDelay.String())
+		if c.blockFormat > 0 {
+			args = append(args, "--set", fmt.Sprint("storage.block_format=", c.blockFormat))
+		}
 	}
 	return append(args, "--target", m.target, "--data-dir", m.dir,
 		"--set", "listen_host="+m.host.addr, "--set", "self_tracing.enabled=false",

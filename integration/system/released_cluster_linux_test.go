@@ -15,15 +15,18 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
+	"github.com/clewtrace/clew/storage/versions"
 )
 
 // TestReleasedCluster does a rolling upgrade of a cluster from the released program, and a rollback, under
 // pushes and queries. While queriers and ingesters run different releases, results for the shop's traffic
-// must equal those of a single process of the queriers' release.
+// must equal those of a single process of the queriers' release. The first upgrade keeps the old block
+// format, so that the rollback works. After the second, the compactors must upgrade all blocks.
 func TestReleasedCluster(t *testing.T) {
 	old, present := bothReleases(t)
 	c := planFleet(t)
-	c.released = old
+	c.released, c.blockFormat = old, 3
 	for _, m := range c.members {
 		m.bin = old
 	}
@@ -39,7 +42,26 @@ func TestReleasedCluster(t *testing.T) {
 		r.compare(bin)
 		r.roll(bin, ingesters[1], ingesters[2], others[1], others[3])
 		r.compare(bin)
+		if bin == present {
+			c.awaitWrites(versions.Set{RPC: 1, Log: 1, Block: 3})
+		}
 	}
+	c.blockFormat = 0
+	r.roll(present, slices.Concat(readers, ingesters, others[:3])...)
+	newest := versions.Newest().Block
+	if blocks := c.blocks(); blocks[newest] > 0 {
+		t.Errorf("while a compactor runs the earlier release, the blocks have these formats: %v", blocks)
+	}
+	r.roll(present, others[3])
+	c.awaitWrites(versions.Newest())
+	testwait.NoError(t, "all blocks are upgraded", func() error {
+		if blocks := c.blocks(); len(blocks) != 1 || blocks[newest] == 0 {
+			return fmt.Errorf("blocks by format: %v", blocks)
+		}
+		return nil
+	})
+	r.at = r.at.Add(2 * shopWindow) // the last traffic is in upgraded blocks now
+	r.compare(present)
 	r.ends()
 }
 
@@ -79,13 +101,13 @@ func (r *rollingUpdate) compare(bin string) {
 	r.at = end.Add(-2 * shopWindow)
 	cluster := r.of("distributor")[0].host.addr + ":4317"
 	for _, to := range []string{alone.OTLPGRPC, cluster} {
-		load := exec.CommandContext(t.Context(), r.present, "load", "--replay", "--quiet", "--endpoint", to, "--spans=5000", "--retried=0.3", "--retry-for=2m",
+		load := exec.CommandContext(t.Context(), r.present, "load", "--replay", "--quiet", "--endpoint", to, "--spans=5000", "--sample=0.5", "--retried=0.3", "--retry-for=2m",
 			"--window="+shopWindow.String(), "--at="+end.UTC().Format(time.RFC3339), "--seed", strconv.FormatInt(end.Unix(), 10))
 		if out, err := load.CombinedOutput(); err != nil {
 			t.Fatalf("clew load: %v\n%s", err, out)
 		}
 	}
-	for _, path := range shopQuestions(end.Add(-shopWindow-time.Minute), end.Add(shopWindow/2)) {
+	for _, path := range shopQuestions(end.Add(-shopWindow-time.Minute), end.Add(shopWindow/2), bin == r.present) {
 		port, own := ":3200", alone.Tempo
 		if strings.HasPrefix(path, "/api/dependencies") {
 			port, own = ":16686", alone.Jaeger
@@ -107,8 +129,9 @@ func (r *rollingUpdate) compare(bin string) {
 	}
 }
 
-// shopQuestions returns queries that cover every request that queriers can send to ingesters.
-func shopQuestions(from, to time.Time) (paths []string) {
+// shopQuestions returns queries that cover every request that queriers can send to ingesters. weights
+// says whether the queriers know sampling.
+func shopQuestions(from, to time.Time, weights bool) (paths []string) {
 	ask := func(path, q string, more ...string) {
 		v := url.Values{"q": {q}, "start": {fmt.Sprint(from.Unix())}, "end": {fmt.Sprint(to.Unix())}}
 		paths = append(paths, path+"?"+strings.Join(append(more, v.Encode()), "&"))
@@ -120,6 +143,9 @@ func shopQuestions(from, to time.Time) (paths []string) {
 		`{ kind = server } >> { span.db.system != nil } | count_over_time() by (rootServiceName)`,
 	} {
 		ask("/api/metrics/query_range", q, "step=60", "exemplars=0")
+	}
+	if weights {
+		ask("/api/metrics/query_range", `{ } | rate() by (span:operation) with (extrapolate=true)`, "step=60", "exemplars=0")
 	}
 	ask("/api/metrics/query", `{ kind = server } | compare({ status = error })`)
 	ask("/api/search", `{ status = error } | select(resource.k8s.pod.name)`, "limit=50")

@@ -73,16 +73,25 @@ func bothReleases(t *testing.T) (old, present string) {
 
 // TestReleased upgrades from a released program, rolls back, and upgrades again, on one data directory.
 // Each version must find everything that the others stored in blocks and in the WAL, and must merge their
-// blocks.
+// blocks. storage.block_format keeps the way back open, and opens it again after the blocks were upgraded.
 func TestReleased(t *testing.T) {
 	old, present := bothReleases(t)
 	dir, tr, pushed := t.TempDir(), harness.NewTraffic(), 0
 	for round, of := range []struct {
-		bin    string
-		blocks int
-		merges bool // from 16 blocks on
-	}{{old, 6, false}, {present, 8, false}, {old, 9, true}, {present, 18, true}} {
-		p, err := harness.Launch(t, of.bin, nil, dir, "--set", "compactor.interval=1s", "--set", "self_tracing.enabled=false")
+		bin      string
+		blocks   int
+		merges   bool   // from 16 blocks on
+		format   string // storage.block_format
+		rewrites bool   // of outdated blocks
+	}{
+		{old, 6, false, "", false}, {present, 8, false, "3", false}, {old, 9, true, "", false},
+		{present, 18, true, "0", true}, {present, 0, false, "3", true}, {old, 1, false, "", false},
+	} {
+		args := []string{"--set", "compactor.interval=1s", "--set", "self_tracing.enabled=false"}
+		if of.format != "" {
+			args = append(args, "--set", "storage.block_format="+of.format)
+		}
+		p, err := harness.Launch(t, of.bin, nil, dir, args...)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -96,6 +105,11 @@ func TestReleased(t *testing.T) {
 			}
 		}
 		check()
+		if of.rewrites {
+			testwait.Until(t, "the outdated blocks are rewritten", func() bool {
+				return p.Metric(t, "clew_compactor_upgraded_blocks_total") > 0 && p.Metric(t, "clew_compactor_outdated_blocks") == 0
+			})
+		}
 		for i := range of.blocks + 1 {
 			if err := p.Send(t.Context(), tr.Request(pushed)); err != nil {
 				t.Fatal(err)
@@ -105,7 +119,7 @@ func TestReleased(t *testing.T) {
 			}
 		}
 		if of.merges {
-			testwait.Until(t, "blocks of both releases are merged", func() bool { return p.Metric(t, "clew_compactor_merges_total") > 0 })
+			testwait.Until(t, "blocks of both releases are merged", func() bool { return p.Metric(t, "clew_compactor_merged_blocks_total") >= 16 })
 		}
 		check()
 		p.Stop(t, syscall.SIGTERM)
