@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/engine/enginetest"
 	"github.com/clewtrace/clew/engine/pushdown"
 	"github.com/clewtrace/clew/engine/wire"
@@ -98,8 +99,12 @@ func TestWeightsBetweenReleases(t *testing.T) {
 	}
 
 	a, err := newQuerier(overGRPC(t, recentWithoutWeights{live}, renamed(nil)), blocks).QueryMetrics(t.Context(), tenant.Single, req)
-	if err != nil || len(a.Failed) != 1 || !strings.Contains(a.Failed[0].Reason, "upgrade the ingesters") || a.Series[0].Points[0].Value != 8 {
+	if err != nil || !a.Complete() || a.Series[0].Points[0].Value != 16 {
 		t.Errorf("an older ingester: %+v, %v", a, err)
+	}
+	counts, err := newQuerier(overGRPC(t, recentWithoutWeights{live}, renamed(nil)), blocks).Rollups(t.Context(), tenant.Single, &rollups.Request{To: 1 << 25, Step: 1 << 25, Weighted: true})
+	if err != nil || !counts.Completeness.Complete() || counts.Series[0].Total().Calls != 16 {
+		t.Errorf("rollups from an older ingester: %+v, %v", counts, err)
 	}
 
 	unweighted := renamed(map[string]string{wire.WeightedMetrics: wire.Metrics, wire.WeightedCount: wire.Count})

@@ -13,6 +13,7 @@ package rollup
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 
@@ -52,7 +53,7 @@ func Answer(ctx context.Context, s *view.Set, req *rollups.Request) (*rollups.An
 	if err != nil {
 		return nil, err
 	}
-	q, out := newQuery(s, req), new(rollups.Answer)
+	q, out := newQuery(s, req), &rollups.Answer{Rules: s.Derived.ID()}
 	if req.Exemplars > 0 {
 		out.Exemplars, err = q.exemplars(ctx, sources)
 	} else if err = q.count(ctx, sources); err == nil {
@@ -139,6 +140,9 @@ func (q *query) add(ctx context.Context, p partial) error {
 
 // checkSize refuses a query that holds too much.
 func (q *query) checkSize(bytes int64) error {
+	if most := q.req.MaxBytes; most > 0 && bytes > most {
+		return &storage.RequestError{Field: "query", Reason: fmt.Sprintf("has more series and points than fit into the %d bytes that it allows", most)}
+	}
 	if bytes <= int64(q.set.MaxMemoryBytes) {
 		return nil
 	}

@@ -80,7 +80,9 @@ type Request struct {
 	// Exemplars, if not 0, asks for exemplars instead of series: one span for the whole range from each of
 	// at most this many operations. It requires reading spans.
 	Exemplars int
-	Explain   bool
+	// MaxBytes, if not 0, lowers the limit on the memory of the answer. Earlier releases ignore it.
+	MaxBytes int64
+	Explain  bool
 }
 
 // Answer has the series that have calls in the requested range, sorted by key.
@@ -89,6 +91,9 @@ type Answer struct {
 	Exemplars    []Exemplar // for Request.Exemplars; also sorted by key
 	Completeness storage.Completeness
 	Plan         []storage.PlanStep // for Request.Explain
+	// Rules is the derived.Rules.ID by which the querier counted. It is empty if the querier runs an earlier
+	// release, or if the request's range is empty.
+	Rules string
 }
 
 // Series has the points that have calls, in time order.
