@@ -57,7 +57,7 @@ func TestCountsFromRollups(t *testing.T) {
 					known++
 				}
 			}
-			if known < 4 {
+			if reader != "" && known < 4 { // a namespace-restricted user gets no plan
 				t.Errorf("%s, reader %q: the indexes of %d blocks answer, want 4", query, reader, known)
 			}
 		}

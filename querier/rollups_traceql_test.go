@@ -95,7 +95,8 @@ func TestRollupsWithDuplicatesAndExemplars(t *testing.T) {
 			for _, s := range answers[1].Series {
 				exemplars += len(s.Exemplars)
 			}
-			if steps["count from the index"] != c.byIndex || exemplars > 0 != (c.exemplars > 0) {
+			// A namespace-restricted user gets no plan. The number of reads shows that rollups were used.
+			if reader == nil && steps["count from the index"] != c.byIndex || exemplars > 0 != (c.exemplars > 0) {
 				t.Errorf("%s: %d exemplars, and steps are %v, want %d by the index", c.query, exemplars, steps, c.byIndex)
 			}
 			if few, all := read[1].Gets.Load(), read[0].Gets.Load(); c.cheap && few > all*2/3 {

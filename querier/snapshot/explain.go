@@ -39,10 +39,9 @@ func (s *Snapshot) Step(ctx context.Context, name, on string, run func(context.C
 	var expected atomic.Int64
 	began := time.Now()
 	err := run(context.WithValue(block.WithUsage(ctx, &u), expectedKey{}, &expected), &step)
-	if step.Nanoseconds = int64(time.Since(began)); !s.Private {
-		step.EstimatedBytes, step.Bytes, step.Requests = expected.Load(), u.Bytes.Load(), u.Requests()
-		step.Dollars = float64(step.Requests) * dollarsPerRead
-	}
+	step.Nanoseconds = int64(time.Since(began))
+	step.EstimatedBytes, step.Bytes, step.Requests = expected.Load(), u.Bytes.Load(), u.Requests()
+	step.Dollars = float64(step.Requests) * dollarsPerRead
 	if err != nil {
 		step.Note = err.Error()
 	}

@@ -33,7 +33,7 @@ func (s *Snapshot) CheckReadLimit(exempt, more int64) error {
 	}
 	s.Report.OverLimit(s.Tenant, reasons.QueryReadBytes, key)
 	soFar := fmt.Sprintf(", %s of them so far", setting.Bytes(read))
-	if s.Private {
+	if s.reader != nil {
 		soFar = ""
 	}
 	return &ReadLimitError{&traceql.RequestError{Field: "q", Reason: fmt.Sprintf("would read more than %s (%s)%s; use a shorter time range, or filter by attributes that fewer spans have",

@@ -89,6 +89,7 @@ type Snapshot struct {
 	// read or what was cached, because that depends on hidden spans and on other users' queries.
 	Private bool
 
+	reader     *redact.Reader          // nil: the user sees everything
 	manifestOf map[*manifest.Entry]int // index in Manifests, if there are several
 	added      storage.Bitmap          // two bits for each entry: its normal and its out-of-window part
 	began      time.Time
@@ -140,8 +141,10 @@ func (e *Env) Run(ctx context.Context, req Request, answer func(context.Context,
 	var u block.Usage
 	ctx, end := block.WithReadahead(storage.WithComputeSlots(block.WithUsage(ctx, &u)), prefetchBytes)
 	defer end()
+	reader := redact.FromContext(ctx)
+	req.Explain = req.Explain && reader == nil // a plan reveals blocks, timings and what other users have cached
 	for try := 1; ; try++ {
-		s := &Snapshot{Env: e, Request: req, Private: redact.FromContext(ctx) != nil, began: time.Now(), last: try == maxAttempts, usage: &u, opened: map[int32]*Opened{}}
+		s := &Snapshot{Env: e, Request: req, Private: reader != nil, reader: reader, began: time.Now(), last: try == maxAttempts, usage: &u, opened: map[int32]*Opened{}}
 		err := s.pinAll(ctx)
 		if err == nil {
 			err = answer(ctx, s)
@@ -153,10 +156,7 @@ func (e *Env) Run(ctx context.Context, req Request, answer func(context.Context,
 		c := s.Completeness
 		c.Gets, c.Bytes, c.Ahead = u.Gets.Load()-u.Cached.Load(), u.Bytes.Load()-u.CachedBytes.Load(), s.ahead(time.Now())
 		e.Report.queryDone(req.Tenant, req.Kind, &c, c.Failed[s.logged:])
-		if s.Private {
-			c.Gets, c.Bytes, c.Ahead = 0, 0, 0
-		}
-		return c, err
+		return reader.Completeness(c), err
 	}
 }
 
