@@ -113,5 +113,6 @@ func (c *Client) askMinutes(ctx context.Context, id tenant.ID, r *rollups.Reques
 	if v.Percentiles || v.UsesAttributes() {
 		out.Completeness.Failed = append(out.Completeness.Failed, storage.FailedSource{Name: "querier " + c.name, Reason: errOldRollups.Error()})
 	}
+	hideStatistics(ctx, out)
 	return out, nil
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -129,7 +128,7 @@ func (d *Dispatcher) TagNames(ctx context.Context, id tenant.ID, req *traceql.Ta
 		own.Shard, own.Progress = p.shard, soFar.progress(p, req.Progress != nil)
 		return q.TagNames(ctx, id, &own)
 	}
-	if req.Filter == nil && redact.FromContext(ctx) == nil { // this query reads no spans
+	if req.Filter == nil { // sources list their names, and a list cannot be split into shards
 		return runJob(ctx, d, id, affinityKey(id, storage.Shard{}), func(ctx context.Context, q querygrpc.Querier, first bool) (*traceql.TagNamesAnswer, error) {
 			return ask(ctx, q, part{first: first})
 		})

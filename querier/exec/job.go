@@ -290,7 +290,7 @@ func (j *Job[A]) advanced() error {
 func (j *Job[A]) completeness() traceql.Completeness {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return traceql.Completeness{Completeness: j.Set.Completeness, Spans: j.seen.Spans, Traces: j.seen.Traces}
+	return j.Set.Reported(traceql.Completeness{Completeness: j.Set.Completeness, Spans: j.seen.Spans, Traces: j.seen.Traces})
 }
 
 // completenessOf is completeness when the job has covered a time range.

@@ -88,11 +88,7 @@ func (j *Job[A]) addPartial(ctx context.Context, v view.View, p *Partial[A]) err
 
 // addCached adds a partial aggregate from the cache.
 func (j *Job[A]) addCached(ctx context.Context, v view.View, p *Partial[A]) error {
-	name := plan.Cached.StepName()
-	if j.Set.Private {
-		name = plan.Scan.StepName()
-	}
-	err := j.Set.Step(ctx, name, v.Name(), func(ctx context.Context, step *traceql.PlanStep) error {
+	err := j.Set.Step(ctx, plan.Cached.StepName(), v.Name(), func(ctx context.Context, step *traceql.PlanStep) error {
 		step.Spans = p.Spans
 		return j.addPartial(ctx, v, p)
 	})

@@ -57,7 +57,7 @@ func TagValues(ctx context.Context, s *view.Set, req *traceql.TagValuesRequest, 
 // spans outside the time range have.
 func TagNames(ctx context.Context, s *view.Set, req *traceql.TagNamesRequest, empty *tags.Names) (_ *traceql.TagNamesAnswer, err error) {
 	j, within := newTagJob(s, empty), storage.TimeRange{Start: req.Start, End: req.End}
-	if req.Filter == nil && !s.Private {
+	if req.Filter == nil && s.HasAttributeLists() {
 		// A source that is scanned, such as one with a deleted trace, is read whole, as its rollup would be.
 		if j.Empty, err = tags.NewNames(req.Scope, nil, storage.TimeRange{}); err != nil {
 			return nil, err

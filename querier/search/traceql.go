@@ -84,6 +84,7 @@ func (s *traceSearch) reportProgress(ctx context.Context) error {
 	out := &traceql.SearchAnswer{Traces: traces}
 	out.Completeness.Completeness = s.set.Completeness
 	out.SourcesRead = s.sourcesRead()
+	out.Completeness = s.set.Reported(out.Completeness)
 	s.req.Progress(out)
 	return nil
 }
@@ -97,7 +98,7 @@ func (s *traceSearch) completeness() (c traceql.Completeness) {
 	if s.within.End != 0 {
 		c.Newest = s.within.End - 1
 	}
-	return c
+	return s.set.Reported(c)
 }
 
 // describe reads the summary and the selected spans of each matching trace.
