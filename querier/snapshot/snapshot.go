@@ -85,19 +85,15 @@ type Snapshot struct {
 	// Everything else refers to a source by its index in this list.
 	Sources      []Source
 	Completeness storage.Completeness
-	// Private is true for a namespace-restricted user. Such a user must not learn how much was
-	// read or what was cached, because that depends on hidden spans and on other users' queries.
-	Private bool
-
-	reader     *redact.Reader          // nil: the user sees everything
-	manifestOf map[*manifest.Entry]int // index in Manifests, if there are several
-	added      storage.Bitmap          // two bits for each entry: its normal and its out-of-window part
-	began      time.Time
-	last       bool // no other snapshot will be tried
-	usage      *block.Usage
-	logged     int // how many of Completeness.Failed the ingesters have logged already
-	failures   int
-	tooLarge   int // how often a trace was too large to be handled as a whole
+	reader       *redact.Reader          // nil: the user sees everything
+	manifestOf   map[*manifest.Entry]int // index in Manifests, if there are several
+	added        storage.Bitmap          // two bits for each entry: its normal and its out-of-window part
+	began        time.Time
+	last         bool // no other snapshot will be tried
+	usage        *block.Usage
+	logged       int // how many of Completeness.Failed the ingesters have logged already
+	failures     int
+	tooLarge     int // how often a trace was too large to be handled as a whole
 
 	limiter batchLimiter
 	held    heldBlocks
@@ -144,7 +140,7 @@ func (e *Env) Run(ctx context.Context, req Request, answer func(context.Context,
 	reader := redact.FromContext(ctx)
 	req.Explain = req.Explain && reader == nil // a plan reveals blocks, timings and what other users have cached
 	for try := 1; ; try++ {
-		s := &Snapshot{Env: e, Request: req, Private: reader != nil, reader: reader, began: time.Now(), last: try == maxAttempts, usage: &u, opened: map[int32]*Opened{}}
+		s := &Snapshot{Env: e, Request: req, reader: reader, began: time.Now(), last: try == maxAttempts, usage: &u, opened: map[int32]*Opened{}}
 		err := s.pinAll(ctx)
 		if err == nil {
 			err = answer(ctx, s)
