@@ -8,6 +8,7 @@ import (
 
 	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/rollup"
@@ -17,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
@@ -82,6 +84,8 @@ func (q *Querier) countMetrics(ctx context.Context, id tenant.ID, req *traceql.M
 		return c, err
 	}
 	return view.Run(ctx, q.env, snapshot.Request{Tenant: id, Kind: "metrics", Shard: req.Shard, Explain: req.Explain}, func(ctx context.Context, s *view.Set) error {
+		s.DependsOn(scan.DerivedIn(req.Query.String()))
+		s.DependsOn(derived.Parts{Weights: req.Query.Extrapolates()})
 		return exec.Metrics(ctx, s, m, progress, answer)
 	})
 }
@@ -100,6 +104,7 @@ func (q *Querier) Rollups(ctx context.Context, id tenant.ID, req *rollups.Reques
 		}
 	}
 	out, c, err := run(ctx, q, snapshot.Request{Tenant: id, Kind: "minutes", Explain: req.Explain}, func(ctx context.Context, s *view.Set) (*rollups.Answer, error) {
+		s.DependsOn(derived.Parts{Operations: req.By&rollups.ByOperation != 0, Weights: req.Weighted})
 		return rollup.Answer(ctx, s, req)
 	})
 	if err == nil {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/engine/tags"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/snapshot"
@@ -52,6 +53,7 @@ func (q *Querier) TagValues(ctx context.Context, id tenant.ID, req *traceql.TagV
 		return nil, err
 	}
 	out, c, err := run(ctx, q, snapshot.Request{Tenant: id, Kind: "tags", Shard: req.Shard}, func(ctx context.Context, s *view.Set) (*traceql.TagValuesAnswer, error) {
+		s.DependsOn(scan.DerivedIn(req.Field.String() + filterText(req.Filter)))
 		return exec.TagValues(ctx, s, req, values)
 	})
 	if err == nil {
@@ -67,10 +69,18 @@ func (q *Querier) TagNames(ctx context.Context, id tenant.ID, req *traceql.TagNa
 		return nil, err
 	}
 	out, c, err := run(ctx, q, snapshot.Request{Tenant: id, Kind: "tags", Shard: req.Shard}, func(ctx context.Context, s *view.Set) (*traceql.TagNamesAnswer, error) {
+		s.DependsOn(scan.DerivedIn(filterText(req.Filter)))
 		return exec.TagNames(ctx, s, req, names)
 	})
 	if err == nil {
 		out.Completeness.Completeness = c
 	}
 	return out, err
+}
+
+func filterText(f *traceql.Filter) string {
+	if f == nil {
+		return ""
+	}
+	return f.String()
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/querier/search"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/traceql"
@@ -58,6 +59,7 @@ func (q *Querier) SearchTraceQL(ctx context.Context, id tenant.ID, req *traceql.
 		return nil, err
 	}
 	out, c, err := run(ctx, q, snapshot.Request{Tenant: id, Kind: "traceql", Shard: req.Shard, Explain: req.Explain}, func(ctx context.Context, s *view.Set) (*traceql.SearchAnswer, error) {
+		s.DependsOn(scan.DerivedIn(req.Query.String()))
 		return search.TraceQL(ctx, s, req, program)
 	})
 	if err == nil {

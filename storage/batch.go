@@ -216,7 +216,7 @@ const (
 	OfLink          FieldOf = 17 // an attribute of links: a List, too
 	OfLinkTrace     FieldOf = 18 // a List of Bytes, 16
 	OfLinkSpan      FieldOf = 19 // a List of Bytes, 8
-	OfWeight        FieldOf = 20 // Double, see weight.Of; none if it is 1
+	OfWeight        FieldOf = 20 // Double, see weight.Of; none without a valid threshold
 )
 
 // Value is the value of a field.

@@ -42,6 +42,10 @@ func Evaluate(ctx context.Context, batches []storage.Batch, request []byte) ([]b
 }
 
 func answer(ctx context.Context, req *wire.Request, batches []storage.Batch) (*wire.Response, error) {
+	ctx, err := req.OpenRules(ctx)
+	if err != nil {
+		return nil, err
+	}
 	if req.What == wire.Edges {
 		return serveEdges(ctx, batches[0])
 	}

@@ -20,6 +20,8 @@ var intrinsics = map[traceql.Intrinsic]Columns{
 	traceql.SpanStart:              {columnOf(storage.OfStart), datum.FromNumber(traceql.Int)},
 	traceql.SpanDuration:           {columnOf(storage.OfDuration), datum.FromNumber(traceql.Duration)},
 	traceql.SpanName:               {columnOf(storage.OfName), datum.FromAttribute},
+	traceql.SpanOperation:          {[]storage.Field{operationField}, datum.FromAttribute},
+	traceql.SpanWeight:             {[]storage.Field{weightField}, datum.FromAttribute},
 	traceql.SpanStatus:             {columnOf(storage.OfStatus), datum.FromNumber(traceql.Status)},
 	traceql.SpanStatusMessage:      {columnOf(storage.OfStatusMessage), datum.FromAttribute},
 	traceql.SpanKind:               {columnOf(storage.OfKind), datum.FromNumber(traceql.Kind)},

@@ -1,14 +1,22 @@
 package scan
 
 import (
+	"context"
 	"slices"
 
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
 )
 
-// Reads returns the columns that hold the values of a field. Computed fields have none.
+// Reads returns the columns that hold the values of a field. Fields that depend on other spans have none.
 func Reads(f *traceql.Field) []storage.Field {
+	switch f.Intrinsic {
+	case traceql.SpanOperation:
+		return derived.OperationFields(context.Background())
+	case traceql.SpanWeight: // a tenant's weight attribute is read on demand
+		return derived.WeightFields(context.Background())
+	}
 	if from := ColumnsOf(f); from != nil {
 		return from.Fields
 	}

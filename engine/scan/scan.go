@@ -138,7 +138,7 @@ func (r *Scan) Column(f storage.Field) (storage.Column, error) {
 	}
 	var c storage.Column
 	err := r.WhileReading(func() (err error) {
-		c, err = r.Batch.Column(r.Ctx, f)
+		c, err = readColumn(r.Ctx, r.Batch, f)
 		return err
 	})
 	if err == nil {
@@ -150,7 +150,7 @@ func (r *Scan) Column(f storage.Field) (storage.Column, error) {
 // Domain returns what the batch's metadata says about the values of a field.
 func (r *Scan) Domain(f storage.Field) Domain {
 	d, asked := r.domains[f]
-	if !asked {
+	if !asked && !IsDerived(f) {
 		d.Values, d.Null, d.Known = r.Batch.Domain(f)
 		r.domains[f] = d
 	}

@@ -145,7 +145,7 @@ func (v *Values) checkMemory() error {
 // without visiting the rows.
 func (v *Values) everyValue(r *scan.Scan, from *scan.Columns, rows storage.Bitmap) (done bool, err error) {
 	b, ok := r.Batch.(storage.Counted)
-	if !ok || rows.Count() < r.Rows {
+	if !ok || rows.Count() < r.Rows || scan.IsDerived(from.Fields[0]) {
 		return false, nil
 	}
 	err = r.WhileReading(func() (err error) {
@@ -266,7 +266,7 @@ func (v *Values) Reads(ctx context.Context, b storage.Batch) []storage.Field {
 	}
 	out := v.filter.ReadsIn(b)
 	_, listed := b.(storage.Counted)
-	listed = listed && len(out) == 0 // see everyValue
+	listed = listed && len(out) == 0 && v.field.Intrinsic != traceql.SpanOperation // see everyValue
 	for _, f := range v.reads {
 		values, _, known := b.Domain(f)
 		inIndex := known && (len(values) == 0 || listed && values[0].Type == storage.Text && (f.Of == storage.OfName || f.Of == storage.OfSpan))

@@ -41,6 +41,9 @@ type Request struct {
 	Limit int
 
 	Everywhere bool
+
+	// Rules and RulesID are the tenant's derived.Rules, if What has the prefix withRules.
+	Rules, RulesID string `cbor:",omitempty"`
 }
 
 // The values of Request.What. A process answers storage.ErrNotEvaluated to one that it does not know.
@@ -102,7 +105,7 @@ func Call(ctx context.Context, b storage.Batch, req func() *Request, with ...sto
 	if !ok {
 		return nil, false, nil
 	}
-	encoded, err := Encoding.Marshal(req())
+	encoded, err := Encoding.Marshal(req().withRulesOf(ctx))
 	if err != nil {
 		return nil, true, err
 	}

@@ -68,6 +68,8 @@ func (i Intrinsic) valueType() Type {
 		return Status
 	case SpanKind:
 		return Kind
+	case SpanWeight:
+		return Float
 	case SpanChildCount, SpanStart, NestedSetLeft, NestedSetRight, NestedSetParent:
 		return Int
 	}
@@ -77,7 +79,7 @@ func (i Intrinsic) valueType() Type {
 // always reports whether every span has the field.
 func (i Intrinsic) always() bool {
 	switch i {
-	case SpanDuration, SpanName, SpanStatus, SpanKind, SpanID, SpanChildCount,
+	case SpanDuration, SpanName, SpanOperation, SpanWeight, SpanStatus, SpanKind, SpanID, SpanChildCount,
 		TraceDuration, TraceID, NestedSetLeft, NestedSetRight, NestedSetParent:
 		return true
 	}

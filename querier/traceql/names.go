@@ -13,6 +13,8 @@ var intrinsicNames = [...]struct {
 }{
 	{SpanDuration, []string{"duration", "span:duration"}},
 	{SpanName, []string{"name", "span:name"}},
+	{SpanOperation, []string{"span:operation"}},
+	{SpanWeight, []string{"span:weight"}},
 	{SpanStatus, []string{"status", "span:status"}},
 	{SpanStatusMessage, []string{"statusMessage", "span:statusMessage"}},
 	{SpanKind, []string{"kind", "span:kind"}},

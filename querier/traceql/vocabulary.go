@@ -89,6 +89,8 @@ const (
 	NestedSetLeft          Intrinsic = 20
 	NestedSetRight         Intrinsic = 21
 	NestedSetParent        Intrinsic = 22
+	SpanOperation          Intrinsic = 23 // a Clew extension: the span name without IDs
+	SpanWeight             Intrinsic = 24 // a Clew extension: how many spans a sampled span stands for
 )
 
 // AggregateFunc is a function over the spans of a spanset.

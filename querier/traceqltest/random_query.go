@@ -106,7 +106,7 @@ func fieldText(rng *rand.Rand) string {
 	if oneIn(rng, 2) {
 		return attributeText(rng)
 	}
-	return pick(rng, "name", "status", "kind", "duration", "statusMessage", "span:id", "span:parentID", "span:childCount",
+	return pick(rng, "name", "span:operation", "span:weight", "status", "kind", "duration", "statusMessage", "span:id", "span:parentID", "span:childCount",
 		"traceDuration", "rootName", "rootServiceName", "trace:id", "event:name", "event:timeSinceStart", "link:spanID", "link:traceID",
 		"instrumentation:name", "instrumentation:version", "nestedSetLeft", "nestedSetRight", "nestedSetParent",
 		"resource.service.name", ".service.name", "resource.k8s.namespace.name", "parent.span:name", "parent.span:duration")
@@ -178,10 +178,10 @@ func conditionText(rng *rand.Rand, depth int) string {
 	case 21:
 		return "trace:id" + equality() + `"` + fmt.Sprintf("%02x%030x", rng.IntN(3), 1+rng.IntN(10)) + `"`
 	}
-	return "name" + order() + pick(rng, `"get"`, `"put"`, `""`)
+	return pick(rng, "name", "name", "span:operation") + order() + pick(rng, `"get"`, `"get {id}"`, `"put"`, `""`)
 }
 
 // fieldOfText returns a random intrinsic that is a string or nil.
 func fieldOfText(rng *rand.Rand) string {
-	return pick(rng, "statusMessage", "rootName", "rootServiceName", "event:name", "instrumentation:name", "instrumentation:version", "parent.span:name", "parent")
+	return pick(rng, "statusMessage", "parent.span:operation", "rootName", "rootServiceName", "event:name", "instrumentation:name", "instrumentation:version", "parent.span:name", "parent")
 }

@@ -113,7 +113,7 @@ func RandomSet(rng *rand.Rand) Set {
 				at = -min(at, start)
 			}
 			s := &Span{Trace: id, ID: [8]byte{7: byte(i + 1)}, Start: start + at,
-				Name: pick(rng, "get", "put", ""), Kind: rng.IntN(6), Status: rng.IntN(3),
+				Name: pick(rng, "get", "put", "", "get", "put", "get 7", "get 8"), Kind: rng.IntN(6), Status: rng.IntN(3),
 				Attributes: randomAttributes(rng, 5), Resource: pick(rng, resources...)}
 			s.End = s.Start + uint64(rng.IntN(5))*uint64(time.Millisecond)
 			switch {

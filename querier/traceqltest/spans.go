@@ -12,6 +12,7 @@ import (
 
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -34,6 +35,7 @@ type span struct {
 	identity    [32]byte     // zero if the span's ID is unique
 	start, end  uint64       // end is never before start
 	name        string
+	operation   string // by the default rules
 	kind        int64
 	status      int64
 	message     string
@@ -96,7 +98,7 @@ func newSpan(r pcommon.Resource, scope pcommon.InstrumentationScope, sp ptrace.S
 		id: trace.SpanID(sp.SpanID()), names: trace.SpanID(sp.ParentSpanID()),
 		start: uint64(sp.StartTimestamp()), end: max(uint64(sp.StartTimestamp()), uint64(sp.EndTimestamp())),
 		name: sp.Name(), kind: int64(sp.Kind()), status: int64(sp.Status().Code()), message: sp.Status().Message(),
-		scope: [2]string{scope.Name(), scope.Version()}, traceState: sp.TraceState().AsRaw(),
+		scope: [2]string{scope.Name(), scope.Version()}, traceState: sp.TraceState().AsRaw(), operation: (*derived.Rules)(nil).Operation(sp),
 		attributes: map[traceql.Scope]map[string]traceql.Value{
 			traceql.ScopeSpan:            valuesOf(sp.Attributes()),
 			traceql.ScopeResource:        valuesOf(r.Attributes()),
@@ -262,4 +264,11 @@ func (t *tree) summarize(id trace.ID) storage.Summary {
 
 func (s *span) String() string {
 	return fmt.Sprintf("%x %q", s.id, s.name)
+}
+
+// operationOfName returns the operation of a span without attributes.
+func operationOfName(name string) string {
+	s := ptrace.NewSpan()
+	s.SetName(name)
+	return (*derived.Rules)(nil).Operation(s)
 }

@@ -49,6 +49,10 @@ func (s *span) field(f *traceql.Field) traceql.Value {
 		return duration(s.start, s.end)
 	case traceql.SpanName:
 		return text(s.name)
+	case traceql.SpanOperation:
+		return text(s.operation)
+	case traceql.SpanWeight:
+		return traceql.Value{Type: traceql.Float, F: weightOf(s.traceState)}
 	case traceql.SpanStatus:
 		return traceql.Value{Type: traceql.Status, N: s.status}
 	case traceql.SpanStatusMessage:

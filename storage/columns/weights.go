@@ -14,7 +14,7 @@ import (
 // include its trace state if it has one. The column does not retain them.
 func NewWeights(ctx context.Context, rows int, fields func(row int) []byte) (storage.Column, error) {
 	c := &coded{byRow: make([]int32, rows)}
-	numbers := map[float64]int32{1: -1}
+	numbers := map[float64]int32{}
 	var last []byte // the spans of a trace usually have the same trace state
 	number := int32(-1)
 	for row := range c.byRow {
@@ -22,9 +22,11 @@ func NewWeights(ctx context.Context, rows int, fields func(row int) []byte) (sto
 			return nil, ctx.Err()
 		}
 		if state := traceState(fields(row)); !bytes.Equal(state, last) {
-			w := weight.Of(state)
+			w, hasThreshold := weight.Lookup(state)
 			n, known := numbers[w]
-			if !known {
+			if !hasThreshold {
+				n = -1
+			} else if !known {
 				n = int32(len(c.values))
 				numbers[w], c.values = n, append(c.values, storage.Value{Type: storage.Double, Num: math.Float64bits(w)})
 			}

@@ -88,6 +88,9 @@ func (r *Rules) orDefaults() *Rules {
 	return r
 }
 
+// Config returns the configuration, in which the weight attribute begins with "span.", "resource." or ".".
+func (r *Rules) Config() Config { return r.orDefaults().config }
+
 // String encodes the rules for Parse. It is empty for the defaults.
 func (r *Rules) String() string { return r.orDefaults().text }
 

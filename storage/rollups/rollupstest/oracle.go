@@ -14,6 +14,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -30,10 +31,11 @@ type span struct {
 	service  string
 	resource pcommon.Map
 	hidden   bool
+	rules    *derived.Rules
 	parent   *span
 }
 
-// Rollups implements rollups.Source.
+// Rollups implements rollups.Source. It uses the derived.Rules of the context.
 func (all Traces) Rollups(ctx context.Context, _ tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
 	if err := req.Check(); err != nil {
 		return nil, err
@@ -41,6 +43,9 @@ func (all Traces) Rollups(ctx context.Context, _ tenant.ID, req *rollups.Request
 	var spans []*span
 	for _, t := range all {
 		spans = append(spans, spansOf(t, redact.FromContext(ctx))...)
+	}
+	for _, s := range spans {
+		s.rules = derived.FromContext(ctx)
 	}
 	sum := &sum{req, map[rollups.Key]map[rollups.Minute]*rollups.Point{}, nil}
 	if req.Subject == rollups.Edges {
@@ -106,7 +111,26 @@ func (s *span) weight() float64 {
 	if s.hidden {
 		return 1
 	}
-	return weight.Of([]byte(s.TraceState().AsRaw()))
+	if w, hasThreshold := weight.Lookup([]byte(s.TraceState().AsRaw())); hasThreshold {
+		return w
+	}
+	c := s.rules.Config()
+	scope, key, _ := strings.Cut(c.WeightAttribute, ".")
+	v, ok := s.Attributes().Get(key)
+	if scope == "resource" || scope == "" && !ok {
+		v, ok = s.resource.Get(key)
+	}
+	if !ok || c.WeightAttribute == "" {
+		return 1
+	}
+	n, err := strconv.ParseFloat(strings.TrimSpace(v.AsString()), 64)
+	if c.WeightAttributeIs == derived.Probability {
+		n = 1 / n
+	}
+	if err != nil || math.IsNaN(n) || n < 1 || n > 1<<56 {
+		return 1
+	}
+	return math.Round(n*(1<<32)) / (1 << 32)
 }
 
 func (s *span) namespace() string {
@@ -116,7 +140,14 @@ func (s *span) namespace() string {
 	return text(s.resource, "service.namespace")
 }
 
-func (s *span) operation() string { return s.Name() }
+func (s *span) operation() string {
+	shown := s.Span
+	if s.hidden {
+		shown = ptrace.NewSpan()
+		shown.SetName(s.Name())
+	}
+	return s.rules.Operation(shown)
+}
 
 // label returns an attribute as the value of a label.
 func (s *span) label(f storage.Field) string {

@@ -66,6 +66,7 @@ var randomAttributes = []struct {
 	{"db.system", []any{"postgresql", "Redis"}}, {"messaging.system", []any{"kafka"}}, {"rpc.system", []any{"grpc", "aws-api"}},
 	{"messaging.destination.name", []any{"jobs", "mails"}}, {"server.address", []any{"example.com"}},
 	{"http.response.status_code", []any{int64(200), int64(503), "500", "soon"}}, {"http.status_code", []any{int64(404), 502.0}},
+	{"http.route", []any{"/users/:id", "/", int64(1)}}, {"SampleRate", []any{int64(10), "4", 0.25, 2.5, int64(0), "often"}},
 	{"code", []any{int64(200), "200", true, 1.5, []any{"x", int64(7)}}},
 }
 
@@ -83,9 +84,12 @@ func randomSpan(rng *rand.Rand, td ptrace.Traces, start time.Time) ptrace.Span {
 		rs.Resource().Attributes().PutStr("k8s.namespace.name", pick(rng, "n1", "n2"))
 		rs.Resource().Attributes().PutStr("pod", pick(rng, "p1", "p2"))
 	}
+	if rng.IntN(8) == 0 {
+		rs.Resource().Attributes().PutDouble("SampleRate", pick(rng, 0.5, 3))
+	}
 	s := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
-	s.SetName(pick(rng, "get", "put", ""))
-	s.TraceState().FromRaw(pick(rng, "", "", "", "ot=th:c", "ot=th:4", "a=b"))
+	s.SetName(pick(rng, "get", "put", "", "get", "put", "GET /users/alice", "GET /users/7", "send jobs", "job 17", "job 18"))
+	s.TraceState().FromRaw(pick(rng, "", "", "", "ot=th:c", "ot=th:4", "ot=th:0", "a=b"))
 	s.SetKind(ptrace.SpanKind(rng.IntN(6)))
 	if s.Status().SetCode(ptrace.StatusCode(rng.IntN(3))); rng.IntN(200) == 0 {
 		s.Status().SetCode(7)

@@ -112,8 +112,8 @@ func (s *span) field(f storage.Field) (storage.Value, bool) {
 	case storage.OfStatusMessage:
 		return text(s.span.Status().Message()), s.span.Status().Message() != ""
 	case storage.OfWeight:
-		w := weight.Of([]byte(s.span.TraceState().AsRaw()))
-		return storage.Value{Type: storage.Double, Num: math.Float64bits(w)}, w != 1
+		w, ok := weight.Lookup([]byte(s.span.TraceState().AsRaw()))
+		return storage.Value{Type: storage.Double, Num: math.Float64bits(w)}, ok
 	case storage.OfSpanID:
 		b := s.span.SpanID()
 		return id(b[:]), true

@@ -17,9 +17,15 @@ import (
 // threshold, or if the entry violates OpenTelemetry's specification "TraceState Handling". The entries of
 // other vendors are not examined.
 func Of(traceState []byte) float64 {
+	w, _ := Lookup(traceState)
+	return w
+}
+
+// Lookup is like Of, and also reports whether the trace state has a valid threshold.
+func Lookup(traceState []byte) (w float64, ok bool) {
 	const all = 1 << (4 * digits)
-	rejected := threshold(entry(traceState))
-	return math.Round(all*unit/float64(all-rejected)) / unit
+	rejected, ok := threshold(entry(traceState))
+	return math.Round(all*unit/float64(all-rejected)) / unit, ok
 }
 
 // Rounded returns the weight of a span that is said to stand for n spans. It is 1 unless n is between 1
@@ -54,20 +60,21 @@ func entry(traceState []byte) (value []byte) {
 
 // threshold returns the threshold in the value of the entry `ot`. It returns 0, which rejects no span, if
 // there is none or the value is malformed.
-func threshold(list []byte) (rejected uint64) {
+func threshold(list []byte) (rejected uint64, found bool) {
 	if len(list) > maxEntryBytes {
-		return 0
+		return 0, false
 	}
 	for more := true; more; {
 		var member []byte
 		member, list, more = bytes.Cut(list, []byte(";"))
 		key, value, ok := bytes.Cut(member, []byte(":"))
 		if !ok || !validKey(key) || hasKey(list, key) {
-			return 0
+			return 0, false
 		}
 		switch string(key) {
 		case "th":
 			rejected, ok = parseHex(value)
+			found = true
 		case "rv":
 			_, ok = parseHex(value)
 			ok = ok && len(value) == digits
@@ -75,10 +82,10 @@ func threshold(list []byte) (rejected uint64) {
 			ok = validValue(value)
 		}
 		if !ok {
-			return 0
+			return 0, false
 		}
 	}
-	return rejected
+	return rejected, found
 }
 
 // hasKey reports whether a list of key:value pairs has a key.

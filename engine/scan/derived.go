@@ -1,0 +1,58 @@
+package scan
+
+import (
+	"context"
+	"math"
+	"strings"
+
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/derived"
+)
+
+// The pseudo-fields of span:operation and span:weight. No batch has them: Scan.Column computes them, and
+// Reads returns the fields that they are computed from.
+var operationField, weightField = storage.Field{Of: 254}, storage.Field{Of: 255}
+
+// IsDerived reports whether a field of Columns is computed. It must not be passed to a storage.Batch.
+func IsDerived(f storage.Field) bool { return f == operationField || f == weightField }
+
+// DerivedIn returns the parts of the tenant's rules that the fields in the text of a query depend on. A
+// string in the query that contains the name of such a field counts too.
+func DerivedIn(query string) derived.Parts {
+	return derived.Parts{
+		Operations: strings.Contains(query, traceql.SpanOperation.String()),
+		Weights:    strings.Contains(query, traceql.SpanWeight.String()),
+	}
+}
+
+// readColumn is Batch.Column, for the pseudo-fields too.
+func readColumn(ctx context.Context, b storage.Batch, f storage.Field) (storage.Column, error) {
+	switch f {
+	case operationField:
+		return derived.Operations(ctx, b)
+	case weightField:
+		return weightColumn(ctx, b)
+	}
+	return b.Column(ctx, f)
+}
+
+func weightColumn(ctx context.Context, b storage.Batch) (storage.Column, error) {
+	weights, err := derived.ReadWeights(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	var values []storage.Value
+	numbers, byRow := map[float64]int32{}, make([]int32, b.Rows())
+	for row := range byRow {
+		w := weights.Of(row)
+		n, known := numbers[w]
+		if !known {
+			n = int32(len(values))
+			numbers[w], values = n, append(values, storage.Value{Type: storage.Double, Num: math.Float64bits(w)})
+		}
+		byRow[row] = n
+	}
+	return columns.NewColumn(byRow, values), nil
+}

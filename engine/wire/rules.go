@@ -1,0 +1,42 @@
+package wire
+
+import (
+	"context"
+	"strings"
+
+	"github.com/clewtrace/clew/engine/scan"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
+)
+
+// withRules precedes Request.What if the answer depends on the tenant's derived.Rules. A process that would
+// ignore the rules, or cannot parse span:operation or span:weight, does not know such a name, and sends columns instead.
+const withRules = "with rules: "
+
+// withRulesOf returns the request with the rules of a context, if its answer depends on them.
+func (r *Request) withRulesOf(ctx context.Context) *Request {
+	rules := derived.FromContext(ctx)
+	weighs := r.What == Edges || r.What == WeightedMetrics || r.What == WeightedCount
+	hasDerivedField := scan.DerivedIn(r.Query+r.Field.Intrinsic.String()) != derived.Parts{}
+	if !hasDerivedField && (!weighs || rules == nil) {
+		return r
+	}
+	out := *r
+	out.What, out.Rules, out.RulesID = withRules+r.What, rules.String(), rules.ID()
+	return &out
+}
+
+// OpenRules removes the rules from a request that was received, and returns a context that has them. It
+// returns storage.ErrNotEvaluated if this release would compute other operations or weights from them.
+func (r *Request) OpenRules(ctx context.Context) (context.Context, error) {
+	what, has := strings.CutPrefix(r.What, withRules)
+	if !has {
+		return derived.NewContext(ctx, nil), nil
+	}
+	rules, err := derived.Parse(r.Rules)
+	if err != nil || rules.ID() != r.RulesID {
+		return nil, storage.ErrNotEvaluated
+	}
+	r.What = what
+	return derived.NewContext(ctx, rules), nil
+}

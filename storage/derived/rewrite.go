@@ -1,0 +1,114 @@
+package derived
+
+import (
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+const (
+	// maxOperationBytes is the length at which an operation is cut, and ends with an ellipsis.
+	maxOperationBytes = 512
+	// maxMatchedBytes is the length of the start of a name that a tenant's patterns see.
+	maxMatchedBytes = 2048
+	// Other is reserved for the operations that rollups count together. No span has it as its operation.
+	Other = "<other>"
+)
+
+// rewriter replaces the IDs in span names. It reuses its buffers, so it does not allocate.
+type rewriter struct {
+	patterns      []pattern
+	out, improved []byte
+	matches       []match
+}
+
+// match is the part [at[0], at[1]) of a text that a pattern replaces. The rest of at has the groups.
+type match struct {
+	pattern *pattern
+	at      []int
+}
+
+// rewrite returns the operation for a text. The result is valid until the next call.
+//
+// The replacements of the tenant's patterns are final. The built-in rules apply to the text between them.
+func (w *rewriter) rewrite(text string) []byte {
+	w.out = w.out[:0]
+	sql, end := isSQL(text), len(text)
+	var style idStyle
+	if !sql {
+		end = queryStart(text)
+		style = styleOf(text[:end])
+	}
+	from := 0
+	builtIn := func(to int) {
+		if sql {
+			w.out = appendSQL(w.out, text[from:to])
+		} else {
+			w.out = appendWithoutIDs(w.out, text[:to], from, style)
+		}
+	}
+	for _, m := range w.match(text[:min(len(text), maxMatchedBytes)]) {
+		if m.at[0] > end || len(w.out) > maxOperationBytes {
+			break
+		}
+		if builtIn(m.at[0]); m.pattern.isTemplate {
+			w.out = append(w.out, m.pattern.replacement...)
+		} else {
+			w.out = m.pattern.re.ExpandString(w.out, m.pattern.replacement, text, m.at)
+		}
+		from = m.at[1]
+	}
+	if from < end {
+		builtIn(end)
+	}
+	if n := maxOperationBytes; len(w.out) > n {
+		for n > maxOperationBytes-utf8.UTFMax && !utf8.RuneStart(w.out[n]) {
+			n--
+		}
+		w.out = append(w.out[:n], "…"...)
+	}
+	if string(w.out) == Other {
+		w.out = append(w.out[:0], "(other)"...)
+	}
+	return w.out
+}
+
+// match returns the matches of the patterns, from left to right. Where matches overlap, the pattern that is
+// listed first wins.
+func (w *rewriter) match(text string) []match {
+	w.matches = w.matches[:0]
+	for i := range w.patterns {
+		p := &w.patterns[i]
+		if !strings.Contains(text, p.literal) {
+			continue
+		}
+		for _, at := range p.re.FindAllStringSubmatchIndex(text, -1) {
+			if at[0] == at[1] || p.isTemplate && (splitsWord(text, at[0]) || splitsWord(text, at[1])) {
+				continue
+			}
+			k, _ := slices.BinarySearchFunc(w.matches, at[0]+1, func(m match, end int) int { return m.at[1] - end })
+			if k == len(w.matches) || w.matches[k].at[0] >= at[1] {
+				w.matches = slices.Insert(w.matches, k, match{p, at})
+			}
+		}
+	}
+	return w.matches
+}
+
+func splitsWord(text string, at int) bool {
+	return at > 0 && at < len(text) && isAlnum(text[at-1]) && isAlnum(text[at])
+}
+
+// queryStart returns the offset of the query string of a URL in a text, or the length of the text. A
+// question mark in a route, as in /users/:id? or (?P<id>…), begins none.
+func queryStart(text string) int {
+	at := strings.IndexByte(text, '?')
+	if at <= 0 || at+1 == len(text) || text[at-1] == '(' {
+		return len(text)
+	}
+	inPath := strings.Contains(text[strings.LastIndexByte(text[:at], ' ')+1:at], "/")
+	if next := text[at+1]; inPath && (isAlnum(next) || strings.IndexByte("_$%&", next) >= 0) {
+		return at
+	}
+	return len(text)
+}

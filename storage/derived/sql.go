@@ -1,0 +1,228 @@
+package derived
+
+import (
+	"bytes"
+	"strings"
+)
+
+// sqlVerbs has the first word of each kind of statement, and a keyword that follows it.
+var sqlVerbs = [...]struct{ verb, keyword string }{
+	{"SELECT", "FROM"}, {"INSERT", "INTO"}, {"UPDATE", "SET"}, {"DELETE", "FROM"}, {"WITH", "SELECT"},
+	{"MERGE", "INTO"}, {"REPLACE", "INTO"}, {"UPSERT", "INTO"}, {"CALL", ""}, {"EXEC", ""}, {"EXECUTE", ""},
+}
+
+// isSQL reports whether a text is an SQL statement. Instrumentations put a word or a comment before some,
+// as in "query SELECT * FROM users".
+func isSQL(s string) bool {
+	if !strings.ContainsAny(s, " \n\t") {
+		return false
+	}
+	const maxWordsBefore = 8
+	for i, words := 0, 0; i < len(s) && words <= maxWordsBefore; i++ {
+		end, has := run(s, i, alnum)
+		word := s[i:end]
+		if i = end; word == "" {
+			continue
+		}
+		words++
+		if len(word) < 4 || len(word) > 7 || end == len(s) || s[end] > ' ' {
+			continue
+		}
+		for _, v := range sqlVerbs {
+			switch {
+			case len(word) != len(v.verb) || !strings.EqualFold(word, v.verb):
+			case has&lower == 0 && words == 1 && (v.verb == "SELECT" || v.keyword == ""):
+				return true
+			case v.keyword != "" && hasWord(s[end:], v.keyword) && (has&lower == 0 || strings.ContainsAny(s, "=*(<>,")):
+				return true // without a symbol, "delete item 7 from cart" is English
+			}
+		}
+	}
+	return false
+}
+
+// hasWord reports whether a text has a word, in any case.
+func hasWord(s, word string) bool {
+	for i := 0; i < len(s); i++ {
+		end, _ := run(s, i, alnum)
+		if end-i == len(word) && strings.EqualFold(s[i:end], word) {
+			return true
+		}
+		i = end
+	}
+	return false
+}
+
+// hasLiterals reports whether a statement has something that appendSQL replaces.
+func hasLiterals(s string) bool {
+	var buffer [256]byte
+	return string(appendSQL(buffer[:0], s)) != s
+}
+
+// appendSQL appends a statement with ? for each literal. A list after IN or ARRAY becomes one ?, and of
+// equal rows after VALUES one remains. It stops when out is too long for an operation.
+func appendSQL(out []byte, s string) []byte {
+	start := len(out)
+	out, hasLists := appendStatement(out, s, false)
+	if hasLists && strings.ContainsAny(s, "$:@") { // the numbers of parameters depend on the lengths of lists
+		out, _ = appendStatement(out[:start], s, true)
+	}
+	return out
+}
+
+func appendStatement(out []byte, s string, withoutParameters bool) (_ []byte, hasLists bool) {
+	var row []byte // the first row after VALUES, in out
+	rowStart, depth, afterValues := 0, 0, false
+	for i := 0; i < len(s) && len(out) <= 4*maxOperationBytes; {
+		if end := literalEnd(s, i, lastSymbol(out)); end > i {
+			out, i = append(out, '?'), end
+			continue
+		}
+		if end := parameterEnd(s, i); end > i {
+			if hasLists = hasLists || row != nil && depth > 0; withoutParameters {
+				out = append(out, '?')
+			} else {
+				out = append(out, s[i:end]...)
+			}
+			i = end
+			continue
+		}
+		if end := identifierEnd(s, i); end > i {
+			word := s[i:end]
+			if _, has := run(word, 0, alnum|joiner); has&digit != 0 {
+				out = appendWithoutIDs(out, word, 0, longNumbers)
+			} else {
+				out = append(out, word...)
+			}
+			if i = end; strings.EqualFold(word, "IN") || strings.EqualFold(word, "ARRAY") {
+				if open, end := listEnd(s, i); end > 0 {
+					out, i, hasLists = append(append(out, s[i:open+1]...), '?', closing(s[open])), end, true
+				}
+			} else if depth == 0 {
+				afterValues, row = strings.EqualFold(word, "VALUES"), nil
+			}
+			continue
+		}
+		out, i = append(out, s[i]), i+1
+		switch {
+		case !afterValues:
+		case s[i-1] == '(':
+			if depth++; depth == 1 {
+				rowStart = len(out) - 1
+			}
+		case s[i-1] == ')' && depth > 0:
+			if depth--; depth == 0 && bytes.Equal(row, out[rowStart:]) {
+				out = bytes.TrimRight(out[:rowStart], ", \t\r\n")
+			} else if depth == 0 {
+				row = out[rowStart:]
+			}
+		}
+	}
+	return out, hasLists
+}
+
+func closing(open byte) byte {
+	if open == '[' {
+		return ']'
+	}
+	return ')'
+}
+
+// lastSymbol returns the last byte that is not white space, if it is near the end.
+func lastSymbol(out []byte) byte {
+	for i := len(out) - 1; i >= max(0, len(out)-8); i-- {
+		if out[i] > ' ' {
+			return out[i]
+		}
+	}
+	return 0
+}
+
+func identifierEnd(s string, i int) int {
+	for i < len(s) && (isAlnum(s[i]) || s[i] == '_') {
+		i++
+	}
+	return i
+}
+
+// literalEnd returns the end of the string or number that begins at i, or i. before is the preceding symbol.
+func literalEnd(s string, i int, before byte) int {
+	isOperand := before == '=' || before == '<' || before == '>'
+	switch b := s[i]; {
+	case b == '\'' && (i == 0 || !isAlnum(s[i-1])):
+		return stringEnd(s, i)
+	case b == '"' && isOperand: // a string in MySQL, and a name in other databases if a dot follows
+		if end := stringEnd(s, i); !strings.HasPrefix(s[end:], ".") {
+			return end
+		}
+	case i+1 < len(s) && s[i+1] == '\'' && strings.IndexByte("benx", toLower(b)) >= 0: // N'text'
+		return stringEnd(s, i+1)
+	case hasShape(s[i:], uuid): // Cassandra does not quote UUIDs
+		return i + len(uuid)
+	case isDigit(b), b == '-' && i+1 < len(s) && isDigit(s[i+1]) && (isOperand || before == '(' || before == ',' || before == '['):
+		end := i + 1
+		for end < len(s) && (isAlnum(s[end]) || s[end] == '.' || (s[end] == '-' || s[end] == '+') && toLower(s[end-1]) == 'e') {
+			end++
+		}
+		return end
+	}
+	return i
+}
+
+// stringEnd returns the end of the string whose opening quote is at i. The statement may have been cut
+// within it.
+func stringEnd(s string, i int) int {
+	quote := s[i]
+	for i++; i < len(s); i++ {
+		switch {
+		case s[i] == '\\' && i+2 < len(s) && (s[i+1] != quote || strings.IndexByte(" ,);", s[i+2]) < 0):
+			i++ // only some databases have escapes, so 'C:\' ends at its second quote
+		case s[i] == quote && i+1 < len(s) && s[i+1] == quote:
+			i++
+		case s[i] == quote:
+			return i + 1
+		}
+	}
+	return len(s)
+}
+
+// parameterEnd returns the end of the numbered parameter, such as $1, :1 or @p1, that begins at i, or i.
+func parameterEnd(s string, i int) int {
+	if b := s[i]; b == '$' || b == ':' && (i == 0 || s[i-1] != ':') || b == '@' || b == '?' {
+		if end := identifierEnd(s, i+1); isDigit(s[end-1]) {
+			return end
+		}
+	}
+	return i
+}
+
+// listEnd returns the offset of the opening bracket and the end of a list of literals and parameters that
+// follows offset i. end is 0 if there is no such list. The statement may have been cut within it.
+func listEnd(s string, i int) (open, end int) {
+	open = len(s) - len(strings.TrimLeft(s[i:], " \t\r\n"))
+	if open == len(s) || s[open] != '(' && s[open] != '[' {
+		return 0, 0
+	}
+	depth := 0
+	for i = open; i < len(s); {
+		next := max(literalEnd(s, i, '='), parameterEnd(s, i))
+		switch b := s[i]; {
+		case next > i:
+			i = next - 1
+		case b == '(' || b == '[':
+			depth++
+		case b == ')' || b == ']':
+			if depth--; depth == 0 {
+				return open, i + 1
+			}
+		case strings.HasPrefix(s[i:], "%s"):
+			i++
+		case len(s) >= i+4 && strings.EqualFold(s[i:i+4], "NULL"):
+			i += 3
+		case b > ' ' && b != ',' && b != '?' && b != '.':
+			return 0, 0
+		}
+		i++
+	}
+	return open, len(s)
+}

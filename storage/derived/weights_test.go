@@ -1,0 +1,72 @@
+package derived
+
+import (
+	"context"
+	"math"
+	"testing"
+)
+
+func TestWeights(t *testing.T) {
+	const key = "SampleRate"
+	examples := []struct {
+		state               string
+		span, resource      any
+		oneInN, probability float64
+	}{
+		{"", nil, nil, 1, 1},
+		{"", int64(20), nil, 20, 1},
+		{"", 2.5, nil, 2.5, 1},
+		{"", " 20 ", nil, 20, 1},
+		{"", 0.05, nil, 1, 20},
+		{"", "1e-3", nil, 1, 1000},
+		{"", 0.3, nil, 1, math.Round(1<<32/0.3) / (1 << 32)},
+		{"", nil, int64(8), 8, 1},
+		{"", int64(1), int64(8), 1, 1},
+		{"ot=th:c", int64(20), nil, 4, 4},
+		{"ot=th:0", int64(20), 0.5, 1, 1},
+		{"ot=th:xyz", int64(20), nil, 20, 1},
+		{"ot=rv:0123456789abcd", 0.5, nil, 1, 2},
+		{"", int64(0), nil, 1, 1},
+		{"", int64(-4), nil, 1, 1},
+		{"", math.NaN(), nil, 1, 1},
+		{"", "Inf", nil, 1, 1},
+		{"", 1e30, nil, 1, 1},
+		{"", 1e-30, nil, 1, 1},
+		{"", "often", nil, 1, 1},
+		{"", true, nil, 1, 1},
+		{"", []any{int64(5)}, nil, 1, 1},
+	}
+	all := newSpans()
+	for _, e := range examples {
+		of := func(v any) attrs {
+			if v == nil {
+				return nil
+			}
+			return attrs{key: v}
+		}
+		all.add(t, "a", of(e.span), of(e.resource)).TraceState().FromRaw(e.state)
+	}
+	b, places := all.batch(t)
+	for _, c := range []Config{{WeightAttribute: key}, {WeightAttribute: key, WeightAttributeIs: Probability}, {WeightAttribute: "span." + key}} {
+		rules, err := Compile(c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		w, err := ReadWeights(NewContext(context.Background(), rules), b)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for row, place := range places {
+			e := examples[place]
+			want := e.oneInN
+			if c.WeightAttributeIs == Probability {
+				want = e.probability
+			} else if c.WeightAttribute != key && e.span == nil {
+				want = 1
+			}
+			if got := w.Of(row); got != want {
+				t.Errorf("%+v: %+v weighs %v, want %v", c, e, got, want)
+			}
+		}
+	}
+}
