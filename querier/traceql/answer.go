@@ -102,6 +102,9 @@ type MetricsRequest struct {
 	Start, End, Step uint64
 	// Instant requests a single value for the whole time range.
 	Instant bool
+	// QuantileWindow, if above 1, is the number of steps that each point of quantile_over_time() covers: its
+	// own and those before it. The first points cover fewer, and there are no exemplars.
+	QuantileWindow int `json:",omitempty"`
 	// Exemplars is the maximum total number of exemplars. 0 requests none.
 	Exemplars int
 	// MaxSeries limits the number of series in the answer. 0 selects the server's default.
