@@ -42,6 +42,7 @@ func buildCommand(name, command string, flags ...string) (string, error) {
 	}
 	args := append([]string{"build", "-o", bin}, flags...)
 	cmd := exec.Command("go", append(args, Module+command)...)
+	cmd.Dir = inRepository(".")                     // the test may be in another module
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0") // as it is released; an empty root folder is enough for it
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build: %w\n%s", err, out)

@@ -41,7 +41,7 @@ func InOtherProcesses(t *testing.T) {
 func inRepository(path string) string {
 	dir, _ := os.Getwd() // on error, the path is returned as it is, and opening it fails
 	for up := "."; dir != filepath.Dir(dir); dir, up = filepath.Dir(dir), filepath.Join(up, "..") {
-		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
+		if _, err := os.Stat(filepath.Join(dir, "cmd", "clew")); err == nil {
 			return filepath.Join(up, path)
 		}
 	}

@@ -60,7 +60,7 @@ func parseFlags(args []string, stderr io.Writer) (*options, error) {
 	f.Uint64Var(&o.seed, "seed", 1, "seed of the generated traffic")
 	f.StringVar(&o.out, "out", "", "also write the table to this `file`")
 	f.StringVar(&o.binary, "clew", "", "measure this `binary` instead of building ./cmd/clew")
-	f.StringVar(&o.against, "against", "", "in the tables of scale, also measure this other `binary`, and print the ratio of the CPU times")
+	f.StringVar(&o.against, "against", "", "in ingest and in the tables of scale, also measure this other `binary`, and print the ratio of the CPU times")
 	f.IntVar(&o.rounds, "rounds", 3, "with -against, how often to run each table, on restarted servers; the table reports the medians")
 	f.StringVar(&o.dir, "dir", "", "`folder` on the disk to measure (default: the system's temporary directory)")
 	f.StringVar(&o.cacheDir, "stocks", "build/bench", "`folder` that caches generated blocks between runs; remove it to free disk space")

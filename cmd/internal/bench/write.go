@@ -35,7 +35,7 @@ func (w *writeRun) perSpan(bytes int64) float64 {
 // writeRuns feeds as many servers as there are runs, one after the other.
 func (l *lab) writeRuns() ([]writeRun, error) {
 	for len(l.writes) < l.runs && l.writesErr == nil {
-		w, err := l.writeRun()
+		w, err := l.writeRun(traffic{})
 		if err != nil {
 			l.writesErr = err
 			break
@@ -46,7 +46,8 @@ func (l *lab) writeRuns() ([]writeRun, error) {
 	return l.writes, l.writesErr
 }
 
-func (l *lab) writeRun() (*writeRun, error) {
+// writeRun sends -spans spans with the given timing.
+func (l *lab) writeRun(t traffic) (*writeRun, error) {
 	s, err := l.newServer("")
 	if err != nil {
 		return nil, err
@@ -60,7 +61,8 @@ func (l *lab) writeRun() (*writeRun, error) {
 	if err != nil {
 		return nil, err
 	}
-	if w.report, err = l.feed(s, l.spans, nil); err != nil {
+	t.to, t.seed, t.spans = []*server{s}, l.seed, l.spans
+	if w.report, err = l.send(l.ctx, t); err != nil {
 		return nil, err
 	}
 	after, err := procCPU(s.pid())
