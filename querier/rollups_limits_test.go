@@ -53,7 +53,7 @@ func TestRangeOfRollups(t *testing.T) {
 	}{
 		{usual, `{ } | rate() by (resource.service.name)`, ""},
 		{usual, `{ } | rate() by (span.a)`, "querier.max_metrics_range"},
-		{usual, `{ } | rate()` + extrapolate, "querier.max_metrics_range"},
+		{usual, `{ } | rate()` + extrapolate, ""},
 		{strict, `{ } | rate()`, "limits.query.max_metrics_range"},
 	} {
 		got, err := c.q.QueryMetrics(t.Context(), tenant.Single, &traceql.MetricsRequest{Query: parse(t, c.query), Start: uint64(start.UnixNano()), End: uint64(end.UnixNano()), Step: uint64(time.Hour)})

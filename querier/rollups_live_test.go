@@ -245,14 +245,13 @@ func TestRollupsOfOddLiveSpans(t *testing.T) {
 	}
 }
 
-// TestQueuesFromIndex checks that the block index alone gives queues, and peers under the newer attribute
-// name. The consumer spans are read only for a call without a queue.
+// TestQueuesFromIndex checks that the block index alone gives queues, calls without a queue, and peers under
+// the newer attribute name.
 func TestQueuesFromIndex(t *testing.T) {
-	if steps := stepsForQueue(t, "events"); steps["count"] || steps["count consumers"] {
-		t.Errorf("spans were read: %v", steps)
-	}
-	if steps := stepsForQueue(t, ""); steps["count"] || !steps["count consumers"] {
-		t.Errorf("want the consumers read, and no more: %v", steps)
+	for _, queue := range []string{"events", ""} {
+		if steps := stepsForQueue(t, queue); steps["count"] || !steps["count from the index"] {
+			t.Errorf("queue %q: spans were read: %v", queue, steps)
+		}
 	}
 }
 

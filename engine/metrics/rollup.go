@@ -62,7 +62,9 @@ func inRollups(f *traceql.Field) rollups.Fields {
 	return rollupIntrinsics[f.Intrinsic]
 }
 
-var rollupIntrinsics = map[traceql.Intrinsic]rollups.Fields{traceql.SpanName: rollups.ByName, traceql.SpanKind: rollups.ByKind, traceql.SpanStatus: rollups.ByStatus}
+var rollupIntrinsics = map[traceql.Intrinsic]rollups.Fields{
+	traceql.SpanName: rollups.ByName, traceql.SpanOperation: rollups.ByOperation, traceql.SpanKind: rollups.ByKind, traceql.SpanStatus: rollups.ByStatus,
+}
 
 // RollupView returns the view of the rollup that ObserveRollup needs.
 func (m *Aggregator) RollupView() rollups.View {

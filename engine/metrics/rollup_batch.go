@@ -70,6 +70,15 @@ func (b *rollupBatch) Column(_ context.Context, f storage.Field) (storage.Column
 	return out, nil
 }
 
+// Operations implements scan.OperationLister.
+func (b *rollupBatch) Operations() storage.Column {
+	out := make(valueByRow, len(b.list))
+	for i := range b.list {
+		out[i] = storage.Value{Type: storage.Text, Text: b.list[i].Operation}
+	}
+	return out
+}
+
 // valueByRow is a column with one value per row. A row without a value has type None.
 type valueByRow []storage.Value
 

@@ -25,7 +25,7 @@ func countedBlock(t *testing.T, rng *rand.Rand) storage.Source {
 	traces := make([][]enginetest.Span, 40)
 	for i := range traces {
 		for n := range 1 + rng.IntN(20) {
-			traces[i] = append(traces[i], enginetest.Span{ID: byte(n + 1), Service: pickOf(rng, "a", "b", "c", ""), Name: pickOf(rng, "x", "y", "z"),
+			traces[i] = append(traces[i], enginetest.Span{ID: byte(n + 1), Service: pickOf(rng, "a", "b", "c", ""), Name: pickOf(rng, "x", "y", "z", "x 1234", "x 5678"),
 				At:     enginetest.At(time.Duration(rng.IntN(30))*time.Minute + pickOf(rng, 0, 0, 1, -1, time.Duration(rng.Int64N(60e9)))),
 				Takes:  pickOf(rng, 0, 1, 2, 3, time.Millisecond, time.Duration(rng.Int64N(1e10))),
 				Kind:   pickOf(rng, ptrace.SpanKindClient, ptrace.SpanKindServer, ptrace.SpanKindUnspecified),
@@ -45,9 +45,9 @@ func TestRollups(t *testing.T) {
 	for range 20 {
 		part := countedBlock(t, rng)
 		for range 30 {
-			by := pickOf(rng, "", "by (resource.service.name)", "by (name, status)", "by (kind)", "by (resource.service.name, name, kind, status)")
+			by := pickOf(rng, "", "by (resource.service.name)", "by (name, status)", "by (kind)", "by (span:operation)", "by (resource.service.name, name, kind, status)")
 			query := fmt.Sprintf("{ %s } | %s %s",
-				pickOf(rng, "", `name = "x"`, `resource.service.name != "a"`, `status = error || kind = client`, `resource.service.name = nil`, `name =~ "x|y" && status != ok`),
+				pickOf(rng, "", `name = "x"`, `span:operation != "x"`, `resource.service.name != "a"`, `status = error || kind = client`, `resource.service.name = nil`, `name =~ "x|y" && status != ok`),
 				pickOf(rng, "rate()", "count_over_time()", "quantile_over_time(duration, .5, .99)", "histogram_over_time(duration)"), by)
 			change := func(r *traceql.MetricsRequest) {
 				r.Step = uint64(pickOf(rng, 1, 2, 7, 60)) * 60e9

@@ -27,10 +27,16 @@ func DerivedIn(query string) derived.Parts {
 	}
 }
 
+// OperationLister is a Batch whose operations need not be computed.
+type OperationLister interface{ Operations() storage.Column }
+
 // readColumn is Batch.Column, for the pseudo-fields too.
 func readColumn(ctx context.Context, b storage.Batch, f storage.Field) (storage.Column, error) {
 	switch f {
 	case operationField:
+		if known, ok := b.(OperationLister); ok {
+			return known.Operations(), nil
+		}
 		return derived.Operations(ctx, b)
 	case weightField:
 		return weightColumn(ctx, b)

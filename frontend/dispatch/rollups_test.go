@@ -37,7 +37,7 @@ func TestMinutesOfQueriers(t *testing.T) {
 						t.Fatalf("%s: %v, %+v", name, err, got)
 					}
 					want, _ := rollupstest.Traces(all).Rollups(ctx, tenant.Single, req)
-					if len(want.Series)+len(got.Series) > 0 && !reflect.DeepEqual(got.Series, want.Series) {
+					if len(want.Series)+len(got.Series) > 0 && !reflect.DeepEqual(rollupstest.Comparable(req, got.Series, want.Series), want.Series) {
 						t.Fatalf("round %d, %s, a reader of %v, %+v:\ngot  %+v\nwant %+v", round, name, reader, req, got.Series, want.Series)
 					}
 					found += len(want.Series)

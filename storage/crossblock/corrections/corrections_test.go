@@ -12,8 +12,8 @@ import (
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 )
 
-func TestVersion1(t *testing.T) {
-	const key, stored = "a/corrections/00000000000000000000000001.split.00000000000000ff", "CLEWCALL\x01\x00\x00\x00rj3\xfccounts"
+func TestVersion2(t *testing.T) {
+	const key, stored = "a/corrections/00000000000000000000000001.split2.00000000000000ff", "CLEWCALL\x02\x00\x00\x00\xb7\xf4\x83\x68" + "counts"
 	ctx, store, name := t.Context(), new(backendtest.Memory), Name{ulid.ULID{15: 1}, Split, 255}
 	if err := Put(ctx, store, "a", name, []byte("counts")); err != nil {
 		t.Fatal(err)
