@@ -154,7 +154,8 @@ func (o *inspectFlags) verifyBlock(cmd *cobra.Command, b *storedBlock) error {
 // rebuildIndex writes the index to a new file.
 func (b *storedBlock) rebuildIndex(cmd *cobra.Command, name string) error {
 	index, err := block.RebuildIndex(cmd.Context(), b, b.meta)
-	if err != nil {
+	lost := err
+	if err != nil && !errors.Is(err, block.ErrRemovedLost) {
 		return err
 	}
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
@@ -164,6 +165,9 @@ func (b *storedBlock) rebuildIndex(cmd *cobra.Command, name string) error {
 	_, err = f.Write(index)
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return fmt.Errorf("write %s: %w", name, err)
+	}
+	if lost != nil {
+		return fmt.Errorf("%w; %s has everything else, but metrics would lack %s; restore the index from a backup if you have one", lost, name, plural(b.meta.Removed, "removed span"))
 	}
 	was, _ := b.meta.Object(block.IndexObject)
 	if crc := crc32.Checksum(index, crc32.MakeTable(crc32.Castagnoli)); crc != was.CRC || uint64(len(index)) != was.Size {
@@ -188,6 +192,9 @@ func blockSections(r *block.Report) []status.Section {
 		{Name: "Block", Value: status.Text(fmt.Sprintf("%s of %s", m.Block, m.Tenant))},
 		{Name: "Spans", Value: status.Text(plural(m.Rows, "span") + " in " + plural(m.Traces, "trace"))},
 		{Name: "Size", Value: status.Text(fmt.Sprintf("%s, %s bytes a span", status.Bytes(total).Text, perSpan(total).Text))},
+	}
+	if m.Removed > 0 {
+		facts = append(facts, status.Fact{Name: "Removed", Value: status.Text(plural(m.Removed, "span") + ", which the rollups still count")})
 	}
 	if m.Normal.Rows > 0 {
 		facts = append(facts, status.Fact{Name: "Times", Value: status.Text(nanoTime(m.Normal.MinStart).Text + " to " + nanoTime(m.Normal.MaxEnd).Text)})
@@ -234,6 +241,9 @@ func blockObjects(r *block.Report, share func(uint64) status.Cell) *status.Table
 	holds := map[string]string{
 		block.DataObject:  plural(len(r.Columns), "column") + ", " + plural(len(r.RowGroups), "row group"),
 		block.IndexObject: strings.Join(tables, ", "),
+	}
+	if r.SQLBytes > 0 {
+		holds[block.DataObject] += ", " + status.Bytes(r.SQLBytes).Text + " of JSON for SQL engines"
 	}
 	for _, o := range r.Meta.Objects {
 		if what, ok := holds[o.Name]; ok {

@@ -48,6 +48,10 @@ var (
 	ErrNewer = object.ErrNewer
 	// ErrEmpty reports an attempt to write a block from a Set without spans.
 	ErrEmpty = write.ErrEmpty
+	// ErrOldFormat reports an attempt to write rollups of removed rows in a format that cannot hold them.
+	ErrOldFormat = write.ErrOldFormat
+	// ErrRemovedLost reports that a rebuilt index lacks the rollups of the block's removed rows.
+	ErrRemovedLost = inspect.ErrRemovedLost
 )
 
 // The contents of meta.json.
@@ -64,6 +68,9 @@ type (
 // FormatVersion is the newest format version that this process can read. It is also the default version
 // for writing.
 func FormatVersion() int { return meta.FormatVersion() }
+
+// MinReaderOf returns the oldest format version whose readers can read blocks of the given format.
+func MinReaderOf(format int) int { return meta.MinReaderOf(format) }
 
 // ParseMeta parses meta.json and verifies its checksum.
 func ParseMeta(b []byte) (*Meta, error) { return meta.Parse(b) }
@@ -175,7 +182,8 @@ func Check(ctx context.Context, objects Objects, meta *Meta) []error {
 	return inspect.Check(ctx, objects, meta)
 }
 
-// RebuildIndex rebuilds the index of a block from data.parquet.
+// RebuildIndex rebuilds the index of a block from data.parquet. With ErrRemovedLost, it also returns an index
+// that has everything else.
 func RebuildIndex(ctx context.Context, objects Objects, meta *Meta) ([]byte, error) {
 	return inspect.RebuildIndex(ctx, objects, meta)
 }

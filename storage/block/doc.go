@@ -13,6 +13,7 @@
 //	inspect  reports on, checks and rebuilds blocks    merge   merges blocks
 //	read     opens blocks for queries                  write   writes blocks from live columns
 //	indexer  builds the index and bloom objects
+//	spanjson the JSON that SQL engines read
 //	parquet  writes data.parquet, reads its footer     bloom   the bloom-N objects
 //	index    the index object, column and section lists
 //	vector   decoded columns and column scans          meta    meta.json, coverage

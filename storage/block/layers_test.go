@@ -17,7 +17,7 @@ var layers = [][]string{
 	{"inspect", "merge"},
 	{"read", "write"},
 	{"indexer"},
-	{"parquet", "bloom"},
+	{"parquet", "bloom", "spanjson"},
 	{"index", "meta"},
 	{"vector"},
 	{"page"},

@@ -89,6 +89,9 @@ func everyColumn(t *testing.T, format int) {
 	}
 	truth := formattest.Truth(all, all.Order(), x, 0)
 	for _, c := range index.ColumnList {
+		if c.Since > format {
+			continue
+		}
 		if _, ok := truth[c.Name]; !ok {
 			t.Errorf("%s: formattest/truth.go does not say what it must hold", c.Name)
 		}
@@ -171,8 +174,11 @@ func TestEverySection(t *testing.T) {
 		}
 	}
 	for id := index.SectionTables; id <= index.LastSection; id++ {
-		if id == 18 {
+		if !id.Known() {
 			continue
+		}
+		if index.RemovedSections.Has(id) {
+			raw[id] = []byte{1} // TestRemovedRollups covers their contents
 		}
 		if raw[id] == nil {
 			t.Errorf("section %s: indexer.Builder does not make it", id)

@@ -3,10 +3,13 @@ package formattest
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
+	"slices"
 
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/trace"
+	"github.com/clewtrace/clew/storage/trace/weight"
 )
 
 // cell is one value of one column: absent, or its bytes; numbers are 8 bytes.
@@ -41,6 +44,9 @@ func Truth(s *columns.Set, o *columns.Order, x *index.Index, k int) map[string]c
 		"subtree": NumberCell(uint64(o.Subtree[k])), "flags": NumberCell(uint64(int64(int32(row.Flags)))),
 		"trace_id": bytesCell(id[:]), "span_id": bytesCell(row.SpanID[:]), "parent_span_id": {Null: true},
 		"status_message": optionalCell(msg), "events": optionalCell(events), "links": optionalCell(links), "span_rest": optionalCell(rest),
+	}
+	if slices.ContainsFunc(x.Columns, func(c index.Column) bool { return c.Name == "weight" }) {
+		out["weight"] = weightCell(rest)
 	}
 	delta, known := uint64(0), trace.SpanID{}
 	if p := o.Parent[k]; p != 0 {
@@ -90,6 +96,21 @@ func Truth(s *columns.Set, o *columns.Order, x *index.Index, k int) map[string]c
 	}
 	out["attr_shape"], out["attrs_rest"] = bytesCell(list), optionalCell(left)
 	return out
+}
+
+// weightCell is the cell of the column weight for a value of span_rest.
+func weightCell(rest []byte) cell {
+	w := 1.0
+	for i := 0; i < len(rest); {
+		var f trace.Field
+		if f, i = trace.NextField(rest, i); f.Num == 3 {
+			w = weight.Of(f.Data)
+		}
+	}
+	if w == 1 {
+		return cell{Null: true}
+	}
+	return NumberCell(math.Float64bits(w))
 }
 
 // tableCell replaces a table number with the entry that it refers to.

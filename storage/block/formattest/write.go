@@ -48,6 +48,7 @@ func WriteCases(t *testing.T, check func(t *testing.T, s *columns.Set, objects b
 			s := blocktest.RandomSet(t, 900+uint64(seed), blocktest.Shorter(250, 50))
 			opts := TestOptions()
 			opts.Promotion, opts.Format = rules[seed], format
+			opts.PageBytes = []int{0, 300}[seed%2]
 			opts.RowGroupRows, opts.PageRows = []int{200, 1000, 1 << 20, 70, 400}[seed], []int{64, 33, 2000, 100, 7}[seed]
 			objects, m := WriteSet(t, s, opts)
 			x, err := index.Decode(objects[object.Index])

@@ -14,9 +14,9 @@ import (
 
 // The index object consists of a header followed by sections. Each section is compressed and checksummed
 // separately, so a reader can fetch and decode only what it needs. Readers skip unknown sections, which is
-// how the format is extended.
+// how the format is extended, unless they are flagged as required.
 //
-//	"CLEWINDX" | version u16 | sections u16 | per section: id u16, codec u16,
+//	"CLEWINDX" | version u16 | sections u16 | per section: id u16, codec u8, flags u8,
 //	crc32c u32 (of its bytes as stored), offset u64, length u64, raw length u64 |
 //	crc32c u32 of all of the header before it
 
@@ -61,15 +61,16 @@ var sectionEncoders = sync.Pool{New: func() any { return newSectionEncoder() }}
 
 // Packed is a section as stored.
 type Packed struct {
-	ID     Section
-	Codec  uint16
-	Raw    uint64
-	Stored []byte
+	ID       Section
+	Codec    uint16
+	Raw      uint64
+	Stored   []byte
+	Required bool // see flagRequired
 }
 
 // Pack compresses a section. The result may alias raw.
 func Pack(id Section, raw []byte) Packed {
-	p := Packed{ID: id, Codec: codecRaw, Raw: uint64(len(raw)), Stored: raw}
+	p := Packed{ID: id, Codec: codecRaw, Raw: uint64(len(raw)), Stored: raw, Required: id.Known() && sections[id].required}
 	z := sectionEncoders.Get().(*zstd.Encoder)
 	defer sectionEncoders.Put(z)
 	if id == SectionTraceIDs {
@@ -117,7 +118,10 @@ func Append(dst []byte, sections []Packed) []byte {
 	off := uint64(12 + len(sections)*sectionEntry + 4)
 	for _, s := range sections {
 		dst = binary.LittleEndian.AppendUint16(dst, uint16(s.ID))
-		dst = binary.LittleEndian.AppendUint16(dst, s.Codec)
+		dst = append(dst, byte(s.Codec), 0)
+		if s.Required {
+			dst[len(dst)-1] = flagRequired
+		}
 		dst = binary.LittleEndian.AppendUint32(dst, crc32.Checksum(s.Stored, object.Castagnoli))
 		dst = binary.LittleEndian.AppendUint64(dst, off)
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(len(s.Stored)))
@@ -145,7 +149,7 @@ type SectionPlace struct {
 }
 
 // ParseHeader parses the header of an index object. The first HeaderMax bytes of the object are always
-// enough.
+// enough. It returns object.ErrNewer if the index has a required section that this release does not know.
 func ParseHeader(b []byte) (*Header, error) {
 	if len(b) < 12 || string(b[:8]) != indexMagic {
 		return nil, object.Corruptf("no index")
@@ -166,12 +170,15 @@ func ParseHeader(b []byte) (*Header, error) {
 	for i := range h.Sections {
 		e := b[12+i*sectionEntry:]
 		s := SectionPlace{
-			ID: Section(binary.LittleEndian.Uint16(e)), Codec: binary.LittleEndian.Uint16(e[2:]),
+			ID: Section(binary.LittleEndian.Uint16(e)), Codec: uint16(e[2]),
 			CRC: binary.LittleEndian.Uint32(e[4:]), Offset: binary.LittleEndian.Uint64(e[8:]),
 			Length: binary.LittleEndian.Uint64(e[16:]), RawLength: binary.LittleEndian.Uint64(e[24:]),
 		}
 		if s.Offset != end || s.Length > page.MaxBytes || s.RawLength > page.MaxBytes {
 			return nil, object.Corruptf("section %d at %d", s.ID, s.Offset)
+		}
+		if err := s.ID.checkFlags(e[3]); err != nil {
+			return nil, err
 		}
 		end += s.Length
 		h.Sections[i] = s
@@ -237,7 +244,7 @@ func (raw *RawSections) Decode(want SectionSet) (*Index, error) {
 	// The order matters, because some sections depend on earlier ones.
 	for id := SectionTables; id <= LastSection; id++ {
 		info := &sections[id]
-		if !want.Has(id) || raw[id] == nil && info.optional {
+		if !want.Has(id) || !id.Known() || raw[id] == nil && info.optional {
 			continue
 		}
 		if raw[id] == nil {

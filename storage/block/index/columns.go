@@ -19,7 +19,7 @@ type Column struct {
 	Type columns.ValueType
 }
 
-// FixedColumn is a column that every block has.
+// FixedColumn is a column that every block of a format has.
 type FixedColumn struct {
 	Name     string
 	Physical page.Physical
@@ -27,7 +27,9 @@ type FixedColumn struct {
 	// First places the column before the promoted attributes, because searches need it most often.
 	First bool
 	// Text marks the column as UTF-8, so that other tools show it as text.
-	Text  bool
+	Text bool
+	// Since is the first format that has the column, or 0 if all have it.
+	Since int
 	place func(*FixedColumns) *int
 }
 
@@ -64,6 +66,7 @@ var ColumnList = []FixedColumn{
 	{Name: "events", Physical: page.ByteArray, Optional: true, place: func(f *FixedColumns) *int { return &f.Events }},
 	{Name: "links", Physical: page.ByteArray, Optional: true, place: func(f *FixedColumns) *int { return &f.Links }},
 	{Name: "span_rest", Physical: page.ByteArray, Optional: true, place: func(f *FixedColumns) *int { return &f.SpanRest }},
+	{Name: "weight", Physical: page.Double, Optional: true, Since: 4, place: func(f *FixedColumns) *int { return &f.Weight }},
 }
 
 // StartColumn is the column of start times. It is typed as a timestamp for other tools.
@@ -74,34 +77,41 @@ type FixedColumns struct {
 	Start, Duration, Resource, Service, Name, Kind, Status, Scope, Shape int
 	Subtree, ParentDelta, TraceID, SpanID, ParentSpanID, Flags           int
 	StatusMessage, Rest, Events, Links, SpanRest                         int
+	Weight                                                               int // -1 before format 4
 }
 
-// Fixed locates the fixed columns. It returns an error if one is missing.
+// Fixed locates the fixed columns. It returns an error if one that all formats have is missing.
 func (x *Index) Fixed() (f FixedColumns, err error) {
 	i := 0
 	for k := range ColumnList { // they occur in this order, with promoted attributes in between
-		c := &ColumnList[k]
+		c, from := &ColumnList[k], i
 		for i < len(x.Columns) && (x.Columns[i].Attr || x.Columns[i].Name != c.Name) {
 			i++
 		}
-		if i == len(x.Columns) {
+		switch {
+		case i < len(x.Columns):
+			*c.place(&f) = i
+		case c.Since > 0:
+			*c.place(&f), i = -1, from
+		default:
 			return f, object.Corruptf("no column %s in its place", c.Name)
 		}
-		*c.place(&f) = i
 	}
 	return f, nil
 }
 
-// WithAttributes returns the columns of a block with the promoted attributes attrs, and the position of
-// the first promoted column.
-func WithAttributes(attrs []Column) (cols []Column, first int) {
+// WithAttributes returns the columns of a block of the given format with the promoted attributes attrs, and
+// the position of the first promoted column.
+func WithAttributes(attrs []Column, format int) (cols []Column, first int) {
 	for i := range ColumnList {
 		c := &ColumnList[i]
 		if !c.First && first == 0 {
 			first = len(cols)
 			cols = append(cols, attrs...)
 		}
-		cols = append(cols, Column{Name: c.Name, Physical: c.Physical, Optional: c.Optional})
+		if c.Since <= format {
+			cols = append(cols, Column{Name: c.Name, Physical: c.Physical, Optional: c.Optional})
+		}
 	}
 	return cols, first
 }

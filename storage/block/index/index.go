@@ -47,6 +47,8 @@ type Index struct {
 	// RollupInfo is nil, and Rollups are empty, before format 4.
 	RollupInfo *rollups.Info
 	Rollups    [rollups.Subjects][rollups.Tiers]Rollup
+	// Removed has the rollups of the rows that retention has removed. It is nil if there are none.
+	Removed *rollups.Built
 }
 
 // Tables holds the entries that rows refer to by number. They are stored in `index` and repeated in the

@@ -11,27 +11,30 @@ type Section uint16
 
 // The sections of version 1.
 const (
-	SectionTables     Section = 1 // Tables.Resources, Tables.Scopes
-	SectionShapes     Section = 2 // Columns, Tables.Shapes, Rows
-	SectionRowGroups  Section = 3 // RowGroups, except for page locations
-	SectionPages      Section = 4 // page locations
-	SectionTraceIDs   Section = 5 // Traces.IDs
-	SectionTraces     Section = 6 // the other fields of Traces
-	SectionOperations Section = 7
-	SectionEdges      Section = 8
-	SectionHalfEdges  Section = 9
-	SectionLinked     Section = 10
-	SectionNames      Section = 11
-	SectionCuts       Section = 12 // Cuts; early blocks lack it
-	SectionStates     Section = 13 // this and the following sections exist from format 3 on
-	SectionCallers    Section = 14
-	SectionPeers      Section = 15
-	SectionMorePeers  Section = 16 // early blocks of format 3 lack this and the following section
-	SectionLinkEnds   Section = 17
-	SectionRollupInfo Section = 19 // from format 4 on, this and the following sections replace 13 to 17
-	SectionRollups    Section = 20 // the first of six; see RollupSection
+	SectionTables      Section = 1 // Tables.Resources, Tables.Scopes
+	SectionShapes      Section = 2 // Columns, Tables.Shapes, Rows
+	SectionRowGroups   Section = 3 // RowGroups, except for page locations
+	SectionPages       Section = 4 // page locations
+	SectionTraceIDs    Section = 5 // Traces.IDs
+	SectionTraces      Section = 6 // the other fields of Traces
+	SectionOperations  Section = 7
+	SectionEdges       Section = 8
+	SectionHalfEdges   Section = 9
+	SectionLinked      Section = 10
+	SectionNames       Section = 11
+	SectionCuts        Section = 12 // Cuts; early blocks lack it
+	SectionStates      Section = 13 // this and the following sections exist from format 3 on
+	SectionCallers     Section = 14
+	SectionPeers       Section = 15
+	SectionMorePeers   Section = 16 // early blocks of format 3 lack this and the following section
+	SectionLinkEnds    Section = 17
+	SectionRemovedInfo Section = 18 // only in blocks with rollups of removed rows
+	SectionRollupInfo  Section = 19 // from format 4 on, this and the following sections replace 13 to 17
+	SectionRollups     Section = 20 // the first of six; see RollupSection
 
-	LastSection = SectionRollups + rollups.Subjects*rollups.Tiers - 1
+	SectionRemoved Section = 27 // the first of six; see RemovedSection
+
+	LastSection = SectionRemoved + rollups.Subjects*rollups.Tiers - 1
 )
 
 // sectionInfo holds the name and the decoder of a section.
@@ -40,7 +43,8 @@ type sectionInfo struct {
 	// needs lists the sections that must be decoded first.
 	needs    []Section
 	decode   func(p *Parser, x *Index)
-	optional bool // early blocks lack it
+	optional bool // some blocks lack it
+	required bool // releases that do not know it must refuse the blocks that have it; see flagRequired
 }
 
 // sections has one entry per section. To add a section:
@@ -49,6 +53,7 @@ type sectionInfo struct {
 //   - Encode it in Builder.Sections in indexer, which serves the writer, merges and rebuilds.
 //   - Collect its data in the collector in indexer/stats.go.
 //   - If searches need it, add it to SearchSections in read/index.go.
+//   - If skipping it would change answers, or it cannot be computed from the rows, mark it as required.
 //   - Document it in storage/FORMAT.md.
 //
 // TestEverySection in storage/block fails while something is missing.
@@ -70,7 +75,7 @@ var sections = [LastSection + 1]sectionInfo{
 	SectionPeers:       {name: "peers", optional: true, decode: func(p *Parser, x *Index) { x.Peers = parsePeers(p) }},
 	SectionMorePeers:   {name: "more_peers", optional: true, decode: func(p *Parser, x *Index) { x.MorePeers = parseMorePeers(p) }},
 	SectionLinkEnds:    {name: "link_ends", needs: []Section{SectionShapes, SectionRowGroups}, optional: true, decode: func(p *Parser, x *Index) { x.LinkEnds = parseLinkEnds(p, x.RowGroups) }},
-	18:                 {name: "section 18", optional: true, decode: func(p *Parser, _ *Index) { p.Raw(len(p.B)) }},
+	SectionRemovedInfo: {name: "removed_info", optional: true, required: true, decode: parseRemovedInfo},
 	SectionRollupInfo:  {name: "rollup_info", optional: true, decode: func(p *Parser, x *Index) { x.RollupInfo = parseRollupInfo(p) }},
 	SectionRollups:     rollupSection("operations_coarse", rollups.Operations, rollups.CoarseMinutes),
 	SectionRollups + 1: rollupSection("operations_fine", rollups.Operations, rollups.FineMinutes),
@@ -78,6 +83,12 @@ var sections = [LastSection + 1]sectionInfo{
 	SectionRollups + 3: rollupSection("edges_coarse", rollups.Edges, rollups.CoarseMinutes),
 	SectionRollups + 4: rollupSection("edges_fine", rollups.Edges, rollups.FineMinutes),
 	SectionRollups + 5: rollupSection("edges_hourly", rollups.Edges, rollups.FineHours),
+	SectionRemoved:     removedSection("removed_operations_coarse", rollups.Operations, rollups.CoarseMinutes),
+	SectionRemoved + 1: removedSection("removed_operations_fine", rollups.Operations, rollups.FineMinutes),
+	SectionRemoved + 2: removedSection("removed_operations_hourly", rollups.Operations, rollups.FineHours),
+	SectionRemoved + 3: removedSection("removed_edges_coarse", rollups.Edges, rollups.CoarseMinutes),
+	SectionRemoved + 4: removedSection("removed_edges_fine", rollups.Edges, rollups.FineMinutes),
+	SectionRemoved + 5: removedSection("removed_edges_hourly", rollups.Edges, rollups.FineHours),
 }
 
 // SectionSet is a set of sections; the zero value means all of them.
@@ -100,7 +111,7 @@ func (s SectionSet) Has(id Section) bool { return s == 0 || id < 64 && s&(1<<id)
 
 // String names a section of the index.
 func (s Section) String() string {
-	if s > 0 && s <= LastSection {
+	if s.Known() {
 		return sections[s].name
 	}
 	return fmt.Sprintf("section %d", uint16(s))

@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/meta"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/read"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // Check reads a whole block and returns every problem that it finds: objects that do not match meta.json,
@@ -46,7 +47,11 @@ func Check(ctx context.Context, objects object.Objects, meta *meta.Meta) []error
 	for _, err := range r.mismatches {
 		c.report(object.Data, err)
 	}
-	c.meta()
+	if removed, err := r.removed(ctx); err == nil {
+		c.meta(removed)
+	} else if !c.bad[object.Index] {
+		c.report(object.Index, err)
+	}
 	if !c.bad[object.Index] {
 		c.report(object.Index, c.index(ctx))
 	}
@@ -99,9 +104,12 @@ func (c *checker) pages(ctx context.Context) {
 }
 
 // meta checks the span summaries in meta.json.
-func (c *checker) meta() {
+func (c *checker) meta(removed *rollups.Built) {
 	m := c.b.Meta()
-	normal, outOfWindow := c.want.Parts()
+	if n := removed.Spans(); n != m.Removed {
+		c.report(object.Meta, object.Corruptf("%d removed spans: the rollups in %s count %d", m.Removed, object.Index, n))
+	}
+	normal, outOfWindow := c.want.PartsWith(removed)
 	for _, p := range []struct {
 		name      string
 		got, want *meta.Part
@@ -122,7 +130,11 @@ func (c *checker) index(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := stored.Decode(0); err != nil {
+	x, err := stored.Decode(0)
+	if err == nil {
+		err = x.CheckRollups()
+	}
+	if err != nil {
 		return err
 	}
 	var want index.RawSections
@@ -131,8 +143,14 @@ func (c *checker) index(ctx context.Context) error {
 			return err
 		}
 	}
+	compared := ^index.RemovedSections
+	if rebuilt, err := want.Decode(1 << index.SectionRollupInfo); err != nil {
+		return err
+	} else if a, b := x.RollupInfo, rebuilt.RollupInfo; a != nil && b != nil && (a.OperationsID != b.OperationsID || a.WeightsID != b.WeightsID) {
+		compared &^= index.CountedSections // another release has counted them, by other functions
+	}
 	for _, s := range h.Sections {
-		if s.ID <= index.LastSection && !bytes.Equal(stored[s.ID], want[s.ID]) && (s.ID != index.SectionTraces || !sameTraces(stored, &want)) {
+		if s.ID.Known() && compared.Has(s.ID) && !bytes.Equal(stored[s.ID], want[s.ID]) && (s.ID != index.SectionTraces || !sameTraces(stored, &want)) {
 			return object.Corruptf("section %s does not match %s", s.ID, object.Data)
 		}
 	}

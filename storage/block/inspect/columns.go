@@ -51,7 +51,12 @@ func (r *Report) data(ctx context.Context, b *read.Block, x *index.Index) error 
 		return fmt.Errorf("open block %s: %s: %w", b.Meta().Block, object.Data, err)
 	}
 	r.FooterBytes = data.Size - f.Start
-	r.AnnexBytes = f.Start - min(f.Start, uint64(len(parquet.Magic)))
+	for _, g := range f.Groups {
+		for _, c := range g.ForSQL {
+			r.SQLBytes += c.Size
+		}
+	}
+	r.AnnexBytes = f.Start - min(f.Start, uint64(len(parquet.Magic))+r.SQLBytes)
 	for g := range x.RowGroups {
 		rg := &x.RowGroups[g]
 		r.RowGroups = append(r.RowGroups, RowGroupReport{Rows: rg.Rows, Pages: len(rg.Pages), Bytes: rg.Bytes, Errors: rg.Errors, Wild: rg.Wild})

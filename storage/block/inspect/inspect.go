@@ -32,6 +32,8 @@ type Report struct {
 	// indexes, which lookups by ID need in addition to the pages. Neither belongs to a column.
 	FooterBytes uint64 `json:"footer_bytes"`
 	AnnexBytes  uint64 `json:"annex_bytes"`
+	// SQLBytes is the size of the chunks that only SQL engines read, which Columns does not list.
+	SQLBytes uint64 `json:"sql_bytes"`
 	// Attributes lists the attributes of spans, events and links, largest first.
 	Attributes []AttributeReport `json:"attributes"`
 	RowGroups  []RowGroupReport  `json:"row_groups"`

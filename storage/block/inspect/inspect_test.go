@@ -76,7 +76,7 @@ func inspectColumns(t *testing.T, s *columns.Set, x *index.Index, r *Report) {
 			}
 		}
 	}
-	total, last := r.FooterBytes+r.AnnexBytes+uint64(len(parquet.Magic)), uint64(math.MaxUint64)
+	total, last := r.FooterBytes+r.AnnexBytes+r.SQLBytes+uint64(len(parquet.Magic)), uint64(math.MaxUint64)
 	for i := range r.Columns {
 		c := &r.Columns[i]
 		want := uint64(len(distinct[c.Name]))

@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -15,10 +16,17 @@ import (
 	"github.com/clewtrace/clew/storage/block/vector"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups"
 )
+
+// ErrRemovedLost reports that a rebuilt index lacks the rollups of the block's removed rows.
+var ErrRemovedLost = errors.New("the rollups of removed rows cannot be rebuilt from data.parquet")
 
 // RebuildIndex rebuilds the index of a block from data.parquet. The result is identical to the original
 // index if the same version of zstd compresses it.
+//
+// The rollups of removed rows are copied from the old index. If they cannot be read there, RebuildIndex
+// returns an index without them, and an error that wraps ErrRemovedLost.
 func RebuildIndex(ctx context.Context, objects object.Objects, meta *meta.Meta) ([]byte, error) {
 	b, err := read.Open(ctx, objects, meta, nil)
 	if err != nil {
@@ -34,6 +42,11 @@ func RebuildIndex(ctx context.Context, objects object.Objects, meta *meta.Meta) 
 		return nil, fmt.Errorf("rebuild the index of block %s: %s: %w", b.Meta().Block, object.Data, err)
 	}
 	sections := r.index.Sections()
+	removed, err := r.removed(ctx)
+	if err != nil {
+		return index.Append(nil, sections), fmt.Errorf("rebuild the index of block %s: %w, and the old index does not have them: %w", meta.Block, ErrRemovedLost, err)
+	}
+	sections = index.WithRemoved(sections, index.PackRemoved(removed))
 	rebuilt := index.Append(nil, sections)
 	if was, _ := meta.Object(object.Index); uint64(len(rebuilt)) != was.Size {
 		// Early blocks lack SectionCuts.
@@ -43,6 +56,18 @@ func RebuildIndex(ctx context.Context, objects object.Objects, meta *meta.Meta) 
 		}
 	}
 	return rebuilt, nil
+}
+
+// removed reads the rollups of removed rows from the block's index, if the footer says that it has some.
+func (r *rebuilder) removed(ctx context.Context) (*rollups.Built, error) {
+	if !slices.Contains(r.required, index.SectionRemovedInfo) {
+		return nil, nil
+	}
+	removed, err := r.b.Removed(ctx)
+	if err == nil && removed == nil {
+		err = object.Corruptf("section %d is missing", index.SectionRemovedInfo)
+	}
+	return removed, err
 }
 
 // rebuilder reads data.parquet and collects the same index data as the writer did.
@@ -55,7 +80,8 @@ type rebuilder struct {
 
 	footer     *parquet.Footer
 	format     int
-	mismatches []error // row-group indexes that disagree with their row groups
+	required   []index.Section
+	mismatches []error // row-group indexes and weights that disagree with their row groups
 
 	group indexer.RowGroup // the current row group
 	cols  []vector.Vector  // its columns
@@ -99,6 +125,9 @@ func (r *rebuilder) open(ctx context.Context, f *parquet.Footer) error {
 	}
 	if r.normal, err = strconv.ParseUint(f.KeyValues["clew.normal_rows"], 10, 32); err != nil {
 		return object.Corruptf("clew.normal_rows: %v", err)
+	}
+	if r.required, err = index.ParseRequired(f.KeyValues[index.RequiredKey]); err != nil {
+		return err
 	}
 	x, err := tablesOf(ctx, r.b, f, r.format)
 	if err != nil {

@@ -53,6 +53,9 @@ func (r *rebuilder) rowGroup(ctx context.Context, f *parquet.RowGroup) error {
 	if err := r.spans(&rg); err != nil {
 		return err
 	}
+	if err := r.checkWeights(ctx, g); err != nil {
+		return err
+	}
 	last := &r.group.Traces[len(r.group.Traces)-1]
 	if last.Cut, err = r.continues(ctx, g+1, &rg, &last.ID); err != nil {
 		return err
@@ -65,6 +68,22 @@ func (r *rebuilder) rowGroup(ctx context.Context, f *parquet.RowGroup) error {
 		if stored, err := index.UnpackRowGroupIndex(groupIndex); err != nil || !bytes.Equal(stored, says) {
 			r.mismatches = append(r.mismatches, fmt.Errorf("row group %d: %w", g, cmp.Or(err, object.Corruptf("its row-group index does not match its data"))))
 		}
+	}
+	return nil
+}
+
+// checkWeights notes a mismatch if the column weight of row group g is not what the trace states say.
+func (r *rebuilder) checkWeights(ctx context.Context, g int) error {
+	if r.fixed.Weight < 0 {
+		return nil
+	}
+	rows, want, err := r.group.Weights(ctx)
+	if err != nil {
+		return err
+	}
+	v := &r.cols[r.fixed.Weight]
+	if v.N != len(rows) || !slices.EqualFunc(rows, want, func(row uint32, bits uint64) bool { return v.NumberOf(int(row)) == bits }) {
+		r.mismatches = append(r.mismatches, fmt.Errorf("row group %d: %w", g, object.Corruptf("its weights do not match its trace states")))
 	}
 	return nil
 }

@@ -34,6 +34,9 @@ func tablesOf(ctx context.Context, b *read.Block, f *parquet.Footer, format int)
 	if format == 1 {
 		return x, bloomTables(ctx, b, x)
 	}
+	if len(f.Groups) == 0 {
+		x.Columns, _ = index.WithAttributes(nil, format)
+	}
 	for g := range f.Groups {
 		a, err := rowGroupIndexOf(ctx, b, f, g)
 		if err == nil {

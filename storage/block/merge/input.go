@@ -109,8 +109,10 @@ func (in *inputBlock) place(t *mergedTables) {
 		c := &t.cols[i]
 		if c.Attr {
 			in.column[i] = in.promoted[t.attrNumber[attrKind{c.Key, c.Type}]]
+		} else if n, ok := byName[c.Name]; ok {
+			in.column[i] = n
 		} else {
-			in.column[i] = byName[c.Name]
+			in.column[i] = -1 // the input has an older format
 		}
 	}
 	in.shapes.rows, in.shapes.out = nil, make([]uint32, len(in.shapes.at))

@@ -22,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/read"
 	"github.com/clewtrace/clew/storage/block/write"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -35,6 +36,10 @@ type Options struct {
 	Lineage   []ulid.ULID    // see Meta
 	Format    int            // of the outputs, see WriteOptions
 	Rules     *derived.Rules // likewise
+	// Removed has the rollups of spans that retention removes in this merge, or is nil. The caller must
+	// drop those spans with Hidden. The first output keeps the sum of these rollups and of those of the
+	// inputs' removed rows. If there are any, a Format below 4 fails with write.ErrOldFormat.
+	Removed *rollups.Built
 
 	// Hidden reports whether a trace must be dropped. If it is nil, no trace is dropped. It must not
 	// retain id.
@@ -56,13 +61,16 @@ type Options struct {
 // Merged is the result of a merge.
 type Merged struct {
 	// Blocks lists the outputs. Their traces are in block order across all outputs: by ID, with
-	// out-of-window traces last. Blocks is empty if all traces were hidden.
+	// out-of-window traces last. If all traces were hidden, Blocks is empty, or has one block without rows
+	// for the rollups of removed rows.
 	Blocks []*meta.Meta
 	// Spans and Traces count the contents of the outputs, and InputSpans the spans of the inputs. The
 	// difference consists of duplicates (Equal) and spans of hidden traces (Hidden).
 	Spans, Traces             uint64
 	InputSpans, Equal, Hidden uint64
 	HiddenTraces              uint64
+	// Removed is the number of removed spans that the rollups of the inputs and of the options count.
+	Removed uint64
 
 	digest  uint64 // of the spans that went into the outputs
 	samples []sampledTrace
@@ -74,6 +82,9 @@ type Merged struct {
 func Merge(ctx context.Context, inputs []*read.Block, next func() (ulid.ULID, object.Output, error), o Options) (*Merged, error) {
 	if o.Promotion == (write.Promotion{}) {
 		o.Promotion = write.DefaultPromotion()
+	}
+	if o.Format <= 0 {
+		o.Format = meta.FormatVersion()
 	}
 	m := &merger{blocks: inputs, next: next, opts: o}
 	if err := m.run(ctx); err != nil {
@@ -87,7 +98,7 @@ func Merge(ctx context.Context, inputs []*read.Block, next func() (ulid.ULID, ob
 // checksums must match, the span and trace counts must equal the merge's counts, the IDs and times must be
 // those read from the inputs, and a sample of traces must be equal in full. The inputs must still exist.
 func (m *Merged) Verify(ctx context.Context, open func(*meta.Meta) (*read.Block, error)) error {
-	var spans, traces, digest uint64
+	var spans, traces, digest, removed uint64
 	blocks := make([]*read.Block, len(m.Blocks))
 	for i, meta := range m.Blocks {
 		b, err := open(meta)
@@ -100,6 +111,10 @@ func (m *Merged) Verify(ctx context.Context, open func(*meta.Meta) (*read.Block,
 		}
 		blocks[i] = b
 		spans, traces, digest = spans+v.Spans, traces+v.Traces, digest+v.Digest
+		removed += v.Removed
+	}
+	if removed != m.Removed {
+		return fmt.Errorf("verify merge: the rollups count %d removed spans: want %d", removed, m.Removed)
 	}
 	if spans != m.Spans || traces != m.Traces || m.InputSpans != spans+m.Equal+m.Hidden {
 		return fmt.Errorf("verify merge: %d spans of %d traces: want %d of %d: %d input spans, %d duplicates, %d hidden",

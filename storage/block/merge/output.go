@@ -8,6 +8,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/indexer"
 	"github.com/clewtrace/clew/storage/block/write"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -45,10 +46,10 @@ type outputWriter struct {
 // whole table in memory.
 const maxMergeShapes = 1 << 16
 
-func newMergeOutput(m *merger) *outputWriter {
+func newMergeOutput(m *merger, removed *rollups.Built) *outputWriter {
 	o := &outputWriter{m: m, texts: make([]*textTable, len(m.tables.cols)), maxShapes: cmp.Or(m.opts.maxShapes, maxMergeShapes)}
 	base := write.Options{Tenant: m.opts.Tenant, ClusterID: m.opts.ClusterID, Created: m.opts.Created, Level: m.opts.Level,
-		Lineage: m.opts.Lineage, Format: m.opts.Format, Rules: m.opts.Rules, Promotion: m.opts.Promotion,
+		Lineage: m.opts.Lineage, Format: m.opts.Format, Rules: m.opts.Rules, Removed: removed, Promotion: m.opts.Promotion,
 		RowGroupRows: m.opts.rowGroupRows, PageRows: m.opts.pageRows, ShardTraces: m.opts.shardTraces}
 	o.opts = base.WithDefaults()
 	o.group.Before = o.before
@@ -224,7 +225,7 @@ func (o *outputWriter) finish(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	o.w = nil
+	o.w, o.opts.Removed = nil, nil // only the first output has the rollups of removed rows
 	out := &o.m.out
 	out.Blocks = append(out.Blocks, meta)
 	out.Spans, out.Traces = out.Spans+meta.Rows, out.Traces+meta.Traces

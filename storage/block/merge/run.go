@@ -46,14 +46,18 @@ func (m *merger) run(ctx context.Context) error {
 		}
 		m.inputs = append(m.inputs, in)
 	}
-	if err := m.tables.finish(&m.opts.Promotion); err != nil {
+	removed, err := m.sumRemoved(ctx)
+	if err != nil {
+		return err
+	}
+	if err := m.tables.finish(&m.opts.Promotion, m.opts.Format); err != nil {
 		return err
 	}
 	for _, in := range m.inputs {
 		in.place(m.tables)
 	}
 	m.pages, m.deferred = newMergePages(m.tables), make([][]rowRun, len(m.inputs))
-	m.output = newMergeOutput(m)
+	m.output = newMergeOutput(m, removed)
 	m.join.m = m
 	if err := m.findOutOfWindow(ctx); err != nil {
 		return err
@@ -67,7 +71,10 @@ func (m *merger) run(ctx context.Context) error {
 			return err
 		}
 	}
-	return m.output.finish(ctx)
+	if err := m.output.finish(ctx); err != nil {
+		return err
+	}
+	return m.output.finishRemoved(ctx)
 }
 
 // close stops the fetches and closes the temporary files.

@@ -97,7 +97,7 @@ func (t *mergedTables) attr(k attrKind) uint32 {
 }
 
 // finish chooses the columns of the outputs, and orders the services.
-func (t *mergedTables) finish(rule *write.Promotion) error {
+func (t *mergedTables) finish(rule *write.Promotion, format int) error {
 	t.resourceNumber, t.scopeNumber, t.keyNumber = nil, nil, nil // attrNumber is needed once more
 	for i := range t.resources {
 		t.services = append(t.services, t.resources[i].Service)
@@ -113,7 +113,7 @@ func (t *mergedTables) finish(rule *write.Promotion) error {
 	for i, a := range chosen {
 		promoted[i] = index.AttrColumn(t.attrs[a].key, t.attrs[a].typ)
 	}
-	t.cols, t.first = index.WithAttributes(promoted)
+	t.cols, t.first = index.WithAttributes(promoted, format)
 	for i, a := range chosen {
 		t.attrs[a].column = int32(t.first + i)
 	}

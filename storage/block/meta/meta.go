@@ -62,7 +62,9 @@ type Meta struct {
 	Codec     string  `json:"codec"`     // compression of pages
 	Promotion string  `json:"promotion"` // rule that chose the columns
 	// Rules is the derived.Rules.ID by which the rollups were counted. It is empty before format 4.
-	Rules   string        `json:"rules,omitempty"`
+	Rules string `json:"rules,omitempty"`
+	// Removed is the number of spans that retention has removed, and that the block's rollups still count.
+	Removed uint64        `json:"removed,omitempty"`
 	Objects []object.Info `json:"objects"` // all objects except meta.json
 	Blooms  []Bloom       `json:"blooms"`  // bloom-N is at index N
 	// Coverage lists the portions that the block fully covers. Quarantined lists the covered portions that
@@ -72,7 +74,8 @@ type Meta struct {
 	Lineage     []ulid.ULID `json:"lineage,omitempty"` // blocks that it replaces
 }
 
-// Part summarizes either the normal or the out-of-window traces of a block.
+// Part summarizes either the normal or the out-of-window traces of a block. Its times also cover the
+// rollups of removed rows.
 type Part struct {
 	Rows          uint64  `json:"rows"`
 	Traces        uint64  `json:"traces"`
@@ -192,8 +195,9 @@ func (r *IDRange) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// Bounds returns the bounds that queries use for pruning. It returns false if the part has no traces.
+// Bounds returns the bounds that queries use for pruning. It returns false if the part has neither traces
+// nor rollups of removed rows.
 func (m *Part) Bounds() (storage.Bounds, bool) {
 	return storage.Bounds{MinStart: m.MinStart, MaxStart: m.MaxStart, MaxEnd: m.MaxEnd, MaxTraceStart: m.MaxTraceStart,
-		Spans: int(m.Rows), Traces: int(m.Traces)}, m.Traces > 0
+		Spans: int(m.Rows), Traces: int(m.Traces)}, m.Traces > 0 || m.MaxEnd > 0
 }

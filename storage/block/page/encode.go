@@ -251,6 +251,14 @@ func AppendPlainBytes(dst, val []byte) []byte {
 	return append(binary.LittleEndian.AppendUint32(dst, uint32(len(val))), val...)
 }
 
+// AppendPlainFunc is like AppendPlainBytes for the bytes that value appends.
+func AppendPlainFunc(dst []byte, value func(dst []byte) []byte) []byte {
+	at := len(dst)
+	dst = value(append(dst, 0, 0, 0, 0))
+	binary.LittleEndian.PutUint32(dst[at:], uint32(len(dst)-at-4))
+	return dst
+}
+
 // AppendPlainBools appends one bit per value. Any non-zero value is true.
 func AppendPlainBools(dst []byte, vals []uint32) []byte {
 	acc, n := byte(0), 0

@@ -1,7 +1,7 @@
 // Package parquet writes data.parquet and reads its footer:
 //
 //	"PAR1"
-//	row group:  column: dictionary page, data pages | column … | row-group index
+//	row group:  column: dictionary page, data pages | column … | row-group index | chunks for SQL
 //	row group …
 //	footer (Thrift): schema, places of all columns, notes | its length u32 | "PAR1"
 //
@@ -24,6 +24,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/page"
+	"github.com/clewtrace/clew/storage/columns"
 )
 
 // Writer writes data.parquet. It uses parquet-go's types for the schema and metadata but encodes pages
@@ -35,6 +36,8 @@ type Writer struct {
 	Pages *PageWriter
 	meta  parquetMeta
 	group parquetGroup // being written
+	// next and last are the columns of the chunk that is being written, and of the one before it.
+	next, last int
 }
 
 // Reduced versions of the Parquet footer structures. The parquet-go versions would write fields that Clew
@@ -69,20 +72,31 @@ type (
 		NumValues             int64                                  `thrift:"5,required"`
 		TotalUncompressedSize int64                                  `thrift:"6,required"`
 		TotalCompressedSize   int64                                  `thrift:"7,required"`
+		KeyValueMetadata      thrift.Slice[format.KeyValue]          `thrift:"8,optional"`
 		DataPageOffset        int64                                  `thrift:"9,required"`
 		DictionaryPageOffset  int64                                  `thrift:"11,optional"`
+		Statistics            *parquetStatistics                     `thrift:"12,optional"`
 		EncodingStats         thrift.Slice[format.PageEncodingStats] `thrift:"13,optional"`
 	}
 )
 
 const Magic = "PAR1"
 
-// NewWriter begins a file with the given columns.
-func NewWriter(out *object.Writer, cols []index.Column) (*Writer, error) {
+// NewWriter begins a file with the given columns. forSQL adds the SQLColumns, and declares the promoted
+// attributes of type any as strings, because their readable copies are.
+func NewWriter(out *object.Writer, cols []index.Column, forSQL bool) (*Writer, error) {
+	own := len(cols)
+	if forSQL {
+		cols = slices.Clone(cols)
+		for _, name := range SQLColumns {
+			cols = append(cols, index.Column{Name: name, Physical: page.ByteArray, Optional: true})
+		}
+	}
 	f := &Writer{Out: out, cols: cols, Pages: newPageWriter(out), meta: parquetMeta{Version: 2, CreatedBy: "clew"}}
 	f.meta.Schema = append(f.meta.Schema, format.SchemaElement{Name: "span", NumChildren: thrift.New(int32(len(cols)))})
 	for i := range cols {
-		e, err := schemaOf(&cols[i])
+		c := &cols[i]
+		e, err := schemaOf(c, c.IsText() || i >= own || forSQL && c.Attr && c.Type == columns.Any)
 		if err != nil {
 			return nil, fmt.Errorf("column %s: %w", cols[i].Name, err)
 		}
@@ -95,7 +109,7 @@ func NewWriter(out *object.Writer, cols []index.Column) (*Writer, error) {
 
 // schemaOf returns the schema of a column, including the logical type that tells other tools how to
 // interpret it.
-func schemaOf(c *index.Column) (e format.SchemaElement, err error) {
+func schemaOf(c *index.Column, isText bool) (e format.SchemaElement, err error) {
 	e = format.SchemaElement{Name: c.Name, RepetitionType: thrift.New(format.Required)}
 	if c.Optional {
 		e.RepetitionType = thrift.New(format.Optional)
@@ -115,7 +129,7 @@ func schemaOf(c *index.Column) (e format.SchemaElement, err error) {
 	case page.Fixed16:
 		e.TypeLength = thrift.New[int32](16)
 	case page.ByteArray:
-		if c.IsText() {
+		if isText {
 			e.LogicalType.Value, e.ConvertedType = new(format.StringType), thrift.New(deprecated.UTF8)
 		}
 	}
@@ -131,11 +145,12 @@ var parquetTypes = map[page.Physical]format.Type{
 func (f *Writer) BeginGroup(rows int) {
 	f.group = parquetGroup{NumRows: int64(rows), Ordinal: int16(min(len(f.meta.RowGroups), math.MaxInt16))}
 	f.meta.NumRows += int64(rows)
+	f.next = 0
 }
 
 // EndChunk ends the column chunk that Pages has written and returns its page locations.
 func (f *Writer) EndChunk(rows int) (index.Chunk, error) {
-	w, c := f.Pages, &f.cols[len(f.group.Columns)]
+	w, c := f.Pages, &f.cols[f.next]
 	m := parquetColumn{
 		Type: parquetTypes[c.Physical], PathInSchema: thrift.Slice[string]{c.Name}, Codec: format.Zstd, NumValues: int64(rows),
 		DictionaryPageOffset: w.dictOffset, DataPageOffset: w.dataOffset, TotalCompressedSize: w.compressed, TotalUncompressedSize: w.uncompressed,
@@ -155,7 +170,12 @@ func (f *Writer) EndChunk(rows int) (index.Chunk, error) {
 	for _, e := range slices.Sorted(maps.Keys(w.encodings)) {
 		m.EncodingStats = append(m.EncodingStats, format.PageEncodingStats{PageType: format.DataPage, Encoding: format.Encoding(e), Count: w.encodings[e]})
 	}
-	f.group.Columns = append(f.group.Columns, parquetChunk{FileOffset: begin, MetaData: m})
+	if chunk := (parquetChunk{FileOffset: begin, MetaData: m}); f.next < len(f.group.Columns) {
+		f.group.Columns[f.next].replace(chunk)
+	} else {
+		f.group.Columns = append(f.group.Columns, chunk)
+	}
+	f.last, f.next = f.next, len(f.group.Columns)
 	return w.chunk, nil
 }
 

@@ -2,6 +2,7 @@ package parquet
 
 import (
 	"encoding/binary"
+	"fmt"
 
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/thrift"
@@ -17,8 +18,10 @@ type Footer struct {
 
 // RowGroup is one row group in the footer.
 type RowGroup struct {
-	Rows   int64
-	Chunks []Chunk
+	Rows int64
+	// Chunks has the chunks that the index lists. ForSQL has the readable copies and the columns for SQL.
+	// Both are in file order.
+	Chunks, ForSQL []Chunk
 }
 
 // Chunk is the byte range of a column's pages, starting with the dictionary.
@@ -51,11 +54,14 @@ func ReadFooter(size uint64, read func(off, length uint64) ([]byte, error)) (*Fo
 }
 
 // IndexExtent returns the byte range of the row-group index of row group g: the gap between the row group
-// and the next row group or the footer.
+// and its chunks for SQL, the next row group or the footer.
 func (f *Footer) IndexExtent(g int) (from, to uint64) {
 	if n := len(f.Groups[g].Chunks); n > 0 {
 		last := f.Groups[g].Chunks[n-1]
 		from = last.Offset + last.Size
+	}
+	if list := f.Groups[g].ForSQL; len(list) > 0 {
+		return from, list[0].Offset
 	}
 	if to = f.Start; g+1 < len(f.Groups) && len(f.Groups[g+1].Chunks) > 0 {
 		to = f.Groups[g+1].Chunks[0].Offset
@@ -72,17 +78,7 @@ func parseFooter(b []byte) (*Footer, bool) {
 		case id == 4 && typ == thrift.List:
 			t.Structs(func() { f.Groups = append(f.Groups, readGroup(&t)) })
 		case id == 5 && typ == thrift.List:
-			t.Structs(func() {
-				var text [3]string
-				t.Fields(2, func(id int16, typ byte) {
-					if typ == thrift.Binary && (id == 1 || id == 2) {
-						text[id] = string(t.Binary())
-					} else {
-						t.Skip(typ, 2)
-					}
-				})
-				f.KeyValues[text[1]] = text[2]
-			})
+			f.KeyValues = readKeyValues(&t, 2)
 		default:
 			t.Skip(typ, 0)
 		}
@@ -90,20 +86,34 @@ func parseFooter(b []byte) (*Footer, bool) {
 	return f, !t.Bad
 }
 
+func readKeyValues(t *thrift.Reader, depth int) map[string]string {
+	out := map[string]string{}
+	t.Structs(func() {
+		var text [3]string
+		t.Fields(depth, func(id int16, typ byte) {
+			if typ == thrift.Binary && (id == 1 || id == 2) {
+				text[id] = string(t.Binary())
+			} else {
+				t.Skip(typ, depth)
+			}
+		})
+		out[text[1]] = text[2]
+	})
+	return out
+}
+
 func readGroup(t *thrift.Reader) (g RowGroup) {
 	t.Fields(2, func(id int16, typ byte) {
 		switch {
 		case id == 1 && typ == thrift.List:
 			t.Structs(func() {
-				var c Chunk
 				t.Fields(4, func(id int16, typ byte) {
 					if id == 3 && typ == thrift.Struct {
-						c = readChunk(t)
+						g.readChunk(t)
 					} else {
 						t.Skip(typ, 4)
 					}
 				})
-				g.Chunks = append(g.Chunks, c)
 			})
 		case id == 3 && typ == thrift.I64:
 			g.Rows = t.Zigzag()
@@ -114,10 +124,17 @@ func readGroup(t *thrift.Reader) (g RowGroup) {
 	return g
 }
 
-func readChunk(t *thrift.Reader) (c Chunk) {
+// readChunk reads the metadata of a column chunk, and adds the chunk to the row group.
+func (g *RowGroup) readChunk(t *thrift.Reader) {
+	var c Chunk
+	var name, original string
 	var data, dict int64
 	t.Fields(5, func(id int16, typ byte) {
 		switch {
+		case id == 3 && typ == thrift.List:
+			t.Binaries(func(b []byte) { name = string(b) })
+		case id == 8 && typ == thrift.List:
+			original = readKeyValues(t, 7)[originalKey]
 		case id == 7 && typ == thrift.I64:
 			c.Size = uint64(t.Zigzag())
 		case id == 9 && typ == thrift.I64:
@@ -132,5 +149,14 @@ func readChunk(t *thrift.Reader) (c Chunk) {
 	if dict > 0 {
 		c.Offset = uint64(dict)
 	}
-	return c
+	if original != "" || isForSQL(name) {
+		g.ForSQL = append(g.ForSQL, c)
+	}
+	if original != "" {
+		_, err := fmt.Sscanf(original, originalFormat, &c.Offset, &c.Size)
+		t.Bad = t.Bad || err != nil
+	}
+	if !isForSQL(name) {
+		g.Chunks = append(g.Chunks, c)
+	}
 }

@@ -196,6 +196,9 @@ func (r *columnReader) columnsOf(rg *index.RowGroup, f storage.Field) []int {
 	case storage.OfLink, storage.OfLinkTrace, storage.OfLinkSpan:
 		return []int{r.f.Links}
 	case storage.OfWeight:
+		if r.f.Weight >= 0 {
+			return []int{r.f.Weight}
+		}
 		return []int{r.f.SpanRest}
 	case storage.OfSpan:
 		var out []int

@@ -68,8 +68,11 @@ func (r *columnReader) lists(ctx context.Context, g *rowGroup, col int) (*vector
 	return whileInMemory(r, &g.events, read)
 }
 
-// weights returns the weight of each span, which it computes from the trace state in span_rest.
+// weights returns the weight of each span. Before format 4, it computes them from span_rest.
 func (r *columnReader) weights(ctx context.Context, g *rowGroup) (storage.Column, error) {
+	if r.f.Weight >= 0 {
+		return r.whole(ctx, g, r.f.Weight, columns.Double)
+	}
 	if g.group.Chunks[r.f.SpanRest].Nulls == g.group.Rows {
 		return nullColumn{}, nil
 	}

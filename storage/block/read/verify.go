@@ -21,6 +21,8 @@ type Verified struct {
 	// Digest is an order-independent sum over all spans. Blocks with the same spans have the same digest,
 	// and the digests of several blocks can be added.
 	Digest uint64
+	// Removed is the number of removed spans that the block's rollups count.
+	Removed uint64
 }
 
 // SpanDigest returns one span's contribution to a digest.
@@ -115,7 +117,7 @@ func (v *verifier) index(ctx context.Context) error {
 	}
 	for id := index.SectionTables; id <= index.LastSection; id++ {
 		if err == nil && !kept.Has(id) {
-			_, err = h.DecodeIndex(data, 0, index.Sections(id))
+			err = v.section(h, data, id)
 		}
 	}
 	if err == nil && (uint64(len(v.x.Traces.IDs)) != v.b.meta.Traces || v.x.Traces.FirstRow[len(v.x.Traces.IDs)] != v.x.Rows) {
@@ -125,6 +127,16 @@ func (v *verifier) index(ctx context.Context) error {
 		return fmt.Errorf("%s: %w", object.Index, err)
 	}
 	return nil
+}
+
+// section checks a section that rows are not compared with.
+func (v *verifier) section(h *index.Header, data []byte, id index.Section) error {
+	x, err := h.DecodeIndex(data, 0, index.Sections(id))
+	if err != nil {
+		return err
+	}
+	v.found.Removed += x.Removed.Spans() // only one section contributes
+	return x.CheckRollups()
 }
 
 // blooms checks that each trace can be found in the bloom object that covers it, and that the row group

@@ -159,13 +159,18 @@ func (t *Reader) Binary() []byte {
 }
 
 // Structs calls read for each element of a list of structs; read must consume it.
-func (t *Reader) Structs(read func()) {
+func (t *Reader) Structs(read func()) { t.list(Struct, read) }
+
+// Binaries calls yield with each element of a list of byte strings.
+func (t *Reader) Binaries(yield func([]byte)) { t.list(Binary, func() { yield(t.Binary()) }) }
+
+func (t *Reader) list(typ byte, read func()) {
 	head := t.byte()
 	n := uint64(head >> 4)
 	if n == 15 {
 		n = t.uvarint()
 	}
-	if head&15 != Struct || n > uint64(len(t.B)-t.I) {
+	if head&15 != typ || n > uint64(len(t.B)-t.I) {
 		t.Bad = t.Bad || n > 0
 		return
 	}

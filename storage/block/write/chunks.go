@@ -18,6 +18,12 @@ type chunkWriter struct {
 	pages  []int // ends of pages, in rows
 	fields fields
 
+	forSQL     bool        // chunks get statistics, and readable copies where they need them
+	bounds     valueBounds // of the current chunk
+	unreadable []int       // the columns of the row group that need a readable copy
+	// convert is set while a readable copy is written. It appends the readable form of a value.
+	convert func(dst, value []byte) []byte
+
 	remap      []uint32 // by code of a global dictionary: 1 + code of the local one
 	local      []uint32 // global codes in the order of the local dictionary
 	codes      []uint32 // local codes
@@ -159,7 +165,15 @@ func (m *chunkWriter) appendValues(dst []byte, codes []uint32, value func(code u
 		}
 		m.touched += touch(vals)
 		for _, v := range vals {
-			dst = page.AppendPlainBytes(dst, v)
+			at := len(dst)
+			if m.convert == nil {
+				dst = page.AppendPlainBytes(dst, v)
+			} else {
+				dst = page.AppendPlainFunc(dst, func(dst []byte) []byte { return m.convert(dst, v) })
+			}
+			if m.bounds.isText {
+				m.bounds.addText(dst[at+4:]) // without its length
+			}
 		}
 	}
 	return dst

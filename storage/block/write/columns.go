@@ -11,16 +11,24 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// rowGroup writes all columns of a row group and returns its index entry, without Shapes.
+// rowGroup writes the columns of a row group that the index lists, and returns its index entry, without Shapes.
 func (m *chunkWriter) rowGroup(ctx context.Context, l *indexer.Layout, g *indexer.RowGroup) (index.RowGroup, error) {
 	rg := index.RowGroup{FirstRow: uint32(g.First), Rows: uint32(len(g.Rows)), Wild: g.OutOfWindow,
 		Offset: m.file.Out.Size, Chunks: make([]index.Chunk, 0, len(l.Columns))}
 	g.Zones(&rg)
 	m.rows, m.pages = len(g.Rows), g.Pages
 	m.fields.read(l, g)
+	column := m.column
+	if m.forSQL {
+		var err error
+		if m.fields.weightRows, m.fields.weights, err = g.Weights(ctx); err != nil {
+			return rg, err
+		}
+		column, m.unreadable = m.describedColumn, m.unreadable[:0]
+	}
 	m.file.BeginGroup(len(g.Rows))
 	for i := range l.Columns {
-		c, err := m.column(l, g, i)
+		c, err := column(l, g, i)
 		if err == nil {
 			err = cmp.Or(m.file.Out.Err, ctx.Err())
 		}
@@ -30,7 +38,7 @@ func (m *chunkWriter) rowGroup(ctx context.Context, l *indexer.Layout, g *indexe
 		rg.Chunks = append(rg.Chunks, c)
 	}
 	rg.Bytes = m.file.Out.Size - rg.Offset
-	return rg, m.file.EndGroup()
+	return rg, nil
 }
 
 // column writes column i of l.Columns.
@@ -102,6 +110,9 @@ var columnWriters = map[string]columnWriter{
 	"events":         blobs(func(g *indexer.RowGroup) *indexer.Blobs { return &g.Events }, false),
 	"links":          blobs(func(g *indexer.RowGroup) *indexer.Blobs { return &g.Links }, false),
 	"span_rest":      blobs(func(g *indexer.RowGroup) *indexer.Blobs { return &g.SpanRest }, false),
+	"weight": func(m *chunkWriter, _ *indexer.Layout, _ *indexer.RowGroup) (index.Chunk, error) {
+		return m.numbers(page.Double, m.rowsOf(m.fields.weightRows), m.fields.weights)
+	},
 }
 
 // number returns a writer for a required Int32 column.

@@ -14,6 +14,8 @@ type fields struct {
 	ops                     []uint32 // numbered as in the rows
 	resources, scopes       []uint32 // resources, scopes and shapes are numbered as in the block
 	shapes, statuses, flags []uint32
+	weightRows              []uint32 // see indexer.RowGroup.Weights
+	weights                 []uint64
 }
 
 // resized returns a slice of n undefined elements. It reuses s if s is large enough.

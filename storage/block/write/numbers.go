@@ -17,6 +17,9 @@ func (m *chunkWriter) numbers(physical page.Physical, rows indexer.Presence, val
 	if len(vals) == 0 {
 		return m.nulls(physical)
 	}
+	if physical == page.Double && m.forSQL {
+		m.bounds.setDoubles(vals)
+	}
 	lo, hi := bounds(vals)
 	if dict := m.hash.dictionary(vals, lo, hi, dictionaryLimit(physical, len(vals), lo, hi)); dict != nil {
 		c, err := m.numbered(physical, rows, dict, m.hash.codes)

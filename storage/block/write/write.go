@@ -3,6 +3,7 @@
 //	columns.Set ──> layout: which attributes get columns, numbers of the tables
 //	     └────────> gatherer: row groups in the order of the block
 //	                   └──> chunkWriter: dictionary or not, pages ──> data.parquet
+//	                   └──> sqlWriter: JSON for SQL engines ──> data.parquet
 //	                   └──> indexer.Builder ──> bloom-N, index, meta.json
 //
 // An ingester calls Write when it cuts a head. A merge builds its own row groups and passes them to a
@@ -26,11 +27,15 @@ import (
 	"github.com/clewtrace/clew/storage/block/parquet"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // ErrEmpty reports an attempt to write a block from a Set without spans.
 var ErrEmpty = errors.New("no spans")
+
+// ErrOldFormat reports an attempt to write rollups of removed rows in a format that cannot hold them.
+var ErrOldFormat = errors.New("rollups of removed rows need block format 4 or later")
 
 // Options holds the identity of a block and the parameters for writing it.
 type Options struct {
@@ -45,6 +50,9 @@ type Options struct {
 	Format int
 	// Rules give spans their operations and weights in the rollups. nil means the defaults.
 	Rules *derived.Rules
+	// Removed has the rollups of spans that retention has removed, or is nil. The block keeps them, and may
+	// then have no rows. They need format 4.
+	Removed *rollups.Built
 
 	// Coverage lists the portions that the Set fully covers. Quarantined lists the covered portions that
 	// could not be decoded.
@@ -82,6 +90,9 @@ func (o *Options) WithDefaults() Options {
 	if out.Promotion == (Promotion{}) {
 		out.Promotion = DefaultPromotion()
 	}
+	if out.Removed.Spans() == 0 {
+		out.Removed = nil
+	}
 	if out.Created.IsZero() {
 		out.Created = time.Now()
 	}
@@ -111,6 +122,7 @@ type Writer struct {
 	data    *object.Writer // data.parquet; nil once it is complete or abandoned
 	file    *parquet.Writer
 	chunks  *chunkWriter
+	sql     *sqlWriter // nil before format 4
 	index   *indexer.Builder
 	objects []object.Info
 	blooms  []meta.Bloom
@@ -119,9 +131,9 @@ type Writer struct {
 // writeSet writes a block from a Set.
 func writeSet(ctx context.Context, out object.Output, set *columns.Set, order *columns.Order, opts *Options) (*meta.Meta, error) {
 	if len(order.Rows) == 0 {
-		return nil, ErrEmpty
+		return WithoutRows(ctx, out, opts)
 	}
-	l := newSetLayout(set, &opts.Promotion)
+	l := newSetLayout(set, &opts.Promotion, opts.Format)
 	w, err := NewWriter(out, opts, &l.Layout)
 	if err != nil {
 		return nil, err
@@ -135,51 +147,76 @@ func writeSet(ctx context.Context, out object.Output, set *columns.Set, order *c
 	return w.Finish(ctx, order.Duplicates)
 }
 
+// WithoutRows writes a block that has only opts.Removed. opts must come from WithDefaults.
+func WithoutRows(ctx context.Context, out object.Output, opts *Options) (*meta.Meta, error) {
+	if opts.Removed == nil {
+		return nil, ErrEmpty
+	}
+	var l indexer.Layout
+	l.Columns, l.FirstAttribute = index.WithAttributes(nil, opts.Format)
+	w, err := NewWriter(out, opts, &l)
+	if err != nil {
+		return nil, err
+	}
+	return w.Finish(ctx, 0)
+}
+
 // NewWriter starts data.parquet. opts must come from WithDefaults.
 func NewWriter(out object.Output, opts *Options, l *indexer.Layout) (*Writer, error) {
+	if opts.Removed != nil && opts.Format < 4 {
+		return nil, fmt.Errorf("format %d: %w", opts.Format, ErrOldFormat)
+	}
+	forSQL := opts.Format >= 4
 	w := &Writer{out: out, opts: opts, layout: l, index: indexer.New(l, opts.Format, opts.Rules)}
 	var err error
 	if w.data, err = object.Create(out, object.Data); err != nil {
 		return nil, err
 	}
-	if w.file, err = parquet.NewWriter(w.data, l.Columns); err != nil {
+	if w.file, err = parquet.NewWriter(w.data, l.Columns, forSQL); err != nil {
 		return nil, w.data.Abandon(err)
 	}
-	w.chunks = &chunkWriter{file: w.file, remap: make([]uint32, l.MaxDict)}
+	w.chunks = &chunkWriter{file: w.file, remap: make([]uint32, l.MaxDict), forSQL: forSQL}
+	if forSQL {
+		w.sql = &sqlWriter{m: w.chunks, pageBytes: opts.PageBytes}
+	}
 	return w, nil
 }
 
 // Add writes a row group and its row-group index, and collects the row group's data for the other objects.
 // After an error the Writer is unusable.
 func (w *Writer) Add(ctx context.Context, g *indexer.RowGroup) error {
-	err := ctx.Err()
-	if err == nil {
-		err = w.rowGroup(ctx, g)
-	}
-	if err != nil {
+	if err := ctx.Err(); err != nil {
 		return w.abandon(err)
+	}
+	n := len(w.index.Index.RowGroups)
+	if err := w.rowGroup(ctx, g); err != nil {
+		return w.abandon(fmt.Errorf("row group %d: %w", n, err))
 	}
 	return nil
 }
 
 func (w *Writer) rowGroup(ctx context.Context, g *indexer.RowGroup) error {
 	rg, err := w.chunks.rowGroup(ctx, w.layout, g)
-	if err == nil {
-		var raw []byte
-		if raw, err = w.index.Add(ctx, &rg, g); err != nil {
-			return fmt.Errorf("row group %d: %w", len(w.index.Index.RowGroups), err)
-		}
-		if w.opts.Format == 1 {
-			return nil
-		}
+	if err != nil {
+		return err
+	}
+	raw, err := w.index.Add(ctx, &rg, g)
+	if err != nil {
+		return err
+	}
+	if w.opts.Format > 1 {
 		groupIndex := index.PackRowGroupIndex(raw)
 		w.index.RowGroupIndexSize(len(groupIndex))
-		_, err = w.data.Write(groupIndex)
+		if _, err := w.data.Write(groupIndex); err != nil {
+			return err
+		}
 	}
-	if err != nil {
-		return fmt.Errorf("row group %d: %w", len(w.index.Index.RowGroups), err)
+	if w.sql != nil {
+		if err := w.sql.rowGroup(ctx, w.layout, g); err != nil {
+			return err
+		}
 	}
-	return nil
+	return w.file.EndGroup()
 }
 
 // abandon closes data.parquet, which will not be complete.
@@ -202,7 +239,8 @@ func (w *Writer) Close() error {
 // Finish completes data.parquet and writes the other objects. duplicates is the number of duplicate spans
 // that were dropped.
 func (w *Writer) Finish(ctx context.Context, duplicates int) (*meta.Meta, error) {
-	if err := w.footer(w.file); err != nil {
+	removed := index.PackRemoved(w.opts.Removed)
+	if err := w.footer(w.file, index.FormatRequired(removed)); err != nil {
 		return nil, w.abandon(err)
 	}
 	data := w.data
@@ -216,7 +254,7 @@ func (w *Writer) Finish(ctx context.Context, duplicates int) (*meta.Meta, error)
 	if w.blooms, err = w.index.Blooms(ctx, w.opts.ShardTraces, w.opts.BloomBytes, w.object); err != nil {
 		return nil, err
 	}
-	if err := w.object(object.Index, index.Append(nil, w.index.Sections())); err != nil {
+	if err := w.object(object.Index, index.Append(nil, index.WithRemoved(w.index.Sections(), removed))); err != nil {
 		return nil, err
 	}
 	m := w.meta(duplicates)
@@ -236,7 +274,7 @@ func (w *Writer) object(name string, b []byte) error {
 	return err
 }
 
-func (w *Writer) footer(file *parquet.Writer) error {
+func (w *Writer) footer(file *parquet.Writer, required string) error {
 	file.AddKeyValue("clew.format", fmt.Sprint(w.opts.Format))
 	file.AddKeyValue("clew.block", w.opts.ID.String())
 	normal, _ := w.index.Parts()
@@ -247,11 +285,14 @@ func (w *Writer) footer(file *parquet.Writer) error {
 	if w.opts.Format >= 4 && w.opts.Rules != nil {
 		file.AddKeyValue("clew.rules", w.opts.Rules.String())
 	}
+	if required != "" {
+		file.AddKeyValue(index.RequiredKey, required)
+	}
 	return file.Close()
 }
 
 func (w *Writer) meta(duplicates int) *meta.Meta {
-	normal, outOfWindow := w.index.Parts()
+	normal, outOfWindow := w.index.PartsWith(w.opts.Removed)
 	o := w.opts
 	m := &meta.Meta{
 		Format: o.Format, MinReader: meta.MinReaderOf(o.Format), Block: o.ID, Tenant: o.Tenant, Cluster: o.ClusterID, Level: o.Level,
@@ -260,7 +301,7 @@ func (w *Writer) meta(duplicates int) *meta.Meta {
 		Coverage: meta.MergeCoverage(o.Coverage), Quarantined: meta.MergeCoverage(o.Quarantined), Lineage: o.Lineage,
 	}
 	if o.Format >= 4 {
-		m.Rules = o.Rules.ID()
+		m.Rules, m.Removed = o.Rules.ID(), o.Removed.Spans()
 	}
 	first := true
 	for _, p := range []*meta.Part{&m.Normal, &m.Wild} {

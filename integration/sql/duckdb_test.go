@@ -1,0 +1,107 @@
+package sql
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/columns"
+)
+
+// now is when the spans of these tests arrive.
+const now = 1_700_000_000_000_000_000
+
+// duckDB runs statements in a directory of blocks. The view `spans` has their rows.
+func duckDB(t *testing.T, dir, statements string) (string, error) {
+	t.Helper()
+	program, err := exec.LookPath("duckdb")
+	if cache, cacheErr := os.UserCacheDir(); err != nil && cacheErr == nil {
+		program, err = exec.LookPath(filepath.Join(cache, "clew-tests/duckdb/duckdb"))
+	}
+	if err != nil {
+		t.Skipf("%v: integration/duckdb.sh installs it", err)
+	}
+	cmd := exec.CommandContext(t.Context(), program, "-init", os.DevNull, "-batch", "-bail", "-list", "-noheader")
+	cmd.Dir = dir
+	cmd.Stdin = strings.NewReader(`SET threads = 1; SET autoinstall_known_extensions = false;
+		CREATE VIEW spans AS FROM read_parquet('*/data.parquet', union_by_name = true, filename = true, file_row_number = true);
+		` + statements + ";\n")
+	out, err := cmd.CombinedOutput()
+	return strings.TrimSpace(string(out)), err
+}
+
+// expect compares the result of a query with lines of values that are separated by "|".
+func expect(t *testing.T, dir, query, format string, args ...any) {
+	t.Helper()
+	if got, err := duckDB(t, dir, query); err != nil || got != fmt.Sprintf(format, args...) {
+		t.Errorf("%s\ngives %s (%v)\nwant  %s", query, got, err, fmt.Sprintf(format, args...))
+	}
+}
+
+// folder holds the objects of one block.
+type folder string
+
+func newFolder(t *testing.T, dir string) folder {
+	t.Helper()
+	name, err := os.MkdirTemp(dir, "block")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return folder(name)
+}
+
+func (f folder) Create(name string) (block.OutputObject, error) {
+	return os.Create(filepath.Join(string(f), name))
+}
+
+func (f folder) ReadRange(_ context.Context, name string, off, length int64) ([]byte, error) {
+	b, err := os.ReadFile(filepath.Join(string(f), name))
+	if err != nil {
+		return nil, err
+	}
+	return b[off : off+length], nil
+}
+
+// write writes requests as a block in a new folder of dir.
+func write(t *testing.T, dir string, opts block.WriteOptions, requests ...[]byte) (folder, *block.Meta) {
+	t.Helper()
+	s := columns.New("sql", columns.DefaultOptions())
+	for _, b := range requests {
+		if _, err := s.Append(b, now); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.Seal()
+	f := newFolder(t, dir)
+	opts.Tenant, opts.ID = "tenant", ulid.Make()
+	m, err := block.Write(t.Context(), f, s, s.Order(), opts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return f, m
+}
+
+// writeMerged writes one request in format 3 and one in the newest format, and merges them into dir.
+func writeMerged(t *testing.T, dir string, older, newer []byte) {
+	t.Helper()
+	var inputs []*block.Block
+	for format, request := range map[int][]byte{3: older, block.FormatVersion(): newer} {
+		f, m := write(t, t.TempDir(), block.WriteOptions{Format: format}, request)
+		b, err := block.Open(t.Context(), f, m, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		inputs = append(inputs, b)
+	}
+	next := func() (ulid.ULID, block.Output, error) { return ulid.Make(), newFolder(t, dir), nil }
+	if _, err := block.Merge(t.Context(), inputs, next, block.MergeOptions{Tenant: "tenant"}); err != nil {
+		t.Fatal(err)
+	}
+}
