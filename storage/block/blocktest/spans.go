@@ -146,7 +146,7 @@ func RandomRequests(t testing.TB, seed uint64, traces int) (out [][]byte) {
 					l.SetTraceID(id)
 				}
 				if r.IntN(9) == 0 {
-					sp.TraceState().FromRaw([]string{"a=b", "ot=th:8", "a=b,ot=th:fd70a"}[k%3])
+					sp.TraceState().FromRaw([]string{"a=b", "ot=th:8", "a=b,ot=th:fd70a", "ot=th:0"}[k%4])
 				}
 				k++
 			}

@@ -100,14 +100,14 @@ func Truth(s *columns.Set, o *columns.Order, x *index.Index, k int) map[string]c
 
 // weightCell is the cell of the column weight for a value of span_rest.
 func weightCell(rest []byte) cell {
-	w := 1.0
+	w, ok := 1.0, false
 	for i := 0; i < len(rest); {
 		var f trace.Field
 		if f, i = trace.NextField(rest, i); f.Num == 3 {
-			w = weight.Of(f.Data)
+			w, ok = weight.Lookup(f.Data)
 		}
 	}
-	if w == 1 {
+	if !ok {
 		return cell{Null: true}
 	}
 	return NumberCell(math.Float64bits(w))
