@@ -8,6 +8,7 @@ import (
 	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/valuefilter"
 )
 
 // byValue is a condition on one field that is stored in columns. It is evaluated once per distinct value,
@@ -24,6 +25,8 @@ type byValue struct {
 	pattern *patternExpr
 	// equal is set if x is only a test for equality with this string.
 	equal *string
+	// wanted is set if the condition holds only for spans with a certain value.
+	wanted *valuefilter.Wanted
 	// If ranged is true, the condition holds for exactly the integers in [lo, hi].
 	ranged      bool
 	lo, hi      int64
@@ -114,7 +117,10 @@ func (c *byValue) specialize(x *comparisonExpr) {
 	}
 	switch op {
 	case traceql.OpEqual:
-		c.selectivity = 0.01
+		c.selectivity, c.wanted = 0.01, wantedEqual(c.Fields, &want)
+		if c.wanted != nil && c.Fields[0].Of != storage.OfName {
+			c.selectivity = rareValue
+		}
 	case traceql.OpNotEqual:
 		c.unitCost, c.selectivity = c.unitCost+5, 0.9
 	default:

@@ -21,7 +21,7 @@ type hasCondition struct {
 
 func newHas(h *traceql.Has) *hasCondition {
 	if h.Key == nil {
-		return &hasCondition{sought: storage.NewSought(h.Value)}
+		return &hasCondition{sought: storage.NewSought(h.Value), text: h.Value}
 	}
 	return &hasCondition{alternatives: tagConditions(storage.Tag{Key: *h.Key, Value: h.Value}), text: h.Value}
 }

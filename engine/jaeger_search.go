@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/valuefilter"
 )
 
 // NewSearch compiles a Jaeger search for evaluation on columns. A source's own Search method reads less,
@@ -52,7 +53,7 @@ func NewSearch(q *storage.Query) *Program {
 		add(way)
 	}
 	match := pipeline{selecting{filter{all}}}
-	return &Program{stages: match, match: match, mayMatch: all, perSpan: true, within: storage.TimeRange{Start: q.Start, End: q.End}, reads: reads}
+	return &Program{stages: match, match: match, mayMatch: all, wanted: wantedBy(all), perSpan: true, within: storage.TimeRange{Start: q.Start, End: q.End}, reads: reads}
 }
 
 // tagConditions returns the alternative conditions under which a span matches a tag; see storage.Tag.
@@ -83,6 +84,10 @@ func tagConditions(t storage.Tag) []*byValue {
 			c.null = t.Value == "" // a missing value counts as empty
 			ways = append(ways, c)
 		}
+	}
+	wanted := valuefilter.Tag(t)
+	for _, c := range ways {
+		c.wanted = wanted
 	}
 	return ways
 }

@@ -57,6 +57,10 @@ func moreSelective(a, b condition) condition {
 	return a
 }
 
+// rareValue is the selectivity of a search for a value that may be an ID. It is below that of a name or a
+// service, so that value filters are asked for the value.
+const rareValue = 0.005
+
 // selectivity estimates the fraction of spans that match a condition.
 func selectivity(c condition) float64 {
 	switch c := c.(type) {
@@ -81,6 +85,8 @@ func selectivity(c condition) float64 {
 		return min(s, 1)
 	case *byValue:
 		return c.selectivity
+	case *hasCondition:
+		return rareValue
 	}
 	return 0.5
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/valuefilter"
 )
 
 // Program is a compiled pipeline. It is safe for concurrent use.
@@ -15,6 +16,7 @@ type Program struct {
 	stages   pipeline
 	match    pipeline // the stages that decide which spans match
 	mayMatch condition
+	wanted   *valuefilter.Wanted // the values that mayMatch requires
 	perSpan  bool
 	fields   []traceql.Field
 	within   storage.TimeRange
@@ -49,7 +51,7 @@ func New(p *traceql.Pipeline, within storage.TimeRange) (*Program, error) {
 	for i := range fields {
 		shows = append(shows, scan.Reads(&fields[i])...)
 	}
-	return &Program{stages, match, mayMatch, isPerSpan(p, exprDependsOnTrace), fields, within, reads, shows, hintsOf(p), p.String(), hasOf(p), p}, nil
+	return &Program{stages, match, mayMatch, wantedBy(mayMatch), isPerSpan(p, exprDependsOnTrace), fields, within, reads, shows, hintsOf(p), p.String(), hasOf(p), p}, nil
 }
 
 // WithRange returns a copy of the program that selects the spans of another time range.
@@ -65,7 +67,9 @@ func (p *Program) Columns() []storage.Field { return slices.Clip(p.reads) }
 func (p *Program) EachField(yield func(*traceql.Field)) { eachField(p.parsed, yield) }
 
 // Bytes returns an upper estimate of the bytes that Match reads from storage.
-func (p *Program) Bytes(b storage.Batch) int64 { return scan.Bytes(b, p.reads) + p.seekBytes(b) }
+func (p *Program) Bytes(b storage.Batch) int64 {
+	return scan.Bytes(b, p.reads) + p.seekBytes(b) + p.filterBytes(b)
+}
 
 // SpansetBytes returns an upper estimate of the bytes that Spansets reads from storage.
 func (p *Program) SpansetBytes(b storage.Batch) int64 { return scan.Bytes(b, p.shows) }
@@ -156,8 +160,8 @@ func (p *Program) Rows(r *scan.Scan, only storage.Bitmap) (storage.Bitmap, error
 // selectable returns the rows in the query's time range. It reads no start times if nothing can match
 // anyway.
 func (p *Program) selectable(r *scan.Scan, only storage.Bitmap) (storage.Bitmap, error) {
-	if p.cutsTime(r.Batch) {
-		if v, err := p.mayMatch.prune(r); err != nil || v == never {
+	if p.wanted != nil || p.cutsTime(r.Batch) {
+		if no, err := p.rulesOut(r); err != nil || no {
 			return r.Bitmap(), err
 		}
 	}

@@ -120,7 +120,7 @@ func isStructural(part any) bool {
 	return false
 }
 
-// Excludes reports whether the batch's metadata rules out a match.
+// Excludes reports whether the batch's metadata or its value filter rules out a match.
 func (p *Program) Excludes(ctx context.Context, b storage.Batch) bool {
 	if t := b.Times(); t.MaxStart < p.within.Start || p.within.End != 0 && t.MinStart >= p.within.End {
 		return true
@@ -130,8 +130,8 @@ func (p *Program) Excludes(ctx context.Context, b storage.Batch) bool {
 		return true // the query was canceled
 	}
 	defer r.End()
-	v, err := p.mayMatch.prune(r)
-	return err != nil || v == never
+	no, err := p.rulesOut(r)
+	return err != nil || no
 }
 
 // Shows returns the fields that Spansets reads, for a storage.Prefetcher.

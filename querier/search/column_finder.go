@@ -83,6 +83,9 @@ func (f *columnFinder) match(ctx context.Context, v view.View) ([]matches, error
 		for n, b := range batches {
 			spans, found[n].Batch = spans+int64(b.Spans.Rows()), b
 			g.Go(func() error {
+				if f.program.Lacks(ctx, b.Spans) { // Bytes costs more than this
+					return nil
+				}
 				return f.set.ReadBatch(ctx, prefetch, n, f.program.Bytes(b.Spans), func(ctx context.Context) error { return f.matchBatch(ctx, &found[n]) })
 			})
 		}

@@ -7,12 +7,13 @@ import (
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/valuefilter"
 )
 
 // ByConditions returns the summaries of the newest traces with a span that matches a query, at
 // most limit. Jaeger's and Zipkin's searches use it.
 func ByConditions(ctx context.Context, set *view.Set, query *storage.Query, limit int) ([]storage.Summary, error) {
-	s := &search{set: set, finder: conditionFinder{query}, newest: &newestTraces{limit: limit}}
+	s := &search{set: set, finder: conditionFinder{query}, filter: set.NewValueFilter(valuefilter.Search(query)), newest: &newestTraces{limit: limit}}
 	if !set.CanSearch(query) {
 		s.finder = newColumnFinder(set, engine.NewSearch(query))
 	}

@@ -4,6 +4,7 @@
 // A search repeats these steps until no unread source can hold a newer trace than those it has:
 //
 //	nextRound  chooses the sources to read next, newest first
+//	Skip       drops the blocks whose value filter rules out a match
 //	readRound  finds the matches in them, with a finder
 //	verify     locates the other fragments of those traces, asks the finder again where that
 //	           matters, and keeps the newest
@@ -31,6 +32,7 @@ type search struct {
 	finder   finder
 	newest   *newestTraces
 	progress *snapshot.Progress
+	filter   *snapshot.ValueFilter // nil if the query requires no value
 	// thinOut, if not nil, gets all matches of a round, by source. It may drop those that cannot be
 	// in the answer.
 	thinOut func(ctx context.Context, found [][]split.Trace) error
@@ -72,7 +74,7 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]split.Tra
 	set.PrefetchIndexes(ctx)
 	s.asked, s.verified = map[int32]*asked{}, map[trace.ID]bool{}
 	var pending []split.Trace // matches that are not verified yet
-	for width := 1; len(unread) > 0; width *= 2 {
+	for width := 1; len(unread) > 0; {
 		// A trace with a match in an unread source starts no later than the newest fragment there.
 		// One that starts together with the last answer could still come before it by its ID.
 		if !s.newest.wants(set.Sources[unread[0]].Bounds.MaxTraceStart) {
@@ -86,6 +88,15 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]split.Tra
 			break
 		}
 		round := unread[:s.nextRound(ctx, unread, width)]
+		left, err := s.filter.Skip(ctx, unread, len(round))
+		if err != nil {
+			return nil, err
+		}
+		if len(left) < len(unread) {
+			unread = left
+			continue
+		}
+		width *= 2
 		found, err := s.readRound(ctx, round)
 		if over := new(snapshot.ReadLimitError); errors.As(err, &over) {
 			s.truncate(over, unread)
@@ -122,7 +133,7 @@ func (s *search) sourcesRead() (n int) {
 			n++
 		}
 	}
-	return n
+	return n + len(s.filter.Skipped())
 }
 
 // matchBytes is what an open source keeps for each trace that matches.

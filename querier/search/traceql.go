@@ -30,7 +30,7 @@ type traceSearch struct {
 // otherwise. program is the compiled pipeline of the request.
 func TraceQL(ctx context.Context, set *view.Set, req *traceql.SearchRequest, program *engine.Program) (*traceql.SearchAnswer, error) {
 	columns := newColumnFinder(set, program)
-	s := &traceSearch{search{set: set, finder: columns}, req, storage.TimeRange{Start: req.Start, End: req.End}, program, columns}
+	s := &traceSearch{search{set: set, finder: columns, filter: set.NewValueFilter(program.Wanted())}, req, storage.TimeRange{Start: req.Start, End: req.End}, program, columns}
 	out, find := &traceql.SearchAnswer{}, s.findNewest
 	if req.Query.Pipeline.Order() != nil {
 		find = s.findInOrder
@@ -93,6 +93,10 @@ func (s *traceSearch) reportProgress(ctx context.Context) error {
 func (s *traceSearch) completeness() (c traceql.Completeness) {
 	for i, spans := range s.columns.spans {
 		c.Spans, c.Traces = c.Spans+spans, c.Traces+int64(s.set.Sources[i].Bounds.Traces)
+	}
+	for _, i := range s.filter.Skipped() {
+		b := &s.set.Sources[i].Bounds
+		c.Spans, c.Traces = c.Spans+int64(b.Spans), c.Traces+int64(b.Traces)
 	}
 	c.Oldest, c.Newest = s.within.Start, math.MaxUint64
 	if s.within.End != 0 {

@@ -46,7 +46,7 @@ func (s *Snapshot) ReadN(ctx context.Context, sources []int32, n int, job Job) e
 			}
 		}
 	}
-	step, cancel := memory.WithHalfTheTime(ctx)
+	step, cancel := memory.WithHalfTheTime(block.WithoutValueFilters(ctx, s.hidesValuesOf))
 	defer cancel()
 	errs := make([]error, len(sources))
 	var next atomic.Int64

@@ -23,6 +23,7 @@ type Reporter struct {
 	gets     *prometheus.CounterVec
 	bytes    *prometheus.HistogramVec
 	over     *prometheus.CounterVec
+	filtered *prometheus.CounterVec
 	logLimit loglimit.Limiter
 	// PartialHits and PartialMisses count the blocks of TraceQL metrics queries.
 	PartialHits, PartialMisses prometheus.Counter
@@ -62,6 +63,10 @@ func NewReporter(logger *slog.Logger, reg prometheus.Registerer) *Reporter {
 		Name: "clew_querier_queries_limited_total",
 		Help: "Queries that were refused, or truncated, because they exceeded a limit, by reason (read_bytes, memory, metrics_range).",
 	}, []string{"tenant", "reason"})
+	r.filtered = f.NewCounterVec(prometheus.CounterOpts{
+		Name: "clew_querier_value_filter_blocks_total",
+		Help: "Blocks that searches for a value considered, by result: skipped if the block's value filter ruled the value out, read if it did not, and unfiltered if the block has no usable filter and was scanned.",
+	}, []string{"result"})
 	partials := f.NewCounterVec(prometheus.CounterOpts{
 		Name: "clew_querier_counts_cache_requests_total",
 		Help: "Parts of blocks that TraceQL metrics queries needed, by result: hit if the partial aggregate was cached, else miss.",

@@ -32,6 +32,7 @@ const (
 	SectionRollupInfo  Section = 19 // from format 4 on, this and the following sections replace 13 to 17
 	SectionRollups     Section = 20 // the first of six; see RollupSection
 
+	SectionValues  Section = 26 // the value filter, which queries read in ranges
 	SectionRemoved Section = 27 // the first of six; see RemovedSection
 
 	LastSection = SectionRemoved + rollups.Subjects*rollups.Tiers - 1
@@ -83,6 +84,7 @@ var sections = [LastSection + 1]sectionInfo{
 	SectionRollups + 3: rollupSection("edges_coarse", rollups.Edges, rollups.CoarseMinutes),
 	SectionRollups + 4: rollupSection("edges_fine", rollups.Edges, rollups.FineMinutes),
 	SectionRollups + 5: rollupSection("edges_hourly", rollups.Edges, rollups.FineHours),
+	SectionValues:      {name: "values", optional: true, decode: checkValues},
 	SectionRemoved:     removedSection("removed_operations_coarse", rollups.Operations, rollups.CoarseMinutes),
 	SectionRemoved + 1: removedSection("removed_operations_fine", rollups.Operations, rollups.FineMinutes),
 	SectionRemoved + 2: removedSection("removed_operations_hourly", rollups.Operations, rollups.FineHours),

@@ -32,6 +32,7 @@ type Builder struct {
 	stats              *collector
 	refs               *references
 	rollups            *rollupBuilder     // nil before format 4
+	values             *valueBuilder      // likewise
 	rowGroupIndexBytes []uint64           // sizes of the row groups' row-group indexes
 	references         []index.References // in version 1: by row group
 }
@@ -41,6 +42,7 @@ func New(l *Layout, format int, rules *derived.Rules) *Builder {
 	b := &Builder{format: format, Layout: l, Index: index.Index{Columns: l.Columns}, stats: newCollector(l, format), refs: newReferences(l)}
 	if format >= 4 {
 		b.rollups = &rollupBuilder{Builder: rollups.NewBuilder(rules), batch: batch{l: l}}
+		b.values = newValueBuilder(l)
 	}
 	return b
 }
@@ -52,6 +54,11 @@ func (b *Builder) Add(ctx context.Context, rg *index.RowGroup, g *RowGroup) ([]b
 		return nil, err
 	}
 	use := b.refs.of(g)
+	if b.values != nil {
+		if err := b.values.add(g, &use); err != nil {
+			return nil, err
+		}
+	}
 	rg.Shapes = use.Shapes
 	n := len(b.Index.RowGroups)
 	b.Index.Rows += rg.Rows
@@ -121,6 +128,7 @@ func (b *Builder) Sections() []index.Packed {
 	var newer []index.Packed
 	if b.rollups != nil {
 		operations, newer = b.rollups.finish()
+		newer = append(newer, b.values.finish())
 	} else {
 		operations = s.finishOperations()
 	}

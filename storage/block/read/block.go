@@ -94,6 +94,7 @@ type Block struct {
 	meta            *meta.Meta
 	indexHeader     atomic.Pointer[index.Header] // once it was read
 	indexPrefetched atomic.Bool                  // see prefetchIndex
+	lastMatch       atomic.Pointer[valueMatch]   // see GroupsWith
 	prefetched      prefetchedRanges
 }
 

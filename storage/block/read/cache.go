@@ -65,6 +65,7 @@ const (
 	partLinkEnds                 // *index.LinkEnds
 	partBloom                    // *bloom.Filter, by shard
 	partShard                    // *bloom.Tail, by shard
+	partValues                   // *valuefilter.Piece, by piece
 	partRowGroup                 // *lookupGroup, by row group
 	partDict                     // *vector.Values, by row group and column
 	partVector                   // *Vector, by row group and column
@@ -77,7 +78,7 @@ const (
 type partition uint8
 
 const (
-	partitionLookup  partition = iota // what lookups by ID need, except rows
+	partitionLookup  partition = iota // what lookups by ID or by value need, except rows
 	partitionIndex                    // what searches need, except columns
 	partitionColumns                  // rows
 	numPartitions
@@ -85,14 +86,14 @@ const (
 
 var (
 	partitionOf = [numParts]partition{partHeader: partitionIndex, partIndex: partitionIndex, partTraceIDs: partitionIndex, partTraces: partitionIndex, partTraceRows: partitionIndex, partTraceTimes: partitionIndex, partTraceEnds: partitionIndex, partOperations: partitionIndex, partMinutes: partitionIndex, partRollupInfo: partitionIndex, partRollup: partitionIndex, partStartMinutes: partitionIndex, partLinkEnds: partitionIndex,
-		partBloom: partitionLookup, partShard: partitionLookup, partRowGroup: partitionColumns, partDict: partitionColumns, partVector: partitionColumns, partTree: partitionColumns, partShapes: partitionColumns}
+		partBloom: partitionLookup, partShard: partitionLookup, partValues: partitionLookup, partRowGroup: partitionColumns, partDict: partitionColumns, partVector: partitionColumns, partTree: partitionColumns, partShapes: partitionColumns}
 	// partitionShares are in eighths of the budget. Bloom filters take 2 bytes per trace, search indexes
 	// 70 bytes per trace, and a column up to 8 bytes per span.
 	partitionShares = [numPartitions]int64{partitionLookup: 1, partitionIndex: 3, partitionColumns: 4}
 )
 
 func (p part) String() string {
-	return [numParts]string{"index_header", "index", "trace_ids", "traces", "trace_rows", "trace_times", "trace_ends", "operations", "minutes", "rollup_info", "rollup", "start_minutes", "link_ends", "bloom", "shard", "row_group", "dictionary", "column", "tree", "shapes"}[p]
+	return [numParts]string{"index_header", "index", "trace_ids", "traces", "trace_rows", "trace_times", "trace_ends", "operations", "minutes", "rollup_info", "rollup", "start_minutes", "link_ends", "bloom", "shard", "value_filter", "row_group", "dictionary", "column", "tree", "shapes"}[p]
 }
 
 type cacheEntry struct {

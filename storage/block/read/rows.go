@@ -78,8 +78,9 @@ type columnReader struct {
 	x *index.Index
 	f index.FixedColumns
 
-	tables storage.Memo[storage.Field, table]
-	attrs  storage.Memo[string, []attrPlace]
+	tables  storage.Memo[storage.Field, table]
+	attrs   storage.Memo[string, []attrPlace]
+	matches sync.Map // *valuefilter.Groups by *valuefilter.Wanted; see Lacks
 
 	mu           sync.Mutex
 	keys         map[storage.FieldOf][]string

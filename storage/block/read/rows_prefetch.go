@@ -71,8 +71,14 @@ func (b *Block) prefetchIndex(ctx context.Context) {
 		return
 	}
 	o, _ := b.meta.Object(object.Index)
-	if o.Size <= wholeIndex && a.reserveIndex(ctx, b, int64(o.Size)) {
-		b.startPrefetch(ctx, a, object.Index, []span{{0, o.Size, int64(o.Size)}})
+	all := span{0, o.Size, int64(o.Size)}
+	if h := b.indexHeader.Load(); h != nil {
+		if filter := valuesSection(h); filter != nil { // it is large, and at the end
+			all = span{0, filter.Offset, wantedOf(scannedSections(h))}
+		}
+	}
+	if all.to <= wholeIndex && a.reserveIndex(ctx, b, int64(all.to)) {
+		b.startPrefetch(ctx, a, object.Index, []span{all})
 	}
 }
 

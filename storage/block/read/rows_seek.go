@@ -11,10 +11,10 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// Blocks have no inverted index. A search for a value without a key therefore looks where each value is
-// stored only once: in the index for resources, scopes and low-cardinality columns, and otherwise in
-// dictionaries. Only columns without a dictionary are scanned row by row: attrs_rest, events, links and
-// columns of unique values.
+// The value filter says which row groups may have a value, but not under which key. A search for a value
+// without a key therefore looks where each value is stored only once: in the index for resources, scopes
+// and low-cardinality columns, and otherwise in dictionaries. Only columns without a dictionary are scanned
+// row by row: attrs_rest, events, links and columns of unique values.
 
 var _ storage.Seeker = (*batch)(nil)
 

@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/object"
+	"github.com/clewtrace/clew/storage/valuefilter"
 )
 
 // minSearchers is the lower bound of the default number of row groups that are read concurrently. It may
@@ -44,10 +45,14 @@ func (b *Block) search(ctx context.Context, x *index.Index, outOfWindow bool, q 
 	if p == nil {
 		return nil, nil
 	}
+	with, err := b.GroupsWith(ctx, valuefilter.Search(q))
+	if err != nil {
+		return nil, err
+	}
 	p.traces = readOnce(ctx, func() (*traces, error) { return b.traces(ctx) })
 	var groups []int
 	for g := range x.RowGroups {
-		if rg := &x.RowGroups[g]; rg.Wild == outOfWindow && rg.Rows > 0 && !p.prune(rg) {
+		if rg := &x.RowGroups[g]; rg.Wild == outOfWindow && rg.Rows > 0 && !with.Lacks(g) && !p.prune(rg) {
 			groups = append(groups, g)
 		}
 	}
