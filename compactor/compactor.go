@@ -26,8 +26,8 @@ type Options struct {
 	// Scratch is a local directory for the data that merges fetch from remote blocks, at most two row
 	// groups per input. If it is empty, that data is kept in memory.
 	Scratch string
-	// DiskSpace returns how many bytes merges may add to the disk of a local store. Nil means no limit.
-	DiskSpace func() (int64, error)
+	// Disk describes the disk of a local store. It is nil for a bucket.
+	Disk func() (Disk, error)
 	// Owns reports whether this compactor owns the named work, when several compactors share a store. The
 	// result may change at any time. If Owns is nil, the compactor owns everything.
 	Owns func(name string) bool
@@ -68,6 +68,8 @@ type Compactor struct {
 	// started is when the compactor was created. No other process was writing to a local store then.
 	started time.Time
 
+	disk diskState
+
 	// Used only by compareAll.
 	compared    map[tenant.ID]map[ulid.ULID]bool // blocks known to be in the duplicate index
 	nextCompare time.Time
@@ -95,6 +97,8 @@ type tenantState struct {
 	excluded   map[ulid.ULID]*exclusion    // blocks that are excluded from merges
 	removed    map[ulid.ULID]*removedBlock // blocks that were removed from the manifest
 	traceIndex traceIndexState
+	size sizeState
+	retention time.Duration // what results from the size limits; 0 if none applies
 	medians    map[ulid.ULID]time.Time // cached median span starts; used only by mergeNext, without mu
 
 	// These times come from time.Now rather than Compactor.now, as the ages of cached manifests do.

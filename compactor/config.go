@@ -17,6 +17,17 @@ type Config struct {
 	Retention time.Duration `yaml:"retention" min:"0"`
 	// TenantRetention overrides the retention for individual tenants, by tenant name.
 	TenantRetention map[string]time.Duration `yaml:"tenant_retention"`
+	// RetentionBytes limits the size of each tenant's blocks. The oldest blocks of a tenant that exceeds it
+	// are deleted before their retention ends. 0 means unlimited.
+	RetentionBytes setting.Bytes `yaml:"retention_bytes" min:"0"`
+	// TenantRetentionBytes overrides RetentionBytes for individual tenants, by tenant name.
+	TenantRetentionBytes map[string]setting.Bytes `yaml:"tenant_retention_bytes"`
+	// RetentionDiskPercent is how full the disk of a local store may get, as df shows it. Above that, the
+	// oldest blocks of all tenants are deleted before their retention ends. 0 means that nothing is
+	// deleted, and that pushes are refused when the disk is full. It has no effect on a bucket.
+	RetentionDiskPercent int `yaml:"retention_disk_percent" min:"0" max:"95"`
+	// MinRetention is the age below which no data is deleted for RetentionBytes or RetentionDiskPercent.
+	MinRetention time.Duration `yaml:"min_retention" min:"0"`
 	// BlockBytes is the target size of a compacted block. A merge writes as many blocks as its inputs
 	// fill.
 	BlockBytes setting.Bytes `yaml:"block_bytes" min:"1MiB" max:"4GiB"`
@@ -37,7 +48,7 @@ type Config struct {
 
 // DefaultConfig keeps spans for 14 days, in blocks of 512 MiB.
 func DefaultConfig() Config {
-	return Config{Retention: 14 * 24 * time.Hour, BlockBytes: 512 << 20, Interval: 30 * time.Second, CorrectionsInterval: 6 * time.Hour, UpgradeRateBytes: 2 << 20, Grace: 15 * time.Minute}
+	return Config{Retention: 14 * 24 * time.Hour, MinRetention: time.Hour, BlockBytes: 512 << 20, Interval: 30 * time.Second, CorrectionsInterval: 6 * time.Hour, UpgradeRateBytes: 2 << 20, Grace: 15 * time.Minute}
 }
 
 // Validate reports every invalid value with its key.
@@ -57,6 +68,14 @@ func (c *Config) Check() (out []*setting.Violation) {
 		}
 		if r := c.TenantRetention[name]; r < 0 {
 			out = append(out, &setting.Violation{Key: "tenant_retention", Problem: fmt.Sprintf("%s of tenant %s is below 0", r, name)})
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.TenantRetentionBytes)) {
+		if _, err := tenant.Parse(name); err != nil {
+			out = append(out, &setting.Violation{Key: "tenant_retention_bytes", Problem: err.Error()})
+		}
+		if n := c.TenantRetentionBytes[name]; n < 0 {
+			out = append(out, &setting.Violation{Key: "tenant_retention_bytes", Problem: fmt.Sprintf("%d of tenant %s is below 0", n, name)})
 		}
 	}
 	return out
@@ -80,4 +99,12 @@ func (c *Config) retention(id tenant.ID) time.Duration {
 		return r
 	}
 	return c.Retention
+}
+
+// retentionBytes returns the byte limit of a tenant. 0 means unlimited.
+func (c *Config) retentionBytes(id tenant.ID) int64 {
+	if n, ok := c.TenantRetentionBytes[string(id)]; ok {
+		return int64(n)
+	}
+	return int64(c.RetentionBytes)
 }

@@ -52,7 +52,7 @@ func (c *Compactor) mergeNext(ctx context.Context, id tenant.ID) (bool, error) {
 		return false, err
 	}
 	excluded, damaged := c.excludedBlocks(id, s)
-	limits := Limits{Now: now, Retention: c.cfg.retention(id), BlockBytes: uint64(c.cfg.BlockBytes), Exclude: excluded, MedianStart: c.medianStarts(ctx, id, s)}
+	limits := Limits{Now: now, Retention: c.cfg.retention(id), BlockBytes: c.blockBytes(id), Exclude: excluded, MedianStart: c.medianStarts(ctx, id, s)}
 	jobs := Plan(s, limits)
 	debt := jobs
 	if len(excluded) > len(damaged) { // failed merges that will be retried also count as debt
@@ -115,13 +115,14 @@ func (c *Compactor) mergeNext(ctx context.Context, id tenant.ID) (bool, error) {
 
 // firstThatFits returns the first merge whose outputs fit on the disk, or nil.
 func (c *Compactor) firstThatFits(jobs []Job) (*Job, error) {
-	if c.opts.DiskSpace == nil {
+	if c.opts.Disk == nil {
 		return &jobs[0], nil
 	}
-	free, err := c.opts.DiskSpace()
+	d, err := c.opts.Disk()
 	if err != nil {
 		return nil, err
 	}
+	free := d.Free - d.Reserved
 	for i := range jobs {
 		if int64(jobs[i].Bytes) <= free {
 			return &jobs[i], nil

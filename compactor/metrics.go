@@ -16,6 +16,8 @@ type metrics struct {
 	compared, leftOpen, corrections, upgraded prometheus.Counter
 	failures                                  *prometheus.CounterVec
 	oldestSpan, blockBytes, blockSpans        *prometheus.GaugeVec
+	expiredForSize prometheus.Counter
+	retention, configuredRetention, excess, diskFull *prometheus.GaugeVec
 	unlisted                                  prometheus.Gauge
 	seconds                                   prometheus.Histogram
 }
@@ -47,6 +49,14 @@ func newMetrics(reg prometheus.Registerer, c *Compactor) *metrics {
 		seconds: f.NewHistogram(prometheus.HistogramOpts{Name: "clew_compactor_merge_seconds", Help: "Duration of a merge.",
 			Buckets: prometheus.ExponentialBuckets(0.01, 4, 10)}),
 	}
+	vector := func(name, help string, labels ...string) *prometheus.GaugeVec {
+		return f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_compactor_" + name, Help: help}, labels)
+	}
+	m.expiredForSize = counter("size_expired_blocks_total", "Blocks that were removed before their retention ended, to stay within a size limit.")
+	m.retention = vector("retention_seconds", "The retention that results for a tenant from the limits on age and size. It is reported only if a size limit applies.", "tenant")
+	m.configuredRetention = vector("configured_retention_seconds", "A tenant's retention by age, or +Inf. It is reported only if a size limit applies.", "tenant")
+	m.excess = vector("excess_bytes", "Bytes by which a tenant exceeds its byte limit, because its data is younger than compactor.min_retention.", "tenant")
+	m.diskFull = vector("disk_full_seconds", "Estimated time until the disk of a local store is full, at the rate of the last day, or +Inf.")
 	gauge := func(name, help string, of func() float64) {
 		f.NewGaugeFunc(prometheus.GaugeOpts{Name: "clew_compactor_" + name, Help: help}, of)
 	}
@@ -76,7 +86,7 @@ func (m *metrics) stored(id tenant.ID, s *manifest.State) {
 
 // forget deletes the gauges of a tenant that another compactor owns.
 func (m *metrics) forget(id tenant.ID) {
-	for _, g := range []*prometheus.GaugeVec{m.oldestSpan, m.blockBytes, m.blockSpans} {
+	for _, g := range []*prometheus.GaugeVec{m.oldestSpan, m.blockBytes, m.blockSpans, m.retention, m.configuredRetention, m.excess} {
 		g.DeleteLabelValues(string(id))
 	}
 }

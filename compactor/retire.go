@@ -1,6 +1,7 @@
 package compactor
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -34,7 +35,8 @@ func (c *Compactor) retireAll(ctx context.Context) error {
 		c.m.forget(id) // the owner exports the tenant's gauges
 		return true
 	})
-	return eachTenant(ctx, own, func(id tenant.ID) error { return c.retire(ctx, id) })
+	err := eachTenant(ctx, own, func(id tenant.ID) error { return c.retire(ctx, id) })
+	return cmp.Or(err, c.retireBySize(ctx, own))
 }
 
 // retire deletes the objects of blocks whose grace period has passed, and then removes expired blocks from

@@ -46,7 +46,7 @@ type Tenant struct {
 	Levels    [5]int    `json:"levels"` // number of blocks, by level; see Plan
 	Debt      Debt      `json:"debt"`
 	Outdated  int       `json:"outdated_blocks"`   // waiting to be rewritten
-	Retention float64   `json:"retention_seconds"` // 0 means forever
+	Retention float64   `json:"retention_seconds"` // as size limits have shortened it; 0 means forever
 	// OldestSpan is the earliest span start in the tenant's blocks, ignoring out-of-window traces.
 	OldestSpan time.Time `json:"oldest_span,omitzero"`
 }
@@ -77,6 +77,9 @@ func (c *Compactor) Status() Status {
 	for i := range s.Tenants {
 		w := c.state(s.Tenants[i].Tenant)
 		s.Tenants[i].Debt, s.Tenants[i].Outdated = w.debt, w.outdated
+		if w.retention > 0 {
+			s.Tenants[i].Retention = w.retention.Seconds()
+		}
 	}
 	if c.running != nil {
 		m := *c.running

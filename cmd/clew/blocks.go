@@ -4,6 +4,7 @@ import (
 	"context"
 	"path/filepath"
 
+	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
@@ -41,14 +42,14 @@ func (p *process) openBlocks(ctx context.Context) error {
 // data directory unchanged.
 func (p *process) claimStores(ctx context.Context) error { return p.stores.Claim(ctx) }
 
-// mergeDiskSpace returns a function that reports how many bytes merges may write to a local store. It
-// reserves four times the WAL's minimum free space. For a bucket it returns nil, which means no limit.
-func mergeDiskSpace(c *config, store backend.Store) func() (int64, error) {
+// storeDisk returns a function that describes the disk of a local store, or nil for a bucket. Merges leave
+// four times the WAL's minimum free space.
+func storeDisk(c *config, store backend.Store) func() (compactor.Disk, error) {
 	if !store.Local() {
 		return nil
 	}
-	return func() (int64, error) {
-		free, err := vfs.OS{}.Free(filepath.ToSlash(c.DataDir))
-		return free - 4*int64(c.Ingester.Log.MinFreeBytes), err
+	return func() (compactor.Disk, error) {
+		used, free, err := vfs.OS{}.Usage(filepath.ToSlash(c.DataDir))
+		return compactor.Disk{Used: used, Free: free, Reserved: 4 * int64(c.Ingester.Log.MinFreeBytes)}, err
 	}
 }

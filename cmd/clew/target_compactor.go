@@ -31,7 +31,7 @@ func (p *process) buildCompactor(context.Context) error {
 	}
 	var err error
 	p.compactor, err = compactor.New(p.manifests, p.stores.Store, p.c.Compactor, compactor.Options{
-		Owns: owns, AllPeersNotify: informed, ClusterID: p.stores.Cluster, Scratch: p.stores.MergeDir, DiskSpace: mergeDiskSpace(p.c, p.stores.Store),
+		Owns: owns, AllPeersNotify: informed, ClusterID: p.stores.Cluster, Scratch: p.stores.MergeDir, Disk: storeDisk(p.c, p.stores.Store),
 		Busy: func() bool { return p.ingester != nil && p.ingester.Behind() },
 		Correct: func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Sink) (bool, error) {
 			return querier.StoreCorrections(ctx, blocks, budget, id, notes)

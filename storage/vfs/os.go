@@ -180,3 +180,14 @@ func (OS) Free(name string) (int64, error) {
 	}
 	return int64(st.Bavail) * int64(st.Bsize), nil //nolint:unconvert // on macOS it is another type
 }
+
+// Usage returns the bytes that are in use on the disk of a file, and the bytes that this process may still
+// write. Like df, it counts what is reserved for the superuser as neither.
+func (OS) Usage(name string) (used, free int64, err error) {
+	var st syscall.Statfs_t
+	if err := syscall.Statfs(filepath.Clean(name), &st); err != nil {
+		return 0, 0, fmt.Errorf("used space of %s: %w", name, err)
+	}
+	size := int64(st.Bsize) //nolint:unconvert // on macOS it is another type
+	return int64(st.Blocks-st.Bfree) * size, int64(st.Bavail) * size, nil
+}

@@ -181,6 +181,20 @@ groups:
         annotations:
           summary: Compaction has had a backlog for {{ $value | humanizeDuration }}.
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewcompactionbehind
+      - alert: ClewDiskFullWithinADay
+        expr: clew_compactor_disk_full_seconds < 24 * 3600
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of {{ $labels.instance }} will be full in {{ $value | humanizeDuration }}. compactor.retention_disk_percent deletes the oldest data instead of refusing pushes.
+          runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewdiskfullwithinaday
+      - alert: ClewRetentionShortened
+        expr: clew_compactor_retention_seconds < (clew_compactor_configured_retention_seconds < +Inf) / 2 or (clew_compactor_retention_seconds and clew_compactor_excess_bytes > 0)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A size limit has shortened the retention of tenant {{ $labels.tenant }} to {{ $value | humanizeDuration }}.
+          runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewretentionshortened
       - alert: ClewBlocksDamaged
         expr: max by (namespace) (clew_compactor_damaged_blocks) > 0
         for: 15m

@@ -1,0 +1,173 @@
+package compactor
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Disk describes the disk of a local store, in bytes.
+type Disk struct {
+	Used, Free int64
+	// Reserved is the part of Free that merges leave to the WAL.
+	Reserved int64
+}
+
+// diskState is what the compactor knows of that disk. Only the retention loop uses it, except for limit.
+type diskState struct {
+	limit   atomic.Int64        // how many bytes may be in use; 0 if there is no limit
+	removed map[ulid.ULID]int64 // the sizes of the blocks that wait for their grace period
+	warned  time.Time
+}
+
+const (
+	forecastTime = 24 * time.Hour
+	warnEvery    = time.Hour
+)
+
+// retireForDisk removes the oldest blocks of all tenants while the disk exceeds its share, and warns of a
+// disk that will be full soon. It updates states. full reports whether the disk is near its limit.
+func (c *Compactor) retireForDisk(ctx context.Context, states map[tenant.ID]*manifest.State, now time.Time) (full bool, err error) {
+	d, err := c.opts.Disk()
+	if err != nil {
+		return false, err
+	}
+	soon, err := c.freedSoon(ctx, states)
+	if err != nil {
+		return false, err
+	}
+	var all, unpinned []cohort
+	for id, s := range states {
+		own := cohortsOf(id, s)
+		if all = append(all, own...); len(s.Pins) == 0 { // removing pinned blocks would free nothing
+			unpinned = append(unpinned, own...)
+		}
+	}
+	used, total := d.Used-soon, d.Used+d.Free
+	if c.cfg.RetentionDiskPercent == 0 {
+		c.forecast(total-d.Reserved-used, c.netGrowth(all, now), "set compactor.retention_disk_percent to delete the oldest data instead, shorten compactor.retention, or enlarge the disk")
+		return false, nil
+	}
+	limit := max(min(total/100*int64(c.cfg.RetentionDiskPercent), total-d.Reserved), 1)
+	c.disk.limit.Store(limit)
+	// Removed blocks are deleted only after the grace period, and spans keep arriving meanwhile.
+	used += int64(growth(all, now, time.Hour) * (c.cfg.Grace + 2*c.cfg.Interval).Seconds())
+	slices.SortFunc(unpinned, func(a, b cohort) int { return cmp.Compare(a.committed, b.committed) })
+	old, lacking := oldest(unpinned, used-limit, now.Add(-c.cfg.MinRetention))
+	if lacking > 0 {
+		c.forecast(total-d.Reserved-(d.Used-soon-bytesOf(old)), growth(all, now, forecastTime),
+			"what is left is younger than compactor.min_retention, is pinned, or is not Clew's: lower that key, release pins, or enlarge the disk")
+	} else {
+		c.forecast(0, 0, "")
+	}
+	for id, s := range states {
+		own := slices.DeleteFunc(slices.Clone(old), func(k cohort) bool { return k.tenant != id })
+		if s, err = c.expireForSize(ctx, id, s, own, now, "compactor.retention_disk_percent"); err != nil {
+			return true, err
+		}
+		states[id] = s
+	}
+	return used >= limit-bytesOf(all)/100*(100-nearlyFull), nil
+}
+
+// freedSoon returns the bytes that will be freed without removing more: those of the blocks that wait for
+// their grace period, and of the inputs of the running merge.
+func (c *Compactor) freedSoon(ctx context.Context, states map[tenant.ID]*manifest.State) (bytes int64, err error) {
+	sizes := map[ulid.ULID]int64{}
+	for id, s := range states {
+		for i := range s.Removed {
+			r := &s.Removed[i]
+			if s.IsPinned(r) || c.isDeleted(id, r.ID) {
+				continue
+			}
+			size, known := c.disk.removed[r.ID]
+			if !known {
+				err := c.store.List(ctx, backend.BlockPrefix(id, r.ID), func(o backend.Object) error { size += o.Size; return nil })
+				if err != nil {
+					return 0, err
+				}
+			}
+			sizes[r.ID], bytes = size, bytes+size
+		}
+	}
+	c.disk.removed = sizes
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.running != nil {
+		bytes += int64(c.running.Bytes)
+	}
+	return bytes, nil
+}
+
+// isDeleted reports whether this process has deleted the objects of a removed block.
+func (c *Compactor) isDeleted(id tenant.ID, b ulid.ULID) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	r := c.state(id).removed[b]
+	return r != nil && r.deleted
+}
+
+// growth returns the bytes a second that were stored during the last period. For a young store it takes
+// the time since its first block, but at least an hour.
+func growth(all []cohort, now time.Time, period time.Duration) float64 {
+	bytes, age := int64(0), time.Hour
+	for i := range all {
+		own := now.Sub(time.Unix(0, all[i].committed))
+		if age = max(age, own); own < period {
+			bytes += all[i].bytes
+		}
+	}
+	return float64(bytes) / min(age, period).Seconds()
+}
+
+// netGrowth returns the bytes a second by which the blocks will grow during the next day, given the
+// retention and the byte limit of each tenant.
+func (c *Compactor) netGrowth(all []cohort, now time.Time) (perSecond float64) {
+	for len(all) > 0 {
+		id, n := all[0].tenant, 1
+		for n < len(all) && all[n].tenant == id {
+			n++
+		}
+		own, kept := all[:n], forecastTime
+		bytes := 0.0
+		if retention := c.cfg.retention(id); retention > 0 {
+			expiring, _ := oldest(own, math.MaxInt64, now.Add(forecastTime-retention))
+			bytes, kept = -float64(bytesOf(expiring)), min(kept, retention+time.Hour)
+		}
+		bytes += growth(own, now, forecastTime) * kept.Seconds()
+		if limit := c.cfg.retentionBytes(id); limit > 0 {
+			bytes = min(bytes, float64(limit-bytesOf(own)))
+		}
+		perSecond, all = perSecond+bytes/forecastTime.Seconds(), all[n:]
+	}
+	return perSecond
+}
+
+// forecast exports when the disk will be full, and warns if that is within a day.
+func (c *Compactor) forecast(room int64, perSecond float64, remedy string) {
+	seconds := math.Inf(1)
+	if perSecond > 0 {
+		seconds = float64(max(room, 0)) / perSecond
+	}
+	c.m.diskFull.WithLabelValues().Set(seconds)
+	if seconds < forecastTime.Seconds() && (c.disk.warned.IsZero() || c.now().Sub(c.disk.warned) >= warnEvery) {
+		c.disk.warned = c.now()
+		c.log.Warn("the disk will be full within a day, and pushes will then be refused; "+remedy, "in", (time.Duration(seconds) * time.Second).Round(time.Minute))
+	}
+}
+
+func secondsOrForever(retention time.Duration) float64 {
+	if retention == 0 {
+		return math.Inf(1)
+	}
+	return retention.Seconds()
+}

@@ -1,0 +1,156 @@
+package compactor
+
+import (
+	"bytes"
+	"log/slog"
+	"math"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// sizeLab adds a block to each of its tenants every half hour, on a simulated disk.
+type sizeLab struct {
+	*lab
+	c     *Compactor
+	log   bytes.Buffer
+	ids   []tenant.ID
+	block int64 // the size of a typical block
+	disk  int64
+}
+
+func newSizeLab(t *testing.T, ids []tenant.ID, change func(*sizeLab, *Config)) *sizeLab {
+	probe, _ := newMemoryLab(t, 1)
+	probe.add("probe", 1)
+	l := &sizeLab{ids: ids, block: int64(probe.blocks("probe")[0].Bytes())}
+	l.lab, _ = newMemoryLab(t, 1)
+	cfg := DefaultConfig()
+	change(l, &cfg)
+	l.c = l.compactor(cfg)
+	l.c.log = slog.New(slog.NewTextHandler(&l.log, nil))
+	if l.disk > 0 {
+		l.c.opts.Disk = func() (Disk, error) { return Disk{Used: l.used(), Free: l.disk - l.used()}, nil }
+	}
+	return l
+}
+
+func (l *sizeLab) used() (n int64) {
+	if err := l.store.List(l.t.Context(), "", func(o backend.Object) error { n += o.Size; return nil }); err != nil {
+		l.t.Fatal(err)
+	}
+	return n
+}
+
+// run goes on for some hours, without merges, and calls check after each pass.
+func (l *sizeLab) run(hours int, check func()) {
+	l.t.Helper()
+	for step := range 6 * hours {
+		for _, id := range l.ids {
+			if step%3 == 0 {
+				l.add(id, 1)
+			}
+		}
+		if err := l.c.retireAll(l.t.Context()); err != nil {
+			l.t.Fatal(err)
+		}
+		check()
+		l.now = l.now.Add(10 * time.Minute)
+	}
+}
+
+// kept returns the bytes of a tenant's blocks, and the age of the oldest. It checks that no younger block
+// is missing.
+func (l *sizeLab) kept(id tenant.ID) (bytes int64, age time.Duration) {
+	l.t.Helper()
+	all := cohortsOf(id, &manifest.State{Blocks: l.blocks(id)})
+	for i := range all[1:] {
+		if gap := time.Duration(all[i+1].committed - all[i].committed); gap != 30*time.Minute {
+			l.t.Fatalf("tenant %s has a gap of %v", id, gap)
+		}
+	}
+	return bytesOf(all), l.now.Sub(time.Unix(0, all[0].committed))
+}
+
+func TestRetentionByBytes(t *testing.T) {
+	var limit int64
+	l := newSizeLab(t, []tenant.ID{"limited", "exempt", "tiny"}, func(l *sizeLab, cfg *Config) {
+		limit, cfg.MinRetention = 12*l.block, 2*time.Hour
+		cfg.RetentionBytes, cfg.TenantRetentionBytes = setting.Bytes(limit), map[string]setting.Bytes{"exempt": 0, "tiny": 1}
+	})
+	l.run(20, func() {
+		if bytes, _ := l.kept("limited"); bytes > limit {
+			t.Fatalf("%d bytes are kept, with a limit of %d", bytes, limit)
+		}
+	})
+	bytes, age := l.kept("limited")
+	if got := testutil.ToFloat64(l.c.m.retention.WithLabelValues("limited")); bytes < limit*2/3 || got != (age-10*time.Minute).Seconds() {
+		t.Errorf("%d of %d bytes are kept for %v, and the metric says %v s", bytes, limit, age, got)
+	}
+	if _, age := l.kept("exempt"); age != 20*time.Hour {
+		t.Errorf("a tenant without a limit keeps %v", age)
+	}
+	if _, age := l.kept("tiny"); age < 2*time.Hour || age > 150*time.Minute || testutil.ToFloat64(l.c.m.excess.WithLabelValues("tiny")) == 0 {
+		t.Errorf("a tenant that exceeds its limit keeps %v, want the minimum retention and an excess", age)
+	}
+	if n := strings.Count(l.log.String(), "lower compactor.min_retention"); n != 1 {
+		t.Errorf("%d warnings, want one:\n%s", n, &l.log)
+	}
+}
+
+// TestCohortsExpireTogether has the three outputs of a merge, of which one would be enough.
+func TestCohortsExpireTogether(t *testing.T) {
+	s := &manifest.State{}
+	for _, at := range []int64{7, 5, 5, 9, 5} {
+		s.Blocks = append(s.Blocks, &manifest.Entry{Committed: at, DataBytes: 10})
+	}
+	if old, lacking := oldest(cohortsOf("a", s), 1, time.Unix(0, 8)); len(old) != 1 || len(old[0].blocks) != 3 || lacking != 0 {
+		t.Errorf("%+v, lacking %d", old, lacking)
+	}
+}
+
+func TestRetentionByDisk(t *testing.T) {
+	l := newSizeLab(t, []tenant.ID{"a", "b"}, func(l *sizeLab, cfg *Config) { l.disk, cfg.RetentionDiskPercent = 80*l.block, 70 })
+	l.run(30, func() {
+		if used := l.used(); used > l.disk*75/100 {
+			t.Fatalf("%d of %d bytes are used", used, l.disk)
+		}
+	})
+	_, a := l.kept("a")
+	_, b := l.kept("b")
+	if used := l.used(); used < l.disk*55/100 || (a-b).Abs() > 30*time.Minute || a > 25*time.Hour || strings.Contains(l.log.String(), "level=WARN") {
+		t.Errorf("%d of %d bytes are used, for %v and %v:\n%s", used, l.disk, a, b, &l.log)
+	}
+
+	// Expiring the blocks of a pinned tenant would lose them and free nothing.
+	if err := l.commit("a", manifest.AddPin{Name: "backup"}); err != nil {
+		t.Fatal(err)
+	}
+	l.run(3, func() {})
+	if _, age := l.kept("a"); age != a+3*time.Hour {
+		t.Errorf("the pinned tenant keeps %v, after %v three hours ago", age, a)
+	}
+}
+
+func TestDiskForecast(t *testing.T) {
+	for retention, warns := range map[time.Duration]bool{0: true, 14 * 24 * time.Hour: true, 4 * time.Hour: false} {
+		l := newSizeLab(t, []tenant.ID{"a"}, func(l *sizeLab, cfg *Config) { l.disk, cfg.Retention = 40*l.block, retention })
+		l.run(8, func() {})
+		seconds := testutil.ToFloat64(l.c.m.diskFull.WithLabelValues())
+		if strings.Contains(l.log.String(), "set compactor.retention_disk_percent") != warns || (seconds < 86400) != warns {
+			t.Errorf("retention %v: full in %v s:\n%s", retention, seconds, &l.log)
+		}
+		if want := float64(l.disk-l.used()) / float64(l.used()) * 8 * 3600; warns && math.Abs(seconds/want-1) > 0.3 {
+			t.Errorf("retention %v: full in %v s, want about %v", retention, seconds, want)
+		}
+		if _, age := l.kept("a"); warns && age != 8*time.Hour {
+			t.Errorf("retention %v: only %v are kept, though no limit is set", retention, age)
+		}
+	}
+}
