@@ -97,8 +97,8 @@ type tenantState struct {
 	excluded   map[ulid.ULID]*exclusion    // blocks that are excluded from merges
 	removed    map[ulid.ULID]*removedBlock // blocks that were removed from the manifest
 	traceIndex traceIndexState
-	size sizeState
-	retention time.Duration // what results from the size limits; 0 if none applies
+	size       sizeState
+	retention  time.Duration           // what results from the size limits; 0 if none applies
 	medians    map[ulid.ULID]time.Time // cached median span starts; used only by mergeNext, without mu
 
 	// These times come from time.Now rather than Compactor.now, as the ages of cached manifests do.

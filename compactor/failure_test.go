@@ -196,7 +196,7 @@ func TestRoom(t *testing.T) {
 	l, _ := newMemoryLab(t, 11)
 	c := l.compactor(DefaultConfig())
 	room := int64(1000)
-	c.opts.DiskSpace = func() (int64, error) { return room, nil }
+	c.opts.Disk = func() (Disk, error) { return Disk{Free: room}, nil }
 	l.anHour("large", 9)
 	for range 3 {
 		l.pass(c)

@@ -11,15 +11,15 @@ import (
 )
 
 type metrics struct {
-	merges, blocks, spans, equal, hidden      prometheus.Counter
-	expired, deleted, orphans, indexedTraces  prometheus.Counter
-	compared, leftOpen, corrections, upgraded prometheus.Counter
-	failures                                  *prometheus.CounterVec
-	oldestSpan, blockBytes, blockSpans        *prometheus.GaugeVec
-	expiredForSize prometheus.Counter
+	merges, blocks, spans, equal, hidden             prometheus.Counter
+	expired, deleted, orphans, indexedTraces         prometheus.Counter
+	compared, leftOpen, corrections, upgraded        prometheus.Counter
+	failures                                         *prometheus.CounterVec
+	oldestSpan, blockBytes, blockSpans               *prometheus.GaugeVec
+	expiredForSize                                   prometheus.Counter
 	retention, configuredRetention, excess, diskFull *prometheus.GaugeVec
-	unlisted                                  prometheus.Gauge
-	seconds                                   prometheus.Histogram
+	unlisted                                         prometheus.Gauge
+	seconds                                          prometheus.Histogram
 }
 
 func newMetrics(reg prometheus.Registerer, c *Compactor) *metrics {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/clewtrace/clew/storage/block/meta"
+	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -20,11 +20,11 @@ const firstFormatWithRules = 4
 // outdatedBlocks returns a tenant's blocks that need a rewrite.
 func (c *Compactor) outdatedBlocks(id tenant.ID, s *manifest.State) (list []*manifest.Entry) {
 	format, rules := c.opts.Writes().Block, manifest.RulesChecksum(c.opts.Rules(id).ID())
-	reader := meta.MinReaderOf(format)
+	reader := block.MinReaderOf(format)
 	for _, e := range s.Blocks {
 		var outdated bool
 		switch has := int(e.MinReader); {
-		case has > meta.FormatVersion():
+		case has > block.FormatVersion():
 		case has > reader: // a process of an earlier release may also hold the format back, but only for a while
 			outdated = c.opts.PinnedFormat == format
 		case format >= firstFormatWithRules:

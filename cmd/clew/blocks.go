@@ -4,8 +4,8 @@ import (
 	"context"
 	"path/filepath"
 
-	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/block"

@@ -34,6 +34,12 @@ tests:
       - {series: 'clew_storage_breaker_open{instance="a",scope="store"}', values: 0x20 1 0x40}
       - {series: 'clew_compactor_debt_seconds{instance="a"}', values: 20000x60}
       - {series: 'clew_compactor_damaged_blocks{instance="a"}', values: 0x60}
+      - {series: 'clew_compactor_disk_full_seconds{instance="a"}', values: 90000x60}
+      - {series: 'clew_compactor_retention_seconds{tenant="a"}', values: 700x60}
+      - {series: 'clew_compactor_configured_retention_seconds{tenant="a"}', values: 1200x60}
+      - {series: 'clew_compactor_excess_bytes{tenant="a"}', values: 0x60}
+      - {series: 'clew_compactor_retention_seconds{tenant="b"}', values: 700x60}
+      - {series: 'clew_compactor_configured_retention_seconds{tenant="b"}', values: Inf+0x60}
       - {series: 'clew_frontend_request_seconds_count{status="200"}', values: 0+100x60}
       - {series: 'clew_frontend_request_seconds_count{status="404"}', values: 0+100x60}
       - {series: 'clew_frontend_request_seconds_count{status="500"}', values: 0+1x60}
@@ -90,6 +96,11 @@ tests:
       - {series: 'clew_storage_breaker_open{instance="a",scope="store"}', values: 1x60}
       - {series: 'clew_compactor_debt_seconds{instance="a"}', values: 21601x60}
       - {series: 'clew_compactor_damaged_blocks{instance="a"}', values: 1x60}
+      - {series: 'clew_compactor_disk_full_seconds{instance="a"}', values: 80000x60}
+      - {series: 'clew_compactor_retention_seconds{tenant="a"}', values: 500x60}
+      - {series: 'clew_compactor_configured_retention_seconds{tenant="a"}', values: 1200x60}
+      - {series: 'clew_compactor_retention_seconds{tenant="b"}', values: 700x60}
+      - {series: 'clew_compactor_excess_bytes{tenant="b"}', values: 1x60}
       - {series: 'clew_frontend_request_seconds_count{status="200"}', values: 0+90x60}
       - {series: 'clew_frontend_request_seconds_count{status="504"}', values: 0+10x60}
       - {series: 'clew_frontend_request_seconds_bucket{le="10"}', values: 0+90x60}
@@ -121,6 +132,7 @@ tests:
           - {labels: '{alertname="ClewClockOff"}', value: 1}
           - {labels: '{alertname="ClewCompactionBehind"}', value: 1}
           - {labels: '{alertname="ClewCopiesDropped"}', value: 1}
+          - {labels: '{alertname="ClewDiskFullWithinADay"}', value: 1}
           - {labels: '{alertname="ClewDiskNearlyFull"}', value: 1}
           - {labels: '{alertname="ClewGatewayFilesStale"}', value: 1}
           - {labels: '{alertname="ClewIngesterDead"}', value: 1}
@@ -133,6 +145,7 @@ tests:
           - {labels: '{alertname="ClewRemoteWriteBehind"}', value: 2}
           - {labels: '{alertname="ClewRemoteWriteRefused"}', value: 1}
           - {labels: '{alertname="ClewRestarts"}', value: 1}
+          - {labels: '{alertname="ClewRetentionShortened"}', value: 2}
           - {labels: '{alertname="ClewRoleMissing"}', value: 1}
           - {labels: '{alertname="ClewRulesFailing"}', value: 2}
           - {labels: '{alertname="ClewSpansDiscarded"}', value: 1}

@@ -284,15 +284,16 @@ func TestObserved(t *testing.T) {
 	t.Parallel()
 	harness.Tool(t, "prometheus")
 	p := harness.StartPrometheus(t, hastyRules(t))
-	t.Run("all", func(t *testing.T) { // which returns when both have ended
+	t.Run("all", func(t *testing.T) { // which returns when all have ended
 		t.Run("cluster", func(t *testing.T) { t.Parallel(); clusterInTrouble(t, p) })
 		t.Run("machine", func(t *testing.T) { t.Parallel(); machineInTrouble(t, p) })
+		t.Run("disk", func(t *testing.T) { t.Parallel(); diskInTrouble(t, p) })
 	})
 	if t.Failed() {
 		return
 	}
 	nobody, _ := porttest.Closed(t) // others may have got the ports of those that have ended
-	for _, namespace := range []string{"cluster", "machine"} {
+	for _, namespace := range []string{"cluster", "machine", "disk"} {
 		p.Watch(t, namespace, nobody)
 	}
 	p.Await(t, "ClewAbsent")

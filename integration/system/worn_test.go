@@ -24,6 +24,31 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
+// diskInTrouble runs one process whose local store exceeds its size limits. It must keep spans that are
+// younger than the minimum retention, and delete them without one.
+func diskInTrouble(t *testing.T, all *harness.Prometheus) {
+	dir := t.TempDir()
+	free, err := vfs.OS{}.Free(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	args := []string{"--set", "compactor.interval=1s", "--set", "self_tracing.enabled=false", "--set", fmt.Sprint("ingester.log.min_free_bytes=", free/3),
+		"--set", "compactor.retention_bytes=1", "--set", "compactor.retention_disk_percent=1"}
+	c, tr := harness.Start(t, dir, args...), harness.NewTraffic()
+	c.MustSend(t, tr.Request(0))
+	c.Flush(t)
+	all.Watch(t, "disk", c.Tempo).Await(t, "ClewDiskFullWithinADay", "ClewRetentionShortened")
+	if len(c.SpansOf(t, tr.ID(0))) == 0 {
+		t.Error("spans that are younger than the minimum retention are gone")
+	}
+	c.Stop(t, syscall.SIGTERM)
+	c = harness.Start(t, dir, append(args, "--set", "compactor.min_retention=0s")...)
+	testwait.Until(t, "the block has expired", func() bool { return c.Metric(t, "clew_compactor_size_expired_blocks_total") > 0 })
+	if spans := c.SpansOf(t, tr.ID(0)); len(spans) > 0 {
+		t.Errorf("%d spans are left", len(spans))
+	}
+}
+
 // machineInTrouble runs one process on a failing machine: its clock is wrong, its disks flip bits and fill
 // up, and it is killed repeatedly.
 func machineInTrouble(t *testing.T, all *harness.Prometheus) {
