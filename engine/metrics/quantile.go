@@ -139,6 +139,9 @@ func (t *seriesCounter) mergeSlices(cell int, from *sliceCounts) {
 
 // quantileSeries returns a series for each group and quantile.
 func (t *seriesCounter) quantileSeries(ctx context.Context) ([]timeseries.Series, error) {
+	if window := t.query.request.QuantileWindow; window > 1 {
+		return t.windowQuantileSeries(ctx, window)
+	}
 	check := storage.NewCancelCheck(ctx)
 	var out []timeseries.Series
 	for g := range t.groups {

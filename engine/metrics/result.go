@@ -127,29 +127,3 @@ func upperBound(bucket int32) float64 {
 	}
 	return math.Ldexp(1, int(bucket)-63)
 }
-
-// Quantile estimates quantile q from a histogram of n buckets, and returns the index of the bucket that
-// contains it. It returns NaN and -1 if the histogram is empty.
-//
-// bucket returns the upper bound and the count of a bucket. Bounds must ascend. Each bucket, except one
-// with bound 0, starts at half its upper bound. Within a bucket, Quantile interpolates on a logarithmic
-// scale.
-func Quantile(q float64, n int, bucket func(i int) (upTo float64, count uint64)) (value float64, at int) {
-	var all uint64
-	for i := range n {
-		_, count := bucket(i)
-		all += count
-	}
-	if all == 0 {
-		return math.NaN(), -1
-	}
-	place := max(uint64(math.Ceil(q*float64(all))), 1)
-	for i := range n {
-		upTo, count := bucket(i)
-		if place <= count {
-			return upTo * math.Exp2(float64(place)/float64(count)-1), i
-		}
-		place -= count
-	}
-	return math.NaN(), -1
-}

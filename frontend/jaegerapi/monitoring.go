@@ -1,16 +1,23 @@
 package jaegerapi
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"math"
 	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
 	"time"
 
-	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/jsonenc"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // The Monitor tab of Jaeger's UI shows the call rate, error rate and latency of services. Jaeger reads
@@ -20,59 +27,113 @@ import (
 type monitored struct {
 	name, operationName string // the metric's name by service, and by operation
 	help                string
-	counts              string // the TraceQL aggregation, with its by clause left open
-	// value computes one point from the spans in the window of length in before it.
-	value func(q *monitorRequest, s *monitoredSpans, in time.Duration) float64
+	// values returns the points of a series.
+	values func(q *monitorRequest, s *monitoredSeries) []float64
 }
 
 var (
-	monitoredCalls = monitored{"service_call_rate", "service_operation_call_rate", "calls/sec", "count_over_time() by (resource.service.name",
-		func(_ *monitorRequest, s *monitoredSpans, in time.Duration) float64 { return s.calls / in.Seconds() }}
-	monitoredErrors = monitored{"service_error_rate", "service_operation_error_rate", "share of calls that failed", "count_over_time() by (resource.service.name, status",
-		func(_ *monitorRequest, s *monitoredSpans, _ time.Duration) float64 { return s.failed / s.calls }}
-	monitoredLatencies = monitored{"service_latencies", "service_operation_latencies", "quantile of latencies in ms", "histogram_over_time(duration) by (resource.service.name",
-		func(q *monitorRequest, s *monitoredSpans, _ time.Duration) float64 {
-			v, _ := metrics.Quantile(q.quantile, len(s.upTo), func(i int) (float64, uint64) { return s.upTo[i], uint64(s.within[i]) })
-			return v * 1000
-		}}
+	monitoredCalls     = monitored{"service_call_rate", "service_operation_call_rate", "calls/sec", callRates}
+	monitoredErrors    = monitored{"service_error_rate", "service_operation_error_rate", "share of calls that failed", errorRatios}
+	monitoredLatencies = monitored{"service_latencies", "service_operation_latencies", "quantile of latencies in ms", latencies}
 )
+
+// askMonitored returns the TraceQL series for a metric.
+func (a *api) askMonitored(ctx context.Context, id tenant.ID, what *monitored, q *monitorRequest) (*traceql.MetricsAnswer, error) {
+	if what != &monitoredLatencies || !slices.Contains(q.services, trace.UnknownService) {
+		return a.askServices(ctx, id, what, q, q.services, "resource.service.name")
+	}
+	// Several values of service.name stand for the unknown service, and their quantiles cannot be added.
+	all, err := a.askServices(ctx, id, what, q, []string{trace.UnknownService})
+	if err != nil {
+		return nil, err
+	}
+	all.Series = slices.DeleteFunc(all.Series, func(s traceql.Series) bool { return len(s.Points) == 0 })
+	known := slices.DeleteFunc(slices.Clone(q.services), func(s string) bool { return s == trace.UnknownService })
+	if len(known) == 0 {
+		return all, nil
+	}
+	more, err := a.askServices(ctx, id, what, q, known, "resource.service.name")
+	if err != nil {
+		return nil, err
+	}
+	all.Series, all.Truncated = append(all.Series, more.Series...), cmp.Or(all.Truncated, more.Truncated)
+	all.Completeness.Completeness = frontend.MergeCompleteness(&all.Completeness.Completeness, &more.Completeness.Completeness)
+	return all, nil
+}
+
+// askServices runs the TraceQL query for a metric of some services. It groups by the fields that the metric
+// needs and by those in by.
+func (a *api) askServices(ctx context.Context, id tenant.ID, what *monitored, q *monitorRequest, services []string, by ...string) (*traceql.MetricsAnswer, error) {
+	req := &traceql.MetricsRequest{Start: uint64(q.first.Add(q.step - q.ratePer).UnixNano()), End: uint64(q.last.UnixNano()), Step: uint64(q.step), MaxSeries: math.MaxInt32}
+	function := "count_over_time()"
+	switch what {
+	case &monitoredErrors:
+		by = append(by, "status")
+	case &monitoredLatencies:
+		function, req.QuantileWindow = "quantile_over_time(duration, "+strconv.FormatFloat(q.quantile, 'f', -1, 64)+")", q.window()
+	}
+	if q.byOperation {
+		by = append(by, "name")
+	}
+	var conditions []string
+	for _, s := range services {
+		conditions = append(conditions, frontend.OfService(s))
+	}
+	text := fmt.Sprintf("{ (%s) && (%s) } | %s", strings.Join(conditions, " || "), q.kinds, function)
+	if len(by) > 0 {
+		text += " by (" + strings.Join(by, ", ") + ")"
+	}
+	if q.weighted {
+		text += " with (extrapolate=true)"
+	}
+	var err error
+	if req.Query, err = traceql.Parse(text); err != nil {
+		return nil, err
+	}
+	got, err := a.ql.QueryMetrics(ctx, id, req)
+	var refused *traceql.RequestError
+	if errors.As(err, &refused) {
+		err = &frontend.Error{Code: http.StatusBadRequest, Msg: "metrics: " + refused.Error()}
+	}
+	return got, err
+}
 
 // monitor returns the handler of one metric.
 func (a *api) monitor(what *monitored) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		q, err := newMonitorRequest(r.URL.Query(), a.now(), a.fe.MaxMetricsRange(tenantOf(r)), a.fe.MaxRollupRange(tenantOf(r)))
+		id := tenantOf(r)
+		q, err := newMonitorRequest(r.URL.Query(), a.now(), a.fe.MaxMetricsRange(id), a.fe.MaxRollupRange(id))
 		if err != nil {
 			a.fail(w, r, err)
 			return
 		}
-		text := fmt.Sprintf("{ (%s) && (%s) } | %s", q.services, q.kinds, what.counts)
-		if q.byOperation {
-			text += ", name"
-		}
-		query, err := traceql.Parse(text + ")")
+		q.weighted = a.fe.Weighted(id)
+		got, err := a.askMonitored(r.Context(), id, what, q)
 		if err != nil {
 			a.fail(w, r, err)
 			return
 		}
-		got, err := a.ql.QueryMetrics(r.Context(), tenantOf(r), &traceql.MetricsRequest{
-			Query: query, Start: uint64(q.first.Add(q.step - q.ratePer).UnixNano()), End: uint64(q.last.UnixNano()), Step: uint64(q.step), MaxSeries: math.MaxInt32,
+		calls := sync.OnceValue(func() map[monitoredID]float64 { // only needed to truncate the list
+			counts := got
+			if what == &monitoredLatencies {
+				if counts, err = a.askMonitored(r.Context(), id, &monitoredCalls, q); err != nil {
+					return nil
+				}
+			}
+			return totalsOf(counts.Series)
 		})
-		var refused *traceql.RequestError
-		if errors.As(err, &refused) {
-			err = &frontend.Error{Code: http.StatusBadRequest, Msg: "metrics: " + refused.Error()}
-		}
-		if err != nil {
-			a.fail(w, r, err)
-			return
-		}
 		list, truncated := frontend.LimitList(r.Context(), a.fe, groupMonitored(got.Series), frontend.ListLimit[monitoredSeries]{
 			What:  map[bool]string{false: "services", true: "operations"}[q.byOperation],
 			Bytes: func(o *monitoredSeries) int { return labelBytes + len(o.service) + len(o.name) + pointBytes*q.points() },
-			Calls: func(o *monitoredSeries) float64 { return o.calls },
+			Calls: func(o *monitoredSeries) float64 { return calls()[o.monitoredID] },
 		})
+		if err != nil {
+			a.fail(w, r, err)
+			return
+		}
 		setHeaders(w, &got.Completeness.Completeness)
 		e := encoder{jsonenc.New(w)}
-		e.monitored(what, q, list, truncated)
+		e.monitored(what, q, list, truncated, got.Truncated)
 		e.Close()
 	}
 }
@@ -85,14 +146,19 @@ const (
 )
 
 // monitored writes the response as Jaeger does: an OpenMetrics metric family in protobuf JSON. That format
-// has no field for warnings, so the help text says what was truncated.
-func (e encoder) monitored(what *monitored, q *monitorRequest, list []monitoredSeries, truncated string) {
+// has no field for warnings, so the help text has the notes that are not empty.
+func (e encoder) monitored(what *monitored, q *monitorRequest, list []monitoredSeries, notes ...string) {
 	name, help := what.name, what.help+", by service"
 	if q.byOperation {
 		name, help = what.operationName, help+" and operation"
 	}
-	if truncated != "" {
-		help += "; " + truncated
+	if q.weighted {
+		help += "; estimated from the weights of sampled spans (limits.metrics.weighted)"
+	}
+	for _, note := range notes {
+		if note != "" {
+			help += "; " + note
+		}
 	}
 	e.Object()
 	e.Key("name")
@@ -104,7 +170,6 @@ func (e encoder) monitored(what *monitored, q *monitorRequest, list []monitoredS
 	e.Key("metrics")
 	e.Array()
 	for _, o := range list {
-		counts := o.count(q)
 		e.Object()
 		e.Key("labels")
 		e.Array()
@@ -115,9 +180,8 @@ func (e encoder) monitored(what *monitored, q *monitorRequest, list []monitoredS
 		e.EndArray()
 		e.Key("metricPoints")
 		e.Array()
-		for at, n := q.first, 0; !at.After(q.last); at, n = at.Add(q.step), n+1 {
-			ahead := max(0, at.Sub(q.now))
-			e.gauge(at.Add(-ahead), what.value(q, counts.spansAt(n, q), max(q.ratePer-ahead, time.Second)))
+		for n, v := range what.values(q, &o) {
+			e.gauge(q.timeOf(n).Add(-q.ahead(n)), v)
 		}
 		e.EndArray()
 		e.EndObject()

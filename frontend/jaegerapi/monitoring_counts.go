@@ -2,55 +2,46 @@ package jaegerapi
 
 import (
 	"cmp"
+	"math"
 	"slices"
+	"time"
 
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// monitoredOperation holds cumulative span counts of a service or an operation. Each slice starts with 0,
-// followed by the total at the end of each step.
-type monitoredOperation struct {
-	calls, failed []float64
-	upTo          []float64   // the upper bounds of the duration buckets in seconds, ascending
-	within        [][]float64 // the cumulative counts of each bucket
+// monitoredID identifies a service, or one of its operations.
+type monitoredID struct{ service, name string }
+
+func monitoredIDOf(s *traceql.Series) (id monitoredID) {
+	for _, l := range s.Labels {
+		switch l.Name {
+		case "resource.service.name":
+			id.service = l.Value.S
+		case "name":
+			id.name = l.Value.S
+		}
+	}
+	id.service = cmp.Or(id.service, trace.UnknownService)
+	return id
 }
 
-// monitoredSpans holds the span counts of one window.
-type monitoredSpans struct {
-	calls, failed float64
-	upTo, within  []float64 // the duration buckets, as in monitoredOperation
-}
-
-// monitoredSeries has the TraceQL series of one service or operation: one for each status or duration bucket.
+// monitoredSeries has the TraceQL series of one service or operation, such as one for each status.
 type monitoredSeries struct {
-	service, name string
-	series        []*traceql.Series
-	calls         float64 // in all steps
+	monitoredID
+	series []*traceql.Series
 }
 
 // groupMonitored groups series by service and operation, sorted by these names.
 func groupMonitored(series []traceql.Series) (out []monitoredSeries) {
-	places := map[[2]string]int{}
+	places := map[monitoredID]int{}
 	for i := range series {
-		s, id := &series[i], [2]string{}
-		for _, l := range s.Labels {
-			switch l.Name {
-			case "resource.service.name":
-				id[0] = l.Value.S
-			case "name":
-				id[1] = l.Value.S
-			}
-		}
-		id[0] = cmp.Or(id[0], trace.UnknownService)
+		id := monitoredIDOf(&series[i])
 		if _, ok := places[id]; !ok {
-			places[id], out = len(out), append(out, monitoredSeries{service: id[0], name: id[1]})
+			places[id], out = len(out), append(out, monitoredSeries{monitoredID: id})
 		}
 		o := &out[places[id]]
-		o.series = append(o.series, s)
-		for _, p := range s.Points {
-			o.calls += p.Value
-		}
+		o.series = append(o.series, &series[i])
 	}
 	slices.SortFunc(out, func(a, b monitoredSeries) int {
 		return cmp.Or(cmp.Compare(a.service, b.service), cmp.Compare(a.name, b.name))
@@ -58,49 +49,73 @@ func groupMonitored(series []traceql.Series) (out []monitoredSeries) {
 	return out
 }
 
-// count adds up the series. The result has a value for every step, so callers should hold only one at a
-// time.
-func (m *monitoredSeries) count(q *monitorRequest) *monitoredOperation {
-	steps := q.points() - 1 + int(q.ratePer/q.step)
-	from := q.first.Add(-q.ratePer).UnixMilli()
-	o := &monitoredOperation{calls: make([]float64, steps+1), failed: make([]float64, steps+1)}
-	for _, s := range m.series {
-		failed, upTo := false, -1.0
-		for _, l := range s.Labels {
-			switch l.Name {
-			case "status":
-				failed = l.Value.String() == "error"
-			case traceql.LabelBucket:
-				upTo = l.Value.F
-			}
-		}
-		counts := make([]float64, steps+1)
-		for _, p := range s.Points {
-			if i := (p.Time - from) / q.step.Milliseconds(); i > 0 && i <= int64(steps) {
-				counts[i] = p.Value
-			}
-		}
-		for i := 1; i <= steps; i++ {
-			counts[i] += counts[i-1]
-			o.calls[i] += counts[i]
-			if failed {
-				o.failed[i] += counts[i]
-			}
-		}
-		if upTo >= 0 {
-			at, _ := slices.BinarySearch(o.upTo, upTo)
-			o.upTo, o.within = slices.Insert(o.upTo, at, upTo), slices.Insert(o.within, at, counts)
+// totalsOf adds up all points of each service or operation.
+func totalsOf(series []traceql.Series) map[monitoredID]float64 {
+	totals := map[monitoredID]float64{}
+	for i := range series {
+		id := monitoredIDOf(&series[i])
+		for _, p := range series[i].Points {
+			totals[id] += p.Value
 		}
 	}
-	return o
+	return totals
 }
 
-// spansAt returns the counts in the window of point n.
-func (o *monitoredOperation) spansAt(n int, q *monitorRequest) *monitoredSpans {
-	to := n + int(q.ratePer/q.step)
-	s := &monitoredSpans{calls: o.calls[to] - o.calls[n], failed: o.failed[to] - o.failed[n], upTo: o.upTo, within: make([]float64, len(o.upTo))}
-	for i, counts := range o.within {
-		s.within[i] = counts[to] - counts[n]
+// inWindows returns, for each point, the spans in its window, from the series for which counts is true.
+func (m *monitoredSeries) inWindows(q *monitorRequest, counts func(*traceql.Series) bool) []float64 {
+	from := q.first.Add(-q.ratePer).UnixMilli()
+	totals := make([]float64, q.points()+q.window()) // up to the end of each step, starting with 0
+	for _, s := range m.series {
+		if !counts(s) {
+			continue
+		}
+		for _, p := range s.Points {
+			if i := (p.Time - from) / q.step.Milliseconds(); i > 0 && i < int64(len(totals)) {
+				totals[i] += p.Value
+			}
+		}
 	}
-	return s
+	for i := 1; i < len(totals); i++ {
+		totals[i] += totals[i-1]
+	}
+	for n := range q.points() {
+		totals[n] = totals[n+q.window()] - totals[n]
+	}
+	return totals[:q.points()]
+}
+
+func anySeries(*traceql.Series) bool { return true }
+
+func hasFailed(s *traceql.Series) bool {
+	return slices.ContainsFunc(s.Labels, func(l traceql.Attribute) bool { return l.Name == "status" && l.Value.String() == "error" })
+}
+
+func callRates(q *monitorRequest, m *monitoredSeries) []float64 {
+	values := m.inWindows(q, anySeries)
+	for n := range values {
+		values[n] /= max(q.ratePer-q.ahead(n), time.Second).Seconds()
+	}
+	return values
+}
+
+func errorRatios(q *monitorRequest, m *monitoredSeries) []float64 {
+	values := m.inWindows(q, hasFailed)
+	for n, calls := range m.inWindows(q, anySeries) {
+		values[n] /= calls
+	}
+	return values
+}
+
+// latencies returns the quantiles in milliseconds.
+func latencies(q *monitorRequest, m *monitoredSeries) []float64 {
+	values := slices.Repeat([]float64{math.NaN()}, q.points())
+	for _, s := range m.series {
+		for _, p := range s.Points {
+			since := p.Time - q.first.UnixMilli()
+			if n := since / q.step.Milliseconds(); since >= 0 && n < int64(len(values)) {
+				values[n] = p.Value * 1000
+			}
+		}
+	}
+	return values
 }

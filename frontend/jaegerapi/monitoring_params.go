@@ -13,12 +13,14 @@ import (
 // monitorRequest is a request from the Monitor tab. Points are aligned to multiples of step, and each
 // covers the window ratePer before it. The current, unfinished step covers the time up to now.
 type monitorRequest struct {
-	services, kinds string // TraceQL conditions
-	byOperation     bool
-	quantile        float64
-	first, last     time.Time // the times of the first and last point
-	step, ratePer   time.Duration
-	now             time.Time
+	services      []string
+	kinds         string // a TraceQL condition
+	byOperation   bool
+	weighted      bool
+	quantile      float64
+	first, last   time.Time // the times of the first and last point
+	step, ratePer time.Duration
+	now           time.Time
 }
 
 // newMonitorRequest parses a request. most limits the time range, or mostWithRollups if the step is a whole
@@ -26,14 +28,9 @@ type monitorRequest struct {
 func newMonitorRequest(v url.Values, now time.Time, most, mostWithRollups time.Duration) (*monitorRequest, error) {
 	// These are Jaeger's defaults.
 	q, back, end := &monitorRequest{quantile: 0.95, step: 5 * time.Second, ratePer: 10 * time.Minute}, time.Hour, time.Duration(now.UnixNano())
-	services := slices.DeleteFunc(slices.Clone(v["service"]), func(s string) bool { return s == "" })
-	if len(services) == 0 {
+	if q.services = slices.DeleteFunc(slices.Clone(v["service"]), func(s string) bool { return s == "" }); len(q.services) == 0 {
 		return nil, frontend.BadParam("service", "is required")
 	}
-	for i, s := range services {
-		services[i] = frontend.OfService(s)
-	}
-	q.services = strings.Join(services, " || ")
 	var err error
 	if q.kinds, err = ofKinds(v["spanKind"]); err != nil {
 		return nil, err
@@ -72,6 +69,15 @@ func newMonitorRequest(v url.Values, now time.Time, most, mostWithRollups time.D
 
 // points returns the number of points of each series.
 func (q *monitorRequest) points() int { return int(q.last.Sub(q.first)/q.step) + 1 }
+
+// window returns the number of steps that a point covers.
+func (q *monitorRequest) window() int { return int(q.ratePer / q.step) }
+
+// timeOf returns the end of the step of point n.
+func (q *monitorRequest) timeOf(n int) time.Time { return q.first.Add(time.Duration(n) * q.step) }
+
+// ahead returns how much of the window of point n is in the future.
+func (q *monitorRequest) ahead(n int) time.Duration { return max(0, q.timeOf(n).Sub(q.now)) }
 
 // ofKinds returns a TraceQL condition for the given span kinds. The default is server.
 func ofKinds(kinds []string) (string, error) {

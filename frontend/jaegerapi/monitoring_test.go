@@ -4,9 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"net/url"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -21,6 +24,7 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // monitoredCall is a span of this test.
@@ -30,6 +34,7 @@ type monitoredCall struct {
 	failed        bool
 	start         time.Time
 	took          time.Duration
+	sampled       bool // it stands for four
 }
 
 // counting answers metrics queries from spans.
@@ -58,7 +63,7 @@ func newCounting(t *testing.T, calls []monitoredCall) *counting {
 	all := ptrace.NewTraces()
 	for i, c := range calls {
 		r := all.ResourceSpans().AppendEmpty()
-		if c.service != "unknown-service" {
+		if c.service != "unknown-service" || i%2 == 0 {
 			r.Resource().Attributes().PutStr("service.name", c.service)
 		}
 		s := r.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
@@ -66,6 +71,9 @@ func newCounting(t *testing.T, calls []monitoredCall) *counting {
 		s.SetSpanID(pcommon.SpanID{7: 1})
 		s.SetName(c.name)
 		s.SetKind(c.kind)
+		if c.sampled {
+			s.TraceState().FromRaw("ot=th:c")
+		}
 		s.SetStartTimestamp(pcommon.NewTimestampFromTime(c.start))
 		s.SetEndTimestamp(pcommon.NewTimestampFromTime(c.start.Add(c.took)))
 		if c.failed {
@@ -93,8 +101,8 @@ func newCounting(t *testing.T, calls []monitoredCall) *counting {
 
 // monitoredAnswer is what Jaeger's UI reads.
 type monitoredAnswer struct {
-	Name, Type string
-	Metrics    []struct {
+	Name, Type, Help string
+	Metrics          []struct {
 		Labels       []struct{ Name, Value string }
 		MetricPoints []struct {
 			GaugeValue struct{ DoubleValue any }
@@ -107,40 +115,56 @@ type monitoredAnswer struct {
 func TestMonitoring(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	end := time.Unix(1_700_000_040, 0)
+	durations := map[string]func() float64{ // in seconds: steady, bimodal and heavy-tailed
+		"shop":            func() float64 { return 0.152 * math.Exp(rng.NormFloat64()/50) },
+		"a \"b\" && c":    func() float64 { return []float64{0.003, 0.003, 1.14}[rng.IntN(3)] * (1 + rng.Float64()/10) },
+		"unknown-service": func() float64 { return 0.001 / math.Pow(rng.Float64()+1e-3, 2) },
+	}
+	services := slices.Sorted(maps.Keys(durations))
 	var calls []monitoredCall
 	for range 3000 {
-		c := monitoredCall{[]string{"shop", "a \"b\" && c", "unknown-service"}[rng.IntN(3)], []string{"get", "put"}[rng.IntN(2)], ptrace.SpanKind(1 + rng.IntN(3)), rng.IntN(5) == 0,
-			end.Add(-time.Duration(rng.Int64N(int64(40 * time.Minute)))), time.Duration(rng.Int64N(int64(time.Second)))}
-		calls = append(calls, c)
+		service, start := services[rng.IntN(3)], end.Add(-time.Duration(rng.Int64N(int64(40*time.Minute))))
+		if rng.IntN(10) == 0 {
+			start = start.Truncate(time.Minute)
+		}
+		calls = append(calls, monitoredCall{service, []string{"get", "put"}[rng.IntN(2)], ptrace.SpanKind(1 + rng.IntN(3)), rng.IntN(5) == 0,
+			start, time.Duration(durations[service]() * 1e9), rng.IntN(3) == 0})
 	}
-	h := handlerOf(&ft.Querier{}, newCounting(t, calls), frontend.DefaultConfig(), frontend.Options{})
-	for _, service := range []string{"shop", "a \"b\" && c", "unknown-service"} {
-		for _, route := range []string{"calls", "errors", "latencies"} {
-			for _, byOperation := range []bool{false, true} {
-				v := url.Values{"service": {service}, "endTs": {fmt.Sprint(end.UnixMilli() + 12345)}, "lookback": {"1200000"}, "step": {"60000"}, "ratePer": {"600000"}, "quantile": {"0.75"},
-					"spanKind": {"server"}, "groupByOperation": {fmt.Sprint(byOperation)}}
-				w := ft.Get(h, "/api/metrics/"+route+"?"+v.Encode())
-				var got monitoredAnswer
-				if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || w.Code != 200 {
-					t.Fatalf("%s: %d %s", route, w.Code, w.Body)
-				}
-				want := map[bool]int{false: 1, true: 2}[byOperation]
-				if len(got.Metrics) != want || got.Type != "GAUGE" {
-					t.Fatalf("%s of %s: %d series, want %d", route, service, len(got.Metrics), want)
-				}
-				for _, m := range got.Metrics {
-					name := ""
-					if m.Labels[0].Value != service {
-						t.Errorf("labels %v", m.Labels)
+	source := newCounting(t, calls)
+	for _, c := range []monitoredCase{
+		{time.Minute, 10 * time.Minute, 0.75, false}, {time.Minute, 10 * time.Minute, 0.95, true},
+		{15 * time.Second, 45 * time.Second, 0.5, false}, {2 * time.Minute, 2 * time.Minute, 1, false}, {20 * time.Second, time.Minute, 0, true},
+	} {
+		cfg := limits.DefaultConfig()
+		cfg.Metrics.Weighted = c.weighted
+		of, err := limits.New(cfg, limits.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		h := handlerOf(&ft.Querier{}, source, frontend.DefaultConfig(), frontend.Options{Limits: of})
+		for _, service := range services {
+			for _, route := range []string{"calls", "errors", "latencies"} {
+				for series, byOperation := range map[int]bool{1: false, 2: true} {
+					v := url.Values{"service": {service}, "endTs": {fmt.Sprint(end.UnixMilli() + 12345)}, "lookback": {"1200000"}, "step": {fmt.Sprint(c.step.Milliseconds())},
+						"ratePer": {fmt.Sprint(c.window.Milliseconds())}, "quantile": {fmt.Sprint(c.quantile)}, "spanKind": {"server"}, "groupByOperation": {fmt.Sprint(byOperation)}}
+					w := ft.Get(h, "/api/metrics/"+route+"?"+v.Encode())
+					var got monitoredAnswer
+					if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || w.Code != 200 {
+						t.Fatalf("%s: %d %s", route, w.Code, w.Body)
 					}
-					if byOperation {
-						name = m.Labels[1].Value
+					if len(got.Metrics) != series || got.Type != "GAUGE" || strings.Contains(got.Help, "estimated") != c.weighted {
+						t.Fatalf("%s of %s: %d series, want %d; %s", route, service, len(got.Metrics), series, got.Help)
 					}
-					if len(m.MetricPoints) != 21 {
-						t.Errorf("%d points", len(m.MetricPoints))
-					}
-					for _, p := range m.MetricPoints {
-						checkMonitored(t, route, calls, service, name, p.Timestamp, p.GaugeValue.DoubleValue)
+					for _, m := range got.Metrics {
+						own := slices.DeleteFunc(slices.Clone(calls), func(c monitoredCall) bool {
+							return c.service != service || c.kind != ptrace.SpanKindServer || byOperation && c.name != m.Labels[1].Value
+						})
+						if m.Labels[0].Value != service || len(m.MetricPoints) != 1+int(20*time.Minute/c.step) {
+							t.Errorf("labels %v, %d points", m.Labels, len(m.MetricPoints))
+						}
+						for _, p := range m.MetricPoints {
+							c.check(t, route, own, p.Timestamp, p.GaugeValue.DoubleValue)
+						}
 					}
 				}
 			}
@@ -148,34 +172,53 @@ func TestMonitoring(t *testing.T) {
 	}
 }
 
-// checkMonitored computes a value anew.
-func checkMonitored(t *testing.T, route string, calls []monitoredCall, service, name string, at time.Time, got any) {
+type monitoredCase struct {
+	step, window time.Duration
+	quantile     float64
+	weighted     bool
+}
+
+// check compares a value with the one that the calls in its window give.
+func (m monitoredCase) check(t *testing.T, route string, calls []monitoredCall, at time.Time, got any) {
 	t.Helper()
-	n, failed, within := 0, 0, 0
-	v, _ := got.(float64)
+	var took []float64
+	failed := 0.0
 	for _, c := range calls {
-		if c.service != service || name != "" && c.name != name || c.kind != ptrace.SpanKindServer || c.start.After(at) || !c.start.After(at.Add(-10*time.Minute)) {
+		if c.start.After(at) || !c.start.After(at.Add(-m.window)) {
 			continue
 		}
-		n++
-		if c.failed {
-			failed++
-		}
-		if c.took.Seconds()*1000 <= 2*v { // a bucket goes up to twice of where it begins
-			within++
+		for range map[bool]int{false: 1, true: 4}[m.weighted && c.sampled] {
+			if took = append(took, c.took.Seconds()*1000); c.failed {
+				failed++
+			}
 		}
 	}
-	ok := false
-	switch route {
-	case "calls":
-		ok = math.Abs(v-float64(n)/600) < 1e-9
-	case "errors":
-		ok = math.Abs(v-float64(failed)/float64(n)) < 1e-9
-	case "latencies":
-		ok = float64(within) >= .75*float64(n) && v > 300 && v < 1100
+	slices.Sort(took)
+	n, tolerance := float64(len(took)), 1e-9
+	want := map[string]float64{"calls": n / m.window.Seconds(), "errors": failed / n, "latencies": math.NaN()}[route]
+	if route == "latencies" && n > 0 {
+		want, tolerance = took[max(0, int(math.Ceil(m.quantile*n-1e-9))-1)], 0.011
 	}
-	if !ok {
-		t.Fatalf("%s of %q %q at %v: %v; there are %d calls, %d failed", route, service, name, at, got, n, failed)
+	if v, isNumber := got.(float64); isNumber == math.IsNaN(want) || math.Abs(v-want) > tolerance*want {
+		t.Fatalf("%s with %+v at %v: %v, want %v", route, m, at, got, want)
+	}
+}
+
+// TestMonitoringSeveralServices has the unknown service, whose latencies need a query of their own.
+func TestMonitoringSeveralServices(t *testing.T) {
+	start := time.Unix(0, int64(ft.Epoch))
+	h := handlerOf(&ft.Querier{}, newCounting(t, []monitoredCall{
+		{service: "a", kind: ptrace.SpanKindServer, start: start, took: time.Second}, {service: "unknown-service", kind: ptrace.SpanKindServer, start: start, took: time.Minute},
+	}), frontend.DefaultConfig(), frontend.Options{})
+	var got monitoredAnswer
+	w := ft.Get(h, "/api/metrics/latencies?service=unknown-service&service=a&lookback=60000&step=60000")
+	if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || len(got.Metrics) != 2 {
+		t.Fatalf("%v: %s", err, w.Body)
+	}
+	for i, want := range []float64{1000, 60_000} {
+		if v, _ := got.Metrics[i].MetricPoints[0].GaugeValue.DoubleValue.(float64); math.Abs(v/want-1) > 0.011 {
+			t.Errorf("%v: %v, want %v", got.Metrics[i].Labels, v, want)
+		}
 	}
 }
 
