@@ -110,8 +110,8 @@ func (g *expressions) aggregated(by grouping) expression {
 	switch {
 	case by.by == "*":
 		return combine("(1 * %s)", g.leaf(metric+"{"+matcher+"}")) // without the name
-	case g.IntN(8) == 0:
-		return combine("histogram_quantile(0.8371, sum by (le, "+by.by+") (%s))", g.rate(buckets+"{"+matcher+"}"))
+	case g.IntN(8) == 0: // with abs, Clew too uses the classic buckets
+		return combine("histogram_quantile(0.8371, abs(sum by (le, "+by.by+") (%s)))", g.rate(buckets+"{"+matcher+"}"))
 	}
 	return combine(oneOf(g.Rand, "sum", "sum", "sum", "sum", "max", "avg", "count", "group")+" by ("+by.by+") (%s)", g.leaf(metric+"{"+matcher+"}"))
 }

@@ -120,6 +120,18 @@ var intendedDifferences = []intendedDifference{
 		releases: "bf2859b0", request: `/api/v1/query(_range)? .*query=up$`, what: `added \.body\.warnings`,
 		reason: "A query that can never match says why.",
 	},
+	{
+		releases: "bf2859b0", request: `/api/v1/query(_range)? .*query=histogram_quantile`, what: `changed \.body\.data\.result\[0\]\.values?\[\d+\](\[1\])?`,
+		reason: "A quantile is within 1.1 % of the true value. The release interpolated between powers of two.",
+	},
+	{
+		releases: "bf2859b0", request: `/api/v1/labels `, what: `added \.body\.data\[(operation|(client_|server_)?service_namespace)\]`,
+		reason: "These labels are new. Series have them only in queries that name them.",
+	},
+	{
+		releases: "bf2859b0", request: `^GET /api/metrics/latencies `, what: `changed \.body\.metrics\[.*\]\.metricPoints\[.*\]\.gaugeValue\.doubleValue`,
+		reason: "A quantile of the Monitor API is within 1.1 % of the true value.",
+	},
 
 	// Clew's API.
 	{

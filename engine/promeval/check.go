@@ -26,6 +26,7 @@ type Describer interface {
 // warning for each mistake, up to maxNotes. extra may be nil.
 func Check(expr parser.Expr, m *limits.Metrics, extra Describer) (Shape, []string) {
 	c := &checker{catalog: catalogOf(m), extra: extra}
+	c.nameLabelsOf(expr)
 	return c.check(expr), c.warnings
 }
 
@@ -67,10 +68,6 @@ func (c *checker) check(e parser.Expr) Shape {
 	return Shape{}
 }
 
-// grafanaLabels are the labels that Grafana's service graph groups by, whether or not the backend has
-// them.
-var grafanaLabels = []string{"client_service_namespace", "server_service_namespace"}
-
 func (c *checker) aggregation(e *parser.AggregateExpr) Shape {
 	in := c.check(e.Expr)
 	if e.Param != nil {
@@ -81,7 +78,7 @@ func (c *checker) aggregation(e *parser.AggregateExpr) Shape {
 		valueLabel = []string{text.Val}
 	}
 	for _, label := range e.Grouping {
-		if !e.Without && !in.mayHave(label) && !slices.Contains(grafanaLabels, label) && !slices.Contains(valueLabel, label) {
+		if !e.Without && !in.mayHave(label) && !slices.Contains(valueLabel, label) {
 			c.warn("%s by (%.80s) groups by a label that its series do not have: %s", e.Op, label, labelAdvice(in, label))
 		}
 	}
@@ -98,9 +95,13 @@ func (c *checker) aggregation(e *parser.AggregateExpr) Shape {
 	for _, label := range valueLabel {
 		out.labels[label] = labelShape{always: true}
 	}
-	out.subject = in.subject
+	out.subject, out.native = in.subject, in.native && (e.Op == parser.SUM || e.Op == parser.AVG)
 	return out
 }
+
+// keepNatives are the functions, other than those that keep all values, that give native histograms for
+// native histograms.
+var keepNatives = []string{"rate", "irate", "increase", "delta", "idelta", "sum_over_time", "avg_over_time"}
 
 func (c *checker) call(e *parser.Call) Shape {
 	var in Shape
@@ -110,7 +111,7 @@ func (c *checker) call(e *parser.Call) Shape {
 		}
 	}
 	out := in.without()
-	out.subject = in.subject
+	out.subject, out.native = in.subject, in.native && slices.Contains(keepNatives, e.Func.Name)
 	switch name := e.Func.Name; name {
 	case "absent", "absent_over_time":
 		return AnyShape()
@@ -124,21 +125,29 @@ func (c *checker) call(e *parser.Call) Shape {
 		out = in.only(everyLabel)
 		out.labels[text.Val], out.subject = labelShape{}, in.subject
 	case "histogram_quantile", "histogram_fraction":
-		if !in.mayHave(boundLabel) {
+		if !in.mayHave(boundLabel) && !in.native {
 			return c.never("%s returns nothing, because its series have no label le: pass it a metric that ends in _bucket, and keep le with sum by (le, …)", name)
 		}
 		delete(out.labels, boundLabel)
-		if defined := in.labels[boundLabel].defined; name == "histogram_quantile" && len(defined) == numBuckets {
-			out.limit, _ = strconv.ParseFloat(defined[numBuckets-2], 64)
+		fine, _ := c.hasWholeHistograms(e.Args[len(e.Args)-1], c.extra)
+		if l := in.labels[boundLabel]; name == "histogram_quantile" && !fine && !in.native && len(l.defined) == numBuckets && isSubset(l.values, l.defined) {
+			out.limit, _ = strconv.ParseFloat(l.defined[numBuckets-2], 64)
 		}
 	case "histogram_count", "histogram_sum", "histogram_avg", "histogram_stddev", "histogram_stdvar":
-		return c.never("%s returns nothing, because Clew has no native histograms: use the metrics that end in _bucket, _sum and _count", name)
+		if !in.native && !in.open {
+			return c.never("%s returns nothing, because its series are not native histograms: use the name of the histogram without _bucket, _sum or _count", name)
+		}
 	case "last_over_time", "first_over_time", "sort", "sort_desc":
 		return in
 	case "min_over_time", "max_over_time", "avg_over_time":
 		out.limit = in.limit
 	}
 	return out
+}
+
+// isSubset reports whether some values are known, and all among others.
+func isSubset(values, of []string) bool {
+	return values != nil && !slices.ContainsFunc(values, func(v string) bool { return !slices.Contains(of, v) })
 }
 
 func (c *checker) binary(e *parser.BinaryExpr) Shape {
@@ -203,7 +212,7 @@ func (c *checker) matching(e *parser.BinaryExpr, left, right Shape, filters bool
 			c.warn("group_left or group_right copies the label %.80s from series that do not have it: %s", label, labelAdvice(one, label))
 		}
 	}
-	out.subject = many.subject
+	out.subject, out.native = many.subject, left.native || right.native
 	return out
 }
 
@@ -231,14 +240,10 @@ func mismatch(left, right Shape, m *parser.VectorMatching) string {
 // selector returns the Shape of the series that some matchers select.
 func (c *checker) selector(matchers []*labels.Matcher) Shape {
 	var named []Shape
-	for _, m := range c.metrics {
-		if accepts(matchers, nameLabel, m.name) {
-			named = append(named, c.shapeOf(m))
-		}
+	for _, m := range c.selectMetrics(matchers, c.extra) {
+		named = append(named, c.shapeOf(m, matchers))
 	}
-	if c.extra != nil && !c.namesOwn(matchers) {
-		named = append(named, c.extra.Describe(matchers)...)
-	}
+	named = append(named, c.describeExtra(matchers, c.extra)...)
 	if len(named) == 0 {
 		return c.never("%s", unknownMetric(matchers))
 	}

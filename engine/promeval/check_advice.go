@@ -36,7 +36,7 @@ func unknownMetric(matchers []*labels.Matcher) string {
 	}
 	ours := counterpart(name)
 	switch {
-	case slices.ContainsFunc(collectorMetrics, func(m *metric) bool { return accepts(matchers, nameLabel, m.name) }):
+	case slices.ContainsFunc(collectorMetrics, func(m *metric) bool { return accepts(matchers, nameLabel, m.name) || m.name == name+"_bucket" }):
 		return fmt.Sprintf("%s: that is a name of the OpenTelemetry Collector. Set limits.metrics.collector_names to true, or use %s with the label service; durations are in seconds",
 			problem, cmp.Or(ours, rollups.MetricCalls))
 	case strings.Contains(name, ":"):
@@ -102,7 +102,7 @@ func noSeriesWith(s Shape, matchers []*labels.Matcher, label string) string {
 func valueAdvice(label string, defined []string) string {
 	list := strings.Join(slices.DeleteFunc(slices.Clone(defined), func(v string) bool { return v == "" }), ", ")
 	if label == boundLabel {
-		return "no bucket has that le: there are " + list
+		return "no bucket has that le: there are " + list + ". A selector of Clew's own histograms can also spell out any other number"
 	}
 	return fmt.Sprintf("the values of %s are %s", label, list)
 }
@@ -110,7 +110,7 @@ func valueAdvice(label string, defined []string) string {
 // otherLabels maps the labels of other products to the one that may stand for them here.
 var otherLabels = map[string]string{
 	"service_name": "service", "service.name": "service", "job": "service", "service": "service_name",
-	"operation": "span_name", "name": "span_name", "span.name": "span_name",
+	"name": "span_name", "span.name": "span_name",
 	"kind": "span_kind", "span.kind": "span_kind", "status": "status_code", "status.code": "status_code",
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
-var shorthands = strings.NewReplacer("CALLS", calls, "BUCKET", rollups.MetricLatency+"_bucket", "COUNT", rollups.MetricLatency+"_count", "EDGES", rollups.MetricRequests)
+var shorthands = strings.NewReplacer("CALLS", calls, "BUCKET", rollups.MetricLatency+"_bucket", "NATIVE", rollups.MetricLatency, "COUNT", rollups.MetricLatency+"_count", "EDGES", rollups.MetricRequests)
 
 func warningsOf(t *testing.T, e *Engine, query string) []string {
 	t.Helper()
@@ -41,15 +41,18 @@ func TestWarnings(t *testing.T) {
 		`istio_requests_total`:                       "closest metric is CALLS",
 		`duration_milliseconds_count`:                "in COUNT, in seconds",
 		`http_server_request_duration_seconds_sum`:   "in traces_spanmetrics_latency_sum",
-		`traces_spanmetrics_latency`:                 "in BUCKET",
+		`traces_span_metrics_duration_seconds`:       "collector_names",
 		`tempo_service_graph_request_failed_total`:   "closest metric is traces_service_graph_request_failed_total",
 		`traces_service_graph_request_server_bucket`: "closest metric is traces_service_graph_request_server_seconds_bucket",
 
-		`BUCKET{le="2"}`:        `has le="2": no bucket has that le: there are 0.000262144, `,
-		`BUCKET{le=~"2|2.0"}`:   "no bucket has that le",
-		`BUCKET{le=~"0\\.3.*"}`: "no bucket has that le",
-		`BUCKET{le!="Inf"}`:     `le!="Inf" excludes nothing`,
-		`COUNT{le="+Inf"}`:      "only metrics that end in _bucket have le",
+		`BUCKET{le="2s"}`:                   `has le="2s": no bucket has that le: there are 0.000262144, `,
+		`BUCKET{le="NaN"}`:                  "no bucket has that le",
+		`BUCKET{le=~"0\\.3.*"}`:             "no bucket has that le",
+		`BUCKET{le!="Inf"}`:                 `le!="Inf" excludes nothing`,
+		`NATIVE{le="+Inf"}`:                 "only metrics that end in _bucket have le",
+		`BUCKET{le="2"} - BUCKET{le="0.5"}`: `le is "2" on the left and "0.5" on the right`,
+		`EDGES{operation="a"}`:              "there is no label operation",
+		`COUNT{le="+Inf"}`:                  "only metrics that end in _bucket have le",
 
 		`CALLS{service_name="a"}`:         "there is no label service_name: use service",
 		`CALLS{http_method=~"GET|PUT"}`:   "add it to limits.metrics.attributes",
@@ -77,9 +80,9 @@ func TestWarnings(t *testing.T) {
 		`CALLS * on (service) group_left (zone) sum by (service) (CALLS)`: "copies the label zone",
 
 		`histogram_quantile(.9, sum by (service) (rate(BUCKET[5m])))`:       "keep le",
-		`histogram_count(rate(BUCKET[5m]))`:                                 "no native histograms",
-		`histogram_quantile(.9, sum by (le) (rate(BUCKET[5m]))) > 500`:      `the largest finite bucket is le="137.438953472"`,
-		`500 < max(histogram_quantile(.9, sum by (le) (rate(BUCKET[5m]))))`: "never above 500",
+		`histogram_count(rate(BUCKET[5m]))`:                                 "not native histograms",
+		`histogram_quantile(.9, max by (le) (rate(BUCKET[5m]))) > 500`:      `the largest finite bucket is le="137.438953472"`,
+		`500 < max(histogram_quantile(.9, max by (le) (rate(BUCKET[5m]))))`: "never above 500",
 	} {
 		if got := warningsOf(t, e, query); len(got) != 1 || !strings.Contains(got[0], shorthands.Replace(want)) {
 			t.Errorf("%s: %q, want %q", query, got, want)
@@ -91,6 +94,10 @@ func TestNoFalseWarnings(t *testing.T) {
 	e := New(DefaultConfig(), Options{Source: &source{}, Limits: withLimits(t, withRoutes)})
 	for _, query := range []string{
 		`1 + 1`,
+		`histogram_quantile(.9, sum by (le) (rate(BUCKET[5m]))) > 500`,
+		`sum(rate(BUCKET{le="0.5"}[5m])) / sum(rate(BUCKET{le=~"2(\\.0)?"}[5m]))`,
+		`histogram_quantile(.9, sum(rate(NATIVE[5m]))) / histogram_avg(sum(2 * increase(NATIVE[5m])))`,
+		`CALLS{operation="a", service_namespace=""} / on (operation) group_left sum by (operation) (CALLS)`,
 		`CALLS{http_route="/", service="nobody", span_name!="x", cluster=~".*", zone=""}`,
 		`CALLS{status_code!="STATUS_CODE_ERROR", span_kind=~"server|SPAN_KIND_SERVER"}`,
 		`EDGES{connection_type=""} or EDGES{connection_type!=""}`,
@@ -181,7 +188,7 @@ func TestCollectorNames(t *testing.T) {
 		}
 	}
 	for query, want := range map[string]string{
-		ms + `_bucket{le="500"}`:                       "there are 0.262144, ",
+		ms + `_bucket{le="500ms"}`:                     "there are 0.262144, ",
 		`traces_span_metrics_calls_total{service="a"}`: "use service_name",
 	} {
 		if got := warningsOf(t, e, query); len(got) != 1 || !strings.Contains(got[0], want) {

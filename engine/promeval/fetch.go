@@ -3,6 +3,7 @@ package promeval
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -29,7 +31,7 @@ func (q *query) fetch(ctx context.Context) error {
 		return err
 	}
 	for _, s := range q.selections {
-		if err := s.finish(); err != nil {
+		if err := q.finish(ctx, s); err != nil {
 			return err
 		}
 	}
@@ -64,16 +66,17 @@ func (q *query) fill(ctx context.Context) error {
 }
 
 func (p *part) sharesRequests(o *part) bool {
-	return p.subject == o.subject && p.function.isCall() == o.function.isCall() && slices.Equal(p.attributes, o.attributes) &&
+	return p.subject == o.subject && p.function.isCall() == o.function.isCall() && p.scans == o.scans && slices.Equal(p.attributes, o.attributes) &&
 		p.windows.same(o.windows) && p.alive.same(o.alive)
 }
 
 func (q *query) fillGroup(ctx context.Context, parts []*part) error {
 	most, scanLimit := uint32(q.maxRange/time.Minute), uint32(0)
-	if len(parts[0].attributes) > 0 && q.maxSpansRange > 0 {
+	if parts[0].scans && q.maxSpansRange > 0 {
 		scanLimit = max(1, uint32(q.maxSpansRange/time.Minute))
 		most = min(cmp.Or(most, scanLimit), scanLimit)
 	}
+	steps := pace{next: firstFineSteps, most: maxPoints}
 	for _, whole := range parts[0].runs(most) {
 		if parts[0].function == counter && whole.purpose == forValues && !slices.ContainsFunc(parts, func(p *part) bool { return len(p.tables) > 0 }) {
 			break // no counter is alive
@@ -83,18 +86,88 @@ func (q *query) fillGroup(ctx context.Context, parts []*part) error {
 			return err
 		}
 		for _, r := range runs {
-			a, err := q.ask(ctx, q.request(parts, r))
-			if err != nil {
+			if err := q.fillRun(ctx, parts, r, &steps); err != nil {
 				return err
-			}
-			for _, p := range parts {
-				if err := q.take(ctx, p, r, a); err != nil {
-					return err
-				}
 			}
 		}
 	}
 	return nil
+}
+
+// pace is how many steps a request for fine histograms covers. The size of a step is unknown until the first
+// response has arrived.
+type pace struct{ next, most uint32 }
+
+const (
+	firstFineSteps = 96
+	// fineAnswerBytes is the size of a response with fine histograms that a pace aims at.
+	fineAnswerBytes = 32 << 20
+)
+
+// fillRun requests a run, in several pieces if it needs fine histograms.
+func (q *query) fillRun(ctx context.Context, parts []*part, rest run, steps *pace) error {
+	for rest.from < rest.to {
+		r, req := rest, q.request(parts, rest)
+		n := uint32(r.to-r.from) / r.step
+		if req.Percentiles {
+			n = min(n, steps.next)
+			r.to = r.from + rollups.Minute(n*r.step)
+			req.To = r.to
+		}
+		a, err := q.ask(ctx, req)
+		if req.Percentiles && n > 1 && isTooLarge(err) {
+			*steps = pace{next: max(1, n/4), most: n / 2}
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if req.Percentiles {
+			size := bytesOf(a)
+			steps.next = uint32(max(1, min(int64(n)*fineAnswerBytes/max(size, 1), 4*int64(steps.next), int64(steps.most))))
+			if err := q.chargeAnswer(size); err != nil {
+				return err
+			}
+		}
+		for _, p := range parts {
+			if err := q.take(ctx, p, r, a); err != nil {
+				return err
+			}
+			if r.purpose == forValues {
+				if err := q.sweepPart(ctx, p, r.to); err != nil {
+					return err
+				}
+			}
+		}
+		rest.from = r.to
+	}
+	return nil
+}
+
+// isTooLarge reports whether the Source refused a request for the size of its answer.
+func isTooLarge(err error) bool {
+	var refused *storage.RequestError
+	return errors.As(err, &refused) && refused.Field == "query"
+}
+
+// bytesOf estimates the size of a response.
+func bytesOf(a *rollups.Answer) (n int64) {
+	const pointBytes, bucketBytes = 136, 16
+	for i := range a.Series {
+		for j := range a.Series[i].Points {
+			p := &a.Series[i].Points[j]
+			n += pointBytes + bucketBytes*int64(cap(p.Durations.Counts)+cap(p.ClientDurations.Counts))
+		}
+	}
+	return n
+}
+
+// chargeAnswer charges the memory for a response and for the copy of its histograms in sweeps. A query holds
+// one response at a time.
+func (q *query) chargeAnswer(size int64) error {
+	more := max(0, 2*size-q.answerBytes)
+	q.answerBytes += more
+	return q.account.Charge(more)
 }
 
 func (q *query) ask(ctx context.Context, req *rollups.Request) (*rollups.Answer, error) {
@@ -136,7 +209,7 @@ func (q *query) split(ctx context.Context, parts []*part, r run, limit uint32) (
 }
 
 func (q *query) request(parts []*part, r run) *rollups.Request {
-	req := &rollups.Request{Subject: parts[0].subject, From: r.from, To: r.to, Step: r.step}
+	req := &rollups.Request{Subject: parts[0].subject, From: r.from, To: r.to, Step: r.step, Weighted: q.weighted && parts[0].function != present}
 	for _, i := range parts[0].attributes {
 		req.Attributes = append(req.Attributes, q.attributes[i])
 	}
@@ -144,6 +217,7 @@ func (q *query) request(parts []*part, r run) *rollups.Request {
 	for _, p := range parts {
 		req.By |= p.by
 		req.Durations = req.Durations || p.durations && r.purpose != forAlive
+		req.Percentiles = req.Percentiles || p.needsFine() && r.purpose != forAlive
 		req.Services, all = append(req.Services, p.services...), all || p.services == nil
 	}
 	slices.Sort(req.Services)
@@ -157,11 +231,15 @@ func (q *query) request(parts []*part, r run) *rollups.Request {
 func (q *query) take(ctx context.Context, p *part, r run, a *rollups.Answer) error {
 	var b labels.ScratchBuilder
 	var key []byte
+	sampled := false
 	for i := range a.Series {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 		s := &a.Series[i]
+		if s.Operation == rollups.OtherOperations && p.by&rollups.ByOperation != 0 { // also if it does not match: it may hide what does
+			q.caveats.add(foldedInfo)
+		}
 		set, ok := p.labelsOf(&s.Key, q.attributeNames, &b)
 		if !ok {
 			continue
@@ -184,10 +262,10 @@ func (q *query) take(ctx context.Context, p *part, r run, a *rollups.Answer) err
 				continue
 			}
 			if t == nil {
-				if err := q.reserve(p.size()); err != nil {
+				if err := q.reserve(p.size(q.weighted)); err != nil {
 					return err
 				}
-				t = p.newTable(set)
+				t = p.newTable(set, q.weighted)
 				p.tables[string(key)] = t
 			}
 			if alive >= 0 {
@@ -195,16 +273,26 @@ func (q *query) take(ctx context.Context, p *part, r run, a *rollups.Answer) err
 			}
 			if segment >= 0 || r.purpose == forMinuteBefore {
 				t.add(segment, point)
+				sampled = sampled || point.Sampled > 0
 			}
 		}
+	}
+	if sampled && q.weighted {
+		q.caveats.add(EstimatesInfo)
+	} else if sampled {
+		q.caveats.add(UnweightedWarning)
 	}
 	return nil
 }
 
-// finish makes the tables ready to be read.
-func (s *selection) finish() error {
+// finish makes the tables of a selection ready to be read.
+func (q *query) finish(ctx context.Context, s *selection) error {
 	seen := map[string]*table{}
 	for _, p := range s.parts {
+		if err := q.sweepPart(ctx, p, math.MaxUint32); err != nil {
+			return err
+		}
+		q.noteInterpolation(p)
 		for key, t := range p.tables {
 			t.finish()
 			if len(s.parts) == 1 || !s.function.isCall() {
@@ -220,4 +308,17 @@ func (s *selection) finish() error {
 		}
 	}
 	return nil
+}
+
+// noteInterpolation states the error of each bound that a part does not count exactly.
+func (q *query) noteInterpolation(p *part) {
+	bounds := p.buckets
+	if p.statistic != nil {
+		bounds = p.statistic.bounds
+	}
+	for _, b := range bounds {
+		if b.isInterpolated() && p.function != present {
+			q.caveats.add(p.naming.interpolationInfo(b))
+		}
+	}
 }

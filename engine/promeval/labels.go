@@ -40,10 +40,11 @@ func (e *Engine) Series(ctx context.Context, id tenant.ID, l Listing) ([]labels.
 		}
 	}
 	slices.SortFunc(all, labels.Compare)
-	return slices.CompactFunc(all, labels.Equal), q.notes, err
+	return slices.CompactFunc(all, labels.Equal), q.caveats.addTo(q.notes), err
 }
 
-// LabelNames returns the sorted label names that series of the matching metrics can have.
+// LabelNames returns the sorted label names that series of the matching metrics can have, including the
+// optional ones.
 func (e *Engine) LabelNames(ctx context.Context, id tenant.ID, l Listing) ([]string, Notes, error) {
 	q := e.newQuery(ctx, id)
 	var all []string
@@ -58,7 +59,7 @@ func (e *Engine) LabelNames(ctx context.Context, id tenant.ID, l Listing) ([]str
 				continue
 			}
 			all = append(all, nameLabel)
-			for _, label := range p.fields {
+			for _, label := range slices.Concat(p.fields, q.optionalLabels(p.subject)) {
 				all = append(all, label.Name)
 			}
 			if p.subject == rollups.Operations {
@@ -98,7 +99,7 @@ func (e *Engine) LabelValues(ctx context.Context, id tenant.ID, name string, l L
 			all[one.Labels().Get(name)] = true
 		}
 	}
-	return slices.Sorted(maps.Keys(all)), q.notes, err
+	return slices.Sorted(maps.Keys(all)), q.caveats.addTo(q.notes), err
 }
 
 // list creates and fills a selection for each selector. It also calls extra for each selector that may
@@ -117,6 +118,8 @@ func (q *query) list(ctx context.Context, l Listing, keep func(string) bool, ext
 	}
 	to := min(rollups.Of(l.End), math.MaxUint32-1) + 1
 	for _, matchers := range l.Match {
+		q.named = namedLabels{}
+		q.named.addMatchers(matchers)
 		s, start := q.newSelection(matchers, keep), l.Start
 		if start.IsZero() && q.maxRange > 0 {
 			start = to.Time().Add(-q.maxRange)

@@ -1,9 +1,9 @@
 package promeval
 
 import (
-	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -50,7 +50,8 @@ func (n *Naming) Bound(e uint8) string { return strconv.FormatFloat(n.bound(e), 
 
 func (n *Naming) bound(e uint8) float64 { return float64(uint64(1)<<e) / n.Nanos }
 
-// Family is a counter, or a histogram with its three names.
+// Family is a counter, or a histogram. The name of a histogram selects it as a native histogram, and the
+// suffixes _bucket, _sum and _count as a classic one.
 type Family struct{ Name, Type, Unit, Help string }
 
 // Families returns the metrics that Clew derives from a tenant's spans.
@@ -74,16 +75,17 @@ func Families(m *limits.Metrics) []Family {
 type metric struct {
 	name    string
 	subject rollups.Subject
-	fields  []rollups.Label // its labels, without attributes and le
+	fields  []rollups.Label // its labels, without attributes, le and optional labels
 	// Exactly one of value and histogram is set.
 	value     func(*rollups.Point) float64
 	histogram func(*rollups.Point) *rollups.Histogram
 	// durations reports whether the metric needs Request.Durations.
 	durations bool
-	// The upper bounds of the buckets of a histogram, and the values of their label.
-	bounds     []float64
-	boundTexts []string
+	naming    *Naming // for the unit of a histogram
+	bounds    []bound // the listed buckets of a classic histogram
 }
+
+func (m *metric) isNative() bool { return m.histogram != nil && m.bounds == nil }
 
 // hasAttribute reports whether the metric gets a label from an attribute. A built-in label of the same
 // name takes precedence, as service_name does over resource.service.name in the Collector's metrics.
@@ -98,14 +100,11 @@ func countCalls(p *rollups.Point) float64                 { return p.Calls }
 func serverDurations(p *rollups.Point) *rollups.Histogram { return &p.Durations }
 func clientDurations(p *rollups.Point) *rollups.Histogram { return &p.ClientDurations }
 
-// metricsOf returns the three metrics of a histogram, each with the subject and the labels of base.
+// metricsOf returns the three classic metrics of a histogram, each with the subject and the labels of base.
 func (n *Naming) metricsOf(name string, base metric, of func(*rollups.Point) *rollups.Histogram) []*metric {
+	base.naming = n
 	buckets, count, sum := base, base, base
-	buckets.name, buckets.histogram, buckets.durations = name+"_bucket", of, true
-	for e := rollups.FirstBound; e <= rollups.LastBound; e++ {
-		buckets.bounds, buckets.boundTexts = append(buckets.bounds, n.bound(e)), append(buckets.boundTexts, n.Bound(e))
-	}
-	buckets.bounds, buckets.boundTexts = append(buckets.bounds, math.Inf(1)), append(buckets.boundTexts, "+Inf")
+	buckets.name, buckets.histogram, buckets.durations, buckets.bounds = name+"_bucket", of, true, n.listedBounds()
 	count.name, count.value = name+"_count", countCalls
 	if base.subject == rollups.Edges { // not every call has a span at each end
 		count.value, count.durations = func(p *rollups.Point) float64 { return of(p).Count() }, true
@@ -140,27 +139,81 @@ var (
 	allMetrics       = slices.Concat(metrics, collectorMetrics)
 )
 
-// catalog is the metrics and attribute labels of a tenant.
+// nativesOf returns the native histogram for each classic one.
+func nativesOf(classic []*metric) (all []*metric) {
+	for _, m := range classic {
+		if m.bounds != nil {
+			native := *m
+			native.name, native.bounds = strings.TrimSuffix(m.name, "_bucket"), nil
+			all = append(all, &native)
+		}
+	}
+	return all
+}
+
+var natives, allNatives = nativesOf(metrics), nativesOf(allMetrics)
+
+// catalog is the metrics and attribute labels of a tenant, and the optional labels of a query.
 type catalog struct {
-	metrics        []*metric
-	attributes     []storage.Field
-	attributeNames []string
+	metrics, natives []*metric
+	attributes       []storage.Field
+	attributeNames   []string
+	named            namedLabels
 }
 
 func catalogOf(m *limits.Metrics) catalog {
-	c := catalog{metrics: metrics}
+	c := catalog{metrics: metrics, natives: natives}
 	if m.CollectorNames {
-		c.metrics = allMetrics
+		c.metrics, c.natives = allMetrics, allNatives
 	}
 	c.attributes, c.attributeNames = m.Dimensions()
 	return c
+}
+
+// selectMetrics returns the metrics whose names a selector matches. extra may be nil.
+//
+// Queries and rules that were written before Clew had native histograms must keep their results. So a
+// selector gets one only if it spells out its name and matches no classic metric, and if no recording rule
+// has that name.
+func (c *catalog) selectMetrics(matchers []*labels.Matcher, extra Describer) (all []*metric) {
+	for _, m := range c.metrics {
+		if accepts(matchers, nameLabel, m.name) {
+			all = append(all, m)
+		}
+	}
+	if len(all) > 0 {
+		return all
+	}
+	spelled := onlyValues(matchers, nameLabel)
+	for _, m := range c.natives {
+		if slices.Contains(spelled, m.name) && accepts(matchers, nameLabel, m.name) &&
+			!slices.ContainsFunc(c.describeExtra(matchers, extra), func(s Shape) bool { return s.name() == m.name }) {
+			all = append(all, m)
+		}
+	}
+	return all
+}
+
+// describeExtra returns the shapes of the extra series that a selector may match. extra may be nil.
+func (c *catalog) describeExtra(matchers []*labels.Matcher, extra Describer) []Shape {
+	if extra == nil || c.namesOwn(matchers) {
+		return nil
+	}
+	return extra.Describe(matchers)
+}
+
+// SelectsNative reports whether a selector selects the native histogram of a name.
+func SelectsNative(m *limits.Metrics, matchers []*labels.Matcher, name string) bool {
+	c := catalogOf(m)
+	return hasName(c.selectMetrics(matchers, nil), name)
 }
 
 func hasName(list []*metric, name string) bool {
 	return slices.ContainsFunc(list, func(m *metric) bool { return m.name == name })
 }
 
-// IsOwn reports whether name is a built-in metric that every tenant has.
+// IsOwn reports whether name is a built-in metric that every tenant has. It is false for native
+// histograms, whose names a recording rule may take.
 func IsOwn(name string) bool { return hasName(metrics, name) }
 
 // IsAlias reports whether name is one of the Collector's metric names and the tenant has enabled them.

@@ -174,11 +174,15 @@ func randomQuery(r *rand.Rand) (own, plain string) {
 	}
 	around := func(format string) { own, plain = fmt.Sprintf(format, own), fmt.Sprintf(format, plain) }
 	aggregations := []string{"sum", "sum", "sum", "sum", "max", "group", "count", "avg"}
+	if r.IntN(6) == 0 {
+		around(pick(r, "60 * %s", "%s / 4", "sum without ("+some(grouping, 2)+") (%s)"))
+	}
 	if r.IntN(4) > 0 {
 		around(pick(r, aggregations...) + pick(r, " by (", " by (", " without (") + some(grouping, 3) + ") (%s)")
 	}
 	if m.histogram != nil && r.IntN(2) == 0 {
-		around("histogram_quantile(" + pick(r, "0.8371", "0.8371", "0.0137", "0.4999", "0.9871", "0", "1") + ", %s)")
+		// abs keeps the quantile on the classic buckets. TestQuantiles has those from fine histograms.
+		around("histogram_quantile(" + pick(r, "0.8371", "0.8371", "0.0137", "0.4999", "0.9871", "0", "1") + ", abs(%s))")
 	}
 	if r.IntN(5) == 0 {
 		around("sum_over_time((%s)[" + pick(r, "10m:", "9m:2m") + "]" + pick(r, "", " offset 4m", " @ start()") + ")")

@@ -71,18 +71,37 @@ func (q *query) plan(s *parser.EvalStmt) error {
 	if err := q.checkSteps(g); err != nil {
 		return err
 	}
-	return q.walk(&s.Expr, g)
+	return q.walk(&s.Expr, g, unscoped)
+}
+
+// scope is what the expressions around an expression allow it to do in their place.
+type scope struct {
+	// keep says which labels the enclosing sums keep. The series may be summed over the others.
+	keep func(string) bool
+	// refined says that histograms only go into histogram_quantile or histogram_fraction. See
+	// selection.refined.
+	refined bool
+}
+
+var unscoped = scope{keep: everyLabel}
+
+// summed returns the scope of the operand of a sum.
+func (s scope) summed(e *parser.AggregateExpr) scope {
+	outer, own := s.keep, keptBy(e)
+	s.keep = func(name string) bool { return own(name) && outer(name) }
+	return s
 }
 
 // walk plans an expression that is evaluated at the times of g.
-func (q *query) walk(at *parser.Expr, g grid) error {
+func (q *query) walk(at *parser.Expr, g grid, outer scope) error {
 	if g.n == 0 {
 		return nil
 	}
-	if done, err := q.planRate(at, g); done || err != nil {
+	if done, err := q.planRate(at, g, outer); done || err != nil {
 		return err
 	}
 	var children []*parser.Expr
+	inner := unscoped
 	switch e := (*at).(type) {
 	case *parser.VectorSelector, *parser.MatrixSelector:
 		return q.planSelector(e, g, counter, everyLabel)
@@ -98,11 +117,15 @@ func (q *query) walk(at *parser.Expr, g grid) error {
 		children = append(children, &e.Expr)
 	case *parser.AggregateExpr:
 		// A sum of counters is not pushed down, because each counter leaves the sum when it ends.
-		switch inner := bare(e.Expr); {
-		case e.Op == parser.GROUP && isSelector(inner):
-			return q.planSelector(inner, g, present, keptBy(e))
-		case e.Op == parser.COUNT && isSelector(inner):
-			return q.planSelector(inner, g, present, everyLabel)
+		switch operand := bare(e.Expr); {
+		case e.Op == parser.GROUP && isSelector(operand):
+			return q.planSelector(operand, g, present, keptBy(e))
+		case e.Op == parser.COUNT && isSelector(operand):
+			return q.planSelector(operand, g, present, everyLabel)
+		case e.Op == parser.SUM:
+			inner = outer.summed(e)
+		default:
+			inner.refined = outer.refined
 		}
 		if e.Op == parser.COUNT_VALUES && g.n > 1 {
 			q.countedSteps = append(q.countedSteps, g.n)
@@ -114,28 +137,33 @@ func (q *query) walk(at *parser.Expr, g grid) error {
 			for _, matchers := range parser.ExtractSelectors(e) {
 				q.inAbsent[matchers[0]] = true
 			}
-			if inner := bare(e.Args[0]); isSelector(inner) {
-				return q.planSelector(inner, g, present, noLabel)
+			if operand := bare(e.Args[0]); isSelector(operand) {
+				return q.planSelector(operand, g, present, noLabel)
 			}
 		case "count_over_time", "present_over_time":
-			if inner := bare(e.Args[0]); isSelector(inner) {
-				return q.planSelector(inner, g, present, everyLabel)
+			if operand := bare(e.Args[0]); isSelector(operand) {
+				return q.planSelector(operand, g, present, everyLabel)
 			}
+		case "histogram_quantile", "histogram_fraction":
+			inner.refined, _ = q.hasWholeHistograms(e.Args[len(e.Args)-1], q)
 		}
 		for i := range e.Args {
 			children = append(children, &e.Args[i])
 		}
 	case *parser.BinaryExpr:
+		if inner.refined = outer.refined; scaled(e) != nil {
+			inner = outer
+		}
 		children = append(children, &e.LHS, &e.RHS)
 	case *parser.ParenExpr:
-		children = append(children, &e.Expr)
+		children, inner = append(children, &e.Expr), outer
 	case *parser.UnaryExpr:
 		children = append(children, &e.Expr)
 	case *parser.StepInvariantExpr: // every selector below it has an @ modifier
-		children = append(children, &e.Expr)
+		children, inner = append(children, &e.Expr), outer
 	}
 	for _, c := range children {
-		if err := q.walk(c, g); err != nil {
+		if err := q.walk(c, g, inner); err != nil {
 			return err
 		}
 	}
@@ -197,43 +225,48 @@ func (q *query) add(s *selection, key *labels.Matcher) {
 	q.selections, q.byMatcher[key] = append(q.selections, s), s
 }
 
-// planRate replaces a call of rate, increase or irate with a selector for its values. An enclosing sum and
-// histogram_quantile are pushed down with it. done is false for other expressions.
-func (q *query) planRate(at *parser.Expr, g grid) (done bool, err error) {
+// planRate replaces a call of rate, increase or irate with a selector for its values. Enclosing sums, and a
+// histogram function around those, are pushed down with it. done is false for other expressions.
+func (q *query) planRate(at *parser.Expr, g grid, outer scope) (done bool, err error) {
 	e := *at
-	var quantile *parser.NumberLiteral
-	if c, ok := e.(*parser.Call); ok && c.Func.Name == "histogram_quantile" {
-		if quantile, ok = bare(c.Args[0]).(*parser.NumberLiteral); !ok || !(quantile.Val >= 0 && quantile.Val <= 1) {
+	around, _ := e.(*parser.Call)
+	if around != nil && (takesBuckets(around.Func.Name) || takesOnlyNatives(around.Func.Name)) {
+		e, outer = bare(around.Args[len(around.Args)-1]), unscoped
+		if whole, classic := q.hasWholeHistograms(e, q); !whole || classic && !takesBuckets(around.Func.Name) {
 			return false, nil
 		}
-		e = bare(c.Args[1])
+	} else {
+		around = nil
 	}
-	keep := everyLabel
-	if a, ok := e.(*parser.AggregateExpr); ok && a.Op == parser.SUM {
-		e, keep = bare(a.Expr), keptBy(a)
+	for a, ok := e.(*parser.AggregateExpr); ok && a.Op == parser.SUM; a, ok = e.(*parser.AggregateExpr) {
+		e, outer = bare(a.Expr), outer.summed(a)
 	}
-	c, ok := e.(*parser.Call)
-	if !ok || !functions[c.Func.Name].isCall() {
+	m := rangeOfRate(e)
+	if m == nil {
 		return false, nil
 	}
-	m, ok := c.Args[0].(*parser.MatrixSelector)
-	if !ok {
-		return false, nil
+	c, v := e.(*parser.Call), m.VectorSelector.(*parser.VectorSelector)
+	selectWith := func(keep func(string) bool) *selection {
+		return q.newSelection(v.LabelMatchers, func(name string) bool { return name != nameLabel && keep(name) })
 	}
-	v := m.VectorSelector.(*parser.VectorSelector)
-	s := q.newSelection(v.LabelMatchers, func(name string) bool { return name != nameLabel && keep(name) })
+	s := selectWith(outer.keep)
 	if len(s.parts) == 0 {
 		return false, nil
 	}
-	extra := q.mayBeExtra(v.LabelMatchers)
-	if c != *at && (extra || len(s.parts) > 1) || quantile != nil && (len(s.parts[0].buckets) < numBuckets || !keep(boundLabel)) {
-		return false, nil // the engine evaluates the enclosing expression
+	extra := len(q.Describe(v.LabelMatchers)) > 0
+	if extra || len(s.parts) > 1 { // the engine evaluates the enclosing expressions
+		if c != *at {
+			return false, nil
+		}
+		s = selectWith(everyLabel)
+	}
+	if around != nil {
+		if s.statistic = statisticOf(around, s.parts[0].naming); s.statistic == nil {
+			return false, nil
+		}
 	}
 	s.function, s.over, s.times = functions[c.Func.Name], m.Range, g.shifted(v.Timestamp, v.OriginalOffset)
-	s.insideAbsent = q.isInsideAbsent(v.LabelMatchers)
-	if quantile != nil {
-		s.quantile = &quantile.Val
-	}
+	s.insideAbsent, s.refined = q.isInsideAbsent(v.LabelMatchers), outer.refined
 	if s.function == increase && m.Range%time.Minute != 0 {
 		addNote(&q.notes.Infos, fmt.Sprintf("spans are counted by the minute: increase over %s is that over %dm, scaled", m.Range, s.minutes()))
 	}

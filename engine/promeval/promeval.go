@@ -6,6 +6,7 @@
 //	windows  finds the minutes that give each value, and the minutes that keep a series alive
 //	fetch    queries the Source, once for all selectors that need the same minutes
 //	table    adds up the responses and presents them to the engine as series
+//	sweep    does the same for quantiles and native histograms, one part of the time range after another
 //
 // The engine's rate and increase extrapolate from samples. Clew has the exact counts, so plan replaces
 // these calls with their values. docs/prometheus.md describes the effect for users.
@@ -47,7 +48,7 @@ func DefaultConfig() Config { return Config{MaxSeries: 200_000, MaxSamples: 10_0
 // Options are the dependencies of an Engine. Only Source is required.
 type Options struct {
 	Source rollups.Source
-	// Limits supplies the attributes that are labels, and limits.query.max_range.
+	// Limits supplies limits.metrics and limits.query.max_range.
 	Limits *limits.Source
 	// MaxMetricsRange is querier.max_metrics_range, the default for tenants without their own limit. 0
 	// means unlimited.
@@ -96,6 +97,9 @@ type Notes struct {
 	// it.
 	Completeness    storage.Completeness
 	Warnings, Infos []string
+	// Sampled reports that sampled spans were counted without their weights. Warnings then contains
+	// UnweightedWarning.
+	Sampled bool
 }
 
 // Result is the answer to a query. It belongs to the caller.
@@ -178,6 +182,7 @@ func (q *query) run(ctx context.Context, parsed promql.Query, err error) (*Resul
 		return nil, &Error{http.StatusBadRequest, fmt.Errorf("parameter query: %w", err)}
 	}
 	statement := parsed.Statement().(*parser.EvalStmt)
+	q.nameLabelsOf(statement.Expr)
 	if !q.opts.SkipCheck { // before plan rewrites the statement
 		c := checker{catalog: q.catalog, extra: q}
 		c.check(statement.Expr)
@@ -189,7 +194,7 @@ func (q *query) run(ctx context.Context, parsed promql.Query, err error) (*Resul
 	if err := q.fetch(ctx); err != nil {
 		return nil, err
 	}
-	res := parsed.Exec(ctx)
+	res := parsed.Exec(context.WithValue(ctx, caveatsKey{}, q.caveats))
 	var samples promql.ErrTooManySamples
 	switch {
 	case res.Err == nil:
@@ -204,5 +209,5 @@ func (q *query) run(ctx context.Context, parsed promql.Query, err error) (*Resul
 	slices.Sort(warnings)
 	slices.Sort(infos)
 	q.notes.Warnings, q.notes.Infos = append(q.notes.Warnings, warnings...), append(q.notes.Infos, infos...)
-	return &Result{res.Value, q.notes}, nil
+	return &Result{res.Value, q.caveats.addTo(q.notes)}, nil
 }

@@ -106,8 +106,12 @@ func TestAsksForLittle(t *testing.T) {
 		{"sum(increase(%s[14d]))", 0, 1, []rollups.Request{{From: m - 14*1440, To: m, Step: 14 * 1440}, {From: m - 14*1440 - 60, To: m - 14*1440, Step: 60}}},
 		{`sum by (service) (rate(%[1]s{status_code="STATUS_CODE_ERROR"}[1215s])) / sum by (service) (rate(%[1]s[1215s]))`, 14 * day, 1200,
 			[]rollups.Request{{From: m - 20, To: m + 14*1440, Step: 20, By: rollups.ByService | rollups.ByStatus}, {From: m - 80, To: m - 20, Step: 20, By: rollups.ByService | rollups.ByStatus}}},
-		{`histogram_quantile(.9, sum by (le) (rate(traces_spanmetrics_latency_bucket{service=~"b|a"}[5m])))%.0s`, day, 3600,
-			[]rollups.Request{{From: m - 5, To: m + 1440, Step: 5, By: rollups.ByService, Services: []string{"a", "b"}, Durations: true}, {From: m - 65, To: m - 5, Step: 60, By: rollups.ByService, Services: []string{"a", "b"}}}},
+		{`histogram_quantile(.9, sum by (le) (rate(traces_spanmetrics_latency_bucket{service=~"b|a"}[5m])))%.0s`, day / 4, 3600,
+			[]rollups.Request{{From: m - 5, To: m + 360, Step: 5, By: rollups.ByService, Services: []string{"a", "b"}, Durations: true, Percentiles: true}, {From: m - 65, To: m - 5, Step: 60, By: rollups.ByService, Services: []string{"a", "b"}}}},
+		{`absent(histogram_avg(sum(rate(traces_spanmetrics_latency[1m]))))%.0s`, 0, 1, []rollups.Request{{From: m - 1, To: m, Step: 1, Durations: true}}},
+		{`absent(sum(rate(traces_spanmetrics_latency_bucket{le="1.073741824"}[1m])))%.0s`, 0, 1, []rollups.Request{{From: m - 1, To: m, Step: 1, Durations: true}}},
+		{`absent(sum(60 * sum by (span_name, service) (rate(%s[1m]))))`, 0, 1, []rollups.Request{{From: m - 1, To: m, Step: 1}}},
+		{`absent(topk by (operation) (1, rate(%s[1m])))`, 0, 1, []rollups.Request{{From: m - 1, To: m, Step: 1, By: rollups.ByService | rollups.ByKind | rollups.ByStatus | rollups.ByOperation, Attributes: []storage.Field{{Of: storage.OfResource, Key: "zone"}, route[0]}}}},
 		{`sum by (http_route) (rate(%s[1m]))`, 0, 1, []rollups.Request{{From: m - 1, To: m, Step: 1, Attributes: route}, {From: m - 61, To: m - 1, Step: 60, Attributes: route}}},
 		{`absent(sum(rate(%s[1m])))`, 0, 1, []rollups.Request{{From: m - 1, To: m, Step: 1}}},
 		{`group by (client) (traces_service_graph_request_server_seconds_bucket)%.0s`, 0, 1, []rollups.Request{{Subject: rollups.Edges, From: m - 61, To: m + 1, Step: 62, By: rollups.ByClient}}},
@@ -192,7 +196,7 @@ func TestRefusals(t *testing.T) {
 func TestNotes(t *testing.T) {
 	src := &source{complete: storage.Completeness{Gets: 2, Failed: []storage.FailedSource{{Name: "block 7", Reason: "gone"}}}}
 	e := New(DefaultConfig(), Options{Source: src, Limits: withLimits(t, func(c *limits.Config) { c.Query.MaxRange = time.Hour })})
-	res, err := e.Instant(t.Context(), tenant.Single, `increase(`+calls+`[100s]) or `+calls+` or traces_spanmetrics_latency_bucket{le="0.5"}`, noon)
+	res, err := e.Instant(t.Context(), tenant.Single, `increase(`+calls+`[100s]) or `+calls+` or traces_spanmetrics_latency_bucket{le="half"}`, noon)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -256,6 +260,10 @@ func TestListings(t *testing.T) {
 				return !slices.ContainsFunc(all, func(m *labels.Matcher) bool { return !m.Matches(s.Metric.Get(m.Name)) })
 			}) {
 				want = append(want, s.Metric)
+				subject := map[bool]rollups.Subject{false: rollups.Operations, true: rollups.Edges}[s.Metric.Has("client")]
+				for _, l := range subject.OptionalLabels() {
+					byLabel[l.Name] = nil
+				}
 				s.Metric.Range(func(l labels.Label) { byLabel[l.Name] = append(byLabel[l.Name], l.Value) })
 			}
 		}

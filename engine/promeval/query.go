@@ -28,7 +28,9 @@ type query struct {
 	// means unlimited.
 	maxRange, maxSpansRange time.Duration
 	catalog
-	extra func() promstorage.Queryable // nil if the user may not see extra series; may return nil
+	weighted   bool                         // limits.metrics.weighted
+	restricted bool                         // the user is namespace-restricted
+	extra      func() promstorage.Queryable // nil if the user may not see extra series; may return nil
 
 	selections []*selection
 	// byMatcher finds a selection by its selector's first matcher, because the engine passes only the
@@ -42,7 +44,10 @@ type query struct {
 	account         *memory.Account
 	series, samples int   // selected so far
 	countedSteps    []int // the number of steps of each count_values that has more than one
+	answerBytes     int64 // charged for the largest response with fine histograms
+	scratch         sweepScratch
 	notes           Notes
+	caveats         *caveats
 }
 
 func (e *Engine) newQuery(ctx context.Context, id tenant.ID) *query {
@@ -50,8 +55,9 @@ func (e *Engine) newQuery(ctx context.Context, id tenant.ID) *query {
 	q := &query{Engine: e, id: id, now: e.opts.Now(), maxRange: of.Query.MaxRange, account: memory.Of(ctx), byMatcher: map[*labels.Matcher]*selection{}}
 	q.inAbsent, q.allInAbsent = map[*labels.Matcher]bool{}, ctx.Value(absentKey{}) != nil
 	q.maxSpansRange = cmp.Or(of.Query.MaxMetricsRange, e.opts.MaxMetricsRange)
-	q.catalog = catalogOf(&of.Metrics)
-	if e.opts.Extra != nil && redact.FromContext(ctx) == nil { // extra series are computed from all namespaces
+	q.catalog, q.caveats = catalogOf(&of.Metrics), newCaveats(ctx)
+	q.weighted, q.restricted = of.Metrics.Weighted, redact.FromContext(ctx) != nil
+	if e.opts.Extra != nil && !q.restricted { // extra series are computed from all namespaces
 		q.extra = sync.OnceValue(func() promstorage.Queryable { return e.opts.Extra(ctx, id) })
 	}
 	return q
@@ -126,6 +132,10 @@ func (q *query) checkSpansRange(s *selection) error {
 	}
 	if q.maxSpansRange == 0 || asked <= q.maxSpansRange {
 		return nil
+	}
+	if !slices.ContainsFunc(s.parts, func(p *part) bool { return len(p.attributes) > 0 }) {
+		return errorf(http.StatusBadRequest, "for a namespace-restricted user, weights and the labels operation and service_namespace require reading spans, which is limited to a range of %s (querier.max_metrics_range), but the query covers %s: use a shorter time range",
+			q.maxSpansRange, asked)
 	}
 	return errorf(http.StatusBadRequest, "the labels %s require reading spans, which is limited to a range of %s (querier.max_metrics_range), but the query covers %s: drop them with sum by (…), or use a shorter time range",
 		strings.Join(q.attributeNames, ", "), q.maxSpansRange, asked)

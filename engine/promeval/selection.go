@@ -35,8 +35,11 @@ type selection struct {
 
 	function function
 	over     time.Duration // the range of the function
-	quantile *float64      // if not nil, the values are this quantile of the buckets
 	times    grid
+	// statistic, if not nil, computes the values from the histograms.
+	statistic *statistic
+	// refined says that classic and native histograms are both given to the engine in refinedSchema.
+	refined bool
 	// insideAbsent says that a rate exists only where its own window has spans.
 	insideAbsent bool
 
@@ -49,18 +52,21 @@ type selection struct {
 type part struct {
 	*selection
 	*metric
-	buckets []int // the matching buckets, for a histogram
-	// by and attributes are what the Source must group by: the labels that are kept or matched.
+	buckets []bound // the matching buckets, for a classic histogram
+	// needed and attributes are what the Source must group by: the labels that are kept or matched.
+	needed     []rollups.Label
 	by         rollups.Fields
 	attributes []int // indexes into the tenant's attributes
 	services   []string
+	scans      bool // the Source must read spans
 
-	tables map[string]*table // by labels
+	tables      map[string]*table // by labels
+	heldSamples int               // the most that the sweeps of the tables have held
 }
 
 func (q *query) newSelection(matchers []*labels.Matcher, keep func(string) bool) *selection {
 	s := &selection{matchers: matchers, keep: keep}
-	for _, m := range q.metrics {
+	for _, m := range q.selectMetrics(matchers, q) {
 		if p := q.newPart(s, m); p != nil {
 			s.parts = append(s.parts, p)
 		}
@@ -70,20 +76,17 @@ func (q *query) newSelection(matchers []*labels.Matcher, keep func(string) bool)
 
 // newPart returns nil if no series of the metric can match.
 func (q *query) newPart(s *selection, m *metric) *part {
-	if !accepts(s.matchers, nameLabel, m.name) {
-		return nil
-	}
 	p := &part{selection: s, metric: m, tables: map[string]*table{}}
 	has := []string{nameLabel}
 	needs := func(label string) bool {
 		has = append(has, label)
 		return s.keep(label) || names(s.matchers, label)
 	}
-	for _, l := range m.fields {
+	for _, l := range q.withOptional(m.subject, m.fields) {
 		if needs(l.Name) {
-			p.by |= l.Field
+			p.needed, p.by = append(p.needed, l), p.by|l.Field
 		}
-		if l.Field&(rollups.ByService|rollups.ByClient|rollups.ByServer) != 0 && p.services == nil {
+		if (l.Field == rollups.ByService || l.Field == rollups.ByClient || l.Field == rollups.ByServer) && p.services == nil {
 			p.services = onlyValues(s.matchers, l.Name)
 		}
 	}
@@ -92,14 +95,11 @@ func (q *query) newPart(s *selection, m *metric) *part {
 			p.attributes = append(p.attributes, i)
 		}
 	}
-	if m.histogram != nil {
+	view := rollups.View{By: p.by, Weighted: q.weighted}
+	p.scans = len(p.attributes) > 0 || q.restricted && m.subject == rollups.Operations && view.UsesAttributes()
+	if m.bounds != nil {
 		has = append(has, boundLabel)
-		for i, text := range m.boundTexts {
-			if accepts(s.matchers, boundLabel, text) {
-				p.buckets = append(p.buckets, i)
-			}
-		}
-		if p.buckets == nil {
+		if p.buckets, _ = m.naming.selectBounds(m.bounds, s.matchers); p.buckets == nil {
 			return nil
 		}
 	}
@@ -109,6 +109,19 @@ func (q *query) newPart(s *selection, m *metric) *part {
 		}
 	}
 	return p
+}
+
+// sweeps reports whether the values are computed from whole histograms.
+func (p *part) sweeps() bool {
+	return p.function != present && (p.isNative() || p.statistic != nil || p.refined)
+}
+
+// needsFine reports whether the values need fine histograms.
+func (p *part) needsFine() bool {
+	if p.statistic != nil {
+		return p.statistic.fine
+	}
+	return p.sweeps() || slices.ContainsFunc(p.buckets, bound.needsFine)
 }
 
 // onlyValues returns the values to which the matchers restrict a label, or nil if they give no such list.
@@ -158,9 +171,9 @@ func (s *selection) divisor() float64 {
 	return float64(s.minutes() * 60)
 }
 
-// readsSpans reports whether the selection needs attributes.
+// readsSpans reports whether the Source must read spans for the selection.
 func (s *selection) readsSpans() bool {
-	return slices.ContainsFunc(s.parts, func(p *part) bool { return len(p.attributes) > 0 })
+	return slices.ContainsFunc(s.parts, func(p *part) bool { return p.scans })
 }
 
 // labelsOf returns the kept labels of a key, without __name__ and le. ok is false if the key does not
@@ -173,8 +186,8 @@ func (p *part) labelsOf(k *rollups.Key, attributeNames []string, b *labels.Scrat
 		}
 		return accepts(p.matchers, name, value)
 	}
-	for _, l := range p.fields {
-		if p.by&l.Field != 0 && !add(l.Name, l.Value(k)) {
+	for _, l := range p.needed {
+		if !add(l.Name, l.Value(k)) {
 			return labels.EmptyLabels(), false
 		}
 	}

@@ -15,6 +15,8 @@ type Shape struct {
 	labels map[string]labelShape
 	// open says that the series may have any other label too.
 	open bool
+	// native says that the series may be native histograms.
+	native bool
 	// empty, if set, explains why the expression never returns a series.
 	empty string
 	// subject is what the metric of a selector counts; nil for other series.
@@ -34,6 +36,9 @@ type labelShape struct {
 
 // AnyShape is the Shape of series about which nothing is known.
 func AnyShape() Shape { return Shape{open: true} }
+
+// Native reports whether the series may be native histograms of Clew's metrics.
+func (s Shape) Native() bool { return s.native }
 
 // With returns the Shape of the same series after some labels were set, as a recording rule does.
 func (s Shape) With(set labels.Labels) Shape {
@@ -71,7 +76,7 @@ func (s Shape) valuesOf(label string) []string {
 
 // only returns a copy with some of the labels, for an expression that computes new values.
 func (s Shape) only(keep func(string) bool) Shape {
-	out := Shape{labels: map[string]labelShape{}, open: s.open, empty: s.empty}
+	out := Shape{labels: map[string]labelShape{}, open: s.open, native: s.native, empty: s.empty}
 	for name, l := range s.labels {
 		if keep(name) {
 			out.labels[name] = l
@@ -82,7 +87,7 @@ func (s Shape) only(keep func(string) bool) Shape {
 
 // exactly returns a copy with the listed labels and no others.
 func (s Shape) exactly(list []string) Shape {
-	out := Shape{labels: map[string]labelShape{}, empty: s.empty}
+	out := Shape{labels: map[string]labelShape{}, native: s.native, empty: s.empty}
 	for _, name := range list {
 		if s.mayHave(name) {
 			out.labels[name] = s.labels[name]
@@ -104,7 +109,7 @@ func union(a, b Shape) Shape {
 		}
 		return a
 	}
-	out := Shape{labels: map[string]labelShape{}, open: a.open || b.open}
+	out := Shape{labels: map[string]labelShape{}, open: a.open || b.open, native: a.native || b.native}
 	if a.limit > 0 && b.limit > 0 {
 		out.limit = max(a.limit, b.limit)
 	}
@@ -132,22 +137,33 @@ func union(a, b Shape) Shape {
 // maxValues limits how many possible values are tracked per label.
 const maxValues = 100
 
-// shapeOf returns the Shape of a metric.
-func (c *catalog) shapeOf(m *metric) Shape {
-	s := Shape{subject: &m.subject, labels: map[string]labelShape{nameLabel: {always: true, values: []string{m.name}}}}
-	for _, l := range m.fields {
+// shapeOf returns the Shape of a metric, with the buckets that a selector names.
+func (c *catalog) shapeOf(m *metric, matchers []*labels.Matcher) Shape {
+	s := Shape{subject: &m.subject, native: m.isNative(), labels: map[string]labelShape{nameLabel: {always: true, values: []string{m.name}}}}
+	for _, l := range c.withOptional(m.subject, m.fields) {
 		values := definedValues(l)
-		s.labels[l.Name] = labelShape{always: !slices.Contains(values, ""), values: values, defined: values}
+		s.labels[l.Name] = labelShape{always: !slices.Contains(values, "") && l.Field&rollups.ByNamespace == 0, values: values, defined: values}
 	}
 	for _, name := range c.attributeNames {
 		if m.hasAttribute(name) {
 			s.labels[name] = labelShape{}
 		}
 	}
-	if m.histogram != nil {
-		s.labels[boundLabel] = labelShape{always: true, values: m.boundTexts, defined: m.boundTexts}
+	if m.bounds != nil {
+		bounds, named := m.naming.selectBounds(m.bounds, matchers)
+		if !named {
+			bounds = m.bounds
+		}
+		s.labels[boundLabel] = labelShape{always: true, values: textsOf(bounds), defined: textsOf(m.bounds)}
 	}
 	return s
+}
+
+func textsOf(bounds []bound) (texts []string) {
+	for _, b := range bounds {
+		texts = append(texts, b.text)
+	}
+	return texts
 }
 
 // definedValues returns the values of a label that is an enumeration, and nil for others.

@@ -19,6 +19,7 @@ type call struct {
 	route          string // span.http.route
 	start          time.Time
 	failed         bool
+	weight         float64       // 0 if it is not sampled
 	server, client time.Duration // client is below 0 if the caller has no span for it
 }
 
@@ -28,6 +29,8 @@ type source struct {
 	asked    []rollups.Request
 	complete storage.Completeness
 	err      error
+	// maxPoints, if not 0, is the size of the largest answer that it gives.
+	maxPoints int
 }
 
 func (s *source) Rollups(_ context.Context, _ tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
@@ -55,17 +58,22 @@ func (s *source) Rollups(_ context.Context, _ tenant.ID, r *rollups.Request) (*r
 			points[k][m] = &rollups.Point{Minute: m}
 		}
 		p := points[k][m]
-		p.Calls++
-		if c.failed {
-			p.Errors++
+		weight := 1.0
+		if c.weight > 1 {
+			p.Sampled++
 		}
-		if r.Durations {
-			p.Durations.Observe(int64(c.server))
-			if c.client >= 0 {
-				p.ClientDurations.Observe(int64(c.client))
-			}
+		if r.Weighted {
+			weight = max(1, c.weight)
+		}
+		if p.Calls += weight; c.failed {
+			p.Errors += weight
+		}
+		if r.Durations || r.Percentiles {
+			observe(&p.Durations, c.server, weight, r.Percentiles)
+			observe(&p.ClientDurations, c.client, weight, r.Percentiles)
 		}
 	}
+	size := 0
 	a := &rollups.Answer{Completeness: s.complete}
 	for k, byMinute := range points {
 		one := rollups.Series{Key: k}
@@ -74,9 +82,23 @@ func (s *source) Rollups(_ context.Context, _ tenant.ID, r *rollups.Request) (*r
 		}
 		slices.SortFunc(one.Points, func(a, b rollups.Point) int { return int(a.Minute) - int(b.Minute) })
 		a.Series = append(a.Series, one)
+		if size += len(one.Points); s.maxPoints > 0 && size > s.maxPoints {
+			return nil, &storage.RequestError{Field: "query", Reason: "has too many points"}
+		}
 	}
 	slices.SortFunc(a.Series, func(a, b rollups.Series) int { return a.Compare(&b.Key) })
 	return a, s.err
+}
+
+func observe(to *rollups.Histogram, d time.Duration, weight float64, fine bool) {
+	if d < 0 {
+		return
+	}
+	one := rollups.Histogram{Counts: []rollups.BucketCount{{Bucket: rollups.BucketOf(int64(d)), Count: weight}}, SumLow: uint64(min(float64(d)*weight, 1<<63))}
+	if !fine {
+		one.Coarsen()
+	}
+	to.Add(&one)
 }
 
 // noon is when the calls of tests begin.

@@ -3,7 +3,6 @@ package promeval
 import (
 	"math"
 	"slices"
-	"sort"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/value"
@@ -18,9 +17,13 @@ import (
 type table struct {
 	*part
 	labels labels.Labels // without __name__ and le
+	// sweep replaces sums if the values are computed from whole histograms.
+	sweep *sweep
 	// sums has one row per cut, with the running total up to that cut, and a final row for windows.before.
 	// A row has one column, or one column per bucket.
-	sums  []float64
+	sums []float64
+	// lows has the rounding errors of the running totals, if the table counts weights. See preciseSum.
+	lows  []float64
 	width int
 	// spans records which segments of windows contain spans, with a final entry for windows.before.
 	// aliveSpans does the same for alive. A sum of 0 does not imply no spans, because a metric may count
@@ -30,18 +33,18 @@ type table struct {
 }
 
 // perBucket reports whether each bucket is a series.
-func (p *part) perBucket() bool { return p.buckets != nil && p.quantile == nil && p.keep(boundLabel) }
+func (p *part) perBucket() bool { return p.buckets != nil && !p.sweeps() && p.keep(boundLabel) }
 
 func (p *part) columns() int {
-	if p.buckets != nil {
-		return numBuckets
+	if p.buckets != nil && !p.sweeps() {
+		return len(p.buckets)
 	}
 	return 1
 }
 
 // size returns how many series and samples to charge for a table. A value that is stored only in the table
 // counts as a third of a sample.
-func (p *part) size() (series, samples int) {
+func (p *part) size(weighted bool) (series, samples int) {
 	series = 1
 	if p.perBucket() {
 		series = len(p.buckets)
@@ -49,13 +52,21 @@ func (p *part) size() (series, samples int) {
 	if p.windows == nil {
 		return series, series * p.times.n
 	}
-	return series, max(series*p.times.n, p.columns()*(len(p.windows.cuts)+1)/3)
+	stored := p.columns() * (len(p.windows.cuts) + 1)
+	if weighted {
+		stored *= 2
+	}
+	return series, max(series*p.times.n, stored/3)
 }
 
-func (p *part) newTable(set labels.Labels) *table {
+func (p *part) newTable(set labels.Labels, weighted bool) *table {
 	t := &table{part: p, labels: set, width: p.columns()}
 	if w := p.windows; w != nil {
-		t.sums, t.spans = make([]float64, t.width*(len(w.cuts)+1)), make([]bool, len(w.cuts))
+		if t.spans = make([]bool, len(w.cuts)); p.sweeps() {
+			t.sweep = &sweep{segments: make([]*rollups.Histogram, len(w.cuts))}
+		} else if t.sums = make([]float64, t.width*(len(w.cuts)+1)); weighted {
+			t.lows = make([]float64, len(t.sums))
+		}
 	}
 	if p.alive != nil {
 		t.aliveSpans = make([]bool, len(p.alive.needed))
@@ -72,14 +83,13 @@ func (t *table) add(segment int, p *rollups.Point) {
 		i = segment + 1
 	}
 	t.spans[i-1] = true
-	row := t.row(i)
-	if t.value != nil {
-		row[0] += t.value(p)
-		return
-	}
-	h := t.histogram(p)
-	for _, c := range h.Counts {
-		row[min(max(int(c.Bucket.Exponent())-int(rollups.FirstBound), 0), numBuckets-1)] += c.Count
+	switch {
+	case t.sweep != nil:
+		t.sweep.add(i-1, t.histogram(p))
+	case t.value != nil:
+		t.row(i)[0] += t.value(p)
+	default:
+		addCounts(t.row(i), t.buckets, t.histogram(p).Counts)
 	}
 }
 
@@ -104,24 +114,26 @@ func (t *table) finish() {
 	}
 }
 
-// accumulate makes running totals of what was added: over buckets, and over segments.
+// accumulate turns the sums of the segments into running totals.
 func (t *table) accumulate() {
-	cuts := len(t.windows.cuts)
-	for i := 1; i <= cuts; i++ {
-		row, total := t.row(i), 0.0
-		for j, before := range t.row(i - 1) {
-			total += row[j]
-			if row[j] = total; i < cuts {
-				row[j] += before
-			}
+	for i := t.width; i < len(t.sums)-t.width; i++ {
+		if t.lows == nil {
+			t.sums[i] += t.sums[i-t.width]
+			continue
 		}
+		total := preciseSum{t.sums[i-t.width], t.lows[i-t.width]}.plus(t.sums[i])
+		t.sums[i], t.lows[i] = total.high, total.low
 	}
 }
 
 // sum returns the sum of a column over the window of a time.
 func (t *table) sum(time, column int) float64 {
 	w := t.windows
-	v := t.sums[int(w.to[time])*t.width+column] - t.sums[int(w.from[time])*t.width+column]
+	from, to := int(w.from[time])*t.width+column, int(w.to[time])*t.width+column
+	v := t.sums[to] - t.sums[from]
+	if t.lows != nil {
+		v += t.lows[to] - t.lows[from]
+	}
 	if w.isOpen(time) {
 		v += w.share * t.sums[len(w.cuts)*t.width+column]
 	}
@@ -139,30 +151,25 @@ func (s *selection) series() (all []promstorage.Series) {
 	return all
 }
 
-var onlyColumn = []int{0}
-
 func (t *table) appendSeries(all []promstorage.Series) []promstorage.Series {
 	b := labels.NewBuilder(t.labels)
 	if !t.function.isCall() {
 		b.Set(nameLabel, t.name)
 	}
-	switch {
-	case t.perBucket():
-		for i, column := range t.buckets {
-			all = append(all, &series{t, b.Set(boundLabel, t.boundTexts[column]).Labels(), t.buckets[i : i+1]})
-		}
-		return all
-	case t.buckets != nil:
-		return append(all, &series{t, b.Labels(), t.buckets})
+	if !t.perBucket() {
+		return append(all, &series{t, b.Labels(), 0, t.width})
 	}
-	return append(all, &series{t, b.Labels(), onlyColumn})
+	for i, bucket := range t.buckets {
+		all = append(all, &series{t, b.Set(boundLabel, bucket.text).Labels(), i, i + 1})
+	}
+	return all
 }
 
-// series is the sum of some columns of a table.
+// series is the sum of a range of columns of a table.
 type series struct {
-	table   *table
-	labels  labels.Labels
-	columns []int
+	table    *table
+	labels   labels.Labels
+	from, to int
 }
 
 func (s *series) Labels() labels.Labels { return s.labels }
@@ -170,23 +177,10 @@ func (s *series) Labels() labels.Labels { return s.labels }
 // absent is the staleness marker, the value of a series at a time when it does not exist.
 var absent = math.Float64frombits(value.StaleNaN)
 
-// aroundQuantile appends the buckets that determine the quantile at a time: the bucket that contains it,
-// the previous bucket and the last bucket.
-func (t *table) aroundQuantile(to promql.Buckets, time int) promql.Buckets {
-	const last = numBuckets - 1
-	all := t.sum(time, last)
-	own := sort.Search(last, func(column int) bool { return t.sum(time, column) >= *t.quantile*all })
-	for column := max(0, own-1); column <= min(own, last-1); column++ {
-		to = append(to, promql.Bucket{UpperBound: t.bounds[column], Count: t.sum(time, column)})
-	}
-	return append(to, promql.Bucket{UpperBound: t.bounds[last], Count: all})
-}
-
 // Iterator yields one sample for each time of the selection.
 func (s *series) Iterator(reuse chunkenc.Iterator) chunkenc.Iterator {
 	t := s.table
-	points, divisor := make([]promql.FPoint, 0, t.times.n), t.divisor()
-	buckets := make(promql.Buckets, 0, 3)
+	out, divisor := promql.Series{Floats: make([]promql.FPoint, 0, t.times.n)}, t.divisor()
 	for i := range t.times.n {
 		v := 0.0
 		switch {
@@ -194,17 +188,18 @@ func (s *series) Iterator(reuse chunkenc.Iterator) chunkenc.Iterator {
 			v = absent
 		case t.function == present:
 			v = 1
-		case t.quantile == nil:
-			for _, column := range s.columns {
+		case t.sweep == nil:
+			for column := s.from; column < s.to; column++ {
 				v += t.sum(i, column)
 			}
 			v /= divisor
-		case t.sum(i, t.width-1) == 0:
-			v = math.NaN()
+		case t.statistic != nil:
+			v = t.sweep.values[i]
 		default:
-			v, _, _, _, _, _ = promql.BucketQuantile(*t.quantile, t.aroundQuantile(buckets, i))
+			out.Histograms = append(out.Histograms, promql.HPoint{T: t.times.at(i), H: t.sweep.natives[i]})
+			continue
 		}
-		points = append(points, promql.FPoint{T: t.times.at(i), F: v})
+		out.Floats = append(out.Floats, promql.FPoint{T: t.times.at(i), F: v})
 	}
-	return promql.NewStorageSeries(promql.Series{Floats: points}).Iterator(reuse)
+	return promql.NewStorageSeries(out).Iterator(reuse)
 }

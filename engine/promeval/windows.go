@@ -213,8 +213,8 @@ func (s *selection) runs(most uint32) (runs []run) {
 	if s.alive != nil {
 		runs = append(runs, s.alive.runs(s.alive.uncovered(runs), most, forAlive)...)
 	}
-	if w.openTo > 0 {
-		runs = append(runs, run{w.before, w.before + 1, 1, forMinuteBefore})
+	if w.openTo > 0 { // first, because a sweep evaluates a time as soon as it has the rest of its window
+		runs = slices.Insert(runs, 0, run{w.before, w.before + 1, 1, forMinuteBefore})
 	}
 	return runs
 }

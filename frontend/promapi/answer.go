@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
@@ -101,11 +102,14 @@ func writeValue(e *jsonenc.Encoder, v parser.Value) {
 		b = append(appendValue(append(appendTime(append(b[:0], '['), p.T), ',', '"'), p.F), '"', ']')
 		e.Raw(b)
 	}
-	metric := func(set labels.Labels, next string) {
+	native := func(e *jsonenc.Encoder, p promql.HPoint) {
+		b = append(appendHistogram(append(appendTime(append(b[:0], '['), p.T), ','), p.H), ']')
+		e.Raw(b)
+	}
+	metric := func(set labels.Labels) {
 		e.Object()
 		e.Key("metric")
 		writeLabels(e, set)
-		e.Key(next)
 	}
 	e.Object()
 	e.Key("resultType")
@@ -114,14 +118,25 @@ func writeValue(e *jsonenc.Encoder, v parser.Value) {
 	switch v := v.(type) {
 	case promql.Vector:
 		writeList(e, v, func(e *jsonenc.Encoder, s promql.Sample) {
-			metric(s.Metric, "value")
-			point(e, promql.FPoint{T: s.T, F: s.F})
+			if metric(s.Metric); s.H != nil {
+				e.Key("histogram")
+				native(e, promql.HPoint{T: s.T, H: s.H})
+			} else {
+				e.Key("value")
+				point(e, promql.FPoint{T: s.T, F: s.F})
+			}
 			e.EndObject()
 		})
 	case promql.Matrix:
 		writeList(e, v, func(e *jsonenc.Encoder, s promql.Series) {
-			metric(s.Metric, "values")
-			writeList(e, s.Floats, point)
+			if metric(s.Metric); len(s.Floats) > 0 {
+				e.Key("values")
+				writeList(e, s.Floats, point)
+			}
+			if len(s.Histograms) > 0 {
+				e.Key("histograms")
+				writeList(e, s.Histograms, native)
+			}
 			e.EndObject()
 		})
 	case promql.Scalar:
@@ -133,6 +148,34 @@ func writeValue(e *jsonenc.Encoder, v parser.Value) {
 		e.EndArray()
 	}
 	e.EndObject()
+}
+
+// boundaryRules has Prometheus's numbers for whether a bucket includes its lower and its upper bound.
+var boundaryRules = map[[2]bool]byte{{false, true}: '0', {true, false}: '1', {false, false}: '2', {true, true}: '3'}
+
+// appendHistogram appends a native histogram, without its empty buckets.
+func appendHistogram(b []byte, h *histogram.FloatHistogram) []byte {
+	b = appendValue(append(b, `{"count":"`...), h.Count)
+	b = append(appendValue(append(b, `","sum":"`...), h.Sum), '"')
+	first := true
+	for it := h.AllBucketIterator(); it.Next(); {
+		bucket := it.At()
+		if bucket.Count == 0 {
+			continue
+		}
+		if b = append(b, ','); first {
+			b, first = append(b, `"buckets":[`...), false
+		}
+		b = append(b, '[', boundaryRules[[2]bool{bucket.LowerInclusive, bucket.UpperInclusive}])
+		for _, v := range [...]float64{bucket.Lower, bucket.Upper, bucket.Count} {
+			b = append(appendValue(append(b, ',', '"'), v), '"')
+		}
+		b = append(b, ']')
+	}
+	if !first {
+		b = append(b, ']')
+	}
+	return append(b, '}')
 }
 
 // appendTime appends milliseconds as seconds.

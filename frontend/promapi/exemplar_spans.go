@@ -1,6 +1,7 @@
 package promapi
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,6 +26,9 @@ type spans struct {
 	metric, query string
 	naming        *promeval.Naming
 	labels        map[string]string // the field of each label
+	// isHistogram says that an exemplar's value is a duration. buckets is set for a classic histogram.
+	isHistogram bool
+	buckets     *promeval.ExemplarBuckets
 
 	conditions, by []string
 }
@@ -33,42 +37,43 @@ type spans struct {
 // queue between them and their parents.
 const calledByService = "nestedSetParent > 0 && kind != consumer && (resource.service.name != parent.resource.service.name || kind = server && parent.span:kind = client)"
 
-// spansOf returns the queries for the metrics with exemplars that a selector matches.
-func spansOf(matchers []*labels.Matcher, metrics *limits.Metrics) (all []*spans) {
+// spansOf returns the queries for the metrics with exemplars that a selector matches. builtIn has the labels
+// of each subject in the PromQL query.
+func spansOf(matchers []*labels.Matcher, metrics *limits.Metrics, builtIn [rollups.Subjects][]rollups.Label) (all []*spans) {
 	type metric struct {
-		name, condition, value string
-		naming                 *promeval.Naming
+		name, condition string
+		duration        string // empty for a counter
+		naming          *promeval.Naming
 	}
 	namings := promeval.Namings(metrics)
 	tempo := &namings[0]
 	var list []metric
 	for _, n := range namings {
-		list = append(list, metric{n.Calls, "", "duration", &n}, metric{n.Duration + "_bucket", "", "duration", &n})
+		list = append(list, metric{n.Calls, "", "", &n}, metric{n.Duration, "", "duration", &n})
 	}
-	attributes, attributeLabels := metrics.Dimensions()
 	for _, m := range append(list,
-		metric{rollups.MetricRequests, calledByService, "duration", tempo},
-		metric{rollups.MetricFailed, calledByService + " && (status = error || parent.span:status = error)", "duration", tempo},
-		metric{rollups.MetricServerSeconds + "_bucket", calledByService, "duration", tempo},
-		metric{rollups.MetricClientSeconds + "_bucket", calledByService + " && parent.span:kind = client", "parent.span:duration", tempo},
+		metric{rollups.MetricRequests, calledByService, "", tempo},
+		metric{rollups.MetricFailed, calledByService + " && (status = error || parent.span:status = error)", "", tempo},
+		metric{rollups.MetricServerSeconds, calledByService, "duration", tempo},
+		metric{rollups.MetricClientSeconds, calledByService + " && parent.span:kind = client", "parent.span:duration", tempo},
 	) {
-		if m.name == "" || !accepts(matchers, nameLabel, m.name) {
+		s := &spans{metric: m.name, naming: m.naming, labels: map[string]string{}, isHistogram: m.duration != ""}
+		if s.isHistogram && !promeval.SelectsNative(metrics, matchers, m.name) {
+			s.metric, s.buckets = m.name+"_bucket", new(m.naming.ExemplarBuckets(matchers))
+		}
+		if m.name == "" || !accepts(matchers, nameLabel, s.metric) {
 			continue
 		}
-		s := &spans{metric: m.name, naming: m.naming, labels: map[string]string{}}
 		if m.condition != "" {
 			s.conditions = append(s.conditions, m.condition)
-			s.text(matchers, "client", "parent.resource.service.name")
-			s.text(matchers, "server", "resource.service.name")
+			s.addLabels(matchers, builtIn[rollups.Edges])
 		} else {
-			s.text(matchers, m.naming.Service, "resource.service.name")
-			s.text(matchers, "span_name", "name")
-			s.oneOf(matchers, "span_kind", "kind", traceql.Kind, 6)
-			s.oneOf(matchers, "status_code", "status", traceql.Status, 3)
-			for i, f := range attributes {
-				if attributeLabels[i] != m.naming.Service && slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return m.Name == attributeLabels[i] }) {
-					s.attribute(matchers, attributeLabels[i], f)
-				}
+			s.addLabels(matchers, builtIn[rollups.Operations])
+			s.addAttributes(matchers, metrics)
+		}
+		if s.buckets != nil { // otherwise a low bucket would count few of the spans that are found
+			if nanos, ok := s.buckets.Longest(); ok {
+				s.conditions = append(s.conditions, m.duration+" <= "+strconv.FormatInt(nanos, 10)+"ns")
 			}
 		}
 		// Exemplars always carry their service and span name. Grouping by these fields only ensures that
@@ -78,10 +83,51 @@ func spansOf(matchers []*labels.Matcher, metrics *limits.Metrics) (all []*spans)
 				s.by = slices.DeleteFunc(s.by, func(f string) bool { return f == field })
 			}
 		}
-		s.query = "{ " + strings.Join(s.conditions, " && ") + " } | max_over_time(" + m.value + ") by (" + strings.Join(s.by, ", ") + ")"
+		s.query = "{ " + strings.Join(s.conditions, " && ") + " } | max_over_time(" + cmp.Or(m.duration, "duration") + ") by (" + strings.Join(s.by, ", ") + ")"
 		all = append(all, s)
 	}
 	return all
+}
+
+// addLabels adds the built-in labels that TraceQL has a field for.
+func (s *spans) addLabels(matchers []*labels.Matcher, builtIn []rollups.Label) {
+	for _, l := range builtIn {
+		switch l.Name {
+		case "service":
+			s.text(matchers, s.naming.Service, "resource.service.name")
+		case "span_name":
+			s.text(matchers, l.Name, "name")
+		case rollups.LabelOperation:
+			s.text(matchers, l.Name, "span:operation")
+		case "span_kind":
+			s.oneOf(matchers, l.Name, "kind", traceql.Kind, 6)
+		case "status_code":
+			s.oneOf(matchers, l.Name, "status", traceql.Status, 3)
+		case "client":
+			s.text(matchers, l.Name, "parent.resource.service.name")
+		case "server":
+			s.text(matchers, l.Name, "resource.service.name")
+		case rollups.LabelNamespace, rollups.LabelServerNamespace:
+			s.attribute(matchers, l.Name, "resource.service.namespace")
+		case rollups.LabelClientNamespace:
+			s.attribute(matchers, l.Name, "parent.resource.service.namespace")
+		}
+	}
+}
+
+// addAttributes adds the attribute labels that the selector matches on.
+func (s *spans) addAttributes(matchers []*labels.Matcher, metrics *limits.Metrics) {
+	attributes, names := metrics.Dimensions()
+	for i, f := range attributes {
+		if names[i] == s.naming.Service || !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return m.Name == names[i] }) {
+			continue
+		}
+		field := &traceql.Field{Scope: traceql.ScopeSpan, Name: f.Key}
+		if f.Of == storage.OfResource {
+			field.Scope = traceql.ScopeResource
+		}
+		s.attribute(matchers, names[i], field.String())
+	}
 }
 
 func accepts(matchers []*labels.Matcher, name, value string) bool {
@@ -116,19 +162,15 @@ func (s *spans) oneOf(matchers []*labels.Matcher, label, field string, of traceq
 }
 
 // attribute adds a label whose value may have any type in spans.
-func (s *spans) attribute(matchers []*labels.Matcher, label string, f storage.Field) {
-	field := &traceql.Field{Scope: traceql.ScopeSpan, Name: f.Key}
-	if f.Of == storage.OfResource {
-		field.Scope = traceql.ScopeResource
-	}
-	s.group(label, field.String())
+func (s *spans) attribute(matchers []*labels.Matcher, label, field string) {
+	s.group(label, field)
 	for _, m := range matchers {
 		if m.Name != label || m.Type != labels.MatchEqual || m.Value == "" {
 			continue
 		}
-		condition := field.String() + " = " + strconv.Quote(m.Value)
+		condition := field + " = " + strconv.Quote(m.Value)
 		if _, err := strconv.ParseUint(m.Value, 10, 63); err == nil || m.Value == "true" || m.Value == "false" {
-			condition += " || " + field.String() + " = " + m.Value
+			condition += " || " + field + " = " + m.Value
 		}
 		s.conditions = append(s.conditions, "("+condition+")")
 	}

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -18,7 +17,6 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/jsonenc"
 	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage/rollups"
 )
 
 const (
@@ -50,8 +48,9 @@ func (a *api) exemplars(ctx context.Context, r *request) (*answer, error) {
 	}
 	found, answers := map[string]*exemplarSeries{}, map[string]*traceql.MetricsAnswer{}
 	metrics := &a.limits.Of(r.tenant).Metrics
+	builtIn := promeval.LabelsOf(expr, metrics)
 	for _, matchers := range parser.ExtractSelectors(expr) {
-		for _, s := range spansOf(matchers, metrics) {
+		for _, s := range spansOf(matchers, metrics, builtIn) {
 			got := answers[s.query]
 			if got == nil {
 				if len(answers) == maxExemplarQueries {
@@ -116,8 +115,14 @@ func (s *spans) collect(to map[string]*exemplarSeries, list []traceql.Series, ma
 					b.Set(label, labelValue(x.Labels[i].Value))
 				}
 			}
-			if strings.HasSuffix(s.metric, "_bucket") {
-				b.Set("le", boundOf(s.naming, x.Value))
+			if s.buckets != nil {
+				le, ok := s.buckets.Of(int64(math.Round(min(x.Value, 9e9) * 1e9)))
+				if !ok {
+					continue
+				}
+				b.Set("le", le)
+			}
+			if s.isHistogram {
 				x.Value *= 1e9 / s.naming.Nanos
 			} else {
 				x.Value = 1 // what the span adds to a counter
@@ -135,14 +140,6 @@ func (s *spans) collect(to map[string]*exemplarSeries, list []traceql.Series, ma
 			}
 		}
 	}
-}
-
-// boundOf returns the le value of the smallest bucket that contains a duration.
-func boundOf(n *promeval.Naming, seconds float64) string {
-	if e := rollups.BucketOf(int64(math.Round(min(seconds, 1e6) * 1e9))).Exponent(); e <= rollups.LastBound {
-		return n.Bound(max(e, rollups.FirstBound))
-	}
-	return "+Inf"
 }
 
 func writeExemplars(e *jsonenc.Encoder, s *exemplarSeries) {

@@ -42,8 +42,8 @@ func Tool(t *testing.T, name string) string {
 }
 
 // StartPrometheus starts a Prometheus with the given rule file. Every second it scrapes the targets added
-// with Watch.
-func StartPrometheus(t *testing.T, rules string) *Prometheus {
+// with Watch. flags are added to its command line.
+func StartPrometheus(t *testing.T, rules string, flags ...string) *Prometheus {
 	t.Helper()
 	dir := t.TempDir()
 	config := fmt.Sprintf(`global: {scrape_interval: 1s, scrape_timeout: 1s, evaluation_interval: 1s}
@@ -61,7 +61,7 @@ scrape_configs:
 		t.Fatal(err)
 	}
 	cmd := exec.Command(Tool(t, "prometheus"), "--config.file="+file, "--storage.tsdb.path="+filepath.Join(dir, "data"), "--web.listen-address=127.0.0.1:0", "--enable-feature=exemplar-storage", "--web.enable-remote-write-receiver")
-	cmd.Stderr = out
+	cmd.Args, cmd.Stderr = append(cmd.Args, flags...), out
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,61 @@
+package promeval
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+// What a result says about sampled spans. Neither makes it incomplete.
+const (
+	UnweightedWarning = "some spans were sampled, and each is counted once, so counts are too low and ratios may be skewed: set limits.metrics.weighted to true to count the spans that they stand for"
+	EstimatesInfo     = "the values are estimates: each sampled span counts for the spans that it stands for (limits.metrics.weighted)"
+)
+
+var foldedInfo = fmt.Sprintf("operation=%q is the sum of the rare operations of a service that has more than %d. The counts of that service's other operations are lower bounds. To merge operations that differ by an ID, add limits.metrics.operation_patterns",
+	rollups.OtherOperations, rollups.MaxOperations)
+
+// caveats collects what a reader must know about the values of a query. A recording rule is evaluated when a
+// query reads it, so its caveats are also those of that query.
+type caveats struct {
+	outer *caveats // of the query that reads this one; may be nil
+
+	mu    sync.Mutex
+	texts []string
+}
+
+type caveatsKey struct{}
+
+func newCaveats(ctx context.Context) *caveats {
+	outer, _ := ctx.Value(caveatsKey{}).(*caveats)
+	return &caveats{outer: outer}
+}
+
+func (c *caveats) add(text string) {
+	for ; c != nil; c = c.outer {
+		c.mu.Lock()
+		if text != UnweightedWarning && text != EstimatesInfo && text != foldedInfo {
+			addNote(&c.texts, text)
+		} else if !slices.Contains(c.texts, text) { // other notes must not displace these
+			c.texts = append(c.texts, text)
+		}
+		c.mu.Unlock()
+	}
+}
+
+// addTo returns the notes with the caveats.
+func (c *caveats) addTo(n Notes) Notes {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, text := range c.texts {
+		if text == UnweightedWarning {
+			n.Sampled, n.Warnings = true, append(n.Warnings, text)
+		} else {
+			n.Infos = append(n.Infos, text)
+		}
+	}
+	return n
+}

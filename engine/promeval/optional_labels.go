@@ -1,0 +1,114 @@
+package promeval
+
+import (
+	"slices"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant/limits"
+)
+
+// Series have an optional label, such as operation, only in a query that names it. All selectors of that
+// query then have it, so that the two sides of an operator still match.
+
+// namedLabels is the set of labels that a query names, among those whose presence depends on that.
+type namedLabels map[string]bool
+
+const spanNameLabel = "span_name"
+
+var dependOnNaming = []string{spanNameLabel, rollups.LabelOperation, rollups.LabelNamespace, rollups.LabelClientNamespace, rollups.LabelServerNamespace}
+
+func (n namedLabels) addMatchers(matchers []*labels.Matcher) {
+	for _, label := range dependOnNaming {
+		n[label] = n[label] || names(matchers, label)
+	}
+}
+
+// nameLabelsOf finds the labels that an expression names for the catalog's metrics. A label that the
+// expression has set itself, or that it reads from a rule's series, does not count.
+func (c *catalog) nameLabelsOf(expr parser.Expr) {
+	c.named = namedLabels{}
+	parser.Inspect(expr, func(node parser.Node, path []parser.Node) error {
+		v, ok := node.(*parser.VectorSelector)
+		if !ok || len(c.selectMetrics(v.LabelMatchers, nil)) == 0 {
+			return nil
+		}
+		c.named.addMatchers(v.LabelMatchers)
+		open := slices.DeleteFunc(slices.Clone(dependOnNaming), func(label string) bool { return c.named[label] })
+		for _, outer := range slices.Backward(path) {
+			read, written := labelsUsedBy(outer)
+			open = slices.DeleteFunc(open, func(label string) bool {
+				c.named[label] = slices.Contains(read, label)
+				return c.named[label] || label == written
+			})
+		}
+		return nil
+	})
+}
+
+// labelsUsedBy returns the labels of its operands that an expression needs, and the label that it sets.
+func labelsUsedBy(node parser.Node) (read []string, written string) {
+	text := func(e parser.Expr) string {
+		if s, ok := bare(e).(*parser.StringLiteral); ok {
+			return s.Val
+		}
+		return ""
+	}
+	switch e := node.(type) {
+	case *parser.AggregateExpr:
+		if written = text(e.Param); !e.Without {
+			read = slices.DeleteFunc(slices.Clone(e.Grouping), func(label string) bool { return label == written })
+		}
+	case *parser.BinaryExpr:
+		if m := e.VectorMatching; m != nil && m.On {
+			read = slices.Concat(m.MatchingLabels, m.Include)
+		} else if m != nil {
+			read = m.Include
+		}
+	case *parser.Call:
+		switch e.Func.Name {
+		case "label_replace":
+			return []string{text(e.Args[3])}, text(e.Args[1])
+		case "label_join":
+			for _, arg := range e.Args[3:] {
+				read = append(read, text(arg))
+			}
+			return read, text(e.Args[1])
+		}
+	}
+	return read, written
+}
+
+// optionalLabels returns the optional labels of a subject, except those that are attribute labels.
+func (c *catalog) optionalLabels(s rollups.Subject) []rollups.Label {
+	return slices.DeleteFunc(slices.Clone(s.OptionalLabels()), func(l rollups.Label) bool {
+		return s == rollups.Operations && slices.Contains(c.attributeNames, l.Name)
+	})
+}
+
+// withOptional returns the labels that series have in this query, given those that they have by default.
+// operation replaces span_name unless the query names both, because there may be a span name for each span.
+func (c *catalog) withOptional(s rollups.Subject, usual []rollups.Label) []rollups.Label {
+	all := slices.Clone(usual)
+	for _, l := range c.optionalLabels(s) {
+		if !c.named[l.Name] {
+			continue
+		}
+		if all = append(all, l); l.Name == rollups.LabelOperation && !c.named[spanNameLabel] {
+			all = slices.DeleteFunc(all, func(l rollups.Label) bool { return l.Name == spanNameLabel })
+		}
+	}
+	return all
+}
+
+// LabelsOf returns the built-in labels that the series of each subject have in a query, under Tempo's names.
+func LabelsOf(expr parser.Expr, m *limits.Metrics) (all [rollups.Subjects][]rollups.Label) {
+	c := catalogOf(m)
+	c.nameLabelsOf(expr)
+	for s := range rollups.Subject(rollups.Subjects) {
+		all[s] = c.withOptional(s, s.Labels())
+	}
+	return all
+}
