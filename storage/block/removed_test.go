@@ -10,12 +10,14 @@ import (
 	"testing"
 
 	"github.com/oklog/ulid/v2"
+	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/block/formattest"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -157,8 +159,7 @@ func TestRemovedRollups(t *testing.T) {
 		counted := uint64(0)
 		for _, b := range blocks {
 			counted += b.Meta().Rows + b.Meta().Removed
-			// The trace table of a merged block can have unused strings, which a rebuild omits.
-			if rebuilt, err := RebuildIndex(t.Context(), b.objects, b.Meta()); err != nil || step != "merged" && !slices.Equal(rebuilt, b.objects[IndexObject]) {
+			if rebuilt, err := RebuildIndex(t.Context(), b.objects, b.Meta()); err != nil || !slices.Equal(rebuilt, b.objects[IndexObject]) {
 				t.Errorf("%s: the rebuilt index differs: %v", step, err)
 			}
 		}
@@ -241,6 +242,76 @@ func TestRemovedUnderOtherRules(t *testing.T) {
 		if err != nil || exact != want || len(r.Series) == 0 {
 			t.Errorf("by %b: %d bytes, exact %t, %v", by, len(r.Series), exact, err)
 		}
+	}
+}
+
+// TestRemovedStayBounded adds up rollups that each have fewer operations than a service may have.
+func TestRemovedStayBounded(t *testing.T) {
+	const each = rollups.MaxOperations/2 + 1
+	var list []*rollups.Built
+	for _, prefix := range []string{"get", "put"} {
+		td := ptrace.NewTraces()
+		spans := td.ResourceSpans().AppendEmpty().ScopeSpans().AppendEmpty().Spans()
+		for i := range each {
+			s := spans.AppendEmpty()
+			s.SetTraceID([16]byte{1, byte(i), byte(i >> 8)})
+			s.SetSpanID([8]byte{1})
+			s.SetName(fmt.Sprintf("%s %cx%c", prefix, 'a'+i/26, 'a'+i%26))
+			s.SetStartTimestamp(blocktest.TestEpoch)
+		}
+		request, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)
+		set := columns.New(prefix, columns.DefaultOptions())
+		if err == nil {
+			_, err = set.Append(request, blocktest.TestEpoch)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		objects, _ := formattest.WriteSet(t, set, formattest.TestOptions())
+		list = append(list, builtOf(t, openStored(t, objects)))
+	}
+	sum, series := rollups.Sum(list...), 0
+	for range sum.Series[rollups.Operations][rollups.FineMinutes][0].Entries {
+		series++
+	}
+	if len(list[0].Folded) > 0 || len(sum.Folded) != 1 || series != rollups.KeptOperations+1 || sum.Spans() != 2*each {
+		t.Errorf("%d spans in %d series; folded %q", sum.Spans(), series, sum.Folded)
+	}
+}
+
+// TestWeightColumn checks that weights do not need span_rest, by destroying that column.
+func TestWeightColumn(t *testing.T) {
+	weights := func(b storedBlock) (sum float64) {
+		p, _ := b.Part(false)
+		batches, err := p.Batches(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, batch := range batches {
+			w, err := derived.ReadWeights(t.Context(), batch)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for row := range batch.Rows() {
+				sum += w.Of(row) - 1
+			}
+		}
+		return sum
+	}
+	older, err := mergeStored(t, MergeOptions{Format: 3}, randomBlock(t, 1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	newer, err := mergeStored(t, MergeOptions{}, older...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	x, _ := newer[0].Index(t.Context())
+	f, _ := x.Fixed()
+	from, to := x.RowGroups[0].Chunks[f.SpanRest].Extent()
+	clear(newer[0].objects[DataObject][from:to])
+	if got, want := weights(newer[0]), weights(older[0]); got != want || want == 0 {
+		t.Errorf("the weights add %g spans, want %g", got, want)
 	}
 }
 

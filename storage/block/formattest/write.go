@@ -16,11 +16,22 @@ import (
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/write"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/derived"
 )
 
 // TestOptions returns default write options for tests.
 func TestOptions() write.Options {
 	return write.Options{ID: ulid.ULID{1, 2, 3}, Tenant: "tenant", ClusterID: "cluster", Created: time.Unix(1_700_000_000, 0)}
+}
+
+// TestRules returns rules that change the operations and weights of the spans of blocktest.RandomSet.
+func TestRules(t testing.TB) *derived.Rules {
+	t.Helper()
+	r, err := derived.Compile(derived.Config{OperationPatterns: []string{"^op-1.*$ => first"}, WeightAttribute: ".a", WeightAttributeIs: "one_in_n"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
 }
 
 // WriteSet seals s and writes it.
@@ -50,6 +61,9 @@ func WriteCases(t *testing.T, check func(t *testing.T, s *columns.Set, objects b
 			opts.Promotion, opts.Format = rules[seed], format
 			opts.PageBytes = []int{0, 300}[seed%2]
 			opts.RowGroupRows, opts.PageRows = []int{200, 1000, 1 << 20, 70, 400}[seed], []int{64, 33, 2000, 100, 7}[seed]
+			if seed%2 == 1 {
+				opts.Rules = TestRules(t)
+			}
 			objects, m := WriteSet(t, s, opts)
 			x, err := index.Decode(objects[object.Index])
 			if err != nil {

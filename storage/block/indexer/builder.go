@@ -107,13 +107,6 @@ func (b *Builder) IsOpen(id *trace.ID, outOfWindow bool) bool {
 	return b.stats.begun && b.stats.open.ID == *id && b.stats.open.OutOfWindow == outOfWindow
 }
 
-// EndTrace ends the current trace if it is still open.
-func (b *Builder) EndTrace() {
-	if b.stats.begun {
-		b.stats.end()
-	}
-}
-
 // Sections ends collecting, and returns the sections of the index.
 func (b *Builder) Sections() []index.Packed {
 	var e index.Encoder

@@ -31,9 +31,10 @@ type collector struct {
 	Normal      meta.Part
 	OutOfWindow meta.Part
 
-	firsts   []uint32 // positions of the traces' first rows
-	rows     uint32   // of all traces so far
-	services []serviceCount
+	firsts       []uint32 // positions of the traces' first rows
+	rows         uint32   // of all traces so far
+	services     []serviceCount
+	serviceTexts []uint32 // by service: 1 + its text number in the trace table, or 0
 
 	open       index.TraceEntry // the current trace
 	begun      bool
@@ -66,14 +67,27 @@ type parentlessSpan struct {
 type serviceCount struct{ spans, errors uint32 }
 
 func newCollector(l *Layout, format int) *collector {
-	c := &collector{l: l, format: format, edgeNumber: map[edgeKey]uint32{}, services: make([]serviceCount, len(l.Services))}
+	c := &collector{l: l, format: format, edgeNumber: map[edgeKey]uint32{}, services: make([]serviceCount, len(l.Services)),
+		serviceTexts: make([]uint32, len(l.Services))}
 	if format == 3 {
 		c.more = newMoreStats(l)
 	}
-	for _, s := range l.Services { // intern them first, so that their numbers match the layout
-		c.traces.Text(s)
+	if format < 4 { // their trace tables begin with all services of the layout
+		for s := range l.Services {
+			c.serviceText(uint32(s))
+		}
 	}
 	return c
+}
+
+// serviceText returns the text number of a service in the trace table, and adds the text on first use. The
+// layout of a merge also has services that the block lacks, which a rebuild of the index could not know.
+func (c *collector) serviceText(service uint32) uint32 {
+	n := &c.serviceTexts[service]
+	if *n == 0 {
+		*n = 1 + c.traces.Text(c.l.Services[service])
+	}
+	return *n - 1
 }
 
 // addRows adds rows to the current trace, or starts the next trace with them.
@@ -152,12 +166,12 @@ func (c *collector) end() {
 		c.orphans()
 	}
 	if e.Root != index.NoRow {
-		e.RootService, e.RootName = l.OpService[c.root.Op], c.traces.Text(index.UnsafeString(l.Names[l.OpName[c.root.Op]]))
+		e.RootService, e.RootName = c.serviceText(l.OpService[c.root.Op]), c.traces.Text(index.UnsafeString(l.Names[l.OpName[c.root.Op]]))
 	}
 	slices.Sort(c.touched)
 	for _, s := range c.touched {
 		n := &c.services[s]
-		e.Services = append(e.Services, index.TraceService{Service: s, Spans: n.spans, Errors: n.errors})
+		e.Services = append(e.Services, index.TraceService{Service: c.serviceText(s), Spans: n.spans, Errors: n.errors})
 		*n = serviceCount{}
 	}
 	if c.more != nil {

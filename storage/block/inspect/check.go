@@ -15,6 +15,8 @@ import (
 	"github.com/clewtrace/clew/storage/block/indexer"
 	"github.com/clewtrace/clew/storage/block/meta"
 	"github.com/clewtrace/clew/storage/block/object"
+	"github.com/clewtrace/clew/storage/block/page"
+	"github.com/clewtrace/clew/storage/block/parquet"
 	"github.com/clewtrace/clew/storage/block/read"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -100,7 +102,30 @@ func (c *checker) pages(ctx context.Context) {
 		if _, err := rowGroupIndexOf(ctx, c.b, footer, g); err != nil {
 			c.errs = append(c.errs, r.GroupError(err))
 		}
+		for _, chunk := range footer.Groups[g].ForSQL {
+			if err := c.sqlChunk(ctx, chunk); err != nil {
+				c.errs = append(c.errs, r.GroupError(fmt.Errorf("a column that only SQL engines read: %w", err)))
+			}
+		}
 	}
+}
+
+// sqlChunk verifies the checksums of the pages of a chunk that the index does not list.
+func (c *checker) sqlChunk(ctx context.Context, chunk parquet.Chunk) error {
+	if o, _ := c.b.Meta().Object(object.Data); chunk.Offset > o.Size || chunk.Size > o.Size-chunk.Offset {
+		return object.Corruptf("%d bytes at %d", chunk.Size, chunk.Offset)
+	}
+	data, err := c.b.Read(ctx, object.Data, chunk.Offset, chunk.Size)
+	for err == nil && len(data) > 0 {
+		h, n, headerErr := page.ParseHeader(data)
+		if headerErr != nil || h.Compressed > len(data)-n {
+			return object.Corruptf("damaged page header")
+		}
+		n += h.Compressed
+		_, _, err = page.Open(data[:n], page.Place{Size: uint32(n)})
+		data = data[n:]
+	}
+	return err
 }
 
 // meta checks the span summaries in meta.json.

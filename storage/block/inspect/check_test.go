@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/meta"
 	"github.com/clewtrace/clew/storage/block/object"
+	"github.com/clewtrace/clew/storage/block/parquet"
 	"github.com/clewtrace/clew/storage/columns"
 )
 
@@ -83,6 +84,21 @@ func TestCheckDamage(t *testing.T) {
 	}
 	if placed == 0 {
 		t.Errorf("no damage of %s was placed", object.Data)
+	}
+}
+
+// TestCheckSQLColumns checks that damage which no query can notice is named as such.
+func TestCheckSQLColumns(t *testing.T) {
+	objects, m := formattest.WriteSet(t, blocktest.RandomSet(t, 78, 25), formattest.TestOptions())
+	data := objects[object.Data]
+	f, err := parquet.ReadFooter(uint64(len(data)), func(off, length uint64) ([]byte, error) { return data[off : off+length], nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := f.Groups[0].ForSQL[2]
+	data[c.Offset+c.Size-1] ^= 1
+	if errs := Check(t.Context(), objects, m); len(errs) != 2 || !strings.Contains(errs[1].Error(), "row group 0: a column that only SQL engines read: checksum") {
+		t.Error(errs)
 	}
 }
 
