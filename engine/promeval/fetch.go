@@ -167,7 +167,7 @@ func bytesOf(a *rollups.Answer) (n int64) {
 func (q *query) chargeAnswer(size int64) error {
 	more := max(0, 2*size-q.answerBytes)
 	q.answerBytes += more
-	return q.account.Charge(more)
+	return q.charge(more)
 }
 
 func (q *query) ask(ctx context.Context, req *rollups.Request) (*rollups.Answer, error) {

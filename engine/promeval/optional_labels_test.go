@@ -1,6 +1,7 @@
 package promeval
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -77,6 +78,25 @@ func TestOptionalLabelsInListings(t *testing.T) {
 		list, _, err := e.Series(t.Context(), tenant.Single, Listing{Match: match})
 		if err != nil || len(list) != 3 || slices.ContainsFunc(list, func(l labels.Labels) bool { return l.Has("operation") != want }) {
 			t.Errorf("%s: %v, %v", selector, list, err)
+		}
+	}
+}
+
+func TestSumOfCountersWithManyNames(t *testing.T) {
+	for _, src := range []*source{{}, {maxPoints: 50}} {
+		src.calls = spansAt("a", 200)
+		for i := range src.calls {
+			src.calls[i].key.Name = fmt.Sprint("get ", i)
+		}
+		e := New(Config{MaxSeries: 100, MaxSamples: 1000}, Options{Source: src})
+		res := instant(t, e, `sum by (service) (CALLS) + sum by (service) (COUNT)`, noon.Add(time.Minute))
+		if got := values(res.Value); got[`{service="a"}`] != 400 || !slices.Equal(res.Infos, []string{mergedNamesInfo}) {
+			t.Errorf("%v, %q", got, res.Infos)
+		}
+		for _, query := range []string{`count(CALLS)`, `sum(CALLS > 1)`, `sum by (span_name) (CALLS)`} {
+			if res, err := e.Instant(t.Context(), tenant.Single, shorthands.Replace(query), noon.Add(time.Minute)); err == nil {
+				t.Errorf("%s depends on the names: %v", query, res)
+			}
 		}
 	}
 }

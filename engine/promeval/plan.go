@@ -60,7 +60,7 @@ func (q *query) checkSteps(g grid) error {
 	if g.n > maxSteps {
 		return errorf(http.StatusUnprocessableEntity, "a part of the query has more than %d steps: take a longer step or a shorter range", maxSteps)
 	}
-	return q.account.Charge(int64(g.n) * 64)
+	return q.charge(int64(g.n) * 64)
 }
 
 // plan creates a selection for each part of the statement that reads series derived from spans, and
@@ -104,7 +104,11 @@ func (q *query) walk(at *parser.Expr, g grid, outer scope) error {
 	inner := unscoped
 	switch e := (*at).(type) {
 	case *parser.VectorSelector, *parser.MatrixSelector:
-		return q.planSelector(e, g, counter, everyLabel)
+		if outer.keep(spanNameLabel) {
+			return q.planSelector(e, g, counter, everyLabel)
+		}
+		q.sumsOverNames = true
+		return q.planSelector(e, g, counter, func(label string) bool { return label != spanNameLabel || !q.mergesNames })
 	case *parser.SubqueryExpr:
 		step := e.Step
 		if step < time.Millisecond {
@@ -116,7 +120,6 @@ func (q *query) walk(at *parser.Expr, g grid, outer scope) error {
 		}
 		children = append(children, &e.Expr)
 	case *parser.AggregateExpr:
-		// A sum of counters is not pushed down, because each counter leaves the sum when it ends.
 		switch operand := bare(e.Expr); {
 		case e.Op == parser.GROUP && isSelector(operand):
 			return q.planSelector(operand, g, present, keptBy(e))

@@ -154,9 +154,7 @@ func (e *Engine) Instant(ctx context.Context, id tenant.ID, text string, at time
 	if err := CheckSize(text); err != nil {
 		return nil, err
 	}
-	q := e.newQuery(ctx, id)
-	parsed, err := e.prom.NewInstantQuery(ctx, q, nil, text, at)
-	return q.run(ctx, parsed, err)
+	return e.evaluate(ctx, id, func(q *query) (promql.Query, error) { return e.prom.NewInstantQuery(ctx, q, nil, text, at) })
 }
 
 // Range evaluates a query at start and every step after it, up to end.
@@ -167,17 +165,33 @@ func (e *Engine) Range(ctx context.Context, id tenant.ID, text string, start, en
 	if err := CheckSize(text); err != nil {
 		return nil, err
 	}
+	return e.evaluate(ctx, id, func(q *query) (promql.Query, error) { return e.prom.NewRangeQuery(ctx, q, nil, text, start, end, step) })
+}
+
+const mergedNamesInfo = "there are too many span names for a counter each, so the counters in a sum count all names together: a name does not leave the sum an hour after its last span. increase is faster"
+
+// evaluate runs a query. A sum of counters needs a series for each span name, because each leaves the sum
+// when it ends. If there are too many, evaluate runs the query again without the names.
+func (e *Engine) evaluate(ctx context.Context, id tenant.ID, parse func(*query) (promql.Query, error)) (*Result, error) {
 	q := e.newQuery(ctx, id)
-	parsed, err := e.prom.NewRangeQuery(ctx, q, nil, text, start, end, step)
-	return q.run(ctx, parsed, err)
+	res, err := q.run(ctx, parse)
+	if err == nil || !q.sumsOverNames || !q.isOverLimit() && !isTooLarge(err) {
+		return res, err
+	}
+	q.account.Release(q.charged)
+	q = e.newQuery(ctx, id)
+	q.mergesNames = true
+	q.caveats.add(mergedNamesInfo)
+	return q.run(ctx, parse)
 }
 
 // maxNotes limits the number of warnings and, separately, of infos.
 const maxNotes = 10
 
-// run evaluates a parsed query. It never closes the engine's query, because that would recycle the
+// run parses and evaluates a query. It never closes the engine's query, because that would recycle the
 // result's memory.
-func (q *query) run(ctx context.Context, parsed promql.Query, err error) (*Result, error) {
+func (q *query) run(ctx context.Context, parse func(*query) (promql.Query, error)) (*Result, error) {
+	parsed, err := parse(q)
 	if err != nil {
 		return nil, &Error{http.StatusBadRequest, fmt.Errorf("parameter query: %w", err)}
 	}

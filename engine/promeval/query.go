@@ -41,7 +41,12 @@ type query struct {
 	inAbsent    map[*labels.Matcher]bool
 	allInAbsent bool
 
+	// sumsOverNames says that the query adds up the counters of span names. With mergesNames the Source
+	// does that. See Engine.evaluate.
+	sumsOverNames, mergesNames bool
+
 	account         *memory.Account
+	charged         int64 // to account
 	series, samples int   // selected so far
 	countedSteps    []int // the number of steps of each count_values that has more than one
 	answerBytes     int64 // charged for the largest response with fine histograms
@@ -100,11 +105,21 @@ func (q *query) reserve(series, samples int) error {
 	q.series, q.samples = q.series+series, q.samples+samples
 	switch {
 	case q.series > q.cfg.MaxSeries:
-		return errorf(http.StatusUnprocessableEntity, "the query selects more than %d series (frontend.promql.max_series): name a service, or put sum by (…) right around rate or increase", q.cfg.MaxSeries)
+		return errorf(http.StatusUnprocessableEntity, "the query selects more than %d series (frontend.promql.max_series): name a service, or put sum by (…) right around rate or increase. If span names contain IDs, group by operation", q.cfg.MaxSeries)
 	case q.samples > q.cfg.MaxSamples:
 		return q.tooManySamples()
 	}
-	return q.account.Charge(int64(series)*bytesPerSeries + int64(samples)*bytesPerSample)
+	return q.charge(int64(series)*bytesPerSeries + int64(samples)*bytesPerSample)
+}
+
+func (q *query) isOverLimit() bool { return q.series > q.cfg.MaxSeries || q.samples > q.cfg.MaxSamples }
+
+func (q *query) charge(bytes int64) error {
+	err := q.account.Charge(bytes)
+	if err == nil {
+		q.charged += bytes
+	}
+	return err
 }
 
 func (q *query) tooManySamples() error {
