@@ -20,6 +20,9 @@ type Dependency struct {
 	Calls, Errors uint64
 }
 
+// WholeCalls rounds a count that weights may have given a fraction.
+func WholeCalls(n float64) uint64 { return uint64(math.Round(min(max(n, 0), 1<<63))) }
+
 // Estimated sizes in JSON, without the names of the nodes.
 const (
 	dependencyBytes = 64
@@ -42,7 +45,7 @@ func (f *Frontend) Dependencies(ctx context.Context, g *Graph) (out []Dependency
 	var all []Dependency
 	for i := range g.Edges {
 		if e := &g.Edges[i]; e.Client.Kind != rollups.User && e.Client.Name != e.Server.Name {
-			all = append(all, Dependency{e.Client.Name, e.Server.Name, uint64(e.Calls), uint64(e.Errors)})
+			all = append(all, Dependency{e.Client.Name, e.Server.Name, WholeCalls(e.Calls), WholeCalls(e.Errors)})
 		}
 	}
 	byNames := func(a, b Dependency) int {

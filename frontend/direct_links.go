@@ -52,7 +52,11 @@ const (
 // directLinks counts the direct links in the newest part of the range that a metrics query may cover.
 // Its edges have no durations.
 func (f *Frontend) directLinks(ctx context.Context, ql TraceQL, id tenant.ID, r GraphRequest) (*Graph, error) {
-	query, err := traceql.Parse(directLinksQuery)
+	text := directLinksQuery
+	if r.Weighted {
+		text += " with (extrapolate=true)"
+	}
+	query, err := traceql.Parse(text)
 	if err != nil {
 		return nil, err
 	}
@@ -143,7 +147,7 @@ func (f *Frontend) addDirectLinks(ctx context.Context, q Counter, id tenant.ID, 
 		links[pairOf(&direct.Edges[i])] = &direct.Edges[i]
 	}
 	if from, to := rollups.OfNanos(r.start()), rollups.OfNanos(recent.start()); from < to {
-		older, err := q.Rollups(ctx, id, &rollups.Request{Subject: rollups.Edges, From: from, To: to, Step: uint32(to - from), By: rollups.ByAll})
+		older, err := q.Rollups(ctx, id, r.rollups(from, to, false))
 		if err != nil {
 			return err
 		}

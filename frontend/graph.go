@@ -41,12 +41,25 @@ type GraphRequest struct {
 	Back      time.Duration
 	Links     Links
 	Durations bool // include latency histograms
+	// These mean what they do in rollups.Request. Weighted is also turned on by limits.metrics.weighted.
+	// HTTPErrors and ByNamespace do not apply to direct links.
+	Weighted, HTTPErrors, ByNamespace bool
 	// Service, if not empty, keeps only the edges within Depth hops upstream or downstream of it.
 	Service string
 	Depth   int
 }
 
 func (r *GraphRequest) start() uint64 { return r.End - min(r.End, uint64(r.Back)) }
+
+// rollups returns the request for the edges of some minutes, in one step.
+func (r *GraphRequest) rollups(from, to rollups.Minute, durations bool) *rollups.Request {
+	out := &rollups.Request{Subject: rollups.Edges, From: from, To: to, Step: uint32(to - from), By: rollups.ByAll,
+		Percentiles: durations, Weighted: r.Weighted, HTTPErrors: r.HTTPErrors}
+	if r.ByNamespace {
+		out.By |= rollups.ByNamespace
+	}
+	return out
+}
 
 // maxDepth exceeds the length of any real call chain.
 const maxDepth = 100
@@ -75,7 +88,7 @@ func (f *Frontend) Graph(ctx context.Context, q Counter, id tenant.ID, r GraphRe
 	if most := f.MaxRollupRange(id); most > 0 {
 		r.Back = min(r.Back, most)
 	}
-	r.End = min(r.End, 1<<63-1)
+	r.End, r.Weighted = min(r.End, 1<<63-1), r.Weighted || f.opts.Limits.Of(id).Metrics.Weighted
 	if r.Links != DirectLinks {
 		g, err = graphOfRollups(ctx, q, id, r)
 	}
@@ -101,7 +114,7 @@ func (f *Frontend) Graph(ctx context.Context, q Counter, id tenant.ID, r GraphRe
 func graphOfRollups(ctx context.Context, q rollups.Source, id tenant.ID, r GraphRequest) (*Graph, error) {
 	now := time.Now()
 	from, last := rollups.OfNanos(r.start()), rollups.OfNanos(OpenEnd(r.End, now))
-	a, err := q.Rollups(ctx, id, &rollups.Request{Subject: rollups.Edges, From: from, To: last + 1, Step: uint32(last + 1 - from), By: rollups.ByAll, Percentiles: r.Durations})
+	a, err := q.Rollups(ctx, id, r.rollups(from, last+1, r.Durations))
 	if err != nil {
 		return nil, err
 	}

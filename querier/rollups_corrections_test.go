@@ -120,14 +120,14 @@ func callsBetweenBlocks(t *testing.T) *fleet {
 	return f
 }
 
-// notedVersion1 holds the corrections of callsBetweenBlocks. Any change of their names or counts needs a
+// notedVersion2 holds the corrections of callsBetweenBlocks. Any change of their names or counts needs a
 // new format version.
-var notedVersion1 = notes{
-	{Block: ulid.ULID{15: 1}, Kind: "links", Digest: 0xd1f5438279b6701c}: nil,
-	{Block: ulid.ULID{15: 2}, Kind: "links", Digest: 0x7f98b5d7d0f986b6}: nil,
-	{Block: ulid.ULID{15: 3}, Kind: "links", Digest: 0x786d41d972cea0b7}: fromHex("120000000473686f70046d61696c00000000000db8d08b1c0200020a00d00f0200"),
-	{Block: ulid.ULID{15: 3}, Kind: "split", Digest: 0xa25ef2aa2c83fba5}: fromHex("130000000473686f700573746f636b000000000018b8d08b1c0400021e0080d0acf30e04021e0080d0acf30e04" +
-		"230000000473686f700977617265686f7573650c7669727475616c5f6e6f64650000000830b0d08b1c0100021e01ffa7d6b90701021e01ffa7d6b90701b4d08b1c0100021e01ffa7d6b90701021e01ffa7d6b90701"),
+var notedVersion2 = notes{
+	{Block: ulid.ULID{15: 1}, Kind: "links2", Digest: 0x27d0ee25f8d03bb3}: nil,
+	{Block: ulid.ULID{15: 2}, Kind: "links2", Digest: 0x27d0ee25f8d03bb3}: nil,
+	{Block: ulid.ULID{15: 3}, Kind: "links2", Digest: 0x27d0ee25f8d03bb3}: fromHex("1f000000000000f03f00000000000473686f7000046d61696c000000000000000f9ce8850e020000000500d00ffe0200"),
+	{Block: ulid.ULID{15: 3}, Kind: "split2", Digest: 0x51c29ef6b28596a1}: fromHex("30000000000000f03f00000000000473686f70000977617265686f757365000c7669727475616c5f6e6f646500000000082398e8850e010000000901ffa7d6b907c50f010102010000000901ffa7d6b907c50f0101" +
+		"20000000000000f03f00000000000473686f70000573746f636b00000000000000139ce8850e04000000090080d0acf30ec50f0401"),
 }
 
 func fromHex(s string) []byte {
@@ -138,21 +138,21 @@ func fromHex(s string) []byte {
 	return b
 }
 
-// TestCorrectionsVersion1 checks that stored corrections serve every minute, including minutes in which
+// TestCorrectionsVersion2 checks that stored corrections serve every minute, including minutes in which
 // their block has no span. Unreadable corrections are computed again.
-func TestCorrectionsVersion1(t *testing.T) {
+func TestCorrectionsVersion2(t *testing.T) {
 	f := callsBetweenBlocks(t)
 	f.note()
-	if !maps.EqualFunc(f.blocks.notes, notedVersion1, func(a, b []byte) bool { return len(a) == len(b) }) { // series are in any order
+	if !maps.EqualFunc(f.blocks.notes, notedVersion2, func(a, b []byte) bool { return len(a) == len(b) }) { // series are in any order
 		for n, counts := range f.blocks.notes {
 			t.Errorf("{Block: ulid.ULID{15: %d}, Kind: %q, Digest: %#x}: fromHex(%q),", n.Block[15], n.Kind, n.Digest, hex.EncodeToString(counts))
 		}
 	}
 	cut := notes{}
-	for n, counts := range notedVersion1 {
+	for n, counts := range notedVersion2 {
 		cut[n] = append(slices.Clone(counts), 1)
 	}
-	for _, f.blocks.notes = range []notes{notedVersion1, cut} {
+	for _, f.blocks.notes = range []notes{notedVersion2, cut} {
 		for minute := range rollups.Minute(5) {
 			req := allMinutes(rollups.Edges)
 			req.From += minute
@@ -164,7 +164,7 @@ func TestCorrectionsVersion1(t *testing.T) {
 			if how := f.differs(t.Context(), req, got, f.traces(nil)); how != "" {
 				t.Error(how)
 			}
-			if sound := maps.EqualFunc(f.blocks.notes, notedVersion1, slices.Equal); sound && readsSpans(got.Plan) {
+			if sound := maps.EqualFunc(f.blocks.notes, notedVersion2, slices.Equal); sound && readsSpans(got.Plan) {
 				t.Errorf("minute %d: spans are read: %v", minute, got.Plan)
 			}
 		}

@@ -77,11 +77,10 @@ func TestRollupsOfLinksToLiveSpans(t *testing.T) {
 	}
 }
 
-// Links to producers are resolved from the block index. Other links cost one more read per target row
-// group.
+// The targets of links are read with a few requests for each row group, however many links it has.
 func TestCostOfLinks(t *testing.T) {
-	const groups, tracesInGroup = 50, 10
-	readsOf := func(kind ptrace.SpanKind) int64 {
+	const groups = 20
+	readsOf := func(tracesInGroup int) int64 {
 		td := ptrace.NewTraces()
 		for k, service := range []string{"shop", "mail"} {
 			rs := td.ResourceSpans().AppendEmpty()
@@ -93,7 +92,7 @@ func TestCostOfLinks(t *testing.T) {
 				s.SetSpanID(pcommon.SpanID{1})
 				s.SetStartTimestamp(pcommon.Timestamp(base + uint64(i)))
 				if k == 0 {
-					s.SetKind(kind)
+					s.SetKind(ptrace.SpanKindProducer)
 					continue
 				}
 				l := s.Links().AppendEmpty()
@@ -110,13 +109,13 @@ func TestCostOfLinks(t *testing.T) {
 		blocks.read = func() { reads.Add(1) }
 		blocks.writeGroups(t, rand.New(rand.NewPCG(1, 1)), setOf(t, raw), tracesInGroup, 0)
 		got, err := newQuerier(sets(nil), blocks).Rollups(t.Context(), tenant.Single, allMinutes(rollups.Edges))
-		if err != nil || len(got.Series) != 1 || got.Series[0].Client.Name != "shop" || got.Series[0].Points[0].Calls != groups*tracesInGroup/2 {
-			t.Fatalf("links to spans of kind %v: %+v, %v", kind, got, err)
+		if err != nil || len(got.Series) != 1 || got.Series[0].Client.Name != "shop" || got.Series[0].Points[0].Calls != float64(groups*tracesInGroup/2) {
+			t.Fatalf("%d traces in a row group: %+v, %v", tracesInGroup, got, err)
 		}
 		return reads.Load()
 	}
-	if producers, clients := readsOf(ptrace.SpanKindProducer), readsOf(ptrace.SpanKindClient); clients < producers+groups/2 {
-		t.Errorf("%d row groups take %d reads with links to producers, and %d with links to clients", groups, producers, clients)
+	if few, many := readsOf(4), readsOf(24); many > few+groups/2 || many > 8*groups {
+		t.Errorf("%d row groups take %d reads with 2 links in each, and %d with 12", groups, few, many)
 	}
 }
 

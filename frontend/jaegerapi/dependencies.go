@@ -64,9 +64,9 @@ func (e encoder) beginDependency(parent, child string, calls uint64) {
 
 // edge writes an edge with its details. seconds is the time over which it was counted.
 func (e encoder) edge(d *frontend.Edge, seconds float64) {
-	e.beginDependency(d.Client.Name, d.Server.Name, uint64(d.Calls))
+	e.beginDependency(d.Client.Name, d.Server.Name, frontend.WholeCalls(d.Calls))
 	e.Key("errorCount")
-	e.Uint(uint64(d.Errors))
+	e.Uint(frontend.WholeCalls(d.Errors))
 	e.Key("callsPerSecond")
 	e.Float(d.Calls / seconds)
 	e.Key("parentKind")
@@ -89,7 +89,7 @@ func (e encoder) latency(key string, h *rollups.Histogram) {
 	e.Key(key)
 	e.Object()
 	e.Key("count")
-	e.Uint(uint64(n))
+	e.Uint(frontend.WholeCalls(n))
 	e.Key("mean")
 	e.Float(h.Seconds() / n)
 	for _, q := range []struct {

@@ -89,11 +89,16 @@ func (q *query) followLinks(ctx context.Context, round []*linking) error {
 		}
 		tables[k] = rollups.NewTable(q.fine.View)
 		all.Take(l.links, elsewhere, tables[k])
+	}
+	all.Sort()
+	if err := q.findClaims(ctx, &all, round); err != nil {
+		return err
+	}
+	for _, l := range round {
 		l.links = nil // its memory is released with the round
 	}
 	isSplit := func(id *trace.ID) bool { return q.set.Split.Has(traceindex.Hash(id)) }
 	all.Count(isSplit)
-	all.Sort()
 	if err := q.findTargets(ctx, &all, true); err != nil {
 		return err
 	}
@@ -104,6 +109,36 @@ func (q *query) followLinks(ctx context.Context, round []*linking) error {
 	all.Count(nil)
 	for k, l := range round {
 		if err := q.addCorrection(ctx, l.correction, tables[k], complete()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// findClaims shows the create and receive spans of a round the links of all parts around them. It holds the
+// links of one other part at a time.
+func (q *query) findClaims(ctx context.Context, all *rollups.Links, round []*linking) error {
+	from, to, needed := all.ClaimReach()
+	if !needed {
+		return nil
+	}
+	known := map[*snapshot.Part]bool{}
+	for _, l := range round {
+		all.Claim(l.links)
+		known[l.part] = true
+	}
+	for _, p := range q.parts {
+		if known[p] || q.set.Sources[p.Source].Failed || !p.Starts.Overlaps(snapshot.Extent{From: from, To: to}) {
+			continue
+		}
+		other := &linking{correction: correction{part: p}}
+		other.links, _ = cachedLinks.Get(q.cache, q.linksKey(p))
+		step, done := memory.Step(ctx)
+		err := q.readLinks(step, []*linking{other})
+		if err == nil {
+			all.Claim(other.links)
+		}
+		if done(); err != nil {
 			return err
 		}
 	}
@@ -143,7 +178,7 @@ func (q *query) readLinks(ctx context.Context, round []*linking) error {
 	})
 }
 
-// reachOf returns when the spans start to which the links of a part may lead.
+// reachOf returns when the spans start on which the links of a part may depend.
 func reachOf(p *snapshot.Part) (reach snapshot.Extent) {
 	reach.From, reach.To = rollups.LinkReach(p.Starts.From, p.Starts.To)
 	return reach
@@ -180,29 +215,13 @@ func (q *query) findTargets(ctx context.Context, links *rollups.Links, live bool
 	})
 }
 
-// findIn looks for the targets of links in a source whose spans start within an extent. It asks
-// the index's list of likely targets first, and reads pages only for the rest.
+// findIn looks for the targets of links in a source whose spans start within an extent.
 func findIn(ctx context.Context, links *rollups.Links, v view.View, starts snapshot.Extent) error {
 	ordinals, err := v.Ordinals(ctx, links.Traces(starts.From, starts.To))
 	if err != nil || len(ordinals) == 0 {
 		return err
 	}
-	var unlisted []uint32
-	err = v.EachTrace(ctx, ordinals, nil, func(ctx context.Context, b storage.Batch, traces []uint32) error {
-		left, err := links.FindListed(ctx, b, traces)
-		if err != nil || len(left) == 0 {
-			return err
-		}
-		t, err := storage.TraceIDsOf(ctx, b)
-		for i := 0; err == nil && i < len(left); i++ {
-			unlisted = append(unlisted, t.OrdinalOf(left[i]))
-		}
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	return v.EachExcerpt(ctx, unlisted, rollups.TargetFields, links.Find)
+	return v.EachExcerpt(ctx, ordinals, rollups.TargetFields, links.Find)
 }
 
 // partsByTime gives the sum of the digests of the parts that have spans in any extent.

@@ -17,8 +17,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// linkEndsOf returns the link ends of a block with one trace, whose n spans start in the order of their
-// IDs.
+// linkEndsOf returns the link ends of a block of format 3, which earlier releases read. The block has one
+// trace, whose n spans start in the order of their IDs.
 func linkEndsOf(t *testing.T, n int, change func(i int, s ptrace.Span)) (list []storage.LinkEnd, ok bool) {
 	td := ptrace.NewTraces()
 	rs := td.ResourceSpans().AppendEmpty()
@@ -39,23 +39,21 @@ func linkEndsOf(t *testing.T, n int, change func(i int, s ptrace.Span)) (list []
 	}
 	opts := formattest.TestOptions()
 	opts.RowGroupRows = n
+	opts.Format = 3
 	objects, m := formattest.WriteSet(t, set, opts)
 	b, err := block.Open(t.Context(), objects, m, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	parts, err := b.Parts(t.Context())
+	sections, err := b.Sections(t.Context(), 1<<index.SectionLinkEnds)
 	if err != nil {
 		t.Fatal(err)
 	}
-	batches, err := parts[0].(storage.Scanner).Batches(t.Context())
-	if err == nil {
-		list, ok, err = storage.LinkEndsOf(t.Context(), batches[0])
+	ends := index.OpenLinkEnds(sections[index.SectionLinkEnds], 1)
+	if !ends.Listed(0) {
+		return nil, false
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return list, ok
+	return ends.Of(0, uint32(n))
 }
 
 func TestLinkEnds(t *testing.T) {

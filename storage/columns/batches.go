@@ -3,7 +3,6 @@ package columns
 import (
 	"context"
 	"math/bits"
-	"sync"
 
 	"github.com/clewtrace/clew/storage"
 )
@@ -107,9 +106,6 @@ func (r *run) take(from *run, i int) {
 type batch struct {
 	s *snapshot
 	r *run
-
-	findEnds sync.Once
-	ends     []storage.LinkEnd
 }
 
 // Rows implements storage.Batch.

@@ -63,8 +63,7 @@ const (
 	hasExtra    uint8 = 1 << 2
 	hasLinks    uint8 = 1 << 3
 	hasParentID uint8 = 1 << 4
-	sharedIDs   uint8 = 1 << 5 // spans of its trace may have the same ID
-	allFlags          = 1 << 6
+	allFlags          = 1 << 5
 )
 
 func (s *Set) flagsOf(row *Row) uint8 {

@@ -132,16 +132,13 @@ func (m *runBuilder) order(r *run, t, last uint32) {
 	}
 	first := uint32(len(r.rows))
 	start, end := uint64(math.MaxUint64), uint64(0)
-	n, shared := len(w.tree.Order), uint8(0)
-	if !w.tree.plain {
-		shared = sharedIDs
-	}
+	n := len(w.tree.Order)
 	rows, starts, durations, flags := extend(&r.rows, n), extend(&r.starts, n), extend(&r.durations, n), extend(&r.flags, n)
 	ops, shapes, resources := extend(&r.ops, n), extend(&r.shapes, n), extend(&r.resources, n)
 	slots, parents := extend(&r.slots, n), extend(&r.tree.Parent, n)
 	for k, i := range w.tree.Order {
 		row := m.s.Row(w.rows[i])
-		rows[k], starts[k], durations[k], flags[k] = w.rows[i], int64(row.Start), row.Duration(), m.s.flagsOf(row)|shared
+		rows[k], starts[k], durations[k], flags[k] = w.rows[i], int64(row.Start), row.Duration(), m.s.flagsOf(row)
 		ops[k], shapes[k], resources[k], slots[k] = row.Op, row.Shape, row.Resource, row.Slots
 		start, end = min(start, row.Start), max(end, row.EffectiveEnd())
 		up := w.tree.Parent[k]

@@ -33,7 +33,11 @@ type columns struct {
 	weights               *derived.Weights
 	hasWeights            bool // weights has been read
 	others                map[storage.Field]storage.Column
-	peers                 [len(storage.PeerAttributes)][]storage.Column
+
+	// For peers.
+	names      names
+	attributes [numAttributes]attributeColumns
+	composed   memo[composed, name]
 }
 
 // SpanFields are read from every batch that is counted.
@@ -92,7 +96,7 @@ func (c *columns) weight(row int) float64 {
 
 // span has the fields of a span that edges need.
 type span struct {
-	service    string
+	service    Node
 	kind       int32
 	failed     bool
 	start      uint64
@@ -103,7 +107,8 @@ type span struct {
 
 func (c *columns) span(row int) span {
 	s := span{
-		service: valueAt(c.service, row).Text, kind: int32(valueAt(c.kind, row).Num), failed: valueAt(c.status, row).Num == storage.StatusError,
+		service: Node{Name: valueAt(c.service, row).Text, Namespace: textAt(c.column(namespaceField), row)},
+		kind:    int32(valueAt(c.kind, row).Num), failed: valueAt(c.status, row).Num == storage.StatusError,
 		start: uint64(c.starts[row]), duration: c.durations[row], weight: c.weight(row),
 	}
 	s.httpFailed = s.kind == kindServer && c.httpFailed(row)
@@ -118,38 +123,8 @@ func (c *columns) namesParent(row int) bool {
 	return c.parentIDs != nil && c.parentIDs.Number(row) >= 0
 }
 
-// peerFields are the attributes in storage.PeerAttributes.
-var peerFields = func() (out []storage.Field) {
-	for _, key := range slices.Concat(storage.PeerAttributes[:]...) {
-		out = append(out, storage.Field{Of: storage.OfSpan, Key: key})
-	}
-	return out
-}()
-
-// peerColumns returns the non-empty columns that can supply one of the storage.PeerNames.
-func (c *columns) peerColumns(name int) []storage.Column {
-	if c.peers[name] == nil {
-		c.peers[name] = []storage.Column{}
-		for _, key := range storage.PeerAttributes[name] {
-			if col := c.column(storage.Field{Of: storage.OfSpan, Key: key}); col != nil && col.Values() > 0 {
-				c.peers[name] = append(c.peers[name], col)
-			}
-		}
-	}
-	return c.peers[name]
-}
-
-// peerName returns one of the storage.PeerNames of a span.
-func (c *columns) peerName(row, name int) string {
-	for _, col := range c.peerColumns(name) {
-		if v := valueAt(col, row); v.Type == storage.Text && v.Text != "" {
-			return v.Text
-		}
-	}
-	return ""
-}
-
-// peerOf returns the names of a span's peer. Their columns are read on demand.
-func (c *columns) peerOf(row int) peerNames {
-	return func(name int) string { return c.peerName(row, name) }
+// hasLinks reports whether a span has links.
+func (c *columns) hasLinks(row int) bool {
+	links := c.column(linkTraces)
+	return links != nil && links.Number(row) >= 0
 }

@@ -2,12 +2,10 @@ package rollups
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -28,10 +26,11 @@ type EdgeFilter struct {
 }
 
 // Condition returns a TraceQL condition for the spans that count as calls of the edges. It follows the
-// naming rules of peerEdge and calledBy.
+// naming rules of peerOf.
 //
 // One span cannot tell everything. A client span also matches the peer that it names if the peer's server
-// span has arrived. A call that is known only from a span link matches by the linking span alone.
+// span has arrived, or if it is within another client span. All spans of a message match, but for settle
+// spans. A call that is known only from a span link matches by the linking span alone.
 func (f EdgeFilter) Condition() (string, error) {
 	terms := map[string]string{
 		DirectTagValue: f.direct(), string(ToDatabase): f.database(), string(MessagingSystem): f.messaging(), string(VirtualNode): f.virtual(),
@@ -48,48 +47,48 @@ func (f EdgeFilter) Condition() (string, error) {
 const (
 	isRoot = "nestedSetParent < 0"
 	// parentCalls holds for a span that its parent calls.
-	parentCalls = "(resource.service.name != parent.resource.service.name || (" + parentSends + " && (kind = server || kind = consumer)))"
+	parentCalls = "(resource.service.name != parent.resource.service.name || resource.service.namespace != parent.resource.service.namespace || (" +
+		parentSends + " && (kind = server || kind = consumer)))"
 	parentSends = "(parent.span:kind = client || parent.span:kind = producer)"
 )
 
 func (f EdgeFilter) direct() string {
-	return allOf(inService("", f.Server), "kind != consumer", anyOf(
+	return allOf(inService("", f.Server), not(ownSpan.consumes()), anyOf(
 		allOf(inService("parent.", f.Client), parentCalls, f.failedAtEitherEnd()),
 		allOf(isRoot, f.mayBeLinked(), f.failed())))
 }
 
 func (f EdgeFilter) database() string {
-	n := spanNames("span.")
-	return allOf(inService("", f.Client), "kind = client", f.failed(), not(n.isQueue()), anyOf(
-		allOf(n.systemIn(cacheSystems), n.named(f.Server, storage.PeerService, storage.PeerAddress, storage.PeerSystem)),
-		allOf(not(n.systemIn(cacheSystems)), n.isDatabase(), n.named(f.Server, storage.PeerService, storage.PeerAddress, storage.PeerDatabase, storage.PeerSystem))))
+	n := ownSpan
+	return allOf(inService("", f.Client), "kind = client", f.failed(), not(n.isMessaging()), n.isDatabase(), n.namesDatabase(f.Server))
 }
 
 func (f EdgeFilter) virtual() string {
-	n := spanNames("span.")
+	n := ownSpan
 	caller := "true"
 	if f.Client == userNode.Name {
-		caller = anyOf(not(n.named("", storage.PeerService)), n.named(f.Client, storage.PeerService))
+		caller = anyOf(not(n.has(attrPeerService)), n.named(f.Client, attrPeerService))
 	} else if f.Client != "" {
-		caller = n.named(f.Client, storage.PeerService)
+		caller = n.named(f.Client, attrPeerService)
 	}
 	return allOf(f.failed(), anyOf(
 		allOf(inService("", f.Server), "kind = server", isRoot, caller),
-		allOf(inService("", f.Client), "kind = client", not(n.isQueue()), not(n.isDatabase()), n.named(f.Server, storage.PeerService, storage.PeerAddress))))
+		allOf(inService("", f.Client), "kind = client", not(n.isMessaging()), not(n.isDatabase()), n.namesExternal(f.Server))))
 }
 
 func (f EdgeFilter) messaging() string {
-	n, parent := spanNames("span."), spanNames("parent.span.")
+	n, parent := ownSpan, parentSpan
 	// The producer's name of a queue takes precedence over the consumer's.
-	parentNames := allOf("parent.span:kind = producer", parent.named("", storage.QueueNames...))
-	send := allOf(inService("", f.Client), anyOf("kind = producer", allOf("kind = client", n.isQueue())), n.named(f.Server, storage.QueueNames...), f.failed())
-	sendNamedByConsumer := allOf(inService("parent.", f.Client), parentCalls, not(parentNames), n.named(f.Server, storage.QueueNames...), f.ifFailed("parent.span:status = error"))
+	parentNames := allOf(parent.produces(), parent.namesQueue(""))
+	unnamedSender := allOf(inService("parent.", f.Client), parentCalls, not(parentNames), not(allOf(parent.consumes(), "parent.span:kind = client")))
+	send := allOf(inService("", f.Client), n.produces(), n.namesQueue(f.Server), f.failed())
+	sendNamedByConsumer := allOf(unnamedSender, n.namesQueue(f.Server), f.ifFailed("parent.span:status = error"))
 	receive := allOf(inService("", f.Server), f.failed(), anyOf(
-		allOf(parentNames, parent.named(f.Client, storage.QueueNames...)),
-		allOf(not(parentNames), n.named(f.Client, storage.QueueNames...)),
-		allOf(f.mayBeLinked(), not(n.named("", storage.PeerDestination)))))
-	withoutQueue := allOf(inService("parent.", f.Client), inService("", f.Server), parentCalls, not(parentNames), not(n.named("", storage.QueueNames...)), f.failedAtEitherEnd())
-	return anyOf(send, allOf("kind = consumer", anyOf(sendNamedByConsumer, receive, withoutQueue)))
+		allOf(parentNames, parent.namesQueue(f.Client)),
+		allOf(not(parentNames), n.namesQueue(f.Client)),
+		allOf(f.mayBeLinked(), n.mayHaveTakenFrom(f.Client))))
+	withoutQueue := allOf(unnamedSender, inService("", f.Server), not(n.namesQueue("")), f.failedAtEitherEnd())
+	return anyOf(send, allOf(n.consumes(), not(n.does(settles)), anyOf(sendNamedByConsumer, receive, withoutQueue)))
 }
 
 // mayBeLinked matches spans with a link. TraceQL cannot look at the linked span, so with a client alone this
@@ -124,59 +123,6 @@ func inService(prefix, name string) string {
 		return anyOf(field+" = "+strconv.Quote(name), not(field+` != ""`))
 	}
 	return field + " = " + strconv.Quote(name)
-}
-
-// spanNames builds conditions on the peer attributes of a span. It is the scope of their TraceQL fields.
-type spanNames string
-
-// first is the condition that the first attribute with a value passes a comparison. names are indexes into
-// storage.PeerAttributes.
-func (scope spanNames) first(comparison string, names ...int) string {
-	var keys []string
-	for _, name := range names {
-		keys = append(keys, storage.PeerAttributes[name]...)
-	}
-	out := ""
-	for _, key := range slices.Backward(keys) {
-		field := string(scope) + key
-		if out == "" {
-			out = field + comparison
-		} else {
-			out = anyOf(field+comparison, allOf(not(field+` != ""`), out))
-		}
-	}
-	return out
-}
-
-// named is the condition that the span calls its peer by a name; for "" by any name.
-func (scope spanNames) named(name string, names ...int) string {
-	if name != "" {
-		return scope.first(" = "+strconv.Quote(name), names...)
-	}
-	var terms []string
-	for _, n := range names {
-		for _, key := range storage.PeerAttributes[n] {
-			terms = append(terms, string(scope)+key+` != ""`)
-		}
-	}
-	return anyOf(terms...)
-}
-
-// systemIn is the condition that the span's system is one of a list or matches one of some patterns.
-func (scope spanNames) systemIn(systems []string, patterns ...string) string {
-	for _, system := range systems {
-		patterns = append(patterns, regexp.QuoteMeta(system))
-	}
-	return scope.first(" =~ "+strconv.Quote("(?i)"+strings.Join(patterns, "|")), storage.PeerSystem)
-}
-
-func (scope spanNames) isQueue() string {
-	return anyOf(scope.named("", storage.PeerDestination), scope.systemIn(messagingSystems))
-}
-
-// isDatabase also holds for caches.
-func (scope spanNames) isDatabase() string {
-	return anyOf(scope.named("", storage.PeerDatabase), allOf(scope.named("", storage.PeerSystem), not(scope.systemIn(rpcSystems, ".*rpc.*"))))
 }
 
 func allOf(terms ...string) string {

@@ -11,7 +11,13 @@ import (
 
 // A span calls its child if the child belongs to another service, or if a CLIENT or PRODUCER span has a
 // SERVER or CONSUMER child. A call is one edge, or two if it goes through a queue. A span whose peer sends
-// no spans makes an edge to that peer.
+// no spans makes an edge to that peer. docs/service-graph.md has all rules.
+//
+//	peers.go           the node that a span names, and what it does with messages
+//	edges.go           calls within a trace
+//	edges_nested.go    CLIENT spans within CLIENT spans
+//	edges_messages.go  messages that one trace can count
+//	links*.go          whatever depends on other traces
 
 func isCaller(kind int32) bool { return kind == kindClient || kind == kindProducer }
 
@@ -23,10 +29,14 @@ func kindsCall(parent, child int32) bool {
 	return isCaller(parent) && (child == kindServer || child == kindConsumer)
 }
 
-// EdgeFields returns the fields that CountEdges may read.
+// EdgeFields returns the fields that CountEdges usually reads. It reads others on demand.
 func EdgeFields(ctx context.Context) []storage.Field {
-	return slices.Concat(SpanFields, []storage.Field{{Of: storage.OfParentID}}, peerFields, httpStatusFields[:], derived.WeightFields(ctx))
+	return slices.Concat(SpanFields, []storage.Field{{Of: storage.OfParentID}, namespaceField}, usualPeerFields, httpStatusFields[:], derived.WeightFields(ctx))
 }
+
+// usualPeerFields leaves out what few spans need, and the URLs, which are large.
+var usualPeerFields = fieldsOf(attrPeerService, attrDatabase, attrDatabaseSystem, attrMessagingSystem, attrTemplate, attrDestination,
+	attrTemporary, attrOperation, attrMessageCount, attrAddress)
 
 // CountEdges counts the calls in the traces of a batch. into returns the table for the trace at an index,
 // or nil to skip the trace. After an error, the tables hold incomplete counts.
@@ -43,7 +53,7 @@ func CountEdges(ctx context.Context, b storage.Batch, into func(trace int) *Tabl
 	if err != nil {
 		return err
 	}
-	e := edgeCounter{columns: read, parents: tree.Parent, sent: map[sentMessage]bool{}}
+	e := edgeCounter{columns: read, traces: traces, parents: tree.Parent, sent: map[sentMessage]bool{}}
 	e.numberValues()
 	check := storage.NewCancelCheck(ctx)
 	for at := range traces.IDs {
@@ -57,6 +67,9 @@ func CountEdges(ctx context.Context, b storage.Batch, into func(trace int) *Tabl
 		e.addTrace(from, to)
 	}
 	e.countWaiting()
+	for i := range e.edges.entries { // only now, because folding removes rows
+		e.edges.entries[i].key.table.foldIfGrown()
+	}
 	return read.err
 }
 
@@ -78,23 +91,24 @@ func CountEdgesOf(ctx context.Context, b storage.Batch, ids []trace.ID, into *Ta
 // edgeCounter counts the edges of one batch.
 type edgeCounter struct {
 	*columns
+	traces  *storage.TraceRows
 	parents []uint32
 	table   *Table
 	sent    map[sentMessage]bool
+	created createdMessages
 
-	// These map a column's value numbers to a service number, to a kind, and to 1 for an error.
-	services, kinds, errors numbered
-	edges                   memo[edgeOf, *row]
-	peerEdges               memo[peerEdgeOf, *row]
+	// These map a column's value numbers to names, to a kind, and to 1 for an error.
+	services, namespaces, kinds, errors numbered
+	edges                               memo[edgeOf, *row]
 
 	// Scratch space.
 	waiting     []waitingTraces
 	waitingRows int
 	rows        []int32
 	nodes       []node
-	ends        []int32        // indexes into nodes
-	unpaired    []unpairedSpan // spans whose peer has no span
-	picked      [1 + maxPeerColumns][]int32
+	ends        []int32 // indexes into nodes
+	picked      [4][]int32
+	nested      nestedCalls
 }
 
 // waitingTraces is a run of consecutive traces for one table that has not been counted yet.
@@ -105,31 +119,29 @@ type waitingTraces struct {
 
 // node has the fields of a span that decide whether it is an end of an edge.
 type node struct {
-	service, kind int32
-	failed        bool
-	roles         uint8
-	paired        uint8 // the roles in which the other end has a span
+	service service
+	kind    int32
+	failed  bool
+	sides   uint8
+	paired  uint8 // the sides on which the span makes no edge to its peer
+	inner   uint8 // 1 for a span within a CLIENT or PRODUCER span of its service
 }
 
-// The roles of a span. CLIENT and PRODUCER spans call. SERVER and CONSUMER spans are called.
-const asCaller, asCalled = 1, 2
+// service is a service by the names of its batch.
+type service struct{ name, namespace name }
 
-func newNode(service, kind int32) node {
-	n := node{service: service, kind: kind}
-	switch kind {
-	case kindClient, kindProducer:
-		n.roles = asCaller
-	case kindServer, kindConsumer:
-		n.roles = asCalled
+// The sides of a call that a span can be. CLIENT and PRODUCER spans call. SERVER and CONSUMER spans are
+// called. CLIENT and INTERNAL spans can be a part of the call of a span above them.
+const asCaller, asCalled, asPart = 1, 2, 4
+
+var sidesOfKind = [...]uint8{0: asPart, 1: asPart, kindServer: asCalled, kindClient: asCaller | asPart, kindProducer: asCaller, kindConsumer: asCalled}
+
+func newNode(s service, kind int32) node {
+	n := node{service: s, kind: kind}
+	if uint32(kind) < uint32(len(sidesOfKind)) {
+		n.sides = sidesOfKind[kind]
 	}
 	return n
-}
-
-// sentMessage is a row that sent a message to a queue. It counts once, however many consumers receive the
-// message.
-type sentMessage struct {
-	row   int
-	queue string
 }
 
 // addTrace queues the rows of a trace to be counted in e.table. countWaiting flushes the queue.
@@ -154,7 +166,6 @@ func (e *edgeCounter) countWaiting() {
 		e.countTraces(w.from, nodes[:w.to-w.from])
 		nodes = nodes[w.to-w.from:]
 	}
-	e.countPeers()
 	e.waiting, e.waitingRows = e.waiting[:0], 0
 }
 
@@ -163,32 +174,38 @@ func (e *edgeCounter) countWaiting() {
 func (e *edgeCounter) countTraces(from int, nodes []node) {
 	e.ends = slices.Grow(e.ends[:0], len(nodes))[:len(nodes)]
 	ends, n, parents := e.ends, 0, e.parents[from:][:len(nodes)]
+	var anyInner uint8
 	for i, up := range parents {
 		parent, child := &nodes[i-int(up)], &nodes[i] // a root is its own parent here, and does not call itself
-		call := parent.roles & (child.roles >> 1)
+		call := parent.sides & (child.sides >> 1) & 1
 		if parent.service != child.service {
 			call = 1
 		}
+		inner := (parent.sides | parent.inner) & (child.sides >> 2) &^ call & uint8(min(up, 1))
+		child.inner, anyInner = inner, anyInner|inner
 		parent.paired |= call * asCaller
 		child.paired |= call * asCalled
 		ends[n] = int32(i)
 		n += int(call)
 	}
+	if anyInner != 0 {
+		e.findNested(from, nodes)
+	}
 	for _, i := range ends[:n] {
-		up := i - int32(parents[i])
-		e.countNodes(from+int(up), from+int(i), &nodes[up], &nodes[i])
+		e.countCall(from, nodes, int(i)-int(parents[i]), int(i))
+	}
+	if anyInner != 0 {
+		e.countNested(from, nodes)
 	}
 	n = 0
 	for i := range nodes {
-		alone := nodes[i].roles &^ nodes[i].paired
+		alone := nodes[i].sides &^ nodes[i].paired
 		ends[n] = int32(i)
 		n += int((alone | alone>>1) & 1)
 	}
 	for _, i := range ends[:n] {
-		if row := from + int(i); nodes[i].roles == asCaller || e.hasNoCaller(row, &nodes[i]) {
-			if e.unpaired = append(e.unpaired, unpairedSpan{e.table, int32(row), nodes[i]}); len(e.unpaired) >= pickedRows {
-				e.countPeers()
-			}
+		if row := from + int(i); nodes[i].sides&asCaller != 0 || e.hasNoCaller(row, &nodes[i]) {
+			e.countPeer(row, &nodes[i])
 		}
 	}
 }
@@ -199,30 +216,42 @@ func (e *edgeCounter) hasNoCaller(row int, n *node) bool {
 	return n.kind == kindConsumer && e.parents[row] != 0 || !e.namesParent(row)
 }
 
-// countCall counts the call to the span in a row.
-func (e *edgeCounter) countCall(row int, parent, child *span) {
-	client, server := Node{Name: parent.service}, Node{Name: child.service}
-	if child.kind != kindConsumer {
-		e.table.row(Key{Client: client, Server: server}).countBothEnds(parent, child)
-		return
+// countCall counts the call from one of the nodes to another. The first node is in row from.
+func (e *edgeCounter) countCall(from int, nodes []node, up, at int) {
+	parent, child := &nodes[up], &nodes[at]
+	outer := up
+	if parent.inner != 0 {
+		outer = e.nested.answer(up, nodes)
 	}
-	// The producer's name for the queue takes precedence, so that its edge does not change when the
-	// consumer's span arrives.
-	sender, queue := row-int(e.parents[row]), Node{}
-	if parent.kind == kindProducer {
-		queue = queueOf(e.peerOf(sender))
+	switch to := e.queueOf(from+at, child.kind); {
+	case child.kind == kindConsumer || to.role.consumes():
+		child.paired |= asCaller
+		e.countDelivery(from+outer, from+at, &nodes[outer], child, to)
+	case outer != up:
+		e.nested.attempts = append(e.nested.attempts, attempt{outer, parent.service, child.service, e.end(from+up, parent), e.end(from+at, child)})
+	default:
+		caller, called := e.end(from+up, parent), e.end(from+at, child)
+		e.edge(parent.service.vertex(), child.service.vertex(), Direct).countBothEnds(&caller, &called)
 	}
-	if queue.Name == "" {
-		queue = queueOf(e.peerOf(row))
+}
+
+// countPeer counts a span whose other end has no span.
+func (e *edgeCounter) countPeer(at int, n *node) {
+	var r *row
+	if n.kind == kindServer { // its addresses are its own, not its peer's
+		caller := vertex{kind: User}
+		if named := e.first(at, attrPeerService); named != 0 {
+			caller = vertex{name: named, kind: External}
+		}
+		r = e.edge(caller, n.service.vertex(), VirtualNode)
+	} else if p := e.peerOf(at, n.kind); p.kind == Queue {
+		e.countMessages(at, n, p)
+	} else if p.name != 0 {
+		r = e.edge(n.service.vertex(), p.vertex(), p.connection())
 	}
-	if queue.Name == "" {
-		e.table.row(Key{Client: client, Server: server, Connection: MessagingSystem}).countBothEnds(parent, child)
-		return
-	}
-	e.table.row(Key{Client: queue, Server: server, Connection: MessagingSystem}).countOneEnd(child)
-	if m := (sentMessage{sender, queue.Name}); !e.sent[m] {
-		e.sent[m] = true
-		e.table.row(Key{Client: client, Server: queue, Connection: MessagingSystem}).countOneEnd(parent)
+	if r != nil {
+		s := e.end(at, n)
+		r.countOneEnd(&s)
 	}
 }
 

@@ -1,7 +1,6 @@
 package rollups
 
 import (
-	"math/rand/v2"
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
@@ -11,7 +10,8 @@ import (
 // the value numbers of columns, without comparing strings.
 
 func (e *edgeCounter) numberValues() {
-	e.services, e.kinds = newNumbered(e.service, textNumbers()), newNumbered(e.kind, integer)
+	e.services, e.namespaces = e.names.numbered(e.service, stringOf), e.names.numbered(e.column(namespaceField), stringOf)
+	e.kinds = newNumbered(e.kind, integer)
 	e.errors = newNumbered(e.status, func(v storage.Value, _ bool) int32 {
 		if v.Num == storage.StatusError {
 			return 1
@@ -41,8 +41,9 @@ func (e *edgeCounter) appendPickedNodes() {
 	}
 	p := &e.picked
 	p[0], p[1], p[2] = e.services.pick(e.rows, p[0]), e.kinds.pick(e.rows, p[1]), e.errors.pick(e.rows, p[2])
+	p[3] = e.namespaces.pick(e.rows, p[3])
 	for i := range e.rows {
-		n := newNode(p[0][i], p[1][i])
+		n := newNode(service{name(p[0][i]), name(p[3][i])}, p[1][i])
 		n.failed = p[2][i] != 0
 		e.nodes = append(e.nodes, n)
 	}
@@ -55,111 +56,35 @@ func (e *edgeCounter) end(row int, n *node) span {
 		weight: e.weight(row), httpFailed: n.kind == kindServer && e.httpFailed(row)}
 }
 
-// edgeOf identifies a direct edge in a table.
+// vertex is a Node by the names of its batch.
+type vertex struct {
+	name, namespace name
+	kind            NodeKind
+}
+
+func (s service) vertex() vertex { return vertex{s.name, s.namespace, Service} }
+func (p peer) vertex() vertex    { return vertex{name: p.name, kind: p.kind} }
+
+func (c *columns) node(v vertex) Node {
+	if v.kind == User {
+		return userNode
+	}
+	return Node{Name: c.names.text(v.name), Kind: v.kind, Namespace: c.names.text(v.namespace)}
+}
+
+// edgeOf identifies an edge in a table.
 type edgeOf struct {
 	table          *Table
-	client, server int32
+	client, server vertex
+	direct         bool // the kinds of the nodes decide among the other connections
 }
 
-// countNodes counts the call from one row to another.
-func (e *edgeCounter) countNodes(from, to int, parent, child *node) {
-	if child.kind == kindConsumer {
-		caller, called := e.span(from), e.span(to)
-		e.countCall(to, &caller, &called)
-		return
-	}
-	r, known := e.edges.of(edgeOf{e.table, parent.service, child.service}, mix(e.table.hash, parent.service, child.service))
+// edge returns the row of an edge in the current table, or nil if its view excludes the edge.
+func (e *edgeCounter) edge(client, server vertex, by Connection) *row {
+	hash := mix(e.table.hash, int32(client.name^client.namespace<<16), int32(server.name^server.namespace<<16))
+	r, known := e.edges.of(edgeOf{e.table, client, server, by == Direct}, hash)
 	if !known {
-		*r = e.table.row(Key{Client: Node{Name: valueAt(e.service, from).Text}, Server: Node{Name: valueAt(e.service, to).Text}})
+		*r = e.table.row(Key{Client: e.node(client), Server: e.node(server), Connection: by})
 	}
-	caller, called := e.end(from, parent), e.end(to, child)
-	(*r).countBothEnds(&caller, &called)
+	return *r
 }
-
-// peerEdgeOf identifies an edge to a peer in a table.
-type peerEdgeOf struct {
-	table         *Table
-	service, kind int32
-	values        [maxPeerColumns]int32 // 1 + the value number in each peer column
-}
-
-// maxPeerColumns is the limit on the number of keys in storage.PeerAttributes.
-const maxPeerColumns = 16
-
-// unpairedSpan is a span whose peer has no span.
-type unpairedSpan struct {
-	table *Table
-	row   int32
-	node
-}
-
-// maxCachedPeers limits the size of edgeCounter.peerEdges, because some columns give each row its own
-// value number.
-const maxCachedPeers = 2048
-
-// countPeers counts the spans whose peer has no span.
-func (e *edgeCounter) countPeers() {
-	if len(e.unpaired) == 0 {
-		return
-	}
-	rows, names := e.picked[0][:0], storage.PeerService+1 // a server span uses only this name
-	for i := range e.unpaired {
-		if rows = append(rows, e.unpaired[i].row); e.unpaired[i].kind != kindServer {
-			names = len(storage.PeerAttributes)
-		}
-	}
-	e.picked[0] = rows
-	values, ofServers := e.picked[1:1], 0
-	for name := range names {
-		for _, c := range e.peerColumns(name) {
-			values = values[:len(values)+1]
-			values[len(values)-1] = storage.Pick(c, rows, values[len(values)-1])
-		}
-		if name == storage.PeerService {
-			ofServers = len(values)
-		}
-	}
-	for i := range e.unpaired {
-		if a := &e.unpaired[i]; a.kind == kindServer {
-			e.countPeer(a, values[:ofServers], i)
-		} else {
-			e.countPeer(a, values, i)
-		}
-	}
-	e.unpaired = e.unpaired[:0]
-}
-
-// countPeer counts a span whose peer has the value numbers values[n][i].
-func (e *edgeCounter) countPeer(a *unpairedSpan, values [][]int32, i int) {
-	k, sum := peerEdgeOf{table: a.table, service: a.service, kind: a.kind}, uint64(0)
-	for n, column := range values {
-		k.values[n] = column[i] + 1
-		sum += uint64(column[i]+1) * factors[n]
-	}
-	if len(e.peerEdges.entries) >= maxCachedPeers {
-		e.peerEdges.clear()
-	}
-	r, known := e.peerEdges.of(k, mix(a.table.hash+sum, a.service, a.kind))
-	if !known {
-		*r = e.peerRow(a)
-	}
-	s := e.end(int(a.row), &a.node)
-	(*r).countOneEnd(&s)
-}
-
-// peerRow returns the table row in which a span counts, or nil.
-func (e *edgeCounter) peerRow(a *unpairedSpan) *row {
-	if edge, ok := peerEdge(valueAt(e.service, int(a.row)).Text, a.kind, e.peerOf(int(a.row))); ok {
-		return a.table.row(edge)
-	}
-	return nil
-}
-
-// factors are the multipliers for hashing a peer's value numbers. They are random for the same reason as
-// mixer.
-var factors = func() (out [maxPeerColumns]uint64) {
-	for i := range out {
-		out[i] = rand.Uint64() | 1
-	}
-	return out
-}()

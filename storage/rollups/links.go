@@ -16,8 +16,8 @@ import (
 )
 
 // A consumer often starts a new trace and links to the span that sent the message. Such a link counts as a
-// call, like a parent-child relation. The exception is when the two spans already have edges that say the
-// same: one sends to a queue, and the other receives from it.
+// call, like a parent-child relation. For a span that names a queue, the links say which messages it
+// handles; see links_messages.go.
 
 // A link counts only if its target started at most LinkBefore before, or LinkAfter after, the linking
 // span. Without this bound, the contribution of a block would depend on all other blocks.
@@ -26,19 +26,23 @@ const (
 	LinkAfter  = time.Minute
 )
 
-// LinkReach returns the range of start times of the possible targets of spans that start in [from, to].
-func LinkReach(from, to uint64) (first, last uint64) {
-	return from - min(from, uint64(LinkBefore)), max(to, to+uint64(LinkAfter))
+// LinkReach returns the range of start times of the spans on which the counts of Links can depend, for
+// spans that start in [from, to].
+func LinkReach(from, to uint64) (first, last uint64) { return widen(from, to, LinkBefore, ClaimAfter) }
+
+func widen(from, to uint64, before, after time.Duration) (first, last uint64) {
+	return from - min(from, uint64(before)), max(to, to+uint64(after))
 }
 
-// Links holds span links and resolves their targets. Call Gather or Take, then Sort, then Find, then
-// Count. Traces, Find and FindListed are safe for concurrent use, and several goroutines may Take from the
+// Links holds span links and resolves their targets. Call Gather or Take, then Sort, then Claim and Find,
+// then Count. Traces, Claim and Find are safe for concurrent use, and several goroutines may Take from the
 // same Links.
 type Links struct {
-	links   []link
-	linking []trace.ID // filled by Gather
+	links    []link
+	linking  []trace.ID // filled by Gather
+	messages []link     // resolved links, which wait for the other links of their span
 
-	mu sync.Mutex // guards link.to
+	mu sync.Mutex // guards link.to, link.claimed and link.replaced
 }
 
 type linkTarget struct {
@@ -53,21 +57,31 @@ func (t *linkTarget) compare(o *linkTarget) int {
 	return bytes.Compare(t.span[:], o.span[:])
 }
 
+// link leads from a span to a span on which its count depends.
 type link struct {
 	linkTarget
 	from, to   *linkEnd // to is nil until the target is found
 	batch, row int32
 	table      *Table
+	via        uint8
+	claimed    bool // another span counts the message that the target has sent
+	replaced   bool // other spans count all messages of from
 }
 
-// linkEnd is a span at one end of a link. queue is set for a linking consumer and for a linked producer.
+// How a span refers to a target. The parent and the span itself are targets only for a span with a role.
+const viaLink, viaParent, viaItself = 1, 2, 4
+
+// linkEnd is a span at one end of a link.
 type linkEnd struct {
 	span
-	queue string
+	queue          string
+	role           role
+	hasDestination bool  // the queue is not named after the system or the like
+	messages       int64 // see columns.messages
 }
 
 // linkBytes is the estimated size of a link and its target.
-const linkBytes = 384
+const linkBytes = 512
 
 // Bytes estimates the size of the links.
 func (l *Links) Bytes() int64 { return int64(len(l.links)) * linkBytes }
@@ -76,32 +90,32 @@ var linkTraces, linkSpans = storage.Field{Of: storage.OfLinkTrace}, storage.Fiel
 
 // LinkFields are the fields that Gather always reads, and TargetFields those that Find always reads.
 var (
-	LinkFields   = []storage.Field{linkTraces}
-	TargetFields = append([]storage.Field{{Of: storage.OfSpanID}}, SpanFields...)
+	LinkFields   = append(fieldsOf(attrOperation, attrMessagingSystem), linkTraces)
+	TargetFields = slices.Concat([]storage.Field{{Of: storage.OfSpanID}}, endFields)
+
+	endFields = slices.Concat(SpanFields, []storage.Field{namespaceField}, fieldsOf(attrTemplate, attrDestination, attrOperation))
 )
 
-// Gather records the links of some rows of batch n.
+// Gather records the links of some rows of batch n, and the create and receive spans among these rows.
 func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage.Bitmap) error {
-	if values, _, known := b.Domain(linkTraces); known && len(values) == 0 {
-		return nil
-	}
-	traces, err := b.Column(ctx, linkTraces)
-	if err != nil || traces.Values() == 0 {
+	linking, err := linkingRows(ctx, b, rows)
+	if err != nil || !linking.Any() {
 		return err
 	}
-	if ends, ok, err := linkEndsOf(ctx, b); ok {
-		return l.gatherListed(ctx, n, b, rows, traces, ends)
-	} else if err != nil {
+	traces, err := b.Column(ctx, linkTraces)
+	if err != nil {
+		return err
+	}
+	spans, err := b.Column(ctx, linkSpans)
+	if err != nil {
 		return err
 	}
 	own, err := storage.TraceIDsOf(ctx, b)
 	if err != nil {
 		return err
 	}
-	linking := storage.NewBitmap(b.Rows())
-	traces.Select(bytes.Repeat([]uint8{1}, traces.Values()), rows, linking)
 	places := tracesWith(own, linking)
-	few, in, err := storage.ExcerptOf(ctx, b, places, SpanFields)
+	few, in, err := storage.ExcerptOf(ctx, b, places, endFields)
 	if err != nil {
 		return err
 	}
@@ -109,7 +123,7 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 	if err != nil {
 		return err
 	}
-	c, err := readColumns(storage.WithRowByRow(ctx), few, linkSpans)
+	c, err := readColumns(storage.WithRowByRow(ctx), few)
 	if err != nil {
 		return err
 	}
@@ -119,22 +133,47 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 			k++
 		}
 		id, inFew := own.IDs[places[k]], row-int(own.First[places[k]])+int(there.First[in[k]])
-		isParent := func(id string) bool {
-			return id == valueAt(c.column(storage.Field{Of: storage.OfParentID}), inFew).Text
+		from, links := c.linkEnd(inFew), linksOf(valueAt(traces, row).List, valueAt(spans, row).List)
+		if links = c.targetsOf(inFew, id, from, links); len(links) > 0 {
+			l.linking = append(l.linking, id)
 		}
-		if targets := targetsOf(valueAt(traces, row).List, valueAt(c.column(linkSpans), inFew).List, id, isParent); len(targets) > 0 {
-			l.add(n, row, id, c.linkEnd(inFew, kindConsumer), targets)
+		for _, to := range links {
+			to.from, to.batch, to.row = from, int32(n), int32(row)
+			l.links = append(l.links, to)
 		}
 	}
 	return c.err
 }
 
-// add records the links of the span in a row of batch n.
-func (l *Links) add(n, row int, id trace.ID, from *linkEnd, targets []linkTarget) {
-	l.linking = append(l.linking, id)
-	for _, to := range targets {
-		l.links = append(l.links, link{linkTarget: to, from: from, batch: int32(n), row: int32(row)})
+// linkingRows returns those of some rows that have links, or that may be create or receive spans.
+func linkingRows(ctx context.Context, b storage.Batch, rows storage.Bitmap) (storage.Bitmap, error) {
+	out := storage.NewBitmap(b.Rows())
+	for _, f := range LinkFields {
+		selects := func(v storage.Value) bool {
+			if f.Key == attributes[attrMessagingSystem].keys[0] {
+				return isSQS(stringOf(v))
+			}
+			word := operationOf(v)
+			return f == linkTraces || word == operationWords[creates][0] || word == operationWords[receives][0]
+		}
+		if values, _, known := b.Domain(f); known && !slices.ContainsFunc(values, selects) {
+			continue
+		}
+		c, err := b.Column(ctx, f)
+		if err != nil {
+			return nil, err
+		}
+		set := make([]uint8, c.Values())
+		for i := range set {
+			if selects(c.Value(i)) {
+				set[i] = 1
+			}
+		}
+		if slices.Contains(set, 1) {
+			c.Select(set, rows, out)
+		}
 	}
+	return out, nil
 }
 
 // tracesWith returns the indexes of the traces that contain any of the rows.
@@ -171,45 +210,87 @@ func (l *Links) Sort() {
 	slices.SortFunc(l.links, func(a, b link) int { return a.compare(&b.linkTarget) })
 }
 
-// Reach returns the range of start times of the links' possible targets.
+// Reach returns the range of start times of the spans that Find needs.
 func (l *Links) Reach() (first, last uint64) {
 	first = math.MaxUint64
 	for i := range l.links {
-		first, last = min(first, l.links[i].from.start), max(last, l.links[i].from.start)
+		from, to := l.links[i].reach()
+		first, last = min(first, from), max(last, to)
 	}
-	return LinkReach(first, last)
+	return first, last
 }
 
-// targetsOf returns the distinct targets of a span's links, except its own parent.
-func targetsOf(traces, spans []storage.Value, own trace.ID, isParent func(spanID string) bool) (out []linkTarget) {
-	for i := range min(len(traces), len(spans)) {
-		var to linkTarget
-		if len(traces[i].Text) != len(to.trace) || len(spans[i].Text) != len(to.span) {
-			continue
-		}
-		copy(to.trace[:], traces[i].Text)
-		copy(to.span[:], spans[i].Text)
-		if to.trace != own || !isParent(spans[i].Text) {
-			out = append(out, to)
-		}
+func (l *link) reach() (first, last uint64) {
+	if l.from.role == receives {
+		return LinkReach(l.from.start, l.from.start)
 	}
-	slices.SortFunc(out, func(a, b linkTarget) int { return a.compare(&b) })
-	return slices.Compact(out)
+	return widen(l.from.start, l.from.start, LinkBefore, LinkAfter)
 }
 
-// linkEnd copies the span in a row. It includes the queue if the span is of the given kind.
-func (c *columns) linkEnd(row int, kind int32) *linkEnd {
+// needsTarget reports whether the count depends on what Find finds.
+func (l *link) needsTarget() bool { return l.via != viaItself || l.from.role == receives }
+
+// linksOf pairs the values of a span in the columns linkTraces and linkSpans.
+func linksOf(traces, spans []storage.Value) []link {
+	out := make([]link, min(len(traces), len(spans)))
+	for i := range out {
+		copy(out[i].trace[:], traces[i].Text)
+		copy(out[i].span[:], spans[i].Text)
+		out[i].via = viaLink
+	}
+	return out
+}
+
+// targetsOf returns the distinct targets of the span in a row, given its links.
+func (c *columns) targetsOf(row int, in trace.ID, from *linkEnd, links []link) []link {
+	if from.role == settles || len(links) == 0 && (from.role != creates && from.role != receives || from.messages == 0) {
+		return nil
+	}
+	if parent, ok := c.spanID(storage.OfParentID, row); ok {
+		links = append(links, link{linkTarget: linkTarget{in, parent}, via: viaParent})
+	}
+	if from.role != noRole {
+		own, _ := c.spanID(storage.OfSpanID, row)
+		links = append(links, link{linkTarget: linkTarget{in, own}, via: viaItself})
+	}
+	slices.SortFunc(links, func(a, b link) int { return a.compare(&b.linkTarget) })
+	out := links[:0]
+	for _, k := range links {
+		if last := len(out) - 1; last >= 0 && out[last].linkTarget == k.linkTarget {
+			out[last].via |= k.via
+		} else {
+			out = append(out, k)
+		}
+	}
+	return slices.DeleteFunc(out, func(k link) bool {
+		if from.role == noRole { // CountEdges counts the call of the parent
+			return k.via&viaParent != 0
+		}
+		return k.via == viaParent && from.role.produces()
+	})
+}
+
+// spanID returns the ID of a span or of its parent.
+func (c *columns) spanID(of storage.FieldOf, row int) (id trace.SpanID, ok bool) {
+	ok = copy(id[:], valueAt(c.column(storage.Field{Of: of}), row).Text) > 0
+	return id, ok
+}
+
+// linkEnd copies the span in a row.
+func (c *columns) linkEnd(row int) *linkEnd {
 	e := &linkEnd{span: c.span(row)}
-	if e.service = strings.Clone(e.service); e.kind == kind {
-		e.queue = strings.Clone(queueOf(c.peerOf(row)).Name)
+	e.service.Name, e.service.Namespace = strings.Clone(e.service.Name), strings.Clone(e.service.Namespace)
+	if p := c.queueOf(row, e.kind); p.kind == Queue {
+		e.queue, e.role, e.messages = strings.Clone(c.names.text(p.name)), p.role, c.messages(row)
+		e.hasDestination = c.first(row, attrTemplate, attrDestination, attrRoutingKey) != 0
 	}
 	return e
 }
 
-// Traces returns the sorted IDs of the traces that may have a target that starts in [from, to].
+// Traces returns the sorted IDs of the traces in which Find may need a span that starts in [from, to].
 func (l *Links) Traces(from, to uint64) (ids []trace.ID) {
 	for i := range l.links {
-		if first, last := LinkReach(l.links[i].from.start, l.links[i].from.start); first <= to && from <= last {
+		if first, last := l.links[i].reach(); first <= to && from <= last && l.links[i].needsTarget() {
 			ids = append(ids, l.links[i].trace)
 		}
 	}
@@ -222,22 +303,29 @@ func (l *Links) Find(ctx context.Context, b storage.Batch, places []uint32) erro
 	if err != nil {
 		return err
 	}
-	c, err := readColumns(storage.WithRowByRow(ctx), b, storage.Field{Of: storage.OfSpanID})
+	c, err := readColumns(storage.WithRowByRow(ctx), b, TargetFields...)
 	if err != nil {
 		return err
 	}
 	ids := c.column(storage.Field{Of: storage.OfSpanID})
 	for _, at := range places {
 		wanted, found := l.into(&traces.IDs[at]), map[trace.SpanID][]*linkEnd{}
-		for row := int(traces.First[at]); row < int(traces.First[at+1]); row++ {
+		from, to := int(traces.First[at]), int(traces.First[at+1])
+		for row := from; row < to; row++ {
 			var id trace.SpanID
 			copy(id[:], valueAt(ids, row).Text)
 			if len(linksTo(wanted, id)) > 0 {
-				found[id] = append(found[id], c.linkEnd(row, kindProducer))
+				found[id] = append(found[id], c.linkEnd(row))
 			}
 		}
 		for id, ends := range found {
 			l.leadTo(linksTo(wanted, id), ends...)
+		}
+		for i := range wanted {
+			if wanted[i].from.role == receives {
+				l.apply(c.claimsIn(traces.IDs[at], from, to), wanted)
+				break
+			}
 		}
 	}
 	return c.err
@@ -268,7 +356,7 @@ func (l *Links) leadTo(list []link, ends ...*linkEnd) {
 	defer l.mu.Unlock()
 	for i := range list {
 		k := &list[i]
-		first, last := LinkReach(k.from.start, k.from.start)
+		first, last := widen(k.from.start, k.from.start, LinkBefore, LinkAfter)
 		at := sort.Search(len(ends), func(n int) bool { return ends[n].start >= first })
 		if at < len(ends) && ends[at].start <= last && (k.to == nil || ends[at].compare(k.to) < 0) {
 			k.to = ends[at]
@@ -276,48 +364,46 @@ func (l *Links) leadTo(list []link, ends ...*linkEnd) {
 	}
 }
 
-// Count counts and removes the links whose targets have been found. It keeps a link if more reports that
-// other spans of the target's trace may still be found. more may be nil.
+// Count removes the links whose targets have been found, and counts those that it can. It keeps a link if
+// more reports that other spans of the target's trace may still be found. The last call must pass nil.
 func (l *Links) Count(more func(*trace.ID) bool) {
 	left := l.links[:0]
 	for i := range l.links {
-		if k := &l.links[i]; k.to == nil || more != nil && more(&k.trace) {
+		k := &l.links[i]
+		if more != nil && k.needsTarget() && (k.to == nil || more(&k.trace)) {
 			left = append(left, *k)
-		} else {
-			k.count()
+			continue
+		}
+		if k.from.role != noRole {
+			l.messages = append(l.messages, *k)
+		}
+		if k.to != nil && k.via&(viaLink|viaParent) == viaLink && !k.from.role.consumes() {
+			k.countCall()
 		}
 	}
-	l.links = left
+	if l.links = left; more == nil {
+		l.countMessages()
+	}
 }
 
-func (l *link) count() {
+// countCall counts a link as a call.
+func (l *link) countCall() {
 	own, to := l.from, l.to
-	if !isCall(&to.span, &own.span) {
-		return
-	}
-	k := Key{Client: Node{Name: to.service}, Server: Node{Name: own.service}}
-	if to.kind == kindProducer || own.kind == kindConsumer {
-		k.Connection = MessagingSystem
-	}
-	switch to.queue {
-	case "":
-		l.table.row(k).countBothEnds(&to.span, &own.span)
-	case own.queue:
+	switch {
+	case !isCall(&to.span, &own.span), to.role.consumes() && to.service == own.service:
+	case to.role.produces():
+		l.table.row(Key{Client: Node{Name: to.queue, Kind: Queue}, Server: own.service, Connection: MessagingSystem}).countOneEnd(&own.span)
+	case to.kind == kindProducer || own.kind == kindConsumer:
+		l.table.row(Key{Client: to.service, Server: own.service, Connection: MessagingSystem}).countBothEnds(&to.span, &own.span)
 	default:
-		k.Client = Node{Name: to.queue, Kind: Queue}
-		l.table.row(k).countOneEnd(&own.span)
+		l.table.row(Key{Client: to.service, Server: own.service}).countBothEnds(&to.span, &own.span)
 	}
 }
 
-// compare orders spans by start time, then by their other fields. If all else is equal, a failed span
-// comes first.
+// compare orders spans by their start times, then by their other fields.
 func (e *linkEnd) compare(o *linkEnd) int {
-	c := cmp.Or(cmp.Compare(e.start, o.start), cmp.Compare(e.service, o.service), cmp.Compare(e.kind, o.kind), cmp.Compare(e.duration, o.duration), cmp.Compare(e.queue, o.queue))
-	switch {
-	case c != 0 || e.failed == o.failed:
-		return c
-	case e.failed:
-		return -1
+	if e.start != o.start {
+		return cmp.Compare(e.start, o.start)
 	}
-	return 1
+	return cmp.Or(e.span.compare(&o.span), cmp.Compare(e.queue, o.queue), cmp.Compare(e.role, o.role))
 }

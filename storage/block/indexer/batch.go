@@ -152,6 +152,8 @@ func (b *batch) column(ctx context.Context, f storage.Field) (storage.Column, er
 		return b.resourceAttribute(f.Key), nil
 	case storage.OfSpan:
 		return b.spanAttribute(f.Key)
+	case storage.OfLinkTrace:
+		return b.links(f), nil
 	case storage.OfWeight:
 		return b.weights(ctx)
 	}
@@ -203,6 +205,23 @@ func (b *batch) noNumbers() []int32 {
 		byRow[i] = -1
 	}
 	return byRow
+}
+
+// links returns a field of the links.
+func (b *batch) links(f storage.Field) storage.Column {
+	links := &b.g.Links
+	if len(links.Rows) == 0 {
+		return b.nulls()
+	}
+	byRow := b.noNumbers()
+	var values []storage.Value
+	var lists columns.Lists
+	for i, row := range links.Rows {
+		if v, ok := lists.Of(f, links.Vals[i], 0); ok {
+			byRow[row], values = int32(len(values)), append(values, v)
+		}
+	}
+	return columns.NewColumn(byRow, values)
 }
 
 func (b *batch) weights(ctx context.Context) (storage.Column, error) {

@@ -62,7 +62,6 @@ const (
 	partRollupInfo               // *rollups.Info
 	partRollup                   // *storedRollup, by section
 	partStartMinutes             // *StartMinutes
-	partLinkEnds                 // *index.LinkEnds
 	partBloom                    // *bloom.Filter, by shard
 	partShard                    // *bloom.Tail, by shard
 	partValues                   // *valuefilter.Piece, by piece
@@ -85,7 +84,7 @@ const (
 )
 
 var (
-	partitionOf = [numParts]partition{partHeader: partitionIndex, partIndex: partitionIndex, partTraceIDs: partitionIndex, partTraces: partitionIndex, partTraceRows: partitionIndex, partTraceTimes: partitionIndex, partTraceEnds: partitionIndex, partOperations: partitionIndex, partMinutes: partitionIndex, partRollupInfo: partitionIndex, partRollup: partitionIndex, partStartMinutes: partitionIndex, partLinkEnds: partitionIndex,
+	partitionOf = [numParts]partition{partHeader: partitionIndex, partIndex: partitionIndex, partTraceIDs: partitionIndex, partTraces: partitionIndex, partTraceRows: partitionIndex, partTraceTimes: partitionIndex, partTraceEnds: partitionIndex, partOperations: partitionIndex, partMinutes: partitionIndex, partRollupInfo: partitionIndex, partRollup: partitionIndex, partStartMinutes: partitionIndex,
 		partBloom: partitionLookup, partShard: partitionLookup, partValues: partitionLookup, partRowGroup: partitionColumns, partDict: partitionColumns, partVector: partitionColumns, partTree: partitionColumns, partShapes: partitionColumns}
 	// partitionShares are in eighths of the budget. Bloom filters take 2 bytes per trace, search indexes
 	// 70 bytes per trace, and a column up to 8 bytes per span.
@@ -93,7 +92,7 @@ var (
 )
 
 func (p part) String() string {
-	return [numParts]string{"index_header", "index", "trace_ids", "traces", "trace_rows", "trace_times", "trace_ends", "operations", "minutes", "rollup_info", "rollup", "start_minutes", "link_ends", "bloom", "shard", "value_filter", "row_group", "dictionary", "column", "tree", "shapes"}[p]
+	return [numParts]string{"index_header", "index", "trace_ids", "traces", "trace_rows", "trace_times", "trace_ends", "operations", "minutes", "rollup_info", "rollup", "start_minutes", "bloom", "shard", "value_filter", "row_group", "dictionary", "column", "tree", "shapes"}[p]
 }
 
 type cacheEntry struct {

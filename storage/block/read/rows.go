@@ -82,13 +82,12 @@ type columnReader struct {
 	attrs   storage.Memo[string, []attrPlace]
 	matches sync.Map // *valuefilter.Groups by *valuefilter.Wanted; see Lacks
 
-	mu           sync.Mutex
-	keys         map[storage.FieldOf][]string
-	lastList     weak.Pointer[traceList] // see traceList
-	lastTable    weak.Pointer[traces]    // see traceTable
-	lastTimes    weak.Pointer[traceTimes]
-	lastLinkEnds weak.Pointer[index.LinkEnds]
-	groups       attributeTables
+	mu        sync.Mutex
+	keys      map[storage.FieldOf][]string
+	lastList  weak.Pointer[traceList] // see traceList
+	lastTable weak.Pointer[traces]    // see traceTable
+	lastTimes weak.Pointer[traceTimes]
+	groups    attributeTables
 }
 
 // batch implements storage.Batch for consecutive row groups.

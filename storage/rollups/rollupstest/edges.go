@@ -3,13 +3,14 @@ package rollupstest
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/storage/rollups"
 )
+
+// This file follows the words of docs/service-graph.md.
 
 const (
 	server   = ptrace.SpanKindServer
@@ -21,150 +22,215 @@ const (
 func (s *span) is(kinds ...ptrace.SpanKind) bool { return slices.Contains(kinds, s.Kind()) }
 
 func (s *span) calls(o *span) bool {
-	return s.service != o.service || s.is(client, producer) && o.is(server, consumer)
+	return s.node() != o.node() || s.is(client, producer) && o.is(server, consumer)
 }
 
-func (s *span) node() rollups.Node { return rollups.Node{Name: s.service} }
+func (s *span) node() rollups.Node { return rollups.Node{Name: s.service, Namespace: s.namespace()} }
 
-func (s *span) text(keys ...string) string {
-	if s.hidden {
-		return ""
+// alone counts n calls of which one span tells, if both ends have a name.
+func (t *sum) alone(from, to rollups.Node, s *span, n int) {
+	k := rollups.Key{Client: from, Server: to, Connection: rollups.VirtualNode}
+	if from.Kind == rollups.Queue || to.Kind == rollups.Queue {
+		k.Connection = rollups.MessagingSystem
+	} else if to.Kind == rollups.Database || to.Kind == rollups.Cache {
+		k.Connection = rollups.ToDatabase
 	}
-	return text(s.Attributes(), keys...)
-}
-
-func (s *span) peerService() string { return s.text("peer.service", "service.peer.name") }
-
-func (s *span) system() string {
-	return s.text("db.system.name", "db.system", "db.type", "messaging.system", "rpc.system")
-}
-
-func (s *span) address() string { return s.text("server.address", "net.peer.name", "peer.hostname") }
-
-func (s *span) destination() string {
-	return s.text("messaging.destination.name", "messaging.destination", "message_bus.destination")
-}
-
-// queue returns that of a span if it is of a kind.
-func (s *span) queue(kind ptrace.SpanKind) string {
-	if !s.is(kind) {
-		return ""
-	}
-	return cmp.Or(s.destination(), s.peerService(), s.system(), s.address())
-}
-
-func queue(name string) rollups.Node { return rollups.Node{Name: name, Kind: rollups.Queue} }
-
-// alone counts an edge of which one span tells, if both ends have a name.
-func (t *sum) alone(from, to rollups.Node, by rollups.Connection, s *span) {
-	if from.Name != "" && to.Name != "" {
-		t.count(rollups.Key{Client: from, Server: to, Connection: by}, s, s, nil, s.failed())
+	for i := 0; i < n && from.Name != "" && to.Name != ""; i++ {
+		t.count(k, s, s, nil, s.failed())
 	}
 }
 
 // between counts an edge of which two spans tell.
-func (t *sum) between(from, to *span, by rollups.Connection) {
+func (t *sum) between(from, to *span, by rollups.Connection, failed bool) {
 	k := rollups.Key{Client: from.node(), Server: to.node(), Connection: by}
 	if from.is(client, producer) {
-		t.count(k, to, from, nil, from.failed() || to.failed())
+		t.count(k, to, from, nil, failed || from.failed() || to.failed())
 	} else {
-		t.count(k, to, nil, from, to.failed())
+		t.count(k, to, nil, from, failed || to.failed())
 	}
+}
+
+type spanID struct {
+	trace pcommon.TraceID
+	span  pcommon.SpanID
+}
+
+func (s *span) id() spanID { return spanID{s.TraceID(), s.SpanID()} }
+
+// logicalCall is an outer span and a peer. Inner spans that have the same are one call.
+type logicalCall struct {
+	outer *span
+	peer  rollups.Node
+}
+
+// graph counts the edges of all spans.
+type graph struct {
+	*sum
+	byID    map[spanID][]*span
+	byTrace map[pcommon.TraceID][]*span
+	linking map[spanID][]*span // by the targets of their links
+
+	answered map[logicalCall]bool
+	sent     map[logicalCall]bool
+	attempts map[*span][]*span // the spans that inner spans have called, by the outer span
 }
 
 func (t *sum) edges(spans []*span) {
-	type id struct {
-		trace pcommon.TraceID
-		span  pcommon.SpanID
-	}
-	byID, hasCalled, sent := map[id][]*span{}, map[*span]bool{}, map[*span][]string{}
+	g := &graph{t, map[spanID][]*span{}, map[pcommon.TraceID][]*span{}, map[spanID][]*span{}, map[logicalCall]bool{}, map[logicalCall]bool{}, map[*span][]*span{}}
 	for _, s := range spans {
-		byID[id{s.TraceID(), s.SpanID()}] = append(byID[id{s.TraceID(), s.SpanID()}], s)
-		p := s.parent
-		if p == nil || !p.calls(s) {
-			continue
-		}
-		hasCalled[p] = true
-		switch through := cmp.Or(p.queue(producer), s.queue(consumer)); {
-		case !s.is(consumer):
-			t.between(p, s, rollups.Direct)
-		case through == "":
-			t.between(p, s, rollups.MessagingSystem)
-		default:
-			t.alone(queue(through), s.node(), rollups.MessagingSystem, s)
-			if !slices.Contains(sent[p], through) {
-				sent[p] = append(sent[p], through)
-				t.alone(p.node(), queue(through), rollups.MessagingSystem, p)
-			}
+		g.byID[s.id()], g.byTrace[s.TraceID()] = append(g.byID[s.id()], s), append(g.byTrace[s.TraceID()], s)
+		for _, to := range s.links() {
+			g.linking[to] = append(g.linking[to], s)
 		}
 	}
 	for _, s := range spans {
-		t.peer(s, hasCalled[s])
-		seen := map[id]bool{{s.TraceID(), s.ParentSpanID()}: true}
-		for _, l := range s.Links().All() {
-			if to := (id{l.TraceID(), l.SpanID()}); !seen[to] && !s.hidden {
-				seen[to] = true
-				t.link(s, byID[to])
-			}
+		if s.isCalled() {
+			g.call(s)
+		}
+		if above, ok := s.enclosing(); ok && above.peer.Kind == rollups.External && s.isDatabaseClient() && s.callee().Name == above.peer.Name {
+			g.answered[above] = true
 		}
 	}
+	for outer, called := range g.attempts {
+		g.retries(outer, called)
+	}
+	for _, s := range spans {
+		g.peer(s)
+		g.followLinks(s)
+	}
+}
+
+func (s *span) isCalled() bool { return s.parent != nil && s.parent.calls(s) }
+
+func (s *span) isDatabaseClient() bool {
+	return s.callee().Kind == rollups.Database || s.callee().Kind == rollups.Cache
+}
+
+// enclosing returns the call within which a CLIENT or INTERNAL span is.
+func (s *span) enclosing() (logicalCall, bool) {
+	if s.parent == nil || s.isCalled() || !s.is(client, ptrace.SpanKindInternal, ptrace.SpanKindUnspecified) {
+		return logicalCall{}, false
+	}
+	if !s.parent.is(client, producer) {
+		return s.parent.enclosing()
+	}
+	above := s.parent.logicalCall()
+	return above, !above.outer.does("process") && (above.outer.is(client) || above.outer.queue() != "")
+}
+
+// logicalCall returns the call to which a span belongs.
+func (s *span) logicalCall() logicalCall {
+	above, ok := s.enclosing()
+	switch own := s.callee(); {
+	case !ok, s.queue() != "" && !(s.does("send") && above.outer.produces()), s.isDatabaseClient() && own.Kind != above.peer.Kind:
+		return logicalCall{s, own}
+	case above.peer.Name == "":
+		above.peer = own
+	}
+	return above
+}
+
+// call counts the call of a span by its parent.
+func (g *graph) call(s *span) {
+	c := s.parent.logicalCall()
+	g.answered[c] = true
+	switch from := c.outer; {
+	case s.is(consumer) || s.consumes():
+		g.deliver(from, s)
+	case from != s.parent:
+		g.attempts[from] = append(g.attempts[from], s)
+	default:
+		g.between(from, s, rollups.Direct, false)
+	}
+}
+
+// once reports whether it is called for the first time with a span and a peer.
+func (g *graph) once(s *span, to rollups.Node) bool {
+	done := g.sent[logicalCall{s, to}]
+	g.sent[logicalCall{s, to}] = true
+	return !done
+}
+
+func (g *graph) deliver(from, s *span) {
+	through := s.queue()
+	switch {
+	case from.produces():
+		if through = from.queue(); g.once(from, queue(through)) {
+			g.send(from)
+		}
+	case s.does("settle"), from.consumes() && from.node() == s.node():
+	case through == "":
+		g.between(from, s, rollups.MessagingSystem, false)
+	case g.once(from, queue(through)):
+		g.alone(from.node(), queue(through), from, 1)
+	}
+	g.process(s, through)
+}
+
+// send counts a send span without links.
+func (g *graph) send(s *span) {
+	created := s.is(client) && slices.ContainsFunc(g.byTrace[s.TraceID()], func(o *span) bool {
+		return o.is(producer) && o.does("create") && o.node() == s.node() && o.queue() == s.queue()
+	})
+	if s.does("send") && len(s.links()) == 0 && !created {
+		g.alone(s.node(), queue(s.queue()), s, s.messages())
+	}
+}
+
+// process counts a process span without links, or a consumer that names no queue.
+func (g *graph) process(s *span, through string) {
+	if s.queue() == "" || s.does("process") && len(s.links()) == 0 {
+		g.alone(queue(through), s.node(), s, s.messages())
+	}
+}
+
+// retries counts the requests of one outer span.
+func (g *graph) retries(outer *span, called []*span) {
+	clientFailed := func(s *span) bool { return s.parent.is(client) && s.parent.failed() }
+	failed := func(s *span) bool { return s.failed() || s.httpFailed() || clientFailed(s) }
+	slices.SortFunc(called, func(a, b *span) int {
+		return cmp.Or(cmp.Compare(a.StartTimestamp(), b.StartTimestamp()), trueFirst(failed(a), failed(b)), compare(a, b), compare(a.parent, b.parent))
+	})
+	for i, s := range called {
+		switch {
+		case i == len(called)-1:
+			g.between(outer, s, rollups.Direct, clientFailed(s))
+		case !failed(s) || !slices.ContainsFunc(called[i+1:], func(o *span) bool { return o.node() == s.node() }):
+			g.between(s.parent, s, rollups.Direct, false)
+		}
+	}
+}
+
+func trueFirst(a, b bool) int {
+	order := map[bool]int{false: 1}
+	return order[a] - order[b]
+}
+
+// compare breaks ties between spans.
+func compare(a, b *span) int {
+	return cmp.Or(cmp.Compare(a.StartTimestamp(), b.StartTimestamp()), a.node().Compare(b.node()), cmp.Compare(a.Kind(), b.Kind()),
+		cmp.Compare(max(a.duration(), 0), max(b.duration(), 0)), trueFirst(a.failed(), b.failed()), trueFirst(a.httpFailed(), b.httpFailed()), cmp.Compare(a.weight(), b.weight()))
 }
 
 // peer counts a span whose other end has no span.
-func (t *sum) peer(s *span, hasCalled bool) {
-	called, named := s.parent != nil && s.parent.calls(s), s.peerService()
+func (g *graph) peer(s *span) {
+	c := s.logicalCall()
 	switch {
-	case s.is(server) && !called && s.ParentSpanID().IsEmpty() && named == "":
-		t.alone(rollups.Node{Name: "user", Kind: rollups.User}, s.node(), rollups.VirtualNode, s)
-	case s.is(server) && !called && s.ParentSpanID().IsEmpty():
-		t.alone(rollups.Node{Name: named, Kind: rollups.External}, s.node(), rollups.VirtualNode, s)
-	case s.is(consumer) && !called && (s.parent != nil || s.ParentSpanID().IsEmpty()):
-		t.alone(queue(s.queue(consumer)), s.node(), rollups.MessagingSystem, s)
-	case s.is(producer) && !hasCalled:
-		t.alone(s.node(), queue(s.queue(producer)), rollups.MessagingSystem, s)
-	case s.is(client) && !hasCalled:
-		to, by := s.callee()
-		t.alone(s.node(), to, by, s)
-	}
-}
-
-// callee returns whom a client calls. It knows the systems that tests use.
-func (s *span) callee() (rollups.Node, rollups.Connection) {
-	named, database, system := s.peerService(), s.text("db.namespace", "db.name", "db.instance"), strings.ToLower(s.system())
-	switch {
-	case s.destination() != "" || system == "kafka" || system == "rabbitmq":
-		return queue(s.queue(client)), rollups.MessagingSystem
-	case system == "redis" || system == "memcached":
-		return rollups.Node{Name: cmp.Or(named, s.address(), s.system()), Kind: rollups.Cache}, rollups.ToDatabase
-	case database != "" || system != "" && system != "grpc" && system != "aws-api":
-		return rollups.Node{Name: cmp.Or(named, s.address(), database, s.system()), Kind: rollups.Database}, rollups.ToDatabase
-	}
-	return rollups.Node{Name: cmp.Or(named, s.address()), Kind: rollups.External}, rollups.VirtualNode
-}
-
-// link counts a link of a span to the first of those with an ID that is within reach.
-func (t *sum) link(s *span, found []*span) {
-	found = slices.DeleteFunc(slices.Clone(found), func(o *span) bool {
-		if o.StartTimestamp() > s.StartTimestamp() {
-			return o.StartTimestamp()-s.StartTimestamp() > 60e9
+	case s.is(server) && s.ParentSpanID().IsEmpty() && !s.isCalled() && s.peerService() == "":
+		g.alone(rollups.Node{Name: "user", Kind: rollups.User}, s.node(), s, 1)
+	case s.is(server) && s.ParentSpanID().IsEmpty() && !s.isCalled():
+		g.alone(rollups.Node{Name: s.peerService(), Kind: rollups.External}, s.node(), s, 1)
+	case s.is(consumer) && !s.isCalled() && (s.parent != nil || s.ParentSpanID().IsEmpty()):
+		g.process(s, s.queue())
+	case !s.is(client, producer) || g.answered[c] || g.answered[logicalCall{outer: c.outer}]:
+	case s.consumes():
+		if !s.isCalled() {
+			g.process(s, s.queue())
 		}
-		return s.StartTimestamp()-o.StartTimestamp() > 3600e9
-	})
-	if len(found) == 0 {
-		return
-	}
-	fine := map[bool]int{false: 1}
-	from := slices.MinFunc(found, func(a, b *span) int {
-		return cmp.Or(cmp.Compare(a.StartTimestamp(), b.StartTimestamp()), cmp.Compare(a.service, b.service), cmp.Compare(a.Kind(), b.Kind()), cmp.Compare(a.duration(), b.duration()),
-			cmp.Compare(a.queue(producer), b.queue(producer)), cmp.Compare(fine[a.failed()], fine[b.failed()]))
-	})
-	switch through := from.queue(producer); {
-	case !from.calls(s):
-	case through == "" && (from.is(producer) || s.is(consumer)):
-		t.between(from, s, rollups.MessagingSystem)
-	case through == "":
-		t.between(from, s, rollups.Direct)
-	case through != s.queue(consumer):
-		t.alone(queue(through), s.node(), rollups.MessagingSystem, s)
+	case !g.once(c.outer, c.peer):
+	case c.peer.Kind != rollups.Queue:
+		g.alone(s.node(), c.peer, c.outer, 1)
+	default:
+		g.send(c.outer)
 	}
 }

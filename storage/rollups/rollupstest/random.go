@@ -25,9 +25,11 @@ func RandomSpans(rng *rand.Rand, at time.Time, traces int) (out [][]byte) {
 		if rng.IntN(25) == 0 {
 			start = pick(rng, time.Unix(0, 0), at.Add(-30*24*time.Hour)) // clocks that are far off
 		}
+		st := pick(rng, anyStyle, anyStyle, nestedClients, messages)
 		for i := range n {
 			td := ptrace.NewTraces()
 			s := randomSpan(rng, td, start.Add(pick(rng, 0, 0, 0, time.Millisecond, 20*time.Second, 2*time.Minute, 59*time.Minute, 3*time.Hour)))
+			st.apply(rng, td, s)
 			s.SetTraceID(id)
 			s.SetSpanID(pcommon.SpanID{7: byte(1 + pick(rng, i, i, i, i, i, i, i, rng.IntN(n)))})
 			switch {
@@ -41,7 +43,7 @@ func RandomSpans(rng *rand.Rand, at time.Time, traces int) (out [][]byte) {
 	}
 	for i, s := range spans {
 		for range pick(rng, 0, 0, 0, 0, 1, 3) {
-			to, l := pick(rng, spans[rng.IntN(len(spans))], spans[max(0, i-1-rng.IntN(3))]), s.Links().AppendEmpty()
+			to, l := pick(rng, spans[rng.IntN(len(spans))], spans[max(0, i-1-rng.IntN(3))], spans[rng.IntN(min(len(spans), 4))]), s.Links().AppendEmpty()
 			l.SetTraceID(to.TraceID())
 			l.SetSpanID(pick(rng, to.SpanID(), to.SpanID(), to.SpanID(), pcommon.SpanID{7: 99}))
 		}
@@ -63,11 +65,55 @@ var randomAttributes = []struct {
 }{
 	{"peer.service", []any{"b", "billing", "", int64(3)}}, {secondPeerService, []any{"ledger"}},
 	{"db.name", []any{"orders"}}, {"db.namespace", []any{"0"}},
-	{"db.system", []any{"postgresql", "Redis"}}, {"messaging.system", []any{"kafka"}}, {"rpc.system", []any{"grpc", "aws-api"}},
-	{"messaging.destination.name", []any{"jobs", "mails"}}, {"server.address", []any{"example.com"}},
+	{"db.system", []any{"postgresql", "Redis"}}, {"messaging.system", []any{"kafka", "aws_sqs"}}, {"rpc.system", []any{"grpc", "aws-api"}},
+	{"messaging.destination.name", []any{"jobs", "mails"}}, {"server.address", []any{"example.com", "localhost", "::1"}},
+	{"server.port", []any{int64(5432), "8080"}}, {"network.peer.address", []any{"10.0.0.1", "127.0.0.1"}},
+	{"url.full", []any{"https://me:secret@Example.com:8443/a@b", "http://localhost:81", "/path"}},
+	{"rpc.service", []any{"S3"}}, {"rpc.method", []any{"ReceiveMessage", "SendMessage", "DeleteMessage"}},
 	{"http.response.status_code", []any{int64(200), int64(503), "500", "soon"}}, {"http.status_code", []any{int64(404), 502.0}},
 	{"http.route", []any{"/users/:id", "/", int64(1)}}, {"SampleRate", []any{int64(10), "4", 0.25, 2.5, int64(0), "often"}},
 	{"code", []any{int64(200), "200", true, 1.5, []any{"x", int64(7)}}},
+}
+
+// A style makes the spans of a trace alike, so that the rules for several spans apply often.
+type style int
+
+const (
+	anyStyle style = iota
+	nestedClients
+	messages
+)
+
+func (st style) apply(rng *rand.Rand, td ptrace.Traces, s ptrace.Span) {
+	if st == anyStyle || rng.IntN(8) == 0 {
+		return
+	}
+	resource, a := td.ResourceSpans().At(0).Resource().Attributes(), s.Attributes()
+	if st == nestedClients {
+		if s.SetKind(pick(rng, client, client, client, ptrace.SpanKindInternal, server, server)); rng.IntN(2) == 0 {
+			a.Clear()
+		}
+		if s.Kind() == server {
+			return
+		}
+	}
+	resource.Remove("service.namespace")
+	resource.PutStr("service.name", "a")
+	resource.PutStr("service.version", "1")
+	if st == nestedClients {
+		return
+	}
+	s.SetKind(pick(rng, client, client, producer, consumer))
+	a.PutStr(pick(rng, "messaging.destination.name", "messaging.destination.name", "messaging.destination", "messaging.system"), pick(rng, "jobs", "mails", "amq.gen-1"))
+	a.PutStr(pick(rng, "messaging.operation.type", "messaging.operation", "messaging.operation.name"), pick(rng, "create", "send", "publish", "receive", "poll", "process", "ack", "peek"))
+	switch rng.IntN(12) {
+	case 0, 1, 2:
+		a.PutInt("messaging.batch.message_count", int64(rng.IntN(4)))
+	case 3:
+		a.PutStr("messaging.destination.template", "jobs/{id}")
+	case 4:
+		a.PutBool("messaging.destination.temporary", rng.IntN(3) > 0)
+	}
 }
 
 func randomSpan(rng *rand.Rand, td ptrace.Traces, start time.Time) ptrace.Span {
@@ -118,6 +164,8 @@ func RandomRequest(rng *rand.Rand, at time.Time) *rollups.Request {
 		r.Percentiles, r.Weighted, r.HTTPErrors = rng.IntN(2) == 0, rng.IntN(2) == 0, rng.IntN(2) == 0
 		if r.Subject == rollups.Operations {
 			r.By |= pick(rng, 0, rollups.ByOperation, rollups.ByNamespace, rollups.ByOperation|rollups.ByNamespace)
+		} else {
+			r.By |= pick(rng, 0, rollups.ByNamespace)
 		}
 	}
 	r.From = rollups.Of(at.Add(pick(rng, -time.Hour, 0, time.Minute, 3*time.Minute, time.Hour)))

@@ -1,0 +1,134 @@
+package rollups
+
+import (
+	"math/bits"
+	"slices"
+)
+
+// A message can have five spans: create, send, receive, process and settle. It counts once into its queue,
+// and once out of it for each consumer. A send or process span without links counts by itself, here. The
+// others depend on spans of other traces, and are counted in links_messages.go.
+
+// dependsOnLinks reports whether the messages of a span are counted by Links instead of CountEdges.
+func (c *columns) dependsOnLinks(row int, r role) bool {
+	return r == creates || r == receives || (r == sends || r == processes) && c.hasLinks(row)
+}
+
+// sentMessage is a row that sent a message to a queue. It counts once, however many consumers receive the
+// message.
+type sentMessage struct {
+	row   int
+	queue name
+}
+
+// isFirst reports whether a message has not been counted yet, and records that it has.
+func (e *edgeCounter) isFirst(m sentMessage) bool {
+	counted := e.sent[m]
+	e.sent[m] = true
+	return !counted
+}
+
+// countDelivery counts the call to a span that consumes a message. own is the queue that this span names.
+func (e *edgeCounter) countDelivery(sender, consumer int, parent, child *node, own peer) {
+	var from peer
+	if isCaller(parent.kind) {
+		from = e.queueOf(sender, parent.kind)
+	}
+	queue := own
+	switch {
+	case from.role.produces():
+		// The producer's name for the queue takes precedence, so that its edge does not change when the
+		// consumer's span arrives.
+		if queue.name, queue.kind = from.name, Queue; e.isFirst(sentMessage{sender, from.name}) {
+			e.countMessages(sender, parent, from)
+		}
+	case own.role == settles || from.role.consumes() && parent.service == child.service: // the parent has sent nothing
+	case own.name == 0:
+		caller, called := e.end(sender, parent), e.end(consumer, child)
+		e.edge(parent.service.vertex(), child.service.vertex(), MessagingSystem).countBothEnds(&caller, &called)
+	case e.isFirst(sentMessage{sender, own.name}):
+		s := e.end(sender, parent)
+		e.edge(parent.service.vertex(), own.vertex(), MessagingSystem).countOneEnd(&s)
+	}
+	if queue.name != 0 {
+		e.countMessages(consumer, child, queue)
+	}
+}
+
+// countMessages counts the messages of a span into a queue or out of it.
+func (e *edgeCounter) countMessages(row int, n *node, queue peer) {
+	if queue.role == settles || e.dependsOnLinks(row, queue.role) || queue.role == sends && n.kind == kindClient && e.isCreated(row, n, queue) {
+		return
+	}
+	from, to := queue.vertex(), n.service.vertex()
+	if queue.role == sends {
+		from, to = to, from
+	}
+	s := e.end(row, n)
+	e.edge(from, to, MessagingSystem).countBatch(&s, e.messages(row))
+}
+
+// createdMessages records for which queues the traces have create spans.
+type createdMessages struct {
+	searched map[int]bool // by the index of the trace
+	found    map[creation]bool
+}
+
+type creation struct {
+	trace   int
+	service service
+	queue   name
+}
+
+// isCreated reports whether the trace of a send span has a create span of the same service and queue,
+// which then stands for the message.
+func (e *edgeCounter) isCreated(row int, n *node, queue peer) bool {
+	at, _ := slices.BinarySearch(e.traces.First, uint32(row)+1)
+	c := &e.created
+	if at--; !c.searched[at] {
+		if c.searched == nil {
+			c.searched, c.found = map[int]bool{}, map[creation]bool{}
+		}
+		c.searched[at] = true
+		for other := int(e.traces.First[at]); other < int(e.traces.First[at+1]); other++ {
+			if e.kinds.at(other) != kindProducer {
+				continue
+			}
+			if p := e.queueOf(other, kindProducer); p.role == creates {
+				c.found[creation{at, service{name(e.services.at(other)), name(e.namespaces.at(other))}, p.name}] = true
+			}
+		}
+	}
+	return c.found[creation{at, n.service, queue.name}]
+}
+
+// countBatch is countOneEnd for each of the n messages of a span.
+func (r *row) countBatch(s *span, n int64) {
+	if n == 0 {
+		return
+	}
+	p := r.count(call{s.start, s.weight, s.failed, false})
+	if p == nil {
+		return
+	}
+	r.table.observe(&p.Durations, s.duration)
+	r.table.observe(&p.ClientDurations, s.duration)
+	if n == 1 {
+		return
+	}
+	more := Point{Calls: float64(n - 1)}
+	if s.failed {
+		more.Errors = more.Calls
+	}
+	if s.weight > 1 {
+		more.Sampled = more.Calls
+	}
+	if v := &r.table.view; v.Durations {
+		h := Histogram{Counts: []BucketCount{{BucketOf(s.duration), more.Calls}}}
+		if h.SumHigh, h.SumLow = bits.Mul64(uint64(max(s.duration, 0)), uint64(n-1)); !v.Percentiles {
+			h.Coarsen()
+		}
+		more.Durations, more.ClientDurations = h, h
+	}
+	p.Add(&more)
+}

@@ -1,0 +1,170 @@
+package rollups
+
+import (
+	"cmp"
+	"slices"
+)
+
+// The client of a database, a queue or an RPC often has a span for the logical call, and below it a CLIENT
+// span for each request that it takes. Together they are one call: to the service that answers a request,
+// or else to the peer of the outer span.
+
+// nestedCalls has the calls with inner spans among some nodes. All positions are indexes into those nodes.
+type nestedCalls struct {
+	calls    []nestedCall
+	callOf   []int32 // by node: 1 + an index into calls, or 0
+	adopted  map[adoption]int32
+	attempts []attempt
+}
+
+// nestedCall is an outer span with the inner spans that belong to it.
+type nestedCall struct {
+	outer    int
+	peer     peer
+	encloses bool // inner spans may belong to it
+	answered bool
+	// within is 1 + the index of a call whose outer span names no peer, if this is its call to a peer that an
+	// inner span names.
+	within int32
+}
+
+type adoption struct {
+	call int32
+	peer peer
+}
+
+// attempt is a request of an inner span that a service has answered.
+type attempt struct {
+	outer          int
+	client, server service
+	caller, called span
+}
+
+// findNested assigns each inner node to a call. Parents come before their children.
+func (e *edgeCounter) findNested(from int, nodes []node) {
+	c := &e.nested
+	c.calls, c.attempts = c.calls[:0], c.attempts[:0]
+	c.callOf = slices.Grow(c.callOf[:0], len(nodes))[:len(nodes)]
+	clear(c.callOf)
+	clear(c.adopted)
+	for i := range nodes {
+		if nodes[i].inner == 0 {
+			continue
+		}
+		up := i - int(e.parents[from+i])
+		if c.callOf[up] == 0 {
+			c.begin(up, &nodes[up], e.peerOf(from+up, nodes[up].kind))
+		}
+		if c.callOf[i] = c.callOf[up]; nodes[i].kind == kindClient {
+			c.addClient(i, nodes, e.peerOf(from+i, kindClient))
+		}
+	}
+}
+
+// begin makes a node the outer span of a new call.
+func (c *nestedCalls) begin(i int, n *node, p peer) {
+	// The spans below a process span are the work of the application.
+	encloses := p.role != processes && (n.kind == kindClient || p.name != 0)
+	c.calls = append(c.calls, nestedCall{outer: i, peer: p, encloses: encloses, answered: n.paired&asCaller != 0})
+	c.callOf[i] = int32(len(c.calls))
+}
+
+// addClient decides whether an inner CLIENT span belongs to the call above it.
+func (c *nestedCalls) addClient(i int, nodes []node, p peer) {
+	above := c.callOf[i]
+	switch call := &c.calls[above-1]; {
+	case !call.encloses, p.kind == Queue && (p.role != sends || !call.peer.role.produces()):
+		c.begin(i, &nodes[i], p)
+		return
+	case (p.kind == Database || p.kind == Cache) && p.kind != call.peer.kind:
+		if call.peer.kind == External && call.peer.name == p.name { // the inner span knows more about the same peer
+			call.answered = true
+			nodes[call.outer].paired |= asCaller
+		}
+		c.begin(i, &nodes[i], p)
+		return
+	case call.peer.name == 0 && p.name != 0:
+		key := adoption{above, p}
+		if c.adopted[key] == 0 {
+			if c.adopted == nil {
+				c.adopted = map[adoption]int32{}
+			}
+			c.calls = append(c.calls, nestedCall{outer: call.outer, peer: p, encloses: true, within: above})
+			c.adopted[key] = int32(len(c.calls))
+		}
+		c.callOf[i] = c.adopted[key]
+	}
+	nodes[i].paired |= asCaller
+}
+
+// answer records that an inner node has called a span. It returns the node that stands for the caller.
+func (c *nestedCalls) answer(i int, nodes []node) (outer int) {
+	call := &c.calls[c.callOf[i]-1]
+	if !call.encloses {
+		return i
+	}
+	call.answered = true
+	nodes[call.outer].paired |= asCaller
+	return call.outer
+}
+
+// countNested counts the attempts, and the calls to peers that only inner spans name.
+func (e *edgeCounter) countNested(from int, nodes []node) {
+	c := &e.nested
+	for i := range c.calls {
+		if call := &c.calls[i]; call.within != 0 && !call.answered && !c.calls[call.within-1].answered {
+			s := e.end(from+call.outer, &nodes[call.outer])
+			e.edge(nodes[call.outer].service.vertex(), call.peer.vertex(), call.peer.connection()).countOneEnd(&s)
+		}
+	}
+	slices.SortFunc(c.attempts, func(a, b attempt) int { return cmp.Or(cmp.Compare(a.outer, b.outer), e.compareAttempts(&b, &a)) })
+	type target struct {
+		outer  int
+		server service
+	}
+	later := map[target]bool{}
+	for i := range c.attempts { // the last attempt of each call comes first
+		a := &c.attempts[i]
+		caller := a.caller
+		if i == 0 || c.attempts[i-1].outer != a.outer {
+			caller = e.end(from+a.outer, &nodes[a.outer])
+			caller.failed = caller.failed || a.caller.failed && isCaller(a.caller.kind)
+		} else if a.failed() && later[target{a.outer, a.server}] {
+			continue // it was retried
+		}
+		if i+1 < len(c.attempts) && c.attempts[i+1].outer == a.outer {
+			later[target{a.outer, a.server}] = true
+		}
+		e.edge(a.client.vertex(), a.server.vertex(), Direct).countBothEnds(&caller, &a.called)
+	}
+}
+
+func (a *attempt) failed() bool {
+	return a.called.failed || a.called.httpFailed || a.caller.failed && isCaller(a.caller.kind)
+}
+
+// compareAttempts orders attempts by time. It breaks ties by everything that is counted, so that the order
+// of rows does not matter.
+func (e *edgeCounter) compareAttempts(a, b *attempt) int {
+	if a.called.start != b.called.start {
+		return cmp.Compare(a.called.start, b.called.start)
+	}
+	return cmp.Or(failedFirst(a.failed(), b.failed()), e.node(a.server.vertex()).Compare(e.node(b.server.vertex())),
+		a.called.compare(&b.called), a.caller.compare(&b.caller))
+}
+
+// compare orders spans by their start times, then by their other fields.
+func (s *span) compare(o *span) int {
+	return cmp.Or(cmp.Compare(s.start, o.start), s.service.Compare(o.service), cmp.Compare(s.kind, o.kind), cmp.Compare(s.duration, o.duration),
+		failedFirst(s.failed, o.failed), failedFirst(s.httpFailed, o.httpFailed), cmp.Compare(s.weight, o.weight))
+}
+
+func failedFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	}
+	return 1
+}
