@@ -126,7 +126,7 @@ func (a *api) treeOf(ctx context.Context, t tenant.ID, ids []trace.ID, span trac
 	if found == nil {
 		return nil, notCompared(fmt.Sprintf("no spans of trace %s are stored", ids[0]), &c)
 	}
-	tree := tracediff.NewTree(found)
+	tree := tracediff.NewTree(found, a.fe.Derived(t))
 	if span.IsZero() {
 		return tree, nil
 	}

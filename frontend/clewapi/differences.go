@@ -51,6 +51,11 @@ func (a *api) differences(r *http.Request, t tenant.ID) (answerer, error) {
 	if err != nil || limit < 1 || limit > mostDifferences {
 		return nil, frontend.BadParam("limit", "%.40q: want a number from 1 to %d", v.Get("limit"), mostDifferences)
 	}
+	totals, err := a.totalsOf(r.Context(), t, url.Values{"start": v["start"], "end": v["end"]})
+	if err != nil {
+		return nil, err
+	}
+	c.Weighted = totals.SampledSpans > 0
 	d, err := findings.Compare(r.Context(), a.ql, t, c)
 	if err != nil {
 		return nil, err

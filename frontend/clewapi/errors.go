@@ -22,6 +22,9 @@ type errorsAnswer struct {
 func (a *api) errorGroups(r *http.Request, t tenant.ID) (answerer, error) {
 	v := r.URL.Query()
 	req := errorgroups.Request{Service: v.Get("service"), Group: strings.ToLower(strings.TrimSpace(v.Get("group")))}
+	if v.Has(namespaceParam) {
+		req.Namespace = new(v.Get(namespaceParam))
+	}
 	var err error
 	if req.Start, req.End, err = a.timeRange(v); err != nil {
 		return nil, err

@@ -4,10 +4,12 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/servicemap"
+	"github.com/clewtrace/clew/frontend/traffic"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -21,8 +23,9 @@ const (
 
 type graphAnswer struct {
 	answer
-	// Start and End bound the whole minutes that were counted. The preceding period of equal length runs
-	// from BeforeStart to Start.
+	estimate
+	// Start and End bound the whole minutes, or for a long range the whole hours, that were counted. The
+	// preceding period of equal length runs from BeforeStart to Start.
 	Start       int64 `json:"start"`
 	End         int64 `json:"end"`
 	BeforeStart int64 `json:"beforeStart"`
@@ -49,46 +52,63 @@ func (a *api) graph(r *http.Request, t tenant.ID) (answerer, error) {
 	if most := a.fe.MaxRollupRange(t); most > 0 && end.Sub(start) > most {
 		start, out.Shortened = end.Add(-most), true
 	}
-	from, to := rollups.Of(start), rollups.Of(end.Add(-1))+1
-	earlier := from - min(from, to-from)
-	out.Start, out.End, out.BeforeStart = from.Time().UnixMilli(), to.Time().UnixMilli(), earlier.Time().UnixMilli()
-
-	count := func(from, to rollups.Minute) (p servicemap.Period, err error) {
-		if p.Length = to.Time().Sub(from.Time()); from == to {
-			return p, nil
-		}
-		if sofar := now.Sub(from.Time()); sofar > 0 {
-			p.Length = min(p.Length, sofar)
-		}
-		counted, err := a.ql.Rollups(r.Context(), t, &rollups.Request{Subject: rollups.Edges, From: from, To: to, Step: uint32(to - from), By: rollups.ByAll, Durations: true})
-		if err != nil {
-			return p, err
-		}
-		out.addCompleteness(&counted.Completeness)
-		p.Edges = counted.Series
-		return p, nil
+	in := &servicemap.Rollups{}
+	in.Now = servicemap.Window{From: rollups.Of(start), To: rollups.Of(end.Add(-1)) + 1, Step: 1, Now: now}
+	if servicemap.IsLong(start, end) {
+		in.Now = servicemap.NewPercentileWindow(start, end, now, servicePoints)
 	}
-	current, err := count(from, to)
-	if err != nil {
+	in.Before = in.Now.Before()
+	from, to := in.Now.From, in.Now.To
+	out.Start, out.End, out.BeforeStart = from.Time().UnixMilli(), to.Time().UnixMilli(), in.Before.From.Time().UnixMilli()
+	if err := a.readGraph(r.Context(), t, in, &out.answer); err != nil {
 		return nil, err
 	}
-	middle := earlier + (from-earlier)/2
-	before := servicemap.Period{Halves: middle > earlier}
-	for _, half := range [][2]rollups.Minute{{earlier, middle}, {middle, from}} {
-		p, err := count(half[0], half[1])
-		if err != nil {
-			return nil, err
-		}
-		before.Edges, before.Length = append(before.Edges, p.Edges...), before.Length+p.Length
-	}
-	out.Map = servicemap.New(current, before)
+	out.Map = servicemap.New(in)
 	if around.Service != "" {
 		out.Around(around.Service, around.Depth)
 	}
 	out.Limit(maxGraphEdges)
+	out.EstimatedFrom = servicemap.EstimatedFrom(out.Edges, func(e *servicemap.Edge) *servicemap.Figures { return &e.Now })
 
 	ctx, cancel := context.WithTimeout(r.Context(), namespacesWait)
 	defer cancel()
 	out.NamespacesMissing = out.FindNamespaces(ctx, a.ql, t, from, to) != nil
 	return out, nil
+}
+
+// readGraph reads the rollups for the windows of in.
+func (a *api) readGraph(ctx context.Context, t tenant.ID, in *servicemap.Rollups, out *answer) error {
+	read := func(to *[]rollups.Series, r rollups.Request) error {
+		got, err := a.ql.Rollups(ctx, t, traffic.Request(r))
+		if err == nil {
+			out.addCompleteness(&got.Completeness)
+			*to = append(*to, got.Series...)
+		}
+		return err
+	}
+	in.First = in.Before.From
+	middle := in.First + rollups.Minute(uint32(in.Before.Points()/2)*in.Before.Step)
+	for _, period := range [][2]rollups.Minute{{in.Now.From, in.Now.To}, {in.First, middle}, {middle, in.Now.From}} {
+		r := rollups.Request{From: period[0], To: period[1], Step: uint32(period[1] - period[0]), By: traffic.ByService, Percentiles: true}
+		if r.Step == 0 {
+			continue
+		}
+		if err := read(&in.Services, r); err != nil {
+			return err
+		}
+		r.Subject, r.By = rollups.Edges, rollups.ByClient|rollups.ByServer|rollups.ByConnection|rollups.ByNamespace
+		if err := read(&in.Edges, r); err != nil {
+			return err
+		}
+	}
+	if slices.ContainsFunc(in.Services, func(s rollups.Series) bool { return s.Points[0].Minute == in.First }) {
+		return nil
+	}
+	// The tenant has only begun to send spans.
+	var all []rollups.Series
+	err := read(&all, rollups.Request{From: in.First, To: in.Now.To, Step: in.Now.Step})
+	if len(all) > 0 {
+		in.First = all[0].Points[0].Minute
+	}
+	return err
 }

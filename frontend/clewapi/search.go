@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/traffic"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -21,8 +22,8 @@ const (
 	maxSearchTags   = 100
 )
 
-// search finds the same traces as Jaeger's search. It also accepts values without keys, can return the
-// slowest of all matching traces, and reports the span that matched in each trace.
+// search finds the same traces as Jaeger's search. It also accepts an operation in place of a span name
+// and values without keys, can return the slowest of all matching traces, and reports the span that matched in each trace.
 func (a *api) search(r *http.Request, t tenant.ID) (answerer, error) {
 	v := r.URL.Query()
 	list, err := a.listRequest(v, t)
@@ -43,7 +44,10 @@ func searchConditions(v url.Values) (all []string, err error) {
 		all = append(all, "("+frontend.OfService(s)+")")
 	}
 	if s := v.Get("operation"); s != "" {
-		all = append(all, "name = "+strconv.Quote(s))
+		all = append(all, "(name = "+strconv.Quote(s)+" || span:operation = "+strconv.Quote(s)+")")
+	}
+	if v.Has(namespaceParam) {
+		all = append(all, traffic.InNamespace(v.Get(namespaceParam)))
 	}
 	least, err := frontend.DurationParam(v, "minDuration")
 	if err != nil {

@@ -3,9 +3,11 @@ package clewapi
 import (
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/clewtrace/clew/frontend/servicemap"
+	"github.com/clewtrace/clew/frontend/traffic"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -16,6 +18,9 @@ const (
 	maxOperations, operationPoints = 200, 60
 )
 
+// largeFleet is the number of series for which the first slice of the list of services is sized.
+const largeFleet = 4000
+
 // counted is the time range that a response's points cover.
 type counted struct {
 	Start int64 `json:"start"`
@@ -25,8 +30,15 @@ type counted struct {
 	Shortened bool `json:"shortened,omitempty"`
 }
 
-// window parses the time range of a request. A range longer than most is cut to its most recent part.
-func (a *api) window(v url.Values, points uint32, most time.Duration) (servicemap.Window, counted, error) {
+// estimate is embedded in responses whose numbers are weighted.
+type estimate struct {
+	// EstimatedFrom is the number of stored calls behind the numbers. It is set only if some were sampled.
+	EstimatedFrom uint64 `json:"estimatedFrom,omitempty"`
+}
+
+// window parses the time range of a request, and has divide make a window of it. A range longer than most is
+// cut to its most recent part.
+func (a *api) window(v url.Values, divide func(start, end, now time.Time, points uint32) servicemap.Window, points uint32, most time.Duration) (servicemap.Window, counted, error) {
 	start, end, err := a.timeRange(v)
 	if err != nil {
 		return servicemap.Window{}, counted{}, err
@@ -35,45 +47,75 @@ func (a *api) window(v url.Values, points uint32, most time.Duration) (servicema
 	if shortened {
 		start = end.Add(-most)
 	}
-	w := servicemap.NewWindow(start, end, a.now(), points)
-	if most > 0 && w.Points() > 1 && w.To.Time().Sub(w.From.Time()) > most { // by whole steps
+	w := divide(start, end, a.now(), points)
+	for most > 0 && w.Points() > 1 && w.To.Time().Sub(w.From.Time()) > most { // by whole steps
 		w.From += rollups.Minute(w.Step)
 	}
 	return w, counted{w.From.Time().UnixMilli(), w.To.Time().UnixMilli(), int64(w.Step) * 60_000, shortened}, nil
 }
 
+// namespaceParam tells apart services of one name. If it is present and empty, it selects the service that
+// has no service.namespace.
+const namespaceParam = "serviceNamespace"
+
+// ofOneService keeps the series in the namespace that a request names. If it names none, the series of all
+// namespaces stay, and count as those of one service.
+func ofOneService(v url.Values, series []rollups.Series) []rollups.Series {
+	series = slices.DeleteFunc(series, func(s rollups.Series) bool { return v.Has(namespaceParam) && s.Namespace != v.Get(namespaceParam) })
+	for i := range series {
+		series[i].Namespace = ""
+	}
+	return series
+}
+
 type servicesAnswer struct {
 	answer
 	counted
+	estimate
 	Services []servicemap.Row `json:"services"`
 	// Operations is set if the request names one service.
 	Operations []servicemap.Row `json:"operations,omitempty"`
 	Omitted    int              `json:"omitted,omitempty"`
+	// ServiceNamespaces is set if the request names a service, and several namespaces have one of that name.
+	ServiceNamespaces []string `json:"serviceNamespaces,omitempty"`
 }
 
 // services returns metrics for all services, compared with the preceding period, or for one service and
 // its operations.
 func (a *api) services(r *http.Request, t tenant.ID) (answerer, error) {
 	v := r.URL.Query()
-	req := &rollups.Request{By: rollups.ByService | rollups.ByKind, Durations: true}
-	points := uint32(servicePoints)
-	if v.Has("service") {
-		req.Services, req.By, points = []string{v.Get("service")}, req.By|rollups.ByName, operationPoints
+	req := traffic.Request(rollups.Request{By: traffic.ByService, Percentiles: true})
+	one, points, series := v.Has("service"), uint32(servicePoints), largeFleet
+	if one { // in one slice if possible, because each slice would fold other operations
+		req.Services, req.By, points, series = []string{v.Get("service")}, traffic.ByOperation, operationPoints, 1
 	}
-	w, times, err := a.window(v, points, a.fe.MaxRollupRange(t))
+	w, times, err := a.window(v, servicemap.NewPercentileWindow, points, a.fe.MaxRollupRange(t))
 	if err != nil {
 		return nil, err
 	}
 	req.From, req.To, req.Step = w.Before().From, w.To, w.Step
-	got, err := a.ql.Rollups(r.Context(), t, req)
+	out, o, namespaces := &servicesAnswer{counted: times}, servicemap.NewOverview(w, one), traffic.Namespaces{}
+	err = traffic.EachSlice(r.Context(), a.ql, t, req, series, func(got *rollups.Answer) {
+		if out.addCompleteness(&got.Completeness); one {
+			for i := range got.Series {
+				namespaces.Add(got.Series[i].Service, got.Series[i].Namespace)
+			}
+			got.Series = ofOneService(v, got.Series)
+		}
+		o.Add(got.Series)
+	})
 	if err != nil {
 		return nil, err
 	}
-	out := &servicesAnswer{counted: times}
-	out.addCompleteness(&got.Completeness)
-	o := servicemap.NewOverview(w, got.Series)
-	if out.Services, out.Omitted = o.Services(maxServices); req.Services != nil {
+	out.Services, out.Omitted = o.Services(maxServices)
+	rows := out.Services
+	if one {
 		out.Operations, out.Omitted = o.Operations(maxOperations)
+		if all := namespaces[v.Get("service")]; len(all) > 1 {
+			out.ServiceNamespaces = all
+		}
+		rows = out.Operations
 	}
+	out.EstimatedFrom = servicemap.EstimatedFrom(rows, func(r *servicemap.Row) *servicemap.Figures { return &r.Now })
 	return out, nil
 }

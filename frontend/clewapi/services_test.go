@@ -144,7 +144,7 @@ func TestServices(t *testing.T) {
 			t.Errorf("%s: %+v, want %d calls", row.Name, row.Health, len(took))
 		}
 		if slices.Sort(took); len(took) > 0 {
-			if p95 := took[(len(took)*95+99)/100-1].Seconds(); row.Now.P95 < p95/2 || row.Now.P95 > p95*2 {
+			if p95 := took[(len(took)*95+99)/100-1].Seconds(); math.Abs(row.Now.P95/p95-1) > 0.02 {
 				t.Errorf("%s: p95 %v, want about %v", row.Name, row.Now.P95, p95)
 			}
 		}

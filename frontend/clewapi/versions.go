@@ -6,6 +6,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/servicemap"
+	"github.com/clewtrace/clew/frontend/traffic"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -30,7 +31,7 @@ type deploymentsAnswer struct {
 func (a *api) deployments(r *http.Request, t tenant.ID) (answerer, error) {
 	v := r.URL.Query()
 	most := a.fe.MaxMetricsRange(t)
-	w, times, err := a.window(v, markPoints, most)
+	w, times, err := a.window(v, servicemap.NewWindow, markPoints, most)
 	if err != nil {
 		return nil, err
 	}
@@ -54,6 +55,7 @@ func (a *api) deployments(r *http.Request, t tenant.ID) (answerer, error) {
 type versionsAnswer struct {
 	answer
 	counted
+	estimate
 	Versions []servicemap.Version `json:"versions"`
 	Omitted  int                  `json:"omitted,omitempty"`
 }
@@ -64,17 +66,21 @@ func (a *api) versions(r *http.Request, t tenant.ID) (answerer, error) {
 	if !v.Has("service") {
 		return nil, frontend.BadParam("service", "is required")
 	}
-	w, times, err := a.window(v, versionPoints, a.fe.MaxMetricsRange(t))
+	w, times, err := a.window(v, servicemap.NewPercentileWindow, versionPoints, a.fe.MaxMetricsRange(t))
 	if err != nil {
 		return nil, err
 	}
-	got, err := a.ql.Rollups(r.Context(), t, &rollups.Request{From: w.From, To: w.To, Step: w.Step, Durations: true,
-		By: rollups.ByService | rollups.ByName | rollups.ByKind, Services: []string{v.Get("service")}, Attributes: []storage.Field{servicemap.VersionField}})
+	req := traffic.Request(rollups.Request{From: w.From, To: w.To, Step: w.Step, Percentiles: true,
+		By: traffic.ByOperation, Services: []string{v.Get("service")}, Attributes: []storage.Field{servicemap.VersionField}})
+	out, versions := &versionsAnswer{counted: times}, servicemap.Versions{}
+	err = traffic.EachSlice(r.Context(), a.ql, t, req, 1, func(got *rollups.Answer) {
+		out.addCompleteness(&got.Completeness)
+		versions.Add(ofOneService(v, got.Series))
+	})
 	if err != nil {
 		return nil, err
 	}
-	out := &versionsAnswer{counted: times}
-	out.Versions, out.Omitted = servicemap.Versions(w, got.Series, maxVersions)
-	out.addCompleteness(&got.Completeness)
+	out.Versions, out.Omitted = versions.List(w, maxVersions)
+	out.EstimatedFrom = servicemap.EstimatedFrom(out.Versions, func(v *servicemap.Version) *servicemap.Figures { return &v.Figures })
 	return out, nil
 }

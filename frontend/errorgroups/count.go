@@ -28,6 +28,8 @@ type counter struct {
 	pages  int
 
 	skipped, guessed, ungrouped int
+	// extra is what weights add to Answer.Spans.
+	extra float64
 }
 
 // count reads the errors in the requested range into t, newest first.
@@ -68,6 +70,9 @@ func (f *finder) count(ctx context.Context, t *table) error {
 			clear(c.pageOf)
 		}
 	}
+	if c.extra > 0 {
+		f.out.EstimatedSpans = weighted(f.out.Spans, c.extra)
+	}
 	f.reportLimit(c.skipped, "%d spans with errors were not counted: of one trace the first %d are.", f.spansOfTrace)
 	f.reportLimit(c.guessed, "%d spans have several exceptions, of which some lack type, message or stack trace. These may be in the wrong groups.")
 	f.reportLimit(c.ungrouped, "%d errors are in no group: one answer tells %d kinds apart. Ask for less time, or for one service.", f.groups)
@@ -96,7 +101,7 @@ func (c *counter) add(p *page) {
 			continue
 		}
 		if c.pageOf[o.trace] = c.pages; o.span != last {
-			c.out.Spans, last = c.out.Spans+1, o.span
+			c.out.Spans, c.extra, last = c.out.Spans+1, c.extra+o.extra, o.span
 		}
 		if g := c.table.groupOf(o.kind, &c.bounds, points); g != nil {
 			g.add(o, int((o.start-start)/uint64(step)), c.Stacks)

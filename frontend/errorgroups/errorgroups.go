@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/traffic"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -38,6 +39,8 @@ type Request struct {
 	Before time.Duration
 	// Service and Group (a group ID) filter the result if they are not empty.
 	Service, Group string
+	// Namespace, if not nil, filters by service.namespace.
+	Namespace *string
 	// Stacks asks for the stack traces of examples.
 	Stacks bool
 	// MaxTraces limits the traces that one search returns. 0 means unlimited.
@@ -50,6 +53,8 @@ type Answer struct {
 	Groups []*Group `json:"groups"`
 	// Spans is the number of spans with errors that were read.
 	Spans int `json:"spans"`
+	// EstimatedSpans is the number of spans that those stand for. It is set only if some were sampled.
+	EstimatedSpans int `json:"estimatedSpans,omitempty"`
 	// Point i of a group starts at Start + i·Step. Step is in seconds.
 	Start int64   `json:"start"`
 	End   int64   `json:"end"`
@@ -116,6 +121,7 @@ func (f *finder) find(ctx context.Context) (*Answer, error) {
 	}
 	for _, g := range groups {
 		g.Query = "{ " + f.narrowed(g.where()) + " }"
+		g.applyWeights()
 		g.sortShares()
 	}
 	slices.SortStableFunc(groups, func(a, b *Group) int { return a.State.rank() - b.State.rank() })
@@ -130,6 +136,9 @@ func (f *finder) step() time.Duration {
 
 // narrowed adds the service of the request to a condition.
 func (f *finder) narrowed(where string) string {
+	if f.Namespace != nil {
+		where = and(where, traffic.InNamespace(*f.Namespace))
+	}
 	own := "resource.service.name = " + strconv.Quote(f.Service)
 	if f.Service == "" || strings.HasPrefix(where, "status = error && "+own) {
 		return where
@@ -153,7 +162,7 @@ func (f *finder) list(t *table) []*Group {
 	groups := slices.AppendSeq([]*Group{}, maps.Values(t.groups))
 	groups = slices.DeleteFunc(groups, func(g *Group) bool { return f.Group != "" && g.ID != f.Group })
 	slices.SortFunc(groups, func(a, b *Group) int {
-		return cmp.Or(b.Count-a.Count, cmp.Compare(b.Last, a.Last), strings.Compare(a.ID, b.ID))
+		return cmp.Or(weighted(b.Count, b.extra)-weighted(a.Count, a.extra), cmp.Compare(b.Last, a.Last), strings.Compare(a.ID, b.ID))
 	})
 	f.reportLimit(len(groups)-f.listed, "%d groups are left out: one answer has the %d most frequent. Ask for less time, or for one service.", f.listed)
 	return groups[:min(len(groups), f.listed)]

@@ -3,6 +3,7 @@ package errorgroups
 import (
 	"cmp"
 	"encoding/hex"
+	"math"
 	"slices"
 	"strings"
 )
@@ -11,12 +12,14 @@ import (
 type Group struct {
 	ID string `json:"id"`
 	Kind
-	// Count is the number of spans. A span with the same exception twice counts once. Points breaks Count
-	// down by step.
+	// Count is the number of spans, each by its weight. A span with the same exception twice counts once.
+	// Points breaks Count down by step.
 	Count  int   `json:"count"`
 	Points []int `json:"points"`
-	First  int64 `json:"first"`
-	Last   int64 `json:"last"`
+	// StoredCount is the number of stored spans. It is set only if some were sampled.
+	StoredCount int   `json:"storedCount,omitempty"`
+	First       int64 `json:"first"`
+	Last        int64 `json:"last"`
 
 	State State `json:"state"`
 	// Since is when the group began or returned. Otherwise it equals First.
@@ -34,6 +37,11 @@ type Group struct {
 	Example Example `json:"example"`
 	// Query is a TraceQL spanset that finds all errors of the group. It may also find similar errors.
 	Query string `json:"query"`
+
+	// Until applyWeights, Count and Points count stored spans, which are the evidence for State. These
+	// fields hold what weights add to them.
+	extra       float64
+	extraPoints [maxPoints]float64
 }
 
 // Share counts a group's errors in one service, or in one operation or version of a service.
@@ -43,6 +51,8 @@ type Share struct {
 	Count   int    `json:"count"`
 	First   int64  `json:"first"`
 	Last    int64  `json:"last"`
+
+	extra float64 // as in Group
 }
 
 // Example is one error of a group.
@@ -72,10 +82,12 @@ func (g *Group) add(o *occurrence, point int, stacks bool) {
 	}
 	g.Count++
 	g.Points[point]++
-	g.Services = addShare(g.Services, Share{o.service, "", 1, at, at})
-	g.Operations = addShare(g.Operations, Share{o.service, o.name, 1, at, at})
+	g.extra += o.extra
+	g.extraPoints[point] += o.extra
+	g.Services = addShare(g.Services, Share{o.service, "", 1, at, at, o.extra})
+	g.Operations = addShare(g.Operations, Share{o.service, o.operation, 1, at, at, o.extra})
 	if o.version != "" {
-		g.Versions = addShare(g.Versions, Share{o.service, o.version, 1, at, at})
+		g.Versions = addShare(g.Versions, Share{o.service, o.version, 1, at, at, o.extra})
 	}
 }
 
@@ -95,6 +107,7 @@ func addShare(all []Share, s Share) []Share {
 	for i := range all {
 		if o := &all[i]; o.Service == s.Service && o.Name == s.Name {
 			o.Count, o.First, o.Last = o.Count+s.Count, min(o.First, s.First), max(o.Last, s.Last)
+			o.extra += s.extra
 			return all
 		}
 	}
@@ -111,12 +124,33 @@ func (g *Group) absorb(o *Group) {
 		g.Last, g.Example = o.Last, o.Example
 	}
 	g.Count, g.First = g.Count+o.Count, min(g.First, o.First)
+	g.extra += o.extra
 	for i, n := range o.Points {
 		g.Points[i] += n
+		g.extraPoints[i] += o.extraPoints[i]
 	}
 	for into, shares := range map[*[]Share][]Share{&g.Services: o.Services, &g.Operations: o.Operations, &g.Versions: o.Versions} {
 		for _, s := range shares {
 			*into = addShare(*into, s)
+		}
+	}
+}
+
+// weighted adds to a number of stored spans what their weights add.
+func weighted(stored int, extra float64) int { return stored + int(min(math.Round(extra), 1<<62)) }
+
+// applyWeights turns the numbers of stored spans into estimates of the spans before sampling.
+func (g *Group) applyWeights() {
+	if g.extra == 0 {
+		return
+	}
+	g.StoredCount, g.Count = g.Count, weighted(g.Count, g.extra)
+	for i, n := range g.Points {
+		g.Points[i] = weighted(n, g.extraPoints[i])
+	}
+	for _, shares := range [][]Share{g.Services, g.Operations, g.Versions} {
+		for i, s := range shares {
+			shares[i].Count = weighted(s.Count, s.extra)
 		}
 	}
 }

@@ -15,7 +15,8 @@ import (
 type Kind struct {
 	// Exception is false for spans that failed without an exception.
 	Exception bool `json:"exception"`
-	// Type is exception.type or error.type. Message is exception.message or the status message.
+	// Type is exception.type or error.type, or for example "HTTP 503" for a span that has failed only by its
+	// HTTP status. Message is exception.message or the status message.
 	Type    string `json:"type,omitempty"`
 	Message string `json:"message,omitempty"`
 	// Place is the code location of the error, or of its root cause if it has one.
@@ -27,7 +28,8 @@ type Kind struct {
 	// Mixed is set if the errors have too many distinct messages to give each its own group.
 	Mixed bool `json:"mixed,omitempty"`
 
-	typeIs string // the TraceQL condition for Type
+	typeIs       string // the TraceQL condition for Type
+	byHTTPStatus bool   // the spans have no span status
 }
 
 // id returns the group ID, which does not depend on the process or the time range.
@@ -68,9 +70,13 @@ func (k Kind) where() string {
 	}
 	operation := ""
 	if k.Operation != "" {
-		operation = matches("name", k.Operation)
+		operation = matches("span:operation", k.Operation)
 	}
-	return and("status = error", ofService(k.Service), operation, k.typeIs, message, k.Cause.is, k.Place.where, "event.exception.type = nil && event.exception.message = nil")
+	failed := "status = error"
+	if k.byHTTPStatus {
+		failed = "kind = server && status = unset"
+	}
+	return and(failed, ofService(k.Service), operation, k.typeIs, message, k.Cause.is, k.Place.where, "event.exception.type = nil && event.exception.message = nil")
 }
 
 const messageField, stackField = "event.exception.message", "event.exception.stacktrace"
@@ -128,7 +134,11 @@ func ofFailure(s *span) Kind {
 	default:
 	}
 	if k.Type == "" && k.Message == "" {
-		k.Service, k.Operation = clip(s.service, maxText), clip(s.name, maxText)
+		k.Service, k.Operation = clip(s.service, maxText), clip(s.operation, maxText)
+	}
+	if s.httpKey != "" {
+		k.byHTTPStatus, k.Type = true, cmp.Or(k.Type, "HTTP "+s.httpStatus.Text())
+		k.typeIs = and("span."+s.httpKey+" = "+s.httpStatus.String(), k.typeIs)
 	}
 	return k
 }

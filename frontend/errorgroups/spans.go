@@ -9,6 +9,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/frontend/traffic"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
@@ -16,10 +17,11 @@ import (
 )
 
 // anyError is the TraceQL condition for the spans to group.
-const anyError = "status = error || " + hasException
+const anyError = traffic.Failed + " || " + hasException
 
 // selected lists the span fields to select. Search results name them without their scope.
-const selected = `status, statusMessage, span.error.type, resource.service.name, resource.service.version,
+const selected = `status, statusMessage, kind, span:operation, span:weight, span.http.response.status_code, span.http.status_code,
+	span.error.type, resource.service.name, resource.service.version,
 	event:name, event.exception.type, event.exception.message, event.exception.stacktrace,
 	span.code.function.name, span.code.function, span.code.namespace, span.code.file.path, span.code.filepath`
 
@@ -28,11 +30,15 @@ type span struct {
 	trace                                                 trace.ID
 	id                                                    trace.SpanID
 	start                                                 uint64
-	name, service, version, statusMessage                 string
+	operation, service, version, statusMessage            string
 	functionName, function, namespace, filePath, filepath string
 	errorType                                             traceql.Value
+	extra                                                 float64 // the span's weight less 1
 	failed                                                bool
-	exceptions                                            []exception
+	// httpStatus is the HTTP status of a span that has failed only by that. httpKey is its attribute.
+	httpStatus traceql.Value
+	httpKey    string
+	exceptions []exception
 	// unpaired is set if some exceptions lack a field that others have. A search result does not show
 	// which exception each value belongs to.
 	unpaired bool
@@ -41,7 +47,9 @@ type span struct {
 type exception struct{ typ, message, stack string }
 
 func spanOf(id trace.ID, m *traceql.SpanMatch) span {
-	s := span{trace: id, id: m.ID, start: m.Start, name: m.Name}
+	s := span{trace: id, id: m.ID, start: m.Start, operation: m.Name}
+	failure := ptrace.NewSpan() // has the fields that decide whether the span has failed
+	var statuses [len(traffic.HTTPStatusKeys)]traceql.Value
 	var events, types, messages, stacks int
 	next := func(n *int) *exception {
 		if *n++; *n > len(s.exceptions) {
@@ -52,7 +60,17 @@ func spanOf(id trace.ID, m *traceql.SpanMatch) span {
 	for i := range m.Attributes {
 		switch v := &m.Attributes[i].Value; m.Attributes[i].Name {
 		case "status":
-			s.failed = v.N == int64(ptrace.StatusCodeError)
+			failure.Status().SetCode(ptrace.StatusCode(v.N))
+		case "kind":
+			failure.SetKind(ptrace.SpanKind(v.N))
+		case "span:weight":
+			s.extra = max(v.F-1, 0)
+		case "span:operation":
+			s.operation = v.S
+		case traffic.HTTPStatusKeys[0]:
+			statuses[0] = *v
+		case traffic.HTTPStatusKeys[1]:
+			statuses[1] = *v
 		case "statusMessage":
 			s.statusMessage = v.S
 		case "error.type":
@@ -81,6 +99,15 @@ func spanOf(id trace.ID, m *traceql.SpanMatch) span {
 			s.filePath = v.S
 		case "code.filepath":
 			s.filepath = v.S
+		}
+	}
+	s.failed = traffic.HasFailed(failure)
+	for i, key := range traffic.HTTPStatusKeys {
+		if !s.failed && statuses[i].Type != traceql.Nil {
+			failure.Attributes().PutStr(key, statuses[i].Text())
+			if s.failed = traffic.HasFailed(failure); s.failed {
+				s.httpStatus, s.httpKey = statuses[i], key
+			}
 		}
 	}
 	if types+messages == 0 {

@@ -11,7 +11,7 @@ import (
 // explanation. A pod comes before its node, because a faulty node would cause findings in other services
 // too.
 var broadest = []string{
-	"resource.service.name", "name", "resource.service.version", "resource.container.image.tag", "resource.container.image.name",
+	"resource.service.name", "span:operation", "name", "resource.service.version", "resource.container.image.tag", "resource.container.image.name",
 	"resource.deployment.environment.name", "resource.deployment.environment", "resource.cloud.region", "resource.k8s.cluster.name",
 	"resource.cloud.availability_zone", "resource.k8s.namespace.name", "resource.k8s.deployment.name", "resource.k8s.replicaset.name",
 	"resource.k8s.pod.name", "resource.k8s.node.name", "resource.host.name",

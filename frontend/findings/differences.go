@@ -33,18 +33,34 @@ type Comparison struct {
 	// SelectionEnd].
 	Selection                    *traceql.Filter
 	SelectionStart, SelectionEnd uint64
+	// Weighted has sampled spans count by their weights, which takes a second query.
+	Weighted bool
 }
 
 // Differences answers a Comparison.
 type Differences struct {
 	Selected int64 `json:"selected"`
 	Rest     int64 `json:"rest"`
+	// Stored is set if the counts and fractions are estimates from sampled spans.
+	Stored *StoredSides `json:"stored,omitempty"`
 	// Attributes lists the attributes with a value that is significantly more frequent in the selection,
 	// highest score first.
 	Attributes   []Difference         `json:"attributes"`
 	Completeness traceql.Completeness `json:"-"`
 
+	comparison
+}
+
+// StoredSides has the numbers of stored spans behind Differences.
+type StoredSides struct {
+	Selected int64 `json:"selected"`
+	Rest     int64 `json:"rest"`
+}
+
+// comparison is the result of compare().
+type comparison struct {
 	compared map[string]*compared // all attributes
+	spans    sides
 }
 
 // Difference describes how an attribute differs between the selection and the rest.
@@ -73,25 +89,26 @@ type Value struct {
 
 // Compare ranks attributes by how much they differ between the selection and the rest.
 func Compare(ctx context.Context, ql frontend.TraceQL, id tenant.ID, c *Comparison) (*Differences, error) {
-	query := &traceql.Query{Metrics: &traceql.MetricsPipeline{Pipeline: c.Spans, Func: traceql.CompareOverTime,
-		Compare: &traceql.Compare{Selection: c.Selection, TopN: comparedValues, Start: c.SelectionStart, End: c.SelectionEnd}}}
-	a, err := ql.QueryMetrics(ctx, id, &traceql.MetricsRequest{Query: query, Start: c.Start, End: c.End, Instant: true, MaxSeries: math.MaxInt32})
+	d := &Differences{Attributes: []Difference{}}
+	stored, err := d.query(ctx, ql, id, c, nil)
+	if d.comparison = stored; err == nil && c.Weighted {
+		d.comparison, err = d.query(ctx, ql, id, c, extrapolate)
+	}
 	if err != nil {
 		return nil, err
 	}
-	attributes := readCompared(a.Series)
-	d := &Differences{Attributes: []Difference{}, Completeness: a.Completeness, compared: attributes}
-	var spans sides
-	for _, of := range attributes { // every span has a status
-		spans = sides{max(spans[selected], of.total[selected]), max(spans[rest], of.total[rest])}
+	if d.Selected, d.Rest = wholeCalls(d.spans[selected]), wholeCalls(d.spans[rest]); d.spans != stored.spans {
+		d.Stored = &StoredSides{int64(stored.spans[selected]), int64(stored.spans[rest])}
 	}
-	d.Selected, d.Rest = int64(spans[selected]), int64(spans[rest])
-	if d.Selected == 0 || d.Rest == 0 {
+	if min(d.spans[selected], d.spans[rest], stored.spans[selected], stored.spans[rest]) == 0 {
 		return d, nil
 	}
 	restates := repeatsSelection(c.Selection)
-	for name, of := range attributes {
-		if diff := of.difference(name, spans); diff.Score > 0 {
+	for name, of := range d.compared {
+		if stored.compared[name] == nil { // its spans have arrived between the two queries
+			continue
+		}
+		if diff := of.difference(name, d.spans, stored.compared[name], stored.spans); diff.Score > 0 {
 			diff.Restates = restates(name)
 			d.Attributes = append(d.Attributes, diff)
 		}
@@ -100,6 +117,28 @@ func Compare(ctx context.Context, ql frontend.TraceQL, id tenant.ID, c *Comparis
 		return cmp.Or(falseFirst(a.Restates, b.Restates), cmp.Compare(b.Score, a.Score), cmp.Compare(breadth(a.Attribute), breadth(b.Attribute)), cmp.Compare(a.Attribute, b.Attribute))
 	})
 	return d, nil
+}
+
+var extrapolate = []traceql.Hint{{Name: "extrapolate", Value: traceql.Value{Type: traceql.Bool, N: 1}}}
+
+// query runs compare(), and adds its completeness to d.
+func (d *Differences) query(ctx context.Context, ql frontend.TraceQL, id tenant.ID, c *Comparison, hints []traceql.Hint) (out comparison, err error) {
+	query := &traceql.Query{Hints: hints, Metrics: &traceql.MetricsPipeline{Pipeline: c.Spans, Func: traceql.CompareOverTime,
+		Compare: &traceql.Compare{Selection: c.Selection, TopN: comparedValues, Start: c.SelectionStart, End: c.SelectionEnd}}}
+	a, err := ql.QueryMetrics(ctx, id, &traceql.MetricsRequest{Query: query, Start: c.Start, End: c.End, Instant: true, MaxSeries: math.MaxInt32})
+	if err != nil {
+		return out, err
+	}
+	earlier := d.Completeness
+	if d.Completeness = a.Completeness; hints != nil {
+		d.Completeness.Completeness = frontend.MergeCompleteness(&earlier.Completeness, &a.Completeness.Completeness)
+		d.Completeness.Truncated = cmp.Or(a.Completeness.Truncated, earlier.Truncated)
+	}
+	out.compared = readCompared(a.Series)
+	for _, of := range out.compared { // every span has a status
+		out.spans = sides{max(out.spans[selected], of.total[selected]), max(out.spans[rest], of.total[rest])}
+	}
+	return out, nil
 }
 
 // sides counts spans of the selection and of the rest.
@@ -158,27 +197,43 @@ func readCompared(series []traceql.Series) map[string]*compared {
 	return attributes
 }
 
+// count returns how often a value occurs on each side. If a side's list is cut and lacks the value, that is
+// as often as it could.
+func (of *compared) count(value string) (n sides) {
+	if listed := of.values[value]; listed != nil {
+		n = *listed
+	}
+	for side := range n {
+		if n[side] == 0 && of.listed[side] >= comparedValues {
+			n[side] = max(min(of.rarest[side], of.total[side]-of.sum[side]), 0)
+		}
+	}
+	return n
+}
+
 // difference scores an attribute. The score is the mean of two gains in frequency from the rest to the
 // selection: the gain of the most typical value, and the total gain of all typical values. A version
 // therefore ranks above its five pods, and the pods rank above an attribute that explains only half of the
 // selection. Small samples are discounted.
-func (of *compared) difference(name string, spans sides) Difference {
+//
+// stored and storedSpans are the unweighted counts. A difference must be significant in those, and so must
+// the weighted fractions in samples of that size.
+func (of *compared) difference(name string, spans sides, stored *compared, storedSpans sides) Difference {
 	d := Difference{Attribute: name}
 	var best float64
 	var gains []float64
 	for text, n := range of.values {
-		for side := range n {
-			if n[side] == 0 && of.listed[side] >= comparedValues {
-				n[side] = max(min(of.rarest[side], of.total[side]-of.sum[side]), 0)
-			}
-		}
+		*n = of.count(text)
 		v := Value{Value: text, Selected: n[selected] / spans[selected], Rest: n[rest] / spans[rest]}
+		seen := stored.count(text)
+		scaled := sides{n[selected] * (storedSpans[selected] / spans[selected]), n[rest] * (storedSpans[rest] / spans[rest])}
+		sure := func(n sides) float64 { return evidence(n[selected], storedSpans[selected], n[rest], storedSpans[rest]) }
 		// A value that occurs in only one span is no evidence, however rare it is: that is true of any ID.
-		if n[selected] >= min(2, spans[selected]) {
-			v.evidence = evidence(n[selected], spans[selected], n[rest], spans[rest]) - math.Log(float64(len(of.values)))
+		if seen[selected] >= min(2, storedSpans[selected]) {
+			v.evidence = min(sure(seen), sure(scaled)) - math.Log(float64(len(of.values)))
 		}
 		if v.evidence >= minEvidence {
-			gain := max(atLeast(n[selected], spans[selected])-v.Rest, 0)
+			gain := max(atLeast(scaled[selected], storedSpans[selected])-v.Rest, 0)
 			best, gains = max(best, gain), append(gains, gain)
 		}
 		d.Values = append(d.Values, v)

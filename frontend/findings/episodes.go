@@ -3,6 +3,8 @@ package findings
 import (
 	"math"
 	"slices"
+
+	"github.com/clewtrace/clew/frontend/traffic"
 )
 
 // A change is measured against a baseline: the last maxBaselineSteps normal steps before it. The baseline needs
@@ -94,7 +96,7 @@ func (d *detector) whole(s *subject, k Kind, steps []tally, least threshold) (fo
 				d.usual, d.known = append(d.usual, usual), append(d.known, len(d.baselineSteps))
 			}
 			found, after, now = join(found, e, steps), e.to, e.to-1
-		} else if steps[now].calls > 0 {
+		} else if steps[now].Calls > 0 {
 			usual.add(&steps[now], 1)
 			if d.baselineSteps = append(d.baselineSteps, now); len(d.baselineSteps) > maxBaselineSteps {
 				usual.add(&steps[d.baselineSteps[len(d.baselineSteps)-1-maxBaselineSteps]], -1)
@@ -147,7 +149,7 @@ func (d *detector) detect(s *subject, steps []tally, after, now int, least thres
 		}
 		e := &episode{subject: s, from: from, to: now + 1, test: t, usual: d.usual[from], during: sum(steps[from : now+1])}
 		e.evidence = sure / d.overdispersion(t, from)
-		if e.evidence >= least.evidence && e.during.bad[t] >= least.bad && matters(t, &e.usual, &e.during) && (best == nil || e.evidence > best.evidence) {
+		if e.evidence >= least.evidence && e.during.storedBad(t) >= least.bad && matters(t, &e.usual, &e.during) && (best == nil || e.evidence > best.evidence) {
 			best = e
 		}
 	}
@@ -161,15 +163,16 @@ func (d *detector) detect(s *subject, steps []tally, after, now int, least thres
 // onset returns the most likely first step of an increase in bad calls that lasts until step now, and the
 // evidence for that increase.
 func (d *detector) onset(steps []tally, t test, after, now int, least float64) (from int, sure float64) {
-	var worse, bad, calls float64
+	var worse, bad float64
+	var sample traffic.Sample
 	for s := now; s >= max(after, now+1-maxOnsetSteps); s-- {
 		usual := &d.usual[s]
-		if d.known[s] < minBaselineSteps || usual.calls < minBaselineCalls {
+		if d.known[s] < minBaselineSteps || usual.StoredCalls < minBaselineCalls {
 			break
 		}
-		bad, calls = bad+steps[s].bad[t], calls+steps[s].calls
-		worse += steps[s].worse(t)
-		p := usual.bad[t] / usual.calls
+		sample.Add(&steps[s].Sample, 1)
+		bad, worse = bad+steps[s].bad[t], worse+steps[s].worse(t)
+		p, calls := usual.bad[t]/usual.Calls, sample.Calls
 		if bad <= 1.2*p*calls {
 			break // the usual early exit when everything is normal
 		}
@@ -178,7 +181,7 @@ func (d *detector) onset(steps []tally, t test, after, now int, least float64) (
 		if more := bad - p*calls; steps[s].bad[t] == 0 || more*more < least*p*(1-p)*calls {
 			continue
 		}
-		if e := usual.against(t, worse, bad, calls); e > sure {
+		if e := usual.against(t, &sample, bad, worse); e > sure {
 			from, sure = s, e
 		}
 	}
@@ -189,14 +192,18 @@ func (d *detector) onset(steps []tally, t test, after, now int, least float64) (
 // multiple of the variance expected by chance. Real traffic is bursty, and a share that always fluctuates
 // should not cause a finding.
 func (d *detector) overdispersion(t test, step int) float64 {
-	baseline, p := d.baselineBefore(step), d.usual[step].share(t)
-	if p == 0 || p == 1 {
+	usual := &d.usual[step]
+	scale := scaleOf(t, &usual.Sample, &usual.Sample)
+	x, n := scale.Reduce(usual.bad[t], usual.Calls)
+	baseline, p := d.baselineBefore(step), x/max(n, 1)
+	if p <= 0 || p >= 1 {
 		return 1
 	}
 	var pearson float64
 	for _, s := range baseline {
-		off := d.steps[s].bad[t] - p*d.steps[s].calls
-		pearson += off * off / (p*(1-p)*d.steps[s].calls + 0.5) // 0.5 limits the weight of a single bad call among few
+		bad, calls := scale.Reduce(d.steps[s].bad[t], d.steps[s].Calls)
+		off := bad - p*calls
+		pearson += off * off / (p*(1-p)*calls + 0.5) // 0.5 limits the weight of a single bad call among few
 	}
 	free := float64(len(baseline) - 1)
 	return max(pearson/free/(1+2*math.Sqrt(2/free)), 1)
@@ -209,18 +216,21 @@ func matters(t test, usual, during *tally) bool {
 		return now-before >= minErrorShare && (now >= 2*before || now-before >= largeErrorShare)
 	}
 	q := 1 - now/2 // the median of the slow calls
-	was, is := usual.quantile(q)*usual.skew(), during.quantile(q)*during.skew()
+	was, is := usual.corrected(q), during.corrected(q)
 	return now-before >= minSlowShare && is >= minFactor*was && is-was >= minDelay
 }
 
 // follow extends an episode for as long as later calls resemble it more than they resemble the baseline.
 func (d *detector) follow(e *episode, steps []tally) {
-	before := (e.usual.bad[e.test] + 0.5) / (e.usual.calls + 1)
 	var over float64
 	for s := e.to; s < len(steps) && over < isOver && s-e.to <= maxOnsetSteps; s++ {
-		bad, calls := steps[s].bad[e.test], steps[s].calls
-		during := (e.during.bad[e.test] + 0.5) / (e.during.calls + 1)
-		over += logLikelihood(bad, calls, before) - logLikelihood(bad, calls, during)
+		scale := scaleOf(e.test, &e.usual.Sample, &e.during.Sample).Max(scaleOf(e.test, &e.usual.Sample, &steps[s].Sample))
+		share := func(t *tally) float64 {
+			x, n := scale.Reduce(t.bad[e.test], t.Calls)
+			return (x + 0.5) / (n + 1)
+		}
+		bad, calls := scale.Reduce(steps[s].bad[e.test], steps[s].Calls)
+		over += logLikelihood(bad, calls, share(&e.usual)) - logLikelihood(bad, calls, share(&e.during))
 		if over < 0 {
 			more := sum(steps[e.to : s+1])
 			e.during.add(&more, 1)
@@ -228,12 +238,12 @@ func (d *detector) follow(e *episode, steps []tally) {
 		}
 	}
 	e.ongoing = over < seemsOver && len(steps)-e.to <= maxSilentSteps
-	sure := func(t test) float64 { return evidence(e.during.bad[t], e.during.calls, e.usual.bad[t], e.usual.calls) }
+	sure := func(t test) float64 { return e.usual.exceededBy(t, &e.during.Sample, e.during.bad[t]) }
 	for t, end := d.tests(); t < end; t++ {
 		if sure(t) > sure(e.test) {
 			e.test = t
 		}
 	}
-	all := e.usual.against(e.test, e.during.worse(e.test), e.during.bad[e.test], e.during.calls)
+	all := e.usual.against(e.test, &e.during.Sample, e.during.bad[e.test], e.during.worse(e.test))
 	e.evidence = max(e.evidence, all/d.overdispersion(e.test, e.from))
 }

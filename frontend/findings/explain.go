@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 const (
@@ -60,13 +62,22 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 	from, to := g.compared()
 	during, length := periodOf(from, to), to.Sub(from)
 	since := g.line.time(g.from)
-	bad := lead.test.condition()
-	d, err := f.compare(ctx, spansOf(lead.service, lead.calls()), bad, during, period{})
+	bad := lead.badCalls()
+	d, err := f.compare(ctx, lead, lead.calls(), bad, during, period{})
 	if err != nil {
 		return err
 	}
 	if lead.dependency.Name != "" {
-		lead.peerKey = d.keyWith(lead.peerKeys(), lead.address)
+		if key := d.keyWith(lead.peerKeys(), lead.address); key != "" {
+			lead.peerFilter = lead.callsByKeys(key)
+		} else if d.Selected+d.Rest == 0 { // the name of the dependency is derived, for example from a URL
+			if lead.peerFilter, err = (rollups.EdgeFilter{Client: lead.service.Name, Server: lead.address}).Condition(); err != nil {
+				return err
+			}
+			if d, err = f.compare(ctx, lead, lead.calls(), bad, during, period{}); err != nil {
+				return err
+			}
+		}
 		found.Query, found.Selection = spansOf(lead.service, lead.calls()), spansOf(lead.service, lead.calls()+" && "+bad)
 	}
 	if found.Kind == Errors {
@@ -77,7 +88,7 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 		found.Causes, calls = append(found.Causes, cause), calls+" && "+cause.Condition
 		// Look for a second cause among the calls that have the first. That rules out attributes that are
 		// merely correlated with the first, such as the pods of a version.
-		within, err := f.compare(ctx, spansOf(lead.service, calls), bad, during, period{})
+		within, err := f.compare(ctx, lead, calls, bad, during, period{})
 		if err != nil {
 			return err
 		}
@@ -90,7 +101,7 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 		// If all pods got a new version at once, the calls of that time do not differ in version. Compare
 		// them with earlier calls instead.
 		after := periodOf(since, since.Add(min(g.line.time(g.to).Sub(since), length/2+time.Minute)))
-		around, err := f.compare(ctx, spansOf(lead.service, calls), "true", period{periodOf(since.Add(-max(length/2, 5*time.Minute)), since).from, after.to}, after)
+		around, err := f.compare(ctx, lead, calls, "true", period{periodOf(since.Add(-max(length/2, 5*time.Minute)), since).from, after.to}, after)
 		if err != nil {
 			return err
 		}
@@ -106,19 +117,21 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 	if err != nil {
 		return err
 	}
-	normal := " && status != error && duration >= " + durationText(lead.usual.quantile(0.25)/1.5) + " && duration <= " + durationText(lead.usual.quantile(0.75)*1.2)
+	normal := " && !(" + lead.failedCalls() + ") && duration >= " + durationText(lead.usual.quantile(0.25)/1.5) + " && duration <= " + durationText(lead.usual.quantile(0.75)*1.2)
 	baselineEnd := g.line.time(lead.baselineSteps[len(lead.baselineSteps)-1] + 1)
 	found.Normal, err = f.example(ctx, spansOf(lead.service, lead.calls()+normal), periodOf(baselineEnd.Add(-comparedMinutes*time.Minute), baselineEnd))
 	return err
 }
 
-func (f *finder) compare(ctx context.Context, spans, selection string, all, selected period) (*Differences, error) {
-	q, err := traceql.Parse(spans + " | { " + selection + " }")
+// compare compares the calls that match two conditions with those that match only the first.
+func (f *finder) compare(ctx context.Context, e *episode, calls, selection string, all, selected period) (*Differences, error) {
+	q, err := traceql.Parse(spansOf(e.service, calls) + " | { " + selection + " }")
 	if err != nil {
 		return nil, err
 	}
 	stages := q.Pipeline.Stages
 	c := &Comparison{Spans: &traceql.Pipeline{Stages: stages[:1]}, Start: all.from, End: all.to, SelectionStart: selected.from, SelectionEnd: selected.to}
+	c.Weighted = e.during.Estimated() || e.usual.Estimated()
 	c.Selection, _ = stages[1].(*traceql.Filter)
 	d, err := Compare(ctx, f.source, f.tenant, c)
 	if err == nil {
@@ -154,7 +167,7 @@ func mayCause(attribute string) bool {
 // cause returns the value that best explains why calls are selected. usual is the share of calls that the
 // selection matches in the baseline.
 func (d *Differences) cause(usual float64) (best Cause, ok bool) {
-	bad, others := float64(d.Selected), float64(d.Rest)
+	bad, others := d.spans[selected], d.spans[rest]
 	most := 0.0
 	for _, a := range d.Attributes { // among equivalent attributes the broadest comes first, and wins
 		v := a.Values[0]
@@ -179,7 +192,7 @@ func (d *Differences) causeOf(attribute, value string) Cause {
 		c.Value = text
 	}
 	if of := d.compared[attribute]; of != nil && of.values[value] != nil {
-		c.Affected, c.Others = of.values[value][selected]/max(float64(d.Selected), 1), of.values[value][rest]/max(float64(d.Rest), 1)
+		c.Affected, c.Others = of.values[value][selected]/max(d.spans[selected], 1), of.values[value][rest]/max(d.spans[rest], 1)
 	}
 	return c
 }
@@ -201,7 +214,7 @@ func (d *Differences) arrived() []Cause {
 func (d *Differences) keyWith(keys []string, text string) string {
 	for _, key := range keys {
 		if of := d.compared["span."+key]; of != nil {
-			if n := of.values[strconv.Quote(text)]; n != nil && int64(n[selected]+n[rest]) == d.Selected+d.Rest {
+			if n := of.values[strconv.Quote(text)]; n != nil && math.Abs(n[selected]+n[rest]-d.spans[selected]-d.spans[rest]) < 0.5 {
 				return key
 			}
 		}

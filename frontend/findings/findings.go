@@ -3,7 +3,7 @@
 //
 //	rollups ─► subjects ─► episodes ─► findings ─► causes and examples
 //	          subjects.go  episodes.go  fold.go     explain.go, using differences.go
-//	          parts.go                  describe.go, words.go
+//	          parts.go                  describe.go, measure.go, words.go
 //
 // A subject is an operation, the calls to a dependency, or the part of an operation that runs in one
 // version, region or pod. An episode is a period in which a subject is slower or fails more than before.
@@ -40,6 +40,8 @@ type Finding struct {
 	ID      string `json:"id"`
 	Kind    Kind   `json:"kind"`
 	Service string `json:"service"`
+	// ServiceNamespace is set if there are services of this name in several service.namespaces.
+	ServiceNamespace *string `json:"serviceNamespace,omitempty"`
 	// Operation is empty if several operations are affected, or if the finding is about the service's
 	// calls to Dependency.
 	Operation  string `json:"operation"`
@@ -54,10 +56,12 @@ type Finding struct {
 	Now     float64 `json:"now"`
 	// Only is set if the change is too small to show in the whole operation. It is the condition for the
 	// version, region or pod that Now and Calls cover.
-	Only   string  `json:"only,omitempty"`
-	Calls  int64   `json:"calls"` // since the finding began
-	Series Series  `json:"series"`
-	Causes []Cause `json:"causes"`
+	Only  string `json:"only,omitempty"`
+	Calls int64  `json:"calls"` // since the finding began
+	// EstimatedFrom is set if the numbers are estimates from sampled spans. It counts the stored ones of Calls.
+	EstimatedFrom int64   `json:"estimatedFrom,omitempty"`
+	Series        Series  `json:"series"`
+	Causes        []Cause `json:"causes"`
 	// Message is the most common error message of the failed calls.
 	Message string `json:"message,omitempty"`
 	// Suffering lists the services that are slower or fail only because of this finding, most affected
@@ -166,6 +170,7 @@ func Find(ctx context.Context, source frontend.Counter, id tenant.ID, r Request)
 			f.Findings = append(f.Findings, found)
 		}
 	}
+	f.measure(ctx)
 	for i, found := range f.Findings {
 		switch {
 		case !r.Causes:

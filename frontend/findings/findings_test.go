@@ -28,7 +28,7 @@ type flow struct {
 }
 
 func operation(service, name string) rollups.Key {
-	return rollups.Key{Service: service, Name: name, Kind: kindServer}
+	return rollups.Key{Service: service, Operation: name, Kind: kindServer}
 }
 
 func edge(from, to string, kind rollups.NodeKind) rollups.Key {
@@ -49,6 +49,8 @@ func change(from, to int, failing, ms float64) func(int) (int, float64, float64)
 type flows struct {
 	frontend.TraceQL
 	list []flow
+	// weights, if not nil, returns the weights with which a sampler keeps failed calls and other calls.
+	weights func(minute int) (failed, others float64)
 }
 
 func (flows) QueryMetrics(context.Context, tenant.ID, *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
@@ -75,6 +77,10 @@ func (s flows) Rollups(_ context.Context, _ tenant.ID, r *rollups.Request) (*rol
 			rng := rand.New(rand.NewPCG(uint64(n), uint64(m)))
 			calls, failing, ms := f.at(int(m) - int(rollups.Of(now)))
 			p := rollups.Point{Minute: m - (m-r.From)%rollups.Minute(r.Step), Calls: float64(calls)}
+			if s.weights != nil {
+				failed, others := s.weights(int(m) - int(rollups.Of(now)))
+				p, calls = sampled(rng, p, failing, ms, failed, others), 0
+			}
 			for range calls {
 				if rng.Float64() < failing {
 					p.Errors++
@@ -89,6 +95,60 @@ func (s flows) Rollups(_ context.Context, _ tenant.ID, r *rollups.Request) (*rol
 		}
 	}
 	return a, nil
+}
+
+// sampled draws the calls of a point, and returns what a sampler with the given weights stores of them.
+func sampled(rng *rand.Rand, all rollups.Point, failing, ms, failed, others float64) rollups.Point {
+	p := rollups.Point{Minute: all.Minute}
+	for range int(all.Calls) {
+		weight, errors := others, 0.0
+		if rng.Float64() < failing {
+			weight, errors = failed, 1
+		}
+		if rng.Float64()*weight < 1 {
+			took := int64(ms * 1e6 * math.Exp(rng.NormFloat64()/2))
+			p.Add(&rollups.Point{Calls: weight, Errors: errors * weight, Extrapolated: weight - 1, ExtrapolatedErrors: errors * (weight - 1), Sampled: min(weight-1, 1),
+				Durations: rollups.Histogram{Counts: []rollups.BucketCount{{Bucket: rollups.BucketOf(took), Count: weight}}, SumLow: uint64(weight) * uint64(took)}})
+		}
+	}
+	return p
+}
+
+// Ten operations are calm, and two have a fault. The sampler changes twenty minutes before the faults.
+func TestFindInSampledTraffic(t *testing.T) {
+	at := func(calls int, failing, ms float64) func(int) (int, float64, float64) {
+		return func(m int) (int, float64, float64) {
+			if m >= -10 {
+				return calls, failing, ms
+			}
+			return calls, 0.04, 10
+		}
+	}
+	list := []flow{{Key: operation("failing", "x"), at: at(2000, 0.4, 10)}, {Key: operation("slow", "x"), at: at(2000, 0.04, 50)}}
+	for i := range 10 {
+		list = append(list, flow{Key: operation(fmt.Sprint("calm", i), "x"), at: at(50<<(i%5), 0.04, 10)})
+	}
+	for _, w := range [][4]float64{{100, 100, 100, 100}, {1, 100, 1, 100}, {1, 1, 100, 100}, {1, 1, 1, 100}, {100, 100, 1, 1}, {5, 5, 1, 50}, {1, 100, 1, 5}} {
+		source := flows{list: list, weights: func(m int) (float64, float64) {
+			if m < -30 {
+				return w[0], w[1]
+			}
+			return w[2], w[3]
+		}}
+		a, err := Find(t.Context(), source, tenant.Single, Request{Start: now.Add(-time.Hour), End: now})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got []string
+		for _, f := range a.Findings {
+			if got = append(got, f.Service+" "+string(f.Kind)); f.EstimatedFrom == 0 || f.Kind == Errors && math.Abs(f.Before-0.04) > 0.02 {
+				t.Errorf("weights %v: %s", w, f.Summary)
+			}
+		}
+		if slices.Sort(got); strings.Join(got, ", ") != "failing errors, slow slow" {
+			t.Errorf("weights %v: %q", w, got)
+		}
+	}
 }
 
 func TestFind(t *testing.T) {
@@ -140,7 +200,7 @@ func TestFind(t *testing.T) {
 		"late spans of a callee": {flows: []flow{{Key: pay, at: change(0, 0, 0, 0)}, {Key: edge("web", "pay", rollups.Service), at: change(0, 0, 0, 0)},
 			{Key: edge("web", "pay", rollups.External), at: func(m int) (int, float64, float64) { return 200 * min(max(m+3, 0), 1), 0.1, 10 }}}},
 		"an inner operation": {want: "slow pay sign -5.. []", flows: []flow{
-			{Key: pay, at: change(-5, 0, 0, 50)}, {Key: rollups.Key{Service: "pay", Name: "sign", Kind: 1}, at: change(-5, 0, 0, 50)}}},
+			{Key: pay, at: change(-5, 0, 0, 50)}, {Key: rollups.Key{Service: "pay", Operation: "sign", Kind: 1}, at: change(-5, 0, 0, 50)}}},
 		"a whole service":               {want: "slow pay  -5.. []", flows: []flow{{Key: pay, at: change(-5, 0, 0, 50)}, {Key: operation("pay", "refund"), at: change(-5, 0, 0, 50)}}},
 		"a small region":                {flows: regions(change(-25, 0, 0.2, 10)), want: `errors pay charge -25.. [] resource.cloud.region = "far"`},
 		"a region that always was slow": {flows: regions(change(-1000, 0, 0, 60))},

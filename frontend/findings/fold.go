@@ -35,7 +35,7 @@ func (s *subject) node() rollups.Node {
 	if s.dependency.Name != "" {
 		return s.dependency
 	}
-	return rollups.Node{Name: s.service}
+	return nodeOf(s.service)
 }
 
 // isOfSame reports whether two episodes would belong to one finding if they happened at the same time.
@@ -46,7 +46,7 @@ func (e *episode) isOfSame(o *episode) bool {
 func (g *group) isSame(o *group) bool { return g.lead().isOfSame(o.lead()) }
 
 func (g *group) concerns(service string) bool {
-	of := func(e *episode) bool { return e.service == service || e.dependency.Name == service }
+	of := func(e *episode) bool { return e.service.Name == service || e.dependency.Name == service }
 	return slices.ContainsFunc(g.members, of) || slices.ContainsFunc(g.symptoms, of)
 }
 
@@ -64,7 +64,7 @@ func (fl *fleet) fold(episodes []*episode) (groups []*group, cut bool) {
 	slices.SortStableFunc(episodes, func(a, b *episode) int { return cmp.Compare(b.evidence, a.evidence) })
 	cut = len(episodes) > maxEpisodes
 	episodes = episodes[:min(len(episodes), maxEpisodes)]
-	graph := &graph{fl, map[string]map[rollups.Node]bool{}}
+	graph := &graph{fl, map[rollups.Node]map[rollups.Node]bool{}}
 	for _, e := range slices.Backward(episodes) { // weakest first, so that in a call cycle the strongest remains the root
 		e.cause = graph.causeOf(e, episodes)
 	}
@@ -100,7 +100,7 @@ func (fl *fleet) fold(episodes []*episode) (groups []*group, cut bool) {
 // graph is the service graph, with cached reachability.
 type graph struct {
 	*fleet
-	below map[string]map[rollups.Node]bool
+	below map[rollups.Node]map[rollups.Node]bool
 }
 
 // reaches reports whether from is to, or calls it directly or indirectly.
@@ -108,19 +108,19 @@ func (g *graph) reaches(from, to rollups.Node) bool {
 	if from.Kind != rollups.Service {
 		return from == to
 	}
-	if g.below[from.Name] == nil {
+	if g.below[from] == nil {
 		seen := map[rollups.Node]bool{from: true}
-		for next := []string{from.Name}; len(next) > 0; next = next[1:] {
+		for next := []rollups.Node{from}; len(next) > 0; next = next[1:] {
 			for _, c := range g.calls[next[0]] {
 				if !seen[c.to] && c.to.Kind == rollups.Service {
-					next = append(next, c.to.Name)
+					next = append(next, c.to)
 				}
 				seen[c.to] = true
 			}
 		}
-		g.below[from.Name] = seen
+		g.below[from] = seen
 	}
-	return g.below[from.Name][to]
+	return g.below[from][to]
 }
 
 // mayFollow reports whether e could be a symptom of from: they overlap in time, and e is on the caller's
@@ -132,7 +132,7 @@ func (g *graph) mayFollow(e, from *episode) bool {
 	case e.dependency.Name != "": // only a dependency that is a service, and answers too late, can have a cause of its own
 		return e.dependency.Kind == rollups.Service && from.dependency != e.dependency && g.reaches(e.dependency, from.node())
 	case from.dependency.Name != "":
-		return g.reaches(e.node(), rollups.Node{Name: from.service})
+		return g.reaches(e.node(), nodeOf(from.service))
 	}
 	return e.service != from.service && g.reaches(e.node(), from.node())
 }
@@ -157,7 +157,7 @@ func (g *graph) causeOf(e *episode, all []*episode) (cause *episode) {
 		during := g.sumOf(c.points, func(step int) bool { return step >= e.from && step < e.to })
 		excess := during.excess(&c.usual, c.what())
 		if c.what() != e.what() { // failed calls are retried, which takes time
-			excess *= during.seconds / max(during.calls, 1)
+			excess *= during.seconds / max(during.Calls, 1)
 		}
 		lost[p] += max(excess, 0)
 	}
@@ -171,7 +171,7 @@ func (g *graph) causeOf(e *episode, all []*episode) (cause *episode) {
 		// Skip this check for a part: edges are not broken down by part, so the other calls would mask it.
 		if e.part == (part{}) && e.dependency.Name == "" {
 			var on float64
-			for i, c := range g.calls[e.service] {
+			for i, c := range g.calls[nodeOf(e.service)] {
 				if g.reaches(c.to, p.Node) {
 					on += max(waited[i], 0)
 				}
@@ -187,7 +187,7 @@ func (g *graph) causeOf(e *episode, all []*episode) (cause *episode) {
 
 // waited returns the excess time or errors on each outgoing edge of e's service during the episode.
 func (g *graph) waited(e *episode) (lost []float64) {
-	for _, c := range g.calls[e.service] {
+	for _, c := range g.calls[nodeOf(e.service)] {
 		usual := g.sumOf(c.points, func(step int) bool { _, ok := slices.BinarySearch(e.baselineSteps, step); return ok })
 		during := g.sumOf(c.points, func(step int) bool { return step >= e.from && step < e.to })
 		lost = append(lost, during.excess(&usual, e.what()))
@@ -199,7 +199,7 @@ func (g *graph) waited(e *episode) (lost []float64) {
 func (fl *fleet) sumOf(points []rollups.Point, in func(step int) bool) (t tally) {
 	for i := range points {
 		if p := &points[i]; in(fl.line.stepOf(p.Minute)) {
-			t.calls, t.bad[failed], t.seconds = t.calls+p.Calls, t.bad[failed]+p.Errors, t.seconds+p.Durations.Seconds()
+			t.addTotals(p)
 		}
 	}
 	return t

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/clewtrace/clew/frontend/traffic"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -52,14 +53,14 @@ func (f *finder) partEpisodes(ctx context.Context, fl *fleet, whole []*episode) 
 	}
 	var services []string
 	for _, e := range suspects {
-		if slices.Contains(services, e.service) {
+		if slices.Contains(services, e.service.Name) {
 			continue
 		}
 		if len(services) == maxExamined {
 			f.reportMissing("versions, regions or pods stand out in more than %d services, and only so many were looked at", maxExamined)
 			break
 		}
-		services = append(services, e.service)
+		services = append(services, e.service.Name)
 	}
 	slices.Sort(services)
 	if parts, err = f.readParts(ctx, fl, last-fl.stepsWith(last, examinedSteps, examinedSpans), services); err != nil {
@@ -82,38 +83,50 @@ func (fl *fleet) stepsWith(end, most int, spans float64) (n int) {
 // parts holds the parts of each operation, with data from step from on.
 type parts struct {
 	from  int
-	of    map[rollups.Key][]*subject // broadest first
+	of    map[identity][]*subject // broadest first
 	count int
 }
 
-func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []string) (*parts, error) {
-	r := fl.line.request(rollups.Operations, byOperation, from)
-	r.Services = services
+// partsRequest returns a request for the parts of all operations, from a step on.
+func (l *timeline) partsRequest(from int) *rollups.Request {
+	r := l.request(rollups.Operations, traffic.ByOperation, from)
 	for _, key := range partKeys {
 		r.Attributes = append(r.Attributes, storage.Field{Of: storage.OfResource, Key: key})
 	}
+	return r
+}
+
+// partOf returns the part of a series for partKeys[place]. ok is false if it has none.
+func partOf(k *rollups.Key, place int) (p part, ok bool) {
+	values := k.AttributeValues()
+	if len(values) != len(partKeys) || values[place] == "" || partKeys[place] == "host.name" && values[place-1] != "" {
+		return p, false
+	}
+	return part{partKeys[place], values[place]}, true
+}
+
+func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []string) (*parts, error) {
+	r := fl.line.partsRequest(from)
+	r.Services = services
 	series, err := f.minutes(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	type key struct {
-		operation rollups.Key
-		part      part
-	}
-	all, known := &parts{from: from, of: map[rollups.Key][]*subject{}}, map[key]*subject{}
-	for place, name := range partKeys {
+	all, known := &parts{from: from, of: map[identity][]*subject{}}, map[identity]*subject{}
+	for place := range partKeys {
 		for i := range series {
 			s := &series[i]
-			values := s.AttributeValues()
-			if !isAnalyzed(s.Kind) || len(values) != len(partKeys) || values[place] == "" || name == "host.name" && values[place-1] != "" {
+			p, ok := partOf(&s.Key, place)
+			if !ok || !isAnalyzed(s.Kind) {
 				continue
 			}
-			k := key{rollups.Key{Service: s.Service, Name: s.Name, Kind: s.Kind}, part{name, values[place]}}
-			if known[k] == nil {
-				known[k] = &subject{service: s.Service, operation: s.Name, kind: s.Kind, part: k.part}
-				all.of[k.operation] = append(all.of[k.operation], known[k])
+			operation := fl.operationOf(&s.Key)
+			id := operation
+			if id.part = p; known[id] == nil {
+				known[id] = &subject{identity: id, firstRead: from}
+				all.of[operation] = append(all.of[operation], known[id])
 			}
-			known[k].points = append(known[k].points, s.Points...)
+			known[id].addSpans(s)
 		}
 	}
 	all.count = len(known)
@@ -137,8 +150,8 @@ func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least
 	var steps, partSteps []tally
 	detectors := []*detector{{kind: Slow}, {kind: Errors}}
 	for _, s := range fl.subjects {
-		parts := p.of[rollups.Key{Service: s.service, Name: s.operation, Kind: s.kind}]
-		if len(parts) == 0 || s.dependency.Name != "" {
+		parts := p.of[s.identity]
+		if len(parts) == 0 {
 			continue
 		}
 		if err := ctx.Err(); err != nil {
@@ -170,7 +183,7 @@ func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least
 // same service, part and time.
 func corroborated(hints []*episode, least threshold) (sure []*episode) {
 	type key struct {
-		service string
+		service traffic.Service
 		part    part
 		kind    Kind
 	}
@@ -183,7 +196,7 @@ func corroborated(hints []*episode, least threshold) (sure []*episode) {
 		all := threshold{evidence: hintCost}
 		for _, o := range alike[key{e.service, e.part, e.what()}] {
 			if o.from < e.to && e.from < o.to {
-				all.evidence, all.bad = all.evidence+o.evidence-hintCost, all.bad+o.during.bad[o.test]
+				all.evidence, all.bad = all.evidence+o.evidence-hintCost, all.bad+o.during.storedBad(o.test)
 			}
 		}
 		if all.evidence >= least.evidence && all.bad >= least.bad {
@@ -197,13 +210,13 @@ func corroborated(hints []*episode, least threshold) (sure []*episode) {
 // first.
 func strongestOfEach(episodes []*episode) []*episode {
 	type key struct {
-		rollups.Key
-		kind Kind
+		identity
+		what Kind
 	}
 	slices.SortStableFunc(episodes, func(a, b *episode) int { return cmp.Compare(b.evidence, a.evidence) })
 	seen := map[key]bool{}
 	return slices.DeleteFunc(episodes, func(e *episode) bool {
-		k := key{rollups.Key{Service: e.service, Name: e.operation, Kind: e.kind}, e.what()}
+		k := key{identity{service: e.service, operation: e.operation, kind: e.kind}, e.what()}
 		was := seen[k]
 		seen[k] = true
 		return was

@@ -3,6 +3,7 @@ package findings
 import (
 	"math"
 
+	"github.com/clewtrace/clew/frontend/traffic"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -27,16 +28,15 @@ func (t test) kind() Kind {
 	return Slow
 }
 
-// tally counts calls.
+// tally counts calls by their weights.
 type tally struct {
-	calls, seconds float64
-	bad            [bounds + 1]float64 // by test
+	traffic.Sample
+	seconds float64
+	bad     [bounds + 1]float64 // by test
 }
 
 func (t *tally) addPoint(p *rollups.Point) {
-	t.calls += p.Calls
-	t.bad[failed] += p.Errors
-	t.seconds += p.Durations.Seconds()
+	t.addTotals(p)
 	for _, c := range p.Durations.Counts {
 		for k := range min(int(c.Bucket.Exponent())-firstBound, bounds) {
 			t.bad[k] += c.Count
@@ -44,9 +44,16 @@ func (t *tally) addPoint(p *rollups.Point) {
 	}
 }
 
+// addTotals is addPoint without the tests of durations.
+func (t *tally) addTotals(p *rollups.Point) {
+	t.AddPoint(p)
+	t.bad[failed] += p.Errors
+	t.seconds += p.Durations.Seconds()
+}
+
 // add adds another tally, or subtracts it if sign is -1.
 func (t *tally) add(o *tally, sign float64) {
-	t.calls += sign * o.calls
+	t.Add(&o.Sample, sign)
 	t.seconds += sign * o.seconds
 	for i := range t.bad {
 		t.bad[i] += sign * o.bad[i]
@@ -60,7 +67,7 @@ func sum(steps []tally) (all tally) {
 	return all
 }
 
-func (t *tally) share(of test) float64 { return t.bad[of] / max(t.calls, 1) }
+func (t *tally) share(of test) float64 { return t.bad[of] / max(t.Calls, 1) }
 
 // worse counts the bad calls that take more than twice the test's bound.
 func (t *tally) worse(of test) float64 {
@@ -70,30 +77,54 @@ func (t *tally) worse(of test) float64 {
 	return t.bad[of+1]
 }
 
-// against returns the evidence that a sample has a larger share of bad calls than the baseline t, plus the
-// evidence that more of its bad calls are worse. The second term is reduced by what chance alone would
-// contribute.
-func (t *tally) against(of test, worse, bad, calls float64) float64 {
-	return evidence(bad, calls, t.bad[of], t.calls) + max(evidence(worse, bad, t.worse(of), t.bad[of])-1, 0)
+// scaleOf returns the scale on which a test compares two samples.
+func scaleOf(of test, a, b *traffic.Sample) traffic.Scale {
+	if of == failed {
+		return traffic.ErrorScale(a, b)
+	}
+	return traffic.CallScale(a, b)
+}
+
+// storedBad returns the number of stored calls that are bad. For durations it is a low estimate.
+func (t *tally) storedBad(of test) float64 {
+	if of == failed {
+		return t.StoredErrors
+	}
+	return t.bad[of] / t.Weight()
+}
+
+// exceededBy returns the evidence that a sample has a larger share of bad calls than the baseline t.
+func (t *tally) exceededBy(of test, sample *traffic.Sample, bad float64) float64 {
+	scale := scaleOf(of, &t.Sample, sample)
+	x, n := scale.Reduce(bad, sample.Calls)
+	x0, n0 := scale.Reduce(t.bad[of], t.Calls)
+	return evidence(x, n, x0, n0)
+}
+
+// against returns exceededBy, plus the evidence that more of the sample's bad calls are worse. The second
+// term is reduced by what chance alone would contribute.
+func (t *tally) against(of test, sample *traffic.Sample, bad, worse float64) float64 {
+	w := traffic.CallScale(&t.Sample, sample).Bad
+	return t.exceededBy(of, sample, bad) + max(evidence(worse/w, bad/w, t.worse(of)/w, t.bad[of]/w)-1, 0)
 }
 
 // quantile estimates a quantile in seconds. The estimate is in the same bucket as the true value.
 func (t *tally) quantile(q float64) float64 {
-	longer, inOrAbove := (1-q)*t.calls, t.calls
+	longer, inOrAbove := (1-q)*t.Calls, t.Calls
 	for k := range bounds {
 		if t.bad[k] <= longer && t.bad[k] < inOrAbove {
 			return math.Exp2(float64(firstBound+k-1)+(inOrAbove-longer)/(inOrAbove-t.bad[k])) / 1e9
 		}
 		inOrAbove = t.bad[k]
 	}
-	return t.seconds / max(t.calls, 1)
+	return t.seconds / max(t.Calls, 1)
 }
 
 // skew returns the ratio of the real total duration to the total that the bucket midpoints imply. It
 // corrects quantiles: calls that all go from 16 to 17 ms move to the next bucket, but are not twice as
 // slow.
 func (t *tally) skew() float64 {
-	nanos, inOrAbove := 0.0, t.calls
+	nanos, inOrAbove := 0.0, t.Calls
 	for k := range test(bounds) {
 		nanos += (inOrAbove - t.bad[k]) * float64(k.bound()) / math.Sqrt2
 		inOrAbove = t.bad[k]
@@ -103,6 +134,9 @@ func (t *tally) skew() float64 {
 	}
 	return min(max(t.seconds*1e9/nanos, 1/math.Sqrt2), math.Sqrt2)
 }
+
+// corrected returns a quantile that is corrected by the skew.
+func (t *tally) corrected(q float64) float64 { return t.quantile(q) * t.skew() }
 
 // cost returns the quantity that matters for a kind of finding: seconds or failed calls.
 func (t *tally) cost(k Kind) float64 {
@@ -114,5 +148,5 @@ func (t *tally) cost(k Kind) float64 {
 
 // excess returns how much more the calls cost than the same number of baseline calls.
 func (t *tally) excess(usual *tally, k Kind) float64 {
-	return t.cost(k) - t.calls*usual.cost(k)/max(usual.calls, 1)
+	return t.cost(k) - t.Calls*usual.cost(k)/max(usual.Calls, 1)
 }

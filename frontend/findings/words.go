@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/frontend/traffic"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -18,7 +19,21 @@ var partWords = map[string]string{"service.version": " in version ", "cloud.regi
 
 func (p part) words() string { return partWords[p.key] + p.value }
 
-func title(f *Finding) string { return headline(f, cmp.Or(f.Dependency, f.Service)) }
+func dependencyLabel(n rollups.Node) string {
+	return traffic.Service{Name: n.Name, Namespace: n.Namespace}.String()
+}
+
+func operationWords(name string) string {
+	if name == rollups.OtherOperations {
+		return "its rare operations"
+	}
+	return name
+}
+
+func title(f *Finding) string {
+	lead := f.group.lead()
+	return headline(f, cmp.Or(dependencyLabel(lead.dependency), lead.service.String()))
+}
 
 // headline describes a finding in one clause, with who as its subject.
 func headline(f *Finding, who string) string {
@@ -31,6 +46,7 @@ func headline(f *Finding, who string) string {
 	}
 	factor := f.Now / f.Before
 	switch {
+	case f.Before == 0:
 	case factor >= 2.95:
 		return fmt.Sprintf("%s %s %.0f times slower%s", who, is, factor, where)
 	case factor >= 1.15:
@@ -50,12 +66,12 @@ func summary(f *Finding, now time.Time) string {
 		return t.Format("2006-01-02 15:04")
 	}
 	lead := f.group.lead()
-	who, when, is := f.Service, "since "+clock(f.Since), "is"
+	who, when, is := lead.service.String(), "since "+clock(f.Since), "is"
 	switch {
 	case f.Dependency != "":
-		who = fmt.Sprintf("%s (%s of %s)", f.Dependency, roleOf(lead.dependency), f.Service)
+		who = fmt.Sprintf("%s (%s of %s)", dependencyLabel(lead.dependency), roleOf(lead.dependency), who)
 	case f.Operation != "":
-		who = fmt.Sprintf("%s (%s)", f.Service, f.Operation)
+		who = fmt.Sprintf("%s (%s)", who, operationWords(f.Operation))
 	}
 	if f.Until != 0 {
 		when, is = "from "+clock(f.Since)+" to "+clock(f.Until), "was"
@@ -69,11 +85,14 @@ func summary(f *Finding, now time.Time) string {
 	} else {
 		fmt.Fprintf(&b, ": the %s of %d calls %s %s, and before it was %s.", f.Measure, f.Calls, is, durationText(f.Now), durationText(f.Before))
 	}
+	if f.EstimatedFrom > 0 {
+		fmt.Fprintf(&b, " The traffic is sampled, so these are estimates from %d stored spans.", f.EstimatedFrom)
+	}
 	if f.Dependency != "" && lead.dependency.Kind == rollups.Service {
 		fmt.Fprintf(&b, " There are no spans of %s for them: they may not have reached it.", f.Dependency)
 	}
 	if n := len(f.group.own()); n > 1 {
-		fmt.Fprintf(&b, " It shows in %d operations, most clearly in %s.", n, lead.operation)
+		fmt.Fprintf(&b, " It shows in %d operations, most clearly in %s.", n, operationWords(lead.operation))
 	}
 	for _, c := range f.Causes {
 		if c.arrived {

@@ -14,7 +14,7 @@ var onCall = []tool{{
 	request:     own("findings", nil),
 }, {
 	name:        "get-differences",
-	description: "Says what some spans share: the attributes in which a selection differs most from the other spans of a query. selected and rest are the shares of each that have a value; condition is TraceQL for it.",
+	description: "Says what some spans share: the attributes in which a selection differs most from the other spans of a query. selected and rest are the shares of each that have a value; condition is TraceQL for it. With stored, the numbers are estimates from that many sampled spans.",
 	arguments: []argument{
 		{"q", "All spans in question, as in { resource.service.name = \"checkout\" && kind = server }", true},
 		{"selection", "Those of them to explain, as in { status = error } or { duration > 300ms }", true}, startArgument, endArgument,
@@ -22,7 +22,7 @@ var onCall = []tool{{
 	request: own("differences", url.Values{"limit": {"10"}}),
 }, {
 	name:        "get-service-graph",
-	description: "Says who calls whom, also databases and queues: calls a second, errors and durations in seconds, now and in as much time before, and which of them are in trouble.",
+	description: "Says who calls whom, also databases and queues: calls a second, errors and durations in seconds, now and in as much time before, and which of them are in trouble. A service has the numbers of its own spans; an edge also has the errors that only the caller sees. With estimatedFrom, the numbers are estimates from that many sampled spans.",
 	arguments:   []argument{{name: "service", description: "Only its callers and callees; all without it."}, {name: "depth", description: "So many steps away from the service; 1 without it."}, startArgument, endArgument},
 	request:     own("graph", nil),
 }, {
@@ -35,7 +35,7 @@ var onCall = []tool{{
 	request: own("compare", url.Values{"rows": {"30"}}),
 }, {
 	name:        "get-errors",
-	description: "Lists exceptions grouped by what they are: how many, since when, in which versions, whether new, with an example trace.",
+	description: "Lists exceptions grouped by what they are: how many, since when, in which versions, whether new, with an example trace. With storedCount, the count is an estimate from that many sampled spans.",
 	arguments:   []argument{{name: "service", description: "Only those of this service."}, startArgument, endArgument},
 	request:     own("errors", nil),
 }, {

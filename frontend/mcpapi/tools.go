@@ -46,7 +46,7 @@ var tempoTools = []tool{{
 	},
 }, {
 	name:        "traceql-metrics-instant",
-	description: "Counts and calculates with a TraceQL metrics query: one value for the whole time, for each series.",
+	description: "Counts and calculates with a TraceQL metrics query: one value for the whole time, for each series. It counts stored spans; end the query in with (extrapolate=true) to weigh sampled ones, and group by span:operation instead of name if names contain IDs.",
 	arguments:   []argument{{"query", "As in { status = error } | count_over_time() by (resource.service.name)", true}, startArgument, endArgument},
 	request:     func(a map[string]string) (string, url.Values) { return "/api/metrics/query", queryParams(a) },
 }, {

@@ -3,6 +3,8 @@ package servicemap
 import (
 	"math"
 	"slices"
+
+	"github.com/clewtrace/clew/frontend/traffic"
 )
 
 // Change is a figure that differs substantially and significantly from that of another period or version.
@@ -41,15 +43,16 @@ func changeOf(c *counts, h *Health) (most *Change) {
 				most = found
 			}
 		}
-		if times := f.errorShare() / (max(float64(q.Errors), .5) / float64(q.Calls)); p.Errors >= minErrors && times >= minErrorFactor && larger(p.Errors, p.Calls, q.Errors, q.Calls) {
+		scale := traffic.ErrorScale(&p.Sample, &q.Sample)
+		times := p.Errors / p.Calls / (max(q.Errors, scale.Bad/2) / q.Calls)
+		if p.Errors/scale.Bad >= minErrors && times >= minErrorFactor && larger(scale, p.Errors, p.Calls, q.Errors, q.Calls) {
 			note("errors", times, (*Figures).errorShare)
 		}
-		if !shifted(&p.Durations, &q.Durations) {
-			continue
-		}
-		if grew(f.P95, g.P95) {
+		switch {
+		case !grew(f.P95, g.P95) && !grew(f.Mean, g.Mean) || !shifted(p, q):
+		case grew(f.P95, g.P95):
 			note("p95", f.P95/max(g.P95, 1e-9), func(f *Figures) float64 { return f.P95 })
-		} else if grew(f.Mean, g.Mean) {
+		default:
 			note("mean", f.Mean/max(g.Mean, 1e-9), func(f *Figures) float64 { return f.Mean })
 		}
 	}
@@ -61,17 +64,19 @@ func (f *Figures) errorShare() float64 { return float64(f.Errors) / float64(f.Ca
 // minRateFactor is the minimum factor by which a call rate must change.
 const minRateFactor = 1.5
 
-func changeOfRate(c *counts, h *Health, periods [2]Period) *Change {
+func changeOfRate(c *counts, h *Health, periods [2]extent) *Change {
 	if h.Before == nil {
 		return nil
 	}
-	rate := func(i int) float64 { return max(float64(c[i].Calls), .5) / periods[i].Length.Seconds() }
+	weight := traffic.CallScale(&c[0].Sample, &c[1].Sample).Good
+	calls := [2]float64{c[0].Calls / weight, c[1].Calls / weight}
+	rate := func(i int) float64 { return max(calls[i], .5) / periods[i].length.Seconds() }
 	times := max(rate(0)/rate(1), rate(1)/rate(0))
 	gone := slices.Contains(h.Trouble, Gone)
 	// At a constant rate, the probability that a call is in the later period is that period's share of the
 	// total time.
-	n, share := float64(c[0].Calls+c[1].Calls), float64(periods[0].Length)/float64(periods[0].Length+periods[1].Length)
-	if !gone && (times < minRateFactor || math.Abs(float64(c[0].Calls)-n*share) < minZScore*math.Sqrt(n*share*(1-share)) || n < 2*manyCalls) {
+	n, share := calls[0]+calls[1], float64(periods[0].length)/float64(periods[0].length+periods[1].length)
+	if !gone && (times < minRateFactor || math.Abs(calls[0]-n*share) < minZScore*math.Sqrt(n*share*(1-share)) || n < 2*manyCalls) {
 		return nil
 	}
 	return &Change{"rate", h.Before.Rate, h.Now.Rate, gone, times}

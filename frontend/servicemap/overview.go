@@ -2,19 +2,21 @@ package servicemap
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
 	"time"
 
-	"go.opentelemetry.io/collector/pdata/ptrace"
-
+	"github.com/clewtrace/clew/frontend/traffic"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // Row describes the health of a service or of one of its operations.
 type Row struct {
 	Name string `json:"name"`
+	// ServiceNamespace is set if the list has services of this name in several service.namespaces.
+	ServiceNamespace *string `json:"serviceNamespace,omitempty"`
 	// Kind is the span kind of an operation, in TraceQL syntax.
 	Kind string `json:"kind,omitempty"`
 	// Incoming is set if the calls are SERVER and CONSUMER spans. For a service without such spans, all
@@ -47,45 +49,73 @@ func (v Value) MarshalJSON() ([]byte, error) {
 	return strconv.AppendFloat(nil, float64(v), 'g', 4, 64), nil
 }
 
-// Overview builds rows from the operation rollups of a window and the previous window. The rollups must be
-// grouped by service and kind, and for Operations also by name.
+// Overview builds rows from the operation rollups of a window and the previous window. It keeps one
+// histogram for each row and window, and only the percentiles of each point.
 type Overview struct {
-	window  Window
-	series  []rollups.Series
-	first   rollups.Minute // of the first point of any series
-	periods [2]Period
+	window     Window
+	first      rollups.Minute // of the first point of any series
+	services   map[rollups.Key]*traffic.Spans[track]
+	operations map[rollups.Key]*track // nil if they are not wanted
 }
 
-// NewOverview returns the overview of series that run from w.Before().From to w.To in steps of w.Step.
-func NewOverview(w Window, series []rollups.Series) *Overview {
-	o := &Overview{window: w, series: series, first: w.To}
-	for i := range series {
-		o.first = min(o.first, series[i].Points[0].Minute)
-	}
-	// Compute rates over the time since the first span. Otherwise every service would seem to have had
-	// fewer calls before Clew was installed.
-	o.periods[0].Length = w.since(o.first)
-	if o.first < w.From {
-		o.periods[1] = Period{Length: w.Before().since(o.first), Edges: series}
+// track holds the calls of one row.
+type track struct {
+	counts counts
+	points []linePoint // in no order
+}
+
+type linePoint struct {
+	minute                  rollups.Minute
+	calls, errors, p50, p95 float64
+}
+
+// NewOverview returns an empty overview. withOperations must be set to get Operations.
+func NewOverview(w Window, withOperations bool) *Overview {
+	o := &Overview{window: w, first: w.To, services: map[rollups.Key]*traffic.Spans[track]{}}
+	if withOperations {
+		o.operations = map[rollups.Key]*track{}
 	}
 	return o
 }
 
-func incoming(kind int32) bool {
-	return kind == int32(ptrace.SpanKindServer) || kind == int32(ptrace.SpanKindConsumer)
-}
-
-// callsOf returns the series of one service that count as its calls, and whether they are incoming calls.
-func callsOf(all []rollups.Series) (calls []rollups.Series, in bool) {
-	for _, s := range all {
-		if incoming(s.Kind) {
-			calls = append(calls, s)
+// Add adds all series of some steps between w.Before().From and w.To. They must be sorted by service, and
+// grouped by traffic.ByService, or for Operations by traffic.ByOperation.
+func (o *Overview) Add(series []rollups.Series) {
+	for _, part := range byService(series) {
+		rows := map[*track][]*rollups.Series{}
+		for i := range part {
+			s := &part[i]
+			o.first = min(o.first, s.Points[0].Minute)
+			if t := entry(o.services, s.Only(rollups.ByService|rollups.ByNamespace)).Of(s.Kind); t != nil {
+				rows[t] = append(rows[t], s)
+			}
+			if o.operations != nil {
+				t := entry(o.operations, s.Only(rollups.ByOperation|rollups.ByKind))
+				rows[t] = append(rows[t], s)
+			}
+		}
+		for t, series := range rows {
+			t.add(series, o.window.From)
 		}
 	}
-	if calls == nil {
-		return all, false
+}
+
+// add adds all series of some steps. The current period begins at minute now.
+func (t *track) add(series []*rollups.Series, now rollups.Minute) {
+	steps := map[rollups.Minute]*rollups.Point{}
+	for _, s := range series {
+		for i := range s.Points {
+			p, period := &s.Points[i], 0
+			if p.Minute < now {
+				period = 1
+			}
+			t.counts[period].addSpans(&s.Key, p)
+			entry(steps, p.Minute).Add(p)
+		}
 	}
-	return calls, true
+	for at, p := range steps {
+		t.points = append(t.points, linePoint{at, p.Calls, p.Errors, p.Durations.Quantile(.5), p.Durations.Quantile(.95)})
+	}
 }
 
 // byService splits sorted series into one slice per service.
@@ -103,17 +133,26 @@ func byService(series []rollups.Series) (parts [][]rollups.Series) {
 // Services returns a limited number of service rows, and the number that it omits. The rows with the
 // largest changes come first, then those in trouble.
 func (o *Overview) Services(most int) (rows []Row, omitted int) {
+	namespaces := traffic.Namespaces{}
+	for k := range o.services {
+		namespaces.Add(k.Service, k.Namespace)
+	}
 	var all []draft
-	for _, part := range byService(o.series) {
-		calls, in := callsOf(part)
-		all = append(all, o.draft(Row{Name: part[0].Service, Incoming: in}, calls))
+	for _, k := range sortedKeys(o.services) {
+		calls, incoming := o.services[k].Calls()
+		all = append(all, o.draft(Row{Name: k.Service, ServiceNamespace: namespaces.Service(k.Service, k.Namespace).Qualifier(), Incoming: incoming}, calls))
 	}
 	return o.finish(all, most)
 }
 
+func sortedKeys[V any](m map[rollups.Key]V) []rollups.Key {
+	return slices.SortedFunc(maps.Keys(m), func(a, b rollups.Key) int { return a.Compare(&b) })
+}
+
 var kindNames = [...]string{"unspecified", "internal", "server", "client", "producer", "consumer"}
 
-func kindName(kind int32) string {
+// KindName returns a span kind in TraceQL syntax.
+func KindName(kind int32) string {
 	if kind < 0 || int(kind) >= len(kindNames) {
 		kind = 0
 	}
@@ -123,8 +162,8 @@ func kindName(kind int32) string {
 // Operations is like Services, but for the operations of one service.
 func (o *Overview) Operations(most int) (rows []Row, omitted int) {
 	var all []draft
-	for i, s := range o.series {
-		all = append(all, o.draft(Row{Name: s.Name, Kind: kindName(s.Kind), Incoming: incoming(s.Kind)}, o.series[i:i+1]))
+	for _, k := range sortedKeys(o.operations) {
+		all = append(all, o.draft(Row{Name: k.Operation, Kind: KindName(k.Kind), Incoming: traffic.IsIncoming(k.Kind)}, o.operations[k]))
 	}
 	return o.finish(all, most)
 }
@@ -132,26 +171,27 @@ func (o *Overview) Operations(most int) (rows []Row, omitted int) {
 // draft is a row without its lines, which are computed only for the rows that are returned.
 type draft struct {
 	Row
-	series []rollups.Series
+	points []linePoint
 }
 
-func (o *Overview) draft(r Row, series []rollups.Series) draft {
-	var c counts
-	for i := range series {
-		for j := range series[i].Points {
-			if p := &series[i].Points[j]; p.Minute >= o.window.From {
-				c[0].Add(p)
-			} else {
-				c[1].Add(p)
-			}
-		}
-	}
-	r.Health = healthOf(&c, o.periods)
-	r.Change = changeOf(&c, &r.Health)
+func (o *Overview) draft(r Row, t *track) draft {
+	periods := extentsOf(o.window, o.window.Before(), o.first)
+	r.Health = healthOf(&t.counts, periods)
+	r.Change = changeOf(&t.counts, &r.Health)
 	if r.Change == nil {
-		r.Change = changeOfRate(&c, &r.Health, o.periods)
+		r.Change = changeOfRate(&t.counts, &r.Health, periods)
 	}
-	return draft{r, series}
+	return draft{r, t.points}
+}
+
+// extentsOf returns the parts of two windows since the first span. Otherwise every service would seem to
+// have had fewer calls before Clew was installed.
+func extentsOf(now, before Window, first rollups.Minute) (periods [2]extent) {
+	periods[0].length = now.since(first)
+	if first < now.From {
+		periods[1] = extent{before.since(first), true}
+	}
+	return periods
 }
 
 func (o *Overview) finish(all []draft, most int) (rows []Row, omitted int) {
@@ -160,36 +200,33 @@ func (o *Overview) finish(all []draft, most int) (rows []Row, omitted int) {
 	})
 	rows = []Row{}
 	for _, d := range all[:min(len(all), most)] {
-		d.Lines = o.lines(o.window, d.series)
+		d.Lines = o.lines(o.window, d.points)
 		if d.Before != nil {
-			d.LinesBefore = new(o.lines(o.window.Before(), d.series))
+			d.LinesBefore = new(o.lines(o.window.Before(), d.points))
 		}
 		rows = append(rows, d.Row)
 	}
 	return rows, len(all) - len(rows)
 }
 
-func (o *Overview) lines(w Window, series []rollups.Series) (l Lines) {
-	points := make([]rollups.Point, w.Points())
-	for i := range series {
-		for j := range series[i].Points {
-			if p := &series[i].Points[j]; p.Minute >= w.From && p.Minute < w.To {
-				points[uint32(p.Minute-w.From)/w.Step].Add(p)
-			}
+func (o *Overview) lines(w Window, known []linePoint) (l Lines) {
+	points := make([]linePoint, w.Points())
+	for _, p := range known {
+		if p.minute >= w.From && p.minute < w.To {
+			points[uint32(p.minute-w.From)/w.Step] = p
 		}
 	}
 	none := Value(math.NaN())
-	for i := range points {
+	for i, p := range points {
 		at := w.From + rollups.Minute(uint32(i)*w.Step)
 		length := time.Duration(w.Step) * time.Minute
-		f := figuresOf(&points[i], length)
-		rate, errors, p50, p95 := Value(f.Rate), none, none, none
+		rate, errors, p50, p95 := Value(p.calls/length.Seconds()), none, none, none
 		// An unfinished point would look like a drop in the rate.
 		if at < o.first || at.Time().Add(length).After(w.Now) {
 			rate = none
 		}
-		if f.Calls > 0 {
-			errors, p50, p95 = Value(f.Errors)/Value(f.Calls), Value(f.P50), Value(f.P95)
+		if p.calls > 0 {
+			errors, p50, p95 = Value(p.errors/p.calls), Value(p.p50), Value(p.p95)
 		}
 		l.Rate, l.Errors, l.P50, l.P95 = append(l.Rate, rate), append(l.Errors, errors), append(l.P50, p50), append(l.P95, p95)
 	}

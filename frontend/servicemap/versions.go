@@ -5,11 +5,12 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/clewtrace/clew/frontend/traffic"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// VersionField is the attribute that identifies a version. The series that Marks and Versions take must be
+// VersionField is the attribute that identifies a version. The series that Marks and Versions.Add take must be
 // requested with it as the only element of Request.Attributes.
 var VersionField = storage.Field{Of: storage.OfResource, Key: "service.version"}
 
@@ -80,54 +81,61 @@ type Difference struct {
 // maxDifferences is the maximum number of differences per version.
 const maxDifferences = 5
 
-// Versions returns a limited number of versions of one service, oldest first: the baseline version and the
-// newest ones. series must cover w and be grouped by name and kind.
-func Versions(w Window, series []rollups.Series, most int) (list []Version, omitted int) {
-	of := map[string][]rollups.Series{}
-	for _, s := range series {
+// Versions collects the calls of each version of one service.
+type Versions map[string]*versionCalls
+
+type versionCalls struct {
+	first, last rollups.Minute
+	spans       traffic.Spans[total]
+	operations  map[rollups.Key]*total
+}
+
+// Add adds series that are grouped by traffic.ByOperation.
+func (vs Versions) Add(series []rollups.Series) {
+	for i := range series {
+		s := &series[i]
 		name := cmp.Or(s.AttributeValues()...)
-		of[name] = append(of[name], s)
+		if vs[name] == nil {
+			vs[name] = &versionCalls{first: s.Points[0].Minute, operations: map[rollups.Key]*total{}}
+		}
+		v := vs[name]
+		v.first, v.last = min(v.first, s.Points[0].Minute), max(v.last, s.Points[len(s.Points)-1].Minute)
+		calls, operation := v.spans.Of(s.Kind), entry(v.operations, rollups.Key{Operation: s.Operation, Kind: s.Kind})
+		for j := range s.Points {
+			if operation.addSpans(&s.Key, &s.Points[j]); calls != nil {
+				calls.addSpans(&s.Key, &s.Points[j])
+			}
+		}
 	}
+}
+
+// List returns a limited number of versions, oldest first: the baseline version and the newest ones. The
+// series must have covered w.
+func (vs Versions) List(w Window, most int) (list []Version, omitted int) {
 	list = []Version{}
-	for _, name := range slices.Sorted(maps.Keys(of)) {
-		first, last := w.To, w.From
-		for _, s := range of[name] {
-			first, last = min(first, s.Points[0].Minute), max(last, s.Points[len(s.Points)-1].Minute)
-		}
-		var total rollups.Point
-		calls, _ := callsOf(of[name])
-		for i := range calls {
-			total.Add(new(calls[i].Total()))
-		}
-		seen := Window{first, last + rollups.Minute(w.Step), w.Step, w.Now}
-		list = append(list, Version{Name: name, First: first.Time().UnixMilli(), Last: last.Time().UnixMilli(), Figures: figuresOf(&total, seen.since(first)), Differences: []Difference{}})
+	for _, name := range slices.Sorted(maps.Keys(vs)) {
+		v := vs[name]
+		calls, _ := v.spans.Calls()
+		seen := Window{v.first, v.last + rollups.Minute(w.Step), w.Step, w.Now}
+		list = append(list, Version{Name: name, First: v.first.Time().UnixMilli(), Last: v.last.Time().UnixMilli(), Figures: figuresOf(calls, seen.since(v.first)), Differences: []Difference{}})
 	}
 	slices.SortStableFunc(list, func(a, b Version) int { return cmp.Or(cmp.Compare(a.First, b.First), cmp.Compare(b.Calls, a.Calls)) })
 	if omitted = max(len(list)-most, 0); omitted > 0 {
 		list = slices.Delete(list, 1, 1+omitted)
 	}
 	for i := 1; i < len(list); i++ {
-		list[i].Against, list[i].Differences = &list[0].Name, differences(of[list[i].Name], of[list[0].Name])
+		list[i].Against, list[i].Differences = &list[0].Name, differences(vs[list[i].Name], vs[list[0].Name])
 	}
 	return list, omitted
 }
 
-func differences(version, other []rollups.Series) []Difference {
-	type operation struct {
-		name string
-		kind int32
-	}
-	others := map[operation]*rollups.Series{}
-	for i := range other {
-		others[operation{other[i].Name, other[i].Kind}] = &other[i]
-	}
+func differences(version, other *versionCalls) []Difference {
 	found := []Difference{}
-	for i := range version {
-		s := &version[i]
-		if o := others[operation{s.Name, s.Kind}]; o != nil {
-			c := counts{s.Total(), o.Total()}
-			if change := changeOf(&c, new(healthOf(&c, [2]Period{}))); change != nil {
-				found = append(found, Difference{s.Name, kindName(s.Kind), change})
+	for _, k := range sortedKeys(version.operations) {
+		if o := other.operations[k]; o != nil {
+			c := counts{*version.operations[k], *o}
+			if change := changeOf(&c, new(healthOf(&c, [2]extent{}))); change != nil {
+				found = append(found, Difference{k.Operation, KindName(k.Kind), change})
 			}
 		}
 	}

@@ -24,6 +24,24 @@ func NewWindow(start, end, now time.Time, points uint32) Window {
 	return Window{to - rollups.Minute(whole), to, step, now}
 }
 
+// longRange is the length from which windows consist of whole hours.
+const longRange = 24 * time.Hour
+
+// IsLong reports whether a time range is counted in whole hours. Blocks have a small rollup by the hour,
+// and reading the fine histograms of every minute instead would take many times as long.
+func IsLong(start, end time.Time) bool { return end.Sub(start) >= longRange }
+
+// NewPercentileWindow is like NewWindow, but extends a long range to whole hours.
+func NewPercentileWindow(start, end, now time.Time, points uint32) Window {
+	if !IsLong(start, end) {
+		return NewWindow(start, end, now, points)
+	}
+	from, to := uint32(rollups.Of(start))/60, uint32(rollups.Of(end.Add(-1)))/60+1
+	step := (to - from + points - 1) / points
+	hours := min((to-from+step-1)/step, to/step) * step
+	return Window{rollups.Minute(60 * (to - hours)), rollups.Minute(60 * to), 60 * step, now}
+}
+
 // Points returns the number of points.
 func (w Window) Points() int { return int(uint32(w.To-w.From) / w.Step) }
 

@@ -59,9 +59,8 @@ func merge(a, b *Tree) *merged {
 				known[key], m.paths = at, append(m.paths, path{parent: parent.path, depth: int32(len(above))})
 			}
 			p := &m.paths[at]
-			if name := tr.span(i).Name(); ok && name != key.name && !p.mixedNames {
-				_, first := m.names(int(at))
-				p.mixedNames = name != first
+			if name := tr.span(i).Name(); ok && !p.mixedNames {
+				p.mixedNames = name != m.trees[p.side()].span(int(p.calls[p.side()].span)).Name()
 			}
 			p.calls[side].add(tr, i, parent.span, critical[i])
 			if i == tr.root {
@@ -112,7 +111,7 @@ func (p *path) selfTimeDiff() float64 { return p.calls[0].own - p.calls[1].own }
 func (m *merged) names(at int) (service, name string) {
 	p := &m.paths[at]
 	tr, i := m.trees[p.side()], int(p.calls[p.side()].span)
-	if p.mixedNames {
+	if p.mixedNames || tr.hasPoorName(i) {
 		return tr.service(i), tr.operation(i).name
 	}
 	return tr.service(i), tr.span(i).Name()

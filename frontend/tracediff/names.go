@@ -3,6 +3,8 @@ package tracediff
 import (
 	"strings"
 	"unicode/utf8"
+
+	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
 // operation is a step of a call path.
@@ -12,11 +14,17 @@ type operation struct {
 }
 
 func (tr *Tree) operation(i int) operation {
-	return operation{tr.service(i), withoutIDs(tr.span(i).Name()), tr.span(i).Kind}
+	return operation{tr.service(i), tr.operations[tr.order[i]], tr.span(i).Kind}
 }
 
-// withoutIDs replaces numbers in a URL, and long IDs anywhere, with {id}. Otherwise "GET /users/7" and
-// "GET /users/8" would be different call paths, and so would all their descendants.
+// hasPoorName reports whether the operation of a span comes from its attributes, as for a span named "GET".
+func (tr *Tree) hasPoorName(i int) bool {
+	bare := ptrace.NewSpan()
+	bare.SetName(tr.span(i).Name())
+	return tr.rules.Operation(bare) != tr.operation(i).name
+}
+
+// withoutIDs replaces numbers in a URL, and long IDs anywhere, with {id}. It is for the values of attributes.
 func withoutIDs(name string) string {
 	if !strings.ContainsAny(name, digits) {
 		return name

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/clewtrace/clew/frontend/traffic"
 )
 
 var sideNames = [2]string{"A", "B"}
@@ -157,6 +159,9 @@ func (m *merged) reason(at, side int) string {
 	rs := tr.t.Only(keep).Data().ResourceSpans().At(0)
 	f := decoded{rs.Resource(), rs.ScopeSpans().At(0).Spans().At(0)}.fields()
 	text := cmp.Or(f[field{"", "statusMessage"}], f[field{"event", "exception.message"}], f[field{"event", "exception.type"}], f[field{"span", "error.type"}])
+	if status := cmp.Or(f[field{"span", traffic.HTTPStatusKeys[0]}], f[field{"span", traffic.HTTPStatusKeys[1]}]); text == "" && strings.HasPrefix(status, "5") {
+		text = "HTTP " + status
+	}
 	if text, _, _ = strings.Cut(text, "\n"); text == "" {
 		return ""
 	}

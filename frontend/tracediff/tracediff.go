@@ -47,7 +47,7 @@ type Row struct {
 	Parent  int    `json:"parent"`
 	Depth   int    `json:"depth"`
 	Service string `json:"service"`
-	// Name has {id} in place of IDs if the spans' names contain different IDs.
+	// Name is the operation if the spans have different names or a poor one, and otherwise their name.
 	Name string `json:"name"`
 	// A and B are nil if that trace has no span on this path.
 	A *Calls `json:"a,omitempty"`

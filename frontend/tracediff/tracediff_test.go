@@ -72,7 +72,7 @@ func treeOf(t *testing.T, id byte, spans []span) *Tree {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return NewTree(all[0])
+	return NewTree(all[0], nil)
 }
 
 func TestSummary(t *testing.T) {
@@ -213,7 +213,7 @@ func TestLargeTraces(t *testing.T) {
 		of := func(extra int) *Tree {
 			spans := []span{{0, "s", "root", 0, 100 + extra, ""}}
 			for i := 1; i < n-1; i++ {
-				spans = append(spans, span{parent(i), "s", fmt.Sprint("op", i), 0, 100, ""})
+				spans = append(spans, span{parent(i), "s", strings.Map(func(digit rune) rune { return digit - '0' + 'g' }, fmt.Sprint(i)), 0, 100, ""})
 				if name == "deep" {
 					spans[i].to += extra
 				}

@@ -4,26 +4,33 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/clewtrace/clew/frontend/traffic"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/trace"
 )
-
-const statusError = 2 // as OTLP numbers it
 
 // Tree holds the spans of a trace, or of one subtree, in preorder. A span is identified by its position in
 // that order.
 type Tree struct {
 	t     *trace.Trace
-	order []int32  // indexes into t.Spans
-	size  []uint32 // size of the subtree at each position
-	root  int      // the root whose duration counts; a trace with missing parents has several roots
+	rules *derived.Rules
+	// operations and failures have an entry for each of t.Spans.
+	operations []string
+	failures   []bool
+	order      []int32  // indexes into t.Spans
+	size       []uint32 // size of the subtree at each position
+	root       int      // the root whose duration counts; a trace with missing parents has several roots
 }
 
 // NewTree returns the tree of a whole trace, which must have a span.
-func NewTree(t *trace.Trace) *Tree {
+func NewTree(t *trace.Trace, rules *derived.Rules) *Tree {
 	var l trace.Linker
 	nodes := t.Nodes(nil)
 	order, size := l.Preorder(nodes, l.Parents(nodes, t.Less), t.Less)
-	tr := &Tree{t: t, order: order, size: size}
+	tr := &Tree{t: t, rules: rules, operations: make([]string, len(t.Spans)), failures: make([]bool, len(t.Spans)), order: order, size: size}
+	for i, s := range t.DecodeSpans(order) {
+		tr.operations[i], tr.failures[i] = rules.Operation(s), traffic.HasFailed(s)
+	}
 	for i := 0; i < len(order); i += int(size[i]) {
 		if tr.span(i).Parent.IsZero() {
 			tr.root = i
@@ -35,7 +42,7 @@ func NewTree(t *trace.Trace) *Tree {
 
 func (tr *Tree) span(i int) *trace.Span { return &tr.t.Spans[tr.order[i]] }
 func (tr *Tree) service(i int) string   { return tr.t.Service(tr.span(i)) }
-func (tr *Tree) failed(i int) bool      { return tr.span(i).Status == statusError }
+func (tr *Tree) failed(i int) bool      { return tr.failures[tr.order[i]] }
 func (tr *Tree) duration(i int) int64   { return trace.Duration(tr.span(i).Start, tr.span(i).End) }
 func (tr *Tree) end(i int) uint64       { return trace.EndOf(tr.span(i).Start, tr.span(i).End) }
 
@@ -53,7 +60,9 @@ func (tr *Tree) from(i int) *Tree {
 		return tr
 	}
 	end := i + int(tr.size[i])
-	return &Tree{t: tr.t, order: tr.order[i:end], size: tr.size[i:end]}
+	below := *tr
+	below.order, below.size, below.root = tr.order[i:end], tr.size[i:end], 0
+	return &below
 }
 
 // Below returns the subtree of a span, or nil if there is no such span. For the root it returns the whole

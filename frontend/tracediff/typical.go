@@ -8,7 +8,10 @@ import (
 	"slices"
 	"time"
 
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/traffic"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -60,7 +63,14 @@ type window struct {
 // bucket counts the durations in (upTo/2, upTo] seconds.
 type bucket struct {
 	upTo  float64
-	count int
+	count float64
+}
+
+func countOf(buckets []bucket) (n float64) {
+	for _, b := range buckets {
+		n += b.count
+	}
+	return n
 }
 
 // FindTypical returns a successful call of about median duration that has the same operation as a's root
@@ -72,17 +82,27 @@ type bucket struct {
 func (f *Finder) FindTypical(ctx context.Context, a *Tree, ago time.Duration) (*Typical, error) {
 	root := a.span(a.root)
 	text := func(s string) string { return traceql.Value{Type: traceql.String, S: s}.String() }
-	conditions := "resource.service.name = " + text(a.service(a.root)) + " && name = " + text(root.Name())
+	conditions := "resource.service.name = " + text(a.service(a.root)) + " && span:operation = " + text(a.operation(a.root).name)
+	resource := a.t.DecodeResource(int(a.t.Scopes[root.Scope].Resource)).Resource()
+	if namespace, ok := resource.Attributes().Get("service.namespace"); ok && namespace.Str() != "" {
+		conditions += " && " + traffic.InNamespace(namespace.Str())
+	}
 	if root.Kind >= 0 && root.Kind <= trace.KindConsumer {
 		conditions += " && kind = " + traceql.Value{Type: traceql.Kind, N: int64(root.Kind)}.String()
 	}
-	conditions += " && status != error"
+	if root.Kind == int32(ptrace.SpanKindServer) {
+		conditions += " && !" + traffic.Failed
+	} else {
+		conditions += " && status != error"
+	}
 
 	var best window
 	for _, w := range f.windows(root.Start, ago) {
-		if err := f.count(ctx, conditions, &w); err != nil {
+		var err error
+		if w.buckets, err = f.histogram(ctx, conditions, &w, ""); err != nil {
 			return nil, err
 		}
+		w.calls = int(countOf(w.buckets))
 		if w.calls > best.calls {
 			best = w
 		}
@@ -93,16 +113,20 @@ func (f *Finder) FindTypical(ctx context.Context, a *Tree, ago time.Duration) (*
 	if best.calls == 0 {
 		return nil, nil
 	}
+	// A sampler that keeps slow traces would move the median. Queriers of earlier releases refuse weights.
+	if weighted, err := f.histogram(ctx, conditions, &best, " with (extrapolate=true)"); err == nil && len(weighted) > 0 {
+		best.buckets = weighted
+	}
 	// Find the bucket that holds the median, and the median's rank within the bucket.
-	at, place := 0, float64(best.calls)/2
-	for ; place > float64(best.buckets[at].count); at++ {
-		place -= float64(best.buckets[at].count)
+	at, place := 0, countOf(best.buckets)/2
+	for ; place > best.buckets[at].count; at++ {
+		place -= best.buckets[at].count
 	}
 	b := best.buckets[at]
 	near := fmt.Sprintf("%s && duration >= %.0fns && duration <= %.0fns", conditions, math.Floor(b.upTo*1e9/2), math.Ceil(b.upTo*1e9))
 	how := "near the median"
 	list, err := f.search(ctx, near, &best, a.t.ID)
-	share := place / float64(b.count)
+	share := place / b.count
 	if err == nil && len(list) == 0 { // a itself is the median
 		list, err = f.search(ctx, conditions, &best, a.t.ID)
 		how, share = "from the middle", 0.5
@@ -151,26 +175,26 @@ func spanOfTime(d time.Duration) string {
 	return d.String()
 }
 
-func (f *Finder) count(ctx context.Context, conditions string, w *window) error {
-	q, err := traceql.Parse("{ " + conditions + " } | histogram_over_time(duration)")
+// histogram returns the durations of the matching calls in a window.
+func (f *Finder) histogram(ctx context.Context, conditions string, w *window, hints string) (buckets []bucket, err error) {
+	q, err := traceql.Parse("{ " + conditions + " } | histogram_over_time(duration)" + hints)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	a, err := f.Querier.QueryMetrics(ctx, f.Tenant, &traceql.MetricsRequest{Query: q, Start: w.start, End: w.end - 1, Instant: true})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	f.RestsOn(&a.Completeness.Completeness)
 	for _, s := range a.Series {
 		for _, l := range s.Labels {
 			if l.Name == traceql.LabelBucket && len(s.Points) > 0 && s.Points[0].Value > 0 {
-				w.buckets = append(w.buckets, bucket{l.Value.F, int(s.Points[0].Value)})
-				w.calls += int(s.Points[0].Value)
+				buckets = append(buckets, bucket{l.Value.F, s.Points[0].Value})
 			}
 		}
 	}
-	slices.SortFunc(w.buckets, func(a, b bucket) int { return cmp.Compare(a.upTo, b.upTo) })
-	return nil
+	slices.SortFunc(buckets, func(a, b bucket) int { return cmp.Compare(a.upTo, b.upTo) })
+	return buckets, nil
 }
 
 type candidate struct {
@@ -210,7 +234,7 @@ func pick(list []candidate, share float64, a *Tree) candidate {
 	median := list[min(max(int(math.Ceil(share*float64(len(list))))-1, 0), len(list)-1)].duration()
 	whole := a
 	if !a.whole() {
-		whole = NewTree(a.t)
+		whole = NewTree(a.t, a.rules)
 	}
 	service, name := whole.service(whole.root), whole.span(whole.root).Name()
 	flaws := func(c candidate) (n int) {

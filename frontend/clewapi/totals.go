@@ -1,0 +1,108 @@
+package clewapi
+
+import (
+	"context"
+	"math"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/servicemap"
+	"github.com/clewtrace/clew/frontend/traffic"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// countSpans returns series with one point for the minutes that overlap the time range of a request, or for
+// the hours if the range is long.
+func (a *api) countSpans(ctx context.Context, t tenant.ID, v url.Values, by rollups.Fields, out *answer) ([]rollups.Series, error) {
+	start, end, err := a.timeRange(v)
+	if err != nil {
+		return nil, err
+	}
+	if most := a.fe.MaxRollupRange(t); most > 0 && end.Sub(start) > most {
+		start = end.Add(-most)
+	}
+	w := servicemap.Window{From: rollups.Of(start), To: rollups.Of(end.Add(-1)) + 1}
+	if servicemap.IsLong(start, end) {
+		w = servicemap.NewPercentileWindow(start, end, a.now(), 1)
+	}
+	req := traffic.Request(rollups.Request{From: w.From, To: w.To, Step: uint32(w.To - w.From), By: by})
+	if v.Get("service") != "" {
+		req.Services = []string{v.Get("service")}
+	}
+	if v.Has(namespaceParam) {
+		req.By |= rollups.ByNamespace
+	}
+	got, err := a.ql.Rollups(ctx, t, req)
+	if err != nil {
+		return nil, err
+	}
+	out.addCompleteness(&got.Completeness)
+	return ofOneService(v, got.Series), nil
+}
+
+// totalsAnswer counts spans of all kinds. Spans, Errors and HTTPErrors are weighted.
+type totalsAnswer struct {
+	answer
+	Spans        float64 `json:"spans"`
+	Errors       float64 `json:"errors"`
+	HTTPErrors   float64 `json:"httpErrors"`
+	StoredSpans  float64 `json:"storedSpans"`
+	StoredErrors float64 `json:"storedErrors"`
+	// SampledSpans is the number of stored spans whose weight is above 1.
+	SampledSpans float64 `json:"sampledSpans"`
+}
+
+// totals counts the spans of a time range from rollups. Pages use it to learn whether their TraceQL queries
+// need weights, or a condition for HTTP errors.
+func (a *api) totals(r *http.Request, t tenant.ID) (answerer, error) {
+	return a.totalsOf(r.Context(), t, r.URL.Query())
+}
+
+func (a *api) totalsOf(ctx context.Context, t tenant.ID, v url.Values) (*totalsAnswer, error) {
+	out := &totalsAnswer{}
+	series, err := a.countSpans(ctx, t, v, rollups.ByStatus, &out.answer)
+	var sum rollups.Point
+	for i := range series {
+		p := series[i].Total()
+		sum.Add(&p)
+		out.HTTPErrors += math.Round(traffic.HTTPErrors(&series[i].Key, &p))
+	}
+	out.Spans, out.Errors, out.SampledSpans = math.Round(sum.Calls), math.Round(sum.Errors), sum.Sampled
+	out.StoredSpans, out.StoredErrors = sum.Stored()
+	return out, err
+}
+
+type operationsAnswer struct {
+	answer
+	Operations []listedOperation `json:"operations"`
+	// More is set if the service has so many operations that only the busiest are listed.
+	More bool `json:"more,omitempty"`
+}
+
+type listedOperation struct {
+	Name string `json:"name"`
+	Kind string `json:"kind"`
+}
+
+// operations lists the operations of a service. Unlike a list of span names, it stays short if the names
+// contain IDs.
+func (a *api) operations(r *http.Request, t tenant.ID) (answerer, error) {
+	v := r.URL.Query()
+	if v.Get("service") == "" {
+		return nil, frontend.BadParam("service", "is required")
+	}
+	out := &operationsAnswer{Operations: []listedOperation{}}
+	series, err := a.countSpans(r.Context(), t, v, rollups.ByService|rollups.ByOperation|rollups.ByKind, &out.answer)
+	for i := range series {
+		if s := &series[i]; s.Operation == rollups.OtherOperations {
+			out.More = true
+		} else {
+			out.Operations = append(out.Operations, listedOperation{s.Operation, servicemap.KindName(s.Kind)})
+		}
+	}
+	out.Operations = slices.Compact(out.Operations) // unknown kinds have one name
+	return out, err
+}

@@ -1,0 +1,9 @@
+package frontend
+
+import (
+	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Derived returns the rules by which the spans of a tenant get their operations and weights.
+func (f *Frontend) Derived(id tenant.ID) *derived.Rules { return f.opts.Limits.Of(id).Derived() }

@@ -1,0 +1,107 @@
+// Package traffic defines how Clew's pages and findings count, so that they agree with each other:
+//
+//   - The calls of a service are its SERVER and CONSUMER spans. If it has none, they are all of its spans.
+//   - A call has failed if its status is error, or if it is a SERVER span with an HTTP status of 500 to 599
+//     and no span status.
+//   - A sampled span counts by its weight. Tests of significance use stored spans; see Scale.
+//   - Spans are grouped by operation, and not by span name.
+//   - Services with one name in several service.namespaces are different services.
+package traffic
+
+import (
+	"strconv"
+	"strings"
+
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+// The fields that pages group by. They include the status, so that HTTPErrors works.
+const (
+	ByService   = rollups.ByService | rollups.ByNamespace | rollups.ByKind | rollups.ByStatus
+	ByOperation = ByService | rollups.ByOperation
+)
+
+// Request returns a copy of r that counts calls and errors as all pages do.
+func Request(r rollups.Request) *rollups.Request {
+	r.Weighted, r.HTTPErrors = true, true
+	return &r
+}
+
+// IsIncoming reports whether spans of a kind are calls that a service receives.
+func IsIncoming(kind int32) bool {
+	return kind == int32(ptrace.SpanKindServer) || kind == int32(ptrace.SpanKindConsumer)
+}
+
+// Spans accumulates the spans of one service in two values of type T, one for the incoming spans and one
+// for the others. Which of them are the service's calls is known only at the end.
+type Spans[T any] struct{ incoming, others *T }
+
+// Of returns the value to which spans of a kind are added. It returns nil if they cannot be calls.
+func (s *Spans[T]) Of(kind int32) *T {
+	switch {
+	case IsIncoming(kind):
+		if s.incoming == nil {
+			s.incoming, s.others = new(T), nil
+		}
+		return s.incoming
+	case s.incoming == nil && s.others == nil:
+		s.others = new(T)
+	}
+	return s.others
+}
+
+// Calls returns the service's calls, and whether they are incoming spans. Of must have been called.
+func (s *Spans[T]) Calls() (calls *T, incoming bool) {
+	if s.incoming != nil {
+		return s.incoming, true
+	}
+	return s.others, false
+}
+
+// TraceQL conditions for failed calls. They follow rollups.Request.HTTPErrors, which also accepts an HTTP
+// status that is a string. The web app has a copy in model/traceql.ts.
+const (
+	HTTPFailed = `kind = server && status = unset && ((span.http.response.status_code >= 500 && span.http.response.status_code < 600)` +
+		` || span.http.response.status_code =~ "5[0-9][0-9]" || (span.http.response.status_code = nil` +
+		` && ((span.http.status_code >= 500 && span.http.status_code < 600) || span.http.status_code =~ "5[0-9][0-9]")))`
+	Failed = "(status = error || (" + HTTPFailed + "))"
+)
+
+// HTTPStatusKeys are the attributes that hold the HTTP status. The first that is a number counts.
+var HTTPStatusKeys = [...]string{"http.response.status_code", "http.status_code"}
+
+// HasFailed reports whether a span counts as failed.
+func HasFailed(s ptrace.Span) bool {
+	if s.Status().Code() != ptrace.StatusCodeUnset || s.Kind() != ptrace.SpanKindServer {
+		return s.Status().Code() == ptrace.StatusCodeError
+	}
+	for _, key := range HTTPStatusKeys {
+		if v, ok := s.Attributes().Get(key); ok && v.Type() != pcommon.ValueTypeBytes {
+			if status, err := strconv.ParseFloat(strings.TrimSpace(v.AsString()), 64); err == nil {
+				return status >= 500 && status < 600
+			}
+		}
+	}
+	return false
+}
+
+// HTTPErrors returns how many calls of a point have failed only by their HTTP status. Its series must be of
+// operations, and grouped by status.
+func HTTPErrors(k *rollups.Key, p *rollups.Point) float64 {
+	if k.Status == int32(ptrace.StatusCodeError) {
+		return 0
+	}
+	return p.Errors
+}
+
+// OfOperation returns the TraceQL condition for the spans of an operation. No condition selects the
+// operations that were folded into rollups.OtherOperations, so for those it is "true".
+func OfOperation(name string) string {
+	if name == rollups.OtherOperations {
+		return "true"
+	}
+	return "span:operation = " + strconv.Quote(name)
+}
