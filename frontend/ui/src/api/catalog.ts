@@ -1,3 +1,4 @@
+import { rangeParams } from '../model/time-range';
 import { getJSON, type Answer } from './http';
 
 /** The names of all services, sorted. */
@@ -9,11 +10,11 @@ export async function getServices(signal?: AbortSignal): Promise<Answer<string[]
 export interface Operation {
   name: string;
   /** Lower case: "server", "internal", … */
-  spanKind: string;
+  kind: string;
 }
 
-/** The operations of a service, sorted by name and kind. */
-export async function getOperations(service: string, signal?: AbortSignal): Promise<Answer<Operation[]>> {
-  const a = await getJSON<{ operations: Operation[] }>('api/v3/operations', { service }, signal);
+/** The operations of a service in a time range, sorted by name and kind. Its span names could be millions. */
+export async function getOperations(service: string, range: { from: number; to: number }, signal?: AbortSignal): Promise<Answer<Operation[]>> {
+  const a = await getJSON<{ operations: Operation[] }>('api/clew/operations', { service, ...rangeParams(range) }, signal);
   return { ...a, value: a.value.operations };
 }

@@ -1,3 +1,4 @@
+import { serviceParams, type ServiceID } from '../model/services';
 import { rangeParams, type TimeRange } from '../model/time-range';
 import { getJSON, type Answer } from './http';
 
@@ -23,6 +24,8 @@ export interface ErrorGroup {
   operation?: string;
   mixed?: boolean;
   count: number;
+  /** Present only if count is an estimate from sampled spans. */
+  storedCount?: number;
   points: number[];
   first: number;
   last: number;
@@ -48,8 +51,10 @@ export interface ErrorGroups {
   nothingBefore?: boolean;
   /** A sentence for each limit that was reached. */
   cut?: string[];
+  /** The number of spans that the stored ones stand for. Present only if some were sampled. */
+  estimatedSpans?: number;
 }
 
 /** Fetches the error groups. An empty service or group means no filter. */
-export const getErrors = (range: TimeRange, service: string, group: string, signal: AbortSignal): Promise<Answer<ErrorGroups>> =>
-  getJSON('api/clew/errors', { ...rangeParams(range), service, group, stacks: 'true' }, signal);
+export const getErrors = (range: TimeRange, service: ServiceID, group: string, signal: AbortSignal): Promise<Answer<ErrorGroups>> =>
+  getJSON('api/clew/errors', { ...rangeParams(range), ...serviceParams(service), group, stacks: 'true' }, signal);

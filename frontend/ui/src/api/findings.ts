@@ -1,4 +1,5 @@
 import { rangeParams } from '../model/time-range';
+import type { Estimate } from './graph';
 import { getJSON, type Answer } from './http';
 
 /** An attribute value that the affected calls have in common. */
@@ -18,10 +19,11 @@ export interface SpanRef {
 }
 
 /** A latency or error regression. Times are Unix milliseconds, and durations are seconds. */
-export interface Finding {
+export interface Finding extends Estimate {
   id: string;
   kind: 'slow' | 'errors';
   service: string;
+  serviceNamespace?: string;
   operation?: string;
   dependency?: string;
   since: number;

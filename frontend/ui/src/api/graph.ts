@@ -12,6 +12,16 @@ export interface Figures {
   mean: number;
   p50: number;
   p95: number;
+  /** The errors that have an HTTP status of 5xx and no span status. Edges lack it. */
+  httpErrors?: number;
+  /** The stored spans. Present only if the other numbers are estimates from sampled spans. */
+  stored?: { calls: number; errors: number };
+}
+
+/** A response whose numbers can be estimates. */
+export interface Estimate {
+  /** The number of stored spans behind the numbers. Absent if none was sampled. */
+  estimatedFrom?: number;
 }
 
 export type Trouble = 'failing' | 'slower' | 'gone';
@@ -26,13 +36,15 @@ export interface Health {
   new?: boolean;
 }
 
-/** A service graph node. Its metrics cover all incoming calls, with the latency that the node itself measured. */
+/** A service graph node. A service has the metrics of its own spans, and any other node those of its incoming edges. */
 export interface GraphNode extends Health {
   /** Unique among the nodes. */
   name: string;
   kind: NodeKind;
   /** The name that spans use for the node, if it differs from name. */
   peer?: string;
+  /** Present if there are services of this name in several service.namespaces. */
+  serviceNamespace?: string;
   namespace?: string;
 }
 
@@ -43,7 +55,7 @@ export interface GraphEdge extends Health {
   to: string;
 }
 
-export interface Graph {
+export interface Graph extends Estimate {
   nodes: GraphNode[];
   edges: GraphEdge[];
   /** The whole minutes that were counted, in Unix milliseconds. The previous period ends at start. */

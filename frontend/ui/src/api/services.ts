@@ -1,5 +1,6 @@
+import { serviceParams, type ServiceID } from '../model/services';
 import { rangeParams } from '../model/time-range';
-import type { Health } from './graph';
+import type { Estimate, Health } from './graph';
 import { getJSON, type Answer } from './http';
 
 /** A value for each point, null where there is none. */
@@ -22,8 +23,7 @@ export interface Change {
 }
 
 /** A service, or one of its operations. */
-export interface Row extends Health {
-  name: string;
+export interface Row extends Health, ServiceID {
   /** The span kind. Only operations have one. */
   kind?: string;
   /** True if the calls are counted from SERVER and CONSUMER spans. */
@@ -40,14 +40,16 @@ export interface Points {
   step: number;
 }
 
-export interface Overview extends Points {
+export interface Overview extends Points, Estimate {
   /** Sorted by the size of the change, largest first. */
   services: Row[];
   operations?: Row[];
+  /** Present if the request names a service, and several namespaces have one of that name. */
+  serviceNamespaces?: string[];
   omitted?: number;
   shortened?: boolean;
 }
 
 /** Fetches the metrics of all services, or of one service and its operations. */
-export const getOverview = (range: { from: number; to: number }, service: string | undefined, signal?: AbortSignal): Promise<Answer<Overview>> =>
-  getJSON<Overview>('api/clew/services', { ...rangeParams(range), ...(service === undefined ? {} : { service }) }, signal);
+export const getOverview = (range: { from: number; to: number }, service: ServiceID | undefined, signal?: AbortSignal): Promise<Answer<Overview>> =>
+  getJSON<Overview>('api/clew/services', { ...rangeParams(range), ...(service && serviceParams(service)) }, signal);

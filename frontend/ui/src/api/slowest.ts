@@ -4,6 +4,7 @@ import { getSummaries, type TraceSummary } from './summaries';
 export interface SlowestQuery {
   service: string;
   operation?: string;
+  attributes?: Record<string, string>;
   /** Milliseconds since 1970. */
   from: number;
   to: number;

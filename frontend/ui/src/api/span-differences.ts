@@ -25,6 +25,8 @@ export interface Differences {
   /** Span counts. */
   selected: number;
   rest: number;
+  /** The stored spans. Present only if the counts and fractions are estimates from sampled spans. */
+  stored?: { selected: number; rest: number };
   /** The most different first. */
   attributes: Difference[];
   /** The number of omitted attributes, which all have lower scores. */

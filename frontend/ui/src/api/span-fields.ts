@@ -7,7 +7,7 @@ import { kinds, statuses } from '../model/traceql-tokens';
 
 type Time = { from: number; to: number };
 
-const first = ['resource.service.name', 'name', 'status', 'duration', 'kind'];
+const first = ['resource.service.name', 'name', 'span:operation', 'status', 'duration', 'kind'];
 const last = [
   'statusMessage', 'rootServiceName', 'rootName', 'traceDuration', 'event:name', 'event:timeSinceStart', 'instrumentation:name', 'instrumentation:version',
   'trace:id', 'span:id', 'span:parentID', 'span:childCount', 'link:traceID', 'link:spanID',

@@ -1,7 +1,8 @@
 import type { Answer } from './http';
-import { getSeries, getTotals, labelText, valueText, type Series, type WireValue } from './span-metrics';
+import { getSeries, getTotals, labelText, lacksOf, noSeries, valueText, type Series, type WireValue } from './span-metrics';
+import { weighted, type Counting } from './totals';
 import { sum, type Columns } from '../model/heatmap';
-import { quote, spanset } from '../model/traceql';
+import { httpFailed, quote, spanset } from '../model/traceql';
 import { isDuration, isKeyword, narrow } from '../model/traceql-query';
 
 /** The spans that have one value of a field. */
@@ -40,33 +41,36 @@ function conditionOf(field: string, v: WireValue | undefined): string {
 const nil: WireValue = { stringValue: 'nil' };
 
 const same = (a: WireValue | undefined, b: WireValue | undefined): boolean => JSON.stringify(a) === JSON.stringify(b);
-const total = (list: Series[]): number => sum(list.flatMap((s) => s.values.map((n) => n ?? 0)));
+const total = (list: Series[]): number => Math.round(sum(list.flatMap((s) => s.values.map((n) => n ?? 0))));
 
 /** Fetches the groups for a field's most frequent values. It finds those values first, so that a high-cardinality
  * ID costs no more to show than a region. */
-export async function getGroups(spans: string, field: string, c: Columns, signal: AbortSignal): Promise<Answer<Groups>> {
-  const top = await getTotals(`${spans} | count_over_time() by (${field}) | topk(${mostGroups + 1})`, c, signal);
+export async function getGroups(spans: string, field: string, c: Columns, counting: Counting, signal: AbortSignal): Promise<Answer<Groups>> {
+  const top = await getTotals(weighted(`${spans} | count_over_time() by (${field}) | topk(${mostGroups + 1})`, counting), c, signal);
   const found = top.value.series.filter((s) => s.values[0]).map((s) => s.labels[0].value);
   const values = [...found.filter((v) => !same(v, nil)), ...(found.some((v) => same(v, nil)) ? [nil, undefined] : [])];
   const more = found.length > mostGroups;
   const theirs = more ? narrow(spans, spanset(values.map((v) => `(${conditionOf(field, v)})`).join(' || '))) : spans;
   const byStatus = /^(span:)?status$/.test(field);
-  const [counts, quantiles] = await Promise.all([
-    getSeries(`${theirs} | count_over_time() by (${field}${byStatus ? '' : ', status'})`, c, signal),
-    getTotals(`${theirs} | quantile_over_time(duration, .5, .95) by (${field})`, c, signal),
+  const count = (of: string): string => weighted(`${of} | count_over_time() by (${field}${byStatus ? '' : ', status'})`, counting);
+  const [counts, quantiles, http] = await Promise.all([
+    getSeries(count(theirs), c, signal),
+    getTotals(weighted(`${theirs} | quantile_over_time(duration, .5, .95) by (${field})`, counting), c, signal),
+    counting.httpErrors ? getTotals(count(narrow(theirs, spanset(httpFailed))), c, signal) : noSeries,
   ]);
   const groups = values.map((v): Group => {
-    const own = counts.value.series.filter((s) => same(byStatus || s.labels.length > 1 ? s.labels[0].value : undefined, v));
+    const isOwn = (s: Series): boolean => same(byStatus || s.labels.length > 1 ? s.labels[0].value : undefined, v);
+    const own = counts.value.series.filter(isOwn);
     const quantile = (p: string): number | null => {
       const fitting = quantiles.value.series.filter((s) => same(s.labels[0].value, v ?? nil) && labelText(s.labels.slice(1), 'p') === p);
       return fitting.length === 1 && fitting[0].values[0] !== null ? fitting[0].values[0] * 1e9 : null;
     };
     return {
       value: v ? valueText(v) : null, condition: conditionOf(field, v), p50: quantile('0.5'), p95: quantile('0.95'),
-      spans: total(own), failed: total(own.filter((s) => labelText(s.labels, 'status') === 'error')),
+      spans: total(own), failed: total([...own.filter((s) => labelText(s.labels, 'status') === 'error'), ...http.value.series.filter(isOwn)]),
       line: Array.from({ length: c.count }, (_, i) => sum(own.map((s) => s.values[i] ?? 0))),
     };
   }).filter((g) => g.spans > 0).sort((a, b) => b.spans - a.spans).slice(0, mostGroups);
-  const all = [top, counts, quantiles];
-  return { value: { groups, more, cut: all.find((a) => a.value.cut)?.value.cut ?? '' }, incomplete: all.find((a) => a.incomplete)?.incomplete ?? null };
+  const { cut, incomplete } = lacksOf([top, counts, quantiles, http]);
+  return { value: { groups, more, cut }, incomplete };
 }

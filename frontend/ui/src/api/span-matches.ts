@@ -4,7 +4,7 @@ import { labelText, type Label } from './span-metrics';
 import { apiURL } from '../app/router';
 import { sum } from '../model/heatmap';
 import { rangeParams } from '../model/time-range';
-import { readMistake, type Mistake } from '../model/traceql-tokens';
+import { readSyntaxError, type QuerySyntaxError } from '../model/traceql-tokens';
 
 /** A trace, with the first of its spans that a query selects. */
 export interface Match {
@@ -57,12 +57,12 @@ function match(t: Wire): Match[] {
 /** Validates the query as typed, by running it over a time range without spans. Errors from derived queries have
  * column numbers that do not match the user's text. Other failures are ignored here, because the derived queries
  * report them. */
-export async function getMistake(q: string, metrics: boolean, signal: AbortSignal): Promise<Answer<Mistake | null>> {
+export async function getSyntaxError(q: string, metrics: boolean, signal: AbortSignal): Promise<Answer<QuerySyntaxError | null>> {
   if (!q) return { value: null, incomplete: null };
   const url = apiURL(metrics ? 'tempo/api/metrics/query' : 'tempo/api/search');
   url.search = new URLSearchParams({ q, start: '1', end: '2' }).toString();
   const res = await fetch(url, { signal });
   const body = await res.text();
   if (!res.ok && res.status !== 400) throw new Error(res.statusText);
-  return { value: res.ok ? null : readMistake(q, body), incomplete: null };
+  return { value: res.ok ? null : readSyntaxError(q, body), incomplete: null };
 }

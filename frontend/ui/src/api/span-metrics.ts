@@ -1,7 +1,10 @@
 // TraceQL metrics queries through the Tempo API.
 import { getJSON, type Answer } from './http';
-import { heatOf, type Columns, type Heat } from '../model/heatmap';
+import { weighted, type Counting } from './totals';
+import { heatOf, sum, type Bucket, type Columns, type Heat } from '../model/heatmap';
 import { rangeParams } from '../model/time-range';
+import { httpFailed, spanset } from '../model/traceql';
+import { narrow } from '../model/traceql-query';
 
 export interface WireValue {
   stringValue?: string;
@@ -60,15 +63,38 @@ export async function getSeries(q: string, c: Columns, signal: AbortSignal): Pro
 }
 
 /** Runs an instant query with one value for the whole range. */
-export async function getTotals(q: string, c: Columns, signal: AbortSignal): Promise<Answer<Metrics>> {
+export async function getTotals(q: string, c: { from: number; to: number }, signal: AbortSignal): Promise<Answer<Metrics>> {
   const a = await getJSON<Wire>('tempo/api/metrics/query', { q, ...rangeParams(c) }, signal);
   return { ...a, value: { series: (a.value.series ?? []).map((s) => ({ labels: s.labels ?? [], values: [finite(s.value)] })), cut: cutOf(a) } };
 }
 
-export async function getHeat(spans: string, c: Columns, signal: AbortSignal): Promise<Answer<{ heat: Heat; cut: string }>> {
-  const a = await getSeries(`${spans} | histogram_over_time(duration) by (status)`, c, signal);
-  const buckets = a.value.series.map((s) => ({
+/** Merges what several responses lack. */
+export const lacksOf = (all: Answer<Metrics>[]): { cut: string; incomplete: Answer<Metrics>['incomplete'] } =>
+  ({ cut: all.find((a) => a.value.cut)?.value.cut ?? '', incomplete: all.find((a) => a.incomplete)?.incomplete ?? null });
+
+export const noSeries: Answer<Metrics> = { value: { series: [], cut: '' }, incomplete: null };
+
+export interface HeatAnswer {
+  heat: Heat;
+  cut: string;
+  /** The number of stored spans, if weights have changed the counts. */
+  estimatedFrom?: number;
+  /** True if some of the spans have failed only by their HTTP status. */
+  httpErrors: boolean;
+}
+
+export async function getHeat(spans: string, c: Columns, counting: Promise<Counting>, signal: AbortSignal): Promise<Answer<HeatAnswer>> {
+  const query = (of: string): string => `${of} | histogram_over_time(duration) by (status)`;
+  const [stored, estimate, http] = await Promise.all([
+    getSeries(query(spans), c, signal),
+    counting.then((how) => (how.sampled ? getSeries(weighted(query(spans), how), c, signal) : null)),
+    counting.then((how) => (how.httpErrors ? getSeries(weighted(query(narrow(spans, spanset(httpFailed))), how), c, signal) : noSeries)),
+  ]);
+  const bucketsOf = (a: Answer<Metrics>): Bucket[] => a.value.series.map((s) => ({
     upTo: Number(labelText(s.labels, '__bucket')), failed: labelText(s.labels, 'status') === 'error', counts: s.values.map((n) => n ?? 0),
   }));
-  return { ...a, value: { heat: heatOf(c, buckets), cut: a.value.cut } };
+  const heat = heatOf(c, [...bucketsOf(estimate ?? stored), ...bucketsOf(http).map((b) => ({ ...b, failed: true, repeated: true }))]);
+  const storedSpans = sum(bucketsOf(stored).map((b) => sum(b.counts)));
+  const { cut, incomplete } = lacksOf([stored, estimate ?? noSeries, http]);
+  return { value: { heat, cut, estimatedFrom: heat.total > storedSpans ? storedSpans : undefined, httpErrors: http.value.series.length > 0 }, incomplete };
 }

@@ -1,24 +1,25 @@
 import { useMemo } from 'preact/hooks';
 import type { ShownRange } from '../app/range';
+import { serviceParams, type ServiceID } from '../model/services';
 import { rangeParams } from '../model/time-range';
-import type { Figures } from './graph';
+import type { Estimate, Figures } from './graph';
 import { getJSON, type Answer } from './http';
 import type { Change } from './services';
-import { useKept } from './use-kept';
+import { useCached } from './use-cached';
 
 /** A deployment of a new version. at is in Unix milliseconds. */
-export interface VersionMark {
+export interface Deployment {
   at: number;
   service: string;
   version: string;
 }
 
-const none: VersionMark[] = [];
+const none: Deployment[] = [];
 
 /** Returns the deployments in the range, oldest first, or none until they are loaded. All pages share one response. */
-export function useVersionMarks(range: ShownRange, service?: string): VersionMark[] {
-  const got = useKept(`deployments ${range.name}`, range.version, (signal) =>
-    getJSON<{ deployments: VersionMark[] }>('api/clew/deployments', rangeParams(range), signal));
+export function useDeployments(range: ShownRange, service?: string): Deployment[] {
+  const got = useCached(`deployments ${range.name}`, range.version, (signal) =>
+    getJSON<{ deployments: Deployment[] }>('api/clew/deployments', rangeParams(range), signal));
   const all = got.state === 'loaded' ? got.answer.value.deployments : none;
   return useMemo(() => (service === undefined ? all : all.filter((m) => m.service === service)), [all, service]);
 }
@@ -33,7 +34,7 @@ export interface Version extends Figures {
   differences: (Change & { name: string; kind: string })[];
 }
 
-export interface Versions {
+export interface Versions extends Estimate {
   versions: Version[];
   start: number;
   end: number;
@@ -42,5 +43,5 @@ export interface Versions {
   omitted?: number;
 }
 
-export const getVersions = (range: ShownRange, service: string, signal?: AbortSignal): Promise<Answer<Versions>> =>
-  getJSON<Versions>('api/clew/versions', { ...rangeParams(range), service }, signal);
+export const getVersions = (range: ShownRange, service: ServiceID, signal?: AbortSignal): Promise<Answer<Versions>> =>
+  getJSON<Versions>('api/clew/versions', { ...rangeParams(range), ...serviceParams(service) }, signal);

@@ -19,7 +19,7 @@ const loaded = new Map<Route, ComponentType<PageProps>>();
 
 /** Prefetches the most visited pages when the browser is idle. */
 function loadAhead(): void {
-  const next = routes.find((r) => r.ahead && !loaded.has(r));
+  const next = routes.find((r) => r.prefetch && !loaded.has(r));
   if (!next) return;
   const load = () => next.load().then((m) => { loaded.set(next, m.default); loadAhead(); }, () => undefined); // a failure is reported when the page is opened
   if ('requestIdleCallback' in globalThis) requestIdleCallback(load);

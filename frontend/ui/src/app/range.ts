@@ -18,7 +18,7 @@ export function refreshIfStale(): void {
 }
 
 export interface ShownRange extends TimeRange {
-  /** A cache key for useKept. It stays the same when a relative range advances. */
+  /** A cache key for useCached. It stays the same when a relative range advances. */
   name: string;
   /** Changes whenever the page must fetch its data again. */
   version: string;

@@ -17,17 +17,17 @@ export interface Route {
   /** Whether the shell shows the time range picker. */
   timed?: boolean;
   /** Whether the page is prefetched. */
-  ahead?: boolean;
+  prefetch?: boolean;
   /** Pages are loaded when they are first opened. */
   load: () => Promise<{ default: ComponentType<PageProps> }>;
 }
 
 export const routes: Route[] = [
-  { pattern: '/services', nav: 'Services', key: 'v', ahead: true, timed: true, load: () => import('../pages/services') },
+  { pattern: '/services', nav: 'Services', key: 'v', prefetch: true, timed: true, load: () => import('../pages/services') },
   { pattern: '/service', within: '/services', timed: true, load: () => import('../pages/service') },
   { pattern: '/errors', nav: 'Errors', key: 'e', timed: true, load: () => import('../pages/errors') },
-  { pattern: '/explore', nav: 'Explore', key: 'x', ahead: true, timed: true, load: () => import('../pages/explore') },
-  { pattern: '/map', nav: 'Map', key: 'm', ahead: true, timed: true, load: () => import('../pages/map') },
+  { pattern: '/explore', nav: 'Explore', key: 'x', prefetch: true, timed: true, load: () => import('../pages/explore') },
+  { pattern: '/map', nav: 'Map', key: 'm', prefetch: true, timed: true, load: () => import('../pages/map') },
   { pattern: '/compare', load: () => import('../pages/compare') },
   { pattern: '/upload', load: () => import('../pages/upload') },
   { pattern: '/search', nav: 'Search', key: 's', load: () => import('../pages/search') },

@@ -1,7 +1,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 import 'uplot/dist/uPlot.min.css';
-import type { VersionMark } from '../api/versions';
+import type { Deployment } from '../api/versions';
 import { setRange } from '../app/range';
 import { useTheme } from '../app/theme';
 import { clockTime } from '../model/figures';
@@ -26,7 +26,7 @@ interface Props {
   step: number;
   lines: readonly ChartLine[];
   format: (value: number) => string;
-  marks?: readonly VersionMark[];
+  marks?: readonly Deployment[];
   /** The maximum for the top of the scale, so that one outlier does not flatten the rest. */
   top?: number;
   height?: number;
@@ -90,7 +90,7 @@ export function TimeChart({ label, start, step, lines, format, marks = [], top, 
 interface Drawing extends Pick<Props, 'step' | 'lines' | 'format' | 'top'> {
   width: number;
   height: number;
-  marks: readonly VersionMark[];
+  marks: readonly Deployment[];
   onPoint: (index: number | null) => void;
 }
 
@@ -124,7 +124,7 @@ function options(el: HTMLElement, d: Drawing): uPlot.Options {
 }
 
 /** Draws a line for each deployment, newest first, with the version name where it fits. */
-function drawMarks(u: uPlot, marks: readonly VersionMark[], color: string, font: string): void {
+function drawMarks(u: uPlot, marks: readonly Deployment[], color: string, font: string): void {
   const { ctx, bbox } = u;
   const px = uPlot.pxRatio;
   const several = new Set(marks.map((m) => m.service)).size > 1;

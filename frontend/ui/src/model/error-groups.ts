@@ -1,6 +1,6 @@
 import type { ErrorGroup, ErrorGroups } from '../api/errors';
 import { clockTime } from './figures';
-import { ofService, quote, spanset } from './traceql';
+import { ofOperation, ofService, spanset } from './traceql';
 
 /** The placeholder for a variable or truncated part of a text. */
 export const gap = '<*>';
@@ -34,7 +34,7 @@ export function peersOf(g: ErrorGroup): string {
     if (all.length > maxListed || all.some((c) => c.includes(gap))) return '';
     return all.length > 1 ? `(${all.join(' || ')})` : all.join('');
   };
-  return spanset(anyOf(g.services.map((s) => ofService(s.service))), anyOf(g.operations.map((o) => `name = ${quote(o.name ?? '')}`)));
+  return spanset(anyOf(g.services.map((s) => ofService(s.service))), anyOf(g.operations.map((o) => ofOperation(o.name ?? ''))));
 }
 
 /** Returns a group's points, with null where not all spans were counted. */

@@ -23,7 +23,7 @@ export function columnsOf(r: TimeRange): Columns {
   return { from, to, step, count: (to - from) / step };
 }
 
-/** Span counts by start time and duration. */
+/** Span counts by start time and duration. Weights can give the cells fractions. */
 export interface Heat {
   columns: Columns;
   /** Row i, counted from the bottom, holds durations in (bounds[i], bounds[i + 1]], in nanoseconds. */
@@ -40,6 +40,8 @@ export interface Bucket {
   /** The upper bound in seconds: a power of two in nanoseconds, or 0. */
   upTo: number;
   failed: boolean;
+  /** True if another bucket has these spans too, but not as failed. */
+  repeated?: boolean;
   counts: number[];
 }
 
@@ -59,12 +61,12 @@ export function heatOf(columns: Columns, buckets: Bucket[]): Heat {
   const failed = rows();
   for (const b of filled) {
     b.counts.forEach((n, column) => {
-      spans[b.power - low][column] += n;
+      if (!b.repeated) spans[b.power - low][column] += n;
       if (b.failed) failed[b.power - low][column] += n;
     });
   }
   const bounds = Array.from({ length: spans.length + 1 }, (_, i) => 2 ** (low - 1 + i));
-  return { columns, bounds, spans, failed, total: sum(spans.map(sum)), totalFailed: sum(failed.map(sum)) };
+  return { columns, bounds, spans, failed, total: Math.round(sum(spans.map(sum))), totalFailed: Math.round(sum(failed.map(sum))) };
 }
 
 /** A rectangle of cells, with inclusive bounds. */
@@ -84,7 +86,7 @@ export const boxBetween = (a: Cell, b: Cell): Box => ({
   left: Math.min(a.column, b.column), right: Math.max(a.column, b.column), bottom: Math.min(a.row, b.row), top: Math.max(a.row, b.row),
 });
 
-export const countIn = (cells: number[][], b: Box): number => sum(cells.slice(b.bottom, b.top + 1).map((row) => sum(row.slice(b.left, b.right + 1))));
+export const countIn = (cells: number[][], b: Box): number => Math.round(sum(cells.slice(b.bottom, b.top + 1).map((row) => sum(row.slice(b.left, b.right + 1)))));
 
 /** Returns the duration threshold for "Slowest spans". It selects at most a tenth of the spans, or up to half if
  * that would leave very few. Returns null if all spans are in one row. */
@@ -93,5 +95,5 @@ export function slowBound(h: Heat): number | null {
   let row = h.spans.findIndex((_, i) => above(i) <= 0.1);
   if (row < 1) return null;
   if (above(row) === 0 || (above(row) < 0.01 && above(row - 1) <= 0.5)) row--;
-  return above(row) < 1 ? h.bounds[row] : null;
+  return Math.round(above(row) * h.total) < h.total ? h.bounds[row] : null;
 }

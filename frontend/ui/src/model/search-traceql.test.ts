@@ -6,7 +6,7 @@ import { searchTraceQL } from './search-traceql';
 test('a search in TraceQL', () => {
   const cases: [Partial<SearchForm>, string, string?][] = [
     [{}, '{ }'],
-    [{ service: 'a "b"', operation: 'GET', minDuration: '1 ms', maxDuration: '2s' }, '{ resource.service.name = "a \\"b\\"" && name = "GET" && duration >= 1ms && duration <= 2s }'],
+    [{ service: 'a "b"', operation: 'GET', minDuration: '1 ms', maxDuration: '2s' }, '{ resource.service.name = "a \\"b\\"" && (name = "GET" || span:operation = "GET") && duration >= 1ms && duration <= 2s }'],
     [{ tags: 'error=true span.kind=server code=500 "user name"=007 ord-1' }, '{ status = error && kind = server && (.code = 500 || .code = "500") && ."user name" = "007" && has("ord-1") }'],
     [{ tags: 'exception.type=E' }, '{ tag("exception.type", "E") }', 'event.exception.type'],
     [{ tags: 'error=true' }, '{ tag("error", "true") }', 'span.error'],

@@ -7,7 +7,7 @@ export function searchTraceQL(q: SummaryQuery, found: FoundValue[]): string {
   if (Object.keys(q.attributes ?? {}).some((key) => key.startsWith('edge.'))) return '';
   return spanset(
     q.service === 'unknown-service' ? `(${ofService(q.service)} || !(resource.service.name != ""))` : q.service ? ofService(q.service) : '',
-    q.operation ? `name = ${quote(q.operation)}` : '',
+    q.operation ? `(name = ${quote(q.operation)} || span:operation = ${quote(q.operation)})` : '',
     q.durationMin ? `duration >= ${q.durationMin}` : '',
     q.durationMax ? `duration <= ${q.durationMax}` : '',
     ...Object.entries(q.attributes ?? {}).map(([key, value]) => ofTag(key, value, found)),

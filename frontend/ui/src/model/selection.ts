@@ -2,7 +2,7 @@ import { parseDuration } from './durations';
 import { clockTime } from './figures';
 import { formatDuration } from './format';
 import type { Box, Heat } from './heatmap';
-import { spanset } from './traceql';
+import { failedCondition, spanset } from './traceql';
 import { conditionsOf, readComparison } from './traceql-query';
 
 /** The spans to compare with the other matching spans. A heatmap box is a selection by duration and time. */
@@ -13,7 +13,7 @@ export interface Selection {
   to: number | null;
 }
 
-export const failedOnes: Selection = { spanset: spanset('status = error'), from: null, to: null };
+export const failedSpans = (httpErrors: boolean): Selection => ({ spanset: spanset(failedCondition(httpErrors)), from: null, to: null });
 
 export const slowerThan = (ns: number): Selection => ({ spanset: spanset(`duration > ${ns}ns`), from: null, to: null });
 
@@ -50,6 +50,6 @@ export function selectionWords(s: Selection): string {
   const { above, upTo, others } = durationsOf(s);
   const [slow, fast] = [above, upTo].map((ns) => (ns === null ? null : formatDuration(ns)));
   const [from, to] = [s.from, s.to].map((ms) => (ms === null ? null : clockTime(ms, true)));
-  const parts = [...others.map((c) => (c === 'status = error' ? 'failed' : c)), between(slow, fast, 'slower than', 'up to'), between(from, to, 'since', 'until')];
+  const parts = [...others.map((c) => (c === failedCondition(false) || c === failedCondition(true) ? 'failed' : c)), between(slow, fast, 'slower than', 'up to'), between(from, to, 'since', 'until')];
   return parts.filter(Boolean).join(', ') || 'all';
 }

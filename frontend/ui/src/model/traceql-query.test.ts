@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { placeAt } from './traceql-complete';
 import { conditionsOf, fieldOf, narrow, queryParts, readComparison, readWithout, tidy, valueOf, without } from './traceql-query';
-import { readMistake, tokenize } from './traceql-tokens';
+import { readSyntaxError, tokenize } from './traceql-tokens';
 
 test('tokens end where those of the server do', () => {
   const cut = (q: string): string[] => tokenize(q).map((t) => `${t.kind} ${t.text}`);
@@ -55,9 +55,9 @@ test('names, values and queries as people type them', () => {
 
 test('a mistake is where the server says, in characters', () => {
   const q = '{ name = "😀"\n && .😀 = 1 && satus = error }';
-  const m = readMistake(q, 'parameter q: line 2, column 15: unknown field\n')!;
+  const m = readSyntaxError(q, 'parameter q: line 2, column 15: unknown field\n')!;
   assert.deepEqual([q.slice(m.from, m.to), m.message], ['satus', 'Line 2, column 15: unknown field']);
-  assert.equal(readMistake(q, 'parameter start: too early'), null);
+  assert.equal(readSyntaxError(q, 'parameter start: too early'), null);
 });
 
 test('what is suggested at the cursor, and among which spans', () => {

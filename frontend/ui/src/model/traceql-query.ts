@@ -83,7 +83,7 @@ export function readComparison(condition: string): Comparison | null {
 export function without(condition: string): string {
   const c = readComparison(condition);
   if (c?.operator !== '=') return `!(${condition})`;
-  const always = c.value === 'nil' || /^(span:)?(name|kind|status)$/.test(c.field);
+  const always = c.value === 'nil' || /^(span:)?(name|kind|status)$|^span:operation$/.test(c.field);
   return always ? `${c.field} != ${c.value}` : `(${c.field} != ${c.value} || ${c.field} = nil)`;
 }
 
@@ -104,7 +104,7 @@ export function fieldOf(typed: string): string {
 
 /** Returns a field's display name, without the common scope prefix. */
 export function shortField(field: string): string {
-  const name = field === 'resource.service.name' ? 'service' : field.replace(/^(span|resource)?\./, '');
+  const name = field === 'resource.service.name' ? 'service' : field === 'span:operation' ? 'operation' : field.replace(/^(span|resource)?\./, '');
   return /^".+"$/s.test(name) ? plainValue(name) : name;
 }
 
@@ -128,7 +128,7 @@ export function valueOf(field: string, operator: string, typed: string): string 
   if (isDuration(field)) return text.replace(/\s+/g, '');
   if (isKeyword(field)) return text.toLowerCase();
   if (/^"(?:[^"\\]|\\.)*"$|^`[^`]*`$/.test(text)) return text;
-  const onlyText = operator.endsWith('~') || /^(resource\.service\.name|name|statusMessage|root\w+|\w+:\w*(name|id|message|service|version))$/i.test(field);
+  const onlyText = operator.endsWith('~') || /^(resource\.service\.name|name|statusMessage|root\w+|\w+:\w*(name|id|message|service|version|operation))$/i.test(field);
   return text === 'nil' || (!onlyText && /^(-?\d+(\.\d+)?|true|false)$/.test(text)) ? text : quote(text);
 }
 

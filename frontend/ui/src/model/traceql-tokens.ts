@@ -74,14 +74,14 @@ export function splitAt(tokens: Token[], separator: string): Token[][] {
 }
 
 /** A syntax error from the server, with its position in the query. */
-export interface Mistake {
+export interface QuerySyntaxError {
   from: number;
   to: number;
   message: string;
 }
 
 /** Parses "parameter q: line 2, column 3: …". Returns null if the message has no position. */
-export function readMistake(query: string, message: string): Mistake | null {
+export function readSyntaxError(query: string, message: string): QuerySyntaxError | null {
   const m = /^(?:parameter q: )?((?:line (\d+), )?column (\d+): [^]*)/.exec(message.trim());
   if (!m) return null;
   const lines = query.split('\n');

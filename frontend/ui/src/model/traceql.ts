@@ -11,6 +11,19 @@ export const attribute = (scope: string, name: string): string =>
 
 export const ofService = (name: string): string => `resource.service.name = ${quote(name)}`;
 
+/** The operation into which the rare operations of a service with very many are folded. */
+export const otherOperations = '<other>';
+
+/** Returns the condition for an operation. It is empty for otherOperations, which no condition selects. */
+export const ofOperation = (name: string): string => (name === otherOperations ? '' : `span:operation = ${quote(name)}`);
+
+/** The condition for a server span that has an HTTP status of 5xx and no span status. It is a copy of HTTPFailed in
+ * frontend/traffic, and a test there compares the two. */
+export const httpFailed = 'kind = server && status = unset && ((span.http.response.status_code >= 500 && span.http.response.status_code < 600) || span.http.response.status_code =~ "5[0-9][0-9]" || (span.http.response.status_code = nil && ((span.http.status_code >= 500 && span.http.status_code < 600) || span.http.status_code =~ "5[0-9][0-9]")))';
+
+/** Returns the condition for failed spans. It is short unless some have failed only by their HTTP status. */
+export const failedCondition = (httpErrors: boolean): string => (httpErrors ? `(status = error || (${httpFailed}))` : 'status = error');
+
 /** Spans that meet all conditions; empty ones are left out. */
 export function spanset(...conditions: string[]): string {
   const all = conditions.filter(Boolean).join(' && ');

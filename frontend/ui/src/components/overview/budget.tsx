@@ -1,5 +1,5 @@
 import { getObjectives, type Objective } from '../../api/objectives';
-import { useKept } from '../../api/use-kept';
+import { useCached } from '../../api/use-cached';
 import type { ShownRange } from '../../app/range';
 import { formatPercent, formatSeconds } from '../../model/figures';
 
@@ -7,7 +7,7 @@ const none: Objective[] = [];
 
 /** Returns the current state of the objectives, regardless of the time range, or none until they are loaded. */
 export function useObjectives(range: ShownRange): Objective[] {
-  const got = useKept('objectives', range.version, getObjectives);
+  const got = useCached('objectives', range.version, getObjectives);
   return got.state === 'loaded' ? got.answer.value : none;
 }
 

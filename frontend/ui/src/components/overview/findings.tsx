@@ -1,21 +1,24 @@
 import { useState } from 'preact/hooks';
 import { getFindings, type Cause, type Finding } from '../../api/findings';
-import { useKept } from '../../api/use-kept';
-import type { VersionMark } from '../../api/versions';
+import { useCached } from '../../api/use-cached';
+import type { Deployment } from '../../api/versions';
 import { rangeHref, type ShownRange } from '../../app/range';
 import { href } from '../../app/router';
 import { serviceColor } from '../../app/service-colors';
 import { changeValues, clockTime, formatFigure, formatPercent } from '../../model/figures';
+import { serviceLabel, serviceParams, type ServiceID } from '../../model/services';
 import { fixedRange } from '../../model/time-range';
+import { otherOperations } from '../../model/traceql';
 import { Answered } from '../answered';
 import { IncompleteBanner } from '../banner';
+import { Estimated } from '../estimated';
 import { TimeChart } from '../time-chart';
 
 interface Props {
   range: ShownRange;
-  marks: readonly VersionMark[];
+  marks: readonly Deployment[];
   /** Shows only findings that this service causes or is affected by. */
-  service?: string;
+  service?: ServiceID;
   /** True while the page is loading its own metrics. */
   pageLoads: boolean;
 }
@@ -27,17 +30,18 @@ const first = 3;
 export function Findings({ range, marks, service, pageLoads }: Props) {
   const [all, setAll] = useState(false);
   // The findings themselves load quickly. Their common attributes require reading spans.
-  const quick = useKept(`findings ${range.name}`, range.version, (signal) => getFindings(range, false, signal));
+  const quick = useCached(`findings ${range.name}`, range.version, (signal) => getFindings(range, false, signal));
   // The slower request waits, so that it does not compete for CPU with the page's first requests and rendering.
   const waits = pageLoads || quick.state === 'loading' || quick.stale;
-  const whole = useKept(`causes ${range.name}`, waits ? 'waits' : range.version, async (signal) => {
+  const whole = useCached(`causes ${range.name}`, waits ? 'waits' : range.version, async (signal) => {
     await new Promise((resolve) => waits || setTimeout(resolve, 100));
     return getFindings(range, true, signal);
   });
   const best = whole.state === 'loaded' || quick.state === 'failed' ? whole : quick;
   if (best.state === 'loading') return null;
   if (best.state === 'failed') return <Answered of={best} what="findings">{() => null}</Answered>;
-  const list = best.answer.value.findings.filter((f) => service === undefined || f.service === service || f.suffering?.includes(service));
+  const list = best.answer.value.findings.filter((f) => service === undefined || f.suffering?.includes(service.name)
+    || (f.service === service.name && (f.serviceNamespace ?? service.serviceNamespace) === (service.serviceNamespace ?? f.serviceNamespace)));
   const pending = whole.state === 'loading' ? 'Looking for what these calls have in common…' : whole.state === 'failed' ? `Could not find what these calls have in common. ${whole.error.message}` : '';
   if (list.length === 0) return <IncompleteBanner of={best.answer.incomplete} onRetry={best.again} />;
   return (
@@ -53,7 +57,8 @@ export function Findings({ range, marks, service, pageLoads }: Props) {
   );
 }
 
-function Card({ finding: f, marks, pending, range }: { finding: Finding; marks: VersionMark[]; pending: string; range: ShownRange }) {
+function Card({ finding: f, marks, pending, range }: { finding: Finding; marks: Deployment[]; pending: string; range: ShownRange }) {
+  const service = { name: f.service, serviceNamespace: f.serviceNamespace };
   const slow = f.kind === 'slow';
   const word = slow ? 'slow' : 'failed';
   const measure = slow ? f.measure : 'errors';
@@ -68,14 +73,15 @@ function Card({ finding: f, marks, pending, range }: { finding: Finding; marks: 
       <div class="finding-words">
         <h2>
           <span class="swatch" style={{ background: serviceColor(f.service) }} />
-          <a href={rangeHref('/service', { name: f.service })}>
+          <a href={rangeHref('/service', serviceParams(service, 'name'))}>
             <bdi>{f.title}</bdi> {f.until ? `from ${clockTime(f.since)} to ${clockTime(f.until)}` : `since ${clockTime(f.since)}`}
           </a>
         </h2>
         <p>
-          {slow ? measure : 'Errors'}{f.operation && <> of <b><bdi>{f.operation}</bdi></b></>}{f.dependency && <> in <b><bdi>{f.dependency}</bdi></b></>}:{' '}
+          {slow ? measure : 'Errors'}{f.operation && <> of <b><bdi>{f.operation === otherOperations ? 'rare operations' : f.operation}</bdi></b></>}{f.dependency && <> in <b><bdi>{f.dependency}</bdi></b></>}:{' '}
           {changeValues({ ...f, of: measure })}.{f.message && <> Mostly <q><bdi>{f.message}</bdi></q>.</>}
         </p>
+        {f.estimatedFrom ? <p><Estimated from={f.estimatedFrom} /></p> : null}
         {f.causes?.length ? <ul class="causes">{f.causes.slice(0, 2).map((c) => <Shared key={c.condition} cause={c} word={word} />)}</ul>
           : <p class="quiet">{pending || `No attribute distinguishes the ${word} calls from the others.`}</p>}
         {f.suffering?.length ? <p class="quiet">Affected callers: <bdi>{f.suffering.slice(0, 4).join(', ')}</bdi>{f.suffering.length > 4 && ` and ${f.suffering.length - 4} more`}.</p> : null}
@@ -84,10 +90,10 @@ function Card({ finding: f, marks, pending, range }: { finding: Finding; marks: 
         lines={[{ name: measure, values: f.series.values, color: f.until ? 'var(--warn)' : 'var(--error)', filled: true }]} format={(v) => formatFigure(measure, v)} />
       <div class="next-steps">
         <a href={rangeHref('/explore', { q: f.query, diff }, around)}>{slow ? 'What is different?' : 'What do they have in common?'}</a>
-        {!slow && <a href={rangeHref('/errors', { service: f.service })}>View errors</a>}
+        {!slow && <a href={rangeHref('/errors', serviceParams(service))}>View errors</a>}
         {f.example && <a href={href('/trace/' + f.example.traceId, { span: f.example.spanId })}>A {word} trace</a>}
         {f.example && <a href={href('/compare', { a: f.example.traceId, span: f.example.spanId, ...(f.normal && { b: f.normal.traceId, bSpan: f.normal.spanId }) })}>Compare with a normal trace</a>}
-        <a href={rangeHref('/map', { service: f.service })}>Map</a>
+        <a href={rangeHref('/map', { service: serviceLabel(service) })}>Map</a>
       </div>
     </article>
   );

@@ -1,12 +1,12 @@
 import type { ComponentChildren } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Change, Points, Row } from '../../api/services';
-import type { VersionMark } from '../../api/versions';
+import type { Deployment } from '../../api/versions';
 import { setQuery, useLocation } from '../../app/router';
 import { changeValues, changeWords, formatNumber, formatPercent, formatSeconds } from '../../model/figures';
 import { failsMore, readOrder, sortRows, type Order } from '../../model/row-order';
 import { Sparkline } from '../sparkline';
-import { useRowsInSight } from '../use-rows-in-sight';
+import { useVisibleRows } from '../use-visible-rows';
 
 interface Props {
   /** The heading of the name column, such as "Service". */
@@ -14,7 +14,7 @@ interface Props {
   rows: readonly Row[];
   points: Points;
   name: (row: Row) => ComponentChildren;
-  marks: (row: Row) => readonly VersionMark[];
+  marks: (row: Row) => readonly Deployment[];
   /** An optional extra column at the end. */
   more?: { title: string; cell: (row: Row) => ComponentChildren };
   /** The other dependencies of name, marks and more. The rows render again when one changes. */
@@ -25,9 +25,9 @@ interface Props {
 export function RowsTable(props: Props) {
   const order = readOrder(useLocation().query.get('sort'));
   const sorted = useMemo(() => sortRows(props.rows, order), [props.rows, order]);
-  const [shown, end] = useRowsInSight(sorted.length);
+  const [shown, end] = useVisibleRows(sorted.length);
   // Preact skips rows whose element is unchanged.
-  const lines = useMemo(() => sorted.map((row) => <Line key={`${row.kind} ${row.name}`} row={row} table={props} />), [sorted, ...props.deps]);
+  const lines = useMemo(() => sorted.map((row) => <Line key={`${row.kind ?? row.serviceNamespace} ${row.name}`} row={row} table={props} />), [sorted, ...props.deps]);
   const head = (by: Order, title: string, number = true) => (
     <th scope="col" class={`of-${by} ${number ? 'number' : ''}`} aria-sort={by !== order ? undefined : by === 'name' ? 'ascending' : 'descending'}>
       <button type="button" onClick={() => setQuery({ sort: by === 'change' ? '' : by })}>{title}</button>

@@ -1,9 +1,10 @@
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import type { ErrorGroup, ErrorGroups, ErrorShare } from '../../api/errors';
-import { useVersionMarks } from '../../api/versions';
+import { useDeployments } from '../../api/versions';
 import { rangeHref, type ShownRange } from '../../app/range';
 import { href } from '../../app/router';
 import { CopyButton } from '../../components/copy-button';
+import { Estimated } from '../../components/estimated';
 import { ServiceName } from '../../components/service-name';
 import { TimeChart } from '../../components/time-chart';
 import { pause, useGradual } from '../../components/use-gradual';
@@ -20,7 +21,7 @@ export function GroupView({ group: g, all, range }: { group: ErrorGroup; all: Er
   useEffect(() => {
     if (document.activeElement === document.body) head.current?.focus(); // the link that led here is gone
   }, []);
-  const marks = useVersionMarks(range).filter((m) => g.services.some((s) => s.service === m.service));
+  const marks = useDeployments(range).filter((m) => g.services.some((s) => s.service === m.service));
   const details = useGradual(useMemo(() => [pause(), <Details key="details" group={g} />], [g, range]), 1);
   const each = `Spans in ${formatDuration(all.step * 1e9)}`;
   return (
@@ -39,7 +40,7 @@ export function GroupView({ group: g, all, range }: { group: ErrorGroup; all: Er
         </div>
       </div>
       <section class="panel error-chart">
-        <div class="panel-head"><h2>{plural(g.count, 'span')}</h2><p class="quiet">{historyOf(g, all)} The latest was at {clockTime(g.last)}.</p></div>
+        <div class="panel-head"><h2>{plural(g.count, 'span')}</h2><Estimated from={g.storedCount} /><p class="quiet">{historyOf(g, all)} The latest was at {clockTime(g.last)}.</p></div>
         <TimeChart label={`${each}, over time`} start={all.start} step={all.step * 1000} marks={marks} format={(n) => (Number.isInteger(n) ? groupDigits(n) : '')}
           lines={[{ name: each, values: countedPoints(g, all), color: 'var(--error)', filled: true }]} />
       </section>
@@ -100,6 +101,7 @@ interface SharesProps {
 }
 
 function Shares({ title, shares, of, rest, to }: SharesProps) {
+  // Estimates are rounded one by one, so they may not add up exactly.
   const left = of.count - shares.reduce((n, s) => n + s.count, 0);
   return (
     <section class="panel" aria-label={title}>
@@ -117,7 +119,7 @@ function Shares({ title, shares, of, rest, to }: SharesProps) {
           </tbody>
         </table>
       )}
-      {left > 0 && <p class="error-text quiet">{plural(left, 'span')} {rest}.</p>}
+      {left > (of.storedCount ? shares.length : 0) && <p class="error-text quiet">{plural(left, 'span')} {rest}.</p>}
     </section>
   );
 }

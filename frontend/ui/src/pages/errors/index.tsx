@@ -1,33 +1,34 @@
 import { getErrors, type ErrorGroups } from '../../api/errors';
-import { useKept } from '../../api/use-kept';
+import { useCached } from '../../api/use-cached';
 import { useRange, type ShownRange } from '../../app/range';
 import { useLocation } from '../../app/router';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { clockTime } from '../../model/figures';
+import { readService, serviceLabel, type ServiceID } from '../../model/services';
 import { rangeWords } from '../../model/time-range';
 import { GroupView } from './group';
 import { GroupList, ListHead } from './list';
 import { groupHref } from './parts';
 
-const useErrors = (range: ShownRange, service: string, group: string) =>
-  useKept(`errors ${JSON.stringify([range.name, service, group])}`, range.version, (signal) => getErrors(range, service, group, signal));
+const useErrors = (range: ShownRange, service: ServiceID, group: string) =>
+  useCached(`errors ${JSON.stringify([range.name, service, group])}`, range.version, (signal) => getErrors(range, service, group, signal));
 
 /** The Errors page. It lists the error groups, or shows the group that the URL names. */
 export default function ErrorsPage() {
   const { query } = useLocation();
   const range = useRange();
-  const service = query.get('service') ?? '';
+  const service = readService(query, 'service');
   const id = query.get('group')?.trim().toLowerCase() ?? '';
   const got = useErrors(range, service, '');
   const loaded = got.state === 'loaded' ? got.answer.value : undefined;
   return (
     <div class="page errors">
-      {id ? <a class="errors-back" href={groupHref('')}>‹ All errors{service && <> of <bdi>{service}</bdi></>}</a> : <ListHead all={loaded} service={service} />}
+      {id ? <a class="errors-back" href={groupHref('')}>‹ All errors{service.name && <> of <bdi>{serviceLabel(service)}</bdi></>}</a> : <ListHead all={loaded} service={service} />}
       {id && !loaded && <h1 class="sr-only">Errors</h1>}
       <Answered of={got} what="errors">
         {(all) => {
-          if (!id) return <><Cuts of={all} /><GroupList all={all} service={service} range={range} /></>;
+          if (!id) return <><Cuts of={all} /><GroupList all={all} service={serviceLabel(service)} range={range} /></>;
           const unlisted = all.cut && !all.groups.some((g) => g.id === id);
           return unlisted ? <Unlisted id={id} service={service} range={range} /> : <Opened all={all} id={id} range={range} />;
         }}
@@ -37,7 +38,7 @@ export default function ErrorsPage() {
 }
 
 /** Fetches a group separately, because a truncated list may have omitted it. */
-function Unlisted({ id, service, range }: { id: string; service: string; range: ShownRange }) {
+function Unlisted({ id, service, range }: { id: string; service: ServiceID; range: ShownRange }) {
   return <Answered of={useErrors(range, service, id)} what="the group">{(all) => <Opened all={all} id={id} range={range} />}</Answered>;
 }
 

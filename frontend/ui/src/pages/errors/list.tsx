@@ -1,9 +1,10 @@
 import { useMemo, useRef, useState } from 'preact/hooks';
 import type { ErrorGroup, ErrorGroups, ErrorShare } from '../../api/errors';
-import { useVersionMarks, type VersionMark } from '../../api/versions';
+import { useDeployments, type Deployment } from '../../api/versions';
 import { useShortcuts } from '../../app/keyboard';
-import type { ShownRange } from '../../app/range';
-import { setQuery, useLocation } from '../../app/router';
+import { rangeHref, type ShownRange } from '../../app/range';
+import { navigate, setQuery, useLocation } from '../../app/router';
+import { Estimated } from '../../components/estimated';
 import { ServiceName } from '../../components/service-name';
 import { Sparkline } from '../../components/sparkline';
 import { useGradual } from '../../components/use-gradual';
@@ -11,29 +12,33 @@ import { useTitle } from '../../components/use-title';
 import { causeOf, countedPoints, fits, historyOf, placeOf, titleOf } from '../../model/error-groups';
 import { clockTime } from '../../model/figures';
 import { groupDigits, plural } from '../../model/format';
+import { serviceLabel, type ServiceID } from '../../model/services';
 import { rangeWords } from '../../model/time-range';
 import { Gapped, groupHref, GroupMessage, StateBadge } from './parts';
 
 /** The number of rows shown initially, and added by each "Show more". */
 const batch = 30;
 
-export function ListHead({ all, service }: { all?: ErrorGroups; service: string }) {
+export function ListHead({ all, service: id }: { all?: ErrorGroups; service: ServiceID }) {
+  const service = serviceLabel(id);
   useTitle(service ? `Errors of ${service}` : 'Errors');
   const filter = useLocation().query.get('filter') ?? '';
   const box = useRef<HTMLInputElement>(null);
   useShortcuts('Errors', [{ keys: ['f'], what: 'Filter the errors', run: () => box.current?.focus() }]);
   const groups = all?.groups ?? [];
   const services = [...new Set([service, ...groups.flatMap((g) => g.services.map((s) => s.service))])].filter(Boolean).sort();
+  const choose = (name: string): void => navigate(rangeHref('/errors', { ...(name && { service: name }), ...(filter && { filter }) }), { replace: true });
   const [fresh, back] = ['new', 'returned'].map((state) => groups.filter((g) => g.state === state).length);
   return (
     <div class="page-head">
       <h1>Errors</h1>
       <p class="errors-sum">
-        {all && all.spans > 0 && <span class="quiet">{plural(all.spans, 'span')} in {plural(groups.length, 'group')}</span>}
+        {all && all.spans > 0 && <span class="quiet">{plural(all.estimatedSpans ?? all.spans, 'span')} in {plural(groups.length, 'group')}</span>}
         {fresh > 0 && <span class="bad">{fresh} new</span>}
         {back > 0 && <span class="errors-returned">{back} returned</span>}
+        <Estimated from={all?.estimatedSpans && all.spans} />
       </p>
-      <select class="select" aria-label="Service" value={service} onChange={(e) => setQuery({ service: e.currentTarget.value })}>
+      <select class="select" aria-label="Service" value={service} onChange={(e) => choose(e.currentTarget.value)}>
         <option value="">All services</option>
         {services.map((s) => <option key={s} value={s}>{s}</option>)}
       </select>
@@ -45,7 +50,7 @@ export function ListHead({ all, service }: { all?: ErrorGroups; service: string 
 
 export function GroupList({ all, service, range }: { all: ErrorGroups; service: string; range: ShownRange }) {
   const filter = useLocation().query.get('filter') ?? '';
-  const marks = useVersionMarks(range);
+  const marks = useDeployments(range);
   const [shown, setShown] = useState(batch);
   const groups = useMemo(() => all.groups.filter((g) => fits(g, filter)), [all, filter]);
   const rows = useMemo(() => groups.slice(0, shown).map((g) => <Row key={g.id} group={g} all={all} marks={marks} />), [groups, shown, marks]);
@@ -84,7 +89,7 @@ export function GroupList({ all, service, range }: { all: ErrorGroups; service: 
 
 const more = (shares: ErrorShare[], shown: number): string => (shares.length > shown ? ` +${shares.length - shown}` : '');
 
-function Row({ group: g, all, marks }: { group: ErrorGroup; all: ErrorGroups; marks: readonly VersionMark[] }) {
+function Row({ group: g, all, marks }: { group: ErrorGroup; all: ErrorGroups; marks: readonly Deployment[] }) {
   const main = g.services[0].service;
   const versions = g.versions.filter((v) => v.service === main);
   const own = marks.filter((m) => g.services.some((s) => s.service === m.service)).map((m) => (m.at - all.start) / (all.end - all.start));

@@ -7,7 +7,9 @@ import { gap } from '../../model/error-groups';
 export function groupHref(group: string): string {
   const { query } = currentLocation();
   const all = { service: query.get('service'), filter: query.get('filter'), group };
-  return rangeHref('/errors', Object.fromEntries(Object.entries(all).filter((e): e is [string, string] => Boolean(e[1]))));
+  const serviceNamespace = query.get('serviceNamespace');
+  const given = Object.entries(all).filter((e): e is [string, string] => Boolean(e[1]));
+  return rangeHref('/errors', { ...Object.fromEntries(given), ...(serviceNamespace !== null && { serviceNamespace }) });
 }
 
 /** Renders text with a * for each variable part. */

@@ -4,14 +4,16 @@ import { change, clearSelection, select } from './address';
 import { Cut, focusPanel, Panel } from './panel';
 import type { Scene } from './scene';
 import { getDifferences, type Difference, type Differences } from '../../api/span-differences';
-import { useKept } from '../../api/use-kept';
+import type { HeatAnswer } from '../../api/span-metrics';
+import { useCached } from '../../api/use-cached';
 import { setQuery } from '../../app/router';
 import { Answered } from '../../components/answered';
+import { Estimated } from '../../components/estimated';
 import { IconButton } from '../../components/icon-button';
 import { useGradual } from '../../components/use-gradual';
 import { formatShare, groupDigits, plural } from '../../model/format';
-import { slowBound, type Heat } from '../../model/heatmap';
-import { failedOnes, selectionWords, slowerThan, type Selection } from '../../model/selection';
+import { slowBound } from '../../model/heatmap';
+import { failedSpans, selectionWords, slowerThan, type Selection } from '../../model/selection';
 import { readComparison, shortField, without } from '../../model/traceql-query';
 
 /** Attributes with a lower score, or beyond the first few, are shown only on request. */
@@ -23,18 +25,18 @@ const minSpans = 10;
 
 /** The "What is different here?" panel, which compares the selection with the other matching spans. heat is null
  * until it has loaded. */
-export function DifferencesPanel({ scene, heat }: { scene: Scene; heat: Heat | null }) {
+export function DifferencesPanel({ scene, heat }: { scene: Scene; heat: HeatAnswer | null }) {
   const { selection, parts: { spans }, range, columns } = scene;
-  const answer = useKept(`explore differences ${range.name} ${JSON.stringify(selection)} ${spans}`, scene.calmVersion,
+  const answer = useCached(`explore differences ${range.name} ${JSON.stringify(selection)} ${spans}`, scene.slowVersion,
     async (signal) => (selection ? getDifferences(spans, selection, columns, signal) : { value: null, incomplete: null }));
-  const slow = heat && slowBound(heat);
+  const slow = heat && slowBound(heat.heat);
   const choice = (words: string, s: Selection | null) => {
     const pressed = s !== null && JSON.stringify(s) === JSON.stringify(selection);
     return <button type="button" class="pill" aria-pressed={pressed} disabled={!s} onClick={() => (pressed ? clearSelection() : select(s!))}>{words}</button>;
   };
   const head = (
     <div class="explore-aside explore-choices">
-      {choice('Failed spans', heat?.totalFailed === 0 ? null : failedOnes)}
+      {choice('Failed spans', heat?.heat.totalFailed === 0 ? null : failedSpans(heat?.httpErrors ?? false))}
       {choice('Slowest spans', slow ? slowerThan(slow) : null)}
     </div>
   );
@@ -63,6 +65,7 @@ export function DifferencesPanel({ scene, heat }: { scene: Scene; heat: Heat | n
 function Ranking({ scene, of }: { scene: Scene; of: Differences }) {
   if (of.selected === 0) return <p class="explore-note">No matching span is in the selection.</p>;
   if (of.rest === 0) return <p class="explore-note">All {plural(of.selected, 'span')} are selected, so there are no others to compare them with.</p>;
+  const stored = of.stored ?? of;
   const all = of.attributes.filter((a) => a.values.length > 0);
   const first = all.filter((a) => !a.restates && a.score >= leastScore).slice(0, mostShown);
   const others = all.filter((a) => !first.includes(a));
@@ -71,9 +74,10 @@ function Ranking({ scene, of }: { scene: Scene; of: Differences }) {
       <p class="different-legend quiet">
         <span><span class="swatch selected" />{groupDigits(of.selected)} selected</span>
         <span><span class="swatch" />{plural(of.rest, 'other')}</span>
+        <Estimated from={of.stored && stored.selected + stored.rest} />
         <span>Click a bar to filter by its value.</span>
       </p>
-      {Math.min(of.selected, of.rest) < minSpans && <p class="explore-note quiet">With so few spans, a difference may be random.</p>}
+      {Math.min(stored.selected, stored.rest) < minSpans && <p class="explore-note quiet">With so few spans, a difference may be random.</p>}
       {first.length === 0 && <p class="explore-note">No attribute distinguishes these spans. The cause may be downstream: open one of their traces.</p>}
       <Attributes scene={scene} of={scene.all ? [...first, ...others] : first} />
       {scene.all && of.more ? <p class="explore-note quiet">{plural(of.more, 'attribute')} that differ less are left out.</p> : null}

@@ -4,21 +4,21 @@ import { FieldChoice } from './field-choice';
 import { Cut, focusPanel, Panel } from './panel';
 import type { Scene } from './scene';
 import { getGroups, mostGroups, type Groups } from '../../api/span-groups';
-import { useKept } from '../../api/use-kept';
-import type { VersionMark } from '../../api/versions';
+import { useCached } from '../../api/use-cached';
+import type { Deployment } from '../../api/versions';
 import { Answered } from '../../components/answered';
 import { Sparkline } from '../../components/sparkline';
 import { formatPercent } from '../../model/figures';
 import { formatDuration, groupDigits } from '../../model/format';
 import { fieldOf, shortField } from '../../model/traceql-query';
 
-const usual = ['resource.service.name', 'name', 'resource.service.version'];
+const usual = ['resource.service.name', 'span:operation', 'resource.service.version'];
 
 /** Groups the matching spans by one field. */
-export function GroupsPanel({ scene, marks }: { scene: Scene; marks: VersionMark[] }) {
+export function GroupsPanel({ scene, marks }: { scene: Scene; marks: Deployment[] }) {
   const { by, parts: { spans }, range, columns } = scene;
-  const answer = useKept(`explore groups ${range.name} ${JSON.stringify(by)} ${spans}`, scene.calmVersion,
-    async (signal) => (by ? getGroups(spans, by, columns, signal) : { value: null, incomplete: null }));
+  const answer = useCached(`explore groups ${range.name} ${JSON.stringify(by)} ${spans}`, scene.slowVersion,
+    async (signal) => (by ? getGroups(spans, by, columns, await scene.counting, signal) : { value: null, incomplete: null }));
   const [typed, setTyped] = useState('');
   const group = (field: string): void => {
     setTyped('');
@@ -48,7 +48,7 @@ export function GroupsPanel({ scene, marks }: { scene: Scene; marks: VersionMark
 
 const duration = (ns: number | null): string => (ns === null ? '–' : formatDuration(ns));
 
-function Table({ scene, of, marks }: { scene: Scene; of: Groups; marks: VersionMark[] }) {
+function Table({ scene, of, marks }: { scene: Scene; of: Groups; marks: Deployment[] }) {
   const { from, to } = scene.columns;
   const arrivals = marks.filter((m) => m.at > from).map((m) => (m.at - from) / (to - from));
   const name = shortField(scene.by);
@@ -62,7 +62,7 @@ function Table({ scene, of, marks }: { scene: Scene; of: Groups; marks: VersionM
             <tr>
               <th scope="col"><bdi>{name}</bdi></th><th scope="col" class="explore-wide">Spans over time</th>
               <th scope="col" class="number">Spans</th><th scope="col" class="number">Failed</th>
-              {['p50', 'p95'].map((h) => <th scope="col" class="number" key={h} title="Estimated from power-of-two histogram buckets">{h}</th>)}
+              {['p50', 'p95'].map((h) => <th scope="col" class="number" key={h}>{h}</th>)}
             </tr>
           </thead>
           <tbody>

@@ -3,24 +3,26 @@ import { selectBox } from './address';
 import { Heatmap } from './heatmap';
 import { Cut, Panel } from './panel';
 import type { Scene } from './scene';
-import type { Steady } from './use-steady';
-import type { VersionMark } from '../../api/versions';
+import type { Latest } from './use-latest';
+import type { HeatAnswer } from '../../api/span-metrics';
+import type { Deployment } from '../../api/versions';
 import { Answered } from '../../components/answered';
+import { Estimated } from '../../components/estimated';
 import { useSize } from '../../components/use-size';
 import { groupDigits, plural } from '../../model/format';
-import type { Heat } from '../../model/heatmap';
 import { selectionOf } from '../../model/selection';
 import { rangeWords } from '../../model/time-range';
 
-export function HeatPanel({ scene, of, marks }: { scene: Scene; of: Steady<{ heat: Heat; cut: string }>; marks: VersionMark[] }) {
+export function HeatPanel({ scene, of, marks }: { scene: Scene; of: Latest<HeatAnswer>; marks: Deployment[] }) {
   // The width is measured while the request runs, so that the heatmap can be drawn as soon as it arrives.
   const room = useRef<HTMLDivElement>(null);
   const { width } = useSize(room);
   const shown = of.state === 'loaded' ? of.answer : null;
   const head = shown && (
     <p class="quiet explore-aside">
-      {plural(shown.value.heat.total, 'span')}{!shown.incomplete && !shown.value.cut && shown.value.heat.total > 1 && ', all counted'}
+      {plural(shown.value.heat.total, 'span')}{!shown.incomplete && !shown.value.cut && !shown.value.estimatedFrom && shown.value.heat.total > 1 && ', all counted'}
       {shown.value.heat.totalFailed > 0 && <> · <span class="bad">{groupDigits(shown.value.heat.totalFailed)} failed</span></>}
+      {shown.value.estimatedFrom && <> · <Estimated from={shown.value.estimatedFrom} /></>}
     </p>
   );
   return (

@@ -1,6 +1,6 @@
 import { useMemo } from 'preact/hooks';
 import { clamp, frame, type Layout } from './heat-layout';
-import type { VersionMark } from '../../api/versions';
+import type { Deployment } from '../../api/versions';
 import { clockTime } from '../../model/figures';
 import { formatDuration } from '../../model/format';
 import { sum, type Heat } from '../../model/heatmap';
@@ -44,7 +44,7 @@ function paths(heat: Heat, layout: Layout): { spans: string[]; failed: string[];
 
 /** The static layer of the heatmap: axes, cells, failures and deployments. It does not change when the pointer
  * moves. */
-export function HeatPicture({ heat, layout, marks }: { heat: Heat; layout: Layout; marks: VersionMark[] }) {
+export function HeatPicture({ heat, layout, marks }: { heat: Heat; layout: Layout; marks: Deployment[] }) {
   const { from, to } = heat.columns;
   const { spans, failed, lane } = useMemo(() => paths(heat, layout), [layout]);
   const base = frame.bottom + 6 + frame.lane;

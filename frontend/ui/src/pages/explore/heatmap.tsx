@@ -2,7 +2,7 @@ import { useMemo, useRef, useState } from 'preact/hooks';
 import { clearSelection } from './address';
 import { clamp, frame, layOut } from './heat-layout';
 import { HeatPicture } from './heat-picture';
-import type { VersionMark } from '../../api/versions';
+import type { Deployment } from '../../api/versions';
 import { announce } from '../../app/announce';
 import { clockTime } from '../../model/figures';
 import { formatDuration, groupDigits, plural } from '../../model/format';
@@ -13,7 +13,7 @@ interface Props {
   heat: Heat;
   /** In pixels; 0 while it is not known. */
   width: number;
-  marks: VersionMark[];
+  marks: Deployment[];
   selection: Selection | null;
   onBox: (box: Box) => void;
 }
@@ -105,7 +105,7 @@ export function Heatmap({ heat, width, marks, selection, onBox }: Props) {
       <div class="heat-foot quiet">
         <p class="heat-words">{box ? boxWords(heat, box) : 'Drag a box to select spans.'}</p>
         <p id="heat-keys">Arrow keys move, Shift+arrows draw a box, Enter selects it.</p>
-        <p class="heat-legend" aria-hidden="true">1<span class="heat-ramp" />{plural(Math.max(...heat.spans.flat()), 'span')}<span class="swatch" />error ratio</p>
+        <p class="heat-legend" aria-hidden="true">1<span class="heat-ramp" />{plural(Math.round(Math.max(...heat.spans.flat())), 'span')}<span class="swatch" />error ratio</p>
       </div>
     </div>
   );

@@ -5,8 +5,9 @@ import { QueryLine } from './query-line';
 import { Results } from './results';
 import { remember } from './saved/history';
 import type { Scene } from './scene';
-import { getMistake } from '../../api/span-matches';
-import { useKept } from '../../api/use-kept';
+import { getSyntaxError } from '../../api/span-matches';
+import { getCounting } from '../../api/totals';
+import { useCached } from '../../api/use-cached';
 import { refresh, useRange } from '../../app/range';
 import { useLocation } from '../../app/router';
 import { useTitle } from '../../components/use-title';
@@ -26,15 +27,16 @@ export default function Page() {
   const columns = useMemo(() => columnsOf(range), [range]);
   useTitle(query ? `Explore ${query.slice(0, 80)}` : 'Explore');
 
-  const checked = useKept(`explore mistake ${query}`, '', (signal) => getMistake(query, parts.metrics, signal));
+  const checked = useCached(`explore mistake ${query}`, '', (signal) => getSyntaxError(query, parts.metrics, signal));
   const mistake = checked.state === 'loaded' ? checked.answer.value : null;
   const right = checked.state === 'loaded' && !mistake;
   useEffect(() => { if (right) remember(query); }, [query, right]);
 
   const show = (q: string): void => change({ q: q === spanset() ? '' : q, rows: '' });
+  const slowVersion = live ? String(Math.floor(range.to / slowRefreshEvery)) : range.version;
+  const counting = useMemo(() => getCounting(columns), [range.name, slowVersion]);
   const scene: Scene = {
-    ...view, live, parts, range, columns,
-    calmVersion: live ? String(Math.floor(range.to / slowRefreshEvery)) : range.version,
+    ...view, live, parts, range, columns, slowVersion, counting,
     filter: (condition) => show(withSpans(parts, narrow(parts.spans, spanset(condition)))),
   };
   return (

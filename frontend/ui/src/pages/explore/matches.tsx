@@ -2,7 +2,7 @@ import { useMemo, useRef, useState } from 'preact/hooks';
 import { mostRows, rowsAtOnce } from './address';
 import { Panel } from './panel';
 import type { Scene } from './scene';
-import { useSteady, type Steady } from './use-steady';
+import { useLatest, type Latest } from './use-latest';
 import { getMatches, type Match } from '../../api/span-matches';
 import { href, setQuery } from '../../app/router';
 import { serviceColor } from '../../app/service-colors';
@@ -15,15 +15,15 @@ import { narrow } from '../../model/traceql-query';
 const orderOf = ({ parts }: Scene): string => (parts.metrics ? '' : parts.tail);
 
 /** Fetches the matching spans, limited to the selection if there is one. */
-export function useMatches(scene: Scene): Steady<Match[]> {
+export function useMatches(scene: Scene): Latest<Match[]> {
   const { selection, parts, range, columns, rows } = scene;
   const spans = selection ? narrow(parts.spans, selection.spanset) : parts.spans;
   const time = { from: Math.max(selection?.from ?? 0, columns.from), to: Math.min(selection?.to ?? Infinity, columns.to) };
-  return useSteady(`explore matches ${range.name} ${selection?.from} ${selection?.to} ${rows} ${spans} ${orderOf(scene)}`, range.version,
+  return useLatest(`explore matches ${range.name} ${selection?.from} ${selection?.to} ${rows} ${spans} ${orderOf(scene)}`, range.version,
     (signal) => getMatches(spans, orderOf(scene), time, rows, signal));
 }
 
-export function MatchesPanel({ scene, of }: { scene: Scene; of: Steady<Match[]> }) {
+export function MatchesPanel({ scene, of }: { scene: Scene; of: Latest<Match[]> }) {
   const { live, rows, selection } = scene;
   const [pointed, setPointed] = useState(false);
   // The list is frozen while the pointer is over it, so that rows do not move.

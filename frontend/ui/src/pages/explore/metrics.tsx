@@ -1,8 +1,9 @@
+import { change } from './address';
 import { Cut, Panel } from './panel';
 import type { Scene } from './scene';
-import type { Steady } from './use-steady';
+import type { Latest } from './use-latest';
 import { valueText, type Metrics, type Series } from '../../api/span-metrics';
-import type { VersionMark } from '../../api/versions';
+import type { Deployment } from '../../api/versions';
 import { rangeHref } from '../../app/range';
 import { serviceColor } from '../../app/service-colors';
 import { Answered } from '../../components/answered';
@@ -12,16 +13,16 @@ import { formatNumber, formatSeconds } from '../../model/figures';
 import { groupDigits, plural } from '../../model/format';
 import { sum, type Columns } from '../../model/heatmap';
 import { isDuration } from '../../model/traceql-query';
-import { spell, words } from '../../model/traceql-tokens';
+import { spell, splitAt, words } from '../../model/traceql-tokens';
 
 /** Series with the query that produced them. The last result stays visible while a new query loads. */
-export type Drawn = Metrics & { query: string; columns: Columns };
+export type Drawn = Metrics & { query: string; columns: Columns; sampled: boolean };
 
 /** More lines cannot be told apart. */
 const mostLines = 12;
 
 /** Shows a metrics query as a chart and a table of statistics. */
-export function MetricsPanel({ scene, of, marks }: { scene: Scene; of: Steady<Drawn>; marks: VersionMark[] }) {
+export function MetricsPanel({ scene, of, marks }: { scene: Scene; of: Latest<Drawn>; marks: Deployment[] }) {
   const tail = words(scene.parts.tail);
   const compared = tail[1]?.text === 'compare' && spell(tail.slice(3, tail.findIndex((t) => t.text === '}') + 1));
   const head = compared && <a class="explore-aside" href={rangeHref('/explore', { q: scene.parts.spans, diff: compared })}>Rank the differences</a>;
@@ -52,7 +53,22 @@ function formatOf(query: string): (v: number) => string {
   return name === 'rate' ? (v) => `${plain(v)}/s` : name !== 'histogram_over_time' && isDuration(argument) ? formatSeconds : plain;
 }
 
-function Chart({ of, marks }: { of: Drawn; marks: VersionMark[] }) {
+/** A query runs as it was typed. This says whether it weighs the sampled spans of the time range. */
+function Weighting({ query }: { query: string }) {
+  const tokens = words(query);
+  const hints = splitAt(tokens, 'with')[1] ?? [];
+  const at = hints.findIndex((t) => t.text === 'extrapolate');
+  if (at >= 0 && hints[at + 2]?.text === 'true') return <p class="explore-note quiet">Some spans are sampled, so these are estimates.</p>;
+  const hinted = hints.length > 0 ? `${spell(tokens.slice(0, -1))}, extrapolate=true)` : `${spell(tokens)} with (extrapolate=true)`;
+  return (
+    <p class="explore-note quiet">
+      Some spans in this time range are sampled, and this query counts only stored spans.{' '}
+      {at < 0 && <button type="button" class="explore-link" onClick={() => change({ q: hinted })}>Estimate the traffic before sampling</button>}
+    </p>
+  );
+}
+
+function Chart({ of, marks }: { of: Drawn; marks: Deployment[] }) {
   const all = of.series.map((s) => ({ ...s, known: s.values.filter((v) => v !== null) })).filter((s) => s.known.length > 0);
   if (all.length === 0) return <p class="explore-nothing"><strong>No series.</strong> No span matches in this time range.</p>;
   const lines = all.map((s) => ({ ...s, size: sum(s.known.map(Math.abs)) })).sort((a, b) => b.size - a.size).slice(0, mostLines).map((s, i) => {
@@ -65,6 +81,7 @@ function Chart({ of, marks }: { of: Drawn; marks: VersionMark[] }) {
   return (
     <>
       <Cut why={of.cut} />
+      {of.sampled && <Weighting query={of.query} />}
       <div class="explore-chart">
         <TimeChart label={`${plural(lines.length, 'line')} of ${of.query}`} start={from + step} step={step} lines={lines} format={format} marks={marks} height={260} />
       </div>

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
-import { isBusy } from './use-steady';
-import type { Kept } from '../../api/use-kept';
+import { isBusy } from './use-latest';
+import type { Cached } from '../../api/use-cached';
 import { Banner } from '../../components/banner';
 
 interface Props {
@@ -9,7 +9,7 @@ interface Props {
   /** Beside the title. */
   head?: ComponentChildren;
   /** The response that the panel shows. The panel is dimmed while the response belongs to an earlier query. */
-  of?: Kept<unknown> & { outdated?: boolean };
+  of?: Cached<unknown> & { outdated?: boolean };
   children: ComponentChildren;
 }
 

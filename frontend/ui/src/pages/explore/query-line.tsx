@@ -5,12 +5,12 @@ import { pieces } from './editor/pieces';
 import { SavedQueries } from './saved';
 import { useShortcuts } from '../../app/keyboard';
 import { tidy } from '../../model/traceql-query';
-import type { Mistake } from '../../model/traceql-tokens';
+import type { QuerySyntaxError } from '../../model/traceql-tokens';
 
 interface Props {
   /** The current query and its syntax error. */
   query: string;
-  mistake: Mistake | null;
+  mistake: QuerySyntaxError | null;
   /** The time range from which names and values are suggested. */
   time: { from: number; to: number };
   onRun: (query: string) => void;

@@ -6,9 +6,9 @@ import { MatchesPanel, useMatches } from './matches';
 import { MetricsPanel } from './metrics';
 import type { Scene } from './scene';
 import { useLive } from './use-live';
-import { isBusy, useSteady } from './use-steady';
+import { isBusy, useLatest } from './use-latest';
 import { getHeat, getSeries } from '../../api/span-metrics';
-import { useVersionMarks } from '../../api/versions';
+import { useDeployments } from '../../api/versions';
 import { conditionsOf, plainValue, readComparison } from '../../model/traceql-query';
 
 /** Milliseconds. */
@@ -25,9 +25,9 @@ export const Results = ({ scene }: { scene: Scene }) => (scene.parts.metrics ? <
 
 function OfSpans({ scene }: { scene: Scene }) {
   const { parts: { spans }, range, columns } = scene;
-  const heat = useSteady(`explore heat ${range.name} ${spans}`, range.version, (signal) => getHeat(spans, columns, signal));
+  const heat = useLatest(`explore heat ${range.name} ${spans}`, range.version, (signal) => getHeat(spans, columns, scene.counting, signal));
   const matches = useMatches(scene);
-  const marks = useVersionMarks(range, serviceOf(spans));
+  const marks = useDeployments(range, serviceOf(spans));
   useLive(scene.live, isBusy(heat) || isBusy(matches));
   // The heatmap renders first, unless it takes too long.
   const [all, setAll] = useState(false);
@@ -39,7 +39,7 @@ function OfSpans({ scene }: { scene: Scene }) {
   return (
     <div class={`explore-panels ${scene.selection ? 'explore-ranked' : ''}`} aria-busy={!all}>
       <HeatPanel scene={scene} of={heat} marks={marks} />
-      <DifferencesPanel scene={scene} heat={heat.state === 'loaded' && !heat.outdated ? heat.answer.value.heat : null} />
+      <DifferencesPanel scene={scene} heat={heat.state === 'loaded' && !heat.outdated ? heat.answer.value : null} />
       {all && <GroupsPanel scene={scene} marks={marks} />}
       {all && <MatchesPanel scene={scene} of={matches} />}
     </div>
@@ -50,11 +50,11 @@ function OfMetrics({ scene }: { scene: Scene }) {
   const { query, parts, range, columns: all } = scene;
   // Omit the current, partial column, which would look like a drop.
   const columns = range.lookback && all.count > 1 ? { ...all, to: all.to - all.step, count: all.count - 1 } : all;
-  const series = useSteady(`explore series ${range.name} ${query}`, range.version, async (signal) => {
-    const a = await getSeries(query, columns, signal);
-    return { ...a, value: { ...a.value, query, columns } };
+  const series = useLatest(`explore series ${range.name} ${query}`, range.version, async (signal) => {
+    const [a, { sampled }] = await Promise.all([getSeries(query, columns, signal), scene.counting]);
+    return { ...a, value: { ...a.value, query, columns, sampled } };
   });
-  const marks = useVersionMarks(range, serviceOf(parts.spans));
+  const marks = useDeployments(range, serviceOf(parts.spans));
   useLive(scene.live, isBusy(series));
   return (
     <>

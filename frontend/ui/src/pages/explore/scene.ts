@@ -1,4 +1,5 @@
 import type { View } from './address';
+import type { Counting } from '../../api/totals';
 import type { ShownRange } from '../../app/range';
 import type { Columns } from '../../model/heatmap';
 import type { QueryParts } from '../../model/traceql-query';
@@ -10,7 +11,9 @@ export interface Scene extends View {
   /** The queried time range, aligned to whole columns. */
   columns: Columns;
   /** Like range.version, but for expensive requests. It changes less often in live mode. */
-  calmVersion: string;
+  slowVersion: string;
+  /** What queries of this time range need in order to count as the other pages do. */
+  counting: Promise<Counting>;
   /** Adds a condition to the query. */
   filter: (condition: string) => void;
 }

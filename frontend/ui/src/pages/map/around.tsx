@@ -1,7 +1,9 @@
 import { useState } from 'preact/hooks';
 import type { GraphEdge, GraphNode } from '../../api/graph';
 import { rangeHref } from '../../app/range';
-import { ofService, spanset } from '../../model/traceql';
+import { inService, serviceOfNode, serviceParams } from '../../model/services';
+import { spanset } from '../../model/traceql';
+import { otherPeers } from './calls';
 import type { Links } from './links';
 import { MainFigures, NodeName } from './node-name';
 import { figures, healthWords, kindWords, mainFigures, toneOf, toneOfFigure } from './words';
@@ -23,13 +25,13 @@ export function Around({ node, edges, links }: Props) {
       <Centre node={node} links={links} />
       <Side side="callers" title="Called by" none="No incoming calls." edges={edges.filter((e) => e.to === node.name)} links={links} />
       <Side side="callees" title="Calls" none="No outgoing calls." edges={edges.filter((e) => e.from === node.name)} links={links} />
-      <p class="quiet map-around-key">Each edge shows calls per second, errors and p95. The previous period is below the line.</p>
+      <p class="quiet map-around-key">Each edge shows calls per second, errors and p95 as the caller sees them, with the previous period below the line. A service shows the numbers of its own spans.</p>
     </div>
   );
 }
 
 function Centre({ node, links }: { node: GraphNode; links: Links }) {
-  const service = node.name;
+  const service = serviceOfNode(node);
   return (
     <section class={`map-centre ${toneOf(node)}`} aria-labelledby="map-centre">
       <h2 id="map-centre" title={node.name}><NodeName node={node} /></h2>
@@ -38,6 +40,7 @@ function Centre({ node, links }: { node: GraphNode; links: Links }) {
         {node.namespace && <> in <a href={links.namespace(node.namespace)}><bdi>{node.namespace}</bdi></a></>}
         {node.trouble?.map((t) => <span key={t} class={`map-state ${t}`}>{t}</span>)}
       </p>
+      {(node.peer ?? node.name) === otherPeers && <p class="quiet">The rarely called peers of services that have too many to count each.</p>}
       {(node.now.calls > 0 || node.before) && (
         <table>
           <thead><tr><td /><th scope="col">now</th><th scope="col">before</th></tr></thead>
@@ -54,9 +57,9 @@ function Centre({ node, links }: { node: GraphNode; links: Links }) {
       )}
       {node.kind === 'service' && (
         <div class="map-centre-links">
-          <a href={rangeHref('/service', { name: service })}>Operations</a>
-          <a href={rangeHref('/explore', { q: spanset(ofService(service)) })}>Spans</a>
-          <a href={rangeHref('/errors', { service })}>Errors</a>
+          <a href={rangeHref('/service', serviceParams(service, 'name'))}>Operations</a>
+          <a href={rangeHref('/explore', { q: spanset(inService(service)) })}>Spans</a>
+          <a href={rangeHref('/errors', serviceParams(service))}>Errors</a>
         </div>
       )}
     </section>

@@ -1,42 +1,74 @@
 // The spans behind an edge, as TraceQL.
 import type { GraphEdge, GraphNode } from '../../api/graph';
-import { ofService, quote, spanset } from '../../model/traceql';
+import { inService, serviceOfNode } from '../../model/services';
+import { failedCondition, quote, spanset } from '../../model/traceql';
 
-// The attributes that name a peer: see PeerAttributes in storage/rollups.go.
+// The attributes that name a peer: see storage/rollups/peers.go.
 const service = ['peer.service', 'service.peer.name'];
 const address = ['server.address', 'net.peer.name', 'peer.hostname'];
+const networkAddress = ['network.peer.address', 'net.sock.peer.addr', 'net.peer.ip', 'peer.ipv4'];
+const port = ['server.port', 'net.peer.port', 'network.peer.port', 'net.sock.peer.port', 'peer.port'];
+const url = ['url.full', 'http.url'];
 const system = ['db.system.name', 'db.system', 'db.type'];
-const destination = ['messaging.destination.name', 'messaging.destination', 'message_bus.destination'];
-const naming = {
-  database: [...service, ...address, 'db.namespace', 'db.name', 'db.instance', ...system],
-  cache: [...service, ...address, ...system],
-  queue: [...destination, ...service, 'messaging.system', ...address],
-  external: [...service, ...address],
-  user: [],
-  service: [],
-};
+const database = ['db.namespace', 'db.name', 'db.instance'];
+const destination = ['messaging.destination.template', 'messaging.destination.name', 'messaging.destination', 'message_bus.destination', 'messaging.source.name'];
+const routingKey = ['messaging.rabbitmq.destination.routing_key', 'messaging.rabbitmq.routing_key'];
+const temporary = ['messaging.destination.temporary', 'messaging.destination.anonymous', 'messaging.temp_destination'];
+const generatedName = String.raw`(.*:)?(amq\.gen-|amq\.rabbitmq\.reply-to|_INBOX\.|temp-queue://|temp-topic://).*|\(temporary\)|\(anonymous\)`;
+
+const literal = (text: string): string => text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
+const joined = (terms: string[], operator: string): string => (terms.length > 1 ? `(${terms.join(` ${operator} `)})` : terms[0] ?? '');
+
+/** Returns the condition for the spans that name a peer. ofParent lists the attributes that the parent span may have
+ * instead. */
+function peerCondition(peer: GraphNode, inUse?: ReadonlySet<string>, ofParent: string[] = []): string {
+  const name = peer.peer ?? peer.name;
+  const any = (keys: string[], comparison: string): string[] => keys.filter((key) => inUse?.has(key) ?? true)
+    .flatMap((key) => (ofParent.includes(key) ? [`span.${key}`, `parent.span.${key}`] : [`span.${key}`])).map((field) => `${field} ${comparison}`);
+  const is = (...keys: string[][]): string[] => any(keys.flat(), `= ${quote(name)}`);
+  const all = (...parts: string[][]): string[] => (parts.some((p) => p.length === 0) ? [] : [joined(parts.map((p) => joined(p, '||')), '&&')]);
+  const onPort = (n: string): string[] => [...any(port, `= ${n}`), ...any(address, `=~ ".*:${n}"`)];
+  let terms: string[];
+  if (peer.kind === 'queue') {
+    const broker = /^(.*?) ?\(temporary\)$/.exec(name)?.[1];
+    const generated = [...any(temporary, '= true'), ...any([...destination.slice(1), ...routingKey], `=~ ${quote(generatedName)}`)];
+    terms = broker === undefined ? is(destination, routingKey, service, ['messaging.system'], address)
+      : all(generated, ...(broker ? [any(['messaging.system'], `= ${quote(broker)}`)] : []));
+  } else if (peer.kind === 'external') {
+    const local = /^(?:localhost|127\.[\d.]+|0\.0\.0\.0|\[::1\]):(\d+)$/i.exec(name);
+    const inURL = any(url, `=~ ${quote(`(?i)[^/]*://([^/]*@)?\\[?${literal(name)}\\]?([:/?#].*)?`)}`);
+    const aws = !/[.:]/.test(name) ? [...is(['rpc.service', 'aws.service']), ...any(['rpc.method'], `=~ ${quote(`${literal(name)}/.*`)}`)] : [];
+    terms = [...is(service, address, networkAddress), ...inURL, ...aws, ...(local ? onPort(local[1]) : [])];
+  } else {
+    // A database on the caller's machine is named "system:port/database", in which port and database are optional.
+    const [, of, n, db] = /^([a-z][\w.]*)(?::(\d+))?(?:\/(.+))?$/.exec(name) ?? [];
+    const local = n || db ? all(any(system, `=~ ${quote(`(?i)${literal(of)}`)}`), ...(n ? [onPort(n)] : []), ...(db ? [any(database, `= ${quote(db)}`)] : [])) : [];
+    terms = [...is(service, address, peer.kind === 'database' ? database : [], system), ...local];
+  }
+  return terms.length === 0 && inUse ? peerCondition(peer, undefined, ofParent) : joined(terms, '||');
+}
+
+/** The node into which the rare peers of a service with very many are folded. */
+export const otherPeers = '<other>';
 
 /** Returns TraceQL for an edge's calls. inUse, if known, holds the attribute names that spans have. Other
  * attributes are omitted to keep the query short. */
 export function callsQuery(from: GraphNode, to: GraphNode, inUse?: ReadonlySet<string>): string {
-  const names = (peer: GraphNode, all: string[], ofParent: string[] = []): string => {
-    const used = all.filter((key) => inUse?.has(key));
-    const terms = (used.length > 0 ? used : all).flatMap((key) => (ofParent.includes(key) ? [`span.${key}`, `parent.span.${key}`] : [`span.${key}`]))
-      .map((field) => `${field} = ${quote(peer.peer ?? peer.name)}`);
-    return terms.length > 1 ? `(${terms.join(' || ')})` : terms[0] ?? '';
-  };
+  const names = (peer: GraphNode, ofParent?: string[]): string => ((peer.peer ?? peer.name) === otherPeers ? '' : peerCondition(peer, inUse, ofParent));
   if (to.kind !== 'service') {
-    return spanset(ofService(from.name), to.kind === 'queue' ? '(kind = producer || kind = client)' : 'kind = client', names(to, naming[to.kind]));
+    return spanset(inService(serviceOfNode(from)), to.kind === 'queue' ? '(kind = producer || kind = client)' : 'kind = client', names(to));
   }
+  const callee = inService(serviceOfNode(to));
   switch (from.kind) {
-    case 'service': return spanset(ofService(to.name), `parent.${ofService(from.name)}`, from === to ? '(kind = server || kind = consumer)' : '');
-    case 'queue': return spanset(ofService(to.name), 'kind = consumer', names(from, naming.queue, destination));
-    default: return spanset(ofService(to.name), 'kind = server', 'nestedSetParent < 0', from.kind === 'user' ? '' : names(from, service));
+    case 'service': return spanset(callee, inService(serviceOfNode(from), 'parent.'), from === to ? '(kind = server || kind = consumer)' : '');
+    case 'queue': return spanset(callee, '(kind = consumer || kind = client)', names(from, destination));
+    case 'user': return spanset(callee, 'kind = server', 'nestedSetParent < 0');
+    default: return spanset(callee, 'kind = server', 'nestedSetParent < 0', joined(service.map((key) => `span.${key} = ${quote(from.peer ?? from.name)}`), '||'));
   }
 }
 
 /** Returns TraceQL for an edge's failed or slow calls, as the selection in Explore. Returns '' if there are none. */
-export function unhealthyCallsQuery(e: GraphEdge): string {
-  if (e.trouble?.includes('failing')) return '{ status = error }';
+export function unhealthyCallsQuery(e: GraphEdge, to: GraphNode): string {
+  if (e.trouble?.includes('failing')) return spanset(failedCondition(Boolean(to.now.httpErrors)));
   return e.trouble?.includes('slower') && e.before ? `{ duration > ${Number((e.before.p95 * 1000).toPrecision(2))}ms }` : '';
 }

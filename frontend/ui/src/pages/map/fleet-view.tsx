@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks';
-import type { Graph, GraphNode } from '../../api/graph';
+import type { Graph } from '../../api/graph';
 import { href, navigate, useLocation } from '../../app/router';
 import { pause, useGradual } from '../../components/use-gradual';
 import { plural } from '../../model/format';
@@ -38,7 +38,7 @@ export function FleetView({ graph, links }: { graph: Graph; links: Links }) {
   return (
     <>
       <div class="map-bar">
-        <Troubled nodes={graph.nodes} links={links} />
+        <Troubled graph={graph} links={links} />
         {several && <label><input type="checkbox" checked={grouped} onChange={() => choose('group', grouped ? 'none' : 'namespace')} /> Group by namespace</label>}
         <label><input type="checkbox" checked={onlyUnhealthy} onChange={() => choose('healthy', onlyUnhealthy ? '' : 'hide')} /> Hide healthy</label>
       </div>
@@ -54,12 +54,14 @@ export function FleetView({ graph, links }: { graph: Graph; links: Links }) {
 }
 
 /** Lists the unhealthy nodes above the graph. */
-function Troubled({ nodes, links }: { nodes: GraphNode[]; links: Links }) {
+function Troubled({ graph: { nodes, edges }, links }: { graph: Graph; links: Links }) {
   const troubled = nodes.filter((n) => n.trouble).sort(byUrgency);
+  // Callers can see errors or delays that the callee's own spans lack.
+  const troubledEdges = edges.filter((e) => e.trouble).length;
   const services = nodes.filter((n) => n.kind === 'service').length;
   return (
     <ul class="map-troubled" aria-label="Unhealthy">
-      {troubled.length === 0 && <li class="quiet">{plural(services, 'service')}, all healthy.</li>}
+      {troubled.length === 0 && <li class="quiet">{plural(services, 'service')}, {troubledEdges > 0 ? `with ${plural(troubledEdges, 'unhealthy edge')}` : 'all healthy'}.</li>}
       {troubled.slice(0, mostNamed).map((n) => (
         <li key={n.name}><a href={links.centre(n.name)}><NodeName node={n} /> <span class={toneOf(n)}>{healthText(n)}</span></a></li>
       ))}

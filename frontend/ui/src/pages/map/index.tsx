@@ -1,12 +1,13 @@
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { getGraph, type Graph } from '../../api/graph';
-import { useKept } from '../../api/use-kept';
+import { useCached } from '../../api/use-cached';
 import { announce } from '../../app/announce';
 import { useShortcuts } from '../../app/keyboard';
 import { rangeHref, useRange, type ShownRange } from '../../app/range';
 import { navigate, setQuery, useLocation } from '../../app/router';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
+import { Estimated } from '../../components/estimated';
 import { Icon } from '../../components/icon';
 import { useTitle } from '../../components/use-title';
 import { clockTime } from '../../model/figures';
@@ -24,7 +25,7 @@ export default function MapPage() {
   const [service, namespace, find] = ['service', 'namespace', 'find'].map((name) => query.get(name) ?? '');
   useTitle(service || namespace ? `${service || namespace} · Map` : 'Map');
   // All views share one response, so moving between nodes needs no request.
-  const loaded = useKept(`graph ${range.name}`, range.version, (signal) => getGraph(range, undefined, signal));
+  const loaded = useCached(`graph ${range.name}`, range.version, (signal) => getGraph(range, undefined, signal));
   const graph = loaded.state === 'loaded' ? loaded.answer.value : null;
 
   const input = useRef<HTMLInputElement>(null);
@@ -55,6 +56,7 @@ export default function MapPage() {
             onInput={(e) => type(e.currentTarget.value)} />
         </form>
         {graph && <p class="quiet map-times">{timeWords(graph)}</p>}
+        <Estimated from={graph?.estimatedFrom} />
       </div>
       <Answered of={loaded} what="the map">
         {(g) => (service && g.omittedEdges ? <OwnGraph service={service} range={range} /> : <Shown graph={g} service={service} range={range} />)}
@@ -70,7 +72,7 @@ function timeWords(g: Graph): string {
 
 /** Fetches one service's graph separately, for when the whole graph was truncated. */
 function OwnGraph({ service, range }: { service: string; range: ShownRange }) {
-  const loaded = useKept(`graph ${range.name} of ${service}`, range.version, (signal) => getGraph(range, service, signal));
+  const loaded = useCached(`graph ${range.name} of ${service}`, range.version, (signal) => getGraph(range, service, signal));
   return <Answered of={loaded} what="the map">{(g) => <Shown graph={g} service={service} range={range} />}</Answered>;
 }
 
@@ -91,6 +93,14 @@ function Shown({ graph, service, range }: { graph: Graph; service: string; range
 function OneNode({ graph, name, links }: { graph: Graph; name: string; links: Links }) {
   const edges = useMemo(() => graph.edges.filter((e) => e.from === name || e.to === name).sort(byUrgency), [graph, name]);
   if (edges.length > 0) return <><Around node={links.node(name)} edges={edges} links={links} /><CallsTable edges={edges} links={links} /></>;
+  const namesakes = graph.nodes.filter((n) => n.kind === 'service' && n.peer === name);
+  if (namesakes.length > 0) {
+    return (
+      <p class="panel map-none">
+        Choose the namespace of <bdi>{name}</bdi>: {namesakes.map((n, i) => <>{i > 0 && ', '}<a href={links.centre(n.name)}><bdi>{n.name}</bdi></a></>)}.
+      </p>
+    );
+  }
   const [alike] = findNodes(graph, name);
   return (
     <p class="panel map-none">

@@ -1,8 +1,9 @@
 import { useMemo } from 'preact/hooks';
 import type { Graph, GraphEdge, GraphNode } from '../../api/graph';
 import { getJSON } from '../../api/http';
-import { useKept } from '../../api/use-kept';
+import { useCached } from '../../api/use-cached';
 import { rangeHref, type ShownRange } from '../../app/range';
+import { serviceOfNode, serviceParams } from '../../model/services';
 import { fixedRange, rangeParams } from '../../model/time-range';
 import { callsQuery, unhealthyCallsQuery } from './calls';
 
@@ -17,7 +18,7 @@ export interface Links {
 
 export function useLinks(g: Graph, range: ShownRange): Links {
   // The attribute names only shorten the links, so the map does not wait for them.
-  const tags = useKept(`map tags ${range.name}`, '1', async (signal) => {
+  const tags = useCached(`map tags ${range.name}`, '1', async (signal) => {
     await new Promise((resolve) => setTimeout(resolve, 500));
     return getJSON<{ scopes?: { tags?: string[] }[] }>('tempo/api/v2/search/tags', { ...rangeParams(range), scope: 'span' }, signal);
   });
@@ -34,11 +35,15 @@ export function useLinks(g: Graph, range: ShownRange): Links {
       node,
       ...inside,
       calls: (e) => {
-        const diff = unhealthyCallsQuery(e);
+        const diff = unhealthyCallsQuery(e, node(e.to));
         const when = e.now.calls > 0 ? range : fixedRange(g.beforeStart, g.start);
         return rangeHref('/explore', { q: callsQuery(node(e.from), node(e.to), inUse), ...(diff && { diff }) }, when);
       },
-      errors: (e) => rangeHref('/errors', { service: node(e.to).kind === 'service' ? e.to : e.from }, range),
+      errors: (e) => {
+        // If the callee's own spans have not failed, the errors are in the caller's.
+        const [from, to] = [node(e.from), node(e.to)];
+        return rangeHref('/errors', serviceParams(serviceOfNode(to.kind === 'service' && (to.now.errors > 0 || from.kind !== 'service') ? to : from)), range);
+      },
     };
   }, [g, scopes, range.name]);
 }

@@ -18,7 +18,7 @@ export const KindIcon = ({ kind }: { kind: keyof typeof shapes }) => <svg class=
 export function NodeName({ node }: { node: GraphNode }) {
   return (
     <span class="map-name">
-      {node.kind === 'service' ? <span class="swatch" style={{ background: serviceColor(node.name) }} /> : <KindIcon kind={node.kind} />}
+      {node.kind === 'service' ? <span class="swatch" style={{ background: serviceColor(node.peer ?? node.name) }} /> : <KindIcon kind={node.kind} />}
       <bdi class={/^[\w.-]{0,12}$/.test(node.name) ? 'short' : undefined}>{node.name}</bdi>
       {node.kind !== 'service' && <span class="sr-only">, {kindWords[node.kind]}</span>}
     </span>

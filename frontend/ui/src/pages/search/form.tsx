@@ -11,7 +11,7 @@ import { ServiceName } from '../../components/service-name';
 import type { Choice } from '../../model/complete';
 import { parseTraceID } from '../../model/ids';
 import { writeAddress } from '../../model/search-address';
-import { checkForm, emptyForm, type FormErrors, type SearchForm } from '../../model/search-form';
+import { checkForm, timeRange, emptyForm, type FormErrors, type SearchForm } from '../../model/search-form';
 import { parseTags, withTag } from '../../model/tags';
 import { TimeRange } from './time-range';
 
@@ -38,8 +38,11 @@ export function SearchFormPanel({ form, onSearch }: Props) {
 
   const services = useAnswer('services', getServices);
   const known = services.state === 'loaded' && services.answer.value.includes(draft.service.trim());
-  const operations = useAnswer(known ? draft.service.trim() : '', (signal) =>
-    known ? getOperations(draft.service.trim(), signal) : Promise.resolve({ value: [], incomplete: null }));
+  const operations = useAnswer(known ? JSON.stringify([draft.service.trim(), draft.lookback, draft.start, draft.end]) : '', (signal) => {
+    const micros = timeRange(draft, Date.now());
+    if (!known || !micros || micros.from >= micros.to) return Promise.resolve({ value: [], incomplete: null });
+    return getOperations(draft.service.trim(), { from: Math.floor(micros.from / 1000), to: Math.ceil(micros.to / 1000) }, signal);
+  });
 
   const serviceChoices = useMemo(() => (services.state === 'loaded' ? services.answer.value.map((value) => ({ value })) : []), [services.state]);
   const operationList = operations.state === 'loaded' ? operations.answer.value : null;
@@ -146,6 +149,6 @@ function noteOn(l: Loaded<unknown>, what: string): string | undefined {
 /** Returns one choice per operation name, with all of its span kinds. */
 function byName(list: Operation[]): Choice[] {
   const kinds = new Map<string, string[]>();
-  for (const o of list) kinds.set(o.name, [...(kinds.get(o.name) ?? []), o.spanKind]);
+  for (const o of list) kinds.set(o.name, [...(kinds.get(o.name) ?? []), o.kind]);
   return [...kinds].map(([value, k]) => ({ value, detail: k.join(', ') }));
 }

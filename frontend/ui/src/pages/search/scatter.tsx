@@ -1,6 +1,6 @@
 import { useMemo, useRef, useState } from 'preact/hooks';
 import type { TraceSummary } from '../../api/summaries';
-import { useVersionMarks, type VersionMark } from '../../api/versions';
+import { useDeployments, type Deployment } from '../../api/versions';
 import { useRange } from '../../app/range';
 import { navigate } from '../../app/router';
 import { Segmented } from '../../components/segmented';
@@ -30,7 +30,7 @@ interface Box { x0: number; y0: number; x1: number; y1: number }
 /** A scatter plot of trace duration over time. Dragging selects an area, and a click opens a trace. The list has
  * the same data, for screen reader and keyboard users. */
 export function Scatter({ list, area, onArea, scale, onScale, pointed, onPoint, spans, service }: Props) {
-  const marks = useVersionMarks(useRange(), service || undefined);
+  const marks = useDeployments(useRange(), service || undefined);
   const frame = useRef<HTMLDivElement>(null);
   const width = useSize(frame).width;
   const [drag, setDrag] = useState<Box | null>(null);
@@ -112,7 +112,7 @@ export function Scatter({ list, area, onArea, scale, onScale, pointed, onPoint, 
 }
 
 /** Draws a line for each deployment. If not all labels fit, the newest has priority. */
-function Versions({ marks, layout, width, named }: { marks: VersionMark[]; layout: Layout; width: number; named: boolean }) {
+function Versions({ marks, layout, width, named }: { marks: Deployment[]; layout: Layout; width: number; named: boolean }) {
   let free = width;
   return (
     <>

@@ -1,20 +1,21 @@
 import type { ComponentChildren } from 'preact';
 import type { Lines, Points, Row } from '../../api/services';
-import type { VersionMark } from '../../api/versions';
+import type { Deployment } from '../../api/versions';
 import { rangeHref } from '../../app/range';
 import { TimeChart, type ChartLine } from '../../components/time-chart';
 import { roundDuration } from '../../model/durations';
 import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
-import { ofService, quote, spanset } from '../../model/traceql';
+import { inService, type ServiceID } from '../../model/services';
+import { failedCondition, ofOperation, spanset } from '../../model/traceql';
 
 /** The spans that a row counts, in TraceQL. */
-export function callsOf(service: string, row?: Pick<Row, 'name' | 'kind' | 'incoming'>): string {
-  if (row?.kind) return spanset(ofService(service), `name = ${quote(row.name)}`, `kind = ${row.kind}`);
-  return spanset(ofService(service), row?.incoming ? '(kind = server || kind = consumer)' : '');
+export function callsOf(service: ServiceID, row?: Pick<Row, 'name' | 'kind' | 'incoming'>): string {
+  if (row?.kind) return spanset(inService(service), ofOperation(row.name), `kind = ${row.kind}`);
+  return spanset(inService(service), row?.incoming ? '(kind = server || kind = consumer)' : '');
 }
 
 /** Charts of rate, errors and duration, each compared with the previous period. */
-export function Charts({ service, row, points, marks }: { service: string; row: Row; points: Points; marks: VersionMark[] }) {
+export function Charts({ service, row, points, marks }: { service: ServiceID; row: Row; points: Points; marks: Deployment[] }) {
   const { now } = row;
   const lines = (of: keyof Lines, name: string, color: string): ChartLine[] => [
     ...(row.linesBefore ? [{ name: 'previous period', values: row.linesBefore[of], color: 'var(--ink-3)', dashed: true }] : []),
@@ -33,7 +34,7 @@ export function Charts({ service, row, points, marks }: { service: string; row: 
     <div class="charts">
       {chart('Calls', `${formatNumber(now.rate)} per second`, lines('rate', 'calls per second', 'var(--accent)'), formatNumber)}
       {chart('Errors', now.calls > 0 ? formatPercent(now.errors / now.calls) : '', lines('errors', 'errors', 'var(--error)'), formatPercent,
-        now.errors > 0 && different('{ status = error }', 'What do they have in common?'))}
+        now.errors > 0 && different(spanset(failedCondition(Boolean(now.httpErrors))), 'What do they have in common?'))}
       {chart('Duration', now.calls > 0 ? `p95 ${formatSeconds(now.p95)}` : '', [...lines('p95', 'p95', 'var(--warn)'), { name: 'p50', values: row.lines.p50, color: 'var(--accent)' }], formatSeconds,
         now.calls > 0 && different(`{ duration > ${roundDuration(slow, 'floor')} }`, 'What do slow calls have in common?'))}
     </div>

@@ -1,9 +1,12 @@
+import { useEffect } from 'preact/hooks';
 import { getOverview, type Overview, type Row } from '../../api/services';
-import { useKept } from '../../api/use-kept';
-import { useVersionMarks, type VersionMark } from '../../api/versions';
+import { getTotals, labelText } from '../../api/span-metrics';
+import { useCached } from '../../api/use-cached';
+import { useDeployments, type Deployment } from '../../api/versions';
 import { rangeHref, useRange, type ShownRange } from '../../app/range';
-import { useLocation } from '../../app/router';
+import { setQuery, useLocation } from '../../app/router';
 import { Answered } from '../../components/answered';
+import { Estimated } from '../../components/estimated';
 import { Budget, objectiveWords, useObjectives } from '../../components/overview/budget';
 import { Findings } from '../../components/overview/findings';
 import { Changed, RowsTable } from '../../components/overview/rows-table';
@@ -11,46 +14,54 @@ import { ServiceName } from '../../components/service-name';
 import { useRefreshing } from '../../components/use-refreshing';
 import { useTitle } from '../../components/use-title';
 import { formatNumber } from '../../model/figures';
+import { inService, readService, serviceLabel, serviceParams, type ServiceID } from '../../model/services';
 import { rangeWords } from '../../model/time-range';
+import { otherOperations, quote, spanset } from '../../model/traceql';
 import { callsOf, Charts } from './charts';
 import { Neighbours } from './neighbours';
-import { Slowest } from './slowest';
+import { searchParams, Slowest } from './slowest';
 import { VersionsPanel } from './versions';
 
 /** The page of one service or one of its operations: metrics, and links to related pages. */
 export default function ServicePage() {
   const { query } = useLocation();
-  const service = query.get('name') ?? '';
+  const service = readService(query, 'name');
   const operation = query.get('operation') ?? undefined;
   const range = useRange();
-  const overview = useKept(`service ${range.name} ${service}`, range.version, (signal) => getOverview(range, service, signal));
-  const marks = useVersionMarks(range, service);
-  useTitle(operation ? `${operation} · ${service}` : service);
+  const overview = useCached(`service ${range.name} ${JSON.stringify(service)}`, range.version, (signal) => getOverview(range, service, signal));
+  const marks = useDeployments(range, service.name);
+  useTitle(operation ? `${operation} · ${serviceLabel(service)}` : serviceLabel(service));
   useRefreshing(range.lookback ? 30_000 : 0);
   const shown = (o: Overview): Row | undefined =>
     operation === undefined ? o.services[0] : o.operations?.find((r) => r.name === operation && r.kind === (query.get('kind') ?? r.kind));
   const row = overview.state === 'loaded' ? shown(overview.answer.value) : undefined;
+  const loaded = overview.state === 'loaded' ? overview.answer.value : undefined;
+  useOperationOfSpanName(service, loaded && !row ? operation : undefined, range);
+  // No search selects the folded operations.
+  const searched = operation === otherOperations ? undefined : operation;
   return (
     <div class="page">
       <header class="page-head">
         <h1>
-          {operation === undefined ? <ServiceName name={service} />
-            : <><a href={rangeHref('/service', { name: service })}><ServiceName name={service} /></a> <span class="quiet">›</span> <bdi>{operation}</bdi></>}
+          {operation === undefined ? <ServiceName {...service} />
+            : <><a href={rangeHref('/service', serviceParams(service, 'name'))}><ServiceName {...service} /></a> <span class="quiet">›</span> <bdi>{operation}</bdi></>}
         </h1>
         {row?.change && <p><Changed change={row.change} /></p>}
+        <Estimated from={row?.now.stored?.calls} />
         <nav class="page-links" aria-label="Other views of this service">
           <a class="button" href={rangeHref('/explore', { q: callsOf(service, row) })}>Explore</a>
-          <a class="button" href={rangeHref('/errors', { service })}>Errors</a>
-          <a class="button" href={rangeHref('/map', { service })}>Map</a>
-          <a class="button" href={rangeHref('/search', { service, ...(operation && { operation }) })}>Traces</a>
+          <a class="button" href={rangeHref('/errors', serviceParams(service))}>Errors</a>
+          <a class="button" href={rangeHref('/map', { service: serviceLabel(service) })}>Map</a>
+          <a class="button" href={rangeHref('/search', searchParams(service, searched))}>Traces</a>
         </nav>
       </header>
+      {loaded?.serviceNamespaces && <Namespaces service={service} all={loaded.serviceNamespaces} />}
       <Findings range={range} marks={marks} service={service} pageLoads={overview.state === 'loading'} />
       <Answered of={overview} what="the service">
         {(o) => (
           <>
             {row ? <Charts service={service} row={row} points={o} marks={marks} /> : <p class="panel nothing">No spans in this time range: {rangeWords(range)}.</p>}
-            <Objectives service={service} range={range} />
+            <Objectives service={service.name} range={range} />
             {o.operations && <Operations service={service} overview={o} marks={marks} range={range} current={row} />}
           </>
         )}
@@ -58,16 +69,45 @@ export default function ServicePage() {
       <div class="panels">
         <Neighbours service={service} range={range} />
         <VersionsPanel service={service} range={range} />
-        <Slowest service={service} operation={operation} range={range} />
+        <Slowest service={service} operation={searched} range={range} />
       </div>
     </div>
   );
 }
 
+/** Links from alerts and from earlier releases name a span instead of an operation. This replaces such a name in the
+ * URL with the operation that most of its spans have. */
+function useOperationOfSpanName(service: ServiceID, name: string | undefined, range: ShownRange): void {
+  useEffect(() => {
+    if (name === undefined) return;
+    const abort = new AbortController();
+    getTotals(`${spanset(inService(service), `name = ${quote(name)}`)} | count_over_time() by (span:operation) | topk(1)`, range, abort.signal).then(
+      ({ value: { series } }) => series[0]?.values[0] && setQuery({ operation: labelText(series[0].labels, 'span:operation') }),
+      () => {}, // the page already says that there are no such spans
+    );
+    return () => abort.abort();
+  }, [service.name, service.serviceNamespace, name, range.name]);
+}
+
+/** Links to the services that have this one's name. */
+function Namespaces({ service, all }: { service: ServiceID; all: string[] }) {
+  return (
+    <nav class="service-namespaces" aria-label="Namespaces">
+      <span class="quiet">{all.length} namespaces have a service of this name:</span>
+      {[undefined, ...all].map((serviceNamespace) => (
+        <a key={JSON.stringify([serviceNamespace])} aria-current={serviceNamespace === service.serviceNamespace ? 'page' : undefined}
+          href={rangeHref('/service', serviceParams({ name: service.name, serviceNamespace }, 'name'))}>
+          <bdi>{serviceNamespace === undefined ? 'all together' : serviceNamespace || 'no namespace'}</bdi>
+        </a>
+      ))}
+    </nav>
+  );
+}
+
 interface OperationsProps {
-  service: string;
+  service: ServiceID;
   overview: Overview;
-  marks: VersionMark[];
+  marks: Deployment[];
   range: ShownRange;
   current?: Row;
 }
@@ -78,11 +118,17 @@ function Operations({ service, overview, marks, range, current }: OperationsProp
       <div class="panel-head">
         <h2>Operations</h2>
         {overview.omitted ? <p class="quiet">The {overview.omitted} with the fewest calls are left out.</p> : null}
+        {overview.operations!.some((r) => r.name === otherOperations) && (
+          <p class="quiet">
+            This service has too many operations to count each. <b>{otherOperations}</b> has the rare ones, and the counts of the others may be too low.
+            Its span names probably contain IDs, which <code>limits.metrics.operation_patterns</code> can replace.
+          </p>
+        )}
       </div>
       <RowsTable of="Operation" rows={overview.operations!} points={overview} marks={() => marks} deps={[marks, range, current]}
         name={(r) => (
           <div class="row-name">
-            <a class="cut" title={r.name} aria-current={r === current ? 'page' : undefined} href={rangeHref('/service', { name: service, operation: r.name, kind: r.kind! })}>
+            <a class="cut" title={r.name} aria-current={r === current ? 'page' : undefined} href={rangeHref('/service', { ...serviceParams(service, 'name'), operation: r.name, kind: r.kind! })}>
               <bdi>{r.name || 'without a name'}</bdi>
             </a>
             <span class="quiet kind">{r.kind}</span>

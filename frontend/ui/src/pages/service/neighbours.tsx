@@ -1,21 +1,27 @@
 import { getGraph, type Graph, type GraphEdge } from '../../api/graph';
-import { useKept } from '../../api/use-kept';
+import { useCached } from '../../api/use-cached';
 import { rangeHref, type ShownRange } from '../../app/range';
 import { Answered } from '../../components/answered';
 import { ServiceName } from '../../components/service-name';
-import { useRowsInSight } from '../../components/use-rows-in-sight';
+import { useVisibleRows } from '../../components/use-visible-rows';
 import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
 import { failsMore } from '../../model/row-order';
+import { serviceOfNode, serviceParams, type ServiceID } from '../../model/services';
 
 /** Lists the service's callers and callees. */
-export function Neighbours({ service, range }: { service: string; range: ShownRange }) {
-  const graph = useKept(`neighbours ${range.name} ${service}`, range.version, (signal) => getGraph(range, service, signal));
+export function Neighbours({ service, range }: { service: ServiceID; range: ShownRange }) {
+  const graph = useCached(`neighbours ${range.name} ${service.name}`, range.version, (signal) => getGraph(range, service.name, signal));
+  const edgesOf = (g: Graph, end: 'from' | 'to'): GraphEdge[] => {
+    const own = g.nodes.filter((n) => n.kind === 'service' && serviceOfNode(n).name === service.name
+      && (n.serviceNamespace === undefined || n.serviceNamespace === (service.serviceNamespace ?? n.serviceNamespace)));
+    return g.edges.filter((e) => own.some((n) => n.name === e[end]));
+  };
   return (
     <>
       {([['Callers', 'to', 'from'], ['Callees', 'from', 'to']] as const).map(([title, own, other]) => (
         <section key={title} class="panel" aria-label={title}>
-          <div class="panel-head"><h2>{title}</h2></div>
-          <Answered of={graph} what={title.toLowerCase()}>{(g) => <Edges graph={g} edges={g.edges.filter((e) => e[own] === service)} other={other} />}</Answered>
+          <div class="panel-head"><h2>{title}</h2><p class="quiet">As the caller sees them</p></div>
+          <Answered of={graph} what={title.toLowerCase()}>{(g) => <Edges graph={g} edges={edgesOf(g, own)} other={other} />}</Answered>
         </section>
       ))}
     </>
@@ -23,20 +29,21 @@ export function Neighbours({ service, range }: { service: string; range: ShownRa
 }
 
 function Edges({ graph, edges, other }: { graph: Graph; edges: GraphEdge[]; other: 'from' | 'to' }) {
-  const [shown, end] = useRowsInSight(edges.length);
+  const [shown, end] = useVisibleRows(edges.length);
   if (edges.length === 0) return <p class="nothing">None in this time range.</p>;
-  const kinds = new Map(graph.nodes.map((n) => [n.name, n.kind]));
+  const nodes = new Map(graph.nodes.map((n) => [n.name, n]));
   const sorted = edges.toSorted((a, b) => (b.trouble?.length ?? 0) - (a.trouble?.length ?? 0) || b.now.calls - a.now.calls);
   return (
     <div class="figures-frame">
       <table class="figures">
         <thead><tr><th scope="col">Name</th><th scope="col" class="number">Calls/s</th><th scope="col" class="number">Errors</th><th scope="col" class="number">p95</th></tr></thead>
         <tbody>
-          {sorted.slice(0, shown).map(({ [other]: name, now, before, trouble }) => (
-            <tr key={name}>
+          {sorted.slice(0, shown).map(({ [other]: name, from, to, now, before, trouble }) => (
+            <tr key={`${from}\n${to}`}>
               <th scope="row">
-                {kinds.get(name) === 'service' ? <div class="row-name"><a href={rangeHref('/service', { name })}><ServiceName name={name} /></a></div>
-                  : <div class="row-name"><a class="cut" href={rangeHref('/map', { service: name })}><bdi>{name}</bdi></a><span class="quiet kind">{kinds.get(name)}</span></div>}
+                {nodes.get(name)!.kind === 'service'
+                  ? <div class="row-name"><a href={rangeHref('/service', serviceParams(serviceOfNode(nodes.get(name)!), 'name'))}><ServiceName {...serviceOfNode(nodes.get(name)!)} /></a></div>
+                  : <div class="row-name"><a class="cut" href={rangeHref('/map', { service: name })}><bdi>{name}</bdi></a><span class="quiet kind">{nodes.get(name)!.kind}</span></div>}
               </th>
               <Figure now={formatNumber(now.rate)} was={trouble?.includes('gone') && before && formatNumber(before.rate)} />
               <Figure now={now.calls > 0 ? formatPercent(now.errors / now.calls) : '–'} was={failsMore({ now, before, trouble }) && (before ? formatPercent(before.errors / before.calls) : '')} />

@@ -1,18 +1,20 @@
-import { useKept } from '../../api/use-kept';
+import { useCached } from '../../api/use-cached';
 import { getVersions, type Version, type Versions } from '../../api/versions';
 import { rangeHref, type ShownRange } from '../../app/range';
 import { Answered } from '../../components/answered';
+import { Estimated } from '../../components/estimated';
 import { Changed } from '../../components/overview/rows-table';
 import { clockTime, formatNumber, formatPercent, formatSeconds } from '../../model/figures';
+import { serviceParams, type ServiceID } from '../../model/services';
 import { quote, spanset } from '../../model/traceql';
 import { callsOf } from './charts';
 
 /** The versions of a service, and where they differ. */
-export function VersionsPanel({ service, range }: { service: string; range: ShownRange }) {
-  const got = useKept(`versions ${range.name} ${service}`, range.version, (signal) => getVersions(range, service, signal));
+export function VersionsPanel({ service, range }: { service: ServiceID; range: ShownRange }) {
+  const got = useCached(`versions ${range.name} ${JSON.stringify(service)}`, range.version, (signal) => getVersions(range, service, signal));
   return (
     <section class="panel" aria-label="Versions">
-      <div class="panel-head"><h2>Versions</h2></div>
+      <div class="panel-head"><h2>Versions</h2>{got.state === 'loaded' && <Estimated from={got.answer.value.estimatedFrom} />}</div>
       <Answered of={got} what="versions">{(all) => <List service={service} all={all} />}</Answered>
     </section>
   );
@@ -20,7 +22,7 @@ export function VersionsPanel({ service, range }: { service: string; range: Show
 
 const named = (version: string): string => version || 'none';
 
-function List({ service, all }: { service: string; all: Versions }) {
+function List({ service, all }: { service: ServiceID; all: Versions }) {
   if (all.versions.every((v) => v.name === '')) return <p class="nothing">No spans with <code>service.version</code> in this time range.</p>;
   const seen = (v: Version): string =>
     [v.first > all.start + 2 * all.step && `since ${clockTime(v.first)}`, v.last < all.end - 4 * all.step && `until ${clockTime(v.last + all.step)}`].filter(Boolean).join(' ');
@@ -45,7 +47,7 @@ function List({ service, all }: { service: string; all: Versions }) {
                   <span class="quiet">Compared with <bdi>{named(v.against)}</bdi>{v.differences.length === 0 ? ', no operation differs significantly.' : ':'}</span>
                   <ul>
                     {v.differences.map((d) => (
-                      <li key={d.kind + d.name}><a href={rangeHref('/service', { name: service, operation: d.name, kind: d.kind })}><bdi>{d.name}</bdi></a> <Changed change={d} /></li>
+                      <li key={d.kind + d.name}><a href={rangeHref('/service', { ...serviceParams(service, 'name'), operation: d.name, kind: d.kind })}><bdi>{d.name}</bdi></a> <Changed change={d} /></li>
                     ))}
                   </ul>
                 </td>

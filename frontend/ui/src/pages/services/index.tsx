@@ -1,11 +1,12 @@
 import { useMemo } from 'preact/hooks';
 import { getServices } from '../../api/catalog';
 import { getOverview, type Overview } from '../../api/services';
-import { useKept } from '../../api/use-kept';
-import { useVersionMarks, type VersionMark } from '../../api/versions';
+import { useCached } from '../../api/use-cached';
+import { useDeployments, type Deployment } from '../../api/versions';
 import { rangeHref, refresh, useRange, type ShownRange } from '../../app/range';
 import { setQuery, useLocation } from '../../app/router';
 import { Answered } from '../../components/answered';
+import { Estimated } from '../../components/estimated';
 import { Loading, Message } from '../../components/message';
 import { NoSpansYet, onlyClew } from '../../components/no-spans';
 import { Budget, useObjectives } from '../../components/overview/budget';
@@ -16,13 +17,14 @@ import { useRefreshing } from '../../components/use-refreshing';
 import { useTitle } from '../../components/use-title';
 import { clockTime } from '../../model/figures';
 import { plural } from '../../model/format';
+import { serviceLabel, serviceParams } from '../../model/services';
 import { fixedRange, rangeWords } from '../../model/time-range';
 
 /** The start page: the findings, and the metrics of each service. */
 export default function ServicesPage() {
   const range = useRange();
-  const overview = useKept(`services ${range.name}`, range.version, (signal) => getOverview(range, undefined, signal));
-  const marks = useVersionMarks(range);
+  const overview = useCached(`services ${range.name}`, range.version, (signal) => getOverview(range, undefined, signal));
+  const marks = useDeployments(range);
   const empty = overview.state === 'loaded' && !overview.answer.incomplete && onlyClew(overview.answer.value.services.map((s) => s.name));
   useTitle('Services');
   useRefreshing(!range.lookback || overview.stale ? 0 : empty ? 2000 : 30_000);
@@ -36,10 +38,10 @@ export default function ServicesPage() {
   );
 }
 
-function List({ overview, range, marks }: { overview: Overview; range: ShownRange; marks: VersionMark[] }) {
+function List({ overview, range, marks }: { overview: Overview; range: ShownRange; marks: Deployment[] }) {
   const filter = useLocation().query.get('filter') ?? '';
   const objectives = useObjectives(range);
-  const rows = useMemo(() => overview.services.filter((s) => s.name.toLowerCase().includes(filter.trim().toLowerCase())), [overview, filter]);
+  const rows = useMemo(() => overview.services.filter((s) => serviceLabel(s).toLowerCase().includes(filter.trim().toLowerCase())), [overview, filter]);
   const marksOf = (service: string) => marks.filter((m) => m.service === service);
   const tightest = (service: string) => objectives.filter((o) => o.service === service).sort((a, b) => (a.budgetLeft ?? 1) - (b.budgetLeft ?? 1))[0];
   const compared = overview.services.some((s) => s.before);
@@ -52,6 +54,7 @@ function List({ overview, range, marks }: { overview: Overview; range: ShownRang
           {overview.shortened && ` Since ${clockTime(overview.start)}: the time range exceeds this tenant’s limit.`}
           {overview.omitted ? ` The ${overview.omitted} with the fewest calls are left out.` : ''}
         </p>
+        <Estimated from={overview.estimatedFrom} />
         <input class="select filter" type="search" aria-label="Filter services" placeholder="Filter" value={filter} onInput={(e) => setQuery({ filter: e.currentTarget.value })} />
       </div>
       <RowsTable of="Service" rows={rows} points={overview} marks={(s) => marksOf(s.name)} deps={[marks, objectives, range]}
@@ -59,7 +62,8 @@ function List({ overview, range, marks }: { overview: Overview; range: ShownRang
           const newest = marksOf(s.name).at(-1);
           return (
             <div class="row-name">
-              <a href={rangeHref('/service', { name: s.name })}><ServiceName name={s.name} /></a>
+              <a href={rangeHref('/service', serviceParams(s, 'name'))}><ServiceName name={s.name} serviceNamespace={s.serviceNamespace} /></a>
+              {s.serviceNamespace === '' && <span class="quiet kind">no namespace</span>}
               {newest && <span class="tag"><bdi>{newest.version}</bdi> since {clockTime(newest.at)}</span>}
             </div>
           );
@@ -72,7 +76,7 @@ function List({ overview, range, marks }: { overview: Overview; range: ShownRang
 
 /** The empty state: there are no spans at all, or none in this time range. */
 function Nothing({ range }: { range: ShownRange }) {
-  const all = useKept('all services', range.version, getServices);
+  const all = useCached('all services', range.version, getServices);
   if (all.state === 'loading') return <Loading what="services" />;
   if (all.state === 'loaded' && onlyClew(all.answer.value)) {
     return (

@@ -1,6 +1,6 @@
 import { useCallback, useEffect, useMemo, useRef } from 'preact/hooks';
 import { getLinkPatterns } from '../../api/links';
-import { useKept } from '../../api/use-kept';
+import { useCached } from '../../api/use-cached';
 import { useShortcuts } from '../../app/keyboard';
 import { setQuery, useLocation } from '../../app/router';
 import { useDistinctColors } from '../../app/service-colors';
@@ -53,7 +53,7 @@ export function TraceView({ source }: { source: Source }) {
   const body = useRef<HTMLDivElement>(null);
 
   // Link patterns are optional, so a failure to load them is not reported.
-  const links = useKept('links', source.id, getLinkPatterns);
+  const links = useCached('links', source.id, getLinkPatterns);
   const patterns = links.state === 'loaded' ? links.answer.value : noPatterns;
 
   useEffect(() => {

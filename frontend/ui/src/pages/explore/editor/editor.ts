@@ -6,10 +6,10 @@ import { Decoration, EditorView, keymap, placeholder } from '@codemirror/view';
 import { pieces } from './pieces';
 import { suggest } from './suggest';
 import { theme } from './theme';
-import type { Mistake } from '../../../model/traceql-tokens';
+import type { QuerySyntaxError } from '../../../model/traceql-tokens';
 
 export interface Editor {
-  show(text: string, mistake: Mistake | null): void;
+  show(text: string, mistake: QuerySyntaxError | null): void;
   focus(): void;
   destroy(): void;
 }
@@ -22,14 +22,14 @@ interface Options {
   time(): { from: number; to: number };
 }
 
-const setMistake = StateEffect.define<Mistake | null>();
+const setMistake = StateEffect.define<QuerySyntaxError | null>();
 const fromPage = Annotation.define<true>();
 
-const mistakeField = StateField.define<Mistake | null>({
+const mistakeField = StateField.define<QuerySyntaxError | null>({
   create: () => null,
   update(had, tr) {
     const set = tr.effects.find((e) => e.is(setMistake));
-    return set ? (set.value as Mistake | null) : tr.docChanged ? null : had;
+    return set ? (set.value as QuerySyntaxError | null) : tr.docChanged ? null : had;
   },
 });
 

@@ -1,4 +1,4 @@
-import { tokenize, type Mistake } from '../../../model/traceql-tokens';
+import { tokenize, type QuerySyntaxError } from '../../../model/traceql-tokens';
 
 export interface Piece {
   from: number;
@@ -11,7 +11,7 @@ export interface Piece {
 const longest = 10_000;
 
 /** Splits the whole text into highlighted runs. An error at the end of the text is marked on the last token. */
-export function pieces(text: string, mistake: Mistake | null): Piece[] {
+export function pieces(text: string, mistake: QuerySyntaxError | null): Piece[] {
   const tokens = tokenize(text.slice(0, longest));
   const wrong = mistake && (tokens.find((t) => t.to > mistake.from) ?? tokens.at(-1));
   const all: Piece[] = [];

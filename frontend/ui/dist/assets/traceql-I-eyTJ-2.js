@@ -1,1 +1,0 @@
-const s={"\\":"\\\\",'"':'\\"',"\n":"\\n","\r":"\\r","	":"\\t"},o=t=>`"${t.replace(/[\\"\n\r\t]/g,e=>s[e])}"`,r=(t,e)=>`${t}.${/^[A-Za-z_][\w.\-/]*$/.test(e)?e:`"${e.replace(/[\\"]/g,"\\$&")}"`}`,n=t=>`resource.service.name = ${o(t)}`;function a(...t){const e=t.filter(Boolean).join(" && ");return e?`{ ${e} }`:"{ }"}export{r as a,n as o,o as q,a as s};

@@ -1,0 +1,24 @@
+import { rangeParams } from '../model/time-range';
+import { getJSON } from './http';
+
+/** What the TraceQL queries of a time range need in order to count as the other pages do. */
+export interface Counting {
+  /** Some spans are sampled, so counts need weights. */
+  sampled: boolean;
+  /** Some spans have failed only by their HTTP status. */
+  httpErrors: boolean;
+}
+
+/** Asks the rollups, which costs far less than always running the additional queries. If that fails, queries count
+ * stored spans by their status. */
+export async function getCounting(range: { from: number; to: number }): Promise<Counting> {
+  try {
+    const { value } = await getJSON<{ sampledSpans: number; httpErrors: number }>('api/clew/totals', rangeParams(range));
+    return { sampled: value.sampledSpans > 0, httpErrors: value.httpErrors > 0 };
+  } catch {
+    return { sampled: false, httpErrors: false };
+  }
+}
+
+/** Adds the hint that weighs sampled spans to a metrics query, if there are such spans. */
+export const weighted = (query: string, c: Counting): string => (c.sampled ? `${query} with (extrapolate=true)` : query);
