@@ -20,7 +20,8 @@ import (
 
 const (
 	versionHeader = "X-Prometheus-Remote-Write-Version"
-	writtenHeader = "X-Prometheus-Remote-Write-Samples-Written"
+	// A version 2 receiver says in these headers how many floats and native histograms it has written.
+	writtenHeader, histogramsHeader = "X-Prometheus-Remote-Write-Samples-Written", "X-Prometheus-Remote-Write-Histograms-Written"
 	// maxSamples is the number of samples in a request. It is Prometheus's default.
 	maxSamples = 2000
 )
@@ -136,8 +137,10 @@ func (c *client) post(ctx context.Context, version int, id tenant.ID, samples []
 	defer resp.Body.Close()
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, 512)) // the status is enough without a body
 	answer := &responseError{status: resp.StatusCode, text: string(text), written: -1, retryAfter: retryAfter(resp.Header.Get("Retry-After"))}
-	if n, err := strconv.Atoi(resp.Header.Get(writtenHeader)); err == nil && version == 2 {
-		answer.written = min(max(n, 0), len(samples))
+	for _, name := range [...]string{writtenHeader, histogramsHeader} {
+		if n, err := strconv.Atoi(resp.Header.Get(name)); err == nil && version == 2 {
+			answer.written = min(max(answer.written, 0)+min(max(n, 0), len(samples)), len(samples))
+		}
 	}
 	switch class := resp.StatusCode / 100; {
 	case class == 2 && version == 2 && answer.written < 0:

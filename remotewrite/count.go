@@ -1,19 +1,17 @@
 package remotewrite
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 const (
@@ -25,7 +23,13 @@ const (
 // reviewEvery is the number of rounds between two checks of a tier for late spans.
 var reviewEvery = [tiers]int{hours: 5, days: 15}
 
-var errIncomplete = errors.New("not all spans can be read")
+var (
+	errIncomplete = errors.New("not all spans can be read")
+	errOtherRules = errors.New("the tenant's operation patterns or weight attribute have changed")
+)
+
+// The versions of the rules by which queriers find the edges of the service graph. They are stored.
+const firstGraph, currentGraph = 1, 2
 
 // counter keeps a ledger up to date with the spans of a tenant. After an error the ledger is consistent, and
 // the next call counts what was missed.
@@ -35,6 +39,12 @@ type counter struct {
 	tenant tenant.ID
 	fields []storage.Field // of ledger.attributes
 	names  []string        // of their labels
+	labels [rollups.Subjects][]rollups.Label
+
+	graph    int // the version of the rules that the edges were last counted by; 0 if unknown
+	tooLarge map[owner]backoff
+	// unweighted is the number of sampled spans in the newest minutes, if they were counted without weights.
+	unweighted float64
 }
 
 // query runs one rollup request. gap is the reason why the answer is incomplete, if it is.
@@ -49,13 +59,36 @@ func (c *counter) query(ctx context.Context, r *rollups.Request) (a *rollups.Ans
 	} else if !a.Completeness.Complete() {
 		gap = fmt.Errorf("%w: an ingester is still replaying its WAL", errIncomplete)
 	}
-	return a, gap, nil
+	return a, gap, c.follow(r, a)
+}
+
+// follow adapts the ledger to the rules by which a querier has counted. The answer tells them, because queriers
+// reload the tenant's limits at other times than this process, and may run another release.
+func (c *counter) follow(r *rollups.Request, a *rollups.Answer) error {
+	if r.Subject == rollups.Edges {
+		graph := currentGraph
+		if a.Rules == "" {
+			graph = firstGraph
+		}
+		for tier := range tiers {
+			if c.graph != 0 && c.graph != graph && c.edges[tier+1] < c.edges[tier] {
+				c.otherGraph |= 1 << tier
+			}
+		}
+		c.graph = graph
+	}
+	if used := c.options.usedRules(a.Rules); used != c.rules && a.Rules != "" {
+		c.settle(basis{c.attributes, c.options, used})
+		return errOtherRules
+	}
+	return nil
 }
 
 // request returns a request that groups by all labels of a subject.
 func (c *counter) request(s rollups.Subject, from, to, step rollups.Minute) *rollups.Request {
-	r := &rollups.Request{Subject: s, From: from, To: to, Step: uint32(step), Durations: true}
-	for _, l := range s.Labels() {
+	r := &rollups.Request{Subject: s, From: from, To: to, Step: uint32(step), MaxBytes: maxAnswerBytes,
+		Durations: true, Percentiles: c.options.has(withNative), Weighted: c.options.has(withWeights)}
+	for _, l := range c.labels[s] {
 		r.By |= l.Field
 	}
 	if s == rollups.Operations {
@@ -64,62 +97,8 @@ func (c *counter) request(s rollups.Subject, from, to, step rollups.Minute) *rol
 	return r
 }
 
-// read returns one table for each step of a time range. gap is the reason why they are incomplete, if they
-// are.
-func (c *counter) read(ctx context.Context, s rollups.Subject, from, to, step rollups.Minute) (out []table, gap, err error) {
-	a, gap, err := c.query(ctx, c.request(s, from, to, step))
-	if isRefusal(err) && to-from > 1 {
-		return c.readHalves(ctx, s, from, to, step)
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	for range (to - from) / step {
-		out = append(out, table{s, map[*entry]counters{}, gap == nil})
-	}
-	for i := range a.Series {
-		series := &a.Series[i]
-		e := c.entryOf(s, c.labelsOf(s, &series.Key))
-		for j := range series.Points {
-			p := &series.Points[j]
-			t := out[(p.Minute-from)/step]
-			if t.of[e] == nil {
-				t.of[e] = newCounters(s)
-			}
-			t.of[e].addPoint(p)
-		}
-	}
-	return out, gap, nil
-}
-
-func isRefusal(err error) bool {
-	var refused *traceql.RequestError
-	return errors.As(err, &refused)
-}
-
-// readHalves is read for more minutes or series than a querier accepts at once. The range has one or two
-// steps.
-func (c *counter) readHalves(ctx context.Context, s rollups.Subject, from, to, step rollups.Minute) (out []table, gap, err error) {
-	middle := from + (to-from)/2
-	for _, half := range [][2]rollups.Minute{{from, middle}, {middle, to}} {
-		t, missing, err := c.read(ctx, s, half[0], half[1], half[1]-half[0])
-		if err != nil {
-			return nil, nil, err
-		}
-		out, gap = append(out, t...), cmp.Or(gap, missing)
-	}
-	if step < to-from {
-		return out, gap, nil
-	}
-	for e, first := range out[0].of {
-		first.add(out[1].of[e], 1)
-	}
-	maps.Copy(out[1].of, out[0].of)
-	return []table{{s, out[1].of, gap == nil}}, gap, nil
-}
-
 func (c *counter) labelsOf(s rollups.Subject, k *rollups.Key) (out []label) {
-	for _, l := range s.Labels() {
+	for _, l := range c.labels[s] {
 		out = appendLabel(out, l.Name, l.Value(k))
 	}
 	for i, v := range k.AttributeValues() {
@@ -128,7 +107,7 @@ func (c *counter) labelsOf(s rollups.Subject, k *rollups.Key) (out []label) {
 	return sortLabels(out)
 }
 
-// subjects lists edges first. They are few, and must get their series before operations use up max_series.
+// subjects lists edges first. They are few, and should not have to evict operations that were just added.
 var subjects = [...]rollups.Subject{rollups.Edges, rollups.Operations}
 
 // advance recounts the last minute, and counts the new minutes before to. If some spans cannot be read, it
@@ -136,7 +115,7 @@ var subjects = [...]rollups.Subject{rollups.Edges, rollups.Operations}
 func (c *counter) advance(ctx context.Context, to rollups.Minute, acceptGap bool) (gap, err error) {
 	from, last := c.edges[1], c.edges[0]
 	to = max(to, last)
-	var again, fresh []table
+	var again, fresh []*table
 	for _, s := range subjects {
 		parts := [][2]rollups.Minute{{from, last}, {last, to}}
 		if last-from == to-last { // the usual case: one query covers both
@@ -169,6 +148,12 @@ func (c *counter) advance(ctx context.Context, to rollups.Minute, acceptGap bool
 	}
 	if to > last {
 		c.extend(to, fresh...)
+		c.unweighted = 0
+		for _, t := range fresh {
+			if t.subject == rollups.Operations && !c.options.has(withWeights) {
+				c.unweighted += t.sampled
+			}
+		}
 	}
 	return gap, nil
 }
@@ -180,19 +165,20 @@ func (c *counter) skipIfUnchanged(ctx context.Context, to rollups.Minute) bool {
 	from, to := c.edges[tiers], max(to, c.edges[0])
 	if from < to {
 		spans, gap, err := c.countSpans(blocklist.WithMaxAge(ctx, 2*recountInterval), from, to)
-		if err != nil || gap != nil || spans != c.spans(lastMinute)+c.spans(hours)+c.spans(days) {
+		if err != nil || gap != nil || !sameCount(spans, c.spans(lastMinute)+c.spans(hours)+c.spans(days)) {
 			return false
 		}
 	}
 	if to > c.edges[0] {
 		c.extend(to)
+		c.unweighted = 0
 	}
 	return true
 }
 
 // countSpans returns the number of spans in some minutes.
 func (c *counter) countSpans(ctx context.Context, from, to rollups.Minute) (spans float64, gap, err error) {
-	a, gap, err := c.query(ctx, &rollups.Request{Subject: rollups.Operations, From: from, To: to, Step: uint32(to - from)})
+	a, gap, err := c.query(ctx, &rollups.Request{Subject: rollups.Operations, From: from, To: to, Step: uint32(to - from), Weighted: c.options.has(withWeights)})
 	for i := 0; err == nil && i < len(a.Series); i++ {
 		spans += a.Series[i].Total().Calls
 	}
@@ -210,8 +196,8 @@ func (c *counter) review(ctx context.Context, tier int, thorough bool) error {
 	if err != nil && !isRefusal(err) {
 		return err
 	}
-	changed := err != nil || spans != c.spans(tier) || thorough && slices.ContainsFunc(c.entries, func(e *entry) bool { return e.inherits&(1<<tier) != 0 })
-	if !changed && !thorough {
+	changed := err != nil || !sameCount(spans, c.spans(tier)) || thorough && slices.ContainsFunc(c.entries, func(e *entry) bool { return e.inherits&(1<<tier) != 0 })
+	if !changed && !thorough && c.otherGraph&(1<<tier) == 0 {
 		return gap
 	}
 	edges, gap, err := c.read(ctx, rollups.Edges, from, to, to-from)
@@ -237,7 +223,7 @@ func (c *counter) moveOldest(ctx context.Context, tier int, to rollups.Minute) e
 	if to <= from {
 		return nil
 	}
-	var all []table
+	var all []*table
 	for _, s := range subjects {
 		t, gap, err := c.read(ctx, s, from, to, to-from)
 		if err := errors.Join(gap, err); err != nil {
@@ -268,12 +254,20 @@ func (c *counter) lookBack(ctx context.Context, round int, lateness time.Duratio
 	return errors.Join(errs...)
 }
 
-// useAttributes groups operations by the tenant's current attributes.
-func (c *counter) useAttributes(attributes []string, fields []storage.Field, names []string) (changed bool) {
-	c.fields, c.names = fields, names
-	if slices.Equal(attributes, c.attributes) {
+// configure applies the current settings of the target and the tenant, and reports whether the basis has changed.
+func (c *counter) configure(t *Target, m *limits.Metrics) (changed bool) {
+	options := optionsOf(t, m)
+	c.maxSeries = t.MaxSeries
+	c.useKinds(histogramKinds[t.Histograms])
+	c.fields, c.names = m.Dimensions()
+	for _, s := range subjects {
+		c.labels[s] = slices.DeleteFunc(options.labels(s), func(l rollups.Label) bool {
+			return s == rollups.Operations && slices.Contains(c.names, l.Name) // the attribute had the name first
+		})
+	}
+	if options == c.options && slices.Equal(m.Attributes, c.attributes) {
 		return false
 	}
-	c.settle(slices.Clone(attributes))
+	c.settle(basis{attributes: slices.Clone(m.Attributes), options: options}) // the first answer tells the rules
 	return true
 }

@@ -22,6 +22,8 @@ const (
 	freshFor = 10 * time.Minute
 	// recountInterval is how often all tiers are counted again, also for an idle tenant.
 	recountInterval = time.Hour
+	// warningInterval is how often a warning about a lasting condition is repeated.
+	warningInterval = 24 * time.Hour
 )
 
 // feed is the remote write of one tenant to one target, while this process owns the tenant.
@@ -38,6 +40,8 @@ type feed struct {
 	recounted   time.Time // when all tiers were last counted
 	wasIdle     bool      // idle() in the last round
 	overflowing bool
+	// warnedUnweighted is when the warning about sampled spans was last logged.
+	warnedUnweighted time.Time
 
 	// Sample times, in milliseconds.
 	savedAt        int64 // of the stored state
@@ -98,43 +102,54 @@ func (f *feed) waitForRound(ctx context.Context) (time.Time, error) {
 
 // round counts the spans of the minutes before a time, saves the counters, and sends them.
 func (f *feed) round(ctx context.Context, at time.Time) error {
+	kindsBefore := f.kinds
 	counted, err := f.count(ctx, at)
 	if err != nil {
+		return err
+	}
+	f.fitState()
+	var switched []*entry // that get other kinds of histograms
+	if f.kinds != kindsBefore {
+		switched = f.activeEntries()
+	}
+	if err := f.sendFirst(ctx, switched, f.kinds&^kindsBefore, nil); err != nil {
 		return err
 	}
 	if err := f.activate(ctx); err != nil {
 		return err
 	}
-	before, sending := f.at, false
-	var ended []*entry
+	ended := slices.DeleteFunc(f.evicted, func(e *entry) bool { return f.byID[e.id] != nil && f.byID[e.id].active })
+	before, sending := f.at, len(ended) > 0
+	f.evicted = nil
 	for _, e := range f.entries {
 		sending = sending || e.active
 		switch {
 		case !e.active:
 		case e.total.exceeds(e.sent):
-			for i, v := range e.total {
-				e.sent[i] = max(e.sent[i], v)
-			}
+			e.sent.raiseTo(e.total)
 			e.idleSamples = 0
 		case time.Duration(e.idleSamples)*f.w.cfg.Interval > idleAfter:
 			e.active, ended = false, append(ended, e)
 		}
 	}
-	f.forget()
+	f.forget(uint32(f.w.latenessOf(f.tenant) / f.w.cfg.Interval))
 	f.at, f.wasIdle = at.UnixMilli(), f.idle()
 	if !sending {
 		return nil
 	}
 	// Repeating the saved values needs no save. The conditional write also stops a process that has lost the
 	// tenant, so it is skipped only if the spans show that another owner cannot have higher values.
-	if !counted.unchanged || !f.savedIdle || !f.wasIdle || len(ended) > 0 {
+	if !counted.unchanged || !f.savedIdle || !f.wasIdle || len(ended)+len(switched) > 0 {
 		if err := f.save(ctx); err != nil {
 			return err
 		}
 		failpoint.Reach("remote-write-saved")
 	}
 	// The marker leaves this round's time free for the sample with which a series may resume in the next.
-	if err := f.sendAll(ctx, ended, before+1, nil, true, func([]*entry, bool) {}); err != nil {
+	if err := f.sendAll(ctx, ended, sampling{at: before + 1, kinds: f.kinds, stale: true}, nil); err != nil {
+		return err
+	}
+	if err := f.sendAll(ctx, slices.Concat(switched, ended), sampling{at: before + 1, kinds: kindsBefore &^ f.kinds, stale: true}, nil); err != nil {
 		return err
 	}
 	return f.sendValues(ctx, counted.exemplars)
@@ -180,10 +195,10 @@ func (f *feed) countOnce(ctx context.Context, at time.Time) (out countResult, er
 			f.w.m.failed.WithLabelValues(f.to.name, string(f.tenant), step).Inc()
 		}
 	}
-	target, metrics := f.to.client.Load(), f.w.o.Limits(f.tenant).Metrics
-	f.maxSeries = target.MaxSeries
-	if fields, names := metrics.Dimensions(); f.useAttributes(metrics.Attributes, fields, names) && len(f.entries) > 0 {
-		f.log.Info("the labels of span metrics have changed", "attributes", metrics.Attributes)
+	target, metrics := f.to.client.Load(), &f.w.o.Limits(f.tenant).Metrics
+	if f.configure(&target.Target, metrics) && len(f.entries) > 0 {
+		f.log.Info("the settings of span metrics have changed; they apply from the next minute", "attributes", metrics.Attributes, "weighted", metrics.Weighted,
+			"histograms", target.Histograms, "name_label", target.NameLabel, "namespace_labels", target.NamespaceLabels)
 	}
 	last, to := f.edges[0], rollups.Of(at)
 	if time.Since(f.recounted) >= recountInterval-f.w.cfg.Interval/2 {
@@ -194,7 +209,11 @@ func (f *feed) countOnce(ctx context.Context, at time.Time) (out countResult, er
 		return countResult{unchanged: true}, nil
 	}
 	failingSince := f.countErrors.Since()
-	gap, err := f.advance(ctx, to, !failingSince.IsZero() && time.Since(failingSince) >= f.w.cfg.MaxWait)
+	acceptGap := !failingSince.IsZero() && time.Since(failingSince) >= f.w.cfg.MaxWait
+	gap, err := f.advance(ctx, to, acceptGap)
+	if errors.Is(err, errOtherRules) { // the ledger has adopted them
+		gap, err = f.advance(ctx, to, acceptGap)
+	}
 	if err != nil {
 		note(&f.countErrors, "count", err)
 		return out, err
@@ -221,26 +240,34 @@ func (f *feed) activate(ctx context.Context) error {
 	var starting []*entry
 	for _, e := range f.entries {
 		if !e.active && e.total.exceeds(e.sent) {
-			if starting = append(starting, e); e.sent[atCalls] == 0 {
+			if starting = append(starting, e); e.sent.calls() == 0 {
 				e.created = f.at
 			}
 		}
 	}
-	if len(starting) > 0 && f.savedAt != f.at {
-		if err := f.save(ctx); err != nil {
-			return err
-		}
-	}
-	return f.sendAll(ctx, starting, f.at, nil, false, func(part []*entry, accepted bool) {
+	return f.sendFirst(ctx, starting, f.kinds, func(part []*entry, accepted bool) {
 		for _, e := range part {
 			e.active = accepted
 		}
 	})
 }
 
+// sendFirst sends samples for the time of the last round, to series that had none then.
+func (f *feed) sendFirst(ctx context.Context, entries []*entry, kinds seriesKinds, done func(part []*entry, accepted bool)) error {
+	if len(entries) > 0 && f.savedAt != f.at {
+		if err := f.save(ctx); err != nil {
+			return err
+		}
+	}
+	return f.sendAll(ctx, entries, sampling{at: f.at, kinds: kinds}, done)
+}
+
+func (f *feed) activeEntries() []*entry {
+	return slices.DeleteFunc(slices.Clone(f.entries), func(e *entry) bool { return !e.active })
+}
+
 func (f *feed) sendValues(ctx context.Context, exemplars map[*entry]*exemplar) error {
-	active := slices.DeleteFunc(slices.Clone(f.entries), func(e *entry) bool { return !e.active })
-	return f.sendAll(ctx, active, f.at, exemplars, false, func(part []*entry, accepted bool) {
+	return f.sendAll(ctx, f.activeEntries(), sampling{at: f.at, kinds: f.kinds, exemplars: exemplars}, func(part []*entry, accepted bool) {
 		for _, e := range part {
 			if e.idleSamples++; !accepted {
 				e.idleSamples = 0
@@ -249,27 +276,30 @@ func (f *feed) sendValues(ctx context.Context, exemplars map[*entry]*exemplar) e
 	})
 }
 
-// sendAll sends the sent values of some entries, or stale markers, and calls done after each request.
+// sendAll sends the sent values of some entries, or stale markers, and calls done, if not nil, after each request.
 // Rejected samples count as accepted if later ones would be rejected too, as when a label is invalid.
-func (f *feed) sendAll(ctx context.Context, entries []*entry, at int64, exemplars map[*entry]*exemplar, stale bool, done func(part []*entry, accepted bool)) error {
-	for len(entries) > 0 {
+func (f *feed) sendAll(ctx context.Context, entries []*entry, what sampling, done func(part []*entry, accepted bool)) error {
+	for len(entries) > 0 && what.kinds != 0 {
 		f.batch.reset()
 		n := 0
-		for ; n < len(entries) && len(f.batch.samples)+seriesOf(entries[n].subject) <= maxSamples; n++ {
-			f.batch.add(entries[n], at, exemplars[entries[n]])
-		}
-		for i := 0; stale && i < len(f.batch.samples); i++ {
-			f.batch.samples[i].value = staleMarker
+		for room := maxSamples; n < len(entries); n++ {
+			// A native histogram takes about as many bytes as a classic one.
+			if room -= (what.kinds | classicHistograms).seriesOf(entries[n].subject); room < 0 {
+				break
+			}
+			f.batch.add(entries[n], what)
 		}
 		refusal, err := f.sender.send(ctx, f.batch.samples)
 		if err != nil {
 			return err
 		}
-		if refusal != nil && refusal.outOfOrder() && at <= f.inheritedUntil {
+		if refusal != nil && refusal.outOfOrder() && what.at <= f.inheritedUntil {
 			return errReceiverAhead
 		}
 		f.sender.account(len(f.batch.samples), refusal)
-		done(entries[:n], refusal == nil || refusal.accepted || refusal.rejectsSamples() && f.isFresh(at))
+		if done != nil {
+			done(entries[:n], refusal == nil || refusal.accepted || refusal.rejectsSamples() && f.isFresh(what.at))
+		}
 		entries = entries[n:]
 	}
 	return nil
@@ -277,8 +307,16 @@ func (f *feed) sendAll(ctx context.Context, entries []*entry, at int64, exemplar
 
 // save stores the ledger, and then the watermark if that is due.
 func (f *feed) save(ctx context.Context) error {
-	data := f.encode()
-	if err := f.retryStore(ctx, func() error { return f.state.Save(ctx, stateVersion, data) }); err != nil {
+	write := func() error {
+		data, version := f.encode()
+		return f.retryStore(ctx, func() error { return f.state.Save(ctx, version, data) })
+	}
+	err := write()
+	if errors.Is(err, duty.ErrTooLarge) && len(f.parked) > 0 {
+		clear(f.parked)
+		err = write()
+	}
+	if err != nil {
 		return err
 	}
 	// An idle state is not sent again when it is loaded, so the receiver cannot show that it is outdated.
@@ -304,20 +342,30 @@ func (f *feed) retryStore(ctx context.Context, write func() error) error {
 	}
 }
 
-// report updates the gauges, and warns when calls begin to overflow.
+// report updates the gauges, and warns when calls begin to overflow or sampled spans count without weights.
 func (f *feed) report() {
 	m, name, id := f.w.m, f.to.name, string(f.tenant)
 	var calls float64
-	for _, s := range subjects {
-		if e := f.overflow(s); e != nil {
-			calls += e.tier[lastMinute][atCalls]
+	var most *entry // the overflow with the most calls
+	for _, e := range f.entries {
+		if e.level == ownSeries {
+			continue
+		}
+		if calls += e.tier[lastMinute].calls(); most == nil || e.tier[lastMinute].calls() > most.tier[lastMinute].calls() {
+			most = e
 		}
 	}
 	m.reached.WithLabelValues(name, id).Set(float64(f.at)/1e3 + f.w.cfg.Delay.Seconds())
 	m.series.WithLabelValues(name, id).Set(float64(f.series))
 	m.overflow.WithLabelValues(name, id).Set(calls)
+	m.unweighted.WithLabelValues(name, id).Set(f.unweighted)
 	if calls > 0 && !f.overflowing {
-		f.log.Warn(`too many series; some calls are counted in the series with metric_overflow="true": raise max_series, or use fewer and shorter span names and attributes`, "series", f.series, "max_series", f.maxSeries)
+		f.log.Warn(`too many series; some calls are counted in the series with metric_overflow="true": raise max_series, set name_label to operation, or use fewer and shorter span names and attributes`,
+			"series", f.series, "max_series", f.maxSeries, "service", valueOf(most.labels, "service"))
 	}
-	f.overflowing = calls > 0 || f.overflowing && (f.overflow(rollups.Operations) != nil || f.overflow(rollups.Edges) != nil)
+	f.overflowing = calls > 0 || f.overflowing && most != nil
+	if f.unweighted > 0 && time.Since(f.warnedUnweighted) >= warningInterval {
+		f.log.Warn("remote write counts each sampled span once, so rates are too low and error shares may be wrong: set limits.metrics.weighted to count their weights", "sampled_spans", f.unweighted)
+		f.warnedUnweighted = time.Now()
+	}
 }

@@ -16,49 +16,53 @@ const (
 	hours
 	days
 	tiers
-)
 
-const (
-	// maxValueBytes is the longest label value that Mimir accepts by default.
-	maxValueBytes = 2048
-	// maxIDBytes bounds the labels of all entries, so that they fit into the state object.
-	maxIDBytes = 2 << 20
+	allTiers = 1<<tiers - 1
 )
-
-// overflowLabel is the only label of the series that count calls without a series of their own. Tempo uses the
-// same one.
-var overflowLabel = label{"metric_overflow", "true"}
 
 // entry is an operation or an edge.
 type entry struct {
 	subject rollups.Subject
 	labels  []label
-	tier    [tiers]counters
+	id      string // idOf the two above
+	level   level
+	tier    [tiers]*counters
 	// total is everything that was counted, and can decrease. sent is its maximum so far.
-	total, sent counters
-	// inherits has a bit for each tier in which the overflow entry may have counted calls of this entry before
-	// it existed.
+	total, sent *counters
+	// inherits has a bit for each tier in which an overflow entry may have counted calls of this entry.
 	inherits uint8
 
 	active      bool   // it gets samples
 	created     int64  // the time of its initial 0 sample; 0 before that
-	idleSamples uint32 // accepted samples since the last change
+	idleSamples uint32 // accepted samples since the last change; while it is not active, rounds
+
+	// These fields are not stored.
+	serial    int     // its number among the entries that this process has added
+	bytes     int     // what it counts in ledger.bytes
+	claimed   float64 // the calls that it was added for, which may be in an overflow's total
+	successor *entry  // the overflow that took over when it was evicted
 }
 
 // ledger holds the counters of one tenant for one target.
 type ledger struct {
-	at         int64 // the time of the last samples, in milliseconds since the Unix epoch
-	edges      [tiers + 1]rollups.Minute
-	attributes []string // that the operations in the tiers are grouped by
-	entries    []*entry
+	at    int64 // the time of the last samples, in milliseconds since the Unix epoch
+	edges [tiers + 1]rollups.Minute
+	basis
+	kinds   seriesKinds
+	entries []*entry          // oldest first
+	parked  map[string]*entry // by ID; see overflow.go
 
-	byID            map[string]*entry
-	series, idBytes int // of all entries except the overflow
-	maxSeries       int
+	byID          map[string]*entry
+	series, bytes int // of all entries except the shared overflows
+	maxSeries     int
+	serial        int      // of the newest entry
+	evicted       []*entry // that still need a stale marker
+	// otherGraph has a bit for each tier whose edges were counted by other rules of the service graph.
+	otherGraph uint8
 }
 
 func newLedger(begin rollups.Minute) *ledger {
-	l := &ledger{at: begin.Time().UnixMilli(), byID: map[string]*entry{}}
+	l := &ledger{at: begin.Time().UnixMilli(), kinds: defaultKinds, byID: map[string]*entry{}, parked: map[string]*entry{}}
 	for i := range l.edges {
 		l.edges[i] = begin
 	}
@@ -73,51 +77,62 @@ func idOf(s rollups.Subject, labels []label) string {
 	return string(b)
 }
 
-func (e *entry) isOverflow() bool { return len(e.labels) == 1 && e.labels[0] == overflowLabel }
-
-func (l *ledger) add(s rollups.Subject, labels []label) *entry {
-	e := &entry{subject: s, labels: labels, total: newCounters(s), sent: newCounters(s)}
+func newEntry(s rollups.Subject, labels []label) *entry {
+	e := &entry{subject: s, labels: labels, id: idOf(s, labels), level: levelOf(labels), total: newCounters(s), sent: newCounters(s)}
 	for i := range e.tier {
 		e.tier[i] = newCounters(s)
 	}
-	id := idOf(s, labels)
-	l.entries, l.byID[id] = append(l.entries, e), e
-	if !e.isOverflow() {
-		l.series, l.idBytes = l.series+seriesOf(s), l.idBytes+len(id)
-	}
+	e.bytes = len(e.id)
 	return e
 }
 
-// overflow returns the overflow entry of a subject, or nil.
-func (l *ledger) overflow(s rollups.Subject) *entry { return l.byID[idOf(s, []label{overflowLabel})] }
+// hasRecentCalls reports whether any tier has calls.
+func (e *entry) hasRecentCalls() bool {
+	return slices.ContainsFunc(e.tier[:], func(c *counters) bool { return c.calls() != 0 })
+}
 
-// entryOf returns the entry that counts a label set: its own if that exists or fits, otherwise the overflow.
-func (l *ledger) entryOf(s rollups.Subject, labels []label) *entry {
-	id := idOf(s, labels)
-	if e := l.byID[id]; e != nil {
-		return e
-	}
-	over := l.overflow(s)
-	if l.series+seriesOf(s) > l.maxSeries || l.idBytes+len(id) > maxIDBytes || slices.ContainsFunc(labels, func(l label) bool { return len(l.value) > maxValueBytes }) {
-		if over == nil {
-			over = l.add(s, []label{overflowLabel})
-		}
-		return over
-	}
-	e := l.add(s, labels)
-	for i := 0; i < tiers && over != nil; i++ {
-		if over.tier[i][atCalls] != 0 {
-			e.inherits |= 1 << i
-		}
-	}
+// isDormant reports whether an entry has nothing to send and nothing to compare with a recount.
+func (e *entry) isDormant() bool { return !e.active && !e.total.exceeds(e.sent) && !e.hasRecentCalls() }
+
+func (l *ledger) add(e *entry) *entry {
+	l.serial++
+	e.serial = l.serial
+	l.entries, l.byID[e.id] = append(l.entries, e), e
+	l.charge(e, 1)
 	return e
+}
+
+// release frees the room of an entry. The caller removes it from entries.
+func (l *ledger) release(e *entry) {
+	delete(l.byID, e.id)
+	l.charge(e, -1)
+}
+
+func (l *ledger) charge(e *entry, sign int) {
+	if e.level != sharedOverflow {
+		l.series += sign * l.kinds.seriesOf(e.subject)
+		l.bytes += sign * e.bytes
+	}
 }
 
 // table holds the counts of a time range.
 type table struct {
 	subject  rollups.Subject
-	of       map[*entry]counters
+	of       map[*entry]*counters
 	complete bool
+	sampled  float64 // see rollups.Point
+	// serial is ledger.serial when the table was read. The calls of newer entries are under an overflow.
+	serial int
+	// unread, if not nil, reports whether calls of an entry may be under an overflow for another reason.
+	unread func(*entry) bool
+}
+
+// countersOf returns the counts of an entry, and adds them if they are missing.
+func (t *table) countersOf(e *entry) *counters {
+	if t.of[e] == nil {
+		t.of[e] = newCounters(t.subject)
+	}
+	return t.of[e]
 }
 
 // refresh adds the changes in a tier to the totals, and reports whether the number of calls has decreased.
@@ -125,59 +140,54 @@ type table struct {
 // Calls that have disappeared have either expired or turned out to belong to another edge. If expired is set,
 // they stay in the totals. Otherwise the total falls below the sent value, and the next calls fill the
 // difference.
-func (l *ledger) refresh(tier int, t table, expired bool) (fewer bool) {
-	over, zeros := l.overflow(t.subject), newCounters(t.subject)
-	of := func(e *entry) counters {
-		if c := t.of[e]; c != nil {
-			return c
-		}
-		return zeros
+func (l *ledger) refresh(tier int, t *table, expired bool) (fewer bool) {
+	heirs := l.prepare(t)
+	for _, e := range heirs {
+		l.surrender(e, tier)
 	}
-	for _, e := range l.entries {
-		if e.subject != t.subject || e.inherits&(1<<tier) == 0 || over == nil {
-			continue
-		}
-		for i, v := range of(e) { // the calls move to this entry, and stay in the overflow's total
-			more := max(v-e.tier[tier][i], 0)
-			e.tier[tier][i] += more
-			over.tier[tier][i] -= more
-		}
-	}
+	l.inherit(tier, t)
+	// Other rules move calls between edges. Those calls are not new, so no total changes.
+	moved := t.subject == rollups.Edges && l.otherGraph&(1<<tier) != 0
 	for _, e := range l.entries {
 		if e.subject != t.subject {
 			continue
 		}
-		was, now := e.tier[tier], of(e)
+		was, now := e.tier[tier], t.countersOf(e)
 		if t.complete {
 			e.inherits &^= 1 << tier
-			fewer = fewer || now[atCalls] < was[atCalls]
+		} else {
+			now.raiseTo(was)
 		}
-		for i, v := range now {
-			if !t.complete {
-				v = max(v, was[i])
-			}
-			if v > was[i] || !expired {
-				e.total[i] += v - was[i]
-			}
-			was[i] = v
+		change := now.clone()
+		change.subtract(was)
+		if fewer = fewer || change.calls() < 0; expired {
+			change.dropNegative()
+		}
+		if e.tier[tier] = now; !moved {
+			e.total.add(change)
 		}
 	}
+	if moved && t.complete {
+		l.otherGraph &^= 1 << tier
+	}
+	markHeirs(heirs, tier)
 	return fewer
 }
 
 // extend adds the new minutes up to to.
-func (l *ledger) extend(to rollups.Minute, tables ...table) {
+func (l *ledger) extend(to rollups.Minute, tables ...*table) {
+	toHours := func(bits uint8) uint8 { return bits&^(1<<lastMinute) | bits>>lastMinute&1<<hours }
 	for _, e := range l.entries {
-		e.tier[hours].add(e.tier[lastMinute], 1)
-		clear(e.tier[lastMinute])
-		if e.inherits&(1<<lastMinute) != 0 {
-			e.inherits = e.inherits&^(1<<lastMinute) | 1<<hours
-		}
+		e.tier[hours].add(e.tier[lastMinute])
+		e.tier[lastMinute].clear()
+		e.inherits = toHours(e.inherits)
 	}
+	l.otherGraph = toHours(l.otherGraph)
 	for _, t := range tables {
+		markHeirs(l.prepare(t), lastMinute)
 		for e, c := range t.of {
-			e.tier[lastMinute].add(c, 1)
-			e.total.add(c, 1)
+			e.tier[lastMinute].add(c)
+			e.total.add(c)
 		}
 	}
 	l.edges[1], l.edges[0] = l.edges[0], to
@@ -186,12 +196,19 @@ func (l *ledger) extend(to rollups.Minute, tables ...table) {
 // age moves the minutes before to from a tier to the next, or drops them from the last. No total changes. If
 // the tables have spans that the tier lacked, the tier is now short by as many, and the next refresh finds
 // them.
-func (l *ledger) age(tier int, to rollups.Minute, tables ...table) {
+func (l *ledger) age(tier int, to rollups.Minute, tables ...*table) {
 	for _, t := range tables {
+		heirs := l.prepare(t)
+		for _, e := range heirs {
+			l.surrender(e, tier)
+		}
 		for e, c := range t.of {
-			if e.tier[tier].add(c, -1); tier+1 < tiers {
-				e.tier[tier+1].add(c, 1)
+			if e.tier[tier].subtract(c); tier+1 < tiers {
+				e.tier[tier+1].add(c)
 			}
+		}
+		if tier+1 < tiers {
+			markHeirs(heirs, tier+1)
 		}
 	}
 	l.edges[tier+1] = to
@@ -201,37 +218,76 @@ func (l *ledger) age(tier int, to rollups.Minute, tables ...table) {
 func (l *ledger) spans(tier int) (n float64) {
 	for _, e := range l.entries {
 		if e.subject == rollups.Operations {
-			n += e.tier[tier][atCalls]
+			n += e.tier[tier].calls()
 		}
 	}
 	return n
 }
 
-// settle makes all minutes final. With other attributes, they cannot be compared with their earlier counts.
-func (l *ledger) settle(attributes []string) {
-	for _, e := range l.entries {
+// settle makes all minutes final, and counts the next ones on another basis.
+func (l *ledger) settle(b basis) {
+	for e := range l.all {
 		for _, c := range e.tier {
-			clear(c)
+			c.clear()
 		}
+		if !b.options.has(withNative) {
+			e.total.native, e.sent.native = nil, nil
+		}
+	}
+	for _, e := range l.entries {
 		e.inherits = 0
 	}
 	for i := range l.edges {
 		l.edges[i] = l.edges[0]
 	}
-	l.attributes = attributes
+	l.basis, l.otherGraph = b, 0
 }
 
-// forget removes the entries that get no samples and have no calls in any tier.
-func (l *ledger) forget() {
+// all yields the entries, and then the parked ones.
+func (l *ledger) all(yield func(*entry) bool) {
+	for _, e := range l.entries {
+		if !yield(e) {
+			return
+		}
+	}
+	for _, e := range l.parked {
+		if !yield(e) {
+			return
+		}
+	}
+}
+
+// useKinds sets the kinds of series that each entry has.
+func (l *ledger) useKinds(kinds seriesKinds) {
+	for _, e := range l.entries {
+		l.charge(e, -1)
+	}
+	l.kinds = kinds
+	for _, e := range l.entries {
+		l.charge(e, 1)
+	}
+}
+
+// forget removes the entries that get no samples and have no calls in any tier. It is called once a round.
+// An entry can lose its tiers early, to an overflow or by settle. So it is parked until it has been idle for
+// some rounds.
+func (l *ledger) forget(rounds uint32) {
+	for e := range l.all {
+		if !e.active && e.idleSamples < rounds {
+			e.idleSamples++
+		}
+	}
 	l.entries = slices.DeleteFunc(l.entries, func(e *entry) bool {
-		if e.active || e.total.exceeds(e.sent) || slices.ContainsFunc(e.tier[:], func(c counters) bool { return c[atCalls] != 0 }) {
+		if !e.isDormant() {
 			return false
 		}
-		id := idOf(e.subject, e.labels)
-		delete(l.byID, id)
-		if !e.isOverflow() {
-			l.series, l.idBytes = l.series-seriesOf(e.subject), l.idBytes-len(id)
-		}
+		l.release(e)
+		l.park(e)
 		return true
 	})
+	for id, e := range l.parked {
+		if e.idleSamples >= rounds {
+			delete(l.parked, id)
+		}
+	}
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/exp/api/remote"
+	promhistogram "github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/prompb"
 	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
@@ -33,6 +34,7 @@ type receiver struct {
 	// around stands for the network; do has the request answered.
 	around   func(r *http.Request, do func() *http.Response) (*http.Response, error)
 	refused  int
+	resets   int  // of native histograms, as Prometheus detects them
 	anyOrder bool // it accepts samples out of order, and the last value for a time counts
 	versions map[remote.WriteMessageType]int
 }
@@ -43,6 +45,14 @@ type stored struct {
 	start     int64
 	kind      string
 	exemplars []string
+	// native is the last native histogram. Its points have the counts.
+	native *promhistogram.FloatHistogram
+}
+
+// setNative sets the one point of a series to a native histogram, which must be valid.
+func (s *stored) setNative(at int64, h *promhistogram.FloatHistogram) error {
+	s.points, s.native = []point{{at, h.Count}}, h
+	return h.Validate()
 }
 
 type point struct {
@@ -108,7 +118,12 @@ func (r *receiver) decode(body []byte, version remote.WriteMessageType) (all []s
 			for _, l := range ts.Labels {
 				pairs = append(pairs, l.Name, l.Value)
 			}
-			s := stored{labels: checked(pairs), points: []point{{ts.Samples[0].Timestamp, ts.Samples[0].Value}}}
+			s := stored{labels: checked(pairs)}
+			if len(ts.Histograms) > 0 {
+				err = errors.Join(err, s.setNative(ts.Histograms[0].Timestamp, ts.Histograms[0].ToFloatHistogram()))
+			} else {
+				s.points = []point{{ts.Samples[0].Timestamp, ts.Samples[0].Value}}
+			}
 			for _, m := range req.Metadata {
 				if strings.HasPrefix(s.labels.Get("__name__"), m.MetricFamilyName) {
 					s.kind = strings.ToLower(m.Type.String()) + " " + m.Unit
@@ -131,7 +146,13 @@ func (r *receiver) decode(body []byte, version remote.WriteMessageType) (all []s
 			pairs = append(pairs, req.Symbols[ref])
 		}
 		m, bad := ts.ToMetadata(req.Symbols)
-		s := stored{labels: checked(pairs), points: []point{{ts.Samples[0].Timestamp, ts.Samples[0].Value}}, start: ts.Samples[0].StartTimestamp, kind: string(m.Type) + " " + m.Unit}
+		s := stored{labels: checked(pairs), kind: string(m.Type) + " " + m.Unit}
+		if len(ts.Histograms) > 0 {
+			h := ts.Histograms[0]
+			s.start, err = h.StartTimestamp, errors.Join(err, s.setNative(h.Timestamp, h.ToFloatHistogram()))
+		} else {
+			s.start, s.points = ts.Samples[0].StartTimestamp, []point{{ts.Samples[0].Timestamp, ts.Samples[0].Value}}
+		}
 		for _, e := range ts.Exemplars {
 			x, bad := e.ToExemplar(&b, req.Symbols)
 			s.exemplars, err = append(s.exemplars, fmt.Sprint(x.Labels, e.Value, e.Timestamp)), errors.Join(err, bad)
@@ -179,18 +200,28 @@ func (r *receiver) Store(req *http.Request, version remote.WriteMessageType) (*r
 			return resp, err
 		}
 	}
+	var written remote.WriteResponseStats
 	for _, s := range good {
+		if s.native == nil {
+			written.Samples++
+		} else {
+			written.Histograms++
+		}
 		if has := r.series[s.labels.Hash()]; has == nil {
 			r.series[s.labels.Hash()] = &s
 		} else if s.points[0].at > has.points[len(has.points)-1].at {
 			has.points, has.exemplars = append(has.points, s.points...), append(has.exemplars, s.exemplars...)
+			if s.native != nil && has.native != nil && s.native.DetectReset(has.native) {
+				r.resets++
+			}
+			has.native = cmp.Or(s.native, has.native)
 		} else if i, same := slices.BinarySearchFunc(has.points, s.points[0].at, func(p point, at int64) int { return cmp.Compare(p.at, at) }); same {
 			has.points[i] = s.points[0]
 		} else {
 			has.points = slices.Insert(has.points, i, s.points[0])
 		}
 	}
-	resp.Add(remote.WriteResponseStats{Samples: len(good)})
+	resp.Add(written)
 	return resp, err
 }
 

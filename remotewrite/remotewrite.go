@@ -1,11 +1,12 @@
 // Package remotewrite sends span metrics to Prometheus-compatible receivers, as counters.
 //
-//	minutes.Source ─► counter ─► ledger ─► state in the store ─► sender ─► receiver
+//	rollups.Source ─► counter ─► ledger ─► state in the store ─► sender ─► receiver
 //
 // A feed does this for one tenant and one target, one round at a time, in the process that owns the tenant. It
 // saves changed counters with their sample time before it sends them, so the next owner can resend them and
 // continue. Counters are not queued: while a receiver is down its feed waits, and afterwards it counts the
-// minutes that it missed. resume.go handles a state that is lost or outdated.
+// minutes that it missed. resume.go handles a state that is lost or outdated. shares.go divides max_series
+// among services, and overflow.go counts the calls that get no series.
 //
 // The series of recording rules go to the same targets; see Writer.Record.
 package remotewrite

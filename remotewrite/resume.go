@@ -66,7 +66,7 @@ func (f *feed) resume(ctx context.Context) error {
 	}
 	data, version, err := f.state.Load(ctx, stateVersion)
 	if err == nil && version > 0 {
-		f.ledger, err = decodeLedger(data)
+		f.ledger, err = decodeLedger(data, version)
 	}
 	if err != nil && !errors.Is(err, duty.ErrDamaged) && !errors.Is(err, errState) {
 		return err
@@ -96,6 +96,13 @@ func (f *feed) resume(ctx context.Context) error {
 // sent samples for.
 func (f *feed) continueSaved(ctx context.Context, due time.Time) error {
 	f.savedAt, f.savedIdle = f.at, f.idle()
+	// bf2859b0 saves the state, but no watermarks.
+	hasEdges := func(e *entry) bool {
+		return e.subject == rollups.Edges && e.tier[hours].calls()+e.tier[days].calls() != 0
+	}
+	if f.at-f.markedAt > 2*watermarkInterval.Milliseconds() && slices.ContainsFunc(f.entries, hasEdges) {
+		f.graph = firstGraph
+	}
 	f.report()
 	if err := f.writeWatermark(ctx, false); err != nil {
 		return err

@@ -1,6 +1,7 @@
 package remotewrite
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -25,7 +26,8 @@ type call struct {
 	start    time.Time
 	duration time.Duration
 	failed   bool
-	gone     bool // expired, or another edge's now
+	weight   float64 // 0: it is not sampled
+	gone     bool    // expired, or another edge's now
 }
 
 func span(name string, start time.Time) *call {
@@ -43,6 +45,14 @@ type source struct {
 	longest rollups.Minute
 	// uncached counts the queries that would read the manifest.
 	uncached int
+	// mostSeries is how many series fit into Request.MaxBytes; 0: any number.
+	mostSeries, refusals int
+	// rules is Answer.Rules; empty: the defaults. An old querier has none.
+	rules string
+	old   bool
+	// mostOperations is the number of operations of an answer above which the rest is folded; 0: any number.
+	mostOperations int
+	answers        int
 }
 
 func (s *source) change(fn func()) {
@@ -68,9 +78,18 @@ func (s *source) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) 
 		return nil, &traceql.RequestError{Field: "end", Reason: "too long"}
 	}
 	a, points := &rollups.Answer{}, map[rollups.Key]map[rollups.Minute]*rollups.Point{}
+	if s.answers++; !s.old {
+		a.Rules = cmp.Or(s.rules, "1/1")
+	}
+	operations := map[string]bool{}
 	for _, c := range s.calls {
 		m := rollups.Of(c.start)
 		if c.subject != r.Subject || m < r.From || m >= r.To || c.gone || !c.of(id) {
+			continue
+		}
+		if r.Services != nil && !slices.ContainsFunc(r.Services, func(name string) bool {
+			return name == c.key.Service || name == c.key.Client.Name || name == c.key.Server.Name
+		}) {
 			continue
 		}
 		if s.hidden != nil && s.hidden(c) {
@@ -78,28 +97,32 @@ func (s *source) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) 
 			continue
 		}
 		k := c.key.Only(r.By)
+		if s.mostOperations > 0 && len(operations) >= s.mostOperations && !operations[k.Operation] {
+			k.Operation = rollups.OtherOperations
+		} else {
+			operations[k.Operation] = true
+		}
 		if len(r.Attributes) > 0 {
 			k.Attributes = rollups.JoinAttributes(c.route)
 		}
 		if r.Exemplars > 0 {
-			a.Exemplars = append(a.Exemplars, rollups.Exemplar{Key: k, Trace: trace.ID{15: 7}, Start: uint64(c.start.UnixNano()), Duration: int64(c.duration)})
+			if len(a.Exemplars) < r.Exemplars {
+				a.Exemplars = append(a.Exemplars, rollups.Exemplar{Key: k, Trace: trace.ID{15: 7}, Start: uint64(c.start.UnixNano()), Duration: int64(c.duration)})
+			}
 			continue
 		}
 		m -= (m - r.From) % rollups.Minute(r.Step)
 		if points[k] == nil {
 			points[k] = map[rollups.Minute]*rollups.Point{}
 		}
+		if r.MaxBytes > 0 && s.mostSeries > 0 && len(points) > s.mostSeries {
+			s.refusals++
+			return nil, &traceql.RequestError{Field: "query", Reason: "too many series"}
+		}
 		if points[k][m] == nil {
 			points[k][m] = &rollups.Point{Minute: m}
 		}
-		p := points[k][m]
-		if p.Calls++; c.failed {
-			p.Errors++
-		}
-		p.Durations.Observe(int64(c.duration))
-		if c.subject == rollups.Edges {
-			p.ClientDurations.Observe(2 * int64(c.duration))
-		}
+		points[k][m].Add(c.point(r, s.answers))
 	}
 	for k, of := range points {
 		series := rollups.Series{Key: k}
@@ -110,4 +133,29 @@ func (s *source) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) 
 	}
 	slices.SortFunc(a.Series, func(a, b rollups.Series) int { return a.Compare(&b.Key) })
 	return a, nil
+}
+
+// point returns the call as a request counts it. The last digits of a weight vary from answer to answer.
+func (c *call) point(r *rollups.Request, answer int) *rollups.Point {
+	p := &rollups.Point{Calls: 1}
+	if c.weight > 1 {
+		if p.Sampled = 1; r.Weighted {
+			p.Calls = c.weight * (1 + float64(answer%7)*1e-15)
+		}
+	}
+	if c.failed {
+		p.Errors = p.Calls
+	}
+	observe := func(h *rollups.Histogram, d time.Duration) {
+		if h.Observe(int64(d)); !r.Percentiles {
+			h.Coarsen()
+		}
+		if h.Counts[0].Count = p.Calls; p.Calls > 1 {
+			h.SumLow = uint64(float64(d)*p.Calls + 0.5)
+		}
+	}
+	if observe(&p.Durations, c.duration); c.subject == rollups.Edges {
+		observe(&p.ClientDurations, 2*c.duration)
+	}
+	return p
 }

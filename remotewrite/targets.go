@@ -49,8 +49,25 @@ type Target struct {
 	BasicAuth   *BasicAuth                `yaml:"basic_auth"`
 	TokenFile   string                    `yaml:"bearer_token_file"`
 	TLS         TLS                       `yaml:"tls"`
+	// Histograms is a key of histogramKinds, and NameLabel one of nameOptions.
+	Histograms      string `yaml:"histograms"`
+	NameLabel       string `yaml:"name_label"`
+	NamespaceLabels bool   `yaml:"namespace_labels"`
 
 	header http.Header // with the credentials
+}
+
+var (
+	histogramKinds = map[string]seriesKinds{"classic": defaultKinds, "native": plainCounters | nativeHistograms, "both": allKinds}
+	nameOptions    = map[string]options{"span_name": 0, "operation": withOperation | withoutSpanName, "both": withOperation}
+)
+
+// labelOptions returns the options that select the labels of series.
+func (t *Target) labelOptions() options {
+	if t.NamespaceLabels {
+		return nameOptions[t.NameLabel] | withNamespaces
+	}
+	return nameOptions[t.NameLabel]
 }
 
 // BasicAuth holds credentials for HTTP basic authentication.
@@ -111,6 +128,8 @@ func Read(file string, multitenancy bool) ([]Target, error) {
 
 func (t *Target) check() error {
 	t.MaxSeries, t.Timeout = cmp.Or(t.MaxSeries, defaultMaxSeries), cmp.Or(t.Timeout, 30*time.Second)
+	t.Histograms, t.NameLabel = cmp.Or(strings.ToLower(t.Histograms), "classic"), cmp.Or(strings.ToLower(t.NameLabel), "span_name")
+	_, knownLabel := nameOptions[t.NameLabel]
 	u, err := url.Parse(t.Endpoint)
 	switch {
 	case !targetName.MatchString(t.Name):
@@ -123,6 +142,10 @@ func (t *Target) check() error {
 		return fmt.Errorf("version %d: want 2 or 1, or leave it out to detect it", t.Version)
 	case t.MaxSeries < 0 || t.MaxSeries > seriesLimit:
 		return fmt.Errorf("max_series %d: want 1 to %d", t.MaxSeries, seriesLimit)
+	case histogramKinds[t.Histograms] == 0:
+		return fmt.Errorf("histograms %.80q: want classic, native or both", t.Histograms)
+	case !knownLabel:
+		return fmt.Errorf("name_label %.80q: want span_name, operation or both", t.NameLabel)
 	case t.Timeout < time.Second || t.Timeout > 10*time.Minute:
 		return fmt.Errorf("timeout %s: want 1s to 10m", t.Timeout)
 	}
@@ -157,7 +180,8 @@ func (t *Target) checkLabels() error {
 		}
 		names = append(names, *t.TenantLabel)
 	}
-	own := slices.Concat(rollups.Operations.Labels(), rollups.Edges.Labels(), []rollups.Label{{Name: "le"}, {Name: overflowLabel.name}})
+	options := t.labelOptions()
+	own := slices.Concat(options.labels(rollups.Operations), options.labels(rollups.Edges), []rollups.Label{{Name: "le"}, {Name: overflowLabel.name}})
 	for _, name := range names {
 		if !labelName.MatchString(name) || strings.HasPrefix(name, "__") {
 			return fmt.Errorf("label %.80q: want letters, digits and _, and neither a digit nor __ first", name)

@@ -1,6 +1,7 @@
 package remotewrite
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -26,6 +27,8 @@ const (
 type watermark struct {
 	Target string `json:"target"` // that wrote it
 	Time   int64  `json:"time"`   // a state with this sample time, in milliseconds, was saved
+	// Graph is the version of the service graph's rules that the state's edges were counted by.
+	Graph int `json:"graph"`
 }
 
 // watermarkKey depends on what identifies the series at the receiver, and not on the name of the target:
@@ -62,6 +65,7 @@ func (f *feed) readWatermark(ctx context.Context) (exists bool, at int64, err er
 		return true, 0, nil // the next save replaces it
 	}
 	f.markedKey, f.markedAt = key, mark.Time
+	f.graph = mark.Graph
 	f.w.mu.RLock()
 	defer f.w.mu.RUnlock()
 	if mark.Target != f.to.name && f.w.destinations[mark.Target] != nil {
@@ -76,7 +80,11 @@ func (f *feed) writeWatermark(ctx context.Context, always bool) error {
 	if !always && (len(f.entries) == 0 || key == f.markedKey && f.savedAt-f.markedAt < watermarkInterval.Milliseconds()) {
 		return nil
 	}
-	raw, err := json.Marshal(watermark{f.to.name, f.savedAt})
+	mark := watermark{f.to.name, f.savedAt, cmp.Or(f.graph, currentGraph)}
+	if f.otherGraph != 0 { // the next owner must see a change too
+		mark.Graph = firstGraph + currentGraph - mark.Graph
+	}
+	raw, err := json.Marshal(mark)
 	if err != nil {
 		return err
 	}

@@ -32,8 +32,9 @@ func sortLabels(l []label) []label {
 type sample struct {
 	labels    []label // sorted
 	value     float64
-	at, start int64   // start is when a counter was 0; 0 for others
-	family    *family // nil: no metadata
+	histogram *histogram // if not nil, it replaces value
+	at, start int64      // start is when a counter was 0; 0 for others
+	family    *family    // nil: no metadata
 	exemplar  *exemplar
 }
 
@@ -89,8 +90,13 @@ func encodeV1(samples []sample, extra []label) (out []byte) {
 	for i := range samples {
 		s := &samples[i]
 		all = mergeLabels(all[:0], s.labels, extra)
-		part = appendVarint(appendDouble(part[:0], 1, s.value), 2, uint64(s.at))
-		series = appendBytes(appendLabels(series[:0], all), 2, part)
+		if series = appendLabels(series[:0], all); s.histogram != nil {
+			part = s.histogram.appendTo(part[:0], s.at)
+			series = appendBytes(series, 4, part)
+		} else {
+			part = appendVarint(appendDouble(part[:0], 1, s.value), 2, uint64(s.at))
+			series = appendBytes(series, 2, part)
+		}
 		if e := s.exemplar; e != nil {
 			part = appendVarint(appendDouble(appendLabels(part[:0], e.labels), 2, e.value), 3, uint64(e.at))
 			series = appendBytes(series, 3, part)
@@ -144,8 +150,13 @@ func encodeV2(samples []sample, extra []label) []byte {
 	for i := range samples {
 		s := &samples[i]
 		all = mergeLabels(all[:0], s.labels, extra)
-		part = appendVarint(appendVarint(appendDouble(part[:0], 1, s.value), 2, uint64(s.at)), 3, uint64(s.start))
-		series = appendBytes(appendLabels(series[:0], all), 2, part)
+		if series = appendLabels(series[:0], all); s.histogram != nil {
+			part = appendVarint(s.histogram.appendTo(part[:0], s.at), 17, uint64(s.start))
+			series = appendBytes(series, 3, part)
+		} else {
+			part = appendVarint(appendVarint(appendDouble(part[:0], 1, s.value), 2, uint64(s.at)), 3, uint64(s.start))
+			series = appendBytes(series, 2, part)
+		}
 		if e := s.exemplar; e != nil {
 			part = appendVarint(appendDouble(appendLabels(part[:0], e.labels), 2, e.value), 3, uint64(e.at))
 			series = appendBytes(series, 4, part)

@@ -170,6 +170,9 @@ func (w *world) truth(before time.Time, routes bool) map[string]float64 {
 			own = []string{"client", c.key.Client.Name, "server", c.key.Server.Name, "connection_type", string(c.key.Connection)}
 		}
 		add := func(name, le string, v float64) {
+			if w.limits.Load().Metrics.Weighted {
+				v *= max(c.weight, 1)
+			}
 			out[labels.FromStrings(append([]string{"__name__", name, "le", le}, own...)...).WithoutEmpty().String()] += v
 		}
 		one := map[bool]float64{true: 1}

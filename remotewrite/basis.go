@@ -1,0 +1,69 @@
+package remotewrite
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant/limits"
+)
+
+// basis is everything besides the spans that the counts of a minute depend on. Counts of different bases
+// cannot be compared, so a change makes all minutes final; see ledger.settle.
+type basis struct {
+	attributes []string
+	options    options
+	// rules identifies the tenant's rules for operations and weights, as far as the options use them.
+	rules string
+}
+
+// options is a set of the choices that differ from the defaults.
+type options uint8
+
+// The numbers are stored, so they must not change.
+const (
+	withoutSpanName options = 1 << 0
+	withOperation   options = 1 << 1
+	withNamespaces  options = 1 << 2
+	withWeights     options = 1 << 3
+	withNative      options = 1 << 4
+
+	allOptions options = 1<<5 - 1
+)
+
+func (o options) has(one options) bool { return o&one != 0 }
+
+// optionsOf returns the options of a target for a tenant.
+func optionsOf(t *Target, m *limits.Metrics) options {
+	o := t.labelOptions()
+	if m.Weighted {
+		o |= withWeights
+	}
+	if histogramKinds[t.Histograms]&nativeHistograms != 0 {
+		o |= withNative
+	}
+	return o
+}
+
+// labels returns the labels of a subject's series, without attributes.
+func (o options) labels(s rollups.Subject) []rollups.Label {
+	out := slices.DeleteFunc(slices.Clone(s.Labels()), func(l rollups.Label) bool { return l.Field == rollups.ByName && o.has(withoutSpanName) })
+	for _, l := range s.OptionalLabels() {
+		if isOperation := l.Name == rollups.LabelOperation; isOperation && o.has(withOperation) || !isOperation && o.has(withNamespaces) {
+			out = append(out, l)
+		}
+	}
+	return out
+}
+
+// usedRules returns basis.rules for a derived.Rules.ID.
+func (o options) usedRules(id string) (used string) {
+	operations, weights, _ := strings.Cut(id, "/")
+	if o.has(withOperation) {
+		used = operations
+	}
+	if o.has(withWeights) {
+		used += "/" + weights
+	}
+	return used
+}

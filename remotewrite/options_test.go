@@ -1,0 +1,273 @@
+package remotewrite
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
+)
+
+const latency = `"` + rollups.MetricLatency + `"`
+
+func weighted() *limits.Limits { return &limits.Limits{Metrics: limits.Metrics{Weighted: true}} }
+
+func (w *world) useKeys(keys string) {
+	w.configure("{name: main, endpoint: 'http://receiver.example/write', " + keys + "}")
+}
+
+func (w *world) wantVersion(want uint32) {
+	w.Helper()
+	if _, got, err := duty.NewState(&w.store, tenant.Single, "remote_write.main").Load(w.Context(), stateVersion); got != want {
+		w.Errorf("the state has version %d, want %d: %v", got, want, err)
+	}
+}
+
+func (w *world) wantAbout(want float64, texts ...string) {
+	w.Helper()
+	if got := w.to.increase(texts...); !near(want, got) {
+		w.Errorf("%v have grown by %v, want %v", texts, got, want)
+	}
+}
+
+// wantNative compares the sum of a metric's native histograms with the durations of a subject, times a factor.
+func (w *world) wantNative(metric string, s rollups.Subject, factor time.Duration) {
+	w.Helper()
+	const zero, sum = math.MinInt32, math.MaxInt32
+	want, got := map[int32]float64{}, map[int32]float64{}
+	for _, c := range w.calls {
+		if c.subject != s {
+			continue
+		}
+		seconds, index := (c.duration * factor).Seconds(), int32(zero)
+		if seconds > 0 {
+			index = int32(math.Ceil(32 * math.Log2(seconds)))
+		}
+		want[index] += max(c.weight, 1)
+		want[sum] += max(c.weight, 1) * seconds
+	}
+	for _, series := range w.to.find(`"` + metric + `"`) {
+		h := series.native
+		if h.Schema != 5 || series.points[0].value != 0 || series.kind != "histogram seconds" {
+			w.Errorf("%s has schema %d, starts with %v, and is a %s", series.labels, h.Schema, series.points[0], series.kind)
+		}
+		got[sum], got[zero] = got[sum]+h.Sum, got[zero]+h.ZeroCount
+		for it := h.PositiveBucketIterator(); it.Next(); {
+			got[it.At().Index] += it.At().Count
+		}
+	}
+	maps.DeleteFunc(got, func(_ int32, n float64) bool { return n == 0 })
+	if !maps.EqualFunc(want, got, near) || w.to.resets > 0 {
+		w.Errorf("%s has %d resets and\n%v, want\n%v", metric, w.to.resets, got, want)
+	}
+}
+
+// TestNativeHistograms has late spans, restarts, and two owners at once. Some operations overflow.
+func TestNativeHistograms(t *testing.T) {
+	for _, weights := range []bool{false, true} {
+		inBothVersions(t, "histograms: native, max_series: 20", func(w *world, rng *rand.Rand) {
+			if weights {
+				w.limits.Store(weighted())
+			}
+			p, began := w.start(nil), time.Now()
+			w.add(&call{key: span("instant", began).key, start: began})
+			for minute := range 130 {
+				for range 3 {
+					late := []time.Duration{1, time.Minute, time.Since(began)}[rng.IntN(3)]
+					c := randomCall(rng, 12, time.Now().Add(-time.Duration(rng.Int64N(int64(min(late, time.Since(began))+1)))))
+					if weights {
+						c.weight = []float64{0, 4, 10.0 / 3, 1234.567}[rng.IntN(4)]
+					}
+					w.add(c)
+				}
+				if minute%20 == 19 {
+					time.AfterFunc(time.Duration(rng.IntN(2))*2*time.Minute, p.kill)
+					p = w.start(nil)
+				}
+				time.Sleep(time.Minute)
+			}
+			time.Sleep(settlingOfEdges)
+			w.wantNative(rollups.MetricLatency, rollups.Operations, 1)
+			w.wantNative(rollups.MetricServerSeconds, rollups.Edges, 1)
+			w.wantNative(rollups.MetricClientSeconds, rollups.Edges, 2)
+			w.wantAbout(w.spans(), calls)
+			w.wantAbout(w.spans(), latency)
+			if len(w.to.find("_bucket")) > 0 || len(w.to.find(latency, overflowed)) == 0 || p.metric("dropped_samples_total") > 0 {
+				t.Errorf("%d classic buckets, %d overflows, %v dropped samples", len(w.to.find("_bucket")), len(w.to.find(latency, overflowed)), p.metric("dropped_samples_total"))
+			}
+		})
+	}
+}
+
+func TestSwitchHistograms(t *testing.T) {
+	inBothVersions(t, "", func(w *world, _ *rand.Rand) {
+		w.start(nil)
+		spans, natives := 0.0, 0.0
+		for _, step := range []struct {
+			histograms string
+			series     int
+			version    uint32
+		}{{"classic", 24, 1}, {"both", 25, 2}, {"native", 2, 2}, {"Both", 25, 2}, {"classic", 24, 1}} {
+			w.useKeys("histograms: " + step.histograms)
+			time.Sleep(3 * time.Minute)
+			for range 3 {
+				w.add(span("op", time.Now()))
+				time.Sleep(time.Minute)
+			}
+			time.Sleep(2 * time.Minute)
+			if spans += 3; step.version == 2 {
+				natives += 3
+			}
+			w.wantIncrease(spans, calls)
+			w.wantIncrease(natives, latency)
+			w.wantLive(step.series)
+			w.wantVersion(step.version)
+		}
+		w.wantIncrease(spans, `le="+Inf"`)
+		if got := w.to.find(latency)[0].exemplars; len(got) != 9 || w.to.refused > 0 {
+			t.Errorf("the native histogram has the exemplars %q, and %d samples were refused", got, w.to.refused)
+		}
+	})
+}
+
+// TestWeights switches weights on, to another attribute, and off. Each minute counts once, by the settings of its time.
+func TestWeights(t *testing.T) {
+	inBubble(t, "", func(w *world) {
+		p, want := w.start(nil), 0.0
+		traffic := func(weight, counts float64) {
+			time.Sleep(2 * time.Minute)
+			for range 10 {
+				c, e := span("op", time.Now()), edgeOf("web", "shop")
+				c.weight, e.weight = weight, weight
+				w.add(c, e)
+				want += counts
+				time.Sleep(time.Minute)
+			}
+			if unweighted := p.metric("unweighted_spans"); (unweighted == 1) != (counts == 1) {
+				t.Errorf("%v spans are reported as unweighted while each counts %v", unweighted, counts)
+			}
+			time.Sleep(settling)
+			w.wantAbout(want, calls)
+			w.wantAbout(want, rollups.MetricRequests)
+			w.wantAbout(want, `latency_count`)
+		}
+		traffic(10.0/3, 1)
+		w.wantLogged(1, "limits.metrics.weighted")
+		w.wantVersion(1)
+
+		w.limits.Store(weighted())
+		traffic(10.0/3, 10.0/3)
+		// Only the querier knows of the new attribute, by which all stored spans weigh more.
+		p.kill()
+		w.change(func() {
+			w.rules = "1/2"
+			for _, c := range w.calls {
+				c.weight = 100.1
+			}
+		})
+		p = w.start(nil)
+		traffic(100.1, 100.1)
+		// Rounding is no new call: the series end.
+		time.Sleep(idleAfter)
+		w.wantLive(0)
+
+		w.limits.Store(&limits.Limits{})
+		traffic(100.1, 1)
+		w.wantVersion(2) // the counters have fractions
+	})
+}
+
+func TestOptionalLabels(t *testing.T) {
+	for keys, want := range map[string][2]string{
+		"labels: {operation: own}": {`operation="own", service="shop", span_kind="SPAN_KIND_SERVER", span_name="GET /7"`, `client="web", operation="own", server="shop"`},
+		"name_label: operation":    {`operation="GET /<id>", service="shop", span_kind="SPAN_KIND_SERVER", status_code`, `client="web", server="shop"`},
+		"name_label: both, namespace_labels: true": {`operation="GET /<id>", service="shop", service_namespace="eu", span_kind="SPAN_KIND_SERVER", span_name="GET /7"`,
+			`client="web", client_service_namespace="us", server="shop", server_service_namespace="eu"`},
+	} {
+		inBubble(t, keys, func(w *world) {
+			w.start(nil)
+			c, e := span("GET /7", time.Now()), edgeOf("web", "shop")
+			c.key.Operation, c.key.Namespace, e.key.Client.Namespace, e.key.Server.Namespace = "GET /<id>", "eu", "us", "eu"
+			w.add(c, e)
+			time.Sleep(2 * time.Minute)
+			w.wantIncrease(1, calls+", "+want[0])
+			w.wantIncrease(1, rollups.MetricRequests+`", `+want[1]+"}")
+		})
+	}
+}
+
+// TestOperationsThatMove: other patterns, and folding, put calls that were already counted under other operations.
+func TestOperationsThatMove(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	inBubble(t, "name_label: operation", func(w *world) {
+		w.mostOperations = 6
+		p, began := w.start(nil), time.Now()
+		for minute := range 140 {
+			for _, start := range []time.Time{time.Now(), time.Now().Add(-time.Duration(rng.Int64N(int64(time.Since(began)) + 1)))} {
+				c := span("any", start)
+				c.key.Operation = fmt.Sprint("op", rng.IntN(12))
+				w.add(c)
+			}
+			time.Sleep(time.Minute)
+			if minute == 70 {
+				p.kill()
+				p = w.start(nil)
+			}
+		}
+		time.Sleep(settling)
+		w.wantIncrease(280, calls)
+		w.wantIncrease(0, rollups.OtherOperations)
+		w.change(func() {
+			w.rules, w.mostOperations = "2/1", 0
+			for _, c := range w.calls {
+				c.key.Operation = strings.ToUpper(c.key.Operation)
+			}
+		})
+		w.add(span("new", time.Now()))
+		time.Sleep(settlingOfEdges)
+		w.wantIncrease(281, calls)
+	})
+}
+
+// TestNewRulesOfTheGraph upgrades the queriers before or after the process that counts. They now find half as
+// many calls on one edge, and the others on a new edge.
+func TestNewRulesOfTheGraph(t *testing.T) {
+	for _, restart := range []bool{false, true} {
+		inBubble(t, "", func(w *world) {
+			w.old = true
+			p := w.start(nil)
+			for range 130 {
+				w.add(edgeOf("web", "shop"), edgeOf("web", "shop"), span("op", time.Now()))
+				time.Sleep(time.Minute)
+			}
+			time.Sleep(2 * time.Minute)
+			if restart {
+				p.kill()
+				w.restore(string(tenant.Single)+"/"+WatermarkFolder, nil) // as bf2859b0 leaves it
+			}
+			w.change(func() {
+				w.old = false
+				for i := 0; i < len(w.calls); i += 3 {
+					w.calls[i].key.Server.Name = "queue"
+				}
+			})
+			if restart {
+				w.start(nil)
+			}
+			for range 70 {
+				w.add(edgeOf("web", "shop"), edgeOf("web", "queue"), span("op", time.Now()))
+				time.Sleep(time.Minute)
+			}
+			time.Sleep(2 * time.Minute)
+			w.wantIncrease(260+70, rollups.MetricRequests, `"shop"`)
+			w.wantIncrease(70, rollups.MetricRequests, `"queue"`)
+		})
+	}
+}
