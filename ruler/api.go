@@ -15,8 +15,8 @@ import (
 // from the request's context.
 //
 // Rules are evaluated over all namespaces, so their texts, labels, values and states can reveal redacted
-// attributes. Namespace-restricted users therefore see no rules. They do see objectives and their alerts,
-// which depend only on fields that are never redacted: service, name, kind, status and times.
+// attributes. Namespace-restricted users therefore see no rules. They do see the objectives, with their
+// alerts, that select calls only by fields that are never redacted: service, name, kind, status and times.
 func (r *Ruler) Handlers() map[string]http.HandlerFunc {
 	return map[string]http.HandlerFunc{
 		"/api/v1/rules":      r.handler((*view).listRules),
@@ -27,8 +27,7 @@ func (r *Ruler) Handlers() map[string]http.HandlerFunc {
 
 // view is a tenant's rules and their state, as one user may see them.
 type view struct {
-	cfg     *Config
-	id      tenant.ID
+	ui      searchPage
 	rules   *tenantRules
 	state   *state
 	limited bool
@@ -71,7 +70,7 @@ func (r *Ruler) answer(req *http.Request, list func(*view, *http.Request) (any, 
 	if err = errors.Join(err, req.ParseForm()); err != nil {
 		return http.StatusBadRequest, response{Status: "error", ErrorType: "bad_data", Error: err.Error()}
 	}
-	v := &view{cfg: &r.cfg, id: id, rules: r.rulesOf(id), limited: redact.FromContext(ctx) != nil, metrics: &r.o.Limits.Of(id).Metrics}
+	v := &view{ui: r.searchPageOf(id), rules: r.rulesOf(id), limited: redact.FromContext(ctx) != nil, metrics: &r.o.Limits.Of(id).Metrics}
 	if v.state, err = r.stateOf(ctx, id); err != nil {
 		return http.StatusServiceUnavailable, response{Status: "error", ErrorType: "unavailable", Error: v.reason(err.Error())}
 	}

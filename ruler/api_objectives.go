@@ -8,23 +8,27 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/clewtrace/clew/engine/promeval"
 	"github.com/clewtrace/clew/ruler/objective"
 	"github.com/clewtrace/clew/ruler/rulefile"
 )
 
 type objectiveJSON struct {
-	Name              string        `json:"name"`
-	Service           string        `json:"service"`
-	Operation         string        `json:"operation,omitempty"`
-	Kinds             []string      `json:"kinds,omitempty"`
-	Target            float64       `json:"target"`
-	FasterThanSeconds float64       `json:"fasterThanSeconds,omitempty"`
-	IgnoreErrors      bool          `json:"ignoreErrors,omitempty"`
-	Window            string        `json:"window"`
-	Labels            labels.Labels `json:"labels"`
-	Alerts            []alertJSON   `json:"alerts"`
+	Name                string        `json:"name"`
+	Service             string        `json:"service"`
+	Operation           string        `json:"operation,omitempty"` // the span name
+	NormalizedOperation string        `json:"normalizedOperation,omitempty"`
+	Kinds               []string      `json:"kinds,omitempty"`
+	Target              float64       `json:"target"`
+	FasterThanSeconds   float64       `json:"fasterThanSeconds,omitempty"`
+	IgnoreErrors        bool          `json:"ignoreErrors,omitempty"`
+	Window              string        `json:"window"`
+	Labels              labels.Labels `json:"labels"`
+	Alerts              []alertJSON   `json:"alerts"`
 	// The following fields are omitted until the objective has been evaluated.
 	Until      time.Time    `json:"until,omitzero"`
+	Weighted   bool         `json:"weighted,omitempty"`
+	Warnings   []string     `json:"warnings,omitempty"`
 	BudgetLeft *float64     `json:"budgetLeft,omitempty"`
 	Total      *windowJSON  `json:"total,omitempty"`
 	Windows    []windowJSON `json:"windows,omitempty"`
@@ -32,21 +36,27 @@ type objectiveJSON struct {
 
 // windowJSON describes the calls in a window that ends at objectiveJSON.Until.
 type windowJSON struct {
-	Window       string    `json:"window"`
-	From         time.Time `json:"from"`
-	Calls        uint64    `json:"calls"`
-	Failed       uint64    `json:"failed"`
-	Slow         uint64    `json:"slow"`
-	Undecided    uint64    `json:"undecided"`
-	BurnRate     float64   `json:"burnRate"`
-	Incomplete   string    `json:"incomplete,omitempty"`
-	FailedTraces string    `json:"failedTraces,omitempty"`
-	SlowTraces   string    `json:"slowTraces,omitempty"`
+	Window       string           `json:"window"`
+	From         time.Time        `json:"from"`
+	Calls        objective.Number `json:"calls"`
+	Failed       objective.Number `json:"failed"`
+	Slow         objective.Number `json:"slow"`
+	Undecided    objective.Number `json:"undecided"`
+	StoredCalls  objective.Number `json:"storedCalls,omitempty"` // only with weights
+	BurnRate     float64          `json:"burnRate"`
+	Incomplete   string           `json:"incomplete,omitempty"`
+	FailedTraces string           `json:"failedTraces,omitempty"`
+	SlowTraces   string           `json:"slowTraces,omitempty"`
+}
+
+// objectives returns those that the user may see. An operation can come from attributes, which may be redacted.
+func (v *view) objectives() []*rulefile.Objective {
+	return slices.DeleteFunc(slices.Clone(v.rules.Objectives), func(o *rulefile.Objective) bool { return v.limited && o.Operation != "" })
 }
 
 func (v *view) listObjectives(req *http.Request) (any, error) {
 	all := []objectiveJSON{}
-	for _, o := range v.rules.Objectives {
+	for _, o := range v.objectives() {
 		if among(req.Form["name"], o.Name) && among(req.Form["service"], o.Service) {
 			all = append(all, v.objective(o))
 		}
@@ -59,7 +69,7 @@ func (v *view) objective(o *rulefile.Objective) objectiveJSON {
 	for _, b := range burnRules(o) {
 		alerts = slices.Concat(alerts, v.state.rule(b.key()).Alerts)
 	}
-	out := objectiveJSON{Name: o.Name, Service: o.Service, Operation: o.Operation, Kinds: o.Kinds.Names(), Target: o.Target, FasterThanSeconds: o.FasterThan.Seconds(),
+	out := objectiveJSON{Name: o.Name, Service: o.Service, Operation: o.SpanName, NormalizedOperation: o.Operation, Kinds: o.Kinds.Names(), Target: o.Target, FasterThanSeconds: o.FasterThan.Seconds(),
 		IgnoreErrors: o.IgnoreErrors, Window: model.Duration(o.Window).String(), Labels: o.Labels, Alerts: alertsJSON(alerts)}
 	l := v.state.Ledgers[o.Key()]
 	if l == nil {
@@ -67,6 +77,9 @@ func (v *view) objective(o *rulefile.Objective) objectiveJSON {
 	}
 	total := v.window(o, l, o.Window)
 	out.Until, out.Total, out.BudgetLeft = l.To.Time().UTC(), &total, new(1-total.BurnRate)
+	if out.Weighted = l.Weighted != nil; l.Unweighted(o.Window) {
+		out.Warnings = []string{promeval.UnweightedWarning}
+	}
 	for _, w := range o.Windows() {
 		out.Windows = append(out.Windows, v.window(o, l, w))
 	}
@@ -77,6 +90,9 @@ func (v *view) window(o *rulefile.Objective, l *objective.Ledger, length time.Du
 	c := l.Count(l.To, length)
 	w := windowJSON{Window: model.Duration(length).String(), From: c.From.UTC(), Calls: c.Calls, Failed: c.Errors, Slow: c.Slow, Undecided: c.Undecided,
 		BurnRate: o.BurnRate(c), Incomplete: v.reason(countGap(l, length))}
-	w.FailedTraces, w.SlowTraces = badCalls(o, l, c, v.cfg.uiOf(v.id))
+	if l.Weighted != nil {
+		w.StoredCalls = c.Stored
+	}
+	w.FailedTraces, w.SlowTraces = badCalls(o, l, c, v.ui)
 	return w
 }

@@ -34,7 +34,7 @@ type ruleJSON struct {
 	Labels         labels.Labels `json:"labels"`
 	Health         string        `json:"health"`
 	LastError      string        `json:"lastError,omitempty"`
-	Warnings       []string      `json:"warnings,omitempty"` // Clew's addition: what promeval.Check finds
+	Warnings       []string      `json:"warnings,omitempty"` // Clew's addition: what promeval.Check finds, and sampling
 	EvaluationTime float64       `json:"evaluationTime"`
 	LastEvaluation time.Time     `json:"lastEvaluation"`
 	*alertingJSON                // nil for a recording rule
@@ -78,6 +78,9 @@ func (v *view) add(g *groupJSON, key string, rule *ruleJSON) {
 	} else if rs.Error != "" {
 		rule.Health = "err"
 	}
+	if rs.Unweighted {
+		rule.Warnings = append(slices.Clip(rule.Warnings), promeval.UnweightedWarning)
+	}
 	if !v.limited { // the duration would reveal the size of redacted attributes
 		rule.EvaluationTime, rule.failing = rs.Took.Seconds(), rs.Failing
 	}
@@ -115,7 +118,7 @@ func (v *view) groups() []*groupJSON {
 		}
 		out = append(out, g)
 	}
-	for _, o := range v.rules.Objectives {
+	for _, o := range v.objectives() {
 		g := &groupJSON{File: o.File, Interval: time.Minute.Seconds()}
 		for _, b := range burnRules(o) {
 			g.Name = b.group()

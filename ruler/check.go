@@ -54,6 +54,9 @@ func (c *checkedRules) shapeOf(rule *rulefile.Rule) promeval.Shape {
 	if shape = promeval.AnyShape(); rule.PromQL != nil {
 		shape, c.warnings[rule] = promeval.Check(rule.PromQL, &c.metrics, c)
 	}
+	if shape.Native() {
+		c.warnings[rule] = append(c.warnings[rule], errHistogram.Error())
+	}
 	if !rule.Alerting && promeval.IsAlias(&c.metrics, rule.Name) {
 		c.warnings[rule] = append(c.warnings[rule], "queries for this name get Clew's own metric instead, because limits.metrics.collector_names is true: remove or rename the rule")
 	}

@@ -23,7 +23,7 @@ func TestRulesThatCannotFire(t *testing.T) {
 		{"record: 'calls:rate', labels: {window: 1h}", `avg_over_time(calls:rate{window="5m"}[1h])`, "", ""},
 		{"record: 'routes:rate'", "sum by (http_route) (rate(" + calls + `{http_route="/"}[5m]))`, "no label http_route", ""},
 		{"record: 'spans:count'", "{ } | count_over_time() by (span.anything)", "", ""},
-		{"record: 'latency:p99'", "histogram_quantile(0.99, sum by (le) (rate(traces_spanmetrics_latency_bucket[5m])))", "", ""},
+		{"record: 'latency:p99'", "histogram_quantile(0.99, max by (le) (rate(traces_spanmetrics_latency_bucket[5m])))", "", ""},
 		{"alert: Fine", `calls:rate{window="5m"} > ignoring (window) calls:rate{window="1h"} unless on (service) ALERTS{severity="page"}`, "", ""},
 		{"alert: FineToo", `spans:count{span_anything="x"} or traces_objective_burn_rate{window="1h"}`, "", ""},
 		{"alert: OnBrokenRule", "routes:rate > 1", "the recording rule routes:rate never has a series: no series of", ""},

@@ -2,10 +2,12 @@ package ruler
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/common/model"
@@ -38,6 +40,8 @@ func (r *Ruler) newEvaluator(q Querier) *evaluator {
 type gaps struct {
 	mu    sync.Mutex
 	first string
+	// unweighted is set if sampled spans were counted without their weights. No data is missing then.
+	unweighted atomic.Bool
 }
 
 type gapsKey struct{}
@@ -114,6 +118,8 @@ func reasonOf(ctx context.Context, err error) error {
 	return err
 }
 
+var errHistogram = errors.New("its result is a native histogram, and a rule must give numbers: apply histogram_quantile, histogram_fraction, histogram_count or histogram_sum to it")
+
 // instant runs a PromQL instant query.
 func (e *evaluator) instant(ctx context.Context, id tenant.ID, text string, at time.Time) (promql.Vector, error) {
 	res, err := e.engine.Instant(ctx, id, text, at)
@@ -121,13 +127,19 @@ func (e *evaluator) instant(ctx context.Context, id tenant.ID, text string, at t
 		return nil, reasonOf(ctx, err)
 	}
 	recordGap(ctx, describeGap(&res.Completeness))
+	if g, ok := ctx.Value(gapsKey{}).(*gaps); ok && res.Sampled {
+		g.unweighted.Store(true)
+	}
 	for _, w := range res.Warnings {
-		if !strings.HasPrefix(w, incompleteWarning) && e.ruler.logLimit.Allow(string(id)+w) {
+		if !strings.HasPrefix(w, incompleteWarning) && w != promeval.UnweightedWarning && e.ruler.logLimit.Allow(string(id)+w) {
 			e.ruler.o.Logger.Warn("the query of a rule has a warning", "tenant", id, "query", text, "warning", w)
 		}
 	}
 	switch v := res.Value.(type) {
 	case promql.Vector:
+		if slices.ContainsFunc(v, func(s promql.Sample) bool { return s.H != nil }) {
+			return nil, errHistogram
+		}
 		return v, nil
 	case promql.Scalar:
 		return promql.Vector{{T: v.T, F: v.V}}, nil
@@ -150,7 +162,9 @@ func (e *evaluator) at(ctx context.Context, id tenant.ID, rule *rulefile.Rule, a
 
 // traceQL runs a TraceQL metrics query, and returns its non-empty series in Prometheus's form.
 func (e *evaluator) traceQL(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest) (m promql.Matrix, err error) {
-	req.MaxSeries = e.ruler.cfg.MaxSeries
+	if req.MaxSeries = e.ruler.cfg.MaxSeries; e.ruler.o.Limits.Of(id).Metrics.Weighted {
+		req.Query = withWeights(req.Query)
+	}
 	series, lacks, err := spansOf{e.querier, id}.TraceQL(ctx, req)
 	recordGap(ctx, lacks)
 	for _, s := range series {

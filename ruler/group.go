@@ -43,6 +43,7 @@ func (w *worker) evaluate(ctx context.Context, rules *tenantRules, rule *rulefil
 	if out.took, ok = w.withSlot(ctx, func(ctx context.Context) {
 		ctx, missing := withGaps(ctx)
 		v, out.err = w.own.at(ctx, w.id, rule, at)
+		out.unweighted = missing.unweighted.Load() || rule.TraceQL != nil && w.countsSampledOnce(rule.TraceQL)
 		switch {
 		case out.err != nil:
 		case missing.String() != "":
@@ -58,6 +59,9 @@ func (w *worker) evaluate(ctx context.Context, rules *tenantRules, rule *rulefil
 		}
 	}); !ok {
 		return true
+	}
+	if out.unweighted {
+		w.warnUnweighted("rule", rule.Name)
 	}
 	good := w.enter(out)
 	if rule.Alerting || w.o.Record == nil {

@@ -7,10 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -32,6 +34,7 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 func must(t testing.TB, err error) {
@@ -47,7 +50,24 @@ type span struct {
 	status               ptrace.StatusCode
 	start                time.Time
 	took                 time.Duration
+	threshold            string // of the sampler, as in the trace state
 }
+
+// weight is what OpenTelemetry makes of the threshold.
+func (s *span) weight() float64 {
+	t, _ := strconv.ParseUint((s.threshold + "00000000000000")[:14], 16, 64)
+	return math.Round(1<<56/float64(1<<56-t)*(1<<32)) / (1 << 32)
+}
+
+// operation is what Clew makes of the names in these tests.
+func (s *span) operation() string {
+	if strings.HasPrefix(s.name, "load user ") {
+		return userOperation
+	}
+	return s.name
+}
+
+const userOperation = "load user {id}"
 
 // spans is a Querier that counts minutes by brute force, and has the engine answer TraceQL.
 type spans struct {
@@ -56,6 +76,7 @@ type spans struct {
 	lacking  bool // answers have no spans, and say so
 	noSpans  bool // TraceQL fails
 	traceQLs int
+	folds    bool // calls in odd minutes are among the other operations, unless span names are asked for
 }
 
 func (s *spans) do(fn func()) {
@@ -85,20 +106,32 @@ func (s *spans) Rollups(_ context.Context, id tenant.ID, req *rollups.Request) (
 			continue
 		}
 		m -= (m - req.From) % rollups.Minute(req.Step)
-		key := rollups.Key{Service: sp.service, Name: sp.name, Kind: int32(sp.kind), Status: int32(sp.status)}.Only(req.By)
+		key := rollups.Key{Service: sp.service, Name: sp.name, Operation: sp.operation(), Kind: int32(sp.kind), Status: int32(sp.status)}.Only(req.By)
+		if s.folds && req.By&(rollups.ByOperation|rollups.ByName) == rollups.ByOperation && sp.start.Minute()%2 == 1 {
+			key.Operation = rollups.OtherOperations
+		}
 		if points[key] == nil {
 			points[key] = map[rollups.Minute]*rollups.Point{}
 		}
 		if points[key][m] == nil {
 			points[key][m] = &rollups.Point{Minute: m}
 		}
-		p := points[key][m]
-		if p.Calls++; sp.status == ptrace.StatusCodeError {
-			p.Errors++
+		p := rollups.Point{Calls: 1}
+		if sp.threshold != "" {
+			if p.Sampled = 1; req.Weighted {
+				p.Calls, p.Extrapolated = sp.weight(), sp.weight()-1
+			}
 		}
-		if req.Durations {
+		if sp.status == ptrace.StatusCodeError {
+			p.Errors, p.ExtrapolatedErrors = p.Calls, p.Extrapolated
+		}
+		if req.Durations || req.Percentiles {
 			p.Durations.Observe(int64(sp.took))
+			if p.Durations.Counts[0].Count = p.Calls; !req.Percentiles {
+				p.Durations.Coarsen()
+			}
 		}
+		points[key][m].Add(&p)
 	}
 	a := &rollups.Answer{Completeness: c}
 	for _, key := range slices.SortedFunc(maps.Keys(points), func(a, b rollups.Key) int { return a.Compare(&b) }) {
@@ -139,6 +172,9 @@ func (s *spans) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.Met
 		out.Status().SetCode(sp.status)
 		out.SetStartTimestamp(pcommon.NewTimestampFromTime(sp.start))
 		out.SetEndTimestamp(pcommon.NewTimestampFromTime(sp.start.Add(sp.took)))
+		if sp.threshold != "" {
+			out.TraceState().FromRaw("ot=th:" + sp.threshold)
+		}
 		if sp.route != "" {
 			out.Attributes().PutStr("http.route", sp.route)
 		}
@@ -207,6 +243,7 @@ type lab struct {
 	*testing.T
 	cfg      Config
 	many     bool
+	weighted bool // for the next start
 	began    time.Time
 	spans    *spans
 	store    *backendtest.Memory
@@ -232,7 +269,11 @@ func (l *lab) write(name, text string) {
 
 // start runs a process until stop is called or the test ends. With owns nil it has all tenants.
 func (l *lab) start(owns func(tenant.ID) bool) (r *Ruler, stop func()) {
-	r, err := New(l.cfg, Options{Querier: l.spans, PromQL: promeval.DefaultConfig(), Store: l.store, Multitenancy: l.many,
+	cfg := limits.DefaultConfig()
+	cfg.Metrics.Weighted = l.weighted
+	tenantLimits, err := limits.New(cfg, limits.Options{})
+	must(l, err)
+	r, err = New(l.cfg, Options{Limits: tenantLimits, Querier: l.spans, PromQL: promeval.DefaultConfig(), Store: l.store, Multitenancy: l.many,
 		Record: l.record})
 	must(l, err)
 	r.client = l.receiver

@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
@@ -27,6 +28,16 @@ type search struct {
 	minDuration        time.Duration
 	slowest            bool
 	window             time.Duration
+}
+
+// searchPage is where links lead. Clew's finds a span name or an operation, and Jaeger's only a span name.
+type searchPage struct {
+	url    string
+	jaeger bool
+}
+
+func (r *Ruler) searchPageOf(id tenant.ID) searchPage {
+	return searchPage{r.cfg.uiOf(id), r.o.JaegerUI}
 }
 
 // link returns the URL of the search for the window that ends at the given time.
@@ -224,6 +235,11 @@ func (c *spanHints) search(series labels.Labels) search {
 	}
 	s := search{service: value("service", "resource_service_name", "service_name"), operation: value("span_name", "name"), tags: map[string]string{},
 		minDuration: c.minDuration, slowest: c.latency, window: max(c.window, 5*time.Minute)}
+	if s.operation == "" && !c.jaegerUI && c.tagOf[rollups.LabelOperation]+c.tagOf["span_operation"] == "" {
+		if operation := value(rollups.LabelOperation, "span_operation"); operation != rollups.OtherOperations {
+			s.operation = operation
+		}
+	}
 	edge := rollups.EdgeFilter{Client: value("client"), Server: value("server"), Connection: value(connectionLabel)}
 	if edge != (rollups.EdgeFilter{}) && (c.edges || s.service == "" && c.tagOf["client"]+c.tagOf["server"] == "") {
 		c.selectEdge(&s, edge)

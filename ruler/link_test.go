@@ -33,6 +33,8 @@ func TestLinks(t *testing.T) {
 		{`label_replace(sum by (server) (rate(` + failures + `[5m])), "service", "$1", "server", "(.*)")`, []string{"server", "db", "service", "db"}, `tags={"edge.server":"db","error":"true"}`, 5},
 		{`histogram_quantile(.9, sum by (le, server) (rate(traces_service_graph_request_client_seconds_bucket[5m]))) > 0.5`, []string{"server", "b"}, `sort=slowest&tags={"edge.server":"b"}`, 5},
 		{`histogram_quantile(.9, sum by (le, service_name) (rate(traces_span_metrics_duration_milliseconds_bucket[5m]))) > 500`, []string{"service_name", "a"}, `minDuration=268ms&service=a&sort=slowest`, 5},
+		{`sum by (service, operation) (rate(` + calls + `[5m])) > 1`, []string{"service", "a", "operation", "GET /{id}"}, `operation=GET /{id}&service=a`, 5},
+		{`sum by (service, operation) (rate(` + calls + `[5m])) > 1`, []string{"service", "a", "operation", "<other>"}, `service=a`, 5},
 		{`errors:1h > 3`, []string{"service", "a"}, `service=a&tags={"error":"true"}`, 60},
 		{`{ resource.service.name = "a" && span.http.status_code = 503 && duration > 1.5ms && kind = client } | rate() by (name, span.db.system) > 1`,
 			[]string{"name", "SELECT", "span_db_system", "redis"}, `minDuration=1500us&operation=SELECT&service=a&tags={"db.system":"redis","http.status_code":"503","span.kind":"client"}`, 5},

@@ -1,6 +1,7 @@
 package ruler
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -43,7 +44,7 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 		next, src := ledger.Clone(), spansOf{w.own.querier, w.id}
 		var unread error
 		took, ok := w.withSlot(ctx, func(ctx context.Context) {
-			next.Update(ctx, src, indicator, window, rollups.Of(at))
+			next.Update(ctx, src, indicator, window, rollups.Of(at), w.o.Limits.Of(w.id).Metrics.Weighted)
 			began := time.Now()
 			unread = next.Decide(ctx, src, indicator, func() bool { return time.Since(began) < backlog })
 		})
@@ -63,13 +64,17 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 			loggedNoCalls = true
 		}
 		for _, o := range list {
+			if ledger.Unweighted(o.Window) {
+				w.warnUnweighted("objective", o.Name)
+			}
 			for _, b := range burnRules(o) {
 				out := outcome{key: b.key(), group: b.group(), name: b.name(), timing: timing{interval: time.Minute}, at: at, offset: w.cfg.QueryOffset, took: took}
-				out.found, out.err = b.evaluate(ledger, w.cfg.uiOf(w.id))
+				out.found, out.err = b.evaluate(ledger, w.searchPageOf(w.id))
+				out.unweighted = ledger.Unweighted(b.longestWindow())
 				good = w.enter(out) && good
 			}
 		}
-		if w.o.Record != nil && ledger.MinutesLack == "" {
+		if w.o.Record != nil && ledger.Lacks(time.Minute) == "" {
 			for _, o := range list {
 				w.recorder.record(ctx, objectiveSource(o, ledger), at, objectiveSamples(o, ledger)) // its history cannot fail
 			}
@@ -112,6 +117,11 @@ func burnRules(o *rulefile.Objective) (out []burnRule) {
 func (b burnRule) key() string   { return fmt.Sprintf("objective %q %t", b.Name, b.fast) }
 func (b burnRule) group() string { return "objective " + b.Name }
 
+func (b burnRule) longestWindow() time.Duration {
+	burns := b.Burns(b.fast)
+	return burns[len(burns)-1].Long
+}
+
 func (b burnRule) name() string {
 	if b.fast {
 		return "ErrorBudgetBurningFast"
@@ -121,7 +131,8 @@ func (b burnRule) name() string {
 
 // labelsOf returns the labels of an objective's series.
 func labelsOf(o *rulefile.Objective) *labels.Builder {
-	b := labels.NewBuilder(labels.FromStrings("service", o.Service, "span_name", o.Operation))
+	b := labels.NewBuilder(labels.FromStrings("service", o.Service, "span_name", o.SpanName))
+	b.Set(rollups.LabelOperation, o.Operation)
 	o.Labels.Range(func(l labels.Label) { b.Set(l.Name, l.Value) })
 	return b.Set("objective", o.Name)
 }
@@ -152,7 +163,7 @@ func (b burnRule) query() string {
 
 // evaluate returns the alert if a burn rate is exceeded. Undecided calls are an error only if they could
 // change the result.
-func (b burnRule) evaluate(l *objective.Ledger, ui string) (found []alert, unsure error) {
+func (b burnRule) evaluate(l *objective.Ledger, ui searchPage) (found []alert, unsure error) {
 	for _, burn := range b.Burns(b.fast) {
 		if lacks := l.Lacks(burn.Long); lacks != "" {
 			return nil, fmt.Errorf("%w: %s", errIncomplete, lacks)
@@ -163,20 +174,26 @@ func (b burnRule) evaluate(l *objective.Ledger, ui string) (found []alert, unsur
 			return []alert{b.alert(l, burn, long, short, ui)}, nil
 		}
 		if !sure {
-			unsure = fmt.Errorf("%w: the spans of %d calls of about %s have not been read", errIncomplete, long.Undecided, b.FasterThan)
+			unsure = fmt.Errorf("%w: the spans of %.0f calls of about %s have not been read", errIncomplete, long.Undecided, b.FasterThan)
 		}
 	}
 	return nil, unsure
 }
 
-func (b burnRule) alert(l *objective.Ledger, burn objective.Burn, long, short objective.Count, ui string) alert {
+func (b burnRule) alert(l *objective.Ledger, burn objective.Burn, long, short objective.Count, ui searchPage) alert {
 	a := alert{Labels: b.labels().Map(), Value: b.BurnRate(long)}
 	a.Labels[model.AlertNameLabel] = b.name()
 	a.Annotations = map[string]string{
 		"summary": fmt.Sprintf("%s spends its error budget %.1f times as fast as it may.", b.Name, a.Value),
-		"description": fmt.Sprintf("%d of %d calls in the last %s were bad (%d failed, %d slow), and %d of %d in the last %s. The objective is %.10g%% good calls in %s; %.0f%% of its budget is left.",
+		"description": fmt.Sprintf("%.0f of %.0f calls in the last %s were bad (%.0f failed, %.0f slow), and %.0f of %.0f in the last %s. The objective is %.10g%% good calls in %s; %.0f%% of its budget is left.",
 			long.Bad(), long.Calls, model.Duration(burn.Long), long.Errors, long.Slow, short.Bad(), short.Calls, model.Duration(burn.Short),
 			b.Target*100, model.Duration(b.Window), 100*max(0, b.BudgetLeft(l.Count(l.To, b.Window)))),
+	}
+	switch {
+	case l.Unweighted(burn.Long):
+		a.Annotations["description"] += " Some of the calls were sampled and count only once, which can distort these numbers."
+	case long.Calls >= long.Stored+0.5:
+		a.Annotations["description"] += fmt.Sprintf(" The numbers are estimates from %.0f stored spans.", long.Stored)
 	}
 	failed, slow := badCalls(b.Objective, l, long, ui)
 	if a.Link = failed; long.Slow > long.Errors {
@@ -191,16 +208,19 @@ func (b burnRule) alert(l *objective.Ledger, burn objective.Burn, long, short ob
 
 // badCalls returns links to the failed and to the slow calls of a count. The search page cannot show both at
 // once.
-func badCalls(o *rulefile.Objective, l *objective.Ledger, c objective.Count, ui string) (failed, slow string) {
-	s := search{service: o.Service, operation: o.Operation, tags: map[string]string{}, window: l.To.Time().Sub(c.From)}
+func badCalls(o *rulefile.Objective, l *objective.Ledger, c objective.Count, ui searchPage) (failed, slow string) {
+	s := search{service: o.Service, operation: o.SpanName, tags: map[string]string{}, window: l.To.Time().Sub(c.From)}
+	if !ui.jaeger {
+		s.operation = cmp.Or(o.SpanName, o.Operation)
+	}
 	if kinds := l.Kinds.Names(); len(kinds) == 1 && kinds[0] != "unspecified" {
 		s.tags["span.kind"] = kinds[0]
 	}
 	if s.minDuration, s.slowest = o.FasterThan, true; o.FasterThan > 0 {
-		slow = s.link(ui, l.To.Time())
+		slow = s.link(ui.url, l.To.Time())
 	}
 	if s.minDuration, s.slowest, s.tags["error"] = 0, false, "true"; !o.IgnoreErrors {
-		failed = s.link(ui, l.To.Time())
+		failed = s.link(ui.url, l.To.Time())
 	}
 	return failed, slow
 }

@@ -1,6 +1,7 @@
 package ruler
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/url"
@@ -16,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 // TestLedgerOracle compares every window with brute force, while spans come late and expire. Many start
@@ -26,19 +28,23 @@ func TestLedgerOracle(t *testing.T) {
 	for _, i := range []objective.Indicator{
 		{Service: "shop", Kinds: objective.Incoming},
 		{Service: "shop", Kinds: objective.Incoming, FasterThan: 300 * time.Millisecond},
-		{Service: odd, Operation: odd, FasterThan: 300 * time.Millisecond, IgnoreErrors: true},
+		{Service: odd, SpanName: odd, FasterThan: 300 * time.Millisecond, IgnoreErrors: true},
 		{Service: "shop", FasterThan: 1 << 28},
 		{Service: "shop", FasterThan: 1<<28 + 1},
+		{Service: "shop", FasterThan: 333 * time.Millisecond},
+		{Service: "shop", Operation: userOperation, FasterThan: 333 * time.Millisecond},
 	} {
 		const window = 30 * time.Hour
 		now := time.Date(2026, 3, 1, 0, g.IntN(60), 0, 0, time.UTC)
 		src, l := &spans{of: map[tenant.ID][]span{}}, &objective.Ledger{}
+		src.folds = true
 		var all []span
 		add := func(n int, back time.Duration) {
 			for range n {
-				s := span{service: []string{"shop", odd}[g.IntN(2)], name: []string{"GET /", odd}[g.IntN(2)], kind: ptrace.SpanKind(g.IntN(6)), status: ptrace.StatusCode(g.IntN(3)),
-					start: now.Add(-time.Duration(g.Int64N(int64(back)))).Truncate([]time.Duration{1, 1, time.Minute, 5 * time.Minute}[g.IntN(4)]),
-					took:  []time.Duration{0, 1 << 28, 300 * time.Millisecond, 1 << 29, time.Duration(g.Int64N(1e9))}[g.IntN(5)] + time.Duration(g.IntN(3)-1)}
+				s := span{service: []string{"shop", odd}[g.IntN(2)], name: []string{"GET /", odd, fmt.Sprint("load user ", 1000+g.IntN(9))}[g.IntN(3)], kind: ptrace.SpanKind(g.IntN(6)), status: ptrace.StatusCode(g.IntN(3)),
+					start:     now.Add(-time.Duration(g.Int64N(int64(back)))).Truncate([]time.Duration{1, 1, time.Minute, 5 * time.Minute}[g.IntN(4)]),
+					took:      []time.Duration{0, 1 << 28, 300 * time.Millisecond, 333 * time.Millisecond, 1 << 29, time.Duration(g.Int64N(1e9))}[g.IntN(6)] + time.Duration(g.IntN(3)-1),
+					threshold: []string{"", "c", "e666"}[g.IntN(3)]}
 				all, src.of["t"] = append(all, s), append(src.of["t"], s)
 			}
 		}
@@ -48,8 +54,12 @@ func TestLedgerOracle(t *testing.T) {
 			now = now.Add(passed)
 			add(30, passed)
 			add(5, 8*time.Hour)
-			l.Update(t.Context(), spansOf{src, "t"}, &i, window, rollups.Of(now))
+			weighted := round < 8 // the stored calls are counted all along
+			l.Update(t.Context(), spansOf{src, "t"}, &i, window, rollups.Of(now), weighted)
 			must(t, l.Decide(t.Context(), spansOf{src, "t"}, &i, func() bool { return true }))
+			stored, err := encoding.Marshal(l)
+			l = &objective.Ledger{}
+			must(t, errors.Join(err, decoding.Unmarshal(stored, l)))
 			for _, w := range []time.Duration{5 * time.Minute, time.Hour, 6 * time.Hour, 24 * time.Hour, window} {
 				to := now.Add(-time.Duration(g.IntN(2)*g.IntN(61)) * time.Minute)
 				want := objective.Count{From: to.Add(-w).Local()}
@@ -58,13 +68,17 @@ func TestLedgerOracle(t *testing.T) {
 				}
 				for _, s := range all {
 					incoming := s.kind == ptrace.SpanKindServer || s.kind == ptrace.SpanKindConsumer
-					if s.service != i.Service || i.Operation != "" && s.name != i.Operation || i.Kinds != 0 && !incoming || s.start.Before(want.From) || !s.start.Before(to) {
+					if s.service != i.Service || i.SpanName != "" && s.name != i.SpanName || i.Operation != "" && s.operation() != i.Operation || i.Kinds != 0 && !incoming || s.start.Before(want.From) || !s.start.Before(to) {
 						continue
 					}
-					if want.Calls++; s.status == ptrace.StatusCodeError && !i.IgnoreErrors {
-						want.Errors++
+					weight := objective.Number(1)
+					if want.Stored++; weighted {
+						weight = objective.Number(s.weight())
+					}
+					if want.Calls += weight; s.status == ptrace.StatusCodeError && !i.IgnoreErrors {
+						want.Errors += weight
 					} else if i.FasterThan > 0 && s.took >= i.FasterThan {
-						want.Slow++
+						want.Slow += weight
 					}
 				}
 				if got := l.Count(rollups.Of(to), w); got != want || l.Lacks(w) != "" {
@@ -72,6 +86,9 @@ func TestLedgerOracle(t *testing.T) {
 				}
 			}
 			src.of["t"] = slices.DeleteFunc(src.of["t"], func(s span) bool { return now.Sub(s.start) > 12*time.Hour })
+		}
+		if round := i.FasterThan%(100*time.Millisecond) == 0; round && src.traceQLs > 0 {
+			t.Errorf("%+v: spans are read for a round threshold", i)
 		}
 	}
 }
@@ -133,11 +150,11 @@ func TestObjectiveBurns(t *testing.T) {
 func TestLatencyObjective(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t)
-		l.write("a.yaml", "objectives:\n- {service: shop, target: 99%, faster_than: 300ms, window: 1h}\n")
+		l.write("a.yaml", "objectives:\n- {service: shop, target: 99%, faster_than: 333ms, window: 1h}\n")
 		near := good
-		near.took = 299 * time.Millisecond
+		near.took = 333*time.Millisecond - 1
 		l.calls(tenant.Single, -20, 10, 1, near)
-		near.took = 300 * time.Millisecond // in the same bucket
+		near.took = 333 * time.Millisecond // in the same fine bucket
 		l.calls(tenant.Single, 10, 30, 3, near)
 		l.spans.noSpans = true
 		r, stop := l.start(nil)
@@ -148,7 +165,7 @@ func TestLatencyObjective(t *testing.T) {
 		l.wantFiring(6, notEvaluated)
 		l.spans.do(func() { l.spans.noSpans = false })
 		l.wantFiring(11, "")
-		if a := l.wantFiring(12, "ErrorBudgetBurningFast")[0]; !strings.Contains(a.GeneratorURL, "minDuration=300ms") {
+		if a := l.wantFiring(12, "ErrorBudgetBurningFast")[0]; !strings.Contains(a.GeneratorURL, "minDuration=333ms") {
 			t.Errorf("link is %s", a.GeneratorURL)
 		}
 		stop()
@@ -157,6 +174,39 @@ func TestLatencyObjective(t *testing.T) {
 		l.until(15)
 		if o := objectiveOf(l, r); o.Total.Slow != 15 || o.Total.Calls != 45 || o.Total.Incomplete != "" || l.spans.traceQLs != 3 {
 			t.Errorf("after a restart: %+v, with %d queries of spans", o.Total, l.spans.traceQLs)
+		}
+	})
+}
+
+// TestObjectiveOfAnOperation: the key operation is the exact span name, as it has always been.
+func TestObjectiveOfAnOperation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
+		l.write("a.yaml", fmt.Sprintf(`objectives:
+- {service: shop, target: 99%%, window: 1h, normalized_operation: %[1]q}
+- {service: shop, target: 99%%, window: 1h, operation: %[1]q, name: no such span}
+- {service: shop, target: 99%%, window: 1h, span_name: load user 1001, min_calls: 100}`, userOperation))
+		for _, name := range []string{"load user 1001", "load user 1002", "other"} {
+			s := failed
+			s.name, s.kind = name, ptrace.SpanKindInternal
+			l.calls(tenant.Single, 0, 2, 1, s)
+		}
+		r, _ := l.start(nil)
+		a := l.wantFiring(2, "ErrorBudgetBurningFast")[0]
+		if a.Labels["operation"] != userOperation || a.Labels["span_name"] != "" || !strings.Contains(a.GeneratorURL, url.QueryEscape(userOperation)) {
+			t.Errorf("got %+v", a)
+		}
+		var all struct{ Objectives []objectiveJSON }
+		ask(l.single(), t, r, "/api/v1/objectives", &all)
+		for i, want := range []objective.Number{4, 0, 2} {
+			if o := all.Objectives[i]; o.Total.Calls != want {
+				t.Errorf("%s has %v calls, want %v", o.Name, o.Total.Calls, want)
+			}
+		}
+		for path := range r.Handlers() {
+			if _, body := ask(redact.NewContext(l.single(), redact.Parse("bank")), t, r, path, nil); strings.Contains(body, "shop "+userOperation) {
+				t.Errorf("%s for a namespace-restricted user: %s", path, body)
+			}
 		}
 	})
 }

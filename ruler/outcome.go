@@ -26,11 +26,12 @@ var (
 type outcome struct {
 	key, group, name string
 	timing
-	at     time.Time // the evaluation time
-	offset time.Duration
-	took   time.Duration
-	found  []alert
-	err    error
+	at         time.Time // the evaluation time
+	offset     time.Duration
+	took       time.Duration
+	found      []alert
+	err        error
+	unweighted bool // it counted sampled spans without their weights
 }
 
 // enter applies an outcome to the state, and reports whether it is a success. An error or an incomplete answer
@@ -40,7 +41,7 @@ func (w *worker) enter(o outcome) (good bool) {
 	defer w.stateMu.Unlock()
 	old := w.state.rule(o.key)
 	rs, now := old, o.at.Add(o.offset)
-	rs.Evaluated, rs.Took, rs.Error = time.Now(), o.took, ""
+	rs.Evaluated, rs.Took, rs.Error, rs.Unweighted = time.Now(), o.took, "", o.unweighted
 	if o.err == nil {
 		active, resolved := o.advance(old.Alerts, o.found, now, o.at.Sub(old.Good))
 		if grown := bytesOf(active) - bytesOf(old.Alerts); grown > 0 && w.alertBytes+grown > int64(w.cfg.MaxAlertBytes) {

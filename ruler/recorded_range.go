@@ -77,6 +77,9 @@ func (e *evaluator) promQLRange(ctx context.Context, id tenant.ID, rule *rulefil
 	}
 	recordGap(ctx, describeGap(&res.Completeness))
 	m, _ := res.Value.(promql.Matrix)
+	if slices.ContainsFunc(m, func(s promql.Series) bool { return len(s.Histograms) > 0 }) {
+		return nil, errHistogram
+	}
 	return m, nil
 }
 

@@ -69,7 +69,7 @@ func objectiveSeries(ctx context.Context, o *rulefile.Objective, l *objective.Le
 // countGap returns why the latest count of a window is not exact, or "" if it is exact.
 func countGap(l *objective.Ledger, window time.Duration) string {
 	if n := l.Count(l.To, window).Undecided; n > 0 && l.Lacks(window) == "" {
-		return fmt.Sprintf("the spans of %d calls near the threshold have not been read, and count as good", n)
+		return fmt.Sprintf("the spans of %.0f calls near the threshold have not been read, and count as good", n)
 	}
 	return l.Lacks(window)
 }

@@ -37,10 +37,13 @@ type worker struct {
 	changed, urgent chan struct{}
 	recorder        recorder
 	idle            atomic.Bool // see watchIdle
+	sampled         atomic.Bool // the tenant has had sampled spans in the last minutes
 
 	stateMu    sync.Mutex
 	state      *state
 	alertBytes int64 // of state.Rules
+	// warnedUnweighted is when the warning about sampled spans was last logged.
+	warnedUnweighted time.Time
 }
 
 // work is duty.Duty.Work.
@@ -75,6 +78,7 @@ func (r *Ruler) work(ctx context.Context, id tenant.ID, stored *duty.State) erro
 		r.mu.Unlock()
 		r.m.alerts.DeletePartialMatch(prometheus.Labels{"tenant": string(id)})
 		r.m.failing.DeleteLabelValues(string(id))
+		r.m.unweighted.DeleteLabelValues(string(id))
 	}()
 	var senders []*sender
 	for _, url := range r.cfg.Alertmanager.URLs {
@@ -287,4 +291,5 @@ func (w *worker) measure(s *state) {
 		w.m.alerts.WithLabelValues(string(w.id), state).Set(n)
 	}
 	w.m.failing.WithLabelValues(string(w.id)).Set(failing)
+	w.m.unweighted.WithLabelValues(string(w.id)).Set(float64(w.rulesOf(w.id).countUnweighted(s)))
 }

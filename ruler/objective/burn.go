@@ -38,7 +38,7 @@ func (o *Objective) Windows() (windows []time.Duration) {
 // Burning reports whether the calls in a Burn's windows meet the condition. sure is false if undecided calls
 // could make them meet it.
 func (o *Objective) Burning(b Burn, long, short Count) (burning, sure bool) {
-	if long.Calls < o.MinCalls {
+	if long.Stored < Number(o.MinCalls) {
 		return false, true
 	}
 	burning = o.BurnRate(long) > b.Rate && o.BurnRate(short) > b.Rate

@@ -31,17 +31,24 @@ type Ledger struct {
 	Kinds Kinds
 	// MinutesLack and HoursLack describe what is missing from the slots of each size. Empty means nothing.
 	MinutesLack, HoursLack string
+
+	// Earlier releases drop the following fields, and they are counted again from the spans.
+
+	// LastSampled is the start of the latest slot with sampled calls, or 0.
+	LastSampled rollups.Minute `cbor:",omitempty"`
+	// Weighted, if not nil, has the same calls with their weights. The slots above always count stored spans.
+	Weighted *Ledger `cbor:",omitempty"`
 }
 
 // Slot holds the calls of a minute or an hour. Errors, Slow and Near are disjoint.
 type Slot struct {
 	_             struct{} `cbor:",toarray"`
 	Start         rollups.Minute
-	Calls, Errors uint64
-	// Slow counts the calls in duration buckets above the threshold's bucket, and Near those in that bucket.
-	Slow, Near uint64
-	// Read is the value of Near when its spans were read, and NearSlow the number of those that were slow.
-	Read, NearSlow uint64
+	Calls, Errors Number
+	// Slow counts the calls in coarse buckets above the threshold's bucket, and Near those in that bucket.
+	Slow, Near Number
+	// Read is the value of Near when those calls were decided, and NearSlow the number of them that were slow.
+	Read, NearSlow Number
 	// Expired is set if some of the spans were deleted. The counts stay.
 	Expired bool
 }
@@ -54,7 +61,9 @@ func (s *Slot) add(o *Slot) {
 // Clone returns a copy that shares nothing.
 func (l *Ledger) Clone() *Ledger {
 	c := *l
-	c.Slots = slices.Clone(l.Slots)
+	if c.Slots = slices.Clone(l.Slots); l.Weighted != nil {
+		c.Weighted = l.Weighted.Clone()
+	}
 	return &c
 }
 
@@ -76,16 +85,31 @@ func (l *Ledger) find(m rollups.Minute) int {
 // Count returns the calls of a window that ends before a minute: To, or one up to History earlier.
 func (l *Ledger) Count(to rollups.Minute, window time.Duration) Count {
 	from := start(to, window)
-	var sum Slot
+	sum := l.sum(from, to)
+	stored := sum.Calls
+	if l.Weighted != nil {
+		sum = l.Weighted.sum(from, to)
+	}
+	return Count{From: from.Time(), Calls: sum.Calls, Errors: sum.Errors, Slow: sum.Slow + sum.NearSlow, Undecided: minus(sum.Near, sum.Read), Stored: stored}
+}
+
+func (l *Ledger) sum(from, to rollups.Minute) (sum Slot) {
 	for i, end := l.find(from), l.find(to); i < end; i++ {
 		sum.add(&l.Slots[i])
 	}
-	return Count{From: from.Time(), Calls: sum.Calls, Errors: sum.Errors, Slow: sum.Slow + sum.NearSlow, Undecided: sum.Near - sum.Read}
+	return sum
+}
+
+// Unweighted reports whether the latest Count of a window has sampled calls without their weights.
+func (l *Ledger) Unweighted(window time.Duration) bool {
+	return l.Weighted == nil && l.LastSampled > 0 && l.LastSampled >= start(l.To, window)
 }
 
 // Lacks describes what is missing from the Count of a window. It is empty if the count is complete.
 func (l *Ledger) Lacks(window time.Duration) string {
 	switch {
+	case l.Weighted != nil && l.Weighted.Lacks(window) != "":
+		return l.Weighted.Lacks(window)
 	case l.MinutesLack != "" || window <= FineWindow:
 		return l.MinutesLack
 	case start(l.To, window) < l.From:
@@ -112,7 +136,7 @@ func (l *Ledger) age(from, fine rollups.Minute) {
 
 // enter stores the counts of a time range. No slot shrinks: spans disappear only when they expire or cannot be
 // read, and they still were calls.
-func (l *Ledger) enter(counted map[rollups.Minute]*Slot, from, to rollups.Minute, complete bool) {
+func (l *Ledger) enter(counted map[rollups.Minute]*recounted, from, to rollups.Minute, complete bool) {
 	for i, end := l.find(from), l.find(to); i < end; i++ {
 		old := &l.Slots[i]
 		now := counted[old.Start]
@@ -122,11 +146,39 @@ func (l *Ledger) enter(counted map[rollups.Minute]*Slot, from, to rollups.Minute
 			old.Expired = old.Expired || complete
 		default:
 			now.Read, now.NearSlow = old.Read, old.NearSlow
-			*old = *now
+			*old = now.Slot
 		}
 	}
 	for _, s := range counted {
-		l.Slots = append(l.Slots, *s)
+		l.Slots = append(l.Slots, s.Slot)
 	}
 	slices.SortFunc(l.Slots, func(a, b Slot) int { return int(int64(a.Start) - int64(b.Start)) })
+}
+
+// enterWeighted stores the weighted counts of a time range, after enter has stored those without weights. A
+// weighted slot may shrink, because the tenant's weight attribute may have changed. But if some of its spans
+// are gone, it stays as it is. If they were gone before weights were turned on, it counts the stored spans.
+func (l *Ledger) enterWeighted(counted map[rollups.Minute]*recounted, from, to rollups.Minute, complete bool) {
+	w := l.Weighted
+	var slots []Slot
+	for _, plain := range l.Slots[l.find(from):l.find(to)] {
+		var old *Slot
+		if i := w.find(plain.Start); i < len(w.Slots) && w.Slots[i].Start == plain.Start {
+			old = &w.Slots[i]
+		}
+		switch now := counted[plain.Start]; {
+		case now != nil && now.stored >= plain.Calls:
+			if old != nil && same(old.Near, now.Near) && same(old.Read, old.Near) {
+				now.Read, now.NearSlow = now.Near, min(old.NearSlow, now.Near)
+			}
+			slots = append(slots, now.Slot)
+		case old != nil:
+			old.Expired = old.Expired || complete
+			slots = append(slots, *old)
+		case complete:
+			plain.Expired = true
+			slots = append(slots, plain)
+		}
+	}
+	w.Slots = slices.Replace(w.Slots, w.find(from), w.find(to), slots...)
 }

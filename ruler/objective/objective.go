@@ -1,8 +1,8 @@
 // Package objective measures a service against an objective (SLO): the share of good calls, the remaining
 // error budget, and the burn rate.
 //
-//	minutes ─► calls, errors, calls that are slow for sure ─┐
-//	spans   ─► which of those near the threshold are slow  ─┴► Ledger ─► Count of a window ─► Burn
+//	coarse rollups         ─► calls, errors, calls that are slow for sure ─┐
+//	fine rollups, or spans ─► which of those near the threshold are slow  ─┴► Ledger ─► Count of a window ─► Burn
 //
 // The Ledger is stored, so spans are read once, and a window may be longer than the retention.
 package objective
@@ -43,9 +43,10 @@ func (k Kinds) Names() (names []string) {
 
 // Indicator says which spans are calls, and which of these are good.
 type Indicator struct {
-	Service   string
-	Operation string // empty: all
-	Kinds     Kinds
+	Service string
+	// SpanName is the exact name, and Operation the result of package derived. Empty means all.
+	SpanName, Operation string
+	Kinds               Kinds
 	// FasterThan is the latency threshold: a call that takes this long or longer is bad. 0 means no threshold.
 	FasterThan time.Duration
 	// IgnoreErrors makes the error status irrelevant.
@@ -54,7 +55,11 @@ type Indicator struct {
 
 // Key is equal for indicators that count the same calls. It is stored.
 func (i *Indicator) Key() string {
-	return fmt.Sprintf("%q %q %d %d %t", i.Service, i.Operation, i.Kinds, int64(i.FasterThan), i.IgnoreErrors)
+	key := fmt.Sprintf("%q %q %d %d %t", i.Service, i.SpanName, i.Kinds, int64(i.FasterThan), i.IgnoreErrors)
+	if i.Operation != "" {
+		key += fmt.Sprintf(" %q", i.Operation)
+	}
+	return key
 }
 
 // Objective requires that the share Target of the calls in a Window is good.
@@ -62,23 +67,25 @@ type Objective struct {
 	Indicator
 	Target float64
 	Window time.Duration // whole hours
-	// MinCalls is the number of calls that the long window of a Burn needs for an alert.
+	// MinCalls is the number of stored calls that the long window of a Burn needs for an alert.
 	MinCalls uint64
 }
 
 // Count holds the calls of a time range. Errors, Slow and Undecided are disjoint.
 type Count struct {
 	From                time.Time
-	Calls, Errors, Slow uint64
+	Calls, Errors, Slow Number
 	// Undecided calls have a duration near the threshold, and their spans were not read. They count as good.
-	Undecided uint64
+	Undecided Number
+	// Stored is Calls without weights.
+	Stored Number
 }
 
 // Bad returns the number of calls that are known to be bad.
-func (c *Count) Bad() uint64 { return c.Errors + c.Slow }
+func (c *Count) Bad() Number { return c.Errors + c.Slow }
 
 // burnRate returns the share of bad calls divided by the allowed share.
-func (o *Objective) burnRate(bad, calls uint64) float64 {
+func (o *Objective) burnRate(bad, calls Number) float64 {
 	if calls == 0 {
 		return 0
 	}

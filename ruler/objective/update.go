@@ -3,7 +3,7 @@ package objective
 import (
 	"context"
 	"fmt"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/clewtrace/clew/querier/traceql"
@@ -13,8 +13,8 @@ import (
 const (
 	// recent is the number of minutes that each update recounts, and review the minutes between full recounts.
 	recent, review = 60, 10
-	// alwaysRead is the number of latest minutes whose spans are read regardless of the time that it takes.
-	alwaysRead = 5
+	// maxUnfoldedBytes bounds the answer in which a rare operation is looked for by its span names.
+	maxUnfoldedBytes = 32 << 20
 
 	statusError = 2 // of OTLP
 )
@@ -26,9 +26,44 @@ type Source interface {
 	TraceQL(context.Context, *traceql.MetricsRequest) (series []traceql.Series, lacks string, err error)
 }
 
-// Update counts the calls before a minute, for windows up to a given length. Lacks reports what could not be
-// counted.
-func (l *Ledger) Update(ctx context.Context, src Source, i *Indicator, window time.Duration, to rollups.Minute) {
+// query asks a source for the calls of an indicator.
+type query struct {
+	src Source
+	*Indicator
+	weighted bool
+}
+
+// Update counts the calls before a minute, for windows up to a given length. With weighted it also counts
+// their weights. Lacks reports what could not be counted.
+func (l *Ledger) Update(ctx context.Context, src Source, i *Indicator, window time.Duration, to rollups.Minute, weighted bool) {
+	if weighted && l.Weighted == nil {
+		l.Weighted, l.Reviewed = &Ledger{}, 0 // both are recounted in full now, and at the same times from now on
+	}
+	l.update(window, to, func(from, to rollups.Minute, step uint32) string {
+		counted, lacks, err := l.count(ctx, query{src, i, false}, from, to, step)
+		if err != nil {
+			return err.Error()
+		}
+		l.enter(counted, from, to, lacks == "")
+		return lacks
+	})
+	if !weighted {
+		l.Weighted = nil
+		return
+	}
+	l.Weighted.update(window, to, func(from, to rollups.Minute, step uint32) string {
+		counted, lacks, err := l.count(ctx, query{src, i, true}, from, to, step)
+		if err != nil {
+			return err.Error()
+		}
+		l.enterWeighted(counted, from, to, lacks == "")
+		return lacks
+	})
+}
+
+// update moves the ledger on to a minute, and calls recount for the slots that are due. That returns what is
+// missing.
+func (l *Ledger) update(window time.Duration, to rollups.Minute, recount func(from, to rollups.Minute, step uint32) string) {
 	oldest := to - rollups.Minute(History/time.Minute)
 	fine := start(oldest, FineWindow)
 	fine -= fine % hour
@@ -39,125 +74,98 @@ func (l *Ledger) Update(ctx context.Context, src Source, i *Indicator, window ti
 	l.age(from, fine)
 	all := l.To == 0 || from < l.From || to < l.To || to-l.Reviewed >= review
 	if all || l.HoursLack != "" {
-		l.HoursLack = l.count(ctx, src, i, from, fine, hour)
+		l.HoursLack = recount(from, fine, hour)
 	}
 	since := fine
 	if !all && l.MinutesLack == "" {
 		since = to - recent
 	}
-	l.MinutesLack = l.count(ctx, src, i, since, to, 1)
+	l.MinutesLack = recount(since, to, 1)
 	if l.From, l.To = from, to; all {
 		l.Reviewed = to
 	}
 }
 
-// count adds the counts from the rollups, and returns what is missing.
-func (l *Ledger) count(ctx context.Context, src Source, i *Indicator, from, to rollups.Minute, step uint32) string {
+// recounted is a slot as one answer has it.
+type recounted struct {
+	Slot
+	stored Number // calls, without weights
+}
+
+// count returns the slots of a time range from the rollups.
+func (l *Ledger) count(ctx context.Context, q query, from, to rollups.Minute, step uint32) (counted map[rollups.Minute]*recounted, lacks string, err error) {
 	if from == to {
-		return ""
+		return nil, "", nil
 	}
-	req := &rollups.Request{From: from, To: to, Step: step, By: rollups.ByKind, Services: []string{i.Service}, Durations: i.FasterThan > 0}
-	if i.Operation != "" {
-		req.By |= rollups.ByName
-	}
-	if req.Durations && !i.IgnoreErrors {
-		req.By |= rollups.ByStatus // a slow error is one bad call
-	}
-	series, lacks, err := src.Rollups(ctx, req)
-	if err != nil {
-		return err.Error()
-	}
-	counted := map[rollups.Minute]*Slot{}
+	series, lacks, err := q.calls(ctx, q.request(from, to, step))
+	counted = map[rollups.Minute]*recounted{}
 	for _, s := range series {
-		if s.Name != i.Operation || !i.Kinds.has(s.Kind) {
-			continue
-		}
 		l.Kinds |= 1 << (s.Kind & 7)
 		for p := range s.Points {
 			point := &s.Points[p]
 			if counted[point.Minute] == nil {
-				counted[point.Minute] = &Slot{Start: point.Minute}
+				counted[point.Minute] = &recounted{Slot: Slot{Start: point.Minute}}
 			}
-			counted[point.Minute].add(i.slotOf(point, s.Status))
+			stored, _ := point.Stored()
+			counted[point.Minute].add(q.slotOf(point, s.Status))
+			if counted[point.Minute].stored += Number(stored); point.Sampled > 0 {
+				l.LastSampled = max(l.LastSampled, point.Minute)
+			}
 		}
 	}
-	l.enter(counted, from, to, lacks == "")
-	return lacks
+	return counted, lacks, err
 }
 
-// nearBucket is the bucket of the longest good duration.
+func (q query) request(from, to rollups.Minute, step uint32) *rollups.Request {
+	req := &rollups.Request{From: from, To: to, Step: step, By: rollups.ByKind, Services: []string{q.Service}, Durations: q.FasterThan > 0, Weighted: q.weighted}
+	if q.SpanName != "" {
+		req.By |= rollups.ByName
+	}
+	if q.Operation != "" {
+		req.By |= rollups.ByService | rollups.ByOperation
+	}
+	if req.Durations && !q.IgnoreErrors {
+		req.By |= rollups.ByStatus // a slow error is one bad call
+	}
+	return req
+}
+
+// calls returns the series of a request that are calls of the indicator.
+func (q query) calls(ctx context.Context, req *rollups.Request) (series []rollups.Series, lacks string, err error) {
+	series, lacks, err = q.src.Rollups(ctx, req)
+	if slices.ContainsFunc(series, func(s rollups.Series) bool { return s.Operation == rollups.OtherOperations && q.Kinds.has(s.Kind) }) {
+		// Some calls of the operation may be among the folded ones. Nothing is folded in an answer by span name.
+		unfolded := *req
+		unfolded.By, unfolded.MaxBytes = req.By|rollups.ByName, maxUnfoldedBytes
+		if exact, missing, err := q.src.Rollups(ctx, &unfolded); err == nil {
+			series, lacks = exact, missing
+		} else {
+			lacks = fmt.Sprintf("the service has more than %d operations, which rollups do not count separately; add limits.metrics.operation_patterns (%v)", rollups.MaxOperations, err)
+		}
+	}
+	return slices.DeleteFunc(series, func(s rollups.Series) bool {
+		return q.SpanName != "" && s.Name != q.SpanName || s.Operation != q.Operation || !q.Kinds.has(s.Kind)
+	}), lacks, err
+}
+
+// nearBucket is the exponent of the coarse bucket of the longest good duration.
 func (i *Indicator) nearBucket() uint8 { return rollups.BucketOf(int64(i.FasterThan) - 1).Exponent() }
 
 func (i *Indicator) slotOf(p *rollups.Point, status int32) *Slot {
-	s := &Slot{Calls: uint64(p.Calls)}
+	s := &Slot{Calls: Number(p.Calls)}
 	if !i.IgnoreErrors {
-		s.Errors = uint64(p.Errors)
+		s.Errors = Number(p.Errors)
 	}
-	if i.FasterThan > 0 && status != statusError {
-		e := i.nearBucket()
-		s.Near = uint64(p.Durations.UpTo(e))
-		s.Slow = uint64(p.Durations.Count()) - s.Near
-		if e > 0 {
-			s.Near -= uint64(p.Durations.UpTo(e - 1))
+	if i.FasterThan == 0 || status == statusError {
+		return s
+	}
+	near := i.nearBucket()
+	for _, c := range p.Durations.Counts {
+		if e := c.Bucket.Exponent(); e == near {
+			s.Near += Number(c.Count)
+		} else if e > near {
+			s.Slow += Number(c.Count)
 		}
 	}
 	return s
-}
-
-// nearAndSlow returns the query for how many of Slot.Near are slow.
-func (i *Indicator) nearAndSlow() (*traceql.Query, error) {
-	text := func(s string) traceql.Value { return traceql.Value{Type: traceql.String, S: s} }
-	conditions := []string{
-		fmt.Sprintf("resource.service.name = %s", text(i.Service)),
-		fmt.Sprintf("duration >= %dns && duration <= %dns", int64(i.FasterThan), min(uint64(1)<<i.nearBucket(), 1<<63-1)),
-	}
-	if i.Operation != "" {
-		conditions = append(conditions, fmt.Sprintf("name = %s", text(i.Operation)))
-	}
-	if i.Kinds != 0 {
-		conditions = append(conditions, "(kind = "+strings.Join(i.Kinds.Names(), " || kind = ")+")")
-	}
-	if !i.IgnoreErrors {
-		conditions = append(conditions, "status != error")
-	}
-	return traceql.Parse("{ " + strings.Join(conditions, " && ") + " } | count_over_time()")
-}
-
-// Decide reads the spans of undecided calls, newest first. Beyond the latest minutes it continues only while
-// more returns true. A slot that cannot be read stays undecided, and the first such error is returned.
-func (l *Ledger) Decide(ctx context.Context, src Source, i *Indicator, more func() bool) (first error) {
-	query, err := i.nearAndSlow()
-	if err != nil {
-		return err
-	}
-	for n := len(l.Slots) - 1; n >= 0 && ctx.Err() == nil; n-- {
-		s := &l.Slots[n]
-		if s.Read == s.Near || s.Expired {
-			continue
-		}
-		if s.Start+alwaysRead < l.To && !more() {
-			break
-		}
-		end := s.Start + 1
-		if s.Start < l.Fine {
-			end = s.Start + hour
-		}
-		// One query for each slot: TraceQL counts (a, b], a slot is [a, b), and steps cannot be shifted.
-		series, lacks, err := src.TraceQL(ctx, &traceql.MetricsRequest{Query: query, Instant: true,
-			Start: uint64(s.Start.Time().UnixNano()) - 1, End: uint64(end.Time().UnixNano()) - 1})
-		if err == nil && lacks != "" {
-			err = fmt.Errorf("the answer is incomplete: %s", lacks)
-		}
-		if err != nil {
-			if first == nil {
-				first = fmt.Errorf("read the spans of %s: %w", s.Start.Time().UTC().Format(time.RFC3339), err)
-			}
-			continue
-		}
-		s.Read, s.NearSlow = s.Near, 0
-		if len(series) > 0 && len(series[0].Points) > 0 {
-			s.NearSlow = min(uint64(series[0].Points[0].Value), s.Near) // more calls may have arrived; Near will grow
-		}
-	}
-	return first
 }

@@ -12,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/clewtrace/clew/ruler/objective"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 func (r *reader) readObjective(n *yaml.Node) {
@@ -25,15 +26,19 @@ func (r *reader) readObjective(n *yaml.Node) {
 	for _, e := range r.entries(n, "an objective") {
 		r.readObjectiveKey(e, o)
 	}
-	if o.Kinds == 0 && o.Operation == "" {
+	if o.Kinds == 0 && o.SpanName+o.Operation == "" {
 		o.Kinds = objective.Incoming
 	}
-	o.Name = cmp.Or(o.Name, strings.TrimSpace(o.Service+" "+o.Operation))
+	o.Name = cmp.Or(o.Name, strings.TrimSpace(o.Service+" "+o.SpanName+o.Operation))
 	same := slices.IndexFunc(r.set.Objectives, func(other *Objective) bool { return other.Name == o.Name })
 	switch {
 	case len(r.errs) > before:
 	case o.Service == "":
 		r.failf(n.Line, "the objective has no service")
+	case o.SpanName != "" && o.Operation != "":
+		r.failf(n.Line, "objective %.80q has both a span name and a normalized_operation: use one of them", o.Name)
+	case o.Operation == rollups.OtherOperations:
+		r.failf(n.Line, "objective %.80q: %s is not an operation, but stands for the rare ones: leave normalized_operation out", o.Name, o.Operation)
 	case o.Target == 0:
 		r.failf(n.Line, "objective %.80q has no target, such as 99.9%%", o.Name)
 	case o.IgnoreErrors && o.FasterThan == 0:
@@ -56,7 +61,12 @@ func (r *reader) readObjectiveKey(e entry, o *Objective) {
 		o.Name = r.text(e)
 	case "service":
 		o.Service = r.text(e)
-	case "operation":
+	case "span_name", "operation": // the second is the older name of the key
+		if o.SpanName != "" {
+			r.failf(e.line, "span_name and operation both give the exact span name: use one of them, or normalized_operation for a name with placeholders")
+		}
+		o.SpanName = r.text(e)
+	case "normalized_operation":
 		o.Operation = r.text(e)
 	case "kind":
 		o.Kinds = r.kinds(e)
@@ -79,7 +89,7 @@ func (r *reader) readObjectiveKey(e entry, o *Objective) {
 	case "annotations":
 		o.Annotations = r.labels(e, plain)
 	default:
-		r.unknown(e, "an objective", "name, service, operation, kind, target, faster_than, ignore_errors, window, min_calls, alerts, labels, annotations")
+		r.unknown(e, "an objective", "name, service, span_name, operation, normalized_operation, kind, target, faster_than, ignore_errors, window, min_calls, alerts, labels, annotations")
 	}
 }
 
