@@ -187,14 +187,14 @@ func TestWeights(t *testing.T) {
 func TestOptionalLabels(t *testing.T) {
 	for keys, want := range map[string][2]string{
 		"labels: {operation: own}": {`operation="own", service="shop", span_kind="SPAN_KIND_SERVER", span_name="GET /7"`, `client="web", operation="own", server="shop"`},
-		"name_label: operation":    {`operation="GET /<id>", service="shop", span_kind="SPAN_KIND_SERVER", status_code`, `client="web", server="shop"`},
-		"name_label: both, namespace_labels: true": {`operation="GET /<id>", service="shop", service_namespace="eu", span_kind="SPAN_KIND_SERVER", span_name="GET /7"`,
+		"name_label: operation":    {`operation="GET /{id}", service="shop", span_kind="SPAN_KIND_SERVER", status_code`, `client="web", server="shop"`},
+		"name_label: both, namespace_labels: true": {`operation="GET /{id}", service="shop", service_namespace="eu", span_kind="SPAN_KIND_SERVER", span_name="GET /7"`,
 			`client="web", client_service_namespace="us", server="shop", server_service_namespace="eu"`},
 	} {
 		inBubble(t, keys, func(w *world) {
 			w.start(nil)
 			c, e := span("GET /7", time.Now()), edgeOf("web", "shop")
-			c.key.Operation, c.key.Namespace, e.key.Client.Namespace, e.key.Server.Namespace = "GET /<id>", "eu", "us", "eu"
+			c.key.Operation, c.key.Namespace, e.key.Client.Namespace, e.key.Server.Namespace = "GET /{id}", "eu", "us", "eu"
 			w.add(c, e)
 			time.Sleep(2 * time.Minute)
 			w.wantIncrease(1, calls+", "+want[0])

@@ -37,9 +37,9 @@ func RemoteWriteTo(t *testing.T, targets string, interval time.Duration) []strin
 }
 
 // StartReceiver starts a Prometheus that accepts remote write, and waits until it is ready.
-func StartReceiver(t *testing.T) *Prometheus {
+func StartReceiver(t *testing.T, flags ...string) *Prometheus {
 	t.Helper()
-	p := StartPrometheus(t, "none")
+	p := StartPrometheus(t, "none", flags...)
 	testwait.NoError(t, "prometheus is ready", func() error { _, err := p.Has("vector(1)"); return err })
 	return p
 }

@@ -163,7 +163,8 @@ func TestRemoteWrite(t *testing.T) {
 	metrics := []string{"traces_spanmetrics_calls_total", "traces_service_graph_request_total", "traces_service_graph_request_failed_total"}
 	for _, h := range []string{"traces_spanmetrics_latency", "traces_service_graph_request_server_seconds", "traces_service_graph_request_client_seconds"} {
 		metrics = append(metrics, h+"_bucket", h+"_sum", h+"_count")
-		same("histogram_quantile(0.9, sum by (le, service, server) "+grown(h+"_bucket", "5m")+") > 0", "histogram_quantile(0.9, sum by (le, service, server) (rate("+h+"_bucket[5m]))) > 0")
+		// With abs in between, Clew uses the classic buckets too, and not its fine histograms.
+		same("histogram_quantile(0.9, sum by (le, service, server) "+grown(h+"_bucket", "5m")+") > 0", "histogram_quantile(0.9, sum by (le, service, server) (abs(rate("+h+"_bucket[5m])))) > 0")
 	}
 	for _, m := range metrics {
 		counters := "sum without (cluster) (" + m + ") > 0"
