@@ -227,6 +227,12 @@ func decodeLedger(data []byte, version uint32) (*ledger, error) {
 			l.add(e)
 		}
 	}
+	// An earlier release counts all overflow as shared, and clears the bits that storedEntries has set.
+	for _, e := range l.entries {
+		if e.level == serviceOverflow {
+			l.markInherited(e)
+		}
+	}
 	return l, d.err
 }
 

@@ -103,8 +103,13 @@ func (l *ledger) addHeir(e *entry) {
 		e.total, e.sent, e.created = was.total, was.sent, was.created
 		delete(l.parked, e.id)
 	}
-	if p := l.parent(l.add(e)); p != nil {
-		e.inherits = p.inherits
+	l.markInherited(l.add(e))
+}
+
+// markInherited marks the tiers in which the overflows above an entry have calls.
+func (l *ledger) markInherited(e *entry) {
+	if p := l.parent(e); p != nil {
+		e.inherits |= p.inherits
 		for i, c := range p.tier {
 			if c.calls() != 0 {
 				e.inherits |= 1 << i

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -62,6 +63,9 @@ func (c *counter) read(ctx context.Context, s rollups.Subject, from, to, step ro
 	}
 	if isRefusal(err) && to-from > 1 {
 		return c.readHalves(ctx, s, from, to, step)
+	}
+	if isTooLarge(err) { // even for the totals of one minute; that must not stop all other minutes for ever
+		r.gap, err = fmt.Errorf("%w: %w", errIncomplete, err), nil
 	}
 	if err != nil {
 		return nil, nil, err
@@ -181,7 +185,7 @@ func (r *reading) overflowLabelsOf(k *rollups.Key) []label {
 // readByService reads as many services as possible with all labels, and the other calls as overflows.
 func (r *reading) readByService(ctx context.Context) error {
 	coarse := r.request
-	coarse.By, coarse.Attributes = 0, nil
+	coarse.By, coarse.Attributes, coarse.MaxBytes = 0, nil, 0
 	// The totals come first, so that calls that arrive meanwhile are not taken for overflow.
 	totals, err := r.ask(ctx, coarse)
 	if err != nil {
@@ -190,6 +194,7 @@ func (r *reading) readByService(ctx context.Context) error {
 	if coarse.By = rollups.ByService | rollups.ByStatus; coarse.Subject == rollups.Edges {
 		coarse = rollups.Request{From: coarse.From, To: coarse.To, Step: coarse.Step, By: rollups.ByService}
 	}
+	coarse.MaxBytes = maxAnswerBytes
 	byService, err := r.ask(ctx, coarse)
 	tooManyServices := isTooLarge(err)
 	if err != nil && !tooManyServices {

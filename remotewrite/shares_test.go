@@ -275,6 +275,23 @@ func TestMoreSeriesThanAnAnswerHolds(t *testing.T) {
 	}
 }
 
+// TestMinuteThatCannotBeCounted has edges for which a querier lacks the memory, whatever is asked.
+func TestMinuteThatCannotBeCounted(t *testing.T) {
+	inBubble(t, "", func(w *world) {
+		w.start(nil)
+		for minute := range 20 {
+			e := edgeOf("web", "shop")
+			e.uncountable = minute == 3
+			w.add(e, spanOf("shop", "pay"))
+			time.Sleep(time.Minute)
+		}
+		time.Sleep(2 * time.Minute)
+		w.wantIncrease(20, calls)
+		w.wantIncrease(19, rollups.MetricRequests)
+		w.wantLogged(1, "cannot count all spans")
+	})
+}
+
 func TestNoisyServiceLeavesExemplars(t *testing.T) {
 	inBubble(t, "max_series: 480", func(w *world) {
 		w.start(nil)
@@ -358,5 +375,34 @@ func TestStateOfEarlierRelease(t *testing.T) {
 		w.wantIncrease(1, calls, `"hello"`)
 		w.wantTotals()
 		w.wantVersion(1)
+	})
+}
+
+// TestStateFromRollback has a state with a service's overflow that bf2859b0 has saved again. Its recounts have
+// cleared what the entries inherit.
+func TestStateFromRollback(t *testing.T) {
+	inBubble(t, "max_series: 480", func(w *world) {
+		p := w.start(nil)
+		for minute := range 8 {
+			w.addMany(30, func(i int) *call { return spanOf("noisy", fmt.Sprint(i)) })
+			if time.Sleep(time.Minute); minute != 4 {
+				continue
+			}
+			p.kill()
+			state := duty.NewState(&w.store, tenant.Single, "remote_write.main")
+			data, version, err := state.Load(w.Context(), 1)
+			must(t, err)
+			l, err := decodeLedger(data, version)
+			must(t, err)
+			for _, e := range l.entries {
+				e.inherits = 0
+			}
+			data, version = l.encode()
+			must(t, state.Save(w.Context(), version, data))
+			w.start(nil)
+		}
+		time.Sleep(settling)
+		w.wantIncrease(8*30, calls, `"noisy"`)
+		w.wantTotals()
 	})
 }

@@ -27,7 +27,9 @@ type call struct {
 	duration time.Duration
 	failed   bool
 	weight   float64 // 0: it is not sampled
-	gone     bool    // expired, or another edge's now
+	// uncountable makes the querier run out of memory for every request that has this call.
+	uncountable bool
+	gone        bool // expired, or another edge's now
 }
 
 func span(name string, start time.Time) *call {
@@ -91,6 +93,9 @@ func (s *source) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) 
 			return name == c.key.Service || name == c.key.Client.Name || name == c.key.Server.Name
 		}) {
 			continue
+		}
+		if c.uncountable {
+			return nil, &traceql.RequestError{Field: "query", Reason: "too large to count"}
 		}
 		if s.hidden != nil && s.hidden(c) {
 			a.Completeness.Failed = []storage.FailedSource{{Name: "a block", Reason: "away"}}
