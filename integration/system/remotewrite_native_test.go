@@ -160,10 +160,12 @@ func TestRemoteWriteOfANoisyService(t *testing.T) {
 	flags := []string{"--set", "self_tracing.enabled=false"}
 	p, start := harness.Start(t, dir, flags...), time.Now().Add(-3*time.Minute)
 	const pushes, spans = 6, 10_000
+	p.MustSend(t, serverSpans("billing", 3, start, func(int, *tracepb.Span) {}))
 	for push := range pushes {
 		p.MustSend(t, serverSpans("noisy", spans, start, func(i int, s *tracepb.Span) { s.Name = fmt.Sprint("GET /orders/", push*spans+i) }))
 	}
-	p.MustSend(t, serverSpans("billing", 7, start, func(int, *tracepb.Span) {}))
+	p.MustSend(t, serverSpans("billing", 4, start, func(int, *tracepb.Span) {}))
+	p.Flush(t) // both services are in one block
 	p.Stop(t, syscall.SIGTERM)
 	harness.Start(t, dir, append(flags, harness.RemoteWriteTo(t, "{name: main, endpoint: '"+prometheus.URL+"/api/v1/write'}", time.Minute)...)...)
 	prometheus.AwaitGrowth(t, `traces_spanmetrics_calls_total{service="billing",span_name="pay"}`, 7)
