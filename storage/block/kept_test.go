@@ -27,6 +27,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/read"
 	"github.com/clewtrace/clew/storage/block/write"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/rowstest"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
@@ -208,8 +209,44 @@ func answers(t *testing.T, objects blocktest.Memory) string {
 	for _, n := range x.Names {
 		line("name %d %+q %s %d", n.Scope, n.Key, n.Type, n.Count)
 	}
+	if x.RollupInfo != nil {
+		line("rules %s, %d removed spans", m.Rules, m.Removed)
+		keptRollups("rollups", &rollups.Built{Info: *x.RollupInfo, Series: x.Rollups}, line)
+		keptRollups("removed rollups", x.Removed, line)
+	}
 	keptSearches(t, objects, line)
 	return out.String()
+}
+
+// keptRollups describes rollups. It gives buckets as durations, because their bounds are part of the format.
+func keptRollups(name string, b *rollups.Built, line func(string, ...any)) {
+	line("%s by %s and %s, without names %q, folded %q, uncounted %s", name, b.OperationsID, b.WeightsID, b.WithoutNames, b.Folded, b.Uncounted)
+	histogram := func(h *rollups.Histogram) (text string) {
+		for _, c := range h.Counts {
+			_, longest := c.Bucket.Range()
+			text += fmt.Sprintf("%g up to %d, ", c.Count, longest)
+		}
+		return text + fmt.Sprintf("sum %d:%d", h.SumHigh, h.SumLow)
+	}
+	var r rollups.Reader
+	for subject := range b.Series {
+		for tier := range b.Series[subject] {
+			for part, series := range b.Series[subject][tier] {
+				line("subject %d, tier %d, part %d", subject, tier, part)
+				for e := range series.Entries {
+					k := e.Key()
+					key := fmt.Sprintf("%+q %d %d %d", []string{k.Service, k.Namespace, k.Name, k.Operation}, k.Kind, k.Status, k.State)
+					if rollups.Subject(subject) == rollups.Edges {
+						key = fmt.Sprintf("%+q %s %s", []string{k.Client.Name, k.Client.Namespace, k.Server.Name, k.Server.Namespace, string(k.Connection)}, k.Client.Kind, k.Server.Kind)
+					}
+					for p := range r.Points(e) {
+						durations := histogram(r.Durations())
+						line("  %s weight %g minute %d: %g %g %g; %s; %s", key, e.Weight(), p.Minute, p.Calls, p.Errors, p.Sampled, durations, histogram(&p.ClientDurations))
+					}
+				}
+			}
+		}
+	}
 }
 
 func keptSearches(t *testing.T, objects blocktest.Memory, line func(string, ...any)) {
@@ -234,15 +271,21 @@ func keptSearches(t *testing.T, objects blocktest.Memory, line func(string, ...a
 }
 
 // writeKept writes a golden block. It uses every OTLP feature and has several row groups, pages and bloom
-// objects, out-of-window traces and duplicates.
+// objects, out-of-window traces, duplicates, sampled spans, a tenant's rules and rollups of removed rows.
 func writeKept(t *testing.T, dir string) {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(2026, 1))
 	gen := tracetest.New(rng, tracetest.Config{Traces: 30, Now: blocktest.TestEpoch})
 	var requests []byte
 	s := columns.New("kept", columns.DefaultOptions())
-	for i := range 8 {
-		b := gen.Request()
+	sampled := blocktest.RandomRequests(t, 3, 3)
+	for i := range 8 + len(sampled) {
+		var b []byte
+		if i < 8 {
+			b = gen.Request()
+		} else {
+			b = sampled[i-8]
+		}
 		for range 1 + i%5/4 { // some twice
 			requests = append(binary.AppendUvarint(requests, uint64(len(b))), b...)
 			if _, err := s.Append(b, blocktest.TestEpoch); err != nil {
@@ -251,9 +294,12 @@ func writeKept(t *testing.T, dir string) {
 		}
 	}
 	meta := formattest.TestMeta()
-	opts := write.Options{ID: ulid.MustParse("01KE5B3PT000000000000000V2"), Tenant: "tenant", ClusterID: "cluster", Level: 1,
+	opts := write.Options{ID: ulid.MustParse("01KE5B3PT000000000000000V4"), Tenant: "tenant", ClusterID: "cluster", Level: 1,
 		Created: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC), Lineage: meta.Lineage, Coverage: meta.Coverage, Quarantined: meta.Coverage,
 		Promotion: write.Promotion{MaxColumns: 6, MinShare: 0.03, OperationShare: 2, ConventionShare: 2}, RowGroupRows: 40, PageRows: 11, ShardTraces: 6}
+	opts.Rules = formattest.TestRules(t)
+	removed, _ := formattest.WriteSet(t, blocktest.RandomSet(t, 4, 2), opts)
+	opts.Removed = builtOf(t, openStored(t, removed))
 	objects, _ := formattest.WriteSet(t, s, opts)
 	compressed, err := zstd.NewWriter(nil)
 	if err != nil {

@@ -67,10 +67,14 @@ func TestBloomTables(t *testing.T) {
 	}
 }
 
-// rebuilt returns the index rebuilt from data.parquet alone.
+// rebuilt returns the index rebuilt from data.parquet alone, and from the old index only if the block has
+// rollups of removed rows.
 func rebuilt(t testing.TB, objects blocktest.Memory, m *meta.Meta) []byte {
 	t.Helper()
-	got, err := RebuildIndex(t.Context(), blocktest.Memory{object.Data: objects[object.Data]}, m)
+	if m.Removed == 0 {
+		objects = blocktest.Memory{object.Data: objects[object.Data]}
+	}
+	got, err := RebuildIndex(t.Context(), objects, m)
 	if err != nil {
 		t.Fatal(err)
 	}
