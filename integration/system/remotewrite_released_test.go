@@ -1,0 +1,45 @@
+package system
+
+import (
+	"fmt"
+	"slices"
+	"syscall"
+	"testing"
+	"time"
+
+	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
+
+	"github.com/clewtrace/clew/integration/harness"
+)
+
+// TestReleasedRemoteWrite lets a released program and the present one take turns with one state object, while a
+// noisy service overflows and loses series to new services. Each span must count once.
+func TestReleasedRemoteWrite(t *testing.T) {
+	if releasedCommit == "f494173" {
+		t.Skip("this release has no remote write")
+	}
+	old, present := bothReleases(t)
+	prometheus, dir, start := harness.StartReceiver(t), t.TempDir(), time.Now().Add(-5*time.Minute)
+	target := harness.RemoteWriteTo(t, "{name: main, endpoint: '"+prometheus.URL+"/api/v1/write', max_series: 1200}", 2*time.Second)
+	launch := func(bin string, flags ...string) *harness.Process {
+		if bin == present {
+			flags = slices.Concat(flags, []string{"--set", "storage.block_format=3"})
+		}
+		p, err := harness.Launch(t, bin, nil, dir, append(flags, "--set", "self_tracing.enabled=false")...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.AwaitReady(t)
+		return p
+	}
+	p, spans := launch(present), 0
+	for turn, bin := range []string{present, present, old, present, old, present} {
+		// A process looks for late spans when it starts.
+		p.MustSend(t, serverSpans("noisy", 80, start, func(i int, s *tracepb.Span) { s.Name = fmt.Sprint("GET /orders/", i+20*turn) }))
+		p.MustSend(t, serverSpans(fmt.Sprint("quiet", turn), 1, start, func(int, *tracepb.Span) {}))
+		p.Stop(t, syscall.SIGKILL)
+		p, spans = launch(bin, target...), spans+81
+		prometheus.AwaitGrowth(t, "traces_spanmetrics_calls_total", spans)
+		prometheus.AwaitGrowth(t, "traces_spanmetrics_latency_count", spans)
+	}
+}
