@@ -29,7 +29,7 @@ campaigns() {
   $1 findings 'findings in a day of healthy traffic' \
     'CLEW_FINDINGS_HOURS=24 go test -count 1 -timeout 120m -v -run CalmDay ./cmd/internal/bench'
   $1 remote-write 'remote write counts every span once' \
-    'go test -count 50 -timeout 60m -run "EverySpan|Overflow" ./remotewrite'
+    'go test -count 50 -timeout 60m -run "EverySpan|Overflow|EvictionsKeepTotals|NativeHistograms" ./remotewrite'
   $1 requests 'invalid parameters, and data leaks through the gateway' \
     'CLEW_ODD_REQUESTS=50000 CLEW_MARKER_REQUESTS=200000 go test -count 1 -timeout 60m -v -run "OddRequests|Marker" ./cmd/clew'
   $1 config '--verify-config against a real start, for every key' \
