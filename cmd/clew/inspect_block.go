@@ -221,7 +221,7 @@ func blockSections(r *block.Report) []status.Section {
 		if a.Own {
 			in = "own column"
 		}
-		attributes.Rows = append(attributes.Rows, []status.Cell{keyCell(a.Key), status.Bytes(a.Bytes), share(a.Bytes), status.Count(a.Values), about(a.Distinct),
+		attributes.Rows = append(attributes.Rows, []status.Cell{keyCell(a.Key), status.Bytes(a.TotalBytes()), share(a.TotalBytes()), status.Count(a.Values), about(a.Distinct),
 			status.Text(a.Type), status.Text(in)})
 	}
 	services := &status.Table{Columns: []string{"Service", "Spans", "Errors", "Operations"}}

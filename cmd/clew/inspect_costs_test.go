@@ -106,12 +106,12 @@ func TestInspectCosts(t *testing.T) {
 	for i, a := range r.Attributes {
 		inColumn[a.Column] += a.Bytes
 		_, less := costlyBlock(t, a.Key)
-		t.Logf("%-10s in %-12s %7d bytes; the block is smaller by %7d without it", a.Key, a.Column, a.Bytes, size-less)
+		t.Logf("%-10s in %-12s %7d bytes; the block is smaller by %7d without it", a.Key, a.Column, a.TotalBytes(), size-less)
 		// What the index has of its values is no column's.
-		if diff := int64(size-less) - int64(a.Bytes); max(diff, -diff) > int64(a.Bytes/20+5000) {
-			t.Errorf("%s is said to cost %d bytes; without it the block is smaller by %d", a.Key, a.Bytes, size-less)
+		if diff := int64(size-less) - int64(a.TotalBytes()); max(diff, -diff) > int64(a.TotalBytes()/20+5000) {
+			t.Errorf("%s is said to cost %d bytes; without it the block is smaller by %d", a.Key, a.TotalBytes(), size-less)
 		}
-		if i > 0 && a.Bytes > r.Attributes[i-1].Bytes {
+		if i > 0 && a.TotalBytes() > r.Attributes[i-1].TotalBytes() {
 			t.Errorf("%s comes behind %s, and costs more", a.Key, r.Attributes[i-1].Key)
 		}
 	}

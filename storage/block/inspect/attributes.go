@@ -30,7 +30,13 @@ type AttributeReport struct {
 	Bytes    uint64 `json:"bytes"`
 	Values   uint64 `json:"values"`
 	Distinct uint64 `json:"distinct"` // see ColumnReport.Distinct
+	// OtherBytes estimates what the attribute takes outside its column: in the JSON for SQL engines, and in
+	// the value filter. It is 0 before format 4.
+	OtherBytes uint64 `json:"other_bytes"`
 }
+
+// TotalBytes estimates how much smaller the block would be without the attribute.
+func (a *AttributeReport) TotalBytes() uint64 { return a.Bytes + a.OtherBytes }
 
 // attrCosts estimates the stored size of attributes that have no dedicated column.
 type attrCosts struct {
@@ -38,6 +44,9 @@ type attrCosts struct {
 	byName map[attrName]*attrCost
 	shapes [][]*attrCost // by shape: its attributes in attrs_rest, in order
 	other  [index.ScopeLink + 1]uint64
+
+	sql      map[string]uint64 // the bytes of the chunks for SQL, by column
+	filtered bool              // the block has a value filter
 }
 
 type attrName struct {
@@ -57,7 +66,7 @@ type attrCost struct {
 const costSample = 4 << 10
 
 func newAttrCosts(x *index.Index) *attrCosts {
-	c := &attrCosts{x: x, byName: map[attrName]*attrCost{}, shapes: make([][]*attrCost, len(x.Tables.Shapes))}
+	c := &attrCosts{x: x, sql: map[string]uint64{}, byName: map[attrName]*attrCost{}, shapes: make([][]*attrCost, len(x.Tables.Shapes))}
 	for i := range x.Tables.Shapes {
 		for _, a := range x.Tables.Shapes[i].Attrs {
 			if a.Column < 0 {
@@ -146,16 +155,26 @@ func (c *attrCosts) rest(ctx context.Context, r *read.RowGroupReader, f *index.F
 	return nil
 }
 
+// inFilter estimates the bytes of an attribute in the value filter, which has 10 bits for each distinct value.
+func (c *attrCosts) inFilter(typ columns.ValueType, distinct uint64) uint64 {
+	if !c.filtered || typ == columns.Bool || typ == columns.Empty {
+		return 0
+	}
+	return distinct * 10 / 8
+}
+
 // finish reports all attributes, the largest first. cols are in file order.
 func (c *attrCosts) finish(cols []ColumnReport, f *index.FixedColumns) []AttributeReport {
 	var out []AttributeReport
 	for i := range c.x.Columns {
 		if col := &c.x.Columns[i]; col.Attr {
 			r := &cols[i]
-			out = append(out, AttributeReport{"span", col.Key, col.Type.String(), col.Name, true, r.Bytes, r.Values, r.Distinct})
+			out = append(out, AttributeReport{"span", col.Key, col.Type.String(), col.Name, true, r.Bytes, r.Values, r.Distinct,
+				c.sql[col.Name] + c.inFilter(col.Type, r.Distinct)})
 		}
 	}
 	places := [...]int{index.ScopeSpan: f.Rest, index.ScopeEvent: f.Events, index.ScopeLink: f.Links}
+	repeatedIn := [...]string{index.ScopeSpan: "attrs_json", index.ScopeEvent: "events_json", index.ScopeLink: "links_json"}
 	z := page.Compressors.Get().(*zstd.Encoder)
 	defer page.Compressors.Put(z)
 	weights := map[*attrCost]float64{}
@@ -169,14 +188,18 @@ func (c *attrCosts) finish(cols []ColumnReport, f *index.FixedColumns) []Attribu
 		col := &cols[places[a.scope]]
 		// Assume that names, times and keys compress as well as the whole column.
 		all := total[a.scope] + float64(c.other[a.scope])*float64(col.Bytes)/float64(max(col.RawBytes, 1))
-		bytes := uint64(0)
-		if all > 0 {
-			bytes = uint64(float64(col.Bytes) * weights[a] / all)
+		share := func(bytes uint64) uint64 {
+			if all == 0 {
+				return 0
+			}
+			return uint64(float64(bytes) * weights[a] / all)
 		}
-		out = append(out, AttributeReport{a.scope.String(), a.key, a.typ.String(), col.Name, false, bytes, a.values, a.distinct.count(a.values)})
+		distinct := a.distinct.count(a.values)
+		out = append(out, AttributeReport{a.scope.String(), a.key, a.typ.String(), col.Name, false, share(col.Bytes), a.values, distinct,
+			share(c.sql[repeatedIn[a.scope]]) + c.inFilter(a.typ, distinct)})
 	}
 	slices.SortFunc(out, func(a, b AttributeReport) int {
-		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(b.Values, a.Values), cmp.Compare(a.Scope, b.Scope), cmp.Compare(a.Key, b.Key), cmp.Compare(a.Type, b.Type))
+		return cmp.Or(cmp.Compare(b.TotalBytes(), a.TotalBytes()), cmp.Compare(b.Values, a.Values), cmp.Compare(a.Scope, b.Scope), cmp.Compare(a.Key, b.Key), cmp.Compare(a.Type, b.Type))
 	})
 	return out
 }

@@ -51,9 +51,11 @@ func (r *Report) data(ctx context.Context, b *read.Block, x *index.Index) error 
 		return fmt.Errorf("open block %s: %s: %w", b.Meta().Block, object.Data, err)
 	}
 	r.FooterBytes = data.Size - f.Start
+	costs.filtered = slices.ContainsFunc(r.Sections, func(s SectionReport) bool { return s.Name == index.SectionValues.String() })
 	for _, g := range f.Groups {
 		for _, c := range g.ForSQL {
 			r.SQLBytes += c.Size
+			costs.sql[c.Column] += c.Size
 		}
 	}
 	r.AnnexBytes = f.Start - min(f.Start, uint64(len(parquet.Magic))+r.SQLBytes)

@@ -25,7 +25,10 @@ type RowGroup struct {
 }
 
 // Chunk is the byte range of a column's pages, starting with the dictionary.
-type Chunk struct{ Offset, Size uint64 }
+type Chunk struct {
+	Column       string
+	Offset, Size uint64
+}
 
 // ReadFooter reads the footer of a file of size bytes. The footer has no checksum of its own.
 func ReadFooter(size uint64, read func(off, length uint64) ([]byte, error)) (*Footer, error) {
@@ -127,12 +130,12 @@ func readGroup(t *thrift.Reader) (g RowGroup) {
 // readChunk reads the metadata of a column chunk, and adds the chunk to the row group.
 func (g *RowGroup) readChunk(t *thrift.Reader) {
 	var c Chunk
-	var name, original string
+	var original string
 	var data, dict int64
 	t.Fields(5, func(id int16, typ byte) {
 		switch {
 		case id == 3 && typ == thrift.List:
-			t.Binaries(func(b []byte) { name = string(b) })
+			t.Binaries(func(b []byte) { c.Column = string(b) })
 		case id == 8 && typ == thrift.List:
 			original = readKeyValues(t, 7)[originalKey]
 		case id == 7 && typ == thrift.I64:
@@ -149,14 +152,14 @@ func (g *RowGroup) readChunk(t *thrift.Reader) {
 	if dict > 0 {
 		c.Offset = uint64(dict)
 	}
-	if original != "" || isForSQL(name) {
+	if original != "" || isForSQL(c.Column) {
 		g.ForSQL = append(g.ForSQL, c)
 	}
 	if original != "" {
 		_, err := fmt.Sscanf(original, originalFormat, &c.Offset, &c.Size)
 		t.Bad = t.Bad || err != nil
 	}
-	if !isForSQL(name) {
+	if !isForSQL(c.Column) {
 		g.Chunks = append(g.Chunks, c)
 	}
 }
