@@ -151,6 +151,23 @@ func TestFindInSampledTraffic(t *testing.T) {
 	}
 }
 
+// In the first minute the sampler keeps a trace that calls the operation 70 times.
+func TestLargeSampledTraceIsNoBaseline(t *testing.T) {
+	line := timelineOf(100, 140, 1)
+	var points []rollups.Point
+	for step := line.asked; step < line.steps; step++ {
+		kept := 10.0
+		if step == line.asked {
+			kept += 70
+		}
+		points = append(points, rollups.Point{Minute: line.minute(step), Calls: 5 + 20*kept, Errors: 5, Extrapolated: 19 * kept, Sampled: kept})
+	}
+	points[0].Calls, points[0].Errors = points[0].Calls-4, 1
+	if found := new(detector).whole(&subject{}, Errors, line.tallies(nil, points), thresholdFor(1)); len(found) > 0 {
+		t.Errorf("%.3f of the calls fail, before %.3f", found[0].during.share(failed), found[0].usual.share(failed))
+	}
+}
+
 func TestFind(t *testing.T) {
 	pay, web := operation("pay", "charge"), operation("web", "GET /")
 	regions := func(odd func(int) (int, float64, float64)) (list []flow) {

@@ -50,7 +50,7 @@ func (l *timeline) tallies(buf []tally, points []rollups.Point) []tally {
 		sampled = sampled || points[i].Sampled > 0
 	}
 	if sampled {
-		traffic.FillGaps(len(buf), func(i int) *traffic.Sample { return &buf[i].Sample })
+		traffic.Prepare(len(buf), func(i int) *traffic.Sample { return &buf[i].Sample })
 	}
 	return buf
 }

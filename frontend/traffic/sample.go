@@ -9,7 +9,7 @@ type Sample struct {
 	StoredCalls, StoredErrors float64
 	// The sums of the squared weights, which are the variances of the weighted numbers.
 	callSquares, errorSquares float64
-	// assumed has the weights that FillGaps has found, each multiplied by Calls.
+	// assumed has the weights that Prepare has found, each multiplied by Calls.
 	assumed Scale
 }
 
@@ -83,11 +83,37 @@ func (s *Sample) errorWeights() Scale {
 	}
 }
 
-// FillGaps prepares n consecutive steps for being added up. A step without errors does not show what weight
+// Prepare prepares the samples of n consecutive steps for being added up.
+func Prepare(n int, step func(int) *Sample) {
+	fillGaps(n, step) // first, so that a spike does not pass for the sampler's weight
+	discountSpikes(n, step)
+}
+
+// minSpike is the number of stored calls from which a spike is more than their usual noise.
+const minSpike = 3
+
+// discountSpikes treats a step that has far more calls than its neighbours as one observation. Samplers
+// keep whole traces, so the calls of one large trace can add thousands to an estimate. In a baseline they
+// would make the usual error ratio look low.
+func discountSpikes(n int, step func(int) *Sample) {
+	for i := range n {
+		s, around := step(i), 0.0
+		for _, k := range [...]int{i - 1, i + 1} {
+			if k >= 0 && k < n {
+				around = max(around, step(k).Calls)
+			}
+		}
+		if spike := s.Calls - s.StoredCalls - 2*around; around > 0 && spike > minSpike*s.Weight() {
+			s.callSquares += spike * spike
+		}
+	}
+}
+
+// fillGaps completes the weights of failed and other calls. A step without errors does not show what weight
 // an error would have had, and a step that has only errors does not show what was dropped. Such a step gets
 // the stricter of the weights that the nearest earlier and later steps suggest. Otherwise a change of the
 // sampler would look like a change of the error ratio.
-func FillGaps(n int, step func(int) *Sample) {
+func fillGaps(n int, step func(int) *Sample) {
 	weights := make([]Scale, n)
 	for _, backward := range []bool{false, true} {
 		var nearest Scale // of the last step that had both kinds of calls
