@@ -92,6 +92,12 @@ func (c *calls) add(tr *Tree, i, parent int, critical uint64) {
 			return
 		}
 	}
+	// An HTTP status says less than an error below it, even if the client span in between lacks a status.
+	for below := i + 1; tr.span(i).Status == 0 && below < i+int(tr.size[i]); below++ {
+		if tr.failed(below) {
+			return
+		}
+	}
 	c.origins++
 }
 
