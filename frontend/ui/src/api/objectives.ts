@@ -3,7 +3,11 @@ import { getJSON, type Answer } from './http';
 export interface Objective {
   name: string;
   service: string;
+  /** An exact span name. normalizedOperation is an operation. */
   operation?: string;
+  normalizedOperation?: string;
+  /** For example, that sampled spans count only once. */
+  warnings?: string[];
   /** The target fraction of good calls. */
   target: number;
   fasterThanSeconds?: number;

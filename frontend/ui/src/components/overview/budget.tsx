@@ -2,6 +2,7 @@ import { getObjectives, type Objective } from '../../api/objectives';
 import { useCached } from '../../api/use-cached';
 import type { ShownRange } from '../../app/range';
 import { formatPercent, formatSeconds } from '../../model/figures';
+import { Icon } from '../icon';
 
 const none: Objective[] = [];
 
@@ -23,6 +24,7 @@ export function Budget({ of }: { of: Objective }) {
     <span class={`budget ${of.budgetLeft <= 0 || firing ? 'bad' : ''}`} title={`${of.name}: ${objectiveWords(of)}`}>
       <span class="meter"><i style={{ width: `${Math.max(of.budgetLeft, 0) * 100}%` }} /></span>
       {of.budgetLeft > 0 ? `${formatPercent(of.budgetLeft)} left` : 'used up'}{firing && ', alert firing'}
+      {of.warnings?.length ? <span title={of.warnings.join('\n')}><Icon name="warning" /><span class="sr-only">{of.warnings.join(' ')}</span></span> : null}
     </span>
   );
 }

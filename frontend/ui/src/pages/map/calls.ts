@@ -61,7 +61,7 @@ export function callsQuery(from: GraphNode, to: GraphNode, inUse?: ReadonlySet<s
   const callee = inService(serviceOfNode(to));
   switch (from.kind) {
     case 'service': return spanset(callee, inService(serviceOfNode(from), 'parent.'), from === to ? '(kind = server || kind = consumer)' : '');
-    case 'queue': return spanset(callee, '(kind = consumer || kind = client)', names(from, destination));
+    case 'queue': return spanset(callee, '(kind = consumer || (kind = client && span.messaging.operation.type = "receive"))', names(from, destination));
     case 'user': return spanset(callee, 'kind = server', 'nestedSetParent < 0');
     default: return spanset(callee, 'kind = server', 'nestedSetParent < 0', joined(service.map((key) => `span.${key} = ${quote(from.peer ?? from.name)}`), '||'));
   }

@@ -6,6 +6,7 @@ import { useDeployments, type Deployment } from '../../api/versions';
 import { rangeHref, useRange, type ShownRange } from '../../app/range';
 import { setQuery, useLocation } from '../../app/router';
 import { Answered } from '../../components/answered';
+import { Banner } from '../../components/banner';
 import { Estimated } from '../../components/estimated';
 import { Budget, objectiveWords, useObjectives } from '../../components/overview/budget';
 import { Findings } from '../../components/overview/findings';
@@ -149,13 +150,14 @@ function Objectives({ service, range }: { service: string; range: ShownRange }) 
           {list.map((o) => (
             <tr key={o.name}>
               <th scope="row"><bdi>{o.name}</bdi></th>
-              <td>{o.operation && <><bdi>{o.operation}</bdi>: </>}{objectiveWords(o)}</td>
+              <td>{(o.operation ?? o.normalizedOperation) && <><bdi>{o.operation ?? o.normalizedOperation}</bdi>: </>}{objectiveWords(o)}</td>
               <td><Budget of={o} /></td>
               <td>{o.windows?.map((w) => `${formatNumber(w.burnRate)} in ${w.window}`).slice(0, 4).join(', ')}</td>
             </tr>
           ))}
         </tbody>
       </table>
+      {[...new Set(list.flatMap((o) => o.warnings ?? []))].map((w) => <Banner key={w}>Objectives: {w}</Banner>)}
     </section>
   );
 }
