@@ -146,6 +146,8 @@ func hiddenRequests(at time.Time, spans *told) map[string][]string {
 		own(route, "", "service=service-1")
 	}
 	own("versions", "service=service-1", "service=service-2")
+	own("operations", "service=service-1", "service=service-2")
+	own("totals", "", "service=service-1")
 	own("errors", "stacks=true")
 	own("links", "")
 	own("queries", "")

@@ -277,7 +277,7 @@ func (g *oddRequests) request() (method, path string, header http.Header) {
 		"/zipkin/api/v2/dependencies?endTs="+fmt.Sprint(now.UnixMilli()), "/zipkin/api/v2/autocompleteKeys", "/zipkin/api/v2/autocompleteValues?key=text", "/zipkin/", "/zipkin/api/v2/spans",
 		"/prometheus/api/v1/query?query=traces_spanmetrics_calls_total", "/prometheus/api/v1/query?query=rate(traces_service_graph_request_total[1h])", "/prometheus/api/v1/query_exemplars?query=traces_spanmetrics_latency_bucket",
 		"/prometheus/api/v1/series?match[]=traces_spanmetrics_latency_count", "/prometheus/api/v1/label/"+g.of("text", "list", "service", "server")+"/values", "/prometheus/api/v1/rules", "/prometheus/../metrics",
-		"/api/clew/"+g.of("services", "deployments", "graph", "findings", "links", "queries", "search?sort=slowest", "versions?service=service-Okapi3a"), "/api/clew/errors?stacks=true", "/prometheus/api/v1/objectives",
+		"/api/clew/"+g.of("services", "deployments", "graph", "findings", "links", "queries", "totals", "operations?service=service-Okapi", "search?sort=slowest", "versions?service=service-Okapi3a"), "/api/clew/errors?stacks=true", "/prometheus/api/v1/objectives",
 		"/api/clew/differences?selection="+url.QueryEscape("{ status = error }"), "/api/clew/compare?a="+id+g.of("", fmt.Sprintf("&b=%032x", 1+g.IntN(20))), "/api/clew/find?text="+g.of("v", "text%3Dv", id),
 		"/search", "/trace/"+id, "/", "/v1/traces", "/tempo/api/../metrics", "/tempo/api/%2e%2e/status/queries", "/tempo/api/..%2f..%2fmetrics", "/api/traces/..%2F..%2Fb", "/tempo//metrics", "/./api/services", "/api/services/.")
 	if g.IntN(20) == 0 {

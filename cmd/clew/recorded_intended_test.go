@@ -17,13 +17,16 @@ type intendedDifference struct {
 }
 
 // unreleasedRoutes are the read routes that no recorded release has.
-var unreleasedRoutes []string
+var unreleasedRoutes = []string{"GET /api/clew/operations", "GET /api/clew/totals"}
 
 const (
 	dependencyRoutes = `/dependencies |/GetDependencies`
 	linkPath         = `\.body(?:\.data|\.1)?` // the list of links of Jaeger, Zipkin and gRPC
 	// callCount and errorCount, or call_count in protobuf.
 	linkCounts = `\.(?:callCount|errorCount|3\[0\])`
+
+	findingsRoutes  = `^GET /api/clew/findings |^MCP get-findings`
+	httpErrorsCount = "A server span with HTTP 5xx and no status counts as failed."
 )
 
 // intendedDifferences lists how answers have changed. docs/compatibility.md has the same for users.
@@ -142,6 +145,40 @@ var intendedDifferences = []intendedDifference{
 		releases: "bf2859b0", request: `^GET /api/clew/(compare|find) .*\$DASHED`,
 		what:   `changed \.status from 400 to 200|changed \.body\.(query|value)|added \.body\.(traceId|traces\[0\])`,
 		reason: "A trace ID may be given in any form that logs and headers have.",
+	},
+	{
+		releases: "bf2859b0", request: `^GET /api/clew/(operations|totals) `, what: `changed \.status from 404 to 200`, reason: "The route is new.",
+	},
+	{
+		releases: "bf2859b0", request: `^GET /api/clew/(services|versions|graph) |^MCP get-service-graph`,
+		what:   `changed \.body\..*\.(p50|p95)(\[\d+\])?|changed \.body\..*\.(change|differences\[.*\])\.(before|now)`,
+		reason: "Percentiles are within 2 %. The release estimated them from powers of two.",
+	},
+	{
+		releases: "bf2859b0", request: findingsRoutes, what: `changed \.body\..*findings\[\w+\]\.(before|now|series\.values\[\d+\]|summary|title)`,
+		reason: "The percentiles of a finding are within 2 %, and so is the factor in its title.",
+	},
+	{
+		releases: "bf2859b0", request: findingsRoutes, what: `changed \.body\..*findings\[\w+\]\.(query|selection)`, values: `span:operation = `,
+		reason: "A finding is about an operation, which may have many span names.",
+	},
+	{
+		releases: "bf2859b0", request: findingsRoutes + `|^GET /api/clew/errors `, what: `added \.body\..*(findings|groups)\[\w+\]`, values: `"operation":"GET /cart"`,
+		reason: httpErrorsCount,
+	},
+	{
+		releases: "bf2859b0", request: `^GET /api/clew/(services|graph|errors) \$LATE`,
+		what: `(added|changed) \.body\.(services\[web\]|nodes\[web\]|edges\[9\])\.(now\.(errors|httpErrors)|lines\.errors\[\d+\]|change\.of|trouble\[.*\])` +
+			`|reordered \.body\.services|changed \.body\.spans`,
+		reason: httpErrorsCount,
+	},
+	{
+		releases: "bf2859b0", request: `^GET /api/clew/compare a=\$FAILED|^MCP compare-traces`, what: `changed \.body.*\.a\.errors|added \.body.*\.rows\[0\]\.(a\.errors|differs)`,
+		reason: httpErrorsCount,
+	},
+	{
+		releases: "bf2859b0", request: `^GET /api/clew/graph `, what: `changed \.body\.nodes\[payment\]\.(now|before)\.(calls|errors|mean|rate)`,
+		reason: "A service has the numbers of its own spans, as in the list of services. The release added the calls that have no server span.",
 	},
 }
 

@@ -169,6 +169,8 @@ func recordedRequests() []recordedRequest {
 	jaeger("/api/clew/services", "$LATE", "$LATE&service=payment")
 	jaeger("/api/clew/deployments", "$HOUR")
 	jaeger("/api/clew/versions", "$HOUR&service=payment")
+	jaeger("/api/clew/operations", "$HOUR&service=payment")
+	jaeger("/api/clew/totals", "$HOUR")
 	jaeger("/api/clew/graph", "$LATE", "$LATE&service=billing&depth=2")
 	jaeger("/api/clew/errors", "$LATE&before=40m", "$HOUR&service=payment&stacks=true")
 	jaeger("/api/clew/compare", "a=$FAILED&b=$SPLIT", "a=$MISSING", "a=$DASHED&b=$LIVE")
