@@ -16,7 +16,7 @@ func (b *batch) Column(ctx context.Context, f storage.Field) (storage.Column, er
 	case storage.OfDuration:
 		return integers(b.r.durations), nil
 	case storage.OfService, storage.OfName, storage.OfKind:
-		return b.tableColumn(f, b.r.ops, b.r.opsIn), nil
+		return b.opColumn(f), nil
 	case storage.OfResource:
 		return b.tableColumn(f, b.r.resources, b.r.resourcesIn), nil
 	case storage.OfScope, storage.OfScopeName, storage.OfScopeVersion:

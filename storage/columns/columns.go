@@ -46,13 +46,6 @@ func (r *Row) Duration() int64 { return trace.Duration(r.Start, r.End) }
 // EffectiveEnd is when the span ended, see trace.EndOf.
 func (r *Row) EffectiveEnd() uint64 { return trace.EndOf(r.Start, r.End) }
 
-// Op is an interned (service, span name, kind).
-type Op struct {
-	Service string
-	Name    string
-	Kind    int32
-}
-
 // Trace is a Set's entry for one trace.
 type Trace struct {
 	ID               trace.ID
@@ -100,9 +93,10 @@ type Set struct {
 	badResource  []bool      // by resource index: the resource is malformed
 	badScope     []bool      // by scope index
 	names        internTable // span names
-	ops          []Op
+	ops          []storedOp
+	firstOps     []uint32 // by name: 1 + the first operation that has it, or 0
 	serviceIndex map[string]uint32
-	opIndex      map[opKey]uint32
+	opIndex      map[opKey]uint32 // the other operations
 	keys         internTable
 	attrs        []*Attr
 	attrIndex    map[attrKey]uint32
@@ -118,11 +112,6 @@ type Set struct {
 	snapshotting  chan struct{}            // a lock, held while lastSnapshot is being built
 	lastSnapshot  atomic.Pointer[snapshot] // the next snapshot reuses its runs
 	snapshotBytes atomic.Int64
-}
-
-type opKey struct {
-	service, name uint32
-	kind          int32
 }
 
 type attrKey struct {
@@ -175,7 +164,7 @@ func (s *Set) Bytes() int64 {
 }
 
 func (s *Set) bytesLocked() int64 {
-	n := s.bytes + s.blobs.bytes + s.slots.bytes + s.traces.bytes() + s.dec.templates.bytes + s.snapshotBytes.Load()
+	n := s.bytes + s.opBytes() + s.blobs.bytes + s.slots.bytes + s.traces.bytes() + s.dec.templates.bytes + s.snapshotBytes.Load()
 	for _, t := range []*internTable{&s.resources, &s.scopes, &s.names, &s.keys, &s.shapeIDs} {
 		n += t.bytes()
 	}
@@ -241,9 +230,6 @@ func (s *Set) ResourceService(i uint32) string { return s.services[i] }
 
 // Scope returns the wire bytes of a ScopeSpans message without its spans.
 func (s *Set) Scope(i uint32) []byte { return s.scopes.value(i) }
-
-// Op returns operation i.
-func (s *Set) Op(i uint32) Op { return s.ops[i] }
 
 // Shape returns shape i. Do not write.
 func (s *Set) Shape(i uint32) *Shape { return s.shapes[i] }

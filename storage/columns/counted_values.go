@@ -184,7 +184,7 @@ func (c *valueCounter) count(f *storage.ValueCounter, row int, column uint32, bi
 func (c *valueCounter) valueOf(column uint32, bits uint64) storage.Value {
 	switch column {
 	case nameColumn:
-		return storage.Value{Type: storage.Text, Text: c.set.ops[bits].Name}
+		return c.set.opValue(storage.OfName, uint32(bits))
 	case kindColumn, statusColumn:
 		return storage.Value{Type: storage.Int, Num: bits}
 	}

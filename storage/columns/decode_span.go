@@ -236,15 +236,3 @@ func (s *Set) spanName(b []byte) uint32 {
 	}
 	return d.lastNameIdx
 }
-
-func (s *Set) op(res, name uint32, kind int32) uint32 {
-	k := opKey{s.serviceNums[res], name, kind}
-	if id, ok := s.opIndex[k]; ok {
-		return id
-	}
-	id := uint32(len(s.ops))
-	s.ops = append(s.ops, Op{Service: s.services[res], Name: string(s.names.value(name)), Kind: kind})
-	s.opIndex[k] = id
-	s.bytes += int64(len(s.ops[id].Name)) + 128
-	return id
-}

@@ -13,9 +13,8 @@ func (b *batch) Domain(f storage.Field) (values []storage.Value, null, ok bool) 
 		if len(b.r.opsIn) > maxDomain {
 			return nil, false, false
 		}
-		t := b.s.table(f)
 		for _, op := range b.r.opsIn {
-			values = append(values, t.values[op])
+			values = append(values, b.s.opValue(f.Of, op))
 		}
 		return values, false, true
 	case storage.OfResource, storage.OfScope, storage.OfScopeName, storage.OfScopeVersion:

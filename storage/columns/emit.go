@@ -201,7 +201,7 @@ func (e *Emitter) Span() []byte { return e.span }
 
 // emit writes a row to e as it was received. It does not call End.
 func (s *Set) emit(e *Emitter, row *Row) {
-	op := &s.ops[row.Op]
+	op := s.Op(row.Op)
 	events, links, rest, msg := SplitExtra(s.ExtraOf(row))
 	e.name = append(e.name[:0], op.Name...)
 	e.Begin(row.Resource, row.Scope, s.Resource(row.Resource), s.Scope(row.Scope), &Fixed{

@@ -41,19 +41,8 @@ func (s *snapshot) tableOf(f storage.Field) (n int, value func(i uint32) (storag
 		return s.NumResources(), func(i uint32) (storage.Value, bool) { return ResourceValue(s.Resource(i), f.Key) }
 	case storage.OfScope, storage.OfScopeName, storage.OfScopeVersion:
 		return s.NumScopes(), func(i uint32) (storage.Value, bool) { return ScopeValue(s.Scope(i), f) }
-	case storage.OfService:
-		return s.NumOps(), func(i uint32) (storage.Value, bool) {
-			return storage.Value{Type: storage.Text, Text: s.ops[i].Service}, true
-		}
-	case storage.OfKind:
-		return s.NumOps(), func(i uint32) (storage.Value, bool) {
-			return storage.Value{Type: storage.Int, Num: uint64(s.ops[i].Kind)}, true
-		}
-	default: // OfName
-		return s.NumOps(), func(i uint32) (storage.Value, bool) {
-			return storage.Value{Type: storage.Text, Text: s.ops[i].Name}, true
-		}
 	}
+	return s.NumOps(), func(i uint32) (storage.Value, bool) { return s.opValue(f.Of, i), true }
 }
 
 // place locates an attribute in the spans of one shape: attr is its column, and slot is 1 + its slot. A

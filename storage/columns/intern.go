@@ -65,10 +65,7 @@ func (t *internTable) internHashed(b []byte, hash uint32) uint32 {
 
 // put gives b the next number.
 func (t *internTable) put(b []byte) uint32 {
-	if n := len(t.values); n == cap(t.values) { // double the capacity: append's slower growth would copy a long list five times over
-		t.values = append(make([]Ref, 0, max(1, 2*n)), t.values...)
-	}
-	t.values = append(t.values, t.blobs.put(b))
+	t.values = appendDoubling(t.values, t.blobs.put(b))
 	return uint32(len(t.values) - 1)
 }
 

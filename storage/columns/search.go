@@ -156,7 +156,7 @@ func (s *Set) compile(q *storage.Query) (c *compiled, possible bool) {
 		any := false
 		for i := range s.ops {
 			o := &s.ops[i]
-			c.ops[i] = (q.Service == "" || o.Service == q.Service) && (q.Operation == "" || o.Name == q.Operation)
+			c.ops[i] = (q.Service == "" || o.Service == q.Service) && (q.Operation == "" || s.nameOf(uint32(i)) == q.Operation)
 			any = any || c.ops[i]
 		}
 		if !any {

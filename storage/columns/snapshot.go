@@ -24,10 +24,11 @@ func (s *Set) freeze() *Set {
 	if s.sealed {
 		return s
 	}
-	f := &Set{name: s.name, mark: s.mark, sealed: true, nrows: s.nrows, rows: s.rows, services: s.services, ops: s.ops, shapes: s.shapes}
+	f := &Set{name: s.name, mark: s.mark, sealed: true, nrows: s.nrows, rows: s.rows, services: s.services, serviceNums: s.serviceNums, ops: s.ops, shapes: s.shapes}
 	f.traces = traceTable{chunks: s.traces.chunks, n: s.traces.n}
 	f.blobs.chunks, f.slots.chunks = slices.Clone(s.blobs.chunks), slices.Clone(s.slots.chunks)
 	f.resources = internTable{values: s.resources.values, blobs: &f.blobs}
+	f.names = internTable{values: s.names.values, blobs: &f.blobs}
 	f.scopes = internTable{values: s.scopes.values, blobs: &f.blobs}
 	f.attrs = make([]*Attr, len(s.attrs))
 	attrs := make([]Attr, len(s.attrs))

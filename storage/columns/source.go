@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
@@ -107,12 +108,10 @@ func (p *Part) Locate(_ context.Context, ids []trace.ID) ([]storage.Location, er
 // Operations implements storage.Source. Each part reports the operations of the whole Set, because the
 // other part is not queried if it has no spans.
 func (p *Part) Operations(_ context.Context, add func(service, name string, kind uint8)) error {
-	s := p.s
-	s.mu.RLock()
-	ops := s.ops // append-only: what is there does not change
-	s.mu.RUnlock()
-	for i := range ops {
-		add(ops[i].Service, ops[i].Name, uint8(ops[i].Kind))
+	s := p.s.freeze()
+	for i := range uint32(s.NumOps()) {
+		op := s.Op(i)
+		add(op.Service, op.Name, uint8(op.Kind))
 	}
 	return nil
 }
@@ -166,7 +165,7 @@ type summarizer struct {
 
 // earlier orders rows for choosing the root of a trace. See storage.Summary.
 func (s *Set) earlier(a, b *Row) bool {
-	x, y := &s.ops[a.Op], &s.ops[b.Op]
+	x, y := s.Op(a.Op), s.Op(b.Op)
 	return cmp.Or(cmp.Compare(a.Start, b.Start), bytes.Compare(a.SpanID[:], b.SpanID[:]), cmp.Compare(x.Service, y.Service), cmp.Compare(x.Name, y.Name)) < 0
 }
 
@@ -189,7 +188,7 @@ func (w *summarizer) sum(s *Set, t uint32) storage.Summary {
 	}
 	if w.root != nil {
 		sum.HasRoot = true
-		sum.RootService, sum.RootName = s.ops[w.root.Op].Service, s.ops[w.root.Op].Name
+		sum.RootService, sum.RootName = s.ops[w.root.Op].Service, strings.Clone(s.nameOf(w.root.Op))
 	}
 	slices.SortFunc(w.ids, func(a, b trace.SpanID) int { return bytes.Compare(a[:], b[:]) })
 	for _, r := range w.rows {

@@ -87,7 +87,7 @@ func (s *Set) template(res, name uint32, kind int32) *template {
 			}
 		}
 	}
-	op, ok := s.opIndex[opKey{service, name, kind}]
+	op, ok := s.findOp(res, name, kind)
 	if !ok {
 		return &ts.other
 	}

@@ -12,7 +12,10 @@ type operation struct {
 
 // operations numbers the operations of a merge.
 type operations struct {
-	names   *textTable
+	names *textTable
+	// first has, by name, 1 + the first operation with that name, and numbers has the other operations. So
+	// names with IDs take no map entries.
+	first   []uint32
 	numbers map[operation]uint32
 	recent  [1 << 10]recentOp
 	// Indexed by operation number, as in indexer.Layout.
@@ -35,10 +38,19 @@ func (o *operations) number(op operation) uint32 {
 	if r.number > 0 && r.operation == op {
 		return r.number - 1
 	}
-	n, ok := o.numbers[op]
+	for int(op.name) >= len(o.first) {
+		o.first = append(o.first, 0)
+	}
+	n, ok := o.first[op.name]-1, o.first[op.name] != 0
+	if ok && (o.service[n] != op.service || o.kind[n] != op.kind) {
+		n, ok = o.numbers[op]
+	}
 	if !ok {
-		n = uint32(len(o.kind))
-		o.numbers[op] = n
+		if n = uint32(len(o.kind)); o.first[op.name] == 0 {
+			o.first[op.name] = n + 1
+		} else {
+			o.numbers[op] = n
+		}
 		o.service, o.name, o.kind = append(o.service, op.service), append(o.name, op.name), append(o.kind, op.kind)
 	}
 	*r = recentOp{op, n + 1}

@@ -54,7 +54,7 @@ type attrPlace struct {
 func newSetLayout(set *columns.Set, rule *Promotion, format int) *setLayout {
 	l := &setLayout{set: set}
 	var c shapeCounts
-	c.count(set)
+	c.count(set, rule.OperationShare)
 	l.attrs = rule.choose(set, &c)
 	l.columns(format)
 	l.number(&c)
@@ -158,17 +158,19 @@ func (l *setLayout) shape(s uint32) index.Shape {
 func (l *setLayout) operations() {
 	n := l.set.NumOps()
 	l.OpService, l.OpName, l.OpKind = make([]uint32, n), make([]uint32, n), make([]int32, n)
-	names, services := map[string]uint32{}, map[string]bool{}
-	for i := range n {
-		op := l.set.Op(uint32(i))
-		services[op.Service] = true
-		k, ok := names[op.Name]
-		if !ok {
-			k = uint32(len(l.Names))
-			names[op.Name] = k
-			l.Names = append(l.Names, []byte(op.Name))
+	names, services := make([]uint32, l.set.NumNames()), map[string]bool{} // names: 1 + the index in l.Names
+	l.Names = make([][]byte, 0, len(names))
+	for i := range uint32(n) {
+		op := l.set.Op(i)
+		if i == 0 || op.Service != l.set.Op(i-1).Service {
+			services[op.Service] = true
 		}
-		l.OpName[i], l.OpKind[i] = k, op.Kind
+		number, name := l.set.OpName(i)
+		if names[number] == 0 {
+			l.Names = append(l.Names, name)
+			names[number] = uint32(len(l.Names))
+		}
+		l.OpName[i], l.OpKind[i] = names[number]-1, op.Kind
 	}
 	for s := range services {
 		l.Services = append(l.Services, s)

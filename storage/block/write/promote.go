@@ -67,17 +67,30 @@ type shapeCounts struct {
 	resources, scopes []uint32
 }
 
+// rareOperations is the operation of shapeCounts that stands for all rare ones.
+const rareOperations = 0
+
 type opShape struct {
 	op, shape uint32
 	rows      uint64
 }
 
-// count visits all rows of the Set in storage order.
-func (c *shapeCounts) count(set *columns.Set) {
+// count visits all rows of the Set in storage order. Operations below a share of the rows, of which there
+// may be millions, are counted together.
+func (c *shapeCounts) count(set *columns.Set, share float64) {
 	n := uint32(set.Len())
-	c.rows, c.opRows = uint64(n), make([]uint64, set.NumOps())
+	numbers := make([]uint32, set.NumOps()) // by operation of the Set: its rows, then its index in opRows
+	for r := range n {
+		numbers[set.Row(r).Op]++
+	}
+	c.rows, c.opRows = uint64(n), []uint64{rareOperations: 0}
+	for op, rows := range numbers {
+		if numbers[op] = rareOperations; float64(rows) >= share*float64(n) {
+			numbers[op], c.opRows = uint32(len(c.opRows)), append(c.opRows, uint64(rows))
+		}
+	}
 	// Consecutive rows of an operation nearly always have the same shape, so cache the last one.
-	last := make([]struct{ shape, entry uint32 }, set.NumOps())
+	last := make([]struct{ shape, entry uint32 }, len(c.opRows))
 	for i := range last {
 		last[i].shape = index.NoRow
 	}
@@ -91,15 +104,15 @@ func (c *shapeCounts) count(set *columns.Set) {
 		if !hasScope[row.Scope] {
 			hasScope[row.Scope], c.scopes = true, append(c.scopes, row.Scope)
 		}
-		c.opRows[row.Op]++
-		l := &last[row.Op]
+		op := numbers[row.Op]
+		l := &last[op]
 		if l.shape != row.Shape {
-			k := [2]uint32{row.Op, row.Shape}
+			k := [2]uint32{op, row.Shape}
 			e, ok := entries[k]
 			if !ok {
 				e = uint32(len(c.counts))
 				entries[k] = e
-				c.counts = append(c.counts, opShape{op: row.Op, shape: row.Shape})
+				c.counts = append(c.counts, opShape{op: op, shape: row.Shape})
 			}
 			l.shape, l.entry = row.Shape, e
 		}
@@ -126,7 +139,7 @@ func (p *Promotion) choose(set *columns.Set, c *shapeCounts) []uint32 {
 			}
 		}
 		rows := c.opRows[op]
-		frequent := float64(rows) >= p.OperationShare*float64(c.rows)
+		frequent := op != rareOperations
 		for a, n := range inOp {
 			total[a] += n
 			if frequent && float64(n) >= p.OperationKeyShare*float64(rows) {

@@ -1,0 +1,136 @@
+package columns
+
+import (
+	"unsafe"
+
+	"github.com/clewtrace/clew/storage"
+)
+
+// If span names contain IDs, a Set has as many operations as spans. So an operation takes no allocation and
+// no map entry of its own, and queries build no table of all operations when there are many.
+
+// Op is an interned (service, span name, kind).
+type Op struct {
+	Service string
+	Name    string // it points into the memory of the Set
+	Kind    int32
+}
+
+// storedOp is an Op in Set.ops.
+type storedOp struct {
+	Service string
+	name    uint32 // in Set.names
+	Kind    int32
+}
+
+type opKey struct {
+	service, name uint32
+	kind          int32
+}
+
+const (
+	storedOpSize = int64(unsafe.Sizeof(storedOp{}))
+	opIndexSize  = 48 // of an entry of Set.opIndex
+)
+
+// Op returns operation i.
+func (s *Set) Op(i uint32) Op { return Op{s.ops[i].Service, s.nameOf(i), s.ops[i].Kind} }
+
+// NumNames is the number of distinct span names. Some may belong to no operation.
+func (s *Set) NumNames() int { return s.names.len() }
+
+// OpName returns the number and the bytes of the span name of operation i. Do not write.
+func (s *Set) OpName(i uint32) (number uint32, name []byte) {
+	return s.ops[i].name, s.names.value(s.ops[i].name)
+}
+
+func (s *Set) nameOf(op uint32) string {
+	_, name := s.OpName(op)
+	return unsafe.String(unsafe.SliceData(name), len(name))
+}
+
+// findOp returns the number of an operation, if the Set has it.
+func (s *Set) findOp(res, name uint32, kind int32) (op uint32, ok bool) {
+	if int(name) >= len(s.firstOps) || s.firstOps[name] == 0 {
+		return 0, false
+	}
+	if op = s.firstOps[name] - 1; s.ops[op].Kind == kind && s.ops[op].Service == s.services[res] {
+		return op, true
+	}
+	op, ok = s.opIndex[opKey{s.serviceNums[res], name, kind}]
+	return op, ok
+}
+
+// op returns the number of an operation, giving it the next one if it is new.
+func (s *Set) op(res, name uint32, kind int32) uint32 {
+	if op, ok := s.findOp(res, name, kind); ok {
+		return op
+	}
+	op := uint32(len(s.ops))
+	s.ops = appendDoubling(s.ops, storedOp{s.services[res], name, kind})
+	for int(name) >= len(s.firstOps) {
+		s.firstOps = appendDoubling(s.firstOps, 0)
+	}
+	if s.firstOps[name] == 0 {
+		s.firstOps[name] = op + 1
+	} else {
+		s.opIndex[opKey{s.serviceNums[res], name, kind}] = op
+	}
+	return op
+}
+
+func (s *Set) opBytes() int64 {
+	return int64(cap(s.ops))*storedOpSize + int64(cap(s.firstOps))*4 + int64(len(s.opIndex))*opIndexSize
+}
+
+// appendDoubling doubles the capacity when it is full. The slower growth of append would copy a long list
+// five times over.
+func appendDoubling[T any](list []T, v T) []T {
+	if n := len(list); n == cap(list) {
+		list = append(make([]T, 0, max(1, 2*n)), list...)
+	}
+	return append(list, v)
+}
+
+// opValue returns the service, name or kind of an operation.
+func (s *Set) opValue(of storage.FieldOf, op uint32) storage.Value {
+	switch of {
+	case storage.OfService:
+		return storage.Value{Type: storage.Text, Text: s.ops[op].Service}
+	case storage.OfKind:
+		return storage.Value{Type: storage.Int, Num: uint64(s.ops[op].Kind)}
+	}
+	return storage.Value{Type: storage.Text, Text: s.nameOf(op)}
+}
+
+// maxTabledOps is the number of operations up to which a snapshot has a table of their values.
+const maxTabledOps = 4096
+
+// opColumn reads the service, name or kind of the spans.
+func (b *batch) opColumn(f storage.Field) storage.Column {
+	if b.s.NumOps() <= maxTabledOps {
+		return b.tableColumn(f, b.r.ops, b.r.opsIn)
+	}
+	var m memo
+	var ops []uint32 // by value number: an operation with that value
+	byRow := make([]int32, len(b.r.ops))
+	if f.Of == storage.OfName {
+		ops = make([]uint32, 0, len(b.r.opsIn))
+	}
+	for row, op := range b.r.ops {
+		var key uint32
+		switch f.Of {
+		case storage.OfService:
+			key = b.s.serviceNums[b.r.resources[row]]
+		case storage.OfKind:
+			key = uint32(b.s.ops[op].Kind)
+		default:
+			key = op
+		}
+		var known bool
+		if byRow[row], known = m.number(uint64(key), len(ops)); !known {
+			ops = append(ops, op)
+		}
+	}
+	return NewColumnOf(byRow, len(ops), func(i int) storage.Value { return b.s.opValue(f.Of, ops[i]) })
+}
