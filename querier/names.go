@@ -1,10 +1,11 @@
 package querier
 
 import (
-	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/engine/tags"
@@ -19,31 +20,35 @@ import (
 // Services returns the sorted names of the services within querier.names_lookback.
 func (q *Querier) Services(ctx context.Context, id tenant.ID) ([]string, storage.Completeness, error) {
 	seen := map[string]bool{}
-	c, err := q.operations(ctx, id, func(service, _ string, _ uint8) { seen[service] = true })
+	c, err := view.Run(ctx, q.env, snapshot.Request{Tenant: id, Kind: "names"}, func(ctx context.Context, s *view.Set) error {
+		return s.RecentOperations(ctx, q.cfg.NamesLookback, view.Listing{}, func(service, _ string, _ uint8) {
+			if !seen[service] {
+				seen[strings.Clone(service)] = true
+			}
+		})
+	})
 	out := slices.AppendSeq([]string{}, maps.Keys(seen))
 	slices.Sort(out)
 	return out, c, err
 }
 
-// Operations returns the operations of a service, sorted by name and kind.
+// Operations returns the span names of a service, sorted by name and kind. If they do not fit into a
+// quarter of querier.max_memory_bytes, it returns the first ones, and says so.
 func (q *Querier) Operations(ctx context.Context, id tenant.ID, service string) ([]storage.Operation, storage.Completeness, error) {
-	seen := map[storage.Operation]bool{}
-	c, err := q.operations(ctx, id, func(s, name string, kind uint8) {
-		if s == service {
-			seen[storage.Operation{Name: name, Kind: kind}] = true
+	out := []storage.Operation{}
+	c, err := view.Run(ctx, q.env, snapshot.Request{Tenant: id, Kind: "names"}, func(ctx context.Context, s *view.Set) error {
+		list := operationList{maxBytes: int64(q.cfg.MaxMemoryBytes) / 4, seen: map[storage.Operation]struct{}{}}
+		err := s.RecentOperations(ctx, q.cfg.NamesLookback, view.Listing{Service: &service, Names: true}, func(_, name string, kind uint8) {
+			list.add(storage.Operation{Name: name, Kind: kind})
+		})
+		var all bool
+		if out, all = list.sorted(); !all {
+			s.ReportMemoryLimit()
+			s.NameMissing("span names", fmt.Sprintf("the service has more than fit into querier.max_memory_bytes, so only the first %d are listed", len(out)))
 		}
-	})
-	out := slices.AppendSeq([]storage.Operation{}, maps.Keys(seen))
-	slices.SortFunc(out, func(a, b storage.Operation) int {
-		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Kind, b.Kind))
+		return err
 	})
 	return out, c, err
-}
-
-func (q *Querier) operations(ctx context.Context, id tenant.ID, add view.AddOperation) (storage.Completeness, error) {
-	return view.Run(ctx, q.env, snapshot.Request{Tenant: id, Kind: "names"}, func(ctx context.Context, s *view.Set) error {
-		return s.RecentOperations(ctx, q.cfg.NamesLookback, add)
-	})
 }
 
 // TagValues returns the values that a field has.

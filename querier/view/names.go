@@ -2,13 +2,16 @@ package view
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/block/read"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/manifest"
 )
@@ -48,24 +51,59 @@ func (v View) AttributeNames(ctx context.Context) (_ []storage.Field, err error)
 	return names.fields, nil
 }
 
-// AddOperation receives an operation that some span has.
+// AddOperation receives an operation that some span has, perhaps more than once. Its strings may point
+// into a column.
 type AddOperation = func(service, name string, kind uint8)
 
-// OperationsWithin lists the operations of a block if all of its spans start within a time range.
-// Otherwise ok is false. It needs plan.OperationNames.
+// Listing says which operations a caller wants.
+type Listing struct {
+	// Service restricts them to one service, unless it is nil.
+	Service *string
+	// Names asks for span names. Without it the names are undefined, and no block is scanned for them.
+	Names bool
+}
+
+func (l Listing) wants(service string) bool { return l.Service == nil || *l.Service == service }
+
+func (l Listing) filter(add AddOperation) AddOperation {
+	return func(service, name string, kind uint8) {
+		if l.wants(service) {
+			add(service, name, kind)
+		}
+	}
+}
+
+// fromIndex lists operations from the index of a block. ok is false if the index lacks some wanted names.
+func (l Listing) fromIndex(ctx context.Context, b *block.Block, since uint64, add AddOperation) (ok bool, err error) {
+	if l.Names {
+		if without, err := b.WithoutNames(ctx); err != nil || slices.ContainsFunc(without, l.wants) {
+			return false, err
+		}
+	}
+	return true, b.ListedOperations(ctx, since, l.filter(add))
+}
+
+// OperationsWithin is ListWithin for all services and span names.
 func (v View) OperationsWithin(ctx context.Context, t storage.TimeRange, add AddOperation) (ok bool, err error) {
+	return v.ListWithin(ctx, t, Listing{Names: true}, add)
+}
+
+// ListWithin lists the operations of a block from its index, if all of its spans start within a time
+// range and the index has what is wanted. Otherwise ok is false. It needs plan.OperationNames.
+func (v View) ListWithin(ctx context.Context, t storage.TimeRange, l Listing, add AddOperation) (ok bool, err error) {
 	within := func(p *manifest.Part) bool {
 		return p.Traces == 0 || p.MinStart >= t.Start && (t.End == 0 || p.MaxStart < t.End)
 	}
-	if e := v.source().Entry; e == nil || !within(&e.Normal) || !within(&e.OutOfWindow) {
+	b, isBlock := v.source().Handle.(*block.Part)
+	if e := v.source().Entry; e == nil || !isBlock || !within(&e.Normal) || !within(&e.OutOfWindow) {
 		return false, nil
 	}
-	return true, wholeBlock(ctx, v.source().Handle)[0].Operations(ctx, add) // the first part lists those of both
+	return l.fromIndex(ctx, b.Block(), 0, add)
 }
 
 // RecentOperations lists the operations of all live spans, and of the spans in blocks that started
 // at most lookback before the newest span. The result does not depend on how blocks were cut.
-func (s *Set) RecentOperations(ctx context.Context, lookback time.Duration, add AddOperation) error {
+func (s *Set) RecentOperations(ctx context.Context, lookback time.Duration, l Listing, add AddOperation) error {
 	newest := uint64(0)
 	for _, e := range s.Entries {
 		newest = max(newest, e.Normal.MaxStart)
@@ -90,7 +128,7 @@ func (s *Set) RecentOperations(ctx context.Context, lookback time.Duration, add 
 		if e := v.source().Entry; e != nil && e.Normal.Traces > 0 && e.Normal.MinStart < since {
 			from = since
 		}
-		return v.operationsSince(ctx, from, func(service, name string, kind uint8) {
+		return v.operationsSince(ctx, from, l, func(service, name string, kind uint8) {
 			mu.Lock()
 			defer mu.Unlock()
 			add(service, name, kind)
@@ -103,79 +141,105 @@ func (s *Set) RecentOperations(ctx context.Context, lookback time.Duration, add 
 // lastStarts has the start of the latest span of each operation.
 type lastStarts map[operation]uint64
 
-var cachedOperations = cache.Kind[lastStarts]{Name: "operation_names", Size: func(l lastStarts) int64 { return 200 * int64(len(l)) }}
+// maxLastStarts is the number of operations up to which the result of a scan is kept and cached.
+const maxLastStarts = 4096
 
-// operationsSince lists the operations with a span that starts in the minute of since, or later.
-func (v View) operationsSince(ctx context.Context, since uint64, add AddOperation) error {
+var cachedOperations = cache.Kind[lastStarts]{Name: "operation_names", Size: func(l lastStarts) (bytes int64) {
+	for op := range l {
+		bytes += int64(100 + len(op.service) + len(op.name))
+	}
+	return 100 + bytes
+}}
+
+// operationsSince lists the operations with a span that starts in the minute of since, or later. For a
+// block they are those of both parts.
+func (v View) operationsSince(ctx context.Context, since uint64, l Listing, add AddOperation) error {
 	src := v.source().Handle
 	if !v.namesIncludeDeleted() {
-		if b, ok := src.(*block.Part); ok {
-			return b.OperationsSince(ctx, since, add)
+		b, isBlock := src.(*block.Part)
+		if !isBlock {
+			return src.Operations(ctx, l.filter(add))
 		}
-		return src.Operations(ctx, add)
+		if ok, err := l.fromIndex(ctx, b.Block(), since, add); ok || err != nil {
+			return err
+		}
 	}
-	digest, isBlock := v.Digest()
-	key := cache.Key{Tenant: v.set.Tenant, Inputs: digest}
+	report := func(op operation, start uint64) {
+		if start/60e9 >= since/60e9 {
+			add(op.service, op.name, op.kind)
+		}
+	}
+	digest, cacheable := v.Digest()
+	key := cache.Key{Tenant: v.set.Tenant, Query: cache.DigestOf(l.Names), Inputs: digest}
+	if l.Service != nil {
+		key.Query = cache.With(key.Query, *l.Service)
+	}
 	last, ok := cachedOperations.Get(v.set.Cache, key)
 	if !ok {
 		last = lastStarts{}
-		for _, part := range wholeBlock(ctx, src) {
-			if err := v.set.scanOperations(ctx, part, last); err != nil {
-				return err
+		err := v.set.scanOperations(ctx, src, l, func(op operation, start uint64) {
+			before, known := last[op]
+			switch {
+			case !known && len(last) == maxLastStarts:
+				cacheable = false
+				report(op, start)
+			case !known || start > before:
+				last[operation{strings.Clone(op.service), strings.Clone(op.name), op.kind}] = start
 			}
+		})
+		if err != nil {
+			return err
 		}
-		if isBlock {
+		if cacheable {
 			cachedOperations.Put(v.set.Cache, key, last)
 		}
 	}
 	for op, start := range last {
-		if start/60e9 >= since/60e9 {
-			add(op.service, op.name, uint8(op.kind))
+		report(op, start)
+	}
+	return nil
+}
+
+// scanOperations calls yield for the wanted spans of a source, or of both parts of a block, that are not
+// deleted.
+func (s *Set) scanOperations(ctx context.Context, src storage.Source, l Listing, yield func(op operation, start uint64)) error {
+	var batches []storage.Batch
+	for _, part := range wholeBlock(ctx, src) {
+		some, err := part.(storage.Scanner).Batches(ctx)
+		if err != nil {
+			return err
+		}
+		batches = append(batches, some...)
+	}
+	prefetch := snapshot.NewPrefetch(batches, func(context.Context, int) []storage.Field { return read.OperationFields }).Start(ctx)
+	for n, b := range batches {
+		err := s.ReadBatch(ctx, prefetch, n, scan.Bytes(b, read.OperationFields), func(ctx context.Context) error {
+			t, err := storage.TraceIDsOf(ctx, b)
+			if err != nil {
+				return err
+			}
+			at := 0
+			return read.ScanOperations(ctx, b, l.wants, func(row int, service, name string, kind uint8, start uint64) {
+				for int(t.First[at+1]) <= row {
+					at++
+				}
+				if !l.Names {
+					name = ""
+				}
+				if !s.hides(&t.IDs[at]) {
+					yield(operation{service, name, kind}, start)
+				}
+			})
+		})
+		if err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// scanOperations adds the operations of the traces of a source that are not deleted.
-func (s *Set) scanOperations(ctx context.Context, src storage.Source, to lastStarts) error {
-	fields := []storage.Field{{Of: storage.OfService}, {Of: storage.OfName}, {Of: storage.OfKind}, {Of: storage.OfStart}}
-	batches, err := src.(storage.Scanner).Batches(ctx)
-	prefetch := snapshot.NewPrefetch(batches, func(context.Context, int) []storage.Field { return fields }).Start(ctx)
-	for n := 0; n < len(batches) && err == nil; n++ {
-		err = s.ReadBatch(storage.WithFields(ctx, fields), prefetch, n, 0, func(ctx context.Context) error {
-			t, err := storage.TraceIDsOf(ctx, batches[n])
-			var c [4]storage.Column
-			for k := 0; k < len(c) && err == nil; k++ {
-				c[k], err = batches[n].Column(ctx, fields[k])
-			}
-			for at := 0; err == nil && at < len(t.IDs); at++ {
-				if s.hides(&t.IDs[at]) {
-					continue
-				}
-				for row := int(t.First[at]); row < int(t.First[at+1]); row++ {
-					op := operation{service: valueAt(c[0], row).Text, name: valueAt(c[1], row).Text, kind: int32(valueAt(c[2], row).Num)}
-					if last, known := to[op]; !known || uint64(c[3].Ints()[row]) > last {
-						op.service, op.name = strings.Clone(op.service), strings.Clone(op.name)
-						to[op] = uint64(c[3].Ints()[row])
-					}
-				}
-			}
-			return err
-		})
-	}
-	return err
-}
-
-// valueAt returns the value of a row, which is of type None if it has none.
-func valueAt(c storage.Column, row int) storage.Value {
-	if n := c.Number(row); n >= 0 {
-		return c.Value(n)
-	}
-	return storage.Value{}
-}
-
 // operation is a service, a span name and a kind.
 type operation struct {
 	service, name string
-	kind          int32
+	kind          uint8
 }

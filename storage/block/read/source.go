@@ -90,27 +90,3 @@ func (p *Part) TraceIDs(ctx context.Context) (ids []trace.ID, first uint32, err 
 	from, to := p.span(own)
 	return own[from:to:to], uint32(from), nil
 }
-
-// Operations implements storage.Source. The first part of a block reports the operations of the whole
-// block.
-func (p *Part) Operations(ctx context.Context, add func(service, name string, kind uint8)) error {
-	return p.OperationsSince(ctx, 0, add)
-}
-
-// OperationsSince is like Operations, but reports only operations with a span that starts in the minute of
-// since or later.
-func (p *Part) OperationsSince(ctx context.Context, since uint64, add func(service, name string, kind uint8)) error {
-	if !p.first {
-		return nil
-	}
-	ops, err := p.b.operations(ctx)
-	if err != nil {
-		return err
-	}
-	for i := range ops {
-		if o := &ops[i]; since == 0 || len(o.Minutes) > 0 && uint64(o.Minutes[0].Minute) >= since/60e9 {
-			add(o.Service, o.Name, uint8(o.Kind))
-		}
-	}
-	return nil
-}
