@@ -2,6 +2,7 @@ package derived
 
 import (
 	"context"
+	"hash/maphash"
 	"slices"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
@@ -48,12 +49,13 @@ func OperationFields(context.Context) []storage.Field { return operationFields }
 
 // Operations returns the operation of every span of a batch, as Text. Spans of one operation have the same
 // value number. It rewrites each distinct name once, and reads attributes only for spans with poor names.
+// The column is valid as long as those of the batch are.
 func Operations(ctx context.Context, b storage.Batch) (storage.Column, error) {
 	names, err := b.Column(ctx, nameField)
 	if err != nil {
 		return nil, err
 	}
-	n := numbering{rewriter: rewriter{patterns: FromContext(ctx).orDefaults().patterns}, byOperation: map[string]int32{}, byImproved: map[string]int32{}}
+	n := numbering{rewriter: rewriter{patterns: FromContext(ctx).orDefaults().patterns}, byImproved: map[string]int32{}}
 	attributes := attributeColumns{ctx: ctx, batch: b}
 	get, check := attributes.get, storage.NewCancelCheck(ctx)
 	type known struct {
@@ -98,23 +100,52 @@ func Operations(ctx context.Context, b storage.Batch) (storage.Column, error) {
 	}), nil
 }
 
-// numbering numbers the distinct operations of a batch.
+// numbering numbers the distinct operations of a batch. IDs that look like words give it one for each span,
+// so it allocates nothing for an operation that equals its name.
 type numbering struct {
 	rewriter
-	operations              []string
-	byOperation, byImproved map[string]int32
+	operations []string
+	slots      []uint64 // a hash table: hash << 32 | 1 + number; a power of two, at most half full
+	byImproved map[string]int32
 }
 
-// of returns the number of the operation that a text is rewritten to.
+var seed = maphash.MakeSeed()
+
+// of returns the number of the operation that a text is rewritten to. It may retain the text.
 func (n *numbering) of(text string) int32 {
-	rewritten := n.rewrite(text)
-	number, ok := n.byOperation[string(rewritten)]
-	if !ok {
-		operation := string(rewritten)
-		number, n.operations = int32(len(n.operations)), append(n.operations, operation)
-		n.byOperation[operation] = number
+	if 2*len(n.operations) >= len(n.slots) {
+		n.grow()
 	}
-	return number
+	rewritten := n.rewrite(text)
+	hash, mask := maphash.Bytes(seed, rewritten)>>32, uint64(len(n.slots)-1)
+	at := hash & mask
+	for ; n.slots[at] != 0; at = (at + 1) & mask {
+		if number := int32(n.slots[at]) - 1; n.slots[at]>>32 == hash && n.operations[number] == string(rewritten) {
+			return number
+		}
+	}
+	if text != string(rewritten) {
+		text = string(rewritten)
+	}
+	n.operations = append(n.operations, text)
+	n.slots[at] = hash<<32 | uint64(len(n.operations))
+	return int32(len(n.operations) - 1)
+}
+
+func (n *numbering) grow() {
+	old := n.slots
+	n.slots = make([]uint64, max(256, 4*len(old)))
+	n.operations = slices.Grow(n.operations, len(n.slots)/2-len(n.operations))
+	mask := uint64(len(n.slots) - 1)
+	for _, e := range old {
+		if e != 0 {
+			at := e >> 32 & mask
+			for n.slots[at] != 0 {
+				at = (at + 1) & mask
+			}
+			n.slots[at] = e
+		}
+	}
 }
 
 // maxRemembered limits byImproved, which helps only while texts repeat.

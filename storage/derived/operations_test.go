@@ -352,6 +352,19 @@ func (b *countingBatch) Column(ctx context.Context, f storage.Field) (storage.Co
 	return b.Batch.Column(ctx, f)
 }
 
+func BenchmarkOperation(b *testing.B) {
+	for _, name := range []string{"shop.Cart/AddItem 71234567890", "GET /api/carts/550e8400-e29b-41d4-a716-446655440000",
+		"SELECT * FROM orders WHERE id = 71234567890 AND owner = 'customer123@example.com'"} {
+		b.Run(name[:3], func(b *testing.B) {
+			var w rewriter
+			for b.Loop() {
+				classify(name)
+				w.rewrite(name)
+			}
+		})
+	}
+}
+
 func TestCostOfOperations(t *testing.T) {
 	for _, format := range []string{"GET /users/{id}%.0s", "charge order %s", "SELECT * FROM t WHERE id IN (%s)"} {
 		all := newSpans()

@@ -147,13 +147,10 @@ var httpMethods = []string{"GET", "POST", "PUT", "DELETE", "PATCH", "HEAD", "OPT
 // cutMethod splits a name such as "HTTP GET /a" into the HTTP method, in upper case, and the rest. Without
 // a method, rest is the name. Zipkin's clients send methods in lower case.
 func cutMethod(name string) (method, rest string) {
-	word, rest, _ := strings.Cut(name, " ")
-	if word == "HTTP" || word == "HTTPS" {
-		word, rest, _ = strings.Cut(rest, " ")
-	}
+	rest = strings.TrimPrefix(strings.TrimPrefix(name, "HTTP "), "HTTPS ")
 	for _, m := range httpMethods {
-		if len(word) == len(m) && strings.EqualFold(word, m) {
-			return m, rest
+		if n := len(m); len(rest) >= n && (len(rest) == n || rest[n] == ' ') && strings.EqualFold(rest[:n], m) {
+			return m, rest[min(len(rest), n+1):]
 		}
 	}
 	return "", name

@@ -14,24 +14,19 @@ var sqlVerbs = [...]struct{ verb, keyword string }{
 // isSQL reports whether a text is an SQL statement. Instrumentations put a word or a comment before some,
 // as in "query SELECT * FROM users".
 func isSQL(s string) bool {
-	if !strings.ContainsAny(s, " \n\t") {
-		return false
-	}
-	const maxWordsBefore = 8
-	for i, words := 0, 0; i < len(s) && words <= maxWordsBefore; i++ {
-		end, has := run(s, i, alnum)
-		word := s[i:end]
-		if i = end; word == "" {
+	const maxVerbEnd = 128
+	for end := len("CALL"); end < min(len(s), maxVerbEnd); end++ {
+		if s[end] > ' ' {
 			continue
 		}
-		words++
-		if len(word) < 4 || len(word) > 7 || end == len(s) || s[end] > ' ' {
-			continue
+		start, has := end, uint8(0)
+		for ; start > 0 && end-start <= len("EXECUTE") && isAlnum(s[start-1]); start-- {
+			has |= classes[s[start-1]]
 		}
-		for _, v := range sqlVerbs {
-			switch {
-			case len(word) != len(v.verb) || !strings.EqualFold(word, v.verb):
-			case has&lower == 0 && words == 1 && (v.verb == "SELECT" || v.keyword == ""):
+		for i := range sqlVerbs {
+			switch v := &sqlVerbs[i]; {
+			case end-start != len(v.verb) || toLower(s[start]) != toLower(v.verb[0]) || !strings.EqualFold(s[start:end], v.verb):
+			case has&lower == 0 && start == 0 && (v.verb == "SELECT" || v.keyword == ""):
 				return true
 			case v.keyword != "" && hasWord(s[end:], v.keyword) && (has&lower == 0 || strings.ContainsAny(s, "=*(<>,")):
 				return true // without a symbol, "delete item 7 from cart" is English
@@ -74,6 +69,10 @@ func appendStatement(out []byte, s string, withoutParameters bool) (_ []byte, ha
 	var row []byte // the first row after VALUES, in out
 	rowStart, depth, afterValues := 0, 0, false
 	for i := 0; i < len(s) && len(out) <= 4*maxOperationBytes; {
+		if s[i] == ' ' {
+			out, i = append(out, ' '), i+1
+			continue
+		}
 		if end := literalEnd(s, i, lastSymbol(out)); end > i {
 			out, i = append(out, '?'), end
 			continue
@@ -157,7 +156,7 @@ func literalEnd(s string, i int, before byte) int {
 		}
 	case i+1 < len(s) && s[i+1] == '\'' && strings.IndexByte("benx", toLower(b)) >= 0: // N'text'
 		return stringEnd(s, i+1)
-	case hasShape(s[i:], uuid): // Cassandra does not quote UUIDs
+	case i+8 < len(s) && s[i+8] == '-' && hasShape(s[i:], uuid): // Cassandra does not quote UUIDs
 		return i + len(uuid)
 	case isDigit(b), b == '-' && i+1 < len(s) && isDigit(s[i+1]) && (isOperand || before == '(' || before == ',' || before == '['):
 		end := i + 1
