@@ -136,6 +136,8 @@ type traffic struct {
 	end    time.Time
 	// fleet retries some requests and pauses some traces, as real fleets do.
 	fleet bool
+	// idsInNames is the share of spans with an ID in their name.
+	idsInNames float64
 }
 
 // The fractions of retried requests and paused traces in fleet traffic.
@@ -153,6 +155,9 @@ func (l *lab) feed(s *server, spans int64, watch func(*loadgen.Span)) (*drive.Re
 func (l *lab) config(t *traffic) loadgen.Config {
 	cfg := loadgen.DefaultConfig()
 	cfg.Seed, cfg.Spans, cfg.Watch = t.seed, t.spans, t.watch
+	if t.idsInNames > 0 {
+		cfg.IDsInNames, cfg.IDsWithoutRoute = t.idsInNames, 0.5
+	}
 	if t.whole {
 		cfg.LateTraces = 0
 	}

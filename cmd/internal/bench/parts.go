@@ -28,6 +28,7 @@ var parts = []part{
 	{"scale-memory", "resident memory after heavy queries on 100 million spans", onDay((*day).memory)},
 	{"scale-bucket", "the same queries on remote object storage", onDay((*day).inBucket)},
 	{"duties", "CPU that remote write and rules add to ingest, 17 minutes", dutiesCPU},
+	{"names", "CPU and memory of ingest and of all pages, if every span has a name of its own", namesPart},
 	{"ui", "pages of the web app in Chromium, on 400,000 spans", uiPart},
 }
 
