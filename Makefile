@@ -116,7 +116,7 @@ test-fuzzers:
 # The modules ringdskit and mesh run only in make soak: they take 60 and 30 CPU-seconds to build.
 test-beside:
 	@$(TEST_SYSTEM) -- $(BESIDE) $(SYSTEM_PACKAGES)
-	@for m in $$(find integration -mindepth 2 -name go.mod -not -path '*/clientgotest/*' -not -path '*/ringdskit/*' -not -path '*/mesh/*' -exec dirname {} \;); do $(TEST_SYSTEM) -C $$m -- $(BESIDE) $(call unoptimized,$(ONLY_IN_MODULES)) ./... || exit 1; done
+	@for m in $$(find integration -mindepth 2 -name go.mod -not -path '*/clientgotest/*' -not -path '*/ringdskit/*' -not -path '*/mesh/*' -not -path '*/instrumented/*' -exec dirname {} \;); do $(TEST_SYSTEM) -C $$m -- $(BESIDE) $(call unoptimized,$(ONLY_IN_MODULES)) ./... || exit 1; done
 
 # The slowest packages start first.
 test-race: ## run the tests under the race detector, with less data

@@ -22,6 +22,17 @@ func (c *counts) Fork() *counts { return &counts{q: c.q, spans: rollups.NewTable
 
 func (c *counts) Merge(_ context.Context, fork *counts) error {
 	c.spans.Add(fork.spans.Pack())
+	return c.checkSize()
+}
+
+// checkSize stops counting as soon as the part alone has too many series for the answer. Its points, and all
+// counts of edges, are finer than the answer, so Request.MaxBytes does not apply to them.
+func (c *counts) checkSize() error {
+	if c.q.req.Subject == rollups.Operations {
+		if err := c.q.checkRequestedSize(c.spans.SeriesBytes()); err != nil {
+			return err
+		}
+	}
 	return c.q.checkSize(c.spans.Bytes())
 }
 
@@ -47,7 +58,7 @@ func observe(ctx context.Context, c *counts, b *view.Batch) (err error) {
 	if err != nil {
 		return err
 	}
-	return c.q.checkSize(c.spans.Bytes())
+	return c.checkSize()
 }
 
 func (c *counts) observeEdges(ctx context.Context, b *view.Batch) error {

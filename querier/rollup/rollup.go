@@ -12,6 +12,7 @@
 package rollup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -126,7 +127,7 @@ func (q *query) add(ctx context.Context, p partial) error {
 		m += p.offset
 		return m, m >= q.req.From && m < q.req.To
 	})
-	if err := q.checkSize(q.total.Bytes()); err != nil {
+	if err := cmp.Or(q.checkRequestedSize(q.total.Bytes()), q.checkSize(q.total.Bytes())); err != nil {
 		return err
 	}
 	if more := q.total.Bytes() - q.charged; more > 0 {
@@ -138,11 +139,16 @@ func (q *query) add(ctx context.Context, p partial) error {
 	return nil
 }
 
-// checkSize refuses a query that holds too much.
-func (q *query) checkSize(bytes int64) error {
+// checkRequestedSize refuses an answer that is larger than its request allows.
+func (q *query) checkRequestedSize(bytes int64) error {
 	if most := q.req.MaxBytes; most > 0 && bytes > most {
 		return &storage.RequestError{Field: "query", Reason: fmt.Sprintf("has more series and points than fit into the %d bytes that it allows", most)}
 	}
+	return nil
+}
+
+// checkSize refuses a query that holds too much.
+func (q *query) checkSize(bytes int64) error {
 	if bytes <= int64(q.set.MaxMemoryBytes) {
 		return nil
 	}

@@ -70,6 +70,9 @@ const (
 // Bytes estimates the size of the table.
 func (t *Table) Bytes() int64 { return t.bytes }
 
+// SeriesBytes estimates the size that the table would have with one empty point in each series.
+func (t *Table) SeriesBytes() int64 { return int64(len(t.rows)) * (rowBytes + pointBytes) }
+
 // row returns the row for the unsampled spans of a key, or nil if the view excludes the key.
 func (t *Table) row(k Key) *row { return t.weightedRow(k, 1) }
 
