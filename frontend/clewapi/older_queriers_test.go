@@ -1,0 +1,63 @@
+package clewapi
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/frontend"
+	ft "github.com/clewtrace/clew/frontend/frontendtest"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// releasedQuerier refuses the fields that bf2859b0 does not know, in its words.
+type releasedQuerier struct{ *site }
+
+func refusalOf(q *traceql.Query) error {
+	for _, field := range []string{"span:operation", "span:weight"} {
+		if text := q.String(); strings.Contains(text, field+" =") || strings.Contains(text, field+",") {
+			return &traceql.RequestError{Field: "q", Reason: fmt.Sprintf("column 3: unknown field %q: did you mean %q?", field, "span:duration")}
+		}
+	}
+	return nil
+}
+
+func (s releasedQuerier) SearchTraceQL(ctx context.Context, t tenant.ID, r *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+	if err := refusalOf(r.Query); err != nil {
+		return nil, err
+	}
+	return s.site.SearchTraceQL(ctx, t, r)
+}
+
+func (s releasedQuerier) QueryMetrics(ctx context.Context, t tenant.ID, r *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
+	if err := refusalOf(r.Query); err != nil {
+		return nil, err
+	}
+	return s.site.QueryMetrics(ctx, t, r)
+}
+
+func TestPagesWithOlderQueriers(t *testing.T) {
+	const name = `say "span:operation"`
+	var calls []siteCall
+	for second := range 600 {
+		calls = append(calls, siteCall{second: second, name: name, status: ptrace.StatusCodeError * ptrace.StatusCode(second/500)})
+	}
+	h := New(frontend.DefaultConfig(), releasedQuerier{newSite(t, calls)}, frontend.Options{})
+	for route, want := range map[string]string{
+		"errors?":   `"operation":"say \"span:operation\"","count":100`,
+		"findings?": `"example"`,
+		"search?operation=" + url.QueryEscape(name): `"traceId"`,
+		"compare?a=" + siteTraceID(550).String():    `"typical"`,
+	} {
+		w := ft.Get(h, fmt.Sprintf("/api/clew/%s&end=%d", route, comparedStart.Unix()+600))
+		if body := w.Body.String(); w.Code != http.StatusOK || !strings.Contains(body, want) || !strings.Contains(body, "upgrade the queriers") {
+			t.Errorf("%s: %d %.1000s", route, w.Code, body)
+		}
+	}
+}
