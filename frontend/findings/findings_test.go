@@ -156,13 +156,12 @@ func TestLargeSampledTraceIsNoBaseline(t *testing.T) {
 	line := timelineOf(100, 140, 1)
 	var points []rollups.Point
 	for step := line.asked; step < line.steps; step++ {
-		kept := 10.0
-		if step == line.asked {
-			kept += 70
+		errors, kept := 6.0, 8.0
+		if i := step - line.asked; i < 3 {
+			errors, kept = []float64{3, 4, 2}[i], []float64{78, 9, 12}[i]
 		}
-		points = append(points, rollups.Point{Minute: line.minute(step), Calls: 5 + 20*kept, Errors: 5, Extrapolated: 19 * kept, Sampled: kept})
+		points = append(points, rollups.Point{Minute: line.minute(step), Calls: errors + 20*kept, Errors: errors, Extrapolated: 19 * kept, Sampled: kept})
 	}
-	points[0].Calls, points[0].Errors = points[0].Calls-4, 1
 	if found := new(detector).whole(&subject{}, Errors, line.tallies(nil, points), thresholdFor(1)); len(found) > 0 {
 		t.Errorf("%.3f of the calls fail, before %.3f", found[0].during.share(failed), found[0].usual.share(failed))
 	}
