@@ -118,6 +118,7 @@ func (t *Table) foldIfGrown() {
 // fold moves the rare operations of services that have too many to OtherOperations. Without ByService the
 // limit cannot be applied to each service, so nothing is folded here.
 func (t *Table) fold() {
+	t.flush()
 	t.foldPeers()
 	if !t.folds() || t.view.By&ByService == 0 {
 		return

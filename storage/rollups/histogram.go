@@ -16,6 +16,8 @@ type Histogram struct {
 	// The sum of the durations in nanoseconds has 128 bits, because two weeks of a large fleet overflow
 	// 64. Negative durations count as 0.
 	SumHigh, SumLow uint64
+
+	slot uint32 // not 0 while a Table has pending durations for it
 }
 
 // BucketCount is the number of durations in a bucket. Only weights give it a fraction.
@@ -25,9 +27,8 @@ type BucketCount struct {
 }
 
 // Observe counts a duration in nanoseconds, in a fine histogram.
-func (h *Histogram) Observe(duration int64) { h.observe(BucketOf(duration), duration) }
-
-func (h *Histogram) observe(b Bucket, duration int64) {
+func (h *Histogram) Observe(duration int64) {
+	b := BucketOf(duration)
 	h.addSum(0, uint64(max(duration, 0)))
 	if at := search(h.Counts, b); at < len(h.Counts) && h.Counts[at].Bucket == b {
 		h.Counts[at].Count++

@@ -14,6 +14,7 @@ type Packed []byte
 
 // Pack serializes the table, which must not be used again.
 func (t *Table) Pack() Packed {
+	t.flush()
 	var p packer
 	for _, r := range t.rows {
 		p.row(r)

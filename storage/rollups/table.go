@@ -21,6 +21,7 @@ type Table struct {
 	byPacked map[string]*row // rows by packed key; nil for keys that the view excludes
 	bytes    int64
 	hash     uint64 // a random seed for hashes that include the table
+	pending  pending
 	folding
 }
 
@@ -68,7 +69,7 @@ const (
 )
 
 // Bytes estimates the size of the table.
-func (t *Table) Bytes() int64 { return t.bytes }
+func (t *Table) Bytes() int64 { return t.bytes + t.pending.bytes() }
 
 // SeriesBytes estimates the size that the table would have with one empty point in each series.
 func (t *Table) SeriesBytes() int64 { return int64(len(t.rows)) * (rowBytes + pointBytes) }
@@ -140,19 +141,6 @@ func (r *row) count(c call) *Point {
 		p.Sampled++
 	}
 	return p
-}
-
-// observe counts a duration in a histogram of one of the table's points.
-func (t *Table) observe(h *Histogram, duration int64) {
-	if !t.view.Durations {
-		return
-	}
-	b, before := BucketOf(duration), cap(h.Counts)
-	if !t.view.Percentiles {
-		b = coarseBuckets[b]
-	}
-	h.observe(b, duration)
-	t.bytes += int64(cap(h.Counts)-before) * bucketBytes
 }
 
 // point returns the point for a minute, or nil if the view excludes the minute.
