@@ -26,6 +26,9 @@ type nestedCall struct {
 	// within is 1 + the index of a call whose outer span names no peer, if this is its call to a peer that an
 	// inner span names.
 	within int32
+	// succeeded reports whether one of the inner spans that name this peer has not failed. An outer span that
+	// names no peer often sets no status either.
+	succeeded bool
 }
 
 type adoption struct {
@@ -92,7 +95,9 @@ func (c *nestedCalls) addClient(i int, nodes []node, p peer) {
 			c.calls = append(c.calls, nestedCall{outer: call.outer, peer: p, encloses: true, within: above})
 			c.adopted[key] = int32(len(c.calls))
 		}
-		c.callOf[i] = c.adopted[key]
+		if c.callOf[i] = c.adopted[key]; !nodes[i].failed {
+			c.calls[c.callOf[i]-1].succeeded = true
+		}
 	}
 	nodes[i].paired |= asCaller
 }
@@ -114,6 +119,7 @@ func (e *edgeCounter) countNested(from int, nodes []node) {
 	for i := range c.calls {
 		if call := &c.calls[i]; call.within != 0 && !call.answered && !c.calls[call.within-1].answered {
 			s := e.end(from+call.outer, &nodes[call.outer])
+			s.failed = s.failed || !call.succeeded
 			e.edge(nodes[call.outer].service.vertex(), call.peer.vertex(), call.peer.connection()).countOneEnd(&s)
 		}
 	}

@@ -228,6 +228,12 @@ func (g *graph) peer(s *span) {
 			g.process(s, s.queue())
 		}
 	case !g.once(c.outer, c.peer):
+	case c.peer != c.outer.callee():
+		succeeded := slices.ContainsFunc(g.byTrace[s.TraceID()], func(o *span) bool {
+			above, _ := o.enclosing()
+			return above == logicalCall{outer: c.outer} && o.logicalCall() == c && !o.failed()
+		})
+		g.count(rollups.Key{Client: s.node(), Server: c.peer, Connection: rollups.VirtualNode}, c.outer, c.outer, nil, c.outer.failed() || !succeeded)
 	case c.peer.Kind != rollups.Queue:
 		g.alone(s.node(), c.peer, c.outer, 1)
 	default:
