@@ -29,8 +29,9 @@ type EdgeFilter struct {
 // naming rules of peerOf.
 //
 // One span cannot tell everything. A client span also matches the peer that it names if the peer's server
-// span has arrived, or if it is within another client span. All spans of a message match, but for settle
-// spans. A call that is known only from a span link matches by the linking span alone.
+// span has arrived, or if it is within another client span. A create or receive span also matches if
+// another span counts its message. A call that is known only from a span link matches by the linking span
+// alone.
 func (f EdgeFilter) Condition() (string, error) {
 	terms := map[string]string{
 		DirectTagValue: f.direct(), string(ToDatabase): f.database(), string(MessagingSystem): f.messaging(), string(VirtualNode): f.virtual(),
@@ -53,7 +54,7 @@ const (
 )
 
 func (f EdgeFilter) direct() string {
-	return allOf(inService("", f.Server), not(ownSpan.consumes()), anyOf(
+	return allOf(inService("", f.Server), "kind != consumer", not(allOf("kind = client", ownSpan.does(receives, processes, settles))), anyOf(
 		allOf(inService("parent.", f.Client), parentCalls, f.failedAtEitherEnd()),
 		allOf(isRoot, f.mayBeLinked(), f.failed())))
 }
@@ -78,17 +79,17 @@ func (f EdgeFilter) virtual() string {
 
 func (f EdgeFilter) messaging() string {
 	n, parent := ownSpan, parentSpan
+	send := allOf(inService("", f.Client), f.failed(), anyOf("kind = producer", allOf("kind = client", n.isMessaging(), not(n.does(receives, processes, settles)))), n.namesQueue(f.Server))
 	// The producer's name of a queue takes precedence over the consumer's.
-	parentNames := allOf(parent.produces(), parent.namesQueue(""))
-	unnamedSender := allOf(inService("parent.", f.Client), parentCalls, not(parentNames), not(allOf(parent.consumes(), "parent.span:kind = client")))
-	send := allOf(inService("", f.Client), n.produces(), n.namesQueue(f.Server), f.failed())
-	sendNamedByConsumer := allOf(unnamedSender, n.namesQueue(f.Server), f.ifFailed("parent.span:status = error"))
-	receive := allOf(inService("", f.Server), f.failed(), anyOf(
-		allOf(parentNames, parent.namesQueue(f.Client)),
-		allOf(not(parentNames), n.namesQueue(f.Client)),
-		allOf(f.mayBeLinked(), n.mayHaveTakenFrom(f.Client))))
-	withoutQueue := allOf(unnamedSender, inService("", f.Server), not(n.namesQueue("")), f.failedAtEitherEnd())
-	return anyOf(send, allOf(n.consumes(), not(n.does(settles)), anyOf(sendNamedByConsumer, receive, withoutQueue)))
+	parentNames := allOf("parent.span:kind = producer", parent.namesQueue(""))
+	fromParent := allOf(inService("parent.", f.Client), parentCalls, not(parent.has(attrOperation)), anyOf(
+		allOf(f.ifFailed("parent.span:status = error"), n.namesQueue(f.Server)),
+		allOf(inService("", f.Server), f.failedAtEitherEnd(), not(n.namesQueue("")))))
+	taken := allOf(inService("", f.Server), f.failed())
+	return anyOf(send, allOf(anyOf("kind = consumer", allOf("kind = client", n.does(receives, processes))), anyOf(
+		allOf(taken, parentNames, parent.namesQueue(f.Client)),
+		allOf(taken, f.mayBeLinked(), n.mayHaveTakenFrom(f.Client)),
+		allOf(not(parentNames), anyOf(allOf(taken, n.namesQueue(f.Client)), fromParent)))))
 }
 
 // mayBeLinked matches spans with a link. TraceQL cannot look at the linked span, so with a client alone this
@@ -133,6 +134,11 @@ func allOf(terms ...string) string {
 	return "(" + strings.Join(terms, " && ") + ")"
 }
 
-func anyOf(terms ...string) string { return "(" + strings.Join(terms, " || ") + ")" }
+func anyOf(terms ...string) string {
+	if len(terms) == 1 {
+		return terms[0]
+	}
+	return "(" + strings.Join(terms, " || ") + ")"
+}
 
 func not(term string) string { return "!(" + term + ")" }

@@ -106,11 +106,11 @@ func (scope spanNames) namesDatabase(name string) string {
 	if name == "" {
 		return "true"
 	}
-	isCache := scope.first(matchesWord(cacheSystems...), attrDatabaseSystem)
-	local := scope.first(matches(localPattern+"(:[0-9]+)?"), attrAddress)
+	isCache := scope.some(matchesWord(cacheSystems...), attrDatabaseSystem)
+	local := scope.some(matches(localPattern+"(:[0-9]+)?"), attrAddress)
 	return scope.orElse(name, attrPeerService, anyOf(
 		allOf(not(local), scope.orElse(name, attrAddress, anyOf(
-			allOf(isCache, scope.named(name, attrDatabaseSystem)),
+			allOf(isCache, scope.some(" = "+strconv.Quote(name), attrDatabaseSystem)),
 			allOf(not(isCache), scope.named(name, attrDatabase, attrDatabaseSystem))))),
 		allOf(local, scope.namesLocalDatabase(name, isCache))))
 }
@@ -119,21 +119,27 @@ func (scope spanNames) namesDatabase(name string) string {
 func (scope spanNames) namesLocalDatabase(name, isCache string) string {
 	server, database, _ := strings.Cut(name, "/")
 	system, port := splitPort(server)
-	terms := []string{scope.first(matchesWord(system), attrDatabaseSystem), scope.named(database, attrDatabase)}
+	if system != strings.ToLower(system) {
+		return "false"
+	}
+	terms := []string{scope.some(matchesWord(system), attrDatabaseSystem), scope.named(database, attrDatabase)}
 	if system == "localhost" {
 		terms[0] = not(scope.has(attrDatabaseSystem))
 	}
 	if database == "" {
 		terms[1] = anyOf(isCache, not(scope.has(attrDatabase)))
 	}
-	inAddress := scope.first(matches(localPattern+":[0-9]+"), attrAddress)
+	inAddress := scope.some(matches(localPattern+":[0-9]+"), attrAddress)
 	at := func(port string) string {
-		return anyOf(scope.first(matches(localPattern+":"+port), attrAddress), allOf(not(inAddress), scope.hasPort(port)))
+		return anyOf(scope.some(matches(localPattern+":"+port), attrAddress), allOf(not(inAddress), scope.hasPort(port)))
 	}
 	if port != "" {
 		return allOf(append(terms, at(port))...)
 	}
-	return allOf(append(terms, anyOf(at(""), at(defaultPorts[system])))...)
+	if usual := defaultPorts[system]; usual != "" {
+		return allOf(append(terms, anyOf(at(""), at(usual)))...)
+	}
+	return allOf(append(terms, at(""))...)
 }
 
 func (scope spanNames) isMessaging() string {
@@ -144,47 +150,35 @@ func (scope spanNames) namesQueue(name string) string {
 	if name == "" {
 		return scope.has(slices.Concat([]attribute{attrTemplate, attrDestination, attrRoutingKey}, queueFallbacks)...)
 	}
-	temporary := anyOf(scope.some(" = true", attrTemporary), scope.some(matchesWord("true"), attrTemporary),
-		scope.first(matches(generatedPattern), attrDestination, attrRoutingKey))
-	term := allOf(not(temporary), anyOf(scope.named(name, slices.Concat([]attribute{attrDestination, attrRoutingKey}, queueFallbacks)...),
-		allOf(scope.named(defaultExchange, attrDestination), scope.named(name, attrRoutingKey, attrPeerService, attrMessagingSystem))))
-	if system, ok := strings.CutSuffix(name, " "+generated); ok {
-		term = anyOf(term, allOf(temporary, scope.named(system, attrMessagingSystem)))
-	} else if name == generated {
-		term = allOf(temporary, not(scope.has(attrMessagingSystem)))
+	system, isTemporary := strings.CutSuffix(name, generated)
+	if !isTemporary {
+		return scope.orElse(name, attrTemplate, anyOf(scope.some(" = "+strconv.Quote(name), attrDestination),
+			allOf(anyOf(not(scope.has(attrDestination)), scope.fields(attrDestination)[0]+" = "+strconv.Quote(defaultExchange)),
+				scope.named(name, slices.Concat([]attribute{attrRoutingKey}, queueFallbacks)...))))
 	}
-	return scope.orElse(name, attrTemplate, term)
+	ofSystem := not(scope.has(attrMessagingSystem))
+	if system != "" {
+		ofSystem = scope.named(strings.TrimSuffix(system, " "), attrMessagingSystem)
+	}
+	return scope.orElse(name, attrTemplate, allOf(ofSystem, anyOf(scope.some(" = true", attrTemporary), scope.some(matchesWord("true"), attrTemporary),
+		scope.some(matches(generatedPattern), attrDestination, attrRoutingKey))))
 }
 
 // mayHaveTakenFrom matches a consumer that may link to a producer of a queue: it names no destination, or
 // one that RabbitMQ has extended by the name of its queue.
 func (scope spanNames) mayHaveTakenFrom(queue string) string {
-	return anyOf(not(scope.has(attrTemplate, attrDestination)), scope.first(matches(regexp.QuoteMeta(queue)+":.*"), attrDestination))
+	return anyOf(not(scope.has(attrTemplate, attrDestination)), scope.some(matches(regexp.QuoteMeta(queue)+":.*"), attrDestination))
 }
 
-func (scope spanNames) isKind(kind string) string {
-	return strings.TrimSuffix(string(scope), ".") + ":kind = " + kind
-}
-
-// does is the condition that a span names one of some operations.
+// does is the condition that a CLIENT span receives or processes messages, or also settles them.
 func (scope spanNames) does(roles ...role) string {
-	var words, terms []string
-	sqs := allOf(not(scope.has(attrOperation)), scope.isKind("client"), scope.some(matches("(?i).*sqs"), attrMessagingSystem), scope.has(attrRPCMethod))
+	var words []string
 	for _, r := range roles {
-		switch words = append(words, operationWords[r]...); r {
-		case receives:
-			terms = append(terms, allOf(sqs, scope.some(matches(".*Receive.*"), attrRPCMethod)))
-		case settles:
-			terms = append(terms, allOf(sqs, not(scope.some(matches(".*(Receive|Send).*"), attrRPCMethod))))
-		}
+		words = append(words, operationWords[r]...)
 	}
-	return anyOf(append(terms, scope.first(matchesWord(words...), attrOperation))...)
-}
-
-func (scope spanNames) produces() string {
-	return anyOf(scope.isKind("producer"), allOf(scope.isKind("client"), scope.isMessaging(), not(scope.does(receives, processes, settles))))
-}
-
-func (scope spanNames) consumes() string {
-	return anyOf(scope.isKind("consumer"), allOf(scope.isKind("client"), scope.isMessaging(), scope.does(receives, processes, settles)))
+	method := scope.some(matches(".*Receive.*"), attrRPCMethod)
+	if slices.Contains(roles, settles) {
+		method = allOf(scope.has(attrRPCMethod), not(scope.some(matches(".*Send.*"), attrRPCMethod)))
+	}
+	return anyOf(scope.some(matchesWord(words...), attrOperation), allOf(scope.some(matches("(?i).*sqs"), attrMessagingSystem), method))
 }
