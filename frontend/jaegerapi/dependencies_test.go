@@ -2,10 +2,12 @@ package jaegerapi
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"time"
 
+	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/frontend"
@@ -15,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // evaluated answers metrics queries by looping over the spans of ft.Traces.
@@ -114,5 +117,40 @@ func TestDependencies(t *testing.T) {
 	q.Err = &traceql.RequestError{Field: "q", Reason: "too much"}
 	if w := ft.Get(handlerOf(&ft.Querier{}, q, frontend.DefaultConfig(), frontend.Options{}), "/api/dependencies"); w.Code != 400 || !strings.Contains(w.Body.String(), "too much") {
 		t.Errorf("beyond a limit: %d %s", w.Code, w.Body)
+	}
+}
+
+// Both kinds of links count stored spans, unless the tenant has limits.metrics.weighted.
+func TestWeightedDependencies(t *testing.T) {
+	td := ptrace.NewTraces()
+	for i, service := range []string{"shop", "stock"} {
+		rs := td.ResourceSpans().AppendEmpty()
+		rs.Resource().Attributes().PutStr("service.name", service)
+		s := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
+		s.SetTraceID(pcommon.TraceID{1})
+		s.SetSpanID(pcommon.SpanID{byte(i + 1)})
+		s.SetParentSpanID(pcommon.SpanID{byte(i)})
+		s.SetStartTimestamp(pcommon.Timestamp(ft.Epoch))
+		s.TraceState().FromRaw("ot=th:a") // 2.67 spans
+	}
+	raw, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)
+	data, unread := traceqltest.Read(raw)
+	traces, unassembled := trace.AssembleAll(raw)
+	if err := errors.Join(err, unread, unassembled); err != nil {
+		t.Fatal(err)
+	}
+	for weighted, want := range map[bool]string{false: "1", true: "3"} {
+		c := limits.DefaultConfig()
+		c.Metrics.Weighted = weighted
+		own, err := limits.New(c, limits.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		h := handlerOf(&ft.Querier{}, &evaluated{TraceQL: ft.TraceQL{Counted: traces}, data: data}, frontend.DefaultConfig(), frontend.Options{Limits: own})
+		for _, links := range []string{"direct", "graph"} {
+			if w := ft.Get(h, "/api/dependencies?links="+links); !strings.Contains(w.Body.String(), `"callCount":`+want+"}") {
+				t.Errorf("weighted %t, links=%s: %s", weighted, links, w.Body)
+			}
+		}
 	}
 }
