@@ -1,6 +1,7 @@
 package clewapi
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"net/http"
@@ -95,7 +96,8 @@ func (a *api) operations(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, frontend.BadParam("service", "is required")
 	}
 	out := &operationsAnswer{Operations: []listedOperation{}}
-	series, err := a.countSpans(r.Context(), t, v, rollups.ByService|rollups.ByOperation|rollups.ByKind, &out.answer)
+	// Findings group in the same way, so the querier counts live spans once for both.
+	series, err := a.countSpans(r.Context(), t, v, traffic.ByOperation, &out.answer)
 	for i := range series {
 		if s := &series[i]; s.Operation == rollups.OtherOperations {
 			out.More = true
@@ -103,6 +105,9 @@ func (a *api) operations(r *http.Request, t tenant.ID) (answerer, error) {
 			out.Operations = append(out.Operations, listedOperation{s.Operation, servicemap.KindName(s.Kind)})
 		}
 	}
-	out.Operations = slices.Compact(out.Operations) // unknown kinds have one name
+	slices.SortFunc(out.Operations, func(a, b listedOperation) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Kind, b.Kind))
+	})
+	out.Operations = slices.Compact(out.Operations)
 	return out, err
 }
