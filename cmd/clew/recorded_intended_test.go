@@ -23,7 +23,8 @@ const (
 	dependencyRoutes = `/dependencies |/GetDependencies`
 	linkPath         = `\.body(?:\.data|\.1)?` // the list of links of Jaeger, Zipkin and gRPC
 	// callCount and errorCount, or call_count in protobuf.
-	linkCounts = `\.(?:callCount|errorCount|3\[0\])`
+	linkCounts    = `\.(?:callCount|errorCount|3\[0\])`
+	edgeQuantiles = `changed \.body\.data\[\d+\]\.(?:client|server)Seconds\.p\d\d`
 
 	findingsRoutes  = `^GET /api/clew/findings |^MCP get-findings`
 	httpErrorsCount = "A server span with HTTP 5xx and no status counts as failed."
@@ -82,6 +83,10 @@ var intendedDifferences = []intendedDifference{
 	{
 		releases: "bf2859b0", request: `/dependencies \$PARTIAL`, what: `changed ` + linkPath + `\[(web>(orders|search)|orders>mail)\]\.callCount`,
 		reason: "A link between two services is counted in the exact range, as in f494173, not in whole minutes.",
+	},
+	{
+		releases: "bf2859b0", request: `/dependencies .*details=true`, what: edgeQuantiles,
+		reason: "A quantile of an edge is within 1.1 % of the true value. The release interpolated between powers of two.",
 	},
 
 	// Jaeger's and Tempo's APIs.

@@ -81,7 +81,8 @@ func TestRecordedAnswers(t *testing.T) {
 	})
 }
 
-// checkLinksOfRelease checks that the parameter links still gives the dependencies of a release exactly.
+// checkLinksOfRelease checks that the parameter links still gives the dependencies of a release exactly,
+// apart from their quantiles.
 func checkLinksOfRelease(t *testing.T, addr map[string]string, release string, r recordedRequest, was map[string]any) {
 	t.Helper()
 	links := map[string]string{"f494173": "direct", "bf2859b0": "graph"}[release]
@@ -95,7 +96,7 @@ func checkLinksOfRelease(t *testing.T, addr map[string]string, release string, r
 		r.path += "&links=" + links
 	}
 	for _, d := range r.differences(was, r.answer(t, addr)) {
-		if !strings.HasPrefix(d.what, "added .header.") {
+		if !strings.HasPrefix(d.what, "added .header.") && !regexp.MustCompile(edgeQuantiles).MatchString(d.what) {
 			t.Errorf("%s, %s with links=%s: %s", release, r.name(), links, d)
 		}
 	}
