@@ -354,6 +354,10 @@ func TestListsOfManyNames(t *testing.T) {
 	if err != nil || !c.Complete() || !slices.Equal(services, []string{"numbers", "quiet", "words"}) {
 		t.Errorf("services %q: %v, %+v", services, err, c)
 	}
+	values, err := f.querier.TagValues(t.Context(), tenant.Single, &traceql.TagValuesRequest{Field: &traceql.Field{Scope: traceql.ScopeResource, Name: "service.name"}})
+	if err != nil || !values.Complete() || len(values.Values) != 3 {
+		t.Errorf("values of service.name: %+v, %v", values, err)
+	}
 	list, c, err := f.querier.Operations(t.Context(), tenant.Single, "quiet")
 	if err != nil || !c.Complete() || len(list) != 2 {
 		t.Errorf("the quiet service has %v: %v, %+v", list, err, c)

@@ -134,7 +134,7 @@ func (f *operationFilter) parse(e traceql.FieldExpr) bool {
 // addValues is Job.Rollup.
 func (f *operationFilter) addValues(ctx context.Context, to *tags.Values, v view.View) (bool, error) {
 	var texts []string
-	ok, err := v.OperationsWithin(ctx, f.within, func(service, name string, _ uint8) {
+	ok, err := v.OperationsWithin(ctx, f.within, view.Listing{Service: f.service, Names: f.names || f.name != nil}, func(service, name string, _ uint8) {
 		switch {
 		case f.service != nil && *f.service != service || f.name != nil && *f.name != name:
 		case f.names:

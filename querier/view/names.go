@@ -83,14 +83,9 @@ func (l Listing) fromIndex(ctx context.Context, b *block.Block, since uint64, ad
 	return true, b.ListedOperations(ctx, since, l.filter(add))
 }
 
-// OperationsWithin is ListWithin for all services and span names.
-func (v View) OperationsWithin(ctx context.Context, t storage.TimeRange, add AddOperation) (ok bool, err error) {
-	return v.ListWithin(ctx, t, Listing{Names: true}, add)
-}
-
-// ListWithin lists the operations of a block from its index, if all of its spans start within a time
+// OperationsWithin lists the operations of a block from its index, if all of its spans start within a time
 // range and the index has what is wanted. Otherwise ok is false. It needs plan.OperationNames.
-func (v View) ListWithin(ctx context.Context, t storage.TimeRange, l Listing, add AddOperation) (ok bool, err error) {
+func (v View) OperationsWithin(ctx context.Context, t storage.TimeRange, l Listing, add AddOperation) (ok bool, err error) {
 	within := func(p *manifest.Part) bool {
 		return p.Traces == 0 || p.MinStart >= t.Start && (t.End == 0 || p.MaxStart < t.End)
 	}
