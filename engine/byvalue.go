@@ -226,7 +226,7 @@ func (c *byValue) eval(r *scan.Scan, in, out storage.Bitmap) error {
 		return d.Known && len(d.Values) == 0
 	})
 	for i, f := range fields {
-		column, err := r.Column(f)
+		column, err := r.ColumnOf(f, in)
 		if err != nil {
 			return err
 		}

@@ -28,6 +28,7 @@ func (p *Program) Spansets(ctx context.Context, b storage.Batch, traces []uint32
 	if err := r.FindTraces(); err != nil {
 		return nil, err
 	}
+	r.OnlyTraces(traces)
 	only := storage.NewBitmap(len(r.Traces.IDs))
 	for _, t := range traces {
 		only.Set(int(t))

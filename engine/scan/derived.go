@@ -30,14 +30,38 @@ func DerivedIn(query string) derived.Parts {
 // OperationLister is a Batch whose operations need not be computed.
 type OperationLister interface{ Operations() storage.Column }
 
-// readColumn is Batch.Column, for the pseudo-fields too.
-func readColumn(ctx context.Context, b storage.Batch, f storage.Field) (storage.Column, error) {
+// ColumnOf is like Column, but rows outside a set may have no value. That saves time if the values are
+// computed row by row.
+func (r *Scan) ColumnOf(f storage.Field, rows storage.Bitmap) (c storage.Column, err error) {
+	if f != operationField || r.columns[f] != nil {
+		return r.Column(f)
+	}
+	if r.computedRows += rows.Count() + r.Rows/16; r.computedRows > r.Rows { // from now on, all rows at once are cheaper
+		return r.Column(f)
+	}
+	err = r.WhileReading(func() (err error) {
+		c, err = readColumn(r.Ctx, r.Batch, f, rows)
+		return err
+	})
+	return c, err
+}
+
+// OnlyTraces promises that the scan will use no values of other traces. r.Traces must be loaded.
+func (r *Scan) OnlyTraces(traces []uint32) {
+	r.usedRows = r.Bitmap()
+	for _, t := range traces {
+		r.usedRows.SetRange(r.Bounds(int(t)))
+	}
+}
+
+// readColumn is Batch.Column, for the pseudo-fields too. Only some rows need a value, unless rows is nil.
+func readColumn(ctx context.Context, b storage.Batch, f storage.Field, rows storage.Bitmap) (storage.Column, error) {
 	switch f {
 	case operationField:
 		if known, ok := b.(OperationLister); ok {
 			return known.Operations(), nil
 		}
-		return derived.Operations(ctx, b)
+		return derived.OperationsOf(ctx, b, rows)
 	case weightField:
 		return weightColumn(ctx, b)
 	}

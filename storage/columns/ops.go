@@ -134,3 +134,21 @@ func (b *batch) opColumn(f storage.Field) storage.Column {
 	}
 	return NewColumnOf(byRow, len(ops), func(i int) storage.Value { return b.s.opValue(f.Of, ops[i]) })
 }
+
+// keptColumn is a column that another package has computed from the rows of a run, which never change.
+type keptColumn struct {
+	id     string
+	column storage.Column
+}
+
+// KeptColumn returns the column that was last passed to KeepColumn, if it had the same ID, or nil.
+func (b *batch) KeptColumn(id string) storage.Column {
+	if k := b.r.kept.Load(); k != nil && k.id == id {
+		return k.column
+	}
+	return nil
+}
+
+// KeepColumn keeps a column of about 4 bytes for each row, for later batches with the same rows. Package
+// derived keeps the operations, which are expensive if every span has its own name.
+func (b *batch) KeepColumn(id string, c storage.Column) { b.r.kept.Store(&keptColumn{id, c}) }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 
 	"github.com/clewtrace/clew/storage"
 )
@@ -33,13 +34,15 @@ type run struct {
 	traces storage.TraceRows
 	tree   storage.Tree
 	times  storage.Times
+
+	kept atomic.Pointer[keptColumn]
 }
 
 // end returns 1 + the number of the run's last trace.
 func (r *run) end() uint32 { return r.traces.Ordinal + uint32(len(r.traces.IDs)) }
 
 func (r *run) bytes() int64 {
-	return int64(45*cap(r.rows) + 40*cap(r.traces.IDs) + 4*(cap(r.opsIn)+cap(r.shapesIn)+cap(r.resourcesIn)))
+	return int64(49*cap(r.rows) + 40*cap(r.traces.IDs) + 4*(cap(r.opsIn)+cap(r.shapesIn)+cap(r.resourcesIn)))
 }
 
 // trace returns the row range [from, to) of the run's trace i.

@@ -51,6 +51,36 @@ func OperationFields(context.Context) []storage.Field { return operationFields }
 // value number. It rewrites each distinct name once, and reads attributes only for spans with poor names.
 // The column is valid as long as those of the batch are.
 func Operations(ctx context.Context, b storage.Batch) (storage.Column, error) {
+	return OperationsOf(ctx, b, nil)
+}
+
+// keeper is a batch that can keep one computed column for later queries, as live spans can.
+type keeper interface {
+	KeptColumn(id string) storage.Column
+	KeepColumn(id string, c storage.Column)
+}
+
+// OperationsOf is like Operations, but rows outside a set may have no value. A nil set has all rows.
+func OperationsOf(ctx context.Context, b storage.Batch, rows storage.Bitmap) (storage.Column, error) {
+	k, keeps := b.(keeper)
+	if !keeps {
+		return computeOperations(ctx, b, rows)
+	}
+	id := FromContext(ctx).OperationsID()
+	if c := k.KeptColumn(id); c != nil {
+		return c, nil
+	}
+	if rows != nil && rows.Count() < b.Rows()/2 {
+		return computeOperations(ctx, b, rows)
+	}
+	c, err := computeOperations(ctx, b, nil)
+	if err == nil && c.Values() <= b.Rows()/32 { // otherwise its texts would take too much memory
+		k.KeepColumn(id, c)
+	}
+	return c, err
+}
+
+func computeOperations(ctx context.Context, b storage.Batch, rows storage.Bitmap) (storage.Column, error) {
 	names, err := b.Column(ctx, nameField)
 	if err != nil {
 		return nil, err
@@ -65,6 +95,10 @@ func Operations(ctx context.Context, b storage.Batch) (storage.Column, error) {
 	byName, byRow := make([]known, 1+names.Values()), make([]int32, b.Rows())
 	names.Numbers(byRow)
 	for row, number := range byRow {
+		if rows != nil && !rows.Has(row) {
+			byRow[row] = -1
+			continue
+		}
 		k := &byName[1+number]
 		if k.class == good {
 			byRow[row] = k.operation - 1
@@ -95,8 +129,9 @@ func Operations(ctx context.Context, b storage.Batch) (storage.Column, error) {
 	if attributes.err != nil {
 		return nil, attributes.err
 	}
-	return columns.NewColumnOf(byRow, len(n.operations), func(i int) storage.Value {
-		return storage.Value{Type: storage.Text, Text: n.operations[i]}
+	operations := n.operations // the column must not retain the rest of n
+	return columns.NewColumnOf(byRow, len(operations), func(i int) storage.Value {
+		return storage.Value{Type: storage.Text, Text: operations[i]}
 	}), nil
 }
 

@@ -352,6 +352,34 @@ func (b *countingBatch) Column(ctx context.Context, f storage.Field) (storage.Co
 	return b.Batch.Column(ctx, f)
 }
 
+// TestKeptOperations asks the same live spans with different rules, and for some rows.
+func TestKeptOperations(t *testing.T) {
+	all := newSpans()
+	for i := range 200 {
+		all.add(t, fmt.Sprint("job ", i), nil, nil)
+	}
+	b, _ := all.batch(t)
+	own, err := Compile(Config{OperationPatterns: []string{"job {n}"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	few := storage.NewBitmap(b.Rows())
+	few.Set(7)
+	var before storage.Column
+	for i, c := range []struct {
+		rules *Rules
+		rows  storage.Bitmap
+		want  string
+		kept  bool
+	}{{nil, few, "job {id}", false}, {nil, nil, "job {id}", false}, {nil, few, "job {id}", true}, {own, nil, "job {n}", false}, {own, nil, "job {n}", true}} {
+		got, err := OperationsOf(NewContext(t.Context(), c.rules), b, c.rows)
+		if err != nil || got.Value(got.Number(7)).Text != c.want || (got == before) != c.kept || (got.Number(8) < 0) != (i == 0) {
+			t.Fatalf("request %d: %+v, %v", i, got, err)
+		}
+		before = got
+	}
+}
+
 func BenchmarkOperation(b *testing.B) {
 	for _, name := range []string{"shop.Cart/AddItem 71234567890", "GET /api/carts/550e8400-e29b-41d4-a716-446655440000",
 		"SELECT * FROM orders WHERE id = 71234567890 AND owner = 'customer123@example.com'"} {

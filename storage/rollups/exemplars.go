@@ -48,7 +48,11 @@ func (x *Exemplars) Find(ctx context.Context, b storage.Batch, rows storage.Bitm
 	if times.MaxStart < within.Start || times.MinStart >= within.End {
 		return nil
 	}
-	o, err := readOperations(ctx, b, x.req.View(), x.req.Attributes)
+	view := x.req.View()
+	o, err := readOperations(ctx, b, view, x.req.Attributes)
+	if err == nil && view.By&ByOperation != 0 {
+		rows, err = o.readOperationsOf(rows, &view)
+	}
 	if err != nil {
 		return err
 	}

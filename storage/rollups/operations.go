@@ -71,7 +71,8 @@ type admission struct {
 	admitted   bool
 }
 
-// readOperations reads the columns of a batch that a view needs.
+// readOperations reads the columns of a batch that a view needs, except for the operations; see
+// readOperationsOf.
 func readOperations(ctx context.Context, b storage.Batch, v View, attributes []storage.Field) (*operations, error) {
 	c, err := readColumns(ctx, b, OperationFields(ctx, v, attributes)[len(SpanFields):]...)
 	if err != nil {
@@ -91,10 +92,24 @@ func readOperations(ctx context.Context, b storage.Batch, v View, attributes []s
 	for _, f := range attributes {
 		o.others.columns = append(o.others.columns, c.column(f))
 	}
-	if v.By&ByOperation != 0 && c.err == nil {
-		o.operations, c.err = derived.Operations(c.ctx, b)
-	}
 	return o, c.err
+}
+
+// readOperationsOf computes the operations of the rows of a set that belong to the services of a view, and
+// returns those rows.
+func (o *operations) readOperationsOf(rows storage.Bitmap, v *View) (_ storage.Bitmap, err error) {
+	if len(v.Services) > 0 {
+		wanted, theirs := make([]uint8, o.service.Values()), storage.NewBitmap(o.batch.Rows())
+		for i := range wanted {
+			if slices.Contains(v.Services, o.service.Value(i).Text) {
+				wanted[i] = 1
+			}
+		}
+		o.service.Select(wanted, rows, theirs)
+		rows = theirs
+	}
+	o.operations, err = derived.OperationsOf(o.ctx, o.batch, rows)
+	return rows, err
 }
 
 func stateOfServiceName(v storage.Value, present bool) int32 {
@@ -222,6 +237,9 @@ type countedSeries struct {
 // counts.
 func CountOperations(ctx context.Context, b storage.Batch, rows storage.Bitmap, attributes []storage.Field, into *Table) error {
 	o, err := readOperations(ctx, b, into.view, attributes)
+	if err == nil && into.view.By&ByOperation != 0 {
+		rows, err = o.readOperationsOf(rows, &into.view)
+	}
 	if err == nil && into.folds() {
 		err = o.admit(rows, into)
 	}
