@@ -75,8 +75,14 @@ func weightColumn(ctx context.Context, b storage.Batch) (storage.Column, error) 
 	}
 	var values []storage.Value
 	numbers, byRow := map[float64]int32{}, make([]int32, b.Rows())
+	var last float64 // the spans of a trace usually have the same weight
 	for row := range byRow {
 		w := weights.Of(row)
+		if row > 0 && w == last {
+			byRow[row] = byRow[row-1]
+			continue
+		}
+		last = w
 		n, known := numbers[w]
 		if !known {
 			n = int32(len(values))

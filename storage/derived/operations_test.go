@@ -330,15 +330,35 @@ func FuzzOperation(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	f.Fuzz(func(t *testing.T, name string) {
-		s := ptrace.NewSpan()
-		s.SetName(name)
-		for _, r := range []*Rules{nil, rules} {
-			if got := r.Operation(s); len(got) > maxOperationBytes+len("…") || utf8.ValidString(name) && !utf8.ValidString(got) || got == Other {
-				t.Errorf("%q gives %q", name, got)
-			}
+	f.Fuzz(func(t *testing.T, name string) { checkValid(t, rules, name) })
+}
+
+func checkValid(t *testing.T, rules *Rules, name string) {
+	s := ptrace.NewSpan()
+	s.SetName(name)
+	for _, r := range []*Rules{nil, rules} {
+		if got := r.Operation(s); len(got) > maxOperationBytes+len("…") || utf8.ValidString(name) && !utf8.ValidString(got) || got == Other {
+			t.Fatalf("%q gives %q", name, got)
 		}
-	})
+	}
+}
+
+// TestOddNames joins the pieces that the rules look for in random orders.
+func TestOddNames(t *testing.T) {
+	pieces := strings.Split("SELECT |INSERT INTO a VALUES |GET |HTTP |chat | IN |ARRAY|NULL|(|)|[|]|,| |'|\"|\\|$|1|12345|0x|e|N|-|_|.|:|::|/|/a/|?|=|@|%|%40|%s|{|a|c|Zq|ü|T|+|"+
+		"v|api|co|ab12cd34|2026-01-15|10:30|550e8400-e29b-41d4-a716-446655440000|"+strings.Repeat("ü", 250), "|")
+	rules, err := Compile(Config{OperationPatterns: []string{"/a/{b}", `c(\d)? => $1`}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	rng := rand.New(rand.NewPCG(3, 4))
+	for range 30_000 {
+		name := pieces[rng.IntN(8)]
+		for range rng.IntN(12) {
+			name += pieces[rng.IntN(len(pieces))]
+		}
+		checkValid(t, rules, name)
+	}
 }
 
 // countingBatch records which columns are read.
