@@ -18,6 +18,7 @@ import (
 )
 
 // requestsWithNames returns traffic with plain names, with IDs in all names, or with IDs that look like words.
+// It is all of one service, because rollups have a fixed cost for the first names of each.
 func requestsWithNames(t *testing.T, kind string, spans int64) (out []loadgen.Request) {
 	cfg := loadgen.DefaultConfig()
 	if cfg.Spans = spans; kind == "ids" {
@@ -29,37 +30,42 @@ func requestsWithNames(t *testing.T, kind string, spans int64) (out []loadgen.Re
 	}
 	n := 0
 	for r, ok := g.Next(nil); ok; r, ok = g.Next(nil) {
-		if kind == "words" {
-			td, err := (&ptrace.ProtoUnmarshaler{}).UnmarshalTraces(r.Body)
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, rs := range td.ResourceSpans().All() {
-				for _, ss := range rs.ScopeSpans().All() {
-					for _, s := range ss.Spans().All() {
-						word := []byte(s.Name() + " for ")
-						n++
-						for rest := n; rest > 0; rest /= 50 {
-							word = append(word, "gklmnprstv"[rest%10], "aeiou"[rest/10%5])
-						}
-						s.SetName(string(word))
+		td, err := (&ptrace.ProtoUnmarshaler{}).UnmarshalTraces(r.Body)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, rs := range td.ResourceSpans().All() {
+			rs.Resource().Attributes().PutStr("service.name", "shop")
+			for _, ss := range rs.ScopeSpans().All() {
+				for _, s := range ss.Spans().All() {
+					if n++; kind == "words" {
+						s.SetName(s.Name() + " for " + wordOf(n))
 					}
 				}
 			}
-			if r.Body, err = (&ptrace.ProtoMarshaler{}).MarshalTraces(td); err != nil {
-				t.Fatal(err)
-			}
+		}
+		if r.Body, err = (&ptrace.ProtoMarshaler{}).MarshalTraces(td); err != nil {
+			t.Fatal(err)
 		}
 		out = append(out, r)
 	}
 	return out
 }
 
+// wordOf returns a different word for each number.
+func wordOf(n int) string {
+	var word []byte
+	for ; n > 0; n /= 50 {
+		word = append(word, "gklmnprstv"[n%10], "aeiou"[n/10%5])
+	}
+	return string(word)
+}
+
 // TestNamesTakeNoAllocations guards the cost of a name for each span: no step from ingest to a merge may
 // allocate for each name. CLEW_BENCH_BLOCK sets the number of spans, and profiles have the labels names and
 // step.
 func TestNamesTakeNoAllocations(t *testing.T) {
-	spans := envInt("CLEW_BENCH_BLOCK", 20_000)
+	spans := envInt("CLEW_BENCH_BLOCK", 40_000)
 	plain := map[string]uint64{}
 	for _, kind := range []string{"plain", "ids", "words"} {
 		requests, set := requestsWithNames(t, kind, spans), columns.New("live", columns.DefaultOptions())
@@ -111,7 +117,7 @@ func TestNamesTakeNoAllocations(t *testing.T) {
 			t.Logf("%s, %s: %d allocations, %d bytes for each span", kind, step.name, objects, (after.TotalAlloc-before.TotalAlloc)/uint64(spans))
 			if kind == "plain" {
 				plain[step.name] = objects
-			} else if objects > 2*plain[step.name]+uint64(spans)/2 {
+			} else if objects > plain[step.name]+uint64(spans)/2 {
 				t.Errorf("%s, %s: %d allocations for %d spans, but %d with plain names", kind, step.name, objects, spans, plain[step.name])
 			}
 		}
