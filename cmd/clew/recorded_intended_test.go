@@ -106,6 +106,10 @@ var intendedDifferences = []intendedDifference{
 		releases: "f494173 bf2859b0", request: `^GET /api/metrics/query .*compare|/MetricsQueryInstant .*compare`, what: `added \.body\.(series|1)\[.*__too_many_values__.*\]`,
 		reason: "An instant compare() reports attributes with too many values, as a range query does.",
 	},
+	{
+		releases: "f494173 bf2859b0", request: `^GET /api/metrics/query(_range)? .*quantile_over_time`, what: `changed \.body\.series\[.*\](\.samples\[\d+\])?\.value`,
+		reason: "A quantile is within 1.1 % of the true value. The releases interpolated between powers of two.",
+	},
 
 	// Prometheus's API.
 	{
