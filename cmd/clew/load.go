@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -33,6 +34,7 @@ type loadFlags struct {
 	retried         float64
 	faults          []string
 	regions, daily  bool
+	assistant       bool
 
 	sample                      loadSampleFlags
 	idsInNames, idsWithoutRoute float64
@@ -98,6 +100,10 @@ records its probability. With --sample 0.25:
 badly instrumented services do. --pod-restarts replaces each pod from time to
 time by one with a new name, k8s.pod.uid and service.instance.id.
 
+--assistant adds a service that answers customers with a language model and tools.
+Its spans come on top of --rate, about 1 %, and the shop's spans stay the same. It
+is on by default, except with --replay, --out, --spans, --traces or --sample.
+
 Progress goes to standard error once a second, and the report to standard output.`,
 		Example: `  clew load                                     # 1,000 spans a second until ctrl-C
   clew load --rate 200 --duration 10m --tenant acme
@@ -115,6 +121,9 @@ Progress goes to standard error once a second, and the report to standard output
 			}
 			if !cmd.Flags().Changed("seed") {
 				o.seed = uint64(rand.Uint32())
+			}
+			if !cmd.Flags().Changed("assistant") {
+				o.assistant = !slices.ContainsFunc([]string{"replay", "out", "spans", "traces", "sample"}, cmd.Flags().Changed)
 			}
 			o.given = cmd.Flags().Changed
 			return o.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
@@ -138,6 +147,7 @@ Progress goes to standard error once a second, and the report to standard output
 	f.StringArrayVar(&o.faults, "fault", nil, "fault to inject, as in 'slow service=checkout factor=4 from=-10m'; may be repeated")
 	f.BoolVar(&o.regions, "regions", false, "put the pods into four regions, as any --fault does")
 	f.BoolVar(&o.daily, "daily", false, "follow a daily curve: 60 % more than the mean at 15:00 UTC, 60 % less at 03:00")
+	f.BoolVar(&o.assistant, "assistant", false, "add a service that calls a language model (default true, but see above)")
 	o.sample.register(f)
 	f.Float64Var(&o.idsInNames, "ids-in-names", 0, "share of spans with a unique ID in their name, from 0 to 1")
 	f.Float64Var(&o.idsWithoutRoute, "ids-without-route", 0.5, "with --ids-in-names, the share of the renamed HTTP server spans that lack http.route, from 0 to 1")
@@ -168,6 +178,8 @@ func (o *loadFlags) complete() error {
 		return fmt.Errorf("--ids-without-route %v: want a share from 0 to 1, such as 0.1 for 10 %%", o.idsWithoutRoute)
 	case o.given("ids-without-route") && !o.given("ids-in-names"):
 		return errors.New("--ids-without-route requires --ids-in-names")
+	case o.assistant && o.given("sample"):
+		return errors.New("--assistant cannot be combined with --sample")
 	case o.podRestarts != 0 && (o.podRestarts < loadgen.MinPodLifetime || o.podRestarts > loadgen.MaxPodLifetime):
 		return fmt.Errorf("--pod-restarts %v: want a duration from 1m to 365d, or 0 for no restarts", o.podRestarts)
 	}
@@ -187,7 +199,7 @@ func (o *loadFlags) traffic(now time.Time) (gen loadgen.Config, run drive.Config
 	gen.Seed, gen.Spans, gen.Traces = o.seed, o.spans, o.traces
 	gen.SpansPerRequest, gen.LateTraces = o.spansPerRequest, o.lateTraces
 	gen.PausedTraces, gen.Retried = o.pausedTraces, o.retried
-	gen.Regions, gen.Daily = o.regions, o.daily
+	gen.Regions, gen.Daily, gen.Assistant = o.regions, o.daily, o.assistant
 	gen.IDsInNames, gen.IDsWithoutRoute, gen.PodLifetime = o.idsInNames, o.idsWithoutRoute, o.podRestarts
 	if gen.Sampling, err = o.sample.sampling(o.given); err != nil {
 		return gen, run, err

@@ -60,6 +60,10 @@ type Config struct {
 	// PodLifetime, if not 0, is the mean span time after which each pod is replaced. It affects only the
 	// resources.
 	PodLifetime time.Duration
+	// Assistant adds a service that calls a language model. Its spans come on top of SpansPerSecond, Spans and
+	// Traces, and do not affect the rest of the traffic. Only Stats and Services count them. It cannot be combined
+	// with Sampling.
+	Assistant bool
 	// Sequel, if not 0, generates different traces from the same pods.
 	Sequel uint64
 	// Watch, if set, is called for each span as it is generated, unless Sampling drops it. The spans of a
@@ -93,6 +97,8 @@ func (c *Config) Validate() error {
 		return errors.New("the share of paused traces must lie in [0, 1]")
 	case c.Retried < 0 || c.Retried > 1:
 		return errors.New("the share of retried requests must lie in [0, 1]")
+	case c.Assistant && c.Sampling.Share > 0:
+		return errors.New("the assistant's traces cannot be sampled")
 	case c.Users < 1:
 		return errors.New("users must be positive")
 	case !within(c.IDsInNames, 0, 1):
@@ -144,6 +150,8 @@ type Generator struct {
 	sampler  *sampler  // nil without Config.Sampling
 	namer    *namer    // nil without Config.IDsInNames
 	restarts *restarts // nil without Config.PodLifetime
+
+	assistant *assistant // nil without Config.Assistant
 
 	spans      int64 // generated so far, before sampling
 	traces     int64 // likewise
@@ -206,6 +214,9 @@ func New(cfg Config) (*Generator, error) {
 	}
 	if cfg.PodLifetime > 0 {
 		g.restarts = newRestarts(&cfg, g.top, g.pods)
+	}
+	if cfg.Assistant {
+		g.assistant = &assistant{rnd: newRandom(cfg.Seed ^ assistantSeed + cfg.Sequel)}
 	}
 	g.counts = make([]int64, len(g.top.operations))
 	g.errors = make([]int64, len(g.top.operations))
@@ -337,6 +348,9 @@ func (g *Generator) Services() map[string]int64 {
 		if g.counts[i] > 0 {
 			sums[g.top.services[op.service].name] += g.counts[i]
 		}
+	}
+	if g.assistant != nil && g.assistant.spans > 0 {
+		sums[AssistantService] = g.assistant.spans
 	}
 	return sums
 }

@@ -32,6 +32,7 @@ func (g *Generator) makeTrace() {
 	g.flushOld(&g.out, now)
 	g.releaseRetries(now)
 	g.resume(now)
+	g.maybeAssist(now)
 
 	r := &g.top.roots[g.top.rootPick[g.rnd.below(uint32(len(g.top.rootPick)))]]
 	f := &g.flow
