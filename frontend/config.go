@@ -54,6 +54,8 @@ type Config struct {
 	MCPAllowedOrigins []string `yaml:"mcp_allowed_origins"`
 	// PromQL sets the limits of queries in the Prometheus API.
 	PromQL promeval.Config `yaml:"promql"`
+	// LLM sets the limits of /api/clew/llm, and so of the pages about language models.
+	LLM LLMConfig `yaml:"llm"`
 	// Queriers configures how a frontend distributes queries among the queriers of a cluster.
 	Queriers dispatch.Config `yaml:"queriers"`
 }
@@ -75,6 +77,7 @@ func DefaultConfig() Config {
 		ZipkinCORSAllowedOrigins: []string{"*"},
 
 		PromQL:   promeval.DefaultConfig(),
+		LLM:      LLMConfig{MaxSpans: 500_000, MaxTraces: 200, MaxBytes: 3 << 20},
 		Queriers: dispatch.DefaultConfig(),
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/distributor/forward"
 	"github.com/clewtrace/clew/gateway/tenants"
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/tenant/prices"
 )
 
 // foreign identifies the examples for other programs by a key that each contains, and names the program
@@ -136,6 +137,15 @@ func (e *examples) try(example string) error {
 			return err
 		}
 		_, err := forward.Read(name, strings.Contains(example, "tenants:"))
+		return err
+	case has("groups"):
+		if err := file("rules.yaml", example); err != nil {
+			return err
+		}
+		e.clew("run", "--verify-config", "--set", "ruler.path=rules.yaml")
+		return nil
+	case has("models"):
+		_, err := prices.Parse([]byte(example))
 		return err
 	case has("scrape_configs"):
 		e.read["Prometheus"]++

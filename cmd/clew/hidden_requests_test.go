@@ -33,6 +33,7 @@ var (
 	promQueries = []string{ // with the attributes of TestHidden
 		"traces_spanmetrics_calls_total", "sum by (http_route, k8s_pod_name) (increase(traces_spanmetrics_calls_total[5m]))", "increase(traces_service_graph_request_total[5m])",
 		`histogram_quantile(.9, sum by (le, service) (rate(traces_spanmetrics_latency_bucket{http_route!=""}[5m])))`, "sum by (server) (traces_service_graph_request_client_seconds_sum)",
+		"increase(traces_llm_tokens_total[5m])",
 	}
 	tags = []string{"http.route", "span.http.route", "resource.service.name", "service.name", "resource.k8s.pod.name", "name", "status", "statusMessage", "event:name", "instrumentation:name", "span.number", ".user.id", "rootName"}
 )
@@ -150,6 +151,7 @@ func hiddenRequests(at time.Time, spans *told) map[string][]string {
 	own("totals", "", "service=service-1")
 	own("errors", "stacks=true")
 	own("links", "")
+	own("llm", "", "exists=true", "conversation=value-1", "trace="+spans.ids[0], "trace="+spans.ids[1])
 	own("queries", "")
 	own("differences", "selection="+q("{ status = error }"), "q="+q("{ .http.route != nil }")+"&selection="+q("{ duration > 100ms }"))
 	own("find", "text=value-1", "text=2&sort=slowest", "text="+q("http.route=value-1"), "text="+spans.ids[0], "text=op-1&limit=3")
@@ -174,6 +176,7 @@ func hiddenModels(at time.Time, spans *told) map[string][]string {
 		"get-attribute-values": {`{"name":"span.http.route"}`, `{"name":"resource.service.name","filter-query":"{ .user.id != nil }"}`},
 		"docs-traceql":         {`{}`},
 		"get-findings":         {"{" + within + "}"},
+		"get-llm-usage":        {"{" + within + "}", `{"conversation":"value-2",` + within + "}"},
 		"get-errors":           {"{" + within + "}"},
 		"get-service-graph":    {`{"service":"service-1",` + within + "}"},
 		"get-differences":      {`{"q":"{}","selection":"{ status = error }",` + within + "}"},

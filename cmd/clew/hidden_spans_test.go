@@ -169,6 +169,12 @@ func (r saying) all(rs ptrace.ResourceSpans, ss ptrace.ScopeSpans, s ptrace.Span
 	for _, m := range []pcommon.Map{rs.Resource().Attributes(), ss.Scope().Attributes(), s.Attributes()} {
 		r.attributes(m)
 	}
+	if r.IntN(4) == 0 { // a call of a language model
+		for _, key := range []string{"gen_ai.request.model", "gen_ai.conversation.id", "gen_ai.prompt"} {
+			s.Attributes().PutStr(key, fmt.Sprint("value-", r.IntN(4)))
+		}
+		s.Attributes().PutInt("gen_ai.usage.input_tokens", int64(r.IntN(100)))
+	}
 	for range r.IntN(r.most) {
 		e := s.Events().AppendEmpty()
 		e.SetName([]string{"exception", r.text()}[r.IntN(2)])

@@ -75,6 +75,8 @@ func TestModels(t *testing.T) {
 			{"a", "get-service-graph", map[string]any{"depth": "2"}, "parameter depth", true},
 			{"a", "get-service-graph", nil, `"edges":[`, false},
 			{"a", "compare-traces", map[string]any{"a": id, "b": id}, `"summary"`, false},
+			{"a", "get-llm-usage", nil, `"total":{"name":"","calls":0,`, false},
+			{"a", "get-llm-usage", map[string]any{"trace": id}, `"steps":[]`, false},
 			{"a", "get-errors", nil, `"groups":[`, false},
 			{"a", "find-traces-by-value", map[string]any{"text": telling}, "resource.service.name", false},
 			{"b", "compare-traces", map[string]any{"a": id}, "status 404", true},

@@ -17,7 +17,7 @@ type intendedDifference struct {
 }
 
 // unreleasedRoutes are the read routes that no recorded release has.
-var unreleasedRoutes = []string{"GET /api/clew/operations", "GET /api/clew/totals"}
+var unreleasedRoutes = []string{"GET /api/clew/operations", "GET /api/clew/totals", "GET /api/clew/llm"}
 
 const (
 	dependencyRoutes = `/dependencies |/GetDependencies`
@@ -44,6 +44,13 @@ var intendedDifferences = []intendedDifference{
 	{
 		releases: "f494173", request: `^POST /api/mcp|^MCP (get-findings|get-differences|get-service-graph|compare-traces|get-errors|find-traces-by-value)`,
 		what: `added \.body\.result(\.tools\[[a-z-]+\])?|removed \.body\.error`, reason: "The MCP tool is new.",
+	},
+	{
+		releases: "bf2859b0", request: `^GET /api/clew/llm `, what: `changed \.status from 404 to 200`, reason: "The route is new.",
+	},
+	{
+		releases: "f494173 bf2859b0", request: `^POST /api/mcp|^MCP get-llm-usage`,
+		what: `added \.body\.result(\.tools\[get-llm-usage\])?|removed \.body\.error`, reason: "The MCP tool is new.",
 	},
 
 	// Dependencies. checkLinksOfRelease checks that the parameter links gives each release's answer exactly.

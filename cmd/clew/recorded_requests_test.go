@@ -172,6 +172,7 @@ func recordedRequests() []recordedRequest {
 	jaeger("/api/clew/operations", "$HOUR&service=payment")
 	jaeger("/api/clew/totals", "$HOUR")
 	jaeger("/api/clew/graph", "$LATE", "$LATE&service=billing&depth=2")
+	jaeger("/api/clew/llm", "$HOUR")
 	jaeger("/api/clew/errors", "$LATE&before=40m", "$HOUR&service=payment&stacks=true")
 	jaeger("/api/clew/compare", "a=$FAILED&b=$SPLIT", "a=$MISSING", "a=$DASHED&b=$LIVE")
 	jaeger("/api/clew/find", each("$HOUR&limit=2&text=%s", "order-00042", "$LIVE", "00-$FAILED-5e00000000014a01-01", "amex", "0x$LIVE", "$DASHED", "nothing")...)
@@ -205,6 +206,7 @@ func recordedRequests() []recordedRequest {
 		{"traceql-metrics-range", `"query":"{ name = \"sweep\" && duration > 1s } | rate()",$JSONHOUR`}, {"get-trace", `"trace_id":"$FAILED"`}, {"get-attribute-names", `"scope":"resource"`},
 		{"get-attribute-values", `"name":"span.card.brand"`}, {"docs-traceql", ""}, {"get-findings", "$JSONLATE"},
 		{"get-differences", `"q":"{ name = \"paid process\" }","selection":"{ status = error }",$JSONHOUR`}, {"get-service-graph", `"service":"billing",$JSONLATE`},
+		{"get-llm-usage", "$JSONHOUR"},
 		{"compare-traces", `"a":"$FAILED","b":"$LIVE"`}, {"get-errors", `"service":"billing",$JSONLATE`}, {"find-traces-by-value", `"text":"order-00007",$JSONHOUR`},
 	} {
 		mcp("MCP "+call[0], "", modelCall(1, call[0], "{"+call[1]+"}"))

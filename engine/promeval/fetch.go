@@ -66,11 +66,14 @@ func (q *query) fill(ctx context.Context) error {
 }
 
 func (p *part) sharesRequests(o *part) bool {
-	return p.subject == o.subject && p.function.isCall() == o.function.isCall() && p.scans == o.scans && slices.Equal(p.attributes, o.attributes) &&
+	return p.subject == o.subject && p.isOfModels() == o.isOfModels() && p.function.isCall() == o.function.isCall() && p.scans == o.scans && slices.Equal(p.attributes, o.attributes) &&
 		p.windows.same(o.windows) && p.alive.same(o.alive)
 }
 
 func (q *query) fillGroup(ctx context.Context, parts []*part) error {
+	if parts[0].isOfModels() {
+		return q.fillModels(ctx, parts)
+	}
 	most, scanLimit := uint32(q.maxRange/time.Minute), uint32(0)
 	if parts[0].scans && q.maxSpansRange > 0 {
 		scanLimit = max(1, uint32(q.maxSpansRange/time.Minute))
@@ -277,12 +280,16 @@ func (q *query) take(ctx context.Context, p *part, r run, a *rollups.Answer) err
 			}
 		}
 	}
+	q.noteSampling(sampled)
+	return nil
+}
+
+func (q *query) noteSampling(sampled bool) {
 	if sampled && q.weighted {
 		q.caveats.add(EstimatesInfo)
 	} else if sampled {
 		q.caveats.add(UnweightedWarning)
 	}
-	return nil
 }
 
 // finish makes the tables of a selection ready to be read.

@@ -1,6 +1,7 @@
 package promeval
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"math"
@@ -59,7 +60,13 @@ func (e *Engine) LabelNames(ctx context.Context, id tenant.ID, l Listing) ([]str
 				continue
 			}
 			all = append(all, nameLabel)
-			for _, label := range slices.Concat(p.fields, q.optionalLabels(p.subject)) {
+			for _, label := range p.fields {
+				all = append(all, label.Name)
+			}
+			if p.isOfModels() {
+				continue
+			}
+			for _, label := range q.optionalLabels(p.subject) {
 				all = append(all, label.Name)
 			}
 			if p.subject == rollups.Operations {
@@ -80,6 +87,11 @@ func (e *Engine) LabelValues(ctx context.Context, id tenant.ID, name string, l L
 	all := map[string]bool{}
 	if len(l.Match) == 0 {
 		l.Match = [][]*labels.Matcher{nil}
+		if name == nameLabel {
+			for _, f := range e.ModelFamilies(ctx, id, cmp.Or(l.End, q.now)) {
+				all[f.Name] = true
+			}
+		}
 	}
 	// Metrics without the label need not be read.
 	has := labels.MustNewMatcher(labels.MatchNotEqual, name, "")

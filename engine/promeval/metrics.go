@@ -83,6 +83,8 @@ type metric struct {
 	durations bool
 	naming    *Naming // for the unit of a histogram
 	bounds    []bound // the listed buckets of a classic histogram
+	// measures is set for the metrics of language models. See models.go.
+	measures []measure
 }
 
 func (m *metric) isNative() bool { return m.histogram != nil && m.bounds == nil }
@@ -90,7 +92,7 @@ func (m *metric) isNative() bool { return m.histogram != nil && m.bounds == nil 
 // hasAttribute reports whether the metric gets a label from an attribute. A built-in label of the same
 // name takes precedence, as service_name does over resource.service.name in the Collector's metrics.
 func (m *metric) hasAttribute(label string) bool {
-	return m.subject == rollups.Operations && !slices.ContainsFunc(m.fields, func(l rollups.Label) bool { return l.Name == label })
+	return m.subject == rollups.Operations && !m.isOfModels() && !slices.ContainsFunc(m.fields, func(l rollups.Label) bool { return l.Name == label })
 }
 
 // numBuckets includes +Inf.
@@ -174,7 +176,7 @@ func catalogOf(m *limits.Metrics) catalog {
 //
 // Queries and rules that were written before Clew had native histograms must keep their results. So a
 // selector gets one only if it spells out its name and matches no classic metric, and if no recording rule
-// has that name.
+// has that name. The same holds for the metrics of language models.
 func (c *catalog) selectMetrics(matchers []*labels.Matcher, extra Describer) (all []*metric) {
 	for _, m := range c.metrics {
 		if accepts(matchers, nameLabel, m.name) {
@@ -185,7 +187,7 @@ func (c *catalog) selectMetrics(matchers []*labels.Matcher, extra Describer) (al
 		return all
 	}
 	spelled := onlyValues(matchers, nameLabel)
-	for _, m := range c.natives {
+	for _, m := range slices.Concat(c.natives, modelMetrics) {
 		if slices.Contains(spelled, m.name) && accepts(matchers, nameLabel, m.name) &&
 			!slices.ContainsFunc(c.describeExtra(matchers, extra), func(s Shape) bool { return s.name() == m.name }) {
 			all = append(all, m)

@@ -103,6 +103,14 @@ func (c *catalog) withOptional(s rollups.Subject, usual []rollups.Label) []rollu
 	return all
 }
 
+// labelsOfMetric returns the labels that a metric's series have in this query, without attributes and le.
+func (c *catalog) labelsOfMetric(m *metric) []rollups.Label {
+	if m.isOfModels() {
+		return m.fields
+	}
+	return c.withOptional(m.subject, m.fields)
+}
+
 // LabelsOf returns the built-in labels that the series of each subject have in a query, under Tempo's names.
 func LabelsOf(expr parser.Expr, m *limits.Metrics) (all [rollups.Subjects][]rollups.Label) {
 	c := catalogOf(m)

@@ -7,6 +7,7 @@
 //	fetch    queries the Source, once for all selectors that need the same minutes
 //	table    adds up the responses and presents them to the engine as series
 //	sweep    does the same for quantiles and native histograms, one part of the time range after another
+//	models   reads spans instead of rollups, for the metrics of language models
 //
 // The engine's rate and increase extrapolate from samples. Clew has the exact counts, so plan replaces
 // these calls with their values. docs/prometheus.md describes the effect for users.
@@ -40,13 +41,19 @@ type Config struct {
 	MaxSeries int `yaml:"max_series" min:"1"`
 	// MaxSamples is how many samples (series times steps) a PromQL query may hold in memory at once.
 	MaxSamples int `yaml:"max_samples" min:"1"`
+	// MaxLLMSpans is about how many spans a PromQL query may read for the metrics of language models. A query
+	// that needs more fails.
+	MaxLLMSpans int `yaml:"max_llm_spans" min:"1"`
 }
 
 // DefaultConfig returns limits that allow a query to use about 250 MB.
-func DefaultConfig() Config { return Config{MaxSeries: 200_000, MaxSamples: 10_000_000} }
+func DefaultConfig() Config {
+	return Config{MaxSeries: 200_000, MaxSamples: 10_000_000, MaxLLMSpans: 1_000_000}
+}
 
 // Options are the dependencies of an Engine. Only Source is required.
 type Options struct {
+	// Source must also be a genai.Querier for the metrics of language models to have series.
 	Source rollups.Source
 	// Limits supplies limits.metrics and limits.query.max_range.
 	Limits *limits.Source

@@ -13,6 +13,7 @@ import (
 	promstorage "github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
 
+	"github.com/clewtrace/clew/engine/genai"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -44,6 +45,8 @@ type query struct {
 	// sumsOverNames says that the query adds up the counters of span names. With mergesNames the Source
 	// does that. See Engine.evaluate.
 	sumsOverNames, mergesNames bool
+
+	models *genai.Reader // set when the query first reads spans of language models
 
 	account         *memory.Account
 	charged         int64 // to account
@@ -147,6 +150,9 @@ func (q *query) checkSpansRange(s *selection) error {
 	}
 	if q.maxSpansRange == 0 || asked <= q.maxSpansRange {
 		return nil
+	}
+	if s.parts[0].isOfModels() {
+		return errorf(http.StatusBadRequest, "the metrics of language models require reading spans, which is limited to a range of %s (querier.max_metrics_range), but the query covers %s: use a shorter time range", q.maxSpansRange, asked)
 	}
 	if !slices.ContainsFunc(s.parts, func(p *part) bool { return len(p.attributes) > 0 }) {
 		return errorf(http.StatusBadRequest, "for a namespace-restricted user, weights and the labels operation and service_namespace require reading spans, which is limited to a range of %s (querier.max_metrics_range), but the query covers %s: use a shorter time range",

@@ -82,7 +82,7 @@ func (q *query) newPart(s *selection, m *metric) *part {
 		has = append(has, label)
 		return s.keep(label) || names(s.matchers, label)
 	}
-	for _, l := range q.withOptional(m.subject, m.fields) {
+	for _, l := range q.labelsOfMetric(m) {
 		if needs(l.Name) {
 			p.needed, p.by = append(p.needed, l), p.by|l.Field
 		}
@@ -96,7 +96,7 @@ func (q *query) newPart(s *selection, m *metric) *part {
 		}
 	}
 	view := rollups.View{By: p.by, Weighted: q.weighted}
-	p.scans = len(p.attributes) > 0 || q.restricted && m.subject == rollups.Operations && view.UsesAttributes()
+	p.scans = m.isOfModels() || len(p.attributes) > 0 || q.restricted && m.subject == rollups.Operations && view.UsesAttributes()
 	if m.bounds != nil {
 		has = append(has, boundLabel)
 		if p.buckets, _ = m.naming.selectBounds(m.bounds, s.matchers); p.buckets == nil {

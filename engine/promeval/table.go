@@ -22,7 +22,7 @@ type table struct {
 	// sums has one row per cut, with the running total up to that cut, and a final row for windows.before.
 	// A row has one column, or one column per bucket.
 	sums []float64
-	// lows has the rounding errors of the running totals, if the table counts weights. See preciseSum.
+	// lows has the rounding errors of the running totals, if the table may count fractions. See preciseSum.
 	lows  []float64
 	width int
 	// spans records which segments of windows contain spans, with a final entry for windows.before.
@@ -53,7 +53,7 @@ func (p *part) size(weighted bool) (series, samples int) {
 		return series, series * p.times.n
 	}
 	stored := p.columns() * (len(p.windows.cuts) + 1)
-	if weighted {
+	if weighted || p.isOfModels() {
 		stored *= 2
 	}
 	return series, max(series*p.times.n, stored/3)
@@ -64,7 +64,7 @@ func (p *part) newTable(set labels.Labels, weighted bool) *table {
 	if w := p.windows; w != nil {
 		if t.spans = make([]bool, len(w.cuts)); p.sweeps() {
 			t.sweep = &sweep{segments: make([]*rollups.Histogram, len(w.cuts))}
-		} else if t.sums = make([]float64, t.width*(len(w.cuts)+1)); weighted {
+		} else if t.sums = make([]float64, t.width*(len(w.cuts)+1)); weighted || p.isOfModels() {
 			t.lows = make([]float64, len(t.sums))
 		}
 	}

@@ -45,6 +45,7 @@ var routes = map[string]endpoint{
 	"GET /api/clew/findings":    (*api).findings,
 	"GET /api/clew/graph":       (*api).graph,
 	"GET /api/clew/links":       (*api).links,
+	"GET /api/clew/llm":         (*api).languageModels,
 	"GET /api/clew/operations":  (*api).operations,
 	"GET /api/clew/search":      (*api).search,
 	"GET /api/clew/services":    (*api).services,

@@ -122,8 +122,8 @@ func (a *api) labelValues(ctx context.Context, r *request) (*answer, error) {
 	return listOf(list, limit, notes, (*jsonenc.Encoder).Str), err
 }
 
-func (a *api) metadata(_ context.Context, r *request) (*answer, error) {
-	families := promeval.Families(&a.limits.Of(r.tenant).Metrics)
+func (a *api) metadata(ctx context.Context, r *request) (*answer, error) {
+	families := append(promeval.Families(&a.limits.Of(r.tenant).Metrics), a.engine.ModelFamilies(ctx, r.tenant, r.now)...)
 	limit := len(families)
 	if s := r.params.Get("limit"); s != "" { // as in Prometheus, a negative limit means unlimited here
 		var err error

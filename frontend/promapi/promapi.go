@@ -59,7 +59,14 @@ func New(cfg frontend.Config, q Querier, shared frontend.Options, o Options) htt
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	engine := promeval.New(cfg.PromQL, promeval.Options{Source: frontend.InstrumentRollups(q), Limits: shared.Limits, MaxMetricsRange: shared.MaxMetricsRange,
+	source := frontend.InstrumentRollups(q)
+	if traces, ok := q.(frontend.Querier); ok { // the metrics of language models need it
+		source = struct {
+			frontend.Querier
+			frontend.Counter
+		}{frontend.Instrument(traces), frontend.InstrumentCounter(q)}
+	}
+	engine := promeval.New(cfg.PromQL, promeval.Options{Source: source, Limits: shared.Limits, MaxMetricsRange: shared.MaxMetricsRange,
 		Extra: o.Extra, Logger: shared.Logger, Now: o.Now})
 	a := &api{frontend.New(cfg, shared), cfg, o, engine, frontend.InstrumentTraceQL(q), shared.Limits}
 	return a.handler()

@@ -89,6 +89,9 @@ type Config struct {
 	// File is the path of the overrides file, which maps tenant names to the limits that differ from these
 	// defaults. It is reloaded when it changes. Empty means no file.
 	File string `yaml:"file" path:"file"`
+	// PricesFile is the path of the price list for language models, from which Clew computes their cost. It is
+	// reloaded when it changes. Empty means no prices.
+	PricesFile string `yaml:"prices_file" path:"file"`
 	// Reload is how often the file is checked for changes. Overrides set over HTTP are polled at the same
 	// interval if other processes do not announce their changes.
 	Reload time.Duration `yaml:"reload" min:"100ms" max:"1h"`

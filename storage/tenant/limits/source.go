@@ -42,6 +42,8 @@ type Source struct {
 	storeDown atomic.Bool // the last request to the store failed
 	polling   bool        // notifications are incomplete, so Run polls for all active tenants
 
+	prices atomic.Pointer[priceFile]
+
 	mu         sync.Mutex // held while limits change
 	file       map[tenant.ID]document
 	sum        [sha256.Size]byte // of the file
@@ -77,6 +79,9 @@ func New(cfg Config, o Options) (*Source, error) {
 	}
 	s := &Source{cfg: cfg, opts: o, m: newMetrics(o.Registerer), lastErrors: map[string]string{}}
 	if _, err := s.readFile(); err != nil {
+		return nil, err
+	}
+	if _, err := s.readPrices(); err != nil {
 		return nil, err
 	}
 	return s, nil

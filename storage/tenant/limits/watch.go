@@ -33,6 +33,10 @@ func (s *Source) Run(ctx context.Context) {
 		}
 		changed, err := s.readFile()
 		s.report(fileSource, s.cfg.File, changed, err)
+		if s.cfg.PricesFile != "" {
+			changed, err = s.readPrices()
+			s.report(fileSource, s.cfg.PricesFile, changed, err)
+		}
 		if s.opts.Store == nil {
 			continue
 		}

@@ -1,0 +1,49 @@
+// A stand-in for OpenAI's API on 127.0.0.1, with fixed answers and token counts.
+const http = require('node:http');
+
+const model = 'gpt-4o-mini-2024-07-18';
+const weather = (id, city) => ({ id, type: 'function', function: { name: 'get_weather', arguments: JSON.stringify({ city }) } });
+const usage = (input, cached, output, reasoning) => ({
+  prompt_tokens: input, completion_tokens: output, total_tokens: input + output,
+  prompt_tokens_details: { cached_tokens: cached }, completion_tokens_details: { reasoning_tokens: reasoning },
+});
+
+function chat({ messages }) {
+  if (messages.at(-1).role === 'tool') return [{ content: 'Oslo has 4 °C and rain. Rome has 19 °C and sun.' }, usage(200, 64, 30, 10)];
+  if (messages.length === 2) return [{ content: null, tool_calls: [weather('call_1', 'Oslo'), weather('call_2', 'Rome')] }, usage(100, 0, 40, 0)];
+  return [{ content: 'Take an umbrella to Oslo.' }, usage(300, 128, 8, 0)];
+}
+
+function answer(path, request, res) {
+  const json = (status, value) => res.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(value));
+  if (request.model === 'gpt-busy') return json(429, { error: { message: 'Rate limit reached', type: 'requests', code: 'rate_limit_exceeded' } });
+  if (path.endsWith('/embeddings')) {
+    return json(200, { object: 'list', model: request.model, data: [{ object: 'embedding', index: 0, embedding: [0.25, 0.5] }], usage: { prompt_tokens: 5, total_tokens: 5 } });
+  }
+  if (path.endsWith('/responses')) {
+    return json(200, {
+      id: 'resp_1', object: 'response', status: 'completed', model,
+      output: [{ type: 'message', id: 'msg_1', role: 'assistant', status: 'completed', content: [{ type: 'output_text', text: 'Weather in two cities', annotations: [] }] }],
+      usage: { input_tokens: 50, output_tokens: 6, total_tokens: 56, input_tokens_details: { cached_tokens: 0 }, output_tokens_details: { reasoning_tokens: 0 } },
+    });
+  }
+  const [message, used] = chat(request);
+  const head = { id: `chatcmpl-${request.messages.length}`, created: 1, model };
+  const finish_reason = message.tool_calls ? 'tool_calls' : 'stop';
+  if (!request.stream) return json(200, { ...head, object: 'chat.completion', choices: [{ index: 0, message: { role: 'assistant', ...message }, finish_reason }], usage: used });
+  res.writeHead(200, { 'content-type': 'text/event-stream' });
+  const send = (more) => res.write(`data: ${JSON.stringify({ ...head, object: 'chat.completion.chunk', ...more })}\n\n`);
+  for (const content of message.content.split(/(?= )/)) send({ choices: [{ index: 0, delta: { role: 'assistant', content } }] });
+  send({ choices: [{ index: 0, delta: {}, finish_reason }] });
+  send({ choices: [], usage: used });
+  res.end('data: [DONE]\n\n');
+}
+
+exports.start = () => new Promise((resolve) => {
+  const server = http.createServer(async (req, res) => {
+    let body = '';
+    for await (const chunk of req) body += chunk;
+    answer(req.url, JSON.parse(body), res);
+  });
+  server.listen(Number(process.env.PORT ?? 0), '127.0.0.1', () => resolve(server));
+});
