@@ -16,6 +16,8 @@ export interface Route {
   key?: string;
   /** Whether the shell shows the time range picker. */
   timed?: boolean;
+  /** Whether the entry appears only for tenants that have spans of language models. */
+  needsModels?: boolean;
   /** Whether the page is prefetched. */
   prefetch?: boolean;
   /** Pages are loaded when they are first opened. */
@@ -28,6 +30,7 @@ export const routes: Route[] = [
   { pattern: '/errors', nav: 'Errors', key: 'e', timed: true, load: () => import('../pages/errors') },
   { pattern: '/explore', nav: 'Explore', key: 'x', prefetch: true, timed: true, load: () => import('../pages/explore') },
   { pattern: '/map', nav: 'Map', key: 'm', prefetch: true, timed: true, load: () => import('../pages/map') },
+  { pattern: '/models', nav: 'Models', key: 'l', timed: true, needsModels: true, load: () => import('../pages/models') },
   { pattern: '/compare', load: () => import('../pages/compare') },
   { pattern: '/upload', load: () => import('../pages/upload') },
   { pattern: '/search', nav: 'Search', key: 's', load: () => import('../pages/search') },

@@ -2,6 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { AccountMenu, LoginEnded } from './account';
 import { announcement } from './announce';
+import { useHasModels } from './has-models';
 import { Help } from './help';
 import { useShortcuts } from './keyboard';
 import { PasteBox } from './paste-box';
@@ -20,8 +21,10 @@ export function Shell({ children }: { children: ComponentChildren }) {
   const theme = useTheme();
   const [help, setHelp] = useState(false);
   const { timed = false, within } = routes.find((r) => match(r.pattern, path)) ?? {};
+  const models = useHasModels();
+  const listed = routes.filter((r) => r.nav && (!r.needsModels || models));
   useShortcuts('Everywhere', [
-    ...routes.filter((r) => r.nav).map((r) => ({ keys: [`g ${r.key}`], what: `Go to ${r.nav}`, run: () => navigate(rangeHref(r.pattern)) })),
+    ...listed.map((r) => ({ keys: [`g ${r.key}`], what: `Go to ${r.nav}`, run: () => navigate(rangeHref(r.pattern)) })),
     { keys: ['g r'], what: 'Refresh', run: refresh, when: () => timed },
     { keys: ['t'], what: 'Switch between the light and dark themes', run: toggleTheme },
     { keys: ['?'], what: 'Show this help', run: () => setHelp(true) },
@@ -35,7 +38,7 @@ export function Shell({ children }: { children: ComponentChildren }) {
           <span>Clew</span>
         </a>
         <nav aria-label="Main">
-          {routes.filter((r) => r.nav).map((r) => (
+          {listed.map((r) => (
             <a key={r.pattern} href={rangeHref(r.pattern)} aria-current={match(r.pattern, path) ? 'page' : r.pattern === within || undefined}>{r.nav}</a>
           ))}
         </nav>

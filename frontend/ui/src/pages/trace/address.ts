@@ -3,7 +3,7 @@ import type { Trace } from '../../model/trace';
 import { clampWindow, isWhole, type Window } from './timeline/window';
 
 // The first entry of each list is the default when the URL omits the parameter.
-export const views = ['timeline', 'flame', 'table', 'json', 'related'] as const;
+export const views = ['timeline', 'flame', 'table', 'json', 'related', 'conversation'] as const;
 export const groupings = ['operation', 'service', 'span'] as const;
 export const forms = ['otlp', 'jaeger'] as const;
 export const reaches = ['hour', 'day', 'week'] as const;

@@ -10,6 +10,8 @@ export interface Analysis {
   self: Float64Array;
   path: CriticalPath;
   warnings: Warnings;
+  /** The model and the tokens of calls of language models, by span ID. */
+  notes?: ReadonlyMap<string, string>;
 }
 
 export function analyse(traces: OTLPTraces): Analysis {

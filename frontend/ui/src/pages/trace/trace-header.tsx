@@ -1,9 +1,11 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import type { Transcript } from '../../api/llm';
 import { href } from '../../app/router';
 import { CopyButton } from '../../components/copy-button';
 import { Icon } from '../../components/icon';
 import { ServiceName } from '../../components/service-name';
+import { UsageFacts } from '../../components/usage-facts';
 import type { Clock } from '../../model/clocks';
 import { formatAgo, formatDuration, formatTime, formatTimeExact, groupDigits, plural } from '../../model/format';
 import { patternLinks, type LinkPattern } from '../../model/link-patterns';
@@ -17,6 +19,8 @@ import type { Source } from './source';
 interface Props {
   source: Source;
   analysis: Analysis;
+  /** Set if the trace has spans of language models. */
+  models?: Transcript;
   patterns: LinkPattern[];
   /** The skewed clocks, and whether the skew is being corrected. */
   clocks: Clock[];
@@ -27,7 +31,7 @@ interface Props {
 }
 
 /** The trace's title and summary. */
-export function TraceHeader({ source: { id, file }, analysis, patterns, clocks, aligned, onAlign, onErrors, onWarnings }: Props) {
+export function TraceHeader({ source: { id, file }, analysis, models, patterns, clocks, aligned, onAlign, onErrors, onWarnings }: Props) {
   const { t, warnings } = analysis;
   const warned = countWarned(warnings);
   const root = mainRoot(t);
@@ -65,6 +69,7 @@ export function TraceHeader({ source: { id, file }, analysis, patterns, clocks, 
             <button type="button" class="fact-link warn" title="Show the warnings" onClick={onWarnings}><Icon name="warning" />{groupDigits(warned + warnings.trace.length)}</button>
           </Fact>
         )}
+        {models && <UsageFacts usage={models.total} currency={models.currency} />}
       </dl>
       {aligned ? <ClockNote clocks={clocks} root={serviceOf(t, 0)} /> : apart > t.duration / 2 && <ClockHint apart={apart} />}
     </header>

@@ -17,6 +17,7 @@ import { DetailPanel } from './detail/panel';
 import { FindBar } from './find-bar';
 import { FlameGraph } from './flame/flame-graph';
 import { JSONView } from './json/json-view';
+import { ConversationView, useModels } from './models';
 import { RelatedView } from './related/related-view';
 import type { Source } from './source';
 import { TableView } from './table/table-view';
@@ -25,12 +26,13 @@ import { TraceHeader, WarningList } from './trace-header';
 import { useFind } from './use-find';
 import { useShown } from './use-shown';
 
-const tabs: Tab<Shown['view']>[] = [
+const allTabs: Tab<Shown['view']>[] = [
   { id: 'timeline', label: 'Timeline' },
   { id: 'flame', label: 'Flame graph' },
   { id: 'table', label: 'Table' },
   { id: 'json', label: 'JSON' },
   { id: 'related', label: 'Related' },
+  { id: 'conversation', label: 'Conversation' },
 ];
 
 const noPatterns: LinkPatterns = { trace: [], span: [] };
@@ -41,11 +43,15 @@ export function TraceView({ source }: { source: Source }) {
   const sent = useMemo(() => analyse(source.traces), [source.traces]);
   const clocks = useMemo(() => wrongClocks(sent.t), [sent]);
   const aligned = useLocation().query.get('clocks') === 'aligned' && clocks.length > 0;
-  const analysis = useMemo(() => (aligned ? analyse(alignClocks(source.traces, clocks)) : sent), [sent, aligned]);
+  const timed = useMemo(() => (aligned ? analyse(alignClocks(source.traces, clocks)) : sent), [sent, aligned]);
+  const models = useModels(source, sent.t);
+  const analysis = useMemo(() => (models.notes ? { ...timed, notes: models.notes } : timed), [timed, models.notes]);
+  const tabs = allTabs.filter((tab) => tab.id !== 'conversation' || models.present);
   const { t } = analysis;
   useDistinctColors(t.services);
   const { shown, show, noteTop, write, visit } = useShown(t);
-  const { view, folded, open } = shown;
+  const { folded, open } = shown;
+  const view = tabs.some((tab) => tab.id === shown.view) ? shown.view : 'timeline';
   const selected = Math.max(0, shown.selected);
   const [panelWidth, setPanelWidth] = useRemembered('panel', 440);
   const find = useFind(t, shown.find, (text) => show({ find: text }));
@@ -102,13 +108,14 @@ export function TraceView({ source }: { source: Source }) {
     { keys: ['n'], what: 'Next match', run: () => step(1) },
     { keys: ['Shift+N'], what: 'Previous match', run: () => step(-1) },
     { keys: ['1', '2', '3', '4', '5'], what: 'Timeline, flame graph, table, JSON, related traces', run: (key) => setView(tabs[Number(key) - 1].id) },
+    ...(models.present ? [{ keys: ['6'], what: 'Conversation', run: () => setView('conversation') }] : []),
     { keys: ['Escape'], what: 'Close the details', run: () => show({ open: false }) },
   ]);
 
   // Memoized, so that zooming does not render these again.
   const head = useMemo(() => (
     <>
-      <TraceHeader source={source} analysis={analysis} patterns={patterns.trace} clocks={clocks} aligned={aligned} onAlign={align}
+      <TraceHeader source={source} models={models.transcript} analysis={analysis} patterns={patterns.trace} clocks={clocks} aligned={aligned} onAlign={align}
         onErrors={() => show({ find: 'error=true' })} onWarnings={() => show((s) => ({ warnings: !s.warnings }))} />
       {shown.warnings && <WarningList analysis={analysis} onSpan={details} />}
     </>
@@ -136,6 +143,7 @@ export function TraceView({ source }: { source: Source }) {
           {view === 'table' && <TableView analysis={analysis} marked={find.marked} selected={open ? selected : -1} by={shown.by} sort={shown.sort} show={show} onSpan={details} />}
           {view === 'json' && <JSONView source={source} form={shown.form} onForm={(form) => show({ form })} />}
           {view === 'related' && <RelatedView source={source} t={t} reach={shown.reach} onReach={(reach) => show({ reach })} onSpan={details} />}
+          {view === 'conversation' && <ConversationView models={models} t={t} onSpan={details} />}
         </div>
         {open && <Splitter label="Width of the details" side="right" value={panelWidth} min={300} max={900} onChange={setPanelWidth} />}
         {panel}

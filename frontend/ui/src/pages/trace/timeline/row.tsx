@@ -33,14 +33,16 @@ export function Row({ analysis, span: i, row, window: w, pixels, indent, folded,
   const error = t.error[i] === 1;
   const color = serviceColor(service);
   const hidden = folded ? t.size[i] - 1 : 0;
+  const note = analysis.notes?.get(t.spans[i].spanId);
   return (
     <div role="row" id={`span-${i}`} data-span={i} class={`row${selected ? ' selected' : ''}${match === null ? '' : match ? ' match' : ' other'}`}
       aria-rowindex={row + 2} aria-level={t.depth[i] + 1} aria-selected={selected} aria-expanded={kids ? !folded : undefined}
       style={{ top: `${row * rowHeight}px`, '--color': color, '--indent': `${t.depth[i] * indent}px` }}>
-      <div role="gridcell" class="name" title={`${service}: ${nameOf(t, i)}`}>
+      <div role="gridcell" class="name" title={`${service}: ${nameOf(t, i)}${note ? ` (${note})` : ''}`}>
         {kids ? <i class={folded ? 'toggle folded' : 'toggle'} /> : <i class="leaf" />}
         <b class={parent >= 0 && t.service[parent] === t.service[i] ? 'same' : ''}>{service}</b>
         <bdi>{nameOf(t, i)}</bdi>
+        {note && <bdi class="model-note">{withoutNamed(note, nameOf(t, i))}</bdi>}
         {hidden > 0 && <span class="hidden-count" title={`${groupDigits(hidden)} collapsed spans`}>+{groupDigits(hidden)}</span>}
         {error && <span class="mark error" role="img" aria-label="error" title="Error" />}
         {hasWarning(warnings, i) && <span class="mark warn" role="img" aria-label="warning" title="Warning" />}
@@ -49,6 +51,9 @@ export function Row({ analysis, span: i, row, window: w, pixels, indent, folded,
     </div>
   );
 }
+
+/** Drops the parts of a note that the span's name has too, which is usually the model. */
+const withoutNamed = (note: string, name: string): string => note.split(' · ').filter((part) => !name.endsWith(part)).join(' · ');
 
 /** Room for a label such as "12.4 ms". */
 const labelPixels = 58;
