@@ -22,6 +22,10 @@ type Config struct {
 	MaxTraceQLResults int `yaml:"max_traceql_results" min:"1" max:"1000000"`
 	// MaxTraceIDs is the maximum number of trace IDs in one request.
 	MaxTraceIDs int `yaml:"max_trace_ids" min:"1"`
+	// MaxStatementSpans is the number of spans from which /api/clew/statements counts the statements of a
+	// dependency, for the time range and the previous period together. Beyond it, the numbers are
+	// estimates from a sample. A span takes about 300 bytes of memory.
+	MaxStatementSpans int `yaml:"max_statement_spans" min:"100" max:"10000000"`
 	// MaxURLBytes limits the path and parameters of a request. It also limits gRPC requests, which may
 	// always have 1 MiB. A gateway in a separate process applies its own value.
 	MaxURLBytes setting.Bytes `yaml:"max_url_bytes" min:"1KiB"`
@@ -69,6 +73,7 @@ func DefaultConfig() Config {
 		MaxResults:        1500,
 		MaxTraceQLResults: 262144,
 		MaxTraceIDs:       500,
+		MaxStatementSpans: 50_000,
 		MaxURLBytes:       64 << 10,
 		MaxUploadBytes:    64 << 20,
 		MaxListBytes:      8 << 20,

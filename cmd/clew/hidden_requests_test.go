@@ -150,6 +150,7 @@ func hiddenRequests(at time.Time, spans *told) map[string][]string {
 	own("operations", "service=service-1", "service=service-2")
 	own("totals", "", "service=service-1")
 	own("errors", "stacks=true")
+	own("statements", "", "name=value-0&lines=true", "name=value-1&kind=external", "name=value-2&kind=queue&lines=true")
 	own("links", "")
 	own("llm", "", "exists=true", "conversation=value-1", "trace="+spans.ids[0], "trace="+spans.ids[1])
 	own("queries", "")
@@ -179,6 +180,7 @@ func hiddenModels(at time.Time, spans *told) map[string][]string {
 		"get-llm-usage":        {"{" + within + "}", `{"conversation":"value-2",` + within + "}"},
 		"get-errors":           {"{" + within + "}"},
 		"get-service-graph":    {`{"service":"service-1",` + within + "}"},
+		"get-statements":       {"{" + within + "}", `{"name":"value-1",` + within + "}"},
 		"get-differences":      {`{"q":"{}","selection":"{ status = error }",` + within + "}"},
 		"find-traces-by-value": {`{"text":"value-1",` + within + "}"},
 		"compare-traces":       {`{"a":"` + spans.ids[0] + `"}`},

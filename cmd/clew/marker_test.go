@@ -281,6 +281,7 @@ func (g *oddRequests) request() (method, path string, header http.Header) {
 		"/prometheus/api/v1/series?match[]=traces_spanmetrics_latency_count", "/prometheus/api/v1/label/"+g.of("text", "list", "service", "server")+"/values", "/prometheus/api/v1/rules", "/prometheus/../metrics",
 		"/api/clew/"+g.of("services", "deployments", "graph", "findings", "links", "queries", "totals", "operations?service=service-Okapi", "search?sort=slowest", "versions?service=service-Okapi3a"), "/api/clew/errors?stacks=true", "/prometheus/api/v1/objectives",
 		"/api/clew/llm"+g.of("", "?trace="+id), "/prometheus/api/v1/query?query=traces_llm_calls_total",
+		"/api/clew/statements?lines=true&name="+g.of("", "Okapi3a"+inner),
 		"/api/clew/differences?selection="+url.QueryEscape("{ status = error }"), "/api/clew/compare?a="+id+g.of("", fmt.Sprintf("&b=%032x", 1+g.IntN(20))), "/api/clew/find?text="+g.of("v", "text%3Dv", id),
 		"/search", "/trace/"+id, "/", "/v1/traces", "/tempo/api/../metrics", "/tempo/api/%2e%2e/status/queries", "/tempo/api/..%2f..%2fmetrics", "/api/traces/..%2F..%2Fb", "/tempo//metrics", "/./api/services", "/api/services/.")
 	if g.IntN(20) == 0 {

@@ -77,6 +77,7 @@ func TestModels(t *testing.T) {
 			{"a", "compare-traces", map[string]any{"a": id, "b": id}, `"summary"`, false},
 			{"a", "get-llm-usage", nil, `"total":{"name":"","calls":0,`, false},
 			{"a", "get-llm-usage", map[string]any{"trace": id}, `"steps":[]`, false},
+			{"a", "get-statements", nil, `"dependencies":[`, false},
 			{"a", "get-errors", nil, `"groups":[`, false},
 			{"a", "find-traces-by-value", map[string]any{"text": telling}, "resource.service.name", false},
 			{"b", "compare-traces", map[string]any{"a": id}, "status 404", true},

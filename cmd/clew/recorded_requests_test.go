@@ -169,6 +169,7 @@ func recordedRequests() []recordedRequest {
 	jaeger("/api/clew/services", "$LATE", "$LATE&service=payment")
 	jaeger("/api/clew/deployments", "$HOUR")
 	jaeger("/api/clew/versions", "$HOUR&service=payment")
+	jaeger("/api/clew/statements", "$LATE&name=paid")
 	jaeger("/api/clew/operations", "$HOUR&service=payment")
 	jaeger("/api/clew/totals", "$HOUR")
 	jaeger("/api/clew/graph", "$LATE", "$LATE&service=billing&depth=2")
@@ -207,6 +208,7 @@ func recordedRequests() []recordedRequest {
 		{"get-attribute-values", `"name":"span.card.brand"`}, {"docs-traceql", ""}, {"get-findings", "$JSONLATE"},
 		{"get-differences", `"q":"{ name = \"paid process\" }","selection":"{ status = error }",$JSONHOUR`}, {"get-service-graph", `"service":"billing",$JSONLATE`},
 		{"get-llm-usage", "$JSONHOUR"},
+		{"get-statements", `"name":"bank.example.com",$JSONLATE`},
 		{"compare-traces", `"a":"$FAILED","b":"$LIVE"`}, {"get-errors", `"service":"billing",$JSONLATE`}, {"find-traces-by-value", `"text":"order-00007",$JSONHOUR`},
 	} {
 		mcp("MCP "+call[0], "", modelCall(1, call[0], "{"+call[1]+"}"))

@@ -49,6 +49,7 @@ var routes = map[string]endpoint{
 	"GET /api/clew/operations":  (*api).operations,
 	"GET /api/clew/search":      (*api).search,
 	"GET /api/clew/services":    (*api).services,
+	"GET /api/clew/statements":  (*api).statements,
 	"GET /api/clew/totals":      (*api).totals,
 	"GET /api/clew/versions":    (*api).versions,
 }

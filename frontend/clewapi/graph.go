@@ -39,25 +39,15 @@ type graphAnswer struct {
 
 // graph returns the service graph: all of it, or the nodes within depth hops of a service.
 func (a *api) graph(r *http.Request, t tenant.ID) (answerer, error) {
-	v, now := r.URL.Query(), a.now()
-	start, end, err := a.timeRange(v)
+	v, out := r.URL.Query(), &graphAnswer{}
+	in, err := a.graphWindows(v, t, &out.Shortened)
 	if err != nil {
 		return nil, err
 	}
-	around, err := frontend.GraphParams(url.Values{"service": v["service"], "depth": v["depth"]}, now)
+	around, err := frontend.GraphParams(url.Values{"service": v["service"], "depth": v["depth"]}, in.Now.Now)
 	if err != nil {
 		return nil, err
 	}
-	out := &graphAnswer{}
-	if most := a.fe.MaxRollupRange(t); most > 0 && end.Sub(start) > most {
-		start, out.Shortened = end.Add(-most), true
-	}
-	in := &servicemap.Rollups{}
-	in.Now = servicemap.Window{From: rollups.Of(start), To: rollups.Of(end.Add(-1)) + 1, Step: 1, Now: now}
-	if servicemap.IsLong(start, end) {
-		in.Now = servicemap.NewPercentileWindow(start, end, now, servicePoints)
-	}
-	in.Before = in.Now.Before()
 	from, to := in.Now.From, in.Now.To
 	out.Start, out.End, out.BeforeStart = from.Time().UnixMilli(), to.Time().UnixMilli(), in.Before.From.Time().UnixMilli()
 	if err := a.readGraph(r.Context(), t, in, &out.answer); err != nil {
@@ -74,6 +64,23 @@ func (a *api) graph(r *http.Request, t tenant.ID) (answerer, error) {
 	defer cancel()
 	out.NamespacesMissing = out.FindNamespaces(ctx, a.ql, t, from, to) != nil
 	return out, nil
+}
+
+// graphWindows returns the two periods that the service graph counts for the time range of a request.
+func (a *api) graphWindows(v url.Values, t tenant.ID, shortened *bool) (*servicemap.Rollups, error) {
+	start, end, err := a.timeRange(v)
+	if err != nil {
+		return nil, err
+	}
+	if most := a.fe.MaxRollupRange(t); most > 0 && end.Sub(start) > most {
+		start, *shortened = end.Add(-most), true
+	}
+	in := &servicemap.Rollups{Now: servicemap.Window{From: rollups.Of(start), To: rollups.Of(end.Add(-1)) + 1, Step: 1, Now: a.now()}}
+	if servicemap.IsLong(start, end) {
+		in.Now = servicemap.NewPercentileWindow(start, end, in.Now.Now, servicePoints)
+	}
+	in.Before = in.Now.Before()
+	return in, nil
 }
 
 // readGraph reads the rollups for the windows of in.

@@ -25,7 +25,7 @@ var onCall = []tool{{
 	description: "Says who calls whom, also databases and queues: calls a second, errors and durations in seconds, now and in as much time before, and which of them are in trouble. A service has the numbers of its own spans; an edge also has the errors that only the caller sees. With estimatedFrom, the numbers are estimates from that many sampled spans.",
 	arguments:   []argument{{name: "service", description: "Only its callers and callees; all without it."}, {name: "depth", description: "So many steps away from the service; 1 without it."}, startArgument, endArgument},
 	request:     own("graph", nil),
-}, {
+}, statementsTool, {
 	name:        "compare-traces",
 	description: "Says how a trace differs from another, or from a typical one of its operation: calls that only one has, what took longer, which attributes differ.",
 	arguments: []argument{

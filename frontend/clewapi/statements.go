@@ -1,0 +1,157 @@
+package clewapi
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/servicemap"
+	"github.com/clewtrace/clew/frontend/statements"
+	"github.com/clewtrace/clew/frontend/traffic"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// These limits keep a response under about three megabytes.
+const (
+	defaultStatements, maxStatements = 50, 300
+	maxDependencies, maxNeighbours   = 500, 500
+)
+
+type statementsAnswer struct {
+	answer
+	// Start, End, BeforeStart and Shortened are as in graphAnswer.
+	Start       int64 `json:"start"`
+	End         int64 `json:"end"`
+	BeforeStart int64 `json:"beforeStart"`
+	Shortened   bool  `json:"shortened,omitempty"`
+	// Dependencies is set instead of the other fields if the request names no node that had calls.
+	Dependencies        []servicemap.Node `json:"dependencies,omitzero"`
+	OmittedDependencies int               `json:"omittedDependencies,omitempty"`
+
+	Node      *servicemap.Node       `json:"node,omitempty"`
+	Callers   []servicemap.Neighbour `json:"callers,omitempty"`
+	Consumers []servicemap.Neighbour `json:"consumers,omitempty"`
+	// OmittedServices is the number of the least busy callers and consumers that are not listed.
+	OmittedServices int         `json:"omittedServices,omitempty"`
+	Charts          *nodeCharts `json:"charts,omitempty"`
+	*statements.Answer
+}
+
+type nodeCharts struct {
+	counted
+	Lines       servicemap.Lines  `json:"lines"`
+	LinesBefore *servicemap.Lines `json:"linesBefore,omitempty"`
+}
+
+// statements describes a database, a cache, a queue or an external service, and what it is asked.
+func (a *api) statements(r *http.Request, t tenant.ID) (answerer, error) {
+	v, ctx := r.URL.Query(), r.Context()
+	req, kind, err := statementParams(v)
+	if err != nil {
+		return nil, err
+	}
+	out := &statementsAnswer{}
+	in, err := a.graphWindows(v, t, &out.Shortened)
+	if err != nil {
+		return nil, err
+	}
+	out.Start, out.End, out.BeforeStart = in.Now.From.Time().UnixMilli(), in.Now.To.Time().UnixMilli(), in.Before.From.Time().UnixMilli()
+	if err := a.readGraph(ctx, t, in, &out.answer); err != nil {
+		return nil, err
+	}
+	m := servicemap.New(in)
+	if out.choose(m, v.Get("name"), kind); out.Node == nil {
+		return out, nil
+	}
+	callers, consumers := m.Neighbours(out.Node.Name)
+	out.Callers, out.Consumers = callers[:min(len(callers), maxNeighbours)], consumers[:min(len(consumers), maxNeighbours)]
+	out.OmittedServices = len(callers) + len(consumers) - len(out.Callers) - len(out.Consumers)
+	if req.Node, _ = out.Node.Dependency(); req.Lines {
+		if err := a.readCharts(ctx, t, in, req.Node, out); err != nil {
+			return nil, err
+		}
+	}
+
+	// As in the service graph, rates are over the time since the tenant's first span.
+	period := func(w servicemap.Window) statements.Period {
+		return statements.Period{From: max(w.From, in.First).Time(), To: w.To.Time()}
+	}
+	req.Current, req.Before, req.Now = period(in.Now), period(in.Before), in.Now.Now
+	req.Edges, req.Namespaces, req.Rules, req.MaxSpans = in.Edges, traffic.Namespaces{}, a.fe.Derived(t), a.cfg.MaxStatementSpans
+	req.MaxRange, req.MaxTraces = a.fe.SearchLimits(t)
+	for i := range m.Nodes {
+		if n := &m.Nodes[i]; n.ServiceNamespace != nil {
+			req.Namespaces.Add(cmp.Or(n.Peer, n.Name), *n.ServiceNamespace)
+		}
+	}
+	if out.Answer, err = statements.Find(ctx, a.ql, t, req); err != nil {
+		return nil, err
+	}
+	out.addCompleteness(&out.Completeness)
+	return out, nil
+}
+
+func statementParams(v url.Values) (req statements.Request, kind string, err error) {
+	kind = strings.ToLower(strings.TrimSpace(v.Get("kind")))
+	if kind != "" && !slices.ContainsFunc(servicemap.DependencyKinds, func(k rollups.NodeKind) bool { return k.String() == kind }) {
+		return req, "", frontend.BadParam("kind", "%.40q: want database, cache, queue or external", kind)
+	}
+	req.Limit = defaultStatements
+	if s := v.Get("limit"); s != "" {
+		if req.Limit, err = strconv.Atoi(s); err != nil || req.Limit < 1 || req.Limit > maxStatements {
+			return req, "", frontend.BadParam("limit", "%.40q: want a number from 1 to %d", s, maxStatements)
+		}
+	}
+	req.Lines, err = frontend.BoolParam(v, "lines")
+	return req, kind, err
+}
+
+// choose sets the node that has a name in the map, or else in spans. If there is none, it lists the
+// dependencies, those with the most total time first.
+func (s *statementsAnswer) choose(m *servicemap.Map, name, kind string) {
+	all := slices.DeleteFunc(append([]servicemap.Node{}, m.Nodes...), func(n servicemap.Node) bool {
+		_, ok := n.Dependency()
+		return !ok || kind != "" && n.Kind != kind
+	})
+	total := func(n *servicemap.Node) float64 { return float64(n.Now.Calls) * n.Now.Mean }
+	slices.SortStableFunc(all, func(a, b servicemap.Node) int { return cmp.Compare(total(&b), total(&a)) })
+	at := slices.IndexFunc(all, func(n servicemap.Node) bool { return n.Name == name })
+	if at < 0 && name != "" {
+		at = slices.IndexFunc(all, func(n servicemap.Node) bool { return n.Peer == name })
+	}
+	if at >= 0 {
+		s.Node = &all[at]
+		return
+	}
+	s.Dependencies = all[:min(len(all), maxDependencies)]
+	s.OmittedDependencies = len(all) - len(s.Dependencies)
+}
+
+func (a *api) readCharts(ctx context.Context, t tenant.ID, in *servicemap.Rollups, node rollups.Node, out *statementsAnswer) error {
+	w := servicemap.NewPercentileWindow(in.Now.From.Time(), in.Now.To.Time(), in.Now.Now, operationPoints)
+	var series []rollups.Series
+	for _, part := range []servicemap.Window{w, w.Before()} {
+		if part.From == part.To {
+			continue
+		}
+		got, err := a.ql.Rollups(ctx, t, traffic.Request(rollups.Request{Subject: rollups.Edges, From: part.From, To: part.To, Step: w.Step,
+			By: rollups.ByServer, Services: []string{node.Name}, Percentiles: true}))
+		if err != nil {
+			return err
+		}
+		out.addCompleteness(&got.Completeness)
+		series = append(series, got.Series...)
+	}
+	now, before := servicemap.LinesOf(series, node, w, in.First)
+	out.Charts = &nodeCharts{counted: counted{Start: w.From.Time().UnixMilli(), End: w.To.Time().UnixMilli(), Step: int64(w.Step) * 60e3}, Lines: now}
+	if out.Node.Before != nil {
+		out.Charts.LinesBefore = &before
+	}
+	return nil
+}
