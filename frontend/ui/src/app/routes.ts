@@ -31,6 +31,7 @@ export const routes: Route[] = [
   { pattern: '/explore', nav: 'Explore', key: 'x', prefetch: true, timed: true, load: () => import('../pages/explore') },
   { pattern: '/map', nav: 'Map', key: 'm', prefetch: true, timed: true, load: () => import('../pages/map') },
   { pattern: '/models', nav: 'Models', key: 'l', timed: true, needsModels: true, load: () => import('../pages/models') },
+  { pattern: '/dependency', within: '/map', timed: true, load: () => import('../pages/dependency') },
   { pattern: '/compare', load: () => import('../pages/compare') },
   { pattern: '/upload', load: () => import('../pages/upload') },
   { pattern: '/search', nav: 'Search', key: 's', load: () => import('../pages/search') },

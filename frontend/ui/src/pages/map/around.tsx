@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { GraphEdge, GraphNode } from '../../api/graph';
 import { rangeHref } from '../../app/range';
+import { isDependency } from '../../model/dependencies';
 import { inService, serviceOfNode, serviceParams } from '../../model/services';
 import { spanset } from '../../model/traceql';
 import { otherPeers } from './calls';
@@ -55,6 +56,7 @@ function Centre({ node, links }: { node: GraphNode; links: Links }) {
           </tbody>
         </table>
       )}
+      {isDependency(node) && <div class="map-centre-links"><a href={links.open(node)}>{node.kind === 'queue' ? 'Lag and operations' : 'Statements'}</a></div>}
       {node.kind === 'service' && (
         <div class="map-centre-links">
           <a href={rangeHref('/service', serviceParams(service, 'name'))}>Operations</a>
@@ -79,7 +81,7 @@ function Side({ side, title, none, edges, links }: { side: 'callers' | 'callees'
               const other = links.node(side === 'callers' ? e.from : e.to);
               return (
                 <li key={other.name} class={toneOf(e)}>
-                  <a class={`map-box ${other.kind} ${toneOf(other)}`} href={links.centre(other.name)} title={`${other.name}: ${healthWords(other)}`}>
+                  <a class={`map-box ${other.kind} ${toneOf(other)}`} href={links.open(other)} title={`${other.name}: ${healthWords(other)}`}>
                     <NodeName node={other} />
                     <bdi class="quiet" aria-hidden={!other.namespace}>{other.namespace ?? kindWords[other.kind]}</bdi>
                   </a>

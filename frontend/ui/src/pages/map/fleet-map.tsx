@@ -98,7 +98,7 @@ function BoxLink({ box, place, at, first, links }: { box: Box; place: number; at
     const called = n.now.calls > 0 || n.before;
     const words = `${n.name}, ${kindWords[n.kind]}${called ? ': ' + healthWords(n) : ''}`;
     return (
-      <a {...common} class={`map-box ${n.kind} ${toneOf(n)} ${box.found ? 'found' : ''}`} href={links.centre(n.name)} title={words}>
+      <a {...common} class={`map-box ${n.kind} ${toneOf(n)} ${box.found ? 'found' : ''}`} href={links.open(n)} title={words}>
         <NodeName node={n} />
         {called && <span class="sr-only">: {healthWords(n)}</span>}
         {called ? <MainFigures of={n} brief /> : <span class="quiet" aria-hidden="true">{kindWords[n.kind]}</span>}

@@ -3,6 +3,7 @@ import type { Graph, GraphEdge, GraphNode } from '../../api/graph';
 import { getJSON } from '../../api/http';
 import { useCached } from '../../api/use-cached';
 import { rangeHref, type ShownRange } from '../../app/range';
+import { dependencyParams, isDependency } from '../../model/dependencies';
 import { serviceOfNode, serviceParams } from '../../model/services';
 import { fixedRange, rangeParams } from '../../model/time-range';
 import { callsQuery, unhealthyCallsQuery } from './calls';
@@ -11,6 +12,8 @@ import { callsQuery, unhealthyCallsQuery } from './calls';
 export interface Links {
   node: (name: string) => GraphNode;
   centre: (name: string) => string;
+  /** The page of a dependency, or the map around any other node. */
+  open: (n: GraphNode) => string;
   namespace: (name: string) => string;
   calls: (e: GraphEdge) => string;
   errors: (e: GraphEdge) => string;
@@ -25,6 +28,7 @@ export function useLinks(g: Graph, range: ShownRange): Links {
   const scopes = tags.state === 'loaded' && !tags.answer.incomplete ? tags.answer.value.scopes : undefined;
   const inside = useMemo(() => ({
     centre: (service: string) => rangeHref('/map', { service }, range),
+    open: (n: GraphNode) => (isDependency(n) ? rangeHref('/dependency', dependencyParams(n), range) : rangeHref('/map', { service: n.name }, range)),
     namespace: (namespace: string) => rangeHref('/map', { namespace }, range),
   }), [range.name]);
   return useMemo(() => {

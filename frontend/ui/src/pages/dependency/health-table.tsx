@@ -1,0 +1,42 @@
+import type { ComponentChildren } from 'preact';
+import type { Health } from '../../api/graph';
+import { useVisibleRows } from '../../components/use-visible-rows';
+import { figures, toneOfFigure } from '../map/words';
+
+interface Props<T> {
+  title: string;
+  /** The heading of the first column. */
+  of: string;
+  rows: T[];
+  name: (row: T) => ComponentChildren;
+}
+
+/** Lists nodes or edges with the figures that the map shows for them. */
+export function HealthTable<T extends Health>({ title, of, rows, name }: Props<T>) {
+  const [shown, end] = useVisibleRows(rows.length);
+  return (
+    <section class="panel" aria-label={title}>
+      <div class="panel-head"><h2>{title}</h2></div>
+      {rows.length === 0 ? <p class="nothing">None in this time range.</p> : (
+        <div class="figures-frame">
+          <table class="figures">
+            <thead><tr><th scope="col">{of}</th>{figures.map((f) => <th key={f.name} scope="col" class="number">{f.name}</th>)}</tr></thead>
+            <tbody>
+              {rows.slice(0, shown).map((r, i) => (
+                <tr key={i}>
+                  <th scope="row"><div class="row-name">{name(r)}</div></th>
+                  {figures.map((f) => (
+                    <td key={f.name} class="number">
+                      {toneOfFigure(r, f) ? <>{r.before && <span class="quiet">{f.of(r.before)} → </span>}<span class="bad">{f.of(r.now)}</span></> : f.of(r.now)}
+                    </td>
+                  ))}
+                </tr>
+              ))}
+            </tbody>
+          </table>
+          <div ref={end} />
+        </div>
+      )}
+    </section>
+  );
+}

@@ -1,0 +1,144 @@
+import type { NodeKind } from '../../api/graph';
+import type { Dependency, Statement, Timings } from '../../api/statements';
+import { rangeHref } from '../../app/range';
+import { setQuery, useLocation } from '../../app/router';
+import { CopyButton } from '../../components/copy-button';
+import { Estimated } from '../../components/estimated';
+import { ServiceName } from '../../components/service-name';
+import { Sparkline } from '../../components/sparkline';
+import { useVisibleRows } from '../../components/use-visible-rows';
+import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
+import { groupDigits, plural } from '../../model/format';
+import { serviceLabel, serviceParams } from '../../model/services';
+import { Examples } from './examples';
+
+const nouns: Partial<Record<NodeKind, string>> = { cache: 'Command', queue: 'Operation', external: 'Request' };
+
+/** A change is shown from this factor on, and highlighted if the statement also has this share of the time. */
+const changeFactor = 1.25;
+const largeShare = 0.05;
+
+/** The statements by total time. The URL keeps the filter and the open statement. */
+export function Statements({ of: d }: { of: Dependency }) {
+  const { query } = useLocation();
+  const find = query.get('find') ?? '';
+  const open = query.get('statement');
+  const noun = nouns[d.node.kind] ?? 'Statement';
+  const wanted = find.trim().toLowerCase();
+  const list = d.statements.filter((s) => [s.text, ...s.endpoints.map((e) => `${e.service} ${e.operation ?? ''}`)].some((t) => t.toLowerCase().includes(wanted)));
+  const [visible, end] = useVisibleRows(list.length);
+  const shown = Math.max(visible, list.findIndex((s) => s.id === open) + 1);
+  return (
+    <section class="panel" aria-label={`${noun}s`}>
+      <div class="panel-head">
+        <h2>{noun}s by total time</h2>
+        <Estimated from={d.oneIn || d.statements.some((s) => s.now.estimatedFrom) ? d.spans : 0} />
+        {d.oneIn && <p class="quiet">Clew read one in {groupDigits(d.oneIn)} of the ordinary calls. A shorter time range is more exact.</p>}
+        <input class="select filter" type="search" aria-label={`Filter ${noun.toLowerCase()}s`} placeholder="Filter" value={find} onInput={(e) => setQuery({ find: e.currentTarget.value })} />
+      </div>
+      {list.length === 0 ? <p class="nothing">{wanted ? 'None matches the filter.' : 'None in this time range.'}</p> : (
+        <table class="figures statements">
+          <thead>
+            <tr>
+              <th scope="col">{noun}</th><th scope="col" class="number of-total">Total time</th><th scope="col" class="number of-change">Change</th>
+              <th scope="col" class="of-line"><span class="sr-only">Total time over time</span></th>
+              {['Calls', 'Errors', 'Mean', 'p95'].map((h) => <th key={h} scope="col" class="number wide">{h}</th>)}
+            </tr>
+          </thead>
+          <tbody>{list.slice(0, shown).map((s) => <Row key={s.id} of={s} isOpen={s.id === open} noun={noun} />)}</tbody>
+        </table>
+      )}
+      <div ref={end} />
+      {d.omitted && <p class="dependency-note quiet">Not listed: {groupDigits(d.omitted.statements)} more, with {formatPercent(d.omitted.share)} of the total time.</p>}
+    </section>
+  );
+}
+
+function Row({ of: s, isOpen, noun }: { of: Statement; isOpen: boolean; noun: string }) {
+  const [first] = s.endpoints;
+  const others = s.endpoints.length - 1 + (s.omittedEndpoints ?? 0);
+  const figure = (text: string) => <td class="number wide">{s.now.calls > 0 ? text : '–'}</td>;
+  return (
+    <>
+      <tr class={isOpen ? 'open' : undefined}>
+        <th scope="row">
+          <button type="button" aria-expanded={isOpen} onClick={() => setQuery({ statement: isOpen ? '' : s.id })}>
+            <code dir="ltr">{s.text.slice(0, 400) || 'without a name'}</code>
+          </button>
+          {first && (
+            <p class="quiet">
+              <bdi>{serviceLabel({ name: first.service, serviceNamespace: first.serviceNamespace })}</bdi>
+              {first.operation && <> › <bdi>{first.operation}</bdi></>}{others > 0 && ` and ${others} more`}
+            </p>
+          )}
+        </th>
+        <td class="number">
+          {formatSeconds(s.now.total)} <span class="quiet share">{formatPercent(s.share)}</span>
+          <span class="statement-bar"><i style={{ width: `${s.share * 100}%` }} /></span>
+        </td>
+        <td class="number"><Change of={s} /></td>
+        <td class="of-line"><Sparkline values={s.line} /></td>
+        {figure(groupDigits(s.now.calls))}
+        <td class={`number wide ${s.now.errors > 0 ? 'bad' : ''}`}>{s.now.calls > 0 ? formatPercent(s.now.errors / s.now.calls) : '–'}</td>
+        {figure(formatSeconds(s.now.mean))}
+        {figure(formatSeconds(s.now.p95))}
+      </tr>
+      {isOpen && <tr class="open statement-details"><td colSpan={8}><Details of={s} noun={noun} /></td></tr>}
+    </>
+  );
+}
+
+function Change({ of: { change, share, now, new: isNew } }: { of: Statement }) {
+  const tone = share >= largeShare ? 'bad' : undefined;
+  if (isNew) return <span class={tone}>new</span>;
+  if (change === undefined) return <span class="quiet">–</span>;
+  if (change === 0) return <span class="quiet">{now.calls === 0 ? 'gone' : '–'}</span>;
+  if (change >= changeFactor) return <span class={tone}>{formatNumber(change)}×</span>;
+  return change <= 1 / changeFactor ? <span>÷{formatNumber(1 / change)}</span> : <span class="quiet">steady</span>;
+}
+
+const timings: [string, (t: Timings) => string][] = [
+  ['Total time', (t) => formatSeconds(t.total)], ['Calls', (t) => `${formatNumber(t.rate)}/s`], ['Errors', (t) => formatPercent(t.errors / t.calls)],
+  ['Mean', (t) => formatSeconds(t.mean)], ['p50', (t) => formatSeconds(t.p50)], ['p95', (t) => formatSeconds(t.p95)], ['p99', (t) => formatSeconds(t.p99)],
+];
+
+function Details({ of: s, noun }: { of: Statement; noun: string }) {
+  const cell = (t: Timings | undefined, format: (t: Timings) => string) => <td class="number">{t?.calls ? format(t) : '–'}</td>;
+  return (
+    <>
+      <div class="statement-text"><pre dir="ltr">{s.text}</pre><CopyButton text={s.text} what={`the ${noun.toLowerCase()}`} /></div>
+      <p>Examples: <Examples list={s.examples} /></p>
+      <div class="statement-tables">
+        <table class="figures" aria-label="Compared with the previous period">
+          <thead><tr><td /><th scope="col" class="number">Now</th><th scope="col" class="number">Before</th></tr></thead>
+          <tbody>{timings.map(([name, format]) => <tr key={name}><th scope="row">{name}</th>{cell(s.now, format)}{cell(s.before, format)}</tr>)}</tbody>
+        </table>
+        {s.endpoints.length > 0 && (
+          <div class="figures-frame">
+            <table class="figures" aria-label="Endpoints">
+              <thead><tr><th scope="col">Caused by</th><th scope="col" class="number">Total time</th><th scope="col" class="number">Calls</th><th scope="col">Example</th></tr></thead>
+              <tbody>
+                {s.endpoints.map((e, i) => {
+                  const service = { name: e.service, serviceNamespace: e.serviceNamespace };
+                  return (
+                    <tr key={i}>
+                      <th scope="row">
+                        <a class="statement-endpoint" href={rangeHref('/service', { ...serviceParams(service, 'name'), ...(e.kind && { operation: e.operation ?? '', kind: e.kind }) })}>
+                          <ServiceName {...service} />{e.kind ? <bdi>{e.operation}</bdi> : <span class="quiet">no endpoint</span>}
+                        </a>
+                      </th>
+                      <td class="number">{formatSeconds(e.total)}</td>
+                      <td class="number">{groupDigits(e.calls)}</td>
+                      <td><Examples list={[e.example]} /></td>
+                    </tr>
+                  );
+                })}
+              </tbody>
+            </table>
+            {s.omittedEndpoints && <p class="dependency-note quiet">Not listed: {plural(s.omittedEndpoints, 'endpoint')} with less total time.</p>}
+          </div>
+        )}
+      </div>
+    </>
+  );
+}
