@@ -22,6 +22,7 @@ import (
 type columnFinder struct {
 	set     *view.Set
 	program *engine.Program
+	only    *traceql.TraceFilter
 	width   int // batches of a source that are read at a time
 
 	mu      sync.Mutex
@@ -86,6 +87,9 @@ func (f *columnFinder) match(ctx context.Context, v view.View) ([]matches, error
 				if f.program.Lacks(ctx, b.Spans) { // Bytes costs more than this
 					return nil
 				}
+				if some, err := f.narrow(ctx, &found[n].Batch); err != nil || !some {
+					return err
+				}
 				return f.set.ReadBatch(ctx, prefetch, n, f.program.Bytes(b.Spans), func(ctx context.Context) error { return f.matchBatch(ctx, &found[n]) })
 			})
 		}
@@ -108,6 +112,34 @@ func (f *columnFinder) matchBatch(ctx context.Context, m *matches) (err error) {
 	maybe, err := f.program.MayMatch(ctx, m.Spans, m.Split)
 	m.traces = append(m.traces, maybe...)
 	return err
+}
+
+// narrow removes from a batch the traces that the request's filter excludes, and reports whether some remain.
+func (f *columnFinder) narrow(ctx context.Context, b *view.Batch) (some bool, err error) {
+	if f.only == nil {
+		return true, nil
+	}
+	rows, err := b.Spans.Traces(ctx)
+	if err != nil {
+		return false, err
+	}
+	passed := storage.NewBitmap(len(rows.IDs))
+	for at := range rows.IDs {
+		if f.only.Has(&rows.IDs[at]) {
+			passed.Set(at)
+		}
+	}
+	within := func(traces storage.Bitmap) storage.Bitmap { // the view's bitmaps must not change
+		out := slices.Clone(passed)
+		for i := range traces {
+			out[i] &= traces[i]
+		}
+		return out
+	}
+	if b.Traces = within(b.Traces); b.Split != nil {
+		b.Split = within(b.Split)
+	}
+	return passed.Any(), nil
 }
 
 // newestOf returns the n newest of the traces that were found in a source, or all if there are fewer.

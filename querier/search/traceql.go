@@ -30,6 +30,7 @@ type traceSearch struct {
 // otherwise. program is the compiled pipeline of the request.
 func TraceQL(ctx context.Context, set *view.Set, req *traceql.SearchRequest, program *engine.Program) (*traceql.SearchAnswer, error) {
 	columns := newColumnFinder(set, program)
+	columns.only = req.Only
 	s := &traceSearch{search{set: set, finder: columns, filter: set.NewValueFilter(program.Wanted())}, req, storage.TimeRange{Start: req.Start, End: req.End}, program, columns}
 	out, find := &traceql.SearchAnswer{}, s.findNewest
 	if req.Query.Pipeline.Order() != nil {

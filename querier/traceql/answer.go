@@ -22,6 +22,8 @@ type SearchRequest struct {
 	Progress func(*SearchAnswer) `json:"-"`
 	// Shard selects the traces to search when several processes share a query.
 	Shard storage.Shard
+	// Only, if not nil, narrows the search to some traces.
+	Only *TraceFilter `json:",omitempty"`
 	// Explain requests the query plan in SearchAnswer.Plan.
 	Explain bool
 }

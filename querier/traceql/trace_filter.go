@@ -1,0 +1,39 @@
+package traceql
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// TraceFilter narrows a search by trace ID. A querier of an earlier release ignores it, so a caller must
+// skip the traces that it did not ask for.
+type TraceFilter struct {
+	// IDs, if not empty, lists the only traces to return, in ascending order.
+	IDs []trace.ID
+	// MaxHash is the largest SampleHash of a trace to return. With math.MaxUint64 it excludes none.
+	MaxHash uint64
+}
+
+// SampleHash orders traces for uniform sampling. It mixes all 128 bits, because samplers in front of Clew
+// select by the last 56, and some generators put the time into the first 32.
+func SampleHash(id *trace.ID) uint64 { return xxhash.Sum64(id[:]) }
+
+// Has reports whether a trace passes the filter. A nil filter passes all.
+func (f *TraceFilter) Has(id *trace.ID) bool {
+	if f == nil {
+		return true
+	}
+	if SampleHash(id) > f.MaxHash {
+		return false
+	}
+	compare := func(a trace.ID, b *trace.ID) int { return bytes.Compare(a[:], b[:]) }
+	if n := len(f.IDs); n == 0 || compare(f.IDs[0], id) > 0 || compare(f.IDs[n-1], id) < 0 {
+		return n == 0
+	}
+	_, found := slices.BinarySearchFunc(f.IDs, id, compare)
+	return found
+}
