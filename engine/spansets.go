@@ -78,6 +78,7 @@ type spanWriter struct {
 	perEvent          []bool                      // for each field, whether it belongs to events or links
 	found             map[int][]traceql.Attribute // see matchedFields
 	texts             map[string]string           // interned copies of strings
+	attributes        []traceql.Attribute         // collects those of one span, so that they are allocated once
 }
 
 func newSpanWriter(r *scan.Scan, fields []traceql.Field, order order) (*spanWriter, error) {
@@ -169,6 +170,7 @@ func (w *spanWriter) span(row int) traceql.SpanMatch {
 	start := uint64(w.starts[row])
 	s := traceql.SpanMatch{Name: w.own(w.name(row).S), Start: start, End: start + uint64(w.durations[row])}
 	copy(s.ID[:], scan.SpanIDAt(w.ids, row))
+	s.Attributes = w.attributes[:0]
 	for i, read := range w.fields {
 		switch v := datum.Expressible(read(row)); {
 		case v.Type == traceql.Nil:
@@ -182,7 +184,8 @@ func (w *spanWriter) span(row int) traceql.SpanMatch {
 			s.Attributes = append(s.Attributes, traceql.Attribute{Name: w.names[i], Value: v})
 		}
 	}
-	s.Attributes = w.ownAll(append(s.Attributes, w.found[row]...))
+	w.attributes = append(s.Attributes, w.found[row]...)
+	s.Attributes = w.ownAll(append([]traceql.Attribute(nil), w.attributes...))
 	return s
 }
 
