@@ -56,6 +56,8 @@ type Config struct {
 	// https://app.example.com; one * matches any run of characters. A request with another Origin
 	// header gets 403. Clients other than browsers send no such header.
 	MCPAllowedOrigins []string `yaml:"mcp_allowed_origins"`
+	// Breakdown sets the limits of the merged call tree of many traces.
+	Breakdown BreakdownConfig `yaml:"breakdown"`
 	// PromQL sets the limits of queries in the Prometheus API.
 	PromQL promeval.Config `yaml:"promql"`
 	// LLM sets the limits of /api/clew/llm, and so of the pages about language models.
@@ -80,6 +82,8 @@ func DefaultConfig() Config {
 		ZipkinQueries:     true,
 
 		ZipkinCORSAllowedOrigins: []string{"*"},
+
+		Breakdown: BreakdownConfig{MaxTraces: 10_000, MaxSpans: 500_000, MaxPaths: 1000},
 
 		PromQL:   promeval.DefaultConfig(),
 		LLM:      LLMConfig{MaxSpans: 500_000, MaxTraces: 200, MaxBytes: 3 << 20},

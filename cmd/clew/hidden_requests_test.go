@@ -151,6 +151,7 @@ func hiddenRequests(at time.Time, spans *told) map[string][]string {
 	own("totals", "", "service=service-1")
 	own("errors", "stacks=true")
 	own("statements", "", "name=value-0&lines=true", "name=value-1&kind=external", "name=value-2&kind=queue&lines=true")
+	own("breakdown", "q="+q("{}"), "service=service-1&slowest=20", "wholeTraces=true&q="+q("{ .http.route != nil }")+"&baseline="+q("{ status = error }"))
 	own("links", "")
 	own("llm", "", "exists=true", "conversation=value-1", "trace="+spans.ids[0], "trace="+spans.ids[1])
 	own("queries", "")
@@ -176,6 +177,7 @@ func hiddenModels(at time.Time, spans *told) map[string][]string {
 		"get-attribute-names":  {`{}`, `{"scope":"span"}`},
 		"get-attribute-values": {`{"name":"span.http.route"}`, `{"name":"resource.service.name","filter-query":"{ .user.id != nil }"}`},
 		"docs-traceql":         {`{}`},
+		"get-breakdown":        {`{"q":"{}",` + within + "}"},
 		"get-findings":         {"{" + within + "}"},
 		"get-llm-usage":        {"{" + within + "}", `{"conversation":"value-2",` + within + "}"},
 		"get-errors":           {"{" + within + "}"},

@@ -69,6 +69,8 @@ func TestModels(t *testing.T) {
 			{"a", "get-attribute-names", map[string]any{"scope": "resource"}, "service.name", false},
 			{"a", "get-attribute-values", map[string]any{"name": "resource.service.name"}, telling, false},
 			{"a", "docs-traceql", nil, "quantile_over_time", false},
+			{"a", "get-breakdown", map[string]any{"q": "{ }", "slowest": "5"}, `"criticalTotal":`, false},
+			{"b", "get-breakdown", map[string]any{"q": "{ }"}, `"nodes":[]`, false},
 			{"a", "get-findings", nil, `"findings":[]`, false},
 			{"a", "get-differences", map[string]any{"q": "{ }", "selection": "{ }"}, `"selected":30`, false},
 			{"a", "get-differences", map[string]any{"q": "{ }"}, "argument selection is missing", true},

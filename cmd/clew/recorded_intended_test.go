@@ -17,7 +17,7 @@ type intendedDifference struct {
 }
 
 // unreleasedRoutes are the read routes that no recorded release has.
-var unreleasedRoutes = []string{"GET /api/clew/operations", "GET /api/clew/totals", "GET /api/clew/llm", "GET /api/clew/statements"}
+var unreleasedRoutes = []string{"GET /api/clew/operations", "GET /api/clew/totals", "GET /api/clew/llm", "GET /api/clew/statements", "GET /api/clew/breakdown"}
 
 const (
 	dependencyRoutes = `/dependencies |/GetDependencies`
@@ -56,6 +56,11 @@ var intendedDifferences = []intendedDifference{
 	{
 		releases: "f494173 bf2859b0", request: `^POST /api/mcp|^MCP get-statements`,
 		what: `added \.body\.result(\.tools\[get-statements\])?|removed \.body\.error`, reason: "The MCP tool is new.",
+	},
+	{releases: "bf2859b0", request: `^GET /api/clew/breakdown `, what: `changed \.status from 404 to 200`, reason: "The route is new."},
+	{
+		releases: "f494173 bf2859b0", request: `^POST /api/mcp|^MCP get-breakdown`,
+		what: `added \.body\.result(\.tools\[get-breakdown\])?|removed \.body\.error`, reason: "The MCP tool is new.",
 	},
 
 	// Dependencies. checkLinksOfRelease checks that the parameter links gives each release's answer exactly.

@@ -167,6 +167,7 @@ func recordedRequests() []recordedRequest {
 	jaeger("/api/clew/findings", "$LATE", "$LATE&service=billing")
 	jaeger("/api/clew/differences", `$HOUR&limit=3&q={ resource.service.name = "payment" }&selection={ status = error }`)
 	jaeger("/api/clew/services", "$LATE", "$LATE&service=payment")
+	jaeger("/api/clew/breakdown", "$HOUR&service=payment&slowest=5")
 	jaeger("/api/clew/deployments", "$HOUR")
 	jaeger("/api/clew/versions", "$HOUR&service=payment")
 	jaeger("/api/clew/statements", "$LATE&name=paid")
@@ -209,6 +210,7 @@ func recordedRequests() []recordedRequest {
 		{"get-differences", `"q":"{ name = \"paid process\" }","selection":"{ status = error }",$JSONHOUR`}, {"get-service-graph", `"service":"billing",$JSONLATE`},
 		{"get-llm-usage", "$JSONHOUR"},
 		{"get-statements", `"name":"bank.example.com",$JSONLATE`},
+		{"get-breakdown", `"service":"payment",$JSONHOUR`},
 		{"compare-traces", `"a":"$FAILED","b":"$LIVE"`}, {"get-errors", `"service":"billing",$JSONLATE`}, {"find-traces-by-value", `"text":"order-00007",$JSONHOUR`},
 	} {
 		mcp("MCP "+call[0], "", modelCall(1, call[0], "{"+call[1]+"}"))

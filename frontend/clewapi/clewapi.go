@@ -37,6 +37,7 @@ type endpoint func(a *api, r *http.Request, t tenant.ID) (answerer, error)
 
 // routes are the endpoints by their patterns for http.ServeMux.
 var routes = map[string]endpoint{
+	"GET /api/clew/breakdown":   (*api).breakdown,
 	"GET /api/clew/compare":     (*api).compareTraces,
 	"GET /api/clew/deployments": (*api).deployments,
 	"GET /api/clew/differences": (*api).differences,

@@ -32,7 +32,7 @@ var (
 	endArgument   = argument{name: "end", description: "Only spans that start before this time: RFC 3339. Without it, now."}
 )
 
-var tools = slices.Concat(tempoTools, onCall, languageModelTools)
+var tools = slices.Concat(tempoTools, onCall, []tool{breakdownTool}, languageModelTools)
 
 // tempoTools have the names of Tempo's own MCP server.
 var tempoTools = []tool{{

@@ -36,6 +36,7 @@ func EveryKindOfQuery(p *Process, tr *Traffic, k int) []string {
 		jaeger + fmt.Sprintf("/api/dependencies?endTs=%d000&lookback=3600000", now),
 		"http://" + p.addressOf("Zipkin") + "/api/v2/traces?limit=1000",
 		jaeger + "/api/clew/services",
+		jaeger + "/api/clew/breakdown?q=" + q(Everything),
 		jaeger + "/api/clew/findings",
 		jaeger + "/api/clew/errors",
 		jaeger + "/api/clew/find?text=" + id,

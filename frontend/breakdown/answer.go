@@ -1,0 +1,110 @@
+package breakdown
+
+import "github.com/clewtrace/clew/storage"
+
+// Answer is a merged call tree. Durations are seconds, and times are Unix milliseconds.
+type Answer struct {
+	Selection *Side `json:"selection"`
+	Baseline  *Side `json:"baseline,omitempty"`
+	// Threshold is the duration that divides the slowest requests from the others, if those were compared.
+	Threshold *float64 `json:"threshold,omitempty"`
+	// MaxTraces and MaxSpans are the limits beyond which a side is a sample.
+	MaxTraces int `json:"maxTraces"`
+	MaxSpans  int `json:"maxSpans"`
+	// Patterns are sorted by the time that they take.
+	Patterns []Pattern `json:"patterns"`
+	// Nodes are in preorder. Siblings are sorted by their time on the critical path.
+	Nodes []Node `json:"nodes"`
+
+	Completeness storage.Completeness `json:"-"`
+}
+
+// Side describes the requests of the selection or of the baseline.
+type Side struct {
+	Query string `json:"query"`
+	Start int64  `json:"start"`
+	End   int64  `json:"end"`
+	// Traces and Requests count what was read.
+	Traces   int `json:"traces"`
+	Requests int `json:"requests"`
+	// Sampled is set if those traces are a uniform sample of the matching ones.
+	Sampled bool `json:"sampled"`
+	// Weighted is set if a sampler in front of Clew has dropped requests, so that others count for them.
+	Weighted bool `json:"weighted"`
+	// AllRequests is the number of requests that were made. It is an estimate if Sampled or Weighted is set.
+	AllRequests float64 `json:"allRequests"`
+	// Duration is the mean duration of a request. The Critical times of all nodes add up to it.
+	Duration float64 `json:"duration"`
+	// Skewed counts the requests in which a span starts before its caller in another service.
+	Skewed int `json:"skewed,omitempty"`
+	// TooLarge counts the traces that were left out because of their size.
+	TooLarge int `json:"tooLarge,omitempty"`
+	// Partial counts the traces of which only some spans could be read.
+	Partial int `json:"partial,omitempty"`
+}
+
+// Node is a call path.
+type Node struct {
+	// ID is the node's index in Answer.Nodes. Parent is -1 for a root.
+	ID      int    `json:"id"`
+	Parent  int    `json:"parent"`
+	Service string `json:"service"`
+	// ServiceNamespace is present if the tree has services of this name in several namespaces.
+	ServiceNamespace *string `json:"serviceNamespace,omitempty"`
+	Operation        string  `json:"operation"`
+	Kind             string  `json:"kind,omitempty"`
+	// Other marks the entry for the call paths that exceed the limit. All of its time is own time.
+	Other bool `json:"other,omitempty"`
+	// Selection and Baseline are absent if that side does not have the call path.
+	Selection *Figures `json:"selection,omitempty"`
+	Baseline  *Figures `json:"baseline,omitempty"`
+}
+
+// Figures are the means of a call path over all requests of a side, including those that lack it.
+type Figures struct {
+	Calls  float64 `json:"calls"`
+	Errors float64 `json:"errors,omitempty"`
+	// Own is the time in which no child runs, and Waiting is the rest of the spans' durations.
+	Own     float64 `json:"own"`
+	Waiting float64 `json:"waiting"`
+	// Critical is the time that the spans themselves are on the critical path. CriticalTotal includes
+	// their descendants, and Share is its share of the request.
+	Critical      float64   `json:"critical"`
+	CriticalTotal float64   `json:"criticalTotal"`
+	Share         float64   `json:"share"`
+	Examples      []Example `json:"examples"`
+}
+
+// Example is a span in a trace.
+type Example struct {
+	// Why is "typical", "slowest" or "failed".
+	Why      string  `json:"why"`
+	TraceID  string  `json:"traceId"`
+	SpanID   string  `json:"spanId"`
+	Duration float64 `json:"duration"`
+}
+
+// Pattern is a way in which requests lose time.
+type Pattern struct {
+	// Kind is Loop, Retry, Sequential or Gap.
+	Kind string `json:"kind"`
+	// Node is the ID of its call path, or of the entry into which that was folded.
+	Node int    `json:"node"`
+	Text string `json:"text"`
+	// Statement is one of the statements of a loop.
+	Statement string `json:"statement,omitempty"`
+	// Selection and Baseline are absent if that side does not have the pattern.
+	Selection *Occurrence `json:"selection,omitempty"`
+	Baseline  *Occurrence `json:"baseline,omitempty"`
+}
+
+// Occurrence says how much one side has of a pattern.
+type Occurrence struct {
+	// Share is the share of the requests that have it. Calls and Time are means over those requests.
+	Share float64 `json:"share"`
+	Calls float64 `json:"calls,omitempty"`
+	// Time is spent in a loop, a gap, or failed attempts and their backoff. For sequential calls it is the
+	// most that running them at once could save.
+	Time    float64 `json:"time"`
+	Example Example `json:"example"`
+}

@@ -1,0 +1,157 @@
+package breakdown
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+const (
+	// pageSpans is the maximum number of spans that one search reads, unless a single trace has more.
+	pageSpans = 1 << 15
+	// spanBytes estimates the memory of a span in the answer to a search.
+	spanBytes = 1 << 10
+	// outlying is how far a trace may extend beyond the selected time range and still share pages with
+	// the others. The range of a page covers all of its traces, and a long range touches more blocks.
+	outlying = uint64(time.Hour)
+)
+
+// read adds the requests of a sample to one side of the tree.
+func (j *job) read(ctx context.Context, side int, s *sample) error {
+	query, err := traceql.Parse("{ } | select(" + spanFields + ")")
+	if err != nil {
+		return err
+	}
+	from, to := uint64(s.Start.UnixNano()), uint64(s.End.UnixNano())
+	var near, far []listedTrace
+	for _, t := range s.traces {
+		switch {
+		case t.spans == 0:
+			j.tree.sides[side].tooLarge++
+		case t.start+outlying < from || t.end > to+outlying:
+			far = append(far, t)
+		default:
+			near = append(near, t)
+		}
+	}
+	for _, list := range slices.Concat(j.withinMaxRange(near), j.withinMaxRange(far)) {
+		// Blocks are sorted by trace ID, so pages in that order read different row groups.
+		slices.SortFunc(list, func(a, b listedTrace) int { return compareIDs(a, b.id) })
+		for len(list) > 0 {
+			most := memory.Of(ctx).AtOnce(pageSpans, spanBytes)
+			n, spans := 1, list[0].spans
+			for ; n < len(list) && spans+list[n].spans <= most; n++ {
+				spans += list[n].spans
+			}
+			if err := j.readPage(ctx, query, side, list[:n]); err != nil {
+				return err
+			}
+			list = list[n:]
+		}
+	}
+	return nil
+}
+
+func compareIDs(t listedTrace, id trace.ID) int { return bytes.Compare(t.id[:], id[:]) }
+
+// extent returns the time range in which the spans of some traces start.
+func extent(list []listedTrace) (start, end uint64) {
+	start = math.MaxUint64
+	for i := range list {
+		start, end = min(start, list[i].start), max(end, list[i].end, list[i].end+1)
+	}
+	return start, end
+}
+
+// withinMaxRange divides traces into groups that one search each may cover. A trace that is too long by
+// itself is cut to the time from its first request.
+func (j *job) withinMaxRange(list []listedTrace) (groups [][]listedTrace) {
+	most := uint64(j.MaxRange)
+	if most == 0 {
+		return [][]listedTrace{list}
+	}
+	for i := range list {
+		if t := &list[i]; t.end-t.start >= most || t.start == 0 {
+			t.start = t.requests[0].start
+			t.end = min(t.end, t.start+most-1)
+		}
+	}
+	slices.SortFunc(list, func(a, b listedTrace) int { return cmp.Compare(a.start, b.start) })
+	for len(list) > 0 {
+		n := 1
+		for n < len(list) && list[n].end-list[0].start < most {
+			n++
+		}
+		groups, list = append(groups, list[:n]), list[n:]
+	}
+	return groups
+}
+
+// readPage reads some traces, which are sorted by ID.
+func (j *job) readPage(ctx context.Context, query *traceql.Query, side int, page []listedTrace) (err error) {
+	req := traceql.SearchRequest{Query: query, Limit: len(page), Only: &traceql.TraceFilter{MaxHash: math.MaxUint64}}
+	req.Start, req.End = extent(page)
+	for i := range page {
+		req.Only.IDs = append(req.Only.IDs, page[i].id)
+	}
+	var spans spanTree
+	seen, left := make([]bool, len(page)), len(page)
+	for left > 0 {
+		before := j.tree.bytes
+		req.After, err = j.searchPage(ctx, &req, func(found []traceql.TraceMatch) error {
+			for i := range found {
+				at, wanted := slices.BinarySearchFunc(page, found[i].ID, compareIDs)
+				if !wanted || seen[at] {
+					continue
+				}
+				seen[at], left = true, left-1
+				spans.load(&found[i])
+				j.addTrace(side, &page[at], &spans)
+			}
+			return ctx.Err()
+		})
+		if err == nil {
+			err = memory.Of(ctx).Grown(j.tree.bytes - before)
+		}
+		if err != nil || req.After == nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addTrace adds the requests of one trace to the tree.
+func (j *job) addTrace(side int, t *listedTrace, spans *spanTree) {
+	sums := &j.tree.sides[side]
+	sums.traces++
+	if len(spans.list) < t.spans {
+		sums.cut++
+	}
+	if j.WholeTraces {
+		j.tree.add(side, t.id, spans, spans.roots, t.requests[0].weight)
+		return
+	}
+	// Zipkin's client and server spans share an ID, so the times must match too.
+	order := func(a, b request) int {
+		return cmp.Or(cmp.Compare(a.start, b.start), cmp.Compare(a.duration, b.duration), bytes.Compare(a.span[:], b.span[:]))
+	}
+	slices.SortFunc(t.requests, order)
+	var visit []int32
+	for visit = append(visit, spans.roots...); len(visit) > 0; {
+		i := visit[len(visit)-1]
+		visit = visit[:len(visit)-1]
+		s := &spans.list[i]
+		if at, ok := slices.BinarySearchFunc(t.requests, request{span: s.id, start: s.start, duration: s.duration}, order); ok {
+			j.tree.add(side, t.id, spans, []int32{i}, t.requests[at].weight)
+		} else {
+			visit = append(visit, s.children...)
+		}
+	}
+}

@@ -1,0 +1,162 @@
+package breakdown
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// spanFields are the fields that a breakdown reads. Search results name attributes without their scope.
+const spanFields = `nestedSetLeft, nestedSetParent, resource.service.name, resource.service.namespace, span:operation, kind, status,
+	span.db.query.text, span.db.statement, span.http.response.status_code, span.http.status_code, span.http.request.resend_count`
+
+// label is what distinguishes the call paths below one node.
+type label struct {
+	service, namespace, operation string
+	kind                          ptrace.SpanKind
+}
+
+// span is a span of the trace that is being added.
+type span struct {
+	label
+	id        trace.SpanID
+	start     uint64
+	duration  int64
+	statement string
+	failed    bool
+	resent    bool // an HTTP client has marked it as a repeated attempt
+	// left and parentLeft are nested set numbers, which identify the span and its parent.
+	left, parentLeft int
+	// children are sorted by start time.
+	children []int32
+	// begin and end are nanoseconds since the start of the request. critical is the time that the span
+	// itself, without its children, is on the critical path.
+	begin, end, critical int64
+	// node is the call path. folded is set if that node also stands for an ancestor of the span.
+	node   int32
+	folded bool
+	// remote is set if the span or a descendant calls another process.
+	remote bool
+}
+
+// spanTree holds the spans of one trace. Its memory is reused for the next trace.
+type spanTree struct {
+	list   []span
+	roots  []int32
+	byLeft []int32 // 1 + the index of the span with each nested set number, or 0
+	frames []frame // the stack of criticalPath
+	byEnd  []int32 // the children of those frames
+}
+
+// load replaces the spans with those of a search result.
+func (t *spanTree) load(m *traceql.TraceMatch) {
+	t.list, t.roots = t.list[:0], t.roots[:0]
+	last := 0
+	for _, set := range m.Spansets {
+		t.list = slices.Grow(t.list, len(set.Spans))
+		for i := range set.Spans {
+			t.list = t.list[:len(t.list)+1]
+			s := &t.list[len(t.list)-1]
+			s.read(&set.Spans[i])
+			last = max(last, s.left, s.parentLeft)
+		}
+	}
+	t.byLeft = append(t.byLeft[:0], make([]int32, last+1)...)
+	for i := range t.list {
+		t.byLeft[t.list[i].left] = int32(i) + 1
+	}
+	for i := range t.list {
+		if up := t.list[i].parentLeft; up > 0 && t.byLeft[up] > 0 {
+			parent := &t.list[t.byLeft[up]-1]
+			parent.children = append(parent.children, int32(i))
+		} else {
+			t.roots = append(t.roots, int32(i))
+		}
+	}
+	for i := range t.list {
+		slices.SortFunc(t.list[i].children, t.compareStarts)
+	}
+}
+
+// compareStarts orders siblings as the trace page does.
+func (t *spanTree) compareStarts(a, b int32) int {
+	x, y := &t.list[a], &t.list[b]
+	if x.start != y.start {
+		return cmp.Compare(x.start, y.start)
+	}
+	return cmp.Or(cmp.Compare(y.duration, x.duration), bytes.Compare(x.id[:], y.id[:]))
+}
+
+func (s *span) read(m *traceql.SpanMatch) {
+	*s = span{id: m.ID, start: m.Start, duration: trace.Duration(m.Start, m.End), children: s.children[:0]}
+	s.operation = m.Name // a querier of an earlier release does not know operations
+	var status ptrace.StatusCode
+	var httpStatus float64
+	for i := range m.Attributes {
+		switch v := &m.Attributes[i].Value; m.Attributes[i].Name {
+		case "nestedSetLeft":
+			s.left = int(v.N)
+		case "nestedSetParent":
+			s.parentLeft = int(v.N)
+		case "service.name":
+			s.service = v.S
+		case "service.namespace":
+			s.namespace = v.S
+		case "span:operation":
+			s.operation = v.S
+		case "kind":
+			s.kind = ptrace.SpanKind(v.N)
+		case "status":
+			status = ptrace.StatusCode(v.N)
+		case "db.query.text", "db.statement":
+			s.statement = cmp.Or(s.statement, v.S)
+		case "http.response.status_code", "http.status_code":
+			httpStatus = cmp.Or(httpStatus, numberOf(v))
+		case "http.request.resend_count":
+			s.resent = numberOf(v) > 0
+		}
+	}
+	s.service = cmp.Or(s.service, trace.UnknownService)
+	s.failed = status == ptrace.StatusCodeError ||
+		status == ptrace.StatusCodeUnset && s.kind == ptrace.SpanKindServer && httpStatus >= 500 && httpStatus < 600
+}
+
+// numberOf returns a number that may have been sent as a string, or 0.
+func numberOf(v *traceql.Value) float64 {
+	if v.Type == traceql.String {
+		n, _ := strconv.ParseFloat(strings.TrimSpace(v.S), 64) // 0 if it is no number
+		return n
+	}
+	return v.F + float64(v.N)
+}
+
+// maxTime limits times within a request to 36 years, so that absurd timestamps cannot overflow.
+const maxTime = 1 << 60
+
+// place sets begin and end of a span and its descendants, relative to the start of that span. It appends
+// them to order, parents before children.
+func (t *spanTree) place(root int32, order []int32) []int32 {
+	zero, first := t.list[root].start, len(order)
+	t.list[root].begin = 0
+	order = append(order, root)
+	for k := first; k < len(order); k++ {
+		s := &t.list[order[k]]
+		s.end = s.begin + min(s.duration, maxTime)
+		for _, c := range s.children {
+			child := &t.list[c]
+			child.begin = min(max(int64(child.start-zero), -maxTime), maxTime)
+			if child.start == 0 { // as on the trace page
+				child.begin, child.duration = s.begin, 0
+			}
+		}
+		order = append(order, s.children...)
+	}
+	return order
+}

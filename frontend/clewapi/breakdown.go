@@ -1,0 +1,161 @@
+package clewapi
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/breakdown"
+	"github.com/clewtrace/clew/frontend/traffic"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+type breakdownAnswer struct {
+	answer
+	*breakdown.Answer
+}
+
+// breakdown merges the traces of a selection into one call tree, and optionally compares two selections.
+func (a *api) breakdown(r *http.Request, t tenant.ID) (answerer, error) {
+	req, err := a.breakdownRequest(r.URL.Query())
+	if err != nil {
+		return nil, err
+	}
+	req.MaxRange, req.MaxResults = a.fe.SearchLimits(t)
+	found, err := breakdown.Compute(r.Context(), a.ql, t, req)
+	if err != nil {
+		return nil, err
+	}
+	out := &breakdownAnswer{Answer: found}
+	out.addCompleteness(&found.Completeness)
+	return out, nil
+}
+
+func (a *api) breakdownRequest(v url.Values) (req breakdown.Request, err error) {
+	req.BreakdownConfig = a.cfg.Breakdown
+	if req.Selection.Start, req.Selection.End, err = a.timeRange(v); err != nil {
+		return req, err
+	}
+	if req.Selection.Spans, err = breakdownSelection(v); err != nil {
+		return req, err
+	}
+	if req.Baseline, err = breakdownBaseline(v, req.Selection); err != nil {
+		return req, err
+	}
+	if req.WholeTraces, err = frontend.BoolParam(v, "wholeTraces"); err != nil {
+		return req, err
+	}
+	if text := v.Get("slowest"); text != "" {
+		percent, err := strconv.ParseFloat(strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(text), "%")), 64)
+		if err != nil || !(percent > 0 && percent < 100) {
+			return req, frontend.BadParam("slowest", "%.40q: want a percentage between 0 and 100, such as 5", text)
+		}
+		if req.Slowest = percent / 100; req.Baseline != nil {
+			return req, frontend.BadParam("slowest", "compares with the other requests, so leave out baseline, baselineStart and baselineEnd")
+		}
+	}
+	if text := v.Get("paths"); text != "" {
+		paths, err := strconv.Atoi(strings.TrimSpace(text))
+		if err != nil || paths < 1 {
+			return req, frontend.BadParam("paths", "%.40q: want a number of at least 1", text)
+		}
+		req.Paths = paths
+	}
+	return req, nil
+}
+
+// breakdownSelection returns the spans that q, service, operation and kind select together.
+func breakdownSelection(v url.Values) (*traceql.Pipeline, error) {
+	var conditions []string
+	service, operation, kind := v.Get("service"), v.Get("operation"), strings.ToLower(strings.TrimSpace(v.Get("kind")))
+	if service != "" {
+		conditions = append(conditions, traffic.Service{Name: service, Namespace: v.Get(namespaceParam), Ambiguous: v.Has(namespaceParam)}.Condition())
+	}
+	if operation != "" {
+		conditions = append(conditions, "span:operation = "+strconv.Quote(operation))
+	}
+	if kind != "" {
+		if !slices.Contains([]string{"server", "client", "producer", "consumer", "internal", "unspecified"}, kind) {
+			return nil, frontend.BadParam("kind", "%.40q: want server, client, producer, consumer, internal or unspecified", kind)
+		}
+		conditions = append(conditions, "kind = "+kind)
+	}
+	if len(conditions) == 0 && strings.TrimSpace(v.Get("q")) == "" {
+		return nil, frontend.BadParam("q", `is missing: give a query such as { name = "GET /cart" }, or service and operation`)
+	}
+	spans, err := breakdownSpans("q", v.Get("q"))
+	if err != nil || len(conditions) == 0 {
+		return spans, err
+	}
+	named, err := breakdownSpans("service", "{ "+strings.Join(conditions, " && ")+" }")
+	if err != nil || strings.TrimSpace(v.Get("q")) == "" {
+		return named, err
+	}
+	return &traceql.Pipeline{Stages: slices.Concat(spans.Stages, named.Stages)}, nil
+}
+
+// breakdownSpans parses a parameter that selects spans, and drops the stages that only shape a search
+// result.
+func breakdownSpans(name, text string) (*traceql.Pipeline, error) {
+	q, err := traceql.Parse(cmp.Or(strings.TrimSpace(text), "{}"))
+	switch {
+	case err != nil:
+		return nil, frontend.BadParam(name, "%v", err)
+	case q.Pipeline == nil:
+		return nil, frontend.BadParam(name, "want spans, such as { kind = server }, without a metrics function")
+	case q.Pipeline.Order() != nil && q.Pipeline.Order().Limit > 0:
+		return nil, frontend.BadParam(name, "a breakdown cannot use `order by` with a limit: use a condition such as duration > 1s, or the parameter slowest")
+	}
+	stages := slices.DeleteFunc(q.Pipeline.Stages, func(s traceql.Stage) bool {
+		_, orders := s.(*traceql.OrderBy)
+		_, selects := s.(*traceql.Select)
+		return orders || selects
+	})
+	if len(stages) == 0 {
+		return breakdownSpans(name, "")
+	}
+	return &traceql.Pipeline{Stages: stages}, nil
+}
+
+// breakdownBaseline returns the selection to compare with, or nil. What the parameters do not change is as
+// in of. With one end of its time range, it is as long as that of of.
+func breakdownBaseline(v url.Values, of breakdown.Selection) (*breakdown.Selection, error) {
+	start, hasStart, err := frontend.TimeParam(v, "baselineStart")
+	if err != nil {
+		return nil, err
+	}
+	end, hasEnd, err := frontend.TimeParam(v, "baselineEnd")
+	if err != nil {
+		return nil, err
+	}
+	length := of.End.Sub(of.Start)
+	switch from, to := time.Unix(0, int64(start)), time.Unix(0, int64(end)); {
+	case hasStart && hasEnd:
+		of.Start, of.End = from, to
+	case hasStart:
+		of.Start, of.End = from, from.Add(length)
+	case hasEnd:
+		of.Start, of.End = to.Add(-min(length, time.Duration(end))), to
+	case strings.TrimSpace(v.Get("baseline")) == "":
+		return nil, nil
+	}
+	if !of.Start.Before(of.End) {
+		return nil, frontend.BadParam("baselineEnd", "must be after baselineStart")
+	}
+	if strings.TrimSpace(v.Get("baseline")) != "" {
+		if _, err = breakdownSpans("baseline", v.Get("baseline")); err != nil {
+			return nil, err
+		}
+		other := maps.Clone(v) // service, operation and kind apply to both sides
+		other.Set("q", v.Get("baseline"))
+		of.Spans, err = breakdownSelection(other)
+	}
+	return &of, err
+}
