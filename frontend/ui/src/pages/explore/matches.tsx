@@ -1,5 +1,6 @@
 import { useMemo, useRef, useState } from 'preact/hooks';
 import { mostRows, rowsAtOnce } from './address';
+import { BreakdownLink } from './breakdown-link';
 import { Panel } from './panel';
 import type { Scene } from './scene';
 import { useLatest, type Latest } from './use-latest';
@@ -32,7 +33,7 @@ export function MatchesPanel({ scene, of }: { scene: Scene; of: Latest<Match[]> 
   else if (of.state === 'loaded') held.current ??= of.answer.value;
 
   const order = /\border\b/.test(orderOf(scene)) ? 'in query order' : 'newest first';
-  const head = <p class="quiet explore-aside">{held.current ? 'Paused while you hover over the list' : `One per trace, ${order}`}</p>;
+  const head = <><BreakdownLink scene={scene} /><p class="quiet explore-aside">{held.current ? 'Paused while you hover over the list' : `One per trace, ${order}`}</p></>;
   return (
     <Panel name="matches" title={selection ? 'Spans in the selection' : 'Spans that match'} head={head} of={of}>
       <Answered of={of} what="the spans">

@@ -18,6 +18,7 @@ import { formatNumber } from '../../model/figures';
 import { inService, readService, serviceLabel, serviceParams, type ServiceID } from '../../model/services';
 import { rangeWords } from '../../model/time-range';
 import { otherOperations, quote, spanset } from '../../model/traceql';
+import { BreakdownLinks } from './breakdown-links';
 import { callsOf, Charts } from './charts';
 import { Neighbours } from './neighbours';
 import { searchParams, Slowest } from './slowest';
@@ -50,6 +51,7 @@ export default function ServicePage() {
         {row?.change && <p><Changed change={row.change} /></p>}
         <Estimated from={row?.now.stored?.calls} />
         <nav class="page-links" aria-label="Other views of this service">
+          <BreakdownLinks service={service} operation={operation} row={row} />
           <a class="button" href={rangeHref('/explore', { q: callsOf(service, row) })}>Explore</a>
           <a class="button" href={rangeHref('/errors', serviceParams(service))}>Errors</a>
           <a class="button" href={rangeHref('/map', { service: serviceLabel(service) })}>Map</a>

@@ -1,0 +1,79 @@
+import type { Versions } from '../../api/versions';
+import { readService, serviceParams, type ServiceID } from '../../model/services';
+import { rangeBefore, rangeParams, type TimeRange } from '../../model/time-range';
+import { quote } from '../../model/traceql';
+import { measures, type Measure } from './tree';
+
+export const comparisons = ['', 'slowest', 'before', 'version', 'query'] as const;
+
+/** The percentage of requests that count as the slowest. */
+export const slowestPercent = 5;
+
+/** The state of the page. All of it is in the URL, under these names. */
+export interface View {
+  service?: ServiceID;
+  operation: string;
+  kind: string;
+  q: string;
+  wholeTraces: boolean;
+  compare: (typeof comparisons)[number];
+  /** The query of the baseline, if compare is "query". */
+  baseline: string;
+  version: string;
+  baselineVersion: string;
+  width: Measure;
+  /** The keys of the selected call path, and of the one that the flame graph is zoomed to. */
+  path: string;
+  zoom: string;
+  /** The table's sort column. Empty for the order of the tree. */
+  sort: string;
+}
+
+export function readView(query: URLSearchParams): View {
+  const text = (name: string): string => query.get(name) ?? '';
+  const oneOf = <T extends string>(name: string, all: readonly T[]): T => all.find((x) => x === text(name)) ?? all[0];
+  const service = text('service') ? readService(query, 'service') : undefined;
+  return {
+    service, operation: text('operation'), kind: text('kind'), q: text('q').trim(), wholeTraces: text('wholeTraces') === 'true',
+    compare: oneOf('compare', comparisons.filter((c) => service || c !== 'version')), baseline: text('baseline').trim(),
+    version: text('version'), baselineVersion: text('baselineVersion'),
+    width: oneOf('width', measures), path: text('path'), zoom: text('zoom'), sort: text('sort'),
+  };
+}
+
+/** Returns the names of the versions, the one that appeared last first. */
+export const versionNames = (v: Versions): string[] => v.versions.filter((x) => x.name).sort((a, b) => b.first - a.first).map((x) => x.name);
+
+/** Fills in the versions that the URL does not name: the newest, and the one before. */
+export function withVersions(view: View, names: string[]): View {
+  const version = view.version || names[0] || '';
+  const baselineVersion = view.baselineVersion || names[names.indexOf(version) + 1] || names.find((n) => n !== version) || '';
+  return { ...view, version, baselineVersion };
+}
+
+/** Returns the parameters of the API request, or null if the view lacks something. */
+export function requestOf(view: View, range: TimeRange): Record<string, string> | null {
+  const { service, operation, kind, q } = view;
+  if (!service && !operation && !q) return null;
+  const all = { ...rangeParams(range), ...(service && serviceParams(service)), operation, kind, q, wholeTraces: String(view.wholeTraces) };
+  const ofVersion = (name: string): string => `${q && q + ' | '}{ resource.service.version = ${quote(name)} }`;
+  switch (view.compare) {
+    case '': return all;
+    case 'slowest': return { ...all, slowest: String(slowestPercent) };
+    case 'before': return { ...all, baselineStart: rangeParams(rangeBefore(range)).start, baselineEnd: all.start };
+    case 'version': return view.version && view.baselineVersion ? { ...all, q: ofVersion(view.version), baseline: ofVersion(view.baselineVersion) } : null;
+    case 'query': return { ...all, baseline: view.baseline };
+  }
+}
+
+/** The headings of the two sides. */
+export function sideTitles(view: View): { selection: string; baseline: string } {
+  const [selection, baseline] = {
+    '': ['All requests', ''],
+    slowest: [`Slowest ${slowestPercent} %`, 'The others'],
+    before: ['This period', 'Previous period'],
+    version: [`Version ${view.version}`, `Version ${view.baselineVersion}`],
+    query: ['Selection', 'Baseline'],
+  }[view.compare];
+  return { selection, baseline };
+}

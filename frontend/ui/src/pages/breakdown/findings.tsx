@@ -1,0 +1,86 @@
+import type { Occurrence, Pattern } from '../../api/breakdown';
+import { setQuery } from '../../app/router';
+import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
+import { Change, exampleHref, Examples, PathName, type Scene } from './parts';
+import { largestChanges, type Path } from './tree';
+
+const changesShown = 5;
+
+function select(path: Path): void {
+  setQuery({ path: path.key, zoom: '' });
+  document.querySelector('.breakdown-sides')?.scrollIntoView({ block: 'nearest' });
+}
+
+/** Names the call paths that explain the difference between two sides. */
+export function Differences({ scene }: { scene: Scene }) {
+  const { selection, baseline } = scene.breakdown;
+  const list = largestChanges(scene.paths, scene.duration, changesShown);
+  return (
+    <section class="panel" aria-label="What differs">
+      <div class="panel-head">
+        <h2>What differs</h2>
+        <p class="headline">
+          <bdi>{scene.titles.selection}</bdi>: <Change seconds={selection.duration - baseline!.duration} /> per request
+          ({formatSeconds(baseline!.duration)} → {formatSeconds(selection.duration)})
+        </p>
+      </div>
+      {list.length === 0 && <p class="nothing">No call path differs by more than 1 % of a request.</p>}
+      <ol class="breakdown-changes">
+        {list.map((p) => {
+          const [now, before] = [p.selection?.calls ?? 0, p.baseline?.calls ?? 0];
+          return (
+            <li key={p.key}>
+              <Change seconds={p.change} />
+              <button type="button" class="breakdown-name" title="Select in the flame graph" onClick={() => select(p)}><PathName path={p} /></button>
+              <span class="quiet">
+                {Math.abs(now - before) > 0.1 * Math.max(now, before) ? `${formatNumber(before)} → ${formatNumber(now)} calls per request`
+                  : `${formatSeconds(p.baseline!.critical)} → ${formatSeconds(p.selection!.critical)} in the span itself`}
+              </span>
+              <Examples list={(p.selection ?? p.baseline)!.examples} />
+            </li>
+          );
+        })}
+      </ol>
+    </section>
+  );
+}
+
+const kindNames: Record<Pattern['kind'], string> = { loop: 'Loop', retry: 'Retries', sequential: 'Sequential calls', gap: 'Gap' };
+
+function occurrenceWords(kind: Pattern['kind'], o: Occurrence): string {
+  const [calls, time] = [formatNumber(o.calls ?? 0), formatSeconds(o.time)];
+  const what = { loop: `${calls} calls take ${time}`, retry: `${calls} ${calls === '1' ? 'retry costs' : 'retries cost'} ${time}`, sequential: `${time} could be saved at most`, gap: `${time} without a span` }[kind];
+  return `${what}, in ${formatPercent(o.share)} of the requests.`;
+}
+
+export function Patterns({ scene }: { scene: Scene }) {
+  const { patterns } = scene.breakdown;
+  return (
+    <section class="panel" aria-label="Patterns">
+      <div class="panel-head"><h2>Patterns</h2></div>
+      {patterns.length === 0 && <p class="nothing">No loops, retries, sequential calls or gaps that take a noticeable time.</p>}
+      <ul class="breakdown-patterns">
+        {patterns.map((p, i) => (
+          <li key={i}>
+            <button type="button" class="breakdown-name" title="Select in the flame graph" onClick={() => select(scene.paths[p.node])}>
+              <b class="breakdown-operation">{kindNames[p.kind]}</b>
+            </button>
+            <div>
+              <p><bdi>{p.text}</bdi></p>
+              {p.statement && <code>{p.statement}</code>}
+              {scene.sides.map((side) => {
+                const o = p[side];
+                return (
+                  <p key={side} class="quiet">
+                    {scene.compared && <><bdi>{scene.titles[side]}</bdi>: </>}
+                    {o ? <>{occurrenceWords(p.kind, o)} <a href={exampleHref(o.example)}>Example</a></> : 'in no request.'}
+                  </p>
+                );
+              })}
+            </div>
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}

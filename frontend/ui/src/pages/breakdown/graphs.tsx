@@ -1,0 +1,91 @@
+import type { Side, SideName } from '../../api/breakdown';
+import { rangeHref } from '../../app/range';
+import { setQuery } from '../../app/router';
+import { Segmented } from '../../components/segmented';
+import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
+import { plural } from '../../model/format';
+import { serviceParams } from '../../model/services';
+import { Flame } from './flame';
+import { Examples, operationName, PathName, type Scene } from './parts';
+import type { Path } from './tree';
+
+/** The flame graphs of all sides, and the details of the selected call path. */
+export function Graphs({ scene }: { scene: Scene }) {
+  const { view, paths, breakdown } = scene;
+  const selected = paths.find((p) => p.key === view.path);
+  const sides: SideName[] = breakdown.baseline ? ['selection', 'baseline'] : ['selection'];
+  return (
+    <section class="panel" aria-label="Flame graph">
+      <div class="panel-head">
+        <h2>Flame graph</h2>
+        <Segmented label="Width of the boxes" value={view.width} onChange={(width) => setQuery({ width: width === 'critical' ? '' : width })} choices={[
+          { value: 'critical', label: 'Critical path', what: 'The time that the request waited for each call. Parallel work counts once.' },
+          { value: 'own', label: 'All work', what: 'The own time of all calls, including parallel and asynchronous ones.' },
+        ]} />
+        {paths.some((p) => p.key === view.zoom) && <button type="button" class="button" onClick={() => setQuery({ zoom: '' })}>Zoom out</button>}
+        {scene.compared && (
+          <p class="quiet next">
+            <bdi>{scene.titles.selection}</bdi>: <b class="breakdown-more">more</b> or <b class="breakdown-less">less</b> time on the critical path
+          </p>
+        )}
+      </div>
+      <div class="breakdown-sides">
+        {sides.map((side) => (
+          <div key={side}>
+            <h3><bdi>{scene.titles[side]}</bdi>{scene.sides.includes(side) && <>: {formatSeconds(breakdown[side]!.duration)} on average</>}</h3>
+            <Coverage of={breakdown[side]!} bound={breakdown.threshold === undefined ? '' : ` ${side === 'selection' ? 'above' : 'up to'} ${formatSeconds(breakdown.threshold)}`} />
+            {scene.sides.includes(side) && <Flame scene={scene} side={side} />}
+          </div>
+        ))}
+      </div>
+      <div class={`breakdown-details ${selected ? 'breakdown-selected' : ''}`} role="group" aria-label="Selected call path" aria-live="polite">
+        {selected ? <Details scene={scene} path={selected} /> : <p class="quiet">Select a box to see its numbers and example traces. Double-click it to zoom in.</p>}
+      </div>
+    </section>
+  );
+}
+
+/** Says which requests a side is made of. */
+function Coverage({ of, bound }: { of: Side; bound: string }) {
+  const read = plural(of.requests, of.weighted ? 'stored request' : 'request');
+  const about = formatNumber(Number(of.allRequests.toPrecision(2)));
+  const sentences = [
+    of.requests === 0 ? `No requests${bound}.` : of.sampled ? `A uniform sample of ${read} out of about ${about}${bound}.` : `All ${read}${bound}.`,
+    of.weighted && `A sampler has kept only some, so these are estimates${of.sampled ? '' : ` for about ${about}`}.`,
+    of.skewed && `${plural(of.skewed, 'request')} with clock skew, which moves time from callees to their callers.`,
+    of.tooLarge && `${plural(of.tooLarge, 'trace')} left out as too large.`,
+    of.partial && `${plural(of.partial, 'trace')} read only in part.`,
+  ];
+  return <p class="quiet breakdown-coverage">{sentences.filter(Boolean).join(' ')}</p>;
+}
+
+function Details({ scene, path }: { scene: Scene; path: Path }) {
+  const callers: string[] = [];
+  for (let p = scene.paths[path.parent]; p; p = scene.paths[p.parent]) callers.unshift(operationName(p));
+  return (
+    <>
+      <div class="breakdown-details-head">
+        <h3><PathName path={path} /></h3>
+        {path.children.length > 0 && path.key !== scene.view.zoom && <button type="button" class="button" onClick={() => setQuery({ zoom: path.key })}>Zoom in</button>}
+        {!path.other && <a class="button" href={rangeHref('/service', { ...serviceParams({ name: path.service, serviceNamespace: path.serviceNamespace }, 'name'), operation: path.operation })}>Open the operation</a>}
+      </div>
+      {callers.length > 0 && <p class="quiet">Called by <bdi>{callers.join(' › ')}</bdi></p>}
+      {path.other && <p class="quiet">There are too many call paths to show each. This entry has the smaller ones, with all calls below them.</p>}
+      {scene.sides.map((side) => {
+        const f = path[side];
+        return (
+          <p key={side}>
+            {scene.compared && <b><bdi>{scene.titles[side]}</bdi>: </b>}
+            {f ? (
+              <>
+                {formatNumber(f.calls)} {f.calls === 1 ? 'call' : 'calls'} per request{f.errors ? <>, <span class="bad">{formatPercent(f.errors / f.calls)} failed</span></> : null}.
+                Own time {formatSeconds(f.own)}, waiting {formatSeconds(f.waiting)}. With its calls, {formatPercent(f.share)} of the critical path.
+                Examples: <Examples list={f.examples} timed />
+              </>
+            ) : 'no such calls.'}
+          </p>
+        );
+      })}
+    </>
+  );
+}

@@ -1,0 +1,77 @@
+import { useMemo } from 'preact/hooks';
+import { getBreakdown, type Breakdown } from '../../api/breakdown';
+import { useCached } from '../../api/use-cached';
+import { getVersions } from '../../api/versions';
+import { rangeHref, useRange, type ShownRange } from '../../app/range';
+import { useLocation } from '../../app/router';
+import { Answered } from '../../components/answered';
+import { ServiceName } from '../../components/service-name';
+import { useTitle } from '../../components/use-title';
+import { serviceParams, type ServiceID } from '../../model/services';
+import { rangeWords } from '../../model/time-range';
+import '../../styles/breakdown.css';
+import { readView, requestOf, sideTitles, versionNames, withVersions, type View } from './address';
+import { Controls } from './controls';
+import { Differences, Patterns } from './findings';
+import { Graphs } from './graphs';
+import type { Scene } from './parts';
+import { PathsTable } from './table';
+import { buildPaths } from './tree';
+
+/** Shows where the time of many requests goes, and how two selections differ. */
+export default function BreakdownPage() {
+  const range = useRange();
+  const asked = readView(useLocation().query);
+  const { service, operation, kind } = asked;
+  const versions = useVersionNames(asked.compare === 'version' ? service : undefined, range);
+  const names = versions.state === 'loaded' ? versions.answer.value : [];
+  const view = withVersions(asked, names);
+  const request = requestOf(view, range);
+  useTitle(['Breakdown', operation, service?.name].filter(Boolean).join(' · '));
+  return (
+    <div class="page breakdown">
+      <header class="page-head">
+        <h1>
+          {service && <><a href={rangeHref('/service', serviceParams(service, 'name'))}><ServiceName {...service} /></a> <span class="quiet">›</span> </>}
+          {service && operation && <><a href={rangeHref('/service', { ...serviceParams(service, 'name'), operation, ...(kind && { kind }) })}><bdi>{operation}</bdi></a> <span class="quiet">›</span> </>}
+          Breakdown
+        </h1>
+      </header>
+      <Controls view={view} versions={names} />
+      {request ? <Result view={view} request={request} range={range} />
+        : view.compare === 'version' ? <Answered of={versions} what="the versions">{() => <p class="panel nothing">This service has fewer than two versions in this time range: {rangeWords(range)}.</p>}</Answered>
+        : <p class="panel nothing">Enter a TraceQL query, or open an operation of <a href={rangeHref('/services')}>a service</a> and click Breakdown.</p>}
+    </div>
+  );
+}
+
+const useVersionNames = (service: ServiceID | undefined, range: ShownRange) =>
+  useCached<string[]>(`version names ${range.name} ${JSON.stringify(service)}`, range.version, async (signal) => {
+    if (!service) return { value: [], incomplete: null };
+    const answer = await getVersions(range, service, signal);
+    return { ...answer, value: versionNames(answer.value) };
+  });
+
+function Result({ view, request, range }: { view: View; request: Record<string, string>; range: ShownRange }) {
+  // A relative range keeps its key while it advances.
+  const key = JSON.stringify({ ...request, start: range.name, end: '', baselineStart: view.compare, baselineEnd: '' });
+  const loaded = useCached(`breakdown ${key}`, range.version, (signal) => getBreakdown(request, signal));
+  return <Answered of={loaded} what="the breakdown">{(breakdown) => <Panels view={view} breakdown={breakdown} range={range} />}</Answered>;
+}
+
+function Panels({ view, breakdown, range }: { view: View; breakdown: Breakdown; range: ShownRange }) {
+  const paths = useMemo(() => buildPaths(breakdown.nodes), [breakdown]);
+  const sides = (['selection', 'baseline'] as const).filter((side) => breakdown[side]?.requests);
+  if (sides.length === 0 && !breakdown.selection.tooLarge) return <p class="panel nothing">No spans match in this time range: {rangeWords(range)}.</p>;
+  const scene: Scene = {
+    view, breakdown, paths, sides, titles: sideTitles(view), compared: sides.length > 1,
+    duration: Math.max(breakdown.selection.duration, breakdown.baseline?.duration ?? 0),
+  };
+  return (
+    <>
+      {scene.compared && <Differences scene={scene} />}
+      <Graphs scene={scene} />
+      {sides.length > 0 && <><Patterns scene={scene} /><PathsTable scene={scene} /></>}
+    </>
+  );
+}

@@ -1,0 +1,39 @@
+import type { Breakdown, Example, SideName } from '../../api/breakdown';
+import { href } from '../../app/router';
+import { ServiceName } from '../../components/service-name';
+import { formatSeconds } from '../../model/figures';
+import type { View } from './address';
+import type { Path } from './tree';
+
+/** What all panels show. */
+export interface Scene {
+  view: View;
+  breakdown: Breakdown;
+  paths: Path[];
+  /** The sides that have requests. */
+  sides: SideName[];
+  titles: Record<SideName, string>;
+  /** Whether both sides have requests. */
+  compared: boolean;
+  /** The longer of the mean durations. */
+  duration: number;
+}
+
+export const operationName = (p: Path): string => (p.other ? 'Other calls' : p.operation || '(no name)');
+
+export const PathName = ({ path }: { path: Path }) => (
+  <><bdi class="breakdown-operation">{operationName(path)}</bdi>{!path.other && <span class="quiet"><ServiceName name={path.service} serviceNamespace={path.serviceNamespace} /></span>}</>
+);
+
+export const formatChange = (seconds: number): string => (seconds === 0 ? '0' : `${seconds < 0 ? '−' : '+'}${formatSeconds(Math.abs(seconds))}`);
+
+/** A change of time, in the colour that it has in the flame graph. */
+export const Change = ({ seconds }: { seconds: number }) => <b class={seconds < 0 ? 'breakdown-less' : 'breakdown-more'}>{formatChange(seconds)}</b>;
+
+export const exampleHref = (e: Example): string => href(`/trace/${e.traceId}`, { span: e.spanId });
+
+export const Examples = ({ list, timed }: { list: Example[]; timed?: boolean }) => (
+  <span class="breakdown-examples">
+    {list.map((e) => <a key={e.why} href={exampleHref(e)} title={`A call of ${formatSeconds(e.duration)}`}>{e.why}{timed && ` (${formatSeconds(e.duration)})`}</a>)}
+  </span>
+);
