@@ -175,7 +175,7 @@ func (t *tree) describe(p *pattern) string {
 		for _, c := range p.calls {
 			calls = append(calls, name(c))
 		}
-		return caller(p.node) + " calls " + strings.Join(calls, ", then ") + ". If the calls do not depend on each other, they could overlap."
+		return caller(p.node) + " makes calls one after the other, such as " + strings.Join(calls, ", then ") + ". If they do not depend on each other, they could overlap."
 	case p.detail != 0 && n.kind == ptrace.SpanKindClient && t.nodes[p.detail].kind == ptrace.SpanKindServer:
 		return "The call " + caller(p.node) + " waits before its span in " + t.nodes[p.detail].service + " starts, for example in the network or in a queue."
 	case p.detail != 0:

@@ -3,6 +3,7 @@ package breakdown
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"reflect"
 	"slices"
 	"strings"
@@ -11,6 +12,9 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 
+	"github.com/clewtrace/clew/cluster/querygrpc"
+	"github.com/clewtrace/clew/cluster/querygrpc/querygrpctest"
+	"github.com/clewtrace/clew/frontend/dispatch"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -75,7 +79,7 @@ func TestSearchesWithLimits(t *testing.T) {
 		l.trace(time.Duration(i)*4*time.Second, at("root", "", 0, 9000), at(quarters[i%4], "root", -5, 5000+int64(i)), at("late", "root", 8000, 8500))
 	}
 	l.push(true)
-	req, real := l.request(`{ name = "root" }`), l.searcher
+	req, direct := l.request(`{ name = "root" }`), l.searcher
 	req.MaxTraces = 300
 	figures := func(a *Answer) (out []string) {
 		for _, n := range a.Nodes {
@@ -89,17 +93,29 @@ func TestSearchesWithLimits(t *testing.T) {
 			if err := before(r); err != nil {
 				return nil, err
 			}
-			a, err := real.SearchTraceQL(ctx, "a", r)
-			returned += len(a.Traces)
+			a, err := direct.SearchTraceQL(ctx, "a", r)
+			if err == nil {
+				returned += len(a.Traces)
+			}
 			return a, err
 		})
 		if got := figures(l.compute(req)); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: %v, want %v", name, got, want)
 		}
 	}
-	check("unchanged", req, func(*traceql.SearchRequest) error { return nil })
-	if returned > 3*req.MaxTraces {
-		t.Errorf("the searches returned %d traces: the querier does not apply their filters", returned)
+	var workers []dispatch.Worker
+	for _, name := range quarters {
+		conn, _ := querygrpctest.Serve(t, direct.(querygrpc.Querier))
+		workers = append(workers, dispatch.Worker{Name: name, Querier: querygrpc.NewClient(name, conn, 1<<30)})
+	}
+	sharded := dispatch.DefaultConfig()
+	sharded.ShardSpans = 1
+	for _, direct = range []Searcher{dispatch.New(sharded, func() []dispatch.Worker { return workers }, dispatch.Options{Logger: slog.New(slog.DiscardHandler)}), direct} {
+		returned = 0
+		check(fmt.Sprintf("%T", direct), req, func(*traceql.SearchRequest) error { return nil })
+		if returned > 3*req.MaxTraces {
+			t.Errorf("%T returned %d traces: it does not apply the filters", direct, returned)
+		}
 	}
 	check("a querier of an earlier release", req, func(r *traceql.SearchRequest) (err error) {
 		r.Only = nil
@@ -124,7 +140,7 @@ func TestSearchesWithLimits(t *testing.T) {
 	}
 
 	l.searcher = searchFunc(func(ctx context.Context, r *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
-		a, err := real.SearchTraceQL(ctx, "a", r)
+		a, err := direct.SearchTraceQL(ctx, "a", r)
 		a.Truncated = "querier.max_read_bytes"
 		return a, err
 	})

@@ -46,8 +46,8 @@ test('one click from an operation shows what differs for its slowest 5 %, and an
   const page = await open(t, `${basePath}/service?name=checkout&operation=POST+/orders&lookback=30m`);
   await page.getByRole('link', { name: 'Slowest 5 %' }).click();
   const first = panel(page, 'What differs').getByRole('listitem').first();
-  assert.match(await words(first), /^\+152 ms SELECT items stock 1 → 20 calls per request/);
-  assert.match(await words(panel(page, 'Flame graph')), /All 5 requests above .* All 95 requests up to /);
+  assert.match(await words(first), /^\+152 ms SELECT items stock 8 ms → 160 ms in the span itself, 1 → 20 calls per request/);
+  assert.match(await words(panel(page, 'Flame graph')), /All 5 requests that took more than .* All 95 requests that took up to /);
   assert.match(await words(panel(page, 'Patterns')), /calls “SELECT items” in a loop.* WHERE note = '<b>' AND id = \d+ Slowest 5 %: 20 calls take 160 ms, in 100 % of the requests\. Example The others: in no request/);
   await check(page, 'light');
   await first.getByRole('link', { name: 'typical' }).click();

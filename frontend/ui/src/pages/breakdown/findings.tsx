@@ -33,8 +33,8 @@ export function Differences({ scene }: { scene: Scene }) {
               <Change seconds={p.change} />
               <button type="button" class="breakdown-name" title="Select in the flame graph" onClick={() => select(p)}><PathName path={p} /></button>
               <span class="quiet">
-                {Math.abs(now - before) > 0.1 * Math.max(now, before) ? `${formatNumber(before)} → ${formatNumber(now)} calls per request`
-                  : `${formatSeconds(p.baseline!.critical)} → ${formatSeconds(p.selection!.critical)} in the span itself`}
+                {formatSeconds(p.baseline?.critical ?? 0)} → {formatSeconds(p.selection?.critical ?? 0)} in the span itself
+                {Math.abs(now - before) > 0.1 * Math.max(now, before) && `, ${formatNumber(before)} → ${formatNumber(now)} calls per request`}
               </span>
               <Examples list={(p.selection ?? p.baseline)!.examples} />
             </li>

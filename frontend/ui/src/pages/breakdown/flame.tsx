@@ -41,7 +41,7 @@ export function Flame({ scene, side }: { scene: Scene; side: SideName }) {
         const calls = path[side]?.calls ?? 0;
         const facts = [
           calls >= 1.05 && `${formatNumber(calls)} calls`, formatSeconds(sizeOf(path, side, view.width)),
-          compared && side === 'selection' && isNoticeable(path, scene.duration) && formatChange(path.change), path.service,
+          compared && side === 'selection' && isNoticeable(path, scene.duration) && `${formatChange(path.change)}${path.children.length > 0 ? ' in itself' : ''}`, path.service,
         ].filter(Boolean).join(' · ');
         const label = `${operationName(path)} ${facts}`;
         return (

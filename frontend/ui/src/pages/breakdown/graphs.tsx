@@ -33,7 +33,7 @@ export function Graphs({ scene }: { scene: Scene }) {
         {sides.map((side) => (
           <div key={side}>
             <h3><bdi>{scene.titles[side]}</bdi>{scene.sides.includes(side) && <>: {formatSeconds(breakdown[side]!.duration)} on average</>}</h3>
-            <Coverage of={breakdown[side]!} bound={breakdown.threshold === undefined ? '' : ` ${side === 'selection' ? 'above' : 'up to'} ${formatSeconds(breakdown.threshold)}`} />
+            <Coverage of={breakdown[side]!} bound={breakdown.threshold === undefined ? '' : ` that took ${side === 'selection' ? 'more than' : 'up to'} ${formatSeconds(breakdown.threshold)}`} />
             {scene.sides.includes(side) && <Flame scene={scene} side={side} />}
           </div>
         ))}
