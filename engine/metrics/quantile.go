@@ -113,7 +113,7 @@ func (t *seriesCounter) enlarge(s *sliceCounts) {
 
 // addToSlice adds spans of one weight.
 func (t *seriesCounter) addToSlice(s *sliceCounts, slice int, spans, weight float64) {
-	if n := float64(s.small[slice]) + spans*weight; s.large == nil && n <= math.MaxUint8 && float64(int(weight)) == weight {
+	if n := float64(s.small[slice]) + spans*weight; s.large == nil && n <= math.MaxUint8 && float64(int(weight)) == weight && float64(int(spans)) == spans {
 		s.small[slice] = uint8(n)
 		return
 	}

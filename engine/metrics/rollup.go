@@ -171,12 +171,16 @@ func (t *seriesCounter) countRollup(r *scan.Scan, rows storage.Bitmap, list []ro
 
 // addRollup adds one rollup row to a group. Without buckets, the group index is also the series index.
 func (t *seriesCounter) addRollup(group int32, row *rollupRow, r *rollups.Reader) {
-	w := 1.0
-	if t.weighted {
+	w, extra := 1.0, row.entry.IsExtra()
+	if extra && !t.weighted {
+		return
+	} else if t.weighted && !extra {
 		w = row.entry.Weight()
 	}
 	add := func(cell int, spans float64) {
-		if t.spans[cell] += uint64(spans); t.weighted {
+		if extra {
+			t.weights[cell].Add(weight.SumOf(spans))
+		} else if t.spans[cell] += uint64(spans); t.weighted {
 			t.weights[cell].Add(weight.SumOf(w).Times(uint64(spans)))
 		}
 	}

@@ -258,20 +258,14 @@ func (e *edgeCounter) countPeer(at int, n *node) {
 // countBothEnds counts a call in the minute in which the called span starts.
 func (r *row) countBothEnds(caller, called *span) {
 	// Samplers decide by the same randomness, so a call is kept if the end that is sampled less often is.
-	p := r.count(call{called.start, max(caller.weight, called.weight), called.failed || caller.failed && isCaller(caller.kind), called.httpFailed})
-	if p == nil {
-		return
-	}
-	r.table.observe(&p.Durations, called.duration)
+	c := call{start: called.start, weight: max(caller.weight, called.weight), failed: called.failed, httpFailed: called.httpFailed, duration: called.duration, client: noDuration}
 	if isCaller(caller.kind) {
-		r.table.observe(&p.ClientDurations, caller.duration)
+		c.failed, c.client = c.failed || caller.failed, caller.duration
 	}
+	r.count(c)
 }
 
 // countOneEnd counts a call for which only one end has a span.
 func (r *row) countOneEnd(s *span) {
-	if p := r.count(call{s.start, s.weight, s.failed, s.httpFailed}); p != nil {
-		r.table.observe(&p.Durations, s.duration)
-		r.table.observe(&p.ClientDurations, s.duration)
-	}
+	r.count(call{start: s.start, weight: s.weight, failed: s.failed, httpFailed: s.httpFailed, duration: s.duration, client: s.duration})
 }

@@ -1,7 +1,6 @@
 package rollups
 
 import (
-	"math/bits"
 	"slices"
 )
 
@@ -104,31 +103,7 @@ func (e *edgeCounter) isCreated(row int, n *node, queue peer) bool {
 
 // countBatch is countOneEnd for each of the n messages of a span.
 func (r *row) countBatch(s *span, n int64) {
-	if n == 0 {
-		return
+	if n != 0 {
+		r.count(call{start: s.start, weight: s.weight, failed: s.failed, duration: s.duration, client: s.duration, more: n - 1})
 	}
-	p := r.count(call{s.start, s.weight, s.failed, false})
-	if p == nil {
-		return
-	}
-	r.table.observe(&p.Durations, s.duration)
-	r.table.observe(&p.ClientDurations, s.duration)
-	if n == 1 {
-		return
-	}
-	more := Point{Calls: float64(n - 1)}
-	if s.failed {
-		more.Errors = more.Calls
-	}
-	if s.weight > 1 {
-		more.Sampled = more.Calls
-	}
-	if v := &r.table.view; v.Durations {
-		h := Histogram{Counts: []BucketCount{{BucketOf(s.duration), more.Calls}}}
-		if h.SumHigh, h.SumLow = bits.Mul64(uint64(max(s.duration, 0)), uint64(n-1)); !v.Percentiles {
-			h.Coarsen()
-		}
-		more.Durations, more.ClientDurations = h, h
-	}
-	p.Add(&more)
 }

@@ -135,8 +135,8 @@ func (h *Histogram) negateSum() {
 func isZero(count float64) bool { return math.Abs(count) < 0.5 }
 
 // trim removes empty buckets, so that equal histograms have equal representations.
-func (h *Histogram) trim() {
-	if h.Counts = slices.DeleteFunc(h.Counts, func(c BucketCount) bool { return isZero(c.Count) }); len(h.Counts) == 0 {
+func (h *Histogram) trim(zero float64) {
+	if h.Counts = slices.DeleteFunc(h.Counts, func(c BucketCount) bool { return math.Abs(c.Count) < zero }); len(h.Counts) == 0 {
 		h.Counts = nil
 	}
 }

@@ -252,10 +252,8 @@ func CountOperations(ctx context.Context, b storage.Batch, rows storage.Bitmap, 
 	}, func(rows, numbers []int32) {
 		for i, row := range rows {
 			s := &all[numbers[i]]
-			c := call{uint64(o.starts[row]), o.weight(int(row)), s.failed, s.mayFail && o.httpFailed(int(row))}
-			if p := s.row.count(c); p != nil {
-				into.observe(&p.Durations, o.durations[row])
-			}
+			s.row.count(call{start: uint64(o.starts[row]), weight: o.weight(int(row)), failed: s.failed, httpFailed: s.mayFail && o.httpFailed(int(row)),
+				duration: o.durations[row], client: noDuration})
 		}
 	})
 	return cmp.Or(err, o.err)

@@ -3,6 +3,7 @@ package rollups
 import (
 	"encoding/binary"
 	"math"
+	"math/bits"
 	"slices"
 )
 
@@ -26,17 +27,20 @@ func (t *Table) Pack() Packed {
 type packer struct {
 	out, key, points, histogram []byte
 	sorted                      []*Point
+	extra                       bool // the row is that of extraWeight
 }
 
 func (p *packer) row(r *row) {
 	if p.sorted = r.sorted(p.sorted[:0]); len(p.sorted) == 0 {
 		return
 	}
-	p.points = p.points[:0]
+	p.points, p.extra = p.points[:0], r.key.weight == extraWeight
 	last := Minute(0)
 	for _, point := range p.sorted {
 		p.points = binary.AppendUvarint(p.points, uint64(point.Minute-last))
-		p.points = appendNumbers(p.points, int64(point.Calls), int64(point.Errors), int64(point.httpErrors), int64(point.Sampled))
+		for _, n := range [...]float64{point.Calls, point.Errors, point.httpErrors, point.Sampled} {
+			p.points = p.appendCount(p.points, n)
+		}
 		p.durations(&point.Durations)
 		if !point.Durations.empty() && point.ClientDurations.equal(&point.Durations) {
 			p.points = append(p.points, sameHistogram)
@@ -47,6 +51,14 @@ func (p *packer) row(r *row) {
 	}
 	p.key = r.key.appendTo(p.key[:0])
 	p.out = appendText(appendText(p.out, p.key), p.points)
+}
+
+// appendCount reverses the bytes of a number that may have a fraction, so that round numbers are short.
+func (p *packer) appendCount(b []byte, n float64) []byte {
+	if p.extra {
+		return binary.AppendUvarint(b, bits.ReverseBytes64(math.Float64bits(n)))
+	}
+	return binary.AppendVarint(b, int64(n))
 }
 
 // sameHistogram replaces the length of a client's histogram that equals the server's. No histogram has
@@ -63,7 +75,7 @@ func (p *packer) durations(h *Histogram) {
 		if skipped := uint64(c.Bucket-next) << 1; c.Count == 1 {
 			b = binary.AppendUvarint(b, skipped)
 		} else {
-			b = binary.AppendVarint(binary.AppendUvarint(b, skipped|1), int64(c.Count))
+			b = p.appendCount(binary.AppendUvarint(b, skipped|1), c.Count)
 		}
 		next = c.Bucket + 1
 	}
@@ -114,7 +126,10 @@ func (t *Table) add(p Packed, sign float64, move func(Minute) (Minute, bool)) {
 
 func (r *row) addEntry(e Entry, one *pointReader, sign float64, move func(Minute) (Minute, bool)) {
 	t, p, weight := r.table, &one.Point, 1.0
-	if t.total && t.view.Weighted {
+	if e.IsExtra() && !t.view.Weighted {
+		return
+	}
+	if t.total && t.view.Weighted && !e.IsExtra() {
 		weight = e.Weight()
 	}
 	for one.start(e); one.next(); {
@@ -134,6 +149,9 @@ func (r *row) addEntry(e Entry, one *pointReader, sign float64, move func(Minute
 		}
 		if sign != 1 || weight != 1 {
 			p.scale(sign, weight)
+		}
+		if t.total && e.IsExtra() {
+			p.Extrapolated, p.ExtrapolatedErrors = p.Calls, p.Errors
 		}
 		r.add(p)
 	}

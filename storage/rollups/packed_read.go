@@ -3,6 +3,7 @@ package rollups
 import (
 	"encoding/binary"
 	"math"
+	"math/bits"
 )
 
 // Reading a Packed never panics. It stops where the bytes are malformed, and Valid says whether they are.
@@ -26,6 +27,10 @@ func (p Packed) entries(yield func(Entry) bool) (complete bool) {
 
 // Weight returns the weight of each of the entry's spans. It is 1 in a view that is not weighted.
 func (e Entry) Weight() float64 { return math.Float64frombits(binary.LittleEndian.Uint64(e.key)) }
+
+// IsExtra reports whether the entry has no spans of its own. Its counts are then what the weights add to
+// spans that count once in another entry, and its Weight is 0.
+func (e Entry) IsExtra() bool { return e.Weight() == extraWeight }
 
 // Key returns the entry's key.
 func (e Entry) Key() Key {
@@ -68,7 +73,7 @@ func (p Packed) Valid() bool {
 			one.histograms(true)
 		}
 		_, ok := e.decodeKey()
-		return ok && !one.u.bad && e.Weight() >= 1 && e.Weight() <= 1<<56
+		return ok && !one.u.bad && (e.Weight() >= 1 && e.Weight() <= 1<<56 || e.IsExtra())
 	})
 }
 
@@ -80,7 +85,7 @@ type pointReader struct {
 	server, client []byte
 }
 
-func (r *pointReader) start(e Entry) { r.u, r.minute = unpacker{left: e.points}, 0 }
+func (r *pointReader) start(e Entry) { r.u, r.minute = unpacker{left: e.points, extra: e.IsExtra()}, 0 }
 
 func (r *pointReader) next() bool {
 	u := &r.u
@@ -88,7 +93,7 @@ func (r *pointReader) next() bool {
 		return false
 	}
 	r.minute += Minute(u.number())
-	r.Point = Point{Minute: r.minute, Calls: float64(u.signed()), Errors: float64(u.signed()), httpErrors: float64(u.signed()), Sampled: float64(u.signed()),
+	r.Point = Point{Minute: r.minute, Calls: u.count(), Errors: u.count(), httpErrors: u.count(), Sampled: u.count(),
 		Durations: Histogram{Counts: r.Durations.Counts[:0]}, ClientDurations: Histogram{Counts: r.ClientDurations.Counts[:0]}}
 	if r.server = u.text(); len(u.left) > 0 && u.left[0] == sameHistogram {
 		r.client, u.left = r.server, u.left[1:]
@@ -99,7 +104,7 @@ func (r *pointReader) next() bool {
 }
 
 func (r *pointReader) histograms(fine bool) {
-	if !r.Durations.decode(r.server) || !r.ClientDurations.decode(r.client) {
+	if !r.Durations.decode(r.server, r.u.extra) || !r.ClientDurations.decode(r.client, r.u.extra) {
 		r.u = unpacker{bad: true}
 	}
 	if !fine {
@@ -109,11 +114,11 @@ func (r *pointReader) histograms(fine bool) {
 }
 
 // decode replaces the histogram, and reports whether the bytes are well-formed.
-func (h *Histogram) decode(b []byte) bool {
+func (h *Histogram) decode(b []byte, extra bool) bool {
 	if h.Counts = h.Counts[:0]; len(b) == 0 {
 		return true
 	}
-	u := unpacker{left: b}
+	u := unpacker{left: b, extra: extra}
 	h.SumHigh, h.SumLow = uint64(u.signed()), uint64(u.signed())
 	for next := uint64(0); len(u.left) > 0; next++ {
 		head, count := u.number(), 1.0
@@ -121,7 +126,7 @@ func (h *Histogram) decode(b []byte) bool {
 			return false
 		}
 		if head&1 != 0 {
-			count = float64(u.signed())
+			count = u.count()
 		}
 		h.Counts = append(h.Counts, BucketCount{Bucket(next), count})
 	}
@@ -130,8 +135,9 @@ func (h *Histogram) decode(b []byte) bool {
 
 // unpacker decodes numbers and texts. After an error, bad is set and nothing is left.
 type unpacker struct {
-	left []byte
-	bad  bool
+	left  []byte
+	bad   bool
+	extra bool // see packer.appendCount
 }
 
 func (u *unpacker) number() uint64 {
@@ -151,6 +157,17 @@ func (u *unpacker) number() uint64 {
 func (u *unpacker) signed() int64 {
 	n := u.number()
 	return int64(n>>1) ^ -int64(n&1)
+}
+
+func (u *unpacker) count() float64 {
+	if !u.extra {
+		return float64(u.signed())
+	}
+	if n := math.Float64frombits(bits.ReverseBytes64(u.number())); math.Abs(n) < 1<<120 {
+		return n
+	}
+	*u = unpacker{bad: true}
+	return 0
 }
 
 func (u *unpacker) text() (b []byte) {

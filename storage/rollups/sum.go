@@ -64,7 +64,9 @@ func (b *Built) Spans() (n uint64) {
 	for _, part := range b.Series[Operations][FineHours] {
 		for e := range part.Entries {
 			for p := range r.Points(e) {
-				n += uint64(p.Calls)
+				if !e.IsExtra() {
+					n += uint64(p.Calls)
+				}
 			}
 		}
 	}

@@ -2,6 +2,7 @@ package rollups
 
 import (
 	"cmp"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -12,7 +13,7 @@ import (
 // which is meant to be added to another table. A Table is not safe for concurrent use.
 //
 // A table counts stored spans. If its view is weighted, it has a row for each weight of each key, so that
-// its numbers are whole and cancel exactly. Only a total multiplies by the weights.
+// its numbers are whole and cancel exactly. Only a total multiplies by the weights. See also maxWeights.
 type Table struct {
 	view     View
 	total    bool
@@ -32,11 +33,11 @@ type weightedKey struct {
 
 // row is one series of a Table.
 type row struct {
-	table   *Table
-	key     weightedKey
-	points  map[Minute]*Point // nil as long as last is the only point
-	last    *Point            // the most recently used point
-	sibling *row              // the most recently used row of another weight
+	table    *Table
+	key      weightedKey
+	points   map[Minute]*Point // nil as long as last is the only point
+	last     *Point            // the most recently used point
+	siblings []*row            // the rows of the same key with other weights; see ofWeight
 }
 
 // NewTable returns an empty table.
@@ -109,40 +110,6 @@ func (t *Table) wanted(k *Key) bool {
 	return t.services[k.Client.Name] || t.services[k.Server.Name]
 }
 
-// call is one span, or one call along an edge.
-type call struct {
-	start              uint64
-	weight             float64
-	failed, httpFailed bool
-}
-
-// count counts a call, and returns its point for the durations. It returns nil if the view excludes the
-// call or r is nil.
-func (r *row) count(c call) *Point {
-	if r == nil {
-		return nil
-	}
-	if c.weight > 1 && r.table.view.Weighted {
-		if r.sibling == nil || r.sibling.key.weight != c.weight {
-			r.sibling = r.table.rowOf(weightedKey{r.key.Key, c.weight})
-		}
-		r = r.sibling
-	}
-	p := r.point(OfNanos(c.start))
-	if p == nil {
-		return nil
-	}
-	if p.Calls++; c.failed {
-		p.Errors++
-	} else if c.httpFailed {
-		p.httpErrors++
-	}
-	if c.weight > 1 {
-		p.Sampled++
-	}
-	return p
-}
-
 // point returns the point for a minute, or nil if the view excludes the minute.
 func (r *row) point(m Minute) *Point {
 	m, ok := r.table.view.StepOf(m)
@@ -195,7 +162,7 @@ func (r *row) each(yield func(*Point) bool) {
 // sorted appends the points that are not all zero to an empty list, in time order.
 func (r *row) sorted(list []*Point) []*Point {
 	for p := range r.each {
-		if p.trim() {
+		if p.trim(r.zero()) {
 			list = append(list, p)
 		}
 	}
@@ -226,12 +193,12 @@ func (t *Table) Series() []Series {
 	return out
 }
 
-// trim trims the histograms of a point, and reports whether any of its numbers is not 0.
-func (p *Point) trim() bool {
-	p.Durations.trim()
-	p.ClientDurations.trim()
-	if isZero(p.Errors) {
+// trim removes the numbers of a point that are closer to 0 than zero, and reports whether any is left.
+func (p *Point) trim(zero float64) bool {
+	p.Durations.trim(zero)
+	p.ClientDurations.trim(zero)
+	if math.Abs(p.Errors) < zero {
 		p.Errors, p.ExtrapolatedErrors = 0, 0
 	}
-	return !isZero(p.Calls) || p.Errors != 0 || p.httpErrors != 0 || p.Sampled != 0 || !p.Durations.empty() || !p.ClientDurations.empty()
+	return math.Abs(p.Calls) >= zero || p.Errors != 0 || p.httpErrors != 0 || p.Sampled != 0 || !p.Durations.empty() || !p.ClientDurations.empty()
 }
