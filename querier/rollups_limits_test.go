@@ -103,7 +103,7 @@ func TestOperationsOfManyBatches(t *testing.T) {
 	}
 	for _, s := range got.Series {
 		if s.Total().Calls != 20_000 {
-			t.Errorf("%s has %d calls, want 20000", s.Service, s.Total().Calls)
+			t.Errorf("%s has %v calls, want 20000", s.Service, s.Total().Calls)
 		}
 	}
 }
@@ -181,7 +181,7 @@ func TestRollupsOfSlowBlocks(t *testing.T) {
 				}
 				calls := got.Series[0].Total().Calls
 				if whole := got.Completeness.Complete(); whole && (calls != n || try == 0) || calls < before {
-					t.Fatalf("subject %d, try %d: %d calls after %d, %+v", subject, try, calls, before, got.Completeness)
+					t.Fatalf("subject %d, try %d: %v calls after %v, %+v", subject, try, calls, before, got.Completeness)
 				} else if whole {
 					return
 				}

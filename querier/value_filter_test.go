@@ -264,7 +264,7 @@ func orderBlocks(t *testing.T, cache *block.Cache, spans, attributes int, format
 func explained(ctx context.Context, t *testing.T, q *querier.Querier, text string) *traceql.SearchAnswer {
 	t.Helper()
 	a, err := q.SearchTraceQL(ctx, tenant.Single, &traceql.SearchRequest{Query: parse(t, text), Limit: 10, SpansPerSpanset: 1, Explain: true})
-	if err != nil || !a.Completeness.Complete() {
+	if err != nil || !a.Complete() {
 		t.Fatalf("%s: %v, %+v", text, err, a)
 	}
 	return a

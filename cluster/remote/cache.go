@@ -17,7 +17,7 @@ func (b *batch) tracesCache(ctx context.Context) (*cache.Cache, cache.Key) {
 	if b.mark == 0 {
 		return nil, cache.Key{}
 	}
-	return cache.FromContext(ctx), cache.Key{Inputs: cache.With(cache.DigestOf(b.Client.name), b.mark)}
+	return cache.FromContext(ctx), cache.Key{Inputs: cache.With(cache.DigestOf(b.name), b.mark)}
 }
 
 func tracesBytes(t *storage.TraceRows) int64 { return 40 * int64(len(t.IDs)+10) }

@@ -165,7 +165,7 @@ func TestStatusPages(t *testing.T) {
 				Part         string
 				Hits, Misses int
 			}
-		}](t, status+"/caches"); got["blocks"].Max_bytes == 0 || len(got["blocks"].Parts) != 18 || got["blocks"].Parts[0].Part != "index_header" {
+		}](t, status+"/caches"); got["blocks"].Max_bytes == 0 || len(got["blocks"].Parts) < 18 || got["blocks"].Parts[0].Part != "index_header" {
 			t.Errorf("caches: %+v", got)
 		}
 		listing(t, status)

@@ -132,7 +132,7 @@ func (d *Differences) query(ctx context.Context, ql frontend.TraceQL, id tenant.
 	earlier := d.Completeness
 	if d.Completeness = a.Completeness; hints != nil {
 		d.Completeness.Completeness = frontend.MergeCompleteness(&earlier.Completeness, &a.Completeness.Completeness)
-		d.Completeness.Truncated = cmp.Or(a.Completeness.Truncated, earlier.Truncated)
+		d.Completeness.Truncated = cmp.Or(a.Truncated, earlier.Truncated)
 	}
 	out.compared = readCompared(a.Series)
 	for _, of := range out.compared { // every span has a status

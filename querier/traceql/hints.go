@@ -20,9 +20,9 @@ func (q *Query) CheckHints() error {
 		switch {
 		case h.Name != extrapolateHint:
 		case h.Value.Type != Bool:
-			return &RequestError{"q", "the hint extrapolate must be true or false, without quotes"}
+			return &RequestError{Field: "q", Reason: "the hint extrapolate must be true or false, without quotes"}
 		case on && h.Value.N == 0:
-			return &RequestError{"q", "the hint extrapolate is both true and false; remove one of them"}
+			return &RequestError{Field: "q", Reason: "the hint extrapolate is both true and false; remove one of them"}
 		}
 	}
 	return nil

@@ -25,9 +25,9 @@ type RequestError = storage.RequestError
 func (r *MetricsRequest) Steps(maxPoints int) (Steps, error) {
 	switch {
 	case r.End <= r.Start:
-		return Steps{}, &RequestError{"end", "must be later than start"}
+		return Steps{}, &RequestError{Field: "end", Reason: "must be later than start"}
 	case r.End > math.MaxInt64:
-		return Steps{}, &RequestError{"end", "must be before the year 2262"}
+		return Steps{}, &RequestError{Field: "end", Reason: "must be before the year 2262"}
 	case r.Instant:
 		return Steps{First: r.End, Step: r.End - r.Start, Points: 1}, nil
 	}
@@ -36,12 +36,12 @@ func (r *MetricsRequest) Steps(maxPoints int) (Steps, error) {
 		step = DefaultStep(r.Start, r.End)
 	}
 	if step > math.MaxInt64 {
-		return Steps{}, &RequestError{"step", "must be less than 292 years"}
+		return Steps{}, &RequestError{Field: "step", Reason: "must be less than 292 years"}
 	}
 	first, last := r.Start/step, (r.End+step-1)/step
 	if n := last - first + 1; n > uint64(maxPoints) {
 		least := time.Duration((r.End-r.Start)/uint64(max(maxPoints-2, 1))).Truncate(time.Second) + time.Second
-		return Steps{}, &RequestError{"step", fmt.Sprintf("%v gives %d points, and %d are allowed; use a step of %v or more, or a shorter time range", time.Duration(step), n, maxPoints, least)}
+		return Steps{}, &RequestError{Field: "step", Reason: fmt.Sprintf("%v gives %d points, and %d are allowed; use a step of %v or more, or a shorter time range", time.Duration(step), n, maxPoints, least)}
 	}
 	return Steps{First: first * step, Step: step, Points: int(last - first + 1)}, nil
 }

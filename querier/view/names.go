@@ -11,7 +11,6 @@ import (
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/block/read"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/manifest"
 )
@@ -206,15 +205,15 @@ func (s *Set) scanOperations(ctx context.Context, src storage.Source, l Listing,
 		}
 		batches = append(batches, some...)
 	}
-	prefetch := snapshot.NewPrefetch(batches, func(context.Context, int) []storage.Field { return read.OperationFields }).Start(ctx)
+	prefetch := snapshot.NewPrefetch(batches, func(context.Context, int) []storage.Field { return storage.OperationFields }).Start(ctx)
 	for n, b := range batches {
-		err := s.ReadBatch(ctx, prefetch, n, scan.Bytes(b, read.OperationFields), func(ctx context.Context) error {
+		err := s.ReadBatch(ctx, prefetch, n, scan.Bytes(b, storage.OperationFields), func(ctx context.Context) error {
 			t, err := storage.TraceIDsOf(ctx, b)
 			if err != nil {
 				return err
 			}
 			at := 0
-			return read.ScanOperations(ctx, b, l.wants, func(row int, service, name string, kind uint8, start uint64) {
+			return storage.ScanOperations(ctx, b, l.wants, func(row int, service, name string, kind uint8, start uint64) {
 				for int(t.First[at+1]) <= row {
 					at++
 				}

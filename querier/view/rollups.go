@@ -53,7 +53,8 @@ func (r rollup) Rollup(ctx context.Context, subject rollups.Subject, want rollup
 		return stored, ok, err
 	}
 	hidden, err := v.hiddenRows(ctx, want)
-	if len(hidden) == 0 || stored.Folded || err != nil {
+	// A span may have been counted in other rows than those from which it would be subtracted.
+	if len(hidden) == 0 || stored.Folded || want.Weighted && (stored.Series.HasExtra() || hidden.HasExtra()) || err != nil {
 		return stored, len(hidden) == 0 && err == nil, err
 	}
 	want.By |= rollups.ByService // callers add resource attributes by service

@@ -41,12 +41,6 @@ func (m *memo[K, V]) of(key K, hash uint64) (value *V, known bool) {
 	return &m.entries[len(m.entries)-1].value, false
 }
 
-// clear removes all keys.
-func (m *memo[K, V]) clear() {
-	m.entries = m.entries[:0]
-	clear(m.slots)
-}
-
 func (m *memo[K, V]) grow() {
 	m.slots = make([]uint32, max(256, 4*len(m.slots)))
 	mask := uint32(len(m.slots) - 1)

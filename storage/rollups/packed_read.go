@@ -32,6 +32,11 @@ func (e Entry) Weight() float64 { return math.Float64frombits(binary.LittleEndia
 // spans that count once in another entry, and its Weight is 0.
 func (e Entry) IsExtra() bool { return e.Weight() == extraWeight }
 
+// HasExtra reports whether any entry IsExtra.
+func (p Packed) HasExtra() bool {
+	return !p.entries(func(e Entry) bool { return !e.IsExtra() })
+}
+
 // Key returns the entry's key.
 func (e Entry) Key() Key {
 	k, _ := e.decodeKey()

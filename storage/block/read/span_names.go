@@ -33,7 +33,7 @@ func (p *Part) Operations(ctx context.Context, add func(service, name string, ki
 	for _, part := range parts {
 		batches, err := part.(*Part).Batches(ctx)
 		for i := 0; i < len(batches) && err == nil; i++ {
-			err = ScanOperations(ctx, batches[i], scanned, func(_ int, service, name string, kind uint8, _ uint64) { add(service, name, kind) })
+			err = storage.ScanOperations(ctx, batches[i], scanned, func(_ int, service, name string, kind uint8, _ uint64) { add(service, name, kind) })
 		}
 		if err != nil {
 			return err
@@ -61,46 +61,4 @@ func (b *Block) ListedOperations(ctx context.Context, since uint64, add func(ser
 		}
 	}
 	return err
-}
-
-// OperationFields are the fields that ScanOperations reads.
-var OperationFields = []storage.Field{{Of: storage.OfService}, {Of: storage.OfName}, {Of: storage.OfKind}, {Of: storage.OfStart}}
-
-// ScanOperations calls yield for the spans of the wanted services, in the order of their rows.
-func ScanOperations(ctx context.Context, b storage.Batch, wanted func(service string) bool, yield func(row int, service, name string, kind uint8, start uint64)) (err error) {
-	if values, _, known := b.Domain(OperationFields[0]); known && !slices.ContainsFunc(values, func(v storage.Value) bool { return wanted(v.Text) }) {
-		return nil
-	}
-	ctx = storage.WithFields(ctx, OperationFields)
-	var c [4]storage.Column
-	for i := range c {
-		if c[i], err = b.Column(ctx, OperationFields[i]); err != nil {
-			return err
-		}
-	}
-	services, names, kinds, starts := c[0], c[1], c[2], c[3].Ints()
-	isWanted, check := make([]uint8, services.Values()), storage.NewCancelCheck(ctx)
-	for i := range isWanted {
-		if wanted(services.Value(i).Text) {
-			isWanted[i] = 1
-		}
-	}
-	all, rows := storage.NewBitmap(b.Rows()), storage.NewBitmap(b.Rows())
-	all.SetRange(0, b.Rows())
-	services.Select(isWanted, all, rows)
-	for row := range rows.Each {
-		if err := check.Step(1); err != nil {
-			return err
-		}
-		yield(row, valueAt(services, row).Text, valueAt(names, row).Text, uint8(valueAt(kinds, row).Num), uint64(starts[row]))
-	}
-	return nil
-}
-
-// valueAt returns the value of a row, which is of type None if it has none.
-func valueAt(c storage.Column, row int) storage.Value {
-	if n := c.Number(row); n >= 0 {
-		return c.Value(n)
-	}
-	return storage.Value{}
 }

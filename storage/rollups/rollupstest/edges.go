@@ -122,7 +122,7 @@ func (s *span) enclosing() (logicalCall, bool) {
 func (s *span) logicalCall() logicalCall {
 	above, ok := s.enclosing()
 	switch own := s.callee(); {
-	case !ok, s.queue() != "" && !(s.does("send") && above.outer.produces()), s.isDatabaseClient() && own.Kind != above.peer.Kind:
+	case !ok, s.queue() != "" && (!s.does("send") || !above.outer.produces()), s.isDatabaseClient() && own.Kind != above.peer.Kind:
 		return logicalCall{s, own}
 	case above.peer.Name == "":
 		above.peer = own
