@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -25,12 +26,14 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
+var serverTraces atomic.Uint64 // numbers the traces of serverSpans
+
 // serverSpans returns n traces of one SERVER span each, which change can alter.
 func serverSpans(service string, n int, start time.Time, change func(i int, s *tracepb.Span)) *collectortrace.ExportTraceServiceRequest {
 	var scope tracepb.ScopeSpans
 	for i := range n {
-		at := uint64(start.UnixNano())
-		s := &tracepb.Span{TraceId: binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, rand.Uint64()), rand.Uint64()), SpanId: harness.SpanID(1),
+		at, id := uint64(start.UnixNano()), serverTraces.Add(1)
+		s := &tracepb.Span{TraceId: binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, id*0x9e3779b97f4a7c15), id), SpanId: harness.SpanID(1),
 			Name: "pay", Kind: tracepb.Span_SPAN_KIND_SERVER, StartTimeUnixNano: at, EndTimeUnixNano: at + 1e6}
 		change(i, s)
 		scope.Spans = append(scope.Spans, s)
