@@ -178,6 +178,9 @@ func TestGraphRules(t *testing.T) {
 		{"local databases", "a client DB=postgresql AT=localhost PORT=5432 db.namespace=x; b client DB=postgresql AT=127.0.0.1 db.name=x; a client DB=postgresql AT=::1 db.namespace=y;" +
 			"a client DB=mysql AT=localhost:3307 db.namespace=x; a client DB=redis AT=localhost PORT=6379 db.namespace=0; a client DB=redis AT=localhost PORT=6380",
 			"a>mysql:3307/x=1 a>postgresql/x=1 a>postgresql/y=1 a>redis:6380=1 a>redis=1 b>postgresql/x=1"},
+		{"local sockets", "a client DB=postgresql net.peer.ip=127.0.0.1 db.name=x; a client DB=mysql net.peer.ip=127.0.0.1 db.name=x; a client DB=mysql AT=0:0:0:0:0:0:0:1 db.name=x;" +
+			"a client DB=redis network.peer.address=::1 PORT=6380; a client DB=redis network.peer.address=10.0.0.1 PORT=6380; a client DB=redis AT=proxy network.peer.address=127.0.0.1;" +
+			"a client network.peer.address=0:0:0:0:0:0:0:1 PORT=81", "a>[0:0:0:0:0:0:0:1]:81=1 a>mysql/x=2 a>postgresql/x=1 a>proxy=1 a>redis:6380=1 a>redis=1"},
 		{"namespaces", "eu/a internal; us/a internal <1; us/a internal <2; eu/a consumer Q=q; us/a client Q=q OP=receive ~4", "eu/a>us/a=1 q>eu/a=1 q>us/a=1"},
 	} {
 		t.Run(c.name, func(t *testing.T) { checkGraph(t, graphSpans(t, c.spans), c.want) })
@@ -275,6 +278,8 @@ func TestConditionsOfPeers(t *testing.T) {
 	spans := graphSpans(t, strings.Join([]string{
 		"a client DB=postgresql AT=localhost PORT=5432 db.name=x", "a client DB=postgresql AT=127.0.0.1 db.name=x", "a client DB=postgresql AT=localhost db.name=y",
 		"a client DB=postgresql AT=localhost:5433 db.name=x", "a client DB=redis AT=::1 PORT=6380 db.name=1", "a client DB=redis AT=localhost", "a client DB=Redis",
+		"a client DB=mysql net.peer.ip=127.0.0.1 db.name=x", "a client DB=mysql AT=0:0:0:0:0:0:0:1 db.name=x", "a client DB=mysql net.peer.ip=10.0.0.2 db.name=x",
+		"a client DB=redis network.peer.address=::1 PORT=6380", "a client network.peer.address=0:0:0:0:0:0:0:1 PORT=81",
 		"a client URL=https://me:pw@Pay.example.com:8443/x", "a client http.url=https://other.example.com/pay.example.com",
 		"a client URL=http://localhost:81/x", "a client AT=localhost PORT=81", "a client AT=localhost", "a client network.peer.address=10.0.0.1",
 		"a client rpc.system=aws-api rpc.service=S3 URL=https://pay.example.com", "a client rpc.system.name=aws-api rpc.method=S3/GetObject",
@@ -287,7 +292,7 @@ func TestConditionsOfPeers(t *testing.T) {
 		t.Fatal(err)
 	}
 	edges, err := newQuerier(sets{setOf(t, slices.Concat(spans...))}, newMemoryBlocks(nil)).Rollups(t.Context(), tenant.Single, allMinutes(rollups.Edges))
-	if err != nil || len(edges.Series) != 16 {
+	if err != nil || len(edges.Series) != 19 {
 		t.Fatal(edges, err)
 	}
 	for _, s := range edges.Series {

@@ -107,7 +107,8 @@ func (scope spanNames) namesDatabase(name string) string {
 		return "true"
 	}
 	isCache := scope.some(matchesWord(cacheSystems...), attrDatabaseSystem)
-	local := scope.some(matches(localPattern+"(:[0-9]+)?"), attrAddress)
+	local := anyOf(scope.some(matches(localPattern+"(:[0-9]+)?"), attrAddress),
+		allOf(not(scope.has(attrAddress)), scope.some(matches(localPattern), attrNetworkAddress)))
 	return scope.orElse(name, attrPeerService, anyOf(
 		allOf(not(local), scope.orElse(name, attrAddress, anyOf(
 			allOf(isCache, scope.some(" = "+strconv.Quote(name), attrDatabaseSystem)),

@@ -116,8 +116,8 @@ func (c *columns) externalName(row int) name {
 		return address
 	}
 	return c.compose(composed{kind: External, address: address, port: port}, func() string {
-		if host == "::1" {
-			return "[::1]:" + c.names.text(port)
+		if strings.Contains(host, ":") && host[0] != '[' {
+			return "[" + host + "]:" + c.names.text(port)
 		}
 		return host + ":" + c.names.text(port)
 	})
@@ -142,6 +142,11 @@ func (c *columns) awsService(row int) name {
 // A local address identifies nothing, so the system, the port and the database take its place.
 func (c *columns) databaseName(row int, system name, kind NodeKind) name {
 	address, database := c.first(row, attrAddress), name(0)
+	if address == 0 { // some drivers report only the address of their socket
+		if socket := c.first(row, attrNetworkAddress); isLocal(c.names.text(socket)) {
+			address = socket
+		}
+	}
 	host, port := splitPort(c.names.text(address))
 	if address != 0 && !isLocal(host) {
 		return address

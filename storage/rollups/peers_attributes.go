@@ -162,13 +162,16 @@ func splitPort(address string) (host, port string) {
 }
 
 // localPattern matches the hosts for which isLocal is true.
-const localPattern = `(?i:localhost|127\.[0-9.]+|0\.0\.0\.0|::1|\[::1\])`
+const localPattern = `(?i:localhost|127\.[0-9.]+|0\.0\.0\.0|(?:0:0:0:0:0:0:0|:):1|\[(?:0:0:0:0:0:0:0|:):1\])`
 
 // isLocal reports whether a host is the machine of the caller, so that its name identifies nothing.
 func isLocal(host string) bool {
+	switch host {
+	case "0.0.0.0", "::1", "[::1]", "0:0:0:0:0:0:0:1", "[0:0:0:0:0:0:0:1]": // Java writes ::1 in full
+		return true
+	}
 	rest, loopback := strings.CutPrefix(host, "127.")
-	return loopback && rest != "" && strings.Trim(rest, "0123456789.") == "" ||
-		host == "0.0.0.0" || host == "::1" || host == "[::1]" || strings.EqualFold(host, "localhost")
+	return loopback && rest != "" && strings.Trim(rest, "0123456789.") == "" || strings.EqualFold(host, "localhost")
 }
 
 // name is the number of a string among the names of a batch. The empty string is 0.

@@ -34,6 +34,10 @@ func (s *span) databaseSystem() string { return s.text("db.system.name", "db.sys
 
 func (s *span) address() string { return s.text("server.address", "net.peer.name", "peer.hostname") }
 
+func (s *span) addressOrSocket() string {
+	return cmp.Or(s.address(), s.text("network.peer.address", "net.sock.peer.addr", "net.peer.ip", "peer.ipv4"))
+}
+
 func (s *span) port() string {
 	return cmp.Or(s.any("server.port"), s.any("net.peer.port"), s.any("network.peer.port"), s.any("net.sock.peer.port"))
 }
@@ -110,7 +114,7 @@ func (s *span) callee() rollups.Node {
 		n = queue(s.queue())
 	case system+database == "":
 		n = rollups.Node{Name: cmp.Or(n.Name, s.host()), Kind: rollups.External}
-	case n.Name == "" && isLocal(s.address()):
+	case n.Name == "" && isLocal(s.addressOrSocket()):
 		n.Name = cmp.Or(strings.ToLower(system), "localhost")
 		if port := s.port(); port != "" && !slices.Contains([]string{"postgresql:5432", "redis:6379", "mysql:3306"}, n.Name+":"+port) {
 			n.Name += ":" + port
@@ -139,7 +143,7 @@ func (s *span) host() string {
 			}
 		}
 	}
-	host := cmp.Or(s.address(), s.text("network.peer.address", "net.sock.peer.addr", "net.peer.ip", "peer.ipv4"))
+	host := s.addressOrSocket()
 	if isLocal(host) && s.port() != "" {
 		return net.JoinHostPort(host, s.port())
 	}
