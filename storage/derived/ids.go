@@ -252,6 +252,8 @@ func isConstant(s string, i, end int, style idStyle) bool {
 		return true
 	case separator == '/' && digits == 1 && (i == 1 || s[i-2] == ' '): // /1/classes, /2.0/users
 		return end < len(s) && (s[end] == '/' || s[end] == '.')
+	case separator == '/' && digits > 1: // HTTP/2 is a standard, but /version/4711 is a path
+		return false
 	}
 	return isStandard(before) && (len(before) > 2 || separator == '.')
 }

@@ -163,6 +163,8 @@ Größe prüfen
 func TestIDsAreReplaced(t *testing.T) {
 	check(t, nil, examplesOf(`
 GET /users/7 → GET /users/{id}
+GET /version/4711 → GET /version/{id}
+GET /windows/12/rfc/2616 → GET /windows/{id}/rfc/{id}
 GET /api/v2/users/12345/orders/6 → GET /api/v2/users/{id}/orders/{id}
 GET /tenants/12345/users/:id → GET /tenants/{id}/users/:id
 DELETE /carts/550e8400-e29b-41d4-a716-446655440000 → DELETE /carts/{id}
