@@ -104,6 +104,14 @@ func (a *api) services(r *http.Request, t tenant.ID) (answerer, error) {
 		}
 		o.Add(got.Series)
 	})
+	if err == nil && one { // as in the list and on the map, rates are over the time since the tenant's first span
+		earlier := &rollups.Request{From: req.From, To: o.First(), Step: w.Step}
+		err = traffic.EachSlice(r.Context(), a.ql, t, earlier, 1, func(got *rollups.Answer) {
+			if out.addCompleteness(&got.Completeness); len(got.Series) > 0 {
+				o.AddTraffic(got.Series[0].Points[0].Minute)
+			}
+		})
+	}
 	if err != nil {
 		return nil, err
 	}

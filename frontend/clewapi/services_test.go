@@ -167,6 +167,17 @@ func TestServices(t *testing.T) {
 	}
 }
 
+func TestRateOfANewService(t *testing.T) {
+	h := serveFleet(t, slices.DeleteFunc(fleet(), func(s fleetSpan) bool { return s.service != "new" && s.service != "job" }), fleetStart.Add(time.Hour))
+	for _, route := range []string{"/api/clew/services?", "/api/clew/services?service=new"} {
+		rows := askFleet[servicesAnswer](t, h, route, -10).Services
+		i := slices.IndexFunc(rows, func(r servicemap.Row) bool { return r.Name == "new" })
+		if got := rows[i]; math.Abs(got.Now.Rate-600.0/1800) > 1e-6 || !got.New {
+			t.Errorf("%s: %+v, want a new service with 600 calls in 30 minutes", route, got.Health)
+		}
+	}
+}
+
 func TestRateOfAMinuteThatIsNotOver(t *testing.T) {
 	now := fleetStart.Add(1170 * time.Second)
 	h := serveFleet(t, slices.DeleteFunc(fleet(), func(s fleetSpan) bool { return s.service != "job" || !s.at.Before(now) }), now)

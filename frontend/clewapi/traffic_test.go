@@ -40,6 +40,7 @@ type siteCall struct {
 	status, clientStatus     ptrace.StatusCode
 	oneIn                    int // the weight: 0 or a power of two up to 16
 	attributes               map[string]any
+	url                      string // if set, the client span has it, and there is no server span
 }
 
 // site serves the API over a real querier, and records the requests for rollups.
@@ -88,6 +89,10 @@ func newSite(t *testing.T, calls []siteCall) *site {
 			return s
 		}
 		client := span("web", "front", ptrace.SpanKindClient, c.clientStatus)
+		if c.url != "" {
+			client.Attributes().PutStr("url.full", c.url)
+			continue
+		}
 		server := span(cmp.Or(c.service, "pay"), c.namespace, ptrace.SpanKindServer, c.status)
 		server.SetParentSpanID(client.SpanID())
 		if err := server.Attributes().FromRaw(c.attributes); err != nil {
@@ -457,5 +462,26 @@ func TestPagesTellNamespacesApart(t *testing.T) {
 	}
 	if f := s.onlyFinding(); f.Service != "pay" || *f.ServiceNamespace != "us" || f.Title != "100 % of the calls to us/pay fail" || s.count(f.Query) != 600 {
 		t.Errorf("finding: %+v", f)
+	}
+}
+
+// A finding's queries go into links, and proxies refuse URLs of more than 8 KiB.
+func TestFindingAboutAPeerInAURL(t *testing.T) {
+	var calls []siteCall
+	for second := range siteSeconds {
+		c := siteCall{second: second, url: "https://bank.example.com/pay"}
+		if second >= 1500 {
+			c.clientStatus = ptrace.StatusCodeError
+		}
+		calls = append(calls, c, siteCall{second: second, url: "https://other.example.com/bank.example.com"})
+	}
+	s := newSite(t, calls)
+	found := askSite[struct{ Findings []findings.Finding }](s, "findings").Findings
+	i := slices.IndexFunc(found, func(f findings.Finding) bool { return f.Dependency == "bank.example.com" })
+	if i < 0 {
+		t.Fatalf("%+v", found)
+	}
+	if f := found[i]; s.count(f.Query) != siteSeconds || s.count(f.Selection) != 300 || len(url.QueryEscape(f.Query)) > 7<<10 {
+		t.Errorf("%d and %d spans, and %d bytes: %s", s.count(f.Query), s.count(f.Selection), len(url.QueryEscape(f.Query)), f.Query)
 	}
 }

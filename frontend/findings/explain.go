@@ -71,9 +71,7 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 		if key := d.keyWith(lead.peerKeys(), lead.address); key != "" {
 			lead.peerFilter = lead.callsByKeys(key)
 		} else if d.Selected+d.Rest == 0 { // the name of the dependency is derived, for example from a URL
-			if lead.peerFilter, err = (rollups.EdgeFilter{Client: lead.service.Name, Server: lead.address}).Condition(); err != nil {
-				return err
-			}
+			lead.peerFilter = rollups.Node{Name: lead.address, Kind: lead.dependency.Kind}.Calls()
 			if d, err = f.compare(ctx, lead, lead.calls(), bad, during, period{}); err != nil {
 				return err
 			}

@@ -100,6 +100,13 @@ func (o *Overview) Add(series []rollups.Series) {
 	}
 }
 
+// First returns the minute of the earliest point so far, or the end of the window. Rates are over the time
+// since then.
+func (o *Overview) First() rollups.Minute { return o.first }
+
+// AddTraffic records that the tenant had spans at minute m, which belong to no row.
+func (o *Overview) AddTraffic(m rollups.Minute) { o.first = min(o.first, m) }
+
 // add adds all series of some steps. The current period begins at minute now.
 func (t *track) add(series []*rollups.Series, now rollups.Minute) {
 	steps := map[rollups.Minute]*rollups.Point{}
