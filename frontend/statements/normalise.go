@@ -68,6 +68,12 @@ func sourceOf(kind rollups.NodeKind, span fields) source {
 // match JDBC's {call f(?)}.
 var documentStart = regexp.MustCompile(`^((?:[\w./$-]+[ (]){0,3})(?:\[\s*)?\{\s*(?:["'}]|[\w$.]+\s*:)`)
 
+// Normalise returns a query of an unknown database system without the values that change from call to call.
+func Normalise(query string) string {
+	text, _ := source{query: query}.normalise(nil)
+	return text
+}
+
 // normalise returns a statement without the values that change from call to call.
 func (s source) normalise(rules *derived.Rules) (string, form) {
 	query, system := strings.TrimSpace(s.query), strings.ToLower(s.system)
@@ -89,7 +95,7 @@ func (s source) normalise(rules *derived.Rules) (string, form) {
 			}
 			return strings.TrimSpace(rules.WithoutIDs(words) + " " + document(query[len(m[1]):], rules)), plainForm
 		}
-		if sql := derived.Statement(query, system); sql != "" {
+		if sql := derived.Statement(standardSQL(query, system), system); sql != "" {
 			if s.collection != "" && strings.EqualFold(sql, s.verb) { // only the name of a command
 				sql += " " + rules.WithoutIDs(s.collection)
 			}

@@ -38,6 +38,16 @@ func TestNormalise(t *testing.T) {
 		"INSERT INTO t VALUES (?) ON DUPLICATE KEY UPDATE a = VALUES(a), b = VALUES(b)": {mysql("INSERT INTO t VALUES (1), (2) ON DUPLICATE KEY UPDATE a = VALUES(a), b = VALUES(b)")},
 		"SELECT * FROM (VALUES (?)) v (a) WHERE a IN (SELECT b FROM u)":                 {sql("SELECT * FROM (VALUES (1), (2)) v (a) WHERE a IN (SELECT b FROM u)")},
 		`SELECT "a--b", t1.c #> ? FROM events_{id} t1 WHERE d IS NULL LIMIT ?`:          {sql(`SELECT "a--b", t1.c #> '{x}' FROM events_20261229 t1 WHERE d IS NULL LIMIT 10`)},
+		"SELECT CONCAT(?, `a\"`) FROM t WHERE b BETWEEN ? AND ?": {
+			mysql("SELECT CONCAT(\"it's\", `a\"`) FROM t /* \" */ WHERE b BETWEEN 'say \"' AND \"x\\\"y\"\"z\""), mysql("SELECT CONCAT(1, `a\"`) FROM t WHERE b BETWEEN 2 AND \"cut"),
+		},
+		`SELECT "a" FROM "t"`: {mysql(`SELECT "a" FROM "t"`)},
+		"SELECT ?, ? FROM dual": {
+			{system: "oracle", query: "SELECT q'[it's]', Nq'!a'b!' FROM dual"}, {system: "oracle.db", query: "SELECT 'q', Q'{'}' FROM dual"},
+		},
+		"MATCH (a {name: ?})-[]->(b)<-[]-(c) RETURN b": {
+			{system: "neo4j", query: `MATCH (a {name: "O'Hara"})-->(b)<--(c) RETURN b`}, {system: "neo4j", query: "MATCH (a {name: 'http://x--y'})-[]->(b)<--(c) // it's\nRETURN b"},
+		},
 		"{call pay(?)}": {sql("{call pay(17)}")},
 		"operation":     {sql("-- ping"), sql(" ")},
 		"SELECT orders": {{summary: "SELECT orders", operation: "query"}},
@@ -97,7 +107,7 @@ func TestNormaliseOddTexts(t *testing.T) {
 	pieces = append(pieces, " ", "\n")
 	rng := rand.New(rand.NewPCG(1, 2))
 	check := func(q string) {
-		for _, s := range []source{{query: q}, {query: q, system: "redis"}, {query: `{"a":` + q}, {url: q}} {
+		for _, s := range []source{{query: q}, {query: q, system: "redis"}, {query: q, system: "mysql"}, {query: q, system: "neo4j"}, {query: "q'[" + q, system: "oracle"}, {query: `{"a":` + q}, {url: q}} {
 			if got, _ := s.normalise(nil); len(got) > 5*len(q)+40 {
 				t.Fatalf("%.200q became %.200q", q, got)
 			}
