@@ -120,6 +120,7 @@ func TestPatterns(t *testing.T) {
 		want     string // kind, operation, calls and milliseconds of each pattern
 	}{
 		{"a query in a loop", 80, repeat("q", 8, 0, 10, query("SELECT * FROM t WHERE a = '%s' AND id = %d")), "loop q 8 80"},
+		{"a document query in a loop", 80, repeat("q", 8, 0, 10, query(`{"find":"t","filter":{"a":"%s","id":%d}}`)), "loop q 8 80"},
 		{"two queries in a loop", 120, append(repeat("p", 6, 0, 20, clients), repeat("q", 6, 10, 20, clients)...), "loop p 6 60, loop q 6 60"},
 		{"different queries with one name", 210, append(repeat("q", 5, 0, 10, query("SELECT * FROM %s LIMIT %d")), at("work", "root", 50, 210)), ""},
 		{"too few repetitions", 40, repeat("q", 4, 0, 10, clients), "sequential root 4 30"},
@@ -151,6 +152,7 @@ func TestPatterns(t *testing.T) {
 }
 
 func TestShapeOfStatements(t *testing.T) {
+	shapes := shapeCache{}
 	for _, c := range []struct {
 		a, b string
 		same bool
@@ -158,10 +160,15 @@ func TestShapeOfStatements(t *testing.T) {
 		{"SELECT a FROM t WHERE id = 7", "SELECT a FROM t WHERE id = 1234", true},
 		{"SELECT a FROM t WHERE id IN (1, 2) AND s = 'x'", "SELECT a FROM t WHERE id IN (3) AND s = 'it''s'", true},
 		{"GET cart:ab12-ffff-9", "GET cart:9c-abcd-e", true},
+		{`{"find":"users","filter":{"name":"ann"}}`, `{"find":"users","filter":{"name":"tim"}}`, true},
+		{`{"find":"users","filter":{}}`, `{"find":"carts","filter":{}}`, false},
+		{`SELECT a FROM t WHERE s = "ann"`, `SELECT a FROM t WHERE s = "tim"`, true},
+		{`SELECT a FROM "users"`, `SELECT a FROM "carts"`, false},
+		{"/* it's slow */ SELECT a FROM t WHERE s = 'ann'", "/* it's slow */ SELECT a FROM t WHERE s = 'tim'", true},
 		{"GET cart:1", "GET user:1", false},
 		{"SELECT a FROM t", "SELECT b FROM t", false},
 	} {
-		if same := shapeOf(c.a) == shapeOf(c.b); same != c.same {
+		if same := shapes.of(c.a) == shapes.of(c.b); same != c.same {
 			t.Errorf("%q and %q: same is %v", c.a, c.b, same)
 		}
 	}

@@ -3,9 +3,13 @@ package breakdown
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 	"unsafe"
 
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/clewtrace/clew/frontend/statements"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -76,7 +80,8 @@ type sibling struct {
 
 // patternFinder collects the patterns of all requests.
 type patternFinder struct {
-	found map[patternKey]*pattern
+	found  map[patternKey]*pattern
+	shapes shapeCache
 	// The rest is the state of find.
 	*inspected
 	tree     *tree
@@ -87,7 +92,7 @@ type patternFinder struct {
 // find looks for patterns among the children of each span in t.order.
 func (f *patternFinder) find(t *tree, r *inspected) {
 	if f.found == nil {
-		f.found, f.backoffs = map[patternKey]*pattern{}, map[*span]bool{}
+		f.found, f.shapes, f.backoffs = map[patternKey]*pattern{}, shapeCache{}, map[*span]bool{}
 	}
 	f.tree, f.inspected = t, r
 	clear(f.backoffs)
@@ -135,7 +140,7 @@ func (f *patternFinder) findRepetitions(parent *span) {
 	f.siblings = f.siblings[:0]
 	for _, i := range parent.children {
 		if c := &f.spans.list[i]; !f.tree.nodes[c.node].isOther {
-			f.siblings = append(f.siblings, sibling{span: c, shape: shapeOf(c.statement), order: len(f.siblings)})
+			f.siblings = append(f.siblings, sibling{span: c, shape: f.shapes.of(c.statement), order: len(f.siblings)})
 		}
 	}
 	same := func(a, b sibling) int { return cmp.Or(cmp.Compare(a.node, b.node), cmp.Compare(a.shape, b.shape)) }
@@ -239,6 +244,29 @@ func (f *patternFinder) findGaps(parent *span) {
 		}
 		f.record(key, parent, 0, length)
 	})
+}
+
+// shapeCache holds the shapes of statements that had to be normalised, by the hashes of their texts.
+type shapeCache map[uint64]uint64
+
+const maxCachedShapes = 4096
+
+// of returns the shape of a statement. Double quotes enclose names or values, and a comment can have any
+// text, so those statements are normalised first, which is slower.
+func (c shapeCache) of(statement string) uint64 {
+	if !strings.Contains(statement, `"`) && !strings.Contains(statement, "/*") {
+		return shapeOf(statement)
+	}
+	key := xxhash.Sum64String(statement)
+	shape, ok := c[key]
+	if !ok {
+		if len(c) == maxCachedShapes {
+			clear(c)
+		}
+		shape = shapeOf(statements.Normalise(statement))
+		c[key] = shape
+	}
+	return shape
 }
 
 // shapeOf hashes a statement without its quoted strings and without the words that contain digits, so that
