@@ -233,6 +233,10 @@ func readMessage(v any, role string) *Message {
 		content = text
 	}
 	if m.Role == "tool" && first(v, "parts") == nil && content != nil {
+		if list := listOf(decoded(content)); len(list) > 0 && first(list[0], "toolResult") != nil {
+			m.Parts = readParts(list)
+			return m
+		}
 		m.Parts = []*Part{{Type: toolResult, ID: textOf(first(v, "tool_call_id", "id")), Name: textOf(first(v, "name")), Result: resultOf(content)}}
 		return m
 	}
@@ -253,7 +257,7 @@ func readMessage(v any, role string) *Message {
 func readParts(v any) (parts []*Part) {
 	if text, ok := v.(string); ok {
 		list, _ := decoded(text).([]any)
-		if len(list) == 0 || partTypes[textOf(first(list[0], "type"))] == "" {
+		if len(list) == 0 || !isPart(list[0]) {
 			list = []any{text}
 		}
 		v = list
@@ -276,6 +280,27 @@ var partTypes = map[string]string{
 	"blob": mediaPart, "uri": mediaPart, "file": mediaPart, "image": mediaPart, "image_url": mediaPart, "input_image": mediaPart, "audio": mediaPart, "input_audio": mediaPart,
 }
 
+// keyedTypes maps the parts of Amazon Bedrock and Gemini. Those have no type, but one key that names it.
+var keyedTypes = map[string]string{
+	"text": textPart, "toolUse": toolCall, "functionCall": toolCall, "function_call": toolCall,
+	"toolResult": toolResult, "functionResponse": toolResult, "function_response": toolResult,
+}
+
+// keyedPart returns the type and the content of such a part, or "".
+func keyedPart(v any) (typ string, content any) {
+	if o, _ := v.(object); len(o) == 1 {
+		for key, content := range o {
+			return keyedTypes[key], content
+		}
+	}
+	return "", nil
+}
+
+func isPart(v any) bool {
+	typ, _ := keyedPart(v)
+	return typ != "" || partTypes[textOf(first(v, "type"))] != ""
+}
+
 func readPart(v any) *Part {
 	if inner := first(v, "message_content"); inner != nil {
 		v = inner
@@ -287,13 +312,17 @@ func readPart(v any) *Part {
 	if name == "" && first(v, "text") != nil {
 		name = textPart
 	}
-	switch typ := partTypes[name]; typ {
+	typ := partTypes[name]
+	if keyed, content := keyedPart(v); keyed == toolCall || keyed == toolResult {
+		typ, v = keyed, content
+	}
+	switch typ {
 	case textPart, reasoningPart:
 		return &Part{Type: typ, Text: textOf(first(v, "content", "text", "thinking", "refusal"))}
 	case toolCall:
 		return readToolCall(v)
 	case toolResult:
-		return &Part{Type: typ, ID: textOf(first(v, "call_id", "tool_use_id", "id")), Name: textOf(first(v, "name")), Result: resultOf(first(v, "response", "result", "content", "output"))}
+		return &Part{Type: typ, ID: textOf(first(v, "call_id", "tool_use_id", "toolUseId", "id")), Name: textOf(first(v, "name")), Result: resultOf(first(v, "response", "result", "content", "output"))}
 	case mediaPart:
 		return &Part{Type: typ, Name: cmp.Or(textOf(first(v, "modality")), name), Text: describeMedia(v)}
 	}
@@ -308,7 +337,7 @@ func readToolCall(v any) *Part {
 	if function == nil {
 		function = v
 	}
-	return &Part{Type: toolCall, ID: textOf(first(v, "call_id", "id")), Name: textOf(first(function, "name")), Arguments: textOf(first(function, "arguments", "input"))}
+	return &Part{Type: toolCall, ID: textOf(first(v, "call_id", "toolUseId", "id")), Name: textOf(first(function, "name")), Arguments: textOf(first(function, "arguments", "input", "args"))}
 }
 
 // resultOf returns a tool's result as text, without the wrapper that makes it a list of one part.

@@ -30,6 +30,12 @@ func TestMessageForms(t *testing.T) {
 		"plain text":        {span: attributes{"gen_ai.prompt": "Hi", "gen_ai.completion": `{"score":3}`}, want: "user: Hi\nassistant: {\"score\":3}"},
 		"truncated JSON":    {span: attributes{"gen_ai.input.messages": `[{"role":"user","par`}, want: `user: [{"role":"user","par`},
 		"a raw exchange":    {span: attributes{"input.value": `{"messages":[{"role":"user","content":"[1]"}]}`, "output.value": `{"choices":[{"message":{"content":"One"}}]}`}, want: "user: [1]\nassistant: One"},
+		"Bedrock's parts": {span: attributes{
+			"gen_ai.prompt":     `[{"role":"user","content":"[{\"text\":\"Hi\"}]"},{"role":"tool","content":[{"toolResult":{"toolUseId":"1","content":"7"}}]}]`,
+			"gen_ai.completion": `[{"content":"[{\"toolUse\":{\"toolUseId\":\"2\",\"name\":\"f\",\"input\":{}}}]"}]`,
+		}, want: "user: Hi\ntool: <tool_result 7>\nassistant: <tool_call f {}>"},
+		"Gemini's parts":    {span: attributes{"gen_ai.output.messages": `[{"role":"model","parts":[{"text":"Hm"},{"functionCall":{"name":"f","args":{}}}]}]`}, want: "assistant: Hm <tool_call f {}>"},
+		"an answer in JSON": {span: attributes{"gen_ai.completion": `[{"content":"[{\"text\":\"a\",\"score\":1}]"}]`}, want: `assistant: [{"text":"a","score":1}]`},
 		"odd values":        {span: attributes{"gen_ai.input.messages": `[null, 3]`, "gen_ai.output.messages": 7, "gen_ai.prompt.0.a": 1}, want: "user: [null, 3]\nassistant: 7"},
 	} {
 		s := l.root(0, tt.span)
