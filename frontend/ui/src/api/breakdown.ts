@@ -67,6 +67,9 @@ export interface Breakdown {
   selection: Side;
   baseline?: Side;
   threshold?: number;
+  /** The limits beyond which a side is a sample. */
+  maxTraces: number;
+  maxSpans: number;
   patterns: Pattern[];
   /** In preorder. */
   nodes: PathNode[];

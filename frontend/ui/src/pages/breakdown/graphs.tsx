@@ -33,7 +33,7 @@ export function Graphs({ scene }: { scene: Scene }) {
         {sides.map((side) => (
           <div key={side}>
             <h3><bdi>{scene.titles[side]}</bdi>{scene.sides.includes(side) && <>: {formatSeconds(breakdown[side]!.duration)} on average</>}</h3>
-            <Coverage of={breakdown[side]!} bound={breakdown.threshold === undefined ? '' : ` that took ${side === 'selection' ? 'more than' : 'up to'} ${formatSeconds(breakdown.threshold)}`} />
+            <Coverage of={breakdown[side]!} limits={breakdown} bound={breakdown.threshold === undefined ? '' : ` that took ${side === 'selection' ? 'more than' : 'up to'} ${formatSeconds(breakdown.threshold)}`} />
             {scene.sides.includes(side) && <Flame scene={scene} side={side} />}
           </div>
         ))}
@@ -46,11 +46,12 @@ export function Graphs({ scene }: { scene: Scene }) {
 }
 
 /** Says which requests a side is made of. */
-function Coverage({ of, bound }: { of: Side; bound: string }) {
+function Coverage({ of, limits, bound }: { of: Side; limits: { maxTraces: number; maxSpans: number }; bound: string }) {
   const read = plural(of.requests, of.weighted ? 'stored request' : 'request');
   const about = formatNumber(Number(of.allRequests.toPrecision(2)));
   const sentences = [
     of.requests === 0 ? `No requests${bound}.` : of.sampled ? `A uniform sample of ${read} out of about ${about}${bound}.` : `All ${read}${bound}.`,
+    of.sampled && `Clew reads at most ${plural(limits.maxTraces, 'trace')} and ${plural(limits.maxSpans, 'span')} (frontend.breakdown).`,
     of.weighted && `A sampler has kept only some, so these are estimates${of.sampled ? '' : ` for about ${about}`}.`,
     of.skewed && `${plural(of.skewed, 'request')} with clock skew, which moves time from callees to their callers.`,
     of.tooLarge && `${plural(of.tooLarge, 'trace')} left out as too large.`,
