@@ -9,12 +9,13 @@ mkdirSync(out, { recursive: true });
 
 // Every picture makes the repository larger: the page in both themes, and each
 // view once.
-const pictures = ['services-light', 'services-dark', 'explore-light', 'map-light', 'compare-light', 'search-light', 'trace-light', 'trace-dark', 'trace-details-light', 'trace-flame-dark'];
+const pictures = ['services-light', 'services-dark', 'explore-light', 'map-light', 'compare-light', 'search-light', 'trace-light', 'trace-dark', 'trace-details-light', 'trace-flame-dark',
+  'breakdown-light', 'dependency-light', 'conversation-light'];
 
 const clew = await startClew();
 const browser = await startBrowser();
 try {
-  clew.load(1_200_000, '--window', '1h',
+  clew.load(1_200_000, '--window', '1h', '--assistant',
     '--fault', 'slow service=checkout operation=PlaceOrder version=5.2.0 factor=4 from=-10m',
     '--fault', 'errors service=payment region=us-east-1 share=0.9 from=-16m exception=CertificateError message="certificate has expired"');
   const found = await clew.summaries(1000);
@@ -55,6 +56,30 @@ try {
     await page.getByRole('button', { name: 'Close the details' }).click();
     await page.getByRole('tab', { name: 'Flame graph' }).click();
     await shoot('trace-flame');
+    if (colorScheme === 'light') {
+      const visit = async (path, shown) => {
+        await page.goto(clew.ui + path);
+        await shown.first().waitFor();
+        await page.waitForLoadState('networkidle');
+      };
+      const slowest = page.getByRole('link', { name: 'Slowest 5 %' });
+      await visit('/service?name=checkout&lookback=30m', slowest);
+      await slowest.click();
+      await page.getByRole('region', { name: 'What differs' }).waitFor();
+      await page.mouse.move(0, 0);
+      await shoot('breakdown');
+      await visit('/dependency?lookback=30m', page.getByRole('link', { name: /orders/ }));
+      await page.getByRole('link', { name: /orders/ }).first().click();
+      await page.getByLabel('Filter statements').waitFor();
+      await page.mouse.move(0, 0);
+      await shoot('dependency');
+      await visit('/models?lookback=30m', page.getByRole('link', { name: 'demo-small' }));
+      await page.keyboard.press('4');
+      await page.getByRole('link', { name: /^chat-/ }).first().click();
+      await page.locator('.chat-tool').first().waitFor();
+      await page.mouse.move(0, 0);
+      await shoot('conversation');
+    }
     if (complaints.length > 0) throw new Error(complaints.join('\n'));
     await close();
   }
