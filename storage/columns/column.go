@@ -15,9 +15,11 @@ func (b *batch) Column(ctx context.Context, f storage.Field) (storage.Column, er
 		return integers(b.r.starts), nil
 	case storage.OfDuration:
 		return integers(b.r.durations), nil
-	case storage.OfService, storage.OfName, storage.OfKind:
-		return b.opColumn(f), nil
-	case storage.OfResource:
+	case storage.OfName:
+		return b.names(f), nil
+	case storage.OfKind:
+		return b.kinds(), nil
+	case storage.OfService, storage.OfResource:
 		return b.tableColumn(f, b.r.resources, b.r.resourcesIn), nil
 	case storage.OfScope, storage.OfScopeName, storage.OfScopeVersion:
 		return b.interned(f, func(r *Row) uint32 { return r.Scope }), nil

@@ -56,18 +56,20 @@ func (c *tabled[T]) Select(set []uint8, in, out storage.Bitmap) {
 	}
 }
 
-// The flags of a run's rows. The lowest bits hold the status code, and the others save a lookup in the
-// Row.
+// The flags of a run's rows. The lowest bits hold the status code, the highest bits hold the kind, and the
+// others save a lookup in the Row.
 const (
 	otherStatus uint8 = 3 // a code that OTLP does not define; also the mask of the code
 	hasExtra    uint8 = 1 << 2
 	hasLinks    uint8 = 1 << 3
 	hasParentID uint8 = 1 << 4
-	allFlags          = 1 << 5
+	kindShift         = 5
+	otherKind   uint8 = 7 // stands for all kinds that do not fit; also the mask of the kind
 )
 
 func (s *Set) flagsOf(row *Row) uint8 {
 	flags := uint8(min(uint32(row.Status), uint32(otherStatus)))
+	flags |= uint8(min(uint32(s.ops[row.Op].Kind), uint32(otherKind))) << kindShift
 	if !row.Parent.IsZero() {
 		flags |= hasParentID
 	}
@@ -80,23 +82,37 @@ func (s *Set) flagsOf(row *Row) uint8 {
 	return flags | hasExtra
 }
 
-var statusValues = []storage.Value{{Type: storage.Int}, {Type: storage.Int, Num: 1}, {Type: storage.Int, Num: 2}}
+func intValue(n uint64) storage.Value { return storage.Value{Type: storage.Int, Num: n} }
+
+var codeValues = []storage.Value{intValue(0), intValue(1), intValue(2), intValue(3), intValue(4), intValue(5), intValue(6)}
 
 // statuses reads the status codes.
 func (b *batch) statuses() storage.Column {
 	if b.r.statusesIn>>otherStatus != 0 {
-		return b.numbered(func(r *Row) (uint64, bool) { return uint64(r.Status), true },
-			func(n uint64) storage.Value { return storage.Value{Type: storage.Int, Num: n} })
+		return b.numbered(func(r *Row) (uint64, bool) { return uint64(r.Status), true }, intValue)
 	}
-	c := &tabled[uint8]{rows: b.r.flags, numbers: make([]int32, allFlags), values: statusValues}
-	for code := range uint32(otherStatus) {
-		if b.r.statusesIn>>code&1 == 0 {
-			continue
+	return b.flagged(0, otherStatus, b.r.statusesIn)
+}
+
+// kinds reads the span kinds.
+func (b *batch) kinds() storage.Column {
+	if b.r.kindsIn>>otherKind != 0 {
+		return b.numbered(func(r *Row) (uint64, bool) { return uint64(b.s.ops[r.Op].Kind), true }, intValue)
+	}
+	return b.flagged(kindShift, otherKind, b.r.kindsIn)
+}
+
+// flagged reads the code flags>>shift&mask of each row. in has a bit for each code that occurs.
+func (b *batch) flagged(shift, mask, in uint8) storage.Column {
+	c := &tabled[uint8]{rows: b.r.flags, numbers: make([]int32, 1<<8), values: codeValues}
+	var numbers [8]int32 // by code
+	for code := range mask {
+		if in>>code&1 != 0 {
+			numbers[code], c.entries = int32(len(c.entries)), append(c.entries, uint32(code))
 		}
-		for flags := code; flags < allFlags; flags += uint32(otherStatus) + 1 {
-			c.numbers[flags] = int32(len(c.entries))
-		}
-		c.entries = append(c.entries, code)
+	}
+	for flags := range c.numbers {
+		c.numbers[flags] = numbers[uint8(flags)>>shift&mask]
 	}
 	return c
 }

@@ -180,6 +180,7 @@ func (s *Set) Seal() {
 	defer s.mu.Unlock()
 	s.sealed = true
 	s.dec = decoder{}
+	s.names.slots, s.firstOps, s.opIndex = nil, nil, nil // only Append looks up names and operations
 }
 
 // Row returns row r. The pointer is valid as long as the Set; do not write.

@@ -37,6 +37,10 @@ func (s *snapshot) makeTable(f storage.Field) table {
 
 func (s *snapshot) tableOf(f storage.Field) (n int, value func(i uint32) (storage.Value, bool)) {
 	switch f.Of {
+	case storage.OfService:
+		return s.NumResources(), func(i uint32) (storage.Value, bool) {
+			return storage.Value{Type: storage.Text, Text: s.services[i]}, true
+		}
 	case storage.OfResource:
 		return s.NumResources(), func(i uint32) (storage.Value, bool) { return ResourceValue(s.Resource(i), f.Key) }
 	case storage.OfScope, storage.OfScopeName, storage.OfScopeVersion:

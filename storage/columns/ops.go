@@ -4,6 +4,7 @@ import (
 	"unsafe"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/base/prefetch"
 )
 
 // If span names contain IDs, a Set has as many operations as spans. So an operation takes no allocation and
@@ -16,11 +17,11 @@ type Op struct {
 	Kind    int32
 }
 
-// storedOp is an Op in Set.ops.
+// storedOp is an Op in Set.ops. It has no pointers, so the garbage collector does not scan the list.
 type storedOp struct {
-	Service string
-	name    uint32 // in Set.names
-	Kind    int32
+	resource uint32 // any resource of the service
+	name     uint32 // in Set.names
+	Kind     int32
 }
 
 type opKey struct {
@@ -34,7 +35,7 @@ const (
 )
 
 // Op returns operation i.
-func (s *Set) Op(i uint32) Op { return Op{s.ops[i].Service, s.nameOf(i), s.ops[i].Kind} }
+func (s *Set) Op(i uint32) Op { return Op{s.serviceOf(i), s.nameOf(i), s.ops[i].Kind} }
 
 // NumNames is the number of distinct span names. Some may belong to no operation.
 func (s *Set) NumNames() int { return s.names.len() }
@@ -43,6 +44,8 @@ func (s *Set) NumNames() int { return s.names.len() }
 func (s *Set) OpName(i uint32) (number uint32, name []byte) {
 	return s.ops[i].name, s.names.value(s.ops[i].name)
 }
+
+func (s *Set) serviceOf(op uint32) string { return s.services[s.ops[op].resource] }
 
 func (s *Set) nameOf(op uint32) string {
 	_, name := s.OpName(op)
@@ -54,7 +57,7 @@ func (s *Set) findOp(res, name uint32, kind int32) (op uint32, ok bool) {
 	if int(name) >= len(s.firstOps) || s.firstOps[name] == 0 {
 		return 0, false
 	}
-	if op = s.firstOps[name] - 1; s.ops[op].Kind == kind && s.ops[op].Service == s.services[res] {
+	if op = s.firstOps[name] - 1; s.ops[op].Kind == kind && s.serviceNums[s.ops[op].resource] == s.serviceNums[res] {
 		return op, true
 	}
 	op, ok = s.opIndex[opKey{s.serviceNums[res], name, kind}]
@@ -67,7 +70,7 @@ func (s *Set) op(res, name uint32, kind int32) uint32 {
 		return op
 	}
 	op := uint32(len(s.ops))
-	s.ops = appendDoubling(s.ops, storedOp{s.services[res], name, kind})
+	s.ops = appendDoubling(s.ops, storedOp{res, name, kind})
 	for int(name) >= len(s.firstOps) {
 		s.firstOps = appendDoubling(s.firstOps, 0)
 	}
@@ -96,43 +99,48 @@ func appendDoubling[T any](list []T, v T) []T {
 func (s *Set) opValue(of storage.FieldOf, op uint32) storage.Value {
 	switch of {
 	case storage.OfService:
-		return storage.Value{Type: storage.Text, Text: s.ops[op].Service}
+		return storage.Value{Type: storage.Text, Text: s.serviceOf(op)}
 	case storage.OfKind:
 		return storage.Value{Type: storage.Int, Num: uint64(s.ops[op].Kind)}
 	}
 	return storage.Value{Type: storage.Text, Text: s.nameOf(op)}
 }
 
-// maxTabledOps is the number of operations up to which a snapshot has a table of their values.
+// maxTabledOps is the number of operations up to which a snapshot has a table of their names.
 const maxTabledOps = 4096
 
-// opColumn reads the service, name or kind of the spans.
-func (b *batch) opColumn(f storage.Field) storage.Column {
+// names reads the span names.
+func (b *batch) names(f storage.Field) storage.Column {
 	if b.s.NumOps() <= maxTabledOps {
 		return b.tableColumn(f, b.r.ops, b.r.opsIn)
 	}
 	var m memo
-	var ops []uint32 // by value number: an operation with that value
+	ops := make([]uint32, 0, len(b.r.opsIn)) // by value number
 	byRow := make([]int32, len(b.r.ops))
-	if f.Of == storage.OfName {
-		ops = make([]uint32, 0, len(b.r.opsIn))
-	}
 	for row, op := range b.r.ops {
-		var key uint32
-		switch f.Of {
-		case storage.OfService:
-			key = b.s.serviceNums[b.r.resources[row]]
-		case storage.OfKind:
-			key = uint32(b.s.ops[op].Kind)
-		default:
-			key = op
-		}
 		var known bool
-		if byRow[row], known = m.number(uint64(key), len(ops)); !known {
+		if byRow[row], known = m.number(uint64(op), len(ops)); !known {
 			ops = append(ops, op)
 		}
 	}
-	return NewColumnOf(byRow, len(ops), func(i int) storage.Value { return b.s.opValue(f.Of, ops[i]) })
+	return NewColumnOf(byRow, len(ops), func(i int) storage.Value {
+		if i%prefetchedNames == 0 { // most callers read the values in order
+			b.s.prefetchNames(ops[i:min(i+prefetchedNames, len(ops))])
+		}
+		return b.s.opValue(f.Of, ops[i])
+	})
+}
+
+const prefetchedNames = 64
+
+// prefetchNames loads the names of some operations into the CPU cache, so that their cache misses overlap.
+func (s *Set) prefetchNames(ops []uint32) {
+	for _, op := range ops {
+		prefetch.Value(&s.names.values[s.ops[op].name])
+	}
+	for _, op := range ops {
+		prefetch.Slice(s.names.value(s.ops[op].name))
+	}
 }
 
 // keptColumn is a column that another package has computed from the rows of a run, which never change.

@@ -24,10 +24,10 @@ type run struct {
 	ops, shapes, resources []uint32
 	slots                  []uint32 // Row.Slots
 	flags                  []uint8
-	// The distinct operations, shapes and resources of the rows, and a bit for each status code that
-	// occurs.
+	// The distinct operations, shapes and resources of the rows, and a bit for each status code and
+	// each kind that occurs.
 	opsIn, shapesIn, resourcesIn []uint32
-	statusesIn                   uint8
+	statusesIn, kindsIn          uint8
 
 	last []uint32 // by trace: 1 + its newest row
 
@@ -179,7 +179,7 @@ func (m *runBuilder) finish(r *run) *run {
 func (m *runBuilder) finishGrown(r, old *run, more []rowRange) *run {
 	r.traces.First = append(r.traces.First, uint32(len(r.rows)))
 	r.traces.Mark = rand.Uint64()
-	times, statuses := old.times, old.statusesIn
+	times, statuses, kinds := old.times, old.statusesIn, old.kindsIn
 	for _, some := range more {
 		starts := r.starts[some.from:some.to]
 		durations, flags := r.durations[some.from:][:len(starts)], r.flags[some.from:][:len(starts)]
@@ -187,9 +187,10 @@ func (m *runBuilder) finishGrown(r, old *run, more []rowRange) *run {
 			times.MinStart, times.MaxStart = min(times.MinStart, uint64(start)), max(times.MaxStart, uint64(start))
 			times.MinDuration, times.MaxDuration = min(times.MinDuration, durations[i]), max(times.MaxDuration, durations[i])
 			statuses |= 1 << (flags[i] & otherStatus)
+			kinds |= 1 << (flags[i] >> kindShift)
 		}
 	}
-	r.times, r.statusesIn = times, statuses
+	r.times, r.statusesIn, r.kindsIn = times, statuses, kinds
 	r.opsIn, r.shapesIn = m.distinct(old.opsIn, r.ops, more, len(m.s.ops)), m.distinct(old.shapesIn, r.shapes, more, len(m.s.shapes))
 	r.resourcesIn = m.distinct(old.resourcesIn, r.resources, more, m.s.NumResources())
 	return r

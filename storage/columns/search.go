@@ -155,8 +155,7 @@ func (s *Set) compile(q *storage.Query) (c *compiled, possible bool) {
 		c.ops = make([]bool, len(s.ops))
 		any := false
 		for i := range s.ops {
-			o := &s.ops[i]
-			c.ops[i] = (q.Service == "" || o.Service == q.Service) && (q.Operation == "" || s.nameOf(uint32(i)) == q.Operation)
+			c.ops[i] = (q.Service == "" || s.serviceOf(uint32(i)) == q.Service) && (q.Operation == "" || s.nameOf(uint32(i)) == q.Operation)
 			any = any || c.ops[i]
 		}
 		if !any {

@@ -188,7 +188,7 @@ func (w *summarizer) sum(s *Set, t uint32) storage.Summary {
 	}
 	if w.root != nil {
 		sum.HasRoot = true
-		sum.RootService, sum.RootName = s.ops[w.root.Op].Service, strings.Clone(s.nameOf(w.root.Op))
+		sum.RootService, sum.RootName = s.serviceOf(w.root.Op), strings.Clone(s.nameOf(w.root.Op))
 	}
 	slices.SortFunc(w.ids, func(a, b trace.SpanID) int { return bytes.Compare(a[:], b[:]) })
 	for _, r := range w.rows {
