@@ -163,6 +163,9 @@ func isPath(s string) bool {
 // isTemplate reports whether a text has a path with a placeholder, in the syntax of any common router.
 func isTemplate(s string) bool {
 	for i := strings.IndexByte(s, '/') + 1; i > 0 && i < len(s); i++ {
+		if isAlnum(s[i]) { // the branches of the switch are unpredictable in a random ID
+			continue
+		}
 		switch s[i] {
 		case '{', '<':
 			return true

@@ -16,12 +16,15 @@ var sqlVerbs = [...]struct{ verb, keyword string }{
 func isSQL(s string) bool {
 	const maxVerbEnd = 128
 	for end := len("CALL"); end < min(len(s), maxVerbEnd); end++ {
-		if s[end] > ' ' {
+		if s[end] > ' ' || !isAlnum(s[end-len("CALL")]) { // not the end of a word, or of one too short for a verb
 			continue
 		}
 		start, has := end, uint8(0)
 		for ; start > 0 && end-start <= len("EXECUTE") && isAlnum(s[start-1]); start-- {
 			has |= classes[s[start-1]]
+		}
+		if has&digit != 0 {
+			continue
 		}
 		for i := range sqlVerbs {
 			switch v := &sqlVerbs[i]; {
