@@ -2,7 +2,6 @@ package querier
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
@@ -13,9 +12,14 @@ import (
 // first ones that fit into half of it, whatever the order in which they came.
 type operationList struct {
 	maxBytes, bytes int64
-	seen            map[storage.Operation]struct{}
-	firstDropped    *storage.Operation
+	// seen has the first maxSeenOperations operations. Later ones may be in list several times until
+	// compact runs, because with a name for each span a map would cost more than the sorting.
+	seen         map[storage.Operation]struct{}
+	list         []storage.Operation
+	firstDropped *storage.Operation
 }
+
+const maxSeenOperations = 4096
 
 func operationBytes(o storage.Operation) int64 { return 100 + int64(len(o.Name)) }
 
@@ -34,28 +38,45 @@ func (l *operationList) add(o storage.Operation) {
 		return
 	}
 	o.Name = strings.Clone(o.Name) // it may point into a column
-	l.seen[o] = struct{}{}
-	if l.bytes += operationBytes(o); l.bytes > l.maxBytes {
-		l.cut()
+	if len(l.seen) < maxSeenOperations {
+		l.seen[o] = struct{}{}
+	}
+	if len(l.list) == cap(l.list) {
+		l.list = slices.Grow(l.list, len(l.list))
+	}
+	l.list = append(l.list, o)
+	// The margin keeps a list that is just below the limit from being sorted for every duplicate.
+	// operationBytes overestimates by more than that, unless names are very long.
+	if l.bytes += operationBytes(o); l.bytes > l.maxBytes+l.maxBytes/8 {
+		l.compact()
 	}
 }
 
-// cut keeps the first operations that fit into half of the limit.
-func (l *operationList) cut() {
-	list := slices.SortedFunc(maps.Keys(l.seen), compareOperations)
-	for l.bytes > l.maxBytes/2 {
-		last := list[len(list)-1]
-		delete(l.seen, last)
-		list, l.bytes, l.firstDropped = list[:len(list)-1], l.bytes-operationBytes(last), &last
+// compact sorts the list and removes duplicates. If the operations have exceeded the limit, it keeps the
+// first ones that fit into half of it.
+func (l *operationList) compact() {
+	slices.SortFunc(l.list, compareOperations)
+	l.list, l.bytes = slices.Compact(l.list), 0
+	for _, o := range l.list {
+		l.bytes += operationBytes(o)
+	}
+	if l.firstDropped == nil && l.bytes <= l.maxBytes {
+		return
+	}
+	n := len(l.list)
+	for ; l.bytes > l.maxBytes/2; n-- {
+		l.bytes -= operationBytes(l.list[n-1])
+	}
+	if n < len(l.list) {
+		first := l.list[n]
+		l.list, l.firstDropped = slices.Delete(l.list, n, len(l.list)), &first
 	}
 }
 
-// sorted returns the operations by name and kind, and whether they are all.
+// sorted returns the operations by name and kind, and whether they are all. The list is not nil.
 func (l *operationList) sorted() (list []storage.Operation, all bool) {
-	if l.firstDropped != nil {
-		l.cut()
+	if l.compact(); l.list == nil {
+		l.list = []storage.Operation{}
 	}
-	list = slices.AppendSeq(make([]storage.Operation, 0, len(l.seen)), maps.Keys(l.seen))
-	slices.SortFunc(list, compareOperations)
-	return list, l.firstDropped == nil
+	return l.list, l.firstDropped == nil
 }

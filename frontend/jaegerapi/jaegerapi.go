@@ -142,14 +142,16 @@ func possibleNames(name string) []string {
 type operation struct{ name, kind string }
 
 // listOperations returns the distinct operations, filtered by kind unless that is empty. Operations that
-// have no kind get the kind given in without.
+// have no kind get the kind given in without. ops must be sorted by name.
 func listOperations(ops []storage.Operation, kind, without string) []operation {
-	var out []operation
-	seen := map[operation]bool{}
-	for _, o := range ops {
+	out := make([]operation, 0, len(ops))
+	first := 0 // the first entry of out with the current name
+	for i, o := range ops {
+		if i > 0 && o.Name != ops[i-1].Name {
+			first = len(out)
+		}
 		op := operation{o.Name, cmp.Or(kindName(int32(o.Kind)), without)}
-		if (kind == "" || op.kind == kind) && !seen[op] {
-			seen[op] = true
+		if (kind == "" || op.kind == kind) && !slices.Contains(out[first:], op) {
 			out = append(out, op)
 		}
 	}
