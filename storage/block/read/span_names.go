@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block/index"
 )
 
 // The index of a block lists its operations, as service, span name and kind. It has no span names for a
@@ -44,6 +45,11 @@ func (p *Part) Operations(ctx context.Context, add func(service, name string, ki
 
 // WithoutNames returns the services whose span names the index lacks. The caller must not modify them.
 func (b *Block) WithoutNames(ctx context.Context) ([]string, error) {
+	// Such a service is listed with an empty name. Most blocks have none, and need no further read.
+	ops, err := b.operations(ctx)
+	if !slices.ContainsFunc(ops, func(o index.OperationStats) bool { return o.Name == "" }) {
+		return nil, err
+	}
 	info, err := b.RollupInfo(ctx)
 	if info == nil {
 		return nil, err
