@@ -74,12 +74,12 @@ func (l Listing) filter(add AddOperation) AddOperation {
 
 // fromIndex lists operations from the index of a block. ok is false if the index lacks some wanted names.
 func (l Listing) fromIndex(ctx context.Context, b *block.Block, since uint64, add AddOperation) (ok bool, err error) {
-	if l.Names {
-		if without, err := b.WithoutNames(ctx); err != nil || slices.ContainsFunc(without, l.wants) {
-			return false, err
-		}
+	listed, err := b.ListedOperations(ctx)
+	if err != nil || l.Names && slices.ContainsFunc(listed.WithoutNames, l.wants) {
+		return false, err
 	}
-	return true, b.ListedOperations(ctx, since, l.filter(add))
+	listed.Each(since, l.filter(add))
+	return true, nil
 }
 
 // OperationsWithin lists the operations of a block from its index, if all of its spans start within a time

@@ -147,8 +147,14 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 
 // linkingRows returns those of some rows that have links, or that may be create or receive spans.
 func linkingRows(ctx context.Context, b storage.Batch, rows storage.Bitmap) (storage.Bitmap, error) {
+	keys, err := b.Keys(ctx, storage.OfSpan) // another process would send even a column without values
+	if err != nil {
+		return nil, err
+	}
+	fields := slices.DeleteFunc(slices.Clone(LinkFields), func(f storage.Field) bool { return f.Of == storage.OfSpan && !slices.Contains(keys, f.Key) })
+	ctx = storage.WithFields(ctx, fields)
 	out := storage.NewBitmap(b.Rows())
-	for _, f := range LinkFields {
+	for _, f := range fields {
 		selects := func(v storage.Value) bool {
 			if f.Key == attributes[attrMessagingSystem].keys[0] {
 				return isSQS(stringOf(v))

@@ -14,27 +14,37 @@ import (
 // Operations implements storage.Source. The first part of a block reports the operations of the whole
 // block. It scans the spans of the services in WithoutNames, and may then repeat an operation.
 func (p *Part) Operations(ctx context.Context, add func(service, name string, kind uint8)) error {
+	return p.OperationsSince(ctx, 0, add)
+}
+
+// OperationsSince is like Operations, but reports only operations with a span that starts in the minute of
+// since or later.
+func (p *Part) OperationsSince(ctx context.Context, since uint64, add func(service, name string, kind uint8)) error {
 	if !p.first {
 		return nil
 	}
-	without, err := p.b.WithoutNames(ctx)
+	listed, err := p.b.ListedOperations(ctx)
 	if err != nil {
 		return err
 	}
-	scanned := func(service string) bool { return slices.Contains(without, service) }
-	err = p.b.ListedOperations(ctx, 0, func(service, name string, kind uint8) {
+	scanned := func(service string) bool { return slices.Contains(listed.WithoutNames, service) }
+	listed.Each(since, func(service, name string, kind uint8) {
 		if !scanned(service) {
 			add(service, name, kind)
 		}
 	})
-	if err != nil || len(without) == 0 {
-		return err
+	if len(listed.WithoutNames) == 0 {
+		return nil
 	}
 	parts, _ := p.b.Parts(ctx) // it cannot fail
 	for _, part := range parts {
 		batches, err := part.(*Part).Batches(ctx)
 		for i := 0; i < len(batches) && err == nil; i++ {
-			err = storage.ScanOperations(ctx, batches[i], scanned, func(_ int, service, name string, kind uint8, _ uint64) { add(service, name, kind) })
+			err = storage.ScanOperations(ctx, batches[i], scanned, func(_ int, service, name string, kind uint8, start uint64) {
+				if start/60e9 >= since/60e9 {
+					add(service, name, kind)
+				}
+			})
 		}
 		if err != nil {
 			return err
@@ -43,28 +53,33 @@ func (p *Part) Operations(ctx context.Context, add func(service, name string, ki
 	return nil
 }
 
-// WithoutNames returns the services whose span names the index lacks. The caller must not modify them.
-func (b *Block) WithoutNames(ctx context.Context) ([]string, error) {
-	// Such a service is listed with an empty name. Most blocks have none, and need no further read.
-	ops, err := b.operations(ctx)
-	if !slices.ContainsFunc(ops, func(o index.OperationStats) bool { return o.Name == "" }) {
-		return nil, err
-	}
-	info, err := b.RollupInfo(ctx)
-	if info == nil {
-		return nil, err
-	}
-	return info.WithoutNames, err
+// Listed is what the index says of a block's operations.
+type Listed struct {
+	operations []index.OperationStats
+	// WithoutNames has the services whose span names the index lacks. It must not be modified.
+	WithoutNames []string
 }
 
-// ListedOperations reports the operations in the index that have a span that starts in the minute of since
-// or later. The services in WithoutNames have empty names.
-func (b *Block) ListedOperations(ctx context.Context, since uint64, add func(service, name string, kind uint8)) error {
-	ops, err := b.operations(ctx)
-	for i := range ops {
-		if o := &ops[i]; since == 0 || len(o.Minutes) > 0 && uint64(o.Minutes[0].Minute) >= since/60e9 {
+// ListedOperations reads the operations in the index.
+func (b *Block) ListedOperations(ctx context.Context) (l Listed, err error) {
+	l.operations, err = b.operations(ctx)
+	// A service without names is listed with an empty one. Most blocks have none, and need no further read.
+	if !slices.ContainsFunc(l.operations, func(o index.OperationStats) bool { return o.Name == "" }) {
+		return l, err
+	}
+	info, err := b.RollupInfo(ctx)
+	if info != nil {
+		l.WithoutNames = info.WithoutNames
+	}
+	return l, err
+}
+
+// Each reports the operations that have a span that starts in the minute of since or later. The services
+// in WithoutNames have empty names.
+func (l Listed) Each(since uint64, add func(service, name string, kind uint8)) {
+	for i := range l.operations {
+		if o := &l.operations[i]; since == 0 || len(o.Minutes) > 0 && uint64(o.Minutes[0].Minute) >= since/60e9 {
 			add(o.Service, o.Name, uint8(o.Kind))
 		}
 	}
-	return err
 }
