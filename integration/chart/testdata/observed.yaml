@@ -1119,6 +1119,27 @@ spec:
       for: 15m
       labels:
         severity: warning
+    - alert: ClewDiskFullWithinADay
+      annotations:
+        runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewdiskfullwithinaday
+        summary: The disk of {{ $labels.instance }} will be full in {{ $value | humanizeDuration
+          }}. compactor.retention_disk_percent deletes the oldest data instead of refusing
+          pushes.
+      expr: clew_compactor_disk_full_seconds < 24 * 3600
+      for: 15m
+      labels:
+        severity: warning
+    - alert: ClewRetentionShortened
+      annotations:
+        runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewretentionshortened
+        summary: A size limit has shortened the retention of tenant {{ $labels.tenant
+          }} to {{ $value | humanizeDuration }}.
+      expr: clew_compactor_retention_seconds < (clew_compactor_configured_retention_seconds
+        < +Inf) / 2 or (clew_compactor_retention_seconds and clew_compactor_excess_bytes
+        > 0)
+      for: 15m
+      labels:
+        severity: warning
     - alert: ClewBlocksDamaged
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewblocksdamaged
