@@ -1,9 +1,14 @@
 import { useEffect } from 'preact/hooks';
 
-/** Sets the document title while the page is mounted. */
+let owner: object | undefined;
+
+/** Sets the document title while the page is mounted. A page may be cleaned up after its successor has set the title,
+ * so only the latest caller resets it. */
 export function useTitle(title: string): void {
   useEffect(() => {
+    const self = {};
+    owner = self;
     document.title = `${title} · Clew`;
-    return () => { document.title = 'Clew'; };
+    return () => { if (owner === self) document.title = 'Clew'; };
   }, [title]);
 }

@@ -1,6 +1,7 @@
-import { useEffect, useMemo, useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import type { PageProps } from '../../app/routes';
 import { href, navigate, setQuery, useLocation } from '../../app/router';
+import { useTitle } from '../../components/use-title';
 import { readAddress, writeAddress, type SearchAddress } from '../../model/search-address';
 import { formWords, type SearchForm } from '../../model/search-form';
 import { SearchFormPanel } from './form';
@@ -15,10 +16,7 @@ export default function SearchPage(_: PageProps) {
   const search = useSearch(address);
   const [every, setEvery] = useState(0);
 
-  useEffect(() => {
-    document.title = `${address.traceIDs.length > 0 ? 'Traces by ID' : address.find || formWords(address.form)} · Clew`;
-    return () => { document.title = 'Clew'; };
-  }, [address]);
+  useTitle(address.traceIDs.length > 0 ? 'Traces by ID' : address.find || formWords(address.form));
 
   const submit = (form: SearchForm) => {
     const same = address.traceIDs.length === 0 && linkTo(address, form) === linkTo(address, address.form);

@@ -7,6 +7,7 @@ import { href, navigate } from '../../app/router';
 import type { PageProps } from '../../app/routes';
 import { IncompleteBanner } from '../../components/banner';
 import { Loading, Message } from '../../components/message';
+import { useTitle } from '../../components/use-title';
 import { parseTraceID } from '../../model/ids';
 import { TraceView } from './trace-view';
 
@@ -32,10 +33,7 @@ export default function TracePage({ params }: PageProps) {
 
 function KnownTrace({ id }: { id: string }) {
   const loaded = useAnswer(id, (signal) => getTrace(id, signal));
-  useEffect(() => {
-    document.title = `Trace ${id.slice(0, 8)} · Clew`;
-    return () => { document.title = 'Clew'; };
-  }, []);
+  useTitle(`Trace ${id.slice(0, 8)}`);
 
   if (loaded.state === 'loading') return <Loading what="trace" />;
   if (loaded.state === 'failed') return <Failed id={id} error={loaded.error} again={loaded.again} />;

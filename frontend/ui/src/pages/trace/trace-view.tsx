@@ -7,6 +7,7 @@ import { useDistinctColors } from '../../app/service-colors';
 import { Splitter } from '../../components/splitter';
 import { Tabs, type Tab } from '../../components/tabs';
 import { useRemembered } from '../../components/use-remembered';
+import { useTitle } from '../../components/use-title';
 import { alignClocks, wrongClocks } from '../../model/clocks';
 import type { LinkPatterns } from '../../model/link-patterns';
 import { matchingRows, reveal, visibleSpans } from '../../model/rows';
@@ -62,10 +63,7 @@ export function TraceView({ source }: { source: Source }) {
   const links = useCached('links', source.id, getLinkPatterns);
   const patterns = links.state === 'loaded' ? links.answer.value : noPatterns;
 
-  useEffect(() => {
-    document.title = `${serviceOf(t, mainRoot(t))}: ${nameOf(t, mainRoot(t))} · Clew`;
-    return () => { document.title = 'Clew'; };
-  }, [t]);
+  useTitle(`${serviceOf(t, mainRoot(t))}: ${nameOf(t, mainRoot(t))}`);
 
   const filtered = shown.only && find.found.length > 0;
   const rows = useMemo(() => (filtered ? matchingRows(t, find.found) : visibleSpans(t, folded)), [t, folded, filtered, find.found]);
