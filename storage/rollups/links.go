@@ -147,11 +147,10 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 
 // linkingRows returns those of some rows that have links, or that may be create or receive spans.
 func linkingRows(ctx context.Context, b storage.Batch, rows storage.Bitmap) (storage.Bitmap, error) {
-	keys, err := b.Keys(ctx, storage.OfSpan) // another process would send even a column without values
+	fields, err := linkFieldsOf(ctx, b)
 	if err != nil {
 		return nil, err
 	}
-	fields := slices.DeleteFunc(slices.Clone(LinkFields), func(f storage.Field) bool { return f.Of == storage.OfSpan && !slices.Contains(keys, f.Key) })
 	ctx = storage.WithFields(ctx, fields)
 	out := storage.NewBitmap(b.Rows())
 	for _, f := range fields {
@@ -180,6 +179,16 @@ func linkingRows(ctx context.Context, b storage.Batch, rows storage.Bitmap) (sto
 		}
 	}
 	return out, nil
+}
+
+// linkFieldsOf returns the LinkFields to read. Another process would send even a column without values, so
+// it is asked for its keys first. Other batches are not: for a restricted user, that reads a further column.
+func linkFieldsOf(ctx context.Context, b storage.Batch) ([]storage.Field, error) {
+	if _, remote := b.(storage.Evaluator); !remote {
+		return LinkFields, nil
+	}
+	keys, err := b.Keys(ctx, storage.OfSpan)
+	return slices.DeleteFunc(slices.Clone(LinkFields), func(f storage.Field) bool { return f.Of == storage.OfSpan && !slices.Contains(keys, f.Key) }), err
 }
 
 // tracesWith returns the indexes of the traces that contain any of the rows.
