@@ -31,7 +31,7 @@ import (
 )
 
 // rareValues makes spans whose values are nearly all unique, so that a value that a filter lacks by mistake
-// is not supplied by another span. It remembers ways to ask for each value.
+// is not supplied by another span. It records queries for each value.
 type rareValues struct {
 	rng        *rand.Rand
 	conditions []string

@@ -26,7 +26,7 @@ const (
 	allServices = ""
 )
 
-// backoff remembers that an answer for some minutes was too large.
+// backoff records that an answer for some minutes was too large.
 type backoff struct {
 	minutes rollups.Minute
 	until   time.Time

@@ -54,7 +54,7 @@ func (a *api) window(v url.Values, divide func(start, end, now time.Time, points
 	return w, counted{w.From.Time().UnixMilli(), w.To.Time().UnixMilli(), int64(w.Step) * 60_000, shortened}, nil
 }
 
-// namespaceParam tells apart services of one name. If it is present and empty, it selects the service that
+// namespaceParam distinguishes services of one name. If it is present and empty, it selects the service that
 // has no service.namespace.
 const namespaceParam = "serviceNamespace"
 
