@@ -3,7 +3,6 @@ package findings
 import (
 	"cmp"
 	"context"
-	"encoding/hex"
 	"math"
 	"slices"
 	"strconv"
@@ -105,20 +104,7 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 		}
 		found.Causes = append(found.Causes, around.arrived()...)
 	}
-	// Prefer an example that is clearly slow.
-	if typical := lead.during.quantile(1-lead.during.share(lead.test)/2) * 0.9; found.Kind == Slow {
-		found.Example, err = f.example(ctx, spansOf(lead.service, calls+" && "+bad+" && duration > "+durationText(typical)), during)
-	}
-	if found.Example == nil && err == nil {
-		found.Example, err = f.example(ctx, spansOf(lead.service, calls+" && "+bad), during)
-	}
-	if err != nil {
-		return err
-	}
-	normal := " && !(" + lead.failedCalls() + ") && duration >= " + durationText(lead.usual.quantile(0.25)/1.5) + " && duration <= " + durationText(lead.usual.quantile(0.75)*1.2)
-	baselineEnd := g.line.time(lead.baselineSteps[len(lead.baselineSteps)-1] + 1)
-	found.Normal, err = f.example(ctx, spansOf(lead.service, lead.calls()+normal), periodOf(baselineEnd.Add(-comparedMinutes*time.Minute), baselineEnd))
-	return err
+	return f.examples(ctx, found, calls, during)
 }
 
 // compare compares the calls that match two conditions with those that match only the first.
@@ -136,24 +122,6 @@ func (f *finder) compare(ctx context.Context, e *episode, calls, selection strin
 		f.addCompleteness(&d.Completeness.Completeness)
 	}
 	return d, err
-}
-
-// example returns a matching span of the newest matching trace, or nil.
-func (f *finder) example(ctx context.Context, spans string, p period) (*Example, error) {
-	q, err := traceql.Parse(spans)
-	if err != nil {
-		return nil, err
-	}
-	a, err := f.source.SearchTraceQL(ctx, f.tenant, &traceql.SearchRequest{Query: q, Start: p.from, End: p.to, Limit: 1, SpansPerSpanset: 1})
-	if err != nil {
-		return nil, err
-	}
-	f.addCompleteness(&a.Completeness.Completeness)
-	if len(a.Traces) == 0 || len(a.Traces[0].Spansets) == 0 || len(a.Traces[0].Spansets[0].Spans) == 0 {
-		return nil, nil
-	}
-	t := &a.Traces[0]
-	return &Example{hex.EncodeToString(t.ID[:]), hex.EncodeToString(t.Spansets[0].Spans[0].ID[:])}, nil
 }
 
 // mayCause reports whether an attribute can be a cause, that is, whether it describes something about a
