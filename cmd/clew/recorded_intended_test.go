@@ -189,6 +189,10 @@ var intendedDifferences = []intendedDifference{
 		reason: "A finding is about an operation, which may have many span names.",
 	},
 	{
+		releases: "bf2859b0", request: findingsRoutes, what: `added \.body\..*findings\[\w+\]\.attributesCompared`,
+		reason: "A finding says whether the attributes of its calls were compared.",
+	},
+	{
 		releases: "bf2859b0", request: findingsRoutes + `|^GET /api/clew/errors `, what: `added \.body\..*(findings|groups)\[\w+\]`, values: `"operation":"GET /cart"`,
 		reason: httpErrorsCount,
 	},

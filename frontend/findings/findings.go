@@ -62,6 +62,9 @@ type Finding struct {
 	EstimatedFrom int64   `json:"estimatedFrom,omitempty"`
 	Series        Series  `json:"series"`
 	Causes        []Cause `json:"causes"`
+	// AttributesCompared is set if the attributes of the affected calls were compared with those of other
+	// calls. Only then does an empty Causes mean that no attribute distinguishes them.
+	AttributesCompared bool `json:"attributesCompared"`
 	// Message is the most common error message of the failed calls.
 	Message string `json:"message,omitempty"`
 	// Suffering lists the services that are slower or fail only because of this finding, most affected
@@ -82,18 +85,6 @@ type Series struct {
 	Start  int64      `json:"start"`
 	Step   int64      `json:"step"`
 	Values []*float64 `json:"values"`
-}
-
-// Cause is an attribute value that the affected calls have in common. Affected and Others are the
-// fractions of the affected calls and of the other calls that have it.
-type Cause struct {
-	Attribute string  `json:"attribute"` // in TraceQL syntax
-	Value     string  `json:"value"`
-	Condition string  `json:"condition"`
-	Affected  float64 `json:"affected"`
-	Others    float64 `json:"others"`
-
-	arrived bool // the fractions compare all calls since the finding began with the calls before
 }
 
 // Example identifies the span of one call.

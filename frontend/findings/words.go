@@ -94,13 +94,7 @@ func summary(f *Finding, now time.Time) string {
 	if n := len(f.group.own()); n > 1 {
 		fmt.Fprintf(&b, " It shows in %d operations, most clearly in %s.", n, operationWords(lead.operation))
 	}
-	for _, c := range f.Causes {
-		if c.arrived {
-			fmt.Fprintf(&b, " %s of the calls since then have %s, and %s of those before.", percent(c.Affected), c.Condition, percent(c.Others))
-		} else {
-			fmt.Fprintf(&b, " %s of the %s calls have %s, and %s of the others.", percent(c.Affected), bad, c.Condition, percent(c.Others))
-		}
-	}
+	b.WriteString(causeSentences(f, bad))
 	if f.Message != "" {
 		fmt.Fprintf(&b, " The most common error is %q.", f.Message)
 	}

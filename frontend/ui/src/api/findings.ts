@@ -36,6 +36,8 @@ export interface Finding extends Estimate {
   calls: number;
   series: { start: number; step: number; values: (number | null)[] };
   causes?: Cause[];
+  /** Only if this is set does an empty list of causes mean that no attribute distinguishes the affected calls. */
+  attributesCompared?: boolean;
   message?: string;
   /** Upstream callers that are affected but are not the cause. */
   suffering?: string[];

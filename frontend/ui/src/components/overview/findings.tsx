@@ -1,11 +1,11 @@
 import { useState } from 'preact/hooks';
-import { getFindings, type Cause, type Finding } from '../../api/findings';
+import { getFindings, type Finding } from '../../api/findings';
 import { useCached } from '../../api/use-cached';
 import type { Deployment } from '../../api/versions';
 import { rangeHref, type ShownRange } from '../../app/range';
 import { href } from '../../app/router';
 import { serviceColor } from '../../app/service-colors';
-import { changeValues, clockTime, formatFigure, formatPercent } from '../../model/figures';
+import { changeValues, clockTime, formatFigure } from '../../model/figures';
 import { serviceLabel, serviceParams, type ServiceID } from '../../model/services';
 import { fixedRange } from '../../model/time-range';
 import { otherOperations } from '../../model/traceql';
@@ -13,6 +13,7 @@ import { Answered } from '../answered';
 import { IncompleteBanner } from '../banner';
 import { Estimated } from '../estimated';
 import { TimeChart } from '../time-chart';
+import { Causes } from './causes';
 
 interface Props {
   range: ShownRange;
@@ -82,8 +83,7 @@ function Card({ finding: f, marks, pending, range }: { finding: Finding; marks: 
           {changeValues({ ...f, of: measure })}.{f.message && <> Mostly <q><bdi>{f.message}</bdi></q>.</>}
         </p>
         {f.estimatedFrom ? <p><Estimated from={f.estimatedFrom} /></p> : null}
-        {f.causes?.length ? <ul class="causes">{f.causes.slice(0, 2).map((c) => <Shared key={c.condition} cause={c} word={word} />)}</ul>
-          : <p class="quiet">{pending || `No attribute distinguishes the ${word} calls from the others.`}</p>}
+        <Causes finding={f} word={word} pending={pending} />
         {f.suffering?.length ? <p class="quiet">Affected callers: <bdi>{f.suffering.slice(0, 4).join(', ')}</bdi>{f.suffering.length > 4 && ` and ${f.suffering.length - 4} more`}.</p> : null}
       </div>
       <TimeChart bare label={`${measure} over time`} height={104} start={f.series.start} step={f.series.step} marks={marks} top={slow ? 2 * f.now : undefined}
@@ -96,16 +96,5 @@ function Card({ finding: f, marks, pending, range }: { finding: Finding; marks: 
         <a href={rangeHref('/map', { service: serviceLabel(service) })}>Map</a>
       </div>
     </article>
-  );
-}
-
-function Shared({ cause: c, word }: { cause: Cause; word: string }) {
-  return (
-    <li>
-      <span class="cause-bars" aria-hidden="true"><i style={{ width: `${c.affected * 100}%` }} /><i style={{ width: `${c.others * 100}%` }} /></span>
-      <span>
-        {formatPercent(c.affected)} of the {word} calls have <b><bdi>{c.attribute.replace(/^(resource|span|event)\./, '')}</bdi> <bdi>{c.value}</bdi></b>, others {formatPercent(c.others)}.
-      </span>
-    </li>
   );
 }
