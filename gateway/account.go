@@ -37,15 +37,15 @@ func (g *Gateway) accountJSON(r *http.Request, p *access.Grant) string {
 	return headerJSON(a)
 }
 
-// saverJSON returns tenant.AccountHeader for saved queries. It holds the user name to store with a query
-// and, if the user may not change queries, the reason.
-func saverJSON(r *http.Request, p *access.Grant, granted authz.Permission) string {
+// authorJSON returns tenant.AccountHeader for saved queries and stored rules. It holds the user name to store
+// with a change and, if the user lacks the permission that a change needs, the reason.
+func authorJSON(r *http.Request, p *access.Grant, granted, needed authz.Permission) string {
 	a := struct {
 		User     string `json:"user"`
 		ReadOnly string `json:"readOnly,omitempty"`
 	}{User: p.Caller.Subject}
-	if granted != authz.Save {
-		a.ReadOnly = p.WhyNotSave(r.Context())
+	if granted != needed {
+		a.ReadOnly = p.WhyNot(r.Context(), needed)
 	}
 	return headerJSON(a)
 }

@@ -64,7 +64,7 @@ func (g *Gateway) serveTenant(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	a := &access.Request{Tenant: name, Route: to.name, Permission: to.permission, Path: r.URL.Path, Query: queryText(r), Credentials: credentialsOf(r)}
-	if to.permission == authz.Save && http.NewCrossOriginProtection().Check(r) != nil { // CSRF protection: the browser would attach its session
+	if to.permission.Changes() != "" && http.NewCrossOriginProtection().Check(r) != nil { // CSRF protection: the browser would attach its session
 		g.writeRefusal(w, r, g.access.Refuse("", a, &access.Refusal{Code: http.StatusForbidden, Reason: reasons.GatewayDenied,
 			Msg: "this request was not sent by a page of this server; a proxy in front of it must forward the Host header"}))
 		return
@@ -75,7 +75,7 @@ func (g *Gateway) serveTenant(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if to.permission != authz.Write && to.name != "ui" {
-		if r.Method == http.MethodPost && to.name == "tempo" || r.Method == http.MethodPut {
+		if r.Method == http.MethodPost && (to.name == "tempo" || to.permission.Changes() != "") || r.Method == http.MethodPut {
 			a.Query = bodyText(r)
 		} else if r.Method == http.MethodPost && to.name == "prometheus" {
 			a.Query = formText(r)
@@ -88,7 +88,9 @@ func (g *Gateway) serveTenant(w http.ResponseWriter, r *http.Request) {
 	case "ui":
 		account = g.accountJSON(r, p)
 	case queriesRoute:
-		account = saverJSON(r, p, to.permission)
+		account = authorJSON(r, p, to.permission, authz.Save)
+	case rulesRoute:
+		account = authorJSON(r, p, to.permission, authz.Alert)
 	}
 	g.forward(w, r, p, to, at, account)
 }

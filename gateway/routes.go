@@ -16,6 +16,9 @@ const tenantPrefix = "/api/traces/v1/"
 // queriesPath is the path of saved queries, and queriesRoute is the name of their route.
 const queriesPath, queriesRoute = "/api/clew/queries", "queries"
 
+// rulesPath is the path of stored alerts and objectives, and rulesRoute is the name of their route.
+const rulesPath, rulesRoute = "/api/clew/rules", "rules"
+
 // startPage is a tenant's landing page. With Jaeger's UI, it redirects to the search page.
 const startPage = "/services"
 
@@ -55,6 +58,10 @@ func routeOf(method, p string) (route, bool) {
 		return route{authz.Read, toJaeger, "", queriesRoute}, true
 	case method == http.MethodPut && p == queriesPath, method == http.MethodDelete && strings.HasPrefix(p, queriesPath+"/"):
 		return route{authz.Save, toJaeger, "", queriesRoute}, true
+	case get && p == rulesPath:
+		return route{authz.Read, toJaeger, "", rulesRoute}, true
+	case (method == http.MethodPost || method == http.MethodPut || method == http.MethodDelete) && below(rulesPath):
+		return route{authz.Alert, toJaeger, "", rulesRoute}, true
 	case get && below("/api/clew"):
 		return route{authz.Read, toJaeger, "", "clew"}, true
 	case get && below("/zipkin/api", "/zipkin/config.json"):

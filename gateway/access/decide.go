@@ -8,14 +8,14 @@ import (
 	"github.com/clewtrace/clew/gateway/authz"
 )
 
-// decide calls the tenant's authorizer. Save also requires Read and inherits its namespace restriction,
-// because the response to a change contains other users' queries.
+// decide calls the tenant's authorizer. A permission to change something also requires Read and inherits
+// its namespace restriction, because the response to a change can contain other users' data.
 func (t *TenantAuth) decide(ctx context.Context, who *authn.Caller, p authz.Permission, path string) (authz.Decision, error) {
 	ask := func(p authz.Permission) (authz.Decision, error) {
 		return t.authorizer.Authorize(ctx, &authz.Request{Caller: who, Permission: p, Tenant: t.Name, TenantID: t.ID, Path: path})
 	}
 	d, err := ask(p)
-	if p == authz.Save && err == nil && d.Allowed {
+	if p.Changes() != "" && err == nil && d.Allowed {
 		return ask(authz.Read)
 	}
 	return d, err
@@ -23,22 +23,22 @@ func (t *TenantAuth) decide(ctx context.Context, who *authn.Caller, p authz.Perm
 
 // denied tells a caller which permission is missing.
 func (t *TenantAuth) denied(who *authn.Caller, p authz.Permission) string {
-	if p == authz.Save {
-		return fmt.Sprintf("%s %q to change the team's queries: that takes the permissions read and save", t.Denial(), who.Subject)
+	if p.Changes() != "" {
+		return fmt.Sprintf("%s %q to %s: that takes the permissions read and %s", t.Denial(), who.Subject, p.Changes(), p)
 	}
 	return fmt.Sprintf("%s %q to %s here", t.Denial(), who.Subject, p)
 }
 
-// WhyNotSave explains why the caller may not change saved queries. It returns "" if the caller may.
-func (g *Grant) WhyNotSave(ctx context.Context) string {
+// WhyNot explains why the caller lacks a permission to change something. It returns "" if the caller has it.
+func (g *Grant) WhyNot(ctx context.Context, p authz.Permission) string {
 	if g.Tenant.ID.Many() {
 		return "only queries may name several tenants"
 	}
-	switch d, err := g.Tenant.decide(ctx, g.Caller, authz.Save, ""); {
+	switch d, err := g.Tenant.decide(ctx, g.Caller, p, ""); {
 	case err != nil:
-		return "the authorizer could not decide whether you may change the team's queries: try again, or ask your Clew administrator"
+		return "the authorizer could not decide whether you may " + p.Changes() + ": try again, or ask your Clew administrator"
 	case !d.Allowed:
-		return g.Tenant.denied(g.Caller, authz.Save)
+		return g.Tenant.denied(g.Caller, p)
 	}
 	return ""
 }

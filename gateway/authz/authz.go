@@ -19,7 +19,19 @@ const (
 	Write Permission = "write"
 	// Save allows changing a tenant's saved queries. It requires Read as well.
 	Save Permission = "save"
+	// Alert allows previewing and changing a tenant's stored alerts and objectives. It requires Read as well.
+	Alert Permission = "alert"
 )
+
+// changes describes, for messages, the permissions with which a user changes something in the web app.
+var changes = map[Permission]string{
+	Save:  "change the team's queries",
+	Alert: "change alerts and objectives",
+}
+
+// Changes returns what a user may do with a permission, such as "change the team's queries". It returns ""
+// for Read and Write. The other permissions require Read as well, and are refused in cross-site requests.
+func (p Permission) Changes() string { return changes[p] }
 
 // Request is what Authorize decides on.
 type Request struct {

@@ -14,9 +14,9 @@ type openShift struct {
 	limitNamespaces bool
 }
 
-// verbs maps permissions to Kubernetes verbs. Save is not a built-in verb, so a role grants it only by
-// listing it or *.
-var verbs = map[Permission]string{Read: "get", Write: "create", Save: "save"}
+// verbs maps permissions to Kubernetes verbs. Only get and create are built-in verbs, so a role grants
+// another only by listing it or *.
+var verbs = map[Permission]string{Read: "get", Write: "create", Save: "save", Alert: "alert"}
 
 // OpenShift returns an Authorizer that uses OpenShift's roles. If namespaces is set, readers are
 // restricted to the projects that they can list.

@@ -3,10 +3,14 @@ package tenants
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/clewtrace/clew/storage/base/configfile"
 )
+
+// permissions lists what a role can grant.
+var permissions = []string{"read", "write", "save", "alert"}
 
 // RBAC is rbac.yaml.
 type RBAC struct {
@@ -21,7 +25,7 @@ type Role struct {
 	Resources []string `yaml:"resources"`
 	// Tenants lists tenant names.
 	Tenants     []string `yaml:"tenants"`
-	Permissions []string `yaml:"permissions"` // read, write, save
+	Permissions []string `yaml:"permissions"` // see permissions
 	// Namespaces, if not empty, restricts readers to these namespaces. Spans of other namespaces are
 	// redacted.
 	Namespaces []string `yaml:"namespaces"`
@@ -55,8 +59,8 @@ func ParseRBAC(doc []byte) (*RBAC, error) {
 		}
 		roles[r.Name] = true
 		for _, p := range r.Permissions {
-			if p != "read" && p != "write" && p != "save" {
-				wrong("role %q: permission %q is not read, write or save", r.Name, p)
+			if !slices.Contains(permissions, p) {
+				wrong("role %q: permission %q is not one of %s", r.Name, p, strings.Join(permissions, ", "))
 			}
 		}
 		for _, ns := range r.Namespaces {
