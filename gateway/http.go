@@ -89,6 +89,8 @@ func (g *Gateway) serveTenant(w http.ResponseWriter, r *http.Request) {
 		account = g.accountJSON(r, p)
 	case queriesRoute:
 		account = authorJSON(r, p, to.permission, authz.Save)
+	case archiveRoute:
+		account = authorJSON(r, p, to.permission, authz.Archive)
 	case rulesRoute:
 		account = authorJSON(r, p, to.permission, authz.Alert)
 	}
@@ -178,15 +180,22 @@ func (g *Gateway) serveGRPC(w http.ResponseWriter, r *http.Request) {
 		writeError(w, r, http.StatusBadRequest, tenant.MetadataKey+": must name exactly one tenant")
 		return
 	}
+	if strings.HasSuffix(r.URL.Path, "/"+archiveMethod) {
+		to.permission = authz.Archive
+	}
 	a := &access.Request{Tenant: names[0], Route: to.name, Permission: to.permission, Path: r.URL.Path, Credentials: credentialsOf(r)}
 	p, err := g.access.Authorize(r.Context(), a)
 	if err != nil {
 		g.writeRefusal(w, r, err)
 		return
 	}
-	if to.permission == authz.Read {
+	if to.permission != authz.Write {
 		a.Query = grpcMessageText(r)
 		g.access.Audit("allowed", a, p.Caller)
 	}
-	g.forward(w, r, p, to, "", "")
+	account := ""
+	if to.permission == authz.Archive {
+		account = authorJSON(r, p, to.permission, authz.Archive)
+	}
+	g.forward(w, r, p, to, "", account)
 }

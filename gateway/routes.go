@@ -19,6 +19,10 @@ const queriesPath, queriesRoute = "/api/clew/queries", "queries"
 // rulesPath is the path of stored alerts and objectives, and rulesRoute is the name of their route.
 const rulesPath, rulesRoute = "/api/clew/rules", "rules"
 
+// archivePath is the path of the archive, and archiveRoute is the name of its route. archiveMethod is its
+// method in Jaeger's gRPC API.
+const archivePath, archiveRoute, archiveMethod = "/api/clew/archive", "archive", "ArchiveTrace"
+
 // startPage is a tenant's landing page. With Jaeger's UI, it redirects to the search page.
 const startPage = "/services"
 
@@ -62,6 +66,10 @@ func routeOf(method, p string) (route, bool) {
 		return route{authz.Read, toJaeger, "", rulesRoute}, true
 	case (method == http.MethodPost || method == http.MethodPut || method == http.MethodDelete) && below(rulesPath):
 		return route{authz.Alert, toJaeger, "", rulesRoute}, true
+	case get && below(archivePath):
+		return route{authz.Read, toJaeger, "", archiveRoute}, true
+	case (method == http.MethodPut || method == http.MethodDelete) && below(archivePath), method == http.MethodPost && below("/api/archive"):
+		return route{authz.Archive, toJaeger, "", archiveRoute}, true
 	case get && below("/api/clew"):
 		return route{authz.Read, toJaeger, "", "clew"}, true
 	case get && below("/zipkin/api", "/zipkin/config.json"):
@@ -70,8 +78,6 @@ func routeOf(method, p string) (route, bool) {
 		return route{authz.Read, toJaeger, "", "prometheus"}, true
 	case method == http.MethodPost && p == "/api/transform":
 		return route{authz.Read, toJaeger, "", "jaeger"}, true
-	case method == http.MethodPost && below("/api/archive"):
-		return route{authz.Write, toJaeger, "", "jaeger"}, true
 	case get && !below("/api", "/tempo", "/v1", "/zipkin"):
 		return route{authz.Read, toJaeger, "", "ui"}, true
 	}

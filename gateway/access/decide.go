@@ -14,7 +14,15 @@ func (t *TenantAuth) decide(ctx context.Context, who *authn.Caller, p authz.Perm
 	ask := func(p authz.Permission) (authz.Decision, error) {
 		return t.authorizer.Authorize(ctx, &authz.Request{Caller: who, Permission: p, Tenant: t.Name, TenantID: t.ID, Path: path})
 	}
-	d, err := ask(p)
+	granting := []authz.Permission{p}
+	if p == authz.Archive {
+		granting = []authz.Permission{authz.Save, authz.Write}
+	}
+	var d authz.Decision
+	var err error
+	for i := 0; i < len(granting) && err == nil && !d.Allowed; i++ {
+		d, err = ask(granting[i])
+	}
 	if p.Changes() != "" && err == nil && d.Allowed {
 		return ask(authz.Read)
 	}
@@ -23,6 +31,9 @@ func (t *TenantAuth) decide(ctx context.Context, who *authn.Caller, p authz.Perm
 
 // denied tells a caller which permission is missing.
 func (t *TenantAuth) denied(who *authn.Caller, p authz.Permission) string {
+	if p == authz.Archive {
+		return fmt.Sprintf("%s %q to %s: that takes the permission read, and save or write", t.Denial(), who.Subject, p.Changes())
+	}
 	if p.Changes() != "" {
 		return fmt.Sprintf("%s %q to %s: that takes the permissions read and %s", t.Denial(), who.Subject, p.Changes(), p)
 	}

@@ -21,12 +21,16 @@ const (
 	Save Permission = "save"
 	// Alert allows previewing and changing a tenant's stored alerts and objectives. It requires Read as well.
 	Alert Permission = "alert"
+	// Archive allows archiving and releasing traces. No role names it: it follows from Read together with
+	// Save or Write.
+	Archive Permission = "archive"
 )
 
 // changes describes, for messages, the permissions with which a user changes something in the web app.
 var changes = map[Permission]string{
-	Save:  "change the team's queries",
-	Alert: "change alerts and objectives",
+	Save:    "change the team's queries",
+	Alert:   "change alerts and objectives",
+	Archive: "archive and release traces",
 }
 
 // Changes returns what a user may do with a permission, such as "change the team's queries". It returns ""
