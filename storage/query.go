@@ -173,6 +173,9 @@ type Completeness struct {
 	Failed []FailedSource
 	// Replaying is true while the WAL is being replayed after a start, so recent spans may be missing.
 	Replaying bool
+	// Estimated is true if the answer needs spans that retention rules have removed. Its counts are then
+	// estimated from the traces that were kept. Such an answer can still be Complete.
+	Estimated bool `json:",omitempty"`
 }
 
 // FailedSource is a source that could not be read.

@@ -63,7 +63,13 @@ type (
 	Coverage  = meta.Coverage
 	Interval  = meta.Interval
 	Intervals = meta.Intervals
+	Thinning  = meta.Thinning
+	Kept      = meta.Kept
+	Origin    = meta.Origin
 )
+
+// WholeShare is the Thinning.Share of a block whose traces were all kept.
+const WholeShare = meta.WholeShare
 
 // FormatVersion is the newest format version that this process can read. It is also the default version
 // for writing.

@@ -31,6 +31,33 @@ type Entry struct {
 	MinReader             uint8   // oldest format version that can read the block
 	// Rules is the RulesChecksum of block.Meta.Rules. It is 0 before format 4.
 	Rules uint32 `json:",omitempty"`
+	// Removed is the number of removed spans that the block's rollups count.
+	Removed uint64 `json:",omitempty"`
+	// Thinning is nil unless retention rules have judged the block's traces.
+	Thinning *block.Thinning `json:",omitempty"`
+}
+
+// RollupsOnly reports whether the block has no spans, but only the rollups of spans that retention rules have
+// removed.
+func (e *Entry) RollupsOnly() bool {
+	return e.Traces() == 0 && (e.Normal.MaxEnd > 0 || e.OutOfWindow.MaxEnd > 0)
+}
+
+// Share returns the probability, in millionths, with which retention rules have kept the block's traces.
+func (e *Entry) Share() uint32 {
+	if e.Thinning == nil {
+		return block.WholeShare
+	}
+	return e.Thinning.Share
+}
+
+// Weight returns the number of traces that each trace of the block stands for, because retention rules have
+// removed the others.
+func (e *Entry) Weight() uint32 {
+	if e.Thinning == nil {
+		return 1
+	}
+	return max(e.Thinning.Weight, 1)
 }
 
 // RulesChecksum shortens the ID of the rules by which a block's rollups were counted.
@@ -60,7 +87,11 @@ type Cut struct {
 // NewEntry returns the entry for a block that was stored at the given time.
 func NewEntry(m *block.Meta, committed time.Time) *Entry {
 	e := &Entry{ID: m.Block, Committed: committed.UnixNano(), Normal: newPart(&m.Normal), OutOfWindow: newPart(&m.Wild),
-		Level: uint8(min(m.Level, math.MaxUint8)), MinReader: uint8(min(m.MinReader, math.MaxUint8)), Rules: RulesChecksum(m.Rules)}
+		Level: uint8(min(m.Level, math.MaxUint8)), MinReader: uint8(min(m.MinReader, math.MaxUint8)), Rules: RulesChecksum(m.Rules),
+		Removed: m.Removed, Thinning: m.Thinning}
+	if m.Origin != nil { // the block may have been written months after its data
+		e.Committed = m.Origin.Stored
+	}
 	index, _ := m.Object(block.IndexObject)
 	data, _ := m.Object(block.DataObject)
 	e.IndexBytes, e.DataBytes = index.Size, data.Size

@@ -4,6 +4,9 @@ import (
 	"encoding/binary"
 	"math"
 	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/storage/block"
 )
 
 func (e *Entry) encode() []byte {
@@ -21,7 +24,54 @@ func (e *Entry) encode() []byte {
 	for _, c := range e.Cuts {
 		cuts = append(binary.AppendUvarint(cuts, uint64(c.Bloom)), c.ID[:]...)
 	}
-	return putNumber(putBytes(b, 11, cuts), 12, uint64(e.Rules))
+	b = putNumber(putBytes(b, 11, cuts), 12, uint64(e.Rules))
+	return putBytes(putNumber(b, 13, e.Removed), 14, encodeThinning(e.Thinning))
+}
+
+func encodeThinning(t *block.Thinning) []byte {
+	if t == nil {
+		return nil
+	}
+	b := putNumber(nil, 1, uint64(t.Share))
+	b = putNumber(b, 2, uint64(t.Weight))
+	b = putNumber(b, 3, uint64(t.Policy))
+	b = putNumber(b, 4, uint64(t.At))
+	b = putNumber(b, 5, uint64(t.Until))
+	if t.Waiting {
+		b = putNumber(b, 6, 1)
+	}
+	var kept []byte
+	for _, k := range t.Kept {
+		kept = binary.AppendUvarint(binary.AppendUvarint(binary.AppendUvarint(kept, uint64(k.Rule)), k.Traces), k.Spans)
+	}
+	return putBytes(b, 7, kept)
+}
+
+func decodeThinning(b []byte) (*block.Thinning, error) {
+	t := new(block.Thinning)
+	return t, fields(b, func(f *field) error {
+		switch f.num {
+		case 1:
+			t.Share = uint32(f.value)
+		case 2:
+			t.Weight = uint32(f.value)
+		case 3:
+			t.Policy = uint32(f.value)
+		case 4:
+			t.At = time.Duration(f.value)
+		case 5:
+			t.Until = time.Duration(f.value)
+		case 6:
+			t.Waiting = f.value != 0
+		case 7:
+			for n := (numbers{b: f.bytes}); len(n.b) > 0; {
+				if t.Kept = append(t.Kept, block.Kept{Rule: uint32(n.next()), Traces: n.next(), Spans: n.next()}); n.bad {
+					return corruptf("truncated counts of a retention rule")
+				}
+			}
+		}
+		return nil
+	})
 }
 
 // encode writes the other times as offsets from MinStart, modulo 2^64.
@@ -62,6 +112,10 @@ func decodeEntry(b []byte) (*Entry, error) {
 			e.Cuts, err = decodeCuts(f.bytes)
 		case 12:
 			e.Rules = uint32(f.value)
+		case 13:
+			e.Removed = f.value
+		case 14:
+			e.Thinning, err = decodeThinning(f.bytes)
 		}
 		return err
 	})

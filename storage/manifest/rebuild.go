@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -92,6 +93,7 @@ func (l *tenantManifest) scanBlocks(ctx context.Context) (*State, error) {
 	s := &State{Version: max(uint64(time.Now().UnixMilli()), l.cached().state.Version)}
 	s.ForgottenUpTo = s.Version
 	old := mergedInputs(blocks)
+	maps.Copy(old, supersededByThinning(blocks))
 	var coverage []block.Coverage
 	for id, f := range blocks {
 		if !f.whole() {
@@ -166,7 +168,7 @@ func (l *tenantManifest) findBlocks(ctx context.Context) (map[ulid.ULID]*scanned
 func mergedInputs(blocks map[ulid.ULID]*scannedBlock) map[ulid.ULID]ulid.ULID {
 	merges := map[string][]*block.Meta{}
 	for _, f := range blocks {
-		if f.whole() && len(f.meta.Lineage) > 0 {
+		if f.whole() && len(f.meta.Lineage) > 0 && !f.ofThinning() {
 			var inputs []byte
 			for _, id := range f.meta.Lineage {
 				inputs = append(inputs, id[:]...)

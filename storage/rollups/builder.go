@@ -80,6 +80,17 @@ func (b *Builder) Add(ctx context.Context, part int, batch storage.Batch, whole 
 	})
 }
 
+// AddOperations counts the operations of some rows of a batch, and no edges.
+func (b *Builder) AddOperations(ctx context.Context, part int, batch storage.Batch, rows storage.Bitmap) error {
+	return CountOperations(derived.NewContext(ctx, b.rules), batch, rows, nil, b.table(part, Operations))
+}
+
+// AddEdges adds edges that were counted in the view Finest. Their numbers may be negative.
+func (b *Builder) AddEdges(part int, edges Packed) {
+	s := &b.counts[part][Edges]
+	s.packed = append(s.packed, edges)
+}
+
 // Built is the result of a Builder. It depends only on the batches and the rules.
 type Built struct {
 	Info

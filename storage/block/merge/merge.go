@@ -40,6 +40,9 @@ type Options struct {
 	// drop those spans with Hidden. The first output keeps the sum of these rollups and of those of the
 	// inputs' removed rows. If there are any, a Format below 4 fails with write.ErrOldFormat.
 	Removed *rollups.Built
+	// Thinning and Origin are those of the outputs, see Meta.
+	Thinning *meta.Thinning
+	Origin   *meta.Origin
 
 	// Hidden reports whether a trace must be dropped. If it is nil, no trace is dropped. It must not
 	// retain id.

@@ -64,9 +64,12 @@ type Meta struct {
 	// Rules is the derived.Rules.ID by which the rollups were counted. It is empty before format 4.
 	Rules string `json:"rules,omitempty"`
 	// Removed is the number of spans that retention has removed, and that the block's rollups still count.
-	Removed uint64        `json:"removed,omitempty"`
-	Objects []object.Info `json:"objects"` // all objects except meta.json
-	Blooms  []Bloom       `json:"blooms"`  // bloom-N is at index N
+	Removed uint64 `json:"removed,omitempty"`
+	// Thinning and Origin are nil unless retention rules have judged the block's traces.
+	Thinning *Thinning     `json:"thinning,omitempty"`
+	Origin   *Origin       `json:"origin,omitempty"`
+	Objects  []object.Info `json:"objects"` // all objects except meta.json
+	Blooms   []Bloom       `json:"blooms"`  // bloom-N is at index N
 	// Coverage lists the portions that the block fully covers. Quarantined lists the covered portions that
 	// could not be decoded, so their spans are not in the block.
 	Coverage    []Coverage  `json:"coverage,omitempty"`

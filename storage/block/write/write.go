@@ -53,6 +53,9 @@ type Options struct {
 	// Removed has the rollups of spans that retention has removed, or is nil. The block keeps them, and may
 	// then have no rows. They need format 4.
 	Removed *rollups.Built
+	// Thinning and Origin are recorded in meta.json. They need format 4 too.
+	Thinning *meta.Thinning
+	Origin   *meta.Origin
 
 	// Coverage lists the portions that the Set fully covers. Quarantined lists the covered portions that
 	// could not be decoded.
@@ -163,7 +166,7 @@ func WithoutRows(ctx context.Context, out object.Output, opts *Options) (*meta.M
 
 // NewWriter starts data.parquet. opts must come from WithDefaults.
 func NewWriter(out object.Output, opts *Options, l *indexer.Layout) (*Writer, error) {
-	if opts.Removed != nil && opts.Format < 4 {
+	if (opts.Removed != nil || opts.Thinning != nil) && opts.Format < 4 {
 		return nil, fmt.Errorf("format %d: %w", opts.Format, ErrOldFormat)
 	}
 	forSQL := opts.Format >= 4
@@ -301,7 +304,7 @@ func (w *Writer) meta(duplicates int) *meta.Meta {
 		Coverage: meta.MergeCoverage(o.Coverage), Quarantined: meta.MergeCoverage(o.Quarantined), Lineage: o.Lineage,
 	}
 	if o.Format >= 4 {
-		m.Rules, m.Removed = o.Rules.ID(), o.Removed.Spans()
+		m.Rules, m.Removed, m.Thinning, m.Origin = o.Rules.ID(), o.Removed.Spans(), o.Thinning, o.Origin
 	}
 	first := true
 	for _, p := range []*meta.Part{&m.Normal, &m.Wild} {

@@ -9,7 +9,7 @@ func (r *Reader) Completeness(c storage.Completeness) storage.Completeness {
 	if r == nil {
 		return c
 	}
-	out := storage.Completeness{Replaying: c.Replaying}
+	out := storage.Completeness{Replaying: c.Replaying, Estimated: c.Estimated}
 	if len(c.Failed) > 0 {
 		out.Failed = []storage.FailedSource{{Name: "some spans", Reason: "the log of Clew says why"}}
 	}

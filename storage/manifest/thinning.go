@@ -1,0 +1,94 @@
+package manifest
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/storage/block"
+)
+
+// Thin replaces blocks with the traces that retention rules keep of them, and with the rollups of the other
+// traces. Those rollups were computed from the whole manifest Before. The operation is therefore refused if
+// traces have been deleted or thinned since.
+type Thin struct {
+	Replace
+	Before *State
+}
+
+// Apply implements Op.
+func (t Thin) Apply(s *State) (*State, error) {
+	if !t.done(s) {
+		isNew := func(e *Entry) bool { return e.RollupsOnly() && t.Before.Block(e.ID) == nil }
+		if s.LastTombstone != t.Before.LastTombstone || slices.ContainsFunc(s.Blocks, isNew) {
+			return nil, fmt.Errorf("thinning %s: %w: other traces were removed meanwhile", t.Job, ErrRefused)
+		}
+	}
+	return t.Replace.Apply(s)
+}
+
+// Judge records the decisions of retention rules for blocks that need no rewrite. It ignores blocks that are
+// not live.
+type Judge map[ulid.ULID]*block.Thinning
+
+// Apply implements Op.
+func (j Judge) Apply(s *State) (*State, error) {
+	n := s
+	for id, t := range j {
+		i, found := s.index(id)
+		if !found || slices.Equal(encodeThinning(s.Blocks[i].Thinning), encodeThinning(t)) {
+			continue
+		}
+		if n == s {
+			n = new(*s)
+			n.Blocks = slices.Clone(s.Blocks)
+		}
+		n.Blocks[i] = new(*s.Blocks[i])
+		n.Blocks[i].Thinning = t
+	}
+	return n, nil
+}
+
+// ofThinning reports whether a whole block would count twice beside its inputs.
+func (f *scannedBlock) ofThinning() bool {
+	return f.meta.Origin != nil && f.meta.Origin.Job != ulid.ULID{}
+}
+
+// supersededByThinning returns the blocks that a rebuilt manifest must omit, each with the job that is the
+// reason. It omits either the inputs or the outputs of each thinning, because queries cannot recognize that
+// rollups and rows count the same spans.
+func supersededByThinning(blocks map[ulid.ULID]*scannedBlock) map[ulid.ULID]ulid.ULID {
+	jobs, isInput := map[ulid.ULID][]*block.Meta{}, map[ulid.ULID]bool{}
+	for _, f := range blocks {
+		if !f.whole() {
+			continue
+		}
+		for _, id := range f.meta.Lineage {
+			isInput[id] = true
+		}
+		if f.ofThinning() {
+			jobs[f.meta.Origin.Job] = append(jobs[f.meta.Origin.Job], f.meta)
+		}
+	}
+	out, taken := map[ulid.ULID]ulid.ULID{}, map[ulid.ULID]bool{}
+	// Newest first: a job is repeated only if the earlier attempt was not committed.
+	for _, job := range slices.Backward(slices.SortedFunc(maps.Keys(jobs), ulid.ULID.Compare)) {
+		outputs := jobs[job]
+		inputs := outputs[0].Lineage
+		// The block without rows is written last. Outputs are merged, and inputs deleted, only after the commit.
+		finished := slices.ContainsFunc(outputs, func(m *block.Meta) bool { return m.Rows == 0 || isInput[m.Block] }) ||
+			slices.ContainsFunc(inputs, func(id ulid.ULID) bool { return blocks[id] == nil })
+		if finished && !slices.ContainsFunc(inputs, func(id ulid.ULID) bool { return taken[id] }) {
+			for _, id := range inputs {
+				out[id], taken[id] = job, true
+			}
+			continue
+		}
+		for _, m := range outputs {
+			out[m.Block] = job
+		}
+	}
+	return out
+}
