@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/cluster/remote/remotepb"
 	"github.com/clewtrace/clew/cluster/rpc"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/redaction"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -26,6 +27,9 @@ const (
 
 // Identities implements storage.Identifier.
 func (b *batch) Identities(ctx context.Context, by trace.Likeness, rows []uint32) ([][32]byte, error) {
+	if redaction.ChangesIdentities(ctx) {
+		return nil, storage.ErrNotEvaluated
+	}
 	out := make([][32]byte, 0, len(rows))
 	for some := range slices.Chunk(rows, maxIdentities) {
 		set := storage.NewBitmap(b.rows)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/redaction"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -17,7 +18,7 @@ func (b *batch) Identities(ctx context.Context, by trace.Likeness, rows []uint32
 		return nil, err
 	}
 	defer slots.Release()
-	ids := trace.Identities{By: by}
+	ids := redaction.NewIdentities(ctx, by)
 	var e Emitter
 	out, check := make([][32]byte, len(rows)), storage.NewCancelCheck(ctx)
 	for i, at := range rows {

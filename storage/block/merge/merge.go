@@ -22,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/read"
 	"github.com/clewtrace/clew/storage/block/write"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/redaction"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -47,6 +48,8 @@ type Options struct {
 	// Hidden reports whether a trace must be dropped. If it is nil, no trace is dropped. It must not
 	// retain id.
 	Hidden func(id *trace.ID) bool
+	// Redactions removes attributes from the spans that it selects.
+	Redactions redaction.List
 	// MaxRows ends an output after the first trace that brings it to this many rows. 0 means a single
 	// output.
 	MaxRows uint64

@@ -27,6 +27,8 @@ type inputPage struct {
 	cols   []*pageColumn // variable-length columns and promoted attributes
 	moved  bool          // the columns of moved attributes were built
 	held   bool          // some of the page is decoded
+	// redacted is nil unless the page is loaded and has rows that may lose attributes.
+	redacted *redactedPage
 	// valueBytes holds, for each row, the cumulative size of the variable-length values up to and
 	// including that row.
 	valueBytes []uint32
@@ -74,6 +76,8 @@ type pagePool struct {
 	free  [][]*pageColumn // by column of the outputs
 	lists [][]*pageColumn // for inputPage.cols
 	rows  [][]spanRow     // for inputPage.rows
+
+	redactor *redactor // nil: nothing is redacted
 
 	body    []byte // scratch of decoding
 	numbers [mergeNumbers][]uint64
@@ -175,7 +179,7 @@ func (m *pagePool) decode(ctx context.Context, p *inputPage, c, col int) (*pageC
 		return nil, g.columnError(col, fmt.Errorf("page %d: %w", p.number, err))
 	}
 	v.Seal()
-	return v, nil
+	return m.redact(p, c, col, v)
 }
 
 // drop returns the memory of a page to the pool.
@@ -190,7 +194,7 @@ func (m *pagePool) drop(p *inputPage) {
 	if p.rows != nil {
 		m.rows = append(m.rows, p.rows)
 	}
-	p.cols, p.rows, p.traces, p.moved = nil, nil, nil, false
+	p.cols, p.rows, p.traces, p.redacted, p.moved = nil, nil, nil, nil, false
 	if p.held {
 		p.held = false
 		if p.g.open--; p.g.open == 0 {

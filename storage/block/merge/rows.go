@@ -102,6 +102,11 @@ func (m *pagePool) load(ctx context.Context, p *inputPage) error {
 		}
 		p.traces[last].end = i + 1
 	}
+	if m.redactor != nil {
+		if err := m.redactor.rows(ctx, p, rows); err != nil {
+			return err
+		}
+	}
 	p.rows = rows
 	return nil
 }

@@ -50,6 +50,9 @@ func (m *merger) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := m.forgetRedacted(ctx); err != nil {
+		return err
+	}
 	if err := m.tables.finish(&m.opts.Promotion, m.opts.Format); err != nil {
 		return err
 	}
@@ -57,6 +60,9 @@ func (m *merger) run(ctx context.Context) error {
 		in.place(m.tables)
 	}
 	m.pages, m.deferred = newMergePages(m.tables), make([][]rowRun, len(m.inputs))
+	if m.pages.redactor = newRedactor(m.opts.Redactions, m.tables); m.pages.redactor == nil {
+		m.tables.resourceNumber, m.tables.scopeNumber = nil, nil // only redaction adds to these tables
+	}
 	m.output = newMergeOutput(m, removed)
 	m.join.m = m
 	if err := m.findOutOfWindow(ctx); err != nil {
@@ -168,7 +174,7 @@ func (m *merger) traces(ctx context.Context, h cursors, outOfWindow bool) error 
 			err = m.deferTrace(ctx)
 		case m.opts.Hidden != nil && m.opts.Hidden(&id):
 			err = m.skipHidden(ctx)
-		case len(m.current) == 1:
+		case len(m.current) == 1 && !m.pages.redactor.mayChange(m.current[0]):
 			err = m.copyTrace(ctx, outOfWindow)
 		default:
 			err = m.joinTrace(ctx, outOfWindow)

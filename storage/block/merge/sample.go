@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/storage/block/read"
+	"github.com/clewtrace/clew/storage/redaction"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -18,6 +19,7 @@ import (
 type sampledTrace struct {
 	id     trace.ID
 	inputs []*read.Block // the inputs that contain the trace
+	rules  redaction.List
 }
 
 const (
@@ -40,7 +42,7 @@ func (m *merger) sample(id trace.ID, spans int) {
 	} else if at = rand.IntN(m.sampled); at >= len(m.out.samples) {
 		return
 	}
-	s := sampledTrace{id: id}
+	s := sampledTrace{id: id, rules: m.opts.Redactions}
 	for _, c := range m.current {
 		if b := m.blocks[c.input]; !slices.Contains(s.inputs, b) {
 			s.inputs = append(s.inputs, b)
@@ -52,6 +54,9 @@ func (m *merger) sample(id trace.ID, spans int) {
 // compare checks that the outputs have the same spans for the trace as the inputs.
 func (s *sampledTrace) compare(ctx context.Context, outputs []*read.Block) error {
 	before, err := fragmentsOf(ctx, s.inputs, s.id)
+	for i := 0; i < len(before) && err == nil; i++ {
+		before[i], err = s.rules.Strip(ctx, before[i])
+	}
 	if err != nil {
 		return err
 	}

@@ -58,6 +58,11 @@ func number(m map[string]uint32, b []byte) (n uint32, fresh bool) {
 	return n, !ok
 }
 
+// appendResourceKey appends the key of a resource in mergedTables.resourceNumber.
+func appendResourceKey(dst []byte, r *index.Resource) []byte {
+	return append(append(binary.AppendUvarint(dst, uint64(len(r.Raw))), r.Raw...), r.Service...)
+}
+
 // add adds the resources and scopes of an input and records their new numbers.
 func (t *mergedTables) add(in *inputBlock) {
 	x := in.x
@@ -65,7 +70,7 @@ func (t *mergedTables) add(in *inputBlock) {
 	var key []byte
 	for i := range x.Tables.Resources {
 		r := &x.Tables.Resources[i]
-		key = append(append(binary.AppendUvarint(key[:0], uint64(len(r.Raw))), r.Raw...), r.Service...)
+		key = appendResourceKey(key[:0], r)
 		n, fresh := number(t.resourceNumber, key)
 		if fresh {
 			t.resources = append(t.resources, index.Resource{Raw: slices.Clone(r.Raw), Service: strings.Clone(r.Service)})
@@ -98,7 +103,7 @@ func (t *mergedTables) attr(k attrKind) uint32 {
 
 // finish chooses the columns of the outputs, and orders the services.
 func (t *mergedTables) finish(rule *write.Promotion, format int) error {
-	t.resourceNumber, t.scopeNumber, t.keyNumber = nil, nil, nil // attrNumber is needed once more
+	t.keyNumber = nil // attrNumber is needed once more
 	for i := range t.resources {
 		t.services = append(t.services, t.resources[i].Service)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/object"
+	"github.com/clewtrace/clew/storage/redaction"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -30,7 +31,7 @@ func (b *batch) Identities(ctx context.Context, by trace.Likeness, rows []uint32
 func (b *batch) identities(ctx context.Context, by trace.Likeness, t *storage.TraceRows, rows []uint32, parents storage.Column, at []uint32) ([][32]byte, error) {
 	f := traceReaders.Get().(*traceReader)
 	defer traceReaders.Put(f)
-	m := identifier{traceReader: f, traces: t, parents: parents, at: at, ids: trace.Identities{By: by}, out: make([][32]byte, 0, len(rows))}
+	m := identifier{traceReader: f, traces: t, parents: parents, at: at, ids: redaction.NewIdentities(ctx, by), out: make([][32]byte, 0, len(rows))}
 	first := uint32(0) // first row of the current page, relative to the batch
 	for _, g := range b.groups {
 		r := b.b.pooledGroup(b.x, g.number)
@@ -61,7 +62,7 @@ type identifier struct {
 	trace   int // of the last row
 	parents storage.Column
 	at      []uint32 // for each index of out, the row in parents
-	ids     trace.Identities
+	ids     redaction.Identities
 	out     [][32]byte
 }
 

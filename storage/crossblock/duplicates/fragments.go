@@ -42,12 +42,12 @@ func (x *Index) cachedDuplicates(p fragmentPair) (spans []uint32, ok bool) {
 	if x == nil || !p.cacheable() {
 		return nil, false
 	}
-	return cachedFragments.Get(x.cache, cacheKey(p))
+	return cachedFragments.Get(x.cache, resultKey(x, p))
 }
 
 func (x *Index) cacheDuplicates(p fragmentPair, spans []uint32) {
 	if x == nil || !p.cacheable() {
 		return
 	}
-	cachedFragments.Put(x.cache, cacheKey(p), spans)
+	cachedFragments.Put(x.cache, resultKey(x, p), spans)
 }

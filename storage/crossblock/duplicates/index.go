@@ -31,7 +31,10 @@ func number(b bool) int {
 type pair struct{ earlier, later Key }
 
 // Index caches the results of comparisons, for all tenants. It is safe for concurrent use.
-type Index struct{ cache *cache.Cache }
+type Index struct {
+	cache    *cache.Cache
+	equality cache.Digest // see Under
+}
 
 var (
 	cachedPairs     = cache.Kind[*Copies]{Name: "duplicates", Size: func(c *Copies) int64 { return int64(c.bytes()) }}
@@ -43,16 +46,25 @@ var (
 func cacheKey[T comparable](inputs T) cache.Key { return cache.Key{Inputs: cache.DigestOf(inputs)} }
 
 // NewIndex returns an Index that stores its entries in c.
-func NewIndex(c *cache.Cache) *Index { return &Index{c} }
+func NewIndex(c *cache.Cache) *Index { return &Index{cache: c} }
+
+// Under returns an Index for comparisons that have another idea of which spans are equal, as when attributes
+// are redacted. equality identifies that idea. The zero digest stands for trace.Identity.
+func (x *Index) Under(equality cache.Digest) *Index { return &Index{x.cache, equality} }
+
+// resultKey is the cacheKey of the result of a comparison.
+func resultKey[T comparable](x *Index, inputs T) cache.Key {
+	return cache.Key{Query: x.equality, Inputs: cache.DigestOf(inputs)}
+}
 
 // Get returns the spans of later that are also in earlier. ok is false on a cache miss.
 func (x *Index) Get(earlier, later Key) (c *Copies, ok bool) {
-	return cachedPairs.Get(x.cache, cacheKey(pair{earlier, later}))
+	return cachedPairs.Get(x.cache, resultKey(x, pair{earlier, later}))
 }
 
 // Put stores what Get returns.
 func (x *Index) Put(earlier, later Key, c *Copies) {
-	cachedPairs.Put(x.cache, cacheKey(pair{earlier, later}), c)
+	cachedPairs.Put(x.cache, resultKey(x, pair{earlier, later}), c)
 }
 
 // Hashes returns the hashes of the trace IDs of a source. It calls read if they are not cached.

@@ -2,11 +2,11 @@ package redact
 
 import "github.com/clewtrace/clew/storage"
 
-// Stored returns the batch from which Reader.Batches made b. It is for finding out which batch that
+// Stored returns the batch from which Reader.Batches or Attributes made b. It is for finding out which batch that
 // is. Its contents must reach no answer.
 func Stored(b storage.Batch) storage.Batch {
 	if r, ok := b.(interface{ stored() storage.Batch }); ok {
-		return r.stored()
+		return Stored(r.stored())
 	}
 	return b
 }
