@@ -22,6 +22,7 @@ import (
 // loadFlags is the command line of clew load.
 type loadFlags struct {
 	targetFlags
+	fleet           string
 	seed            uint64
 	at              string
 	rate            float64
@@ -53,7 +54,7 @@ func newLoadCommand() *cobra.Command {
 	var o loadFlags
 	cmd := &cobra.Command{
 		Use:   "load",
-		Short: "Send realistic traffic: the traces of a shop of twenty services",
+		Short: "Send realistic traffic: the traces of a simulated fleet of services",
 		Long: `Send realistic traffic to an OTLP endpoint and report the result.
 
 The traffic simulates a shop with twenty services in eight languages: HTTP and
@@ -62,6 +63,10 @@ of two to more than a thousand spans, and a few spans that arrive late. A trace
 has about 20 spans, and a span about 435 bytes. With --paused-traces some traces
 resume hours or days later, and with --retried some requests are sent twice, as
 in real fleets.
+
+--fleet mesh simulates a service for signing documents instead. Its calls pass
+through Envoy sidecars, and it has queue workers, cron jobs, a service without
+span kinds, and operations that are rarely called.
 
 Spans are sent by the exporter of the OpenTelemetry Go SDK, as in an application.
 With --replay they are encoded in advance, so that the load generator uses little
@@ -74,17 +79,39 @@ time, or all spans cover --window. The simulated time ends at --at. Without a
 limit on spans or traces, it starts one hour before --at.
 
 --fault injects a fault. Callers wait for a slow service, and usually fail when
-it fails. A fault is a kind (slow, errors, or deploy for a harmless new version)
-followed by any of these options. An unknown name prints the valid ones.
+it fails. A fault is a kind, followed by options. These are the kinds, with the
+defaults of their own options:
+
+  slow factor=4             calls take longer
+  creep factor=4 over=30m   calls take longer and longer
+  errors share=0.3          calls fail, with exception=TYPE message=TEXT
+  status code=401 share=0.5 calls are rejected, which is no error of the server
+  delay delay=200ms         the network before a service is slow; caller=NAME
+                            selects one edge
+  down                      calls fail without a span of the service, and its
+                            consumers and jobs stop; caller=NAME cuts one edge
+  silent                    calls, messages or cron runs stop without an error
+  traffic factor=5          traffic surges, or falls with a factor below 1
+  lag delay=1m              messages wait in their queue
+  n+1 factor=10             each request makes more calls to callee=NAME or to
+                            the dependency
+  retries share=0.7 attempts=10   calls fail at once, and callers try again
+  deploy                    a harmless new version
+
+These options say where and when. An unknown name prints the valid ones.
 
   service=checkout      the calls to this service; operation=NAME narrows them
   dependency=pg-orders  a database, cache or outside service
   version=5.2.0         only in this version. A new one arrives when the fault
                         begins, on pods=5 of the 10
   region=us-east-1      only there; pod=3 only on that pod
-  factor=4              slow: the factor by which calls take longer
-  share=0.3             errors: the share that fails, with exception=TYPE message=TEXT
+  customer=c-002        mesh: only for this customer.id; min-pages=100 only for
+                        documents of that size
   from=-10m until=-2m   relative to --at, or absolute times; default: always
+
+With --output json, the report says where each fault was and how many calls it
+affected. The spans of cron jobs, and those that a fault adds, come on top of
+--rate and --spans. Those that a fault removes are not made up for.
 
 --sample sends only a share of the traces, chosen by the last 56 bits of the trace
 ID as OpenTelemetry's consistent samplers do. They are a subset of the traffic
@@ -110,6 +137,7 @@ Progress goes to standard error once a second, and the report to standard output
   clew load --replay --spans 1000000            # as fast as possible
   clew load --fault 'errors service=payment region=us-east-1 from=5m'
   clew load --replay --spans 400000 --window 1h --fault 'slow service=checkout version=5.2.0 from=-10m'
+  clew load --fleet mesh --fault 'delay service=auth delay=300ms from=10m'
   clew load --sample 0.01 --sample-errors 1     # all traces with errors, 1 % of the rest
   clew load --replay --spans 1000000 --window 24h --ids-in-names 0.2 --pod-restarts 6h
   clew load --protocol http/protobuf --endpoint https://otlp.example.com --ca ca.pem
@@ -132,6 +160,7 @@ Progress goes to standard error once a second, and the report to standard output
 	f := cmd.Flags()
 	f.SortFlags = false
 	o.register(f)
+	f.StringVar(&o.fleet, "fleet", string(loadgen.Shop), "the simulated system: shop or mesh")
 	f.Float64Var(&o.rate, "rate", 1000, "spans per second; 0 means full speed")
 	f.Int64Var(&o.spans, "spans", 0, "stop after the trace that reaches this many spans; 0 means no limit")
 	f.Int64Var(&o.traces, "traces", 0, "stop after this many traces; 0 means no limit")
@@ -196,6 +225,9 @@ func (o *loadFlags) traffic(now time.Time) (gen loadgen.Config, run drive.Config
 	}
 	o.at = at.UTC().Format(time.RFC3339Nano)
 	gen = loadgen.DefaultConfig()
+	if gen.Fleet = loadgen.Fleet(strings.ToLower(strings.TrimSpace(o.fleet))); !slices.Contains(loadgen.Fleets, gen.Fleet) {
+		return gen, run, fmt.Errorf("--fleet %q: want shop or mesh", o.fleet)
+	}
 	gen.Seed, gen.Spans, gen.Traces = o.seed, o.spans, o.traces
 	gen.SpansPerRequest, gen.LateTraces = o.spansPerRequest, o.lateTraces
 	gen.PausedTraces, gen.Retried = o.pausedTraces, o.retried
@@ -221,7 +253,7 @@ func (o *loadFlags) traffic(now time.Time) (gen loadgen.Config, run drive.Config
 	case o.spans > 0:
 		length = time.Duration(float64(o.spans) / gen.SpansPerSecond * 1e9)
 	case o.traces > 0:
-		length = time.Duration(float64(o.traces) * loadgen.MeanTrace / gen.SpansPerSecond * 1e9)
+		length = time.Duration(float64(o.traces) * gen.Fleet.MeanTrace() / gen.SpansPerSecond * 1e9)
 	}
 	gen.Origin = at.Add(-length)
 	if o.daily {
@@ -285,7 +317,7 @@ func (o *loadFlags) run(ctx context.Context, stdout, stderr io.Writer) (err erro
 	if rep == nil {
 		return err
 	}
-	full := loadReport{Seed: o.seed, At: o.at, Mode: o.mode(), Protocol: o.target.Protocol, Endpoint: o.target.Endpoint, Report: rep}
+	full := loadReport{Seed: o.seed, At: o.at, Mode: o.mode(), Protocol: o.target.Protocol, Endpoint: o.target.Endpoint, Report: rep, Faults: gen.Truth()}
 	if made := gen.Stats(); made.Spans+made.RetriedSpans == rep.Spans.Sent {
 		full.Made = &madeReport{
 			Traces: made.Traces, Spans: made.Spans, Errors: made.Errors, Late: made.Late, Resumed: made.Resumed, Exceptions: made.Exceptions,
@@ -334,6 +366,8 @@ type loadReport struct {
 	*drive.Report
 	// Made describes the generated traffic, after sampling. It is omitted unless all of it was sent.
 	Made *madeReport `json:"made,omitempty"`
+	// Faults has the ground truth for each --fault. Its counts include spans that were generated but not sent.
+	Faults []loadgen.Truth `json:"faults,omitempty"`
 	// Sampling is omitted without --sample.
 	Sampling *samplingReport `json:"sampling,omitempty"`
 }
@@ -374,6 +408,11 @@ func (r *loadReport) print(w io.Writer, form string) error {
 	}
 	if s := r.Sampling; s != nil {
 		fmt.Fprintf(&b, "\nsampled    %s\nweighted   %s\ntrue total %s", s.Sent, s.Weighted, s.True)
+	}
+	for _, f := range r.Faults {
+		if f.Kind != loadgen.Deploy {
+			fmt.Fprintf(&b, "\nfault      %s in %s affected %d calls, messages or runs", f.Kind, f.Service, f.Affected)
+		}
 	}
 	fmt.Fprintf(&b, "\naccepted   %d spans; %d rejected, %d given up; %d attempts refused\n", r.Spans.Acked, r.Spans.Rejected, r.Spans.GivenUp, r.Refused)
 	fmt.Fprintf(&b, "took       %.2f s: %.0f spans/s\n", r.Seconds, r.SpansPerSecond)

@@ -112,6 +112,20 @@ func TestLoadLikeFleets(t *testing.T) {
 	}
 }
 
+func TestLoadGroundTruth(t *testing.T) {
+	var c spanCounter
+	out, _, err := load(t, t.Context(), "--endpoint", c.listen(t), "--fleet", "Mesh", "--spans", "4000", "--rate", "0", "--window", "10m", "--seed", "5",
+		"--fault", "delay service=auth caller=api from=-5m", "--fault", "silent service=reminder-job from=-5m", "--output", "json")
+	var rep loadReport
+	if err != nil || json.Unmarshal([]byte(out), &rep) != nil || len(rep.Faults) != 2 || rep.Made == nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	if delay, silent := rep.Faults[0], rep.Faults[1]; delay.Sidecar != "auth.sign" || delay.Affected < 10 || silent.Affected < 4 || silent.Affected > 5 ||
+		rep.Made.Services["auth.sign"] == 0 || rep.Made.Spans != c.spans.Load() {
+		t.Errorf("the server took %d spans; report %s", c.spans.Load(), out)
+	}
+}
+
 func TestLoadFilesAreEqual(t *testing.T) {
 	dir := t.TempDir()
 	var files [2][]byte
@@ -165,6 +179,7 @@ func TestLoadRefusesBadFlags(t *testing.T) {
 		"replayed":    {"--protocol", "http/json", "--replay", "--spans", "10"},
 		"certificate": {"--cert", "x.pem"},
 		"--rate":      {"--rate", "-1"},
+		"--fleet":     {"--fleet", "bank"},
 	} {
 		if _, _, err := load(t, t.Context(), args...); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: got error %v, want one that names %s", args, err, want)

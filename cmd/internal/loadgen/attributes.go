@@ -19,19 +19,22 @@ type instruction struct {
 type attributeKind uint8
 
 const (
-	constant   attributeKind = iota
-	choice                   // one of values, uniformly distributed
-	skewed                   // one of values, skewed towards the first
-	podRegion                // like skewed, but the pod's region if Config.Regions is set
-	textual                  // a template
-	number                   // an int in [lo, hi]
-	size                     // an int in [lo, hi], skewed towards small values
-	amount                   // a double in [lo, hi] with two decimals
-	userID                   // user.id
-	httpStatus               // the status code of the request, an int
-	grpcStatus               // the status code of a remote procedure call
-	errorType                // present on failed spans only
-	rareKey                  // one of the operation's rare keys, with probability p
+	constant       attributeKind = iota
+	choice                       // one of values, uniformly distributed
+	skewed                       // one of values, skewed towards the first
+	podRegion                    // like skewed, but the pod's region if Config.Regions is set
+	textual                      // a template
+	number                       // an int in [lo, hi]
+	size                         // an int in [lo, hi], skewed towards small values
+	amount                       // a double in [lo, hi] with two decimals
+	userID                       // user.id
+	httpStatus                   // the status code of the request, an int
+	httpStatusText               // the same as a string, as Envoy sends it
+	responseFlags                // Envoy's reason for a failure
+	pageCount                    // the size of the trace's document
+	grpcStatus                   // the status code of a remote procedure call
+	errorType                    // present on failed spans only
+	rareKey                      // one of the operation's rare keys, with probability p
 )
 
 // spec is an attribute before it is encoded for the field that will hold it.
@@ -177,7 +180,19 @@ func (g *Generator) run(dst []byte, p program, s *spanState) []byte {
 			g.text = appendUser(g.text[:0], g.flow.user)
 			dst = appendString(dst, a.tag, a.key, g.text)
 		case httpStatus:
-			dst = appendInt(dst, a.tag, a.key, int64(s.outcome.http))
+			if s.outcome.http != 0 { // there was a response
+				dst = appendInt(dst, a.tag, a.key, int64(s.outcome.http))
+			}
+		case httpStatusText:
+			dst = appendString(dst, a.tag, a.key, text(int(s.outcome.http)))
+		case responseFlags:
+			flags := "-"
+			if s.outcome.unreachable {
+				flags = "UH"
+			}
+			dst = appendString(dst, a.tag, a.key, flags)
+		case pageCount:
+			dst = appendInt(dst, a.tag, a.key, int64(g.flow.pages()))
 		case grpcStatus:
 			dst = appendInt(dst, a.tag, a.key, int64(s.outcome.grpc))
 		case errorType:

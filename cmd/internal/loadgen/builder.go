@@ -1,6 +1,9 @@
 package loadgen
 
-import "fmt"
+import (
+	"fmt"
+	"time"
+)
 
 // Kinds of spans, as OTLP numbers them.
 const (
@@ -18,12 +21,18 @@ type operation struct {
 	scope      int32
 	library    library
 	kind       uint8
+	sentKind   uint8 // kind, or 0 if its service sets no span kinds
 	name       string
 	head       []byte // the encoded name and kind
 	attributes program
 	work       uint64 // median self time in ns
 	steps      []step
-	target     *operation   // the server side of a call
+	target     *operation   // the next hop of a call: the server side, or a sidecar
+	callee     *operation   // the server operation at which a call ends
+	caller     int32        // the service that makes a call, also in the hops of its sidecar
+	sameNode   bool         // the hop to target stays within the pod
+	inbound    *operation   // the sidecar's operation in front of a server operation
+	usualSpans float64      // the mean size of its subtree, without failures
 	consumers  []*operation // for a producer: the operations that process the message
 	links      bool         // has links to earlier producers
 	rpc        [2]string    // service and method
@@ -73,11 +82,19 @@ type root struct {
 	lead   uint64 // nearly all of its traces end within this many ns
 }
 
+// job is an operation that starts a trace on a schedule.
+type job struct {
+	root
+	every, offset time.Duration
+}
+
 // topology is the whole simulated system. It is read-only once built.
 type topology struct {
 	services   []service
 	operations []*operation
+	fleet      Fleet
 	roots      []root
+	jobs       []job
 	rootPick   []uint8 // index into roots, by weight
 	rareKeys   []string
 	keys       map[string]bool // of all span attributes
@@ -88,6 +105,17 @@ type topology struct {
 type builder struct {
 	topology
 	clients map[[2]int32]*operation
+}
+
+func newBuilder(fleet Fleet, system string, services []service) *builder {
+	b := &builder{clients: make(map[[2]int32]*operation)}
+	b.fleet, b.keys = fleet, make(map[string]bool)
+	for _, s := range services {
+		s.system = system
+		s.upstream = upstreamFault(&s)
+		b.services = append(b.services, s)
+	}
+	return b
 }
 
 func (b *builder) service(name string) (int32, *service) {
@@ -107,11 +135,14 @@ func (b *builder) add(svc string, lib library, kind uint8, name string, work uin
 		index: int32(len(b.operations)), service: si, scope: s.scopeOf(lib), library: lib, kind: kind, name: name,
 		work: work * 1000, okStatus: []uint16{200},
 	}
-	op.head = append(appendText(nil, tagName, name), tagKind, kind)
+	if !s.kindless {
+		op.sentKind = kind
+	}
+	op.head = append(appendText(nil, tagName, name), tagKind, op.sentKind)
 	op.attributes = compile(tagAttribute, attributes)
 	for _, a := range attributes {
 		b.keys[a.name] = true
-		op.hasHTTPStatus = op.hasHTTPStatus || a.kind == httpStatus
+		op.hasHTTPStatus = op.hasHTTPStatus || a.kind == httpStatus || a.kind == httpStatusText
 		op.hasUser = op.hasUser || a.kind == userID
 	}
 	b.operations = append(b.operations, op)
@@ -136,7 +167,9 @@ func (b *builder) clientOf(svc string, target *operation) *operation {
 	}
 	t := &b.services[target.service]
 	var op *operation
-	if target.rpc[0] != "" {
+	if s.gateway && target.inbound != nil {
+		op = b.envoyClient(svc, target)
+	} else if target.rpc[0] != "" {
 		op = b.add(svc, libRPC, kindClient, target.name, 0, rpcClient(s, t, target.rpc[0], target.rpc[1]))
 	} else {
 		method, path := target.route[0], target.route[1]
@@ -147,7 +180,10 @@ func (b *builder) clientOf(svc string, target *operation) *operation {
 		op = b.add(svc, libHTTP, kindClient, name, 0, httpClient(s, method, t.host(), "8080", path))
 		op.route = target.route
 	}
-	op.target = target
+	op.target, op.callee, op.caller = target, target, si
+	if target.inbound != nil {
+		b.throughMesh(op)
+	}
 	b.clients[key] = op
 	return op
 }

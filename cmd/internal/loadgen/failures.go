@@ -10,7 +10,15 @@ type outcome struct {
 	http  uint16
 	grpc  uint8
 	fault *failure // nil on success
+	// rejected is set for a 4xx answer, which is an error only in the span of an SDK's client.
+	rejected bool
+	// unreachable is set in the span of a client that could not connect.
+	unreachable bool
+	// attempts is how often a Retries fault has the caller try this call.
+	attempts uint8
 }
+
+func (f *failure) outcome() outcome { return outcome{http: f.http, grpc: f.grpc, fault: f} }
 
 // failure is one way to fail.
 type failure struct {
@@ -77,6 +85,32 @@ var failedRPCs = map[uint8]*failure{
 	grpcUnavailable: newFault("UNAVAILABLE", "connection error: desc = \"transport is closing\"", 503, grpcUnavailable),
 }
 
+// The failures of clients that cannot connect.
+var (
+	refusedCall = newFault("ECONNREFUSED", "connect: connection refused", 0, grpcUnavailable)
+	refusedRPC  = newFault("UNAVAILABLE", "connection error: desc = \"transport: Error while dialing: connection refused\"", 503, grpcUnavailable)
+)
+
+// rejection returns the outcome of a call that is answered with a 4xx status, or with the gRPC code of the same
+// meaning, and the failures that HTTP and gRPC clients record for it.
+func rejection(status int) (out outcome, call, rpc *failure) {
+	code, name := uint8(3), "INVALID_ARGUMENT"
+	switch status {
+	case 401:
+		code, name = 16, "UNAUTHENTICATED"
+	case 403:
+		code, name = 7, "PERMISSION_DENIED"
+	case 404:
+		code, name = 5, "NOT_FOUND"
+	case 409:
+		code, name = 10, "ABORTED"
+	case 429:
+		code, name = grpcExhausted, "RESOURCE_EXHAUSTED"
+	}
+	out = outcome{http: uint16(status), grpc: code, rejected: true}
+	return out, newFault(text(status), "", out.http, code), newFault(name, "", out.http, code)
+}
+
 // upstreamFault is what a service throws when a call that it needs has failed.
 func upstreamFault(svc *service) *failure {
 	switch svc.language {
@@ -104,7 +138,7 @@ func stackTrace(svc *service, kind string) string {
 	case "java":
 		fmt.Fprintf(&b, "%s\n", kind)
 		for i, f := range frames {
-			fmt.Fprintf(&b, "\tat com.example.shop.%s.%s%s(%s.java:%d)\n", svc.name, title, f, title, 41+17*i)
+			fmt.Fprintf(&b, "\tat com.example.%s.%s.%s%s(%s.java:%d)\n", svc.system, svc.name, title, f, title, 41+17*i)
 		}
 		b.WriteString("\tat java.base/java.util.concurrent.ThreadPoolExecutor.runWorker(ThreadPoolExecutor.java:1144)\n\t... 23 common frames omitted\n")
 	case "python":
@@ -116,7 +150,7 @@ func stackTrace(svc *service, kind string) string {
 	case "go", "rust", "cpp":
 		b.WriteString("goroutine 5184 [running]:\n")
 		for i, f := range frames[:5] {
-			fmt.Fprintf(&b, "shop/%s/internal.(*%s).%s(...)\n\t/src/%s/internal/%s.go:%d +0x%x\n", svc.name, title, f[strings.Index(f, ".")+1:], svc.name, svc.name, 52+31*i, 0x1c4+72*i)
+			fmt.Fprintf(&b, "%s/%s/internal.(*%s).%s(...)\n\t/src/%s/internal/%s.go:%d +0x%x\n", svc.system, svc.name, title, f[strings.Index(f, ".")+1:], svc.name, svc.name, 52+31*i, 0x1c4+72*i)
 		}
 	default:
 		fmt.Fprintf(&b, "%s\n", kind)

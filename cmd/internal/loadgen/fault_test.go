@@ -36,7 +36,7 @@ func TestParseFault(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"":                                         "want slow, errors or deploy",
+		"":                                         "want one of slow, errors, deploy",
 		"slow checkout":                            `"checkout" is no key=value`,
 		"slow":                                     "there are: billing, cart,",
 		"slow servce=cart":                         "there are service, operation",
@@ -49,7 +49,7 @@ func TestParseFault(t *testing.T) {
 		"slow service=edge dependency=x":           "has none",
 		"slow service=cart region=mars":            "ap-south-1, eu-central-1",
 		"slow service=cart factor=NaN":             "more than 1",
-		"slow service=cart share=0.5":              "belong to errors",
+		"slow service=cart share=0.5":              "slow takes no share",
 		"errors service=cart share=30":             "30%",
 		"slow service=cart pod=0":                  "1 to 10",
 		"slow service=cart pods=3":                 "add version",

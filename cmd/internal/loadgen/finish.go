@@ -1,6 +1,9 @@
 package loadgen
 
-import "fmt"
+import (
+	"fmt"
+	"math"
+)
 
 // eventsAndFaults adds occasional span events and failures to some operations.
 func (b *builder) eventsAndFaults(ops map[string]*operation) {
@@ -27,11 +30,11 @@ func (b *builder) fail(op *operation, share float64, kind, message string, http 
 // rareShare is the fraction of eligible spans that have a rare key.
 const rareShare = 0.12
 
-// finish assigns the rare keys and builds the table for picking roots by weight.
+// finish computes the usual size of each subtree, and builds the table for picking roots by weight.
 func (b *builder) finish() {
-	b.giveRareKeys()
 	for _, op := range b.operations {
 		b.consumers = append(b.consumers, op.consumers...)
+		op.measure()
 	}
 	total := 0.0
 	for _, r := range b.roots {
@@ -45,6 +48,28 @@ func (b *builder) finish() {
 			b.rootPick = append(b.rootPick, uint8(i))
 		}
 	}
+}
+
+// measure sets and returns usualSpans.
+func (op *operation) measure() float64 {
+	if op.usualSpans > 0 {
+		return op.usualSpans
+	}
+	op.usualSpans = 1
+	if op.target != nil {
+		op.usualSpans += op.target.measure()
+	}
+	for _, consumer := range op.consumers {
+		op.usualSpans += consumer.measure()
+	}
+	for _, st := range op.steps {
+		calls := float64(st.lo)
+		for k, n := 1.0, float64(st.hi-st.lo+1); k < n; k++ {
+			calls += 1 - k/n + k/n*math.Log(k/n) // the probability that random.small(n) is at least k
+		}
+		op.usualSpans += float64(st.p) / math.MaxUint32 * calls * st.op.measure()
+	}
+	return op.usualSpans
 }
 
 // giveRareKeys gives each application operation (not database or client calls) a few keys of its own,

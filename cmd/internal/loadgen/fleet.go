@@ -5,6 +5,39 @@ import (
 	"slices"
 )
 
+// Fleet names a simulated system.
+type Fleet string
+
+const (
+	// Shop is an online shop of twenty services that call each other directly.
+	Shop Fleet = "shop"
+	// Mesh is a service for signing documents. It has Envoy sidecars, queue workers, cron jobs, and operations
+	// that are rarely called.
+	Mesh Fleet = "mesh"
+)
+
+// Fleets lists all fleets.
+var Fleets = []Fleet{Shop, Mesh}
+
+func (f Fleet) topology() *topology {
+	if f == Mesh {
+		return newMesh()
+	}
+	return newShop()
+}
+
+// MeanTrace returns the approximate mean number of spans per trace, without cron jobs.
+func (f Fleet) MeanTrace() float64 {
+	if f != Mesh {
+		return MeanTrace
+	}
+	var spans, weights float64
+	for _, r := range f.topology().roots {
+		spans, weights = spans+r.weight*r.op.usualSpans, weights+r.weight
+	}
+	return spans / weights
+}
+
 // With Config.Regions, the nodes are spread over four regions, and a trace stays in the region where it
 // began.
 var (

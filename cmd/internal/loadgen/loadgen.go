@@ -1,29 +1,34 @@
-// Package loadgen generates realistic OTLP traffic: the traces of a shop with twenty services, encoded as
-// the export requests that per-node agents would send. The same Config produces the same bytes. The
+// Package loadgen generates realistic OTLP traffic: the traces of a simulated fleet of services, encoded
+// as the export requests that per-node agents would send. The same Config produces the same bytes. The
 // package does not send anything; package drive does.
 //
 // A Generator returns encoded requests. A Decoder converts them into spans for the OpenTelemetry SDK to
-// export, so both ways of sending carry the same spans. Stats and Config.Watch report what was generated,
-// as ground truth for tests.
+// export, so both ways of sending carry the same spans. Stats, Truth and Config.Watch report what was
+// generated, as ground truth for tests.
 package loadgen
 
 import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"sort"
 	"time"
 )
 
 // Config configures a Generator.
 type Config struct {
+	// Fleet is the simulated system. The zero value means Shop.
+	Fleet Fleet
 	// Seed determines the traffic.
 	Seed uint64
 	// Origin is the virtual time at which the first trace is sent. All but a few of the slowest spans end
 	// before the virtual time at which they are sent.
 	Origin time.Time
 	// SpansPerSecond drives the virtual time, which is Origin plus the number of spans generated so far
-	// divided by SpansPerSecond.
+	// divided by SpansPerSecond. The spans of cron jobs come on top. A trace that a fault lengthens, shortens
+	// or removes counts with its usual size, so that the fault does not change the rate of other traffic. The
+	// exception is Errors in the Shop.
 	SpansPerSecond float64
 	// Spans and Traces end the traffic after the first trace that reaches either count. 0 means no limit.
 	Spans, Traces int64
@@ -83,6 +88,8 @@ func DefaultConfig() Config {
 // Validate reports the first invalid value.
 func (c *Config) Validate() error {
 	switch {
+	case c.Fleet != "" && !slices.Contains(Fleets, c.Fleet):
+		return fmt.Errorf("no fleet %q: want %s or %s", c.Fleet, Shop, Mesh)
 	case c.Origin.Unix() < 600:
 		return errors.New("origin must lie after 1970")
 	case c.SpansPerSecond <= 0 || math.IsInf(c.SpansPerSecond, 0) || math.IsNaN(c.SpansPerSecond):
@@ -114,7 +121,7 @@ func (c *Config) Validate() error {
 // within reports whether v lies in [lo, hi]. NaN does not.
 func within(v, lo, hi float64) bool { return lo <= v && v <= hi }
 
-// MeanTrace is the approximate mean number of spans per trace.
+// MeanTrace is the approximate mean number of spans per trace of the Shop.
 const MeanTrace = 19.5
 
 // Probabilities of late spans, retries and propagated failures.
@@ -157,7 +164,14 @@ type Generator struct {
 	traces     int64 // likewise
 	daily      dailyClock
 	flow       flow
-	entered    uint64 // when the request that is being generated entered its current pod
+	entered    uint64     // when the request that is being generated entered its current pod
+	entry      *operation // through which it entered
+	repeating  bool       // in a call that NPlusOne has added
+	surplus    []surplusTrace
+	lagging    []pausedTrace             // the messages of the current trace that wait in a queue
+	nextRuns   []uint64                  // parallel to top.jobs
+	rejections map[uint16]clientFailures // by HTTP status
+	truths     []Truth                   // parallel to cfg.Faults
 	lateTrace  chance
 	pause      chance
 	paused     pausedHeap
@@ -188,13 +202,14 @@ func New(cfg Config) (*Generator, error) {
 		return nil, fmt.Errorf("load: %w", err)
 	}
 	cfg.Regions = cfg.Regions || len(cfg.Faults) > 0
-	g := &Generator{cfg: cfg, top: newTopology(), rnd: newRandom(cfg.Seed), users: newZipf(cfg.Users, 1), lateTrace: chanceOf(cfg.LateTraces)}
+	g := &Generator{cfg: cfg, top: cfg.Fleet.topology(), rnd: newRandom(cfg.Seed), users: newZipf(cfg.Users, 1), lateTrace: chanceOf(cfg.LateTraces)}
 	g.pause, g.end = chanceOf(cfg.PausedTraces), endOf(&cfg)
 	g.retried, g.lost = chanceOf(cfg.Retried), newRandom(cfg.Seed^retriedSeed)
 	g.pods = newPods(g.top.services, cfg.Regions, &g.rnd)
 	if err := g.injectAll(); err != nil {
 		return nil, err
 	}
+	g.scheduleJobs()
 	if cfg.Sequel != 0 {
 		g.rnd = newRandom(g.rnd.uint64() + cfg.Sequel)
 	}
@@ -320,7 +335,7 @@ func (g *Generator) Operations() []OperationCount {
 		if g.counts[i] == 0 {
 			continue
 		}
-		k := key{g.top.services[op.service].name, op.name, op.kind}
+		k := key{g.top.services[op.service].name, op.name, op.sentKind}
 		c := sums[k]
 		sums[k] = OperationCount{k.service, k.name, k.kind, c.Spans + g.counts[i], c.Errors + g.errors[i]}
 	}

@@ -66,6 +66,9 @@ func nameTemplate(op *operation, service string) string {
 		default:
 			return fmt.Sprintf("SELECT * FROM %s WHERE id = %s AND owner = %s", table, numberID, text)
 		}
+	case libMesh:
+		name, _, _ := strings.Cut(op.name, "{")
+		return strings.TrimRight(name, "/*") + "/" + id
 	case libRedis:
 		return op.name + " " + service + ":" + id
 	default:

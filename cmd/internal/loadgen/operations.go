@@ -1,15 +1,9 @@
 package loadgen
 
-// newTopology builds the shop: its call graph, latencies and failures. Callees are defined before their
+// newShop builds the shop: its call graph, latencies and failures. Callees are defined before their
 // callers, so the graph has no cycles. Times are the median self time of an operation in microseconds.
-func newTopology() *topology {
-	b := &builder{clients: make(map[[2]int32]*operation)}
-	b.keys = make(map[string]bool)
-	b.services = append(b.services, serviceTable...)
-	for i := range b.services {
-		b.services[i].scopes = nil
-		b.services[i].upstream = upstreamFault(&b.services[i])
-	}
+func newShop() *topology {
+	b := newBuilder(Shop, "shop", serviceTable)
 	user := special("user.id", userID)
 	tier := mostly("app.customer.tier", "basic", "basic", "plus", "gold", "business")
 	currency := mostly("app.currency", "EUR", "USD", "GBP", "PLN", "SEK", "JPY", "CHF", "NOK")
@@ -148,6 +142,7 @@ func newTopology() *topology {
 		{account, 2, short}, {settings, 1, short}, {images, 9, short}, {health, 8, short},
 		{reconcile, 0.20, batch}, {reindex, 0.15, batch}, {digest, 1.6, short}, {repricing, 2.5, short},
 	}
+	b.giveRareKeys()
 	b.finish()
 	return &b.topology
 }

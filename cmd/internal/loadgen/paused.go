@@ -24,7 +24,11 @@ const resumedLead = 4e9
 type pausedTrace struct {
 	due  uint64
 	flow flow
-	pod  int32 // of the root
+	pod  int32 // of the root, or of the producer
+
+	// With a Lag fault, the trace resumes with a consumer that starts at a time under a producer span.
+	consumer   *operation
+	at, parent uint64
 }
 
 // endOf estimates the virtual time at which the traffic ends. It returns MaxUint64 for endless traffic.
@@ -34,7 +38,7 @@ func endOf(c *Config) uint64 {
 		spans = float64(c.Spans)
 	}
 	if c.Traces > 0 {
-		spans = min(spans, float64(c.Traces)*MeanTrace)
+		spans = min(spans, float64(c.Traces)*c.Fleet.MeanTrace())
 	}
 	length := spans * (1e9 / c.SpansPerSecond)
 	if length > math.MaxInt64/2 {
@@ -67,13 +71,21 @@ func (g *Generator) resume(now uint64) {
 		p := heap.Pop(&g.paused).(pausedTrace)
 		g.flow = p.flow
 		g.flow.late, g.flow.resumed = false, true
-		op := g.top.consumers[g.rnd.below(uint32(len(g.top.consumers)))]
-		to := g.podFor(p.pod, op.service, now-resumedLead)
+		afterPause := p.consumer == nil
+		if afterPause {
+			p.consumer, p.at, p.parent = g.top.consumers[g.rnd.below(uint32(len(g.top.consumers)))], now-resumedLead, g.flow.root
+			g.flow.disturbed = false
+		}
+		to := g.podFor(p.pod, p.consumer.service, p.at)
+		if afterPause && !g.reaches(p.consumer, p.consumer, to, p.at) {
+			continue
+		}
 		g.beginSample()
-		g.visit(op, to, p.pod, g.flow.root, flagsRemote, now-resumedLead)
-		g.stats.Resumed++
-		g.stats.LargestTrace = max(g.stats.LargestTrace, g.flow.spans)
-		g.endSample()
+		g.visit(p.consumer, to, p.pod, p.parent, flagsRemote, p.at)
+		if afterPause {
+			g.stats.Resumed++
+		}
+		g.endTrace()
 	}
 }
 

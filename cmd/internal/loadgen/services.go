@@ -2,11 +2,12 @@ package loadgen
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 )
 
-// The simulated system is a shop: twenty services in eight languages, with ten pods each, on the ten nodes
-// of one cluster.
+// Each service has ten pods, on the ten nodes of one cluster.
 const (
 	podsPerService  = 10
 	nodeCount       = 10
@@ -16,6 +17,10 @@ const (
 
 type service struct {
 	name, language, version, team string
+	system                        string // the name of the product, as in host names and stack traces
+	gateway                       bool   // it only forwards requests from outside
+	sidecar                       bool   // it is the Envoy proxy in the pods of another service
+	kindless                      bool   // its spans have no kind
 	scopes                        []scope
 	upstream                      *failure // the failure that it reports when one of its calls has failed
 }
@@ -26,8 +31,9 @@ type scope struct {
 	field         []byte // the encoded scope field
 }
 
+// serviceTable lists the services of the Shop.
 var serviceTable = []service{
-	{name: "edge", language: "cpp", version: "1.33.0", team: "platform"},
+	{name: "edge", language: "cpp", version: "1.33.0", team: "platform", gateway: true},
 	{name: "storefront", language: "nodejs", version: "4.18.2", team: "web"},
 	{name: "checkout", language: "go", version: "2.7.1", team: "orders"},
 	{name: "cart", language: "dotnet", version: "1.12.0", team: "orders"},
@@ -59,11 +65,12 @@ const (
 	libRedis library = "redis"
 	libKafka library = "kafka"
 	libApp   library = "app"
+	libMesh  library = "mesh"
 )
 
 // libraries maps language and library to the scope's name and version.
 var libraries = map[string]map[library][2]string{
-	"cpp": {libHTTP: {"envoy", "1.33.0"}},
+	"cpp": {libHTTP: {"envoy", "1.33.0"}, libMesh: {"envoy", "1.33.0"}},
 	"nodejs": {
 		libHTTP: {"@opentelemetry/instrumentation-http", "0.57.1"}, libRPC: {"@opentelemetry/instrumentation-grpc", "0.57.1"},
 		libSQL: {"@opentelemetry/instrumentation-pg", "0.50.0"}, libRedis: {"@opentelemetry/instrumentation-ioredis", "0.46.0"},
@@ -98,7 +105,7 @@ var libraries = map[string]map[library][2]string{
 func (s *service) scopeOf(lib library) int32 {
 	nameVersion, ok := libraries[s.language][lib]
 	if !ok {
-		nameVersion = [2]string{"shop/" + s.name, s.version}
+		nameVersion = [2]string{s.system + "/" + s.name, s.version}
 	}
 	for i, sc := range s.scopes {
 		if sc.name == nameVersion[0] {
@@ -172,7 +179,7 @@ func (p *pod) encodeResource(svc *service, uid string, regions bool, rnd *random
 		str("deployment.environment.name", "production"),
 		str("host.name", host),
 		str("k8s.deployment.name", svc.name),
-		str("k8s.namespace.name", "shop-"+svc.team),
+		str("k8s.namespace.name", svc.system+"-"+svc.team),
 		str("k8s.node.name", host),
 		str("k8s.pod.name", p.name),
 	)
@@ -188,10 +195,15 @@ func (p *pod) encodeResource(svc *service, uid string, regions bool, rnd *random
 		str("telemetry.sdk.name", "opentelemetry"),
 		str("telemetry.sdk.version", sdkVersions[svc.language]),
 	)
+	if svc.sidecar { // Envoy does not know the name of its pod, or the version of the application
+		attributes = slices.DeleteFunc(attributes, func(a spec) bool {
+			return strings.HasPrefix(a.name, "k8s.pod.") || a.name == "k8s.deployment.name" || a.name == "service.version"
+		})
+	}
 	return appendField(nil, tagResource, compile(tagResourceAttr, attributes)[0].key)
 }
 
 // host returns a service's DNS name in the cluster.
-func (s *service) host() string { return s.name + ".shop.svc" }
+func (s *service) host() string { return s.name + "." + s.system + ".svc" }
 
 func text(v int) string { return strconv.Itoa(v) }

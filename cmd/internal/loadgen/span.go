@@ -43,7 +43,7 @@ func (g *Generator) emit(op *operation, s *spanState, id, parent uint64, flags u
 	if name == nil {
 		b = append(b, op.head...)
 	} else {
-		b = append(appendField(b, tagName, name), tagKind, op.kind)
+		b = append(appendField(b, tagName, name), tagKind, op.sentKind)
 		g.stats.IDsInNames++
 	}
 	b = binary.LittleEndian.AppendUint64(append(b, tagStart), start)
@@ -78,7 +78,9 @@ func (g *Generator) emit(op *operation, s *spanState, id, parent uint64, flags u
 	g.span = b
 
 	g.counts[op.index]++
-	g.spans++
+	if !g.flow.disturbed {
+		g.spans++
+	}
 	g.stats.Spans++
 	g.flow.spans++
 	var due uint64 // of a late span, which arrives after two seconds to five minutes
@@ -141,13 +143,16 @@ var linkAttributes = compile(tagLinkAttribute, []spec{str("messaging.system", "k
 func (g *Generator) describe(op *operation, s *spanState, p *pod, name []byte, id, parent uint64, start, end uint64, late bool) {
 	sp := &g.seen
 	*sp = Span{
-		Trace: g.flow.id, ID: id, Parent: parent, Service: g.top.services[op.service].name, Name: op.name, Kind: op.kind,
+		Trace: g.flow.id, ID: id, Parent: parent, Service: g.top.services[op.service].name, Name: op.name, Kind: op.sentKind,
 		Start: start, End: end, Error: s.outcome.fault != nil, Late: late, Resumed: g.flow.resumed,
 		Caller: g.top.services[g.pods[s.caller].service].name,
 		Pod:    p.name, Version: p.version, Operation: op.name, Weight: 1,
 	}
 	if name != nil {
 		sp.Name = string(name)
+	}
+	if g.top.services[op.service].sidecar {
+		sp.Pod, sp.Version = "", ""
 	}
 	if g.cfg.Regions {
 		sp.Region = regionNames[regionOf[p.node]]

@@ -9,6 +9,7 @@ import (
 // A template is a text with placeholders (holes) that are filled for each span:
 //
 //	{user} {order} {session}  the trace's own user, order and session
+//	{customer}                the company of the trace's user
 //	{sku}                     one of 4,000 products, some of them popular
 //	{n:100}                   a number below 100
 //	{log:100}                 a number up to 100, small ones likelier
@@ -38,11 +39,13 @@ const (
 	holeUUID
 	holeIP
 	holePeer
+	holeCustomer
 )
 
 var holes = map[string]hole{
 	"user": holeUser, "order": holeOrder, "session": holeSession, "sku": holeSKU,
 	"n": holeNumber, "log": holeLog, "hex": holeHex, "uuid": holeUUID, "ip": holeIP, "peer": holePeer,
+	"customer": holeCustomer,
 }
 
 // parseTemplate panics on a text that is not a template: templates are part of
@@ -89,6 +92,8 @@ func (g *Generator) fill(dst []byte, t template, s *spanState) []byte {
 			dst = append(dst, seg.text...)
 		case holeUser:
 			dst = appendUser(dst, g.flow.user)
+		case holeCustomer:
+			dst = appendCustomer(dst, g.flow.customer())
 		case holeOrder:
 			dst = append(dst, "ord_"...)
 			dst = appendHex(dst, g.flow.order, 12)
