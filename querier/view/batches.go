@@ -85,11 +85,15 @@ func (v View) Batches(ctx context.Context) ([]Batch, error) {
 	}
 	out := make([]Batch, len(stored))
 	byTrace := !s.Shard.All() || s.unit == Traces || s.tombstones.mayHold(v.Source)
+	deleted, err := v.deletedIn(ctx, stored)
+	if err != nil {
+		return nil, err
+	}
 	for n, b := range stored {
 		if out[n].Spans = s.redacted(b); byTrace || duplicates[n] != nil {
 			t, err := storage.TraceIDsOf(ctx, b)
 			if err == nil {
-				err = v.mark(ctx, &out[n], t, duplicates[n])
+				err = v.mark(ctx, &out[n], t, deleted[n], duplicates[n])
 			}
 			if err != nil {
 				return nil, err
@@ -99,14 +103,15 @@ func (v View) Batches(ctx context.Context) ([]Batch, error) {
 	return out, nil
 }
 
-// mark decides for each trace of a batch whether it counts, given the rows that are duplicates.
-func (v View) mark(ctx context.Context, b *Batch, t *storage.TraceRows, duplicates storage.Bitmap) error {
+// mark decides for each trace of a batch whether it counts, given the traces that are deleted and the rows
+// that are duplicates.
+func (v View) mark(ctx context.Context, b *Batch, t *storage.TraceRows, deleted, duplicates storage.Bitmap) error {
 	s, counted, all := v.set, storage.NewBitmap(len(t.IDs)), true
 	for at := range t.IDs {
 		if at%storage.StepsPerCheck == 0 && ctx.Err() != nil {
 			return ctx.Err()
 		}
-		here := !s.hides(&t.IDs[at])
+		here := !s.hides(t.IDs, at, deleted)
 		if here && s.unit == Traces {
 			if hash := traceindex.Hash(&t.IDs[at]); s.Split.Has(hash) {
 				repeated := s.repeated.in(hash, v.Source)
@@ -224,9 +229,8 @@ func (v View) EachExcerpt(ctx context.Context, ordinals []uint32, fields []stora
 
 // Ordinals returns the ordinals of those of some traces that count in the view.
 func (v View) Ordinals(ctx context.Context, ids []trace.ID) (ordinals []uint32, err error) {
-	ids = slices.DeleteFunc(ids, func(id trace.ID) bool { return v.set.hides(&id) })
-	if len(ids) == 0 {
-		return nil, nil
+	if ids, err = withoutHidden(ctx, v, ids, func(id *trace.ID) trace.ID { return *id }); len(ids) == 0 {
+		return nil, err
 	}
 	places, err := v.source().Handle.Locate(ctx, ids)
 	for _, at := range places {

@@ -50,8 +50,12 @@ const lookUpBytes = 4 << 20
 // readFragments returns the fragments of each trace, in the order of the sources.
 func (s *Set) readFragments(ctx context.Context, ids []trace.ID, within storage.TimeRange, account *memory.Account) ([][][]byte, error) {
 	var wanted []int // indexes in ids
+	deleted, err := s.tombstones.inlineHas(ctx, ids)
+	if err != nil {
+		return nil, err
+	}
 	for n := range ids {
-		if !s.hides(&ids[n]) {
+		if !s.hides(ids, n, deleted) {
 			wanted = append(wanted, n)
 		}
 	}
@@ -71,7 +75,7 @@ func (s *Set) readFragments(ctx context.Context, ids []trace.ID, within storage.
 	}
 	var held atomic.Int64
 	fragments := make([][]byte, len(sources))
-	err := s.ReadN(ctx, sources, atOnce, func(ctx context.Context, k int, src storage.Source) (err error) {
+	err = s.ReadN(ctx, sources, atOnce, func(ctx context.Context, k int, src storage.Source) (err error) {
 		if len(wanted) > 1 && held.Load() > int64(s.MaxMemoryBytes) { // a single trace is returned whole, however large
 			return s.OverMemoryLimit("limit", "the traces exceed %s in total: request fewer at once")
 		}
@@ -79,8 +83,15 @@ func (s *Set) readFragments(ctx context.Context, ids []trace.ID, within storage.
 		if part, ok := src.(*block.Part); ok {
 			from = part.Block()
 		}
-		fragments[k], err = snapshot.ReadFragment(ctx, from, ids[traces[k]], account)
-		held.Add(int64(len(fragments[k])))
+		spans, err := snapshot.ReadFragment(ctx, from, ids[traces[k]], account)
+		if held.Add(int64(len(spans))); len(spans) == 0 {
+			return err
+		}
+		// Only now, so that a lookup reads no run of a tombstone unless a block needs it.
+		deleted, err := s.tombstones.find(ctx, sources[k], [][]trace.ID{{ids[traces[k]]}})
+		if err == nil && deleted[0] == nil {
+			fragments[k] = spans
+		}
 		return err
 	})
 	s.Completeness.SourcesRead = s.Completeness.SourcesPlanned - len(s.Completeness.Failed)

@@ -171,7 +171,7 @@ func (v View) operationsSince(ctx context.Context, since uint64, l Listing, add 
 	last, ok := cachedOperations.Get(v.set.Cache, key)
 	if !ok {
 		last = lastStarts{}
-		err := v.set.scanOperations(ctx, src, l, func(op operation, start uint64) {
+		err := v.scanOperations(ctx, l, func(op operation, start uint64) {
 			before, known := last[op]
 			switch {
 			case !known && len(last) == maxLastStarts:
@@ -196,14 +196,15 @@ func (v View) operationsSince(ctx context.Context, since uint64, l Listing, add 
 
 // scanOperations calls yield for the wanted spans of a source, or of both parts of a block, that are not
 // deleted.
-func (s *Set) scanOperations(ctx context.Context, src storage.Source, l Listing, yield func(op operation, start uint64)) error {
-	var batches []storage.Batch
-	for _, part := range wholeBlock(ctx, src) {
-		some, err := part.(storage.Scanner).Batches(ctx)
-		if err != nil {
-			return err
-		}
-		batches = append(batches, some...)
+func (v View) scanOperations(ctx context.Context, l Listing, yield func(op operation, start uint64)) error {
+	s := v.set
+	batches, err := allBatches(ctx, v.source().Handle)
+	if err != nil {
+		return err
+	}
+	deleted, err := v.deletedIn(ctx, batches)
+	if err != nil {
+		return err
 	}
 	prefetch := snapshot.NewPrefetch(batches, func(context.Context, int) []storage.Field { return storage.OperationFields }).Start(ctx)
 	for n, b := range batches {
@@ -220,7 +221,7 @@ func (s *Set) scanOperations(ctx context.Context, src storage.Source, l Listing,
 				if !l.Names {
 					name = ""
 				}
-				if !s.hides(&t.IDs[at]) {
+				if !s.hides(t.IDs, at, deleted[n]) {
 					yield(operation{service, name, kind}, start)
 				}
 			})

@@ -25,10 +25,14 @@ func (s *Set) TracesIn(ctx context.Context, sources []int32, wanted func(*trace.
 		if err != nil {
 			return err
 		}
-		for _, b := range o.Batches {
+		deleted, err := s.View(sources[k]).deletedIn(ctx, o.Batches)
+		if err != nil {
+			return err
+		}
+		for n, b := range o.Batches {
 			t, err := storage.TraceIDsOf(ctx, b)
 			for at := 0; err == nil && at < len(t.IDs); at++ {
-				if id := &t.IDs[at]; !wanted(id) || s.hides(id) {
+				if !wanted(&t.IDs[at]) || s.hides(t.IDs, at, deleted[n]) {
 					continue
 				}
 				if t.Start == nil {

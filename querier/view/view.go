@@ -65,18 +65,14 @@ func (v View) HasSplitTraces() bool { return v.set.prepared[v.Source].traces != 
 
 // Search returns the traces with a span that matches a query. Use it only if Set.CanSearch.
 func (v View) Search(ctx context.Context, q storage.Query) ([]storage.Match, error) {
-	t := &v.set.tombstones
-	if t.mayHold(v.Source) {
-		q.Newest += len(t.all()) // so that enough are left
+	if t := &v.set.tombstones; t.mayHold(v.Source) && q.Newest > 0 {
+		q.Newest += t.count(v.Source) // so that enough are left
 	}
 	list, err := v.source().Handle.Search(ctx, &q)
-	out := list[:0]
-	for i := range list {
-		if !v.set.hides(&list[i].ID) {
-			out = append(out, list[i])
-		}
+	if err != nil {
+		return nil, err
 	}
-	return out, err
+	return withoutHidden(ctx, v, list, func(m *storage.Match) trace.ID { return m.ID })
 }
 
 // CanSearch reports whether sources can evaluate a query themselves. They cannot if it tests

@@ -30,7 +30,7 @@ const (
 	Block                    // an object of a block
 	Manifest                 // a root or a chunk
 	Index                    // derived from blocks; the compactor makes it again
-	State                    // limits, saved queries, rules, remote write, quarantined portions
+	State                    // limits, saved queries, rules, remote write, deletions, quarantined portions
 )
 
 // IsTenantData reports whether objects of the class belong to a tenant.
@@ -62,6 +62,8 @@ func Classify(key string) (class Class, mutable bool) {
 		return Index, path[2] == "root"
 	case kind == "copies" && depth == 2:
 		return Index, true
+	case kind == "deletions" && depth >= 3:
+		return State, path[2] != "ids"
 	case kind == "quarantine" && depth == 3:
 		return State, false
 	case kind == "overrides.json" && depth == 2, kind == "state" && depth >= 3, kind == "remote_write" && depth == 3:

@@ -65,7 +65,7 @@ func TestNewer(t *testing.T) {
 		}
 		return do()
 	}
-	for id, h := range map[tenant.ID]header{"all": {2, 2, 2}, "writers": {2, 1, 2}, "none": {2, 1, 1}} {
+	for id, h := range map[tenant.ID]header{"all": {3, 3, 3}, "writers": {3, 1, 3}, "none": {3, 1, 1}} {
 		r := &root{tenant: id, state: State{Version: 5, format: h}, rest: new(items)}
 		if err := store.Put(t.Context(), string(id)+"/manifest/root", r.encode()); err != nil {
 			t.Fatal(err)

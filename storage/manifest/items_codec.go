@@ -152,15 +152,13 @@ func decodeIntervals(b []byte) (out block.Intervals, err error) {
 }
 
 func (m *Tombstone) encode() []byte {
-	b := putBytes(putNumber(nil, 1, m.Seq), 2, m.ID[:])
-	if len(m.Traces) == 0 {
-		return b
+	b := putIDs(putBytes(putNumber(nil, 1, m.Seq), 2, m.ID[:]), 3, m.Traces)
+	for _, r := range m.Runs {
+		b = putBytes(b, 4, putNumber(putBytes(nil, 1, r.Name[:]), 2, uint64(r.Count)))
 	}
-	b = protowire.AppendVarint(protowire.AppendTag(b, 3, protowire.BytesType), uint64(len(m.Traces)*len(trace.ID{})))
-	for i := range m.Traces {
-		b = append(b, m.Traces[i][:]...)
-	}
-	return b
+	b = putFixed(b, 5, uint64(m.StoredBefore))
+	b = putBytes(b, 6, []byte(m.Attribute))
+	return putFixed(b, 7, m.StartedBefore)
 }
 
 func decodeTombstone(b []byte) (m Tombstone, err error) {
@@ -171,17 +169,55 @@ func decodeTombstone(b []byte) (m Tombstone, err error) {
 		case 2:
 			err = f.id((*[16]byte)(&m.ID))
 		case 3:
-			if len(f.bytes)%len(trace.ID{}) != 0 {
-				return corruptf("trace IDs in %d bytes", len(f.bytes))
-			}
-			m.Traces = make([]trace.ID, len(f.bytes)/len(trace.ID{}))
-			for i := range m.Traces {
-				m.Traces[i] = trace.ID(f.bytes[i*len(trace.ID{}):])
-			}
+			m.Traces, err = decodeIDs[trace.ID](f.bytes)
+		case 4:
+			m.Runs, err = one(m.Runs, f, decodeRun)
+		case 5:
+			m.StoredBefore = int64(f.value)
+		case 6:
+			m.Attribute = string(f.bytes)
+		case 7:
+			m.StartedBefore = f.value
 		}
 		return err
 	})
 	return m, err
+}
+
+func decodeRun(b []byte) (r Run, err error) {
+	err = fields(b, func(f *field) (err error) {
+		switch f.num {
+		case 1:
+			err = f.id((*[16]byte)(&r.Name))
+		case 2:
+			r.Count = int(min(f.value, math.MaxInt32))
+		}
+		return err
+	})
+	return r, err
+}
+
+// putIDs appends one bytes field with all the IDs.
+func putIDs[T ~[16]byte](b []byte, num protowire.Number, ids []T) []byte {
+	if len(ids) == 0 {
+		return b
+	}
+	b = protowire.AppendVarint(protowire.AppendTag(b, num, protowire.BytesType), uint64(16*len(ids)))
+	for _, id := range ids {
+		b = append(b, id[:]...)
+	}
+	return b
+}
+
+func decodeIDs[T ~[16]byte](b []byte) ([]T, error) {
+	if len(b)%16 != 0 {
+		return nil, corruptf("IDs in %d bytes", len(b))
+	}
+	ids := make([]T, len(b)/16)
+	for i := range ids {
+		ids[i] = T(b[16*i:])
+	}
+	return ids, nil
 }
 
 func decodePin(b []byte) (p Pin, err error) {

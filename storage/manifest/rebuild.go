@@ -80,9 +80,9 @@ func (f *scannedBlock) whole() bool {
 // scanBlocks builds a manifest from all blocks in the store. It includes an unreadable block with an
 // unlimited time range, so that query results report the block as missing.
 //
-// Tombstones and pins are lost. So is the coverage of a merged block whose inputs were deleted. If one of
-// those portions is still in a WAL, its spans are written to a second block, and queries count the
-// duplicates once.
+// Tombstones are restored from their backups. Pins are lost. So is the coverage of a merged block whose
+// inputs were deleted. If one of those portions is still in a WAL, its spans are written to a second block,
+// and queries count the duplicates once.
 func (l *tenantManifest) scanBlocks(ctx context.Context) (*State, error) {
 	blocks, err := l.findBlocks(ctx)
 	if err != nil {
@@ -114,7 +114,7 @@ func (l *tenantManifest) scanBlocks(ctx context.Context) (*State, error) {
 	slices.SortFunc(s.Blocks, compareEntries)
 	s.Removed = sorted(s.Removed)
 	s.Coverage = cover(nil, coverage, s.Version)
-	return s, nil
+	return l.restoreTombstones(ctx, s, blocks)
 }
 
 // findBlocks lists the tenant's blocks and reads their meta.json files.

@@ -19,7 +19,6 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/trace"
 )
 
 // State is one version of a tenant's manifest. It is immutable: callers must not modify it.
@@ -82,13 +81,6 @@ const (
 
 // Objects returns the names of the objects that the block may have.
 func (r *Removed) Objects() []string { return objectsOf(int(r.Blooms)) }
-
-// Tombstone hides traces from all queries until no block contains them. Seq starts at 1.
-type Tombstone struct {
-	Seq    uint64
-	ID     ulid.ULID // identifies the deletion request, so that a retry adds no second tombstone
-	Traces []trace.ID
-}
 
 // Pin keeps the objects of all blocks that are removed after Version, so that a
 // bucket can be copied while Clew runs.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 )
@@ -12,9 +13,18 @@ import (
 // A root or chunk consists of a header and a protobuf message. The decoder skips unknown fields, and the
 // encoder omits fields that are 0 or empty.
 
-// format is the format version that this release reads and writes. A release must not read a root with a
-// higher minReader, or replace a root with a higher minWriter.
-const format = 1
+// format is the newest format version that this release reads and writes. A release must not read a root
+// with a higher minReader, or replace a root with a higher minWriter.
+const format = 2
+
+// headerFor returns the header of an object with these tombstones. It has the oldest format that can
+// express them, so that earlier releases can use every manifest that they understand.
+func headerFor(tombstones []Tombstone) header {
+	if slices.ContainsFunc(tombstones, needsFormat2) {
+		return header{2, 2, 2}
+	}
+	return header{1, 1, 1}
+}
 
 var (
 	// ErrNewer reports a manifest that only a newer version of Clew can read or write.

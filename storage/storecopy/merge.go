@@ -3,12 +3,15 @@ package storecopy
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -21,10 +24,11 @@ func (j *job) merge(ctx context.Context) error {
 		return err
 	}
 	for _, id := range tenants {
-		if err := j.mergeBlocks(ctx, id); err != nil {
+		// The state goes first, because tombstones refer to objects in it.
+		if err := j.each(ctx, j.src, string(id)+"/", j.mergeState); err != nil {
 			return err
 		}
-		if err := j.each(ctx, j.src, string(id)+"/", j.mergeState); err != nil {
+		if err := j.mergeBlocks(ctx, id); err != nil {
 			return err
 		}
 	}
@@ -43,6 +47,9 @@ func (j *job) mergeBlocks(ctx context.Context, id tenant.ID) error {
 	}
 	to, err := lists.Commit(ctx, id) // a manifest must exist before the first block
 	if err != nil {
+		return err
+	}
+	if from, err = j.mergeTombstones(ctx, lists, id, from, to); err != nil {
 		return err
 	}
 	prefix := string(id) + "/blocks/"
@@ -67,14 +74,29 @@ func (j *job) mergeBlocks(ctx context.Context, id tenant.ID) error {
 		coverage = append(coverage, s.Coverage)
 	}
 	ops = append(ops, manifest.Cover{Coverage: coverage})
-	for _, t := range from.Tombstones {
-		ops = append(ops, manifest.AddTombstone{ID: t.ID, Traces: t.Traces})
-	}
 	for _, p := range from.Pins {
 		ops = append(ops, manifest.AddPin{Name: p.Name})
 	}
 	_, err = lists.Commit(ctx, id, ops...)
 	return err
+}
+
+// mergeTombstones makes the deletions of each store apply to the data of both. It adds the source's
+// tombstones to the destination. It returns the source's manifest without the blocks that were stored before
+// the tenant was deleted in the destination.
+func (j *job) mergeTombstones(ctx context.Context, lists *manifest.Manifests, id tenant.ID, from, to *manifest.State) (*manifest.State, error) {
+	for i := range from.Tombstones {
+		if _, err := lists.AddTombstone(ctx, id, from.Tombstones[i].Op()); err != nil {
+			return nil, err
+		}
+	}
+	own := slices.DeleteFunc(slices.Clone(to.Tombstones), func(t manifest.Tombstone) bool { return from.Tombstone(t.ID) != nil })
+	deletedAt, kept := deletion.StoredBefore(own), *from
+	kept.Blocks = slices.DeleteFunc(slices.Clone(from.Blocks), func(e *manifest.Entry) bool { return deletedAt != 0 && e.Committed <= deletedAt })
+	if n := len(from.Blocks) - len(kept.Blocks); n > 0 {
+		j.Logger.Warn("blocks are not copied: they were stored before the tenant was deleted in the destination", "tenant", id, "blocks", n, "deleted_at", time.Unix(0, deletedAt).UTC())
+	}
+	return &kept, nil
 }
 
 // mergeState copies limits and state that the destination does not have.

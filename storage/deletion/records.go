@@ -1,0 +1,247 @@
+package deletion
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/base/failpoint"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// The folders under TENANT/deletions/.
+const (
+	recordsFolder = "records"
+	dryRunsFolder = "dry-runs"
+	// matchingFolder has an empty object for each record that may be in the state Matching, so that
+	// queriers find their work without reading all records.
+	matchingFolder = "matching"
+	idsFolder      = "ids"
+)
+
+const (
+	recordVersion  = 1
+	updateAttempts = 10
+)
+
+// ErrDamaged reports a corrupt object.
+var ErrDamaged = errors.New("it is damaged")
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+func prefixOf(id tenant.ID, folder string) string { return string(id) + "/deletions/" + folder + "/" }
+
+func keyOf(id tenant.ID, folder string, name ulid.ULID) string {
+	return prefixOf(id, folder) + name.String()
+}
+
+func (r *Record) key() string {
+	if r.DryRun {
+		return keyOf(r.Tenant, dryRunsFolder, r.ID)
+	}
+	return keyOf(r.Tenant, recordsFolder, r.ID)
+}
+
+// envelope is the stored form of a record. The checksum covers the bytes of Record.
+type envelope struct {
+	Version int             `json:"version"`
+	CRC     uint32          `json:"crc32c"`
+	Record  json.RawMessage `json:"record"`
+}
+
+func (r *Record) encode() ([]byte, error) {
+	b, err := json.Marshal(r)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(envelope{recordVersion, crc32.Checksum(b, castagnoli), b})
+}
+
+func decodeRecord(b []byte) (*Record, error) {
+	var e envelope
+	r := new(Record)
+	// The errors of package json are dropped, because they may quote the query.
+	if json.Unmarshal(b, &e) != nil || crc32.Checksum(e.Record, castagnoli) != e.CRC {
+		return nil, ErrDamaged
+	}
+	if e.Version > recordVersion {
+		return nil, fmt.Errorf("a later release wrote it (version %d): upgrade this process", e.Version)
+	}
+	if json.Unmarshal(e.Record, r) != nil {
+		return nil, ErrDamaged
+	}
+	return r, nil
+}
+
+// Create stores a new record in the state Matching.
+func Create(ctx context.Context, store backend.Store, r *Record) error {
+	r.State = Matching
+	b, err := r.encode()
+	if err == nil {
+		err = store.Put(ctx, keyOf(r.Tenant, matchingFolder, r.ID), nil)
+	}
+	if err == nil {
+		failpoint.Reach("deletion-announced")
+		err = store.Put(ctx, r.key(), b)
+	}
+	if err != nil {
+		return fmt.Errorf("store deletion %s: %w", r.ID, err)
+	}
+	return nil
+}
+
+// Get returns a record. The error is backend.ErrNotFound if there is none.
+func Get(ctx context.Context, store backend.Store, id tenant.ID, deletion ulid.ULID) (*Record, error) {
+	r, _, _, err := read(ctx, store, id, deletion)
+	return r, err
+}
+
+func read(ctx context.Context, store backend.Store, id tenant.ID, deletion ulid.ULID) (r *Record, raw []byte, tag backend.Tag, err error) {
+	raw, tag, err = store.Read(ctx, keyOf(id, recordsFolder, deletion), "")
+	if errors.Is(err, backend.ErrNotFound) {
+		raw, tag, err = store.Read(ctx, keyOf(id, dryRunsFolder, deletion), "")
+	}
+	if err == nil {
+		r, err = decodeRecord(raw)
+	}
+	if err == nil && (r.Tenant != id || r.ID != deletion) {
+		err = fmt.Errorf("%w: it is the record of deletion %s of tenant %s", ErrDamaged, r.ID, r.Tenant)
+	}
+	if err != nil {
+		return nil, nil, "", fmt.Errorf("record of deletion %s: %w", deletion, err)
+	}
+	return r, raw, tag, nil
+}
+
+// Modified returns when the record was last written, by the store's clock.
+func Modified(ctx context.Context, store backend.Store, r *Record) (time.Time, error) {
+	o, err := store.Stat(ctx, r.key())
+	return o.Modified, err
+}
+
+// unconditionalWrites serializes updates in a store without conditional writes. Only one process uses such
+// a store.
+var unconditionalWrites sync.Mutex
+
+// Update changes a record atomically, and returns the result. change may be called several times, also with
+// a record that already has its change. If it returns an error, Update stores nothing and returns that error.
+func Update(ctx context.Context, store backend.Store, id tenant.ID, deletion ulid.ULID, change func(*Record) error) (*Record, error) {
+	for attempt := 1; ; attempt++ {
+		r, err := updateOnce(ctx, store, id, deletion, change)
+		if !errors.Is(err, backend.ErrConflict) || attempt == updateAttempts {
+			return r, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		case <-time.After(rand.N(10 * time.Millisecond << min(attempt, 6))):
+		}
+	}
+}
+
+func updateOnce(ctx context.Context, store backend.Store, id tenant.ID, deletion ulid.ULID, change func(*Record) error) (*Record, error) {
+	r, old, tag, err := read(ctx, store, id, deletion)
+	if err != nil {
+		return nil, err
+	}
+	if err := change(r); err != nil {
+		return nil, err
+	}
+	b, err := r.encode()
+	if err == nil && !bytes.Equal(b, old) {
+		if _, err = store.Swap(ctx, r.key(), b, tag); errors.Is(err, backend.ErrNoConditions) {
+			err = replaceIfUnchanged(ctx, store, r.key(), old, b)
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("update deletion %s: %w", deletion, err)
+	}
+	return r, nil
+}
+
+func replaceIfUnchanged(ctx context.Context, store backend.Store, key string, old, next []byte) error {
+	unconditionalWrites.Lock()
+	defer unconditionalWrites.Unlock()
+	now, _, err := store.Read(ctx, key, "")
+	if err != nil && (old != nil || !errors.Is(err, backend.ErrNotFound)) {
+		return err
+	}
+	if !bytes.Equal(now, old) {
+		return backend.ErrConflict
+	}
+	return store.Put(ctx, key, next)
+}
+
+// namesIn returns the IDs that name the objects of a folder, oldest first.
+func namesIn(ctx context.Context, store backend.Store, id tenant.ID, folder string) (names []ulid.ULID, err error) {
+	prefix := prefixOf(id, folder)
+	err = store.List(ctx, prefix, func(o backend.Object) error {
+		if name, err := ulid.ParseStrict(strings.TrimPrefix(o.Key, prefix)); err == nil {
+			names = append(names, name)
+		}
+		return nil
+	})
+	slices.SortFunc(names, ulid.ULID.Compare)
+	return names, err
+}
+
+// List returns at most limit records, newest first, without dry runs. If before is not zero, it returns only
+// records older than that one. more reports whether older records exist. A damaged record is returned with
+// its ID, the state Failed and the error.
+func List(ctx context.Context, store backend.Store, id tenant.ID, before ulid.ULID, limit int) (list []*Record, more bool, err error) {
+	names, err := namesIn(ctx, store, id, recordsFolder)
+	if err != nil {
+		return nil, false, fmt.Errorf("list deletions: %w", err)
+	}
+	if !before.IsZero() {
+		n, _ := slices.BinarySearchFunc(names, before, ulid.ULID.Compare)
+		names = names[:n]
+	}
+	slices.Reverse(names)
+	list = make([]*Record, min(limit, len(names)))
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(8)
+	for i := range list {
+		g.Go(func() (err error) {
+			if list[i], err = Get(ctx, store, id, names[i]); errors.Is(err, ErrDamaged) {
+				list[i], err = &Record{ID: names[i], Tenant: id, State: Failed, Created: names[i].Timestamp().UTC(), Error: err.Error()}, nil
+			}
+			return err
+		})
+	}
+	return list, len(names) > limit, g.Wait()
+}
+
+// Unmatched returns the IDs of the records that may be in the state Matching, oldest first. A record may not
+// exist yet, or never, if Create was interrupted.
+func Unmatched(ctx context.Context, store backend.Store, id tenant.ID) ([]ulid.ULID, error) {
+	return namesIn(ctx, store, id, matchingFolder)
+}
+
+// MarkMatched removes a record from the result of Unmatched.
+func MarkMatched(ctx context.Context, store backend.Store, id tenant.ID, deletion ulid.ULID) error {
+	return store.Delete(ctx, keyOf(id, matchingFolder, deletion))
+}
+
+// DeleteDryRuns deletes the dry runs that were created before a time.
+func DeleteDryRuns(ctx context.Context, store backend.Store, id tenant.ID, before time.Time) error {
+	names, err := namesIn(ctx, store, id, dryRunsFolder)
+	for i := 0; i < len(names) && err == nil && names[i].Timestamp().Before(before); i++ {
+		if err = DeleteIDs(ctx, store, id, names[i]); err == nil {
+			err = store.Delete(ctx, keyOf(id, dryRunsFolder, names[i]))
+		}
+	}
+	return err
+}
