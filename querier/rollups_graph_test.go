@@ -228,6 +228,7 @@ func TestGraphOfInstrumentations(t *testing.T) {
 	checkGraph(t, [][]byte{stock, marshal(t, shop)}, strings.Join([]string{
 		"orders>stock=3", // each has a receive, a process and a settle span, and there is an empty poll
 		"rabbitmq (temporary)>shop=3",
+		"reservations>stock=3", // Kafka: each has a receive and a process span, and both are CONSUMER spans
 		"shipments>shop=3",
 		"shop>localhost:25105=3",
 		"shop>orders=3",
@@ -237,8 +238,9 @@ func TestGraphOfInstrumentations(t *testing.T) {
 		"shop>stock=3",
 		"stock>postgresql:25100/stock=6", // and so has this pool; connecting and preparing are inner spans
 		"stock>redis:25101=4",            // three commands, and the dial
-		"stock>shipments=3",              // three create spans and one send span
-		"stock>shop=3",                   // the CLIENT spans of httptrace are inner spans
+		"stock>reservations=3",
+		"stock>shipments=3", // three create spans and one send span
+		"stock>shop=3",      // the CLIENT spans of httptrace are inner spans
 		"user>shop=4",
 		"user>stock=1",
 	}, " "))

@@ -2,16 +2,17 @@
 # Usage: record.sh [FIRST_PORT]
 #
 # Records the spans of two small programs, one with OpenTelemetry's JavaScript SDK and one with its Go SDK.
-# They use PostgreSQL, Redis and RabbitMQ, and call each other over HTTP. The spans replace the files in
+# They use PostgreSQL, Redis, RabbitMQ and Kafka, and call each other over HTTP. The spans replace the files in
 # querier/testdata/instrumented, from which TestGraphOfInstrumentations builds the service graph.
 #
 # PATH must have go, node, npm, initdb, postgres, redis-server, rabbitmq-server, erl and epmd. All servers
-# listen on 127.0.0.1, on eight ports from FIRST_PORT. Some of these ports are in the names of nodes, so the
+# listen on 127.0.0.1, on nine ports from FIRST_PORT. Some of these ports are in the names of nodes, so the
 # test needs the default.
 set -eu
 cd "$(dirname "$0")"
 first=${1:-25100}
 export POSTGRES_PORT=$first REDIS_PORT=$((first + 1)) RABBITMQ_PORT=$((first + 2)) SHOP_PORT=$((first + 3)) STOCK_PORT=$((first + 4)) DRIVER_PORT=$((first + 5))
+export KAFKA_PORT=$((first + 8))
 out=../../querier/testdata/instrumented
 tmp=$(mktemp -d)
 pids=

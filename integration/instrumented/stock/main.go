@@ -1,5 +1,5 @@
-// Command stock is the Go half of the recording; see ../record.sh. Libraries instrument its HTTP, PostgreSQL
-// and Redis calls.
+// Command stock is the Go half of the recording; see ../record.sh. Libraries instrument its HTTP, PostgreSQL,
+// Redis and Kafka calls.
 package main
 
 import (
@@ -57,7 +57,7 @@ func main() {
 	check(redisotel.InstrumentTracing(cache, redisotel.WithCallerEnabled(false)))
 	web := &http.Client{Transport: otelhttp.NewTransport(http.DefaultTransport,
 		otelhttp.WithClientTrace(func(ctx context.Context) *httptrace.ClientTrace { return otelhttptrace.NewClientTrace(ctx) }))}
-	queues := dial("amqp://" + address("RABBITMQ_PORT"))
+	queues, reservations := dial("amqp://"+address("RABBITMQ_PORT")), openTopic()
 
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /reserve", func(_ http.ResponseWriter, r *http.Request) {
@@ -67,9 +67,12 @@ func main() {
 		price := must(web.Do(must(http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address("SHOP_PORT")+"/price", nil))))
 		must(io.Copy(io.Discard, price.Body))
 		check(price.Body.Close())
+		reservations.send(ctx)
 	})
 	mux.HandleFunc("POST /ship", func(_ http.ResponseWriter, r *http.Request) {
-		queues.send(r.Context(), "shipments", queues.drain("fulfil"))
+		orders := queues.drain("fulfil")
+		reservations.take(r.Context(), orders)
+		queues.send(r.Context(), "shipments", orders)
 	})
 	server := &http.Server{Addr: address("STOCK_PORT"), Handler: otelhttp.NewHandler(mux, "stock"), ReadHeaderTimeout: time.Minute}
 	go func() {
