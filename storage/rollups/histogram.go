@@ -60,6 +60,17 @@ func (h *Histogram) addSum(high, low uint64) {
 // Add adds the durations of another histogram.
 func (h *Histogram) Add(o *Histogram) {
 	h.addSum(o.SumHigh, o.SumLow)
+	if h.covers(o.Counts) {
+		first := h.Counts[0].Bucket
+		for _, c := range o.Counts {
+			h.Counts[c.Bucket-first].Count += c.Count
+		}
+		return
+	}
+	if len(h.Counts) == 0 {
+		h.Counts = append(h.Counts, o.Counts...)
+		return
+	}
 	at, missing := 0, 0
 	for _, c := range o.Counts {
 		for at < len(h.Counts) && h.Counts[at].Bucket < c.Bucket {
@@ -76,6 +87,32 @@ func (h *Histogram) Add(o *Histogram) {
 	if missing > 0 {
 		h.insert(o.Counts, missing)
 	}
+}
+
+// width returns the number of buckets from the first to the last of a histogram that is not empty.
+func (h *Histogram) width() int { return int(h.Counts[len(h.Counts)-1].Bucket-h.Counts[0].Bucket) + 1 }
+
+// covers reports whether the histogram has every bucket from the first to the last of list, and no gaps.
+func (h *Histogram) covers(list []BucketCount) bool {
+	n := len(h.Counts)
+	return n > 0 && len(list) > 0 && h.width() == n && list[0].Bucket >= h.Counts[0].Bucket && list[len(list)-1].Bucket <= h.Counts[n-1].Bucket
+}
+
+// fillGaps adds the missing buckets with counts of 0, so that Add needs no search. It does nothing if that
+// would more than quadruple the histogram. trim removes the buckets that stay empty.
+func (h *Histogram) fillGaps() {
+	n := len(h.Counts)
+	if n < 16 || h.width() == n || h.width() > 4*n {
+		return
+	}
+	all, first := make([]BucketCount, h.width()), h.Counts[0].Bucket
+	for i := range all {
+		all[i].Bucket = first + Bucket(i)
+	}
+	for _, c := range h.Counts {
+		all[c.Bucket-first] = c
+	}
+	h.Counts = all
 }
 
 // insert adds the elements of list whose buckets the histogram lacks, of which there are n.

@@ -110,7 +110,7 @@ func (r *pointReader) next() bool {
 
 func (r *pointReader) histograms(fine bool) {
 	if !r.Durations.decode(r.server, r.u.extra) || !r.ClientDurations.decode(r.client, r.u.extra) {
-		r.u = unpacker{bad: true}
+		r.u, r.Durations, r.ClientDurations = unpacker{bad: true}, Histogram{}, Histogram{}
 	}
 	if !fine {
 		r.Durations.Coarsen()
@@ -125,17 +125,28 @@ func (h *Histogram) decode(b []byte, extra bool) bool {
 	}
 	u := unpacker{left: b, extra: extra}
 	h.SumHigh, h.SumLow = uint64(u.signed()), uint64(u.signed())
-	for next := uint64(0); len(u.left) > 0; next++ {
-		head, count := u.number(), 1.0
-		if next += head >> 1; next >= uint64(len(bounds)) {
-			return false
+	// Long dashboards spend most of their time in this loop. It reads numbers of one byte itself, and keeps
+	// its slices in local variables, which need no write barriers.
+	counts, left, at, next := h.Counts, u.left, 0, uint64(0)
+	for ; at < len(left) && next <= uint64(len(bounds)); next++ {
+		head, count := uint64(left[at]), 1.0
+		switch {
+		case head&0x81 == 0:
+			at++
+		case head < 0x80 && !extra && at+1 < len(left) && left[at+1]&0x81 == 0:
+			count, at = float64(left[at+1]>>1), at+2
+		default:
+			u.left = left[at:]
+			if head = u.number(); head&1 != 0 {
+				count = u.count()
+			}
+			at = len(left) - len(u.left)
 		}
-		if head&1 != 0 {
-			count = u.count()
-		}
-		h.Counts = append(h.Counts, BucketCount{Bucket(next), count})
+		next += head >> 1
+		counts = append(counts, BucketCount{Bucket(next), count})
 	}
-	return !u.bad
+	h.Counts = counts
+	return !u.bad && next <= uint64(len(bounds))
 }
 
 // unpacker decodes numbers and texts. After an error, bad is set and nothing is left.

@@ -138,6 +138,10 @@ func (r *row) point(m Minute) *Point {
 func (r *row) add(p *Point) {
 	if to := r.point(p.Minute); to != nil {
 		before := to.bucketBytes()
+		if r.table.total && to.Calls > 8*math.Abs(p.Calls) { // the sum of many blocks, and more will follow
+			to.Durations.fillGaps()
+			to.ClientDurations.fillGaps()
+		}
 		to.Add(p)
 		r.table.bytes += to.bucketBytes() - before
 	}
