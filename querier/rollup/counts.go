@@ -137,7 +137,7 @@ func (q *query) addOperations(ctx context.Context, from rollups.Block, stored ro
 		t.Add(stored.Series)
 		return nil, true, nil
 	}
-	usual, err := rollups.ReadUsualAttributes(ctx, from, attributes)
+	usual, err := rollups.ReadUsualAttributes(ctx, from, attributes, q.req.Services)
 	if err != nil || usual.Others && stored.Folded {
 		return nil, false, err
 	}

@@ -151,6 +151,11 @@ func (v View) operationsSince(ctx context.Context, since uint64, l Listing, add 
 	src := v.source().Handle
 	if !v.namesIncludeDeleted() {
 		b, isBlock := src.(*block.Part)
+		if live, ok := src.(interface{ Services(func(string)) }); ok && !l.Names {
+			add = l.filter(add)
+			live.Services(func(service string) { add(service, "", 0) })
+			return nil
+		}
 		if !isBlock {
 			return src.Operations(ctx, l.filter(add))
 		}

@@ -116,6 +116,19 @@ func (p *Part) Operations(_ context.Context, add func(service, name string, kind
 	return nil
 }
 
+// Services calls add for the service of each resource that has spans. It is much faster than Operations if
+// span names contain IDs.
+func (p *Part) Services(add func(service string)) {
+	s := p.s.freeze()
+	seen := make([]bool, len(s.services))
+	for _, op := range s.ops {
+		if !seen[op.resource] {
+			seen[op.resource] = true
+			add(s.services[op.resource])
+		}
+	}
+}
+
 // Summaries implements storage.Source.
 func (p *Part) Summaries(ctx context.Context, ordinals []uint32) ([]storage.Summary, error) {
 	s := p.s

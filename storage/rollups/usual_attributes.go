@@ -2,6 +2,7 @@ package rollups
 
 import (
 	"context"
+	"slices"
 
 	"github.com/clewtrace/clew/storage"
 )
@@ -13,7 +14,7 @@ import (
 type UsualAttributes struct {
 	fields []storage.Field
 	of     map[string]*usualValues // by service
-	// Others reports whether some resources have other values.
+	// Others reports whether some resources of the wanted services have other values.
 	Others bool
 }
 
@@ -23,8 +24,8 @@ type usualValues struct {
 }
 
 // ReadUsualAttributes finds the usual values in a source. The result is deterministic. All fields must be
-// OfResource.
-func ReadUsualAttributes(ctx context.Context, from Block, fields []storage.Field) (*UsualAttributes, error) {
+// OfResource. If no services are wanted by name, all are.
+func ReadUsualAttributes(ctx context.Context, from Block, fields []storage.Field, wanted []string) (*UsualAttributes, error) {
 	a, texts := &UsualAttributes{fields: fields, of: map[string]*usualValues{}}, make([]string, len(fields))
 	all := map[[2]string]*usualValues{} // by service and values
 	return a, from.EachResource(ctx, fields, func(service string, values []storage.Value) {
@@ -34,7 +35,7 @@ func ReadUsualAttributes(ctx context.Context, from Block, fields []storage.Field
 		k := [2]string{service, JoinAttributes(texts...)}
 		if all[k] == nil {
 			all[k] = &usualValues{joined: k[1]}
-			a.Others = a.Others || a.of[service] != nil
+			a.Others = a.Others || a.of[service] != nil && (len(wanted) == 0 || slices.Contains(wanted, service))
 		}
 		if all[k].resources++; a.of[service] == nil || all[k].resources > a.of[service].resources {
 			a.of[service] = all[k]

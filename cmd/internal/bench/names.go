@@ -7,12 +7,16 @@ import (
 	"io"
 	"net/url"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // namesRun is what one server used for one kind of span names.
 type namesRun struct {
+	server                        *server
 	ingest, livePages, blockPages time.Duration // CPU
 	ingestPeak, peak              int64
+	byPage                        []time.Duration // CPU of each of pageNames, on live spans and on blocks
 }
 
 // namesPart compares traffic in which every span has a name of its own with the same traffic without IDs
@@ -20,27 +24,32 @@ type namesRun struct {
 func namesPart(l *lab, out io.Writer) error {
 	var runs [2][]namesRun
 	for range l.runs {
-		for kind, share := range []float64{0, 1} {
-			r, err := l.namesRun(share)
-			if err != nil {
-				return fmt.Errorf("with IDs in %.0f %% of the names: %w", 100*share, err)
-			}
-			runs[kind] = append(runs[kind], r)
+		pair, err := l.namesRun()
+		if err != nil {
+			return err
+		}
+		for kind, r := range pair {
+			runs[kind] = append(runs[kind], *r)
 		}
 	}
-	fmt.Fprintf(out, "%d spans; medians of %d runs. The target for the last two rows is a ratio of at most 2.\n\n", l.spans, l.runs)
+	fmt.Fprintf(out, "%d spans; medians of %d runs. The target is a ratio of at most 2.\n\n", l.spans, l.runs)
 	fmt.Fprint(out, "| | Plain names | A name for each span | Ratio |\n|---|---|---|---|\n")
-	for _, row := range []struct {
+	type figure struct {
 		what, format string
 		of           func(namesRun) float64
-	}{
+	}
+	rows := []figure{
 		{"CPU of ingest, until all spans are in blocks", "%.2f s", func(r namesRun) float64 { return r.ingest.Seconds() }},
 		{"Peak memory until the last acknowledgement", "%.0f MiB", func(r namesRun) float64 { return float64(r.ingestPeak >> 20) }},
 		{"CPU of all pages, on live spans", "%.2f s", func(r namesRun) float64 { return r.livePages.Seconds() }},
 		{"CPU of all pages, on blocks", "%.2f s", func(r namesRun) float64 { return r.blockPages.Seconds() }},
 		{"CPU in total", "%.2f s", func(r namesRun) float64 { return (r.ingest + r.livePages + r.blockPages).Seconds() }},
 		{"Peak memory in total", "%.0f MiB", func(r namesRun) float64 { return float64(r.peak >> 20) }},
-	} {
+	}
+	for page, name := range pageNames {
+		rows = append(rows, figure{"CPU of the page: " + name, "%.2f s", func(r namesRun) float64 { return r.byPage[page].Seconds() }})
+	}
+	for _, row := range rows {
 		var medians [2]float64
 		for kind := range runs {
 			var values []float64
@@ -54,40 +63,57 @@ func namesPart(l *lab, out io.Writer) error {
 	return nil
 }
 
-// namesRun sends spans to a new server, and opens the pages before and after they are flushed.
-func (l *lab) namesRun(idsInNames float64) (r namesRun, err error) {
-	s, err := l.newServer("")
-	if err != nil {
-		return r, err
-	}
-	defer l.discard(s)
-	t := traffic{to: []*server{s}, seed: l.seed, spans: l.spans, idsInNames: idsInNames, window: 50 * time.Minute, end: l.began}
-	pages := func() error { return l.openPages(s, t.end.Add(-time.Hour), t.end) }
-	for _, step := range []struct {
-		cpu *time.Duration
-		run func() error
-	}{
-		{new(time.Duration), func() error { return s.waitRead(l.ctx) }},
-		{&r.ingest, func() (err error) {
-			if _, err = l.send(l.ctx, t); err == nil {
-				r.ingestPeak, err = procPeak(s.pid())
-			}
-			return err
-		}},
-		{&r.livePages, pages},
-		{&r.ingest, func() error { return s.flush(l.ctx) }},
-		{&r.blockPages, pages},
-	} {
-		cpu, err := cpuOf(s, step.run)
+// namesRun sends spans to two new servers, one with plain names and one with IDs in them, and opens the
+// pages before and after the spans are flushed. Both servers do each step at the same time, so that other
+// load on the machine affects them alike.
+func (l *lab) namesRun() (pair [2]*namesRun, err error) {
+	for kind := range pair {
+		s, err := l.newServer("")
 		if err != nil {
-			return r, err
+			return pair, err
 		}
-		*step.cpu += cpu
-		peak, _ := procPeak(s.pid())
-		l.progress("%.2f CPU-s, peak %d MiB", cpu.Seconds(), peak>>20)
+		defer l.discard(s)
+		pair[kind] = &namesRun{server: s, byPage: make([]time.Duration, len(pageNames))}
 	}
-	r.peak, err = procPeak(s.pid())
-	return r, err
+	measure := func(cpu *time.Duration, r *namesRun, step func() error) error {
+		used, err := cpuOf(r.server, step)
+		*cpu += used
+		return err
+	}
+	pages := func(r *namesRun) func() error {
+		to := l.began.Truncate(time.Minute).Add(time.Minute) // the pages of the last hour ask for whole minutes
+		return func() error { return l.openPages(r.server, to.Add(-time.Hour), to, r.byPage) }
+	}
+	for _, step := range []func(kind int, r *namesRun) error{
+		func(_ int, r *namesRun) error { return r.server.waitRead(l.ctx) },
+		func(kind int, r *namesRun) error {
+			return measure(&r.ingest, r, func() (err error) {
+				t := traffic{to: []*server{r.server}, seed: l.seed, spans: l.spans, idsInNames: float64(kind), window: 50 * time.Minute, end: l.began}
+				if _, err = l.send(l.ctx, t); err == nil {
+					r.ingestPeak, err = procPeak(r.server.pid())
+				}
+				return err
+			})
+		},
+		func(_ int, r *namesRun) error { return measure(&r.livePages, r, pages(r)) },
+		func(_ int, r *namesRun) error {
+			return measure(&r.ingest, r, func() error { return r.server.flush(l.ctx) })
+		},
+		func(_ int, r *namesRun) error { return measure(&r.blockPages, r, pages(r)) },
+		func(_ int, r *namesRun) (err error) {
+			r.peak, err = procPeak(r.server.pid())
+			return err
+		},
+	} {
+		var both errgroup.Group
+		for kind, r := range pair {
+			both.Go(func() error { return step(kind, r) })
+		}
+		if err := both.Wait(); err != nil {
+			return pair, err
+		}
+	}
+	return pair, nil
 }
 
 // cpuOf returns the CPU time that a server uses during a call.
@@ -100,8 +126,13 @@ func cpuOf(s *server, call func() error) (time.Duration, error) {
 	return after - before, errors.Join(err, failed)
 }
 
-// openPages sends the requests that the pages of the web app send.
-func (l *lab) openPages(s *server, from, to time.Time) (err error) {
+// pageNames lists the pages of the web app that openPages opens.
+var pageNames = []string{"Services", "a service, and Map", "Errors", "Explore", "Search, a trace, and Compare"}
+
+// openPages sends the requests that the pages of the web app send, and adds the CPU time of each page to
+// byPage. Pages share the caches, so a request that several of them send costs most on the first.
+func (l *lab) openPages(s *server, from, to time.Time, byPage []time.Duration) (err error) {
+	page := 0
 	ask := func(path string, params ...string) (body []byte) {
 		v := url.Values{"start": {from.UTC().Format(time.RFC3339)}, "end": {to.UTC().Format(time.RFC3339)}}
 		for i := 0; i < len(params); i += 2 {
@@ -111,25 +142,32 @@ func (l *lab) openPages(s *server, from, to time.Time) (err error) {
 			body, err = s.get(portJaeger, path+"?"+v.Encode(), nil)
 			return err
 		})
-		if err = errors.Join(err, failed); cpu >= 50*time.Millisecond {
-			l.progress("  %.2f CPU-s: %s %q", cpu.Seconds(), path, params)
-		}
+		byPage[page] += cpu
+		err = errors.Join(err, failed)
 		return body
 	}
-	const service, spans = "storefront", "{ kind = server }"
-	ask("/api/v3/services")
+	// This service runs two versions, so its page has to read spans.
+	const service, spans = "checkout", "{ kind = server }"
 	ask("/api/clew/services")
 	ask("/api/clew/findings", "causes", "true")
 	ask("/api/clew/deployments")
+	page++
 	ask("/api/clew/services", "service", service)
+	ask("/api/clew/findings", "causes", "true", "service", service)
 	ask("/api/clew/versions", "service", service)
+	ask("/api/clew/graph", "service", service)
+	ask("/api/clew/search", "service", service, "sort", "slowest")
 	ask("/api/clew/graph")
+	page++
 	ask("/api/clew/errors", "stacks", "true")
-	ask("/api/v3/operations", "service", service)
+	page++
 	ask("/tempo/api/v2/search/tags")
 	ask("/tempo/api/metrics/query_range", "q", spans+" | histogram_over_time(duration) by (status)", "step", "60s", "exemplars", "0")
 	ask("/tempo/api/metrics/query", "q", spans+" | count_over_time() by (span:operation) | topk(10)")
 	ask("/api/clew/differences", "q", spans, "selection", "{ status = error }", "limit", "50")
+	page++
+	ask("/api/v3/services")
+	ask("/api/clew/operations", "service", service)
 	var found struct{ Traces []struct{ TraceID string } }
 	if failed := json.Unmarshal(ask("/api/clew/search", "service", service), &found); failed != nil || len(found.Traces) < 2 {
 		return errors.Join(err, failed, errors.New("the search found fewer than two traces"))
