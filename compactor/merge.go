@@ -150,6 +150,10 @@ func (c *Compactor) clearDiskWait(since time.Time) {
 // merge writes the outputs of a job, verifies them, and swaps them for the inputs in the manifest. No
 // input is removed until the outputs are proven to contain all of its data.
 func (c *Compactor) merge(ctx context.Context, id tenant.ID, s *manifest.State, j *Job, job ulid.ULID) (*block.Merged, error) {
+	redactions, err := c.redactionsFor(id, s, j.Inputs)
+	if err != nil {
+		return nil, err
+	}
 	inputs, ids := make([]*block.Block, len(j.Inputs)), make([]ulid.ULID, len(j.Inputs))
 	committed := int64(0)
 	for i, e := range j.Inputs {
@@ -168,6 +172,7 @@ func (c *Compactor) merge(ctx context.Context, id tenant.ID, s *manifest.State, 
 	m, err := block.Merge(ctx, inputs, next, block.MergeOptions{
 		Tenant: id, ClusterID: c.opts.ClusterID, Level: j.Level, Format: c.opts.Writes().Block, Lineage: ids, MaxRows: j.MaxSpans,
 		Rules: c.opts.Rules(id), Hidden: isDeleted(s), Scratch: c.opts.Scratch,
+		Redactions: redactions,
 	})
 	if err == nil {
 		err = m.Verify(ctx, func(m *block.Meta) (*block.Block, error) { return c.open(id, m) })

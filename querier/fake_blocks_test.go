@@ -22,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/storage/crossblock/duplicates"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/redaction"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -107,7 +108,8 @@ type memoryBlocks struct {
 	table       atomic.Pointer[traceindex.Table] // nil: none
 	copies      atomic.Pointer[duplicates.Table]
 	copiesStore backendtest.Memory
-	notes       notes // nil means that corrections are not used
+	notes       notes          // nil means that corrections are not used
+	redactions  redaction.List // what merges apply
 
 	mu    sync.Mutex
 	state *manifest.State // its Blocks are replaced, never written to
@@ -216,7 +218,7 @@ func (s *memoryBlocks) merge(t testing.TB, rng *rand.Rand) {
 		id, o := s.create(rng)
 		return id, o, nil
 	}
-	m, err := block.Merge(context.Background(), inputs, next, block.MergeOptions{Tenant: tenant.Single, ClusterID: "c", Level: 1, MaxRows: uint64(rng.IntN(30))})
+	m, err := block.Merge(context.Background(), inputs, next, block.MergeOptions{Tenant: tenant.Single, ClusterID: "c", Level: 1, MaxRows: uint64(rng.IntN(30)), Redactions: s.redactions})
 	if err != nil {
 		t.Error(err)
 		return

@@ -21,9 +21,10 @@ import (
 
 // Finder finds the duplicates among some sources of a snapshot.
 type Finder struct {
-	s      *snapshot.Snapshot
-	index  *duplicates.Index
-	tables []*duplicates.Table // the compactor's, one for each tenant; nil until they are read
+	s          *snapshot.Snapshot
+	redactions Redactions
+	index      *duplicates.Index
+	tables     []*duplicates.Table // the compactor's, one for each tenant; nil until they are read
 
 	scope    []int32
 	parts    []*snapshot.Part // of scope; nil until they are needed
@@ -38,8 +39,9 @@ type Found struct {
 }
 
 // NewFinder returns a Finder for the duplicates among the sources in scope.
-func NewFinder(s *snapshot.Snapshot, scope []int32) *Finder {
-	return &Finder{s: s, index: duplicates.NewIndex(s.Cache), scope: scope, compared: map[*snapshot.Part]bool{}, found: map[int32][]Found{}}
+func NewFinder(s *snapshot.Snapshot, scope []int32, r Redactions) *Finder {
+	return &Finder{s: s, redactions: r, index: duplicates.NewIndex(s.Cache).Under(r.Digest()),
+		scope: scope, compared: map[*snapshot.Part]bool{}, found: map[int32][]Found{}}
 }
 
 // All returns what was found so far, by the source that has the duplicates. Lists only grow.
@@ -85,7 +87,7 @@ func (f *Finder) addKnown(p *snapshot.Part) (unknown []*snapshot.Part) {
 			continue
 		}
 		earlier, later := inOrder(p, o)
-		if c, ok := f.known(earlier.Key, later.Key); ok {
+		if c, ok := f.known(earlier.Key, later.Key, f.asStored(p.Source, o.Source)); ok {
 			f.add(Found{later, earlier, c})
 		} else {
 			unknown = append(unknown, o)
@@ -116,7 +118,7 @@ func (f *Finder) InTraces(ctx context.Context, p *snapshot.Part, wanted map[uint
 			if !f.mayShare(p, o) || o.Compare(p.Key) > 0 {
 				continue
 			}
-			if c, ok := f.known(o.Key, p.Key); ok {
+			if c, ok := f.known(o.Key, p.Key, f.asStored(p.Source, o.Source)); ok {
 				add(Found{p, o, c})
 			} else {
 				unknown = append(unknown, o)
@@ -245,7 +247,7 @@ func (f *Finder) open(ctx context.Context, p *snapshot.Part) (spans *duplicates.
 		} else if batches, err = src.(storage.Scanner).Batches(ctx); err != nil { // of all shards
 			return err
 		}
-		opened, err := duplicates.Open(ctx, p.Key, batches)
+		opened, err := duplicates.Open(ctx, p.Key, f.redacted(p.Source, batches))
 		if err == nil {
 			spans = opened
 		}

@@ -40,10 +40,11 @@ func (f *Finder) ReadIndex(ctx context.Context) {
 	}
 }
 
-// known returns the spans of later that earlier has too. ok is false if the two must be compared.
-func (f *Finder) known(earlier, later duplicates.Key) (c *duplicates.Copies, ok bool) {
-	for _, t := range f.tables {
-		if c, ok := t.Get(earlier, later); ok {
+// known returns the spans of later that earlier has too. ok is false if the two must be compared. The
+// duplicate index is used only if asStored is true.
+func (f *Finder) known(earlier, later duplicates.Key, asStored bool) (c *duplicates.Copies, ok bool) {
+	for n := 0; n < len(f.tables) && asStored; n++ {
+		if c, ok := f.tables[n].Get(earlier, later); ok {
 			return c, true
 		}
 	}
@@ -73,7 +74,7 @@ func (f *Finder) MarkKnown(where []split.Fragment, fragments []join.Fragment) {
 		later, ok := keyOf(i)
 		for o := 0; ok && o < len(fragments); o++ {
 			if earlier, there := keyOf(o); there && earlier.Compare(later) < 0 {
-				known, _ := f.known(earlier, later)
+				known, _ := f.known(earlier, later, f.asStored(where[o].Source, where[i].Source))
 				if t, found := known.At(where[i].Ordinal); found {
 					own := &fragments[i]
 					if own.Copies == nil {

@@ -58,9 +58,18 @@ func SpansOf(batches []Batch) []storage.Batch {
 	return out
 }
 
-// redacted returns a batch as the user may see it.
-func (s *Set) redacted(b storage.Batch) storage.Batch {
+// forUser returns a batch as the user may see it. The batch must not have redacted attributes.
+func (s *Set) forUser(b storage.Batch) storage.Batch {
 	return s.reader.Batches([]storage.Batch{b})[0]
+}
+
+// redacted returns a stored batch of the view as the user may see it.
+func (v View) redacted(ctx context.Context, b storage.Batch) (storage.Batch, error) {
+	b, err := v.withoutRedacted(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	return v.set.forUser(b), nil
 }
 
 // NumberOf returns the number that a Batch.Spans of the view has within its source.
@@ -90,7 +99,10 @@ func (v View) Batches(ctx context.Context) ([]Batch, error) {
 		return nil, err
 	}
 	for n, b := range stored {
-		if out[n].Spans = s.redacted(b); byTrace || duplicates[n] != nil {
+		if out[n].Spans, err = v.redacted(ctx, b); err != nil {
+			return nil, err
+		}
+		if byTrace || duplicates[n] != nil {
 			t, err := storage.TraceIDsOf(ctx, b)
 			if err == nil {
 				err = v.mark(ctx, &out[n], t, deleted[n], duplicates[n])
@@ -210,7 +222,11 @@ func (v View) EachTrace(ctx context.Context, ordinals []uint32, fields []storage
 	return v.eachOf(ctx, ordinals, fields, func(_ int, b storage.Batch, traces []uint32) error {
 		ctx, done := memory.Step(ctx)
 		defer done()
-		return read(ctx, v.set.redacted(b), traces)
+		b, err := v.redacted(ctx, b)
+		if err != nil {
+			return err
+		}
+		return read(ctx, b, traces)
 	})
 }
 
@@ -220,10 +236,13 @@ func (v View) EachExcerpt(ctx context.Context, ordinals []uint32, fields []stora
 		ctx, leave := v.set.EnterBatch(ctx, b)
 		defer leave()
 		b, traces, err := storage.ExcerptOf(ctx, b, traces, fields)
+		if err == nil {
+			b, err = v.redacted(ctx, b)
+		}
 		if err != nil {
 			return err
 		}
-		return read(ctx, v.set.redacted(b), traces)
+		return read(ctx, b, traces)
 	})
 }
 

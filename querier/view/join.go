@@ -137,8 +137,12 @@ func (v View) excerptFragments(ctx context.Context, ordinals []uint32, how *Join
 			return err
 		}
 		memory.Of(ctx).AtEnd(func() { storage.UsePrefetched(stored)() }) // what the query prefetches later and does not read
-		seen := v.set.redacted(stored)
-		part, err := join.Open(ctx, seen, stored)
+		all, err := v.withoutRedacted(ctx, stored)
+		if err != nil {
+			return err
+		}
+		seen := v.set.forUser(all)
+		part, err := join.Open(ctx, seen, all)
 		if err != nil {
 			return err
 		}
@@ -195,9 +199,15 @@ func (s *Set) assemble(ctx context.Context, list []split.Trace, how *Joining) er
 		}
 	}
 	held, fragments := memory.Of(ctx), make([][][]byte, len(sources))
-	err := s.Read(ctx, sources, func(ctx context.Context, n int, src storage.Source) (err error) {
+	err := s.Read(ctx, sources, func(ctx context.Context, n int, src storage.Source) error {
 		snapshot.ExpectOf(ctx, src, func(e storage.Estimator) int64 { return e.FragmentBytes(ctx) })
-		fragments[n], err = snapshot.ReadFragments(ctx, src, ids[n], held)
+		read, err := snapshot.ReadFragments(ctx, src, ids[n], held)
+		for i := 0; i < len(read) && err == nil; i++ {
+			read[i], err = s.redactions.strip(ctx, sources[n], read[i])
+		}
+		if err == nil {
+			fragments[n] = read
+		}
 		return err
 	})
 	if err != nil {
@@ -209,7 +219,7 @@ func (s *Set) assemble(ctx context.Context, list []split.Trace, how *Joining) er
 	}
 	batches, err := set.Batches(ctx)
 	for n := 0; n < len(batches) && err == nil; n++ {
-		err = how.Whole(ctx, s.redacted(batches[n]))
+		err = how.Whole(ctx, s.forUser(batches[n]))
 	}
 	return err
 }

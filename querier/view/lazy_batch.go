@@ -42,7 +42,10 @@ func (b *lazyBatch) open(ctx context.Context) (storage.Batch, error) {
 		if o, err := s.Open(ctx, src.view.Source); err != nil {
 			src.err = err
 		} else {
-			src.batches = s.reader.Batches(o.Batches)
+			src.batches = make([]storage.Batch, len(o.Batches))
+			for n := 0; n < len(o.Batches) && src.err == nil; n++ {
+				src.batches[n], src.err = src.view.redacted(ctx, o.Batches[n])
+			}
 		}
 	}
 	if src.err != nil {

@@ -90,7 +90,7 @@ func (s *Set) readFragments(ctx context.Context, ids []trace.ID, within storage.
 		// Only now, so that a lookup reads no run of a tombstone unless a block needs it.
 		deleted, err := s.tombstones.find(ctx, sources[k], [][]trace.ID{{ids[traces[k]]}})
 		if err == nil && deleted[0] == nil {
-			fragments[k] = spans
+			fragments[k], err = s.redactions.strip(ctx, sources[k], spans)
 		}
 		return err
 	})

@@ -34,7 +34,7 @@ func (v View) Rollups() (r plan.Rollups) {
 			r |= plan.Edges
 		}
 	}
-	return r
+	return s.redactions.usable(v.Source, r)
 }
 
 // Rollup returns the rollups of a block for which Rollups has them.

@@ -7,7 +7,8 @@
 //   - a tombstone has deleted its trace, or
 //   - it is a duplicate of a span that an earlier source counts.
 //
-// For a namespace-restricted user, the spans of other namespaces count but are redacted.
+// For a namespace-restricted user, the spans of other namespaces count but are redacted. For all users, a
+// tombstone may redact an attribute.
 //
 // The packages above this one know nothing of tombstones, duplicates or redaction. They see
 // Views, and cache what they derive from a view under its Digest.
@@ -50,6 +51,7 @@ type Set struct {
 
 	reader     *redact.Reader // nil: the user sees everything
 	tombstones tombstones
+	redactions redactions
 
 	unit       Unit
 	duplicates *dedup.Finder
@@ -72,6 +74,9 @@ func Run(ctx context.Context, env *snapshot.Env, req snapshot.Request, answer fu
 		}
 		s := &Set{Snapshot: snap, Derived: derived.FromContext(ctx), Split: split.NewFinder(snap), reader: redact.FromContext(ctx)}
 		s.tombstones.init(snap)
+		if err := s.redactions.init(snap); err != nil {
+			return err
+		}
 		s.Begin(Fragments, nil)
 		return answer(ctx, s)
 	})
@@ -80,7 +85,7 @@ func Run(ctx context.Context, env *snapshot.Env, req snapshot.Request, answer fu
 // Begin starts a pass over some sources, and forgets what an earlier pass has decided. A span that
 // several of these sources have counts in the earliest.
 func (s *Set) Begin(unit Unit, sources []int32) {
-	s.unit, s.duplicates = unit, dedup.NewFinder(s.Snapshot, sources)
+	s.unit, s.duplicates = unit, dedup.NewFinder(s.Snapshot, sources, &s.redactions)
 	s.prepared, s.repeated, s.reliedOn = map[int32]prepared{}, repeatedTraces{}, map[int32]bool{}
 }
 
@@ -88,6 +93,9 @@ func (s *Set) Begin(unit Unit, sources []int32) {
 // duplicates and have neither a digest nor rollups.
 func (s *Set) Prepare(ctx context.Context, sources []int32) error {
 	if err := s.findDeleted(ctx, sources); err != nil {
+		return err
+	}
+	if err := s.findRedacted(ctx, sources); err != nil {
 		return err
 	}
 	switch s.unit {
@@ -148,11 +156,11 @@ func (s *Set) Stale() bool {
 	return false
 }
 
-// Digest identifies the shard of the query, its rules and what its user may see. It is part of the digest of
-// each view.
+// Digest identifies the shard of the query, its rules, the redacted attributes and what its user may see. It is
+// part of the digest of each view.
 func (s *Set) Digest() cache.Digest {
 	d := cache.DigestOf(storage.Shard{N: s.Shard.N, Of: max(s.Shard.Of, 1)})
-	d = cache.With(d, s.Derived.ID())
+	d = cache.With(cache.With(d, s.Derived.ID()), s.redactions.digest)
 	if s.reader != nil {
 		return cache.With(d, s.reader.String())
 	}

@@ -18,7 +18,7 @@ var cachedSummaries = cache.Kind[storage.Summary]{Name: "trace_summaries", Size:
 
 // summaryKey returns the cache key of a split trace. ok is false if it has live spans.
 func (s *Set) summaryKey(t *split.Trace) (key cache.Key, ok bool) {
-	key = cache.Key{Tenant: s.Tenant, Inputs: cache.DigestOf(t.ID)}
+	key = cache.Key{Tenant: s.Tenant, Query: s.redactions.digest, Inputs: cache.DigestOf(t.ID)}
 	for _, f := range t.Fragments() {
 		part, ok := s.Sources[f.Source].BlockKey()
 		if !ok {
@@ -188,7 +188,10 @@ func (s *Set) summarizeWhole(ctx context.Context, list []split.Trace, ks []int, 
 	held, fragments := memory.Of(ctx), make([][]byte, len(sources))
 	err := s.ReadN(ctx, sources, held.AtOnce(s.Concurrency, wholeTraceBytes/2), func(ctx context.Context, n int, src storage.Source) (err error) {
 		snapshot.ExpectOf(ctx, src, func(e storage.Estimator) int64 { return e.FragmentBytes(ctx) })
-		fragments[n], err = snapshot.ReadFragment(ctx, src, ids[n], held)
+		spans, err := snapshot.ReadFragment(ctx, src, ids[n], held)
+		if err == nil {
+			fragments[n], err = s.redactions.strip(ctx, sources[n], spans)
+		}
 		return err
 	})
 	for i := 0; i < len(ks) && err == nil; i++ {

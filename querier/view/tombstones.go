@@ -89,14 +89,18 @@ func (t *tombstones) setOf(m snapshot.Manifest) *deletion.Set {
 	key := cache.Key{Tenant: m.Tenant, Inputs: tombstonesDigest(m)}
 	set, ok := cachedSets.Get(t.s.Cache, key)
 	if !ok {
-		var store backend.Store
-		if b, ok := t.s.Blocks.(interface{ Store() backend.Store }); ok {
-			store = b.Store()
-		}
-		set = deletion.Deleted(store, t.s.Cache, m.Tenant, m.Tombstones, 0)
+		set = deletion.Deleted(storeOf(t.s), t.s.Cache, m.Tenant, m.Tombstones, 0)
 		cachedSets.Put(t.s.Cache, key, set)
 	}
 	return set
+}
+
+// storeOf returns the store that has the runs of tombstones, or nil.
+func storeOf(s *snapshot.Snapshot) backend.Store {
+	if b, ok := s.Blocks.(interface{ Store() backend.Store }); ok {
+		return b.Store()
+	}
+	return nil
 }
 
 // applied returns the Seq up to which a source lacks the traces of manifest n's tombstones.

@@ -77,13 +77,15 @@ func (v View) Search(ctx context.Context, q storage.Query) ([]storage.Match, err
 
 // CanSearch reports whether sources can evaluate a query themselves. They cannot if it tests
 // attributes that may be redacted.
-func (s *Set) CanSearch(q *storage.Query) bool { return s.reader == nil || len(q.Tags) == 0 }
+func (s *Set) CanSearch(q *storage.Query) bool {
+	return (s.reader == nil || len(q.Tags) == 0) && !s.redactions.testedBy(q)
+}
 
-// PartDigest identifies a part together with the traces that were deleted from it. The
+// PartDigest identifies a part together with what was deleted from it. The
 // digest of a block is part of the storage format, because stored corrections are named by sums
 // of such digests.
 func (s *Set) PartDigest(p *snapshot.Part) uint64 {
-	sum := s.tombstones.held[p.Source].stable
+	sum := s.tombstones.held[p.Source].stable + s.redactions.stable(p.Source)
 	if p.Live() {
 		return sum + cache.DigestOf(p.Key)[0]
 	}
