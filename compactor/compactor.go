@@ -14,6 +14,8 @@ import (
 
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/base/loglimit"
+	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -45,7 +47,9 @@ type Options struct {
 	// outdated.
 	PinnedFormat int
 	// Rules returns a tenant's rules for operations and weights. If it is nil, the defaults apply.
-	Rules      func(tenant.ID) *derived.Rules
+	Rules func(tenant.ID) *derived.Rules
+	// Purge lets the compactor finish deletions. If it is nil, it only rewrites blocks for their tombstones.
+	Purge      *PurgeOptions
 	Logger     *slog.Logger          // may be nil
 	Registerer prometheus.Registerer // may be nil
 }
@@ -69,6 +73,13 @@ type Compactor struct {
 	started time.Time
 
 	disk diskState
+
+	// working is held during a merge, and while the duplicate index or edge deltas are computed, so that their
+	// memory does not add up. indexing is held while trace indexes are built.
+	working, indexing lock
+	mergesDue         chan struct{}              // holds a token when the merge loop should not wait
+	tombstones        *cache.Cache               // for large sets of deleted traces
+	purges            map[tenant.ID]*tenantPurge // used only by purgeAll
 
 	// Used only by compareAll.
 	compared    map[tenant.ID]map[ulid.ULID]bool // blocks known to be in the duplicate index
@@ -101,6 +112,11 @@ type tenantState struct {
 	retention  time.Duration           // what results from the size limits; 0 if none applies
 	medians    map[ulid.ULID]time.Time // cached median span starts; used only by mergeNext, without mu
 
+	found       map[ulid.ULID]bool // deletions whose data was found in a block since purgeAll last looked
+	newestFound int64              // the latest Entry.Committed of such a block
+	rewroteLast bool               // the last job was a rewrite for tombstones
+	filters     []*tombstoneFilter // of the running merges
+
 	// These times come from time.Now rather than Compactor.now, as the ages of cached manifests do.
 	notified     time.Time // when another process last reported a manifest change
 	lastActivity time.Time // the last event that may have left objects to sweep
@@ -126,6 +142,8 @@ func New(manifests *manifest.Manifests, store backend.Store, cfg Config, o Optio
 	}
 	c := &Compactor{cfg: cfg, store: store, manifests: manifests, opts: o, log: o.Logger, now: time.Now, started: time.Now(), tenants: map[tenant.ID]*tenantState{}}
 	c.compared, c.corrected = map[tenant.ID]map[ulid.ULID]bool{}, map[tenant.ID]*correctedBlocks{}
+	c.working, c.indexing, c.mergesDue = make(lock, 1), make(lock, 1), make(chan struct{}, 1)
+	c.tombstones, c.purges = cache.New(int64(memory.Fit(tombstoneCacheBytes)), nil), map[tenant.ID]*tenantPurge{}
 	if c.reads = store; o.Busy != nil {
 		c.reads = &yieldingStore{Store: store, busy: o.Busy}
 	}
@@ -139,13 +157,38 @@ func (c *Compactor) Run(ctx context.Context) {
 	often := func(error) time.Duration { return c.cfg.Interval }
 	var wg sync.WaitGroup
 	wg.Go(func() { c.repeat(ctx, "searching for unfinished blocks", 0, nextSweep, c.sweep) })
-	wg.Go(func() { c.repeat(ctx, "merging", c.cfg.Interval, often, c.mergeAndCompare) })
-	wg.Go(func() { c.repeat(ctx, "updating the trace index", c.cfg.Interval, often, c.indexAllTraces) })
+	wg.Go(func() { c.repeat(ctx, "merging", 0, func(error) time.Duration { return 0 }, c.mergeWhenDue) })
+	wg.Go(func() {
+		c.repeat(ctx, "updating the trace index", c.cfg.Interval, often, func(ctx context.Context) error {
+			return c.indexing.do(ctx, func() error { return c.indexAllTraces(ctx) })
+		})
+	})
+	if c.opts.Purge != nil {
+		wg.Go(func() { c.repeat(ctx, "purging deleted data", purgeInterval, nextPurge, c.purgeAll) })
+	}
 	wg.Go(func() { c.repeat(ctx, "retention", c.cfg.Interval, often, c.retireAll) })
 	wg.Go(func() {
 		c.repeat(ctx, "sweeping quiet tenants", quietSweepInterval, func(error) time.Duration { return quietSweepInterval }, c.sweepLongestUnswept)
 	})
 	wg.Wait()
+}
+
+// mergeWhenDue waits for the interval or for wakeMerges, and then does the work of the merge loop.
+func (c *Compactor) mergeWhenDue(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-c.mergesDue:
+	case <-time.After(c.cfg.Interval):
+	}
+	return c.mergeAndCompare(ctx)
+}
+
+func (c *Compactor) wakeMerges() {
+	select {
+	case c.mergesDue <- struct{}{}:
+	default:
+	}
 }
 
 // repeat calls fn after wait, and then repeatedly with the delay that next returns. It logs the first of

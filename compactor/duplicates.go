@@ -27,10 +27,10 @@ const (
 // blocks. The steps run in sequence, so their memory use does not add up.
 func (c *Compactor) mergeAndCompare(ctx context.Context) error {
 	merged := c.mergeAll(ctx)
-	if err := c.compareAll(ctx); err != nil && ctx.Err() == nil && c.logLimit.Allow("compare") {
+	if err := c.working.do(ctx, func() error { return c.compareAll(ctx) }); err != nil && ctx.Err() == nil && c.logLimit.Allow("compare") {
 		c.log.Warn("cannot update the duplicate index; retrying, and queries compare the blocks until then", "store", c.store, "err", err)
 	}
-	if err := c.correctAll(ctx); err != nil && ctx.Err() == nil && c.logLimit.Allow("correct") {
+	if err := c.working.do(ctx, func() error { return c.correctAll(ctx) }); err != nil && ctx.Err() == nil && c.logLimit.Allow("correct") {
 		c.log.Warn("cannot update the cross-block edge deltas; retrying, and queries compute them from the blocks until then", "store", c.store, "err", err)
 	}
 	return merged

@@ -25,11 +25,13 @@ func (c *Compactor) mergeAll(ctx context.Context) error {
 	for len(ids) > 0 {
 		var more []tenant.ID
 		err := eachTenant(ctx, ids, func(id tenant.ID) error {
-			done, err := c.mergeNext(ctx, id)
-			if done {
-				more = append(more, id)
-			}
-			return err
+			return c.working.do(ctx, func() error {
+				done, err := c.mergeNext(ctx, id)
+				if done {
+					more = append(more, id)
+				}
+				return err
+			})
 		})
 		if err != nil {
 			return err
@@ -67,13 +69,14 @@ func (c *Compactor) mergeNext(ctx context.Context, id tenant.ID) (bool, error) {
 	}
 	c.setDebt(id, debt)
 	c.setOutdated(id, len(outdated))
+	jobs, more, err := c.withRewrites(ctx, id, s, jobs)
+	if more || err != nil {
+		return more, err
+	}
 	if c.owns(id) && len(jobs) == 0 {
-		j, more, err := c.nextRewrite(ctx, id, s, now)
-		if j == nil && !more && err == nil {
-			j = c.nextUpgrade(outdated, excluded)
-		}
-		if j == nil || err != nil {
-			return more, err
+		j := c.nextUpgrade(outdated, excluded)
+		if j == nil {
+			return false, nil
 		}
 		jobs = []Job{*j}
 	}
@@ -169,12 +172,14 @@ func (c *Compactor) merge(ctx context.Context, id tenant.ID, s *manifest.State, 
 		made = append(made, b)
 		return b, backend.BlockOutput(ctx, c.store, id, b), nil
 	}
+	deleted, end := c.filterFor(ctx, id, s, j.Inputs)
+	defer end()
 	m, err := block.Merge(ctx, inputs, next, block.MergeOptions{
 		Tenant: id, ClusterID: c.opts.ClusterID, Level: j.Level, Format: c.opts.Writes().Block, Lineage: ids, MaxRows: j.MaxSpans,
-		Rules: c.opts.Rules(id), Hidden: isDeleted(s), Scratch: c.opts.Scratch,
+		Rules: c.opts.Rules(id), Hidden: deleted.isDeleted, Scratch: c.opts.Scratch,
 		Redactions: redactions,
 	})
-	if err == nil {
+	if err = errors.Join(err, deleted.err()); err == nil {
 		err = m.Verify(ctx, func(m *block.Meta) (*block.Block, error) { return c.open(id, m) })
 	}
 	if err != nil { // no other process knows the outputs, so deleting them is safe

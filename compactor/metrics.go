@@ -18,7 +18,8 @@ type metrics struct {
 	oldestSpan, blockBytes, blockSpans               *prometheus.GaugeVec
 	expiredForSize                                   prometheus.Counter
 	retention, configuredRetention, excess, diskFull *prometheus.GaugeVec
-	unlisted                                         prometheus.Gauge
+	unlisted, openDeletions, overdueDeletions        prometheus.Gauge
+	purgeRounds                                      prometheus.Counter
 	seconds                                          prometheus.Histogram
 }
 
@@ -57,6 +58,9 @@ func newMetrics(reg prometheus.Registerer, c *Compactor) *metrics {
 	m.configuredRetention = vector("configured_retention_seconds", "A tenant's retention by age, or +Inf. It is reported only if a size limit applies.", "tenant")
 	m.excess = vector("excess_bytes", "Bytes by which a tenant exceeds its byte limit, because its data is younger than compactor.min_retention.", "tenant")
 	m.diskFull = vector("disk_full_seconds", "Estimated time until the disk of a local store is full, at the rate of the last day, or +Inf.")
+	m.purgeRounds = counter("purge_rounds_total", "Completed rounds of removing the bytes of deleted data. Late spans of deleted traces cause further rounds.")
+	m.openDeletions = f.NewGauge(prometheus.GaugeOpts{Name: "clew_compactor_open_deletions", Help: "Deletions whose data is hidden, but not yet removed from all disks and objects."})
+	m.overdueDeletions = f.NewGauge(prometheus.GaugeOpts{Name: "clew_compactor_overdue_deletions", Help: "Open deletions whose deadline has passed. Their receipts say what they wait for."})
 	gauge := func(name, help string, of func() float64) {
 		f.NewGaugeFunc(prometheus.GaugeOpts{Name: "clew_compactor_" + name, Help: help}, of)
 	}

@@ -65,7 +65,7 @@ func (c *Compactor) retire(ctx context.Context, id tenant.ID) error {
 	if err != nil {
 		return err
 	}
-	ops := expiredTombstones(s, c.cfg.retention(id), now)
+	ops := c.expiredTombstones(ctx, id, s, c.cfg.retention(id), now)
 	if forget := c.expiredRemovals(id, s, now); len(forget) > 0 {
 		ops = append(ops, manifest.Forget{Blocks: forget})
 	}
@@ -181,12 +181,25 @@ func (c *Compactor) deleteRemoved(ctx context.Context, id tenant.ID, blocks []ma
 
 // deleteAll deletes all objects of blocks that are not in the manifest and never will be.
 func (c *Compactor) deleteAll(ctx context.Context, id tenant.ID, blocks []ulid.ULID) error {
+	err := c.deleteObjects(ctx, id, blocks)
+	if err == nil {
+		c.deleted(id, blocks)
+	}
+	return err
+}
+
+// objectsOf lists the keys of a block's objects.
+func (c *Compactor) objectsOf(ctx context.Context, id tenant.ID, b ulid.ULID) (keys []string, err error) {
+	err = c.store.List(ctx, backend.BlockPrefix(id, b), func(o backend.Object) error {
+		keys = append(keys, o.Key)
+		return nil
+	})
+	return keys, err
+}
+
+func (c *Compactor) deleteObjects(ctx context.Context, id tenant.ID, blocks []ulid.ULID) error {
 	for _, b := range blocks {
-		var keys []string
-		err := c.store.List(ctx, backend.BlockPrefix(id, b), func(o backend.Object) error {
-			keys = append(keys, o.Key)
-			return nil
-		})
+		keys, err := c.objectsOf(ctx, id, b)
 		if err == nil && len(keys) > 0 {
 			err = c.store.Delete(ctx, keys...)
 		}
@@ -194,7 +207,6 @@ func (c *Compactor) deleteAll(ctx context.Context, id tenant.ID, blocks []ulid.U
 			return err
 		}
 	}
-	c.deleted(id, blocks)
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
+	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -37,7 +38,7 @@ func (c *Compactor) sweep(ctx context.Context) error {
 	}
 	ids = slices.DeleteFunc(ids, func(id tenant.ID) bool { return !c.owns(id) || !c.recentlyActive(id) })
 	err = eachTenant(ctx, ids, func(id tenant.ID) error { return c.sweepOne(ctx, id) })
-	c.dropUploads(ctx)
+	c.dropUploads(ctx, orphanAge)
 	return err
 }
 
@@ -64,9 +65,9 @@ func (c *Compactor) sweepOne(ctx context.Context, id tenant.ID) error {
 	return err
 }
 
-// dropUploads aborts incomplete uploads to free their storage. If the credentials do not allow that, the
+// dropUploads aborts the incomplete uploads of at least some age. If the credentials do not allow that, the
 // bucket's own lifecycle rule may still do it.
-func (c *Compactor) dropUploads(ctx context.Context) {
+func (c *Compactor) dropUploads(ctx context.Context, age time.Duration) {
 	u, ok := c.store.(backend.Uploads)
 	if !ok {
 		return
@@ -74,7 +75,7 @@ func (c *Compactor) dropUploads(ctx context.Context) {
 	now, _, err := c.clock.now(ctx)
 	var n int
 	if err == nil {
-		n, err = u.DropUploads(ctx, now.Add(-orphanAge))
+		n, err = u.DropUploads(ctx, now.Add(-age))
 	}
 	if err != nil {
 		c.log.Warn("cannot abort incomplete uploads", "err", err)
@@ -104,6 +105,22 @@ func (c *Compactor) sweepTenant(ctx context.Context, id tenant.ID) (kept int, er
 	if err := traceindex.DeleteOrphans(ctx, c.store, id, before); err != nil {
 		return 0, err
 	}
+	if kept, err = c.sweepBlocks(ctx, id, func(f *folder) bool { return f.newest.Before(before) }); err != nil {
+		return kept, err
+	}
+	s, err := c.readManifest(ctx, id)
+	if err != nil {
+		return kept, err
+	}
+	return kept, c.sweepTombstones(ctx, id, s, c.cfg.retention(id), now)
+}
+
+// sweepBlocks is sweepTenant for the blocks. abandoned reports whether no writer is working on a block.
+func (c *Compactor) sweepBlocks(ctx context.Context, id tenant.ID, abandoned func(*folder) bool) (kept int, err error) {
+	now, _, err := c.clock.now(ctx)
+	if err != nil {
+		return 0, err
+	}
 	folders, err := c.folders(ctx, id)
 	if err != nil {
 		return 0, err
@@ -113,12 +130,12 @@ func (c *Compactor) sweepTenant(ctx context.Context, id tenant.ID) (kept int, er
 	if err != nil {
 		return 0, err
 	}
-	a, job := manifest.Abort{}, newJob(now)
+	a, job, tenantDeleted := manifest.Abort{}, newJob(now), deletion.StoredBefore(s.Tombstones)
 	for _, f := range folders {
 		if s.Block(f.block) != nil || s.WasRemoved(f.block) {
 			continue
 		}
-		if !f.newest.Before(before) {
+		if !abandoned(&f) {
 			c.mu.Lock()
 			c.state(id).lastActivity = time.Now() // a writer is, or recently was, working on the block
 			c.mu.Unlock()
@@ -128,7 +145,7 @@ func (c *Compactor) sweepTenant(ctx context.Context, id tenant.ID) (kept int, er
 			c.deleteAgain(id, f.block)
 			continue
 		}
-		if f.whole {
+		if f.whole && f.newest.UnixNano() > tenantDeleted {
 			if m := c.meta(ctx, id, f.block); m == nil || !redundant(s, m) {
 				if m == nil || !c.adopt(ctx, s, m, f.newest) {
 					kept++

@@ -2,100 +2,294 @@ package compactor
 
 import (
 	"context"
+	"errors"
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/base/failpoint"
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
+// The owner of a tenant checks every block against the tombstones that it has not applied, and rewrites it if
+// it holds deleted data. No other merge takes a block before that check. So the record of a deletion learns
+// of every block with late spans, whose WAL records another round of the purge must erase.
+
 const (
-	// minRewriteAge is the minimum age of a block that is rewritten for tombstones. Younger blocks are due
-	// to be merged anyway, and merges apply tombstones.
-	minRewriteAge = 2 * time.Hour
 	// maxBlocksChecked is how many blocks are searched for deleted traces before the clean ones are
 	// recorded in the manifest.
 	maxBlocksChecked = 100
 	// tombstoneGrace is how long a tombstone outlives the retention of its spans, because a WAL that still
 	// has the spans may reappear.
 	tombstoneGrace = 7 * 24 * time.Hour
+	// tombstoneCacheBytes is the memory for the filters of large sets of deleted traces, which every new block
+	// is checked against.
+	tombstoneCacheBytes = 64 << 20
 )
 
-// nextRewrite looks for a block that contains deleted traces, and returns the job that rewrites the block
-// without them, or nil. It records in the manifest which blocks contain none. more reports whether blocks
-// remain to be searched.
-func (c *Compactor) nextRewrite(ctx context.Context, id tenant.ID, s *manifest.State, now time.Time) (j *Job, more bool, err error) {
+// isUnchecked reports whether a block may hold deleted data.
+func isUnchecked(s *manifest.State, e *manifest.Entry) bool {
+	return len(s.Tombstones) > 0 && e.AppliedTombstones < s.Tombstones[len(s.Tombstones)-1].Seq
+}
+
+// withRewrites returns the jobs to choose from, given the planned merges. Rewrites and merges take turns, so
+// that neither delays the other for long. If more is true, the manifest has changed and needs a new plan.
+func (c *Compactor) withRewrites(ctx context.Context, id tenant.ID, s *manifest.State, planned []Job) (jobs []Job, more bool, err error) {
+	jobs = slices.DeleteFunc(slices.Clone(planned), func(j Job) bool {
+		return slices.ContainsFunc(j.Inputs, func(e *manifest.Entry) bool { return isUnchecked(s, e) })
+	})
+	c.mu.Lock()
+	w := c.state(id)
+	mergeFirst := w.rewroteLast && len(c.ownJobs(id, jobs)) > 0
+	w.rewroteLast = false
+	c.mu.Unlock()
+	if mergeFirst || !c.owns(id) {
+		return jobs, false, nil
+	}
+	j, more, err := c.nextRewrite(ctx, id, s)
+	if j == nil || err != nil {
+		return jobs, more, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	w.rewroteLast = true
+	return []Job{*j}, false, nil
+}
+
+// nextRewrite looks for a block that contains deleted data, newest first, and returns the job that rewrites
+// it, or nil. It records in the manifest which blocks contain none, and more reports whether there were any.
+func (c *Compactor) nextRewrite(ctx context.Context, id tenant.ID, s *manifest.State) (j *Job, more bool, err error) {
 	if len(s.Tombstones) == 0 {
 		return nil, false, nil
 	}
 	out, _ := c.excludedBlocks(id, s)
-	free := manifest.ApplyTombstones{Seq: s.LastTombstone}
-	for _, e := range s.Blocks {
-		if e.AppliedTombstones >= s.LastTombstone || out[e.ID] || now.Sub(time.Unix(0, e.Committed)) < minRewriteAge {
+	clean := manifest.ApplyTombstones{Seq: s.LastTombstone}
+	sets := map[uint64]*deletion.Set{} // by Entry.AppliedTombstones
+	for _, e := range slices.Backward(s.Blocks) {
+		if !isUnchecked(s, e) || out[e.ID] {
 			continue
 		}
-		if more = len(free.Blocks) == maxBlocksChecked; more {
-			break
+		if sets[e.AppliedTombstones] == nil {
+			sets[e.AppliedTombstones] = deletion.Deleted(c.store, c.tombstones, id, s.Tombstones, e.AppliedTombstones)
 		}
 		rewrite := jobOf([]*manifest.Entry{e}, e.Level, uint64(c.cfg.BlockBytes))
-		found, err := c.hasDeleted(ctx, id, s, e)
-		if err != nil && ctx.Err() == nil {
+		found, err := c.findDeleted(ctx, id, s, e, sets[e.AppliedTombstones])
+		if isDamage(err) {
+			found, err = unreadable(s, e), nil // a merge needs fewer objects than a lookup, and may succeed
+		}
+		if err == nil && len(found) > 0 {
+			err = c.countFound(ctx, id, e, found)
+		}
+		switch {
+		case ctx.Err() != nil:
+			return nil, false, ctx.Err()
+		case err != nil:
 			c.failed(ctx, id, &rewrite, err)
 			return nil, false, nil
-		}
-		if err != nil {
-			return nil, false, err
-		}
-		if found {
+		case len(found) > 0:
 			j = &rewrite
+		default:
+			clean.Blocks = append(clean.Blocks, e.ID)
+		}
+		if j != nil || len(clean.Blocks) == maxBlocksChecked {
 			break
 		}
-		free.Blocks = append(free.Blocks, e.ID)
 	}
-	if len(free.Blocks) > 0 {
-		_, err = c.manifests.Commit(ctx, id, free)
+	if len(clean.Blocks) > 0 {
+		_, err = c.manifests.Commit(ctx, id, clean)
 	}
-	return j, more, err
+	return j, len(clean.Blocks) > 0, err
 }
 
-// hasDeleted reports whether a block contains spans of traces that were deleted after it was written. For
-// most traces the block's Bloom filters decide this without further reads.
-func (c *Compactor) hasDeleted(ctx context.Context, id tenant.ID, s *manifest.State, e *manifest.Entry) (bool, error) {
-	b, err := c.open(id, e.Meta(id))
-	if err != nil {
-		return false, err
-	}
-	for _, m := range s.Tombstones {
-		if m.Seq <= e.AppliedTombstones {
-			continue
+// finding is what a block holds of one deletion.
+type finding struct {
+	deletion ulid.ULID
+	spans    uint64
+	unsure   bool // the block could not be read
+}
+
+func unreadable(s *manifest.State, e *manifest.Entry) (found []finding) {
+	for _, t := range s.Tombstones {
+		if t.Seq > e.AppliedTombstones {
+			found = append(found, finding{deletion: t.ID, unsure: true})
 		}
-		for _, t := range m.Traces {
-			if _, found, err := b.Fragment(ctx, nil, t); found || err != nil {
-				return found, err
-			}
+	}
+	return found
+}
+
+// findDeleted returns the deletions whose data a block holds. deleted has the traces of all tombstones that
+// the block has not applied. For most blocks, the Bloom filters or the time range decide without further reads.
+func (c *Compactor) findDeleted(ctx context.Context, id tenant.ID, s *manifest.State, e *manifest.Entry, deleted *deletion.Set) (found []finding, err error) {
+	if e.Traces() == 0 {
+		return nil, nil
+	}
+	cache, _, err := readingMemory()
+	if err != nil {
+		return nil, err
+	}
+	defer cache.Close()
+	b, err := block.Open(ctx, backend.BlockObjects(c.reads, id, e.ID), e.Meta(id), cache)
+	if err != nil {
+		return nil, err
+	}
+	parts, err := b.Parts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	hasTraces, err := inAny(parts, func(p storage.Source) (bool, error) { return deleted.InSource(ctx, p) })
+	for i := 0; i < len(s.Tombstones) && err == nil; i++ {
+		t, f, has := &s.Tombstones[i], finding{deletion: s.Tombstones[i].ID}, false
+		switch {
+		case t.Seq <= e.AppliedTombstones:
+		case t.Attribute != "":
+			has, err = c.hasAttribute(ctx, id, t, parts)
+		case hasTraces:
+			f.spans, err = countSpans(ctx, deletion.Of(c.store, c.tombstones, id, t), parts)
+			has = f.spans > 0
+		}
+		if has {
+			found = append(found, f)
+		}
+	}
+	return found, err
+}
+
+func inAny(parts []storage.Source, has func(storage.Source) (bool, error)) (bool, error) {
+	for _, p := range parts {
+		if found, err := has(p); found || err != nil {
+			return found, err
 		}
 	}
 	return false, nil
 }
 
-// isDeleted returns a function that reports whether a trace has a tombstone in the manifest. It returns
-// nil if there are no tombstones.
-func isDeleted(s *manifest.State) func(*trace.ID) bool {
-	if len(s.Tombstones) == 0 {
-		return nil
+// hasAttribute reports whether a block may hold the attribute that a tombstone redacts.
+func (c *Compactor) hasAttribute(ctx context.Context, id tenant.ID, t *manifest.Tombstone, parts []storage.Source) (bool, error) {
+	rules, err := deletion.Redactions(c.store, c.tombstones, id, []manifest.Tombstone{*t}, 0)
+	if err != nil {
+		return false, err
 	}
-	all := map[trace.ID]bool{}
-	for _, m := range s.Tombstones {
-		for _, t := range m.Traces {
-			all[t] = true
-		}
-	}
-	return func(t *trace.ID) bool { return all[*t] }
+	return inAny(parts, func(p storage.Source) (bool, error) { return rules.Affects(ctx, p) })
 }
 
+// countSpans returns how many spans of some traces a block has.
+func countSpans(ctx context.Context, of *deletion.Set, parts []storage.Source) (spans uint64, err error) {
+	for _, p := range parts {
+		ordinals, err := ordinalsOf(ctx, of, p.(*block.Part))
+		if err != nil {
+			return 0, err
+		}
+		for some := range slices.Chunk(ordinals, 4096) {
+			summaries, err := p.Summaries(ctx, some)
+			if err != nil {
+				return 0, err
+			}
+			for i := range summaries {
+				spans += uint64(summaries[i].Spans)
+			}
+		}
+	}
+	return spans, nil
+}
+
+func ordinalsOf(ctx context.Context, of *deletion.Set, p *block.Part) (ordinals []uint32, err error) {
+	ids, few := of.Listed()
+	if few {
+		places, err := p.Locate(ctx, ids)
+		for _, at := range places {
+			if at.Found {
+				ordinals = append(ordinals, at.Ordinal)
+			}
+		}
+		return ordinals, err
+	}
+	var first uint32
+	if ids, first, err = p.TraceIDs(ctx); err != nil {
+		return nil, err
+	}
+	found, err := of.Has(ctx, ids)
+	for i := range ids {
+		if found != nil && found.Has(i) {
+			ordinals = append(ordinals, first+uint32(i))
+		}
+	}
+	return ordinals, err
+}
+
+// countFound adds a block to the records of the deletions whose data it holds. This precedes the rewrite, so
+// that no crash can hide the need for a round.
+func (c *Compactor) countFound(ctx context.Context, id tenant.ID, e *manifest.Entry, found []finding) error {
+	c.mu.Lock()
+	w := c.state(id)
+	w.newestFound = max(w.newestFound, e.Committed)
+	c.mu.Unlock()
+	for _, f := range found {
+		_, err := deletion.Update(ctx, c.store, id, f.deletion, func(r *deletion.Record) error {
+			if p := &r.Purge; p.LastBlock != e.ID && (!f.unsure || r.State.Open()) {
+				p.LastBlock, p.Blocks, p.Spans = e.ID, p.Blocks+1, p.Spans+f.spans
+				if r.State == deletion.Finished {
+					p.LateSpans += f.spans
+				}
+			}
+			return nil
+		})
+		if err != nil && !errors.Is(err, backend.ErrNotFound) && !errors.Is(err, deletion.ErrDamaged) {
+			return err
+		}
+		c.mu.Lock()
+		if w.found == nil {
+			w.found = map[ulid.ULID]bool{}
+		}
+		w.found[f.deletion] = true
+		c.mu.Unlock()
+	}
+	failpoint.Reach("purge-counted")
+	return nil
+}
+
+// tombstoneFilter applies the tombstones of a manifest to one merge.
+type tombstoneFilter struct {
+	inputs []*manifest.Entry
+	seq    uint64 // the last tombstone that it applies
+	cursor *deletion.Cursor
+}
+
+// filterFor returns the filter for a merge of some blocks. AwaitMerge counts the merge as running until end is
+// called.
+func (c *Compactor) filterFor(ctx context.Context, id tenant.ID, s *manifest.State, inputs []*manifest.Entry) (f *tombstoneFilter, end func()) {
+	applied := s.LastTombstone
+	for _, e := range inputs {
+		applied = min(applied, e.AppliedTombstones)
+	}
+	f = &tombstoneFilter{inputs, s.LastTombstone, deletion.Deleted(c.store, c.tombstones, id, s.Tombstones, applied).Cursor(ctx)}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	w := c.state(id)
+	w.filters = append(w.filters, f)
+	return f, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		w.filters = slices.DeleteFunc(w.filters, func(o *tombstoneFilter) bool { return o == f })
+	}
+}
+
+// isDeleted reports whether a trace has a tombstone. Its results are valid only if err returns nil afterwards.
+func (f *tombstoneFilter) isDeleted(id *trace.ID) bool { return f.cursor.Has(id) }
+
+func (f *tombstoneFilter) err() error { return f.cursor.Err() }
+
 // expiredTombstones returns operations that drop the tombstones that are no longer needed. A tombstone is
-// dropped when it has expired and has been applied to every block that was stored before its expiry.
-func expiredTombstones(s *manifest.State, retention time.Duration, now time.Time) (out []manifest.Op) {
+// dropped when it has expired, has been applied to every block that was stored before its expiry, and its
+// deletion has nothing left to purge.
+func (c *Compactor) expiredTombstones(ctx context.Context, id tenant.ID, s *manifest.State, retention time.Duration, now time.Time) (out []manifest.Op) {
 	if retention == 0 {
 		return nil
 	}
@@ -105,9 +299,34 @@ func expiredTombstones(s *manifest.State, retention time.Duration, now time.Time
 		for i := 0; i < len(s.Blocks) && !needed; i++ {
 			needed = s.Blocks[i].AppliedTombstones < m.Seq && s.Blocks[i].Committed < end.UnixNano()
 		}
-		if !needed {
+		if needed {
+			continue
+		}
+		r, err := deletion.Get(ctx, c.store, id, m.ID)
+		if err == nil && !r.State.Open() && !r.NeedsPurge() || errors.Is(err, backend.ErrNotFound) || errors.Is(err, deletion.ErrDamaged) {
 			out = append(out, manifest.DropTombstone{Seq: m.Seq})
 		}
 	}
 	return out
+}
+
+// sweepTombstones deletes the trace IDs and the backups of tombstones that expired at least an hour ago, so
+// that no query still reads them.
+func (c *Compactor) sweepTombstones(ctx context.Context, id tenant.ID, s *manifest.State, retention time.Duration, now time.Time) error {
+	if s.LastTombstone == 0 || retention == 0 {
+		return nil
+	}
+	var expired []ulid.ULID
+	prefix := strings.TrimSuffix(manifest.TombstoneBackupKey(id, ulid.ULID{}), ulid.ULID{}.String())
+	err := c.store.List(ctx, prefix, func(o backend.Object) error {
+		t, err := ulid.ParseStrict(strings.TrimPrefix(o.Key, prefix))
+		if err == nil && s.Tombstone(t) == nil && now.Sub(t.Timestamp()) > retention+tombstoneGrace+time.Hour {
+			expired = append(expired, t)
+		}
+		return nil
+	})
+	for i := 0; i < len(expired) && err == nil; i++ {
+		err = deletion.DeleteIDs(ctx, c.store, id, expired[i])
+	}
+	return err
 }

@@ -149,7 +149,6 @@ func TestUnreadableBlock(t *testing.T) {
 	if err := l.commit("a", manifest.AddTombstone{ID: newJob(l.now), Traces: []trace.ID{gone}}); err != nil {
 		t.Fatal(err)
 	}
-	l.now = l.now.Add(minRewriteAge)
 	down := true
 	store.Around = func(op, key string, do func() error) error {
 		if down && op == "ReadRange" {

@@ -82,6 +82,8 @@ type Ingester struct {
 	report  wal.Report             // valid after replay
 	damage  []storage.FailedSource // the damage in report, as query results show it
 
+	purges purges
+
 	closing sync.RWMutex   // held by Close, and by each push while it begins
 	pushes  sync.WaitGroup // pushes in flight; incremented only while closing is held
 	closed  atomic.Bool    // Close was called

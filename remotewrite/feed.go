@@ -35,6 +35,7 @@ type feed struct {
 	sender *sender
 	log    *slog.Logger
 	batch  batch
+	purges *purgeRequests
 
 	rounds      int
 	recounted   time.Time // when all tiers were last counted
@@ -57,7 +58,7 @@ type feed struct {
 // work is duty.Duty.Work.
 func (d *destination) work(ctx context.Context, id tenant.ID, state *duty.State) error {
 	log := d.w.o.Logger.With("target", d.name, "tenant", id)
-	f := &feed{counter: counter{source: d.w.o.Source, tenant: id}, w: d.w, to: d, state: state, sender: d.newSender(id, log), log: log,
+	f := &feed{counter: counter{source: d.w.o.Source, tenant: id}, w: d.w, to: d, state: state, sender: d.newSender(id, log), log: log, purges: d.purgeRequests(id),
 		countErrors:    warnings(log, "remote write cannot count all spans; samples are delayed", "remote write counts all spans again", 0),
 		lateErrors:     warnings(log, "remote write cannot count all late spans; retrying", "remote write counts late spans again", time.Hour),
 		exemplarErrors: warnings(log, "remote write cannot find exemplars; samples are sent without them", "remote write finds exemplars again", 0),
@@ -94,8 +95,14 @@ func (f *feed) waitForRound(ctx context.Context) (time.Time, error) {
 			next := max(rollups.Of(last)+1, rollups.Of(now.Add(-cfg.MaxBacklog))).Time()
 			return slices.MinFunc([]time.Time{newest, next}, time.Time.Compare), ctx.Err()
 		}
-		if err := sleep(ctx, now.Truncate(cfg.Interval).Add(cfg.Interval).Sub(now)); err != nil {
-			return last, err
+		select {
+		case <-ctx.Done():
+			return last, ctx.Err()
+		case <-f.purges.wake:
+			if err := f.purge(ctx); err != nil {
+				return last, err
+			}
+		case <-time.After(now.Truncate(cfg.Interval).Add(cfg.Interval).Sub(now)):
 		}
 	}
 }

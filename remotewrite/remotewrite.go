@@ -85,6 +85,7 @@ type destination struct {
 	recorded      map[tenant.ID]*recordedQueue
 	recordedBytes int
 	progress      map[tenant.ID]progress
+	purges        map[tenant.ID]*purgeRequests
 }
 
 // New reads the targets file, if one is configured. Nothing is sent before Run.
@@ -159,12 +160,12 @@ func (w *Writer) update(ctx context.Context, targets []Target) error {
 			d.client.Swap(c).http.CloseIdleConnections()
 			continue
 		}
-		d = &destination{w: w, name: t.Name, recorded: map[tenant.ID]*recordedQueue{}, progress: map[tenant.ID]progress{}}
+		d = &destination{w: w, name: t.Name, recorded: map[tenant.ID]*recordedQueue{}, progress: map[tenant.ID]progress{}, purges: map[tenant.ID]*purgeRequests{}}
 		d.client.Store(c)
 		d.ctx, d.end = context.WithCancel(ctx)
 		w.destinations[t.Name] = d
 		w.running.Go(func() {
-			w.o.Duties.Run(d.ctx, duty.Duty{Name: "remote_write." + d.name, Tenants: d.tenants, Work: d.work})
+			w.o.Duties.Run(d.ctx, duty.Duty{Name: dutyPrefix + d.name, Tenants: d.tenants, Work: d.work})
 		})
 	}
 	return nil

@@ -59,6 +59,7 @@ type process struct {
 	bucketIsOwn chan struct{}
 	cluster     *cluster // nil without a ring
 	writes      *upgrade.Choice
+	places      places
 	compactor   *compactor.Compactor
 	ingester    *ingester.Ingester
 	distributor *distributor.Distributor

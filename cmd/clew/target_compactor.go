@@ -38,6 +38,7 @@ func (p *process) buildCompactor(context.Context) error {
 		},
 		Writes: p.writes.Writes, PinnedFormat: p.c.Storage.BlockFormat,
 		Rules:  func(id tenant.ID) *derived.Rules { return p.limits.Of(id).Derived() },
+		Purge:  p.purgeOptions(),
 		Logger: p.component("compactor"), Registerer: p.reg,
 	})
 	if err != nil {

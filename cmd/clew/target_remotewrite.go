@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/remotewrite"
+	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -21,6 +22,11 @@ func (p *process) buildRemoteWrite(context.Context) error {
 		},
 		Logger: p.component("remote_write"), Registerer: p.reg,
 	})
+	if err == nil && p.store != nil { // also without targets, because their states may remain
+		p.places.Erase.Add("remote write", func(ctx context.Context, id tenant.ID, r *deletion.Record) (bool, string, error) {
+			return doneUnless(w.Purge(ctx, id, r.Purge.Round, r.Attribute != ""))
+		})
+	}
 	if err != nil || p.c.RemoteWrite.File == "" {
 		return err
 	}

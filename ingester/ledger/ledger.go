@@ -238,6 +238,17 @@ func (l *Ledger) Kept(id tenant.ID) (out []portion.Set) {
 	return out
 }
 
+// All returns the durable portions of a tenant, whatever this ingester's role for them.
+func (l *Ledger) All(id tenant.ID) []portion.Set {
+	out := l.Kept(id) // first, because a kept portion may become one that is being built, but never the reverse
+	l.eachStream(id, func(s portion.Stream, st *stream) {
+		if len(st.building) > 0 {
+			out = append(out, portion.Set{Stream: s, Seqs: slices.Clone(st.building)})
+		}
+	})
+	return out
+}
+
 // eachStream calls fn for all streams of a tenant.
 func (l *Ledger) eachStream(id tenant.ID, fn func(portion.Stream, *stream)) {
 	l.mu.Lock()

@@ -2,6 +2,7 @@ package live
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -20,6 +21,14 @@ const localCopyFor = ServedAfterListed + 30*time.Second
 type localCopies struct {
 	mu   sync.Mutex
 	list []localCopy
+	// discarding is held while copies are deleted, so that a purge does not overlook one that is half deleted.
+	discarding sync.Mutex
+}
+
+func (c *localCopies) remove(gone localCopy) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.list = slices.DeleteFunc(c.list, func(o localCopy) bool { return o.meta == gone.meta })
 }
 
 type localCopy struct {
@@ -61,15 +70,17 @@ func (s *Spans) expireLocalCopies(ctx context.Context) {
 // discardLocalCopies deletes the local copies that have been kept for at least age.
 func (s *Spans) discardLocalCopies(age time.Duration) {
 	c, n := &s.copies, 0
+	c.discarding.Lock()
+	defer c.discarding.Unlock()
 	c.mu.Lock()
 	for n < len(c.list) && time.Since(c.list[n].since) >= age {
 		n++
 	}
-	due := c.list[:n]
-	c.list = c.list[n:]
+	due := slices.Clone(c.list[:n])
 	c.mu.Unlock()
 	for _, old := range due {
 		s.discardLocalCopy(old.meta)
+		c.remove(old)
 	}
 }
 

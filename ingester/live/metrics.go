@@ -23,7 +23,7 @@ func newMetrics(reg prometheus.Registerer, s *Spans) *metrics {
 		quarantined:   f.NewCounter(prometheus.CounterOpts{Name: "clew_ingester_quarantined_portions_total", Help: "Portions that could not be decoded because of a bug."}),
 		buildFailures: f.NewCounter(prometheus.CounterOpts{Name: "clew_ingester_block_failures_total", Help: "Failed attempts to build a block. Each is retried."}),
 		addFailures:   f.NewCounter(prometheus.CounterOpts{Name: "clew_ingester_add_failures_total", Help: "Failed attempts to upload a block and add it to the manifest. Each is retried."}),
-		cuts:          f.NewCounterVec(prometheus.CounterOpts{Name: "clew_ingester_heads_cut_total", Help: "Heads of live columns sealed to become a block, by reason (size, age, idle, memory, log, flush, asked, leave, lost)."}, []string{"reason"}),
+		cuts:          f.NewCounterVec(prometheus.CounterOpts{Name: "clew_ingester_heads_cut_total", Help: "Heads of live columns sealed to become a block, by reason (size, age, idle, memory, log, flush, asked, leave, lost, deletion)."}, []string{"reason"}),
 		large:         f.NewCounterVec(prometheus.CounterOpts{Name: "clew_ingester_large_traces_total", Help: "Traces that exceeded their tenant's limits.ingest.max_trace_bytes. They are still stored in full."}, []string{"tenant"}),
 		rejected:      f.NewCounterVec(prometheus.CounterOpts{Name: "clew_ingester_spans_rejected_total", Help: "Spans that could not be decoded, by reason."}, []string{"reason"}),
 	}

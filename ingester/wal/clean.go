@@ -78,7 +78,8 @@ func (l *Log) pickSegment() (best *segment) {
 		return nil
 	}
 	for _, s := range l.segs {
-		if s.cleanable() && (best == nil || s.live < best.live) {
+		erase := s.base < l.eraseBelow && s.cleanerMayTouch() && s.liveN > 0
+		if (erase || s.cleanable()) && (best == nil || s.live < best.live) {
 			best = s
 		}
 	}

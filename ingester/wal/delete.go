@@ -93,7 +93,7 @@ func (l *Log) removeDeleted() error {
 		l.mu.Lock()
 		l.segs = slices.DeleteFunc(l.segs, func(o *segment) bool { return o == s })
 		if spare {
-			l.spare = s.disk
+			l.spare, l.spareBase = s.disk, s.base
 		} else {
 			l.bytes -= s.disk
 		}
@@ -107,11 +107,12 @@ func (l *Log) removeDeleted() error {
 }
 
 // removeFile removes the file of s, or keeps it as the spare file. The file is kept if there is no spare
-// yet, it has the full segment size, and the disk budget allows it.
+// yet, it has the full segment size, and the disk budget allows it. A segment of an earlier process is never
+// kept, because its spans may have been deleted while this ingester was down.
 func (l *Log) removeFile(s *segment) (spare bool, err error) {
 	l.mu.Lock()
 	spare = l.spare == 0 && s.disk >= l.opts.SegmentBytes && s.disk <= l.opts.MaxBytes/4 && l.bytes <= l.opts.MaxBytes/4*3 &&
-		!slices.Contains(l.unrecorded, s.base)
+		!slices.Contains(l.unrecorded, s.base) && s.base >= max(l.eraseBelow, l.openedAt)
 	l.mu.Unlock()
 	if spare {
 		return true, l.fs.Rename(s.name, path.Join(l.dir, spareName))

@@ -113,6 +113,10 @@ type Log struct {
 	droppedEarly map[Position]bool // records dropped before they were written or replayed
 	// unrecorded lists segments that were deleted while the disk was too full for a deletion record.
 	unrecorded []Position
+	spareBase  Position // base of the segment that the spare file was
+	reusedBase Position // base of the segment whose bytes the active file still has after its end, or 0
+	eraseBelow Position // segments below it are cleaned however much of them is needed; see Erase
+	openedAt   Position // next when the WAL was opened
 
 	replayed      bool              // replay has finished; the following fields are for replay
 	segsAtOpen    int               // segments that were there at Open
@@ -139,6 +143,7 @@ func newLog(fs vfs.FS, dir string, opts Options, lock io.Closer) *Log {
 
 // start starts the writer and the cleaner; Close ends them.
 func (l *Log) start() {
+	l.openedAt = l.next
 	go l.runWriter()
 	go l.runCleaner()
 }

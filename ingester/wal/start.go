@@ -28,7 +28,7 @@ func (l *Log) cut(s *segment) error {
 	}
 	l.mu.Lock()
 	l.bytes -= s.disk - s.size
-	s.disk = s.size
+	s.disk, l.reusedBase = s.size, 0
 	l.mu.Unlock()
 	return nil
 }
@@ -49,7 +49,7 @@ func (l *Log) seal() error {
 		l.opts.Logger.Warn("cannot close a sealed WAL segment", "segment", s.name, "err", err)
 	}
 	l.mu.Lock()
-	s.sealed, s.file, l.active = true, nil, nil
+	s.sealed, s.file, l.active, l.reusedBase = true, nil, nil, 0
 	l.mu.Unlock()
 	l.wakeCleaner()
 	return nil
@@ -97,7 +97,7 @@ func (l *Log) createFile(s *segment, head []byte) error {
 	l.mu.Lock()
 	spare := l.spare
 	if spare > 0 {
-		l.spare = -1
+		l.spare, l.reusedBase = -1, l.spareBase
 	}
 	l.mu.Unlock()
 	tmp := path.Join(l.dir, nextName)
@@ -131,7 +131,13 @@ func (l *Log) createFile(s *segment, head []byte) error {
 	}
 	if err != nil {
 		f.Close()
-		return errors.Join(err, l.fs.Remove(tmp))
+		if again := l.fs.Remove(tmp); again != nil {
+			return errors.Join(err, again)
+		}
+		l.mu.Lock()
+		l.reusedBase = 0
+		l.mu.Unlock()
+		return err
 	}
 	s.file, s.disk = vfs.Uncached(f), max(s.size, spare)
 	l.mu.Lock()

@@ -31,6 +31,7 @@ type Cache struct {
 	m        *metrics
 
 	writes chan write
+	purges chan purge
 	ctx    context.Context // of the goroutines
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -62,7 +63,7 @@ func (p *part) size() int64 { return storedBytes(p.length) + fileOverhead }
 // free disk space, and the cache never uses more than that. Open loads existing files in the background,
 // using only their names and sizes. Close stops the goroutines.
 func Open(dir string, bytes int64, free func() (int64, error), reg prometheus.Registerer, log *slog.Logger) *Cache {
-	c := &Cache{dir: dir, max: bytes, limit: bytes, free: free, log: log, m: newMetrics(reg), writes: make(chan write, maxQueued),
+	c := &Cache{dir: dir, max: bytes, limit: bytes, free: free, log: log, m: newMetrics(reg), writes: make(chan write, maxQueued), purges: make(chan purge),
 		blocks: map[string]map[string][]*part{}, order: list.New()}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.wg.Go(func() {

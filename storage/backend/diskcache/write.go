@@ -61,12 +61,19 @@ func (c *Cache) run() {
 		case <-tick.C:
 			c.resize()
 		case w := <-c.writes:
-			for _, s := range c.missing(w.key, w.off, w.off+int64(len(w.data))) {
-				c.write(w.key, s.from, w.data[s.from-w.off:s.to-w.off])
-			}
-			c.dequeue(int64(len(w.data)))
+			c.writeMissing(w)
+		case p := <-c.purges:
+			p.done <- c.purge(p)
 		}
 	}
+}
+
+// writeMissing writes the ranges of w that are not cached yet.
+func (c *Cache) writeMissing(w write) {
+	for _, s := range c.missing(w.key, w.off, w.off+int64(len(w.data))) {
+		c.write(w.key, s.from, w.data[s.from-w.off:s.to-w.off])
+	}
+	c.dequeue(int64(len(w.data)))
 }
 
 // write writes a part's file, and then evicts parts to stay within the limit.

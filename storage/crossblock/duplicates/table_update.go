@@ -59,8 +59,10 @@ func (u *Update) Run(ctx context.Context) (done Updated, err error) {
 	if done.Table, err = decodeTable(stored); err != nil {
 		done.Table = newTable()
 	}
+	had := len(done.Table.blocks)
 	done.Table.keepOnly(u.List)
-	if err = u.addLacking(ctx, &done); done.Blocks > 0 {
+	shrunk := len(done.Table.blocks) < had // deleted traces must leave the stored table
+	if err = u.addLacking(ctx, &done); done.Blocks > 0 || shrunk {
 		err = errors.Join(err, u.Store.Put(ctx, TableKey(u.Tenant), done.Table.encode()))
 	}
 	return done, err

@@ -1,0 +1,308 @@
+package compactor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/storage/base/failpoint"
+	"github.com/clewtrace/clew/storage/deletion"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+const (
+	// flushPatience is how long a round waits for ingesters before it rewrites the blocks. An ingester that is
+	// down then keeps the receipt open, but does not keep the data in all other places.
+	flushPatience = 30 * time.Second
+	// planningTime is added to the query timeout for the grace period of urgent deletions. It covers the age
+	// of a query's manifest and the time in which the query is planned.
+	planningTime = 15 * time.Second
+	// maxOpenRounds is the number of rounds after which a receipt is finished although late spans keep coming.
+	maxOpenRounds = 3
+	// maxWaitingFor and maxNotes limit the lines of a receipt.
+	maxWaitingFor, maxNotes = 20, 20
+)
+
+// round removes the bytes of some deletions of one tenant. It goes through the steps of deletion.Step.
+type round struct {
+	c         *Compactor
+	tenant    tenant.ID
+	name      string
+	deletions []*trackedDeletion
+
+	step        deletion.Step // empty when the round is over
+	since, next time.Time     // when the step began, and when to attempt it again
+
+	// The blocks that were stored up to cutoff must have applied the tombstones up to seq. Later blocks can
+	// only hold late spans.
+	cutoff int64
+	seq    uint64
+
+	// These fields are set when the blocks are rewritten.
+	version   uint64 // of a manifest in which no block is known to hold the data
+	rewritten time.Time
+	counted   []int // Purge.Blocks of each deletion
+	leftovers leftovers
+}
+
+func (r *round) enter(step deletion.Step) { r.step, r.since, r.next = step, r.c.now(), time.Time{} }
+
+// advance attempts the steps that are due, and shows in the records what the round waits for.
+func (r *round) advance(ctx context.Context) error {
+	for r.step != "" && !r.c.now().Before(r.next) {
+		step := r.step
+		waitingFor, err := r.attempt(ctx)
+		if r.step != step {
+			continue
+		}
+		if r.next = r.c.now().Add(pauseAfter(r.c.now().Sub(r.since))); ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if err != nil {
+			waitingFor = append(waitingFor, err.Error())
+		}
+		if errors.Is(err, errBusy) {
+			err = nil
+		}
+		return errors.Join(err, r.show(ctx, waitingFor))
+	}
+	return nil
+}
+
+// attempt works on the current step, and enters the next one if it is done.
+func (r *round) attempt(ctx context.Context) (waitingFor []string, err error) {
+	switch r.step {
+	case deletion.Flushing:
+		if waitingFor = r.c.opts.Purge.Ask(ctx, r.step, r.tenant, r.records()); len(waitingFor) > 0 && r.c.now().Sub(r.since) < flushPatience {
+			return waitingFor, nil
+		}
+		failpoint.Reach("purge-flushed")
+		return nil, r.awaitBlocks(ctx, deletion.Rewriting)
+	case deletion.Rewriting:
+		return r.rewrite(ctx)
+	case deletion.Indexing:
+		if done, err := r.rebuildIndexes(ctx); !done {
+			return nil, err
+		}
+		failpoint.Reach("purge-indexed")
+		r.enter(deletion.Draining)
+	case deletion.Draining:
+		if end := r.rewritten.Add(r.grace()); r.c.now().Before(end) {
+			return []string{"the grace period of the replaced blocks, until " + end.UTC().Format(time.RFC3339)}, nil
+		}
+		r.enter(deletion.Erasing)
+	case deletion.Erasing:
+		if waitingFor = r.erase(ctx); len(waitingFor) > 0 {
+			return waitingFor, nil
+		}
+		failpoint.Reach("purge-erased")
+		return nil, r.awaitBlocks(ctx, deletion.Checking) // the ingesters have flushed again
+	case deletion.Checking:
+		s, waitingFor, err := r.unappliedBlocks(ctx)
+		if err != nil || len(waitingFor) > 0 {
+			return waitingFor, err
+		}
+		return nil, r.finish(ctx, s)
+	}
+	return nil, nil
+}
+
+// records returns copies of the records, for the places.
+func (r *round) records() []*deletion.Record {
+	out := make([]*deletion.Record, len(r.deletions))
+	for i, d := range r.deletions {
+		record := *d.record
+		record.Purge.Step, record.Purge.Round = r.step, r.name
+		out[i] = &record
+	}
+	return out
+}
+
+func (r *round) any(is func(*deletion.Record) bool) bool {
+	return slices.ContainsFunc(r.deletions, func(d *trackedDeletion) bool { return is(d.record) })
+}
+
+func (r *round) urgent() bool {
+	return r.any(func(record *deletion.Record) bool { return isUrgent(record, r.c.now()) })
+}
+
+func (r *round) grace() time.Duration {
+	if r.urgent() {
+		return min(r.c.cfg.Grace, r.c.opts.Purge.QueryTimeout+planningTime)
+	}
+	return r.c.cfg.Grace
+}
+
+// awaitBlocks enters a step that waits until all blocks of the current manifest have applied the tombstones.
+func (r *round) awaitBlocks(ctx context.Context, step deletion.Step) error {
+	s, err := r.c.manifests.Read(ctx, r.tenant, 0)
+	if err != nil {
+		return err
+	}
+	for _, e := range s.Blocks {
+		r.cutoff = max(r.cutoff, e.Committed)
+	}
+	for _, d := range r.deletions {
+		if t := s.Tombstone(d.record.ID); t != nil {
+			r.seq = max(r.seq, t.Seq)
+		}
+	}
+	r.enter(step)
+	return nil
+}
+
+// unappliedBlocks describes the blocks that the merge loop still has to check or rewrite for this round. If
+// the round is urgent, it salvages the damaged ones among them.
+func (r *round) unappliedBlocks(ctx context.Context) (s *manifest.State, waitingFor []string, err error) {
+	c := r.c
+	if s, err = c.manifests.Read(ctx, r.tenant, 0); err != nil {
+		return nil, nil, err
+	}
+	var damaged []*manifest.Entry
+	pending := 0
+	c.mu.Lock()
+	w := c.state(r.tenant)
+	for _, e := range s.Blocks {
+		if e.AppliedTombstones >= r.seq || e.Committed > max(r.cutoff, w.newestFound) {
+			continue
+		}
+		switch x := w.excluded[e.ID]; {
+		case x == nil:
+			pending++
+		case x.until.IsZero():
+			damaged = append(damaged, e)
+			waitingFor = append(waitingFor, fmt.Sprintf("block %s is damaged: restore it from a backup, or it loses its unreadable traces %.0f hours before the deadline", e.ID, urgentWithin.Hours()))
+		default:
+			waitingFor = append(waitingFor, fmt.Sprintf("block %s cannot be rewritten: %v", e.ID, x.err))
+		}
+	}
+	if pending > 0 && !c.waitedForDisk.IsZero() {
+		waitingFor = append(waitingFor, "free space on the disk of the store")
+	}
+	c.mu.Unlock()
+	if pending > 0 {
+		waitingFor = append(waitingFor, fmt.Sprintf("blocks to check or rewrite: %d", pending))
+	}
+	if len(damaged) > 0 && r.urgent() {
+		err = c.working.try(ctx, func() error { return r.salvage(ctx, damaged[0]) })
+	}
+	if len(waitingFor) > 0 {
+		c.wakeMerges()
+	}
+	return s, waitingFor, err
+}
+
+// rewrite is the step Rewriting.
+func (r *round) rewrite(ctx context.Context) (waitingFor []string, err error) {
+	if _, waitingFor, err = r.unappliedBlocks(ctx); err != nil || len(waitingFor) > 0 {
+		return waitingFor, err
+	}
+	// Read the counts first. A block is counted before it is rewritten, so the check below covers it.
+	r.counted = r.counted[:0]
+	for _, d := range r.deletions {
+		record, err := deletion.Get(ctx, r.c.store, r.tenant, d.record.ID)
+		if err != nil {
+			return nil, err
+		}
+		d.record, r.counted = record, append(r.counted, record.Purge.Blocks)
+	}
+	s, waitingFor, err := r.unappliedBlocks(ctx)
+	if err != nil || len(waitingFor) > 0 {
+		return waitingFor, err
+	}
+	if err := r.findLeftovers(ctx, s); err != nil {
+		return nil, err
+	}
+	failpoint.Reach("purge-rewritten")
+	r.version, r.rewritten = s.Version, r.c.now()
+	r.enter(deletion.Indexing)
+	return nil, nil
+}
+
+// update changes the record of a deletion.
+func (r *round) update(ctx context.Context, d *trackedDeletion, change func(*deletion.Record)) error {
+	record, err := deletion.Update(ctx, r.c.store, r.tenant, d.record.ID, func(record *deletion.Record) error {
+		change(record)
+		return nil
+	})
+	if err == nil {
+		d.record = record
+	}
+	return err
+}
+
+// show writes the step and what it waits for into the records, if that has changed.
+func (r *round) show(ctx context.Context, waitingFor []string) error {
+	if more := len(waitingFor) - maxWaitingFor; more > 0 {
+		waitingFor = append(waitingFor[:maxWaitingFor], fmt.Sprintf("and %d more", more))
+	}
+	for _, d := range r.deletions {
+		if p := &d.record.Purge; p.Step == r.step && slices.Equal(p.WaitingFor, waitingFor) {
+			continue
+		}
+		if err := r.update(ctx, d, func(record *deletion.Record) { record.Purge.Step, record.Purge.WaitingFor = r.step, waitingFor }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// note records in the receipts that other data is about to be removed.
+func (r *round) note(ctx context.Context, text string) error {
+	for _, d := range r.deletions {
+		err := r.update(ctx, d, func(record *deletion.Record) {
+			if p := &record.Purge; !slices.Contains(p.Notes, text) && len(p.Notes) < maxNotes {
+				p.Notes = append(p.Notes, text)
+			}
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// finish ends the round. A receipt stays open if late spans were found meanwhile.
+func (r *round) finish(ctx context.Context, s *manifest.State) error {
+	c, unreachable := r.c, r.c.opts.Purge.Unreachable(r.tenant)
+	if slices.ContainsFunc(s.Blocks, (*manifest.Entry).RollupsOnly) {
+		unreachable = append(unreachable, "Service, span and peer names in the rollups of spans that retention rules had already removed.")
+	}
+	failpoint.Reach("purge-finish")
+	for i, d := range r.deletions {
+		wasOpen := d.record.State == deletion.Purging
+		err := r.update(ctx, d, func(record *deletion.Record) {
+			p := &record.Purge
+			p.Step, p.WaitingFor, p.Erased = "", nil, max(p.Erased, r.counted[i])
+			if record.State == deletion.Purging && (p.Erased == p.Blocks || d.rounds+1 >= maxOpenRounds) {
+				record.Unreachable = unreachable
+				record.Finish(c.now())
+			}
+		})
+		if err != nil {
+			return err
+		}
+		if wasOpen && d.record.State == deletion.Finished {
+			c.log.Info("deletion finished", "tenant", r.tenant, "deletion", d.record.ID, "blocks", d.record.Purge.Blocks, "took", d.record.Finished.Sub(d.record.Created).Round(time.Second))
+		}
+	}
+	failpoint.Reach("purge-finished")
+	for _, d := range r.deletions {
+		d.inRound, d.settled, d.next = false, !d.record.NeedsPurge(), time.Time{}
+		if d.record.State == deletion.Finished {
+			d.next = c.now().Add(min(time.Duration(d.rounds)*latePause, maxLatePause))
+		}
+		d.rounds++
+	}
+	c.m.purgeRounds.Inc()
+	r.step = ""
+	return nil
+}
+
+// isListed reports whether a manifest has a block, or has a record of its removal.
+func isListed(s *manifest.State, b ulid.ULID) bool { return s.Block(b) != nil || s.WasRemoved(b) }
