@@ -118,10 +118,17 @@ test-beside:
 	@$(TEST_SYSTEM) -- $(BESIDE) $(SYSTEM_PACKAGES)
 	@for m in $$(find integration -mindepth 2 -name go.mod -not -path '*/clientgotest/*' -not -path '*/ringdskit/*' -not -path '*/mesh/*' -not -path '*/instrumented/*' -exec dirname {} \;); do $(TEST_SYSTEM) -C $$m -- $(BESIDE) $(call unoptimized,$(ONLY_IN_MODULES)) ./... || exit 1; done
 
-# The slowest packages start first.
-test-race: ## run the tests under the race detector, with less data
+# The race detector makes tests ten times slower, so it runs only packages whose code or tests have
+# goroutines or locks. It skips the tests that repeat the same concurrent code on more data. The soak
+# campaign race runs everything. The slowest packages start first.
+CONCURRENT = $(sort $(patsubst %/,%,$(dir $(shell grep -rlE --include='*.go' --exclude-dir=node_modules '(^|[[:space:]])go [[:alpha:].]+[()]|[.]Go[()]|"sync' .))))
+RACED_FIRST = ./cmd/clew ./querier ./integration
+NOT_RACED = ./cmd/internal/bench ./integration/realdata ./storage/block ./storage/crossblock/traceindex
+NOT_RACED_TESTS = ^Test(Pushdown|(Rollups|StoredCorrections|Restricted|ValueFilter)Oracle|RollupsSkipNewerTraces|Refresh(JoinsNewTraces|edWholeTraces)|NamesThatDefeatPatterns)$$
+test-race: ## run the tests of concurrent code under the race detector, with less data
 	@rm -f build/tests/race.json
-	@CGO_ENABLED=1 $(RERUN) -to build/tests/race.json -- -race -short -vet=off -timeout=40m ./cmd/clew ./querier ./integration ./integration/system $(filter-out ./cmd/clew ./querier ./integration ./integration/system,$(PACKAGES))
+	@CGO_ENABLED=1 $(RERUN) -to build/tests/race.json -- -race -short -vet=off -timeout=40m '-skip=$(NOT_RACED_TESTS)' \
+		$(RACED_FIRST) $(filter-out $(RACED_FIRST) $(NOT_RACED),$(filter $(CONCURRENT),$(PACKAGES)))
 	@CGO_ENABLED=1 $(RERUN) -again build/tests/race.json
 
 RELEASES = f494173 bf2859b0
