@@ -41,6 +41,21 @@ func (q *Query) addAll(to, counts []uint64) {
 	}
 }
 
+// Multiply has every span that c has counted count n times.
+func (c *Counter) Multiply(n uint32) {
+	for _, f := range c.fields {
+		for _, counts := range [][]uint64{f.counts, f.totals} {
+			for i := 0; i < len(counts); i += c.words() {
+				if c.weighted {
+					*(*weight.Sum)(counts[i:]) = weight.Sum(counts[i:]).Times(uint64(n))
+				} else {
+					counts[i] *= uint64(n)
+				}
+			}
+		}
+	}
+}
+
 // total adds up counts. Without weights the result is in other units, and serves only for comparisons.
 func (q *Query) total(counts []uint64) (sum weight.Sum) {
 	if !q.weighted {

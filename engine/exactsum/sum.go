@@ -81,6 +81,20 @@ func (s *Sum) Merge(o *Sum) (grown bool) {
 	return grown
 }
 
+// Multiply multiplies the sum by n. That does not change IsWide.
+func (s *Sum) Multiply(n uint32) {
+	var product Sum
+	for ; n > 0 && *s != (Sum{}); n >>= 1 {
+		if n&1 != 0 {
+			product.Merge(s)
+		}
+		var same Sum
+		same.Merge(s)
+		s.Merge(&same)
+	}
+	*s = product
+}
+
 // IsWide reports whether the sum is charged WideBytes, because it has had fractions or very large numbers.
 func (s *Sum) IsWide() bool { return s.rest != nil && s.rest.counted }
 

@@ -91,13 +91,27 @@ func (m *Aggregator) ObserveRollup(ctx context.Context, stored rollups.Stored) (
 	if stored.Folded {
 		return false, nil
 	}
-	b := &rollupBatch{within: m.query.within()}
+	b, exact := m.rollupRows(stored.Series)
+	if !exact {
+		return false, nil
+	}
+	return true, m.observeRollup(ctx, b)
+}
+
+// ObserveRemoved counts the rollup of spans that no longer exist. exact is false if it lacks the true status
+// or service name of some.
+func (m *Aggregator) ObserveRemoved(ctx context.Context, series rollups.Packed) (exact bool, err error) {
+	b, exact := m.rollupRows(series)
+	return exact, m.observeRollup(ctx, b)
+}
+
+// rollupRows returns the entries that have spans in the query's range. exact is as for ObserveRemoved.
+func (m *Aggregator) rollupRows(series rollups.Packed) (b *rollupBatch, exact bool) {
+	b, exact = &rollupBatch{within: m.query.within()}, true
 	var r rollups.Reader
-	for e := range stored.Series.Entries {
+	for e := range series.Entries {
 		k := e.Key()
-		if k.State&rollups.Unusual != 0 {
-			return false, nil
-		}
+		exact = exact && k.State&rollups.Unusual == 0
 		for p := range r.Points(e) {
 			if p.Calls > 0 && m.query.pointOf(p.Minute, k.State) >= 0 {
 				b.list = append(b.list, rollupRow{k, e})
@@ -105,7 +119,7 @@ func (m *Aggregator) ObserveRollup(ctx context.Context, stored rollups.Stored) (
 			}
 		}
 	}
-	return true, m.observeRollup(ctx, b)
+	return b, exact
 }
 
 func (m *Aggregator) observeRollup(ctx context.Context, b *rollupBatch) error {

@@ -52,6 +52,9 @@ type Job[A Aggregator[A]] struct {
 	// Pushdown, if not nil, has several batches of a remote source evaluated with one request. If
 	// done is false it has added nothing, and Observe gets each batch.
 	Pushdown func(ctx context.Context, to A, batches []view.Batch) (done bool, err error)
+	// Multiply, if not nil, has everything in an aggregator count n times. The job then applies the weights
+	// of the traces that retention rules have kept, except to what Rollup adds.
+	Multiply func(a A, n uint32)
 	// Partials, if not nil, has each view aggregated by itself, so that its result can be cached.
 	Partials Partials[A]
 
@@ -60,6 +63,8 @@ type Job[A Aggregator[A]] struct {
 	// BeforePass and BeforeRound, if not nil, are called at the start of each pass and each round.
 	BeforePass  func()
 	BeforeRound func(ctx context.Context, sources []int32) error
+	// First, if not nil, adds to Total what is in no source, before each pass reads any.
+	First func(ctx context.Context) error
 	// AddSplit, if not nil, adds some of the split traces to Total, and returns the others.
 	AddSplit func(ctx context.Context, traces []split.Trace) ([]split.Trace, error)
 	// AfterPass, if not nil, adds what depends on several sources. If a source fails meanwhile,
@@ -115,6 +120,11 @@ func (j *Job[A]) pass(ctx context.Context) (again bool, err error) {
 	j.Total, j.forks.from, j.busy = j.Empty.Fork(), j.Empty, 0
 	if j.BeforePass != nil {
 		j.BeforePass()
+	}
+	if j.First != nil {
+		if err := j.First(ctx); err != nil {
+			return false, err
+		}
 	}
 	for _, i := range j.Sources {
 		j.points.sourcePending(i, &s.Sources[i].Bounds)
@@ -220,18 +230,26 @@ const SplitStep = "count traces of several sources"
 
 // addSplitTraces joins the split traces that may matter, and adds them.
 func (j *Job[A]) addSplitTraces(ctx context.Context) error {
-	list, err := split.Distinct(ctx, j.seen.Split)
+	list, err := j.addWeightedSplit(ctx, j.seen.Split)
+	if err == nil {
+		list, err = split.Distinct(ctx, list)
+	}
 	if err == nil && len(list) > 0 && j.AddSplit != nil {
 		list, err = j.AddSplit(ctx, list)
 	}
 	if err != nil || len(list) == 0 {
 		return err
 	}
+	return j.addJoined(ctx, list, 1)
+}
+
+// addJoined joins distinct traces of the same weight, and adds them.
+func (j *Job[A]) addJoined(ctx context.Context, list []split.Trace, weight uint32) error {
 	var mu sync.Mutex // guards Total
 	return joinAll(ctx, j.Set, list, func(ctx context.Context, b storage.Batch) error {
 		snapshot.Expect(ctx, func() int64 { return j.Empty.Bytes(b) })
 		f := j.Empty.Fork()
-		if err := j.Observe(ctx, f, &view.Batch{Spans: b}); err != nil {
+		if err := j.observe(ctx, f, &view.Batch{Spans: b}, weight); err != nil {
 			return err
 		}
 		mu.Lock()

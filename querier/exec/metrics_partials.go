@@ -59,6 +59,9 @@ func (p *metricsPartials) key(step uint64, inputs cache.Digest) cache.Key {
 // keyOf returns the key of a view. empty is what Begin returned for it.
 func (p *metricsPartials) keyOf(v view.View, empty *metrics.Aggregator) cache.Key {
 	inputs, _ := v.Digest()
+	if w := p.job.weightOf(v); w > 1 { // with other steps, the same query may use rollups instead
+		inputs = cache.With(inputs, w)
+	}
 	if empty.PartialStep() == 0 { // the entry has no points that say which of the spans were counted
 		inputs = cache.With(inputs, snapshot.StartsOf(p.set.Sources[v.Source].BoundsIn(p.job.Empty.Within())))
 	}

@@ -212,7 +212,7 @@ func (s *scanning[A]) read(ctx context.Context, from, to int, pushdown bool) err
 			b := &s.batches[n]
 			err = s.Set.ReadBatch(ctx, s.prefetch, n, s.Empty.Bytes(b.Spans), func(ctx context.Context) error {
 				if !done && !b.Empty() {
-					if err := s.Observe(ctx, a, b); err != nil {
+					if err := s.observe(ctx, a, b, s.weightOf(s.view)); err != nil {
 						return err
 					}
 				}

@@ -164,7 +164,7 @@ func inputsOf(v view.View) inputs {
 // Lookup implements exec.Partials.
 func (q *query) Lookup(v view.View) *exec.Partial[*counts] {
 	if p, ok := q.find(inputsOf(v)); ok {
-		return q.adding(p)
+		return q.adding(v, p)
 	}
 	return nil
 }
@@ -175,15 +175,19 @@ func (q *query) Begin(view.View) (*counts, bool) { return &counts{q: q}, true }
 // Finish implements exec.Partials.
 func (q *query) Finish(v view.View, c *counts, _ exec.Seen) *exec.Partial[*counts] {
 	if c.rollup != nil {
-		return q.adding(q.pack(inputsOf(v), c.rollup, true))
+		return q.adding(v, q.pack(inputsOf(v), c.rollup, true))
 	}
-	return q.adding(q.fromFine(inputsOf(v), c.spans.Pack(), true))
+	return q.adding(v, q.fromFine(inputsOf(v), c.spans.Pack(), true))
 }
 
 // GiveUp implements exec.Partials. Counting parts together would need no less memory.
 func (q *query) GiveUp() bool { return false }
 
 // adding returns a partial aggregate that adds itself to the query's total, as corrections do.
-func (q *query) adding(p partial) *exec.Partial[*counts] {
-	return &exec.Partial[*counts]{AddTo: func(ctx context.Context, _ *counts) error { return q.add(ctx, p) }}
+func (q *query) adding(v view.View, p partial) *exec.Partial[*counts] {
+	weight := uint32(1)
+	if q.estimates {
+		weight = v.Weight()
+	}
+	return &exec.Partial[*counts]{AddTo: func(ctx context.Context, _ *counts) error { return q.addTimes(ctx, p, weight) }}
 }

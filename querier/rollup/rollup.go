@@ -9,6 +9,7 @@
 //	           + the calls that only span links show                 links.go
 //
 // The last two terms are the corrections. The compactor stores those of older blocks (stored.go).
+// Both sums also include the rollups of the spans that retention rules have removed (removed.go).
 package rollup
 
 import (
@@ -24,6 +25,7 @@ import (
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -71,8 +73,12 @@ type query struct {
 	within storage.TimeRange
 	plan   plan.Plan
 	partials
-	parts []*snapshot.Part // of all sources, for corrections
-	notes corrections.Sink // if not nil, it gets the corrections and nothing is added up
+	parts  []*snapshot.Part             // of all sources, for corrections
+	notes  corrections.Sink             // if not nil, it gets the corrections and nothing is added up
+	wanted func(term cache.Digest) bool // if not nil, it selects the corrections; see SumEdges
+	// estimates is true if the request needs what the rollups of removed spans lack. The traces that were
+	// kept then count by their weights.
+	estimates bool
 
 	mu      sync.Mutex
 	total   *rollups.Table
@@ -86,14 +92,23 @@ func newQuery(s *view.Set, req *rollups.Request) *query {
 
 // count sets total.
 func (q *query) count(ctx context.Context, sources []int32) error {
-	j := &exec.Job[*counts]{Set: q.set, Needs: Needs(q.req), Unit: view.Spans, Sources: sources, Empty: &counts{q: q},
-		Observe: observe, Rollup: fromRollup, Partials: q, Views: q.views,
-		BeforePass: func() { q.total = rollups.NewTotal(q.req) }}
+	j := q.job(sources)
+	if q.estimates = len(q.req.Attributes) > 0 || !q.set.RemovedServe(q.req.Subject, q.req.View()); q.estimates {
+		q.set.Estimate(q.within)
+	} else {
+		j.First = q.addRemoved
+	}
 	if q.req.Subject == rollups.Edges && len(sources) > 0 {
 		// Duplicates make split traces, so the corrections take them away.
 		j.Unit, j.AfterPass = view.Fragments, q.correct
 	}
 	return j.Run(ctx)
+}
+
+func (q *query) job(sources []int32) *exec.Job[*counts] {
+	return &exec.Job[*counts]{Set: q.set, Needs: Needs(q.req), Unit: view.Spans, Sources: sources, Empty: &counts{q: q},
+		Observe: observe, Rollup: fromRollup, Partials: q, Views: q.views,
+		BeforePass: func() { q.total = rollups.NewTotal(q.req) }}
 }
 
 // views returns the parts of some sources that may have spans in the range of the request.
@@ -120,10 +135,12 @@ func (q *query) correct(ctx context.Context) (err error) {
 
 // add adds the points of a partial aggregate that are in the range of the request. It is safe for
 // concurrent use.
-func (q *query) add(ctx context.Context, p partial) error {
+func (q *query) add(ctx context.Context, p partial) error { return q.addTimes(ctx, p, 1) }
+
+func (q *query) addTimes(ctx context.Context, p partial, n uint32) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.total.AddMoved(p.series, func(m rollups.Minute) (rollups.Minute, bool) {
+	q.total.AddTimes(p.series, n, func(m rollups.Minute) (rollups.Minute, bool) {
 		m += p.offset
 		return m, m >= q.req.From && m < q.req.To
 	})

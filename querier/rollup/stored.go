@@ -48,6 +48,9 @@ func (c correction) inputs() inputs {
 // addCached adds the cached corrections of some items, and returns the other items.
 func addCached[T any](ctx context.Context, q *query, list []T, of func(T) correction) (left []T, err error) {
 	for _, item := range list {
+		if q.wanted != nil && !q.wanted(of(item).inputs().digest) {
+			continue
+		}
 		if p, ok := q.find(of(item).inputs()); !ok {
 			left = append(left, item)
 		} else if err := q.add(ctx, p); err != nil {

@@ -132,6 +132,7 @@ func (r *row) addEntry(e Entry, one *pointReader, sign float64, move func(Minute
 	if t.total && t.view.Weighted && !e.IsExtra() {
 		weight = e.Weight()
 	}
+	weight *= 1 + t.moreTimes
 	for one.start(e); one.next(); {
 		if move != nil {
 			var ok bool

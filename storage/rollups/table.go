@@ -23,6 +23,8 @@ type Table struct {
 	bytes    int64
 	hash     uint64 // a random seed for hashes that include the table
 	pending  pending
+	// moreTimes is the number of further spans that each added span stands for; see AddTimes.
+	moreTimes float64
 	folding
 }
 

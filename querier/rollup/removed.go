@@ -1,0 +1,52 @@
+package rollup
+
+import (
+	"context"
+	"math"
+
+	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+// addRemoved adds the rollups of the spans that retention rules have removed.
+func (q *query) addRemoved(ctx context.Context) error {
+	return q.set.ReadRemoved(ctx, q.set.RemovedIn(q.within), func(ctx context.Context, r view.Removed) (exact bool, err error) {
+		in := inputs{r.Digest(), r.Starts}
+		if p, ok := q.find(in); ok {
+			return true, q.add(ctx, p)
+		}
+		resolution, _ := q.resolutionFor(in)
+		series, exact, err := r.Rollup(ctx, q.req.Subject, resolution.View)
+		if err != nil {
+			return false, err
+		}
+		t := q.newTable(in)
+		t.Add(series)
+		return exact, q.add(ctx, q.pack(in, t, exact))
+	})
+}
+
+// SumEdges adds up some of the terms that make all edges of the set, in the view rollups.Finest: the edges
+// within each part, and the corrections. It calls wanted for each term. Terms with the same digest have the
+// same value, in any snapshot.
+func SumEdges(ctx context.Context, s *view.Set, wanted func(term cache.Digest) bool) (rollups.Packed, error) {
+	parts, err := s.AllParts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var sources []int32
+	for _, p := range parts {
+		if wanted(cache.DigestOf(p.Key)) {
+			sources = append(sources, p.Source)
+		}
+	}
+	q := newQuery(s, &rollups.Request{Subject: rollups.Edges, To: math.MaxUint32, Step: 1, By: rollups.Finest.By, Percentiles: true, HTTPErrors: true, Weighted: true})
+	q.wanted = wanted
+	j := q.job(sources)
+	j.BeforePass, j.Unit, j.AfterPass = func() { q.total = rollups.NewTable(rollups.Finest) }, view.Fragments, q.correct
+	if err := j.Run(ctx); err != nil {
+		return nil, err
+	}
+	return q.total.Pack(), nil
+}

@@ -1,0 +1,87 @@
+// Package thin applies retention rules to the traces of blocks, for the compactor and for `clew retention
+// try`. It reads the blocks as a query does, so it sees whole traces, each span once, and nothing that was
+// deleted. It writes nothing.
+//
+//	match.go    which rules each trace matches
+//	select.go   which traces are removed, and the weights of the others
+//	edges.go    what the service graph loses by that
+//	try.go      what rules would keep
+package thin
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"strings"
+
+	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/storage/blocklist"
+	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/retention"
+	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Judge implements retention.Judge. It takes the tenant's derived.Rules from the context. It is not safe for
+// concurrent use.
+type Judge struct {
+	blocks *blocklist.List
+	budget *memory.Budget
+	tenant tenant.ID
+	last   *snapshot.Env // its cache serves the next run on the same manifest
+}
+
+const (
+	// cacheBytes is the size of the cache for split traces and duplicates.
+	cacheBytes = 64 << 20
+	// maxMemoryBytes limits one joined trace, and the edges of one thinning, as querier.max_memory_bytes
+	// does for a query.
+	maxMemoryBytes = 256 << 20
+	concurrency    = 2
+)
+
+// New returns a Judge of a tenant's blocks. budget may be nil.
+func New(blocks *blocklist.List, budget *memory.Budget, id tenant.ID) retention.Judge {
+	return &Judge{blocks: blocks, budget: budget, tenant: id}
+}
+
+// pinned presents one manifest, which need not be in the store.
+type pinned struct {
+	*blocklist.List
+	state *manifest.State
+}
+
+func (p pinned) View(context.Context, tenant.ID, uint64) (*manifest.State, error) {
+	return p.state, nil
+}
+
+type noLiveSpans struct{}
+
+func (noLiveSpans) Recent(context.Context, tenant.ID, uint64) (r storage.Recent, newer uint64) {
+	return r, 0
+}
+
+// run calls do with the views of a manifest. It fails if anything could not be read.
+func (j *Judge) run(ctx context.Context, state *manifest.State, do func(context.Context, *view.Set) error) error {
+	if blocks := (pinned{j.blocks, state}); j.last == nil || j.last.Blocks != blocks {
+		j.last = &snapshot.Env{
+			Recent: noLiveSpans{}, Blocks: blocks, Memory: j.budget, Rules: plan.DefaultRules().Without(plan.CacheRule),
+			Cache: cache.New(int64(memory.Fit(cacheBytes)), nil), Report: snapshot.NewReporter(nil, nil),
+			Concurrency: concurrency, MaxReadBytes: math.MaxInt64, MaxMemoryBytes: setting.Bytes(memory.Fit(maxMemoryBytes)),
+		}
+	}
+	c, err := view.Run(ctx, j.last, snapshot.Request{Tenant: j.tenant, Kind: "minutes"}, do)
+	for _, f := range c.Failed {
+		// A trace that is too large to join is judged by the spans nearest in time. Otherwise one client that
+		// always sends the same ID would stop retention.
+		if !strings.HasPrefix(f.Name, "trace ") {
+			return fmt.Errorf("cannot read %s: %s", f.Name, f.Reason)
+		}
+	}
+	return err
+}

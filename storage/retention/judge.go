@@ -1,0 +1,88 @@
+package retention
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// Judge reads a tenant's blocks as a query does. Package querier/thin implements it for the compactor. Its
+// methods fail if any block that they need cannot be read.
+type Judge interface {
+	// Select decides what becomes of each trace of some blocks.
+	Select(ctx context.Context, s *manifest.State, j Job) (*Selection, error)
+	// LostEdges returns the edges of the service graph that one manifest has and another lacks, in the view
+	// rollups.Finest.
+	LostEdges(ctx context.Context, before, after *manifest.State) (rollups.Packed, error)
+}
+
+// MaxWait is how long a part of a trace waits, after its retention, for the parts that were stored later.
+// Without a limit, a trace that never ends would never be removed.
+const MaxWait = 7 * 24 * time.Hour
+
+// HourOf returns the end of the hour in which a block's newest data was stored. Ages count from then, so the
+// blocks of one hour are thinned together.
+func HourOf(e *manifest.Entry) time.Time {
+	return time.Unix(0, e.Committed).Truncate(time.Hour).Add(time.Hour)
+}
+
+// Due reports whether a block must be judged.
+func (p *Policy) Due(e *manifest.Entry, now time.Time) bool {
+	age := now.Sub(HourOf(e))
+	return e.Traces() > 0 && age >= p.Until(e) && age < p.Longest()
+}
+
+// Until returns the age at which a block must be judged next, or expires.
+func (p *Policy) Until(e *manifest.Entry) time.Duration {
+	switch t := e.Thinning; {
+	case e.RollupsOnly():
+		return p.Longest()
+	case t == nil || t.Policy != p.Checksum():
+		return p.Shortest()
+	default:
+		return min(OrForever(t.Until), p.Longest())
+	}
+}
+
+// Job is the work of one thinning.
+type Job struct {
+	Policy *Policy
+	Now    time.Time
+	// Blocks are due, and have the same HourOf. Select adds blocks that are not younger if they have parts
+	// of the traces that end.
+	Blocks []*manifest.Entry
+}
+
+// Selection is what a thinning must do.
+type Selection struct {
+	// Inputs are the blocks to rewrite. Outputs have all of their traces that are kept.
+	Inputs  []*manifest.Entry
+	Outputs []*Output
+	// Unchanged has the other blocks that were judged.
+	Unchanged manifest.Judge
+	// Removed has counted the operations of the spans that are in no output, apart from deleted ones.
+	Removed *rollups.Builder
+}
+
+// Output is a set of traces that have the same age and weight.
+type Output struct {
+	Inputs   []*manifest.Entry
+	Thinning block.Thinning
+	Traces   []trace.ID // sorted
+	Spans    uint64
+}
+
+// CompareIDs orders Output.Traces.
+func CompareIDs(a, b trace.ID) int { return bytes.Compare(a[:], b[:]) }
+
+// Lacks reports whether a trace belongs elsewhere.
+func (o *Output) Lacks(id *trace.ID) bool {
+	_, found := slices.BinarySearchFunc(o.Traces, *id, CompareIDs)
+	return !found
+}

@@ -1,0 +1,39 @@
+package rollups
+
+// AddTimes is AddMoved with each span standing for n spans. Only a total allows more than 1.
+func (t *Table) AddTimes(p Packed, n uint32, move func(Minute) (Minute, bool)) {
+	t.moreTimes = float64(n - 1)
+	t.AddMoved(p, move)
+	t.moreTimes = 0
+}
+
+// NamedByOperation returns operations in which the spans whose names were dropped have the names of their
+// operations.
+func (p Packed) NamedByOperation() (out Packed) {
+	for e := range p.Entries {
+		k := weightedKey{e.Key(), e.Weight()}
+		if k.Name == "" {
+			k.Name = k.Operation
+		}
+		out = appendText(appendText(out, k.appendTo(nil)), e.points)
+	}
+	return out
+}
+
+// BetweenServices returns the direct calls between services, without anything that depends on attributes:
+// namespaces, weights and HTTP statuses. Every user may see these.
+func (p Packed) BetweenServices() Packed {
+	t := NewTable(View{By: ByClient | ByServer, Step: 1, Durations: true, Percentiles: true})
+	var one pointReader
+	for e := range p.Entries {
+		if k := e.Key(); k.Client.Kind == Service && k.Server.Kind == Service && k.Connection == Direct {
+			t.row(k).addEntry(e, &one, 1, nil)
+		}
+	}
+	for _, r := range t.rows {
+		for point := range r.each {
+			point.Sampled = 0
+		}
+	}
+	return t.Pack()
+}
