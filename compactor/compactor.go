@@ -12,6 +12,7 @@ import (
 	"github.com/oklog/ulid/v2"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/clewtrace/clew/compactor/retentionfile"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/base/loglimit"
 	"github.com/clewtrace/clew/storage/base/memory"
@@ -40,6 +41,8 @@ type Options struct {
 	Busy func() bool
 	// Correct computes the cross-block edge deltas of the service graph. If it is nil, none are stored.
 	Correct Corrector
+	// Judge evaluates retention rules. If it is nil, every block is kept for the longest retention.
+	Judge NewJudge
 	// Writes returns the format versions to write. If it is nil, no other process reads the store, and the
 	// compactor writes the newest versions.
 	Writes func() versions.Set
@@ -72,7 +75,8 @@ type Compactor struct {
 	// started is when the compactor was created. No other process was writing to a local store then.
 	started time.Time
 
-	disk diskState
+	disk      diskState
+	rulesFile *retentionfile.Reloader
 
 	// working is held during a merge, and while the duplicate index or edge deltas are computed, so that their
 	// memory does not add up. indexing is held while trace indexes are built.
@@ -100,17 +104,19 @@ type Compactor struct {
 
 // tenantState is the compactor's in-memory state for a tenant.
 type tenantState struct {
-	version    uint64    // of the manifest when it was last read
-	changed    time.Time // when that version was first read
-	debt       Debt
-	debtSince  time.Time                   // since when debt has been nonzero; zero if there is no debt
-	outdated   int                         // number of blocks that need an upgrade
-	excluded   map[ulid.ULID]*exclusion    // blocks that are excluded from merges
-	removed    map[ulid.ULID]*removedBlock // blocks that were removed from the manifest
-	traceIndex traceIndexState
-	size       sizeState
-	retention  time.Duration           // what results from the size limits; 0 if none applies
-	medians    map[ulid.ULID]time.Time // cached median span starts; used only by mergeNext, without mu
+	version      uint64    // of the manifest when it was last read
+	changed      time.Time // when that version was first read
+	debt         Debt
+	debtSince    time.Time                   // since when debt has been nonzero; zero if there is no debt
+	outdated     int                         // number of blocks that need an upgrade
+	excluded     map[ulid.ULID]*exclusion    // blocks that are excluded from merges
+	removed      map[ulid.ULID]*removedBlock // blocks that were removed from the manifest
+	traceIndex   traceIndexState
+	size         sizeState
+	policy       policyState
+	neverThinned map[ulid.ULID]bool      // see restoreThinning; used only by mergeNext, without mu
+	retention    time.Duration           // what results from the size limits; 0 if none applies
+	medians      map[ulid.ULID]time.Time // cached median span starts; used only by mergeNext, without mu
 
 	found       map[ulid.ULID]bool // deletions whose data was found in a block since purgeAll last looked
 	newestFound int64              // the latest Entry.Committed of such a block
@@ -144,6 +150,13 @@ func New(manifests *manifest.Manifests, store backend.Store, cfg Config, o Optio
 	c.compared, c.corrected = map[tenant.ID]map[ulid.ULID]bool{}, map[tenant.ID]*correctedBlocks{}
 	c.working, c.indexing, c.mergesDue = make(lock, 1), make(lock, 1), make(chan struct{}, 1)
 	c.tombstones, c.purges = cache.New(int64(memory.Fit(tombstoneCacheBytes)), nil), map[tenant.ID]*tenantPurge{}
+	if cfg.Thins() && manifests.ListMode() && o.Owns != nil {
+		return nil, errors.New("retention rules and compactor.rollup_retention need a store with conditional writes in a cluster, because two compactors could otherwise count removed spans twice")
+	}
+	var err error
+	if c.rulesFile, err = retentionfile.Open(cfg.RetentionRulesFile, o.Logger); err != nil {
+		return nil, fmt.Errorf("compactor.retention_rules_file: %w", err)
+	}
 	if c.reads = store; o.Busy != nil {
 		c.reads = &yieldingStore{Store: store, busy: o.Busy}
 	}

@@ -17,6 +17,17 @@ type Config struct {
 	Retention time.Duration `yaml:"retention" min:"0"`
 	// TenantRetention overrides the retention for individual tenants, by tenant name.
 	TenantRetention map[string]time.Duration `yaml:"tenant_retention"`
+	// RetentionRulesFile is the path of a file with retention rules, which keep the traces that match a
+	// TraceQL query for a longer or shorter time. It is reloaded when it changes. Empty means no rules.
+	RetentionRulesFile string `yaml:"retention_rules_file" path:"file"`
+	// RetentionRulesDelay is how long the previous retention rules still apply if new ones may delete
+	// something earlier. The log warns meanwhile.
+	RetentionRulesDelay time.Duration `yaml:"retention_rules_delay" min:"0" max:"720h"`
+	// RollupRetention is how long rates, errors, percentiles and the service graph are kept, if that is longer
+	// than the retention of all spans. 0 keeps them as long as the longest retention.
+	RollupRetention time.Duration `yaml:"rollup_retention" min:"0"`
+	// TenantRollupRetention overrides RollupRetention for individual tenants, by tenant name.
+	TenantRollupRetention map[string]time.Duration `yaml:"tenant_rollup_retention"`
 	// RetentionBytes limits the size of each tenant's blocks. The oldest blocks of a tenant that exceeds it
 	// are deleted before their retention ends. 0 means unlimited.
 	RetentionBytes setting.Bytes `yaml:"retention_bytes" min:"0"`
@@ -48,7 +59,7 @@ type Config struct {
 
 // DefaultConfig keeps spans for 14 days, in blocks of 512 MiB.
 func DefaultConfig() Config {
-	return Config{Retention: 14 * 24 * time.Hour, MinRetention: time.Hour, BlockBytes: 512 << 20, Interval: 30 * time.Second, CorrectionsInterval: 6 * time.Hour, UpgradeRateBytes: 2 << 20, Grace: 15 * time.Minute}
+	return Config{Retention: 14 * 24 * time.Hour, RetentionRulesDelay: 24 * time.Hour, MinRetention: time.Hour, BlockBytes: 512 << 20, Interval: 30 * time.Second, CorrectionsInterval: 6 * time.Hour, UpgradeRateBytes: 2 << 20, Grace: 15 * time.Minute}
 }
 
 // Validate reports every invalid value with its key.
@@ -62,14 +73,7 @@ func (c *Config) Validate() error {
 
 // Check reports the invalid values that the min and max tags do not catch.
 func (c *Config) Check() (out []*setting.Violation) {
-	for _, name := range slices.Sorted(maps.Keys(c.TenantRetention)) {
-		if _, err := tenant.Parse(name); err != nil {
-			out = append(out, &setting.Violation{Key: "tenant_retention", Problem: err.Error()})
-		}
-		if r := c.TenantRetention[name]; r < 0 {
-			out = append(out, &setting.Violation{Key: "tenant_retention", Problem: fmt.Sprintf("%s of tenant %s is below 0", r, name)})
-		}
-	}
+	out = append(checkDurations("tenant_retention", c.TenantRetention), checkDurations("tenant_rollup_retention", c.TenantRollupRetention)...)
 	for _, name := range slices.Sorted(maps.Keys(c.TenantRetentionBytes)) {
 		if _, err := tenant.Parse(name); err != nil {
 			out = append(out, &setting.Violation{Key: "tenant_retention_bytes", Problem: err.Error()})
@@ -79,6 +83,31 @@ func (c *Config) Check() (out []*setting.Violation) {
 		}
 	}
 	return out
+}
+
+func checkDurations(key string, byTenant map[string]time.Duration) (out []*setting.Violation) {
+	for _, name := range slices.Sorted(maps.Keys(byTenant)) {
+		if _, err := tenant.Parse(name); err != nil {
+			out = append(out, &setting.Violation{Key: key, Problem: err.Error()})
+		}
+		if r := byTenant[name]; r < 0 {
+			out = append(out, &setting.Violation{Key: key, Problem: fmt.Sprintf("%s of tenant %s is below 0", r, name)})
+		}
+	}
+	return out
+}
+
+// Thins reports whether the configuration may need thinning: it has retention rules, or keeps rollups longer.
+func (c *Config) Thins() bool {
+	return c.RetentionRulesFile != "" || c.RollupRetention > 0 || len(c.TenantRollupRetention) > 0
+}
+
+// RollupRetentionOf returns how long the rollups of a tenant are kept at least.
+func (c *Config) RollupRetentionOf(id tenant.ID) time.Duration {
+	if r, ok := c.TenantRollupRetention[string(id)]; ok {
+		return r
+	}
+	return c.RollupRetention
 }
 
 // LongestRetention returns the longest retention of any tenant. 0 means forever.
@@ -93,8 +122,8 @@ func (c *Config) LongestRetention() time.Duration {
 	return longest
 }
 
-// retention returns the retention of a tenant. 0 means forever.
-func (c *Config) retention(id tenant.ID) time.Duration {
+// RetentionOf returns the retention of a tenant's traces that match no rule. 0 means forever.
+func (c *Config) RetentionOf(id tenant.ID) time.Duration {
 	if r, ok := c.TenantRetention[string(id)]; ok {
 		return r
 	}

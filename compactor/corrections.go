@@ -165,7 +165,7 @@ func (s *storedNotes) Wants(e *manifest.Entry, n corrections.Name) bool {
 	now, most := s.c.now(), maxCorrections
 	// Near the end of the retention period, a block's edge deltas change whenever a block expires in which
 	// its long-running traces started. Do not recompute them each time.
-	if keep := s.c.cfg.retention(s.tenant); keep > 0 && now.Sub(time.Unix(0, e.Committed)) > keep/2 {
+	if keep := orZero(s.c.knownPolicy(s.tenant).Longest()); keep > 0 && now.Sub(time.Unix(0, e.Committed)) > keep/2 {
 		most = 1
 	}
 	return corrections.Due(e, now) && !s.known.stored[n] && s.known.made[corrections.Name{Block: n.Block, Kind: n.Kind}] < most

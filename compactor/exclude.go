@@ -85,17 +85,25 @@ func isDamage(err error) bool {
 
 // check reads and verifies a whole block.
 func (c *Compactor) check(ctx context.Context, id tenant.ID, e *manifest.Entry) error {
-	raw, _, err := c.store.Read(ctx, backend.BlockPrefix(id, e.ID)+block.MetaObject, "")
+	m, err := c.readMeta(ctx, id, e.ID)
 	if err != nil {
 		return err
-	}
-	m, err := block.ParseMeta(raw)
-	if err != nil {
-		return fmt.Errorf("block %s: %w", e.ID, err)
 	}
 	b, err := c.open(id, m)
 	if err == nil {
 		_, err = b.Verify(ctx)
 	}
 	return err
+}
+
+func (c *Compactor) readMeta(ctx context.Context, id tenant.ID, b ulid.ULID) (*block.Meta, error) {
+	raw, _, err := c.store.Read(ctx, backend.BlockPrefix(id, b)+block.MetaObject, "")
+	if err != nil {
+		return nil, err
+	}
+	m, err := block.ParseMeta(raw)
+	if err != nil {
+		return nil, fmt.Errorf("block %s: %w", b, err)
+	}
+	return m, nil
 }

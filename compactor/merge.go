@@ -10,7 +10,6 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/base/failpoint"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -49,12 +48,19 @@ func (c *Compactor) mergeNext(ctx context.Context, id tenant.ID) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	now, _, err := c.clock.now(ctx)
+	if changed, err := c.restoreThinning(ctx, id, s); changed || err != nil {
+		return changed, err
+	}
+	now, settled, err := c.clock.now(ctx)
+	if err != nil {
+		return false, err
+	}
+	policy, err := c.policy(ctx, id, s, now, settled)
 	if err != nil {
 		return false, err
 	}
 	excluded, damaged := c.excludedBlocks(id, s)
-	limits := Limits{Now: now, Retention: c.cfg.retention(id), BlockBytes: c.blockBytes(id), Exclude: excluded, MedianStart: c.medianStarts(ctx, id, s)}
+	limits := Limits{Now: now, Retention: orZero(policy.Shortest()), BlockBytes: c.blockBytes(id), Exclude: excluded, MedianStart: c.medianStarts(ctx, id, s)}
 	jobs := Plan(s, limits)
 	debt := jobs
 	if len(excluded) > len(damaged) { // failed merges that will be retried also count as debt
@@ -66,6 +72,7 @@ func (c *Compactor) mergeNext(ctx context.Context, id tenant.ID) (bool, error) {
 		debt = nil // the owner reports the debt
 	} else {
 		outdated = c.outdatedBlocks(id, s)
+		c.m.setDue(id, policy, len(dueBlocks(s, policy, Limits{Now: now})))
 	}
 	c.setDebt(id, debt)
 	c.setOutdated(id, len(outdated))
@@ -74,9 +81,13 @@ func (c *Compactor) mergeNext(ctx context.Context, id tenant.ID) (bool, error) {
 		return more, err
 	}
 	if c.owns(id) && len(jobs) == 0 {
-		j := c.nextUpgrade(outdated, excluded)
-		if j == nil {
-			return false, nil
+		limits.Exclude = excluded
+		j, more, err := c.nextForRules(ctx, id, s, policy, limits, settled)
+		if j == nil && !more && err == nil {
+			j = c.nextUpgrade(outdated, excluded)
+		}
+		if j == nil || err != nil {
+			return more, err
 		}
 		jobs = []Job{*j}
 	}
@@ -150,66 +161,19 @@ func (c *Compactor) clearDiskWait(since time.Time) {
 	}
 }
 
-// merge writes the outputs of a job, verifies them, and swaps them for the inputs in the manifest. No
-// input is removed until the outputs are proven to contain all of its data.
+// merge writes the outputs of a job, and swaps them for the inputs in the manifest.
 func (c *Compactor) merge(ctx context.Context, id tenant.ID, s *manifest.State, j *Job, job ulid.ULID) (*block.Merged, error) {
-	redactions, err := c.redactionsFor(id, s, j.Inputs)
-	if err != nil {
+	r, committed := &rewrite{c: c, tenant: id, before: s, job: job, inputs: idsOf(j.Inputs)}, slices.MaxFunc(j.Inputs, byAge).Committed
+	o := block.MergeOptions{Level: j.Level, Format: c.opts.Writes().Block, MaxRows: j.MaxSpans}
+	if err := keepThinning(&o, j.Inputs, committed, job); err != nil {
 		return nil, err
 	}
-	inputs, ids := make([]*block.Block, len(j.Inputs)), make([]ulid.ULID, len(j.Inputs))
-	committed := int64(0)
-	for i, e := range j.Inputs {
-		b, err := c.open(id, e.Meta(id))
-		if err != nil {
-			return nil, err
-		}
-		inputs[i], ids[i], committed = b, e.ID, max(committed, e.Committed)
+	defer r.end()
+	m, err := r.write(ctx, j.Inputs, committed, o)
+	if err != nil {
+		return nil, r.abandon(ctx, err)
 	}
-	var made []ulid.ULID
-	next := func() (ulid.ULID, block.Output, error) {
-		b := ulid.Make()
-		made = append(made, b)
-		return b, backend.BlockOutput(ctx, c.store, id, b), nil
-	}
-	deleted, end := c.filterFor(ctx, id, s, j.Inputs)
-	defer end()
-	m, err := block.Merge(ctx, inputs, next, block.MergeOptions{
-		Tenant: id, ClusterID: c.opts.ClusterID, Level: j.Level, Format: c.opts.Writes().Block, Lineage: ids, MaxRows: j.MaxSpans,
-		Rules: c.opts.Rules(id), Hidden: deleted.isDeleted, Scratch: c.opts.Scratch,
-		Redactions: redactions,
-	})
-	if err = errors.Join(err, deleted.err()); err == nil {
-		err = m.Verify(ctx, func(m *block.Meta) (*block.Block, error) { return c.open(id, m) })
-	}
-	if err != nil { // no other process knows the outputs, so deleting them is safe
-		return nil, errors.Join(err, c.discard(ctx, id, made))
-	}
-	r := manifest.Replace{Job: job, Inputs: ids, Why: manifest.Merged, BegunAt: s.Version}
-	for _, b := range m.Blocks {
-		e := manifest.NewEntry(b, time.Unix(0, committed))
-		e.AppliedTombstones = s.LastTombstone
-		r.Outputs = append(r.Outputs, e)
-	}
-	if len(r.Outputs) == 0 {
-		r.Why = manifest.Dropped
-	}
-	failpoint.Reach("merge-commit")
-	_, err = c.manifests.Commit(ctx, id, r)
-	failpoint.Reach("merge-committed")
-	if err == nil || len(made) == 0 {
-		return m, err
-	}
-	// The commit may have succeeded, or may still take effect later. Aborting the outputs rules out both,
-	// so that they can be deleted. If the abort fails, a sweep cleans up.
-	a := manifest.Abort{}
-	for _, b := range made {
-		a.Blocks = append(a.Blocks, manifest.Removed{ID: b, Job: job})
-	}
-	if _, no := c.manifests.Commit(ctx, id, a); no == nil {
-		err = errors.Join(err, c.discard(ctx, id, made))
-	}
-	return nil, err
+	return m, r.commit(ctx, r.replace())
 }
 
 // open opens a block without a cache.

@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -20,6 +21,8 @@ type metrics struct {
 	retention, configuredRetention, excess, diskFull *prometheus.GaugeVec
 	unlisted, openDeletions, overdueDeletions        prometheus.Gauge
 	purgeRounds                                      prometheus.Counter
+	thinnedSpans, thinningRewrote                    prometheus.Counter
+	rulesPending, thinningDue                        *prometheus.GaugeVec
 	seconds                                          prometheus.Histogram
 }
 
@@ -61,6 +64,10 @@ func newMetrics(reg prometheus.Registerer, c *Compactor) *metrics {
 	m.purgeRounds = counter("purge_rounds_total", "Completed rounds of removing the bytes of deleted data. Late spans of deleted traces cause further rounds.")
 	m.openDeletions = f.NewGauge(prometheus.GaugeOpts{Name: "clew_compactor_open_deletions", Help: "Deletions whose data is hidden, but not yet removed from all disks and objects."})
 	m.overdueDeletions = f.NewGauge(prometheus.GaugeOpts{Name: "clew_compactor_overdue_deletions", Help: "Open deletions whose deadline has passed. Their receipts say what they wait for."})
+	m.thinnedSpans = counter("thinned_spans_total", "Spans that retention rules have removed. Their rollups are kept.")
+	m.thinningRewrote = counter("thinning_rewritten_spans_total", "Spans that were rewritten because retention rules removed other spans of their blocks.")
+	m.rulesPending = vector("retention_rules_pending_timestamp_seconds", "When retention rules that may delete a tenant's traces earlier take effect. It is reported only until then.", "tenant")
+	m.thinningDue = vector("thinning_due_blocks", "Blocks that retention rules must judge now. It is reported only for tenants with rules or with a longer retention of rollups.", "tenant")
 	gauge := func(name, help string, of func() float64) {
 		f.NewGaugeFunc(prometheus.GaugeOpts{Name: "clew_compactor_" + name, Help: help}, of)
 	}
@@ -68,6 +75,12 @@ func newMetrics(reg prometheus.Registerer, c *Compactor) *metrics {
 	gauge("debt_bytes", "Compaction backlog: bytes of the blocks that are waiting to be merged.", func() float64 { return float64(c.debt().Bytes) })
 	gauge("debt_seconds", "The longest time for which any tenant has continuously had a compaction backlog.", func() float64 { return c.debtAge().Seconds() })
 	gauge("outdated_blocks", "Blocks that are waiting to be rewritten in the current format, or under their tenant's current operation patterns and weight attribute.", func() float64 { return float64(c.outdated()) })
+	gauge("retention_rules_invalid", "1 if the file of retention rules cannot be read or is invalid. The previous rules then still apply.", func() float64 {
+		if c.rulesFile.Err() != nil {
+			return 1
+		}
+		return 0
+	})
 	gauge("damaged_blocks", "Blocks that are excluded from merges because they cannot be read.", func() float64 { return float64(c.damaged()) })
 	return m
 }
@@ -88,9 +101,18 @@ func (m *metrics) stored(id tenant.ID, s *manifest.State) {
 	m.oldestSpan.WithLabelValues(string(id)).Set(float64(first.UnixNano()) / 1e9)
 }
 
+// setDue records how many of a tenant's blocks wait for thinning.
+func (m *metrics) setDue(id tenant.ID, p *retention.Policy, blocks int) {
+	if p.Shortest() == p.Longest() {
+		m.thinningDue.DeleteLabelValues(string(id))
+	} else {
+		m.thinningDue.WithLabelValues(string(id)).Set(float64(blocks))
+	}
+}
+
 // forget deletes the gauges of a tenant that another compactor owns.
 func (m *metrics) forget(id tenant.ID) {
-	for _, g := range []*prometheus.GaugeVec{m.oldestSpan, m.blockBytes, m.blockSpans, m.retention, m.configuredRetention, m.excess} {
+	for _, g := range []*prometheus.GaugeVec{m.oldestSpan, m.blockBytes, m.blockSpans, m.retention, m.configuredRetention, m.excess, m.rulesPending, m.thinningDue} {
 		g.DeleteLabelValues(string(id))
 	}
 }

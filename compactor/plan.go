@@ -68,18 +68,24 @@ const (
 // Spans are rewritten twice under heavy traffic, and at most four times. From level 2 on, a block is no
 // longer merged once it reaches a quarter of BlockBytes, because a larger block that covers more time
 // would make queries over a short range read more. For the same reason, a backlog is merged by the hours
-// of its spans (backlog.go).
+// of its spans (backlog.go). Blocks that retention rules have judged are left to planThinned.
 func Plan(s *manifest.State, l Limits) []Job {
+	return planBlocks(slices.DeleteFunc(slices.Clone(s.Blocks), func(e *manifest.Entry) bool { return e.Thinning != nil || e.RollupsOnly() }), l)
+}
+
+func byAge(a, b *manifest.Entry) int {
+	return cmp.Or(cmp.Compare(a.Committed, b.Committed), a.ID.Compare(b.ID))
+}
+
+func planBlocks(all []*manifest.Entry, l Limits) []Job {
 	p := planner{Limits: l}
 	var blocks []*manifest.Entry
-	for _, e := range s.Blocks {
+	for _, e := range all {
 		if (e.Level < hour.level || p.small(e)) && int(e.MinReader) <= block.FormatVersion() && !l.Exclude[e.ID] {
 			blocks = append(blocks, e)
 		}
 	}
-	slices.SortFunc(blocks, func(a, b *manifest.Entry) int {
-		return cmp.Or(cmp.Compare(a.Committed, b.Committed), a.ID.Compare(b.ID))
-	})
+	slices.SortFunc(blocks, byAge)
 	blocks = p.each(blocks, hour, p.hour)
 	for _, w := range longer {
 		// A block is kept until its last span expires, so a long window would overrun the retention.

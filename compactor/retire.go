@@ -65,13 +65,18 @@ func (c *Compactor) retire(ctx context.Context, id tenant.ID) error {
 	if err != nil {
 		return err
 	}
-	ops := c.expiredTombstones(ctx, id, s, c.cfg.retention(id), now)
+	policy, err := c.policy(ctx, id, s, now, settled)
+	if err != nil {
+		return err
+	}
+	longest := orZero(policy.Longest()) // until then, thinning removes what ends earlier
+	ops := c.expiredTombstones(ctx, id, s, longest, now)
 	if forget := c.expiredRemovals(id, s, now); len(forget) > 0 {
 		ops = append(ops, manifest.Forget{Blocks: forget})
 	}
 	var old []ulid.ULID
 	if settled {
-		old = expired(s, c.cfg.retention(id), now)
+		old = expired(s, longest, now)
 	}
 	if len(old) > 0 {
 		ops = append(ops, manifest.Expire{Job: newJob(now), Blocks: old})
@@ -83,7 +88,7 @@ func (c *Compactor) retire(ctx context.Context, id tenant.ID) error {
 	}
 	if len(old) > 0 {
 		c.m.expired.Add(float64(len(old)))
-		c.log.Info("blocks have expired", "tenant", id, "blocks", len(old), "retention", c.cfg.retention(id))
+		c.log.Info("blocks have expired", "tenant", id, "blocks", len(old), "retention", longest)
 	}
 	c.m.stored(id, s)
 	return nil

@@ -134,9 +134,10 @@ func (c *Compactor) reportSize(id tenant.ID, s *manifest.State, lacking int64, d
 	if limit == 0 && c.cfg.RetentionDiskPercent == 0 {
 		return
 	}
+	configured := orZero(c.knownPolicy(id).Longest())
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	w, all, configured := c.state(id), cohortsOf(id, s), c.cfg.retention(id)
+	w, all := c.state(id), cohortsOf(id, s)
 	w.retention = configured
 	if diskIsFull || limit > 0 && bytesOf(all) >= limit/100*nearlyFull || !w.size.expired.IsZero() && c.now().Sub(w.size.expired) < limitedFor {
 		age := c.cfg.MinRetention

@@ -139,7 +139,7 @@ func (c *Compactor) netGrowth(all []cohort, now time.Time) (perSecond float64) {
 		}
 		own, kept := all[:n], forecastTime
 		bytes := 0.0
-		if retention := c.cfg.retention(id); retention > 0 {
+		if retention := c.cfg.RetentionOf(id); retention > 0 {
 			expiring, _ := oldest(own, math.MaxInt64, now.Add(forecastTime-retention))
 			bytes, kept = -float64(bytesOf(expiring)), min(kept, retention+time.Hour)
 		}

@@ -47,6 +47,9 @@ type Tenant struct {
 	Debt      Debt      `json:"debt"`
 	Outdated  int       `json:"outdated_blocks"`   // waiting to be rewritten
 	Retention float64   `json:"retention_seconds"` // as size limits have shortened it; 0 means forever
+	// Rules is the number of retention rules. Until RulesPendingUntil, earlier rules keep what these do not.
+	Rules             int       `json:"retention_rules,omitempty"`
+	RulesPendingUntil time.Time `json:"retention_rules_pending_until,omitzero"`
 	// OldestSpan is the earliest span start in the tenant's blocks, ignoring out-of-window traces.
 	OldestSpan time.Time `json:"oldest_span,omitzero"`
 }
@@ -64,13 +67,19 @@ type Status struct {
 func (c *Compactor) Status() Status {
 	s := Status{Tenants: []Tenant{}, Damaged: []Damaged{}}
 	c.manifests.Each(func(id tenant.ID, list *manifest.State) {
-		t := Tenant{Tenant: id, Retention: c.cfg.retention(id).Seconds(), OldestSpan: oldestSpan(list)}
+		t := Tenant{Tenant: id, OldestSpan: oldestSpan(list)}
 		for _, e := range list.Blocks {
 			t.Levels[min(int(e.Level), len(t.Levels)-1)]++
 		}
 		s.Tenants = append(s.Tenants, t)
 	})
 	slices.SortFunc(s.Tenants, func(a, b Tenant) int { return cmp.Compare(a.Tenant, b.Tenant) })
+	for i := range s.Tenants {
+		t := &s.Tenants[i]
+		h := c.knownHistory(t.Tenant)
+		t.Retention, t.Rules = orZero(c.knownPolicy(t.Tenant).Longest()).Seconds(), len(h.Current.List)
+		t.RulesPendingUntil, _ = h.PendingUntil(c.cfg.RetentionRulesDelay)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s.Last, s.WaitingForDisk = append([]Merge{}, c.last...), !c.waitedForDisk.IsZero()

@@ -112,7 +112,7 @@ func (c *Compactor) sweepTenant(ctx context.Context, id tenant.ID) (kept int, er
 	if err != nil {
 		return kept, err
 	}
-	return kept, c.sweepTombstones(ctx, id, s, c.cfg.retention(id), now)
+	return kept, c.sweepTombstones(ctx, id, s, orZero(c.knownPolicy(id).Longest()), now)
 }
 
 // sweepBlocks is sweepTenant for the blocks. abandoned reports whether no writer is working on a block.

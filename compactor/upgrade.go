@@ -26,7 +26,7 @@ func (c *Compactor) outdatedBlocks(id tenant.ID, s *manifest.State) (list []*man
 		switch has := int(e.MinReader); {
 		case has > block.FormatVersion():
 		case has > reader: // a process of an earlier release may also hold the format back, but only for a while
-			outdated = c.opts.PinnedFormat == format
+			outdated = c.opts.PinnedFormat == format && !needsThinningFormat(e)
 		case format >= firstFormatWithRules:
 			outdated = has < reader || e.Rules != rules
 		}

@@ -6,6 +6,7 @@ import (
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/querier/thin"
 	"github.com/clewtrace/clew/storage/backend/breaker"
 	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/blocklist"
@@ -36,6 +37,7 @@ func (p *process) buildCompactor(context.Context) error {
 		Correct: func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Sink) (bool, error) {
 			return querier.StoreCorrections(ctx, blocks, budget, id, notes)
 		},
+		Judge:  thin.New,
 		Writes: p.writes.Writes, PinnedFormat: p.c.Storage.BlockFormat,
 		Rules:  func(id tenant.ID) *derived.Rules { return p.limits.Of(id).Derived() },
 		Purge:  p.purgeOptions(),

@@ -14,6 +14,8 @@ import (
 	"math"
 	"strings"
 
+	"github.com/oklog/ulid/v2"
+
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/view"
@@ -77,9 +79,13 @@ func (j *Judge) run(ctx context.Context, state *manifest.State, do func(context.
 	}
 	c, err := view.Run(ctx, j.last, snapshot.Request{Tenant: j.tenant, Kind: "minutes"}, do)
 	for _, f := range c.Failed {
+		kind, name, _ := strings.Cut(f.Name, " ")
+		if id, err := ulid.Parse(strings.TrimSuffix(name, " (out of window)")); kind == "block" && err == nil {
+			return &retention.UnreadableError{Block: id, Reason: f.Reason}
+		}
 		// A trace that is too large to join is judged by the spans nearest in time. Otherwise one client that
 		// always sends the same ID would stop retention.
-		if !strings.HasPrefix(f.Name, "trace ") {
+		if kind != "trace" {
 			return fmt.Errorf("cannot read %s: %s", f.Name, f.Reason)
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/oklog/ulid/v2"
+
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -20,6 +22,16 @@ type Judge interface {
 	// LostEdges returns the edges of the service graph that one manifest has and another lacks, in the view
 	// rollups.Finest.
 	LostEdges(ctx context.Context, before, after *manifest.State) (rollups.Packed, error)
+}
+
+// UnreadableError is how a Judge reports a block that it cannot read.
+type UnreadableError struct {
+	Block  ulid.ULID
+	Reason string
+}
+
+func (e *UnreadableError) Error() string {
+	return "cannot read block " + e.Block.String() + ": " + e.Reason
 }
 
 // MaxWait is how long a part of a trace waits, after its retention, for the parts that were stored later.

@@ -1,0 +1,211 @@
+// Package retentionfile reads the operator's file of retention rules, and reloads it. docs/retention.md
+// describes the file.
+package retentionfile
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/base/configfile"
+	"github.com/clewtrace/clew/storage/retention"
+	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Limits of a file.
+const (
+	MaxBytes     = 4 << 20
+	MaxRules     = 50 // of one tenant
+	MinRetention = time.Hour
+	maxNameBytes = 100
+	maxErrors    = 20
+)
+
+// File has the rules of all tenants. The nil File has none.
+type File struct {
+	byDefault []retention.Rule
+	tenants   map[tenant.ID][]retention.Rule
+}
+
+// Of returns the rules of a tenant. The caller must not modify them.
+func (f *File) Of(id tenant.ID) []retention.Rule {
+	if f == nil {
+		return nil
+	}
+	if own, ok := f.tenants[id]; ok {
+		return own
+	}
+	return f.byDefault
+}
+
+// Tenants returns the tenants that have a list of their own, sorted.
+func (f *File) Tenants() []tenant.ID { return slices.Sorted(maps.Keys(f.tenants)) }
+
+// written is a rule as it is in the file.
+type written struct {
+	Name      string `yaml:"name"`
+	Query     string `yaml:"query"`
+	Retention string `yaml:"retention"`
+	Share     string `yaml:"share"`
+}
+
+// Read reads and checks a file.
+func Read(path string) (*File, error) {
+	text, err := readFile(path)
+	if err != nil {
+		return nil, err
+	}
+	f, err := Parse(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return f, nil
+}
+
+func readFile(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, MaxBytes+1))
+	if err == nil && len(text) > MaxBytes {
+		err = fmt.Errorf("%s is larger than %s", path, setting.Bytes(MaxBytes))
+	}
+	return text, err
+}
+
+// Parse checks the text of a file. The error names each mistake.
+func Parse(text []byte) (*File, error) {
+	var in struct {
+		Rules   []written            `yaml:"rules"`
+		Tenants map[string][]written `yaml:"tenants"`
+	}
+	if err := configfile.Decode(text, &in); err != nil && !errors.Is(err, configfile.ErrEmpty) {
+		return nil, err
+	}
+	f := &File{tenants: map[tenant.ID][]retention.Rule{}}
+	var errs []error
+	f.byDefault, errs = parseList("", in.Rules)
+	for _, name := range slices.Sorted(maps.Keys(in.Tenants)) {
+		id, err := tenant.Parse(name)
+		if err != nil {
+			errs = append(errs, fmt.Errorf("tenants: %w", err))
+			continue
+		}
+		list, more := parseList("tenant "+name+", ", in.Tenants[name])
+		f.tenants[id], errs = list, append(errs, more...)
+	}
+	if len(errs) > 0 {
+		return nil, errors.Join(errs[:min(len(errs), maxErrors)]...)
+	}
+	return f, nil
+}
+
+func parseList(where string, list []written) (rules []retention.Rule, errs []error) {
+	if len(list) > MaxRules {
+		return nil, []error{fmt.Errorf("%s%d rules: at most %d are allowed; join queries with ||", where, len(list), MaxRules)}
+	}
+	for i, w := range list {
+		r, err := w.parse()
+		if err == nil {
+			err = checkReachable(&r, rules)
+		}
+		if rules = append(rules, r); err != nil {
+			errs, rules[i].Share = append(errs, fmt.Errorf("%srule %d: %w", where, i+1, err)), 0
+		}
+	}
+	return rules, errs
+}
+
+func (w *written) parse() (r retention.Rule, err error) {
+	if r.Name = strings.TrimSpace(w.Name); len(r.Name) > maxNameBytes {
+		return r, fmt.Errorf("name: is longer than %d bytes", maxNameBytes)
+	}
+	if r.Query, err = parseQuery(w.Query); err != nil {
+		return r, fmt.Errorf("query: %w", err)
+	}
+	if r.Retention, err = parseRetention(strings.TrimSpace(w.Retention)); err != nil {
+		return r, fmt.Errorf("retention: %w", err)
+	}
+	if r.Share, err = parseShare(strings.TrimSpace(w.Share)); err != nil {
+		return r, fmt.Errorf("share: %w", err)
+	}
+	return r, nil
+}
+
+// parseQuery returns a query in its canonical form, so that reformatting the file changes no rule.
+func parseQuery(text string) (string, error) {
+	if strings.TrimSpace(text) == "" {
+		return "", errors.New("is missing; write '{}' for all traces")
+	}
+	q, err := traceql.Parse(text)
+	switch {
+	case err != nil:
+		return "", err
+	case q.Metrics != nil:
+		return "", errors.New("is a metrics query; a rule needs a search, such as '{ status = error }'")
+	case len(q.Hints) > 0:
+		return "", errors.New("has hints, which a rule ignores; remove with(...)")
+	}
+	_, err = engine.New(q.Pipeline, storage.TimeRange{})
+	return q.String(), err
+}
+
+func parseRetention(text string) (time.Duration, error) {
+	if strings.EqualFold(text, "forever") {
+		return retention.Forever, nil
+	}
+	d, err := setting.ParseDuration(text)
+	switch {
+	case text == "":
+		return 0, errors.New("is missing; write a duration such as 30d, or forever")
+	case err != nil:
+		return 0, fmt.Errorf("%.40q is not a duration such as 12h, 30d or 2w, nor forever", text)
+	case d < MinRetention:
+		return 0, fmt.Errorf("%.40q is below the minimum of 1h (m means minutes); to keep traces without a limit, write forever", text)
+	}
+	return d, nil
+}
+
+func parseShare(text string) (uint32, error) {
+	if text == "" {
+		return retention.All, nil
+	}
+	number, percent := strings.CutSuffix(text, "%")
+	share, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
+	if percent {
+		share /= 100
+	}
+	if err != nil || !(share <= 1 && math.Round(share*retention.All) >= 1) {
+		return 0, fmt.Errorf("%.40q is not a share from 0.0001%% to 100%%; write 5%% or 0.05", text)
+	}
+	return uint32(math.Round(share * retention.All)), nil
+}
+
+// checkReachable fails if an earlier rule takes all traces of r. The author then expects traces to be kept
+// that would be deleted.
+func checkReachable(r *retention.Rule, earlier []retention.Rule) error {
+	for i, e := range earlier {
+		if e.Share >= r.Share && (e.Query == r.Query || matchesAll(e.Query)) {
+			return fmt.Errorf("never applies, because the first matching rule wins and rule %d matches all of its traces; move it above rule %d", i+1, i+1)
+		}
+	}
+	return nil
+}
+
+func matchesAll(query string) bool {
+	bare := strings.ReplaceAll(query, " ", "")
+	return bare == "{}" || bare == "{true}"
+}
