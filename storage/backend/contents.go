@@ -66,7 +66,7 @@ func Classify(key string) (class Class, mutable bool) {
 		return State, path[2] != "ids"
 	case kind == "quarantine" && depth == 3:
 		return State, false
-	case kind == "overrides.json" && depth == 2, kind == "state" && depth >= 3, kind == "remote_write" && depth == 3:
+	case (kind == "overrides.json" || kind == "retention.json") && depth == 2, kind == "state" && depth >= 3, kind == "remote_write" && depth == 3:
 		return State, true
 	}
 	return Foreign, true
