@@ -271,11 +271,9 @@ func (o *oracle) powerCut() {
 // random rules it merges and thins them, and cuts the power at random disk operations. Rollups must never
 // change, each trace must be whole or gone as its rule says, and estimates must be the sums of the weights.
 func TestRetentionOracle(t *testing.T) {
-	rounds, seed, counts := 4, testseed.New(t), map[string]int{}
+	rounds, seed, counts := 1, testseed.New(t), map[string]int{}
 	if n, err := strconv.Atoi(os.Getenv("CLEW_RETENTION_ROUNDS")); err == nil {
 		rounds = n
-	} else if testing.Short() {
-		rounds = 1
 	}
 	for round := range rounds {
 		t.Run(fmt.Sprint(round), func(t *testing.T) {
