@@ -20,19 +20,21 @@ type Query struct {
 	topN          int
 	wantExemplars bool
 	weighted      bool            // spans count by their weights; see weighted.go
+	rounds        bool            // only numbers count, rounded; see rounded.go
 	selection     *engine.Program // selects the spans of side 1
 	values        *comparedValues
 	roots         *SplitRoots // nil until SplitRoots is called
 }
 
 // New compiles a compare(). One counter takes at most about maxBytes.
-func New(c *traceql.Compare, steps traceql.Steps, wantExemplars, weighted bool, maxBytes int64) (*Query, error) {
+func New(c *traceql.Compare, hints []traceql.Hint, steps traceql.Steps, wantExemplars, weighted bool, maxBytes int64) (*Query, error) {
 	var within storage.TimeRange // the selection excludes its start and includes its end
 	if c.End != 0 {
 		within = storage.TimeRange{Start: c.Start + 1, End: c.End + 1}
 	}
 	chosen, err := engine.New(&traceql.Pipeline{Stages: []traceql.Stage{c.Selection}}, within)
-	return &Query{steps: steps, topN: c.TopN, wantExemplars: wantExemplars, weighted: weighted, selection: chosen, values: newComparedValues(maxBytes)}, err
+	rounds := roundsNumbers(hints) // there are no totals then, which would carry the exemplars
+	return &Query{steps: steps, topN: c.TopN, wantExemplars: wantExemplars && !rounds, weighted: weighted, rounds: rounds, selection: chosen, values: newComparedValues(maxBytes)}, err
 }
 
 // Counter counts, for every field, how many spans have each value. It counts the selection (side 1)
@@ -92,7 +94,10 @@ func (c *Counter) Count(r *scan.Scan, rows storage.Bitmap) error {
 	if err != nil {
 		return err
 	}
-	if err := c.countRoots(r, b); err != nil || c.RootsOnly {
+	if !c.rounds {
+		err = c.countRoots(r, b)
+	}
+	if err != nil || c.RootsOnly {
 		return err
 	}
 	if !c.weighted { // the rows of a group can have different weights
@@ -260,7 +265,7 @@ func (c *Counter) countField(r *scan.Scan, f traceql.Field, b *comparedBatch) er
 				list = append(list, -1) // a placeholder, so that no range ends at 0
 			}
 			at[0] = int32(len(list))
-			if v := read(row); hasElement(v) {
+			if v := read(row); c.countable(v) {
 				if to == nil {
 					if to, err = c.fieldNamed(f); err != nil {
 						return err

@@ -191,7 +191,7 @@ func (c *Counter) valuesOf(scope traceql.Scope, t *storage.AttributeTable, group
 	from := len(of.values)
 	for _, a := range t.Groups[group] {
 		v := datum.FromAttribute(&a.Value)
-		if !hasElement(&v) {
+		if !c.countable(&v) {
 			continue
 		}
 		to, err := c.fieldOf(scope, t, a.Key)

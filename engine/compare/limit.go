@@ -201,6 +201,9 @@ func (of *comparedField) keepsValues() bool {
 // index returns the index of a value and allocates counts for it. It returns -1 if the field has
 // overflowed. It may free the counts of other fields.
 func (c *Counter) index(to *comparedField, v plainValue) int32 {
+	if c.rounds {
+		v = v.rounded()
+	}
 	p, isNew := to.index(v)
 	if isNew {
 		bytes := valueBytes(v)
@@ -215,6 +218,11 @@ func (c *Counter) index(to *comparedField, v plainValue) int32 {
 
 // indexAll is like index, for many values. It returns false if the field has overflowed.
 func (c *Counter) indexAll(to *comparedField, values []plainValue, places []int32) bool {
+	if c.rounds {
+		for k, v := range values {
+			values[k] = v.rounded()
+		}
+	}
 	touched, ok := to.find(values, places)
 	if c.touched += touched; !ok {
 		to.keepsValues() // frees the counts

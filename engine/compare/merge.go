@@ -117,10 +117,10 @@ func (c *Counter) Load(ctx context.Context, p *wire.CounterPart) error {
 				break
 			}
 			counts := of.counts[int(place)*width:][:width]
-			if !isZero(counts) {
+			if !isZero(counts) && !c.rounds {
 				return wire.ErrBadPart // the value occurs twice
 			}
-			copy(counts, f.Counts[k*width:])
+			c.addAll(counts, f.Counts[k*width:][:width])
 		}
 	}
 	return nil

@@ -30,7 +30,7 @@ func (c *Counter) Result(ctx context.Context) ([]timeseries.Series, error) {
 		values, kept := of.list()
 		tooMany := !kept
 		for side, kinds := range [2][2]string{{traceql.MetaBaseline, traceql.MetaBaselineTotal}, {traceql.MetaSelection, traceql.MetaSelectionTotal}} {
-			if total := of.totals[side*c.points:][:c.points]; !isZero(total) {
+			if total := of.totals[side*c.points:][:c.points]; !isZero(total) && !c.rounds {
 				add(traceql.LabelMeta, kinds[1], name, traceql.Value{}, total)
 				if e := of.exemplars[side]; e != nil {
 					out[len(out)-1].Exemplars = []exemplars.Candidate{{Span: e, Hash: of.minHash[side], Value: e.Value}}
@@ -84,7 +84,7 @@ func (c *Counter) mostFrequent(ctx context.Context, of *comparedField, values va
 			return nil, false, err
 		}
 		v := frequentValue{p, c.total(of.side(p, side, c.points))}
-		if v.spans.IsZero() {
+		if v.spans.IsZero() || c.rounds && !isNumber(values.values[p].typ) {
 			continue
 		}
 		if last := len(top) - 1; len(top) == c.topN {

@@ -22,6 +22,7 @@ func (c *Counter) countSpans(r *scan.Scan, b *comparedBatch, counted storage.Cou
 		clear(c.plain[:cap(c.plain)])
 	}()
 	isList, sumsAt := make([]bool, len(keys)), make([]int, len(keys)) // sumsAt is 0 for a key not seen
+	wanted := c.wantedKeys(g.Table)
 	for group, list := range g.Table.Groups {
 		cells := c.groups.of(group)
 		if len(cells) == 0 {
@@ -32,6 +33,9 @@ func (c *Counter) countSpans(r *scan.Scan, b *comparedBatch, counted storage.Cou
 		}
 		addCells(c.sums, cells)
 		for _, a := range list {
+			if wanted != nil && !wanted[a.Key] {
+				continue
+			}
 			switch a.Value.Type {
 			case storage.None, storage.Bytes:
 			case storage.List:
@@ -82,12 +86,26 @@ func (c *Counter) countSpans(r *scan.Scan, b *comparedBatch, counted storage.Cou
 	return r.WhileReading(func() error { return counted.CountValues(r.Ctx, count) })
 }
 
+// wantedKeys returns, by key, whether its column must be read. It returns nil if all must.
+func (c *Counter) wantedKeys(t *storage.AttributeTable) []bool {
+	if !c.rounds {
+		return nil
+	}
+	wanted := make([]bool, len(t.Keys))
+	for _, list := range t.Groups {
+		for _, a := range list {
+			wanted[a.Key] = wanted[a.Key] || a.Value.Type == storage.Int || a.Value.Type == storage.Double
+		}
+	}
+	return wanted
+}
+
 // byRowOf returns a callback that counts row by row. It is for fields where the groups do not say whether
 // a value is countable.
 func (c *Counter) byRowOf(r *scan.Scan, b *comparedBatch, f traceql.Field) func(*storage.Value) (func(row int), error) {
 	return func(value *storage.Value) (func(row int), error) {
 		v := datum.FromAttribute(value)
-		if !hasElement(&v) {
+		if !c.countable(&v) {
 			return func(int) {}, nil
 		}
 		to, err := c.fieldNamed(f)
@@ -162,7 +180,7 @@ func (c *Counter) countEvents(r *scan.Scan, b *comparedBatch, counted storage.Co
 	return r.WhileReading(func() error {
 		return counted.EachEventAttribute(r.Ctx, b.rows, func(row int, key string, value *storage.Value) error {
 			v := datum.FromAttribute(value)
-			if !hasElement(&v) {
+			if !c.countable(&v) {
 				return nil
 			}
 			if row != last {

@@ -146,7 +146,7 @@ func (q *metricsQuery) compile(e traceql.MetricsExpr, maxBy int) error {
 		}
 		if c := e.Compare; c != nil {
 			q.compares = true
-			p.comparison, err = compare.New(c, q.steps, q.maxExemplars > 0, p.weighted, q.maxBytes)
+			p.comparison, err = compare.New(c, q.request.Query.Hints, q.steps, q.maxExemplars > 0, p.weighted, q.maxBytes)
 		}
 		q.pipelines = append(q.pipelines, p)
 		q.reads = append(q.reads, storage.Field{Of: storage.OfStart})

@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -54,8 +55,51 @@ func describesOutcome(attribute string) bool {
 		slices.Contains([]string{"otel.status_description", "http.status_text", "grpc.status", "response_flags"}, key)
 }
 
+// hasWord reports whether the key of an attribute has one of some lower-case words, in any spelling such as
+// took_ms, took-ms or tookMs.
+func hasWord(attribute string, words ...string) bool {
+	return slices.ContainsFunc(wordPattern.FindAllString(keyOf(attribute), -1), func(word string) bool {
+		return slices.Contains(words, strings.ToLower(word))
+	})
+}
+
+var wordPattern = regexp.MustCompile(`[A-Z]?[a-z]+|[A-Z]+`)
+
+// describesDuration reports whether the name of an attribute suggests that it measures how long a call took.
+// Settings and waits are not such attributes: they can tell why it took long.
+func describesDuration(attribute string) bool {
+	return !strings.HasPrefix(attribute, "resource.") && hasWord(attribute, "duration", "latency", "elapsed", "took", "ttfb", "time", "ms", "millis", "micros", "nanos", "seconds") &&
+		!hasWord(attribute, "timeout", "deadline", "ttl", "limit", "zone", "wait", "queue")
+}
+
+// describesResponse reports whether an attribute describes what a call returned, which depends on whether it
+// failed.
+func describesResponse(attribute string) bool {
+	return hasWord(attribute, "response", "returned", "output", "result", "outcome", "success", "failed") && !hasWord(attribute, "model")
+}
+
+// isQuantity reports whether the numbers of an attribute may be amounts, so that a range of them has a meaning.
+// Identifiers, codes and counters that only grow are not.
+func isQuantity(attribute string) bool {
+	return !isID(attribute) && !describesOutcome(attribute) &&
+		!hasWord(attribute, "port", "line", "lineno", "partition", "shard", "sequence", "seq", "timestamp", "epoch", "uptime") &&
+		(!hasWord(attribute, "offset") || !hasWord(attribute, "messaging", "kafka"))
+}
+
+// isRelease reports whether an attribute names the deployed software.
+func isRelease(attribute string) bool {
+	return strings.HasPrefix(attribute, "resource.") && hasWord(attribute, "version", "image")
+}
+
+// isInstance reports whether an attribute says which of several equal machines, processes or threads took part
+// in a call. Its values change without any change of the system.
+func isInstance(attribute string) bool {
+	return strings.HasPrefix(attribute, "resource.") && hasWord(attribute, "pod", "node", "host", "hostname", "instance", "process", "container", "region", "zone") ||
+		hasWord(attribute, "thread", "ip", "port") || hasWord(attribute, "address") && !hasWord(attribute, "server")
+}
+
 // repeatsSelection returns a function that reports whether an attribute merely repeats the selection:
-// either the selection names the attribute, or both describe the outcome of a call.
+// either the selection names the attribute, or both describe the outcome of a call or its duration.
 func repeatsSelection(selection *traceql.Filter) func(attribute string) bool {
 	named, outcome := map[string]bool{}, false
 	var walk func(traceql.FieldExpr)
@@ -75,5 +119,7 @@ func repeatsSelection(selection *traceql.Filter) func(attribute string) bool {
 		}
 	}
 	walk(selection.Expr)
-	return func(attribute string) bool { return named[attribute] || outcome && describesOutcome(attribute) }
+	return func(attribute string) bool {
+		return named[attribute] || outcome && describesOutcome(attribute) || (named["duration"] || named["span:duration"]) && describesDuration(attribute)
+	}
 }

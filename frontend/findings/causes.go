@@ -3,6 +3,7 @@ package findings
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,33 +14,37 @@ import (
 )
 
 const (
-	// minCauseEvidence is the minimum evidence for a cause. Versions, regions and pods are such frequent causes
-	// that they get a bonus of usualSuspect.
-	minCauseEvidence, usualSuspect = 9, 4
-	// A cause must cover minCovered of the excess bad calls. Its share of the bad calls must exceed its
-	// share of the other calls by minShareGap.
-	minCovered, minShareGap = 0.4, 0.15
-	// Calls with the cause must have degraded minContrast times as much as calls without it.
-	minContrast = 3
+	// minShownGap is the least by which the two fractions of any reported cause differ.
+	minShownGap = 0.05
+	// maxChecked limits the candidates for a cause that are checked with further queries.
+	maxChecked = 3
+	// minEarlier is the shortest time before a finding whose calls are read.
+	minEarlier = 6 * time.Minute
 )
 
-// Cause is an attribute value that the affected calls have in common. Affected and Others are the
-// fractions of the affected calls and of the other calls that have it.
+// Cause is a value, a few values or a range of an attribute that the affected calls have in common. Affected and
+// Others are the fractions of the affected calls and of the other calls that have it.
 type Cause struct {
-	Attribute string  `json:"attribute"` // in TraceQL syntax
+	Attribute string `json:"attribute"` // in TraceQL syntax
+	// Value is a value, a text such as "a, b or c", or a range such as ">= 100".
 	Value     string  `json:"value"`
 	Condition string  `json:"condition"`
 	Affected  float64 `json:"affected"`
 	Others    float64 `json:"others"`
-
-	arrived bool // the fractions compare all calls since the finding began with the calls before
+	// Changed is set if the attribute changed in all calls at once. Others is then the fraction of the calls
+	// before the finding.
+	Changed bool `json:"changed,omitempty"`
+	// Operation is set if the finding covers several operations. The fractions are those of this one.
+	Operation string `json:"operation,omitempty"`
+	// Minutes is set if the fractions are those of only so many minutes of the finding.
+	Minutes int `json:"minutes,omitempty"`
 }
 
 // causeQuery describes the calls of a finding to findCauses.
 type causeQuery struct {
 	service traffic.Service
 	// calls is the TraceQL condition for the calls among the spans of service, and bad is the condition for the
-	// affected ones among them.
+	// affected ones among them. If bad is empty, all calls count as affected.
 	calls, bad string
 	// since and until are the limits of the finding. during is the part of that time whose spans are read.
 	since, until time.Time
@@ -54,67 +59,260 @@ type causeQuery struct {
 	compared *Differences
 }
 
+// selection returns the TraceQL condition for the affected calls.
+func (q *causeQuery) selection() string {
+	if q.bad == "" {
+		return "true"
+	}
+	return q.bad
+}
+
+// earlier returns the time before the finding that is compared with it. It leaves out the last minute, in which
+// the problem may have begun unnoticed.
+func (q *causeQuery) earlier() period {
+	end := q.since.Add(-time.Minute)
+	return periodOf(end.Add(-max(time.Duration(q.during.to-q.during.from)/2, minEarlier)), end)
+}
+
+// causeSearch looks for the causes of one finding.
+type causeSearch struct {
+	*finder
+	*causeQuery
+	now    *Differences // the affected calls against the others
+	before *Differences // the second half of the earlier time against the first; see readEarlier
+}
+
 // findCauses sets the Causes and AttributesCompared of a finding. It returns q.calls, narrowed to the calls
 // that have the first cause.
 func (f *finder) findCauses(ctx context.Context, found *Finding, q *causeQuery) (calls string, err error) {
-	d, since, length := q.compared, q.since, time.Duration(q.during.to-q.during.from)
-	if d == nil {
-		if d, err = f.compareCalls(ctx, q, q.calls, q.bad, q.during, period{}); err != nil {
+	s := &causeSearch{finder: f, causeQuery: q, now: q.compared}
+	if s.now == nil {
+		if s.now, err = f.compareCalls(ctx, q, q.calls, q.selection(), q.during, period{}); err != nil {
 			return q.calls, err
 		}
 	}
-	calls = q.calls
-	if cause, ok := d.cause(q.usual); ok {
-		found.Causes, calls = append(found.Causes, cause), calls+" && "+cause.Condition
-		// Look for a second cause among the calls that have the first. That rules out attributes that are
-		// merely correlated with the first, such as the pods of a version.
-		within, err := f.compareCalls(ctx, q, calls, q.bad, q.during, period{})
-		if err != nil {
-			return calls, err
-		}
-		if next, ok := within.cause(q.usual); ok {
-			found.Causes = append(found.Causes, d.causeOf(next.Attribute, strings.TrimPrefix(next.Condition, next.Attribute+" = ")))
-		}
-	} else if q.part != (part{}) {
-		found.Causes, calls = append(found.Causes, d.causeOf(q.part.attribute(), strconv.Quote(q.part.value))), calls+" && "+q.part.condition()
-	} else {
-		// If all pods got a new version at once, the calls of that time do not differ in version. Compare
-		// them with earlier calls instead.
-		after := periodOf(since, since.Add(min(q.until.Sub(since), length/2+time.Minute)))
-		around, err := f.compareCalls(ctx, q, calls, "true", period{periodOf(since.Add(-max(length/2, 5*time.Minute)), since).from, after.to}, after)
-		if err != nil {
-			return calls, err
-		}
-		found.Causes = append(found.Causes, around.arrived()...)
-	}
-	found.AttributesCompared = true
-	return calls, nil
-}
-
-// causeSentences describes the causes of a finding, with a space before each sentence. adjective describes the
-// affected calls, as "slow" does.
-func causeSentences(f *Finding, adjective string) string {
-	var b strings.Builder
-	for _, c := range f.Causes {
-		if c.arrived {
-			fmt.Fprintf(&b, " %s of the calls since then have %s, and %s of those before.", percent(c.Affected), c.Condition, percent(c.Others))
-		} else {
-			fmt.Fprintf(&b, " %s of the %s calls have %s, and %s of the others.", percent(c.Affected), adjective, c.Condition, percent(c.Others))
+	causes, err := s.among(ctx)
+	conclusive := s.now.conclusive()
+	if len(causes) == 0 && err == nil {
+		var change *Differences
+		if causes, change, err = s.changed(ctx); err == nil {
+			conclusive = conclusive || s.now.spans[rest] < minShareGap*s.now.spans[selected] && change.conclusive()
 		}
 	}
-	return b.String()
+	for _, c := range causes {
+		if read := time.Duration(q.during.to - q.during.from); read+time.Minute <= q.until.Sub(q.since) {
+			c.Minutes = int(read.Round(time.Minute).Minutes())
+		}
+		if found.Operation == "" && found.Dependency == "" && found.group != nil {
+			c.Operation = found.group.lead().operation
+		}
+		found.Causes = append(found.Causes, c)
+	}
+	found.AttributesCompared = len(causes) > 0 || conclusive && err == nil
+	if len(causes) == 0 {
+		return q.calls, err
+	}
+	return q.calls + " && " + causes[0].Condition, err
 }
 
-// compareCalls compares the calls that match two conditions with those that match only the first.
-func (f *finder) compareCalls(ctx context.Context, of *causeQuery, calls, selection string, all, selected period) (*Differences, error) {
-	q, err := traceql.Parse(spansOf(of.service, calls) + " | { " + selection + " }")
+// among returns up to two causes that distinguish the affected calls from the other calls of the same time.
+func (s *causeSearch) among(ctx context.Context) ([]Cause, error) {
+	first, ok, err := s.firstValid(ctx, s.now.candidates(s.usual))
+	if !ok && err == nil {
+		first, ok, err = s.frequentID(ctx)
+	}
+	if !ok && err == nil && s.part != (part{}) {
+		// The detection has already found this part to be significantly worse than before.
+		first = s.now.causeOf(s.part.attribute(), strconv.Quote(s.part.value))
+		if ok = first.Affected-first.Others >= minShownGap && s.now.hasBothSides(); ok {
+			return []Cause{first}, nil
+		}
+	}
+	if !ok || err != nil {
+		return nil, err
+	}
+	// Look for a second cause among the calls that have the first. That rules out attributes that are merely
+	// correlated with the first, such as the pods of a version.
+	within, err := s.compareCalls(ctx, s.causeQuery, s.calls+" && "+first.Condition, s.bad, s.during, period{})
+	if err != nil {
+		return []Cause{first}, err
+	}
+	first.Affected, first.Others = s.now.fractions(within.spans) // exact, also where a list of values was cut
+	next, ok, err := s.firstValid(ctx, slices.DeleteFunc(within.candidates(s.usual), func(c candidate) bool { return c.Attribute == first.Attribute }))
+	if ok {
+		next, err = s.recount(ctx, next)
+	}
+	if !ok || err != nil || next.Affected-next.Others < minShownGap {
+		return []Cause{first}, err
+	}
+	return []Cause{first, next}, nil
+}
+
+// firstValid returns the first candidate that does not merely accompany the problem.
+func (s *causeSearch) firstValid(ctx context.Context, candidates []candidate) (Cause, bool, error) {
+	for _, c := range candidates[:min(len(candidates), maxChecked)] {
+		var spurious bool
+		var err error
+		if c.interval != (interval{}) || isID(c.Attribute) && !isInstance(c.Attribute) {
+			spurious, err = s.drifts(ctx, &c)
+		}
+		if !spurious && err == nil && strings.HasPrefix(s.bad, "duration") && !strings.HasPrefix(c.Attribute, "resource.") {
+			spurious, err = s.wasAlwaysSlower(ctx, &c)
+		}
+		if !spurious || err != nil {
+			return c.Cause, err == nil, err
+		}
+	}
+	return Cause{}, false, nil
+}
+
+// readEarlier sets s.before.
+func (s *causeSearch) readEarlier(ctx context.Context) error {
+	if s.before != nil {
+		return nil
+	}
+	p := s.earlier()
+	c, err := s.comparison(s.calls, "true", p, period{p.from + (p.to-p.from)/2, p.to})
+	if err != nil {
+		return err
+	}
+	d, err := s.countCalls(ctx, c, true)
+	if err == nil {
+		d.rank(c.Selection)
+		s.before = d
+	}
+	return err
+}
+
+// drifts reports whether a candidate's values are new, and its attribute was already changing before the finding,
+// as a counter or the ID of a batch does. Such values coincide with any change in time.
+func (s *causeSearch) drifts(ctx context.Context, c *candidate) (bool, error) {
+	if err := s.readEarlier(ctx); err != nil {
+		return false, err
+	}
+	of := s.before.compared[c.Attribute]
+	if of == nil || c.count(of).both() > maxEarlierShare*c.Affected*s.before.spans.both() {
+		return false, nil
+	}
+	return s.before.shift(c.Attribute) >= minDrift, nil
+}
+
+// wasAlwaysSlower reports whether the calls without a candidate have slowed down about as much as those with it.
+// If all calls take longer, the slowest are those that were always slower, such as large requests.
+func (s *causeSearch) wasAlwaysSlower(ctx context.Context, c *candidate) (bool, error) {
+	var medians [2][2]float64 // with and without it; before and now
+	for i, condition := range []string{c.Condition, "!(" + c.Condition + ")"} {
+		for j, p := range []period{s.earlier(), s.during} {
+			q, err := traceql.Parse(spansOf(s.service, s.calls+" && "+condition) + " | quantile_over_time(duration, 0.5)")
+			if err != nil {
+				return false, err
+			}
+			a, err := s.source.QueryMetrics(ctx, s.tenant, &traceql.MetricsRequest{Query: q, Start: p.from, End: p.to, Instant: true})
+			if err != nil || len(a.Series) == 0 || len(a.Series[0].Points) == 0 || a.Series[0].Points[0].Value <= 0 {
+				return false, err
+			}
+			medians[i][j] = a.Series[0].Points[0].Value
+		}
+	}
+	with, without := medians[0][1]/medians[0][0], medians[1][1]/medians[1][0]
+	return without >= 1.5 && without >= math.Sqrt(with), nil
+}
+
+// frequentID looks for a cause in the IDs that have too many values to be compared. The affected calls alone have
+// few values if some of them are the cause.
+func (s *causeSearch) frequentID(ctx context.Context) (best Cause, ok bool, err error) {
+	ids := slices.DeleteFunc(slices.Clone(s.now.Skipped), func(name string) bool { return !isID(name) || !mayCause(name) })
+	if len(ids) == 0 {
+		return best, false, nil
+	}
+	affected, err := s.count(ctx, s.calls+" && "+s.bad)
+	if err != nil {
+		return best, false, err
+	}
+	var candidates []candidate
+	for _, name := range ids {
+		c, ok := affected.commonest(name)
+		if !ok || len(candidates) == maxChecked {
+			continue
+		}
+		if c.Cause, err = s.recount(ctx, c.Cause); err != nil {
+			return best, false, err
+		}
+		if c.evidence = s.now.evidenceFor(c.Affected, c.Others) - float64(len(c.literals))*math.Log(s.now.stored.spans.both()); s.now.explains(&c, s.usual) {
+			candidates = append(candidates, c)
+		}
+	}
+	return s.firstValid(ctx, candidates)
+}
+
+// changed returns the attribute, if any, that changed in all calls when the finding began. It also returns the
+// comparison of the affected calls with the earlier calls.
+func (s *causeSearch) changed(ctx context.Context) ([]Cause, *Differences, error) {
+	if err := s.readEarlier(ctx); err != nil {
+		return nil, nil, err
+	}
+	c, err := s.comparison(s.calls, s.selection(), s.during, period{})
+	if err == nil && !s.now.hasBothSides() { // Compare had no reason to count the numbers
+		err = s.now.countNumbers(ctx, s.source, s.tenant, c)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	d := &Differences{comparison: s.now.against(s.before.comparison), stored: s.now.stored.against(s.before.stored), Completeness: s.now.Completeness}
+	if !s.before.complete() {
+		d.Completeness = s.before.Completeness
+	}
+	d.rank(c.Selection)
+	return d.newValue(s.before), d, nil
+}
+
+// recount returns a cause with its fractions among all calls.
+func (s *causeSearch) recount(ctx context.Context, c Cause) (Cause, error) {
+	with, err := s.count(ctx, s.calls+" && "+c.Condition)
+	if err == nil {
+		c.Affected, c.Others = s.now.fractions(with.spans)
+	}
+	return c, err
+}
+
+// count counts the values of some of the calls, with the affected ones as the selection.
+func (s *causeSearch) count(ctx context.Context, calls string) (*Differences, error) {
+	c, err := s.comparison(calls, s.bad, s.during, period{})
 	if err != nil {
 		return nil, err
 	}
-	stages := q.Pipeline.Stages
-	c := &Comparison{Spans: &traceql.Pipeline{Stages: stages[:1]}, Start: all.from, End: all.to, SelectionStart: selected.from, SelectionEnd: selected.to}
-	c.Weighted = of.weighted
+	return s.countCalls(ctx, c, false)
+}
+
+func (f *finder) countCalls(ctx context.Context, c *Comparison, withNumbers bool) (*Differences, error) {
+	d, err := countValues(ctx, f.source, f.tenant, c)
+	if err == nil && withNumbers {
+		err = d.countNumbers(ctx, f.source, f.tenant, c)
+	}
+	if err == nil {
+		f.addCompleteness(&d.Completeness.Completeness)
+	}
+	return d, err
+}
+
+// comparison compares the calls that match two conditions with those that match only the first.
+func (q *causeQuery) comparison(calls, selection string, all, selected period) (*Comparison, error) {
+	parsed, err := traceql.Parse(spansOf(q.service, calls) + " | { " + selection + " }")
+	if err != nil {
+		return nil, err
+	}
+	stages := parsed.Pipeline.Stages
+	c := &Comparison{Spans: &traceql.Pipeline{Stages: stages[:1]}, Start: all.from, End: all.to, SelectionStart: selected.from, SelectionEnd: selected.to, Weighted: q.weighted}
 	c.Selection, _ = stages[1].(*traceql.Filter)
+	return c, nil
+}
+
+// compareCalls runs and ranks a comparison.
+func (f *finder) compareCalls(ctx context.Context, of *causeQuery, calls, selection string, all, selected period) (*Differences, error) {
+	c, err := of.comparison(calls, selection, all, selected)
+	if err != nil {
+		return nil, err
+	}
 	d, err := Compare(ctx, f.source, f.tenant, c)
 	if err == nil {
 		f.addCompleteness(&d.Completeness.Completeness)
@@ -122,54 +320,23 @@ func (f *finder) compareCalls(ctx context.Context, of *causeQuery, calls, select
 	return d, err
 }
 
-// mayCause reports whether an attribute can be a cause, that is, whether it describes something about a
-// call other than its outcome.
-func mayCause(attribute string) bool {
-	return !describesOutcome(attribute) && !strings.HasPrefix(attribute, "event") && (!isID(attribute) || attribute == "resource.service.instance.id")
-}
-
-// cause returns the value that best explains why calls are selected. usual is the share of calls that the
-// selection matches in the baseline.
-func (d *Differences) cause(usual float64) (best Cause, ok bool) {
-	bad, others := d.spans[selected], d.spans[rest]
-	most := 0.0
-	for _, a := range d.Attributes { // among equivalent attributes the broadest comes first, and wins
-		v := a.Values[0]
-		sure := v.evidence
-		if slices.Contains(broadest, a.Attribute) {
-			sure += usualSuspect
+// causeSentences describes the causes of a finding, with a space before each sentence. adjective describes the
+// affected calls, as "slow" does.
+func causeSentences(f *Finding, adjective string) string {
+	var b strings.Builder
+	for _, c := range f.Causes {
+		calls, others, sample := "the "+adjective+" calls", "the others", ""
+		if c.Operation != "" {
+			calls += " to " + operationWords(c.Operation)
 		}
-		with := v.Selected*bad + v.Rest*others
-		added, covered := bad-usual*(bad+others), v.Selected*bad-usual*with
-		explains := covered >= minCovered*added && covered*(bad+others-with) >= minContrast*(added-covered)*with
-		if mayCause(a.Attribute) && sure >= minCauseEvidence && sure > most+0.01 && v.Selected-v.Rest >= minShareGap && explains {
-			best, most, ok = Cause{Attribute: a.Attribute, Value: v.Value, Condition: v.Condition, Affected: v.Selected, Others: v.Rest}, sure, true
+		if c.Changed {
+			others = "the calls before"
 		}
-	}
-	return best, ok
-}
-
-// causeOf returns the Cause for an attribute value, which is given as a TraceQL literal.
-func (d *Differences) causeOf(attribute, value string) Cause {
-	c := Cause{Attribute: attribute, Value: value, Condition: attribute + " = " + value}
-	if text, err := strconv.Unquote(value); err == nil {
-		c.Value = text
-	}
-	if of := d.compared[attribute]; of != nil && of.values[value] != nil {
-		c.Affected, c.Others = of.values[value][selected]/max(d.spans[selected], 1), of.values[value][rest]/max(d.spans[rest], 1)
-	}
-	return c
-}
-
-// arrived returns the version or image, if any, that most selected calls have and that hardly any earlier
-// calls had.
-func (d *Differences) arrived() []Cause {
-	for _, a := range d.Attributes {
-		// A different region or pod more likely just shows where a few large traces happened to run.
-		release := strings.HasPrefix(a.Attribute, "resource.") && (strings.Contains(a.Attribute, "version") || strings.Contains(a.Attribute, "image"))
-		if v := a.Values[0]; release && v.Selected >= 0.6 && v.Rest <= 0.1*v.Selected {
-			return []Cause{{a.Attribute, v.Value, v.Condition, v.Selected, v.Rest, true}}
+		if c.Minutes > 0 {
+			sample = fmt.Sprintf(", in a sample of %d minutes", c.Minutes)
 		}
+		share := percent(c.Affected) // may begin with a word
+		fmt.Fprintf(&b, " %s of %s have %s, and %s of %s%s.", strings.ToUpper(share[:1])+share[1:], calls, c.Condition, percent(c.Others), others, sample)
 	}
-	return nil
+	return b.String()
 }

@@ -86,8 +86,6 @@ func (f *finder) compare(ctx context.Context, e *episode, calls, selection strin
 	return f.compareCalls(ctx, &causeQuery{service: e.service, weighted: e.during.Estimated() || e.usual.Estimated()}, calls, selection, all, selected)
 }
 
-
-
 // keyWith returns the first of keys whose span attribute equals text in all compared spans, or "".
 func (d *Differences) keyWith(keys []string, text string) string {
 	for _, key := range keys {

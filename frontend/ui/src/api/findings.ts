@@ -2,7 +2,7 @@ import { rangeParams } from '../model/time-range';
 import type { Estimate } from './graph';
 import { getJSON, type Answer } from './http';
 
-/** An attribute value that the affected calls have in common. */
+/** A value, a few values or a range of an attribute that the affected calls have in common. */
 export interface Cause {
   /** In TraceQL syntax. */
   attribute: string;
@@ -11,6 +11,12 @@ export interface Cause {
   /** The fraction of the affected calls that have the value. `others` is the fraction of the other calls. */
   affected: number;
   others: number;
+  /** The attribute changed in all calls at once, and `others` is the fraction of the calls before. */
+  changed?: boolean;
+  /** The one operation that the fractions cover, if the finding has several. */
+  operation?: string;
+  /** How many minutes of the finding the fractions cover, if not all. */
+  minutes?: number;
 }
 
 export interface SpanRef {

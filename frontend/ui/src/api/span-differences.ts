@@ -17,6 +17,8 @@ export interface Difference {
   score: number;
   /** True if the attribute only repeats the selection's condition. */
   restates: boolean;
+  /** True if the values are ranges of numbers. */
+  ranges?: boolean;
   /** Sorted from the most typical of the selection to the most typical of the other spans. */
   values: DifferentValue[];
 }
@@ -29,6 +31,8 @@ export interface Differences {
   stored?: { selected: number; rest: number };
   /** The most different first. */
   attributes: Difference[];
+  /** The attributes that have too many distinct values to be compared. */
+  skipped?: string[];
   /** The number of omitted attributes, which all have lower scores. */
   more?: number;
   /** A description of the missing data. */

@@ -1,5 +1,6 @@
 import type { Cause, Finding } from '../../api/findings';
 import { formatPercent } from '../../model/figures';
+import { otherOperations } from '../../model/traceql';
 
 interface Props {
   finding: Finding;
@@ -12,8 +13,14 @@ interface Props {
 /** What the affected calls of a finding have in common. It claims nothing if their attributes were not compared. */
 export function Causes({ finding: f, word, pending }: Props) {
   if (f.causes?.length) return <ul class="causes">{f.causes.slice(0, 2).map((c) => <Shared key={c.condition} cause={c} word={word} />)}</ul>;
-  const text = pending || (f.attributesCompared && `No attribute distinguishes the ${word} calls from the others.`);
+  const text = pending || (f.attributesCompared && `No attribute explains the ${word} calls.`);
   return text ? <p class="quiet">{text}</p> : null;
+}
+
+/** A value can be a whole SQL statement. */
+function shorten(value: string): string {
+  const letters = [...value];
+  return letters.length > 120 ? `${letters.slice(0, 120).join('')}…` : value;
 }
 
 function Shared({ cause: c, word }: { cause: Cause; word: string }) {
@@ -21,7 +28,9 @@ function Shared({ cause: c, word }: { cause: Cause; word: string }) {
     <li>
       <span class="cause-bars" aria-hidden="true"><i style={{ width: `${c.affected * 100}%` }} /><i style={{ width: `${c.others * 100}%` }} /></span>
       <span>
-        {formatPercent(c.affected)} of the {word} calls have <b><bdi>{c.attribute.replace(/^(resource|span|event)\./, '')}</bdi> <bdi>{c.value}</bdi></b>, others {formatPercent(c.others)}.
+        {formatPercent(c.affected)} of the {word} calls{c.operation && <> to <bdi>{c.operation === otherOperations ? 'rare operations' : c.operation}</bdi></>} have{' '}
+        <b title={c.condition}><bdi>{c.attribute.replace(/^(resource|span|event)\./, '')}</bdi> <bdi>{shorten(c.value) || '""'}</bdi></b>,{' '}
+        {c.changed ? 'earlier calls' : 'others'}&nbsp;{formatPercent(c.others).replace(' ', '\u00a0')}{c.minutes ? `, in a sample of ${c.minutes} minutes` : ''}.
       </span>
     </li>
   );

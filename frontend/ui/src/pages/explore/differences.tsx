@@ -78,7 +78,13 @@ function Ranking({ scene, of }: { scene: Scene; of: Differences }) {
         <span>Click a bar to filter by its value.</span>
       </p>
       {Math.min(stored.selected, stored.rest) < minSpans && <p class="explore-note quiet">With so few spans, a difference may be random.</p>}
-      {first.length === 0 && <p class="explore-note">No attribute distinguishes these spans. The cause may be downstream: open one of their traces.</p>}
+      {first.length === 0 && (
+        <p class="explore-note">
+          No attribute {others.some((a) => !a.restates) && 'clearly '}distinguishes {of.incomplete ? 'the spans that could be read' : 'these spans'}.
+          {of.skipped?.length ? <> These have too many values to be compared: <bdi>{of.skipped.map(shortField).join(', ')}</bdi>.</> : null}
+          {' '}The cause may be downstream: open one of their traces.
+        </p>
+      )}
       <Attributes scene={scene} of={scene.all ? [...first, ...others] : first} />
       {scene.all && of.more ? <p class="explore-note quiet">{plural(of.more, 'attribute')} that differ less are left out.</p> : null}
       {others.length > 0 && (
@@ -103,7 +109,7 @@ function Attributes({ scene, of }: { scene: Scene; of: Difference[] }) {
 
 function Attribute({ scene, of }: { scene: Scene; of: Difference }) {
   const name = shortField(of.attribute);
-  const field = readComparison(of.values[0].condition)?.field;
+  const field = of.ranges ? undefined : readComparison(of.values[0].condition)?.field;
   const filter = (condition: string): void => {
     focusPanel('differences');
     scene.filter(condition);
