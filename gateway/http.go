@@ -64,6 +64,9 @@ func (g *Gateway) serveTenant(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	a := &access.Request{Tenant: name, Route: to.name, Permission: to.permission, Path: r.URL.Path, Query: queryText(r), Credentials: credentialsOf(r)}
+	if to.permission == authz.Delete {
+		a.Query = ""
+	}
 	if to.permission.Changes() != "" && http.NewCrossOriginProtection().Check(r) != nil { // CSRF protection: the browser would attach its session
 		g.writeRefusal(w, r, g.access.Refuse("", a, &access.Refusal{Code: http.StatusForbidden, Reason: reasons.GatewayDenied,
 			Msg: "this request was not sent by a page of this server; a proxy in front of it must forward the Host header"}))
@@ -74,7 +77,9 @@ func (g *Gateway) serveTenant(w http.ResponseWriter, r *http.Request) {
 		g.writeRefusal(w, r, err)
 		return
 	}
-	if to.permission != authz.Write && to.name != "ui" {
+	if to.permission == authz.Delete {
+		g.access.Audit("allowed", a, p.Caller)
+	} else if to.permission != authz.Write && to.name != "ui" {
 		if r.Method == http.MethodPost && (to.name == "tempo" || to.permission.Changes() != "") || r.Method == http.MethodPut {
 			a.Query = bodyText(r)
 		} else if r.Method == http.MethodPost && to.name == "prometheus" {
@@ -91,6 +96,8 @@ func (g *Gateway) serveTenant(w http.ResponseWriter, r *http.Request) {
 		account = authorJSON(r, p, to.permission, authz.Save)
 	case archiveRoute:
 		account = authorJSON(r, p, to.permission, authz.Archive)
+	case deletionsRoute:
+		account = authorJSON(r, p, to.permission, authz.Delete)
 	case rulesRoute:
 		account = authorJSON(r, p, to.permission, authz.Alert)
 	}
@@ -163,6 +170,7 @@ func (g *Gateway) serveRoot(w http.ResponseWriter, r *http.Request) {
 var grpcRoutes = map[string]route{
 	"opentelemetry.proto.collector.trace.v1.TraceService": {authz.Write, func(u *Upstreams) http.Handler { return u.OTLPGRPC }, "", "otlp_grpc"},
 	"tempopb.StreamingQuerier":                            {authz.Read, toTempo, "", "tempo_grpc"},
+	"tempopb.BackendScheduler":                            {authz.Delete, toTempo, "", deletionsRoute},
 	"jaeger.api_v2.QueryService":                          {authz.Read, toJaegerGRPC, "", "jaeger_grpc"},
 	"jaeger.api_v3.QueryService":                          {authz.Read, toJaegerGRPC, "", "jaeger_grpc"},
 }
@@ -190,12 +198,14 @@ func (g *Gateway) serveGRPC(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if to.permission != authz.Write {
-		a.Query = grpcMessageText(r)
+		if to.permission != authz.Delete {
+			a.Query = grpcMessageText(r)
+		}
 		g.access.Audit("allowed", a, p.Caller)
 	}
 	account := ""
-	if to.permission == authz.Archive {
-		account = authorJSON(r, p, to.permission, authz.Archive)
+	if to.permission.Changes() != "" {
+		account = authorJSON(r, p, to.permission, to.permission)
 	}
 	g.forward(w, r, p, to, "", account)
 }

@@ -23,6 +23,10 @@ const rulesPath, rulesRoute = "/api/clew/rules", "rules"
 // method in Jaeger's gRPC API.
 const archivePath, archiveRoute, archiveMethod = "/api/clew/archive", "archive", "ArchiveTrace"
 
+// deletionsPath is the path of deletions, and deletionsRoute is the name of their route. A request may name
+// the secret that is to be deleted, so the audit log gets neither its parameters nor its body.
+const deletionsPath, deletionsRoute = "/api/clew/deletions", "deletions"
+
 // startPage is a tenant's landing page. With Jaeger's UI, it redirects to the search page.
 const startPage = "/services"
 
@@ -52,6 +56,12 @@ func routeOf(method, p string) (route, bool) {
 		return false
 	}
 	switch {
+	case (get || method == http.MethodPost) && below(deletionsPath):
+		return route{authz.Delete, toJaeger, "", deletionsRoute}, true
+	case (get || method == http.MethodPost) && below("/tempo"+deletionsPath):
+		return route{authz.Delete, toTempo, "/tempo", deletionsRoute}, true
+	case strings.Contains(p, deletionsPath): // components also serve their API below a configured prefix
+		return route{}, false
 	case method == http.MethodPost && p == "/v1/traces":
 		return route{authz.Write, toOTLP, "", "otlp"}, true
 	case get && below("/tempo/api"), get && p == "/tempo/status/services", method == http.MethodPost && p == "/tempo/api/mcp":

@@ -15,31 +15,42 @@ type Topic uint32
 const (
 	LimitsChanged Topic = 1 // limits were set
 	BlocksChanged Topic = 2 // the manifest has changed, or is about to
+	// DeletionRequested means that a request to delete traces waits for a querier.
+	DeletionRequested Topic = 4
 )
 
 // allTopics is the set of topics that this version sends and receives.
-const allTopics = LimitsChanged | BlocksChanged
+const allTopics = LimitsChanged | BlocksChanged | DeletionRequested
 
 // String returns the topic's label value in metrics.
 func (n Topic) String() string {
-	if n == LimitsChanged {
+	switch n {
+	case LimitsChanged:
 		return "limits"
+	case DeletionRequested:
+		return "deletions"
 	}
 	return "blocks"
 }
 
+// urgent reports whether notices are sent immediately, because a user waits for their effect.
+func (n Topic) urgent() bool { return n != BlocksChanged }
+
 // publishers returns the roles that make such changes, and subscribers the roles that need to know of
 // them.
 func (n Topic) publishers() Roles {
-	if n == LimitsChanged {
-		return Frontend
+	if n == BlocksChanged {
+		return Ingester | Compactor
 	}
-	return Ingester | Compactor
+	return Frontend
 }
 
 func (n Topic) subscribers() Roles {
-	if n == LimitsChanged {
+	switch n {
+	case LimitsChanged:
 		return Distributor | Ingester | Querier | Frontend
+	case DeletionRequested:
+		return Querier
 	}
 	return Compactor
 }
@@ -50,8 +61,8 @@ type notice struct {
 	tenant string
 }
 
-// noticesEvery is the minimum interval between manifest notices to one member. Notices about limits are
-// sent immediately.
+// noticesEvery is the minimum interval between manifest notices to one member. Other notices are sent
+// immediately.
 const noticesEvery = 10 * time.Second
 
 // outbox holds the notices that have not been sent yet.
@@ -71,7 +82,7 @@ type pendingNotices struct {
 func (l *pendingNotices) due(now time.Time) bool {
 	urgent := false
 	for n := range l.notices {
-		urgent = urgent || n.topic == LimitsChanged
+		urgent = urgent || n.topic.urgent()
 	}
 	return !l.sending && len(l.notices) > 0 && (urgent || !now.Before(l.after))
 }
@@ -82,7 +93,7 @@ func (r *Ring) Notify(of Topic, tenant string) {
 	r.outbox.mu.Lock()
 	r.outbox.unaddressed[notice{of, tenant}] = true
 	r.outbox.mu.Unlock()
-	if of == LimitsChanged {
+	if of.urgent() {
 		r.sendDue(time.Now())
 	}
 }

@@ -45,7 +45,7 @@ func eachCommand(c *cobra.Command, fn func(*cobra.Command)) {
 // completionOf returns the completion function for a flag's values, or nil.
 func completionOf(f *pflag.Flag) cobra.CompletionFunc {
 	switch f.Name {
-	case "config", "from-config", "ca", "cert", "key", "out", "rebuild-index":
+	case "config", "from-config", "ca", "cert", "key", "out", "rebuild-index", "query-file", "trace-id-file":
 		return completeFile
 	case "data-dir", "from-data-dir":
 		return cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs)

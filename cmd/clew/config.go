@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/remotewrite"
 	"github.com/clewtrace/clew/ruler"
 	"github.com/clewtrace/clew/storage/backend/stores"
+	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
@@ -68,6 +69,8 @@ type config struct {
 	Storage stores.Config `yaml:"storage"`
 	// Compactor merges blocks and enforces retention.
 	Compactor compactor.Config `yaml:"compactor"`
+	// Deletion lets clients delete traces.
+	Deletion deletion.Config `yaml:"deletion"`
 	// Querier runs queries over blocks and live spans.
 	Querier querier.Config `yaml:"querier"`
 	// Frontend serves the query APIs.
@@ -161,6 +164,7 @@ func defaultConfig() config {
 		Querier:     querier.DefaultConfig(),
 		Storage:     stores.DefaultConfig(),
 		Compactor:   compactor.DefaultConfig(),
+		Deletion:    deletion.DefaultConfig(),
 		Frontend:    frontend.DefaultConfig(),
 		RemoteWrite: remotewrite.DefaultConfig(),
 		Ruler:       ruler.DefaultConfig(),

@@ -36,7 +36,7 @@ func TestHTTPReference(t *testing.T) {
 	for _, p := range o.pages(time.Now()) {
 		there[strings.TrimSuffix("GET /status/"+p.Name, "/")] = true
 	}
-	maps.Copy(there, registeredRoutes(t, "distributor", "distributor/sampling", "frontend/clewapi", "frontend/jaegerapi", "frontend/promapi", "frontend/tempoapi", "frontend/zipkinapi"))
+	maps.Copy(there, registeredRoutes(t, "distributor", "distributor/sampling", "frontend/clewapi", "frontend/deletions", "frontend/jaegerapi", "frontend/promapi", "frontend/tempoapi", "frontend/zipkinapi"))
 	for pattern := range o.rulerRoutes() {
 		there[pattern] = true
 	}

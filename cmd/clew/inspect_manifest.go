@@ -19,7 +19,7 @@ a bucket can be copied during compaction. --unpin removes the pin. A local store
 is locked while Clew runs: use curl -X PUT localhost:3200/pins/NAME instead.
 
 --rebuild recreates a lost manifest from the blocks. First stop every Clew process
-that uses the store. Pins and tombstones are lost.`,
+that uses the store. Deletions stay in effect, and pins are lost.`,
 		Example: `  clew inspect manifest --config clew.yaml
   clew inspect manifest --config clew.yaml --tenant acme --verify
   clew inspect manifest --config clew.yaml --pin nightly

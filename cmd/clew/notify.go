@@ -30,6 +30,8 @@ func (p *process) notified(of ring.Topic, name string) {
 	case err != nil: // a later version may allow this tenant name
 	case of == ring.LimitsChanged && p.limits != nil:
 		p.limits.Changed(id)
+	case of == ring.DeletionRequested && p.deleter != nil:
+		p.deleter.Notify(id)
 	case of == ring.BlocksChanged && p.compactor != nil:
 		p.compactor.ManifestChanged(id)
 	}

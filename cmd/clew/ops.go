@@ -12,6 +12,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/frontend/deletions"
 	"github.com/clewtrace/clew/frontend/tempoapi"
 )
 
@@ -69,6 +70,7 @@ func newOpsHandler(o *ops) http.Handler {
 	if o.api != nil {
 		mux.Handle("/", o.api)
 		mux.Handle("POST /"+tempoapi.StreamingService+"/", o.stream)
+		mux.Handle("POST /"+deletions.TempoService+"/", o.stream)
 	}
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Location", "status") // relative, because a proxy may add a prefix

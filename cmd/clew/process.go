@@ -24,6 +24,7 @@ import (
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/ingester/upgrade"
 	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/querier/deleter"
 	"github.com/clewtrace/clew/remotewrite"
 	"github.com/clewtrace/clew/ruler"
 	"github.com/clewtrace/clew/storage/backend"
@@ -66,6 +67,7 @@ type process struct {
 	// zipkinSpans receives Zipkin spans when the frontend opens the Zipkin port.
 	zipkinSpans http.Handler
 	querier     *querier.Querier
+	deleter     *deleter.Deleter
 	queries     *frontend.Queries
 	duties      *duties
 	remoteWrite *remotewrite.Writer // nil without targets

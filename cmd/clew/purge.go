@@ -25,7 +25,7 @@ type places struct {
 func (p *process) purgeOptions() *compactor.PurgeOptions {
 	p.places.inStore.Add("saved queries", savedqueries.New(p.stores.Store).Purge)
 	return &compactor.PurgeOptions{
-		Places: &p.places.inStore, QueryTimeout: p.c.Frontend.QueryTimeout, Unreachable: p.unreachable,
+		Places: &p.places.inStore, QueryTimeout: p.c.Frontend.QueryTimeout, Unreachable: p.unreachable, Expected: p.c.Deletion.Enabled,
 		Ask: func(ctx context.Context, step deletion.Step, id tenant.ID, records []*deletion.Record) []string {
 			if p.cluster == nil {
 				return p.places.Ask(ctx, step, id, records)

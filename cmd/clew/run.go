@@ -80,6 +80,7 @@ func run(ctx context.Context, c *config, out io.Writer, ready func(*process)) er
 		{everything, p.setUpSelfTracing},
 		{ring.Distributor, p.buildDistributor},
 		{ring.Querier, p.buildQuerier},
+		{ring.Querier, p.buildDeleter},
 		{ring.Frontend, p.buildDuties},
 		{ring.Frontend, p.buildRemoteWrite},
 		{ring.Frontend, p.buildRuler},

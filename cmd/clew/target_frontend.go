@@ -35,7 +35,8 @@ func (p *process) buildFrontend(context.Context) error {
 	o := frontend.Options{Logger: p.component("frontend"), Metrics: frontend.NewMetrics(p.reg), Queries: p.queries, Multitenancy: p.c.Multitenancy, Limits: p.limits, Memory: p.queryMemory(), MaxMetricsRange: p.c.Querier.MaxMetricsRange,
 		Ready: (&ops{process: p}).readiness, Version: build.Version, Revision: build.Revision, Time: build.Time}
 	q := frontend.WithLimits(p.fullQuerier(), o)
-	o.Own = p.clewAPI(q, o)
+	deletionAPI := p.deletionAPI()
+	o.Own = deletionAPI.Mount(p.clewAPI(q, o))
 	jaeger := jaegerapi.New(p.c.Frontend, q, o)
 	tempo := tempoapi.New(p.c.Frontend, q, q, o)
 	tempoHTTP := traceQueries(p.tracing, "tempo", tempo)
@@ -62,12 +63,12 @@ func (p *process) buildFrontend(context.Context) error {
 			return err
 		}
 	}
-	h := newOpsHandler(&ops{p, mountAPI(tempoHTTP, promapi.Prefix, prom, p.c.Frontend.TempoPrefix), frontend.OverHTTP(p.c.Frontend, tempo.NewGRPCServer(traceStreams(p.tracing, "tempo_grpc")))})
+	h := newOpsHandler(&ops{p, mountAPI(tempoHTTP, promapi.Prefix, prom, p.c.Frontend.TempoPrefix), frontend.OverHTTP(p.c.Frontend, deletionAPI.RegisterTempo(tempo.NewGRPCServer(traceStreams(p.tracing, "tempo_grpc"))))})
 	p.local.Jaeger, p.local.JaegerGRPC, p.local.Tempo = app, streams, h
 	if err := p.openHTTP("Tempo API, /metrics, /status", "ports.tempo", p.c.Ports.Tempo, h); err != nil {
 		return err
 	}
-	return p.openGRPC("Tempo API, streaming gRPC", "ports.tempo_grpc", p.c.Ports.TempoGRPC, tempo.NewGRPCServer(traceStreams(p.tracing, "tempo_grpc")))
+	return p.openGRPC("Tempo API, streaming gRPC", "ports.tempo_grpc", p.c.Ports.TempoGRPC, deletionAPI.RegisterTempo(tempo.NewGRPCServer(traceStreams(p.tracing, "tempo_grpc"))))
 }
 
 // prometheusAPI returns the handler of the Prometheus API.

@@ -24,7 +24,11 @@ func (t *TenantAuth) decide(ctx context.Context, who *authn.Caller, p authz.Perm
 		d, err = ask(granting[i])
 	}
 	if p.Changes() != "" && err == nil && d.Allowed {
-		return ask(authz.Read)
+		restricted := d.Namespaces != nil
+		d, err = ask(authz.Read)
+		if p == authz.Delete && (restricted || d.Namespaces != nil) { // a trace has spans of other namespaces too
+			return authz.Decision{}, err
+		}
 	}
 	return d, err
 }
@@ -33,6 +37,9 @@ func (t *TenantAuth) decide(ctx context.Context, who *authn.Caller, p authz.Perm
 func (t *TenantAuth) denied(who *authn.Caller, p authz.Permission) string {
 	if p == authz.Archive {
 		return fmt.Sprintf("%s %q to %s: that takes the permission read, and save or write", t.Denial(), who.Subject, p.Changes())
+	}
+	if p == authz.Delete {
+		return fmt.Sprintf("%s %q to %s: that takes the permissions read and delete, without a restriction to namespaces", t.Denial(), who.Subject, p.Changes())
 	}
 	if p.Changes() != "" {
 		return fmt.Sprintf("%s %q to %s: that takes the permissions read and %s", t.Denial(), who.Subject, p.Changes(), p)

@@ -24,6 +24,9 @@ const (
 	// Archive allows archiving and releasing traces. No role names it: it follows from Read together with
 	// Save or Write.
 	Archive Permission = "archive"
+	// Delete allows deleting traces and reading the receipts. It requires Read as well, both without a
+	// restriction to namespaces. No other permission implies it.
+	Delete Permission = "delete"
 )
 
 // changes describes, for messages, the permissions with which a user changes something in the web app.
@@ -31,6 +34,7 @@ var changes = map[Permission]string{
 	Save:    "change the team's queries",
 	Alert:   "change alerts and objectives",
 	Archive: "archive and release traces",
+	Delete:  "delete traces",
 }
 
 // Changes returns what a user may do with a permission, such as "change the team's queries". It returns ""

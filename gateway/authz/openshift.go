@@ -14,9 +14,8 @@ type openShift struct {
 	limitNamespaces bool
 }
 
-// verbs maps permissions to Kubernetes verbs. Only get and create are built-in verbs, so a role grants
-// another only by listing it or *.
-var verbs = map[Permission]string{Read: "get", Write: "create", Save: "save", Alert: "alert"}
+// verbs maps permissions to Kubernetes verbs. A role grants each only by listing it, or *.
+var verbs = map[Permission]string{Read: "get", Write: "create", Save: "save", Alert: "alert", Delete: "delete"}
 
 // OpenShift returns an Authorizer that uses OpenShift's roles. If namespaces is set, readers are
 // restricted to the projects that they can list.

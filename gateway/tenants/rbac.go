@@ -10,7 +10,7 @@ import (
 )
 
 // permissions lists what a role can grant.
-var permissions = []string{"read", "write", "save", "alert"}
+var permissions = []string{"read", "write", "save", "alert", "delete"}
 
 // RBAC is rbac.yaml.
 type RBAC struct {

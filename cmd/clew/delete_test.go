@@ -1,0 +1,217 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"io/fs"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
+
+	"github.com/clewtrace/clew/frontend/deletions"
+	"github.com/clewtrace/clew/storage/deletion"
+)
+
+// clewDelete runs clew delete with some input, and returns its standard output and its standard error.
+func clewDelete(t *testing.T, input string, args ...string) (stdout, stderr string, err error) {
+	var out, notices bytes.Buffer
+	cmd := newRootCommand()
+	cmd.SetArgs(append([]string{"delete"}, args...))
+	cmd.SetIn(strings.NewReader(input))
+	cmd.SetOut(&out)
+	cmd.SetErr(&notices)
+	err = cmd.ExecuteContext(t.Context())
+	return out.String(), notices.String(), err
+}
+
+func TestDeleteFlags(t *testing.T) {
+	for want, args := range map[string][]string{
+		"exactly one of":         {"--yes"},
+		"exactly one of --trace": {"--all", "--query", "{ .a = 1 }"},
+		"--query is empty":       {"--all", "--query", ""},
+		"--attribute is empty":   {"--all", "--attribute", " "},
+		"--tenant is empty":      {"--all", "--tenant", ""},
+		"--start is empty":       {"--query", "{ .a = 1 }", "--start", ""},
+		"apply only to --query":  {"--all", "--end", "now-1d"},
+		"--end \"tomorrow\"":     {"--query", "{ .a = 1 }", "--end", "tomorrow"},
+		"no trace ID":            {"--trace-id", ""},
+		"cannot also answer":     {"--trace-id-file", "-"},
+		"- is empty":             {"--query-file", "-", "--yes"},
+		"unknown command":        {"4bf92f35"},
+	} {
+		// A request would fail on this URL before it connects.
+		if _, _, err := clewDelete(t, "", append(args, "--url", "ftp://none")...); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want %q", args, err, want)
+		}
+	}
+}
+
+// TestDeleteCommand deletes in each way through the gateway, and looks for the traces and the secret everywhere.
+func TestDeleteCommand(t *testing.T) {
+	const secret = "Quagga7b"
+	c := gatewayConfig(t)
+	c.Deletion.Enabled, c.LogLevel, c.Frontend.SlowQuery = true, "debug", time.Nanosecond
+	roles, err := os.ReadFile(c.Gateway.RBACFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	roles = bytes.Replace(roles, []byte("roleBindings:\n"), []byte(`- {name: delete, resources: [traces], tenants: [b], permissions: [delete]}
+roleBindings:
+- {name: delete, roles: [delete], subjects: [{kind: user, name: auditor}, {kind: user, name: guest-b}]}
+`), 1)
+	if err := os.WriteFile(c.Gateway.RBACFile, roles, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	query := `{ span.peer.service = "` + secret + inner + `" }`
+	log := runFor(t, c, func(addr map[string]string) {
+		at := func(tenant string) string { return "http://" + addr["ports.gateway"] + "/api/traces/v1/" + tenant }
+		push := func(tenant, marker string) {
+			body, err := marked(marker).MarshalProto()
+			if err != nil {
+				t.Fatal(err)
+			}
+			if code, answer := send(t, "POST", at(tenant)+"/v1/traces", string(body), "Content-Type", "application/x-protobuf", "Authorization", "Bearer writer-"+tenant); code != 200 {
+				t.Fatalf("push: %d %s", code, answer)
+			}
+		}
+		get := func(tenant, path string) string {
+			_, text := send(t, "GET", at(tenant)+path, "", "Authorization", "Bearer auditor")
+			return text
+		}
+		traces := func(tenant string) int {
+			return strings.Count(get(tenant, "/tempo/api/search?limit=500&q=%7B%7D"), `"traceID"`)
+		}
+		as := func(user, input string, args ...string) (string, string, error) {
+			return clewDelete(t, input, append(args, "--url", at("b"), "--header", "Authorization=Bearer "+user)...)
+		}
+		// answersWith returns the routes whose responses name the secret.
+		answersWith := func() (paths []string) {
+			for _, path := range []string{"/api/services", "/zipkin/api/v2/services", "/zipkin/api/v2/traces?limit=500", "/api/v3/services", "/tempo/api/search?limit=500", "/tempo/api/v2/search/tags", "/tempo/api/v2/search/tag/name/values",
+				"/tempo/api/v2/search/tag/span.text/values", "/tempo/api/search/tag/service.name/values", "/tempo/api/metrics/query?since=1h&q=" + url.QueryEscape("{} | rate() by (name)"), "/api/clew/services", "/api/clew/graph",
+				"/api/clew/errors", "/api/clew/search?limit=500", "/api/clew/llm", "/prometheus/api/v1/label/service/values", "/prometheus/api/v1/label/span_name/values", "/api/traces/6201"} {
+				if strings.Contains(get("b", path), secret) {
+					paths = append(paths, path)
+				}
+			}
+			return paths
+		}
+		// Each push has 20 traces of its own, and 20 that all pushes share.
+		push("a", secret)
+		push("b", secret)
+		send(t, "POST", "http://"+addr["ports.tempo"]+"/flush", "")
+		push("b", "Okapi3a")
+		push("b", "Tapir5c")
+		if named := answersWith(); len(named) < 14 || traces("b") != 80 {
+			t.Fatalf("%d traces at first, and the secret is only in %v", traces("b"), named)
+		}
+
+		for _, user := range []string{"reader-b", "writer-b", "guest-b"} {
+			if _, _, err := as(user, "", "--query", query, "--yes"); err == nil || !strings.Contains(err.Error(), "permissions read and delete") {
+				t.Errorf("%s: %v", user, err)
+			}
+		}
+		send(t, "POST", at("b")+deletions.Path+"?query="+url.QueryEscape(query), "", "Authorization", "Bearer auditor")
+		for input, want := range map[string]string{"n\n": "nothing was deleted", "\n": "nothing was deleted", "": "add --yes"} {
+			out, asked, err := as("auditor", input, "--query", query, "--start", "now-1h")
+			if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(out, "matches 40 traces of tenant id-of-b") || !strings.Contains(out, "and 30 more") || !strings.Contains(out, ": span ") || !strings.Contains(asked, "Delete 40 traces") {
+				t.Errorf("answer %q: %v\n%s%s", input, err, out, asked)
+			}
+		}
+		if out, _, err := as("auditor", "y\n", "--all", "--dry-run", "--yes"); err != nil || !strings.Contains(out, "has 80 traces with 180 spans; 1 block") || traces("b") != 80 {
+			t.Fatalf("dry run: %v, and %d traces are left\n%s", err, traces("b"), out)
+		}
+
+		out, _, err := as("auditor", "Yes\r\n", "--query", query, "--reason", "ticket 7")
+		if err != nil || !strings.Contains(out, "Requested by  auditor") || !strings.Contains(out, "ticket 7") || !strings.Contains(out, "hmac-sha256:") {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		push("b", secret) // late spans
+		if named := answersWith(); len(named) > 0 || traces("b") != 40 {
+			t.Errorf("%d traces are left, and the secret is in %v", traces("b"), named)
+		}
+
+		windowsFile := file(t, "\xff\xfe"+strings.Join(strings.Split("6101\r\n6102\r\n", ""), "\x00")+"\x00")
+		var r deletions.Receipt
+		out, _, err = as("auditor", "", "--trace-id", "6103,FFFF", "--trace-id-file", windowsFile, "--yes", "--now", "--output", "json")
+		if err != nil || json.Unmarshal([]byte(out), &r) != nil || r.Requested != 4 || !r.Now || r.State == deletion.Matching || traces("b") != 37 {
+			t.Errorf("by ID: %v, and %d traces are left\n%s", err, traces("b"), out)
+		}
+		if out, _, err := as("auditor", "", "receipt", r.ID); err != nil || !strings.Contains(out, "4 traces by ID") {
+			t.Errorf("receipt: %v\n%s", err, out)
+		}
+		if _, _, err := as("auditor", "", "cancel", r.ID); err == nil || !strings.Contains(err.Error(), "cannot be undone") {
+			t.Errorf("cancel: %v", err)
+		}
+
+		conn, err := grpc.NewClient(addr["ports.gateway"], grpc.WithTransportCredentials(insecure.NewCredentials()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		redact := func(user, query string) string {
+			return streamed(t, conn, "/tempopb.BackendScheduler/SubmitRedaction", []byte(message(3, message(1, query))), metadata.Pairs("x-scope-orgid", "b", "authorization", "Bearer "+user))
+		}
+		if answer := redact("writer-b", query); !strings.Contains(answer, "PermissionDenied") {
+			t.Errorf("SubmitRedaction of a writer: %q", answer)
+		}
+		answer := redact("auditor", `{ name = "span Tapir5c" || name = "`+secret+`" }`)
+		if _, _, err := as("auditor", "y\n", "--query", "{ false }"); err != nil || len(answer) < 28 {
+			t.Fatalf("a query without matches: %v; SubmitRedaction: %q", err, answer)
+		}
+		if get("b", deletions.Path+"/"+answer[2:28]+"?wait=1m"); traces("b") != 17 {
+			t.Errorf("SubmitRedaction: %q, and %d traces are left", answer, traces("b"))
+		}
+
+		if _, _, err := as("auditor", "y\n", "--all"); err != nil || traces("b") != 0 || traces("a") != 40 {
+			t.Errorf("--all: %v; %d traces are left, and %d of the other tenant", err, traces("b"), traces("a"))
+		}
+		if push("b", "Zebu9d"); traces("b") != 20 {
+			t.Errorf("%d of 20 new traces are found after --all", traces("b"))
+		}
+		out, _, err = as("auditor", "", "list")
+		if err != nil || strings.Count(out, "auditor") != 4 || strings.Contains(out+get("b", deletions.Path), secret) {
+			t.Errorf("list: %v\n%s", err, out)
+		}
+	})
+	if i := strings.Index(log, secret); i >= 0 || !strings.Contains(log, "subject=auditor by=token tenant=b permission=delete") {
+		t.Errorf("the log names the secret, or has no audit line: %s", log[max(0, i-300):min(len(log), i+300)])
+	}
+	records := 0
+	err = filepath.WalkDir(filepath.Join(c.DataDir, "store", "id-of-b", "deletions"), func(name string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return err
+		}
+		b, err := os.ReadFile(name)
+		if records++; bytes.Contains(b, []byte(secret)) {
+			t.Errorf("%s has the secret", name)
+		}
+		return err
+	})
+	if err != nil || records < 8 {
+		t.Errorf("%d objects: %v", records, err)
+	}
+}
+
+func TestDeletionIsRefused(t *testing.T) {
+	for want, change := range map[string]func(*config){
+		"set deletion.enabled":      func(*config) {},
+		"storage.block_format is 3": func(c *config) { c.Deletion.Enabled, c.Storage.BlockFormat = true, 3 },
+	} {
+		c := testConfig(t)
+		change(c)
+		runFor(t, c, func(addr map[string]string) {
+			for _, port := range []string{"ports.jaeger", "ports.tempo"} {
+				if _, _, err := clewDelete(t, "", "--all", "--yes", "--url", addr[port]); err == nil || !strings.Contains(err.Error(), want) {
+					t.Errorf("%s: %v, want %q", port, err, want)
+				}
+			}
+		})
+	}
+}

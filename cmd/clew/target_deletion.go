@@ -1,0 +1,95 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/deletions"
+	"github.com/clewtrace/clew/querier/deleter"
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/backend/stores"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+const (
+	// deletionFormat is the block format of the first release that can delete.
+	deletionFormat = 4
+	// tombstonePropagation is the age up to which other queriers use their cached manifests.
+	tombstonePropagation = 5 * time.Second
+)
+
+// buildDeleter builds the part of a querier that finds the traces of deletion requests.
+func (p *process) buildDeleter(context.Context) error {
+	o := deleter.Options{Store: p.store, Manifests: p.manifests, Querier: p.querier, Logger: p.component("deletion"), Registerer: p.reg}
+	if p.cluster != nil {
+		name, err := p.c.Ring.MemberName()
+		if err != nil {
+			return err
+		}
+		o.Owns = func(id tenant.ID) bool { return p.cluster.ring.View().First(ring.Querier, string(id)) == name }
+		o.Propagation = tombstonePropagation
+	}
+	p.deleter = deleter.New(p.c.Deletion, o)
+	return p.runDuty("deletion.enabled", p.deleter.Run)
+}
+
+// deletionAPI returns the API that accepts deletion requests.
+func (p *process) deletionAPI() *deletions.API {
+	notifyOthers := p.notifier(ring.DeletionRequested)
+	return deletions.New(p.c.Deletion, deletions.Options{Store: p.deletionStore, Ready: p.canDelete, Multitenancy: p.c.Multitenancy, Logger: p.component("deletion"), Registerer: p.reg,
+		Notify: func(id tenant.ID) {
+			if p.deleter != nil {
+				p.deleter.Notify(id)
+			}
+			if notifyOthers != nil {
+				notifyOthers(id)
+			}
+		}})
+}
+
+func (p *process) deletionStore() (backend.Store, error) {
+	if p.store == nil {
+		return nil, fmt.Errorf("deletions are stored in the cluster's bucket, which is not configured on this frontend: set %s", stores.BucketSettings())
+	}
+	if p.stores != nil {
+		select {
+		case <-p.bucketIsOwn:
+		default:
+			return nil, errors.New("deletions are stored in the bucket, which has been unreachable since startup: try again later")
+		}
+	}
+	return p.store, nil
+}
+
+// canDelete returns an error while a process of an earlier release is in the cluster, or may come back. It
+// would neither understand all tombstones, nor remove the bytes that it holds.
+func (p *process) canDelete() error {
+	if pinned := p.c.Storage.BlockFormat; pinned != 0 && pinned < deletionFormat {
+		return &frontend.Error{Code: http.StatusConflict, Msg: fmt.Sprintf("storage.block_format is %d, so that earlier releases can use this store, and they cannot honor a deletion: remove that setting first", pinned)}
+	}
+	if p.cluster == nil {
+		return nil
+	}
+	if !p.cluster.ring.Complete() {
+		return &frontend.Error{Code: http.StatusServiceUnavailable, Msg: "this frontend does not know all processes of the cluster yet: try again in a few seconds"}
+	}
+	var older []string
+	for _, m := range p.cluster.ring.View().All() {
+		if m.Reads.Block < deletionFormat {
+			older = append(older, m.Name)
+		}
+	}
+	if st := p.writes.Status(); len(older) == 0 && st.Writes.Block < deletionFormat {
+		older = st.Older // ingesters that only the roster knows
+	}
+	if len(older) > 0 {
+		return &frontend.Error{Code: http.StatusConflict, Msg: "these processes run an earlier release, which cannot delete: " + strings.Join(older, ", ") + "; upgrade them first"}
+	}
+	return nil
+}

@@ -1,0 +1,247 @@
+package deleter
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/querier/search"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/base/failpoint"
+	"github.com/clewtrace/clew/storage/deletion"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+const (
+	// roundTimeout ends a round before the objects of the blocks in its snapshot can be deleted.
+	roundTimeout = 10 * time.Minute
+	// countTimeout limits the time for counting traces by ID. The count is not worth delaying the deletion.
+	countTimeout = 2 * time.Second
+	sampleSize   = 10
+)
+
+func (j *job) round(ctx context.Context, query *traceql.Query, e *search.Enumeration) (*search.Round, error) {
+	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
+	defer cancel()
+	return j.o.Querier.Enumerate(ctx, j.tenant, query, e)
+}
+
+// withSample adds some IDs to a sample that is not full yet.
+func withSample(sample []string, ids []trace.ID) []string {
+	for i := 0; i < len(ids) && len(sample) < sampleSize; i++ {
+		if text := ids[i].String(); !slices.Contains(sample, text) {
+			sample = append(slices.Clip(sample), text)
+		}
+	}
+	return sample
+}
+
+// withMissing adds the sources that a round could not read to those of earlier rounds.
+func withMissing(missing incomplete, round *search.Round) incomplete {
+	for _, f := range round.Missing {
+		if text := f.Name + ": " + f.Reason; len(missing) < maxNamed && !slices.Contains(missing, text) {
+			missing = append(missing, text)
+		}
+	}
+	return missing
+}
+
+// countIDs finds out how many of the requested traces are stored. All are deleted whatever the result, so
+// that their late spans stay out.
+func (j *job) countIDs(ctx context.Context) error {
+	ids, err := j.record.Traces.ReadAll(ctx, j.o.Store, j.tenant, j.id)
+	if err != nil {
+		return err
+	}
+	counting := ctx
+	if !j.record.DryRun {
+		var cancel context.CancelFunc
+		counting, cancel = context.WithTimeout(ctx, countTimeout)
+		defer cancel()
+	}
+	found, tried := map[trace.ID]bool{}, map[search.PartKey]bool{}
+	var sample []string
+	var missing incomplete
+	e := &search.Enumeration{IDs: ids, For: j.roundTime, Skip: func(k search.PartKey) bool { return tried[k] },
+		Found: func(_ context.Context, ids []trace.ID) error {
+			for _, id := range ids {
+				found[id] = true
+			}
+			sample = withSample(sample, ids)
+			return nil
+		}}
+	for last := false; !last; {
+		round, err := j.round(counting, nil, e)
+		if err != nil {
+			missing = append(missing, err.Error())
+			break
+		}
+		for _, k := range slices.Concat(round.Searched, round.Failed) {
+			tried[k] = true
+		}
+		if missing, last = withMissing(missing, round), round.Last; !last {
+			if err := j.update(ctx, func(r *deletion.Record) { setProgress(&r.Match, round) }); err != nil {
+				return err
+			}
+		}
+	}
+	err = j.update(ctx, func(r *deletion.Record) {
+		r.Match.Traces, r.Match.Sample, r.Match.Complete = len(found), sample, true
+		r.Match.Estimated = len(missing) > 0 && len(found) < len(ids)
+	})
+	if err == nil && j.record.DryRun && j.record.Match.Estimated {
+		return missing
+	}
+	return err
+}
+
+func setProgress(m *deletion.Match, round *search.Round) {
+	m.SpansSearched, m.SpansToSearch = round.Spans-round.SpansLeft, round.Spans
+}
+
+// matches collects the traces of a request, and which blocks they came from.
+type matches struct {
+	*job
+	ids, parts *deletion.Builder
+	sample     []string
+}
+
+// resume continues from the last checkpoint.
+func (j *job) resume(ctx context.Context) (m *matches, err error) {
+	m = &matches{job: j, sample: j.record.Match.Sample}
+	if m.ids, err = deletion.NewBuilder(ctx, j.o.Store, j.tenant, j.id, j.record.Traces); err == nil {
+		m.parts, err = deletion.NewBuilder(ctx, j.o.Store, j.tenant, j.id, j.record.Match.Searched)
+	}
+	return m, err
+}
+
+func (m *matches) add(ctx context.Context, ids []trace.ID) error {
+	m.sample = withSample(m.sample, ids)
+	if err := m.ids.Add(ctx, ids); err != nil {
+		return err
+	}
+	return m.checkLimit(m.ids.Stored())
+}
+
+func (m *matches) checkLimit(traces int) error {
+	if traces > m.cfg.MaxTraces && m.record.Kind == deletion.ByQuery {
+		return refusal{fmt.Errorf("the query matches more than %d traces (deletion.max_traces): use a shorter time range, raise the limit, or delete the whole tenant", m.cfg.MaxTraces)}
+	}
+	return nil
+}
+
+func (m *matches) addOthers(ctx context.Context, query string, start, end uint64) error {
+	if m.o.Also == nil {
+		return nil
+	}
+	ids, err := m.o.Also(ctx, m.tenant, query, start, end)
+	if err != nil {
+		return incomplete{err.Error()}
+	}
+	return m.add(ctx, ids)
+}
+
+// checkpoint stores the matches, and then the record that names them.
+func (m *matches) checkpoint(ctx context.Context, change func(*deletion.Match)) error {
+	ids, err := m.ids.Save(ctx)
+	if err == nil {
+		err = m.checkLimit(ids.Count())
+	}
+	if err != nil {
+		return err
+	}
+	parts, err := m.parts.Save(ctx)
+	if err != nil {
+		return err
+	}
+	failpoint.Reach("deletion-checkpoint")
+	old := m.record
+	err = m.update(ctx, func(r *deletion.Record) {
+		r.Traces, r.Match.Searched, r.Match.Sample = ids, parts, m.sample
+		r.Match.Traces = max(r.Match.Traces, ids.Count())
+		change(&r.Match)
+	})
+	if err != nil {
+		return err
+	}
+	replaced := old.Match.Searched.Runs
+	if !old.Match.Committing { // otherwise a tombstone may name them
+		replaced = slices.Concat(replaced, old.Traces.Runs)
+	}
+	replaced = slices.DeleteFunc(slices.Clone(replaced), func(r manifest.Run) bool {
+		return slices.Contains(ids.Runs, r) || slices.Contains(parts.Runs, r)
+	})
+	return deletion.DeleteRuns(ctx, m.o.Store, m.tenant, m.id, replaced)
+}
+
+func parse(text string) (*traceql.Query, error) {
+	query, err := traceql.Parse(text)
+	if err != nil || query.Pipeline == nil { // the frontend has checked it, but may be of another release
+		return nil, refusal{errors.New("this querier cannot parse the query: upgrade it")}
+	}
+	return query, nil
+}
+
+// matchQuery tries each source that was not searched yet once, with a checkpoint after each round.
+func (j *job) matchQuery(ctx context.Context, text string, start, end uint64) error {
+	query, err := parse(text)
+	if err != nil {
+		return err
+	}
+	m, err := j.resume(ctx)
+	if err != nil {
+		return err
+	}
+	searched, err := j.record.Match.Searched.ReadAll(ctx, j.o.Store, j.tenant, j.id)
+	if err != nil {
+		return err
+	}
+	tried := make(map[search.PartKey]bool, len(searched))
+	for _, k := range searched {
+		tried[search.PartKey(k)] = true
+	}
+	e := &search.Enumeration{Within: storage.TimeRange{Start: start, End: end}, For: j.roundTime, Found: m.add, Skip: func(k search.PartKey) bool { return tried[k] }}
+	if j.record.Overlap {
+		e.Within, e.Overlapping = storage.TimeRange{}, e.Within
+	}
+	var missing incomplete
+	for {
+		round, err := j.round(ctx, query, e)
+		if err != nil {
+			return err
+		}
+		// A failure matters only if it has kept a block or the ingesters from being searched for good.
+		if len(round.Failed) > 0 || round.Last {
+			missing = withMissing(missing, round)
+		}
+		searched = searched[:0]
+		for _, k := range round.Searched {
+			searched, tried[k] = append(searched, trace.ID(k)), true
+		}
+		for _, k := range round.Failed {
+			tried[k] = true
+		}
+		if err = m.parts.Add(ctx, searched); err == nil && round.Last {
+			err = m.addOthers(ctx, text, start, end)
+		}
+		if others := incomplete(nil); errors.As(err, &others) {
+			missing = append(missing, others...)
+		} else if err != nil {
+			return err
+		}
+		err = m.checkpoint(ctx, func(match *deletion.Match) {
+			setProgress(match, round)
+			match.Complete = round.Last && len(missing) == 0
+		})
+		switch {
+		case err != nil || j.record.Match.Complete:
+			return err
+		case round.Last:
+			return missing
+		}
+	}
+}

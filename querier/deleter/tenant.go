@@ -1,0 +1,119 @@
+package deleter
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/clewtrace/clew/querier/search"
+	"github.com/clewtrace/clew/storage/deletion"
+	"github.com/clewtrace/clew/storage/manifest"
+)
+
+const (
+	everyTrace = "{}"
+	// recentTime limits the time for listing the traces of a tenant's blocks, so that a deletion of any size
+	// takes effect within seconds.
+	recentTime = 3 * time.Second
+	// dropAttempts is how often the blocks are listed again because a merge has replaced some of them.
+	dropAttempts = 5
+)
+
+// matchAll handles a request for all traces of the tenant.
+//
+// The blocks of a deleted tenant leave the manifest whole, so their traces need not be listed. The tombstone
+// names the traces in the ingesters, which are about to become blocks. It also names those of the newest
+// blocks, which may still get late spans.
+func (j *job) matchAll(ctx context.Context) error {
+	s, err := j.o.Manifests.Read(ctx, j.tenant, 0)
+	if err != nil {
+		return err
+	}
+	if s.Tombstone(j.id) != nil {
+		if !j.record.Match.Complete { // an ingester was missing; its later spans must stay
+			err = j.matchQuery(ctx, everyTrace, 0, uint64(j.record.Created.UnixNano()))
+		}
+		return j.commitAfter(ctx, err)
+	}
+	searchErr := j.listRecent(ctx, s)
+	switch {
+	case j.record.DryRun || searchErr != nil && !errors.As(searchErr, new(incomplete)):
+		return searchErr
+	case !j.record.DeletesTenant(): // a redaction selects spans by their time, so it need not wait for an ingester
+		if err := j.update(ctx, func(r *deletion.Record) { r.Match.Complete = true }); err != nil {
+			return err
+		}
+		return j.commit(ctx, j.tombstone())
+	}
+	for attempt := 1; ; attempt++ {
+		if err := j.dropBlocks(ctx); err == nil {
+			return searchErr
+		} else if !errors.Is(err, manifest.ErrRefused) || attempt == dropAttempts {
+			return err
+		}
+	}
+}
+
+// listRecent finds the traces of the ingesters and of the newest blocks, and counts the tenant's data. s is
+// a recent manifest.
+func (j *job) listRecent(ctx context.Context, s *manifest.State) error {
+	query, err := parse(everyTrace)
+	if err != nil {
+		return err
+	}
+	m, err := j.resume(ctx)
+	if err != nil {
+		return err
+	}
+	round, err := j.round(ctx, query, &search.Enumeration{For: recentTime, MaxTraces: j.recentTraces, LiveAnyway: true, Found: m.add})
+	if err != nil {
+		return err
+	}
+	var missing incomplete
+	if round.MissingLive { // an unreadable block is deleted like the others
+		missing = withMissing(missing, round)
+	}
+	if err := m.addOthers(ctx, everyTrace, 0, 0); err != nil && !errors.As(err, new(incomplete)) {
+		return err // other places delete by Tombstone.StoredBefore, so their traces are only counted
+	}
+	err = m.checkpoint(ctx, func(match *deletion.Match) {
+		setProgress(match, round)
+		match.Complete, match.Estimated = len(missing) == 0, !round.Last || len(round.Failed) > 0
+		match.Blocks, match.Spans, match.Bytes = len(s.Blocks), uint64(round.Spans), 0
+		inBlocks := 0
+		for _, e := range s.Blocks {
+			inBlocks, match.Bytes = inBlocks+int(e.Traces()), match.Bytes+e.Bytes()
+		}
+		if match.Estimated {
+			match.Traces = max(match.Traces, inBlocks)
+		}
+	})
+	if err == nil && len(missing) > 0 {
+		return missing
+	}
+	return err
+}
+
+// dropBlocks adds the tombstone, and removes all blocks from the manifest in the same update. It reads the
+// manifest after the ingesters were searched, so any later block has only traces that the tombstone names,
+// or spans that arrived after the search.
+func (j *job) dropBlocks(ctx context.Context) error {
+	s, err := j.o.Manifests.Read(ctx, j.tenant, 0)
+	if err != nil {
+		return err
+	}
+	now, err := deletion.Modified(ctx, j.o.Store, j.record)
+	if err != nil {
+		return err
+	}
+	add := j.tombstone()
+	add.StoredBefore = now.UnixNano()
+	for _, e := range s.Blocks {
+		add.Expect, add.StoredBefore = append(add.Expect, e.ID), max(add.StoredBefore, e.Committed)
+	}
+	add.Blocks = append(add.Blocks, add.Expect...)
+	for _, r := range s.Removed { // a rebuild could bring these back
+		add.Blocks = append(add.Blocks, r.ID)
+	}
+	return j.commit(ctx, add)
+}
