@@ -29,6 +29,8 @@ type alert struct {
 	// Held is how long the alert is known to have been active, and Absent how long it has been kept firing.
 	// Both are sums of gaps, so clock skew between processes does not matter.
 	Held, Absent time.Duration
+	// Unconfirmed is set from a deletion until an evaluation finds the alert again.
+	Unconfirmed bool `cbor:",omitempty"`
 }
 
 func (a *alert) firing() bool { return !a.FiredAt.IsZero() }
@@ -84,7 +86,7 @@ func (t timing) advance(old, found []alert, now time.Time, gap time.Duration) (a
 			continue
 		case still:
 			a.Value, a.Annotations, a.Link = fresh.Value, fresh.Annotations, fresh.Link
-			a.KeepFiringSince, a.Absent = time.Time{}, 0
+			a.KeepFiringSince, a.Absent, a.Unconfirmed = time.Time{}, 0, false
 		case a.KeepFiringSince.IsZero():
 			a.KeepFiringSince = now
 		default:

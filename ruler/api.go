@@ -1,6 +1,7 @@
 package ruler
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -34,6 +35,16 @@ type view struct {
 	metrics *limits.Metrics
 }
 
+// viewOf returns the view of the user in ctx. After an error it has no state.
+func (r *Ruler) viewOf(ctx context.Context, id tenant.ID) (v *view, err error) {
+	v = &view{ui: r.searchPageOf(id), rules: r.rulesOf(id), limited: isRestricted(ctx), metrics: &r.o.Limits.Of(id).Metrics}
+	v.state, err = r.stateOf(ctx, id)
+	return v, err
+}
+
+// isRestricted reports whether the user in ctx is namespace-restricted.
+func isRestricted(ctx context.Context) bool { return redact.FromContext(ctx) != nil }
+
 // reason returns the error text that the user may see. The full text can name and count blocks.
 func (v *view) reason(text string) string {
 	if v.limited && text != "" {
@@ -65,13 +76,13 @@ func (r *Ruler) answer(req *http.Request, list func(*view, *http.Request) (any, 
 	ctx := req.Context()
 	id, err := tenant.FromContext(ctx)
 	if err == nil && id.Many() {
-		err = errors.New("rules and objectives belong to one tenant: specify a single tenant")
+		err = errManyTenants
 	}
 	if err = errors.Join(err, req.ParseForm()); err != nil {
 		return http.StatusBadRequest, response{Status: "error", ErrorType: "bad_data", Error: err.Error()}
 	}
-	v := &view{ui: r.searchPageOf(id), rules: r.rulesOf(id), limited: redact.FromContext(ctx) != nil, metrics: &r.o.Limits.Of(id).Metrics}
-	if v.state, err = r.stateOf(ctx, id); err != nil {
+	v, err := r.viewOf(ctx, id)
+	if err != nil {
 		return http.StatusServiceUnavailable, response{Status: "error", ErrorType: "unavailable", Error: v.reason(err.Error())}
 	}
 	res := response{Status: "success"}

@@ -122,14 +122,19 @@ func (noSpans) Rollups(context.Context, tenant.ID, *rollups.Request) (*rollups.A
 // dryRun evaluates the PromQL rules without any series, and returns a line for each that fails even so, such as
 // one whose range is beyond a limit. A running ruler reports the same as the rule's health.
 func dryRun(set *rulefile.Set, id tenant.ID, o *Options) (lines []string) {
-	e := promeval.New(o.PromQL, promeval.Options{Source: noSpans{}, Limits: o.Limits, MaxMetricsRange: o.MaxMetricsRange, SkipCheck: true})
 	for rule := range set.Rules {
-		if rule.PromQL == nil {
-			continue
-		}
-		if _, err := e.Instant(context.Background(), id, rule.Expr, time.Now()); err != nil {
+		if err := failsWithoutSpans(context.Background(), rule, id, o); err != nil {
 			lines = append(lines, fmt.Sprintf("%s: rule %.80q: every evaluation fails: %v", rule.Place, rule.Name, err))
 		}
 	}
 	return lines
+}
+
+func failsWithoutSpans(ctx context.Context, rule *rulefile.Rule, id tenant.ID, o *Options) error {
+	if rule.PromQL == nil {
+		return nil
+	}
+	e := promeval.New(o.PromQL, promeval.Options{Source: noSpans{}, Limits: o.Limits, MaxMetricsRange: o.MaxMetricsRange, SkipCheck: true})
+	_, err := e.Instant(ctx, id, rule.Expr, time.Now())
+	return err
 }

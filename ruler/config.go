@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/ruler/alertmanager"
+	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -15,7 +16,7 @@ import (
 // Config says where the rules are and where alerts go. All frontends need the same.
 type Config struct {
 	// Path is a file of rules and objectives, or a folder of such files. With multitenancy it is a folder with
-	// one subfolder per tenant. Empty: there are no rules.
+	// one subfolder per tenant. Empty: there are only stored rules.
 	Path string `yaml:"path" path:"file"`
 	// Reload is how often the files are checked for changes.
 	Reload time.Duration `yaml:"reload" min:"100ms" max:"1h"`
@@ -43,12 +44,46 @@ type Config struct {
 	ExternalLabels map[string]string `yaml:"external_labels"`
 	// Alertmanager gets the alerts.
 	Alertmanager alertmanager.Config `yaml:"alertmanager"`
+	// Stored configures the alerts and objectives that users create in the web app.
+	Stored StoredConfig `yaml:"stored"`
+	// History configures the list of resolved alerts.
+	History HistoryConfig `yaml:"history"`
+}
+
+// StoredConfig configures stored rules.
+type StoredConfig struct {
+	// Enabled lets users create alerts and objectives in the web app. If it is false, only rule files count, and
+	// existing stored rules are kept but not evaluated.
+	Enabled bool `yaml:"enabled"`
+	// MaxRules is how many alerts and objectives a tenant may store.
+	MaxRules int `yaml:"max_rules" min:"1" max:"2000"`
+	// PreviewTimeout limits the preview of a rule. A preview that reaches it covers only the most recent part of
+	// the week.
+	PreviewTimeout time.Duration `yaml:"preview_timeout" min:"1s" max:"10m"`
+	// PollInterval is how often a frontend in a cluster checks the store for changes that it was not notified of. Each check
+	// is one request.
+	PollInterval time.Duration `yaml:"poll_interval" min:"100ms" max:"1h"`
+}
+
+// HistoryConfig configures the alert history.
+type HistoryConfig struct {
+	// Retention is how long a resolved alert stays in the history.
+	Retention time.Duration `yaml:"retention" min:"1m" max:"8784h"`
+	// MaxAlerts is how many resolved alerts are kept for a tenant. One rule may use a fifth of them. 0 turns the
+	// history off.
+	MaxAlerts int `yaml:"max_alerts" min:"0" max:"5000"`
 }
 
 // DefaultConfig has no rules.
 func DefaultConfig() Config {
 	return Config{Reload: 10 * time.Second, EvaluationInterval: time.Minute, QueryOffset: 30 * time.Second, Timeout: 30 * time.Second,
-		Concurrency: 4, MaxSeries: 10_000, MaxAlertBytes: 4 << 20, Alertmanager: alertmanager.Config{Timeout: 10 * time.Second}}
+		Concurrency: 4, MaxSeries: 10_000, MaxAlertBytes: 4 << 20, Alertmanager: alertmanager.Config{Timeout: 10 * time.Second},
+		Stored:  StoredConfig{Enabled: true, MaxRules: 200, PreviewTimeout: 20 * time.Second, PollInterval: time.Minute},
+		History: HistoryConfig{Retention: 30 * 24 * time.Hour, MaxAlerts: 1000}}
+}
+
+func (c *Config) defaults() rulefile.Defaults {
+	return rulefile.Defaults{Interval: c.EvaluationInterval, Offset: c.QueryOffset}
 }
 
 // Check reports invalid values that struct tags cannot express, by key.

@@ -62,6 +62,13 @@ func recordGap(ctx context.Context, lacks string) {
 	}
 }
 
+// recordSampled records whether a result counts sampled spans without their weights.
+func recordSampled(ctx context.Context, sampled bool) {
+	if g, ok := ctx.Value(gapsKey{}).(*gaps); ok && sampled {
+		g.unweighted.Store(true)
+	}
+}
+
 func (g *gaps) String() string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -127,9 +134,7 @@ func (e *evaluator) instant(ctx context.Context, id tenant.ID, text string, at t
 		return nil, reasonOf(ctx, err)
 	}
 	recordGap(ctx, describeGap(&res.Completeness))
-	if g, ok := ctx.Value(gapsKey{}).(*gaps); ok && res.Sampled {
-		g.unweighted.Store(true)
-	}
+	recordSampled(ctx, res.Sampled)
 	for _, w := range res.Warnings {
 		if !strings.HasPrefix(w, incompleteWarning) && w != promeval.UnweightedWarning && e.ruler.logLimit.Allow(string(id)+w) {
 			e.ruler.o.Logger.Warn("the query of a rule has a warning", "tenant", id, "query", text, "warning", w)

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/clewtrace/clew/ruler/alertmanager"
@@ -18,27 +17,6 @@ import (
 // settle is how long the files must stay unchanged before they are reloaded. An editor truncates a file
 // before it writes it, and that must not resolve alerts.
 const settle = 250 * time.Millisecond
-
-// tenantRules is one loaded version of a tenant's rule files.
-type tenantRules struct {
-	*rulefile.Set
-	files    []rulefile.File
-	replaced chan struct{} // closed when another version replaces it
-	// goneAt is when the tenant's files were removed. Its worker keeps running for a while, to resolve its
-	// alerts.
-	goneAt  time.Time
-	checked atomic.Pointer[checkedRules] // see check
-}
-
-var noRules = &tenantRules{Set: &rulefile.Set{}}
-
-// rulesOf returns the tenant's current rules. It never returns nil.
-func (r *Ruler) rulesOf(id tenant.ID) *tenantRules {
-	if t := (*r.rules.Load())[id]; t != nil {
-		return t
-	}
-	return noRules
-}
 
 // CheckFiles validates the configured rule files without loading them. It returns a summary line for each
 // tenant, and warnings. It uses only the settings and Limits from o.
@@ -62,13 +40,6 @@ func (c *Config) CheckFiles(o Options) (report []string, err error) {
 		}
 	}
 	return report, err
-}
-
-func (t *tenantRules) count() (rules int) {
-	for _, g := range t.Groups {
-		rules += len(g.Rules)
-	}
-	return rules
 }
 
 func (c *Config) read(multitenancy bool) (map[tenant.ID]rulefile.Tenant, error) {
@@ -97,12 +68,7 @@ func (c *Config) read(multitenancy bool) (map[tenant.ID]rulefile.Tenant, error) 
 func (c *Config) parse(read map[tenant.ID]rulefile.Tenant, old map[tenant.ID]*tenantRules) (map[tenant.ID]*tenantRules, error) {
 	out := map[tenant.ID]*tenantRules{}
 	for id, t := range old {
-		switch {
-		case len(read[id].Files) > 0 || read[id].Err != nil:
-			out[id] = t
-		case t.goneAt.IsZero():
-			out[id] = &tenantRules{Set: noRules.Set, replaced: make(chan struct{}), goneAt: time.Now()}
-		case time.Since(t.goneAt) < validity:
+		if len(read[id].Files) > 0 || read[id].Err != nil {
 			out[id] = t
 		}
 	}
@@ -113,40 +79,37 @@ func (c *Config) parse(read map[tenant.ID]rulefile.Tenant, old map[tenant.ID]*te
 		if len(files) == 0 || out[id] != nil && slices.Equal(out[id].files, files) {
 			continue
 		}
-		set, err := rulefile.Parse(files, rulefile.Defaults{Interval: c.EvaluationInterval, Offset: c.QueryOffset})
+		set, err := rulefile.Parse(files, c.defaults())
 		if errs = append(errs, err); err == nil {
-			out[id] = &tenantRules{Set: set, files: files, replaced: make(chan struct{})}
+			out[id] = &tenantRules{Set: set, files: files}
 		}
 	}
 	return out, errors.Join(errs...)
 }
 
-// use makes rules the current rules.
-func (r *Ruler) use(rules map[tenant.ID]*tenantRules) {
-	old := *r.rules.Swap(&rules)
-	for id, t := range old {
-		if rules[id] != t {
-			close(t.replaced)
+// useFiles makes the rules of files current.
+func (r *Ruler) useFiles(rules map[tenant.ID]*tenantRules) {
+	r.update(func() (changed []tenant.ID) {
+		for id := range r.fromFiles {
+			if rules[id] == nil {
+				changed = append(changed, id)
+			}
 		}
-	}
-	for id, t := range rules {
-		if old[id] == t {
-			continue
+		for id, t := range rules {
+			if r.fromFiles[id] != t {
+				changed = append(changed, id)
+			}
 		}
-		r.o.Logger.Info("rules read", "tenant", id, "files", len(t.files), "rules", t.count(), "objectives", len(t.Objectives))
-		if len(t.check(&r.o.Limits.Known(id).Metrics).lines()) == 0 {
-			continue // without waiting for the overrides in the store
-		}
-		for _, w := range t.check(&r.o.Limits.Of(id).Metrics).lines() {
-			r.o.Logger.Warn(w, "tenant", id)
-		}
-	}
+		r.fromFiles = rules
+		return changed
+	})
 }
 
 // follow polls the rule files for changes until ctx ends.
 func (r *Ruler) follow(ctx context.Context) {
 	for last := ""; sleep(ctx, r.cfg.Reload); {
 		r.forgetStates()
+		r.update(func() []tenant.ID { return nil }) // drops the tenants whose rules have been gone for a while
 		said := ""
 		if err := r.reload(ctx); err != nil {
 			said = err.Error()
@@ -167,7 +130,7 @@ func (r *Ruler) follow(ctx context.Context) {
 }
 
 func (r *Ruler) reload(ctx context.Context) error {
-	old := *r.rules.Load()
+	old := r.fromFiles // only this goroutine writes it
 	read, err := r.cfg.read(r.o.Multitenancy)
 	if err != nil {
 		return err
@@ -181,7 +144,7 @@ func (r *Ruler) reload(ctx context.Context) error {
 		return err
 	}
 	if maps.EqualFunc(read, again, func(a, b rulefile.Tenant) bool { return slices.Equal(a.Files, b.Files) }) {
-		r.use(rules)
+		r.useFiles(rules)
 	}
 	return mistakes
 }

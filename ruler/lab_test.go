@@ -243,6 +243,7 @@ type lab struct {
 	*testing.T
 	cfg      Config
 	many     bool
+	cluster  bool // rulers notify each other
 	weighted bool // for the next start
 	began    time.Time
 	spans    *spans
@@ -253,6 +254,8 @@ type lab struct {
 	recorded []string
 	// holdSamples is a remote write receiver that is down: samples are queued, and lost with their process.
 	holdSamples bool
+	rulers      []*Ruler
+	loseNotices bool
 }
 
 func newLab(t *testing.T) *lab {
@@ -276,13 +279,29 @@ func (l *lab) start(owns func(tenant.ID) bool) (r *Ruler, stop func()) {
 	r, err = New(l.cfg, Options{Limits: tenantLimits, Querier: l.spans, PromQL: promeval.DefaultConfig(), Store: l.store, Multitenancy: l.many,
 		Record: l.record})
 	must(l, err)
-	r.client = l.receiver
+	if r.client = l.receiver; l.cluster {
+		r.o.Notify = l.notify
+	}
+	l.mu.Lock()
+	l.rulers = append(l.rulers, r)
+	l.mu.Unlock()
 	ctx, cancel := context.WithCancel(l.Context())
 	var wg sync.WaitGroup
 	wg.Go(func() { r.Run(ctx, duty.New(duty.Options{Store: l.store, Owns: owns})) })
 	stop = func() { cancel(); wg.Wait() }
 	l.Cleanup(stop)
 	return r, stop
+}
+
+// notify is the ring.
+func (l *lab) notify(id tenant.ID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, r := range l.rulers {
+		if !l.loseNotices {
+			r.Changed(id)
+		}
+	}
 }
 
 // record is remote write. Each sample becomes a line with its labels, its time and its value.

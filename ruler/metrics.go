@@ -10,6 +10,9 @@ type metrics struct {
 	alerts, failing, unweighted         *prometheus.GaugeVec
 	seconds                             prometheus.Histogram
 	stale                               prometheus.Gauge
+	stored                              *prometheus.GaugeVec
+	storedChanges                       *prometheus.CounterVec
+	storedFailures                      prometheus.Counter
 }
 
 func newMetrics(reg prometheus.Registerer) metrics {
@@ -27,5 +30,9 @@ func newMetrics(reg prometheus.Registerer) metrics {
 		unweighted:  f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ruler_unweighted_rules", Help: "Rules and objectives that count sampled spans once each, because limits.metrics.weighted is false."}, []string{"tenant"}),
 		seconds:     f.NewHistogram(prometheus.HistogramOpts{Name: "clew_ruler_evaluation_seconds", Help: "Duration of one evaluation of a rule or an objective.", Buckets: prometheus.ExponentialBuckets(0.001, 4, 9)}),
 		stale:       f.NewGauge(prometheus.GaugeOpts{Name: "clew_ruler_files_stale", Help: "1 while rule files are invalid and the previous rules are in use."}),
+
+		stored:         f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ruler_stored_rules", Help: "Alerts and objectives that were created in the web app, as this frontend knows them."}, []string{"tenant"}),
+		storedChanges:  counter("clew_ruler_stored_rule_changes_total", "Changes of stored rules through this frontend, by action: create, edit or delete.", "tenant", "action"),
+		storedFailures: f.NewCounter(prometheus.CounterOpts{Name: "clew_ruler_stored_rule_read_failures_total", Help: "Times that stored rules could not be read. The previous ones stay in use."}),
 	}
 }

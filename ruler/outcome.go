@@ -49,7 +49,7 @@ func (w *worker) enter(o outcome) (good bool) {
 		} else {
 			rs.Alerts, rs.Good, rs.Lapsed = active, o.at, false
 			w.alertBytes += grown
-			w.resolve(resolved)
+			w.resolve(o.key, resolved)
 		}
 	}
 	result := "ok"
@@ -64,7 +64,7 @@ func (w *worker) enter(o outcome) (good bool) {
 			Annotations: map[string]string{"summary": fmt.Sprintf("Rule %s cannot be evaluated. Its alerts neither fire nor resolve.", o.name), "description": rs.Error}}}
 	}
 	rs.Failing, resolved = timing{interval: o.interval, hold: failingFor}.advance(old.Failing, failing, rs.Evaluated, rs.Evaluated.Sub(old.Evaluated))
-	w.resolve(resolved)
+	w.resolve(o.key, resolved)
 	w.state.Rules[o.key] = &rs
 	w.m.evaluations.WithLabelValues(string(w.id), result).Inc()
 	w.logChanges(&o, &old, &rs)
@@ -99,9 +99,10 @@ func (w *worker) logChanges(o *outcome, old, rs *ruleState) {
 	}
 }
 
-// resolve adds alerts to the list for the senders. Entries that are too old or exceed the size limit are
-// dropped, and expire in Alertmanager. stateMu is held.
-func (w *worker) resolve(alerts []alert) {
+// resolve adds alerts of a rule to the history and to the list for the senders. Entries of that list that are
+// too old or exceed the size limit are dropped, and expire in Alertmanager. stateMu is held.
+func (w *worker) resolve(key string, alerts []alert) {
+	w.remember(key, alerts)
 	list := w.state.Resolved
 	for _, a := range alerts {
 		a.ResolvedAt = time.Now() // the evaluation time may be long ago

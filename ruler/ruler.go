@@ -1,9 +1,9 @@
 // Package ruler evaluates the rules and objectives of tenants, and sends their alerts to Alertmanager.
 // Frontends run it.
 //
-//	files ─► rulefile.Set ─► worker of the tenant's frontend ─► state ─► store ─► API of any frontend
-//	              │                     │                          └───► sender ─► Alertmanager
-//	              └► recorded series, computed when PromQL reads them
+//	files, stored rules ─► rulefile.Set ─► worker of the tenant's frontend ─► state ─► store ─► API of any frontend
+//	                            │                                               └───► sender ─► Alertmanager
+//	                            └► recorded series, computed when PromQL reads them
 //
 // docs/rules.md describes the behaviour, and docs/components/ruler.md the design.
 package ruler
@@ -22,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/engine/promeval"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/ruler/alertmanager"
+	"github.com/clewtrace/clew/ruler/stored"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/base/fairqueue"
 	"github.com/clewtrace/clew/storage/base/loglimit"
@@ -52,7 +53,13 @@ type Options struct {
 	JaegerUI bool
 	// Record, if not nil, gets the samples of recording rules and objectives, and reports whether the tenant
 	// has remote write targets. It must not wait for them.
-	Record     func(context.Context, tenant.ID, duty.Recorded) bool
+	Record func(context.Context, tenant.ID, duty.Recorded) bool
+	// Notify, if not nil, makes the other frontends call Changed.
+	Notify func(tenant.ID)
+	// StoreProblem returns why this process cannot use Store for stored rules, and ClusterProblem why some frontend
+	// would not evaluate them. Users see these errors. Both may be nil, but without a Store there is a StoreProblem.
+	StoreProblem, ClusterProblem func() error
+
 	Logger     *slog.Logger          // may be nil
 	Registerer prometheus.Registerer // may be nil
 }
@@ -74,10 +81,22 @@ type Ruler struct {
 	logLimit loglimit.Limiter
 	rules    atomic.Pointer[map[tenant.ID]*tenantRules]
 
+	// rules is merged from these two sources; see update.
+	sourcesMu sync.Mutex
+	fromFiles map[tenant.ID]*tenantRules
+	fromStore map[tenant.ID]storedVersion
+
+	index       *stored.Index
+	storedLocks [64]chan struct{} // see withStored
+	notice      chan struct{}     // signals that noticed has changed
+
 	mu      sync.Mutex
 	workers map[tenant.ID]*worker
 	states  map[tenant.ID]*loaded
 	orphans map[tenant.ID]time.Time // when findOrphans found them
+	noticed map[tenant.ID]bool      // see Changed
+	// deletions has the IDs of the deletions that Purge waits for. The value is true for that of a whole tenant.
+	deletions map[tenant.ID]map[string]bool
 }
 
 // New reads the rule files, and returns all errors in them. cfg must be valid.
@@ -87,6 +106,11 @@ func New(cfg Config, o Options) (*Ruler, error) {
 	}
 	r := &Ruler{cfg: cfg, o: o, m: newMetrics(o.Registerer), workers: map[tenant.ID]*worker{}, states: map[tenant.ID]*loaded{}, orphans: map[tenant.ID]time.Time{},
 		turns: fairqueue.New(func() int { return cfg.Concurrency }, func(tenant.ID) int { return 0 })}
+	r.fromStore, r.index, r.noticed, r.notice = map[tenant.ID]storedVersion{}, stored.NewIndex(o.Store), map[tenant.ID]bool{}, make(chan struct{}, 1)
+	r.deletions = map[tenant.ID]map[string]bool{}
+	for i := range r.storedLocks {
+		r.storedLocks[i] = make(chan struct{}, 1)
+	}
 	r.own = r.newEvaluator(o.Querier)
 	var err error
 	if r.client, err = alertmanager.New(cfg.Alertmanager); err != nil {
@@ -101,11 +125,11 @@ func New(cfg Config, o Options) (*Ruler, error) {
 		return nil, err
 	}
 	r.rules.Store(&map[tenant.ID]*tenantRules{})
-	r.use(rules)
+	r.useFiles(rules)
 	return r, nil
 }
 
-// Run reloads the files and evaluates the rules of the tenants that this process owns, until ctx ends.
+// Run follows the files and the stored rules, and evaluates the rules of the tenants that this process owns, until ctx ends.
 func (r *Ruler) Run(ctx context.Context, duties *duty.Runner) {
 	defer r.client.Close()
 	if r.cfg.Path != "" && len(r.cfg.Alertmanager.URLs) == 0 {
@@ -114,6 +138,12 @@ func (r *Ruler) Run(ctx context.Context, duties *duty.Runner) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { r.follow(ctx) })
+	if r.usesStore() {
+		wg.Go(func() { r.followStored(ctx) })
+	}
+	if r.usesStore() && r.o.Multitenancy {
+		wg.Go(func() { r.readAllStored(ctx, duties) })
+	}
 	if r.o.Record != nil {
 		wg.Go(func() { r.findOrphans(ctx, duties) })
 	}

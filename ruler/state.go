@@ -30,6 +30,12 @@ type state struct {
 	Ledgers map[string]*objective.Ledger // by Indicator.Key
 	// Resolved lists recently resolved alerts that Alertmanager may still consider firing, oldest first.
 	Resolved []alert
+	// History lists resolved alerts, oldest first. It is replaced, never modified. Earlier releases drop it.
+	History []pastAlert `cbor:",omitempty"`
+	// Deletions has the IDs of the deletions that were applied, and is replaced like History. DeletedAt is the time
+	// of the latest.
+	Deletions []string  `cbor:",omitempty"`
+	DeletedAt time.Time `cbor:",omitzero"`
 	// Recorded is the progress of remote write, by source.key. It is set only for loading and saving.
 	Recorded map[string]recordedState `cbor:",omitempty"`
 }
@@ -56,7 +62,7 @@ func newState() *state {
 }
 
 func (s *state) clone() *state {
-	return &state{Rules: maps.Clone(s.Rules), Ledgers: maps.Clone(s.Ledgers), Resolved: slices.Clone(s.Resolved)}
+	return &state{Rules: maps.Clone(s.Rules), Ledgers: maps.Clone(s.Ledgers), Resolved: slices.Clone(s.Resolved), History: s.History, Deletions: s.Deletions, DeletedAt: s.DeletedAt}
 }
 
 // rule returns the state of a rule, which is empty if it was never evaluated.

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/ruler/stored"
 	"github.com/clewtrace/clew/storage/base/loglimit"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -47,10 +48,16 @@ type worker struct {
 }
 
 // work is duty.Duty.Work.
-func (r *Ruler) work(ctx context.Context, id tenant.ID, stored *duty.State) error {
+func (r *Ruler) work(ctx context.Context, id tenant.ID, saved *duty.State) error {
 	w := &worker{Ruler: r, id: id, log: r.o.Logger.With("tenant", id), changed: make(chan struct{}, 1), urgent: make(chan struct{}, 1)}
-	var err error
-	if w.state, err = loadState(ctx, stored); errors.Is(err, duty.ErrDamaged) {
+	// A worker that did not know the stored rules yet would resolve their alerts.
+	err := r.refreshStored(ctx, id)
+	if errors.Is(err, stored.ErrUnreadable) {
+		w.log.Error("cannot read the stored rules; evaluating the others", "err", err)
+	} else if err != nil {
+		return err
+	}
+	if w.state, err = loadState(ctx, saved); errors.Is(err, duty.ErrDamaged) {
 		w.log.Error("the state of the rules is damaged; alerts and objectives are reset", "err", err)
 	} else if err != nil {
 		return err
@@ -92,11 +99,12 @@ func (r *Ruler) work(ctx context.Context, id tenant.ID, stored *duty.State) erro
 			w.evaluateAll(ctx, r.rulesOf(id))
 		}
 	})
-	return w.keepSaved(ctx, stored, senders)
+	return w.keepSaved(ctx, saved, senders)
 }
 
 // evaluateAll evaluates rules until they are replaced or ctx ends.
 func (w *worker) evaluateAll(ctx context.Context, rules *tenantRules) {
+	w.applyDeletions(rules)
 	w.keepOnly(rules)
 	w.recorder.setSources(ctx, sourceNames(rules))
 	ctx, stop := context.WithCancel(ctx)
@@ -204,7 +212,7 @@ func (w *worker) keepOnly(rules *tenantRules) {
 			continue
 		}
 		_, resolved := timing{}.advance(slices.Concat(rs.Alerts, rs.Failing), nil, time.Now(), 0)
-		w.resolve(resolved)
+		w.resolve(key, resolved)
 		delete(w.state.Rules, key)
 	}
 	needed := byIndicator(rules.Objectives)
@@ -225,7 +233,7 @@ func signal(c chan struct{}) {
 
 // keepSaved saves the state after changes, and then hands it to the senders. They also get it if the store is
 // down: a duplicate alert is better than a missing one.
-func (w *worker) keepSaved(ctx context.Context, stored *duty.State, senders []*sender) error {
+func (w *worker) keepSaved(ctx context.Context, saved *duty.State, senders []*sender) error {
 	failures := loglimit.Streak{Log: w.log, Level: slog.LevelError, Failed: "cannot save the state of the rules; evaluation continues", Recovered: "the state of the rules is saved again"}
 	var savedAt time.Time
 	for failing, pause := false, time.Duration(0); ; pause = savePause {
@@ -250,7 +258,7 @@ func (w *worker) keepSaved(ctx context.Context, stored *duty.State, senders []*s
 		drain(w.changed)
 		s := w.snapshot()
 		if urgent || failing || !w.maySkipSave(s, time.Since(savedAt)) {
-			err := s.save(ctx, stored, w.recorder.stored())
+			err := s.save(ctx, saved, w.recorder.stored())
 			if errors.Is(err, duty.ErrTakenOver) || ctx.Err() != nil {
 				return err
 			}

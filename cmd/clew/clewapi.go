@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 
@@ -14,6 +13,7 @@ import (
 // clewAPI returns Clew's own API, which the UI and language models use.
 func (p *process) clewAPI(q frontend.FullQuerier, o frontend.Options) http.Handler {
 	routes := clewapi.SavedQueries(p.savedQueries(), o.Logger)
+	routes = append(routes, clewapi.RuleRoutes(p.ruler.WebAPI(q))...)
 	return clewapi.New(p.c.Frontend, q, o, routes...)
 }
 
@@ -22,16 +22,24 @@ func (p *process) clewAPI(q frontend.FullQuerier, o frontend.Options) http.Handl
 func (p *process) savedQueries() func() (*savedqueries.Store, error) {
 	s := savedqueries.New(p.store)
 	return func() (*savedqueries.Store, error) {
-		if p.store == nil {
-			return nil, fmt.Errorf("saved queries are stored in the cluster's bucket, which is not configured on this frontend: set %s", stores.BucketSettings())
-		}
-		if p.stores != nil {
-			select {
-			case <-p.bucketIsOwn:
-			default:
-				return nil, errors.New("saved queries are stored in the bucket, which has been unreachable since startup: try again later")
-			}
+		if err := p.storeProblem("saved queries"); err != nil {
+			return nil, err
 		}
 		return s, nil
 	}
+}
+
+// storeProblem returns why a frontend cannot keep something, such as "rules", in the store, or nil.
+func (p *process) storeProblem(what string) error {
+	if p.store == nil {
+		return fmt.Errorf("%s are stored in the cluster's bucket, which is not configured on this frontend: set %s", what, stores.BucketSettings())
+	}
+	if p.stores != nil {
+		select {
+		case <-p.bucketIsOwn:
+		default:
+			return fmt.Errorf("%s are stored in the bucket, which has been unreachable since startup: try again later", what)
+		}
+	}
+	return nil
 }

@@ -155,6 +155,9 @@ func hiddenRequests(at time.Time, spans *told) map[string][]string {
 	own("links", "")
 	own("llm", "", "exists=true", "conversation=value-1", "trace="+spans.ids[0], "trace="+spans.ids[1])
 	own("queries", "")
+	own("alerts", "", "service=service-1")
+	own("rules", "")
+	own("rules/export", "")
 	own("differences", "selection="+q("{ status = error }"), "q="+q("{ .http.route != nil }")+"&selection="+q("{ duration > 100ms }"))
 	own("find", "text=value-1", "text=2&sort=slowest", "text="+q("http.route=value-1"), "text="+spans.ids[0], "text=op-1&limit=3")
 	own("search", "sort=slowest&limit=5", "service=service-1&tags="+q(`{"error":"true"}`), "value=value-2")
@@ -261,6 +264,7 @@ func TestHiddenRequests(t *testing.T) {
 	for api := range apis {
 		for route := range registeredRoutes(t, api) {
 			changes := strings.HasPrefix(route, "PUT ") || strings.HasPrefix(route, "DELETE ") // refused to such readers: TestSavedQueries
+			changes = changes || strings.HasPrefix(route, "POST /api/clew/rules")              // TestStoredRulesOverHTTP
 			if len(asked[api+" "+route]) == 0 && !changes && route != "GET /health" {          // which the gateway does not pass on
 				t.Errorf("no request of TestHidden for %s of %s: add some to hiddenRequests", route, api)
 			}

@@ -30,6 +30,9 @@ func (p *process) notified(of ring.Topic, name string) {
 	case err != nil: // a later version may allow this tenant name
 	case of == ring.LimitsChanged && p.limits != nil:
 		p.limits.Changed(id)
+		if r := p.runningRuler.Load(); r != nil {
+			r.Changed(id)
+		}
 	case of == ring.DeletionRequested && p.deleter != nil:
 		p.deleter.Notify(id)
 	case of == ring.BlocksChanged && p.compactor != nil:

@@ -72,8 +72,10 @@ type process struct {
 	duties      *duties
 	remoteWrite *remotewrite.Writer // nil without targets
 	ruler       *ruler.Ruler
-	held        *memory.Budget    // see queryMemory
-	local       gateway.Upstreams // the upstreams that this process serves itself
+	// runningRuler is ruler, for notifications, which can arrive during startup.
+	runningRuler atomic.Pointer[ruler.Ruler]
+	held         *memory.Budget    // see queryMemory
+	local        gateway.Upstreams // the upstreams that this process serves itself
 
 	tracing     oteltrace.TracerProvider // for self-tracing
 	stopTracing func(context.Context)

@@ -17,7 +17,8 @@ type intendedDifference struct {
 }
 
 // unreleasedRoutes are the read routes that no recorded release has.
-var unreleasedRoutes = []string{"GET /api/clew/operations", "GET /api/clew/totals", "GET /api/clew/llm", "GET /api/clew/statements", "GET /api/clew/breakdown"}
+var unreleasedRoutes = []string{"GET /api/clew/alerts", "GET /api/clew/rules", "GET /api/clew/rules/export",
+	"GET /api/clew/operations", "GET /api/clew/totals", "GET /api/clew/llm", "GET /api/clew/statements", "GET /api/clew/breakdown"}
 
 const (
 	dependencyRoutes = `/dependencies |/GetDependencies`

@@ -181,6 +181,9 @@ func recordedRequests() []recordedRequest {
 	jaeger("/api/clew/search", "$HOUR&limit=2&service=payment&sort=slowest", "$HOUR&limit=2&service=web&tags={\"http.status_code\":\"500\"}")
 	jaeger("/api/clew/links", "")
 	jaeger("/api/clew/queries", "")
+	jaeger("/api/clew/alerts", "service=none")
+	jaeger("/api/clew/rules", "")
+	jaeger("/api/clew/rules/export", "")
 
 	// A namespace-restricted user.
 	get("ports.jaeger", "/api/traces/{id}", []string{tenant.NamespacesHeader, "money"}, "/api/traces/$FAILED")

@@ -56,7 +56,9 @@ func TestRecordedAnswers(t *testing.T) {
 			is := r.answer(t, addr)
 			for release, recorded := range recordings {
 				was := recorded[r.name()]
-				if was == nil {
+				if was == nil && slices.Contains(unreleasedRoutes, r.route) { // there is nothing to compare with
+					continue
+				} else if was == nil {
 					t.Errorf("%s has no answer to %s: record the release again (docs/components/releases.md)", release, r.name())
 					continue
 				}

@@ -57,6 +57,15 @@ objectives:
 				t.Errorf("%s tells of another tenant: %s", path, answer)
 			}
 		}
+		for _, path := range []string{"alerts", "rules"} {
+			own := func(who string) string {
+				_, answer := send(t, "GET", base+who[len(who)-1:]+"/api/clew/"+path, "", "Authorization", "Bearer "+who)
+				return answer
+			}
+			if all, guest, other := own("reader-b"), own("guest-b"), own("reader-a"); !strings.Contains(all, marker+inner) || strings.Contains(guest, marker+inner) || strings.Contains(other, marker) {
+				t.Errorf("%s: a reader of everything gets %s, a namespace-restricted user %s, and another tenant %s", path, all, guest, other)
+			}
+		}
 		testwait.Until(t, "the objective is evaluated", func() bool { return strings.Contains(ask("guest-b", "objectives"), "/api/traces/v1/b/search?") })
 		if all, limited := ask("reader-b", "objectives"), ask("reader-a", "objectives"); !strings.Contains(all, marker) || strings.Contains(limited, marker) {
 			t.Errorf("objectives of b: %s, of a: %s", all, limited)

@@ -41,7 +41,8 @@ func newStoreCopyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "copy", Short: "Copy all data to another folder, bucket or prefix, and verify it", Args: cobra.NoArgs,
 		Long: `Copy all data from one store to another: blocks, manifests, indexes, pins,
-limits, saved queries, and the state of rules and remote write. Stop Clew first.
+limits, saved queries, stored rules, and the state of rules and remote write.
+Stop Clew first.
 
 The destination is the store that --config, --set and --data-dir name, so give
 the flags with which Clew will run afterwards. The source is the store that the

@@ -27,6 +27,7 @@ const (
 // buildDeleter builds the part of a querier that finds the traces of deletion requests.
 func (p *process) buildDeleter(context.Context) error {
 	o := deleter.Options{Store: p.store, Manifests: p.manifests, Querier: p.querier, Logger: p.component("deletion"), Registerer: p.reg}
+	o.BeforeHide = p.eraseStoredRules
 	if p.cluster != nil {
 		name, err := p.c.Ring.MemberName()
 		if err != nil {

@@ -3,6 +3,7 @@ package system
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"net/url"
 	"os"
 	"os/exec"
@@ -165,7 +166,7 @@ objectives:
 
 	pending := func(p *harness.Process) (since time.Time) {
 		var all struct{ Data struct{ Alerts []shownAlert } }
-		if _, body := harness.Get(t, "http://"+p.Tempo+"/prometheus/api/v1/alerts"); json.Unmarshal(body, &all) == nil && len(all.Data.Alerts) == 3 {
+		if _, body := harness.Get(t, "http://"+p.Tempo+"/prometheus/api/v1/alerts"); json.Unmarshal(body, &all) == nil && len(all.Data.Alerts) >= 3 {
 			return all.Data.Alerts[1].ActiveAt
 		}
 		return since
@@ -186,6 +187,12 @@ objectives:
 	if _, body := harness.Get(t, "http://"+other.Tempo+"/prometheus/api/v1/query?query=failed:10m"); !strings.Contains(string(body), fmt.Sprintf(`"%d"]`, failed)) {
 		t.Errorf("the recorded series: %s", body)
 	}
+	// A rule that is saved at one frontend is evaluated by the other, and survives that one's crash.
+	res, err := http.Post("http://"+other.Jaeger+"/api/clew/rules", "application/json", strings.NewReader(`{"name": "Stored", "alert": {"query": "vector(1)", "op": ">", "threshold": 0}}`))
+	if err != nil || res.Body.Close() != nil || res.StatusCode != http.StatusOK {
+		t.Fatalf("save a rule: %v, %v", res, err)
+	}
+	stored := awaitAlerts(t, alertmanager, "ErrorBudgetBurningFast", "Failures", "Stored")[2]
 	since := pending(other)
 	frontends[owner].Stop(t, syscall.SIGKILL)
 	killed := time.Now()
@@ -195,16 +202,16 @@ objectives:
 		}
 	}
 	write(fmt.Sprintf(rules, "3s"))
-	after := awaitAlerts(t, alertmanager, "Carts", "ErrorBudgetBurningFast", "Failures")
+	after := awaitAlerts(t, alertmanager, "Carts", "ErrorBudgetBurningFast", "Failures", "Stored")
 	t.Logf("taken over after %s", time.Since(killed))
-	if time.Since(killed) > time.Minute || !pending(other).Equal(since) || !after[2].StartsAt.Equal(before[1].StartsAt) {
+	if time.Since(killed) > time.Minute || !pending(other).Equal(since) || !after[2].StartsAt.Equal(before[1].StartsAt) || !after[3].StartsAt.Equal(stored.StartsAt) {
 		t.Errorf("after %s: active since %s, was %s; %+v, was %+v", time.Since(killed), pending(other), since, after, before)
 	}
 	if n := tracesBehind(t, other, after[0].GeneratorURL); n != calls/2 {
 		t.Errorf("%s has %d traces", after[0].GeneratorURL, n)
 	}
 	write(strings.Replace(fmt.Sprintf(rules, "3s"), "failed:10m > 0", "failed:10m > 1000", 1))
-	awaitAlerts(t, alertmanager, "Carts", "ErrorBudgetBurningFast")
+	awaitAlerts(t, alertmanager, "Carts", "ErrorBudgetBurningFast", "Stored")
 }
 
 // TestRulesBesidePrometheus gives Clew and Prometheus the same rule file. Clew's responses must contain

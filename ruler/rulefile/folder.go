@@ -5,7 +5,11 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -73,12 +77,16 @@ func list(path string) (files, folders []string, err error) {
 			folders = append(folders, name)
 			continue
 		}
-		switch strings.ToLower(filepath.Ext(name)) {
-		case ".yaml", ".yml", ".rules", ".json":
+		if HasExtension(name) {
 			files = append(files, name)
 		}
 	}
 	return files, folders, err
+}
+
+// HasExtension reports whether a file in a folder of rule files is read.
+func HasExtension(name string) bool {
+	return slices.Contains([]string{".yaml", ".yml", ".rules", ".json"}, strings.ToLower(filepath.Ext(name)))
 }
 
 func readFiles(names []string) (t Tenant) {
@@ -99,4 +107,13 @@ func readFiles(names []string) (t Tenant) {
 		t.Files = append(t.Files, File{name, string(text)})
 	}
 	return t
+}
+
+// UTF8 returns the text of a file as UTF-8. Files from Windows may be UTF-16.
+func (f File) UTF8() string {
+	text, _, err := transform.String(unicode.BOMOverride(transform.Nop), f.Text)
+	if err != nil {
+		return f.Text
+	}
+	return text
 }

@@ -152,10 +152,19 @@ data:
       join:
       - clew-ingester:7946
       name: ${POD_NAME}
+    ruler:
+      external_url: http://localhost:8080/api/traces/v1/{tenant}
     self_tracing:
       endpoint: clew-distributor:4317
     storage:
+      backend: s3
       cluster_id: production
+      prefix: clew
+      s3:
+        bucket: traces
+        ca_file: /etc/clew/s3-ca/ca.crt
+        endpoint: https://s3.eu-central-1.amazonaws.com
+        region: eu-central-1
     target: frontend
   querier.yaml: |
     data_dir: /var/lib/clew
@@ -408,7 +417,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: d10ef7067c92aa0f395d95cdd98b88d93b7ea5965ea28e9ca4f536ec01b43c8c
+        checksum/config: 4e4b5d2031ca6b78f208f88823e60aea84e5fe3f1494d7684c16bdb818a6ef88
         example.com/team: observability
       labels:
         app.kubernetes.io/name: clew
@@ -473,6 +482,10 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: AWS_WEB_IDENTITY_TOKEN_FILE
+              value: /var/run/secrets/clew/identity/token
+            - name: AWS_ROLE_ARN
+              value: arn:aws:iam::123456789012:role/clew
             - name: HTTPS_PROXY
               value: http://proxy.example.com:3128
           envFrom:
@@ -517,6 +530,8 @@ spec:
           volumeMounts:
             - {name: config, mountPath: /etc/clew/config, readOnly: true}
             - {name: data, mountPath: /var/lib/clew}
+            - {name: s3-ca, mountPath: /etc/clew/s3-ca, readOnly: true}
+            - {name: identity, mountPath: /var/run/secrets/clew/identity, readOnly: true}
             - mountPath: /tmp
               name: scratch
             - mountPath: /etc/clew/clients
@@ -526,6 +541,10 @@ spec:
           configMap: {name: clew, items: [{key: frontend.yaml, path: clew.yaml}]}
         - name: data
           emptyDir: {}
+        - name: s3-ca
+          configMap: {name: authorities}
+        - name: identity
+          projected: {sources: [{serviceAccountToken: {path: token, audience: sts.amazonaws.com}}]}
         - emptyDir: {}
           name: scratch
         - name: clients

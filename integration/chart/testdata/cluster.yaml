@@ -102,10 +102,20 @@ data:
       join:
       - traces-clew-ingester:7946
       name: ${POD_NAME}
+    ruler:
+      external_url: http://localhost:16686
     self_tracing:
       endpoint: traces-clew-distributor:4317
     storage:
+      backend: s3
       cluster_id: observability-traces
+      prefix: ""
+      s3:
+        access_key_id: ${S3_ACCESS_KEY_ID:-}
+        bucket: ${S3_BUCKET}
+        endpoint: ${S3_ENDPOINT:-}
+        region: ${S3_REGION:-}
+        secret_access_key: ${S3_ACCESS_KEY_SECRET:-}
     target: frontend
   querier.yaml: |
     data_dir: /var/lib/clew
@@ -297,7 +307,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 16f6f5db9a9e5fa64e6b42f31412857e49f99f04ca90011b440c83f67d7e79a2
+        checksum/config: 5e75ba5079eca59f33dca46415b1f2ec1cb38ff85bc1169a17558b3efa23f7cf
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -344,6 +354,16 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: S3_ACCESS_KEY_ID
+              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+            - name: S3_ACCESS_KEY_SECRET
+              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+            - name: S3_BUCKET
+              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+            - name: S3_ENDPOINT
+              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+            - name: S3_REGION
+              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}

@@ -116,10 +116,20 @@ data:
       keys:
       - ${RING_KEY}
       name: ${POD_NAME}
+    ruler:
+      external_url: http://localhost:16686
     self_tracing:
       endpoint: traces-distributor:4317
     storage:
+      backend: s3
       cluster_id: observability-traces
+      prefix: ""
+      s3:
+        access_key_id: ${S3_ACCESS_KEY_ID:-}
+        bucket: ${S3_BUCKET}
+        endpoint: ${S3_ENDPOINT:-}
+        region: ${S3_REGION:-}
+        secret_access_key: ${S3_ACCESS_KEY_SECRET:-}
     target: frontend
     tls:
       ca_file: /etc/clew/tls/ca.crt
@@ -330,7 +340,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: c3a32b066ec0f9db0c3d7fe6d6e415b8334ab23ebdbbd7ae35ebc76777b02a67
+        checksum/config: fd2e8c11f18ae38e349295ab074381b2ad5e2f603e8e064c30bec6c2183f5924
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -379,6 +389,16 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: RING_KEY
               valueFrom: {secretKeyRef: {name: gossip, key: first}}
+            - name: S3_ACCESS_KEY_ID
+              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+            - name: S3_ACCESS_KEY_SECRET
+              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+            - name: S3_BUCKET
+              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+            - name: S3_ENDPOINT
+              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+            - name: S3_REGION
+              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}

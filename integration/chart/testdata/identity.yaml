@@ -13,6 +13,8 @@ data:
     data_dir: /var/lib/clew
     listen_host: 0.0.0.0
     multitenancy: false
+    ruler:
+      external_url: http://clew.example.com
     storage:
       backend: s3
       cluster_id: observability-traces
@@ -235,7 +237,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 4f21eac2c6443117441a23fad930e54dfdb4f2101862fb9c59db80657f9da8c6
+        checksum/config: ba30a289f8c072a8b21385516e017af8c79b97e6072b310f5693445ba00cd7b3
       labels:
         app.kubernetes.io/name: traces
         app.kubernetes.io/instance: traces

@@ -119,10 +119,20 @@ data:
       join:
       - traces-clew-ingester:7946
       name: ${POD_NAME}
+    ruler:
+      external_url: https://clew.apps.example.com/api/traces/v1/{tenant}
     self_tracing:
       endpoint: traces-clew-distributor:4317
     storage:
+      backend: s3
       cluster_id: observability-traces
+      prefix: ""
+      s3:
+        access_key_id: ${S3_ACCESS_KEY_ID:-}
+        bucket: ${S3_BUCKET}
+        endpoint: ${S3_ENDPOINT:-}
+        region: ${S3_REGION:-}
+        secret_access_key: ${S3_ACCESS_KEY_SECRET:-}
     target: frontend
   querier.yaml: |
     data_dir: /var/lib/clew
@@ -331,7 +341,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 33baa26af1f66f104b20fafe9b9d50b6a041f34c6cc4395872a70d53e61fa804
+        checksum/config: ee611fdadeec045a9a916c43ecbc5605c9c4c7389e11ebc9eca36dcd83627942
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -375,6 +385,16 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: S3_ACCESS_KEY_ID
+              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+            - name: S3_ACCESS_KEY_SECRET
+              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+            - name: S3_BUCKET
+              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+            - name: S3_ENDPOINT
+              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+            - name: S3_REGION
+              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}

@@ -67,6 +67,8 @@ data:
     multitenancy: true
     remote_write:
       file: /etc/clew/remote-write/remote-write.yaml
+    ruler:
+      external_url: https://localhost:8080/api/traces/v1/{tenant}
     storage:
       cluster_id: observability-traces
     target: all
@@ -206,7 +208,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 272a54b1ee4b245f3920091b2a4b7daf3bd8fcc4eeec897b66e9f2f84a931e25
+        checksum/config: 85988c4a0a4ae15dbdb2bbf10ca8e6652b8488e76cb8140b8e3fca484eab5fe4
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces

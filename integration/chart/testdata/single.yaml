@@ -24,6 +24,8 @@ data:
     data_dir: /var/lib/clew
     listen_host: 0.0.0.0
     multitenancy: false
+    ruler:
+      external_url: http://localhost:16686
     storage:
       cluster_id: observability-traces
     target: all
@@ -125,7 +127,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 1f75cf8949b3afe7175b03f456853f02e60d391b5faaf8fcc1719a6f29dffca2
+        checksum/config: 48dca4c9b063db006d5dad5bed4e40c7e03e4e473b1c0f2c3ae6916d9985218e
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces

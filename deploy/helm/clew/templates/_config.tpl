@@ -28,8 +28,9 @@
 {{- $_ := set $c "tls" (dict "cert_file" "/etc/clew/tls/tls.crt" "key_file" "/etc/clew/tls/tls.key" "ca_file" "/etc/clew/tls/ca.crt") -}}
 {{- end -}}
 {{- if $v.tenantLimits -}}{{- $_ := set $c "limits" (dict "file" "/etc/clew/config/limits.yaml") -}}{{- end -}}
-{{- if include "clew.rules" . -}}
-{{- $ruler := dict "path" "/etc/clew/rules" "external_url" (include "clew.uiURL" $root) -}}
+{{- if has .name (list "single" "frontend") -}}
+{{- $ruler := dict "external_url" (include "clew.uiURL" $root) -}}
+{{- if include "clew.rules" . -}}{{- $_ := set $ruler "path" "/etc/clew/rules" -}}{{- end -}}
 {{- range $tenant := $v.gateway.tenants -}}
 {{- if and $v.gateway.enabled $tenant.id -}}{{- $ruler = merge $ruler (dict "tenant_names" (dict (toString $tenant.id) $tenant.name)) -}}{{- end -}}
 {{- end -}}
@@ -61,11 +62,9 @@
 {{- if or .Values.storage.s3.bucket .Values.storage.s3.secretName -}}yes{{- end -}}
 {{- end -}}
 
-{{/* Frontends store the state of rules and remote write there, including for files mounted from volumes. */}}
+{{/* Frontends need it for stored rules, saved queries, deletion requests, and the state of rules and remote write. */}}
 {{- define "clew.needsBucket" -}}
-{{- $config := mergeOverwrite (deepCopy .root.Values.config) (.root.Values.frontend.config | default dict | deepCopy) -}}
-{{- $duties := or (include "clew.rules" .) (include "clew.remoteWrite" .) (dig "ruler" "path" "" $config) (dig "remote_write" "file" "" $config) -}}
-{{- if or (has .name (list "single" "ingester" "querier" "compactor")) (and (eq .name "frontend") $duties) -}}yes{{- end -}}
+{{- if has .name (list "single" "ingester" "querier" "compactor" "frontend") -}}yes{{- end -}}
 {{- end -}}
 
 {{/* Whether a component evaluates the rules of the values. */}}

@@ -29,9 +29,9 @@ export const getText = (route: string, params: Record<string, string> | string[]
   request(route, params, { signal, headers: { Accept: 'application/json' } });
 
 /** Sends a request with an optional JSON body, and parses the JSON response. */
-export async function sendJSON<T>(method: 'POST' | 'PUT' | 'DELETE', route: string, value?: unknown): Promise<T> {
+export async function sendJSON<T>(method: 'POST' | 'PUT' | 'DELETE', route: string, value?: unknown, signal?: AbortSignal): Promise<T> {
   const headers = { Accept: 'application/json', 'Content-Type': 'application/json' };
-  return parseJSON<T>((await request(route, {}, { method, headers, body: JSON.stringify(value) })).value);
+  return parseJSON<T>((await request(route, {}, { method, headers, signal, body: JSON.stringify(value) })).value);
 }
 
 async function request(route: string, params: Record<string, string> | string[][], init: RequestInit): Promise<Answer<string>> {

@@ -5,7 +5,9 @@ import type { Deployment } from '../api/versions';
 import { setRange } from '../app/range';
 import { useTheme } from '../app/theme';
 import { clockTime } from '../model/figures';
+import { isolatedPoints } from '../model/line-path';
 import { fixedRange } from '../model/time-range';
+import { AlertLink } from './alert-link';
 import { useSize } from './use-size';
 
 export interface ChartLine {
@@ -32,10 +34,16 @@ interface Props {
   height?: number;
   /** Hides the legend. */
   bare?: boolean;
+  /** The URL of the editor for an alert on this chart, from alertHref. */
+  alert?: string;
+  /** Whether each point is in a highlighted period. */
+  shaded?: readonly boolean[];
+  /** For a chart that does not show the page's time range: dragging does nothing. */
+  still?: boolean;
 }
 
 /** A time series chart. The pointer or the arrow keys select a point, and dragging sets the page's time range. */
-export function TimeChart({ label, start, step, lines, format, marks = [], top, height = 150, bare }: Props) {
+export function TimeChart({ label, start, step, lines, format, marks = [], top, height = 150, bare, alert, shaded, still }: Props) {
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
   const { width } = useSize(box);
@@ -43,7 +51,7 @@ export function TimeChart({ label, start, step, lines, format, marks = [], top, 
   const [at, setAt] = useState<number | null>(null);
   const count = Math.max(0, ...lines.map((l) => l.values.length));
   // Callers create new line objects on every render, so compare by value.
-  const drawn = JSON.stringify([start, step, lines, marks, top]);
+  const drawn = JSON.stringify([start, step, lines, marks, top, shaded]);
 
   useEffect(() => {
     if (width === 0) return undefined;
@@ -51,7 +59,7 @@ export function TimeChart({ label, start, step, lines, format, marks = [], top, 
     const timer = setTimeout(() => {
       if (!box.current) return; // already unmounted; effect cleanup runs only after the next frame
       const times = Array.from({ length: count }, (_, i) => start + i * step);
-      plot.current = new uPlot(options(box.current, { width, height, step, lines, format, marks, top, onPoint: setAt }), [times, ...lines.map((l) => [...l.values])], box.current);
+      plot.current = new uPlot(options(box.current, { width, height, step, lines, format, marks, top, shaded, still, onPoint: setAt }), [times, ...lines.map((l) => [...l.values])], box.current);
     });
     return () => {
       clearTimeout(timer);
@@ -83,11 +91,12 @@ export function TimeChart({ label, start, step, lines, format, marks = [], top, 
         ))}
         {at !== null && <time>{clockTime(start + at * step)}</time>}
       </figcaption>
+      {alert && <AlertLink to={alert} what={label} />}
     </figure>
   );
 }
 
-interface Drawing extends Pick<Props, 'step' | 'lines' | 'format' | 'top'> {
+interface Drawing extends Pick<Props, 'step' | 'lines' | 'format' | 'top' | 'shaded' | 'still'> {
   width: number;
   height: number;
   marks: readonly Deployment[];
@@ -101,16 +110,16 @@ function options(el: HTMLElement, d: Drawing): uPlot.Options {
   const axis: uPlot.Axis = { stroke: color('var(--ink-3)'), font: `11px ${style.fontFamily}`, ticks: { show: false }, gap: 3 };
   return {
     width: d.width, height: d.height, ms: 1, padding: [d.marks.length > 0 ? 16 : 8, 12, 0, 0], legend: { show: false },
-    cursor: { y: false, drag: { x: true, y: false, setScale: false }, points: { size: 6 } },
+    cursor: { y: false, drag: { x: !d.still, y: false, setScale: false }, points: { size: 6 } },
     scales: { y: { range: (_u, low, high) => [Math.min(low ?? 0, 0), high > 0 ? Math.min(high * 1.05, d.top ?? Infinity) : 1] } },
     axes: [
       { ...axis, size: 20, space: 64, grid: { show: false }, values: (_u, at) => at.map((t) => clockTime(t, d.step < 60e3)) },
       { ...axis, size: 52, space: 28, grid: { stroke: color('var(--grid)'), width: 1 }, values: (_u, at) => at.map((v) => (v === 0 ? '0' : d.format(v))) },
     ],
     series: [{}, ...d.lines.map((l): uPlot.Series => ({
-      stroke: color(l.color), width: l.dashed ? 1 : 1.5, dash: l.dashed ? [3, 3] : undefined, spanGaps: true,
+      stroke: color(l.color), width: l.dashed ? 1 : 1.5, dash: l.dashed ? [3, 3] : undefined, spanGaps: false,
       fill: l.filled ? `color-mix(in srgb, ${color(l.color)} 14%, transparent)` : undefined,
-      points: { show: l.values.filter((v) => v !== null).length === 1 },
+      points: { show: false, filter: isolatedPoints(l.values), size: l.dashed ? 2 : 4, fill: color(l.color) },
     }))],
     hooks: {
       setCursor: [(u) => d.onPoint(u.cursor.idx ?? null)],
@@ -118,9 +127,19 @@ function options(el: HTMLElement, d: Drawing): uPlot.Options {
         const [from, to] = [u.select.left, u.select.left + u.select.width].map((x) => u.posToVal(x, 'x'));
         if (u.select.width > 4) setRange(fixedRange(Math.floor(from / d.step) * d.step, Math.ceil(to / d.step) * d.step));
       }],
+      drawAxes: [(u) => drawShade(u, d.shaded ?? [], d.step, color('var(--error)'))],
       draw: [(u) => drawMarks(u, d.marks, color('var(--accent)'), style.fontFamily)],
     },
   };
+}
+
+function drawShade(u: uPlot, shaded: readonly boolean[], step: number, color: string): void {
+  const { ctx, bbox } = u;
+  const x = (at: number): number => Math.min(Math.round(u.valToPos(at, 'x', true)), bbox.left + bbox.width);
+  ctx.save();
+  Object.assign(ctx, { fillStyle: color, globalAlpha: 0.18 });
+  shaded.forEach((is, i) => is && ctx.fillRect(x(u.data[0][i]), bbox.top, Math.max(x(u.data[0][i] + step) - x(u.data[0][i]), 2), bbox.height));
+  ctx.restore();
 }
 
 /** Draws a line for each deployment, newest first, with the version name where it fits. */

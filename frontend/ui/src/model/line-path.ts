@@ -4,13 +4,16 @@ type Line = readonly (number | null)[];
 export const highest = (...lines: (Line | undefined)[]): number =>
   lines.reduce((most, l) => (l ?? []).reduce<number>((m, v) => Math.max(m, v ?? 0), most), 0);
 
-/** Returns the SVG path of a line, scaled from 0 to top. It connects across missing points. A single point appears
- * as a dot with a round line cap. */
+/** Returns the indexes of the values that have no neighbour to draw a line to. */
+export const isolatedPoints = (line: Line): number[] => line.flatMap((v, i) => (v !== null && (line[i - 1] ?? null) === null && (line[i + 1] ?? null) === null ? [i] : []));
+
+/** Returns the SVG path of a line, scaled from 0 to top. A missing value interrupts the line. An isolated value
+ * appears as a dot with a round line cap. */
 export function linePath(line: Line, top: number, width: number, height: number): string {
-  const points = line.flatMap((v, i) => {
-    if (v === null) return [];
+  return line.map((v, i) => {
+    if (v === null) return '';
     const x = line.length > 1 ? (i * width) / (line.length - 1) : width / 2;
-    return [`${x.toFixed(1)} ${(height - (top > 0 ? (v / top) * height : 0)).toFixed(1)}`];
-  });
-  return points.length === 0 ? '' : `M${points.join('L')}${points.length === 1 ? 'h0' : ''}`;
+    const point = `${x.toFixed(1)} ${(height - (top > 0 ? (v / top) * height : 0)).toFixed(1)}`;
+    return (line[i - 1] ?? null) !== null ? `L${point}` : `M${point}${(line[i + 1] ?? null) === null ? 'h0' : ''}`;
+  }).join('');
 }

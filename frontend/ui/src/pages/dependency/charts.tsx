@@ -1,26 +1,28 @@
 import type { Lines } from '../../api/services';
 import type { Dependency } from '../../api/statements';
+import { alertHref } from '../../components/alert-link';
 import { TimeChart, type ChartLine } from '../../components/time-chart';
 import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
 
 /** Charts of rate, errors and duration, each compared with the previous period. */
-export function Charts({ of: { node: { now, kind }, charts } }: { of: Dependency }) {
+export function Charts({ of: { node: { now, kind, name: node, peer }, charts } }: { of: Dependency }) {
   const lines = (of: keyof Lines, name: string, color: string): ChartLine[] => [
     ...(charts.linesBefore ? [{ name: 'previous period', values: charts.linesBefore[of], color: 'var(--ink-3)', dashed: true }] : []),
     { name, values: charts.lines[of], color, filled: of !== 'p95' },
   ];
-  const chart = (title: string, figure: string | false, drawn: ChartLine[], format: (v: number) => string) => (
+  const chart = (measure: string, title: string, figure: string | false, drawn: ChartLine[], format: (v: number) => string) => (
     <section class="panel" aria-label={title}>
       <div class="panel-head"><h2>{title}</h2><p class="headline">{figure}</p></div>
-      <TimeChart label={`${title} over time`} start={charts.start} step={charts.step} lines={drawn} format={format} />
+      <TimeChart label={`${title} over time`} start={charts.start} step={charts.step} lines={drawn} format={format}
+        alert={alertHref({ of: 'dependency', name: peer ?? node, kind }, measure)} />
     </section>
   );
   const isQueue = kind === 'queue';
   return (
     <div class="charts">
-      {chart(isQueue ? 'Messages sent' : 'Calls', `${formatNumber(now.rate)} per second`, lines('rate', 'per second', 'var(--accent)'), formatNumber)}
-      {chart('Errors', now.calls > 0 && formatPercent(now.errors / now.calls), lines('errors', 'errors', 'var(--error)'), formatPercent)}
-      {chart(isQueue ? 'Time to send' : 'Duration', now.calls > 0 && `p50 ${formatSeconds(now.p50)}, p95 ${formatSeconds(now.p95)}`,
+      {chart('rate', isQueue ? 'Messages sent' : 'Calls', `${formatNumber(now.rate)} per second`, lines('rate', 'per second', 'var(--accent)'), formatNumber)}
+      {chart('errors', 'Errors', now.calls > 0 && formatPercent(now.errors / now.calls), lines('errors', 'errors', 'var(--error)'), formatPercent)}
+      {chart('p95', isQueue ? 'Time to send' : 'Duration', now.calls > 0 && `p50 ${formatSeconds(now.p50)}, p95 ${formatSeconds(now.p95)}`,
         [...lines('p95', 'p95', 'var(--warn)'), { name: 'p50', values: charts.lines.p50, color: 'var(--accent)' }], formatSeconds)}
     </div>
   );

@@ -54,7 +54,7 @@ function Details({ of: d }: { of: Dependency }) {
       {d.shortened && <Banner>The time range is longer than this tenant may query, so only its most recent part is shown.</Banner>}
       {d.cut?.map((sentence) => <Banner key={sentence}>{sentence}</Banner>)}
       <Charts of={d} />
-      {d.lag && <LagPanel lag={d.lag} consumed={(d.consumers ?? []).reduce((sum, c) => sum + c.now.calls, 0)} />}
+      {d.lag && <LagPanel queue={d.node.peer ?? d.node.name} lag={d.lag} consumed={(d.consumers ?? []).reduce((sum, c) => sum + c.now.calls, 0)} />}
       <Statements of={d} />
       {isQueue ? <div class="panels">{services('Producers', d.callers)}{services('Consumers', d.consumers)}</div> : services('Callers', d.callers)}
       {d.omittedServices && <p class="quiet">The {d.omittedServices} services with the fewest calls are left out.</p>}

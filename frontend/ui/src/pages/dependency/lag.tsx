@@ -1,5 +1,6 @@
 import type { Lag } from '../../api/statements';
 import { rangeHref } from '../../app/range';
+import { alertHref } from '../../components/alert-link';
 import { Estimated } from '../../components/estimated';
 import { ServiceName } from '../../components/service-name';
 import { TimeChart } from '../../components/time-chart';
@@ -9,7 +10,7 @@ import { serviceParams } from '../../model/services';
 import { Examples } from './examples';
 
 /** Shows how long messages wait in a queue. consumed is the number of messages that the map counts. */
-export function LagPanel({ lag, consumed }: { lag: Lag; consumed: number }) {
+export function LagPanel({ queue, lag, consumed }: { queue: string; lag: Lag; consumed: number }) {
   const { now, before, lines } = lag;
   return (
     <section class="panel" aria-label="Lag">
@@ -22,7 +23,7 @@ export function LagPanel({ lag, consumed }: { lag: Lag; consumed: number }) {
         <p class="nothing">{consumed > 0 ? 'No consumer span leads to the span that sent its message. The lag needs that span as the parent or as a link.' : 'No messages were consumed in this time range.'}</p>
       ) : (
         <div class="panels">
-          <TimeChart label="Lag over time" start={lines.start} step={lines.step} format={formatSeconds}
+          <TimeChart label="Lag over time" start={lines.start} step={lines.step} format={formatSeconds} alert={alertHref({ of: 'dependency', name: queue, kind: 'queue' }, 'backlog')}
             lines={[{ name: 'p95', values: lines.p95, color: 'var(--warn)' }, { name: 'p50', values: lines.p50, color: 'var(--accent)' }]} />
           <div class="figures-frame">
             <table class="figures">

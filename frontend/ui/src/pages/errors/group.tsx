@@ -3,6 +3,7 @@ import type { ErrorGroup, ErrorGroups, ErrorShare } from '../../api/errors';
 import { useDeployments } from '../../api/versions';
 import { rangeHref, type ShownRange } from '../../app/range';
 import { href } from '../../app/router';
+import { alertHref } from '../../components/alert-link';
 import { CopyButton } from '../../components/copy-button';
 import { Estimated } from '../../components/estimated';
 import { ServiceName } from '../../components/service-name';
@@ -42,7 +43,7 @@ export function GroupView({ group: g, all, range }: { group: ErrorGroup; all: Er
       <section class="panel error-chart">
         <div class="panel-head"><h2>{plural(g.count, 'span')}</h2><Estimated from={g.storedCount} /><p class="quiet">{historyOf(g, all)} The latest was at {clockTime(g.last)}.</p></div>
         <TimeChart label={`${each}, over time`} start={all.start} step={all.step * 1000} marks={marks} format={(n) => (Number.isInteger(n) ? groupDigits(n) : '')}
-          lines={[{ name: each, values: countedPoints(g, all), color: 'var(--error)', filled: true }]} />
+          lines={[{ name: each, values: countedPoints(g, all), color: 'var(--error)', filled: true }]} alert={alertHref({ of: 'spans', q: g.query, name: titleOf(g) }, 'count')} />
       </section>
       {details}
     </>

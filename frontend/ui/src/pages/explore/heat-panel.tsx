@@ -6,6 +6,7 @@ import type { Scene } from './scene';
 import type { Latest } from './use-latest';
 import type { HeatAnswer } from '../../api/span-metrics';
 import type { Deployment } from '../../api/versions';
+import { alertHref, AlertLink } from '../../components/alert-link';
 import { Answered } from '../../components/answered';
 import { Estimated } from '../../components/estimated';
 import { useSize } from '../../components/use-size';
@@ -26,7 +27,7 @@ export function HeatPanel({ scene, of, marks }: { scene: Scene; of: Latest<HeatA
     </p>
   );
   return (
-    <Panel name="heat" title="Time and duration of every matching span" head={head} of={of}>
+    <Panel name="heat" title="Time and duration of every matching span" head={<>{head}{shown && <AlertLink to={alertHref({ of: 'spans', q: scene.parts.spans }, 'p95')} what="the matching spans" />}</>} of={of}>
       <div ref={room} class="heat-room" />
       <Answered of={of} what="the heatmap">
         {({ heat, cut }) => (

@@ -2,14 +2,16 @@ import { change } from './address';
 import { Cut, Panel } from './panel';
 import type { Scene } from './scene';
 import type { Latest } from './use-latest';
+import type { Unit } from '../../api/alerts';
 import { valueText, type Metrics, type Series } from '../../api/span-metrics';
 import type { Deployment } from '../../api/versions';
 import { rangeHref } from '../../app/range';
 import { serviceColor } from '../../app/service-colors';
+import { alertHref } from '../../components/alert-link';
 import { Answered } from '../../components/answered';
 import { TimeChart } from '../../components/time-chart';
+import { formatValue } from '../../model/alerts';
 import { serviceColors } from '../../model/colors';
-import { formatNumber, formatSeconds } from '../../model/figures';
 import { groupDigits, plural } from '../../model/format';
 import { sum, type Columns } from '../../model/heatmap';
 import { isDuration } from '../../model/traceql-query';
@@ -43,14 +45,13 @@ function nameOf(s: Series): string {
   return parts.join(' · ') || 'value';
 }
 
-/** Returns the formatter for a query's values. A result calculated from several queries has no known unit. */
-function formatOf(query: string): (v: number) => string {
+/** Returns the unit of a query's values. A result calculated from several queries has no known unit. */
+function unitOf(query: string): Unit {
   const tokens = words(query);
   const calls = tokens.flatMap((t, i) => (t.kind === 'word' && /^rate$|_over_time$/.test(t.text) ? [[t.text, tokens[i + 2]?.text ?? '']] : []));
-  const plain = (v: number): string => (v < 0 ? '−' : '') + formatNumber(Math.abs(v));
-  if (calls.length !== 1 || tokens[0].text === '(') return plain;
+  if (calls.length !== 1 || tokens[0].text === '(') return '';
   const [[name, argument]] = calls;
-  return name === 'rate' ? (v) => `${plain(v)}/s` : name !== 'histogram_over_time' && isDuration(argument) ? formatSeconds : plain;
+  return name === 'rate' ? 'rate' : name !== 'histogram_over_time' && isDuration(argument) ? 'seconds' : '';
 }
 
 /** A query runs as it was typed. This says whether it weighs the sampled spans of the time range. */
@@ -76,14 +77,17 @@ function Chart({ of, marks }: { of: Drawn; marks: Deployment[] }) {
     const color = service ? serviceColor(nameOf(s)) : all.length === 1 ? 'var(--accent)' : `var(--service-${(1 + i * 11) % serviceColors})`;
     return { name: nameOf(s), values: s.values, known: s.known, color };
   });
-  const format = formatOf(of.query);
+  const unit = unitOf(of.query);
+  const format = (v: number): string => formatValue(unit, v);
+  // Rules cannot use compare().
+  const alert = all[0].labels[0]?.key === '__meta_type' ? undefined : alertHref({ of: 'query', q: of.query, unit });
   const { from, step } = of.columns;
   return (
     <>
       <Cut why={of.cut} />
       {of.sampled && <Weighting query={of.query} />}
       <div class="explore-chart">
-        <TimeChart label={`${plural(lines.length, 'line')} of ${of.query}`} start={from + step} step={step} lines={lines} format={format} marks={marks} height={260} />
+        <TimeChart label={`${plural(lines.length, 'line')} of ${of.query}`} start={from + step} step={step} lines={lines} format={format} marks={marks} height={260} alert={alert} />
       </div>
       <div class="figures-frame">
         <table class="figures">

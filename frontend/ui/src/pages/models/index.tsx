@@ -4,6 +4,7 @@ import { useCached } from '../../api/use-cached';
 import { hasModels } from '../../app/has-models';
 import { useRange } from '../../app/range';
 import { useLocation } from '../../app/router';
+import { alertHref } from '../../components/alert-link';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { Conversation } from '../../components/conversation';
@@ -91,17 +92,21 @@ function Totals({ of: { total, currency } }: { of: Overview }) {
 }
 
 function Charts({ of: { points, start, step, currency, total } }: { of: Overview }) {
-  const chart = (title: string, lines: ChartLine[], format: (v: number) => string) => (
+  const { query } = useLocation();
+  // The metrics of language models have no label for the user.
+  const alertOn = (measure: string): string | undefined =>
+    (query.get('user') ? undefined : alertHref({ of: 'models', model: query.get('model') || undefined, service: query.get('service') || undefined }, measure));
+  const chart = (measure: string, title: string, lines: ChartLine[], format: (v: number) => string) => (
     <section class="panel" aria-label={title}>
       <div class="panel-head"><h2>{title}</h2><p class="headline">per {step === 60 ? 'minute' : formatSeconds(step)}</p></div>
-      <TimeChart label={`${title} over time`} start={start} step={step * 1000} lines={lines} format={format} height={120} />
+      <TimeChart label={`${title} over time`} start={start} step={step * 1000} lines={lines} format={format} height={120} alert={alertOn(measure)} />
     </section>
   );
   return (
     <div class="charts">
-      {chart('Calls', [{ name: 'calls', values: points.calls, color: 'var(--accent)', filled: true }, { name: 'errors', values: points.errors, color: 'var(--error)' }], formatNumber)}
-      {chart('Tokens', [{ name: 'input', values: points.input, color: 'var(--accent)', filled: true }, { name: 'output', values: points.output, color: 'var(--warn)' }], formatCount)}
-      {total.cost > 0 && chart('Cost', [{ name: 'cost', values: points.cost, color: 'var(--accent)', filled: true }], (v) => formatCost(v, currency))}
+      {chart('rate', 'Calls', [{ name: 'calls', values: points.calls, color: 'var(--accent)', filled: true }, { name: 'errors', values: points.errors, color: 'var(--error)' }], formatNumber)}
+      {chart('tokens', 'Tokens', [{ name: 'input', values: points.input, color: 'var(--accent)', filled: true }, { name: 'output', values: points.output, color: 'var(--warn)' }], formatCount)}
+      {total.cost > 0 && chart('cost', 'Cost', [{ name: 'cost', values: points.cost, color: 'var(--accent)', filled: true }], (v) => formatCost(v, currency))}
     </div>
   );
 }

@@ -1,5 +1,6 @@
 import { rangeHref } from '../../app/range';
 import { href } from '../../app/router';
+import { alertHref, AlertLink } from '../../components/alert-link';
 import { IconButton } from '../../components/icon-button';
 import { Segmented } from '../../components/segmented';
 import { formatTime, groupDigits, plural } from '../../model/format';
@@ -56,6 +57,7 @@ export function Head({ address, found, shown, area, every, setEvery, again, onVi
       {found.traceQL && (
         <a class="button to-explore" href={rangeHref('/explore', { q: found.traceQL }, readRange(writeAddress(searched), Date.now()))}>Open in Explore</a>
       )}
+      {found.traceQL && <AlertLink to={alertHref({ of: 'spans', q: found.traceQL }, 'count')} what="the matching spans" />}
       <Segmented label="Order" value={address.sort} onChange={(sort) => onView({ ...address, sort })}
         choices={[{ value: 'newest', label: 'Newest' }, { value: 'slowest', label: 'Slowest', what: byID ? undefined : 'The slowest matching traces in the whole time range' }]} />
       <div class="refresh">

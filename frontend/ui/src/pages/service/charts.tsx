@@ -2,17 +2,22 @@ import type { ComponentChildren } from 'preact';
 import type { Lines, Points, Row } from '../../api/services';
 import type { Deployment } from '../../api/versions';
 import { rangeHref } from '../../app/range';
+import { alertHref } from '../../components/alert-link';
 import { TimeChart, type ChartLine } from '../../components/time-chart';
 import { roundDuration } from '../../model/durations';
 import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
 import { inService, type ServiceID } from '../../model/services';
-import { failedCondition, ofOperation, spanset } from '../../model/traceql';
+import { failedCondition, ofOperation, otherOperations, spanset } from '../../model/traceql';
 
 /** The spans that a row counts, in TraceQL. */
 export function callsOf(service: ServiceID, row?: Pick<Row, 'name' | 'kind' | 'incoming'>): string {
   if (row?.kind) return spanset(inService(service), ofOperation(row.name), `kind = ${row.kind}`);
   return spanset(inService(service), row?.incoming ? '(kind = server || kind = consumer)' : '');
 }
+
+/** Returns the URL of the editor for an alert on a row. No query selects the folded operations, so they have none. */
+export const alertOn = (service: ServiceID, row: Pick<Row, 'name' | 'kind'> | undefined, measure?: string): string | undefined =>
+  (row?.kind && row.name === otherOperations ? undefined : alertHref({ of: 'service', service, operation: row?.kind && row.name, kind: row?.kind }, measure));
 
 /** Charts of rate, errors and duration, each compared with the previous period. */
 export function Charts({ service, row, points, marks }: { service: ServiceID; row: Row; points: Points; marks: Deployment[] }) {
@@ -21,10 +26,10 @@ export function Charts({ service, row, points, marks }: { service: ServiceID; ro
     ...(row.linesBefore ? [{ name: 'previous period', values: row.linesBefore[of], color: 'var(--ink-3)', dashed: true }] : []),
     { name, values: row.lines[of], color, filled: of !== 'p95' },
   ];
-  const chart = (title: string, figure: string, drawn: ChartLine[], format: (v: number) => string, next?: ComponentChildren) => (
+  const chart = (measure: string, title: string, figure: string, drawn: ChartLine[], format: (v: number) => string, next?: ComponentChildren) => (
     <section class="panel" aria-label={title}>
       <div class="panel-head"><h2>{title}</h2><p class="headline">{figure}</p>{next}</div>
-      <TimeChart label={`${title} over time`} start={points.start} step={points.step} lines={drawn} format={format} marks={marks} />
+      <TimeChart label={`${title} over time`} start={points.start} step={points.step} lines={drawn} format={format} marks={marks} alert={alertOn(service, row, measure)} />
     </section>
   );
   const different = (diff: string, text: string) => <a class="next" href={rangeHref('/explore', { q: callsOf(service, row), diff })}>{text}</a>;
@@ -32,10 +37,10 @@ export function Charts({ service, row, points, marks }: { service: ServiceID; ro
   const slow = Math.min(row.before?.p95 ?? Infinity, now.p95) * 1e9;
   return (
     <div class="charts">
-      {chart('Calls', `${formatNumber(now.rate)} per second`, lines('rate', 'calls per second', 'var(--accent)'), formatNumber)}
-      {chart('Errors', now.calls > 0 ? formatPercent(now.errors / now.calls) : '', lines('errors', 'errors', 'var(--error)'), formatPercent,
+      {chart('rate', 'Calls', `${formatNumber(now.rate)} per second`, lines('rate', 'calls per second', 'var(--accent)'), formatNumber)}
+      {chart('errors', 'Errors', now.calls > 0 ? formatPercent(now.errors / now.calls) : '', lines('errors', 'errors', 'var(--error)'), formatPercent,
         now.errors > 0 && different(spanset(failedCondition(Boolean(now.httpErrors))), 'What do they have in common?'))}
-      {chart('Duration', now.calls > 0 ? `p95 ${formatSeconds(now.p95)}` : '', [...lines('p95', 'p95', 'var(--warn)'), { name: 'p50', values: row.lines.p50, color: 'var(--accent)' }], formatSeconds,
+      {chart('p95', 'Duration', now.calls > 0 ? `p95 ${formatSeconds(now.p95)}` : '', [...lines('p95', 'p95', 'var(--warn)'), { name: 'p50', values: row.lines.p50, color: 'var(--accent)' }], formatSeconds,
         now.calls > 0 && different(`{ duration > ${roundDuration(slow, 'floor')} }`, 'What do slow calls have in common?'))}
     </div>
   );

@@ -10,6 +10,7 @@ import { Banner } from '../../components/banner';
 import { Estimated } from '../../components/estimated';
 import { Budget, objectiveWords, useObjectives } from '../../components/overview/budget';
 import { Findings } from '../../components/overview/findings';
+import { Firing } from '../../components/overview/firing';
 import { Changed, RowsTable } from '../../components/overview/rows-table';
 import { ServiceName } from '../../components/service-name';
 import { useRefreshing } from '../../components/use-refreshing';
@@ -19,7 +20,7 @@ import { inService, readService, serviceLabel, serviceParams, type ServiceID } f
 import { rangeWords } from '../../model/time-range';
 import { otherOperations, quote, spanset } from '../../model/traceql';
 import { BreakdownLinks } from './breakdown-links';
-import { callsOf, Charts } from './charts';
+import { alertOn, callsOf, Charts } from './charts';
 import { Neighbours } from './neighbours';
 import { searchParams, Slowest } from './slowest';
 import { VersionsPanel } from './versions';
@@ -56,9 +57,11 @@ export default function ServicePage() {
           <a class="button" href={rangeHref('/errors', serviceParams(service))}>Errors</a>
           <a class="button" href={rangeHref('/map', { service: serviceLabel(service) })}>Map</a>
           <a class="button" href={rangeHref('/search', searchParams(service, searched))}>Traces</a>
+          {row && alertOn(service, row) && <a class="button" href={alertOn(service, row, 'objective')}>Create objective</a>}
         </nav>
       </header>
       {loaded?.serviceNamespaces && <Namespaces service={service} all={loaded.serviceNamespaces} />}
+      <Firing range={range} service={service.name} operation={operation} />
       <Findings range={range} marks={marks} service={service} pageLoads={overview.state === 'loading'} />
       <Answered of={overview} what="the service">
         {(o) => (

@@ -11,6 +11,7 @@ import { Loading, Message } from '../../components/message';
 import { NoSpansYet, onlyClew } from '../../components/no-spans';
 import { Budget, useObjectives } from '../../components/overview/budget';
 import { Findings } from '../../components/overview/findings';
+import { Firing } from '../../components/overview/firing';
 import { RowsTable } from '../../components/overview/rows-table';
 import { ServiceName } from '../../components/service-name';
 import { useRefreshing } from '../../components/use-refreshing';
@@ -28,10 +29,11 @@ export default function ServicesPage() {
   const empty = overview.state === 'loaded' && !overview.answer.incomplete && onlyClew(overview.answer.value.services.map((s) => s.name));
   useTitle('Services');
   useRefreshing(!range.lookback || overview.stale ? 0 : empty ? 2000 : 30_000);
-  if (empty) return <Nothing range={range} />;
+  if (empty) return <><div class="page firing-alone"><Firing range={range} /></div><Nothing range={range} /></>;
   return (
     <div class="page">
       <h1 class="sr-only">Services</h1>
+      <Firing range={range} />
       <Findings range={range} marks={marks} pageLoads={overview.state === 'loading'} />
       <Answered of={overview} what="services">{(o) => <List overview={o} range={range} marks={marks} />}</Answered>
     </div>

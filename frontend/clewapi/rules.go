@@ -1,0 +1,90 @@
+package clewapi
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// maxRuleBody is large enough for a rule with all texts at their limits, unless most of them are escaped.
+const maxRuleBody = 256 << 10
+
+// Rules is the ruler's API for the web app, a *ruler.WebAPI. It restricts its responses to what the user in the
+// context may see.
+type Rules interface {
+	Firing(ctx context.Context, t tenant.ID, service string) (any, error)
+	Rules(ctx context.Context, t tenant.ID, readOnly string) (any, error)
+	Export(ctx context.Context, t tenant.ID) (any, error)
+	Preview(ctx context.Context, t tenant.ID, body []byte) (any, error)
+	Save(ctx context.Context, t tenant.ID, id, user string, body []byte) (any, error)
+	Delete(ctx context.Context, t tenant.ID, id, user string) (any, error)
+}
+
+type rulesAPI struct{ rules Rules }
+
+// RuleRoutes returns the routes for alerts and objectives.
+func RuleRoutes(rules Rules) []Route {
+	a := rulesAPI{rules}
+	return []Route{
+		{"GET /api/clew/alerts", a.firing},
+		{"GET /api/clew/rules", a.list},
+		{"GET /api/clew/rules/export", a.export},
+		{"POST /api/clew/rules/preview", a.preview},
+		{"POST /api/clew/rules", a.save},
+		{"PUT /api/clew/rules/{id}", a.save},
+		{"DELETE /api/clew/rules/{id}", a.remove},
+	}
+}
+
+func (a rulesAPI) firing(r *http.Request, t tenant.ID) (any, error) {
+	return a.rules.Firing(r.Context(), t, r.URL.Query().Get("service"))
+}
+
+func (a rulesAPI) list(r *http.Request, t tenant.ID) (any, error) {
+	return a.rules.Rules(r.Context(), t, authorOf(r).ReadOnly)
+}
+
+func (a rulesAPI) export(r *http.Request, t tenant.ID) (any, error) {
+	return a.rules.Export(r.Context(), t)
+}
+
+func (a rulesAPI) preview(r *http.Request, t tenant.ID) (any, error) {
+	body, err := ruleBody(r)
+	if err != nil {
+		return nil, err
+	}
+	return a.rules.Preview(r.Context(), t, body)
+}
+
+func (a rulesAPI) save(r *http.Request, t tenant.ID) (any, error) {
+	body, err := ruleBody(r)
+	if err != nil {
+		return nil, err
+	}
+	return a.rules.Save(r.Context(), t, r.PathValue("id"), authorOf(r).User, body)
+}
+
+func (a rulesAPI) remove(r *http.Request, t tenant.ID) (any, error) {
+	if _, err := ruleBody(r); err != nil {
+		return nil, err
+	}
+	return a.rules.Delete(r.Context(), t, r.PathValue("id"), authorOf(r).User)
+}
+
+// ruleBody returns the body of a request, unless another site has sent it.
+func ruleBody(r *http.Request) ([]byte, error) {
+	if err := http.NewCrossOriginProtection().Check(r); err != nil {
+		return nil, &frontend.Error{Code: http.StatusForbidden, Msg: "this request was not sent by a page of this server; a proxy in front of it must forward the Host header"}
+	}
+	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxRuleBody))
+	if errors.As(err, new(*http.MaxBytesError)) {
+		return nil, &frontend.Error{Code: http.StatusRequestEntityTooLarge, Msg: "the body is larger than 256 KiB: shorten the rule"}
+	} else if err != nil {
+		return nil, &frontend.Error{Code: http.StatusBadRequest, Msg: "cannot read the body: " + err.Error()}
+	}
+	return body, nil
+}

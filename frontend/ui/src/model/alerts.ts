@@ -1,0 +1,44 @@
+// Describes alerts in words.
+import type { Episode, Unit } from '../api/alerts';
+import { clockTime, formatNumber, formatPercent, formatSeconds } from './figures';
+
+/** Formats a measured value. */
+export function formatValue(unit: Unit | undefined, v: number): string {
+  const size = Math.abs(v);
+  const text = unit === 'ratio' ? formatPercent(size) : unit === 'seconds' ? formatSeconds(size) : formatNumber(size) + (unit === 'rate' ? '/s' : '');
+  return v < 0 ? `−${text}` : text;
+}
+
+/** The unit in which people enter a threshold, and how many of those make one of the query's unit. */
+export const inputUnits: Record<Unit, { name: string; factor: number }> = {
+  '': { name: '', factor: 1 }, ratio: { name: '%', factor: 100 }, seconds: { name: 'ms', factor: 1000 }, rate: { name: 'per second', factor: 1 },
+};
+
+/** Removes the rounding errors of a change of unit. */
+export const exact = (v: number): number => Number(v.toPrecision(15));
+
+/** Formats a threshold without rounding it: "2.55 %". */
+export const thresholdText = (unit: Unit = '', v: number): string => `${exact(v * inputUnits[unit].factor)} ${inputUnits[unit].name}`.trim();
+
+/** "4 min", "2 h 10 min", "3 d 4 h". */
+export function lengthWords(ms: number): string {
+  const minutes = Math.max(1, Math.round(ms / 60e3));
+  const [d, h, m] = [Math.floor(minutes / 1440), Math.floor(minutes / 60) % 24, minutes % 60];
+  return [d && `${d} d`, h && `${h} h`, !d && m && `${m} min`].filter(Boolean).join(' ');
+}
+
+/** "since 14:02", or "14:02 for 12 min". */
+export const timeWords = (from: number, to?: number): string => (to ? `${clockTime(from)} for ${lengthWords(to - from)}` : `since ${clockTime(from)}`);
+
+/** The labels that tell the alerts of one rule apart, as "name=value". */
+export const labelWords = (labels: Record<string, string>): string[] =>
+  Object.entries(labels).filter(([name]) => !['alertname', 'severity', 'objective'].includes(name)).map(([name, value]) => `${name}=${value}`);
+
+const kinds: Record<string, string> = {
+  ErrorBudgetBurningFast: 'error budget is burning fast', ErrorBudgetBurningSlowly: 'error budget is burning slowly', ClewRuleNotEvaluated: 'cannot be evaluated',
+};
+
+/** Describes one of the alerts that Clew names itself. It is empty for other alerts. */
+export const kindWords = (labels: Record<string, string>): string => (Object.hasOwn(kinds, labels.alertname) ? kinds[labels.alertname] : '');
+
+export const titleOf = (e: Episode): string => [e.rule, kindWords(e.labels)].filter(Boolean).join(': ');

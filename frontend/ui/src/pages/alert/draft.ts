@@ -1,0 +1,102 @@
+// The editor's form. It holds unvalidated text, which ruleOf validates and converts.
+import type { StoredObjective, StoredRule, Unit } from '../../api/alerts';
+import { exact, inputUnits } from '../../model/alerts';
+import { apiDuration, parseDuration } from '../../model/durations';
+import type { Measure } from './measures';
+
+export interface Draft {
+  /** The key of a measure, "query" for a query that the user writes, or "objective". */
+  choice: string;
+  query: string;
+  unit: Unit;
+  op: '>' | '<';
+  threshold: string;
+  window: string;
+  wait: string;
+  /** The fields of an objective. target is a percentage. */
+  target: string;
+  fasterThan: string;
+  ignoreErrors: boolean;
+  period: string;
+  minCalls: string;
+  /** Undefined until the user replaces the suggested name. */
+  name?: string;
+  severity: string;
+  summary: string;
+  /** One name=value on each line. */
+  labels: string;
+}
+
+export const blank: Draft = {
+  choice: 'errors', query: '', unit: '', op: '>', threshold: '', window: '5m', wait: '5m',
+  target: '99.9', fasterThan: '', ignoreErrors: false, period: '30d', minCalls: '', severity: 'warning', summary: '', labels: '',
+};
+
+const inputText = (unit: Unit, v: number): string => String(exact(v * inputUnits[unit].factor));
+
+/** Returns the fields that choosing a measure sets. */
+export const chosen = (m: Measure): Partial<Draft> => ({ choice: m.key, unit: m.unit, op: m.op, threshold: inputText(m.unit, m.threshold) });
+
+const labelLines = ({ severity: _, ...labels }: Record<string, string> = {}): string => Object.entries(labels).map(([name, value]) => `${name}=${value}`).join('\n');
+
+export function draftOf({ name, labels, annotations, alert: a, objective: o }: StoredRule): Draft {
+  return {
+    ...blank, name, severity: labels?.severity ?? '', summary: annotations?.summary ?? '', labels: labelLines(labels),
+    ...(a && { choice: 'query', query: a.query, unit: a.unit ?? '', op: a.op, threshold: inputText(a.unit ?? '', a.threshold), window: a.window ?? '1m', wait: a.for ?? '' }),
+    ...(o && { choice: 'objective', target: inputText('ratio', o.target), fasterThan: o.fasterThan ?? '', ignoreErrors: o.ignoreErrors ?? false, period: o.window ?? '30d', minCalls: String(o.minCalls ?? '') }),
+  };
+}
+
+/** Every TraceQL metrics query has a | outside of strings and comments, and no PromQL query does. */
+export const isTraceQL = (query: string): boolean => query.replace(/"(\\.|[^"\\])*"|'(\\.|[^'\\])*'|`[^`]*`|(#|\/\/).*/g, '').includes('|');
+
+/** Parses a number, also with spaces or a decimal comma. "1,000" is ambiguous, and is not a number. */
+export function parseNumber(text: string): number | null {
+  const s = text.replace(/\s/g, '').replace('−', '-');
+  if (/^-?[1-9]\d{0,2},\d{3}$/.test(s) || !/^[-+]?(\d+[.,]?\d*|[.,]\d+)(e[-+]?\d+)?$/i.test(s)) return null;
+  const n = Number(s.replace(',', '.'));
+  return Number.isFinite(n) ? n : null;
+}
+
+/** Parses a threshold into the query's unit. It may have a unit of its own, as in "5 %" or "1.5s". */
+export function parseThreshold(unit: Unit, text: string): number | null {
+  const n = parseNumber(unit === 'ratio' ? text.replace(/%\s*$/, '') : unit === 'rate' ? text.replace(/\/s\s*$/, '') : text);
+  if (n !== null) return exact(n / inputUnits[unit].factor);
+  const nanos = unit === 'seconds' && !/,\d{3}/.test(text) ? parseDuration(text.toLowerCase().replace(',', '.')) : null;
+  return nanos === null ? null : exact(nanos / 1e9);
+}
+
+export type Mistakes = Partial<Record<keyof Draft, string>>;
+
+function parseLabels(text: string): Record<string, string> | null {
+  const lines = text.split('\n').filter((l) => l.trim()).map((l) => /^\s*([A-Za-z]\w*)\s*[=:]\s*(\S.*?)\s*$/.exec(l));
+  return lines.includes(null) ? null : Object.fromEntries(lines.map((m) => [m![1], m![2]]));
+}
+
+/** Converts the fields of the first two steps. calls says which spans an objective counts. */
+export function conditionOf(d: Draft, query: string, calls: Omit<StoredObjective, 'target'>): { condition: Pick<StoredRule, 'alert' | 'objective'>; mistakes: Mistakes } {
+  const mistakes: Mistakes = {};
+  if (d.choice !== 'objective') {
+    const threshold = parseThreshold(d.unit, d.threshold);
+    if (threshold === null) mistakes.threshold = 'Enter a number such as 2.5 or 1000.';
+    return { mistakes, condition: { alert: { query, op: d.op, threshold: threshold ?? 0, unit: d.unit, window: isTraceQL(query) ? d.window : undefined, for: d.wait } } };
+  }
+  const target = parseThreshold('ratio', d.target.replace(',', '.')) ?? 0;
+  if (target < 0.01 || target >= 1) mistakes.target = 'Enter a percentage from 1 to below 100, such as 99.9.';
+  const seconds = d.fasterThan.trim() ? parseThreshold('seconds', d.fasterThan) ?? -1 : 0;
+  if (seconds < 0) mistakes.fasterThan = 'Enter a duration such as 300ms or 2s, or leave it empty.';
+  if (!/^\d{0,9}$/.test(d.minCalls.trim())) mistakes.minCalls = 'Enter a whole number, or leave it empty.';
+  const fasterThan = seconds > 0 ? apiDuration(`${exact(seconds * 1000)}ms`) : undefined;
+  return { mistakes, condition: { objective: { ...calls, target, fasterThan, ignoreErrors: d.ignoreErrors && seconds > 0, window: d.period, minCalls: Number(d.minCalls) || undefined } } };
+}
+
+/** Converts the fields of the last step. old is the rule that is being edited. */
+export function namingOf(d: Draft, name: string, old?: StoredRule): { naming: StoredRule; mistakes: Mistakes } {
+  const mistakes: Mistakes = {};
+  // The API allows values that the text field cannot express.
+  const labels = old && d.labels === labelLines(old.labels) ? { ...old.labels, severity: '' } : parseLabels(d.labels);
+  if (!labels) mistakes.labels = 'Write one label on each line, such as team=payments.';
+  if (!name.trim()) mistakes.name = 'Enter a name.';
+  const severity = d.choice === 'objective' ? old?.labels?.severity ?? '' : d.severity;
+  return { mistakes, naming: { id: old?.id, revision: old?.revision, name, labels: { ...labels, severity: labels?.severity || severity }, annotations: { ...old?.annotations, summary: d.summary.trim() } } };
+}

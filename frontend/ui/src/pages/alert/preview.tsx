@@ -1,0 +1,63 @@
+import { getPreview, type Preview, type StoredRule } from '../../api/alerts';
+import { useAnswer } from '../../api/use-answer';
+import { Answered } from '../../components/answered';
+import { Banner } from '../../components/banner';
+import { TimeChart } from '../../components/time-chart';
+import { formatValue, kindWords, labelWords, lengthWords, timeWords } from '../../model/alerts';
+import { clockTime } from '../../model/figures';
+import { groupDigits, plural } from '../../model/format';
+
+type Condition = Pick<StoredRule, 'alert' | 'objective'>;
+
+/** How long typing must pause before a preview starts, in milliseconds. */
+const pause = 350;
+
+/** The number of alerts that are listed. */
+const listed = 8;
+
+/** Shows when a rule would have fired in the last week. */
+export function PreviewPanel({ of }: { of: Condition }) {
+  const got = useAnswer(JSON.stringify(of), async (signal) => {
+    await new Promise((resolve) => setTimeout(resolve, pause));
+    return getPreview({ name: '', ...of }, signal);
+  });
+  return (
+    <section class="alert-preview" aria-label="Preview" aria-busy={got.state === 'loading'}>
+      <Answered of={got} what="the preview">{(p) => <Result preview={p} of={of} />}</Answered>
+    </section>
+  );
+}
+
+function Result({ preview: p, of: { alert, objective } }: { preview: Preview; of: Condition }) {
+  const period = p.end - p.start > 6 * 86_400_000 + 22 * 3_600_000 ? 'In the last week' : `Since ${clockTime(p.start)}`;
+  const level = alert ? alert.threshold : 1 - objective!.target;
+  const name = !alert ? 'bad calls' : p.step > 60_000 ? (alert.op === '>' ? 'highest value' : 'lowest value') : 'value';
+  const good = p.calls ? Math.floor((1 - p.badCalls! / p.calls) * 1e5) / 1e3 : undefined;
+  return (
+    <>
+      {p.values.length > 0 && (
+        <p class="alert-verdict" role="status">
+          {period}, this {p.count === 0 ? <b>would not have fired</b> : <>would have fired <b>{p.count === 1 ? 'once' : `${groupDigits(p.count)} times`}</b>, for {lengthWords(p.firingSeconds * 1000)} in total</>}.
+          {good !== undefined && ` Of ${plural(Math.round(p.calls!), 'call')}, ${good} % were good.`}
+        </p>
+      )}
+      {p.warnings?.map((w) => <Banner key={w}><bdi>{w[0].toUpperCase() + w.slice(1)}.</bdi></Banner>)}
+      {p.values.length > 0 && (
+        <TimeChart still label="The values, and the times when the alert would have fired" start={p.start} step={p.step} height={190} shaded={p.firing}
+          format={(v) => formatValue(alert ? alert.unit : 'ratio', v)}
+          lines={[{ name, values: p.values, color: 'var(--accent)' }, { name: alert ? 'threshold' : 'allowed on average', values: p.values.map(() => level), color: 'var(--error)', dashed: true }]} />
+      )}
+      <ul class="episodes">
+        {p.firings.slice(0, listed).map((f, i) => (
+          <li key={i}>
+            <p>
+              {timeWords(f.firedAt, f.resolvedAt)}{!f.resolvedAt && ', and still firing'} <span class="quiet">{kindWords(f.labels)}</span>
+              {labelWords(f.labels).map((l) => <bdi key={l} class="alert-label">{l}</bdi>)}
+            </p>
+          </li>
+        ))}
+      </ul>
+      {p.count > listed && <p class="quiet">These are the latest {listed}.</p>}
+    </>
+  );
+}

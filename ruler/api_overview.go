@@ -1,0 +1,261 @@
+package ruler
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/common/model"
+
+	"github.com/clewtrace/clew/engine/promeval"
+	"github.com/clewtrace/clew/ruler/rulefile"
+	"github.com/clewtrace/clew/ruler/stored"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// maxListedAlerts bounds the alerts of one rule in a response, and the firing alerts.
+const maxListedAlerts = 100
+
+// The following types follow the conventions of Clew's own API: times are Unix milliseconds.
+
+type overviewJSON struct {
+	Rules []*entryJSON `json:"rules"`
+	// Removed is the history of rules that were deleted or renamed.
+	Removed []episodeJSON `json:"removed"`
+	MayEdit bool          `json:"mayEdit"`
+	Reason  string        `json:"reason,omitempty"` // why MayEdit is false
+	// Notifies is false if no Alertmanager is configured.
+	Notifies   bool     `json:"notifies"`
+	Restricted bool     `json:"restricted,omitempty"`
+	Warnings   []string `json:"warnings,omitempty"`
+}
+
+// entryJSON is an alerting rule or an objective.
+type entryJSON struct {
+	Name string `json:"name"`
+	// Either File or Stored says where it comes from. Namespace-restricted users get neither.
+	File   string       `json:"file,omitempty"`
+	Stored *stored.Rule `json:"stored,omitempty"`
+	// State is firing, pending, failing, ok, new (not evaluated yet) or unused.
+	State    string   `json:"state"`
+	Error    string   `json:"error,omitempty"`
+	Warnings []string `json:"warnings,omitempty"`
+	// Query and For describe an alerting rule.
+	Query     string         `json:"query,omitempty"`
+	For       string         `json:"for,omitempty"`
+	Objective *objectiveJSON `json:"objective,omitempty"`
+	// Alerts are pending or firing, and History has the resolved ones, newest first.
+	Alerts        []episodeJSON `json:"alerts"`
+	OmittedAlerts int           `json:"omittedAlerts,omitempty"`
+	History       []episodeJSON `json:"history"`
+
+	owner string
+}
+
+// episodeJSON is an alert that is pending, firing or resolved.
+type episodeJSON struct {
+	// Rule is the name of its rule or objective.
+	Rule   string            `json:"rule"`
+	State  string            `json:"state"`
+	Labels map[string]string `json:"labels"`
+	// Services are the services that it is about, and Operation their operation or span name, if known.
+	Services    []string `json:"services,omitempty"`
+	Operation   string   `json:"operation,omitempty"`
+	Summary     string   `json:"summary,omitempty"`
+	Description string   `json:"description,omitempty"`
+	Since       int64    `json:"since"`
+	ResolvedAt  int64    `json:"resolvedAt,omitempty"`
+	Search      string   `json:"search,omitempty"` // the parameters of the search page
+	Erased      bool     `json:"erased,omitempty"`
+}
+
+func episodeOf(rule, state string, labels map[string]string, search string) episodeJSON {
+	link, _ := url.ParseQuery(search) // the ruler has encoded it
+	e := episodeJSON{Rule: rule, State: state, Labels: labels, Search: search, Operation: link.Get("operation")}
+	if own := cmp.Or(link.Get("service"), labels["service"]); own != "" {
+		e.Services = []string{own}
+	}
+	for _, end := range []string{labels["server"], labels["client"]} {
+		if end != "" && !slices.Contains(e.Services, end) {
+			e.Services = append(e.Services, end)
+		}
+	}
+	return e
+}
+
+// addState adds the state that is stored under a key.
+func (v *view) addState(e *entryJSON, key string) {
+	rs := v.state.rule(key)
+	e.owner, e.Error = ownerOf(key), cmp.Or(e.Error, v.reason(rs.Error))
+	state := "ok"
+	if rs.Evaluated.IsZero() {
+		state = "new"
+	} else if rs.Error != "" {
+		state = "failing"
+	}
+	e.State = worse(e.State, state)
+	if rs.Unweighted && e.Objective == nil {
+		e.Warnings = append(slices.Clip(e.Warnings), promeval.UnweightedWarning)
+	}
+	for _, a := range rs.Alerts {
+		e.Alerts, e.State = append(e.Alerts, a.episode(e.Name)), worse(e.State, a.state())
+	}
+	for _, a := range rs.Failing {
+		if a.firing() && !v.limited {
+			e.Alerts = append(e.Alerts, a.episode(e.Name))
+		}
+	}
+}
+
+func (a *alert) episode(rule string) episodeJSON {
+	e := episodeOf(rule, a.state(), a.Labels, searchOfLink(a.Link))
+	e.Summary, e.Description, e.Since = a.Annotations["summary"], a.Annotations["description"], later(a.ActiveAt, a.FiredAt).UnixMilli()
+	return e
+}
+
+var statesByUrgency = []string{"firing", "failing", "pending", "unused", "new", "ok", ""}
+
+func compareStates(a, b string) int {
+	return slices.Index(statesByUrgency, a) - slices.Index(statesByUrgency, b)
+}
+
+func worse(a, b string) string { return slices.MinFunc([]string{a, b}, compareStates) }
+
+// compareEpisodes puts firing alerts first, then the critical ones, then the newest.
+func compareEpisodes(a, b episodeJSON) int {
+	rank := func(e *episodeJSON) int { return slices.Index([]string{"warning", "critical"}, e.Labels["severity"]) }
+	return cmp.Or(compareStates(a.State, b.State), rank(&b)-rank(&a), cmp.Compare(b.Since, a.Since))
+}
+
+// entries returns the alerting rules and objectives that the user may see, with all their alerts.
+func (v *view) entries() []*entryJSON {
+	out, checked := []*entryJSON{}, v.rules.check(v.metrics)
+	definitions := map[any]*stored.Rule{}
+	for _, s := range v.rules.stored {
+		switch {
+		case s.rule != nil:
+			definitions[s.rule] = s.Rule
+		case s.objective != nil:
+			definitions[s.objective] = s.Rule
+		case !v.limited:
+			out = append(out, &entryJSON{Name: s.Name, Stored: s.Rule, State: "unused", Error: s.unused.Error()})
+		}
+	}
+	add := func(e *entryJSON, parsed any, at rulefile.Place) {
+		if out = append(out, e); v.limited {
+			return
+		}
+		if e.Stored = definitions[parsed]; e.Stored == nil {
+			e.File = exportName(at.File)
+		}
+	}
+	for rule := range v.rules.Rules {
+		if !rule.Alerting || v.limited {
+			continue
+		}
+		e := &entryJSON{Name: rule.Name, Query: rule.Expr, Warnings: checked.warnings[rule]}
+		if rule.For > 0 {
+			e.For = model.Duration(rule.For).String()
+		}
+		v.addState(e, rule.Key)
+		add(e, rule, rule.Place)
+	}
+	for _, o := range v.objectives() {
+		shown := v.objective(o)
+		e := &entryJSON{Name: o.Name, Objective: &shown, Warnings: shown.Warnings, State: "ok", owner: ownerOf(burnRule{Objective: o}.key())}
+		if shown.BudgetLeft == nil {
+			e.State = "new"
+		}
+		for _, b := range burnRules(o) {
+			v.addState(e, b.key())
+		}
+		add(e, o, o.Place)
+	}
+	return out
+}
+
+// addHistory gives each entry its resolved alerts, and returns those that belong to none.
+func (v *view) addHistory(entries []*entryJSON, limits *HistoryConfig) []episodeJSON {
+	removed, byOwner := []episodeJSON{}, map[string]*entryJSON{}
+	for _, e := range slices.Backward(entries) {
+		byOwner[e.owner] = e
+	}
+	for _, p := range slices.Backward(v.state.History) {
+		owner, name := byOwner[p.Owner], p.Labels[model.AlertNameLabel]
+		// The objective may have had an operation when the alert fired.
+		hidden := v.limited && (owner == nil || p.Labels[rollups.LabelOperation] != "" || name == notEvaluated)
+		if hidden || limits.expired(&p) {
+			continue
+		}
+		e := episodeOf(cmp.Or(p.Labels["objective"], name), "resolved", p.Labels, p.Search)
+		e.Since, e.ResolvedAt, e.Erased = p.FiredAt.UnixMilli(), p.ResolvedAt.UnixMilli(), p.Erased
+		if owner == nil {
+			removed = append(removed, e)
+			continue
+		}
+		e.Rule, owner.History = owner.Name, append(owner.History, e)
+	}
+	return removed
+}
+
+// Rules returns the tenant's alerting rules and objectives with their state and history. readOnly is the
+// gateway's reason why the user may not change them, if it has one.
+func (a *WebAPI) Rules(ctx context.Context, id tenant.ID, readOnly string) (any, error) {
+	if id.Many() {
+		return nil, errManyTenants
+	}
+	out := overviewJSON{Reason: readOnly, Notifies: len(a.cfg.Alertmanager.URLs) > 0}
+	if err := a.mayWrite(ctx, id); err != nil {
+		out.Reason = err.Error()
+	}
+	unread := a.refreshStored(ctx, id) // another frontend may have saved a rule just now
+	v, err := a.viewOf(ctx, id)
+	if err != nil {
+		return nil, stored.Errorf(http.StatusServiceUnavailable, "cannot read the state of the alerts: %s", v.reason(err.Error()))
+	}
+	if unread != nil {
+		out.Warnings = []string{"the stored rules may be out of date: " + v.reason(unread.Error())}
+	}
+	out.Rules, out.MayEdit, out.Restricted = v.entries(), out.Reason == "", v.limited
+	out.Removed = v.addHistory(out.Rules, &a.cfg.History)
+	for _, e := range out.Rules {
+		slices.SortStableFunc(e.Alerts, compareEpisodes)
+		e.OmittedAlerts = max(0, len(e.Alerts)-maxListedAlerts)
+		e.Alerts, e.History = append([]episodeJSON{}, e.Alerts[:len(e.Alerts)-e.OmittedAlerts]...), append([]episodeJSON{}, e.History...)
+	}
+	slices.SortStableFunc(out.Rules, func(a, b *entryJSON) int {
+		return cmp.Or(compareStates(a.State, b.State), strings.Compare(strings.ToLower(a.Name), strings.ToLower(b.Name)))
+	})
+	return out, nil
+}
+
+// Firing returns the alerts that fire now, the most urgent first. If service is not empty, it returns only
+// those about that service. A cross-tenant query has none.
+func (a *WebAPI) Firing(ctx context.Context, id tenant.ID, service string) (any, error) {
+	out := struct {
+		Alerts  []episodeJSON `json:"alerts"`
+		Omitted int           `json:"omitted,omitempty"`
+	}{Alerts: []episodeJSON{}}
+	if id.Many() {
+		return out, nil
+	}
+	v, err := a.viewOf(ctx, id)
+	if err != nil {
+		return nil, stored.Errorf(http.StatusServiceUnavailable, "cannot read the state of the alerts: %s", v.reason(err.Error()))
+	}
+	for _, entry := range v.entries() {
+		for _, e := range entry.Alerts {
+			if e.State == "firing" && (service == "" || slices.Contains(e.Services, service)) {
+				out.Alerts = append(out.Alerts, e)
+			}
+		}
+	}
+	slices.SortStableFunc(out.Alerts, compareEpisodes)
+	out.Omitted = max(0, len(out.Alerts)-maxListedAlerts)
+	out.Alerts = out.Alerts[:len(out.Alerts)-out.Omitted]
+	return out, nil
+}

@@ -1,0 +1,168 @@
+package stored
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/deletion"
+	"github.com/clewtrace/clew/storage/redaction"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Erase removes from the stored rules what a deletion covers, and returns the IDs of the rules that it changed.
+// It is idempotent. It needs the record's query, so it must first be called while the record is matching.
+//
+//	a whole tenant                        removes the rules
+//	an attribute of all spans             erases the values that rules compare it with
+//	all spans with an attribute's value   erases that value from the rules that name it
+//
+// Any other deletion leaves spans with the same values, so the rules stay as they are. So do rules that were
+// saved after the deletion took effect.
+func Erase(ctx context.Context, store backend.Store, id tenant.ID, r *deletion.Record) (changed []string, err error) {
+	deleted := deletedValues(r)
+	if len(deleted) == 0 && !r.DeletesTenant() {
+		return nil, nil
+	}
+	_, err = Change(ctx, store, id, func(all []*Rule) (kept []*Rule, _ error) {
+		for _, rule := range all {
+			next := rule
+			switch {
+			case !r.Hidden.IsZero() && rule.At > r.Hidden.UnixMilli():
+			case r.DeletesTenant():
+				next = nil
+			default:
+				next = rule.without(deleted)
+			}
+			if next != rule && !slices.Contains(changed, rule.ID) {
+				changed = append(changed, rule.ID)
+			}
+			if next != nil {
+				kept = append(kept, next)
+			}
+		}
+		return kept, nil
+	})
+	if errors.Is(err, ErrUnreadable) && r.DeletesTenant() {
+		err = overwrite(ctx, store, id)
+	}
+	return changed, err
+}
+
+// deletedValue is a value of an attribute. An empty key stands for every attribute, and an empty value for every value.
+type deletedValue struct{ key, value string }
+
+func deletedValues(r *deletion.Record) []deletedValue {
+	attribute, _ := redaction.ParseAttribute(r.Attribute) // it was checked when the deletion was requested
+	if r.Kind == deletion.All && attribute.Key != "" {
+		return []deletedValue{{key: attribute.Key}}
+	}
+	q, err := traceql.Parse(r.Query)
+	allTimes := r.Start == 0 && (r.End == 0 || int64(r.End) >= r.Created.UnixNano())
+	if r.Kind != deletion.ByQuery || !allTimes || err != nil || q.Pipeline == nil || len(q.Pipeline.Stages) != 1 {
+		return nil
+	}
+	if f, ok := q.Pipeline.Stages[0].(*traceql.Filter); ok {
+		// If only an attribute is redacted, the values of other attributes stay.
+		return slices.DeleteFunc(alternatives(f.Expr), func(d deletedValue) bool { return r.Attribute != "" && d.key != attribute.Key })
+	}
+	return nil
+}
+
+// alternatives returns the values that each satisfy a condition on their own. It leaves out the names of services,
+// because whoever deletes the traces of a service still wants its alerts.
+func alternatives(e traceql.FieldExpr) []deletedValue {
+	if has, ok := e.(*traceql.Has); ok && has.Value != "" {
+		if has.Key == nil {
+			return []deletedValue{{value: has.Value}}
+		}
+		e = &traceql.Binary{Op: traceql.OpEqual, L: &traceql.Field{Name: *has.Key}, R: &traceql.Literal{Value: traceql.Value{Type: traceql.String, S: has.Value}}}
+	}
+	b, ok := e.(*traceql.Binary)
+	if !ok {
+		return nil
+	}
+	if b.Op == traceql.OpOr {
+		return append(alternatives(b.L), alternatives(b.R)...)
+	}
+	f, isField := b.L.(*traceql.Field)
+	v, isValue := b.R.(*traceql.Literal)
+	if b.Op != traceql.OpEqual || !isField || !isValue || f.Intrinsic != traceql.NotIntrinsic || strings.HasPrefix(f.Name, "service.name") {
+		return nil
+	}
+	switch {
+	case v.Value.Type == traceql.String && v.Value.S != "":
+		return []deletedValue{{f.Name, v.Value.S}}
+	case v.Value.Type == traceql.Int:
+		return []deletedValue{{f.Name, v.Value.String()}}
+	}
+	return nil
+}
+
+// comparison matches a field or label with the literal that it is compared with, in PromQL and TraceQL, and the
+// same in has() and tag(). It also matches other strings, so that it does not look inside them.
+var comparison = regexp.MustCompile(`(?:((?:[\w./-]|` + stringLiteral + `)+)\s*(?:=~|!~|!=|=)|\btag\(\s*(` + stringLiteral + `)\s*,|\b(has)\()\s*(` + stringLiteral + `|-?\d+\b)|` + stringLiteral)
+
+const stringLiteral = `(?:"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|` + "`[^`]*`)"
+
+var (
+	separators = regexp.MustCompile(`[^a-zA-Z0-9]+`)
+	scope      = regexp.MustCompile(`^(parent\.)?((span|resource|event|link|instrumentation)?\.)?`)
+)
+
+// asLabel returns the same text for an attribute's key and for its PromQL label.
+func asLabel(key string) string { return strings.Trim(separators.ReplaceAllString(key, "_"), "_") }
+
+const erasedText = "***"
+
+// without returns a copy of a rule without the deleted values that its query names, or the rule itself if it names none.
+func (r *Rule) without(deleted []deletedValue) *Rule {
+	if r.Alert == nil {
+		return r
+	}
+	var values []string
+	query := comparison.ReplaceAllStringFunc(r.Alert.Query, func(text string) string {
+		m := comparison.FindStringSubmatch(text)
+		key, anyKey, literal := asLabel(scope.ReplaceAllString(m[1], "")+m[2]), m[3] != "", m[4]
+		value, err := strconv.Unquote(literal)
+		if err != nil {
+			value = strings.Trim(literal, `'"`)
+		}
+		covers := func(d deletedValue) bool {
+			if d.value == "" {
+				return asLabel(d.key) == key
+			}
+			return d.value == value && (anyKey || d.key == "" || asLabel(d.key) == key)
+		}
+		if value == "" || value == erasedText || key == "service" || key == "service_name" || !slices.ContainsFunc(deleted, covers) {
+			return text
+		}
+		values = append(values, value)
+		return strings.TrimSuffix(text, literal) + strconv.Quote(erasedText)
+	})
+	if len(values) == 0 {
+		return r
+	}
+	slices.SortFunc(values, func(a, b string) int { return len(b) - len(a) }) // one may contain another
+	erase := func(text string) string {
+		for _, v := range values {
+			text = strings.ReplaceAll(text, v, erasedText)
+		}
+		return text
+	}
+	c, alert := *r, *r.Alert
+	alert.Query = query
+	c.Alert, c.Name, c.Labels, c.Annotations, c.Erased, c.Revision = &alert, erase(r.Name), maps.Clone(r.Labels), maps.Clone(r.Annotations), true, r.Revision+1
+	for _, texts := range []map[string]string{c.Labels, c.Annotations} {
+		for name, text := range texts {
+			texts[name] = erase(text)
+		}
+	}
+	return &c
+}
