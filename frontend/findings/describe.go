@@ -3,7 +3,7 @@ package findings
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"fmt"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,19 +20,37 @@ const maxOperations = 20
 // finding builds the finding of a group without its statistics.
 func (g *group) finding() *Finding {
 	lead := g.lead()
-	f := &Finding{Kind: lead.what(), Service: lead.service.Name, ServiceNamespace: lead.service.Qualifier(), Dependency: lead.dependency.Name, Since: g.line.time(g.from).UnixMilli(),
-		Causes: []Cause{}, Suffering: []string{}, group: g}
+	f := &Finding{Kind: lead.reported(), Severity: g.severity, Service: lead.service.Name, ServiceNamespace: lead.service.Qualifier(), Dependency: lead.blamed().Name,
+		Since: g.line.time(g.since()).UnixMilli(), Origin: g.origin(), StatusCode: lead.code.value, Harm: g.reportedHarm(), Causes: []Cause{}, Suffering: []string{}, group: g}
 	if !g.ongoing {
 		f.Until = g.line.time(g.to).UnixMilli()
 	}
 	own := g.own()
-	if len(own) == 1 {
-		f.Operation = lead.operation
+	if len(own) == 1 && f.Dependency == "" && lead.what() != Calls {
+		f.Operation = own[0].operation
 	}
-	id := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q", f.Kind, lead.service, f.Operation, dependencyLabel(lead.dependency)))
-	f.ID = hex.EncodeToString(id[:8])
+	if lead.isCount() {
+		f.Peer = dependencyLabel(lead.dependency)
+	}
+	blamed, dependency := lead.service, dependencyLabel(lead.blamed())
+	if f.Wait = lead.wait; f.Wait == nil && lead.callee.Name != "" {
+		f.Wait = lead.verdict.wait
+	}
+	if f.Origin == Wait && f.Kind != Errors && len(g.callers()) > 1 { // it is the callee's fault
+		blamed, dependency = g.fleet.serviceOf(lead.node()), ""
+		f.Service, f.ServiceNamespace, f.Dependency = blamed.Name, blamed.Qualifier(), ""
+	}
+	f.ID = hashOf(string(f.Kind), blamed.String(), f.Operation, dependency)
+	switch {
+	case lead.everything:
+		f.Incident = hashOf()
+	case isLocal(lead.node()):
+		f.Incident = hashOf(dependency, blamed.String())
+	default:
+		f.Incident = hashOf(dependencyLabel(lead.node()))
+	}
 	for _, e := range slices.Concat(g.members, g.symptoms) {
-		if e.service != lead.service && !slices.Contains(f.Suffering, e.service.Name) {
+		if e.service != blamed && nodeOf(e.service) != lead.node() && !e.isCount() && !slices.Contains(f.Suffering, e.service.Name) {
 			f.Suffering = append(f.Suffering, e.service.Name)
 		}
 	}
@@ -40,20 +58,79 @@ func (g *group) finding() *Finding {
 	for _, e := range own {
 		all, affected = append(all, e.calls()), append(affected, e.calls()+" && "+e.badCalls())
 	}
-	f.Query, f.Selection = spansOf(lead.service, all...), spansOf(lead.service, affected...)
+	f.Query, f.Selection = spansOf(lead.spanService(), all...), spansOf(lead.spanService(), affected...)
+	if lead.role == whole {
+		f.Query = spansOf(lead.spanService(), lead.calls())
+	}
+	if lead.isCount() {
+		f.Selection = f.Query
+	}
 	if lead.part != (part{}) {
 		f.Only = lead.part.condition()
 	}
 	return f
 }
 
+func hashOf(texts ...string) string {
+	quoted := make([]string, len(texts))
+	for i, text := range texts {
+		quoted[i] = strconv.Quote(text)
+	}
+	sum := sha256.Sum256([]byte(strings.Join(quoted, " ")))
+	return hex.EncodeToString(sum[:8])
+}
+
+// origin returns "" if it is not known, or if the group is about counts.
+func (g *group) origin() Origin {
+	switch lead := g.lead(); {
+	case lead.blamed().Name != "" && lead.blamed().Kind == rollups.Service:
+		return Wait
+	case lead.blamed().Name != "":
+		return Dependency
+	case lead.verdict != nil && lead.verdict.Origin == Own:
+		return Own
+	}
+	return ""
+}
+
+// callers returns the services of the members, which for a wait or a dependency are its callers.
+func (g *group) callers() (names []string) {
+	for _, e := range g.members {
+		if !slices.Contains(names, e.service.String()) {
+			names = append(names, e.service.String())
+		}
+	}
+	return names
+}
+
+// hostOf returns the name of a peer without its port.
+func hostOf(n rollups.Node) string {
+	if host, _, err := net.SplitHostPort(n.Name); err == nil {
+		return host
+	}
+	return n.Name
+}
+
+// isLocal reports whether the name of a peer means the host of its caller.
+func isLocal(n rollups.Node) bool {
+	return n.Kind != rollups.Service && (hostOf(n) == "localhost" || net.ParseIP(hostOf(n)).IsLoopback())
+}
+
+// isUnnamed reports whether a peer is known only by an address, which tells a reader nothing.
+func isUnnamed(n rollups.Node) bool {
+	return isLocal(n) || n.Kind != rollups.Service && net.ParseIP(hostOf(n)) != nil
+}
+
 // own returns the members that belong to the lead's service, one per operation.
 func (g *group) own() (own []*episode) {
 	for _, e := range g.members {
 		same := func(o *episode) bool { return o.operation == e.operation && o.kind == e.kind }
-		if e.service == g.lead().service && !slices.ContainsFunc(own, same) && len(own) < maxOperations {
+		if e.service == g.lead().service && (e.role != whole || len(g.members) == 1) && !slices.ContainsFunc(own, same) && len(own) < maxOperations {
 			own = append(own, e)
 		}
+	}
+	if len(own) == 0 {
+		return g.members[:1:1]
 	}
 	return own
 }
@@ -61,6 +138,9 @@ func (g *group) own() (own []*episode) {
 // spansOf returns a TraceQL filter for the spans of a service that match any of the conditions.
 func spansOf(service traffic.Service, conditions ...string) string {
 	either := conditions[0]
+	if either == "true" {
+		return "{ " + service.Condition() + " }"
+	}
 	if len(conditions) > 1 { // && and || have the same precedence
 		either = "((" + strings.Join(conditions, ") || (") + "))"
 	}
@@ -84,6 +164,9 @@ func (e *episode) badCalls() string {
 
 // failedCalls returns the shortest TraceQL condition for the subject's failed calls.
 func (s *subject) failedCalls() string {
+	if s.code.value != "" {
+		return hasCode(s.code)
+	}
 	if s.httpErrors {
 		return traffic.Failed
 	}
@@ -93,10 +176,14 @@ func (s *subject) failedCalls() string {
 // calls returns the TraceQL condition that selects the subject's calls among the spans of its service. It
 // ignores s.part.
 func (s *subject) calls() string {
-	if s.dependency.Name == "" {
+	switch {
+	case s.role == whole:
+		return "true"
+	case s.role == consuming:
+		return "kind = consumer"
+	case s.dependency.Name == "":
 		return traffic.OfOperation(s.operation) + " && kind = " + traceql.Value{Type: traceql.Kind, N: int64(s.kind)}.String()
-	}
-	if s.peerFilter != "" {
+	case s.peerFilter != "":
 		return s.peerFilter
 	}
 	return s.callsByKeys(s.peerKeys()...)

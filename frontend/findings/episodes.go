@@ -1,10 +1,12 @@
 package findings
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
 	"github.com/clewtrace/clew/frontend/traffic"
+	"github.com/clewtrace/clew/storage/rollups"
 )
 
 // A change is measured against a baseline: the last maxBaselineSteps normal steps before it. The baseline needs
@@ -64,13 +66,56 @@ type episode struct {
 	usual, during tally
 	baselineSteps []int
 
+	// as is the kind of an episode that is neither plainly Slow nor Errors. Creep has a test of durations and
+	// Status has the test failed. The other kinds have counted instead.
+	as Kind
+	counted
+	partFactor float64 // the largest factor of any part of the subject
+	began      int     // for Creep: the step in which the rise began
+
+	// verdict is set if traces have shown where the episode arises. harm is set by traces too, and for counts.
+	verdict   *verdict
+	harm      *Harm
+	outer     bool // traces have shown that its calls are the first of their requests in the service
+	calling   bool // or that they do nothing but call another service
+	sameSpeed bool // or that nothing in them is slower, so that they must consist of more or other spans
+	suspect   bool // see confirm.go
+	// callee is set if the calls wait for that service, or fail on the way to it.
+	callee rollups.Node
+	wait   *Change // of answered calls
+
 	cause *episode // the episode that this one is a symptom of, or nil
 }
 
-func (e *episode) what() Kind { return e.test.kind() }
+// isCount reports whether an episode is about the number of calls.
+func (e *episode) isCount() bool { return e.values != nil }
+
+// what returns the kind by which episodes explain each other.
+func (e *episode) what() Kind {
+	if e.isCount() {
+		return e.as
+	}
+	return e.test.kind()
+}
+
+// reported returns the kind of an episode's finding.
+func (e *episode) reported() Kind { return cmp.Or(e.as, e.what()) }
+
+// start returns the step in which the change began.
+func (e *episode) start() int {
+	if e.as == Creep {
+		return e.began
+	}
+	return e.from
+}
+
+func (e *episode) includes(step int) bool { return step >= e.from && step < e.to }
+
+// isEntry reports whether the calls of an episode are requests to its service.
+func (e *episode) isEntry() bool { return e.subject.isEntry() || e.outer && e.dependency.Name == "" }
 
 // overlaps reports whether two episodes overlap, with a tolerance of one step.
-func (e *episode) overlaps(o *episode) bool { return e.from <= o.to && o.from <= e.to }
+func (e *episode) overlaps(o *episode) bool { return e.start() <= o.to && o.start() <= e.to }
 
 // detector finds episodes. It scans the steps in order, so later data does not undo what it has found. It
 // reuses its buffers from one subject to the next.
@@ -114,7 +159,21 @@ func (d *detector) part(s *subject, steps []tally, after int, least threshold) (
 			found, after, now = join(found, e, steps), e.to, e.to-1
 		}
 	}
+	if n := len(found); n > 0 && found[n-1].ongoing {
+		found[n-1].ongoing = !d.isGone(found[n-1], steps)
+	}
 	return found
+}
+
+// isGone reports whether a part has had no calls since its episode, while the rest of its operation has had so
+// many that it would have got some: the version was rolled back, or the pod replaced.
+func (d *detector) isGone(e *episode, steps []tally) bool {
+	last := len(steps)
+	for last > e.to && steps[last-1].Calls == 0 {
+		last--
+	}
+	share := e.during.Calls / sum(d.steps[e.from:e.to]).Calls
+	return share*sum(d.steps[last:]).StoredCalls >= isOver
 }
 
 // join appends an episode, or extends the last one if the gap between them is short.
@@ -156,6 +215,18 @@ func (d *detector) detect(s *subject, steps []tally, after, now int, least thres
 	if best != nil {
 		best.baselineSteps = slices.Clone(d.baselineBefore(best.from))
 		d.follow(best, steps)
+		// The calls may only have dropped below the bound of the test, and still be slow.
+		for !best.ongoing && best.test != failed && best.test > 0 && best.to < len(steps) {
+			next := sum(steps[best.to:min(best.to+maxGapSteps, len(steps))])
+			if t := best.test - 1; best.usual.exceededBy(t, &next.Sample, next.bad[t]) < hint.evidence || !matters(t, &best.usual, &next) {
+				break
+			}
+			to := best.to
+			best.test--
+			if d.follow(best, steps); best.to == to {
+				break
+			}
+		}
 	}
 	return best
 }
@@ -215,9 +286,20 @@ func matters(t test, usual, during *tally) bool {
 	if t == failed {
 		return now-before >= minErrorShare && (now >= 2*before || now-before >= largeErrorShare)
 	}
-	q := 1 - now/2 // the median of the slow calls
-	was, is := usual.corrected(q), during.corrected(q)
+	was, is := slowCalls(t, usual, during)
 	return now-before >= minSlowShare && is >= minFactor*was && is-was >= minDelay
+}
+
+// slowCalls returns the median duration of the calls that fail a test, and the same quantile of the baseline.
+func slowCalls(t test, usual, during *tally) (before, now float64) {
+	q := 1 - during.share(t)/2
+	return usual.corrected(q), during.corrected(q)
+}
+
+// factor returns how many times slower the slow calls of an episode have become.
+func (e *episode) factor() float64 {
+	before, now := slowCalls(e.test, &e.usual, &e.during)
+	return now / before
 }
 
 // follow extends an episode for as long as later calls resemble it more than they resemble the baseline.

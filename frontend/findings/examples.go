@@ -3,30 +3,78 @@ package findings
 import (
 	"context"
 	"encoding/hex"
+	"fmt"
+	"math"
+	"strconv"
 	"time"
 
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// examples finds an affected call among those that match the condition calls, and a typical call from
-// before the finding.
-func (f *finder) examples(ctx context.Context, found *Finding, calls string, during period) (err error) {
-	g := found.group
-	lead := g.lead()
-	bad := lead.badCalls()
-	// Prefer an example that is clearly slow.
-	if typical := lead.during.quantile(1-lead.during.share(lead.test)/2) * 0.9; found.Kind == Slow {
-		found.Example, err = f.example(ctx, spansOf(lead.service, calls+" && "+bad+" && duration > "+durationText(typical)), during)
+// examples finds an affected call, and a typical call from before the finding. The affected call matches the
+// conditions calls and failure, which may be empty, so that it shows what the finding says.
+func (f *finder) examples(ctx context.Context, found *Finding, calls, failure string, during period) (err error) {
+	lead := found.group.lead()
+	affected := calls + " && " + lead.badCalls()
+	var choices []string
+	switch v := lead.verdict; {
+	case failure != "":
+		choices = []string{affected + " && " + failure}
+	case v != nil && calls == lead.calls() && v.example(lead) != nil:
+		s := v.example(lead)
+		found.Example = &Example{hex.EncodeToString(s.trace[:]), hex.EncodeToString(s.id[:])}
+	case lead.what() == Slow: // prefer a call that is clearly slow
+		choices = []string{affected + " && duration > " + durationText(lead.during.quantile(1-lead.during.share(lead.test)/2)*0.9), affected}
+	default:
+		choices = []string{affected}
 	}
-	if found.Example == nil && err == nil {
-		found.Example, err = f.example(ctx, spansOf(lead.service, calls+" && "+bad), during)
-	}
-	if err != nil {
-		return err
+	for _, choice := range choices {
+		if found.Example, err = f.example(ctx, spansOf(lead.spanService(), choice), during); err != nil {
+			return err
+		} else if found.Example != nil {
+			break
+		}
 	}
 	normal := " && !(" + lead.failedCalls() + ") && duration >= " + durationText(lead.usual.quantile(0.25)/1.5) + " && duration <= " + durationText(lead.usual.quantile(0.75)*1.2)
-	baselineEnd := g.line.time(lead.baselineSteps[len(lead.baselineSteps)-1] + 1)
-	found.Normal, err = f.example(ctx, spansOf(lead.service, lead.calls()+normal), periodOf(baselineEnd.Add(-comparedMinutes*time.Minute), baselineEnd))
+	found.Normal, err = f.example(ctx, spansOf(lead.spanService(), lead.calls()+normal), found.group.beforehand())
+	return err
+}
+
+// example returns the call of an episode that led to the verdict, or nil if that was a call of another.
+func (v *verdict) example(e *episode) *span {
+	for s := v.at; s != nil; s = s.parent {
+		if s.identity == e.identity || e.role == answered && s == v.at.caller() {
+			return s
+		}
+	}
+	return nil
+}
+
+// beforehand returns the end of a group's baseline.
+func (g *group) beforehand() period {
+	steps := g.lead().baselineSteps
+	end := g.line.time(steps[len(steps)-1] + 1)
+	return periodOf(end.Add(-max(comparedMinutes, time.Duration(g.line.step))*time.Minute), end)
+}
+
+// countExamples finds the examples of a finding about counts. Silence has only a call from before it.
+func (f *finder) countExamples(ctx context.Context, found *Finding) (err error) {
+	g := found.group
+	lead := g.lead()
+	affected, normal := found.Query, found.Query
+	if found.Kind == Calls {
+		if lead.role == answered && lead.sidecar.Name == "" {
+			found.Query = spansOf(g.fleet.serviceOf(lead.dependency), "parent.resource.service.name = "+strconv.Quote(lead.service.Name))
+			found.Selection, normal = found.Query, found.Query
+		}
+		affected = fmt.Sprintf("%s | count() > %.0f", found.Query, max(math.Floor(lead.now-0.5), 1))
+	}
+	if found.Kind != Silent {
+		if found.Example, err = f.example(ctx, affected, periodOf(g.fleet.readable(g.from, g.to, g.ongoing))); err != nil {
+			return err
+		}
+	}
+	found.Normal, err = f.example(ctx, normal, g.beforehand())
 	return err
 }
 

@@ -27,16 +27,15 @@ func periodOf(from, to time.Time) period {
 	return period{uint64(max(from.UnixNano(), 0)), uint64(max(to.UnixNano(), 0))}
 }
 
-// compared returns the time range whose spans are read for a group: the end of the group while it is
-// ongoing, and its middle once it is over.
-func (g *group) compared() (from, to time.Time) {
-	from, to = g.line.time(g.from), g.line.time(g.to)
-	perMinute := slices.Max(g.fleet.spans[g.from:g.to]) / float64(g.line.step)
+// readable returns the part of some steps whose spans are read: their end if latest is set, or else their middle.
+func (fl *fleet) readable(first, last int, latest bool) (from, to time.Time) {
+	from, to = fl.line.time(first), fl.line.time(last)
+	perMinute := slices.Max(fl.spans[first:last]) / float64(fl.line.step)
 	length := time.Duration(min(max(comparedSpans/max(perMinute, 1), 2), comparedMinutes)) * time.Minute
 	switch spare := to.Sub(from) - length; {
 	case spare <= 0:
 		return from, to
-	case g.ongoing && g.line.step == 1:
+	case latest && fl.line.step == 1:
 		return from.Add(spare), to
 	default:
 		return from.Add(spare / 2), to.Add(-spare / 2)
@@ -49,15 +48,16 @@ func (g *group) compared() (from, to time.Time) {
 func (f *finder) explain(ctx context.Context, found *Finding) error {
 	g := found.group
 	lead := g.lead()
-	from, to := g.compared()
-	during := periodOf(from, to)
-	since := g.line.time(g.from)
+	if lead.isCount() {
+		return f.countExamples(ctx, found)
+	}
+	during, since := periodOf(g.fleet.readable(g.from, g.to, g.ongoing)), g.line.time(g.since())
 	bad := lead.badCalls()
 	d, err := f.compare(ctx, lead, lead.calls(), bad, during, period{})
 	if err != nil {
 		return err
 	}
-	if lead.dependency.Name != "" {
+	if lead.dependency.Name != "" && lead.peerFilter == "" {
 		if key := d.keyWith(lead.peerKeys(), lead.address); key != "" {
 			lead.peerFilter = lead.callsByKeys(key)
 		} else if d.Selected+d.Rest == 0 { // the name of the dependency is derived, for example from a URL
@@ -66,24 +66,25 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 				return err
 			}
 		}
-		found.Query, found.Selection = spansOf(lead.service, lead.calls()), spansOf(lead.service, lead.calls()+" && "+bad)
+		found.Query, found.Selection = spansOf(lead.spanService(), lead.calls()), spansOf(lead.spanService(), lead.calls()+" && "+bad)
 	}
+	var failure string
 	if found.Kind == Errors {
-		found.Message = d.message()
+		found.Message, failure = d.message()
 	}
 	calls, err := f.findCauses(ctx, found, &causeQuery{
-		service: lead.service, calls: lead.calls(), bad: bad, since: since, until: g.line.time(g.to), during: during,
+		service: lead.spanService(), calls: lead.calls(), bad: bad, since: since, until: g.line.time(g.to), during: during,
 		usual: lead.usual.share(lead.test), part: lead.part, weighted: lead.during.Estimated() || lead.usual.Estimated(), compared: d,
 	})
 	if err != nil {
 		return err
 	}
-	return f.examples(ctx, found, calls, during)
+	return f.examples(ctx, found, calls, failure, during)
 }
 
 // compare compares an episode's calls that match two conditions with those that match only the first.
 func (f *finder) compare(ctx context.Context, e *episode, calls, selection string, all, selected period) (*Differences, error) {
-	return f.compareCalls(ctx, &causeQuery{service: e.service, weighted: e.during.Estimated() || e.usual.Estimated()}, calls, selection, all, selected)
+	return f.compareCalls(ctx, &causeQuery{service: e.spanService(), weighted: e.during.Estimated() || e.usual.Estimated()}, calls, selection, all, selected)
 }
 
 // keyWith returns the first of keys whose span attribute equals text in all compared spans, or "".
@@ -99,9 +100,9 @@ func (d *Differences) keyWith(keys []string, text string) string {
 }
 
 // message returns the most common error message in the selection. It falls back to the error type if the
-// messages all differ.
-func (d *Differences) message() string {
-	best, most := "", 0.0
+// messages all differ. condition selects the spans that have the message.
+func (d *Differences) message() (best, condition string) {
+	most := 0.0
 	for _, attribute := range []string{"event.exception.message", "statusMessage", "event.exception.type", "span.error.type"} {
 		of := d.compared[attribute]
 		if of == nil {
@@ -114,11 +115,11 @@ func (d *Differences) message() string {
 			}
 		}
 		if n > 2*most {
-			best, most = text, n
+			best, condition, most = text, attribute+" = "+strconv.Quote(text), n
 		}
 	}
 	if len(best) > maxMessageBytes {
-		return strings.ToValidUTF8(best[:maxMessageBytes], "") + "…"
+		return strings.ToValidUTF8(best[:maxMessageBytes], "") + "…", condition
 	}
-	return best
+	return best, condition
 }

@@ -1,14 +1,15 @@
-// Package findings detects latency and error regressions, when they started, and what the affected calls
-// have in common.
+// Package findings detects what has gone wrong in a fleet, where it arises, when it started, and whom it harms.
 //
-//	rollups ─► subjects ─► episodes ─► findings ─► causes and examples
-//	          subjects.go  episodes.go  fold.go     explain.go, using differences.go
-//	          parts.go                  describe.go, measure.go, words.go
+//	rollups ─► subjects ─► episodes ─► not usual ─► origins ─► incidents ─► findings ─► causes and examples
+//	          subjects.go  episodes.go  history.go  traces.go   fold.go     describe.go  explain.go
+//	          parts.go     creep.go                 origins.go  effects.go  measure.go   causes.go
+//	          status.go    counts.go                anchors.go  harm.go     words.go     examples.go
+//	                       silence.go, lag.go
 //
-// A subject is an operation, the calls to a dependency, or the part of an operation that runs in one
-// version, region or pod. An episode is a period in which a subject is slower or fails more than before.
-// An episode that another episode explains is folded into the finding of that episode. The package keeps
-// no state between requests. docs/findings.md lists the thresholds.
+// A subject is a set of calls: an operation, the calls to a dependency, or the part of an operation that runs in
+// one version, region or pod. An episode is a period in which a subject differs from before. A sample of its
+// traces shows where it arises, and an episode that another explains is folded into the finding of that one. The
+// package keeps no state between requests. docs/findings.md lists the thresholds.
 package findings
 
 import (
@@ -25,21 +26,47 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Kind is the type of a regression.
+// Kind is the type of a change.
 type Kind string
 
 // The kinds of findings.
 const (
-	Slow   Kind = "slow"
-	Errors Kind = "errors"
+	Slow    Kind = "slow"
+	Errors  Kind = "errors"
+	Creep   Kind = "creep"   // slower and slower
+	Status  Kind = "status"  // a status code that counts as no error has become frequent
+	Silent  Kind = "silent"  // no calls, or a job has not run
+	Traffic Kind = "traffic" // far more or far fewer calls
+	Lag     Kind = "lag"     // a consumer is behind its queue
+	Calls   Kind = "calls"   // more calls for each request
 )
 
-// Finding is one regression. Times are milliseconds since the Unix epoch, and durations are seconds.
+// Origin says where time is lost or failures arise.
+type Origin string
+
+// The origins.
+const (
+	Own        Origin = "own"        // in the service itself
+	Wait       Origin = "wait"       // between a caller's span and that of its callee, or the callee is gone
+	Dependency Origin = "dependency" // in a database, cache, queue or external service
+)
+
+// Change is a figure before a finding and during it.
+type Change struct {
+	Before float64 `json:"before"`
+	Now    float64 `json:"now"`
+}
+
+// Finding is one incident. Times are milliseconds since the Unix epoch, and durations are seconds.
 type Finding struct {
 	// ID is the same for the same kind, service, operation and dependency.
-	ID      string `json:"id"`
-	Kind    Kind   `json:"kind"`
-	Service string `json:"service"`
+	ID string `json:"id"`
+	// Incident is the same for the same blamed service or dependency. It stays when an incident spreads to
+	// more operations or callers, or changes its kind.
+	Incident string   `json:"incident"`
+	Severity Severity `json:"severity"`
+	Kind     Kind     `json:"kind"`
+	Service  string   `json:"service"`
 	// ServiceNamespace is set if there are services of this name in several service.namespaces.
 	ServiceNamespace *string `json:"serviceNamespace,omitempty"`
 	// Operation is empty if several operations are affected, or if the finding is about the service's
@@ -50,7 +77,19 @@ type Finding struct {
 	Until      int64  `json:"until,omitempty"` // 0 while the finding is ongoing
 	Title      string `json:"title"`
 	Summary    string `json:"summary"`
-	// Measure says what Before, Now and Series measure: the p50, p95 or p99 duration, or the error rate.
+	// Origin is set for slow and failed calls, if it is known. For Wait, Wait may have the mean time between the two
+	// spans of a call.
+	Origin Origin  `json:"origin,omitempty"`
+	Wait   *Change `json:"wait,omitempty"`
+	// Peer is the queue of a Lag, or what a service calls more often.
+	Peer string `json:"peer,omitempty"`
+	// StatusCode is the code of a Status.
+	StatusCode string `json:"statusCode,omitempty"`
+	Harm       *Harm  `json:"harm,omitempty"`
+	// Details are the sentences of Summary about the origin, the harm, and the other effects of the incident.
+	Details []string `json:"details,omitempty"`
+	// Measure says what Before, Now and Series measure: the p50, p95 or p99 duration, the share of "errors" or of a
+	// "status", the "rate" of calls a second, the "lag", or the calls "perRequest".
 	Measure string  `json:"measure"`
 	Before  float64 `json:"before"`
 	Now     float64 `json:"now"`
@@ -80,6 +119,22 @@ type Finding struct {
 	group *group
 }
 
+// Services returns the names of all services that the text of a finding may name.
+func (f *Finding) Services() []string {
+	names := append([]string{f.Service}, f.Suffering...)
+	if f.group != nil {
+		for _, e := range slices.Concat(f.group.members, f.group.symptoms) {
+			for _, n := range []rollups.Node{nodeOf(e.service), e.callee, e.dependency} {
+				if n.Kind == rollups.Service && n.Name != "" {
+					names = append(names, n.Name)
+				}
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // Series has one value per step. The value is nil for a step without calls.
 type Series struct {
 	Start  int64      `json:"start"`
@@ -98,12 +153,12 @@ type Request struct {
 	Start, End time.Time
 	// Service, if set, keeps only the findings that are about this service or affect it.
 	Service string
-	// Causes enables reading spans, which is needed for causes, examples, and regressions that show only
-	// in one version, region or pod.
+	// Causes enables reading spans, which is needed for causes, examples, harm, status codes, the origin of a
+	// change without span kinds, and changes that show only in one version, region or pod.
 	Causes bool
 }
 
-// Answer lists ongoing findings before those that are over, and causes before their possible effects.
+// Answer lists the most harmful findings first; see group.rank.
 type Answer struct {
 	Findings     []*Finding
 	Completeness storage.Completeness
@@ -133,20 +188,27 @@ func Find(ctx context.Context, source frontend.Counter, id tenant.ID, r Request)
 	f := &finder{source, id, &Answer{Findings: []*Finding{}}}
 	from, to := rollups.Of(r.Start), rollups.Of(r.End.Add(-1))+1
 	recent := max(from, to-min(to, analyzedSteps))
-	groups, err := f.detect(ctx, timelineOf(recent, to, 1), r.Causes)
+	fleet, groups, err := f.detect(ctx, timelineOf(recent, r.End, 1), r.Causes, r.Causes)
 	if err != nil {
 		return nil, err
 	}
 	if from < recent {
-		earlier, err := f.detect(ctx, timelineOf(from, to, (uint32(to-from)+analyzedSteps-1)/analyzedSteps), false)
+		_, earlier, err := f.detect(ctx, timelineOf(from, r.End, (uint32(to-from)+analyzedSteps-1)/analyzedSteps), r.Causes, false)
 		if err != nil {
 			return nil, err
 		}
 		groups = append(groups, slices.DeleteFunc(earlier, func(g *group) bool {
-			return g.line.minute(g.from+1) > recent || slices.ContainsFunc(groups, g.isSame)
+			return g.line.minute(g.since()+1) > recent || slices.ContainsFunc(groups, g.isSame)
 		})...)
-		slices.SortStableFunc(groups, func(a, b *group) int { return falseFirst(!a.ongoing, !b.ongoing) })
 	}
+	lasting, err := f.longView(ctx, fleet, r.Causes)
+	if err != nil {
+		f.reportMissing("creep and silence that last for hours were not looked for: %s", reason(ctx, err))
+	}
+	groups = append(groups, slices.DeleteFunc(lasting, func(g *group) bool {
+		return slices.ContainsFunc(groups, func(o *group) bool { return o.ongoing && o.includes(g.lead()) })
+	})...)
+	slices.SortStableFunc(groups, func(a, b *group) int { return a.compare(b.standing) })
 	for _, g := range groups {
 		if r.Service != "" && !g.concerns(r.Service) {
 			continue
@@ -172,33 +234,53 @@ func Find(ctx context.Context, source frontend.Counter, id tenant.ID, r Request)
 				f.reportMissing("causes or examples are missing: %s", reason(ctx, err))
 			}
 		}
+		found.Details = details(found)
 		found.Summary = summary(found, r.End)
 	}
 	return f.Answer, nil
 }
 
-// detect returns the groups of episodes in a timeline, in the order of an Answer.
-func (f *finder) detect(ctx context.Context, line *timeline, withParts bool) ([]*group, error) {
-	fleet, err := f.readFleet(ctx, line)
+// detect returns the incidents in a timeline. withTraces lets it read a sample of traces, and withAttributes all
+// spans of the last steps.
+func (f *finder) detect(ctx context.Context, line *timeline, withTraces, withAttributes bool) (*fleet, []*group, error) {
+	fleet, err := f.readFleet(ctx, line, nil, nil)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	episodes, err := fleet.episodes(ctx)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	if withParts {
+	if withAttributes && len(fleet.subjects) > 0 {
 		more, err := f.partEpisodes(ctx, fleet, episodes)
 		if err != nil {
 			f.reportMissing("versions, regions and pods were not judged one by one: %s", reason(ctx, err))
 		}
-		episodes = append(episodes, more...)
+		codes, err := f.statusEpisodes(ctx, fleet)
+		if err != nil {
+			f.reportMissing("status codes were not checked: %s", reason(ctx, err))
+		}
+		episodes = slices.Concat(episodes, more, codes)
 	}
-	groups, cut := fleet.fold(episodes)
+	return fleet, f.groupsOf(ctx, fleet, episodes, withTraces), nil
+}
+
+// groupsOf folds episodes into incidents.
+func (f *finder) groupsOf(ctx context.Context, fl *fleet, episodes []*episode, withTraces bool) []*group {
+	suspects := 0
+	if withTraces {
+		suspects = maxSuspects
+	}
+	episodes, cut := fl.relevant(withFewSuspects(episodes, suspects))
 	if cut {
 		f.reportMissing("so much is wrong that only the %d clearest changes were looked at", maxEpisodes)
 	}
-	return groups, nil
+	if episodes = f.withoutUsual(ctx, fl, episodes); withTraces {
+		if err := f.trace(ctx, fl, episodes); err != nil {
+			f.reportMissing("no traces show where the findings arise: %s", reason(ctx, err))
+		}
+	}
+	return fl.fold(withFewSuspects(episodes, 0))
 }
 
 func (f *finder) addCompleteness(c *storage.Completeness) {

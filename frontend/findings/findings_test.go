@@ -153,7 +153,7 @@ func TestFindInSampledTraffic(t *testing.T) {
 
 // In the first minute the sampler keeps a trace that calls the operation 70 times.
 func TestLargeSampledTraceIsNoBaseline(t *testing.T) {
-	line := timelineOf(100, 140, 1)
+	line := timelineOf(100, rollups.Minute(140).Time(), 1)
 	var points []rollups.Point
 	for step := line.asked; step < line.steps; step++ {
 		errors, kept := 6.0, 8.0

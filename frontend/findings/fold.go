@@ -24,29 +24,62 @@ type group struct {
 	ongoing  bool
 	// symptoms are the episodes that the members cause, strongest evidence first.
 	symptoms []*episode
-	weight   float64
-	above    int // number of other groups that may be its cause
+
+	harm     Harm
+	traced   bool // traces have shown the harm
+	severity Severity
+	standing
 }
 
 func (g *group) lead() *episode { return g.members[0] }
 
-// node returns the subject's node in the service graph.
-func (s *subject) node() rollups.Node {
-	if s.dependency.Name != "" {
-		return s.dependency
+// since returns the step in which the group began.
+func (g *group) since() int { return min(g.from, g.lead().start()) }
+
+// blamed returns the dependency or the callee that an episode blames. It has no name if the episode blames its own
+// service.
+func (e *episode) blamed() rollups.Node {
+	if e.isCount() {
+		return rollups.Node{}
 	}
-	return nodeOf(s.service)
+	return cmp.Or(e.callee, e.dependency)
 }
 
-// isOfSame reports whether two episodes would belong to one finding if they happened at the same time.
+// node returns the node of the service graph that an episode blames.
+func (e *episode) node() rollups.Node { return cmp.Or(e.blamed(), nodeOf(e.service)) }
+
+// isInPlaceOf reports whether two episodes blame the same thing. An address such as localhost is another thing
+// for each caller.
+func (e *episode) isInPlaceOf(o *episode) bool {
+	return e.node() == o.node() && (e.service == o.service || !isLocal(e.node()))
+}
+
+// isOfSame reports whether two episodes would be members of one group if they happened at the same time.
 func (e *episode) isOfSame(o *episode) bool {
-	return e.what() == o.what() && e.node() == o.node() && e.dependency == o.dependency
+	switch {
+	case e.what() != o.what() || e.code.value != o.code.value || e.isSurge() != o.isSurge():
+		return false
+	case e.what() == Lag && e.dependency == o.dependency: // several consumers wait for one queue
+		return true
+	case e.what() == Traffic && max(e.from-o.from, o.from-e.from) <= 1: // users come and go at all entry points
+		return true
+	}
+	return e.isInPlaceOf(o) && e.blamed() == o.blamed()
 }
 
-func (g *group) isSame(o *group) bool { return g.lead().isOfSame(o.lead()) }
+func (g *group) isSame(o *group) bool {
+	return g.lead().what() == o.lead().what() && g.lead().isInPlaceOf(o.lead())
+}
+
+// includes reports whether a group has an episode of the same kind and service as e.
+func (g *group) includes(e *episode) bool {
+	return slices.ContainsFunc(slices.Concat(g.members, g.symptoms), func(o *episode) bool {
+		return o.what() == e.what() && (o.service == e.service || o.everything)
+	})
+}
 
 func (g *group) concerns(service string) bool {
-	of := func(e *episode) bool { return e.service.Name == service || e.dependency.Name == service }
+	of := func(e *episode) bool { return e.service.Name == service || e.blamed().Name == service }
 	return slices.ContainsFunc(g.members, of) || slices.ContainsFunc(g.symptoms, of)
 }
 
@@ -57,26 +90,75 @@ func (e *episode) root() *episode {
 	return e
 }
 
-// fold groups the episodes that overlap the requested time range, and returns the groups in the order of
-// an Answer. cut reports that episodes were dropped because there were too many.
-func (fl *fleet) fold(episodes []*episode) (groups []*group, cut bool) {
+// relevant returns the episodes that overlap the requested time range, strongest evidence first. cut reports that
+// some were dropped because there were too many.
+func (fl *fleet) relevant(episodes []*episode) (_ []*episode, cut bool) {
 	episodes = slices.DeleteFunc(episodes, func(e *episode) bool { return e.to <= fl.line.asked && !e.ongoing })
 	slices.SortStableFunc(episodes, func(a, b *episode) int { return cmp.Compare(b.evidence, a.evidence) })
-	cut = len(episodes) > maxEpisodes
-	episodes = episodes[:min(len(episodes), maxEpisodes)]
+	return episodes[:min(len(episodes), maxEpisodes)], len(episodes) > maxEpisodes
+}
+
+// fold makes one group of each incident that somebody would feel.
+func (fl *fleet) fold(episodes []*episode) []*group {
 	graph := &graph{fl, map[rollups.Node]map[rollups.Node]bool{}}
-	for _, e := range slices.Backward(episodes) { // weakest first, so that in a call cycle the strongest remains the root
-		e.cause = graph.causeOf(e, episodes)
+	episodes = fl.anchor(fl.withoutCallersWaits(episodes))
+	graph.link(episodes)
+	groups := fl.group(episodes)
+	for _, g := range groups {
+		g.weigh()
 	}
-	for _, e := range episodes {
-		if e.cause == nil {
-			e.cause = innerCause(e, episodes)
+	groups = slices.DeleteFunc(merged(groups), func(g *group) bool { return !g.isFelt() })
+	graph.setStandings(groups)
+	return groups
+}
+
+// withoutCallersWaits drops the waits of a service that waits longer for most of its callees, while nobody else
+// does. Its own episodes then have no other cause.
+func (fl *fleet) withoutCallersWaits(all []*episode) []*episode {
+	return slices.DeleteFunc(slices.Clone(all), func(e *episode) bool {
+		if e.wait == nil || e.verdict != nil {
+			return false
+		}
+		with := func(is func(*episode) bool) int {
+			return countOf(all, func(o *episode) bool { return o.what() == Slow && o.overlaps(e) && is(o) })
+		}
+		waits := with(func(o *episode) bool { return o.wait != nil && o.service == e.service })
+		callees := countOf(fl.services[e.service].peers, func(s *subject) bool { return s.served != nil })
+		return waits >= 2 && 2*waits > callees && with(func(o *episode) bool { return o.wait != nil && o.dependency == e.dependency }) == 1 &&
+			with(func(o *episode) bool { return o.service == e.service && o.dependency.Name == "" }) > 0
+	})
+}
+
+// link sets the causes that traces have not shown, from the service graph.
+func (g *graph) link(episodes []*episode) {
+	unexplained := func(e *episode) bool { return e.cause == nil && e.verdict == nil && !e.isCount() && e.wait == nil }
+	for _, e := range slices.Backward(episodes) { // weakest first, so that in a call cycle the strongest remains the root
+		if unexplained(e) {
+			e.cause = g.causeOf(e, episodes)
 		}
 	}
+	for _, e := range slices.Backward(episodes) {
+		if e.isCount() {
+			e.cause = g.causeOfCount(e, episodes)
+		}
+	}
+	for _, e := range episodes {
+		if e.cause == nil && !e.isCount() && e.callee.Name == "" {
+			e.cause = cmp.Or(g.countAsCause(e, episodes), innerCause(e, episodes))
+		}
+	}
+}
+
+// group makes groups of the episodes that have no cause, and adds the others as their symptoms.
+func (fl *fleet) group(episodes []*episode) (groups []*group) {
 	groupOf := map[*episode]*group{}
-	// Episodes of whole operations lead their groups, because they have more data to show.
+	// The episodes that cover most lead their groups: a service, then an operation, then a part of one. Spans
+	// without a kind have inner operations that repeat the outer one.
 	roots := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return e.cause != nil })
-	slices.SortStableFunc(roots, func(a, b *episode) int { return falseFirst(a.part != part{}, b.part != part{}) })
+	slices.SortStableFunc(roots, func(a, b *episode) int {
+		return cmp.Or(falseFirst(a.role != whole, b.role != whole), falseFirst(a.part != part{}, b.part != part{}),
+			falseFirst(a.kind == 0 && !a.outer, b.kind == 0 && !b.outer))
+	})
 	for _, e := range roots {
 		i := slices.IndexFunc(groups, func(g *group) bool {
 			return e.isOfSame(g.lead()) && e.overlaps(g.lead()) && (g.ongoing || !e.ongoing)
@@ -85,7 +167,6 @@ func (fl *fleet) fold(episodes []*episode) (groups []*group, cut bool) {
 			i, groups = len(groups), append(groups, &group{fleet: fl, line: fl.line, from: e.from, to: e.to, ongoing: e.ongoing})
 		}
 		groupOf[e], groups[i].members = groups[i], append(groups[i].members, e)
-		groups[i].weight += e.evidence
 	}
 	for _, e := range episodes {
 		if e.cause != nil {
@@ -93,8 +174,48 @@ func (fl *fleet) fold(episodes []*episode) (groups []*group, cut bool) {
 			g.symptoms = append(g.symptoms, e)
 		}
 	}
-	graph.order(groups)
-	return groups, cut
+	return groups
+}
+
+// precedence orders the kinds of change in one place. The first describes the incident best.
+func (g *group) precedence() int {
+	switch e := g.lead(); {
+	case e.isUnanswered() && e.what() == Errors:
+		return 0
+	case e.what() == Silent && e.role == whole:
+		return 1
+	case e.what() == Calls && g.severity != Minor:
+		return 2
+	case !e.isCount():
+		return 3
+	case e.what() == Silent:
+		return 4
+	case e.what() == Traffic:
+		return 6
+	}
+	return 5
+}
+
+// merged joins the groups that are different kinds of change in one place at one time.
+func merged(groups []*group) (incidents []*group) {
+	slices.SortStableFunc(groups, func(a, b *group) int {
+		return cmp.Or(falseFirst(!a.ongoing, !b.ongoing), falseFirst(!a.isFelt(), !b.isFelt()), cmp.Compare(a.precedence(), b.precedence()), cmp.Compare(b.harm.score(), a.harm.score()))
+	})
+	for _, g := range groups {
+		i := slices.IndexFunc(incidents, func(o *group) bool {
+			a, b := g.lead(), o.lead()
+			together := max(a.from-b.from, b.from-a.from) <= maxGapSteps || a.isCount() && b.isCount()
+			return a.isInPlaceOf(b) && a.overlaps(b) && together && !a.everything && !b.everything
+		})
+		if i < 0 {
+			incidents = append(incidents, g)
+			continue
+		}
+		into := incidents[i]
+		into.symptoms = slices.Concat(into.symptoms, g.members, g.symptoms)
+		into.weigh()
+	}
+	return incidents
 }
 
 // graph is the service graph, with cached reachability.
@@ -130,8 +251,8 @@ func (g *graph) mayFollow(e, from *episode) bool {
 	case !e.overlaps(from) || e.ongoing && !from.ongoing && e.to > from.to+maxGapSteps:
 		return false
 	case e.dependency.Name != "": // only a dependency that is a service, and answers too late, can have a cause of its own
-		return e.dependency.Kind == rollups.Service && from.dependency != e.dependency && g.reaches(e.dependency, from.node())
-	case from.dependency.Name != "":
+		return e.dependency.Kind == rollups.Service && from.blamed() != e.dependency && g.reaches(e.dependency, from.node())
+	case from.blamed().Name != "":
 		return g.reaches(e.node(), nodeOf(from.service))
 	}
 	return e.service != from.service && g.reaches(e.node(), from.node())
@@ -140,21 +261,21 @@ func (g *graph) mayFollow(e, from *episode) bool {
 // causeOf returns the episode among e's callees that explains the most of e's excess time or errors. It
 // returns nil if none explains enough.
 func (g *graph) causeOf(e *episode, all []*episode) (cause *episode) {
-	type place struct {
+	type site struct {
 		rollups.Node
 		Kind
 	}
-	lost, clearest := map[place]float64{}, map[place]*episode{}
-	var places []place
+	lost, clearest := map[site]float64{}, map[site]*episode{}
+	var places []site
 	for _, c := range all {
-		if !g.mayFollow(e, c) || c.root() == e || e.what() == Errors && c.what() == Slow {
+		if c.isCount() || c == e || !g.mayFollow(e, c) || c.root() == e || e.what() == Errors && c.what() == Slow {
 			continue
 		}
-		p := place{c.node(), c.what()}
+		p := site{c.node(), c.what()}
 		if clearest[p] == nil {
 			clearest[p], places = c, append(places, p)
 		}
-		during := g.sumOf(c.points, func(step int) bool { return step >= e.from && step < e.to })
+		during := g.sumOf(c.points, e.includes)
 		excess := during.excess(&c.usual, c.what())
 		if c.what() != e.what() { // failed calls are retried, which takes time
 			excess *= during.seconds / max(during.Calls, 1)
@@ -169,7 +290,8 @@ func (g *graph) causeOf(e *episode, all []*episode) (cause *episode) {
 	for _, p := range places {
 		explained := lost[p]
 		// Skip this check for a part: edges are not broken down by part, so the other calls would mask it.
-		if e.part == (part{}) && e.dependency.Name == "" {
+		// Nor do they have status codes.
+		if e.part == (part{}) && e.dependency.Name == "" && e.as != Status {
 			var on float64
 			for i, c := range g.calls[nodeOf(e.service)] {
 				if g.reaches(c.to, p.Node) {
@@ -189,7 +311,7 @@ func (g *graph) causeOf(e *episode, all []*episode) (cause *episode) {
 func (g *graph) waited(e *episode) (lost []float64) {
 	for _, c := range g.calls[nodeOf(e.service)] {
 		usual := g.sumOf(c.points, func(step int) bool { _, ok := slices.BinarySearch(e.baselineSteps, step); return ok })
-		during := g.sumOf(c.points, func(step int) bool { return step >= e.from && step < e.to })
+		during := g.sumOf(c.points, e.includes)
 		lost = append(lost, during.excess(&usual, e.what()))
 	}
 	return lost
@@ -208,7 +330,7 @@ func (fl *fleet) sumOf(points []rollups.Point, in func(step int) bool) (t tally)
 // innerCause returns the service's only degraded inner operation, if its excess is about the same as that
 // of all entry operations together. It returns nil if there is no such operation or e is not an entry.
 func innerCause(e *episode, all []*episode) *episode {
-	if !e.isEntry() {
+	if !e.subject.isEntry() {
 		return nil
 	}
 	var inner []*episode
@@ -227,21 +349,4 @@ func innerCause(e *episode, all []*episode) *episode {
 		return inner[0]
 	}
 	return nil
-}
-
-// order sorts ongoing groups first, and then by evidence. A group's possible causes come before it.
-func (g *graph) order(groups []*group) {
-	weights := map[*group]float64{}
-	for _, below := range groups {
-		weights[below] = below.weight
-		for _, o := range groups {
-			if o != below && g.mayFollow(o.lead(), below.lead()) {
-				weights[below] = max(weights[below], o.weight)
-				o.above++
-			}
-		}
-	}
-	slices.SortStableFunc(groups, func(a, b *group) int {
-		return cmp.Or(falseFirst(!a.ongoing, !b.ongoing), cmp.Compare(weights[b], weights[a]), cmp.Compare(a.above, b.above), cmp.Compare(b.weight, a.weight))
-	})
 }

@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -37,14 +38,20 @@ func (f *finder) measure(ctx context.Context) {
 // as the lead.
 func (g *group) measured() []*episode {
 	// Mixing inner and entry operations would count the same requests twice.
-	return slices.DeleteFunc(g.own(), func(e *episode) bool { return e.part != g.lead().part || e.isEntry() != g.lead().isEntry() })
+	return slices.DeleteFunc(slices.Clone(g.own()), func(e *episode) bool {
+		return e.part != g.lead().part || e.isEntry() != g.lead().isEntry() || e.as != g.lead().as
+	})
 }
 
 // firstShown returns the first step of a finding's series.
-func (g *group) firstShown() int { return max(min(g.line.asked, g.from-shownBefore), 0) }
+func (g *group) firstShown() int { return max(min(g.line.asked, g.since()-shownBefore), 0) }
 
 // measure fills in the statistics of a finding. fine may be nil.
 func (g *group) measure(f *Finding, fine *latency) {
+	if g.lead().isCount() {
+		g.measureCount(f)
+		return
+	}
 	var points []rollups.Point
 	var usual tally
 	for _, e := range g.measured() {
@@ -56,9 +63,9 @@ func (g *group) measure(f *Finding, fine *latency) {
 	if f.Calls = wholeCalls(during.Calls); during.Estimated() || usual.Estimated() {
 		f.EstimatedFrom = int64(during.StoredCalls)
 	}
-	f.Measure, f.Before, f.Now = string(Errors), usual.share(failed), during.share(failed)
+	f.Measure, f.Before, f.Now = string(f.Kind), usual.share(failed), during.share(failed)
 	valueAt := func(step int) float64 { return steps[step].share(failed) }
-	if f.Kind == Slow {
+	if g.lead().what() == Slow {
 		before, now := usual.corrected, during.corrected
 		at := func(step int, q float64) float64 { return steps[step].corrected(q) }
 		if all := fine.sum(g.from, g.to); all.Count() > 0 && fine.usual.Count() > 0 {
@@ -68,10 +75,35 @@ func (g *group) measure(f *Finding, fine *latency) {
 		f.Measure, f.Before, f.Now = fmt.Sprintf("p%.0f", 100*q), before(q), now(q)
 		valueAt = func(step int) float64 { return at(step, q) }
 	}
+	g.setSeries(f, func(step int) float64 {
+		if steps[step].Calls == 0 {
+			return math.NaN()
+		}
+		return valueAt(step)
+	})
+}
+
+var countMeasures = map[Kind]string{Silent: "rate", Traffic: "rate", Lag: "lag", Calls: "perRequest"}
+
+// measureCount fills in the statistics of a finding about counts. They are those of its operation, if it has one.
+func (g *group) measureCount(f *Finding) {
+	e := g.lead()
+	if f.Operation != "" {
+		e = g.own()[0]
+	}
+	f.Measure, f.Before, f.Now, f.Calls = countMeasures[f.Kind], e.before, e.now, wholeCalls(e.during.Calls)
+	if e.during.Estimated() {
+		f.EstimatedFrom = int64(e.during.StoredCalls)
+	}
+	g.setSeries(f, func(step int) float64 { return e.values[step] })
+}
+
+// setSeries sets the series of a finding. valueAt returns NaN for a step without a value.
+func (g *group) setSeries(f *Finding, valueAt func(step int) float64) {
 	f.Series = Series{Start: g.line.time(g.firstShown()).UnixMilli(), Step: int64(g.line.step) * time.Minute.Milliseconds()}
-	for step := g.firstShown(); step < len(steps); step++ {
+	for step := g.firstShown(); step < g.line.steps; step++ {
 		var value *float64
-		if v := valueAt(step); steps[step].Calls > 0 && !math.IsNaN(v) {
+		if v := valueAt(step); !math.IsNaN(v) {
 			value = &v
 		}
 		f.Series.Values = append(f.Series.Values, value)
@@ -137,7 +169,7 @@ func (f *finder) readLatencies(ctx context.Context) (map[*Finding]*latency, erro
 		r.from, r.readers[id] = min(r.from, from), append(r.readers[id], read)
 	}
 	for _, found := range f.Findings {
-		if found.Kind != Slow {
+		if found.group.lead().what() != Slow {
 			continue
 		}
 		g := found.group
@@ -175,6 +207,9 @@ func (f *finder) readFine(ctx context.Context, source fineSource, wanted *fineRe
 	}
 	for id := range wanted.readers {
 		r.Services = append(r.Services, id.service.Name)
+		if s := cmp.Or(source.fleet.find(id, answered), source.fleet.find(id, plain)); s != nil {
+			r.Services = append(r.Services, s.spanService().Name)
+		}
 	}
 	slices.Sort(r.Services)
 	r.Services, r.Percentiles = slices.Compact(r.Services), true
@@ -196,7 +231,7 @@ func (f *finder) readFine(ctx context.Context, source fineSource, wanted *fineRe
 // identitiesOf returns the subjects that a series belongs to.
 func (s fineSource) identitiesOf(k *rollups.Key) (all []identity) {
 	switch {
-	case s.edges && k.Client.Kind == rollups.Service:
+	case s.edges && k.Client.Kind == rollups.Service && !s.fleet.isWithinService(k):
 		all = append(all, s.fleet.edgeOf(k))
 	case s.parts:
 		for place := range partKeys {

@@ -144,14 +144,16 @@ const hintCost = 4
 func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least threshold, changed bool) ([]*episode, error) {
 	ofWhole := map[*subject][]*episode{}
 	for _, e := range whole {
-		ofWhole[e.subject] = append(ofWhole[e.subject], e)
+		if !e.suspect {
+			ofWhole[e.subject] = append(ofWhole[e.subject], e)
+		}
 	}
 	var sure, hints []*episode
 	var steps, partSteps []tally
 	detectors := []*detector{{kind: Slow}, {kind: Errors}}
 	for _, s := range fl.subjects {
 		parts := p.of[s.identity]
-		if len(parts) == 0 {
+		if len(parts) == 0 || s.role != plain {
 			continue
 		}
 		if err := ctx.Err(); err != nil {
@@ -164,8 +166,15 @@ func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least
 		for _, one := range parts {
 			partSteps = fl.line.tallies(partSteps, one.points)
 			known := func(e *episode) bool {
-				told := func(w *episode) bool { return w.what() == e.what() && w.overlaps(e) && (w.ongoing || !e.ongoing) }
-				return slices.ContainsFunc(ofWhole[s], told) || changed && !e.isNew(partSteps, p.from)
+				for _, w := range ofWhole[s] {
+					if w.what() == e.what() && w.overlaps(e) && (w.ongoing || !e.ongoing) {
+						if e.evidence >= least.evidence {
+							w.partFactor = max(w.partFactor, e.factor())
+						}
+						return true
+					}
+				}
+				return changed && !e.isNew(partSteps, p.from)
 			}
 			for _, d := range detectors {
 				if found := d.part(one, partSteps, p.from, least); len(found) > 0 {

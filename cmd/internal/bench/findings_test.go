@@ -21,6 +21,7 @@ import (
 //	CLEW_FINDINGS_HOURS   how long TestFindingsOfCalmDay is
 //	CLEW_FINDINGS_RATE    spans a second, default 1,000 as for clew load
 //	CLEW_FINDINGS_WEAK    weaker faults, if it is set
+//	CLEW_FINDINGS_FLEET   shop or mesh, for TestFindingsOfCalmDay and TestFindingsOfAllKinds
 //	CLEW_FINDINGS_SEED    default 1
 
 const (
@@ -36,8 +37,13 @@ func shopConfig(seed, rate int64, origin time.Time) loadgen.Config {
 
 // calmWorld stores fault-free traffic in blocks, up to the origin of the config that it returns.
 func calmWorld(t testing.TB, seed, rate int64, length time.Duration) (*shopWorld, loadgen.Config) {
+	return calmFleet(t, loadgen.Shop, seed, rate, length)
+}
+
+func calmFleet(t testing.TB, fleet loadgen.Fleet, seed, rate int64, length time.Duration) (*shopWorld, loadgen.Config) {
 	w, end := newShopWorld(t), time.Date(2026, 3, 2, 12, 0, 0, 0, time.UTC)
 	cfg := shopConfig(seed, rate, end.Add(-length))
+	cfg.Fleet = fleet
 	calm := w.traffic(cfg)
 	for now := cfg.Origin.Add(blockTime); !now.After(end); now = now.Add(blockTime) {
 		w.push(calm, now)
@@ -197,10 +203,13 @@ const sameStart = 2 * time.Minute
 
 // calmFindings counts the findings in traffic with a daily curve and a harmless new version each hour.
 func calmFindings(t *testing.T, cfg loadgen.Config, length time.Duration) int64 {
-	cfg.Daily = true
+	cfg.Daily, cfg.Fleet = true, fleetOfCampaign(loadgen.Shop)
 	rng := rand.New(rand.NewPCG(cfg.Seed, 1))
 	for at := 17 * time.Minute; at < length; at += time.Hour {
 		f, _ := randomFault(rng, slices.Index(faultShapes, "version"), false)
+		if cfg.Fleet != loadgen.Shop {
+			f.Service = loadgen.RandomFault(cfg.Fleet, loadgen.Slow, rng).Service
+		}
 		cfg.Faults = append(cfg.Faults, loadgen.Fault{Kind: loadgen.Deploy, Service: f.Service, Version: fmt.Sprintf("9.%d.0", at/time.Hour), Pods: f.Pods, From: cfg.Origin.Add(at)})
 	}
 	w := newShopWorld(t)

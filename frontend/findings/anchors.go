@@ -1,0 +1,152 @@
+package findings
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+// anchor makes each episode that has a verdict a symptom of an episode in the place of that verdict. If the
+// change in that place was not significant by itself, it adds an episode there. It returns all episodes.
+func (fl *fleet) anchor(episodes []*episode) []*episode {
+	for _, e := range episodes { // not those that are added
+		if e.verdict == nil {
+			continue
+		}
+		to := fl.anchorOf(e, episodes)
+		switch {
+		case to == nil || to != e && to.root() == e:
+			e.verdict = nil
+			continue
+		case to != e:
+			e.cause = to
+		}
+		if !slices.Contains(episodes, to) {
+			episodes = append(episodes, to)
+		}
+		if v := e.verdict; v.Origin == Wait && to.callee.Name == "" {
+			to.callee, to.verdict = nodeOf(v.callee), v
+			if to.role == answered && to.sidecar.Name == "" {
+				to.peerFilter = v.at.caller().filter()
+			}
+		} else if v.Origin == Wait && to.verdict.wait == nil {
+			to.verdict.wait = v.wait
+		} else if to.verdict == nil && v.Origin == Own {
+			to.verdict, to.outer = v, to.outer || to.identity == v.at.identity && v.at.isOuter()
+		}
+	}
+	return episodes
+}
+
+// caller returns the span that made the call of which s is a part, before any proxies.
+func (s *span) caller() *span {
+	for s.awaited && s.parent.place == s.place && s.place.Origin == Wait {
+		s = s.parent
+	}
+	return s
+}
+
+// anchorOf returns the episode that measures the place of e's verdict best, or nil. It may be e itself.
+func (fl *fleet) anchorOf(e *episode, all []*episode) *episode {
+	v := e.verdict
+	first := func(is func(*episode) bool) *episode {
+		fits := func(o *episode) bool {
+			return o.service == v.service && o.what() == v.what && o.overlaps(e) && (o.ongoing || !e.ongoing || e.to <= o.to+maxGapSteps) && is(o)
+		}
+		if fits(e) {
+			return e
+		}
+		if i := slices.IndexFunc(all, fits); i >= 0 {
+			return all[i]
+		}
+		return nil
+	}
+	agrees := func(o *episode) bool { return o.verdict == nil || o.verdict.place == v.place }
+	switch v.Origin {
+	case Wait:
+		callee, calling := nodeOf(v.callee), v.at.caller().identity
+		found := cmp.Or(first(func(o *episode) bool { return o.dependency == callee && agrees(o) }),
+			first(func(o *episode) bool { return o.identity == calling && agrees(o) }))
+		if found == nil && v.what == Slow && !v.unanswered && calling.kind == kindClient {
+			found = fl.episodeLike(e, fl.find(identity{service: v.service, dependency: callee}, answered))
+		}
+		if found == nil {
+			found = fl.episodeLike(e, fl.operation(calling))
+		}
+		if found == nil { // a client span that fails only by its HTTP status counts as no error
+			found = first(func(o *episode) bool { return o.dependency.Name == "" && agrees(o) })
+		}
+		return found
+	case Dependency:
+		if found := fl.worstPeer(e, all); found != nil {
+			return found
+		}
+	}
+	inService := func(o *episode) bool { return o.dependency.Name == "" && o.callee.Name == "" && agrees(o) }
+	if found := first(func(o *episode) bool { return inService(o) && !o.calling }); found != nil {
+		return found
+	}
+	at := v.at
+	for at.parent != nil && (at.kind == kindClient && !at.isOuter() || at.service != at.owner) {
+		at = at.parent
+	}
+	return cmp.Or(fl.episodeLike(e, fl.operation(at.identity)), first(inService))
+}
+
+// worstPeer returns the episode of the dependency on which the service of e's verdict has lost most. It returns
+// nil if that explains too little, as when the spans do not name their peer.
+func (fl *fleet) worstPeer(e *episode, all []*episode) (worst *episode) {
+	v, most := e.verdict, 0.0
+	for _, s := range fl.services[v.service].peers {
+		if s.role == answered {
+			continue
+		}
+		i := slices.IndexFunc(all, func(o *episode) bool { return o.subject == s && o.what() == v.what && o.overlaps(e) })
+		var o *episode
+		if i >= 0 {
+			o = all[i]
+		} else if o = fl.episodeLike(e, s); o == nil {
+			continue
+		}
+		during := fl.sumOf(s.points, e.includes)
+		if lost := during.excess(&o.usual, v.what); lost > most && (v.what != e.what() || lost >= minExplained/2*e.during.excess(&e.usual, v.what)) {
+			worst, most = o, lost
+		}
+	}
+	return worst
+}
+
+// episodeLike returns an episode of a subject in the time of e, of the kind of e's verdict. It returns nil if the
+// subject is nil or has not become worse.
+func (fl *fleet) episodeLike(e *episode, s *subject) *episode {
+	if s == nil || e.verdict.what == Slow && s.role == plain && s.dependency.Name != "" && s.dependency.Kind == rollups.Service {
+		return nil
+	}
+	steps := fl.line.tallies(nil, s.points)
+	like := &episode{subject: s, from: e.from, to: e.to, ongoing: e.ongoing, test: failed, baselineSteps: e.baselineSteps, during: sum(steps[e.from:e.to])}
+	for _, step := range e.baselineSteps {
+		like.usual.add(&steps[step], 1)
+	}
+	if e.verdict.what == Slow {
+		like.test = like.clearestBound()
+	}
+	if like.evidence = like.usual.exceededBy(like.test, &like.during.Sample, like.during.bad[like.test]); like.evidence < minLikeEvidence {
+		return nil
+	}
+	return like
+}
+
+// minLikeEvidence is low, because traces have already shown the change.
+const minLikeEvidence = 2
+
+// clearestBound returns the test of durations that separates an episode from its baseline best.
+func (e *episode) clearestBound() (best test) {
+	most := 0.0
+	for t := range test(bounds) {
+		if sure := e.usual.exceededBy(t, &e.during.Sample, e.during.bad[t]); sure > most {
+			best, most = t, sure
+		}
+	}
+	return best
+}

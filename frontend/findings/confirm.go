@@ -1,0 +1,131 @@
+package findings
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+)
+
+// An operation such as "HTTP GET" or "/*" mixes many kinds of requests, so a fault that hits one of them shows only
+// faintly in its rollups. Such an episode is a suspect: its traces point to a place, and a fair sample of the calls
+// in that place then decides.
+const (
+	// A suspect has begun in the last suspectSteps, and its slow calls have lost suspectDelay seconds.
+	suspectSteps, suspectDelay = 10, 0.1
+	// maxSuspects and maxConfirmed limit the suspects and the places for which traces are read.
+	maxSuspects, maxConfirmed = 3, 4
+)
+
+var suspicion = threshold{evidence: 4, bad: 4}
+
+// suspects returns the ongoing episodes of a subject that are large, but not significant. d must have just looked
+// for its Slow episodes, and found none that lasts.
+func (d *detector) suspects(s *subject, steps []tally) []*episode {
+	return slices.DeleteFunc(d.part(s, steps, max(len(steps)-suspectSteps, 0), suspicion), func(e *episode) bool {
+		before, now := slowCalls(e.test, &e.usual, &e.during)
+		e.suspect = true
+		return !e.ongoing || now-before < suspectDelay
+	})
+}
+
+// withFewSuspects keeps the suspects that have lost most time, one for each service, and all other episodes.
+func withFewSuspects(episodes []*episode, most int) []*episode {
+	suspects := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return !e.suspect })
+	slices.SortStableFunc(suspects, func(a, b *episode) int { return cmp.Compare(b.ownHarm().Waited, a.ownHarm().Waited) })
+	var kept []*episode
+	for _, e := range suspects {
+		if len(kept) < most && !slices.ContainsFunc(kept, func(o *episode) bool { return o.service == e.service }) {
+			kept = append(kept, e)
+		}
+	}
+	return slices.DeleteFunc(episodes, func(e *episode) bool { return e.suspect && !slices.Contains(kept, e) })
+}
+
+// placeTimes has the sorted times that a fair sample of calls spent in a place, in nanoseconds.
+type placeTimes struct{ before, during []float64 }
+
+// confirm samples the calls in the places of suspects, and in those that are blamed for a wait. The traces that were
+// read so far cannot measure them, because they were chosen for being slow.
+func (f *finder) confirm(ctx context.Context, sm *sample, episodes []*episode) error {
+	type sampled struct {
+		placeTimes
+		of *episode
+	}
+	var known []sampled
+	for _, e := range episodes {
+		v := e.verdict
+		if v == nil || v.what != Slow || v.unanswered || v.Origin != Wait && !e.suspect {
+			continue
+		}
+		i := slices.IndexFunc(known, func(k sampled) bool { return k.of.verdict.place == v.place && k.of.overlaps(e) })
+		if i < 0 && len(known) == maxConfirmed {
+			continue
+		}
+		if i < 0 {
+			times, err := f.readPlace(ctx, sm, e)
+			if err != nil {
+				return err
+			}
+			i, known = len(known), append(known, sampled{times, e})
+		}
+		t := &known[i].placeTimes
+		if sure := t.evidence(); e.suspect && sure >= thresholdFor(len(sm.fleet.subjects)).evidence {
+			e.suspect, e.evidence = false, sure
+		}
+		if before, now := meanOf(t.before)/1e9, meanOf(t.during)/1e9; v.Origin == Wait && len(t.before) > 0 && now-before >= minDelay {
+			v.wait = &Change{before, now}
+		}
+	}
+	return nil
+}
+
+func (f *finder) readPlace(ctx context.Context, sm *sample, e *episode) (t placeTimes, err error) {
+	fl, v := sm.fleet, e.verdict
+	query, rate := spansOf(v.at.service, (&subject{identity: v.at.identity}).calls()), fl.operation(v.at.identity)
+	if v.Origin == Wait {
+		query = spansOf(v.service, "true") + " >> " + spansOf(v.callee, "true")
+		rate = cmp.Or(fl.find(identity{service: v.service, dependency: nodeOf(v.callee)}, answered), fl.service(v.callee).whole)
+	}
+	if rate == nil {
+		return t, nil
+	}
+	calls, baseline := fl.countsOf(rate), e.cleanBaseline()
+	read := func(first, last int, when func(*span) bool) []float64 {
+		var matching []*span
+		if from, to := fl.readable(first, last, e.ongoing); err == nil && calls.calls != nil {
+			expected := meanOf(calls.calls[first:last]) / calls.weight * to.Sub(from).Seconds() / fl.line.seconds()
+			matching, err = f.read(ctx, sm, query, periodOf(from, to), expected)
+		}
+		return sm.timesIn(v.place, func(s *span) bool {
+			return when(s) && slices.ContainsFunc(matching, func(m *span) bool { return m.trace == s.trace })
+		})
+	}
+	t.before, t.during = read(baseline[0], baseline[len(baseline)-1]+1, e.isBefore), read(e.from, e.to, e.isDuring)
+	return t, err
+}
+
+// evidence returns how unlikely it is by chance that so many calls are far slower than 90 % were before. If
+// they are also slower than all were before, it adds what even a heavy tail would need for that.
+func (t *placeTimes) evidence() float64 {
+	if len(t.before) < minBadCalls {
+		return 0
+	}
+	limit := slowedBeyond(t.before)
+	bad := func(times []float64) []float64 {
+		at, _ := slices.BinarySearch(times, limit)
+		return times[at:]
+	}
+	slow := bad(t.during)
+	if len(slow) < int(suspicion.bad) || float64(len(slow)) < minSlowed*float64(len(t.during)) {
+		return 0
+	}
+	sure := evidence(float64(len(slow)), float64(len(t.during)), float64(len(bad(t.before))), float64(len(t.before)))
+	for _, time := range slow {
+		sure += max(math.Log(time/max(t.before[len(t.before)-1], limit)), 0) / 2
+	}
+	return sure
+}
+
+// slowedBeyond returns the time above which a call is clearly slower than some sorted ones.
+func slowedBeyond(before []float64) float64 { return 2*before[(len(before)-1)*9/10] + minDelay*1e9 }

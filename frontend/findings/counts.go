@@ -1,0 +1,244 @@
+package findings
+
+import (
+	"math"
+	"slices"
+
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+const (
+	// Counts are compared with the last countBaselineSteps normal steps, of which there must be minCountSteps.
+	// The baseline is short, so that it follows the daily cycle.
+	countBaselineSteps, minCountSteps = 30, 8
+	// The factors by which traffic must rise or fall, and by which the calls for each request must rise.
+	surgeFactor, fallFactor, repeatFactor = 2.5, 0.5, 1.8
+	// A change of a count must last minCountTime steps, and amount to minCountChange calls.
+	minCountTime, minCountChange = 1.5, 30
+)
+
+// counted is the part of an episode that is about how many calls there are, and not how they went.
+type counted struct {
+	// values has the measure by step, and NaN where it is unknown.
+	values      []float64
+	before, now float64
+	// period is the number of steps between the runs of a periodic job, or 0.
+	period int
+	// everything is set if all services are silent.
+	everything bool
+	// stillCalled is set if the callers of a silent service get answers.
+	stillCalled bool
+	// backlog is the number of messages that wait in a queue.
+	backlog float64
+}
+
+// counts is a number of calls by step.
+type counts struct {
+	calls []float64
+	// weight is how many calls one stored span stands for, and seconds is the mean duration.
+	weight, seconds float64
+}
+
+func (l *timeline) countsOf(subjects ...*subject) counts {
+	c := counts{calls: make([]float64, l.steps), weight: 1}
+	var all float64
+	for _, s := range subjects {
+		for i := range s.points {
+			p := &s.points[i]
+			c.calls[l.stepOf(p.Minute)] += p.Calls
+			all, c.seconds = all+p.Calls, c.seconds+p.Durations.Seconds()
+			if p.Sampled > 0 {
+				c.weight = max(c.weight, 1+p.Extrapolated/p.Sampled)
+			}
+		}
+	}
+	c.seconds /= max(all, 1)
+	return c
+}
+
+// countsOf returns the calls of any subject.
+func (fl *fleet) countsOf(s *subject) counts {
+	if s.role == whole {
+		return fl.services[s.service].requests
+	}
+	return fl.line.countsOf(s)
+}
+
+func firstPositive(values []float64) int {
+	if i := slices.IndexFunc(values, func(v float64) bool { return v > 0 }); i >= 0 {
+		return i
+	}
+	return len(values)
+}
+
+// usualRate is the baseline of a count: its rate for each unit of exposure, which is time or requests.
+type usualRate struct {
+	counts
+	exposure       []float64
+	steps          []int
+	calls, exposed float64
+}
+
+func (u *usualRate) add(step int) {
+	u.steps, u.calls, u.exposed = append(u.steps, step), u.calls+u.counts.calls[step], u.exposed+u.exposure[step]
+	if len(u.steps) > countBaselineSteps {
+		u.steps, u.calls, u.exposed = u.steps[1:], u.calls-u.counts.calls[u.steps[0]], u.exposed-u.exposure[u.steps[0]]
+	}
+}
+
+func (u *usualRate) rate() float64 { return u.calls / u.exposed }
+
+// dispersion returns the variance of the count as a multiple of its mean. It is 1 for independent calls, more
+// for bursts, and less for a timer.
+func (u *usualRate) dispersion() float64 {
+	var pearson float64
+	for _, s := range u.steps {
+		expected := u.rate() * u.exposure[s]
+		pearson += (u.counts.calls[s] - expected) * (u.counts.calls[s] - expected) / expected
+	}
+	return pearson / float64(len(u.steps)-1)
+}
+
+// noise is dispersion with an allowance for a short baseline, and no less than that of independent calls.
+func (u *usualRate) noise() float64 {
+	return max(u.dispersion()*(1+math.Sqrt(2/float64(len(u.steps)))), u.weight)
+}
+
+// rateShift is a period in which a count has another rate than before.
+type rateShift struct {
+	from, to              int
+	ongoing               bool
+	before, now, evidence float64
+	baselineSteps         []int
+}
+
+// shifts returns the periods in which the rate of a count is factor times the usual one, or further from it.
+func (c counts) shifts(exposure []float64, factor, least float64) (found []rateShift) {
+	u := usualRate{counts: c, exposure: exposure, steps: make([]int, 0, len(exposure))}
+	for s := firstPositive(c.calls) + 1; s < len(exposure); s++ { // the first step is incomplete
+		if exposure[s] <= 0 {
+			continue
+		}
+		if len(u.steps) >= minCountSteps && u.calls >= minBaselineCalls {
+			expected := u.rate() * exposure[s]
+			if off := c.calls[s] - expected; off*(factor-1) > 0 && off*off > 2*expected && math.Abs(off) >= math.Abs(factor-1)*expected/2 {
+				if shift, ok := u.shiftFrom(s, factor, least); ok {
+					found, s = append(found, shift), shift.to-1
+					continue
+				}
+			}
+		}
+		u.add(s)
+	}
+	return found
+}
+
+// shiftFrom follows a change for as long as the counts resemble factor times the usual rate more than that
+// rate itself.
+func (u *usualRate) shiftFrom(from int, factor, least float64) (shift rateShift, ok bool) {
+	noise, rate := u.noise(), u.rate()
+	var sum, peak, calls, exposed, callsAtPeak, exposedAtPeak float64
+	for s := from; s < len(u.exposure) && sum >= 0 && peak-sum < isOver; s++ {
+		if u.exposure[s] <= 0 {
+			continue
+		}
+		calls, exposed = calls+u.counts.calls[s], exposed+u.exposure[s]
+		if sum += (u.counts.calls[s]*math.Log(factor) - (factor-1)*rate*u.exposure[s]) / noise; sum > peak {
+			peak, shift.to, callsAtPeak, exposedAtPeak = sum, s+1, calls, exposed
+		}
+	}
+	if shift.to-from < 2 {
+		return shift, false
+	}
+	shift.from, shift.before, shift.now = from, rate, callsAtPeak/exposedAtPeak
+	shift.ongoing = (peak-sum < seemsOver || factor > 1 && shift.to == len(u.exposure)-1) && len(u.exposure)-shift.to <= maxSilentSteps // the last step is incomplete
+	// The split of all calls between the two periods is binomial.
+	all, share := callsAtPeak+u.calls, exposedAtPeak/(exposedAtPeak+u.exposed)
+	shift.evidence = (logLikelihood(callsAtPeak, all, callsAtPeak/all) - logLikelihood(callsAtPeak, all, share)) / noise
+	shift.baselineSteps = slices.Clone(u.steps)
+	return shift, shift.evidence >= least && (shift.now/rate-factor)*(factor-1) >= 0 && math.Abs(shift.now-rate)*exposedAtPeak >= minCountChange
+}
+
+// episodeOf returns the episode of a shift. Its measure is calls for each unit of exposure, divided by unit.
+func (c counts) episodeOf(s *subject, as Kind, shift rateShift, exposure []float64, unit float64) *episode {
+	e := &episode{subject: s, as: as, from: shift.from, to: shift.to, ongoing: shift.ongoing, evidence: shift.evidence, baselineSteps: shift.baselineSteps}
+	e.counted = counted{before: shift.before / unit, now: shift.now / unit, values: make([]float64, len(exposure))}
+	for step, x := range exposure {
+		if e.values[step] = c.calls[step] / x / unit; x <= 0 {
+			e.values[step] = math.NaN()
+		}
+	}
+	e.during.Calls = total(c.calls[e.from:e.to])
+	e.during.StoredCalls = math.Round(e.during.Calls / c.weight)
+	e.harm = &Harm{Lost: max(shift.before-shift.now, 0) * total(exposure[e.from:e.to])}
+	if s.kind == kindConsumer {
+		e.harm.background = 1
+	}
+	return e
+}
+
+// trafficEpisodes returns the surges and falls of a service or of one of its entry operations. silences are
+// its episodes without any call.
+func (fl *fleet) trafficEpisodes(s *subject, c counts, silences []*episode, least float64) (found []*episode) {
+	settled := fl.settled(c.seconds)
+	for _, factor := range []float64{surgeFactor, fallFactor} {
+		exposure := settled
+		if factor > 1 { // the last step has at most the calls of a whole one
+			exposure = fl.covered
+		}
+		for _, shift := range c.shifts(exposure, factor, least) {
+			e := c.episodeOf(s, Traffic, shift, exposure, fl.line.seconds())
+			if total(exposure[e.from:e.to]) >= minCountTime && !slices.ContainsFunc(silences, e.overlaps) {
+				found = append(found, e)
+			}
+		}
+	}
+	return found
+}
+
+// repeatEpisodes returns the episodes in which a service makes more calls for each request that it gets.
+func (fl *fleet) repeatEpisodes(sv *service, least float64) (found []*episode) {
+	requests := sv.received()
+	if requests == nil {
+		return nil
+	}
+	for _, s := range slices.Concat(sv.peers, sv.operations) {
+		if s.isEntry() || s.role == plain && s.dependency.Kind == rollups.Service && s.kind != kindInternal {
+			continue
+		}
+		c := fl.line.countsOf(s)
+		for _, shift := range c.shifts(requests, repeatFactor, least) {
+			if !fl.mixChanged(sv, s, shift) {
+				e := c.episodeOf(s, Calls, shift, requests, 1)
+				e.during.seconds = (shift.now - shift.before) * total(requests[e.from:e.to]) * c.seconds
+				found = append(found, e)
+			}
+		}
+	}
+	return found
+}
+
+// mixChanged reports whether something else explains more calls for each request: the requests have become
+// fewer, one kind of request has become more frequent, or a job runs.
+func (fl *fleet) mixChanged(sv *service, repeated *subject, shift rateShift) bool {
+	rates := func(calls []float64) (before, now float64, idle int) {
+		for _, step := range shift.baselineSteps {
+			if before += calls[step]; calls[step] == 0 {
+				idle++
+			}
+		}
+		return before * total(fl.covered[shift.from:shift.to]) / float64(len(shift.baselineSteps)), total(calls[shift.from:shift.to]), idle
+	}
+	before, now, _ := rates(fl.line.countsOf(repeated).calls)
+	rise := now / before
+	if rise < math.Sqrt(repeatFactor) {
+		return true
+	}
+	return slices.ContainsFunc(sv.operations, func(s *subject) bool {
+		before, now, idle := rates(fl.line.countsOf(s).calls)
+		if s.isEntry() {
+			return now-3*math.Sqrt(now) > before*max(0.6*rise, 1)
+		}
+		return s != repeated && s.kind == kindInternal && idle > len(shift.baselineSteps)*3/4 && now > 4*before+1
+	})
+}

@@ -1,0 +1,89 @@
+package findings
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// The messages that went into a queue and have not come out are its backlog. Rollups count both sides, so this
+// needs no link between the spans of a message.
+const (
+	// A finding needs a lag of minLag seconds, and a backlog of minBacklog stored messages that is minLagSigmas
+	// standard deviations above what the usual differences add up to.
+	minLag, minBacklog, minLagSigmas = 5, 5, 6
+	// A lag that has recurred minHabit times is how the consumer works.
+	minHabit = 3
+)
+
+// lagEpisodes returns the episodes in which a consumer is behind its queue.
+func (fl *fleet) lagEpisodes(s *subject) (found []*episode) {
+	out, in := fl.line.countsOf(s), fl.line.countsOf(fl.producers[s.dependency]...)
+	settled := fl.settled(out.seconds)
+	u := usualRate{counts: out, exposure: in.calls}
+	for step := max(firstPositive(out.calls), firstPositive(in.calls)) + 1; step < len(settled); step++ {
+		if settled[step] < 1 {
+			continue
+		}
+		if len(u.steps) >= minCountSteps && min(u.calls, u.exposed) >= minBaselineCalls {
+			if e := fl.lagFrom(s, &u, step, settled); e != nil {
+				found, step = append(found, e), e.to
+				continue
+			}
+		}
+		u.add(step)
+	}
+	if len(found) < minHabit {
+		return found
+	}
+	usual := slices.SortedFunc(slices.Values(found), func(a, b *episode) int { return cmp.Compare(a.now, b.now) })[len(found)/2].now
+	return slices.DeleteFunc(found, func(e *episode) bool { return e.now < 2*usual })
+}
+
+// lagFrom returns the episode whose backlog begins in a step, or nil.
+func (fl *fleet) lagFrom(s *subject, u *usualRate, from int, settled []float64) *episode {
+	in, out, share := u.exposure, u.counts.calls, u.rate() // a consumer may take only some of the messages
+	if math.Abs(u.calls-u.exposed) <= 2*u.weight+0.01*u.exposed {
+		share = 1
+	}
+	if share*in[from]-out[from] < 1 {
+		return nil
+	}
+	var squares float64
+	for _, step := range u.steps {
+		squares += (share*in[step] - out[step]) * (share*in[step] - out[step])
+	}
+	sigma := max(math.Sqrt(squares/float64(len(u.steps)-1)), u.weight/2)
+	e := &episode{subject: s, as: Lag, from: from, to: from, baselineSteps: slices.Clone(u.steps), harm: &Harm{background: 1}}
+	e.values = make([]float64, len(in))
+	var backlog, peak float64
+	for e.ongoing = true; e.to < len(in) && settled[e.to] == 1; e.to++ {
+		if backlog += share*in[e.to] - out[e.to]; backlog < max(2*sigma, peak/10) {
+			e.ongoing = false
+			break
+		}
+		// The oldest message that waits was sent this many steps ago.
+		var age float64
+		for step, left := e.to, backlog; step >= 0 && left > 0; step-- {
+			age, left = age+min(left/(share*in[step]), 1), left-share*in[step]
+		}
+		steps := float64(e.to - from + 1)
+		sigmas := backlog / sigma / math.Sqrt(steps+steps*steps/float64(len(u.steps)))
+		peak, e.values[e.to], e.evidence = max(peak, backlog), age*fl.line.seconds(), max(e.evidence, sigmas*sigmas/2)
+		e.backlog, e.now = backlog, e.values[e.to]
+		e.harm.Delayed, e.harm.Waited = e.harm.Delayed+share*in[e.to], e.harm.Waited+backlog*fl.line.seconds()
+	}
+	if peak < minBacklog*u.weight || e.evidence < minLagSigmas*minLagSigmas/2 || slices.Max(e.values) < minLag {
+		return nil
+	}
+	if e.during.Calls = total(out[e.from:e.to]); !e.ongoing {
+		e.backlog, e.now = peak, slices.Max(e.values)
+	}
+	e.during.StoredCalls = math.Round(e.during.Calls / u.weight)
+	for step := range e.values {
+		if settled[step] < 1 {
+			e.values[step] = math.NaN()
+		}
+	}
+	return e
+}

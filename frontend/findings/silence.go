@@ -1,0 +1,196 @@
+package findings
+
+import (
+	"math"
+	"slices"
+
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+const (
+	// lateness is how long after its end a span may take to arrive, in seconds.
+	lateness = 30
+	// minAllSilent is for how many steps all services must be silent. A shorter gap is often a restart of Clew
+	// or of a collector, which sends the spans later.
+	minAllSilent = 5
+	// minPeriodEvidence is how unlikely it must be that the runs of a job are regular by chance.
+	minPeriodEvidence = 8
+)
+
+// settled returns for each step which part of it is known: the spans that started in it, and take the given
+// seconds on average, have arrived.
+func (fl *fleet) settled(seconds float64) []float64 {
+	known := slices.Clone(fl.covered)
+	horizon := (fl.line.end.Sub(fl.line.time(0)).Seconds() - lateness - 2*seconds) / fl.line.seconds()
+	for s := max(int(horizon), 0); s < len(known); s++ {
+		known[s] *= max(horizon-float64(s), 0)
+	}
+	return known
+}
+
+// gap is a run of steps without calls.
+type gap struct{ from, to int }
+
+func (g gap) length() int { return g.to - g.from }
+
+// gaps returns the gaps after the first call.
+func (c counts) gaps() (found []gap) {
+	for s := firstPositive(c.calls); s < len(c.calls); s++ {
+		switch {
+		case c.calls[s] > 0:
+		case c.calls[s-1] > 0:
+			found = append(found, gap{s, s + 1})
+		default:
+			found[len(found)-1].to++
+		}
+	}
+	return found
+}
+
+// silences returns the episodes in which a subject has no calls, although it should. If timed is set, it
+// must have had them at regular times.
+func (fl *fleet) silences(s *subject, c counts, timed bool, least float64) (found []*episode) {
+	gaps := c.gaps()
+	if len(gaps) == 0 {
+		return nil
+	}
+	exposure := fl.settled(c.seconds)
+	for i, g := range gaps {
+		quiet := total(exposure[g.from:g.to])
+		if quiet < minCountTime {
+			continue
+		}
+		shift := rateShift{from: g.from, to: g.to, ongoing: g.to == fl.line.steps}
+		period, ok := c.missedRun(gaps[:i], g, quiet, &shift)
+		if !ok {
+			period, ok = c.stopped(gaps, i, exposure, least, &shift)
+		}
+		if ok && (period > 0 || !timed) {
+			e := c.episodeOf(s, Silent, shift, exposure, fl.line.seconds())
+			e.period = period
+			found = append(found, e)
+		}
+	}
+	return found
+}
+
+// missedRun reports whether a gap is too long for a job whose runs, which the earlier gaps separate, began
+// at regular times.
+func (c counts) missedRun(earlier []gap, g gap, quiet float64, shift *rateShift) (period int, ok bool) {
+	shortest, longest, runs := math.MaxInt, 0, 0
+	for i := len(earlier) - 1; i >= 0; i-- {
+		began := firstPositive(c.calls)
+		if i > 0 {
+			began = earlier[i-1].to
+		}
+		low, high := min(shortest, earlier[i].to-began), max(longest, earlier[i].to-began)
+		if high-low > 1+low/10 {
+			break
+		}
+		shortest, longest, runs, shift.baselineSteps = low, high, runs+1, append(shift.baselineSteps, began)
+	}
+	// The regular runs must be most of what is known, or they may be a lucky stretch of random calls.
+	if runs < 2 || 4*runs < 3*len(earlier) {
+		return 0, false
+	}
+	last := earlier[len(earlier)-1].to
+	slices.Reverse(shift.baselineSteps)
+	shift.before = total(c.calls[shift.baselineSteps[0]:last]) / float64(last-shift.baselineSteps[0])
+	// Random calls have an interval in a given range with a probability below its width over e times its middle.
+	shift.evidence = float64(runs-1) * (1 + math.Log(float64(shortest)/float64(longest-shortest+1)))
+	shift.from = min(last+shortest, g.to-1)
+	overdue := float64(g.from-last) + quiet - float64(longest)
+	return (shortest + longest) / 2, shift.evidence >= minPeriodEvidence && overdue >= 2+float64(longest)/10
+}
+
+// stopped reports whether gaps[i] is too long for the rate before it. period is 1 if the calls came by a timer.
+func (c counts) stopped(gaps []gap, i int, exposure []float64, least float64, shift *rateShift) (period int, ok bool) {
+	g, first := gaps[i], firstPositive(c.calls)
+	*shift = rateShift{from: g.from, to: g.to, ongoing: shift.ongoing}
+	// One other gap may be an outage too. Several of them, or a long one, are the subject's habit.
+	var alike []gap
+	for k, o := range gaps {
+		if k != i && 3*o.length() >= 2*g.length() {
+			alike = append(alike, o)
+		}
+	}
+	if len(alike) > 1 || len(alike) == 1 && 3*alike[0].length() > len(exposure)-first {
+		return 0, false
+	}
+	// What began a short time ago and has ended is a batch, unless the data itself begins there.
+	if first > firstPositive(exposure)+2 && g.from-first < countBaselineSteps {
+		return 0, false
+	}
+	u := usualRate{counts: c, exposure: exposure}
+	for s := max(first+1, g.from-2*countBaselineSteps); s < g.from-1; s++ { // the first and last steps are incomplete
+		if exposure[s] > 0 && (len(gaps) > 3 || c.calls[s] > 0 || c.calls[s-1] > 0 && c.calls[s+1] > 0) {
+			u.add(s)
+		}
+	}
+	if len(u.steps) < minCountSteps || u.calls == 0 {
+		return 0, false
+	}
+	noise := u.noise()
+	if d := u.dispersion(); u.rate() <= 60 && (d < 0.02 || d < 0.2 && len(u.steps) >= 20) {
+		noise, period = max(d, 0.1)*c.weight, 1
+	}
+	// Like the evidence for a fall, this allows for the error of the usual rate.
+	shift.before, shift.baselineSteps = u.rate(), u.steps
+	shift.evidence = u.calls * math.Log1p(total(exposure[g.from:g.to])/u.exposed) / noise
+	return period, shift.evidence >= least
+}
+
+// allSilent returns the episodes in which no service sends spans, and excludes their steps from fl.covered: one
+// cannot tell then whether a single service works.
+func (fl *fleet) allSilent() (found []*episode) {
+	if len(fl.ordered) < 2 {
+		return nil
+	}
+	all, busiest := counts{calls: make([]float64, fl.line.steps), weight: 1}, fl.ordered[0]
+	for _, sv := range fl.ordered {
+		for step, n := range sv.requests.calls {
+			all.calls[step] += n
+		}
+		if all.weight = max(all.weight, sv.requests.weight); total(sv.requests.calls) > total(busiest.requests.calls) {
+			busiest = sv
+		}
+	}
+	for _, e := range fl.silences(busiest.whole, all, false, thresholdFor(1).evidence) {
+		if e.everything = true; e.to-e.from >= minAllSilent && fl.line.step == 1 {
+			found = append(found, e)
+		}
+	}
+	for _, g := range all.gaps() {
+		if around := all.calls[max(g.from-minCountSteps, 0):g.from]; meanOf(around) >= minBaselineCalls {
+			clear(fl.covered[g.from-1 : min(g.to+1, fl.line.steps)])
+		}
+	}
+	return found
+}
+
+// isStillCalled reports whether the callers of a silent service go on calling it, and succeed.
+func (fl *fleet) isStillCalled(e *episode) bool {
+	var calls tally
+	for _, caller := range fl.services[e.service].callers {
+		for _, c := range fl.calls[caller] {
+			if c.to == e.node() && !c.answered && caller.Kind == rollups.Service {
+				during := fl.sumOf(c.points, e.includes)
+				calls.add(&during, 1)
+			}
+		}
+	}
+	return calls.Calls >= e.harm.Lost/2 && calls.share(failed) < largeErrorShare
+}
+
+// trafficLeft returns the rate of a service's calls during an episode, as a share of that in its baseline.
+func (fl *fleet) trafficLeft(s rollups.Node, e *episode) float64 {
+	sv := fl.services[fl.serviceOf(s)]
+	if sv == nil {
+		return 0
+	}
+	var before float64
+	for _, step := range e.baselineSteps {
+		before += sv.requests.calls[step]
+	}
+	return meanOf(sv.requests.calls[e.from:e.to]) * float64(len(e.baselineSteps)) / max(before, 1)
+}
