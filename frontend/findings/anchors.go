@@ -27,8 +27,8 @@ func (fl *fleet) anchor(episodes []*episode) []*episode {
 		}
 		if v := e.verdict; v.Origin == Wait && to.callee.Name == "" {
 			to.callee, to.verdict = nodeOf(v.callee), v
-			if to.role == answered && to.sidecar.Name == "" {
-				to.peerFilter = v.at.caller().filter()
+			if s := v.spanOf(to); to.role == answered && s != nil {
+				to.peerFilter = s.filter()
 			}
 		} else if v.Origin == Wait && to.verdict.wait == nil {
 			to.verdict.wait = v.wait

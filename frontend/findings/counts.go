@@ -64,6 +64,12 @@ func (fl *fleet) countsOf(s *subject) counts {
 	return fl.line.countsOf(s)
 }
 
+// isBatch reports whether the calls began only a short time before a step, so that their end there is no news.
+func (c counts) isBatch(exposure []float64, step int) bool {
+	first := firstPositive(c.calls)
+	return first > firstPositive(exposure)+maxGapSteps && step-first < countBaselineSteps
+}
+
 func firstPositive(values []float64) int {
 	if i := slices.IndexFunc(values, func(v float64) bool { return v > 0 }); i >= 0 {
 		return i
@@ -188,7 +194,7 @@ func (fl *fleet) trafficEpisodes(s *subject, c counts, silences []*episode, leas
 		}
 		for _, shift := range c.shifts(exposure, factor, least) {
 			e := c.episodeOf(s, Traffic, shift, exposure, fl.line.seconds())
-			if total(exposure[e.from:e.to]) >= minCountTime && !slices.ContainsFunc(silences, e.overlaps) {
+			if total(exposure[e.from:e.to]) >= minCountTime && !slices.ContainsFunc(silences, e.overlaps) && (factor > 1 || !c.isBatch(exposure, e.from)) {
 				found = append(found, e)
 			}
 		}

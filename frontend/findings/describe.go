@@ -62,6 +62,9 @@ func (g *group) finding() *Finding {
 	if lead.role == whole {
 		f.Query = spansOf(lead.spanService(), lead.calls())
 	}
+	if lead.what() == Calls && lead.role == answered { // the caller's spans need not name the callee
+		f.Query = spansOf(traffic.Service{Name: lead.address}, "parent.resource.service.name = "+strconv.Quote(lead.spanService().Name))
+	}
 	if lead.isCount() {
 		f.Selection = f.Query
 	}

@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math"
-	"strconv"
 	"time"
 
 	"github.com/clewtrace/clew/querier/traceql"
@@ -20,8 +19,8 @@ func (f *finder) examples(ctx context.Context, found *Finding, calls, failure st
 	switch v := lead.verdict; {
 	case failure != "":
 		choices = []string{affected + " && " + failure}
-	case v != nil && calls == lead.calls() && v.example(lead) != nil:
-		s := v.example(lead)
+	case v != nil && calls == lead.calls() && v.spanOf(lead) != nil:
+		s := v.spanOf(lead)
 		found.Example = &Example{hex.EncodeToString(s.trace[:]), hex.EncodeToString(s.id[:])}
 	case lead.what() == Slow: // prefer a call that is clearly slow
 		choices = []string{affected + " && duration > " + durationText(lead.during.quantile(1-lead.during.share(lead.test)/2)*0.9), affected}
@@ -40,10 +39,14 @@ func (f *finder) examples(ctx context.Context, found *Finding, calls, failure st
 	return err
 }
 
-// example returns the call of an episode that led to the verdict, or nil if that was a call of another.
-func (v *verdict) example(e *episode) *span {
-	for s := v.at; s != nil; s = s.parent {
-		if s.identity == e.identity || e.role == answered && s == v.at.caller() {
+// spanOf returns the call of an episode that belongs to a verdict, or nil if the verdict came from other calls.
+func (v *verdict) spanOf(e *episode) *span {
+	s := v.at
+	if callee := s.callee(); callee != nil {
+		s = callee.parent
+	}
+	for ; s != nil; s = s.parent {
+		if s.identity == e.identity || e.role == answered && s.service == e.spanService() && s.kind == kindClient {
 			return s
 		}
 	}
@@ -61,12 +64,8 @@ func (g *group) beforehand() period {
 func (f *finder) countExamples(ctx context.Context, found *Finding) (err error) {
 	g := found.group
 	lead := g.lead()
-	affected, normal := found.Query, found.Query
+	affected := found.Query
 	if found.Kind == Calls {
-		if lead.role == answered && lead.sidecar.Name == "" {
-			found.Query = spansOf(g.fleet.serviceOf(lead.dependency), "parent.resource.service.name = "+strconv.Quote(lead.service.Name))
-			found.Selection, normal = found.Query, found.Query
-		}
 		affected = fmt.Sprintf("%s | count() > %.0f", found.Query, max(math.Floor(lead.now-0.5), 1))
 	}
 	if found.Kind != Silent {
@@ -74,7 +73,7 @@ func (f *finder) countExamples(ctx context.Context, found *Finding) (err error) 
 			return err
 		}
 	}
-	found.Normal, err = f.example(ctx, normal, g.beforehand())
+	found.Normal, err = f.example(ctx, found.Query, g.beforehand())
 	return err
 }
 

@@ -61,16 +61,14 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 		if key := d.keyWith(lead.peerKeys(), lead.address); key != "" {
 			lead.peerFilter = lead.callsByKeys(key)
 		} else if d.Selected+d.Rest == 0 { // the name of the dependency is derived, for example from a URL
-			lead.peerFilter = rollups.Node{Name: lead.address, Kind: lead.dependency.Kind}.Calls()
+			if lead.peerFilter = "kind = client"; lead.role != answered {
+				lead.peerFilter = rollups.Node{Name: lead.address, Kind: lead.dependency.Kind}.Calls()
+			}
 			if d, err = f.compare(ctx, lead, lead.calls(), bad, during, period{}); err != nil {
 				return err
 			}
 		}
 		found.Query, found.Selection = spansOf(lead.spanService(), lead.calls()), spansOf(lead.spanService(), lead.calls()+" && "+bad)
-	}
-	var failure string
-	if found.Kind == Errors {
-		found.Message, failure = d.message()
 	}
 	calls, err := f.findCauses(ctx, found, &causeQuery{
 		service: lead.spanService(), calls: lead.calls(), bad: bad, since: since, until: g.line.time(g.to), during: during,
@@ -78,6 +76,15 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 	})
 	if err != nil {
 		return err
+	}
+	var failure string
+	if found.Kind == Errors {
+		if calls != lead.calls() { // the calls with the cause may fail in another way than the rest
+			if d, err = f.compare(ctx, lead, calls, bad, during, period{}); err != nil {
+				return err
+			}
+		}
+		found.Message, failure = d.message()
 	}
 	return f.examples(ctx, found, calls, failure, during)
 }

@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -49,11 +51,17 @@ func change(from, to int, failing, ms float64) func(int) (int, float64, float64)
 type flows struct {
 	frontend.TraceQL
 	list []flow
+	// minutes is for how long there is data, by default three hours.
+	minutes int
 	// weights, if not nil, returns the weights with which a sampler keeps failed calls and other calls.
 	weights func(minute int) (failed, others float64)
 }
 
 func (flows) QueryMetrics(context.Context, tenant.ID, *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
+	return nil, errors.New("a secret block is damaged")
+}
+
+func (flows) SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
 	return nil, errors.New("a secret block is damaged")
 }
 
@@ -63,7 +71,7 @@ func (s flows) Rollups(_ context.Context, _ tenant.ID, r *rollups.Request) (*rol
 	}
 	a := new(rollups.Answer)
 	for n, f := range s.list {
-		if (f.Service == "") != (r.Subject == rollups.Edges) {
+		if (f.Service == "") != (r.Subject == rollups.Edges) || len(r.Attributes) > 0 && r.Attributes[0].Of == storage.OfSpan {
 			continue
 		}
 		if len(r.Attributes) > 0 {
@@ -73,7 +81,7 @@ func (s flows) Rollups(_ context.Context, _ tenant.ID, r *rollups.Request) (*rol
 		if i < 0 {
 			i, a.Series = len(a.Series), append(a.Series, rollups.Series{Key: f.Key})
 		}
-		for m := r.From; m < min(r.To, rollups.Of(now)); m++ {
+		for m := max(r.From, rollups.Of(now)-rollups.Minute(cmp.Or(s.minutes, 180))); m < min(r.To, rollups.Of(now)); m++ {
 			rng := rand.New(rand.NewPCG(uint64(n), uint64(m)))
 			calls, failing, ms := f.at(int(m) - int(rollups.Of(now)))
 			p := rollups.Point{Minute: m - (m-r.From)%rollups.Minute(r.Step), Calls: float64(calls)}
@@ -91,7 +99,11 @@ func (s flows) Rollups(_ context.Context, _ tenant.ID, r *rollups.Request) (*rol
 					p.Durations.Observe(int64(ms * 1e6 * math.Exp(rng.NormFloat64()/2)))
 				}
 			}
-			a.Series[i].Points = append(a.Series[i].Points, p)
+			if points := a.Series[i].Points; len(points) > 0 && points[len(points)-1].Minute == p.Minute {
+				points[len(points)-1].Add(&p)
+			} else if p.Calls > 0 {
+				a.Series[i].Points = append(points, p)
+			}
 		}
 	}
 	return a, nil
@@ -225,7 +237,7 @@ func TestFind(t *testing.T) {
 			if c.back == 0 {
 				c.back = time.Hour
 			}
-			a, err := Find(t.Context(), flows{list: c.flows}, tenant.Single, Request{Start: now.Add(-c.back), End: now, Causes: true})
+			a, err := Find(t.Context(), flows{list: c.flows, minutes: int(c.back.Minutes()) + 60}, tenant.Single, Request{Start: now.Add(-c.back), End: now, Causes: true})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -245,7 +257,7 @@ func TestFind(t *testing.T) {
 			if got := strings.Join(got, "; "); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
-			if want := "causes or examples are missing: spans could not be read"; len(got) > 0 && !slices.Equal(a.Lacks, []string{want}) {
+			if want := "causes or examples are missing: spans could not be read"; len(got) > 0 && (!slices.Contains(a.Lacks, want) || strings.Contains(fmt.Sprint(a.Lacks), "secret")) {
 				t.Errorf("lacks %q", a.Lacks)
 			}
 		})

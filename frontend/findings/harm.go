@@ -150,7 +150,7 @@ func (g *group) weigh() {
 // isDead reports whether the service of a group has stopped altogether.
 func (g *group) isDead() bool {
 	e := g.silence()
-	return e != nil && e.period == 0 && !e.everything && !e.stillCalled && g.line.step == 1
+	return e != nil && e.period <= 1 && !e.everything && !e.stillCalled && g.line.step == 1
 }
 
 // silence returns the episode in which the blamed service sends no spans at all, or nil.

@@ -96,6 +96,9 @@ func (fl *fleet) had(e *episode, slack int) (happened, known bool) {
 		calls := total(c.calls[from:to])
 		switch e.what() {
 		case Silent:
+			if e.period > 1 { // one run decides
+				return total(c.calls[max(e.from-slack, 0):e.to+slack]) == 0, true
+			}
 			happened, known = calls/float64(to-from)/fl.line.seconds() <= (1-usualSilence)*e.before, true
 		case Traffic:
 			// The level counts, and not the step that led to it.

@@ -117,8 +117,7 @@ func (c counts) stopped(gaps []gap, i int, exposure []float64, least float64, sh
 	if len(alike) > 1 || len(alike) == 1 && 3*alike[0].length() > len(exposure)-first {
 		return 0, false
 	}
-	// What began a short time ago and has ended is a batch, unless the data itself begins there.
-	if first > firstPositive(exposure)+2 && g.from-first < countBaselineSteps {
+	if c.isBatch(exposure, g.from) {
 		return 0, false
 	}
 	u := usualRate{counts: c, exposure: exposure}

@@ -316,7 +316,7 @@ func (s *span) forwards() bool {
 	}
 	child := s.children[0]
 	if s.proxy {
-		return s.kind != kindServer || !child.proxy
+		return s.kind != kindServer || !child.proxy || s.parent != nil && !s.parent.proxy
 	}
 	return s.kind == kindServer && child.kind == kindServer && child.service != s.service
 }

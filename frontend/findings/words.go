@@ -255,10 +255,10 @@ func rounded(value float64, digits int) string {
 }
 
 func rateText(perSecond float64) string {
-	switch {
-	case perSecond >= 1:
+	switch { // from 2 on, so that the plural is right
+	case perSecond >= 2:
 		return rounded(perSecond, 2) + " calls a second"
-	case perSecond >= 1.0/60:
+	case perSecond >= 2.0/60:
 		return rounded(60*perSecond, 2) + " calls a minute"
 	}
 	return rounded(3600*perSecond, 2) + " calls an hour"

@@ -1,0 +1,249 @@
+package findings
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// step is a span of a made-up trace. It works for about ms milliseconds, and then runs its children one after
+// the other. A span without a service has that of its parent.
+type step struct {
+	service, name string
+	kind          ptrace.SpanKind
+	ms            float64
+	message       string // if set, the span fails
+	attributes    map[string]any
+	version       string
+	children      []*step
+	late          time.Duration // a consumer starts this much later
+}
+
+func server(service string, ms float64, children ...*step) *step {
+	return &step{service: service, name: "serve " + service, kind: ptrace.SpanKindServer, ms: ms, children: children}
+}
+
+// client calls a span, and loses ms on the way. It fails with its callee.
+func client(ms float64, callee *step) *step {
+	return &step{name: "GET", kind: ptrace.SpanKindClient, ms: ms, message: callee.message, children: []*step{callee}}
+}
+
+// peer calls an address that sends no spans.
+func peer(address string, ms float64) *step {
+	return (&step{name: "GET", kind: ptrace.SpanKindClient, ms: ms}).with("server.address", address)
+}
+
+func query(ms float64) *step {
+	s := peer("pg", ms).with("db.system.name", "postgresql")
+	s.name = "SELECT"
+	return s
+}
+
+func publish(queue string, consumers ...*step) *step {
+	return (&step{name: "send", kind: ptrace.SpanKindProducer, ms: 1, children: consumers}).with("messaging.destination.name", queue)
+}
+
+func consumer(service string, late time.Duration) *step {
+	return &step{service: service, name: "process", kind: ptrace.SpanKindConsumer, ms: 10, late: late}
+}
+
+// envoy puts a server and a client span of a proxy before a span. The client span loses ms.
+func envoy(service string, ms float64, next *step) *step {
+	return server(service, 0.1, client(ms, next).with("component", "proxy")).with("component", "proxy")
+}
+
+// istio puts the sidecars of a caller and its callee before the callee.
+func istio(caller string, ms float64, callee *step) *step {
+	out := client(ms, server(callee.service+".prod", 0.1, callee))
+	out.service = caller + ".prod"
+	return client(0.1, out)
+}
+
+func (s *step) with(key string, value any) *step {
+	if s.attributes == nil {
+		s.attributes = map[string]any{}
+	}
+	s.attributes[key] = value
+	return s
+}
+
+func (s *step) failing(fails bool, message string) *step {
+	if fails {
+		s.message = message
+	}
+	return s
+}
+
+// passing makes a span fail if one of its children does.
+func (s *step) passing() *step {
+	for _, c := range s.children {
+		s.failing(c.message != "", "upstream")
+	}
+	return s
+}
+
+func pick[T any](is bool, yes, no T) T {
+	if is {
+		return yes
+	}
+	return no
+}
+
+// world is a querier with made-up traces.
+type world struct {
+	*columns.Set
+	t         *testing.T
+	querier   *querier.Querier
+	rng       *rand.Rand
+	noKinds   bool
+	traces    uint64
+	pending   ptrace.Traces
+	resources map[[2]string]ptrace.SpanSlice
+}
+
+func newWorld(t *testing.T) *world {
+	w := &world{Set: columns.New("live", columns.DefaultOptions()), t: t, rng: rand.New(rand.NewPCG(1, 2))}
+	w.querier = querier.New(querier.DefaultConfig(), w, w, querier.Options{})
+	return w
+}
+
+func (w *world) Recent(context.Context, tenant.ID, uint64) (storage.Recent, uint64) {
+	parts := w.Parts()
+	return storage.Recent{Sources: parts[:]}, 0
+}
+
+func (*world) View(context.Context, tenant.ID, uint64) (*manifest.State, error) {
+	return new(manifest.State), nil
+}
+
+func (*world) Open(tenant.ID, *manifest.Entry) (*block.Block, error) { panic("there are no blocks") }
+
+// run adds up to perMinute traces for each of the last minutes before now. root gets the minute, of which -1 is
+// the last, and the number of the trace in it. It may return nil.
+func (w *world) run(minutes, perMinute int, root func(m, i int) *step) *world {
+	w.pending, w.resources = ptrace.NewTraces(), map[[2]string]ptrace.SpanSlice{}
+	for m := -minutes; m < 0; m++ {
+		for i := range perMinute {
+			if s := root(m, i); s != nil {
+				w.traces++
+				var spans uint64
+				w.add(s, "", pcommon.SpanID{}, &spans, now.Add(time.Duration(m)*time.Minute+time.Duration(w.rng.Int64N(int64(time.Minute)))))
+			}
+		}
+	}
+	wire, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(w.pending)
+	if err == nil {
+		_, err = w.Append(wire, uint64(now.UnixNano()))
+	}
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return w
+}
+
+func (w *world) add(s *step, service string, parent pcommon.SpanID, spans *uint64, start time.Time) (end time.Time) {
+	service, start = pick(s.service == "", service, s.service), start.Add(s.late)
+	if !start.Before(now) {
+		return start
+	}
+	key := [2]string{service, s.version}
+	if _, ok := w.resources[key]; !ok {
+		r := w.pending.ResourceSpans().AppendEmpty()
+		if r.Resource().Attributes().PutStr("service.name", service); s.version != "" {
+			r.Resource().Attributes().PutStr("service.version", s.version)
+		}
+		w.resources[key] = r.ScopeSpans().AppendEmpty().Spans()
+	}
+	*spans++
+	out := w.resources[key].AppendEmpty()
+	out.SetTraceID(pcommon.TraceID(binary.BigEndian.AppendUint64(make([]byte, 8), w.traces)))
+	out.SetSpanID(pcommon.SpanID(binary.BigEndian.AppendUint64(nil, *spans)))
+	out.SetParentSpanID(parent)
+	out.SetName(s.name)
+	out.SetKind(pick(w.noKinds, ptrace.SpanKindUnspecified, s.kind))
+	if s.message != "" {
+		out.Status().SetCode(ptrace.StatusCodeError)
+		out.Status().SetMessage(s.message)
+	}
+	if err := out.Attributes().FromRaw(s.attributes); err != nil {
+		w.t.Fatal(err)
+	}
+	end = start.Add(time.Duration(s.ms * 1e6 * math.Exp(w.rng.NormFloat64()/4)))
+	for _, c := range s.children {
+		if after := w.add(c, service, out.SpanID(), spans, end); c.kind != ptrace.SpanKindConsumer {
+			end = after
+		}
+	}
+	out.SetStartTimestamp(pcommon.NewTimestampFromTime(start))
+	out.SetEndTimestamp(pcommon.NewTimestampFromTime(end))
+	return end
+}
+
+// find returns the findings of the last hour.
+func (w *world) find(causes bool) []*Finding {
+	w.t.Helper()
+	a, err := Find(w.t.Context(), w.querier, tenant.Single, Request{Start: now.Add(-time.Hour), End: now, Causes: causes})
+	if err != nil || len(a.Lacks) > 0 {
+		w.t.Fatal(err, a)
+	}
+	for _, f := range a.Findings {
+		if w.t.Log(f.Summary); causes && f.Example == nil && f.Kind != Silent {
+			w.t.Errorf("no example: %s", f.Selection)
+		}
+		if causes && len(w.search(f.Query)) == 0 {
+			w.t.Errorf("%s finds nothing", f.Query)
+		}
+	}
+	return a.Findings
+}
+
+func (w *world) search(text string) []traceql.TraceMatch {
+	w.t.Helper()
+	q, err := traceql.Parse(text)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	a, err := w.querier.SearchTraceQL(w.t.Context(), tenant.Single, &traceql.SearchRequest{Query: q, Limit: 1})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return a.Traces
+}
+
+// outline has the kind, service, dependency, origin and minutes of each finding.
+func outline(found []*Finding) string {
+	var lines []string
+	for _, f := range found {
+		minutes := fmt.Sprintf("%d..", (f.Since-now.UnixMilli())/60e3)
+		if f.Until != 0 {
+			minutes += fmt.Sprint((f.Until - now.UnixMilli()) / 60e3)
+		}
+		lines = append(lines, strings.Join(strings.Fields(fmt.Sprintln(f.Kind, f.Service, f.Dependency, f.Peer, f.StatusCode, f.Origin, minutes)), " "))
+	}
+	return strings.Join(lines, "; ")
+}
+
+func (w *world) expect(causes bool, want string) []*Finding {
+	w.t.Helper()
+	found := w.find(causes)
+	if got := outline(found); got != want {
+		w.t.Fatalf("got  %q\nwant %q", got, want)
+	}
+	return found
+}
