@@ -25,6 +25,7 @@ func (g *group) finding() *Finding {
 	if !g.ongoing {
 		f.Until = g.line.time(g.to).UnixMilli()
 	}
+	f.Down = g.silence() != nil && !lead.everything
 	own := g.own()
 	if len(own) == 1 && f.Dependency == "" && lead.what() != Calls {
 		f.Operation = own[0].operation

@@ -81,6 +81,8 @@ type Finding struct {
 	// spans of a call.
 	Origin Origin  `json:"origin,omitempty"`
 	Wait   *Change `json:"wait,omitempty"`
+	// Down is set if the blamed service sends no spans at all.
+	Down bool `json:"down,omitempty"`
 	// Peer is the queue of a Lag, or what a service calls more often.
 	Peer string `json:"peer,omitempty"`
 	// StatusCode is the code of a Status.

@@ -24,16 +24,27 @@ export interface SpanRef {
   spanId: string;
 }
 
-/** A latency or error regression. Times are Unix milliseconds, and durations are seconds. */
+/** One incident. Times are Unix milliseconds, and durations are seconds. */
 export interface Finding extends Estimate {
   id: string;
-  kind: 'slow' | 'errors';
+  kind: 'slow' | 'errors' | 'creep' | 'status' | 'silent' | 'traffic' | 'lag' | 'calls';
+  severity?: 'critical' | 'major' | 'minor';
+  /** Where time is lost or failures arise. For a wait, `wait` is the mean time between the two spans of a call. */
+  origin?: 'own' | 'wait' | 'dependency';
+  wait?: { before: number; now: number };
+  /** The blamed service sends no spans at all. */
+  down?: boolean;
+  /** The queue of a lag, or what the service calls more often. */
+  peer?: string;
+  statusCode?: string;
+  /** Sentences about the origin, the harm and the other effects. */
+  details?: string[];
   service: string;
   serviceNamespace?: string;
   operation?: string;
   dependency?: string;
   since: number;
-  /** Absent while the regression is ongoing. */
+  /** Absent while the finding is ongoing. */
   until?: number;
   title: string;
   measure: string;

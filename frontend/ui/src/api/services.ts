@@ -29,6 +29,8 @@ export interface Row extends Health, ServiceID {
   /** True if the calls are counted from SERVER and CONSUMER spans. */
   incoming: boolean;
   change?: Change;
+  /** Set by the page, from the findings. */
+  silentSince?: number;
   lines: Lines;
   linesBefore?: Lines;
 }

@@ -26,7 +26,7 @@ export function clockTime(ms: number, seconds = false, now = Date.now()): string
 
 /** Formats a value of the named metric. */
 export const formatFigure = (of: string, v: number): string =>
-  of === 'errors' ? formatPercent(v) : of === 'rate' ? `${formatNumber(v)}/s` : formatSeconds(v);
+  of === 'errors' || of === 'status' ? formatPercent(v) : of === 'rate' ? `${formatNumber(v)}/s` : of === 'perRequest' ? formatNumber(v) : formatSeconds(v);
 
 /** "p95 4.1×", "errors ÷3", "errors are new". */
 export function changeWords(c: Change): string {

@@ -3,7 +3,7 @@ import { useMemo } from 'preact/hooks';
 import type { Change, Points, Row } from '../../api/services';
 import type { Deployment } from '../../api/versions';
 import { setQuery, useLocation } from '../../app/router';
-import { changeValues, changeWords, formatNumber, formatPercent, formatSeconds } from '../../model/figures';
+import { changeValues, changeWords, clockTime, formatNumber, formatPercent, formatSeconds } from '../../model/figures';
 import { failsMore, readOrder, sortRows, type Order } from '../../model/row-order';
 import { Sparkline } from '../sparkline';
 import { useVisibleRows } from '../use-visible-rows';
@@ -54,7 +54,7 @@ function Line({ row, table }: { row: Row; table: Props }) {
   const marks = table.marks(row).map((m) => (m.at - start) / Math.max(end - start - step, 1)).filter((x) => x >= 0).map((x) => Math.min(x, 1));
   const { now, change } = row;
   const cell = (of: keyof Row['lines'], text: string, least?: number) => {
-    const bad = (change?.worse && (change.of === of || (change.of === 'mean' && of === 'p95'))) || (of === 'errors' && failsMore(row));
+    const bad = (of === 'rate' && row.silentSince) || (change?.worse && (change.of === of || (change.of === 'mean' && of === 'p95'))) || (of === 'errors' && failsMore(row));
     return (
       <td class={`number of-${of}`}>
         <div class="figure">
@@ -67,7 +67,7 @@ function Line({ row, table }: { row: Row; table: Props }) {
   return (
     <tr>
       <th scope="row">{table.name(row)}</th>
-      <td class="of-change">{change ? <Changed change={change} /> : <span class="quiet">{row.new ? 'new' : '–'}</span>}</td>
+      <td class="of-change">{row.silentSince ? <Silent since={row.silentSince} /> : change ? <Changed change={change} /> : <span class="quiet">{row.new ? 'new' : '–'}</span>}</td>
       {cell('rate', formatNumber(now.rate))}
       {cell('errors', formatPercent(now.errors / now.calls), 0.05)}
       {cell('p50', formatSeconds(now.p50))}
@@ -76,6 +76,8 @@ function Line({ row, table }: { row: Row; table: Props }) {
     </tr>
   );
 }
+
+export const Silent = ({ since }: { since: number }) => <span class="bad">silent since {clockTime(since)}</span>;
 
 export function Changed({ change }: { change: Change }) {
   return <><span class={change.worse ? 'bad' : 'changed'}>{changeWords(change)}</span> <span class="quiet values">{changeValues(change)}</span></>;

@@ -1,4 +1,5 @@
-import { useEffect } from 'preact/hooks';
+import { useEffect, useMemo } from 'preact/hooks';
+import type { Finding } from '../../api/findings';
 import { getOverview, type Overview, type Row } from '../../api/services';
 import { getTotals, labelText } from '../../api/span-metrics';
 import { useCached } from '../../api/use-cached';
@@ -9,13 +10,14 @@ import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { Estimated } from '../../components/estimated';
 import { Budget, objectiveWords, useObjectives } from '../../components/overview/budget';
-import { Findings } from '../../components/overview/findings';
+import { Findings, useFindings } from '../../components/overview/findings';
 import { Firing } from '../../components/overview/firing';
-import { Changed, RowsTable } from '../../components/overview/rows-table';
+import { Changed, RowsTable, Silent } from '../../components/overview/rows-table';
 import { ServiceName } from '../../components/service-name';
 import { useRefreshing } from '../../components/use-refreshing';
 import { useTitle } from '../../components/use-title';
 import { formatNumber } from '../../model/figures';
+import { withSilence } from '../../model/findings';
 import { inService, readService, serviceLabel, serviceParams, type ServiceID } from '../../model/services';
 import { rangeWords } from '../../model/time-range';
 import { otherOperations, quote, spanset } from '../../model/traceql';
@@ -33,6 +35,7 @@ export default function ServicePage() {
   const range = useRange();
   const overview = useCached(`service ${range.name} ${JSON.stringify(service)}`, range.version, (signal) => getOverview(range, service, signal));
   const marks = useDeployments(range, service.name);
+  const found = useFindings(range, overview.state === 'loading');
   useTitle(operation ? `${operation} · ${serviceLabel(service)}` : serviceLabel(service));
   useRefreshing(range.lookback ? 30_000 : 0);
   const shown = (o: Overview): Row | undefined =>
@@ -40,6 +43,7 @@ export default function ServicePage() {
   const row = overview.state === 'loaded' ? shown(overview.answer.value) : undefined;
   const loaded = overview.state === 'loaded' ? overview.answer.value : undefined;
   useOperationOfSpanName(service, loaded && !row ? operation : undefined, range);
+  const silentSince = row && withSilence([row], found.list, operation === undefined ? undefined : service)[0]!.silentSince;
   // No search selects the folded operations.
   const searched = operation === otherOperations ? undefined : operation;
   return (
@@ -49,7 +53,7 @@ export default function ServicePage() {
           {operation === undefined ? <ServiceName {...service} />
             : <><a href={rangeHref('/service', serviceParams(service, 'name'))}><ServiceName {...service} /></a> <span class="quiet">›</span> <bdi>{operation}</bdi></>}
         </h1>
-        {row?.change && <p><Changed change={row.change} /></p>}
+        {silentSince ? <p><Silent since={silentSince} /></p> : row?.change && <p><Changed change={row.change} /></p>}
         <Estimated from={row?.now.stored?.calls} />
         <nav class="page-links" aria-label="Other views of this service">
           <BreakdownLinks service={service} operation={operation} row={row} />
@@ -62,13 +66,13 @@ export default function ServicePage() {
       </header>
       {loaded?.serviceNamespaces && <Namespaces service={service} all={loaded.serviceNamespaces} />}
       <Firing range={range} service={service.name} operation={operation} />
-      <Findings range={range} marks={marks} service={service} pageLoads={overview.state === 'loading'} />
+      <Findings found={found} range={range} marks={marks} service={service} operation={operation} />
       <Answered of={overview} what="the service">
         {(o) => (
           <>
             {row ? <Charts service={service} row={row} points={o} marks={marks} /> : <p class="panel nothing">No spans in this time range: {rangeWords(range)}.</p>}
             <Objectives service={service.name} range={range} />
-            {o.operations && <Operations service={service} overview={o} marks={marks} range={range} current={row} />}
+            {o.operations && <Operations findings={found.list} service={service} overview={o} marks={marks} range={range} current={row} />}
           </>
         )}
       </Answered>
@@ -111,6 +115,7 @@ function Namespaces({ service, all }: { service: ServiceID; all: string[] }) {
 }
 
 interface OperationsProps {
+  findings: Finding[];
   service: ServiceID;
   overview: Overview;
   marks: Deployment[];
@@ -118,7 +123,8 @@ interface OperationsProps {
   current?: Row;
 }
 
-function Operations({ service, overview, marks, range, current }: OperationsProps) {
+function Operations({ findings, service, overview, marks, range, current }: OperationsProps) {
+  const rows = useMemo(() => withSilence(overview.operations!, findings, service), [overview, findings]);
   return (
     <section class="panel" aria-label="Operations">
       <div class="panel-head">
@@ -131,10 +137,10 @@ function Operations({ service, overview, marks, range, current }: OperationsProp
           </p>
         )}
       </div>
-      <RowsTable of="Operation" rows={overview.operations!} points={overview} marks={() => marks} deps={[marks, range, current]}
+      <RowsTable of="Operation" rows={rows} points={overview} marks={() => marks} deps={[marks, range, current]}
         name={(r) => (
           <div class="row-name">
-            <a class="cut" title={r.name} aria-current={r === current ? 'page' : undefined} href={rangeHref('/service', { ...serviceParams(service, 'name'), operation: r.name, kind: r.kind! })}>
+            <a class="cut" title={r.name} aria-current={r.name === current?.name && r.kind === current.kind ? 'page' : undefined} href={rangeHref('/service', { ...serviceParams(service, 'name'), operation: r.name, kind: r.kind! })}>
               <bdi>{r.name || 'without a name'}</bdi>
             </a>
             <span class="quiet kind">{r.kind}</span>

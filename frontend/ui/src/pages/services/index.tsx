@@ -1,5 +1,6 @@
 import { useMemo } from 'preact/hooks';
 import { getServices } from '../../api/catalog';
+import type { Finding } from '../../api/findings';
 import { getOverview, type Overview } from '../../api/services';
 import { useCached } from '../../api/use-cached';
 import { useDeployments, type Deployment } from '../../api/versions';
@@ -10,13 +11,14 @@ import { Estimated } from '../../components/estimated';
 import { Loading, Message } from '../../components/message';
 import { NoSpansYet, onlyClew } from '../../components/no-spans';
 import { Budget, useObjectives } from '../../components/overview/budget';
-import { Findings } from '../../components/overview/findings';
+import { Findings, useFindings } from '../../components/overview/findings';
 import { Firing } from '../../components/overview/firing';
 import { RowsTable } from '../../components/overview/rows-table';
 import { ServiceName } from '../../components/service-name';
 import { useRefreshing } from '../../components/use-refreshing';
 import { useTitle } from '../../components/use-title';
 import { clockTime } from '../../model/figures';
+import { withSilence } from '../../model/findings';
 import { plural } from '../../model/format';
 import { serviceLabel, serviceParams } from '../../model/services';
 import { fixedRange, rangeWords } from '../../model/time-range';
@@ -26,6 +28,7 @@ export default function ServicesPage() {
   const range = useRange();
   const overview = useCached(`services ${range.name}`, range.version, (signal) => getOverview(range, undefined, signal));
   const marks = useDeployments(range);
+  const found = useFindings(range, overview.state === 'loading');
   const empty = overview.state === 'loaded' && !overview.answer.incomplete && onlyClew(overview.answer.value.services.map((s) => s.name));
   useTitle('Services');
   useRefreshing(!range.lookback || overview.stale ? 0 : empty ? 2000 : 30_000);
@@ -34,16 +37,16 @@ export default function ServicesPage() {
     <div class="page">
       <h1 class="sr-only">Services</h1>
       <Firing range={range} />
-      <Findings range={range} marks={marks} pageLoads={overview.state === 'loading'} />
-      <Answered of={overview} what="services">{(o) => <List overview={o} range={range} marks={marks} />}</Answered>
+      <Findings found={found} range={range} marks={marks} />
+      <Answered of={overview} what="services">{(o) => <List overview={o} findings={found.list} range={range} marks={marks} />}</Answered>
     </div>
   );
 }
 
-function List({ overview, range, marks }: { overview: Overview; range: ShownRange; marks: Deployment[] }) {
+function List({ overview, findings, range, marks }: { overview: Overview; findings: Finding[]; range: ShownRange; marks: Deployment[] }) {
   const filter = useLocation().query.get('filter') ?? '';
   const objectives = useObjectives(range);
-  const rows = useMemo(() => overview.services.filter((s) => serviceLabel(s).toLowerCase().includes(filter.trim().toLowerCase())), [overview, filter]);
+  const rows = useMemo(() => withSilence(overview.services, findings).filter((s) => serviceLabel(s).toLowerCase().includes(filter.trim().toLowerCase())), [overview, findings, filter]);
   const marksOf = (service: string) => marks.filter((m) => m.service === service);
   const tightest = (service: string) => objectives.filter((o) => o.service === service).sort((a, b) => (a.budgetLeft ?? 1) - (b.budgetLeft ?? 1))[0];
   const compared = overview.services.some((s) => s.before);
