@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/compactor/retentionfile"
+	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/base/loglimit"
 	"github.com/clewtrace/clew/storage/base/memory"
@@ -43,6 +44,8 @@ type Options struct {
 	Correct Corrector
 	// Judge evaluates retention rules. If it is nil, every block is kept for the longest retention.
 	Judge NewJudge
+	// Archive gets the late spans of archived traces before retention removes them. It may be nil.
+	Archive *archive.Store
 	// Writes returns the format versions to write. If it is nil, no other process reads the store, and the
 	// compactor writes the newest versions.
 	Writes func() versions.Set

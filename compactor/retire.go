@@ -79,6 +79,9 @@ func (c *Compactor) retire(ctx context.Context, id tenant.ID) error {
 		old = expired(s, longest, now)
 	}
 	if len(old) > 0 {
+		if err := c.keepArchivedOfExpired(ctx, id, s, old); err != nil {
+			return err
+		}
 		ops = append(ops, manifest.Expire{Job: newJob(now), Blocks: old})
 	}
 	if len(ops) > 0 {

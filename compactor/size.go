@@ -113,6 +113,9 @@ func (c *Compactor) expireForSize(ctx context.Context, id tenant.ID, s *manifest
 	for i := range old {
 		op.Blocks = append(op.Blocks, old[i].blocks...)
 	}
+	if err := c.keepArchivedOfExpired(ctx, id, s, op.Blocks); err != nil {
+		return nil, err
+	}
 	s, err := c.manifests.Commit(ctx, id, op)
 	if err != nil {
 		return nil, err

@@ -128,6 +128,9 @@ func (c *Compactor) thin(ctx context.Context, id tenant.ID, s *manifest.State, j
 		_, err = c.manifests.Commit(ctx, id, t.Unchanged)
 		return &t.sum, err
 	}
+	if err := c.keepArchived(ctx, id, t.Inputs); err != nil {
+		return nil, err
+	}
 	t.inputs = idsOf(t.Inputs)
 	defer t.end()
 	if err := t.writeAll(ctx); err != nil {

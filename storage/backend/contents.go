@@ -31,6 +31,7 @@ const (
 	Manifest                 // a root or a chunk
 	Index                    // derived from blocks; the compactor makes it again
 	State                    // limits, saved queries, rules, remote write, deletions, quarantined portions
+	Archive                  // an archived trace, or the index of the archive
 )
 
 // IsTenantData reports whether objects of the class belong to a tenant.
@@ -64,6 +65,8 @@ func Classify(key string) (class Class, mutable bool) {
 		return Index, true
 	case kind == "deletions" && depth >= 3:
 		return State, path[2] != "ids"
+	case kind == "archive" && depth == 3:
+		return Archive, path[2] == "index"
 	case kind == "quarantine" && depth == 3:
 		return State, false
 	case (kind == "overrides.json" || kind == "retention.json") && depth == 2, kind == "state" && depth >= 3, kind == "remote_write" && depth == 3:

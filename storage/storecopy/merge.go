@@ -9,6 +9,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/deletion"
@@ -31,8 +32,15 @@ func (j *job) merge(ctx context.Context) error {
 		if err := j.mergeBlocks(ctx, id); err != nil {
 			return err
 		}
+		if err := archiveIn(j.dst).Merge(ctx, id, archiveIn(j.src)); err != nil {
+			return err
+		}
 	}
 	return nil
+}
+
+func archiveIn(s backend.Store) *archive.Store {
+	return archive.New(s, archive.DefaultConfig(), func(ctx context.Context, id tenant.ID) (*manifest.State, error) { return readManifest(ctx, s, id) })
 }
 
 // mergeBlocks copies a tenant's live blocks, and adds them to its manifest in one step.
