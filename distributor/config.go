@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/distributor/replicate"
+	"github.com/clewtrace/clew/distributor/usagetracker"
 	"github.com/clewtrace/clew/storage/setting"
 )
 
@@ -35,13 +36,15 @@ type Config struct {
 	// ForwardQueueBytes limits the forwarding queue for each backend and tenant. Spans that do not fit are
 	// not forwarded.
 	ForwardQueueBytes setting.Bytes `yaml:"forward_queue_bytes" min:"max_request_bytes"`
+	// UsageMetrics limits the series of /usage_metrics.
+	UsageMetrics usagetracker.Config `yaml:"usage_metrics"`
 	// Replication configures how spans are replicated to ingesters.
 	Replication replicate.Config `yaml:"replication"`
 }
 
 // DefaultConfig allows 64 MiB per request, as OTLP recommends, 128 MiB in flight, and 10 s per push.
 func DefaultConfig() Config {
-	return Config{MaxRequestBytes: 64 << 20, MaxInFlightBytes: 128 << 20, PushTimeout: 10 * time.Second, ForwardQueueBytes: 64 << 20, Replication: replicate.DefaultConfig()}
+	return Config{MaxRequestBytes: 64 << 20, MaxInFlightBytes: 128 << 20, PushTimeout: 10 * time.Second, ForwardQueueBytes: 64 << 20, UsageMetrics: usagetracker.DefaultConfig(), Replication: replicate.DefaultConfig()}
 }
 
 // Validate reports the first invalid value and names its key.

@@ -28,6 +28,7 @@ import (
 	"github.com/clewtrace/clew/cluster/rpc"
 	"github.com/clewtrace/clew/distributor/forward"
 	"github.com/clewtrace/clew/distributor/replicate"
+	"github.com/clewtrace/clew/distributor/usagetracker"
 	"github.com/clewtrace/clew/storage/base/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
@@ -55,6 +56,7 @@ type Distributor struct {
 	opts       Options
 	ingesters  *replicate.Replicator
 	m          *metrics
+	tracker    *usagetracker.Tracker
 	inFlight   *semaphore.Weighted // bytes of Config.MaxInFlightBytes
 	waiting    *semaphore.Weighted // bytes of requests that have been read, and wait for inFlight
 	recentSize atomic.Int64        // estimated size of the next request
@@ -96,7 +98,7 @@ func New(cfg Config, to replicate.Ingesters, opts Options) (*Distributor, error)
 	m := newMetrics(opts.Registerer)
 	m.budget.Set(float64(cfg.MaxInFlightBytes))
 	return &Distributor{
-		cfg: cfg, opts: opts, m: m,
+		cfg: cfg, opts: opts, m: m, tracker: usagetracker.New(cfg.UsageMetrics),
 		ingesters: replicate.New(cfg.Replication, to, replicate.Options{Logger: opts.Logger, Registerer: opts.Registerer}),
 		inFlight:  semaphore.NewWeighted(int64(cfg.MaxInFlightBytes)), waiting: semaphore.NewWeighted(int64(cfg.MaxInFlightBytes)),
 		slowBodyGrace: slowBodyGrace, readTimeout: readTimeout, maxConnectionIdle: maxConnectionIdle,

@@ -150,6 +150,7 @@ func (d *Distributor) countAccepted(id tenant.ID, of *limits.Limits, req []byte,
 	if attribute := of.Ingest.UsageAttribute; attribute != "" {
 		d.countUsage(t, attribute, req)
 	}
+	d.tracker.Count(id, of.UsageDimensions(), req)
 	t.spans.Add(float64(out.Spans))
 	t.bytes.Add(float64(len(req)))
 	for reason, n := range out.Dropped {

@@ -1,6 +1,7 @@
 package distributor
 
 import (
+	"net/http"
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -20,6 +21,9 @@ const (
 
 // usage holds the counters for one value of the attribute.
 type usage struct{ spans, bytes prometheus.Counter }
+
+// UsageMetrics returns the handler of /usage_metrics.
+func (d *Distributor) UsageMetrics() http.Handler { return d.tracker.Handler() }
 
 // countUsage counts an accepted request by the values of an attribute.
 func (d *Distributor) countUsage(t *tenantState, attribute string, req []byte) {

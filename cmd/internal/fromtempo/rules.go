@@ -179,7 +179,7 @@ var reasons = map[string]string{
 	"overrides.defaults.ingestion.max_traces_per_user":        "Clew limits the memory of live spans instead of the number of traces: limits.ingest.max_live_bytes",
 	"overrides.defaults.ingestion.max_global_traces_per_user": "Clew limits the memory of live spans instead of the number of traces: limits.ingest.max_live_bytes",
 	"overrides.max_traces_per_user":                           "Clew limits the memory of live spans instead of the number of traces: limits.ingest.max_live_bytes",
-	"overrides.defaults.cost_attribution":                     "name a resource attribute in limits.ingest.usage_attribute",
+	"overrides.defaults.cost_attribution":                     "list the attributes in limits.ingest.usage_dimensions",
 	"overrides.defaults.read":                                 "Clew has different query limits; see limits.query",
 	"overrides.defaults.metrics_generator":                    noGenerator,
 	"overrides.defaults.storage":                              "every attribute has a column of its own",

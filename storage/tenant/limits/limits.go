@@ -24,8 +24,9 @@ type Limits struct {
 	// Links are links from the web app to other tools.
 	Links Links `yaml:"links"`
 
-	rules   *Rules         // compiled from Ingest; nil if there are no rules
-	derived *derived.Rules // compiled from Metrics; nil for the defaults
+	rules   *Rules           // compiled from Ingest; nil if there are no rules
+	derived *derived.Rules   // compiled from Metrics; nil for the defaults
+	usage   []UsageDimension // parsed from Ingest
 }
 
 // Ingest are limits for the spans that a tenant sends.
@@ -65,6 +66,10 @@ type Ingest struct {
 	// UsageAttribute is the resource attribute, such as k8s.namespace.name, by which
 	// clew_distributor_usage_bytes_total is broken down. Empty disables that metric.
 	UsageAttribute string `yaml:"usage_attribute"`
+	// UsageDimensions lists the attributes by which /usage_metrics counts received bytes, such as
+	// resource.service.name or span.team=team, where team is the label. Without a scope, a span's value is
+	// preferred to its resource's. An empty list disables the counting.
+	UsageDimensions []string `yaml:"usage_dimensions"`
 }
 
 // Query holds the limits on a tenant's queries.
@@ -119,6 +124,9 @@ func (c *Config) Check() (out []*setting.Violation) {
 		out = append(out, err)
 	}
 	if _, err := c.Metrics.compile(); err != nil {
+		out = append(out, err)
+	}
+	if _, err := parseUsageDimensions(c.Ingest.UsageDimensions); err != nil {
 		out = append(out, err)
 	}
 	if err := c.Links.check(); err != nil {

@@ -170,6 +170,9 @@ func (s *Source) merged(documents ...document) (*Limits, error) {
 	if l.derived, bad = l.Metrics.compile(); bad != nil {
 		return nil, bad
 	}
+	if l.usage, bad = parseUsageDimensions(l.Ingest.UsageDimensions); bad != nil {
+		return nil, bad
+	}
 	if bad := l.Links.check(); bad != nil {
 		return nil, bad
 	}
