@@ -57,6 +57,8 @@ type Options struct {
 	// Own serves Clew's own API (package clewapi). Tempo's API mounts it too, so that the MCP tools can
 	// reach it. It may be nil.
 	Own http.Handler
+	// Archive archives a trace for Jaeger's API. It may be nil.
+	Archive ArchiveFunc
 }
 
 // Frontend holds the state that the APIs of a process share. It is safe for concurrent use and starts no

@@ -62,6 +62,8 @@ func grpcCode(code int) codes.Code {
 	switch code {
 	case 401:
 		return codes.Unauthenticated
+	case 403:
+		return codes.PermissionDenied
 	case 404:
 		return codes.NotFound
 	case 429:

@@ -5,15 +5,18 @@ import (
 	"net/http"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/archived"
 	"github.com/clewtrace/clew/frontend/clewapi"
 	"github.com/clewtrace/clew/frontend/savedqueries"
 	"github.com/clewtrace/clew/storage/backend/stores"
 )
 
 // clewAPI returns Clew's own API, which the UI and language models use.
-func (p *process) clewAPI(q frontend.FullQuerier, o frontend.Options) http.Handler {
+func (p *process) clewAPI(q frontend.FullQuerier, kept *archived.Service, o frontend.Options) http.Handler {
 	routes := clewapi.SavedQueries(p.savedQueries(), o.Logger)
 	routes = append(routes, clewapi.RuleRoutes(p.ruler.WebAPI(q))...)
+	routes = append(routes, clewapi.Archive(kept)...)
+	routes = append(routes, clewapi.Usage(p.usage())...)
 	return clewapi.New(p.c.Frontend, q, o, routes...)
 }
 

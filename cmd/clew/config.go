@@ -11,11 +11,13 @@ import (
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/distributor"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/usage"
 	"github.com/clewtrace/clew/gateway"
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/remotewrite"
 	"github.com/clewtrace/clew/ruler"
+	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/setting"
@@ -71,6 +73,10 @@ type config struct {
 	Compactor compactor.Config `yaml:"compactor"`
 	// Deletion lets clients delete traces.
 	Deletion deletion.Config `yaml:"deletion"`
+	// Archive limits the traces that users keep beyond their retention.
+	Archive archive.Config `yaml:"archive"`
+	// Usage configures the Usage page.
+	Usage usage.Config `yaml:"usage"`
 	// Querier runs queries over blocks and live spans.
 	Querier querier.Config `yaml:"querier"`
 	// Frontend serves the query APIs.
@@ -165,6 +171,8 @@ func defaultConfig() config {
 		Storage:     stores.DefaultConfig(),
 		Compactor:   compactor.DefaultConfig(),
 		Deletion:    deletion.DefaultConfig(),
+		Archive:     archive.DefaultConfig(),
+		Usage:       usage.DefaultConfig(),
 		Frontend:    frontend.DefaultConfig(),
 		RemoteWrite: remotewrite.DefaultConfig(),
 		Ruler:       ruler.DefaultConfig(),

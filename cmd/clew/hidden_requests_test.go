@@ -153,6 +153,10 @@ func hiddenRequests(at time.Time, spans *told) map[string][]string {
 	own("statements", "", "name=value-0&lines=true", "name=value-1&kind=external", "name=value-2&kind=queue&lines=true")
 	own("breakdown", "q="+q("{}"), "service=service-1&slowest=20", "wholeTraces=true&q="+q("{ .http.route != nil }")+"&baseline="+q("{ status = error }"))
 	own("links", "")
+	own("usage", "", "service=service-1")
+	own("archive", "")
+	to("frontend/clewapi")("GET /api/clew/archive/{id}", "/api/clew/archive/"+spans.ids[0])
+	jaeger("POST /api/archive/{id}", "/api/archive/"+spans.ids[0])
 	own("llm", "", "exists=true", "conversation=value-1", "trace="+spans.ids[0], "trace="+spans.ids[1])
 	own("queries", "")
 	own("alerts", "", "service=service-1")
@@ -236,6 +240,7 @@ func hiddenCalls(at time.Time, spans *told) map[string][]string {
 		b, _ := hex.DecodeString(id)
 		add(jaegerapi.ServiceV2+"/GetTrace", message(1, string(b)))
 		add(jaegerapi.ServiceV3+"/GetTrace", message(1, id))
+		add(jaegerapi.ServiceV2+"/ArchiveTrace", message(1, string(b)))
 	}
 	for _, of := range []string{"", message(1, "service-1"), message(3, message(1, "http.route", 2, "value-1")), message(8, int64(5))} {
 		find := message(1, of+message(4, from, 5, to))

@@ -172,6 +172,9 @@ func (p *pair) each(t *testing.T, who string, at time.Time, spans *told, yield f
 	}
 }
 
+// closedToGuests matches the questions that namespace-restricted users are refused.
+var closedToGuests = regexp.MustCompile(`/api/clew/(usage|archive)\?|/ArchiveTrace `)
+
 // compare asks as a reader of the namespace bank.
 func (p *pair) compare(t *testing.T, where string, at time.Time, spans *told) {
 	t.Helper()
@@ -180,7 +183,9 @@ func (p *pair) compare(t *testing.T, where string, at time.Time, spans *told) {
 	p.each(t, "guest-b", at, spans, func(question, a, b string) {
 		asked++
 		if strings.HasPrefix(a, "403") || strings.HasPrefix(a, "401") || strings.Contains(a, "Unauthenticated") || strings.Contains(a, "PermissionDenied") {
-			refused++
+			if !closedToGuests.MatchString(question) {
+				refused++
+			}
 		}
 		if strings.Contains(a, frontend.LargeTraceHeader) {
 			p.large++

@@ -46,6 +46,7 @@ func (o *ops) endpoints() []endpoint {
 	all := []endpoint{
 		{everything, "GET", "/ready", "Readiness. A standalone process is ready once its ports are open. In a ring it may report not ready, so that clients use another process. The text names any problem, and says whether the WAL is being replayed.", http.HandlerFunc(o.ready)},
 		{everything, "GET", "/metrics", "Metrics for Prometheus.", promhttp.HandlerFor(o.reg, promhttp.HandlerOpts{Registry: o.reg.Registry, EnableOpenMetrics: true})},
+		{ring.Distributor, "GET", "/usage_metrics", "Received bytes by the attributes in limits.ingest.usage_dimensions, for Prometheus.", http.HandlerFunc(o.usageMetrics)},
 		{ring.Ingester, "POST", "/flush", "Writes all live spans to blocks, and responds when that is done.", sameOrigin.Handler(http.HandlerFunc(o.flush))},
 		{blockRoles, "PUT", "/pins/{name}", "Keeps the objects of all blocks that are merged or expire from now on, so that the store can be copied.", sameOrigin.Handler(o.pins(addPin))},
 		{blockRoles, "DELETE", "/pins/{name}", "Removes the pin, so that those objects can be deleted.", sameOrigin.Handler(o.pins(dropPin))},

@@ -27,6 +27,7 @@ import (
 	"github.com/clewtrace/clew/querier/deleter"
 	"github.com/clewtrace/clew/remotewrite"
 	"github.com/clewtrace/clew/ruler"
+	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/base/memory"
@@ -55,6 +56,9 @@ type process struct {
 	cache     *block.Cache
 	manifests *manifest.Manifests
 	blocks    *blocklist.List
+	// archive and newestManifest are set in compactors, queriers and frontends that have a store.
+	archive        *archive.Store
+	newestManifest archive.ManifestFunc
 	// bucketIsOwn is closed once the bucket is known not to belong to a cluster that this process is not
 	// in.
 	bucketIsOwn chan struct{}

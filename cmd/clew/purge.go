@@ -24,6 +24,7 @@ type places struct {
 // purgeOptions connects the compactor to the places. Its functions are called only after startup.
 func (p *process) purgeOptions() *compactor.PurgeOptions {
 	p.places.inStore.Add("saved queries", savedqueries.New(p.stores.Store).Purge)
+	p.places.inStore.Add("archive", p.archive.Purge)
 	return &compactor.PurgeOptions{
 		Places: &p.places.inStore, QueryTimeout: p.c.Frontend.QueryTimeout, Unreachable: p.unreachable, Expected: p.c.Deletion.Enabled,
 		Ask: func(ctx context.Context, step deletion.Step, id tenant.ID, records []*deletion.Record) []string {

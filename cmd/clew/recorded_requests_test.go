@@ -179,6 +179,10 @@ func recordedRequests() []recordedRequest {
 	jaeger("/api/clew/compare", "a=$FAILED&b=$SPLIT", "a=$MISSING", "a=$DASHED&b=$LIVE")
 	jaeger("/api/clew/find", each("$HOUR&limit=2&text=%s", "order-00042", "$LIVE", "00-$FAILED-5e00000000014a01-01", "amex", "0x$LIVE", "$DASHED", "nothing")...)
 	jaeger("/api/clew/search", "$HOUR&limit=2&service=payment&sort=slowest", "$HOUR&limit=2&service=web&tags={\"http.status_code\":\"500\"}")
+	jaeger("/api/clew/usage", "")
+	tempo("/usage_metrics", "")
+	jaeger("/api/clew/archive", "")
+	jaeger("/api/clew/archive/{id}", "/api/clew/archive/$FAILED")
 	jaeger("/api/clew/links", "")
 	jaeger("/api/clew/queries", "")
 	jaeger("/api/clew/alerts", "service=none")
@@ -231,6 +235,7 @@ func recordedRequests() []recordedRequest {
 		}
 	}
 	call("ports.jaeger_query_grpc", jaegerapi.ServiceV3+"/FindTraceSummaries", "", find)
+	call("ports.jaeger_query_grpc", jaegerapi.ServiceV2+"/ArchiveTrace", "", message(1, string(failed[:])))
 	call("ports.sampling_grpc", "jaeger.api_v2.SamplingManager/GetSamplingStrategy", "", message(1, "web"))
 	stream := func(method, label, body string) {
 		call("ports.tempo_grpc", tempoapi.StreamingService+"/"+method, label, body)

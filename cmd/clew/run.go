@@ -74,6 +74,7 @@ func run(ctx context.Context, c *config, out io.Writer, ready func(*process)) er
 		{ring.Ingester, p.resolveIngesterName},
 		{blockRoles, p.openBlocks},
 		{limited | ring.Compactor, p.openLimits},
+		{ring.Compactor | ring.Querier | ring.Frontend, p.openArchive},
 		{ring.Compactor, p.buildCompactor},
 		{ring.Ingester, p.buildIngester},
 		{everything, p.joinCluster},

@@ -37,8 +37,9 @@ func (p *process) buildCompactor(context.Context) error {
 		Correct: func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Sink) (bool, error) {
 			return querier.StoreCorrections(ctx, blocks, budget, id, notes)
 		},
-		Judge:  thin.New,
-		Writes: p.writes.Writes, PinnedFormat: p.c.Storage.BlockFormat,
+		Judge:   thin.New,
+		Archive: p.archive,
+		Writes:  p.writes.Writes, PinnedFormat: p.c.Storage.BlockFormat,
 		Rules:  func(id tenant.ID) *derived.Rules { return p.limits.Of(id).Derived() },
 		Purge:  p.purgeOptions(),
 		Logger: p.component("compactor"), Registerer: p.reg,

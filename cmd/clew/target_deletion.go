@@ -10,6 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/archived"
 	"github.com/clewtrace/clew/frontend/deletions"
 	"github.com/clewtrace/clew/querier/deleter"
 	"github.com/clewtrace/clew/storage/backend"
@@ -28,6 +29,7 @@ const (
 func (p *process) buildDeleter(context.Context) error {
 	o := deleter.Options{Store: p.store, Manifests: p.manifests, Querier: p.querier, Logger: p.component("deletion"), Registerer: p.reg}
 	o.BeforeHide = p.eraseStoredRules
+	o.Also = archived.New(p.querier, archived.Options{Store: p.archive}).Match
 	if p.cluster != nil {
 		name, err := p.c.Ring.MemberName()
 		if err != nil {

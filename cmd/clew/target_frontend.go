@@ -34,9 +34,11 @@ func (p *process) buildFrontend(context.Context) error {
 	build := readBuildInfo()
 	o := frontend.Options{Logger: p.component("frontend"), Metrics: frontend.NewMetrics(p.reg), Queries: p.queries, Multitenancy: p.c.Multitenancy, Limits: p.limits, Memory: p.queryMemory(), MaxMetricsRange: p.c.Querier.MaxMetricsRange,
 		Ready: (&ops{process: p}).readiness, Version: build.Version, Revision: build.Revision, Time: build.Time}
-	q := frontend.WithLimits(p.fullQuerier(), o)
+	kept := p.withArchive(p.fullQuerier())
+	q := frontend.WithLimits(kept, o)
+	o.Archive = kept.Archive
 	deletionAPI := p.deletionAPI()
-	o.Own = deletionAPI.Mount(p.clewAPI(q, o))
+	o.Own = deletionAPI.Mount(p.clewAPI(q, kept, o))
 	jaeger := jaegerapi.New(p.c.Frontend, q, o)
 	tempo := tempoapi.New(p.c.Frontend, q, q, o)
 	tempoHTTP := traceQueries(p.tracing, "tempo", tempo)

@@ -96,7 +96,7 @@ func (a *API) NewGRPCServer(o ...grpc.ServerOption) *grpc.Server {
 	healthpb.RegisterHealthServer(s, well)
 	for service, methods := range map[string]map[string]func(*call) error{
 		ServiceV2: {
-			"GetTrace": (*call).traceV2, "FindTraces": (*call).tracesV2,
+			"GetTrace": (*call).traceV2, "FindTraces": (*call).tracesV2, "ArchiveTrace": (*call).archiveV2,
 			"GetServices": (*call).services, "GetOperations": (*call).operationsV2, "GetDependencies": (*call).dependencies,
 		},
 		ServiceV3: {

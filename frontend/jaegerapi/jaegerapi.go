@@ -59,6 +59,7 @@ func (a *api) routes() http.Handler {
 		"GET /api/metrics/errors":                a.monitor(&monitoredErrors),
 		"GET /api/metrics/latencies":             a.monitor(&monitoredLatencies),
 		"GET /api/metrics/minstep":               a.minStep,
+		"POST /api/archive/{id}":                 a.archiveTrace,
 		"POST /api/transform":                    a.transform,
 		"GET /api/v3/services":                   a.v3Services,
 		"GET /api/v3/operations":                 a.v3Operations,

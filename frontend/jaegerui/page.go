@@ -23,11 +23,11 @@ var (
 	basePlaceholder    = regexp.MustCompile(`<base +href="/" +data-inject-target="BASE_URL" */?>`)
 )
 
-// defaultConfig hides the UI features that Clew does not support.
-const defaultConfig = `{"archiveEnabled":false,"dependencies":{"menuEnabled":true},"monitor":{"menuEnabled":true}}`
+// defaultConfig enables the optional UI features that Clew supports.
+const defaultConfig = `{"archiveEnabled":true,"dependencies":{"menuEnabled":true},"monitor":{"menuEnabled":true}}`
 
 // capabilities tells the UI which features the backend supports.
-const capabilities = `{"archiveStorage":false,"metricsStorage":true,"searchWithoutServiceName":true,"aiAssistant":false}`
+const capabilities = `{"archiveStorage":true,"metricsStorage":true,"searchWithoutServiceName":true,"aiAssistant":false}`
 
 // page is the UI's index page with every placeholder replaced except the base URL.
 type page struct{ html []byte }

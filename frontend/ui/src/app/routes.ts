@@ -38,6 +38,8 @@ export const routes: Route[] = [
   { pattern: '/compare', load: () => import('../pages/compare') },
   { pattern: '/upload', load: () => import('../pages/upload') },
   { pattern: '/search', nav: 'Search', key: 's', load: () => import('../pages/search') },
+  { pattern: '/usage', nav: 'Usage', key: 'u', load: () => import('../pages/usage') },
+  { pattern: '/archive', within: '/usage', load: () => import('../pages/archive') },
   { pattern: '/trace/:id', load: () => import('../pages/trace') },
 ];
 

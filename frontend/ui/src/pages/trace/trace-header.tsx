@@ -12,6 +12,7 @@ import { patternLinks, type LinkPattern } from '../../model/link-patterns';
 import { mainRoot, nameOf, serviceOf } from '../../model/trace';
 import { countWarned } from '../../model/warnings';
 import type { Analysis } from './analysis';
+import { ArchiveButton } from './archive-button';
 import { ClockHint, ClockNote } from './clock-note';
 import { OutsideLinks } from './outside-links';
 import type { Source } from './source';
@@ -49,6 +50,7 @@ export function TraceHeader({ source: { id, file }, analysis, models, patterns, 
             <CopyButton text={id} what="trace ID" />
           </span>
           {file ? <a href={href('/upload')}>From a file, not stored</a> : <a href={href('/compare', { a: id })}>Compare with a typical trace</a>}
+          {!file && <ArchiveButton id={id} />}
           {clocks.length > 0 && <button type="button" class="text-link" onClick={() => onAlign(!aligned)}>{aligned ? 'Show times as sent' : 'Align clocks'}</button>}
           <OutsideLinks links={patternLinks(patterns, t, -1)} />
         </div>

@@ -1,0 +1,168 @@
+// Package archived connects the archive (storage/archive) to the query APIs. It merges archived copies into
+// lookups by ID, and archives, lists and releases traces for users.
+//
+// Searches and metrics never read the archive, so an archived trace counts once, and only for as long as
+// retention keeps it.
+package archived
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/archive"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/redact"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// Maximum lengths of a note, in characters.
+const (
+	MaxReason = 500
+	maxBy     = 100
+)
+
+// Options are the dependencies of a Service.
+type Options struct {
+	// Store is nil if the process has no store.
+	Store *archive.Store
+	// Ready explains to users why the store cannot be used, or not yet. It returns nil otherwise.
+	Ready      func() error
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer // may be nil
+}
+
+// Service is a querier whose lookups by ID include the archive. It is safe for concurrent use.
+type Service struct {
+	frontend.FullQuerier
+	o          Options
+	operations *prometheus.CounterVec
+}
+
+// New returns a Service over q, which reads blocks and live spans.
+func New(q frontend.FullQuerier, o Options) *Service {
+	s := &Service{q, o, promauto.With(o.Registerer).NewCounterVec(prometheus.CounterOpts{Name: "clew_frontend_archive_operations_total",
+		Help: "Operations on the archive, by kind (add, release, read) and outcome (ok, refused, error)."}, []string{"operation", "outcome"})}
+	for _, operation := range []string{"add", "release", "read"} {
+		s.operations.WithLabelValues(operation, "error")
+	}
+	return s
+}
+
+// Check explains why the caller cannot list or change the archive. It returns nil if the caller can.
+func (s *Service) Check(ctx context.Context, t tenant.ID) error {
+	switch {
+	case t.Many():
+		return &frontend.Error{Code: http.StatusBadRequest, Msg: "the archive belongs to one tenant: open only that tenant to see or change it"}
+	case redact.FromContext(ctx) != nil:
+		return &frontend.Error{Code: http.StatusForbidden, Msg: "namespace-restricted users cannot list or change the archive, whose notes may mention data that is hidden from them"}
+	}
+	if err := s.o.Ready(); err != nil {
+		return &frontend.Error{Code: http.StatusServiceUnavailable, Msg: err.Error()}
+	}
+	return nil
+}
+
+// Limits returns the limits of each tenant's archive. Call it only after Check has passed.
+func (s *Service) Limits() archive.Config { return s.o.Store.Config() }
+
+// List returns the archived traces, the most recently archived first.
+func (s *Service) List(ctx context.Context, t tenant.ID) ([]archive.Entry, error) {
+	if err := s.Check(ctx, t); err != nil {
+		return nil, err
+	}
+	return s.o.Store.List(ctx, t)
+}
+
+// Entry returns the entry of a trace, or nil if it is not archived.
+func (s *Service) Entry(ctx context.Context, t tenant.ID, id trace.ID) (*archive.Entry, error) {
+	if err := s.Check(ctx, t); err != nil {
+		return nil, err
+	}
+	return s.o.Store.Entry(ctx, t, id)
+}
+
+// Add archives a trace. If the lookup is incomplete, it archives the spans that it found: the others are
+// added like late spans.
+func (s *Service) Add(ctx context.Context, t tenant.ID, id trace.ID, by, reason string) (e archive.Entry, c storage.Completeness, err error) {
+	defer func() { s.count("add", err) }()
+	if err := s.Check(ctx, t); err != nil {
+		return e, c, err
+	}
+	note := archive.Note{By: userName(by), Reason: oneLine(reason), At: time.Now().UnixMilli()}
+	if n := utf8.RuneCountInString(note.Reason); n > MaxReason {
+		return e, c, frontend.BadParam("reason", "has %d characters, and the maximum is %d", n, MaxReason)
+	}
+	e, err = s.o.Store.Add(ctx, t, id, note, func(ctx context.Context) (whole *trace.Trace, err error) {
+		whole, c, err = s.FullQuerier.Trace(ctx, t, id, storage.TimeRange{})
+		return whole, err
+	})
+	if errors.Is(err, archive.ErrNoTrace) {
+		return e, c, frontend.NotFoundError(&c)
+	} else if err == nil {
+		s.o.Logger.Info("trace archived", "tenant", t, "trace", e.TraceID, "spans", e.Spans, "by", note.By)
+	}
+	return e, c, withStatus(err)
+}
+
+// Archive is Add as a frontend.ArchiveFunc.
+func (s *Service) Archive(ctx context.Context, t tenant.ID, id trace.ID, by, reason string) (storage.Completeness, error) {
+	_, c, err := s.Add(ctx, t, id, by, reason)
+	return c, err
+}
+
+// Release removes a trace from the archive. It fails with status 404 if the trace is not archived.
+func (s *Service) Release(ctx context.Context, t tenant.ID, id trace.ID, by string) (err error) {
+	defer func() { s.count("release", err) }()
+	if err := s.Check(ctx, t); err != nil {
+		return err
+	}
+	found, err := s.o.Store.Release(ctx, t, id)
+	if err != nil {
+		return withStatus(err)
+	} else if !found {
+		return &frontend.Error{Code: http.StatusNotFound, Msg: "the trace is not in the archive"}
+	}
+	s.o.Logger.Info("trace released from the archive", "tenant", t, "trace", id.String(), "by", userName(by))
+	return nil
+}
+
+func (s *Service) count(operation string, err error) {
+	outcome := "ok"
+	if status := new(frontend.Error); errors.As(err, &status) && status.Code < http.StatusInternalServerError {
+		outcome = "refused"
+	} else if err != nil {
+		outcome = "error"
+	}
+	s.operations.WithLabelValues(operation, outcome).Inc()
+}
+
+// withStatus gives the archive's errors their HTTP status.
+func withStatus(err error) error {
+	for cause, code := range map[error]int{archive.ErrFull: http.StatusConflict, archive.ErrTooLarge: http.StatusRequestEntityTooLarge, archive.ErrBusy: http.StatusServiceUnavailable} {
+		if errors.Is(err, cause) {
+			return &frontend.Error{Code: code, Msg: err.Error()}
+		}
+	}
+	return err
+}
+
+// oneLine replaces each run of whitespace and control characters with a space.
+func oneLine(s string) string {
+	return strings.Join(strings.FieldsFunc(strings.ToValidUTF8(s, "\uFFFD"), func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " ")
+}
+
+func userName(by string) string {
+	runes := []rune(oneLine(by))
+	return string(runes[:min(len(runes), maxBy)])
+}

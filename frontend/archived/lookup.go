@@ -1,0 +1,110 @@
+package archived
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/redact"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// indexTimeout limits how long a store that hangs can delay lookups of traces that are not archived.
+const indexTimeout = 2 * time.Second
+
+// Trace implements frontend.Querier.
+func (s *Service) Trace(ctx context.Context, t tenant.ID, id trace.ID, within storage.TimeRange) (*trace.Trace, storage.Completeness, error) {
+	found, c, err := s.Traces(ctx, t, []trace.ID{id}, within)
+	if err != nil {
+		return nil, c, err
+	}
+	return found[0], c, nil
+}
+
+// Traces implements frontend.Querier. An archived trace has the spans of its copy and those that are still
+// in blocks or live, each of them once.
+func (s *Service) Traces(ctx context.Context, t tenant.ID, ids []trace.ID, within storage.TimeRange) ([]*trace.Trace, storage.Completeness, error) {
+	if s.o.Store == nil {
+		return s.FullQuerier.Traces(ctx, t, ids, within)
+	}
+	// The blocks are read first. Late spans are copied to the archive before their block expires, so in
+	// this order no span can be missed.
+	out, c, err := s.FullQuerier.Traces(ctx, t, ids, within)
+	if err != nil {
+		return nil, c, err
+	}
+	for _, one := range t.Each() {
+		if err := s.addCopies(ctx, one, ids, out); ctx.Err() != nil {
+			return nil, c, ctx.Err()
+		} else if errors.As(err, new(*memory.FullError)) {
+			return nil, c, err
+		} else if err != nil {
+			reportFailure(ctx, &c, err)
+		}
+	}
+	return out, c, nil
+}
+
+// addCopies merges a tenant's archived copies into the traces in out. It continues after an error, and
+// returns the last one.
+func (s *Service) addCopies(ctx context.Context, t tenant.ID, ids []trace.ID, out []*trace.Trace) error {
+	step, cancel := context.WithTimeout(ctx, indexTimeout)
+	has, failed := s.o.Store.Has(step, t, ids)
+	cancel()
+	if failed != nil {
+		if !slices.Contains(has, true) && !slices.Contains(out, nil) {
+			return nil // every trace was found, and none is known to be archived
+		}
+		s.count("read", failed)
+		return failed
+	}
+	for i := range ids {
+		if !has[i] {
+			continue
+		}
+		whole, err := s.withCopy(ctx, t, ids[i], out[i])
+		if s.count("read", err); err != nil {
+			failed = err
+		} else {
+			out[i] = whole
+		}
+	}
+	return failed
+}
+
+// withCopy returns the union of a trace, which may be nil, and its archived copy.
+func (s *Service) withCopy(ctx context.Context, t tenant.ID, id trace.ID, found *trace.Trace) (*trace.Trace, error) {
+	data, redactions, err := s.o.Store.Read(ctx, t, id)
+	if err != nil || data == nil {
+		return found, err
+	}
+	copied, err := trace.AssembleFor(ctx, data)
+	if err == nil {
+		copied, err = redact.FromContext(ctx).Trace(ctx, copied)
+	}
+	if err != nil || found == nil {
+		return copied, err
+	}
+	if err := memory.Of(ctx).Charge(int64(found.WireSize() + copied.WireSize())); err != nil {
+		return nil, err
+	}
+	// The querier may not know of a new redaction yet. Its spans would then differ from their copies.
+	if data, err = redactions.Strip(ctx, found.Wire()); err != nil {
+		return nil, err
+	}
+	return trace.AssembleFor(ctx, data, copied.Wire())
+}
+
+// reportFailure marks a result as incomplete. Namespace-restricted users get neither counts nor causes.
+func reportFailure(ctx context.Context, c *storage.Completeness, err error) {
+	failed := storage.FailedSource{Name: "the archive", Reason: "ask the operator of Clew"}
+	if redact.FromContext(ctx) == nil {
+		failed.Reason = err.Error()
+		c.SourcesPlanned++
+	}
+	c.Failed = append(slices.Clip(c.Failed), failed)
+}

@@ -1,0 +1,124 @@
+package clewapi
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"io"
+	"net/http"
+
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/archived"
+	"github.com/clewtrace/clew/storage/archive"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// maxArchiveBody is large enough for the longest note with every character escaped.
+const maxArchiveBody = 16 << 10
+
+// archiveAnswer lists archived traces, and says whether the caller may change the archive.
+type archiveAnswer struct {
+	answer
+	Traces    []archive.Entry `json:"traces"`
+	MayChange bool            `json:"mayChange"`
+	// ReadOnly explains why MayChange is false.
+	ReadOnly  string `json:"readOnly,omitempty"`
+	MaxTraces int    `json:"maxTraces"`
+	MaxBytes  int64  `json:"maxBytes"`
+}
+
+type archiveRoutes struct{ s *archived.Service }
+
+// Archive returns the routes of the archive.
+func Archive(s *archived.Service) []Route {
+	a := archiveRoutes{s}
+	return []Route{
+		{"GET /api/clew/archive", a.list},
+		{"GET /api/clew/archive/{id}", a.one},
+		{"PUT /api/clew/archive/{id}", a.add},
+		{"DELETE /api/clew/archive/{id}", a.release},
+	}
+}
+
+func (a archiveRoutes) answer(r *http.Request, entries ...archive.Entry) *archiveAnswer {
+	why, limits := accountOf(r).ReadOnly, a.s.Limits()
+	out := &archiveAnswer{Traces: append([]archive.Entry{}, entries...), MayChange: why == "", ReadOnly: why, MaxTraces: limits.MaxTraces, MaxBytes: int64(limits.MaxBytes)}
+	for i := range out.Traces {
+		out.Traces[i].Object, out.Traces[i].After = "", 0
+	}
+	return out
+}
+
+func accountOf(r *http.Request) frontend.Account {
+	return frontend.ParseAccount(r.Header.Get(tenant.AccountHeader))
+}
+
+func archivedID(r *http.Request) (trace.ID, error) {
+	id, err := trace.ParseID(r.PathValue("id"))
+	if err != nil {
+		return id, frontend.BadParam("id", "%.40q: want a trace ID of 1 to 32 hexadecimal digits", r.PathValue("id"))
+	}
+	return id, nil
+}
+
+func (a archiveRoutes) list(r *http.Request, t tenant.ID) (any, error) {
+	entries, err := a.s.List(r.Context(), t)
+	if err != nil {
+		return nil, err
+	}
+	return a.answer(r, entries...), nil
+}
+
+// one lists a single trace, or none. Every trace page asks, so a user without access to the archive gets an
+// explanation instead of an error.
+func (a archiveRoutes) one(r *http.Request, t tenant.ID) (any, error) {
+	id, err := archivedID(r)
+	if err != nil {
+		return nil, err
+	}
+	if why := a.s.Check(r.Context(), t); why != nil {
+		return &archiveAnswer{Traces: []archive.Entry{}, ReadOnly: why.Error()}, nil
+	}
+	e, err := a.s.Entry(r.Context(), t, id)
+	if err != nil {
+		return nil, err
+	} else if e == nil {
+		return a.answer(r), nil
+	}
+	return a.answer(r, *e), nil
+}
+
+func (a archiveRoutes) add(r *http.Request, t tenant.ID) (any, error) {
+	id, err := archivedID(r)
+	if err = cmp.Or(frontend.CheckSameOrigin(r), err); err != nil {
+		return nil, err
+	}
+	var sent struct{ By, Reason string }
+	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxArchiveBody))
+	if body = bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\ufeff"))); err == nil && len(body) > 0 {
+		err = json.Unmarshal(body, &sent)
+	}
+	if err != nil {
+		return nil, &frontend.Error{Code: http.StatusBadRequest, Msg: `want no body, or up to 16 KiB of JSON such as {"reason": "incident 42"}: ` + err.Error()}
+	}
+	v := r.URL.Query()
+	e, c, err := a.s.Add(r.Context(), t, id, cmp.Or(accountOf(r).User, sent.By, v.Get("by")), cmp.Or(sent.Reason, v.Get("reason")))
+	if err != nil {
+		return nil, err
+	}
+	out := a.answer(r, e)
+	out.addCompleteness(&c)
+	return out, nil
+}
+
+func (a archiveRoutes) release(r *http.Request, t tenant.ID) (any, error) {
+	id, err := archivedID(r)
+	if err = cmp.Or(frontend.CheckSameOrigin(r), err); err != nil {
+		return nil, err
+	}
+	if err := a.s.Release(r.Context(), t, id, cmp.Or(accountOf(r).User, r.URL.Query().Get("by"))); err != nil {
+		return nil, err
+	}
+	return a.answer(r), nil
+}

@@ -1,0 +1,63 @@
+package clewapi
+
+import (
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/usage"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// The default and the maximum number of rows for each dimension of usage.
+const defaultUsageRows, maxUsageRows = 50, 1000
+
+type usageAnswer struct {
+	answer
+	*usage.Report
+}
+
+// Usage returns the routes of the Usage page.
+func Usage(s *usage.Service) []Route {
+	report := func(r *http.Request, t tenant.ID) (any, error) {
+		req, err := usageRequest(r)
+		if err != nil {
+			return nil, err
+		}
+		report, c, err := s.Report(r.Context(), t, req)
+		out := &usageAnswer{Report: report}
+		out.addCompleteness(&c)
+		return out, err
+	}
+	return []Route{
+		{"GET /api/clew/usage", report},
+	}
+}
+
+// usageRequest parses the parameters. Unlike in other routes, the default range is all stored data.
+func usageRequest(r *http.Request) (*usage.Request, error) {
+	v, req := r.URL.Query(), &usage.Request{Limit: defaultUsageRows}
+	for name, to := range map[string]*time.Time{"start": &req.Start, "end": &req.End} {
+		if n, set, err := frontend.TimeParam(v, name); err != nil {
+			return nil, err
+		} else if set {
+			*to = time.Unix(0, int64(n))
+		}
+	}
+	if !req.End.IsZero() && !req.Start.Before(req.End) {
+		return nil, frontend.BadParam("end", "must be after start")
+	}
+	for name, to := range map[string]**string{"service": &req.Service, "namespace": &req.Namespace} {
+		if v.Has(name) {
+			*to = new(v.Get(name))
+		}
+	}
+	if text := v.Get("limit"); text != "" {
+		var err error
+		if req.Limit, err = strconv.Atoi(text); err != nil || req.Limit < 1 || req.Limit > maxUsageRows {
+			return nil, frontend.BadParam("limit", "%.40q: want a number from 1 to %d", text, maxUsageRows)
+		}
+	}
+	return req, nil
+}

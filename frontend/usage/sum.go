@@ -1,0 +1,218 @@
+package usage
+
+import (
+	"math"
+	"time"
+)
+
+const (
+	maxPoints = 120
+	// maxRows limits the distinct rows of each dimension. Further ones are counted as "other".
+	maxRows = 20_000
+)
+
+var steps = []time.Duration{5 * time.Second, 15 * time.Second, time.Minute, 5 * time.Minute, 15 * time.Minute, time.Hour, 3 * time.Hour, 6 * time.Hour, 24 * time.Hour}
+
+// axis divides the time range of a report into points. Its times are Unix milliseconds.
+type axis struct {
+	within      interval // what counts
+	start, step int64
+	points      int
+}
+
+func newAxis(blocks []blockUsage, within interval) axis {
+	if len(blocks) == 0 {
+		return axis{within: within, step: steps[0].Milliseconds()}
+	}
+	data := interval{math.MaxInt64, 0}
+	for _, b := range blocks {
+		r := extentOf(b.Entry)
+		data = interval{min(data.from, r.from), max(data.to, r.to)}
+	}
+	a := axis{within: interval{max(within.from, data.from), min(within.to, data.to)}}
+	for i := 0; a.points == 0 || a.points > maxPoints; i++ {
+		if a.step *= 2; i < len(steps) {
+			a.step = steps[i].Milliseconds()
+		}
+		a.start = a.within.from - a.within.from%a.step
+		a.points = int((a.within.to-1-a.start)/a.step) + 1
+	}
+	return a
+}
+
+// spread divides an amount evenly over an interval, and calls add with the part in each point.
+func (a axis) spread(when interval, all amount, add func(point int, part amount)) {
+	for at, to := max(when.from, a.within.from), min(when.to, a.within.to); at < to; {
+		point := (at - a.start) / a.step
+		next := min(to, a.start+(point+1)*a.step)
+		add(int(point), all.scaled(float64(next-at)/float64(when.to-when.from)))
+		at = next
+	}
+}
+
+// Dimension is what rows are grouped by.
+type Dimension string
+
+// The dimensions.
+const (
+	ByService   Dimension = "service"
+	ByNamespace Dimension = "namespace"
+	ByOperation Dimension = "operation"
+	ByAttribute Dimension = "attribute"
+)
+
+var dimensions = []Dimension{ByService, ByNamespace, ByOperation, ByAttribute}
+
+// rowKey identifies a row. Only operations have a service.
+type rowKey struct{ name, service label }
+
+func (o *origin) key(d Dimension) rowKey {
+	switch {
+	case d == ByService || d == ByOperation && o.service.summary:
+		return rowKey{name: o.service}
+	case d == ByNamespace:
+		return rowKey{name: o.namespace}
+	}
+	return rowKey{o.operation, o.service}
+}
+
+func (o *origin) selectedBy(req *Request) bool {
+	return (req.Service == nil || o.service == label{name: *req.Service}) && (req.Namespace == nil || o.namespace == label{name: *req.Namespace})
+}
+
+// scaled is a profile with the sizes of all blocks that use it. Multiplying an amount of the profile by a
+// size gives spans and bytes.
+type scaled struct {
+	*profile
+	own      *blockUsage // the block that was sampled; nil for a profile that is one summary row
+	borrowed []amount    // the size of the other blocks, by point
+	selected []bool      // by origin
+	size     []amount    // by origin: of all blocks, within the time range
+}
+
+func sizeOf(b *blockUsage) amount {
+	return amount{float64(b.Rows()), float64(b.Rows()), float64(b.Bytes())}
+}
+
+// sums are the totals of a report.
+type sums struct {
+	profiles []*scaled
+	total    amount
+	rows     map[Dimension]map[rowKey]*amount
+	// services has the stored bytes of each attribute by service.
+	services map[rowKey]*amount
+	// healthChecks is by condition.
+	healthChecks map[rowKey]*amount
+}
+
+// addTo adds to a row, or to the row "other" if there are too many.
+func addTo(rows map[rowKey]*amount, k rowKey, a amount) {
+	if rows[k] == nil && len(rows) >= maxRows {
+		k = rowKey{name: otherLabel}
+	}
+	if rows[k] == nil {
+		rows[k] = new(amount)
+	}
+	rows[k].add(a)
+}
+
+// add adds up the blocks. Its time depends on the number of profiles, and hardly on that of blocks.
+func add(blocks []blockUsage, a axis, req *Request) *sums {
+	s := &sums{rows: map[Dimension]map[rowKey]*amount{}, services: map[rowKey]*amount{}, healthChecks: map[rowKey]*amount{}}
+	for _, d := range dimensions {
+		s.rows[d] = map[rowKey]*amount{}
+	}
+	s.profiles = scale(blocks, a, req)
+	for _, p := range s.profiles {
+		s.addRows(p)
+	}
+	return s
+}
+
+// scale returns the distinct profiles of some blocks.
+func scale(blocks []blockUsage, a axis, req *Request) (out []*scaled) {
+	byProfile := map[*profile]*scaled{}
+	for i := range blocks {
+		b := &blocks[i]
+		p := byProfile[b.profile]
+		if p == nil {
+			p = &scaled{profile: b.profile, borrowed: make([]amount, a.points)}
+			byProfile[b.profile], out = p, append(out, p)
+		}
+		if b.own && len(p.slots) > 0 {
+			p.own = b
+		} else {
+			a.spread(startsOf(b.Entry), sizeOf(b), func(point int, part amount) { p.borrowed[point].add(part) })
+		}
+	}
+	for _, p := range out {
+		p.selected, p.size = make([]bool, len(p.origins)), make([]amount, len(p.origins))
+		for i := range p.origins {
+			p.selected[i] = p.origins[i].selectedBy(req)
+		}
+		p.eachPoint(a, func(origin int32, _ int, size amount) { p.size[origin].add(size) })
+	}
+	return out
+}
+
+// eachPoint calls fn with the sizes that apply to each selected origin over time.
+func (p *scaled) eachPoint(a axis, fn func(origin int32, point int, size amount)) {
+	for point, size := range p.borrowed {
+		for origin := 0; origin < len(p.origins) && size.stored > 0; origin++ {
+			if p.selected[origin] {
+				fn(int32(origin), point, size)
+			}
+		}
+	}
+	for i := 0; p.own != nil && i < len(p.slots); i++ {
+		if s := &p.slots[i]; p.selected[s.origin] {
+			a.spread(s.when, sizeOf(p.own).times(s.share), func(point int, size amount) { fn(s.origin, point, size) })
+		}
+	}
+}
+
+func (s *sums) addRows(p *scaled) {
+	for i := range p.origins {
+		if p.size[i].stored == 0 {
+			continue
+		}
+		o, a := &p.origins[i], p.totals[i].times(p.size[i])
+		s.total.add(a)
+		for _, d := range dimensions[:3] {
+			addTo(s.rows[d], o.key(d), a)
+		}
+		if o.healthCheck != "" {
+			addTo(s.healthChecks, rowKey{name: label{name: o.healthCheck}}, a)
+		}
+	}
+	for i := range p.cells {
+		if c := &p.cells[i]; p.size[c.origin].stored > 0 {
+			a, name := c.times(p.size[c.origin]), p.attributes[c.attribute]
+			addTo(s.rows[ByAttribute], rowKey{name: name}, a)
+			addTo(s.services, rowKey{name, p.origins[c.origin].service}, a)
+		}
+	}
+}
+
+// overTime returns the amounts by point of several series. seriesOf adds the amounts of a profile's origins
+// to the series that they belong to.
+func (s *sums) overTime(a axis, series int, seriesOf func(p *profile, add func(origin int32, series int, a amount))) [][]amount {
+	out := make([][]amount, series)
+	for i := range out {
+		out[i] = make([]amount, a.points)
+	}
+	type part struct {
+		series int
+		amount
+	}
+	for _, p := range s.profiles {
+		parts := make([][]part, len(p.origins))
+		seriesOf(p.profile, func(origin int32, series int, a amount) { parts[origin] = append(parts[origin], part{series, a}) })
+		p.eachPoint(a, func(origin int32, point int, size amount) {
+			for _, part := range parts[origin] {
+				out[part.series][point].add(part.times(size))
+			}
+		})
+	}
+	return out
+}

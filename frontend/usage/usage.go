@@ -1,0 +1,137 @@
+// Package usage explains what takes a tenant's storage: bytes by service, namespace, operation and
+// attribute, over time, and what could be saved.
+//
+// The manifest gives the exact size of each block, and a block's index gives the exact size of each column.
+// A column holds the values of all services, compressed together, so its division among them is an
+// estimate. The package samples the spans of a block to compute it, and caches the result as the block's
+// profile. Only a fixed number of blocks is sampled, and each other block is divided like the sampled one
+// that is closest in time. Nothing is stored, and ingest does no work for it.
+//
+//	choose.go    selects the blocks to sample
+//	sample.go    reads a block's sample
+//	spans.go     counts the bytes of sampled spans
+//	columns.go   divides the block's columns among what was counted
+//	sum.go       adds up profiles
+//	report.go    turns the sums into rows and points
+//	savings.go   suggests configuration; health.go recognizes health checks
+//	lifecycle.go reports retention rules and deletions
+package usage
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/archive"
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
+	"github.com/clewtrace/clew/storage/tenant/redact"
+)
+
+// Config configures the Usage page.
+type Config struct {
+	// StoragePrice is the price of storing one GB (10^9 bytes) for a month. 0 shows no prices.
+	StoragePrice float64 `yaml:"storage_price" min:"0" max:"1000000"`
+	// Currency is the currency of StoragePrice, such as USD or EUR.
+	Currency string `yaml:"currency" notempty:"true"`
+	// SamplePages is how many pages of up to 8,000 spans are read for one report, from at most as many
+	// blocks. More pages give better estimates, and make the first report slower.
+	SamplePages int `yaml:"sample_pages" min:"1" max:"1024"`
+}
+
+// DefaultConfig has no price, and samples about half a million spans.
+func DefaultConfig() Config { return Config{Currency: "USD", SamplePages: 64} }
+
+// cacheBytes limits the memory of cached profiles.
+const cacheBytes = 32 << 20
+
+// Options are the dependencies of a Service.
+type Options struct {
+	Store backend.Store
+	// Manifest returns a recent version of a tenant's manifest.
+	Manifest func(context.Context, tenant.ID) (*manifest.State, error)
+	// Ready explains to users why the store cannot be used, or not yet. It returns nil otherwise.
+	Ready   func() error
+	Archive *archive.Store
+	Limits  *limits.Source // may be nil
+	// Retention returns how long a tenant's traces are kept if no rule matches. 0 means forever.
+	Retention func(tenant.ID) time.Duration
+	// Multitenancy and LimitsFile say where suggested configuration belongs.
+	Multitenancy, LimitsFile bool
+	Registerer               prometheus.Registerer // may be nil
+}
+
+// Service computes reports. It is safe for concurrent use.
+type Service struct {
+	cfg      Config
+	o        Options
+	profiles *cache.Cache
+	// sampling is held by the one request that reads blocks. It bounds CPU and memory, and lets concurrent
+	// requests for the same blocks find them in the cache.
+	sampling chan struct{}
+	sampled  prometheus.Counter
+}
+
+// New returns a Service. cfg must be valid.
+func New(cfg Config, o Options) *Service {
+	return &Service{cfg, o, cache.New(int64(memory.Fit(cacheBytes)), nil), make(chan struct{}, 1),
+		promauto.With(o.Registerer).NewCounter(prometheus.CounterOpts{Name: "clew_frontend_usage_sampled_spans_total", Help: "Spans that were read from blocks for the Usage page."})}
+}
+
+// Request selects what a report covers.
+type Request struct {
+	// Start and End select spans by their start. Zero values leave that side open.
+	Start, End time.Time
+	// Service and Namespace, if not nil, restrict the report to one of them. An empty name selects the
+	// spans that have none.
+	Service, Namespace *string
+	// Limit is the number of rows for each dimension. The rest is added up in one more row.
+	Limit int
+}
+
+// Report computes a tenant's usage. The Completeness names what could not be read: the totals are right
+// nevertheless.
+func (s *Service) Report(ctx context.Context, t tenant.ID, req *Request) (*Report, storage.Completeness, error) {
+	var c storage.Completeness
+	switch {
+	case t.Many():
+		return nil, c, &frontend.Error{Code: http.StatusBadRequest, Msg: "usage is reported for one tenant at a time: open only that tenant"}
+	case redact.FromContext(ctx) != nil:
+		return nil, c, &frontend.Error{Code: http.StatusForbidden, Msg: "namespace-restricted users cannot see usage, because it describes the attributes and sizes of all namespaces"}
+	}
+	if err := s.o.Ready(); err != nil {
+		return nil, c, &frontend.Error{Code: http.StatusServiceUnavailable, Msg: err.Error()}
+	}
+	state, err := s.o.Manifest(ctx, t)
+	if err != nil {
+		return nil, c, err
+	}
+	within := rangeOf(req)
+	blocks := blocksIn(state, within)
+	if err := s.profile(ctx, t, state, blocks, &c); err != nil {
+		return nil, c, err
+	}
+	axis := newAxis(blocks, within)
+	all := add(blocks, axis, &Request{})
+	selected := all
+	if req.Service != nil || req.Namespace != nil {
+		selected = add(blocks, axis, req)
+	}
+	r := s.report(selected, axis, req.Limit)
+	r.describeBlocks(state, blocks, s.cost)
+	rules, known := s.addLifecycle(ctx, t, state, r, &c)
+	r.Savings = s.savings(t, all, blocks, axis, rules, known)
+	return r, c, ctx.Err()
+}
+
+// cost returns the monthly price of some bytes.
+func (s *Service) cost(bytes int64) float64 { return float64(bytes) / 1e9 * s.cfg.StoragePrice }
