@@ -112,7 +112,8 @@ var methods = map[string]serve{
 		}
 		return q.Rows(ctx, id, r)
 	},
-	"Minutes": serveMinutes,
+	"CountErrors": serveErrors,
+	"Minutes":     serveMinutes,
 	"Rollups": func(ctx context.Context, q Querier, id tenant.ID, b []byte, _ func(any)) (any, error) {
 		var r rollups.Request
 		if err := wire.Decoding.Unmarshal(b, &r); err != nil {

@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
@@ -29,6 +30,8 @@ type api struct {
 	q   frontend.Querier
 	ql  frontend.Counter
 	now func() time.Time
+
+	errors errorcount.Source
 }
 
 // endpoint handles a tenant's request. It returns a value that embeds answer and is encoded with
@@ -65,7 +68,7 @@ type Route struct {
 
 // New returns the API over q, with more routes.
 func New(cfg frontend.Config, q frontend.FullQuerier, o frontend.Options, more ...Route) http.Handler {
-	a := &api{cfg, frontend.New(cfg, o), frontend.Instrument(q), withOlderQueriers{frontend.InstrumentCounter(q)}, time.Now}
+	a := &api{cfg, frontend.New(cfg, o), frontend.Instrument(q), withOlderQueriers{frontend.InstrumentCounter(q)}, time.Now, frontend.InstrumentErrors(q)}
 	return a.handler(more)
 }
 

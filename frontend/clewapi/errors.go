@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/errorgroups"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -45,7 +46,8 @@ func (a *api) errorGroups(r *http.Request, t tenant.ID) (answerer, error) {
 	found, err := errorgroups.Find(r.Context(), struct {
 		frontend.Querier
 		frontend.TraceQL
-	}{a.q, a.ql}, t, req)
+		errorcount.Source
+	}{a.q, a.ql, a.errors}, t, req)
 	if err != nil {
 		return nil, err
 	}

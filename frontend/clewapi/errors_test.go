@@ -27,10 +27,11 @@ func (q *oneFailure) SearchTraceQL(_ context.Context, _ tenant.ID, r *traceql.Se
 
 func TestParametersOfErrors(t *testing.T) {
 	for query, want := range map[string]string{
-		"":                  `200 [1h0m0s 24h0m0s] "operation":"get","count":1`,
-		"before=7d":         `200 [1h0m0s 168h0m0s] "incomplete":"incomplete answer`,
+		"":                  `200 [1h0m0s 10m0s] "operation":"get","count":1`,
+		"before=7d":         `200 [1h0m0s 10m0s] "incomplete":"incomplete answer`,
+		"before=5m":         `200 [1h0m0s 5m0s] "state":"ongoing"`,
 		"before=0s":         `200 [1h0m0s] "state":"unknown"`,
-		"service=a%22b":     `200 [1h0m0s 24h0m0s] { resource.service.name = \"a\\\"b\"`,
+		"service=a%22b":     `200 [1h0m0s 10m0s] { resource.service.name = \"a\\\"b\"`,
 		"group=none":        `200 [1h0m0s] "groups":[]`,
 		"start=0&end=60":    `200 [1m0s] "beforeStart":0`,
 		"before=yesterday":  `400 [] parameter before`,

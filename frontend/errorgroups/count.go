@@ -3,9 +3,10 @@ package errorgroups
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
@@ -15,10 +16,10 @@ import (
 // traces the next page requests.
 const pageBytes = 32 << 20
 
-// counter counts the errors in the requested time range.
+// counter counts errors with TraceQL searches, for queriers of earlier releases.
 type counter struct {
-	*finder
-	table *table
+	req   *errorcount.Request
+	table *errorcount.Table
 	// until is the deadline for counting, which leaves time for the rest of the request. Zero means no
 	// deadline.
 	until time.Time
@@ -27,28 +28,26 @@ type counter struct {
 	pageOf map[trace.ID]int
 	pages  int
 
-	skipped, guessed, ungrouped int
-	// extra is what weights add to Answer.Spans.
-	extra float64
+	// skipped is as in page. guessed counts the spans left unpaired because of bounds.wholeTraces.
+	skipped, guessed int
 }
 
-// count reads the errors in the requested range into t, newest first.
+// countBySearching reads the errors of a request page by page, newest first.
 //
-// A search that continues from a key scans all earlier results again, so count narrows the time range
-// instead. When a page ends at a trace that starts at time T, count finishes the spans from T onwards,
+// A search that continues from a key scans all earlier results again, so it narrows the time range
+// instead. When a page ends at a trace that starts at time T, it finishes the spans from T onwards,
 // which are the few late spans of older traces. The next search then ends at T.
-func (f *finder) count(ctx context.Context, t *table) error {
-	c := &counter{finder: f, table: t, pageOf: map[trace.ID]int{}}
+func (f *finder) countBySearching(ctx context.Context, req *errorcount.Request) (_ *errorcount.Answer, cut []string, err error) {
+	c := &counter{req: req, table: errorcount.NewTable(req), pageOf: map[trace.ID]int{}}
 	if deadline, ok := ctx.Deadline(); ok {
 		c.until = time.Now().Add(time.Until(deadline) / 2)
 	}
-	start := uint64(f.Start.UnixNano())
-	within, traces := storage.TimeRange{Start: start, End: uint64(f.End.UnixNano())}, f.firstPage
+	start, within, traces, stopped := req.Start, req.Within(), f.firstPage, ""
 	var after *traceql.Key
 	for {
-		p, err := f.read(ctx, anyError, within, after, traces)
+		p, err := f.read(ctx, req.Where, within, after, traces)
 		if err != nil {
-			return err
+			return nil, nil, err
 		}
 		c.add(p)
 		if p.traces > 0 && p.next != nil {
@@ -60,9 +59,7 @@ func (f *finder) count(ctx context.Context, t *table) error {
 		if after = p.next; after == nil && within.Start == start {
 			break
 		}
-		if why := cmp.Or(p.truncated, c.exhausted()); why != "" {
-			f.out.CountedFrom = int64(within.Start / 1e6)
-			f.out.Cut = append(f.out.Cut, fmt.Sprintf("Only the newest %d spans with errors were counted: %s. Ask for less time, or for one service.", f.out.Spans, why))
+		if stopped = cmp.Or(p.truncated, c.exhausted()); stopped != "" {
 			break
 		}
 		if after == nil {
@@ -70,43 +67,31 @@ func (f *finder) count(ctx context.Context, t *table) error {
 			clear(c.pageOf)
 		}
 	}
-	if c.extra > 0 {
-		f.out.EstimatedSpans = weighted(f.out.Spans, c.extra)
+	a := c.table.Answer()
+	if a.Stopped = stopped; stopped != "" {
+		a.CountedFrom = int64(within.Start / 1e6)
 	}
-	f.reportLimit(c.skipped, "%d spans with errors were not counted: of one trace the first %d are.", f.spansOfTrace)
-	f.reportLimit(c.guessed, "%d spans have several exceptions, of which some lack type, message or stack trace. These may be in the wrong groups.")
-	f.reportLimit(c.ungrouped, "%d errors are in no group: one answer tells %d kinds apart. Ask for less time, or for one service.", f.groups)
-	return nil
+	cut = appendLimit(cut, c.skipped, "%d spans with errors were not counted: of one trace the first %d are.", f.spansOfTrace)
+	return a, appendLimit(cut, c.guessed, "%d spans have several exceptions, of which some lack type, message or stack trace. These may be in the wrong groups."), nil
 }
 
 // exhausted returns why counting must stop, or "" if it can continue.
 func (c *counter) exhausted() string {
-	switch {
-	case c.out.Spans >= c.spans:
-		return fmt.Sprintf("one answer reads about %d", c.spans)
-	case !c.until.IsZero() && time.Now().After(c.until):
+	if !c.until.IsZero() && time.Now().After(c.until) {
 		return "more would take too long (frontend.query_timeout)"
 	}
 	return ""
 }
 
 func (c *counter) add(p *page) {
-	c.pages, c.skipped, c.guessed = c.pages+1, c.skipped+p.skipped, c.guessed+p.guessed
-	start, step := uint64(c.Start.UnixNano()), c.step()
-	points := int((c.End.Sub(c.Start)-1)/step) + 1
-	var last *span
-	for i := range p.errors {
-		o := &p.errors[i]
-		if cmp.Or(c.pageOf[o.trace], c.pages) != c.pages {
-			continue
-		}
-		if c.pageOf[o.trace] = c.pages; o.span != last {
-			c.out.Spans, c.extra, last = c.out.Spans+1, c.extra+o.extra, o.span
-		}
-		if g := c.table.groupOf(o.kind, &c.bounds, points); g != nil {
-			g.add(o, int((o.start-start)/uint64(step)), c.Stacks)
-		} else {
-			c.ungrouped++
+	c.pages, c.skipped = c.pages+1, c.skipped+p.skipped
+	spans := slices.DeleteFunc(p.spans, func(s span) bool { return cmp.Or(c.pageOf[s.trace], c.pages) != c.pages })
+	for i := range spans {
+		if c.pageOf[spans[i].trace] = c.pages; spans[i].unpaired {
+			c.guessed++
 		}
 	}
+	b := errorcount.NewBuilder(c.req.End)
+	b.Add(len(spans), func(i int) *errorcount.Span { return &spans[i].Span }, func(i int) (trace.ID, trace.SpanID) { return spans[i].trace, spans[i].id })
+	c.table.Add(b.List())
 }

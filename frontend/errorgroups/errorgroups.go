@@ -1,22 +1,21 @@
 // Package errorgroups groups exceptions and failed spans by type, message (without numbers and IDs), root
 // cause and code location.
 //
-// It needs no index. It reads the errors in a time range with TraceQL searches, newest first and one page
-// at a time, and counts them individually. The cost therefore grows with the number of errors, not with
-// the number of distinct messages. It then searches the lookback period before the range for an earlier
-// occurrence of each group.
+// A querier counts the errors of the time range (package errorcount). This package then asks for the lookback
+// period before the range, to tell new groups from known ones.
 package errorgroups
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/engine/errorcount"
+	"github.com/clewtrace/clew/engine/errorkind"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/traffic"
 	"github.com/clewtrace/clew/querier/traceql"
@@ -25,11 +24,15 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Querier is the source of the spans to group.
+// Querier is the source of the spans to group. It should also be an errorcount.Source. Otherwise the spans
+// are fetched with searches, which is much slower.
 type Querier interface {
 	SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error)
 	Trace(context.Context, tenant.ID, trace.ID, storage.TimeRange) (*trace.Trace, storage.Completeness, error)
 }
+
+// Group holds the errors of one kind.
+type Group = errorcount.Group
 
 // Request asks for the errors of spans that start in [Start, End).
 type Request struct {
@@ -73,20 +76,21 @@ type Answer struct {
 
 // bounds limit the work and the memory of a request.
 type bounds struct {
-	spans        int // spans counted
+	groups   int // groups held in memory
+	messages int // groups that differ only in their messages
+	listed   int // groups in the result
+
+	// The rest applies to searches.
 	firstPage    int // traces in the first search
 	largestPage  int // traces in each later search
 	spansOfTrace int
 	wholeTraces  int // full traces read to resolve span.unpaired
-	groups       int // groups held in memory
-	messages     int // groups that differ only in their messages
-	listed       int // groups in the result
-	rounds       int // searches of the lookback period
 }
 
-var defaultBounds = bounds{spans: 200_000, firstPage: 5000, largestPage: 20_000, spansOfTrace: 2000, wholeTraces: 200, groups: 3000, messages: 200, listed: 300, rounds: 20}
+var defaultBounds = bounds{groups: errorcount.MaxGroups, messages: 200, listed: 300, firstPage: 5000, largestPage: 20_000, spansOfTrace: 2000, wholeTraces: 200}
 
-const maxPoints = 60
+// anyError is the TraceQL condition for the spans to group.
+const anyError = traffic.Failed + " || " + errorkind.HasException
 
 // finder is the state of a running request.
 type finder struct {
@@ -106,64 +110,77 @@ func Find(ctx context.Context, q Querier, t tenant.ID, r Request) (*Answer, erro
 func (f *finder) find(ctx context.Context) (*Answer, error) {
 	f.Before = max(min(f.Before, time.Duration(f.Start.UnixNano()-1)), 0) // a querier treats a start of 0 as unbounded
 	f.out = Answer{Start: f.Start.UnixMilli(), End: f.End.UnixMilli(), Step: f.step().Seconds(), BeforeStart: f.Start.Add(-f.Before).UnixMilli()}
-	t := &table{map[Kind]*Group{}, map[Kind]int{}}
-	if err := f.count(ctx, t); err != nil {
+	counted, cut, err := f.count(ctx, &errorcount.Request{Where: f.narrowed("(" + anyError + ")"), Start: uint64(f.Start.UnixNano()), End: uint64(f.End.UnixNano()),
+		Step: f.step(), Stacks: f.Stacks, Groups: f.groups, Messages: f.messages, Listed: f.listed, Group: f.Group})
+	if err != nil {
 		return nil, err
 	}
-	t.fold()
-	oldest := f.out.End
-	for _, g := range t.groups {
-		oldest = min(oldest, g.First)
-	}
-	groups := f.list(t)
-	if err := f.classify(ctx, groups, t, oldest); err != nil {
+	f.report(counted, cut)
+	groups := append([]*Group{}, counted.Groups...)
+	if err := f.classify(ctx, groups, counted); err != nil {
 		return nil, err
 	}
 	for _, g := range groups {
-		g.Query = "{ " + f.narrowed(g.where()) + " }"
-		g.applyWeights()
-		g.sortShares()
+		g.Query = "{ " + f.narrowed(g.Where) + " }"
+		g.Finish()
 	}
-	slices.SortStableFunc(groups, func(a, b *Group) int { return a.State.rank() - b.State.rank() })
+	slices.SortStableFunc(groups, func(a, b *Group) int { return rank(a.State) - rank(b.State) })
 	f.out.Groups = groups
 	return &f.out, nil
 }
 
+// count has a querier count errors. If it runs an earlier release, count searches for them, and cut has a
+// sentence for each limit of that.
+func (f *finder) count(ctx context.Context, req *errorcount.Request) (_ *errorcount.Answer, cut []string, err error) {
+	a, err := errorcount.Ask(ctx, f.q, f.tenant, req)
+	if errors.Is(err, errorcount.ErrUnsupported) {
+		return f.countBySearching(ctx, req)
+	}
+	if err == nil {
+		f.addCompleteness(&a.Completeness.Completeness)
+	}
+	return a, nil, err
+}
+
+// report sets the totals of the result, and says which limits were reached.
+func (f *finder) report(a *errorcount.Answer, cut []string) {
+	if f.out.Spans = a.Spans; a.Extra > 0 {
+		f.out.EstimatedSpans = errorcount.Weighted(a.Spans, a.Extra)
+	}
+	if a.Stopped != "" {
+		f.out.CountedFrom = a.CountedFrom
+		f.out.Cut = append(f.out.Cut, fmt.Sprintf("Only the newest %d spans with errors were counted: %s. Ask for less time, or for one service.", a.Spans, a.Stopped))
+	}
+	f.out.Cut = append(f.out.Cut, cut...)
+	f.out.Cut = appendLimit(f.out.Cut, a.Ungrouped, "%d errors are in no group: one answer tells %d kinds apart. Ask for less time, or for one service.", f.groups)
+	f.out.Cut = appendLimit(f.out.Cut, a.Unlisted, "%d groups are left out: one answer has the %d most frequent. Ask for less time, or for one service.", f.listed)
+}
+
 // step returns the interval between points, in whole milliseconds.
 func (f *finder) step() time.Duration {
-	return ((f.End.Sub(f.Start)-1)/maxPoints/time.Millisecond + 1) * time.Millisecond
+	return ((f.End.Sub(f.Start)-1)/errorcount.MaxPoints/time.Millisecond + 1) * time.Millisecond
 }
 
 // narrowed adds the service of the request to a condition.
 func (f *finder) narrowed(where string) string {
 	if f.Namespace != nil {
-		where = and(where, traffic.InNamespace(*f.Namespace))
+		where = errorkind.And(where, traffic.InNamespace(*f.Namespace))
 	}
 	own := "resource.service.name = " + strconv.Quote(f.Service)
 	if f.Service == "" || strings.HasPrefix(where, "status = error && "+own) {
 		return where
 	}
-	return and(own, where)
+	return errorkind.And(own, where)
 }
 
 func (f *finder) addCompleteness(c *storage.Completeness) {
 	f.out.Completeness = frontend.MergeCompleteness(&f.out.Completeness, c)
 }
 
-// reportLimit adds a sentence to Answer.Cut if some is positive. The first verb of format receives some.
-func (f *finder) reportLimit(some int, format string, args ...any) {
+// appendLimit appends a sentence if some is positive. The first verb of format receives some.
+func appendLimit(cut []string, some int, format string, args ...any) []string {
 	if some > 0 {
-		f.out.Cut = append(f.out.Cut, fmt.Sprintf(format, append([]any{some}, args...)...))
+		return append(cut, fmt.Sprintf(format, append([]any{some}, args...)...))
 	}
-}
-
-// list returns the groups to include in the result, most frequent first.
-func (f *finder) list(t *table) []*Group {
-	groups := slices.AppendSeq([]*Group{}, maps.Values(t.groups))
-	groups = slices.DeleteFunc(groups, func(g *Group) bool { return f.Group != "" && g.ID != f.Group })
-	slices.SortFunc(groups, func(a, b *Group) int {
-		return cmp.Or(weighted(b.Count, b.extra)-weighted(a.Count, a.extra), cmp.Compare(b.Last, a.Last), strings.Compare(a.ID, b.ID))
-	})
-	f.reportLimit(len(groups)-f.listed, "%d groups are left out: one answer has the %d most frequent. Ask for less time, or for one service.", f.listed)
-	return groups[:min(len(groups), f.listed)]
+	return cut
 }

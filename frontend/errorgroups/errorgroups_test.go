@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/engine/errorcount"
+	"github.com/clewtrace/clew/engine/errorkind"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -24,8 +26,10 @@ func label(g *Group) string {
 }
 
 // TestOracle makes errors of kinds that it knows, and counts them as it does.
-func TestOracle(t *testing.T) {
-	rnd, l := rand.New(rand.NewPCG(testseed.New(t), 0)), newLab(t)
+func TestOracle(t *testing.T) { inEveryWay(t, testOracle) }
+
+func testOracle(t *testing.T, l *lab) {
+	rnd := rand.New(rand.NewPCG(testseed.New(t), 0))
 	pick := func(of ...string) string { return of[rnd.IntN(len(of))] }
 	type made struct {
 		at                           time.Duration
@@ -52,12 +56,12 @@ func TestOracle(t *testing.T) {
 			} else {
 				function = own
 			}
-			throw(s, typ, strings.Replace(message, Gap, fmt.Sprint(rnd.Int()), 1), stack)
+			throw(s, typ, strings.Replace(message, errorkind.Gap, fmt.Sprint(rnd.Int()), 1), stack)
 			labels[typ+"|"+message+"|"+function+"||"] = true
 		}
 		if rnd.IntN(2) == 0 {
 			typ, message, where := pick("", "503"), pick("", "took <*>"), "|"
-			fail(s, strings.Replace(message, Gap, fmt.Sprint(rnd.Int()), 1))
+			fail(s, strings.Replace(message, errorkind.Gap, fmt.Sprint(rnd.Int()), 1))
 			if typ != "" {
 				s.Attributes().PutStr("error.type", typ)
 			} else if message == "" {
@@ -77,7 +81,7 @@ func TestOracle(t *testing.T) {
 			l.push("a", i < 400)
 		}
 	}
-	a := l.find(t.Context(), func(f *finder) { f.firstPage, f.largestPage, f.rounds = 37, 37, 100 })
+	a := l.find(t.Context(), func(f *finder) { f.firstPage, f.largestPage = 37, 37 })
 	if a.Spans != spans || len(a.Groups) != len(want) || len(a.Cut) > 0 {
 		t.Errorf("%d spans in %d groups, cut %q; want %d in %d", a.Spans, len(a.Groups), a.Cut, spans, len(want))
 	}
@@ -146,6 +150,13 @@ func (q refusing) SearchTraceQL(ctx context.Context, id tenant.ID, r *traceql.Se
 	return q.Querier.SearchTraceQL(ctx, id, r)
 }
 
+func (q refusing) CountErrors(ctx context.Context, id tenant.ID, r *errorcount.Request) (*errorcount.Answer, error) {
+	if r.Start < uint64(q.from.UnixNano()) {
+		return nil, &traceql.RequestError{Field: "q", Reason: "too much to read"}
+	}
+	return errorcount.Ask(ctx, q.Querier, id, r)
+}
+
 // TestNewCauseUnderAnOldWrapper checks that the cause decides whether a group is new, and that too
 // many messages of causes are bounded like those of wrappers.
 func TestNewCauseUnderAnOldWrapper(t *testing.T) {
@@ -169,8 +180,9 @@ func TestNewCauseUnderAnOldWrapper(t *testing.T) {
 	}
 }
 
-func TestStates(t *testing.T) {
-	l := newLab(t)
+func TestStates(t *testing.T) { inEveryWay(t, testStates) }
+
+func testStates(t *testing.T, l *lab) {
 	every := func(message, function string, step, from, to int) {
 		for minute := from; minute < to; minute += step {
 			throw(l.span(0, time.Duration(minute)*time.Minute, "cart", "", "get"), "E", message, "at a.B."+function+"(B.java:1)\nat a.B.f(B.java:2)")
@@ -200,7 +212,7 @@ func TestStates(t *testing.T) {
 		{func(f *finder) { f.Start, f.Before = f.Start.Add(-4*time.Hour), time.Hour }, "back new, fresh new, fresh new, rare new, always ongoing", ""},
 		{func(f *finder) { f.Start = f.Start.Add(-210 * time.Minute) }, "back returned, fresh returned, fresh new, always ongoing, rare ongoing", ""},
 		{func(f *finder) { f.Before = 0 }, "always unknown, back unknown, fresh unknown, rare unknown", ""},
-		{func(f *finder) { f.firstPage, f.rounds = 10, 2 }, "always ongoing, back unknown, fresh unknown, rare unknown", "Of 3 groups it is not known"},
+		{func(f *finder) { f.q = refusing{f.q, f.Start.Add(-firstWindow)} }, "always ongoing, back unknown, fresh unknown, rare unknown", "Of 3 groups it is not known"},
 		{func(f *finder) { f.q = refusing{f.q, f.Start} }, "always unknown, back unknown, fresh unknown, rare unknown", "Of 4 groups it is not known"},
 	} {
 		a := l.find(t.Context(), c.change)
@@ -238,14 +250,17 @@ func TestBounds(t *testing.T) {
 		want, cut string
 	}{
 		{func(*finder) {}, all, ""},
-		{func(f *finder) { f.MaxTraces = 50 }, all, ""},
-		{func(f *finder) { f.wholeTraces = 0 }, all, "1 spans have several exceptions"},
+		{func(f *finder) { f.wholeTraces, f.spansOfTrace = 0, 1 }, all, ""},
+		{func(f *finder) { f.q, f.MaxTraces = searching{f.q}, 50 }, all, ""},
+		{func(f *finder) { f.q, f.wholeTraces = searching{f.q}, 0 }, all, "1 spans have several exceptions"},
 		{func(f *finder) { f.listed = 2 }, "Storm|||| 400, Storm|the same||| 10", "3 groups are left out"},
-		{func(f *finder) { f.listed, f.Group = 2, ofFailure(&span{statusMessage: "early"}).id() }, "|early||| 10", ""},
+		{func(f *finder) {
+			f.listed, f.Group = 2, errorkind.OfFailure(&errorkind.Span{StatusMessage: "early"}).ID()
+		}, "|early||| 10", ""},
 		{func(f *finder) { f.Service = "other" }, "", ""},
-		{func(f *finder) { f.groups = 201 }, "Storm|||| 400, Storm|the same||| 10", "12 errors are in no group"},
-		{func(f *finder) { f.spansOfTrace = 4 }, strings.Replace(all, "early||| 10", "early||| 4", 1), "6 spans with errors were not counted"},
-		{func(f *finder) { f.firstPage, f.largestPage, f.spans, f.messages = 41, 41, 82, 5 }, "Storm|||| 80, Storm|the same||| 2", "Only the newest 82 spans"},
+		{func(f *finder) { f.groups = 202 }, "Storm|||| 400, Storm|the same||| 10, |early||| 10", "2 errors are in no group"},
+		{func(f *finder) { f.q, f.spansOfTrace = searching{f.q}, 4 }, strings.Replace(all, "early||| 10", "early||| 4", 1), "6 spans with errors were not counted"},
+		{func(f *finder) { f.messages = 5 }, all, ""},
 	} {
 		a := l.find(t.Context(), c.change)
 		var got []string
@@ -261,9 +276,10 @@ func TestBounds(t *testing.T) {
 	}
 }
 
-func TestTenantsAndHiddenValues(t *testing.T) {
+func TestTenantsAndHiddenValues(t *testing.T) { inEveryWay(t, testTenantsAndHiddenValues) }
+
+func testTenantsAndHiddenValues(t *testing.T, l *lab) {
 	const marker = "mArKeR"
-	l := newLab(t)
 	for _, flush := range []bool{true, false} {
 		for id, service := range map[tenant.ID]string{"a": "pay", "b": "cart"} {
 			s := l.span(0, time.Minute, service, marker, "charge")
@@ -302,6 +318,14 @@ func (q damaged) SearchTraceQL(ctx context.Context, id tenant.ID, r *traceql.Sea
 	a, err := q.Querier.SearchTraceQL(ctx, id, r)
 	if err == nil {
 		a.Failed = []storage.FailedSource{{Name: "block"}}
+	}
+	return a, err
+}
+
+func (q damaged) CountErrors(ctx context.Context, id tenant.ID, r *errorcount.Request) (*errorcount.Answer, error) {
+	a, err := errorcount.Ask(ctx, q.Querier, id, r)
+	if err == nil {
+		a.Completeness.Failed = []storage.FailedSource{{Name: "block"}}
 	}
 	return a, err
 }

@@ -10,8 +10,12 @@ import (
 	"github.com/klauspost/compress/s2"
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
+	"google.golang.org/grpc"
 
 	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/cluster/querygrpc"
+	"github.com/clewtrace/clew/cluster/querygrpc/querygrpctest"
+	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/ingester/ingestertest"
 	"github.com/clewtrace/clew/querier"
@@ -25,6 +29,7 @@ type lab struct {
 	testing.TB
 	in    *ingestertest.Instance
 	q     *querier.Querier
+	via   Querier // how requests reach q
 	start time.Time
 	next  ptrace.Traces
 	spans uint64
@@ -34,7 +39,43 @@ func newLab(t testing.TB) *lab {
 	in := ingestertest.Open(t, vfs.NewMemory(), "data", ingester.DefaultConfig())
 	t.Cleanup(in.Stop)
 	q := querier.New(querier.DefaultConfig(), recent.Alone(in.Identity(), in), in.Blocks, querier.Options{})
-	return &lab{TB: t, in: in, q: q, start: time.Now().Add(-time.Hour).Truncate(time.Second), next: ptrace.NewTraces()}
+	return &lab{TB: t, in: in, q: q, via: q, start: time.Now().Add(-time.Hour).Truncate(time.Second), next: ptrace.NewTraces()}
+}
+
+// searching is a querier of an earlier release, which cannot count errors.
+type searching struct{ Querier }
+
+// overGRPC is a querier in another process.
+type overGRPC struct {
+	Querier
+	errorcount.Source
+}
+
+// inEveryWay runs a test with a querier in this process, in another, and in another that lacks the method.
+func inEveryWay(t *testing.T, test func(*testing.T, *lab)) {
+	for _, way := range []string{"local", "remote", "earlier release"} {
+		t.Run(way, func(t *testing.T) {
+			l := newLab(t)
+			if way != "local" {
+				conn, _ := querygrpctest.Serve(t, l.q)
+				l.via = overGRPC{l.q, querygrpc.NewClient("querier", renaming{conn, way != "remote"}, 1<<30)}
+			}
+			test(t, l)
+		})
+	}
+}
+
+// renaming makes a server lack the methods that are called, if lacks is set.
+type renaming struct {
+	*grpc.ClientConn
+	lacks bool
+}
+
+func (c renaming) NewStream(ctx context.Context, d *grpc.StreamDesc, method string, o ...grpc.CallOption) (grpc.ClientStream, error) {
+	if c.lacks {
+		method += "Unknown"
+	}
+	return c.ClientConn.NewStream(ctx, d, method, o...)
 }
 
 // span adds one to the next push; trace 0 is one of its own. The service is its namespace, too.
@@ -91,7 +132,7 @@ func (l *lab) push(id tenant.ID, flush bool) {
 // find asks for the errors of tenant a; change may be nil.
 func (l *lab) find(ctx context.Context, change func(*finder)) *Answer {
 	l.Helper()
-	f := &finder{Request: Request{Start: l.start, End: l.start.Add(time.Hour), Before: 24 * time.Hour, Stacks: true}, bounds: defaultBounds, q: l.q, tenant: "a"}
+	f := &finder{Request: Request{Start: l.start, End: l.start.Add(time.Hour), Before: 24 * time.Hour, Stacks: true}, bounds: defaultBounds, q: l.via, tenant: "a"}
 	if change != nil {
 		change(f)
 	}

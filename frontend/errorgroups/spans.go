@@ -9,15 +9,14 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/engine/errorcount"
+	"github.com/clewtrace/clew/engine/errorkind"
 	"github.com/clewtrace/clew/frontend/traffic"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/trace"
 )
-
-// anyError is the TraceQL condition for the spans to group.
-const anyError = traffic.Failed + " || " + hasException
 
 // selected lists the span fields to select. Search results name them without their scope.
 const selected = `status, statusMessage, kind, span:operation, span:weight, span.http.response.status_code, span.http.status_code,
@@ -27,35 +26,26 @@ const selected = `status, statusMessage, kind, span:operation, span:weight, span
 
 // span is a span that failed or has exceptions. Its strings point into the query's memory.
 type span struct {
-	trace                                                 trace.ID
-	id                                                    trace.SpanID
-	start                                                 uint64
-	operation, service, version, statusMessage            string
-	functionName, function, namespace, filePath, filepath string
-	errorType                                             traceql.Value
-	extra                                                 float64 // the span's weight less 1
-	failed                                                bool
-	// httpStatus is the HTTP status of a span that has failed only by that. httpKey is its attribute.
-	httpStatus traceql.Value
-	httpKey    string
-	exceptions []exception
+	errorcount.Span
+	trace  trace.ID
+	id     trace.SpanID
+	failed bool
 	// unpaired is set if some exceptions lack a field that others have. A search result does not show
 	// which exception each value belongs to.
 	unpaired bool
 }
 
-type exception struct{ typ, message, stack string }
-
 func spanOf(id trace.ID, m *traceql.SpanMatch) span {
-	s := span{trace: id, id: m.ID, start: m.Start, operation: m.Name}
+	s := span{trace: id, id: m.ID}
+	s.Start, s.Operation = m.Start, m.Name
 	failure := ptrace.NewSpan() // has the fields that decide whether the span has failed
 	var statuses [len(traffic.HTTPStatusKeys)]traceql.Value
 	var events, types, messages, stacks int
-	next := func(n *int) *exception {
-		if *n++; *n > len(s.exceptions) {
-			s.exceptions = append(s.exceptions, exception{})
+	next := func(n *int) *errorkind.Exception {
+		if *n++; *n > len(s.Exceptions) {
+			s.Exceptions = append(s.Exceptions, errorkind.Exception{})
 		}
-		return &s.exceptions[*n-1]
+		return &s.Exceptions[*n-1]
 	}
 	for i := range m.Attributes {
 		switch v := &m.Attributes[i].Value; m.Attributes[i].Name {
@@ -64,41 +54,35 @@ func spanOf(id trace.ID, m *traceql.SpanMatch) span {
 		case "kind":
 			failure.SetKind(ptrace.SpanKind(v.N))
 		case "span:weight":
-			s.extra = max(v.F-1, 0)
+			s.Extra = max(v.F-1, 0)
 		case "span:operation":
-			s.operation = v.S
+			s.Operation = v.S
 		case traffic.HTTPStatusKeys[0]:
 			statuses[0] = *v
 		case traffic.HTTPStatusKeys[1]:
 			statuses[1] = *v
 		case "statusMessage":
-			s.statusMessage = v.S
+			s.StatusMessage = v.S
 		case "error.type":
-			s.errorType = *v
+			s.ErrorType = *v
 		case "service.name":
-			s.service = v.S
+			s.Service = v.S
 		case "service.version":
-			s.version = v.Text()
+			s.Version = v.Text()
 		case "event:name":
 			if v.S == "exception" {
 				events++
 			}
 		case "exception.type":
-			next(&types).typ = v.S
+			next(&types).Type = v.S
 		case "exception.message":
-			next(&messages).message = v.S
+			next(&messages).Message = v.S
 		case "exception.stacktrace":
-			next(&stacks).stack = v.S
-		case "code.function.name":
-			s.functionName = v.S
-		case "code.function":
-			s.function = v.S
-		case "code.namespace":
-			s.namespace = v.S
-		case "code.file.path":
-			s.filePath = v.S
-		case "code.filepath":
-			s.filepath = v.S
+			next(&stacks).Stack = v.S
+		default:
+			if n := slices.Index(errorkind.CodeKeys[:], m.Attributes[i].Name); n >= 0 {
+				s.Code[n] = v.S
+			}
 		}
 	}
 	s.failed = traffic.HasFailed(failure)
@@ -106,23 +90,16 @@ func spanOf(id trace.ID, m *traceql.SpanMatch) span {
 		if !s.failed && statuses[i].Type != traceql.Nil {
 			failure.Attributes().PutStr(key, statuses[i].Text())
 			if s.failed = traffic.HasFailed(failure); s.failed {
-				s.httpStatus, s.httpKey = statuses[i], key
+				s.HTTPStatus, s.HTTPKey = statuses[i], key
 			}
 		}
 	}
 	if types+messages == 0 {
-		s.exceptions = nil
+		s.Exceptions = nil
 		return s
 	}
-	s.unpaired = slices.ContainsFunc([]int{types, messages, stacks}, func(n int) bool { return n > 0 && n < max(events, len(s.exceptions)) })
+	s.unpaired = slices.ContainsFunc([]int{types, messages, stacks}, func(n int) bool { return n > 0 && n < max(events, len(s.Exceptions)) })
 	return s
-}
-
-// occurrence is one error in a span.
-type occurrence struct {
-	*span
-	kind           Kind
-	message, stack string
 }
 
 // attributeBytes estimates the memory of a span field, excluding its text, in the search result and in
@@ -131,23 +108,20 @@ const attributeBytes = 200
 
 // page holds the errors from one search.
 type page struct {
-	errors []occurrence
-	spans  int
+	spans []span
 	// bytes estimates the page's memory, and traces is its number of traces.
 	bytes, traces int
 	// next is the key at which the next page starts, or nil on the last page.
 	next *traceql.Key
 	// truncated names the query limit that ended the page, if any.
 	truncated string
-	// skipped counts the spans beyond bounds.spansOfTrace. guessed counts the spans left unpaired because
-	// of bounds.wholeTraces.
-	skipped, guessed int
+	// skipped counts the spans beyond bounds.spansOfTrace.
+	skipped int
 }
 
 // read returns the errors of the newest traces that follow the key after and have spans that match where.
-// A span yields one error for each distinct Kind among its exceptions.
 func (f *finder) read(ctx context.Context, where string, within storage.TimeRange, after *traceql.Key, traces int) (*page, error) {
-	found, err := f.search(ctx, fmt.Sprintf("{ %s } | select(%s)", f.narrowed("("+where+")"), selected), within, after, traces)
+	found, err := f.search(ctx, fmt.Sprintf("{ %s } | select(%s)", where, selected), within, after, traces)
 	if err != nil {
 		return nil, err
 	}
@@ -164,27 +138,10 @@ func (f *finder) read(ctx context.Context, where string, within storage.TimeRang
 			}
 		}
 	}
-	p.spans = len(spans)
 	if err := f.pair(ctx, spans); err != nil {
 		return nil, err
 	}
-	places, lastWith := kinds{}, map[Kind]*span{}
-	for i := range spans {
-		s := &spans[i]
-		if s.unpaired {
-			p.guessed++
-		}
-		if len(s.exceptions) == 0 && s.failed {
-			p.errors = append(p.errors, occurrence{s, ofFailure(s), s.statusMessage, ""})
-		}
-		for k := range s.exceptions {
-			e := &s.exceptions[k]
-			if kind := places.ofException(s, e); lastWith[kind] != s {
-				lastWith[kind] = s
-				p.errors = append(p.errors, occurrence{s, kind, e.message, e.stack})
-			}
-		}
-	}
+	p.spans = slices.DeleteFunc(spans, func(s span) bool { return len(s.Exceptions) == 0 && !s.failed })
 	return p, nil
 }
 
@@ -235,7 +192,7 @@ func (f *finder) pair(ctx context.Context, spans []span) error {
 }
 
 func (s *span) pairBy(t *trace.Trace) {
-	at := slices.IndexFunc(t.Spans, func(o trace.Span) bool { return o.ID == s.id && o.Start == s.start })
+	at := slices.IndexFunc(t.Spans, func(o trace.Span) bool { return o.ID == s.id && o.Start == s.Start })
 	if at < 0 {
 		return
 	}
@@ -244,7 +201,7 @@ func (s *span) pairBy(t *trace.Trace) {
 	if err != nil {
 		return // the span stays unpaired, and the response reports that
 	}
-	s.exceptions, s.unpaired = nil, false
+	s.Exceptions, s.unpaired = nil, false
 	for _, event := range data.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0).Events().All() {
 		text := func(name string) (string, bool) {
 			v, ok := event.Attributes().Get(name)
@@ -256,7 +213,7 @@ func (s *span) pairBy(t *trace.Trace) {
 		typ, typed := text("exception.type")
 		message, told := text("exception.message")
 		if stack, _ := text("exception.stacktrace"); typed || told {
-			s.exceptions = append(s.exceptions, exception{typ, message, stack})
+			s.Exceptions = append(s.Exceptions, errorkind.Exception{Type: typ, Message: message, Stack: stack})
 		}
 	}
 }

@@ -3,17 +3,17 @@ package errorgroups
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
 
 // State says how a group compares with the lookback period.
-type State string
+type State = errorcount.State
 
 // States.
 const (
@@ -28,7 +28,7 @@ const (
 	Unknown State = "unknown"
 )
 
-func (s State) rank() int {
+func rank(s State) int {
 	if s == New || s == Returned {
 		return 0
 	}
@@ -41,35 +41,38 @@ const (
 	// minLead is how long after other errors a group must begin to count as New, if the lookback period
 	// has no spans.
 	minLead = 5 * time.Minute
-	// lookbackPage is the number of traces in one search of the lookback period.
-	lookbackPage = 500
+	// firstWindow is the newest part of the lookback period, in which frequent groups are found. Each further
+	// window is windowGrowth times as long.
+	firstWindow, windowGrowth = 10 * time.Minute, 6
+	// maxNamed is the number of groups up to which their conditions are cheaper than classifying all errors.
+	maxNamed = 8
 )
 
-// classify sets the state of each group. oldest is the time of the earliest error in any group.
-func (f *finder) classify(ctx context.Context, groups []*Group, t *table, oldest int64) error {
-	open := map[Kind]*Group{}
+// classify sets the state of each group.
+func (f *finder) classify(ctx context.Context, groups []*Group, all *errorcount.Answer) error {
+	open := map[string]*Group{}
 	for _, g := range groups {
-		open[g.Kind], g.Since, g.State = g, g.First, Unknown
+		open[g.ID], g.Since, g.State = g, g.First, Unknown
 	}
 	whole := false
 	if len(groups) > 0 && f.Before > 0 {
 		var err error
-		if whole, err = f.lookBack(ctx, open, t); err != nil {
+		if whole, err = f.lookBack(ctx, open, all.Known); err != nil {
 			return err
 		}
 		if !whole {
-			f.reportLimit(len(open), "Of %d groups it is not known whether they are new: the time before could not be searched to its end.")
+			f.out.Cut = appendLimit(f.out.Cut, len(open), "Of %d groups it is not known whether they are new: the time before could not be searched to its end.")
 		}
 	}
 	counted := f.out.CountedFrom == 0 // otherwise First may be later than the true first error
 	for _, g := range groups {
 		switch {
-		case open[g.Kind] == nil:
+		case open[g.ID] == nil:
 			g.State = Ongoing
 			if counted && g.LastBefore > 0 && f.missed(g.LastBefore, g.First, g.Count, minAbsence) {
 				g.State = Returned
 			}
-		case whole && (!f.out.NothingBefore || counted && f.missed(oldest, g.First, g.Count, minLead)):
+		case whole && (!f.out.NothingBefore || counted && f.missed(all.Oldest, g.First, g.Count, minLead)):
 			g.State = New
 		}
 		if g.State != New {
@@ -105,64 +108,57 @@ func (f *finder) findReturn(g *Group) {
 // lookBack searches the lookback period. It removes the groups that it finds from open and sets their
 // LastBefore. whole is true if the remaining groups definitely do not occur there. A period that is too
 // large to read is not an error.
-func (f *finder) lookBack(parent context.Context, open map[Kind]*Group, t *table) (whole bool, err error) {
+func (f *finder) lookBack(parent context.Context, open map[string]*Group, known []string) (whole bool, err error) {
 	ctx := parent
 	if deadline, ok := parent.Deadline(); ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(parent, time.Until(deadline)/2)
 		defer cancel()
 	}
-	whole, err = f.searchBefore(ctx, open, t)
+	whole, err = f.searchBefore(ctx, open, known)
 	if parent.Err() == nil && err != nil && (ctx.Err() != nil || errors.As(err, new(*traceql.RequestError))) {
 		return false, nil
 	}
 	return whole && f.out.Completeness.Complete(), err
 }
 
-// searchBefore pages backwards through the lookback period. The first page matches any error, which finds
-// the frequent groups. Later pages match only errors that resemble a group that is still in open.
-func (f *finder) searchBefore(ctx context.Context, open map[Kind]*Group, t *table) (whole bool, err error) {
+// searchBefore goes back through the lookback period in growing windows, until all groups are found. When
+// few are left, it asks for the errors that resemble them in the rest of the period.
+func (f *finder) searchBefore(ctx context.Context, open map[string]*Group, known []string) (whole bool, err error) {
 	within := storage.TimeRange{Start: uint64(f.Start.Add(-f.Before).UnixNano()), End: uint64(f.Start.UnixNano())}
-	where, skipped := anyError, 0
-	var after *traceql.Key
-	for round := range f.rounds {
-		p, err := f.read(ctx, where, within, after, min(f.firstPage, lookbackPage))
+	whole, anySpans := true, false
+	for end, window := within.End, firstWindow; end > within.Start && len(open) > 0 && whole; window = min(window, f.Before/windowGrowth+1) * windowGrowth {
+		req := &errorcount.Request{Where: "(" + anyError + ")", Start: end - min(uint64(window), end-within.Start), End: end, Known: known}
+		if end < within.End && len(open) <= maxNamed {
+			req.Where, req.Start = anyOf(open)+" && "+req.Where, within.Start
+		}
+		req.Where = f.narrowed(req.Where)
+		a, cut, err := f.count(ctx, req)
 		if err != nil {
 			return false, err
 		}
-		for i := range p.errors {
-			k := p.errors[i].kind
-			if t.groups[k] == nil && k.hasMessage() {
-				k = k.family()
-			}
-			if g := open[k]; g != nil {
-				g.LastBefore = max(g.LastBefore, int64(p.errors[i].start/1e6))
+		for id, last := range a.Last {
+			if g := open[id]; g != nil {
+				g.LastBefore = last
+				delete(open, id)
 			}
 		}
-		maps.DeleteFunc(open, func(_ Kind, g *Group) bool { return g.LastBefore > 0 })
-		if round == 0 && p.spans == 0 {
-			some, err := f.search(ctx, "{ }", within, nil, 1) // if the tenant has other spans, a new service's errors are all new
-			f.out.NothingBefore = err == nil && len(some.Traces) == 0
-			return err == nil, err
-		}
-		if skipped += p.skipped; p.next == nil || len(open) == 0 || p.truncated != "" {
-			return p.truncated == "" && skipped == 0, nil
-		}
-		var conditions []string
-		for k := range open {
-			conditions = append(conditions, k.where())
-		}
-		slices.Sort(conditions)
-		where, after = anyOf(conditions), p.next
+		end, whole, anySpans = req.Start, a.Stopped == "" && len(cut) == 0, anySpans || a.Spans > 0
 	}
-	return false, nil
+	if whole && !anySpans { // if the tenant has other spans, a new service's errors are all new
+		some, err := f.search(ctx, "{ }", within, nil, 1)
+		f.out.NothingBefore = err == nil && len(some.Traces) == 0
+		return err == nil, err
+	}
+	return whole || len(open) == 0, nil
 }
 
-// anyOf joins conditions with || as a balanced tree, because a query's depth is limited.
-func anyOf(conditions []string) string {
-	if len(conditions) <= 8 {
-		return "(" + strings.Join(conditions, ") || (") + ")"
+// anyOf returns the condition for the errors of some groups.
+func anyOf(groups map[string]*Group) string {
+	var conditions []string
+	for _, g := range groups {
+		conditions = append(conditions, g.Where)
 	}
-	half := len(conditions) / 2
-	return "(" + anyOf(conditions[:half]) + ") || (" + anyOf(conditions[half:]) + ")"
+	slices.Sort(conditions)
+	return "((" + strings.Join(conditions, ") || (") + "))"
 }

@@ -1,17 +1,18 @@
-package errorgroups
+package errorcount
 
 import (
 	"cmp"
-	"encoding/hex"
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/clewtrace/clew/engine/errorkind"
 )
 
 // Group holds the errors of one Kind. Times are span start times in Unix milliseconds.
 type Group struct {
 	ID string `json:"id"`
-	Kind
+	errorkind.Kind
 	// Count is the number of spans, each by its weight. A span with the same exception twice counts once.
 	// Points breaks Count down by step.
 	Count  int   `json:"count"`
@@ -38,11 +39,18 @@ type Group struct {
 	// Query is a TraceQL spanset that finds all errors of the group. It may also find similar errors.
 	Query string `json:"query"`
 
-	// Until applyWeights, Count and Points count stored spans, which are the evidence for State. These
-	// fields hold what weights add to them.
-	extra       float64
-	extraPoints [maxPoints]float64
+	// Where is the TraceQL condition for the Kind.
+	Where string `json:"-" cbor:"where"`
+	// Until Finish, Count and Points count stored spans, which are the evidence for State. These fields hold
+	// what weights add to them. ExtraPoints is nil if they add nothing.
+	Extra       float64   `json:"-" cbor:"extra"`
+	ExtraPoints []float64 `json:"-" cbor:"extraPoints"`
+
+	newest *example
 }
+
+// State says how a group compares with the time before. Package errorgroups sets it.
+type State string
 
 // Share counts a group's errors in one service, or in one operation or version of a service.
 type Share struct {
@@ -52,7 +60,7 @@ type Share struct {
 	First   int64  `json:"first"`
 	Last    int64  `json:"last"`
 
-	extra float64 // as in Group
+	Extra float64 `json:"-" cbor:"extra"` // as in Group
 }
 
 // Example is one error of a group.
@@ -69,25 +77,18 @@ const (
 	maxMessage, maxStack = 1000, 8 << 10
 )
 
-func (g *Group) add(o *occurrence, point int, stacks bool) {
-	at := int64(o.start / 1e6)
-	if g.Count == 0 || at > g.Last {
-		g.Last, g.Example = at, Example{Trace: hex.EncodeToString(o.trace[:]), Span: hex.EncodeToString(o.id[:]), Message: clip(o.message, maxMessage)}
-		if stacks {
-			g.Example.Stack = shortened(o.stack)
-		}
+// add adds the errors of one cell of a List.
+func (g *Group) add(at *site, s Share) {
+	if g.Count == 0 || s.First < g.First {
+		g.First = s.First
 	}
-	if g.Count == 0 || at < g.First {
-		g.First = at
-	}
-	g.Count++
-	g.Points[point]++
-	g.extra += o.extra
-	g.extraPoints[point] += o.extra
-	g.Services = addShare(g.Services, Share{o.service, "", 1, at, at, o.extra})
-	g.Operations = addShare(g.Operations, Share{o.service, o.operation, 1, at, at, o.extra})
-	if o.version != "" {
-		g.Versions = addShare(g.Versions, Share{o.service, o.version, 1, at, at, o.extra})
+	g.Count, g.Extra, g.Last = g.Count+s.Count, g.Extra+s.Extra, max(g.Last, s.Last)
+	s.Service = at.service
+	g.Services = addShare(g.Services, s)
+	s.Name = at.operation
+	g.Operations = addShare(g.Operations, s)
+	if s.Name = at.version; s.Name != "" {
+		g.Versions = addShare(g.Versions, s)
 	}
 }
 
@@ -101,33 +102,29 @@ func shortened(stack string) string {
 }
 
 func addShare(all []Share, s Share) []Share {
-	if len(s.Service) > maxText || len(s.Name) > maxText {
-		s.Service, s.Name = clip(s.Service, maxText), clip(s.Name, maxText)
-	}
 	for i := range all {
 		if o := &all[i]; o.Service == s.Service && o.Name == s.Name {
 			o.Count, o.First, o.Last = o.Count+s.Count, min(o.First, s.First), max(o.Last, s.Last)
-			o.extra += s.extra
+			o.Extra += s.Extra
 			return all
 		}
 	}
 	if len(all) == maxShares {
 		return all
 	}
-	s.Service, s.Name = strings.Clone(s.Service), strings.Clone(s.Name)
 	return append(all, s)
 }
 
 // absorb adds the errors of o to g. The two groups must have no span in common.
 func (g *Group) absorb(o *Group) {
-	if o.Last > g.Last {
-		g.Last, g.Example = o.Last, o.Example
-	}
-	g.Count, g.First = g.Count+o.Count, min(g.First, o.First)
-	g.extra += o.extra
+	g.offer(o.newest)
+	g.Count, g.First, g.Last = g.Count+o.Count, min(g.First, o.First), max(g.Last, o.Last)
+	g.Extra += o.Extra
 	for i, n := range o.Points {
 		g.Points[i] += n
-		g.extraPoints[i] += o.extraPoints[i]
+	}
+	for i, extra := range o.ExtraPoints {
+		g.addExtra(i, extra)
 	}
 	for into, shares := range map[*[]Share][]Share{&g.Services: o.Services, &g.Operations: o.Operations, &g.Versions: o.Versions} {
 		for _, s := range shares {
@@ -136,21 +133,41 @@ func (g *Group) absorb(o *Group) {
 	}
 }
 
-// weighted adds to a number of stored spans what their weights add.
-func weighted(stored int, extra float64) int { return stored + int(min(math.Round(extra), 1<<62)) }
+// offer makes e the example if it is newer.
+func (g *Group) offer(e *example) {
+	if g.newest == nil || e.isNewerThan(g.newest) {
+		g.newest = e
+	}
+}
+
+func (g *Group) addExtra(point int, extra float64) {
+	if g.ExtraPoints == nil {
+		g.ExtraPoints = make([]float64, len(g.Points))
+	}
+	g.ExtraPoints[point] += extra
+}
+
+// Finish applies the weights and sorts the shares.
+func (g *Group) Finish() {
+	g.applyWeights()
+	g.sortShares()
+}
+
+// Weighted adds to a number of stored spans what their weights add.
+func Weighted(stored int, extra float64) int { return stored + int(min(math.Round(extra), 1<<62)) }
 
 // applyWeights turns the numbers of stored spans into estimates of the spans before sampling.
 func (g *Group) applyWeights() {
-	if g.extra == 0 {
+	if g.Extra == 0 {
 		return
 	}
-	g.StoredCount, g.Count = g.Count, weighted(g.Count, g.extra)
-	for i, n := range g.Points {
-		g.Points[i] = weighted(n, g.extraPoints[i])
+	g.StoredCount, g.Count = g.Count, Weighted(g.Count, g.Extra)
+	for i, extra := range g.ExtraPoints {
+		g.Points[i] = Weighted(g.Points[i], extra)
 	}
 	for _, shares := range [][]Share{g.Services, g.Operations, g.Versions} {
 		for i, s := range shares {
-			shares[i].Count = weighted(s.Count, s.extra)
+			shares[i].Count = Weighted(s.Count, s.Extra)
 		}
 	}
 }
@@ -160,41 +177,5 @@ func (g *Group) sortShares() {
 		slices.SortFunc(shares, func(a, b Share) int {
 			return cmp.Or(b.Count-a.Count, strings.Compare(a.Service, b.Service), strings.Compare(a.Name, b.Name))
 		})
-	}
-}
-
-// table holds the groups during counting. A group in the table includes every error of its Kind.
-type table struct {
-	groups   map[Kind]*Group
-	messages map[Kind]int // how many groups a family has
-}
-
-// groupOf returns the group for an error, or nil if the table is full.
-func (t *table) groupOf(k Kind, b *bounds, points int) *Group {
-	if g := t.groups[k]; g != nil {
-		return g
-	}
-	family := k.family()
-	if k.hasMessage() && t.messages[family] >= b.messages {
-		k = family
-	}
-	g := t.groups[k]
-	if g == nil && len(t.groups) < b.groups {
-		g = &Group{ID: k.id(), Kind: k, Points: make([]int, points), Versions: []Share{}}
-		if t.groups[k] = g; k.hasMessage() {
-			t.messages[family]++
-		}
-	}
-	return g
-}
-
-// fold merges each message that occurred only once into its family's mixed group, if there is one. Such
-// messages have their own groups only because they were read first.
-func (t *table) fold() {
-	for k, g := range t.groups {
-		if mixed := t.groups[k.family()]; mixed != nil && k.hasMessage() && g.Count == 1 {
-			mixed.absorb(g)
-			delete(t.groups, k)
-		}
 	}
 }

@@ -1,4 +1,4 @@
-package errorgroups
+package errorkind
 
 import (
 	"math/rand/v2"
@@ -84,13 +84,13 @@ func TestTemplateFitsItsMessage(t *testing.T) {
 		for range rnd.IntN(12) {
 			message += parts[rnd.IntN(len(parts))]
 		}
-		for _, text := range []string{template(message), clip(message, 20)} {
+		for _, text := range []string{template(message), Clip(message, 20)} {
 			operator, quoted, _ := strings.Cut(strings.TrimPrefix(matches("f", text), "f "), " ")
 			pattern, err := strconv.Unquote(quoted)
 			if operator == "=" {
 				pattern = regexp.QuoteMeta(pattern)
 			}
-			if err != nil || !utf8.ValidString(text) || len(text) > maxText+maxWord+len(Gap) || !regexp.MustCompile("^(?s:"+pattern+")$").MatchString(message) {
+			if err != nil || !utf8.ValidString(text) || len(text) > MaxText+maxWord+len(Gap) || !regexp.MustCompile("^(?s:"+pattern+")$").MatchString(message) {
 				t.Fatalf("%q: %q does not fit: %v", message, text, err)
 			}
 		}

@@ -1,4 +1,4 @@
-package errorgroups
+package errorkind
 
 import (
 	"cmp"
@@ -38,7 +38,7 @@ func origin(stack, field string) (Place, Cause) {
 	var roots []root
 	for _, l := range c {
 		if !l.wraps && l.wrapper != nil {
-			roots = append(roots, root{clip(l.typ, maxText), template(l.message), l.nearestFrame().place(), l})
+			roots = append(roots, root{Clip(l.typ, MaxText), template(l.message), l.nearestFrame().place(), l})
 		}
 	}
 	if len(roots) == 0 {
@@ -123,7 +123,7 @@ func causeInMessage(typ, message, field string) Cause {
 		for line := range strings.Lines(rest[:min(len(rest), maxScanned)]) {
 			texts = append(texts, lastClause(strings.TrimLeft(line, " \t*")))
 		}
-	case len(first) > maxText && strings.Contains(first, ": ") && isCut(first):
+	case len(first) > MaxText && strings.Contains(first, ": ") && isCut(first):
 		texts = []string{lastClause(first)}
 	}
 	var roots []root
@@ -145,7 +145,7 @@ var goJoined = setOf("*errors.joinError *fmt.wrapError *fmt.wrapErrors *multierr
 // last colon, with what comes before if that is a mere number, as in "status: 503".
 func lastClause(line string) string {
 	line = strings.TrimSpace(line)
-	if len(line) <= maxText {
+	if len(line) <= MaxText {
 		return line
 	}
 	clauses := strings.Split(tail(line, maxScanned), ": ")

@@ -1,4 +1,4 @@
-package errorgroups
+package errorkind
 
 import (
 	"regexp"

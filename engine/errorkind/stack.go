@@ -1,4 +1,4 @@
-package errorgroups
+package errorkind
 
 import (
 	"regexp"
@@ -66,7 +66,7 @@ func (f frame) place() Place {
 	if f == (frame{}) {
 		return Place{}
 	}
-	p := Place{Function: clip(f.function, maxText), File: clip(baseName(f.path), maxText)}
+	p := Place{Function: Clip(f.function, MaxText), File: Clip(baseName(f.path), MaxText)}
 	if strings.ContainsAny(p.Function, "0123456789") {
 		p.Function = generated.ReplaceAllString(p.Function, "${1}"+Gap)
 	}

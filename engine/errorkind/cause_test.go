@@ -1,4 +1,4 @@
-package errorgroups
+package errorkind
 
 import (
 	"math/rand/v2"
@@ -135,7 +135,7 @@ Stack backtrace:
 }
 
 func kindOf(typ, message, stack string) Kind {
-	return kinds{}.ofException(new(span), &exception{typ, message, stack})
+	return OfException(new(Span), &Exception{typ, message, stack})
 }
 
 // holds reports whether a condition of the form `field =~ "…"` holds for a text.
@@ -152,14 +152,14 @@ func TestRootCauses(t *testing.T) {
 			t.Errorf("%s: cause %q: %q and %d more, in %q", name, c.Type, c.Message, c.More, k.Place.Function)
 		}
 		if !holds(k.Cause.is, stack) || !holds(k.Place.where, stack) {
-			t.Errorf("%s: %s does not find it", name, k.where())
+			t.Errorf("%s: %s does not find it", name, k.Where())
 		}
 		for change, same := range map[[2]string]bool{
 			{"Kaput", "Other"}: false, {"why", "how"}: false, {"Spot", "Elsewhere"}: false, {"why 17", "why status 503"}: false,
 			{"17", "4711"}: true, {"\n", "\r\n"}: true, {"close", "shut"}: true, {"middle", "between"}: true,
 		} {
 			other := kindOf("Wrapper", "failed", strings.ReplaceAll(stack, change[0], change[1]))
-			if (other == k) != same || (other.id() == k.id()) != same {
+			if (other == k) != same || (other.ID() == k.ID()) != same {
 				t.Errorf("%s with %q for %q: same group: %t", name, change[1], change[0], !same)
 			}
 		}
@@ -278,7 +278,7 @@ func TestConditionsFitTheirStack(t *testing.T) {
 			stack += strings.ToValidUTF8(line, "") + "\n"
 		}
 		if k := kindOf("T", stack, stack); !holds(k.Cause.is, stack) || !holds(k.Place.where, stack) {
-			t.Fatalf("%s does not find\n%s", k.where(), stack)
+			t.Fatalf("%s does not find\n%s", k.Where(), stack)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package errorgroups
+package errorkind
 
 import (
 	"regexp"
@@ -11,10 +11,11 @@ import (
 // Gap is the placeholder for text that varies between occurrences or was truncated.
 const Gap = "<*>"
 
-const (
-	maxText    = 240  // bytes of a message or a name that tell groups apart
-	maxScanned = 4096 // bytes of a message that are looked at
-)
+// MaxText is how many bytes of a message or a name tell groups apart.
+const MaxText = 240
+
+// maxScanned is how many bytes of a message are looked at.
+const maxScanned = 4096
 
 // terms are words that contain digits but are not IDs.
 var terms = setOf("utf8 utf16 utf8mb4 http2 http3 h2 h2c ipv4 ipv6 tcp4 tcp6 s3 ec2 k8s base64 sha1 sha256 md5 x509 oauth2 " +
@@ -49,7 +50,7 @@ func templateOf(message string) (string, int) {
 	if end := strings.IndexAny(line[blank:], "\r\n"); end >= 0 {
 		line = line[:blank+end]
 	}
-	out := make([]byte, 0, min(len(line), maxText)+len(Gap))
+	out := make([]byte, 0, min(len(line), MaxText)+len(Gap))
 	gapEnd := -1 // in out
 	gap := func() {
 		if gapEnd >= 0 && joins(out[gapEnd:]) {
@@ -63,7 +64,7 @@ func templateOf(message string) (string, int) {
 		gapEnd = len(out)
 	}
 	at := 0
-	for at < len(line) && len(out) < maxText {
+	for at < len(line) && len(out) < MaxText {
 		n, varies := nextToken(line[at:], gapEnd >= 0 && string(out[gapEnd:]) == "-")
 		if varies && !isStatus(line[:at], line[at:at+n], line[at+n:]) {
 			gap()
@@ -168,8 +169,8 @@ func isID(word string) bool {
 	return len(word) >= 6 && isHex(word) || len(word) >= 12 && upper < len(word) && 5*upper >= 2*len(word)
 }
 
-// clip returns a copy of s as valid UTF-8. If s is longer than most bytes, the rest is replaced by a Gap.
-func clip(s string, most int) string {
+// Clip returns a copy of s as valid UTF-8. If s is longer than most bytes, the rest is replaced by a Gap.
+func Clip(s string, most int) string {
 	if len(s) <= most {
 		return strings.Clone(strings.ToValidUTF8(s, Gap))
 	}

@@ -1,4 +1,4 @@
-package errorgroups
+package errorkind
 
 import (
 	"net/http"
@@ -73,7 +73,7 @@ func isStatus(before, word, after string) bool {
 	}
 	return atStart || outcomeWords[previous] || strings.HasSuffix(previous, "error") || strings.HasSuffix(previous, "exception") ||
 		previous == "code" && isQualified(rest) || strings.HasSuffix(before, ": (") && strings.HasPrefix(after, ") ") ||
-		request.MatchString(tail(before, maxText))
+		request.MatchString(tail(before, MaxText))
 }
 
 // announces reports whether a word, with the text before it, says that a status code follows.

@@ -1,0 +1,102 @@
+// Package errorcount counts exceptions and failed spans by their errorkind.Kind.
+//
+//	batches ─► Builder ─► List, one for each block ─► Table, one for each request ─► Answer
+//
+// A List has the time and the kind of each error, and does not depend on the time range of a request. The
+// querier caches it, so the messages and stack traces of a block are read once. A Table takes no more memory
+// for more errors.
+package errorcount
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Source counts the errors of a tenant. Queriers and their clients implement it.
+type Source interface {
+	CountErrors(context.Context, tenant.ID, *Request) (*Answer, error)
+}
+
+// ErrUnsupported means that a querier runs a release that cannot count errors.
+var ErrUnsupported = errors.New("the querier cannot count errors")
+
+// Ask asks q if it is a Source, and otherwise returns ErrUnsupported.
+func Ask(ctx context.Context, q any, id tenant.ID, r *Request) (*Answer, error) {
+	if s, ok := q.(Source); ok {
+		return s.CountErrors(ctx, id, r)
+	}
+	return nil, ErrUnsupported
+}
+
+// Request asks for the errors of the spans that start in [Start, End), in Unix nanoseconds. Processes exchange
+// it and the Answer by the names of their fields.
+type Request struct {
+	// Where is a TraceQL condition on single spans. A span that it selects must have an exception, or have
+	// failed by its status or its HTTP status.
+	Where      string
+	Start, End uint64
+	// Step is the interval between the points of a group.
+	Step time.Duration
+	// Stacks asks for the stack traces of examples.
+	Stacks bool
+	// Groups limits the groups, and Messages those that differ only in their messages.
+	Groups, Messages int
+	// Listed limits the groups of the answer. If Group is not empty, only the group with that ID is listed.
+	Listed int
+	Group  string
+	// If Known is not empty, the answer has Last instead of groups. Known has the IDs of an earlier answer.
+	Known []string
+}
+
+// Limits of a Request.
+const (
+	MaxPoints = 60
+	MaxGroups = 3000
+)
+
+// Check returns an error if the request is outside the limits.
+func (r *Request) Check() error {
+	switch {
+	case r.End <= r.Start:
+		return &traceql.RequestError{Field: "end", Reason: "must be after start"}
+	case len(r.Known) == 0 && (r.Step <= 0 || (r.End-r.Start-1)/uint64(r.Step) >= MaxPoints):
+		return &traceql.RequestError{Field: "step", Reason: "gives too many points"}
+	case max(r.Groups, len(r.Known)) > MaxGroups || r.Listed < 0:
+		return &traceql.RequestError{Field: "groups", Reason: "is out of range"}
+	}
+	return nil
+}
+
+// Answer has the errors that a Request asks for. Times are Unix milliseconds.
+type Answer struct {
+	// Groups is sorted by descending frequency. Unlisted counts those beyond Request.Listed.
+	Groups   []*Group
+	Unlisted int
+	// Known has the IDs of all groups, listed or not, and Oldest is the time of their earliest error.
+	Known  []string
+	Oldest int64
+	// Last has the time of the latest error of those groups of Request.Known that occur.
+	Last map[string]int64
+
+	// Spans counts the spans with errors, and Extra is what their weights add to that.
+	Spans int
+	Extra float64
+	// Ungrouped counts the errors that are in no group because of Request.Groups.
+	Ungrouped int
+	// Stopped names the limit that ended the counting, if any. Errors before CountedFrom are then missing.
+	Stopped     string
+	CountedFrom int64
+
+	Completeness traceql.Completeness
+}
+
+// RestsOn returns what the answer is based on.
+func (a *Answer) RestsOn() *traceql.Completeness { return &a.Completeness }
+
+// Within returns the time range of the request.
+func (r *Request) Within() storage.TimeRange { return storage.TimeRange{Start: r.Start, End: r.End} }

@@ -1,0 +1,238 @@
+package errorcount
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/hex"
+	"slices"
+	"strings"
+
+	"github.com/clewtrace/clew/engine/errorkind"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// List has the errors of some spans, in 12 bytes each. It is immutable.
+type List struct {
+	kinds  []listedKind
+	cells  []cell
+	starts []uint64 // by error: the start of its span
+	cellOf []uint32 // by error
+	bytes  int64    // of kinds and cells
+}
+
+type listedKind struct {
+	*errorkind.Class
+	newest *example // nil if no error of the kind starts before Builder.examplesBefore
+}
+
+// cell is what errors have in common, apart from their times.
+type cell struct {
+	site
+	kind  int32
+	first bool    // it is the first error of its span
+	extra float64 // the span's weight less 1
+}
+
+// site is where errors occur.
+type site struct{ service, operation, version string }
+
+type example struct {
+	start          uint64
+	trace          trace.ID
+	span           trace.SpanID
+	message, stack string
+}
+
+// isNewerThan orders examples by time and then by ID, so that the choice does not depend on the sources.
+func (e *example) isNewerThan(o *example) bool {
+	return cmp.Or(cmp.Compare(e.start, o.start), bytes.Compare(o.trace[:], e.trace[:]), bytes.Compare(o.span[:], e.span[:])) > 0
+}
+
+func (e *example) shown(stacks bool) Example {
+	out := Example{Trace: hex.EncodeToString(e.trace[:]), Span: hex.EncodeToString(e.span[:]), Message: e.message}
+	if stacks {
+		out.Stack = e.stack
+	}
+	return out
+}
+
+func (e *example) bytes() int64 {
+	if e == nil {
+		return 0
+	}
+	return int64(64 + len(e.message) + len(e.stack))
+}
+
+// The memory of a kind and of a cell without their texts, with their entries in the maps of a Builder.
+const kindBytes, cellBytes = 500, 160
+
+// Bytes estimates the memory of the list.
+func (l *List) Bytes() int64 { return l.bytes + int64(8*cap(l.starts)+4*cap(l.cellOf)) }
+
+// AllBefore reports whether all errors start before a time.
+func (l *List) AllBefore(t uint64) bool { return len(l.starts) == 0 || slices.Max(l.starts) < t }
+
+// Span is a span that has failed or has exceptions. A Builder copies what it keeps of its strings.
+type Span struct {
+	errorkind.Span
+	Start      uint64
+	Version    string
+	Extra      float64 // the span's weight less 1
+	Exceptions []errorkind.Exception
+}
+
+// Builder makes a List. It is not safe for concurrent use.
+type Builder struct {
+	list           List
+	examplesBefore uint64 // 0: no bound
+	kindByID       map[string]int32
+	cellNumbers    map[cell]uint32
+}
+
+// NewBuilder returns an empty Builder. Its examples start before examplesBefore, unless that is 0. A Table needs
+// the newest examples before the end of its request.
+func NewBuilder(examplesBefore uint64) *Builder {
+	return &Builder{examplesBefore: examplesBefore, kindByID: map[string]int32{}, cellNumbers: map[cell]uint32{}}
+}
+
+// Bytes estimates the memory of the Builder.
+func (b *Builder) Bytes() int64 { return b.list.Bytes() }
+
+// List returns the errors that were added. The Builder must not be used afterwards.
+func (b *Builder) List() *List {
+	l := b.list
+	l.starts, l.cellOf = slices.Clone(l.starts), slices.Clone(l.cellOf) // without spare capacity
+	return &l
+}
+
+// Add adds some spans. ids returns the IDs of the span with an index. It is called only for examples, after
+// all spans were added.
+func (b *Builder) Add(n int, span func(i int) *Span, ids func(i int) (trace.ID, trace.SpanID)) {
+	b.add(new(errorkind.Classifier).Worker(), n, span).resolve(ids)
+}
+
+// candidates are the spans that may become examples.
+type candidates struct {
+	b      *Builder
+	byKind map[int32][]candidate // those with the latest start
+}
+
+type candidate struct {
+	example
+	index int
+}
+
+// add adds spans without their examples. span may return the same memory each time, but its strings must stay
+// valid until resolve.
+func (b *Builder) add(classifier *errorkind.Worker, n int, span func(i int) *Span) candidates {
+	found := candidates{b, map[int32][]candidate{}}
+	lastSpan := map[int32]int{} // by kind: 1 + the index of the last span with several exceptions that had it
+	for i := range n {
+		s := span(i)
+		if len(s.Exceptions) == 0 {
+			found.add(b.number(classifier.OfFailure(&s.Span)), s, true, candidate{example{start: s.Start, message: s.StatusMessage}, i})
+		}
+		for k := range s.Exceptions {
+			e := &s.Exceptions[k]
+			kind := b.number(classifier.OfException(&s.Span, e))
+			if len(s.Exceptions) > 1 {
+				if lastSpan[kind] == i+1 { // a span with the same exception twice counts once
+					continue
+				}
+				lastSpan[kind] = i + 1
+			}
+			found.add(kind, s, k == 0, candidate{example{start: s.Start, message: e.Message, stack: e.Stack}, i})
+		}
+	}
+	return found
+}
+
+func (c candidates) add(kind int32, s *Span, first bool, e candidate) {
+	b := c.b
+	b.list.starts = append(b.list.starts, s.Start)
+	b.list.cellOf = append(b.list.cellOf, b.cell(cell{site{s.Service, s.Operation, s.Version}, kind, first, s.Extra}))
+	if known := b.list.kinds[kind].newest; known != nil && known.start > s.Start || s.Start > b.examplesBefore-1 {
+		return
+	}
+	switch list := c.byKind[kind]; {
+	case len(list) == 0 || list[0].start < s.Start:
+		c.byKind[kind] = append(list[:0], e)
+	case list[0].start == s.Start:
+		c.byKind[kind] = append(list, e)
+	}
+}
+
+// resolve keeps the candidates that are newer than the examples so far.
+func (c candidates) resolve(ids func(i int) (trace.ID, trace.SpanID)) {
+	for kind, list := range c.byKind {
+		var newest *example
+		for i := range list {
+			e := &list[i].example
+			if e.trace, e.span = ids(list[i].index); newest == nil || e.isNewerThan(newest) {
+				newest = e
+			}
+		}
+		c.b.offer(kind, &example{newest.start, newest.trace, newest.span, errorkind.Clip(newest.message, maxMessage), shortened(newest.stack)})
+	}
+}
+
+func (b *Builder) offer(kind int32, e *example) {
+	if k := &b.list.kinds[kind]; e != nil && (k.newest == nil || e.isNewerThan(k.newest)) {
+		b.list.bytes, k.newest = b.list.bytes+e.bytes()-k.newest.bytes(), e
+	}
+}
+
+// number returns the index of a kind in the list.
+func (b *Builder) number(c *errorkind.Class) int32 {
+	n, ok := b.kindByID[c.ID]
+	if !ok {
+		n, b.list.bytes = int32(len(b.list.kinds)), b.list.bytes+kindBytes+int64(c.TextBytes())
+		b.kindByID[c.ID], b.list.kinds = n, append(b.list.kinds, listedKind{Class: c})
+	}
+	return n
+}
+
+func (b *Builder) cell(c cell) uint32 {
+	texts := [...]*string{&c.service, &c.operation, &c.version}
+	for _, text := range texts {
+		if len(*text) > errorkind.MaxText {
+			*text = errorkind.Clip(*text, errorkind.MaxText)
+		}
+	}
+	n, ok := b.cellNumbers[c]
+	if !ok {
+		for _, text := range texts {
+			*text, b.list.bytes = strings.Clone(*text), b.list.bytes+int64(len(*text))
+		}
+		n, b.list.bytes = uint32(len(b.list.cells)), b.list.bytes+cellBytes
+		b.cellNumbers[c], b.list.cells = n, append(b.list.cells, c)
+	}
+	return n
+}
+
+// Multiply multiplies the weight of every error.
+func (b *Builder) Multiply(n uint32) {
+	clear(b.cellNumbers)
+	for i := range b.list.cells {
+		c := &b.list.cells[i]
+		c.extra = (1+c.extra)*float64(n) - 1
+		b.cellNumbers[*c] = uint32(i)
+	}
+}
+
+// Merge adds the errors of another Builder.
+func (b *Builder) Merge(o *Builder) {
+	kinds, cells := make([]int32, len(o.list.kinds)), make([]uint32, len(o.list.cells))
+	for i, k := range o.list.kinds {
+		kinds[i] = b.number(k.Class)
+		b.offer(kinds[i], k.newest)
+	}
+	for i, c := range o.list.cells {
+		c.kind = kinds[c.kind]
+		cells[i] = b.cell(c)
+	}
+	b.list.starts = append(b.list.starts, o.list.starts...)
+	for _, n := range o.list.cellOf {
+		b.list.cellOf = append(b.list.cellOf, cells[n])
+	}
+}

@@ -1,0 +1,273 @@
+package errorcount
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/datum"
+	"github.com/clewtrace/clew/engine/errorkind"
+	"github.com/clewtrace/clew/engine/scan"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// Reader finds the errors in batches. It is safe for concurrent use.
+type Reader struct {
+	filter     *engine.Program
+	classifier errorkind.Classifier
+}
+
+// NewReader compiles Request.Where. The Reader finds errors of any time.
+func NewReader(where string) (*Reader, error) {
+	q, err := traceql.Parse("{ " + where + " }")
+	if err != nil {
+		return nil, err
+	}
+	filter, err := engine.New(q.Pipeline, storage.TimeRange{})
+	if err == nil && !filter.PerSpan() {
+		err = &traceql.RequestError{Field: "q", Reason: "must be a condition on single spans"}
+	}
+	return &Reader{filter: filter}, err
+}
+
+// Indexes of fields.
+const (
+	statusField = iota
+	messageField
+	errorTypeField
+	httpStatusField
+	oldHTTPStatusField
+	serviceField
+	versionField
+	exceptionTypeField
+	exceptionMessageField
+	stackField
+	firstCodeField
+)
+
+// fields are read for the spans that have errors.
+var fields = func() []storage.Field {
+	list := []storage.Field{
+		statusField:           {Of: storage.OfStatus},
+		messageField:          {Of: storage.OfStatusMessage},
+		errorTypeField:        {Of: storage.OfSpan, Key: "error.type"},
+		httpStatusField:       {Of: storage.OfSpan, Key: "http.response.status_code"},
+		oldHTTPStatusField:    {Of: storage.OfSpan, Key: "http.status_code"},
+		serviceField:          {Of: storage.OfResource, Key: "service.name"},
+		versionField:          {Of: storage.OfResource, Key: "service.version"},
+		exceptionTypeField:    {Of: storage.OfEvent, Key: "exception.type"},
+		exceptionMessageField: {Of: storage.OfEvent, Key: "exception.message"},
+		stackField:            {Of: storage.OfEvent, Key: "exception.stacktrace"},
+	}
+	for _, key := range errorkind.CodeKeys {
+		list = append(list, storage.Field{Of: storage.OfSpan, Key: key})
+	}
+	return list
+}()
+
+var startField, spanIDField = storage.Field{Of: storage.OfStart}, storage.Field{Of: storage.OfSpanID}
+
+func detailFields(ctx context.Context) []storage.Field {
+	return slices.Concat(fields, []storage.Field{startField, spanIDField}, derived.OperationFields(ctx), derived.WeightFields(ctx))
+}
+
+// Reads returns the fields that Read may read of a batch.
+func (r *Reader) Reads(ctx context.Context, b storage.Batch) []storage.Field {
+	if r.filter.Excludes(ctx, b) {
+		return nil
+	}
+	return append(r.filter.ReadsIn(b), detailFields(ctx)...)
+}
+
+// Bytes estimates how much Read reads of a batch.
+func (r *Reader) Bytes(b storage.Batch) int64 {
+	return scan.Bytes(b, slices.Concat(r.filter.Columns(), fields, []storage.Field{startField, spanIDField}))
+}
+
+// Read adds the errors of a batch. If traces is not nil, only those count. except is nil, or has rows that
+// do not count.
+func (r *Reader) Read(ctx context.Context, b storage.Batch, traces, except storage.Bitmap, to *Builder) error {
+	rows, err := r.filter.SelectRows(ctx, b, traces)
+	if err != nil {
+		return err
+	}
+	for w, word := range except {
+		rows[w] &^= word
+	}
+	if !rows.Any() {
+		return nil
+	}
+	details := detailFields(ctx)
+	ctx = storage.WithFields(ctx, details)
+	if _, remote := b.(storage.Evaluator); remote { // fetch only the traces that have errors
+		if b, rows, err = excerptOf(ctx, b, rows, details); err != nil {
+			return err
+		}
+	}
+	c, err := readColumns(ctx, b, rows)
+	if err != nil {
+		return err
+	}
+	slots := storage.ComputeSlotsOf(ctx)
+	if err := slots.Acquire(ctx); err != nil {
+		return err
+	}
+	found := to.add(r.classifier.Worker(), len(c.rows), c.span)
+	slots.Release()
+	if len(found.byKind) == 0 {
+		return ctx.Err()
+	}
+	return c.resolve(ctx, b, found)
+}
+
+// excerptOf returns a batch with the traces that have some rows, and those rows in it.
+func excerptOf(ctx context.Context, b storage.Batch, rows storage.Bitmap, fields []storage.Field) (storage.Batch, storage.Bitmap, error) {
+	all, err := storage.TraceIDsOf(ctx, b)
+	if err != nil {
+		return nil, nil, err
+	}
+	var traces []uint32
+	for at := range all.IDs {
+		if rows.CountRange(int(all.First[at]), int(all.First[at+1])) > 0 {
+			traces = append(traces, uint32(at))
+		}
+	}
+	few, places, err := storage.ExcerptOf(ctx, b, traces, fields)
+	if err != nil {
+		return nil, nil, err
+	}
+	inFew, err := storage.TraceIDsOf(ctx, few)
+	if err != nil {
+		return nil, nil, err
+	}
+	moved := storage.NewBitmap(few.Rows())
+	for k, at := range traces {
+		for row := all.First[at]; row < all.First[at+1]; row++ {
+			if rows.Has(int(row)) {
+				moved.Set(int(inFew.First[places[k]] + row - all.First[at]))
+			}
+		}
+	}
+	return few, moved, nil
+}
+
+// columns are those of the spans with errors in a batch.
+type columns struct {
+	rows       []int
+	byField    []storage.Column // nil if no row has the field
+	starts     []int64
+	operations storage.Column
+	weights    *derived.Weights
+	current    Span
+}
+
+func readColumns(ctx context.Context, b storage.Batch, rows storage.Bitmap) (c *columns, err error) {
+	c = &columns{rows: slices.Collect(rows.Each), byField: make([]storage.Column, len(fields))}
+	for n, f := range fields {
+		if values, _, known := b.Domain(f); known && len(values) == 0 {
+			continue
+		}
+		if c.byField[n], err = b.Column(ctx, f); err != nil {
+			return nil, err
+		}
+	}
+	starts, err := b.Column(ctx, startField)
+	if err != nil {
+		return nil, err
+	}
+	c.starts = starts.Ints()
+	if c.operations, err = derived.OperationsOf(ctx, b, rows); err != nil {
+		return nil, err
+	}
+	c.weights, err = derived.ReadWeights(ctx, b)
+	return c, err
+}
+
+func valueAt(c storage.Column, row int) storage.Value {
+	if c != nil {
+		if n := c.Number(row); n >= 0 {
+			return c.Value(n)
+		}
+	}
+	return storage.Value{}
+}
+
+func textOf(v storage.Value) string {
+	if v.Type != storage.Text {
+		return ""
+	}
+	return v.Text
+}
+
+func (c *columns) text(field, row int) string { return textOf(valueAt(c.byField[field], row)) }
+
+// attribute returns the value that a search would select.
+func (c *columns) attribute(field, row int) traceql.Value {
+	stored := valueAt(c.byField[field], row)
+	v := datum.FromAttribute(&stored)
+	return datum.Expressible(&v)
+}
+
+// span returns the i-th span. The result is valid until the next call, and its strings as long as the batch.
+func (c *columns) span(i int) *Span {
+	s, row := &c.current, c.rows[i]
+	*s = Span{Start: uint64(c.starts[row]), Extra: c.weights.Of(row) - 1, Exceptions: c.appendExceptions(s.Exceptions[:0], row)}
+	s.Service, s.Operation = c.text(serviceField, row), textOf(valueAt(c.operations, row))
+	if version := c.attribute(versionField, row); version.Type != traceql.Nil {
+		s.Version = version.Text()
+	}
+	for n := range s.Code {
+		s.Code[n] = c.text(firstCodeField+n, row)
+	}
+	if len(s.Exceptions) > 0 {
+		return s
+	}
+	s.StatusMessage, s.ErrorType = c.text(messageField, row), c.attribute(errorTypeField, row)
+	if valueAt(c.byField[statusField], row).Num != storage.StatusError {
+		for _, field := range [...]int{oldHTTPStatusField, httpStatusField} {
+			if status := c.attribute(field, row); status.Type != traceql.Nil {
+				s.HTTPStatus, s.HTTPKey = status, fields[field].Key
+			}
+		}
+	}
+	return s
+}
+
+// appendExceptions appends the events of a row that have the type or the message of an exception.
+func (c *columns) appendExceptions(list []errorkind.Exception, row int) []errorkind.Exception {
+	types, messages := valueAt(c.byField[exceptionTypeField], row).List, valueAt(c.byField[exceptionMessageField], row).List
+	stacks := valueAt(c.byField[stackField], row).List
+	at := func(values []storage.Value, event int) (v storage.Value) {
+		if event < len(values) {
+			v = values[event]
+		}
+		return v
+	}
+	for event := range max(len(types), len(messages)) {
+		if typ, message := at(types, event), at(messages, event); typ.Type != storage.None || message.Type != storage.None {
+			list = append(list, errorkind.Exception{Type: textOf(typ), Message: textOf(message), Stack: textOf(at(stacks, event))})
+		}
+	}
+	return list
+}
+
+// resolve reads the IDs of the spans that may become examples.
+func (c *columns) resolve(ctx context.Context, b storage.Batch, found candidates) error {
+	traces, err := storage.TraceIDsOf(ctx, b)
+	if err != nil {
+		return err
+	}
+	spans, err := b.Column(ctx, spanIDField)
+	if err != nil {
+		return err
+	}
+	found.resolve(func(i int) (_ trace.ID, span trace.SpanID) {
+		next, _ := slices.BinarySearch(traces.First, uint32(c.rows[i])+1)
+		copy(span[:], valueAt(spans, c.rows[i]).Text)
+		return traces.IDs[next-1], span
+	})
+	return nil
+}

@@ -1,0 +1,107 @@
+// Package errorkind decides which errors belong together: by their type, their message without numbers and
+// IDs, their root cause and their code location.
+package errorkind
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Kind is what the errors of a group have in common. Its strings may contain Gap.
+type Kind struct {
+	// Exception is false for spans that failed without an exception.
+	Exception bool `json:"exception"`
+	// Type is exception.type or error.type, or for example "HTTP 503" for a span that has failed only by its
+	// HTTP status. Message is exception.message or the status message.
+	Type    string `json:"type,omitempty"`
+	Message string `json:"message,omitempty"`
+	// Place is the code location of the error, or of its root cause if it has one.
+	Place Place `json:"place,omitzero"`
+	Cause Cause `json:"cause,omitzero"`
+	// Service and Operation tell apart failed spans that have neither type nor message.
+	Service   string `json:"service,omitempty"`
+	Operation string `json:"operation,omitempty"`
+	// Mixed is set if the errors have too many distinct messages to give each its own group.
+	Mixed bool `json:"mixed,omitempty"`
+
+	typeIs       string // the TraceQL condition for Type
+	byHTTPStatus bool   // the spans have no span status
+}
+
+// ID returns the group ID, which does not depend on the process or the time range.
+func (k Kind) ID() string {
+	text := fmt.Appendf(nil, "%t %q %q %q %q %q %q %t", k.Exception, k.typeIs, k.Message, k.Place.where, k.Place.File, k.Service, k.Operation, k.Mixed)
+	sum := sha256.Sum256(append(text, k.Cause.kinds+k.Cause.messages...))
+	return hex.EncodeToString(sum[:8])
+}
+
+// Family is the kind of all errors that differ from k in their messages alone.
+func (k Kind) Family() Kind {
+	k.Message, k.Mixed = "", true
+	// Which of several root causes comes first depends on their types, not on their messages.
+	k.Cause = Cause{Type: k.Cause.Type, kinds: k.Cause.kinds, typeIs: k.Cause.typeIs, is: k.Cause.typeIs}
+	return k
+}
+
+// HasMessage reports whether a message sets k apart within its family.
+func (k Kind) HasMessage() bool { return k.Message != "" || k.Cause.messages != "" }
+
+// Where returns a TraceQL condition that matches all errors of this Kind. It may match others too, because
+// a Gap matches anything and a frame may be anywhere in the stack.
+func (k Kind) Where() string {
+	message := ""
+	if k.Exception {
+		if k.Message != "" {
+			message = matches(messageField, k.Message)
+		}
+		return cmp.Or(And(k.typeIs, message, k.Cause.is, k.Place.where), "("+HasException+")")
+	}
+	switch {
+	case k.Message != "":
+		message = matches("statusMessage", k.Message)
+	case k.Mixed:
+		message = "statusMessage != nil"
+	default:
+		message = "statusMessage = nil"
+	}
+	operation := ""
+	if k.Operation != "" {
+		operation = matches("span:operation", k.Operation)
+	}
+	failed := "status = error"
+	if k.byHTTPStatus {
+		failed = "kind = server && status = unset"
+	}
+	return And(failed, ofService(k.Service), operation, k.typeIs, message, k.Cause.is, k.Place.where, "event.exception.type = nil && event.exception.message = nil")
+}
+
+const messageField, stackField = "event.exception.message", "event.exception.stacktrace"
+
+// HasException is the TraceQL condition for a span with an exception.
+const HasException = "event.exception.type != nil || event.exception.message != nil"
+
+func ofService(name string) string {
+	if name == "" {
+		return ""
+	}
+	return matches("resource.service.name", name)
+}
+
+// And joins the conditions that are not empty.
+func And(conditions ...string) string {
+	return strings.Join(slices.DeleteFunc(conditions, func(c string) bool { return c == "" }), " && ")
+}
+
+// TextBytes returns the size of the strings of k.
+func (k Kind) TextBytes() (n int) {
+	c := &k.Cause
+	for _, text := range [...]string{k.Type, k.Message, k.Service, k.Operation, k.typeIs, k.Place.Function, k.Place.File, k.Place.where,
+		c.Type, c.Message, c.kinds, c.messages, c.typeIs, c.is} {
+		n += len(text)
+	}
+	return n
+}

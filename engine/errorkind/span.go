@@ -1,0 +1,101 @@
+package errorkind
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/clewtrace/clew/querier/traceql"
+)
+
+// Span has the fields of a span that the kinds of its errors depend on.
+type Span struct {
+	Service, Operation, StatusMessage string
+	Code                              [len(CodeKeys)]string
+	ErrorType                         traceql.Value // the attribute error.type
+	// HTTPStatus is the HTTP status of a span that has failed only by that. HTTPKey is its attribute.
+	HTTPStatus traceql.Value
+	HTTPKey    string
+}
+
+// Indexes of CodeKeys.
+const (
+	functionName = iota
+	filePath
+	oldNamespace
+	oldFunction
+	oldFilePath
+)
+
+// CodeKeys are the attributes that give the code location of a span.
+var CodeKeys = [...]string{functionName: "code.function.name", filePath: "code.file.path",
+	oldNamespace: "code.namespace", oldFunction: "code.function", oldFilePath: "code.filepath"}
+
+// Exception has the attributes of an event that reports an exception.
+type Exception struct{ Type, Message, Stack string }
+
+// OfException returns the kind of one exception of a span.
+func OfException(s *Span, e *Exception) (k Kind) {
+	k.Place, k.Cause = origin(e.Stack, stackField)
+	k.Exception, k.Type, k.Message = true, Clip(e.Type, MaxText), template(e.Message)
+	if k.Type != "" {
+		k.typeIs = matches("event.exception.type", k.Type)
+	}
+	if k.Cause == (Cause{}) {
+		k.Cause = causeInMessage(e.Type, e.Message, messageField)
+	} else if before, _, ok := strings.Cut(k.Message, " ("); ok && (strings.HasSuffix(k.Type, "AggregateException") || strings.HasSuffix(k.Type, "ExceptionGroup")) {
+		k.Message = before + Gap // the rest lists or counts the causes
+	}
+	if k.Place == (Place{}) {
+		k.Place = s.place()
+	}
+	return k
+}
+
+// OfFailure returns the kind of a span that has failed without an exception.
+func OfFailure(s *Span) Kind {
+	k := Kind{Message: template(s.StatusMessage), Place: s.place(), typeIs: "span.error.type != nil"}
+	k.Cause = causeInMessage(s.ErrorType.S, s.StatusMessage, "statusMessage")
+	switch t := s.ErrorType; t.Type {
+	case traceql.Nil:
+		k.typeIs = "span.error.type = nil"
+	case traceql.String:
+		k.Type = Clip(t.S, MaxText)
+		k.typeIs = matches("span.error.type", k.Type)
+	case traceql.Int: // an HTTP status, although the conventions require a string
+		k.Type = t.String()
+		k.typeIs = "span.error.type = " + k.Type
+	default:
+	}
+	if k.Type == "" && k.Message == "" {
+		k.Service, k.Operation = Clip(s.Service, MaxText), Clip(s.Operation, MaxText)
+	}
+	if s.HTTPKey != "" {
+		k.byHTTPStatus, k.Type = true, cmp.Or(k.Type, "HTTP "+s.HTTPStatus.Text())
+		k.typeIs = And("span."+s.HTTPKey+" = "+s.HTTPStatus.String(), k.typeIs)
+	}
+	return k
+}
+
+// place returns the location given by the code.* attributes, under their current or their older names.
+func (s *Span) place() (p Place) {
+	var conditions []string
+	add := func(attribute int) string {
+		text := Clip(s.Code[attribute], MaxText)
+		if text != "" {
+			conditions = append(conditions, matches("span."+CodeKeys[attribute], text))
+		}
+		return text
+	}
+	if p.Function = add(functionName); p.Function == "" {
+		p.Function = strings.Trim(add(oldNamespace)+"."+add(oldFunction), ".")
+	}
+	path := filePath
+	if s.Code[path] == "" {
+		path = oldFilePath
+	}
+	if p.File = Clip(baseName(s.Code[path]), MaxText); p.File != "" {
+		conditions = append(conditions, matches("span."+CodeKeys[path], Gap+p.File))
+	}
+	p.where = And(conditions...)
+	return p
+}

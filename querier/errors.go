@@ -1,0 +1,31 @@
+package querier
+
+import (
+	"context"
+
+	"github.com/clewtrace/clew/engine/errorcount"
+	"github.com/clewtrace/clew/querier/exec"
+	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// CountErrors implements errorcount.Source.
+func (q *Querier) CountErrors(ctx context.Context, id tenant.ID, req *errorcount.Request) (*errorcount.Answer, error) {
+	if err := req.Check(); err != nil {
+		return nil, err
+	}
+	reader, err := errorcount.NewReader(req.Where)
+	if err != nil {
+		return nil, err
+	}
+	out, c, err := run(ctx, q, snapshot.Request{Tenant: id, Kind: "errors"}, func(ctx context.Context, s *view.Set) (*errorcount.Answer, error) {
+		s.DependsOn(derived.Parts{Operations: true, Weights: true})
+		return exec.Errors(ctx, s, req, reader)
+	})
+	if err == nil {
+		out.Completeness.Completeness = c
+	}
+	return out, err
+}

@@ -1,0 +1,206 @@
+package exec
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/clewtrace/clew/engine/errorcount"
+	"github.com/clewtrace/clew/engine/metrics"
+	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/storage/cache"
+)
+
+// ErrorPartials is the kind of the cache's entries for the errors of blocks and live batches.
+const ErrorPartials = "error_partials"
+
+var cachedErrors = cache.Kind[*errorcount.List]{Name: ErrorPartials, Size: (*errorcount.List).Bytes}
+
+// errorQuery is a request for errors while it is answered. All goroutines add to one table, because tables
+// that have reached their limit of groups cannot be merged exactly.
+type errorQuery struct {
+	set    *view.Set
+	req    *errorcount.Request
+	reader *errorcount.Reader
+
+	mu      sync.Mutex
+	table   *errorcount.Table
+	charged int64
+}
+
+// Errors counts the errors that a request asks for. reader is its compiled condition. If the query reaches its
+// limit of bytes, the answer has the newest errors and says so.
+func Errors(ctx context.Context, s *view.Set, req *errorcount.Request, reader *errorcount.Reader) (*errorcount.Answer, error) {
+	sources, err := s.WithSpansIn(ctx, req.Within(), snapshot.Encloses)
+	if err != nil {
+		return nil, err
+	}
+	s.Estimate(req.Within())
+	q, done, begun := &errorQuery{set: s, req: req, reader: reader}, 0, 0
+	j := &Job[*errorFork]{Set: s, Unit: view.Spans, Sources: sources, Empty: &errorFork{q: q, isEmpty: true}, Observe: observeErrors, Views: q.views,
+		Multiply:   func(f *errorFork, n uint32) { f.builder.Multiply(n) },
+		BeforePass: func() { q.table, done, begun = errorcount.NewTable(req), 0, 0 },
+		BeforeRound: func(_ context.Context, round []int32) error {
+			done, begun = begun, begun+len(round)
+			return nil
+		}}
+	if plan.Build(j.Needs, nil, s.Rules).Store {
+		j.Partials = q
+	}
+	var limit *snapshot.ReadLimitError
+	if err = j.Run(ctx); err != nil && (!errors.As(err, &limit) || q.table.Spans() == 0) {
+		return nil, err
+	}
+	out := q.table.Answer()
+	if out.Completeness = j.completeness(); limit != nil {
+		out.Stopped = "more would exceed the bytes that a query may read (querier.max_read_bytes or limits.query.max_read_bytes)"
+		for _, i := range sources[done:] { // newest first
+			out.CountedFrom = max(out.CountedFrom, int64(min(s.Sources[i].Bounds.MaxStart, req.End)/1e6))
+		}
+	}
+	return out, nil
+}
+
+// views returns the parts of some sources that may have spans in the range of the request.
+func (q *errorQuery) views(ctx context.Context, sources []int32) (out []view.View, err error) {
+	parts, err := q.set.Parts(ctx, sources)
+	for _, p := range parts {
+		if q.set.HasSpansIn(p, q.req.Within()) {
+			out = append(out, q.set.ViewOf(p))
+		}
+	}
+	return out, err
+}
+
+func (q *errorQuery) add(ctx context.Context, l *errorcount.List) error {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.table.Add(l)
+	if more := q.table.Bytes() - q.charged; more > 0 {
+		if err := memory.Of(ctx).Query().Charge(more); err != nil {
+			return err
+		}
+		q.charged += more
+	}
+	return nil
+}
+
+// errorFork is the Aggregator of an errorQuery.
+type errorFork struct {
+	q *errorQuery
+	// builder collects errors for the cache, or until they have got their weight. If it is nil, errors go to the
+	// table at once.
+	builder  *errorcount.Builder
+	isEmpty  bool // it is Job.Empty
+	forCache bool
+}
+
+func (f *errorFork) Fork() *errorFork {
+	if f.isEmpty {
+		return &errorFork{q: f.q}
+	}
+	return &errorFork{q: f.q, builder: errorcount.NewBuilder(f.q.examplesBefore()), forCache: f.forCache}
+}
+
+func (f *errorFork) Merge(ctx context.Context, o *errorFork) error {
+	switch {
+	case o.builder == nil:
+		return nil
+	case f.builder == nil:
+		if err := memory.Of(ctx).Charge(o.builder.Bytes()); err != nil {
+			return err
+		}
+		return f.q.add(ctx, o.builder.List())
+	}
+	f.builder.Merge(o.builder)
+	return f.checkSize()
+}
+
+// checkSize refuses to collect more than the cache would take.
+func (f *errorFork) checkSize() error {
+	if f.forCache && f.builder.Bytes() > f.q.set.MaxPartialBytes {
+		return metrics.ErrPartialTooLarge
+	}
+	return nil
+}
+
+func (f *errorFork) Reads(ctx context.Context, b storage.Batch) []storage.Field {
+	return f.q.reader.Reads(ctx, b)
+}
+
+func (f *errorFork) Bytes(b storage.Batch) int64 { return f.q.reader.Bytes(b) }
+
+// MemoryUsed has the query charged for the fork.
+func (f *errorFork) MemoryUsed() int64 {
+	if f.builder == nil {
+		return 0
+	}
+	return f.builder.Bytes()
+}
+
+func observeErrors(ctx context.Context, to *errorFork, b *view.Batch) error {
+	collector := to
+	if to.builder == nil {
+		collector = to.Fork()
+	}
+	if err := to.q.reader.Read(ctx, b.Spans, b.Traces, b.Except, collector.builder); err != nil {
+		return err
+	}
+	if collector != to {
+		return to.Merge(ctx, collector)
+	}
+	return to.checkSize()
+}
+
+// keyOf returns the key of a view's list whose examples start before a time. 0 stands for a list whose examples
+// are its newest errors, which serves most requests.
+func (q *errorQuery) keyOf(v view.View, examplesBefore uint64) cache.Key {
+	inputs, _ := v.Digest()
+	return cache.Key{Tenant: q.set.Tenant, Query: cache.With(cache.DigestOf(q.req.Where), examplesBefore), Inputs: inputs}
+}
+
+// examplesBefore returns the bound for the examples of the request, or 0 if it needs none.
+func (q *errorQuery) examplesBefore() uint64 {
+	if len(q.req.Known) > 0 {
+		return 0
+	}
+	return q.req.End
+}
+
+// Lookup implements Partials.
+func (q *errorQuery) Lookup(v view.View) *Partial[*errorFork] {
+	l, ok := cachedErrors.Get(q.set.Cache, q.keyOf(v, 0))
+	if before := q.examplesBefore(); before > 0 && (!ok || !l.AllBefore(before)) {
+		l, ok = cachedErrors.Get(q.set.Cache, q.keyOf(v, before))
+	}
+	if !ok {
+		return nil
+	}
+	return q.adding(l, Seen{})
+}
+
+// Begin implements Partials.
+func (q *errorQuery) Begin(view.View) (*errorFork, bool) {
+	return &errorFork{q: q, builder: errorcount.NewBuilder(q.examplesBefore()), forCache: true}, true
+}
+
+// Finish implements Partials.
+func (q *errorQuery) Finish(v view.View, f *errorFork, seen Seen) *Partial[*errorFork] {
+	l, before := f.builder.List(), q.examplesBefore()
+	if l.AllBefore(before) {
+		before = 0
+	}
+	cachedErrors.Put(q.set.Cache, q.keyOf(v, before), l)
+	return q.adding(l, seen)
+}
+
+// GiveUp implements Partials. Only the view that has too many different errors is read without the cache.
+func (q *errorQuery) GiveUp() bool { return true }
+
+func (q *errorQuery) adding(l *errorcount.List, seen Seen) *Partial[*errorFork] {
+	return &Partial[*errorFork]{seen, func(ctx context.Context, _ *errorFork) error { return q.add(ctx, l) }}
+}
