@@ -2,6 +2,7 @@ package usage
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sort"
 
@@ -15,8 +16,12 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// samplerBytes bounds the memory of a counter, without the pages that it reads.
-const samplerBytes = 12 << 20
+const (
+	// samplerBytes bounds the memory of a counter, without the pages that it reads.
+	samplerBytes = 12 << 20
+	// minSample is the number of spans from which a sample is used although the time has run out.
+	minSample = 1000
+)
 
 // sample computes the profile of a block from some of its pages. The profile names nothing that tombstones
 // have deleted.
@@ -65,7 +70,9 @@ func (s *Service) sample(ctx context.Context, t tenant.ID, state *manifest.State
 			c.addTrace(visible)
 			return nil
 		})
-		if err != nil {
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) && c.spans >= minSample {
+			break // a smaller sample is still random, and repeating the work might time out again
+		} else if err != nil {
 			return nil, err
 		}
 	}

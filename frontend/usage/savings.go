@@ -20,7 +20,7 @@ import (
 
 const (
 	// minSaving is the share of the bytes, or of the spans for health checks, from which a saving is named.
-	minSaving = 0.03
+	minSaving = 0.01
 	// maxDropped and maxConditions limit the suggested attributes, and the conditions for health checks.
 	maxDropped, maxConditions = 5, 12
 

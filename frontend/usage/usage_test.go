@@ -2,6 +2,7 @@ package usage
 
 import (
 	"cmp"
+	"context"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/oklog/ulid/v2"
@@ -296,6 +298,28 @@ func TestUnreadableBlocksStillAddUp(t *testing.T) {
 		}
 		checkSums(t, r)
 	}
+}
+
+// TestSlowStore lets the time for sampling end after the first row group.
+func TestSlowStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.AddBlock(noon.Add(time.Hour), at.OTLP(append(shop(0, 700, noon), at.Span{Trace: 9999, N: 1, Start: time.Unix(1e9, 0)})...))
+		reads := 0
+		f.s.o.Store = f.Store.Client(func(_, key string, do func() error) error {
+			if strings.HasSuffix(key, "data.parquet") {
+				time.Sleep(time.Duration(reads) * 16 * time.Second)
+				reads++
+			}
+			return do()
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		defer cancel()
+		r, c, err := f.s.Report(ctx, at.Tenant, &Request{Limit: 5})
+		if err != nil || !c.Complete() || r.Sample.Spans != r.Sample.OfSpans-1 || r.Total.StoredBytes != r.Blocks.Bytes {
+			t.Errorf("%+v, %+v, %v", r, c, err)
+		}
+	})
 }
 
 func TestWhoSeesUsage(t *testing.T) {

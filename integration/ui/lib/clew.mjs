@@ -28,13 +28,14 @@ export async function startClew(settings = {}) {
     child.stderr.on('data', (b) => {
       log += b;
       const at = (name) => new RegExp(`^${name} +(\\S+:\\d+)$`, 'm').exec(log)?.[1];
-      if (/msg=started/.test(log)) resolve({ grpc: at('OTLP gRPC'), http: at('OTLP HTTP'), ui: at('UI, Jaeger query API'), gateway: at('Gateway') });
+      if (/msg=started/.test(log)) resolve({ grpc: at('OTLP gRPC'), http: at('OTLP HTTP'), ui: at('UI, Jaeger query API'), tempo: at('Tempo API, /metrics, /status'), gateway: at('Gateway') });
     });
     ended.then((code) => reject(new Error(`clew ended with ${code}:\n${log}`)));
   });
   return {
     ui: `http://${doors.ui}`,
     otlp: `http://${doors.http}`,
+    tempo: `http://${doors.tempo}`,
     gateway: doors.gateway && `http://${doors.gateway}`,
     /** Sends traffic of the shop of `clew load`, the same at each call but for the
      * times; more are flags of that command. */

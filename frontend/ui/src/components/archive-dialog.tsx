@@ -62,7 +62,7 @@ export function ArchiveDialog({ id, entry, readOnly, onChange, close }: Props) {
           </>
         )}
         {error && <p class="bad" role="alert">{error}</p>}
-        <div class="actions">
+        <div class="archive-buttons">
           {entry && !readOnly && (
             <button type="button" class="button archive-release" disabled={busy} onClick={() => (releasing ? send(releaseTrace(id), 'Released the trace') : setReleasing(true))}>
               {releasing ? 'Release' : 'Release…'}

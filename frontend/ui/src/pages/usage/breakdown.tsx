@@ -1,12 +1,14 @@
+import { useState } from 'preact/hooks';
 import type { Points, SizeRow, UsageDimension, UsageReport } from '../../api/usage';
 import { useShortcuts } from '../../app/keyboard';
 import { currentLocation, href, setQuery, useLocation } from '../../app/router';
 import { Segmented } from '../../components/segmented';
 import { TimeChart, type ChartLine } from '../../components/time-chart';
 import { formatSize } from '../../model/bytes';
-import { formatPercent, formatSeconds } from '../../model/figures';
+import { formatPercent } from '../../model/figures';
 import { formatShare, groupDigits } from '../../model/format';
 import { formatCost } from '../../model/llm';
+import { periodWords } from './period';
 
 export const filters = ['service', 'namespace'] as const;
 
@@ -19,6 +21,9 @@ export function usageHref(changes: Record<string, string | null>): string {
   return href('/usage', new URLSearchParams(Object.entries({ ...Object.fromEntries(currentLocation().query), ...changes }).filter((p): p is [string, string] => p[1] !== null)));
 }
 
+/** How many rows the table has until the user asks for more. */
+const firstRows = 15;
+
 const colorOf = (row: number): string => `var(--service-${[1, 12, 14, 4, 9, 0][row]})`;
 
 const nameOf = (r: SizeRow, by: UsageDimension): string => (by === 'operation' && r.service ? `${r.service}: ${r.name}` : r.name || `no ${by}`);
@@ -30,11 +35,13 @@ export function Breakdown({ of }: { of: UsageReport }) {
   const choose = (d: UsageDimension): void => setQuery({ by: d === 'service' ? '' : d });
   useShortcuts('Usage', [{ keys: ['1', '2', '3', '4'], what: 'By service, namespace, operation, attribute', run: (key) => choose(dimensions[Number(key) - 1].value) }]);
   const { rows, count } = of.by[by];
+  const [all, setAll] = useState(false);
+  const shown = all || rows.length <= firstRows + 1 ? rows : rows.slice(0, firstRows);
   const chart = (title: string, what: keyof Points) => {
     const lines = rows.flatMap((r, i): ChartLine[] => (r.points ? [{ name: nameOf(r, by), values: r.points[what], color: colorOf(i) }] : []));
     return (
       <div>
-        <h3>{title} <span class="quiet">per {formatSeconds(of.step)}</span></h3>
+        <h3>{title} <span class="quiet">per {periodWords(of.step).replace(/^1 /, '')}</span></h3>
         <TimeChart label={`${title} by ${by} over time`} start={of.start} step={of.step * 1000} format={formatSize} height={160}
           lines={[{ name: 'all', values: of.points[what], color: 'var(--ink-3)', dashed: true }, ...lines]} />
       </div>
@@ -45,10 +52,10 @@ export function Breakdown({ of }: { of: UsageReport }) {
       <div class="panel-head">
         <h2>Bytes by</h2>
         <Segmented label="Group by" value={by} choices={dimensions} onChange={choose} />
-        {count > rows.length && <p class="headline">The {rows.length - 1} largest of {groupDigits(count)}</p>}
+        {count > shown.length && <p class="headline">The {Math.min(shown.length, rows.length - 1)} largest of {groupDigits(count)}</p>}
       </div>
       <div class="charts usage-charts">{chart('Stored', 'stored')}{chart('Received', 'received')}</div>
-      <div class="figures-frame">
+      <div class="figures-frame" tabIndex={0}>
         <table class="figures usage-table">
           <thead>
             <tr>
@@ -59,9 +66,10 @@ export function Breakdown({ of }: { of: UsageReport }) {
                 .map((name) => <th key={name} scope="col" class="number">{name}</th>)}
             </tr>
           </thead>
-          <tbody>{rows.map((r, i) => <Line key={`${by} ${i}`} row={r} at={i} by={by} of={of} />)}</tbody>
+          <tbody>{shown.map((r, i) => <Line key={`${by} ${i}`} row={r} at={i} by={by} of={of} />)}</tbody>
         </table>
       </div>
+      {shown.length < rows.length && <button type="button" class="text-link usage-more" onClick={() => setAll(true)}>Show {rows.length - shown.length} more rows</button>}
     </section>
   );
 }

@@ -69,7 +69,7 @@ function Totals({ of: { total, blocks, sample, price, archive } }: { of: UsageRe
       <p class="quiet usage-note">
         {sample.spans > 0 && (
           <>
-            The size of the blocks is exact. Its division is estimated from {sample.spans === sample.ofSpans ? 'all' : `${groupDigits(sample.spans)} of`} {plural(sample.ofSpans, 'span')},
+            The size of the blocks is exact. Its division is estimated from <span>{sample.spans === sample.ofSpans ? 'all' : `${groupDigits(sample.spans)} of`}</span> <span>{plural(sample.ofSpans, 'span')}</span>,
             in {sample.blocks < sample.ofBlocks && `${sample.blocks} of `}{plural(sample.ofBlocks, 'block')}. Received is the size of the stored spans as uncompressed OTLP.{' '}
           </>
         )}

@@ -3,13 +3,9 @@ import { formatSize } from '../../model/bytes';
 import { clockTime, formatPercent } from '../../model/figures';
 import { formatShare, groupDigits, plural } from '../../model/format';
 import { formatCost } from '../../model/llm';
+import { periodWords } from './period';
 
-function retentionWords({ retention }: RetentionRow): string {
-  if (retention === undefined) return '–';
-  if (retention === 0) return 'forever';
-  const [size, unit] = ([[86400, 'day'], [3600, 'hour'], [60, 'minute']] as const).find(([s]) => retention % s === 0) ?? [1, 'second'];
-  return plural(retention / size, unit);
-}
+const retentionWords = ({ retention }: RetentionRow): string => (retention === undefined ? '–' : retention === 0 ? 'forever' : periodWords(retention));
 
 /** What each retention rule keeps, of all stored data. */
 export function Retention({ of: { retention, price } }: { of: UsageReport }) {
@@ -19,7 +15,7 @@ export function Retention({ of: { retention, price } }: { of: UsageReport }) {
   return (
     <section class="panel" aria-label="Retention">
       <div class="panel-head"><h2>What retention keeps</h2></div>
-      <div class="figures-frame">
+      <div class="figures-frame" tabIndex={0}>
         <table class="figures usage-table">
           <thead>
             <tr>
@@ -58,7 +54,7 @@ export function Deletions({ of: { deletions } }: { of: UsageReport }) {
   return (
     <section class="panel" aria-label="Deletions under way">
       <div class="panel-head"><h2>Deletions under way</h2></div>
-      <div class="figures-frame">
+      <div class="figures-frame" tabIndex={0}>
         <table class="figures usage-table">
           <thead>
             <tr>{['Deletes', 'Progress', 'By', 'Requested', 'Deadline', 'ID'].map((name) => <th key={name} scope="col">{name}</th>)}</tr>
