@@ -88,7 +88,7 @@ func (c *Config) defaults() rulefile.Defaults {
 
 // Check reports invalid values that struct tags cannot express, by key.
 func (c *Config) Check() (out []*setting.Violation) {
-	if u, err := url.Parse(c.uiOf(tenant.Single)); c.ExternalURL != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery+u.Fragment != "") {
+	if u, err := url.Parse(c.UIOf(tenant.Single)); c.ExternalURL != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery+u.Fragment != "") {
 		out = append(out, &setting.Violation{Key: "external_url", Problem: fmt.Sprintf("%q: want a URL such as https://clew.example.com, without parameters", c.ExternalURL)})
 	}
 	if c.EvaluationInterval%time.Second != 0 {
@@ -106,7 +106,7 @@ func (c *Config) Check() (out []*setting.Violation) {
 	return out
 }
 
-// uiOf returns the URL of a tenant's UI, without a trailing slash.
-func (c *Config) uiOf(id tenant.ID) string {
+// UIOf returns the URL of a tenant's UI, without a trailing slash.
+func (c *Config) UIOf(id tenant.ID) string {
 	return strings.TrimRight(strings.ReplaceAll(c.ExternalURL, "{tenant}", url.PathEscape(cmp.Or(c.TenantNames[string(id)], string(id)))), "/")
 }

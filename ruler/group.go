@@ -128,7 +128,7 @@ func (w *worker) alertsOf(ctx context.Context, rules *tenantRules, rule *rulefil
 	if len(v) == 0 {
 		return nil, nil
 	}
-	ui := w.cfg.uiOf(w.id)
+	ui := w.cfg.UIOf(w.id)
 	external, err := url.Parse(ui)
 	if err != nil {
 		return nil, err

@@ -37,7 +37,7 @@ type searchPage struct {
 }
 
 func (r *Ruler) searchPageOf(id tenant.ID) searchPage {
-	return searchPage{r.cfg.uiOf(id), r.o.JaegerUI}
+	return searchPage{r.cfg.UIOf(id), r.o.JaegerUI}
 }
 
 // link returns the URL of the search for the window that ends at the given time.

@@ -17,6 +17,7 @@ func (p *process) clewAPI(q frontend.FullQuerier, kept *archived.Service, o fron
 	routes = append(routes, clewapi.RuleRoutes(p.ruler.WebAPI(q))...)
 	routes = append(routes, clewapi.Archive(kept)...)
 	routes = append(routes, clewapi.Usage(p.usage())...)
+	routes = append(routes, clewapi.Incidents(p.storedFindings)...)
 	return clewapi.New(p.c.Frontend, q, o, routes...)
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/distributor"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/incidents"
 	"github.com/clewtrace/clew/frontend/usage"
 	"github.com/clewtrace/clew/gateway"
 	"github.com/clewtrace/clew/ingester"
@@ -85,6 +86,8 @@ type config struct {
 	RemoteWrite remotewrite.Config `yaml:"remote_write"`
 	// Ruler evaluates rules and objectives, and sends their alerts. It runs in frontends.
 	Ruler ruler.Config `yaml:"ruler"`
+	// Findings computes findings in the background, to keep them and to send them. It runs in frontends.
+	Findings incidents.Config `yaml:"findings"`
 	// UI is the web app on the Jaeger port.
 	UI uiConfig `yaml:"ui"`
 
@@ -176,6 +179,7 @@ func defaultConfig() config {
 		Frontend:    frontend.DefaultConfig(),
 		RemoteWrite: remotewrite.DefaultConfig(),
 		Ruler:       ruler.DefaultConfig(),
+		Findings:    incidents.DefaultConfig(),
 		UI:          uiConfig{BasePath: "/"},
 		origins:     conf.Origins{},
 	}

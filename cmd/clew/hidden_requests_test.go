@@ -159,6 +159,7 @@ func hiddenRequests(at time.Time, spans *told) map[string][]string {
 	jaeger("POST /api/archive/{id}", "/api/archive/"+spans.ids[0])
 	own("llm", "", "exists=true", "conversation=value-1", "trace="+spans.ids[0], "trace="+spans.ids[1])
 	own("queries", "")
+	own("incidents", "", "service=service-1")
 	own("alerts", "", "service=service-1")
 	own("rules", "")
 	own("rules/export", "")
@@ -186,6 +187,7 @@ func hiddenModels(at time.Time, spans *told) map[string][]string {
 		"docs-traceql":         {`{}`},
 		"get-breakdown":        {`{"q":"{}",` + within + "}"},
 		"get-findings":         {"{" + within + "}"},
+		"get-past-findings":    {"{" + within + "}"},
 		"get-llm-usage":        {"{" + within + "}", `{"conversation":"value-2",` + within + "}"},
 		"get-errors":           {"{" + within + "}"},
 		"get-service-graph":    {`{"service":"service-1",` + within + "}"},

@@ -20,6 +20,7 @@ import (
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/distributor"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/incidents"
 	"github.com/clewtrace/clew/gateway"
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/ingester/upgrade"
@@ -76,6 +77,7 @@ type process struct {
 	duties      *duties
 	remoteWrite *remotewrite.Writer // nil without targets
 	ruler       *ruler.Ruler
+	incidents   *incidents.Keeper
 	// runningRuler is ruler, for notifications, which can arrive during startup.
 	runningRuler atomic.Pointer[ruler.Ruler]
 	held         *memory.Budget    // see queryMemory

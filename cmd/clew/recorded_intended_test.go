@@ -17,7 +17,7 @@ type intendedDifference struct {
 }
 
 // unreleasedRoutes are the read routes that no recorded release has.
-var unreleasedRoutes = []string{"GET /api/clew/alerts", "GET /api/clew/rules", "GET /api/clew/rules/export",
+var unreleasedRoutes = []string{"GET /api/clew/incidents", "MCP get-past-findings", "GET /api/clew/alerts", "GET /api/clew/rules", "GET /api/clew/rules/export",
 	"GET /api/clew/usage", "GET /usage_metrics", "GET /api/clew/archive", "GET /api/clew/archive/{id}", "gRPC jaeger.api_v2.QueryService/ArchiveTrace",
 	"GET /api/clew/operations", "GET /api/clew/totals", "GET /api/clew/llm", "GET /api/clew/statements", "GET /api/clew/breakdown"}
 
@@ -53,6 +53,10 @@ var intendedDifferences = []intendedDifference{
 	{
 		releases: "f494173 bf2859b0", request: `^POST /api/mcp|^MCP get-llm-usage`,
 		what: `added \.body\.result(\.tools\[get-llm-usage\])?|removed \.body\.error`, reason: "The MCP tool is new.",
+	},
+	{
+		releases: "f494173 bf2859b0", request: `^POST /api/mcp`,
+		what: `added \.body\.result\.tools\[get-past-findings\]`, reason: "The MCP tool is new.",
 	},
 	{releases: "bf2859b0", request: `^GET /api/clew/statements `, what: `changed \.status from 404 to 200`, reason: "The route is new."},
 	{
@@ -191,8 +195,8 @@ var intendedDifferences = []intendedDifference{
 		reason: "A finding is about an operation, which may have many span names.",
 	},
 	{
-		releases: "bf2859b0", request: findingsRoutes, what: `added \.body\..*findings\[\w+\]\.attributesCompared`,
-		reason: "A finding says whether the attributes of its calls were compared.",
+		releases: "bf2859b0", request: findingsRoutes, what: `added \.body\..*findings\[\w+\]\.(attributesCompared|causes\[\w+\]\.(changed|operation|minutes))`,
+		reason: "A finding says whether the attributes of its calls were compared, and a cause says which calls were.",
 	},
 	{
 		releases: "bf2859b0", request: findingsRoutes + `|^GET /api/clew/errors `, what: `added \.body\..*(findings|groups)\[\w+\]`, values: `"operation":"GET /cart"`,

@@ -185,6 +185,7 @@ func recordedRequests() []recordedRequest {
 	jaeger("/api/clew/archive/{id}", "/api/clew/archive/$FAILED")
 	jaeger("/api/clew/links", "")
 	jaeger("/api/clew/queries", "")
+	jaeger("/api/clew/incidents", "service=none")
 	jaeger("/api/clew/alerts", "service=none")
 	jaeger("/api/clew/rules", "")
 	jaeger("/api/clew/rules/export", "")
@@ -216,6 +217,7 @@ func recordedRequests() []recordedRequest {
 		{"get-attribute-values", `"name":"span.card.brand"`}, {"docs-traceql", ""}, {"get-findings", "$JSONLATE"},
 		{"get-differences", `"q":"{ name = \"paid process\" }","selection":"{ status = error }",$JSONHOUR`}, {"get-service-graph", `"service":"billing",$JSONLATE`},
 		{"get-llm-usage", "$JSONHOUR"},
+		{"get-past-findings", `"service":"none"`},
 		{"get-statements", `"name":"bank.example.com",$JSONLATE`},
 		{"get-breakdown", `"service":"payment",$JSONHOUR`},
 		{"compare-traces", `"a":"$FAILED","b":"$LIVE"`}, {"get-errors", `"service":"billing",$JSONLATE`}, {"find-traces-by-value", `"text":"order-00007",$JSONHOUR`},

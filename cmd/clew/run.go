@@ -85,6 +85,7 @@ func run(ctx context.Context, c *config, out io.Writer, ready func(*process)) er
 		{ring.Frontend, p.buildDuties},
 		{ring.Frontend, p.buildRemoteWrite},
 		{ring.Frontend, p.buildRuler},
+		{ring.Frontend, p.buildIncidents},
 		{ring.Frontend, p.buildFrontend},
 		{ring.Gateway, p.buildGateway},
 		{everything, p.buildPurge},

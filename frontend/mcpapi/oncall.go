@@ -13,6 +13,14 @@ var onCall = []tool{{
 	arguments:   []argument{{name: "service", description: "Only findings of this service."}, startArgument, endArgument},
 	request:     own("findings", nil),
 }, {
+	name:        "get-past-findings",
+	description: "Lists the findings that Clew has kept, the latest first: what was wrong, from when until when, and whether an alert was sent. Use it for earlier days, or with the incident label of an alert. Times are Unix milliseconds.",
+	arguments: []argument{
+		{name: "id", description: "Only this incident."}, {name: "service", description: "Only those of this service."},
+		{name: "start", description: "The start of the time range, in RFC 3339; all that are kept without it."}, endArgument,
+	},
+	request: own("incidents", url.Values{"limit": {"20"}}),
+}, {
 	name:        "get-differences",
 	description: "Says what some spans share: the attributes in which a selection differs most from the other spans of a query. selected and rest are the shares of each that have a value; condition is TraceQL for it. With stored, the numbers are estimates from that many sampled spans.",
 	arguments: []argument{

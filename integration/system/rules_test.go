@@ -26,6 +26,11 @@ import (
 // startAlertmanager starts a standalone Alertmanager that sends no notifications, and returns its URL.
 func startAlertmanager(t *testing.T) string {
 	t.Helper()
+	return startAlertmanagerWith(t, "route: {receiver: nobody}\nreceivers: [{name: nobody}]")
+}
+
+func startAlertmanagerWith(t *testing.T, config string) string {
+	t.Helper()
 	bin, err := exec.LookPath("alertmanager")
 	if err != nil {
 		bin = harness.Tool(t, "prometheus-alertmanager") // as Debian names it
@@ -35,7 +40,7 @@ func startAlertmanager(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(bin, "--config.file="+yamlFile(t, "route: {receiver: nobody}\nreceivers: [{name: nobody}]"), "--storage.path="+dir, "--web.listen-address=127.0.0.1:0", "--cluster.listen-address=")
+	cmd := exec.Command(bin, "--config.file="+yamlFile(t, config), "--storage.path="+dir, "--web.listen-address=127.0.0.1:0", "--cluster.listen-address=")
 	cmd.Stderr = out
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)

@@ -23,6 +23,8 @@ type Limits struct {
 	Metrics Metrics `yaml:"metrics"`
 	// Links are links from the web app to other tools.
 	Links Links `yaml:"links"`
+	// Findings says whether findings are kept and sent to Alertmanager.
+	Findings Findings `yaml:"findings"`
 
 	rules   *Rules           // compiled from Ingest; nil if there are no rules
 	derived *derived.Rules   // compiled from Metrics; nil for the defaults
@@ -111,11 +113,14 @@ type Config struct {
 	Metrics Metrics `yaml:"metrics"`
 	// Links are links from the web app to other tools.
 	Links Links `yaml:"links"`
+	// Findings says whether findings are kept and sent to Alertmanager.
+	Findings Findings `yaml:"findings"`
 }
 
 // DefaultConfig limits nothing, and looks for changes every 10 s.
 func DefaultConfig() Config {
-	return Config{Reload: 10 * time.Second, Ingest: Ingest{RateStrategy: "local"}, Metrics: Metrics{WeightAttributeIs: derived.OneInN}}
+	return Config{Reload: 10 * time.Second, Ingest: Ingest{RateStrategy: "local"}, Metrics: Metrics{WeightAttributeIs: derived.OneInN},
+		Findings: Findings{Retention: 14 * 24 * time.Hour, MinSeverity: "major"}}
 }
 
 // Check reports, by key, the invalid values that struct tags cannot detect.

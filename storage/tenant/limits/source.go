@@ -157,7 +157,7 @@ func (s *Source) compute(e *entry) {
 
 // merged returns the default limits with the documents applied in order.
 func (s *Source) merged(documents ...document) (*Limits, error) {
-	l := &Limits{Ingest: s.cfg.Ingest, Query: s.cfg.Query, Metrics: s.cfg.Metrics, Links: s.cfg.Links}
+	l := &Limits{Ingest: s.cfg.Ingest, Query: s.cfg.Query, Metrics: s.cfg.Metrics, Links: s.cfg.Links, Findings: s.cfg.Findings}
 	for _, d := range documents {
 		if err := apply(l, d); err != nil {
 			return nil, err

@@ -5,7 +5,7 @@ import { getOverview, type Overview } from '../../api/services';
 import { useCached } from '../../api/use-cached';
 import { useDeployments, type Deployment } from '../../api/versions';
 import { rangeHref, refresh, useRange, type ShownRange } from '../../app/range';
-import { setQuery, useLocation } from '../../app/router';
+import { href, setQuery, useLocation } from '../../app/router';
 import { Answered } from '../../components/answered';
 import { Estimated } from '../../components/estimated';
 import { Loading, Message } from '../../components/message';
@@ -60,6 +60,7 @@ function List({ overview, findings, range, marks }: { overview: Overview; findin
           {overview.omitted ? ` The ${overview.omitted} with the fewest calls are left out.` : ''}
         </p>
         <Estimated from={overview.estimatedFrom} />
+        <a href={href('/findings')}>Past findings</a>
         <input class="select filter" type="search" aria-label="Filter services" placeholder="Filter" value={filter} onInput={(e) => setQuery({ filter: e.currentTarget.value })} />
       </div>
       <RowsTable of="Service" rows={rows} points={overview} marks={(s) => marksOf(s.name)} deps={[marks, objectives, range]}

@@ -1,0 +1,60 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/clewtrace/clew/frontend/incidents"
+	"github.com/clewtrace/clew/ruler/alertmanager"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// buildIncidents keeps the findings of tenants, and sends them to the ruler's Alertmanagers.
+func (p *process) buildIncidents(context.Context) error {
+	if p.store == nil {
+		if p.c.Limits.Findings.Notify {
+			return p.c.needsBucket("limits.findings.notify")
+		}
+		return nil
+	}
+	cfg := p.c.rulerConfig()
+	client, err := alertmanager.New(cfg.Alertmanager)
+	if err != nil {
+		return fmt.Errorf("ruler.alertmanager.%w", err)
+	}
+	p.atEnd(func() error { client.Close(); return nil })
+	page := "/findings?id="
+	if p.c.UI.Path != "" { // Jaeger's UI has no page for findings
+		page = "/api/clew/incidents?id="
+	}
+	p.incidents = incidents.New(p.c.Findings, incidents.Options{
+		Querier: p.duties.querier, Store: p.store, Limits: p.limits.Of, Multitenancy: p.c.Multitenancy, QueryOffset: cfg.QueryOffset,
+		Alertmanagers: cfg.Alertmanager.URLs, ExternalLabels: cfg.ExternalLabels, Logger: p.component("findings"), Registerer: p.reg,
+		OlderFrontend: func() bool { return p.olderFrontend() != nil },
+		Link:          func(id tenant.ID, incident string) string { return cfg.UIOf(id) + page + incident },
+		Tombstones: func(ctx context.Context, id tenant.ID) ([]manifest.Tombstone, error) {
+			s, err := p.newestManifest(ctx, id)
+			if err != nil {
+				return nil, err
+			}
+			return s.Tombstones, nil
+		},
+		Post: func(ctx context.Context, url string, id tenant.ID, alerts []incidents.Alert) (bool, error) {
+			converted := make([]alertmanager.Alert, len(alerts))
+			for i, a := range alerts {
+				converted[i] = alertmanager.Alert(a)
+			}
+			err := client.Post(ctx, url, id, converted)
+			return !errors.Is(err, alertmanager.ErrInvalid), err
+		},
+	})
+	p.places.Erase.Add("findings", p.incidents.Purge)
+	return p.runDuty("limits.findings", func(ctx context.Context) { p.incidents.Run(ctx, p.duties.Runner) })
+}
+
+// storedFindings fails until the store is known to belong to this process.
+func (p *process) storedFindings() (*incidents.Keeper, error) {
+	return p.incidents, p.storeProblem("past findings")
+}

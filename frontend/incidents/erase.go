@@ -1,0 +1,227 @@
+package incidents
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/frontend/findings"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/deletion"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// A finding sums up many spans, and nothing records which. So every deletion removes from every earlier finding
+// all that spans may have contributed in words: attribute values, messages, trace IDs and queries. The names of
+// services, operations, dependencies and namespaces stay only if spans that were not deleted still have them.
+
+const (
+	// nameHours is how far back remaining spans are searched for names. namespaceRange is the same for namespaces,
+	// which requires reading spans, and covers the findings of an hour and their baseline.
+	nameHours, namespaceRange = 24, 2 * time.Hour
+	maxNameBytes              = 256
+)
+
+var errIncomplete = errors.New("some spans could not be read")
+
+// mark identifies a set of tombstones. It has both numbers because a deletion with an earlier ID can end later, and
+// because a rebuilt manifest numbers its tombstones anew.
+type mark struct {
+	Seq uint64    `json:"seq"`
+	ID  ulid.ULID `json:"id"`
+}
+
+func (m mark) has(t *manifest.Tombstone) bool { return t.Seq <= m.Seq && t.ID.Compare(m.ID) <= 0 }
+
+func (m mark) covers(stones []manifest.Tombstone) bool { return m.with(stones) == m }
+
+func (m mark) with(stones []manifest.Tombstone) mark {
+	for i := range stones {
+		if m.Seq = max(m.Seq, stones[i].Seq); stones[i].ID.Compare(m.ID) > 0 {
+			m.ID = stones[i].ID
+		}
+	}
+	return m
+}
+
+// erase applies the tombstones that a state has not applied yet. After an error the incidents have no names at all.
+func (k *Keeper) erase(ctx context.Context, id tenant.ID, s *state, stones []manifest.Tombstone) (err error) {
+	if s.Applied.covers(stones) {
+		return nil
+	}
+	if slices.ContainsFunc(stones, func(t manifest.Tombstone) bool { return t.StoredBefore != 0 && !s.Applied.has(&t) }) {
+		*s = state{Applied: s.Applied}
+	}
+	s.Applied = s.Applied.with(stones)
+	if len(s.Incidents) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, k.cfg.Timeout)
+	defer cancel()
+	remaining, err := k.remainingNames(ctx, id, s)
+	known := func(name string) bool { return name == "" || remaining[shortName(name)] }
+	for _, r := range s.Incidents {
+		r.reduce(Deleted)
+		f := r.Finding
+		for _, name := range []*string{&f.Service, &f.Operation, &f.Dependency, f.ServiceNamespace} {
+			if name != nil && !known(*name) {
+				*name = ""
+			}
+		}
+		f.ID, f.Title = "", titleOf(f) // the ID is a hash of the names
+		maps.DeleteFunc(r.Namespaces, func(service string, in []string) bool {
+			return !known(service) || slices.ContainsFunc(in, func(name string) bool { return !known(name) })
+		})
+		if !known(r.Labels["service"]) || !known(r.Labels["dependency"]) || !known(r.Labels["namespace"]) || !known(r.Labels["service_namespace"]) {
+			r.Labels = nil
+		}
+	}
+	return err
+}
+
+// remainingNames returns the names that recent spans have, as shortName cuts them.
+func (k *Keeper) remainingNames(ctx context.Context, id tenant.ID, s *state) (map[string]bool, error) {
+	names, now := map[string]bool{}, time.Now()
+	to := (rollups.Of(now)/60 + 1) * 60 // whole hours are cheapest
+	for subject, by := range map[rollups.Subject]rollups.Fields{
+		rollups.Operations: rollups.ByService | rollups.ByNamespace | rollups.ByOperation,
+		rollups.Edges:      rollups.ByServer,
+	} {
+		a, err := k.o.Querier.Rollups(ctx, id, &rollups.Request{Subject: subject, From: to - nameHours*60, To: to, Step: nameHours * 60, By: by})
+		if err != nil {
+			return nil, err
+		}
+		for i := range a.Series {
+			for _, name := range []string{a.Series[i].Service, a.Series[i].Namespace, a.Series[i].Operation, a.Series[i].Server.Name} {
+				names[shortName(name)] = true
+			}
+		}
+	}
+	var services []string
+	for _, r := range s.Incidents {
+		if names[r.Finding.Service] && !slices.Contains(services, r.Finding.Service) {
+			services = append(services, r.Finding.Service)
+		}
+	}
+	namespaces, err := k.namespacesOf(ctx, id, services, now.Add(-namespaceRange), now)
+	if err != nil && !errors.Is(err, errIncomplete) { // a deletion must not wait for a damaged block
+		return nil, err
+	}
+	for _, in := range namespaces {
+		for _, name := range in {
+			names[shortName(name)] = true
+		}
+	}
+	return names, nil
+}
+
+// namespacesOf returns record.Namespaces for some services, from their spans between two times.
+func (k *Keeper) namespacesOf(ctx context.Context, id tenant.ID, services []string, from, to time.Time) (map[string][]string, error) {
+	namespaces := map[string][]string{}
+	for some := range slices.Chunk(services, 50) {
+		var conditions []string
+		for _, name := range some {
+			conditions = append(conditions, "resource.service.name = "+strconv.Quote(name))
+		}
+		q, err := traceql.Parse("{ " + strings.Join(conditions, " || ") + " } | count_over_time() by (resource.service.name, resource.k8s.namespace.name)")
+		if err != nil {
+			return nil, errors.New("the names of the services are too long for a query")
+		}
+		a, err := k.o.Querier.QueryMetrics(ctx, id, &traceql.MetricsRequest{Query: q, Instant: true, MaxSeries: 10_000,
+			Start: uint64(from.UnixNano()), End: uint64(to.UnixNano())})
+		if err != nil {
+			return nil, err
+		}
+		for i := range a.Series {
+			var service, namespace string
+			for _, l := range a.Series[i].Labels {
+				if l.Name == "resource.service.name" {
+					service = l.Value.S
+				} else if l.Value.Type == traceql.String {
+					namespace = l.Value.S
+				}
+			}
+			namespaces[service] = append(namespaces[service], namespace)
+		}
+		if a.Truncated != "" || !a.Complete() {
+			return nil, errIncomplete
+		}
+	}
+	return namespaces, nil
+}
+
+// reduce leaves only the place, the kind and the numbers of an incident's finding. It lists the fields that stay, so
+// that a new field of findings is removed by default.
+func (r *record) reduce(why Reason) {
+	f := r.Finding
+	r.Finding = &findings.Finding{
+		ID: f.ID, Incident: f.Incident, Severity: f.Severity, Kind: f.Kind, Since: f.Since, Until: f.Until,
+		Service: shortName(f.Service), Operation: shortName(f.Operation), Dependency: shortName(f.Dependency),
+		Measure: f.Measure, Before: f.Before, Now: f.Now, Calls: f.Calls, EstimatedFrom: f.EstimatedFrom, Series: f.Series,
+		Causes: []findings.Cause{}, Suffering: []string{},
+	}
+	if f.ServiceNamespace != nil {
+		r.Finding.ServiceNamespace = new(shortName(*f.ServiceNamespace))
+	}
+	r.Finding.Title = titleOf(r.Finding)
+	maps.DeleteFunc(r.Namespaces, func(service string, _ []string) bool { return service != r.Finding.Service })
+	if r.Reduced != Deleted {
+		r.Reduced = why
+	}
+}
+
+func shortName(name string) string {
+	return strings.ToValidUTF8(name[:min(len(name), maxNameBytes)], "")
+}
+
+var kindTitles = map[findings.Kind]string{
+	findings.Slow: "Slow calls", findings.Errors: "Failed calls", findings.Creep: "Slower and slower calls", findings.Status: "A change of status codes",
+	findings.Silent: "No calls", findings.Traffic: "A change of traffic", findings.Lag: "Queue lag", findings.Calls: "More calls for each request",
+}
+
+// titleOf returns a title that uses only the fields of a reduced finding.
+func titleOf(f *findings.Finding) string {
+	title := cmp.Or(kindTitles[f.Kind], "A finding")
+	switch {
+	case f.Service != "" && f.Dependency != "":
+		return title + " from " + f.Service + " to " + f.Dependency
+	case f.Service != "" || f.Dependency != "":
+		return title + " in " + f.Service + f.Dependency
+	}
+	return title
+}
+
+// Purge is a deletion.Place for the stored findings. Any frontend can run it, whoever owns the tenant.
+func (k *Keeper) Purge(ctx context.Context, id tenant.ID, _ *deletion.Record) (done bool, waitingFor string, err error) {
+	object := duty.NewState(k.o.Store, id, dutyName)
+	s, err := load(ctx, object)
+	damaged := errors.Is(err, duty.ErrDamaged) // it may still have some of the data
+	if err != nil && !damaged {
+		return false, "", err
+	}
+	stones, err := k.o.Tombstones(ctx, id)
+	if err != nil || !damaged && (len(s.Incidents) == 0 || s.Applied.covers(stones)) {
+		return err == nil, "", err
+	}
+	if k.erase(ctx, id, s, stones) != nil { // its text may quote a name
+		return false, "the names in the remaining spans cannot be read", nil
+	}
+	data, err := s.encode(time.Now(), int(k.cfg.MaxBytes))
+	if err == nil {
+		err = object.Save(ctx, version, data)
+	}
+	if errors.Is(err, duty.ErrTakenOver) {
+		return false, "another process is changing them", nil
+	}
+	return err == nil, "", err
+}

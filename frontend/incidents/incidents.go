@@ -1,0 +1,186 @@
+// Package incidents keeps the findings of each tenant in the store, and sends them to Alertmanager. Frontends
+// run it.
+//
+//	findings.Find ─► worker of the tenant's frontend ─► state ─► store ─► List, in any frontend
+//	                 worker.go, track.go                state.go     │      list.go, erase.go
+//	                                                                 └────► Alertmanager (notify.go)
+//
+// An incident is a finding followed over time. Its ID and the labels of its alert are saved before anything is
+// sent, and never change. So whichever process owns the tenant sends the same alert, which Alertmanager opens and
+// resolves once. docs/notifications.md describes the behaviour.
+package incidents
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/findings"
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
+)
+
+// Config says how often findings are computed in the background. All frontends need the same.
+type Config struct {
+	// Interval is how often findings are computed for tenants that have notifications
+	// (limits.findings.notify).
+	Interval time.Duration `yaml:"interval" min:"1s" max:"5m"`
+	// HistoryInterval is how often they are computed for tenants that only keep them.
+	HistoryInterval time.Duration `yaml:"history_interval" min:"1s" max:"30m"`
+	// ResolveAfter is how long a finding must be over before its incident is resolved. If it returns within this
+	// time, it is the same incident.
+	ResolveAfter time.Duration `yaml:"resolve_after" min:"0s" max:"1h"`
+	// Timeout limits one computation of a tenant's findings.
+	Timeout time.Duration `yaml:"timeout" min:"1s" max:"5m"`
+	// Concurrency is for how many tenants with notifications a process computes findings at the same time. One
+	// more computation may run for the other tenants.
+	Concurrency int `yaml:"concurrency" min:"1" max:"64"`
+	// MaxBytes limits the stored findings of a tenant. Above it, the oldest are removed. One takes about 2 KiB.
+	MaxBytes setting.Bytes `yaml:"max_bytes" min:"64KiB" max:"4MiB"`
+}
+
+// DefaultConfig returns the defaults.
+func DefaultConfig() Config {
+	return Config{Interval: time.Minute, HistoryInterval: 5 * time.Minute, ResolveAfter: 5 * time.Minute, Timeout: time.Minute, Concurrency: 2, MaxBytes: 4 << 20}
+}
+
+// Options are the dependencies of a Keeper.
+type Options struct {
+	// Querier should be exempt from the query limits of tenants.
+	Querier frontend.Counter
+	// Store must be the store of the duty.Runner that is passed to Run.
+	Store backend.Store
+	// Tombstones returns the tombstones of the newest version of a tenant's manifest.
+	Tombstones   func(context.Context, tenant.ID) ([]manifest.Tombstone, error)
+	Limits       func(tenant.ID) *limits.Limits
+	Multitenancy bool
+	// QueryOffset delays the computation so that spans have time to arrive.
+	QueryOffset time.Duration
+
+	// Alertmanagers lists the URLs that Post is called with. The tenant is empty without multitenancy. retry says
+	// whether trying again may help.
+	Alertmanagers  []string
+	Post           func(ctx context.Context, url string, id tenant.ID, alerts []Alert) (retry bool, err error)
+	ExternalLabels map[string]string
+	// OlderFrontend, if not nil, reports whether the cluster has a frontend of a release without this package.
+	OlderFrontend func() bool
+	// Link returns the URL at which a person can see an incident.
+	Link func(id tenant.ID, incident string) string
+
+	Logger     *slog.Logger          // may be nil
+	Registerer prometheus.Registerer // may be nil
+}
+
+// Incident is a finding over its whole life. Times are milliseconds since the Unix epoch.
+type Incident struct {
+	ID string `json:"id"`
+	// Tenant is set in the answer to a multi-tenant query.
+	Tenant tenant.ID `json:"tenant,omitempty"`
+	// Since and Until limit the problem. Until is 0 until the incident is resolved.
+	Since int64 `json:"since"`
+	Until int64 `json:"until,omitempty"`
+	// Opened is when Clew noticed the problem, and Seen is when it computed Finding.
+	Opened int64 `json:"opened"`
+	Seen   int64 `json:"seen"`
+	// Notified is when its alert was opened, if it has one.
+	Notified int64 `json:"notified,omitempty"`
+	// Finding is the latest form of the finding, unless that was less severe than an earlier form.
+	Finding *findings.Finding `json:"finding"`
+	// Reduced is set if Finding lacks its details, and says why.
+	Reduced Reason `json:"reduced,omitempty"`
+}
+
+// Reason says why a finding lacks its details.
+type Reason string
+
+// The reasons.
+const (
+	Deleted    Reason = "deletion"   // data of the tenant was deleted after the finding was computed
+	Restricted Reason = "namespaces" // it involves namespaces that the user may not see
+	TooLarge   Reason = "size"
+)
+
+// Keeper is safe for concurrent use.
+type Keeper struct {
+	cfg Config
+	o   Options
+	// find is findings.Find over Options.Querier.
+	find func(context.Context, tenant.ID, findings.Request) (*findings.Answer, error)
+	// Tenants with notifications have their own turns, so that they never wait for the others.
+	urgentTurns, otherTurns chan struct{}
+	// listTurns bounds the memory of List, which holds one state at a time.
+	listTurns chan struct{}
+
+	evaluations, posts *prometheus.CounterVec
+	open               prometheus.Gauge
+}
+
+// New returns a Keeper, which computes nothing before Run. cfg must be valid.
+func New(cfg Config, o Options) *Keeper {
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	f := promauto.With(o.Registerer)
+	k := &Keeper{
+		cfg: cfg, o: o, urgentTurns: make(chan struct{}, cfg.Concurrency), otherTurns: make(chan struct{}, 1), listTurns: make(chan struct{}, 4),
+		find: func(ctx context.Context, id tenant.ID, r findings.Request) (*findings.Answer, error) {
+			return findings.Find(ctx, o.Querier, id, r)
+		},
+		evaluations: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_frontend_findings_evaluations_total", Help: "Times that the findings of a tenant were computed and stored in the background, by outcome: ok or failed."}, []string{"outcome"}),
+		posts:       f.NewCounterVec(prometheus.CounterOpts{Name: "clew_frontend_findings_notifications_total", Help: "Attempts to send the findings of a tenant to an Alertmanager, by outcome: ok or failed."}, []string{"outcome"}),
+		open:        f.NewGauge(prometheus.GaugeOpts{Name: "clew_frontend_findings_open_incidents", Help: "Unresolved incidents of the tenants that this process owns."}),
+	}
+	for _, outcome := range []string{"ok", "failed"} {
+		k.evaluations.WithLabelValues(outcome)
+		k.posts.WithLabelValues(outcome)
+	}
+	return k
+}
+
+func outcomeOf(err error) string {
+	if err != nil {
+		return "failed"
+	}
+	return "ok"
+}
+
+// Run follows the findings of the tenants that this process owns, until ctx ends.
+func (k *Keeper) Run(ctx context.Context, duties *duty.Runner) {
+	// Without notifications nothing is urgent, and a process that has just started has other work.
+	if len(k.o.Alertmanagers) == 0 && !sleep(ctx, k.cfg.HistoryInterval) {
+		return
+	}
+	tenants := duties.AllTenants
+	if !k.o.Multitenancy {
+		tenants = func(context.Context) ([]tenant.ID, error) { return []tenant.ID{tenant.Single}, nil }
+	}
+	duties.Run(ctx, duty.Duty{Name: dutyName, Work: k.work, Tenants: tenants})
+}
+
+// take waits for a turn. The caller must receive from turns when it is done.
+func take(ctx context.Context, turns chan<- struct{}) error {
+	select {
+	case turns <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// sleep reports whether the time has passed before ctx ended.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}

@@ -1,0 +1,234 @@
+package incidents
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/frontend/findings"
+	"github.com/clewtrace/clew/storage/base/loglimit"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
+)
+
+const (
+	// settleTime is how long it takes until every querier hides what a new tombstone has deleted.
+	settleTime = 6 * time.Second
+	// expireInterval is how often the state of a tenant without findings is checked for expired incidents.
+	expireInterval = 6 * time.Hour
+	// lateSpans is how late spans may arrive and still add a namespace to a service.
+	lateSpans = 10 * time.Minute
+	// cutAt is the number of findings at which an answer of package findings is cut.
+	cutAt = 20
+)
+
+// errNewDeletion reports findings that may have been computed from data that is now deleted.
+var errNewDeletion = errors.New("data was deleted while the findings were computed")
+
+// worker follows the findings of one tenant. It holds no state between rounds, except for the alerts: each round
+// reads the state, which a deletion may have changed, and replaces it with a conditional write.
+type worker struct {
+	*Keeper
+	id      tenant.ID
+	object  *duty.State
+	log     *slog.Logger
+	senders []*sender
+
+	// idleUntil is when the state must be read again even if there is no finding.
+	idleUntil time.Time
+	// settled covers the deletions that the queriers are known to obey.
+	settled mark
+	// namespaces is as in record, for the services of the findings at namespacesAt.
+	namespaces   map[string][]string
+	namespacesAt time.Time
+	alerts       []Alert
+	opened       int // its part of the gauge
+}
+
+func (k *Keeper) work(ctx context.Context, id tenant.ID, object *duty.State) error {
+	w := &worker{Keeper: k, id: id, object: object, log: k.o.Logger.With("tenant", id)}
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	for _, url := range k.o.Alertmanagers {
+		s := &sender{worker: w, url: url, next: make(chan []Alert, 1)}
+		w.senders = append(w.senders, s)
+		wg.Go(func() { s.run(ctx) })
+	}
+	defer func() { k.open.Sub(float64(w.opened)) }()
+
+	failures := loglimit.Streak{Log: w.log, Level: slog.LevelError, Failed: "cannot compute or store findings; retrying", Recovered: "findings are computed and stored again"}
+	var due time.Time // of the next round without notifications
+	if len(w.senders) > 0 {
+		due = time.Now().Add(rand.N(k.cfg.HistoryInterval)) // spreads the tenants
+	}
+	for warned := false; ; {
+		began, l := time.Now(), k.o.Limits(id).Findings
+		if l.Notify && len(w.senders) == 0 && !warned {
+			w.log.Warn("findings are not sent to any Alertmanager: limits.findings.notify is set, but ruler.alertmanager.urls is empty")
+			warned = true
+		}
+		l.Notify = l.Notify && len(w.senders) > 0
+		if l.Notify || len(w.alerts) > 0 || !began.Before(due) {
+			due = began.Add(k.cfg.HistoryInterval)
+			err := w.round(ctx, l)
+			for tries := 0; errors.Is(err, errNewDeletion) && tries < 3; tries++ {
+				err = w.round(ctx, l)
+			}
+			if ctx.Err() != nil || errors.Is(err, duty.ErrTakenOver) {
+				return err
+			}
+			failures.Note(err)
+			k.evaluations.WithLabelValues(outcomeOf(err)).Inc()
+		}
+		pause := k.cfg.HistoryInterval
+		if len(w.senders) > 0 { // the tenant may turn notifications on
+			pause = min(pause, k.cfg.Interval)
+		}
+		if !sleep(ctx, pause-time.Since(began)) {
+			return nil
+		}
+	}
+}
+
+// round computes the findings once, saves the incidents, and then hands their alerts to the senders. If the
+// findings cannot be computed, the incidents stay as they are.
+func (w *worker) round(ctx context.Context, l limits.Findings) error {
+	turns := w.otherTurns
+	if l.Notify {
+		turns = w.urgentTurns
+	}
+	if err := take(ctx, turns); err != nil {
+		return err
+	}
+	defer func() { <-turns }()
+	var s *state
+	var err error
+	start, idle := time.Now().Add(-lookback), time.Now().Before(w.idleUntil)
+	if !idle {
+		if s, err = w.load(ctx); err != nil {
+			return err
+		}
+		start = s.start(time.Now())
+	}
+	o, wanted := &observation{at: time.Now()}, l.Notify || l.Retention > 0
+	var findErr error
+	if wanted {
+		o, findErr = w.observe(ctx, start)
+	}
+	if idle && (findErr != nil || len(o.found) == 0) {
+		return findErr
+	}
+	if idle {
+		if s, err = w.load(ctx); err != nil {
+			return err
+		}
+	}
+	if len(s.Incidents) > 0 || findErr == nil && len(o.found) > 0 {
+		err = w.update(ctx, s, func() {
+			switch {
+			case !wanted:
+				s.track(o, 0)
+			case findErr == nil:
+				s.track(o, w.cfg.ResolveAfter)
+			}
+			s.notify(time.Now(), l)
+			s.expire(time.Now(), l.Retention)
+		})
+	}
+	if err == nil {
+		w.publish(s)
+	}
+	return cmp.Or(err, findErr)
+}
+
+func (w *worker) load(ctx context.Context) (*state, error) {
+	s, err := load(ctx, w.object)
+	if errors.Is(err, duty.ErrDamaged) {
+		w.log.Error("the stored findings are damaged; starting with none", "err", err)
+		err = w.object.Save(ctx, version, []byte("{}"))
+	}
+	return s, err
+}
+
+// observe computes the findings since a time.
+func (w *worker) observe(ctx context.Context, start time.Time) (*observation, error) {
+	ctx, cancel := context.WithTimeout(ctx, w.cfg.Timeout)
+	defer cancel()
+	now := time.Now()
+	a, err := w.find(ctx, w.id, findings.Request{Start: start.Add(-w.o.QueryOffset), End: now.Add(-w.o.QueryOffset), Causes: true})
+	if err = cmp.Or(err, ctx.Err()); err != nil { // after a timeout, some kinds of findings were not looked for
+		return nil, err
+	}
+	o := &observation{at: now, found: a.Findings, partial: !a.Completeness.Complete(), cut: len(a.Findings) >= cutAt}
+	if err := w.findNamespaces(ctx, services(o.found), now); err != nil && ctx.Err() == nil {
+		w.log.Warn("cannot find the namespaces of services; namespace-restricted users may not see their findings", "err", err)
+	}
+	o.namespaces = w.namespaces
+	return o, nil
+}
+
+// findNamespaces sets w.namespaces for some services. While the services stay the same, it reads only the spans
+// that may have arrived since the last time.
+func (w *worker) findNamespaces(ctx context.Context, services []string, now time.Time) (err error) {
+	known, from := w.namespaces, w.namespacesAt.Add(-lateSpans)
+	if slices.ContainsFunc(services, func(name string) bool { _, ok := known[name]; return !ok }) {
+		known, from = nil, now.Add(-namespaceRange)
+	}
+	if w.namespaces, err = w.namespacesOf(ctx, w.id, services, from.Add(-w.o.QueryOffset), now); err != nil {
+		return err
+	}
+	for _, name := range services {
+		w.namespaces[name] = slices.Compact(slices.Sorted(slices.Values(append(w.namespaces[name], known[name]...))))
+	}
+	w.namespacesAt = now
+	return nil
+}
+
+// update applies new deletions to a state, changes it, and saves it if it differs.
+func (w *worker) update(ctx context.Context, s *state, change func()) error {
+	stones, err := w.o.Tombstones(ctx, w.id)
+	if err != nil {
+		return err
+	}
+	if !w.settled.covers(stones) {
+		sleep(ctx, settleTime)
+		w.settled, w.namespaces = w.settled.with(stones), nil
+		return errNewDeletion
+	}
+	before, err := json.Marshal(s)
+	if err != nil {
+		return err
+	}
+	if err := w.erase(ctx, w.id, s, stones); err != nil {
+		return err
+	}
+	change()
+	data, err := s.encode(time.Now(), int(w.cfg.MaxBytes))
+	if err != nil || bytes.Equal(data, before) {
+		return err
+	}
+	return w.object.Save(ctx, version, data)
+}
+
+// publish acts on a state that is saved.
+func (w *worker) publish(s *state) {
+	open := s.open()
+	w.open.Add(float64(open - w.opened))
+	w.opened, w.alerts, w.idleUntil = open, w.alertsOf(s, time.Now()), time.Time{}
+	if open == 0 && len(w.alerts) == 0 {
+		w.idleUntil = time.Now().Add(expireInterval)
+	}
+	for _, s := range w.senders {
+		s.offer(w.alerts)
+	}
+}

@@ -1,0 +1,73 @@
+// Causes on the cards, and past findings.
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { axe } from './lib/axe.mjs';
+import { newPage, startBrowser } from './lib/browser.mjs';
+import { basePath, startClew } from './lib/clew.mjs';
+
+let clew;
+let browser;
+
+before(async () => {
+  clew = await startClew({ 'findings.history_interval': '2s', 'findings.resolve_after': '0s' });
+  clew.load(60_000, '--window', '40m', '--fleet', 'mesh',
+    '--fault', 'errors service=documents min-pages=64 share=1 from=-12m',
+    '--fault', 'errors service=accounts customer=c-001 share=1 from=-25m until=-17m');
+  browser = await startBrowser();
+});
+after(async () => {
+  await browser?.close();
+  await clew?.stop();
+});
+
+async function open(t, path, options) {
+  const { page, complaints, close } = await newPage(browser, clew.ui, options);
+  t.after(async () => {
+    await close();
+    assert.deepEqual(complaints, []);
+  });
+  await page.goto(clew.ui + basePath + path);
+  return page;
+}
+
+test('a card names a range or a customer, and "What is different?" shows the range', async (t) => {
+  const page = await open(t, '/services');
+  const card = page.locator('.finding', { hasText: /of the failed calls.* have document.pages >= 6\d/ });
+  await page.getByText(/of the failed calls.* have customer.id c-001/).waitFor();
+  await card.locator('a[href*="/explore"]').first().click();
+  await page.getByRole('button', { name: /^Only document.pages >= 6\d/ }).click();
+  assert.match(new URL(page.url()).searchParams.get('q'), /span.document.pages >= 6\d/);
+});
+
+test('a card claims that no attribute explains it only if they were compared', async (t) => {
+  const page = await open(t, '/search');
+  await page.route('**/api/clew/findings?*', async (route) => {
+    const answer = await (await route.fetch()).json();
+    answer.findings = answer.findings.slice(0, 2).map((f, i) => ({ ...f, title: `card ${i}`, causes: [], attributesCompared: i === 0 && route.request().url().includes('causes=true') }));
+    await route.fulfill({ json: answer });
+  });
+  await page.goto(`${clew.ui}/services`);
+  await page.locator('.finding', { hasText: 'card 0' }).getByText('No attribute explains the failed calls.').waitFor();
+  assert.doesNotMatch(await page.locator('.finding', { hasText: 'card 1' }).innerText(), /attribute|Looking/);
+});
+
+test('past findings are listed by day, and the link of an alert opens one', async (t) => {
+  let past;
+  while (!past) {
+    await new Promise((resolve) => setTimeout(resolve, 200));
+    past = (await (await fetch(`${clew.ui}/api/clew/incidents?service=accounts`)).json()).incidents.find((i) => i.until && i.finding.service === 'accounts' && i.finding.causes.length);
+  }
+  const page = await open(t, '/services');
+  await page.getByRole('link', { name: 'Past findings' }).click();
+  const entry = page.locator('.past .finding', { hasText: 'customer.id = "c-001"' });
+  await entry.getByText(/^Resolved: /).waitFor();
+  assert.deepEqual(await axe(page), []);
+  await page.getByLabel('Day', { exact: true }).fill('2020-01-07');
+  await page.getByText('No stored findings match').waitFor();
+
+  await page.goto(`${clew.ui}${basePath}/findings?id=${past.id}`);
+  await entry.getByRole('link', { name: 'An example trace' }).waitFor();
+  assert.equal(await page.locator('.finding').count(), 1);
+  await entry.getByRole('link', { name: 'accounts at that time' }).click();
+  await page.getByRole('heading', { level: 1, name: 'accounts' }).waitFor();
+});

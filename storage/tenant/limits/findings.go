@@ -1,0 +1,14 @@
+package limits
+
+import "time"
+
+// Findings says whether a tenant's findings are kept and sent.
+type Findings struct {
+	// Retention is how long a finding is kept after it has ended. 0 keeps none, and without notify none are
+	// computed in the background.
+	Retention time.Duration `yaml:"retention" min:"0s" max:"9600h"`
+	// Notify sends findings to the Alertmanagers in ruler.alertmanager.urls.
+	Notify bool `yaml:"notify"`
+	// MinSeverity is the lowest severity that is sent.
+	MinSeverity string `yaml:"min_severity" oneof:"minor major critical"`
+}
