@@ -89,7 +89,7 @@ func (n *traceIndexState) due(s *manifest.State) (due bool, traces uint64) {
 	blocks, fresh := 0, uint64(0)
 	for _, e := range s.Blocks {
 		traces += e.Traces()
-		if !n.blocks[e.ID] {
+		if !n.blocks[e.ID] && !e.RollupsOnly() {
 			blocks, fresh = blocks+1, fresh+e.Traces()
 		}
 	}
@@ -100,7 +100,7 @@ func (c *Compactor) buildTraceIndex(ctx context.Context, id tenant.ID, s *manife
 	began := time.Now()
 	var blocks []*block.Block
 	for _, e := range s.Blocks {
-		if int(e.MinReader) > block.FormatVersion() {
+		if int(e.MinReader) > block.FormatVersion() || e.RollupsOnly() {
 			continue
 		}
 		b, err := c.open(id, e.Meta(id))

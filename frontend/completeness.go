@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// CompletenessHeader says what is missing from a response. Complete responses omit it.
+// CompletenessHeader says what is missing from a response. Complete and exact responses omit it.
 const CompletenessHeader = "Clew-Completeness"
 
 // ReadsHeader reports the cost of a query: the number of reads from the store, the bytes read, and the
@@ -18,8 +18,22 @@ const ReadsHeader = "Clew-Reads"
 // maxSourcesNamed limits the number of failed sources that a message names.
 const maxSourcesNamed = 5
 
-// IncompleteMessage says what is missing from a result. It returns "" for a complete result.
+// estimatedMessage describes storage.Completeness.Estimated.
+const estimatedMessage = "estimated answer: retention rules have removed traces in this time range, so it is based on the traces that were kept"
+
+// IncompleteMessage says what is missing from a result, and whether it is an estimate. It returns "" for a
+// complete and exact result.
 func IncompleteMessage(c *storage.Completeness) string {
+	switch {
+	case !c.Estimated:
+		return missingMessage(c)
+	case c.Complete():
+		return estimatedMessage
+	}
+	return missingMessage(c) + "; " + estimatedMessage
+}
+
+func missingMessage(c *storage.Completeness) string {
 	if c.Complete() {
 		return ""
 	}
@@ -44,7 +58,8 @@ func IncompleteMessage(c *storage.Completeness) string {
 	return "incomplete answer: " + strings.Join(parts, "; ")
 }
 
-// SetCompleteness sets ReadsHeader on a response, and CompletenessHeader if the result is incomplete.
+// SetCompleteness sets ReadsHeader on a response, and CompletenessHeader if the result is incomplete or
+// an estimate.
 func SetCompleteness(h http.Header, c *storage.Completeness) {
 	reads := fmt.Sprintf("gets=%d; bytes=%d", c.Gets, c.Bytes)
 	if c.Horizon > 0 {
@@ -55,6 +70,9 @@ func SetCompleteness(h http.Header, c *storage.Completeness) {
 		h.Set(AheadHeader, c.Ahead.String())
 	}
 	if c.Complete() {
+		if c.Estimated {
+			h.Set(CompletenessHeader, "estimated")
+		}
 		return
 	}
 	v := fmt.Sprintf("incomplete; planned=%d; read=%d; pruned=%d; failed=%d", c.SourcesPlanned, c.SourcesRead, c.SourcesPruned, len(c.Failed))
@@ -63,6 +81,9 @@ func SetCompleteness(h http.Header, c *storage.Completeness) {
 	}
 	if c.Replaying {
 		v += "; replaying"
+	}
+	if c.Estimated {
+		v += "; estimated"
 	}
 	h.Set(CompletenessHeader, v)
 }
@@ -76,6 +97,7 @@ func MergeCompleteness(a, b *storage.Completeness) storage.Completeness {
 		BlockBytes:     max(a.BlockBytes, b.BlockBytes),
 		Failed:         append([]storage.FailedSource(nil), a.Failed...),
 		Replaying:      a.Replaying || b.Replaying,
+		Estimated:      a.Estimated || b.Estimated,
 		Horizon:        max(a.Horizon, b.Horizon),
 		Ahead:          max(a.Ahead, b.Ahead),
 		Gets:           a.Gets + b.Gets,

@@ -152,7 +152,7 @@ func (f *Frontend) Wrap(api string, h http.Handler) http.Handler {
 		defer func() {
 			p := recover()
 			if p == nil {
-				if said := rec.Header().Get(CompletenessHeader); said != "" {
+				if said := rec.Header().Get(CompletenessHeader); strings.HasPrefix(said, "incomplete") {
 					q.markIncomplete(!strings.Contains(said, "; failed=0"))
 				}
 				end(rec.code())

@@ -51,6 +51,7 @@ func (c *config) validateFiles() error {
 		{ring.Frontend, func() error { _, err := newWebApp(c, http.NotFoundHandler(), version, discard); return err }},
 		{ring.Frontend, func() error { _, err := c.checkRuleFiles(); return err }},
 		{ring.Frontend, c.checkRemoteWriteFiles},
+		{ring.Compactor | ring.Frontend, c.checkRetentionRules},
 		{ring.Frontend, c.checkDuties},
 		{ring.Gateway, c.Gateway.CheckFiles},
 	} {

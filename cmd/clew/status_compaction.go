@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/compactor"
 )
 
 func (o *ops) compactionPage(*http.Request) (*status.View, error) {
@@ -23,7 +24,7 @@ func (o *ops) compactionPage(*http.Request) (*status.View, error) {
 		for _, n := range t.Levels {
 			row = append(row, status.Count(n))
 		}
-		tenants.Rows = append(tenants.Rows, append(row, status.Count(t.Debt.Blocks), status.Bytes(t.Debt.Bytes), status.Count(t.Outdated), retention(seconds(t.Retention)), status.Time(t.OldestSpan)))
+		tenants.Rows = append(tenants.Rows, append(row, status.Count(t.Debt.Blocks), status.Bytes(t.Debt.Bytes), status.Count(t.Outdated), retentionCell(&t), status.Time(t.OldestSpan)))
 	}
 	merges := &status.Table{Columns: []string{"Tenant", "Began", "Took", "Level", "Inputs", "Outputs", "Spans", "Size", "Failed"}, Empty: "None yet."}
 	for _, m := range st.Last {
@@ -44,9 +45,17 @@ func (o *ops) compactionPage(*http.Request) (*status.View, error) {
 
 func seconds(n float64) time.Duration { return time.Duration(n * float64(time.Second)) }
 
-func retention(d time.Duration) status.Cell {
-	if d == 0 {
-		return status.Text("for ever")
+func retentionCell(t *compactor.Tenant) status.Cell {
+	text := "for ever"
+	if t.Retention > 0 {
+		text = seconds(t.Retention).String()
 	}
-	return status.Text(d.String())
+	if t.Rules > 0 {
+		text += " at most, by " + plural(t.Rules, "rule")
+	}
+	pending := !t.RulesPendingUntil.IsZero()
+	if pending {
+		text += "; shorter rules take effect at " + t.RulesPendingUntil.UTC().Format(time.RFC3339)
+	}
+	return status.Text(text).BadIf(pending)
 }

@@ -5,20 +5,25 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/clewtrace/clew/compactor/retentionfile"
 	"github.com/clewtrace/clew/remotewrite"
 	"github.com/clewtrace/clew/storage/deletion"
+	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // buildRemoteWrite sends span metrics to the remote write targets.
 func (p *process) buildRemoteWrite(context.Context) error {
+	rules, err := retentionfile.Open(p.c.Compactor.RetentionRulesFile, p.component("remote_write"))
+	if err != nil {
+		return err
+	}
 	w, err := remotewrite.New(p.c.RemoteWrite, remotewrite.Options{
 		Source: p.duties.querier, Duties: p.duties.Runner, Limits: p.limits.Of, Multitenancy: p.c.Multitenancy, Version: version,
 		Retention: func(id tenant.ID) time.Duration {
-			if own, ok := p.c.Compactor.TenantRetention[string(id)]; ok {
-				return own
-			}
-			return p.c.Compactor.Retention
+			// Series with attributes are recounted from spans, so lateness must end before any are removed.
+			policy := retention.Policy{Default: retention.OrForever(p.c.Compactor.RetentionOf(id)), Lists: []retention.Rules{{List: rules.Of(id)}}}
+			return policy.Shortest()
 		},
 		Logger: p.component("remote_write"), Registerer: p.reg,
 	})

@@ -35,6 +35,8 @@ tests:
       - {series: 'clew_compactor_debt_seconds{instance="a"}', values: 20000x60}
       - {series: 'clew_compactor_damaged_blocks{instance="a"}', values: 0x60}
       - {series: 'clew_compactor_disk_full_seconds{instance="a"}', values: 90000x60}
+      - {series: 'clew_compactor_retention_rules_invalid{instance="a"}', values: 0x60}
+      - {series: 'clew_compactor_thinning_due_blocks{tenant="a"}', values: 3x60}
       - {series: 'clew_compactor_retention_seconds{tenant="a"}', values: 700x60}
       - {series: 'clew_compactor_configured_retention_seconds{tenant="a"}', values: 1200x60}
       - {series: 'clew_compactor_excess_bytes{tenant="a"}', values: 0x60}
@@ -97,6 +99,8 @@ tests:
       - {series: 'clew_compactor_debt_seconds{instance="a"}', values: 21601x60}
       - {series: 'clew_compactor_damaged_blocks{instance="a"}', values: 1x60}
       - {series: 'clew_compactor_disk_full_seconds{instance="a"}', values: 80000x60}
+      - {series: 'clew_compactor_retention_rules_invalid{instance="a"}', values: 1x60}
+      - {series: 'clew_compactor_retention_rules_pending_timestamp_seconds{tenant="a"}', values: 86400x60}
       - {series: 'clew_compactor_retention_seconds{tenant="a"}', values: 500x60}
       - {series: 'clew_compactor_configured_retention_seconds{tenant="a"}', values: 1200x60}
       - {series: 'clew_compactor_retention_seconds{tenant="b"}', values: 700x60}
@@ -145,6 +149,8 @@ tests:
           - {labels: '{alertname="ClewRemoteWriteBehind"}', value: 2}
           - {labels: '{alertname="ClewRemoteWriteRefused"}', value: 1}
           - {labels: '{alertname="ClewRestarts"}', value: 1}
+          - {labels: '{alertname="ClewRetentionRulesNotApplied"}', value: 1}
+          - {labels: '{alertname="ClewRetentionRulesPending"}', value: 1}
           - {labels: '{alertname="ClewRetentionShortened"}', value: 2}
           - {labels: '{alertname="ClewRoleMissing"}', value: 1}
           - {labels: '{alertname="ClewRulesFailing"}', value: 2}

@@ -26,7 +26,7 @@ func joinCompleteness(of []traceql.Completeness) traceql.Completeness {
 		out.Ahead = max(out.Ahead, c.Ahead)
 		out.Gets += c.Gets
 		out.Bytes += c.Bytes
-		out.Replaying = out.Replaying || c.Replaying
+		out.Replaying, out.Estimated = out.Replaying || c.Replaying, out.Estimated || c.Estimated
 		out.Spans += c.Spans
 		out.Traces += c.Traces
 		out.Newest, out.Oldest = min(out.Newest, c.Newest), max(out.Oldest, c.Oldest)

@@ -61,7 +61,7 @@ type Coverage struct{ *traceql.Completeness }
 func (c Coverage) write(w *writer) { writeCompleteness(w, c.Completeness) }
 
 func writeCompleteness(w *writer, c *traceql.Completeness) {
-	w.putBool(1, "complete", c.Complete() && c.Truncated == "")
+	w.putBool(1, "complete", c.Complete() && c.Truncated == "" && !c.Estimated)
 	w.uint32(2, "sourcesPlanned", int64(c.SourcesPlanned))
 	w.uint32(3, "sourcesRead", int64(c.SourcesRead))
 	w.uint32(4, "sourcesPruned", int64(c.SourcesPruned))
@@ -84,6 +84,7 @@ func writeCompleteness(w *writer, c *traceql.Completeness) {
 	if c.Ahead > 0 {
 		w.string(10, "ahead", "spans lie up to "+c.Ahead.String()+" ahead of now: the clock of a sender runs ahead")
 	}
+	w.bool(11, "estimated", c.Estimated)
 }
 
 // writeMetrics writes a SearchMetrics. What Tempo counts as jobs are sources.

@@ -43,6 +43,11 @@ func TraceQL(ctx context.Context, set *view.Set, req *traceql.SearchRequest, pro
 	if out.Traces, err = s.describe(ctx, found); err != nil {
 		return nil, err
 	}
+	covered := s.within
+	if req.Query.Pipeline.Order() == nil {
+		covered.Start = out.Oldest
+	}
+	set.Estimate(covered)
 	out.Plan, out.Truncated = set.Steps(), s.truncated
 	return out, nil
 }
@@ -128,6 +133,9 @@ func (s *traceSearch) describe(ctx context.Context, found []split.Trace) ([]trac
 		}
 		return nil, err
 	}
+	for k := range found {
+		weigh(sets[found[k].ID], s.set.WeightOf(&found[k]))
+	}
 	out := make([]traceql.TraceMatch, 0, len(sums))
 	for _, sum := range sums {
 		if spansets := sets[sum.ID]; len(spansets) > 0 { // otherwise its source failed meanwhile, which the answer reports
@@ -135,6 +143,20 @@ func (s *traceSearch) describe(ctx context.Context, found []split.Trace) ([]trac
 		}
 	}
 	return out, nil
+}
+
+// weigh multiplies the selected span:weight by the weight that retention rules have given a trace. Callers that
+// add up the spans of a search then estimate those that were removed.
+func weigh(sets []traceql.Spanset, weight uint32) {
+	for k := 0; k < len(sets) && weight > 1; k++ {
+		for _, span := range sets[k].Spans {
+			for i := range span.Attributes {
+				if a := &span.Attributes[i]; a.Name == traceql.SpanWeight.String() {
+					a.Value.F *= float64(weight)
+				}
+			}
+		}
+	}
 }
 
 // spansets returns the spans that the query selects in each trace.

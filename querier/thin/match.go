@@ -63,6 +63,7 @@ type matcher struct {
 	policy   *retention.Policy
 	queries  []string
 	programs []*engine.Program
+	observe  func(*storage.TraceRows) // if not nil, match calls it with the traces of each batch
 
 	mu     sync.Mutex
 	fates  []retention.Fate
@@ -99,6 +100,9 @@ func (m *matcher) match(ctx context.Context, e *manifest.Entry) (*matched, error
 		err := s.ReadOne(ctx, i, func(ctx context.Context, _ storage.Source) error {
 			return s.View(i).Each(ctx, "match rules", m.columns(), func(ctx context.Context, _ int, b *view.Batch) error {
 				t, fates, err := m.fatesIn(ctx, b.Spans)
+				if err == nil && m.observe != nil {
+					m.observe(t)
+				}
 				batch := make([]fragment, len(fates))
 				for at, fate := range fates {
 					batch[at] = fragment{t.IDs[at], t.First[at+1] - t.First[at], fate}

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
@@ -69,6 +70,15 @@ func (v View) Weight() uint32 {
 		return e.Weight()
 	}
 	return 1
+}
+
+// WeightOf is View.Weight for a located trace. The weights of its fragments differ only while it is being
+// thinned.
+func (s *Set) WeightOf(t *split.Trace) (weight uint32) {
+	for _, f := range t.Fragments() {
+		weight = max(weight, s.View(f.Source).Weight())
+	}
+	return weight
 }
 
 // Digest identifies what the query sees of the rollups.

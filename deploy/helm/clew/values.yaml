@@ -22,6 +22,8 @@ fullnameOverride: ""
 config: {}
 # Per-tenant overrides, in the format of limits.yaml (docs/limits.md). Changes need no restart.
 tenantLimits: {}
+# Retention rules, in the format of their file (docs/retention.md). Changes need no restart.
+#   retentionRules: {rules: [{query: '{ status = error }', retention: 90d}]}
 # Rules and objectives (docs/rules.md). Each key is a file name, or with multitenancy a tenant. Each
 # value is YAML or text (--set-file rules.slo=slo.yaml). Configure Alertmanager in config.ruler.
 # Changes need no restart, except for adding a tenant.

@@ -18,16 +18,13 @@ import (
 const (
 	// pageKeys is the number of keys in a page, which takes about 24 kB.
 	pageKeys = 4 << 10
-	// sortedAtOnce is how many 8-byte keys are sorted in memory at once. With more traces, the IDs are
-	// read in several passes.
+	// sortedAtOnce is how many 8-byte keys are sorted in memory at once. See runs for more.
 	sortedAtOnce = 4 << 20
-	// MaxTraces is the maximum number of traces in an index. Building that many takes 16 passes.
-	MaxTraces = 16 * sortedAtOnce
 	// maxShared limits the size of the root, which holds the keys of traces that are in several parts.
 	maxShared = 4 << 20
 )
 
-// ErrTooLarge reports that the blocks have too many traces, or share too many, to be indexed.
+// ErrTooLarge reports that the blocks are too many, or share too many traces, to be indexed.
 var ErrTooLarge = errors.New("too many traces")
 
 // Stats describes the contents of an index.
@@ -51,7 +48,7 @@ func build(ctx context.Context, store backend.Store, id tenant.ID, blocks []*blo
 		r.blocks = append(r.blocks, b.Meta().Block)
 		traces += int(b.Meta().Traces)
 	}
-	if traces > MaxTraces || len(blocks) > maxBlocks {
+	if len(blocks) > maxBlocks {
 		return m, fmt.Errorf("%w: %d in %d blocks", ErrTooLarge, traces, len(blocks))
 	}
 	last, err := readRoot(ctx, store, id)
@@ -64,31 +61,35 @@ func build(ctx context.Context, store backend.Store, id tenant.ID, blocks []*blo
 		return m, err
 	}
 	defer w.Abort()
-	passes := uint64(traces/atOnce + 1)
+	sorted := &runs{store: store, object: Prefix(id) + ulid.Make().String(), pieces: make([][]piece, traces/atOnce+1)}
+	defer sorted.close(ctx)
 	keys := make([]key, 0, min(traces, atOnce)*9/8+16)
-	for pass := range passes {
-		keys = keys[:0]
-		for n, b := range blocks {
-			if r.blocks[n] == (ulid.ULID{}) {
-				continue
-			}
-			own := len(keys)
-			keys, err = appendTraces(ctx, keys, b, n, func(hash uint64) bool { return hash>>32*passes>>32 == pass })
-			if pass == 0 && (errors.Is(err, block.ErrCorrupt) || errors.Is(err, backend.ErrNotFound)) {
-				keys, r.blocks[n] = keys[:own], ulid.ULID{} // no block has this ID
-			} else if err != nil {
+	for n, b := range blocks {
+		if len(keys) > 0 && len(keys)+int(b.Meta().Traces) > atOnce {
+			if err := sorted.add(ctx, keys); err != nil {
 				return m, err
 			}
+			keys = keys[:0]
 		}
-		slices.Sort(keys)
-		keys = slices.Compact(keys)
-		if err := r.write(w, keys); err != nil {
+		own := len(keys)
+		if keys, err = appendTraces(ctx, keys, b, n); errors.Is(err, block.ErrCorrupt) || errors.Is(err, backend.ErrNotFound) {
+			keys, r.blocks[n] = keys[:own], ulid.ULID{} // no block has this ID
+		} else if err != nil {
 			return m, err
 		}
+	}
+	err = sorted.each(ctx, keys, func(keys []key) error {
 		m.Traces += len(keys)
-		if m.Shared = len(r.shared); m.Shared > maxShared {
-			return m, fmt.Errorf("%w that lie in several blocks", ErrTooLarge)
+		if err := r.write(w, keys); err != nil {
+			return err
 		}
+		if m.Shared = len(r.shared); m.Shared > maxShared {
+			return fmt.Errorf("%w that lie in several blocks", ErrTooLarge)
+		}
+		return nil
+	})
+	if err != nil {
+		return m, err
 	}
 	for _, b := range r.blocks {
 		if b != (ulid.ULID{}) {
@@ -160,8 +161,8 @@ func DeleteOrphans(ctx context.Context, store backend.Store, id tenant.ID, befor
 	return store.Delete(ctx, left...)
 }
 
-// appendTraces appends keys for the wanted traces of block number n.
-func appendTraces(ctx context.Context, keys []key, b *block.Block, n int, wanted func(hash uint64) bool) ([]key, error) {
+// appendTraces appends keys for the traces of block number n.
+func appendTraces(ctx context.Context, keys []key, b *block.Block, n int) ([]key, error) {
 	for kind, outOfWindow := range []bool{false, true} {
 		p, some := b.Part(outOfWindow)
 		if !some {
@@ -172,9 +173,7 @@ func appendTraces(ctx context.Context, keys []key, b *block.Block, n int, wanted
 			return keys, err
 		}
 		for i := range ids {
-			if h := Hash(&ids[i]); wanted(h) {
-				keys = append(keys, keyOf(h, 2*n+kind))
-			}
+			keys = append(keys, keyOf(Hash(&ids[i]), 2*n+kind))
 		}
 	}
 	return keys, ctx.Err()

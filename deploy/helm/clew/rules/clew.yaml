@@ -195,6 +195,20 @@ groups:
         annotations:
           summary: A size limit has shortened the retention of tenant {{ $labels.tenant }} to {{ $value | humanizeDuration }}.
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewretentionshortened
+      - alert: ClewRetentionRulesPending
+        expr: clew_compactor_retention_rules_pending_timestamp_seconds - time()
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: In {{ $value | humanizeDuration }}, new retention rules will start to delete traces of tenant {{ $labels.tenant }} earlier than before.
+          runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewretentionrulespending
+      - alert: ClewRetentionRulesNotApplied
+        expr: clew_compactor_retention_rules_invalid > 0 or min_over_time(clew_compactor_thinning_due_blocks[6h]) > 0 and clew_compactor_thinning_due_blocks >= clew_compactor_thinning_due_blocks offset 6h
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The file of retention rules on {{ $labels.instance }} is invalid, or its rules have made no progress for 6 hours.
+          runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewretentionrulesnotapplied
       - alert: ClewBlocksDamaged
         expr: max by (namespace) (clew_compactor_damaged_blocks) > 0
         for: 15m

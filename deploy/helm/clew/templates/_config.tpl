@@ -28,6 +28,7 @@
 {{- $_ := set $c "tls" (dict "cert_file" "/etc/clew/tls/tls.crt" "key_file" "/etc/clew/tls/tls.key" "ca_file" "/etc/clew/tls/ca.crt") -}}
 {{- end -}}
 {{- if $v.tenantLimits -}}{{- $_ := set $c "limits" (dict "file" "/etc/clew/config/limits.yaml") -}}{{- end -}}
+{{- if $v.retentionRules -}}{{- $_ := set $c "compactor" (dict "retention_rules_file" "/etc/clew/config/retention.yaml") -}}{{- end -}}
 {{- if has .name (list "single" "frontend") -}}
 {{- $ruler := dict "external_url" (include "clew.uiURL" $root) -}}
 {{- if include "clew.rules" . -}}{{- $_ := set $ruler "path" "/etc/clew/rules" -}}{{- end -}}

@@ -177,7 +177,7 @@ spec:
     {{- end }}
   volumes:
     - name: config
-      configMap: {name: {{ $name }}, items: [{key: {{ .name }}.yaml, path: clew.yaml}{{ if $v.tenantLimits }}, {key: limits.yaml, path: limits.yaml}{{ end }}]}
+      configMap: {name: {{ $name }}, items: [{key: {{ .name }}.yaml, path: clew.yaml}{{ if $v.tenantLimits }}, {key: limits.yaml, path: limits.yaml}{{ end }}{{ if $v.retentionRules }}, {key: retention.yaml, path: retention.yaml}{{ end }}]}
     {{- if not (has .name (list "ingester" "single")) }}
     - name: data
       emptyDir: {}

@@ -14,6 +14,10 @@ data:
   limits.yaml: |
     {{- toYaml . | nindent 4 }}
   {{- end }}
+  {{- with .Values.retentionRules }}
+  retention.yaml: |
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
 {{- if and .Values.gateway.enabled (not .Values.gateway.secretName) }}
 ---
 apiVersion: v1

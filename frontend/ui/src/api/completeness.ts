@@ -4,6 +4,8 @@ export interface Completeness {
   failed: number;
   /** The server has just started and is still replaying its WAL. */
   replaying: boolean;
+  /** Retention rules have removed some of the traces. With 'only', nothing else is missing. */
+  estimated?: 'only' | 'also';
 }
 
 /** Parses "incomplete; planned=5; read=4; pruned=0; failed=1; replaying". Returns null without a header, which
@@ -15,7 +17,8 @@ export function parseCompleteness(header: string | null): Completeness | null {
     const p = parts.find((x) => x.startsWith(name + '='));
     return p ? Number(p.slice(name.length + 1)) || 0 : 0;
   };
-  return { planned: count('planned'), failed: count('failed'), replaying: parts.includes('replaying') };
+  const estimated = parts.includes('estimated') ? (parts.length === 1 ? 'only' : 'also') : undefined;
+  return { planned: count('planned'), failed: count('failed'), replaying: parts.includes('replaying'), estimated };
 }
 
 /** Describes the missing data for the user. */
@@ -23,7 +26,8 @@ export function incompleteText(c: Completeness): string {
   const parts: string[] = [];
   if (c.replaying) parts.push('the server has just started and is still replaying its WAL, so recent spans may be missing');
   if (c.failed > 0) parts.push(`${c.failed} of ${c.planned} sources (blocks or ingesters) could not be read`);
-  if (parts.length === 0) parts.push('the server could not read everything');
+  if (parts.length === 0 && c.estimated !== 'only') parts.push('the server could not read everything');
+  if (c.estimated) parts.push('retention rules have removed traces in this time range, so lists have only the traces that were kept, and counts are estimated from those');
   const text = parts.join('; ');
   return text[0].toUpperCase() + text.slice(1) + '.';
 }

@@ -16,5 +16,6 @@ export function Banner({ children, onRetry, retry = 'Try again' }: { children: C
 /** Warns that a result is incomplete. It renders nothing for a complete result. */
 export function IncompleteBanner({ of, onRetry }: { of: Completeness | null; onRetry?: () => void }) {
   if (!of) return null;
+  if (of.estimated === 'only') return <Banner><strong>This result is an estimate.</strong> {incompleteText(of)}</Banner>;
   return <Banner onRetry={onRetry}><strong>This result is incomplete.</strong> {incompleteText(of)}</Banner>;
 }
