@@ -80,6 +80,7 @@ func (l *rulesLab) start() {
 	if err != nil {
 		l.t.Fatal(err)
 	}
+	_, _ = l.manifests.Read(l.t.Context(), thinned, 0) // as at a real start; after a power cut, work fails too
 	cfg := querier.DefaultConfig()
 	cfg.MaxMetricsRange = math.MaxInt64
 	l.q = querier.New(cfg, noLiveSpans{}, blocklist.New(l.store, l.manifests, blocklist.Options{}), querier.Options{})

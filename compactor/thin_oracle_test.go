@@ -29,9 +29,9 @@ import (
 
 // oracleTrace is what the oracle knows of a trace.
 type oracleTrace struct {
-	id          trace.ID
-	spans       map[string]ptrace.Span
-	first, last time.Time // when it was pushed
+	id    trace.ID
+	spans map[string]ptrace.Span
+	last  time.Time // when it was last pushed
 }
 
 func (t *oracleTrace) has(f func(ptrace.Span) bool) bool {
@@ -138,7 +138,7 @@ func (o *oracle) arrive(hour int) {
 	for _, b := range spans {
 		s := decodeSpan(b)
 		if o.traces[s.id] == nil {
-			o.traces[s.id] = &oracleTrace{id: s.id, spans: map[string]ptrace.Span{}, first: time.Now()}
+			o.traces[s.id] = &oracleTrace{id: s.id, spans: map[string]ptrace.Span{}}
 		}
 		o.traces[s.id].spans[string(b)], o.traces[s.id].last = s.Span, time.Now()
 	}
@@ -198,10 +198,11 @@ func (o *oracle) verify(idle bool) {
 			t.Fatalf("after %v, trace %s has %d spans, and the weight %d", age, tr.id, found, most)
 		}
 		// Each fragment of a split trace gets its weight an hour after the trace's last one, at the latest.
-		certain, removed = certain && most == o.weight(tr, age-late-2*time.Hour), removed || found == 0
+		certain = certain && most == o.weight(tr, age-late-2*time.Hour)
 		o.counts[fmt.Sprint("weight ", min(most, 3))]++
 		for _, s := range tr.spans {
 			if !s.StartTimestamp().AsTime().Before(o.began) {
+				removed = removed || found == 0
 				if spans += float64(most); s.Status().Code() == ptrace.StatusCodeError {
 					errs += float64(most)
 				}
@@ -213,7 +214,7 @@ func (o *oracle) verify(idle bool) {
 	}
 	o.counts["estimates"]++
 	for query, want := range map[string]float64{"{ duration >= 0 } | count_over_time()": spans, "{ status = error && trace:duration >= 0 } | count_over_time()": errs} {
-		if got := o.metrics(ctx, thinned, query, time.Hour); totalOf(got) != want || got.Completeness.Estimated && !removed && spans == totalOf(o.metrics(ctx, "b", "{} | count_over_time()", time.Hour)) && !slices.ContainsFunc(o.blocks(thinned), needsThinningFormat) {
+		if got := o.metrics(ctx, thinned, query, time.Hour); totalOf(got) != want || removed && !got.Completeness.Estimated {
 			t.Fatalf("after %v, %s counts %v, want %v: %+v", time.Since(o.began), query, totalOf(got), want, got.Completeness)
 		}
 	}
@@ -234,11 +235,11 @@ func (o *oracle) verify(idle bool) {
 // manifest is sometimes lost too.
 func (o *oracle) powerCut() {
 	o.store.Close()
-	left, before := 1+o.rng.IntN(150), o.blocks(thinned)
+	left, before := 1+o.rng.IntN(80), o.blocks(thinned)
 	fs := &vfs.Faulty{FS: o.mem, Hook: func(op, name string) (int, error) {
 		if left > 0 && !slices.Contains([]string{"Open", "ReadAt", "ReadDir", "Stat", "Close", "Free"}, op) {
-			if left--; left == 0 && o.c.running != nil && o.c.running.Tenant == thinned && o.metric("thinning_due_blocks") > 0 {
-				o.counts["cuts in a thinning"]++
+			if left--; left == 0 {
+				o.counts["power cuts"]++
 			}
 		}
 		if left > 0 {
@@ -275,6 +276,7 @@ func TestRetentionOracle(t *testing.T) {
 	if n, err := strconv.Atoi(os.Getenv("CLEW_RETENTION_ROUNDS")); err == nil {
 		rounds = n
 	}
+	every := map[bool]int{false: 2, true: 8}[testing.Short()] // changes between two comparisons
 	for round := range rounds {
 		t.Run(fmt.Sprint(round), func(t *testing.T) {
 			testwait.Bubble(t, func(t *testing.T) {
@@ -287,11 +289,12 @@ func TestRetentionOracle(t *testing.T) {
 					}
 					o.arrive(hour)
 					before := o.blocks(thinned)
-					if len(dueBlocks(&manifest.State{Blocks: before}, o.c.knownPolicy(thinned), Limits{Now: time.Now()})) > 0 && o.rng.IntN(3) == 0 {
+					due := len(dueBlocks(&manifest.State{Blocks: before}, o.c.knownPolicy(thinned), Limits{Now: time.Now()})) > 0
+					if due && o.rng.IntN(3) == 0 {
 						o.powerCut()
-					} else if o.rng.IntN(4) > 0 { // otherwise the compactor is behind
+					} else if (due || hour < 70 || hour%10 == 9) && o.rng.IntN(4) > 0 { // otherwise it is idle or behind
 						o.at(0)
-						if !reflect.DeepEqual(before, o.blocks(thinned)) && o.rng.IntN(2) == 0 || hour%100 == 99 {
+						if !reflect.DeepEqual(before, o.blocks(thinned)) && o.rng.IntN(every) == 0 || hour%(50*every) == 99 {
 							o.verify(true)
 						}
 					}

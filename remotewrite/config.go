@@ -17,7 +17,7 @@ type Config struct {
 	// later are added to later samples.
 	Delay time.Duration `yaml:"delay" min:"0s" max:"30m"`
 	// MaxLateness is how long after its start a span may arrive and still be counted. It is capped at half of
-	// the tenant's retention.
+	// the tenant's retention, or of its shortest retention rule.
 	MaxLateness time.Duration `yaml:"max_lateness" min:"10m" max:"720h"`
 	// MaxBacklog is how far back samples are backfilled after a receiver was down. The spans of earlier
 	// minutes are all included in the first sample.

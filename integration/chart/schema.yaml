@@ -29,6 +29,12 @@ properties:
         ingest: {$ref: "#/definitions/config/properties/limits/properties/ingest"}
         query: {$ref: "#/definitions/config/properties/limits/properties/query"}
         metrics: {$ref: "#/definitions/config/properties/limits/properties/metrics"}
+  retentionRules:
+    type: object
+    additionalProperties: false
+    properties:
+      rules: {$ref: "#/definitions/objects"}
+      tenants: {type: object, additionalProperties: {$ref: "#/definitions/objects"}}
   rules:
     type: object
     propertyNames: {pattern: "^[a-zA-Z0-9_-][a-zA-Z0-9_.-]*$"}

@@ -12,7 +12,7 @@ func compaction() *board {
 			{title: "Failed merges", unit: "cps", failuresOnly: true, about: "A refused merge lost a race with another merge, which is harmless.", lines: []line{rate("clew_compactor_merge_failures_total", "reason", "{{reason}}")}},
 			{title: "Duration", unit: "s", lines: quantiles("clew_compactor_merge_seconds", "@", "", "")},
 			{title: "Blocks", unit: "cps", about: "Blocks written by ingesters and compactors, and blocks replaced by merges.", lines: []line{rate("clew_storage_blocks_written_total", "", "written"), rate("clew_compactor_merged_blocks_total", "", "merged")}},
-			{title: "Spans", unit: "cps", lines: []line{rate("clew_compactor_merged_spans_total", "", "read"), rate("clew_compactor_duplicate_spans_total", "", "duplicates removed"), rate("clew_compactor_deleted_spans_total", "", "removed by tombstones")}},
+			{title: "Spans", unit: "cps", lines: []line{rate("clew_compactor_merged_spans_total", "", "read"), rate("clew_compactor_duplicate_spans_total", "", "duplicates removed"), rate("clew_compactor_deleted_spans_total", "", "removed by tombstones"), rate("clew_compactor_thinned_spans_total", "", "removed by retention rules")}},
 			{title: "Blocks deleted", unit: "cps", lines: []line{rate("clew_compactor_expired_blocks_total", "", "expired"), rate("clew_compactor_deleted_blocks_total", "", "objects deleted")}},
 		}},
 		{"Store", []graph{

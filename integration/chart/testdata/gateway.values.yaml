@@ -17,6 +17,8 @@ gateway:
   service: {type: LoadBalancer, loadBalancerClass: internal, loadBalancerSourceRanges: [10.0.0.0/8], annotations: {example.com/name: clew}}
 tenantLimits:
   shop: {ingest: {rate_bytes: 30MB}, query: {concurrency: 4}, metrics: {attributes: [span.http.route]}}
+retentionRules:
+  tenants: {shop: [{query: '{ status = error }', retention: 90d}, {query: '{}', share: 5%, retention: 30d}]}
 ingress:
   enabled: true
   className: nginx

@@ -75,6 +75,10 @@ func TestTable(t *testing.T) {
 		if err != nil || made.Traces != traces || made.Blocks != len(blocks) {
 			t.Fatalf("%+v, %v; want %d traces", made, err, traces)
 		}
+		objects := 0
+		if err := store.List(t.Context(), Prefix(tenant.Single), func(backend.Object) error { objects++; return nil }); err != nil || objects != 2 {
+			t.Fatalf("%d objects, %v: the sorted runs are left", objects, err)
+		}
 		table := New(store, nil).Of(t.Context(), tenant.Single)
 		var hashes []uint64
 		for id, parts := range want {
