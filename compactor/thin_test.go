@@ -1,6 +1,7 @@
 package compactor
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,6 +12,8 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/ruler/objective"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/block"
@@ -151,6 +154,20 @@ func checkEstimates(l *rulesLab, errs, others int) {
 	})
 	if totalOf(compared) != traces {
 		t.Errorf("compare() counts %v, want %v", compared.Series, traces)
+	}
+	for text, want := range map[string]float64{"{} | count_over_time()": 1200, "{ duration > 0 } | count_over_time()": 2 * traces} {
+		query, _ := traceql.Parse(text)
+		for n := range uint32(3) {
+			a, err := l.q.QueryMetrics(ctx, thinned, &traceql.MetricsRequest{Query: query, Start: uint64(l.began.UnixNano()), End: uint64(l.began.Add(day).UnixNano()),
+				Step: uint64(time.Hour), Shard: storage.Shard{N: n, Of: 3}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			want -= totalOf(a)
+		}
+		if want != 0 {
+			t.Errorf("%s: the shards lack %v spans", text, want)
+		}
 	}
 	query, _ := traceql.Parse("{ nestedSetParent < 0 } | select(span:weight)")
 	found, err := l.q.SearchTraceQL(ctx, thinned, &traceql.SearchRequest{Query: query, Limit: 1000, SpansPerSpanset: 1})
@@ -455,6 +472,50 @@ func TestRemovedSpansOfOtherNamespaces(t *testing.T) {
 			if err != nil || len(got.Series) != c.series || got.Completeness.Estimated == c.exact || strings.Contains(fmt.Sprint(got), "secret") {
 				t.Errorf("%+v: %+v, %v", c, got, err)
 			}
+		}
+	})
+}
+
+// Rollups implements objective.Source.
+func (l *rulesLab) Rollups(ctx context.Context, req *rollups.Request) ([]rollups.Series, string, error) {
+	a, err := l.q.Rollups(ctx, thinned, req)
+	if err != nil {
+		return nil, "", err
+	}
+	return a.Series, "", nil
+}
+
+// TraceQL implements objective.Source.
+func (l *rulesLab) TraceQL(ctx context.Context, req *traceql.MetricsRequest) ([]traceql.Series, string, error) {
+	a, err := l.q.QueryMetrics(ctx, thinned, req)
+	if err != nil {
+		return nil, "", err
+	}
+	return a.Series, "", nil
+}
+
+func TestObjectivesAfterThinning(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newRulesLab(t, 1, exampleRules, nil)
+		l.pushMany(1, 400)
+		count := func(ledger *objective.Ledger, threshold time.Duration) objective.Count {
+			i, now := &objective.Indicator{Service: "service2", FasterThan: threshold}, rollups.Of(time.Now())
+			ledger.Update(t.Context(), l, i, 30*day, now, false)
+			if err := ledger.Decide(t.Context(), l, i, func() bool { return true }); err != nil {
+				t.Fatal(err)
+			}
+			c := ledger.Count(now, 30*day)
+			c.From = 0
+			return c
+		}
+		// A threshold that is no bound of a bucket is counted from spans.
+		const round, odd = 300 * time.Millisecond, 333 * time.Millisecond
+		var earlier objective.Ledger
+		l.at(day)
+		wantRound, wantOdd := count(new(objective.Ledger), round), count(&earlier, odd)
+		l.at(5 * day)
+		if gotRound, gotOdd := count(new(objective.Ledger), round), count(&earlier, odd); gotRound != wantRound || gotOdd != wantOdd || wantOdd.Calls != 400 || l.rows() > 200 {
+			t.Errorf("%+v and %+v, want %+v and %+v", gotRound, gotOdd, wantRound, wantOdd)
 		}
 	})
 }

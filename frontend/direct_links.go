@@ -141,6 +141,15 @@ func (f *Frontend) addDirectLinks(ctx context.Context, q Counter, id tenant.ID, 
 		}
 		return nil
 	}
+	if direct.Estimated { // retention rules have removed spans, which the graph's edges still count exactly
+		exact := map[servicePair]bool{}
+		for i := range g.Edges {
+			exact[pairOf(&g.Edges[i])] = true
+		}
+		if direct.Edges = slices.DeleteFunc(direct.Edges, func(e Edge) bool { return exact[pairOf(&e)] }); len(direct.Edges) == 0 {
+			return nil
+		}
+	}
 	g.DirectLookback, g.Completeness = recent.Back, MergeCompleteness(&g.Completeness, &direct.Completeness)
 	links := make(map[servicePair]*Edge, len(direct.Edges))
 	for i := range direct.Edges {

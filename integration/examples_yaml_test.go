@@ -13,6 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/clewtrace/clew/compactor/retentionfile"
 	"github.com/clewtrace/clew/distributor/forward"
 	"github.com/clewtrace/clew/gateway/tenants"
 	"github.com/clewtrace/clew/integration/harness"
@@ -114,6 +115,9 @@ func (e *examples) try(example string) error {
 		d := yaml.NewDecoder(strings.NewReader(example))
 		d.KnownFields(true)
 		return d.Decode(&kiali{})
+	case has("rules") && strings.Contains(example, "retention:"):
+		_, err := retentionfile.Parse([]byte(example))
+		return err
 	case has("tenants"):
 		e.read["tenants"]++
 		_, err := tenants.Parse([]byte(example))

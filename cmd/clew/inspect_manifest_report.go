@@ -220,6 +220,9 @@ func (r *manifestReport) verify(ctx context.Context, store backend.Store, s *man
 			}
 			if err == nil {
 				want := manifest.NewEntry(m, time.Unix(0, e.Committed))
+				if e.Thinning != nil && e.Share() == want.Share() && e.Weight() == want.Weight() {
+					want.Thinning = e.Thinning // retention rules judge a block again without rewriting it
+				}
 				if want.AppliedTombstones = e.AppliedTombstones; !reflect.DeepEqual(e, want) {
 					err = fmt.Errorf("%s disagrees with the manifest", block.MetaObject)
 				}

@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/trace/weight"
 )
 
@@ -91,8 +92,8 @@ func (m *Aggregator) ObserveRollup(ctx context.Context, stored rollups.Stored) (
 	if stored.Folded {
 		return false, nil
 	}
-	b, exact := m.rollupRows(stored.Series)
-	if !exact {
+	b := m.rollupRows(stored.Series)
+	if slices.ContainsFunc(b.list, func(r rollupRow) bool { return r.State&rollups.Unusual != 0 }) {
 		return false, nil
 	}
 	return true, m.observeRollup(ctx, b)
@@ -101,17 +102,19 @@ func (m *Aggregator) ObserveRollup(ctx context.Context, stored rollups.Stored) (
 // ObserveRemoved counts the rollup of spans that no longer exist. exact is false if it lacks the true status
 // or service name of some.
 func (m *Aggregator) ObserveRemoved(ctx context.Context, series rollups.Packed) (exact bool, err error) {
-	b, exact := m.rollupRows(series)
-	return exact, m.observeRollup(ctx, b)
+	b, byStatus := m.rollupRows(series), m.RollupView().By&rollups.ByStatus != 0
+	inexact := slices.ContainsFunc(b.list, func(r rollupRow) bool {
+		return r.State&rollups.Unusual != 0 && (byStatus || r.Service == trace.UnknownService)
+	})
+	return !inexact, m.observeRollup(ctx, b)
 }
 
-// rollupRows returns the entries that have spans in the query's range. exact is as for ObserveRemoved.
-func (m *Aggregator) rollupRows(series rollups.Packed) (b *rollupBatch, exact bool) {
-	b, exact = &rollupBatch{within: m.query.within()}, true
+// rollupRows returns the entries that have spans in the query's range.
+func (m *Aggregator) rollupRows(series rollups.Packed) *rollupBatch {
+	b := &rollupBatch{within: m.query.within()}
 	var r rollups.Reader
 	for e := range series.Entries {
 		k := e.Key()
-		exact = exact && k.State&rollups.Unusual == 0
 		for p := range r.Points(e) {
 			if p.Calls > 0 && m.query.pointOf(p.Minute, k.State) >= 0 {
 				b.list = append(b.list, rollupRow{k, e})
@@ -119,7 +122,7 @@ func (m *Aggregator) rollupRows(series rollups.Packed) (b *rollupBatch, exact bo
 			}
 		}
 	}
-	return b, exact
+	return b
 }
 
 func (m *Aggregator) observeRollup(ctx context.Context, b *rollupBatch) error {
