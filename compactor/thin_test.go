@@ -505,7 +505,7 @@ func TestObjectivesAfterThinning(t *testing.T) {
 				t.Fatal(err)
 			}
 			c := ledger.Count(now, 30*day)
-			c.From = 0
+			c.From = time.Time{}
 			return c
 		}
 		// A threshold that is no bound of a bucket is counted from spans.

@@ -65,3 +65,20 @@ func TestSumIsWide(t *testing.T) {
 		t.Errorf("%v, want %v", got, want)
 	}
 }
+
+func TestMultiply(t *testing.T) {
+	for _, terms := range [][]float64{{}, {3}, {0.1, -7, 1e-300}, {1 << 52, 1 << 52}, {1e300, -1e300, 0.5}} {
+		for _, n := range []uint32{1, 2, 20, 1001} {
+			var got, want Sum
+			for _, v := range terms {
+				got.Add(v)
+				for range n {
+					want.Add(v)
+				}
+			}
+			if got.Multiply(n); got.DividedBy(1) != want.DividedBy(1) || got.IsWide() != want.IsWide() {
+				t.Errorf("%v times %d: %v, want %v", terms, n, got.DividedBy(1), want.DividedBy(1))
+			}
+		}
+	}
+}

@@ -104,7 +104,7 @@ func (m *Aggregator) ObserveRollup(ctx context.Context, stored rollups.Stored) (
 func (m *Aggregator) ObserveRemoved(ctx context.Context, series rollups.Packed) (exact bool, err error) {
 	b, byStatus := m.rollupRows(series), m.RollupView().By&rollups.ByStatus != 0
 	inexact := slices.ContainsFunc(b.list, func(r rollupRow) bool {
-		return r.State&rollups.Unusual != 0 && (byStatus || r.Service == trace.UnknownService)
+		return r.State&rollups.Unusual != 0 && (byStatus || r.Service == trace.UnknownService && r.State&rollups.NoServiceName == 0)
 	})
 	return !inexact, m.observeRollup(ctx, b)
 }
