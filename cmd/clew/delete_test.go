@@ -3,6 +3,8 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"io/fs"
 	"net/url"
 	"os"
@@ -15,8 +17,13 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/frontend/deletions"
+	"github.com/clewtrace/clew/ingester/upgrade"
+	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/deletion"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
+	"github.com/clewtrace/clew/storage/versions"
 )
 
 // clewDelete runs clew delete with some input, and returns its standard output and its standard error.
@@ -214,4 +221,76 @@ func TestDeletionIsRefused(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestEarlierReleasesPreventDeletion(t *testing.T) {
+	member := func(name string, format int) ring.Member {
+		return ring.Member{Instance: &ring.Instance{Name: name, Reads: versions.Set{Block: format}}}
+	}
+	starting := upgrade.Status{Writes: versions.Oldest}
+	if err := refuseEarlierReleases([]ring.Member{member("a", 4), member("b", 5)}, starting); err != nil {
+		t.Errorf("a cluster that has just started: %v", err)
+	}
+	if err := refuseEarlierReleases([]ring.Member{member("a", 4), member("b", 3), member("c", 0)}, starting); err == nil || !strings.Contains(err.Error(), ": b, c;") {
+		t.Errorf("with earlier releases in the ring: %v", err)
+	}
+	starting.Older = []string{"stopped"}
+	if err := refuseEarlierReleases([]ring.Member{member("a", 4)}, starting); err == nil || !strings.Contains(err.Error(), "stopped") {
+		t.Errorf("with an earlier release in the roster: %v", err)
+	}
+}
+
+// TestDeleteInCluster sends a request to a frontend without a querier. When the receipt says that the traces
+// are hidden, neither of two queriers may find them.
+func TestDeleteInCluster(t *testing.T) {
+	store := s3test.Start(t)
+	member := func(name, target string, join ...string) *config {
+		c := ringConfig(t, store, name, name, join...)
+		c.Target, c.Ring.ReplicationFactor, c.Deletion.Enabled, c.ShutdownDelay = target, 1, true, 0
+		c.Frontend.Queriers.ShardSpans = 1
+		return c
+	}
+	runFor(t, member("a", "distributor,ingester,querier"), func(a map[string]string) {
+		awaitReady(t, "http://"+a["ports.tempo"])
+		gossip := jsonAt[ringStatus](t, "http://"+a["ports.tempo"]+"/status/ring").Address
+		runFor(t, member("b", "querier", gossip), func(b map[string]string) {
+			runFor(t, member("c", "frontend", gossip), func(c map[string]string) {
+				for _, addr := range []map[string]string{a, b, c} {
+					testwait.Until(t, "all know each other", func() bool {
+						return len(jsonAt[ringStatus](t, "http://"+addr["ports.tempo"]+"/status/ring").Members) == 3
+					})
+				}
+				awaitReady(t, "http://"+c["ports.tempo"])
+				for _, marker := range []string{"Quagga7b", "Okapi3a", "Quagga7c"} {
+					body, err := marked(marker).MarshalProto()
+					if code, answer := send(t, "POST", "http://"+a["ports.otlp_http"]+"/v1/traces", string(body), "Content-Type", "application/x-protobuf"); err != nil || code != 200 {
+						t.Fatalf("push: %v, %d %s", err, code, answer)
+					}
+					if marker == "Okapi3a" {
+						send(t, "POST", "http://"+a["ports.tempo"]+"/flush", "")
+					}
+				}
+				// found counts the traces with a query that the frontend divides between the queriers.
+				found := func() int {
+					_, answer := fetch(t, "http://"+c["ports.tempo"]+"/api/search?limit=500&q="+url.QueryEscape(`{ .text != nil }`))
+					return strings.Count(answer, `"traceID"`)
+				}
+				testwait.NoError(t, "both queriers find the traces", func() error {
+					if n := found(); n != 80 {
+						return fmt.Errorf("%d traces", n)
+					}
+					for _, querier := range []map[string]string{a, b} {
+						if _, metrics := fetch(t, "http://"+querier["ports.tempo"]+"/metrics"); !strings.Contains(metrics, `clew_querier_read_bytes_count{query="traceql"}`) {
+							return errors.New("a querier has had no query")
+						}
+					}
+					return nil
+				})
+				out, progress, err := clewDelete(t, "", "--query", `{ name =~ "span Quagga.*" }`, "--yes", "--url", c["ports.tempo"])
+				if left := found(); err != nil || left != 20 || !strings.Contains(progress, "Matching: ") {
+					t.Errorf("%v; %d traces are left\n%s%s", err, left, progress, out)
+				}
+			})
+		})
+	})
 }

@@ -151,7 +151,7 @@ func newManifestReport(id tenant.ID, s *manifest.State) *manifestReport {
 		r.Coverage = append(r.Coverage, v)
 	}
 	for _, m := range s.Tombstones {
-		r.Marks = append(r.Marks, tombstoneReport{m.Seq, len(m.Traces)})
+		r.Marks = append(r.Marks, tombstoneReport{m.Seq, m.Count()})
 	}
 	for _, p := range s.Pins {
 		r.Pins = append(r.Pins, pinReport(p))

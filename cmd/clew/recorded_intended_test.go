@@ -19,6 +19,7 @@ type intendedDifference struct {
 // unreleasedRoutes are the read routes that no recorded release has.
 var unreleasedRoutes = []string{"GET /api/clew/incidents", "MCP get-past-findings", "GET /api/clew/alerts", "GET /api/clew/rules", "GET /api/clew/rules/export",
 	"GET /api/clew/usage", "GET /usage_metrics", "GET /api/clew/archive", "GET /api/clew/archive/{id}", "gRPC jaeger.api_v2.QueryService/ArchiveTrace",
+	"GET /api/clew/deletions", "GET /api/clew/deletions/{id}",
 	"GET /api/clew/operations", "GET /api/clew/totals", "GET /api/clew/llm", "GET /api/clew/statements", "GET /api/clew/breakdown"}
 
 const (

@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/archived"
 	"github.com/clewtrace/clew/frontend/deletions"
+	"github.com/clewtrace/clew/ingester/upgrade"
 	"github.com/clewtrace/clew/querier/deleter"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
@@ -82,14 +83,18 @@ func (p *process) canDelete() error {
 	if !p.cluster.ring.Complete() {
 		return &frontend.Error{Code: http.StatusServiceUnavailable, Msg: "this frontend does not know all processes of the cluster yet: try again in a few seconds"}
 	}
+	return refuseEarlierReleases(p.cluster.ring.View().All(), p.writes.Status())
+}
+
+func refuseEarlierReleases(members []ring.Member, formats upgrade.Status) error {
 	var older []string
-	for _, m := range p.cluster.ring.View().All() {
-		if m.Reads.Block < deletionFormat {
-			older = append(older, m.Name)
+	for i := range members {
+		if members[i].Reads.Block < deletionFormat {
+			older = append(older, members[i].Name)
 		}
 	}
-	if st := p.writes.Status(); len(older) == 0 && st.Writes.Block < deletionFormat {
-		older = st.Older // ingesters that only the roster knows
+	if len(older) == 0 && formats.Writes.Block < deletionFormat {
+		older = formats.Older // ingesters that only the roster knows
 	}
 	if len(older) > 0 {
 		return &frontend.Error{Code: http.StatusConflict, Msg: "these processes run an earlier release, which cannot delete: " + strings.Join(older, ", ") + "; upgrade them first"}

@@ -73,6 +73,7 @@ func New(cfg deletion.Config, o Options) *API {
 // caller is the sender of a request.
 type caller struct {
 	tenant  tenant.ID
+	org     string // tenant.Header as it was sent
 	store   backend.Store
 	user    string // as the gateway has authenticated it; empty without a gateway
 	address string
@@ -81,13 +82,12 @@ type caller struct {
 // callerOf identifies the sender of a request. header returns the values of an HTTP header or of gRPC
 // metadata.
 func (a *API) callerOf(header func(name string) []string, address string) (*caller, error) {
-	c := &caller{tenant: tenant.Single, user: userOf(header(tenant.AccountHeader)), address: address}
+	c := &caller{tenant: tenant.Single, org: strings.Join(header(tenant.Header), ","), user: userOf(header(tenant.AccountHeader)), address: address}
 	var err error
 	if a.o.Multitenancy {
-		org := strings.Join(header(tenant.Header), ",")
-		if c.tenant, err = tenant.Parse(org); errors.Is(err, tenant.ErrMissing) {
+		if c.tenant, err = tenant.Parse(c.org); errors.Is(err, tenant.ErrMissing) {
 			return nil, &frontend.Error{Code: http.StatusUnauthorized, Msg: err.Error()}
-		} else if strings.Contains(org, "|") {
+		} else if strings.Contains(c.org, "|") {
 			return nil, badRequest("a deletion belongs to one tenant: send a request for each")
 		} else if err != nil {
 			return nil, badRequest("%v", err)
@@ -143,11 +143,17 @@ func (a *API) submit(ctx context.Context, c *caller, read func() (*Request, erro
 	}
 	now := time.Now().UTC()
 	r, ids, err := q.check(now)
-	if err == nil && a.o.Ready != nil {
-		err = a.o.Ready()
-	}
 	if err != nil {
 		return nil, err
+	}
+	// Other requests ignore the header without multitenancy. Here that would delete everybody's traces.
+	if r.Kind == deletion.All && !a.o.Multitenancy && c.org != "" && c.org != string(tenant.Single) {
+		return nil, badRequest("multitenancy is off, so there is no tenant %.150q: all spans belong to %s, whatever header they were sent with; leave out the tenant to delete them all", c.org, tenant.Single)
+	}
+	if a.o.Ready != nil {
+		if err := a.o.Ready(); err != nil {
+			return nil, err
+		}
 	}
 	r.ID, r.Tenant, r.User, r.Created = ulid.Make(), c.tenant, c.name(q.User), now
 	if !r.DryRun {

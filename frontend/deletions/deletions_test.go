@@ -163,6 +163,11 @@ func TestBadRequestsDeleteNothing(t *testing.T) {
 			t.Errorf("%s %v: %d %s", c.path, c.headers, code, text)
 		}
 	}
+	l.o.Multitenancy = false
+	if code, text := l.send("POST", "", all); code != http.StatusBadRequest || !strings.Contains(text, "multitenancy is off") {
+		t.Errorf("all of one tenant, without multitenancy: %d %s", code, text)
+	}
+	l.o.Multitenancy = true
 	l.o.Ready = func() error { return &frontend.Error{Code: http.StatusConflict, Msg: "an earlier release"} }
 	if code, text := l.send("POST", "", all); code != http.StatusConflict {
 		t.Errorf("with an earlier release: %d %s", code, text)

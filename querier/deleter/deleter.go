@@ -66,14 +66,13 @@ type Options struct {
 
 // Deleter matches the deletion requests of a process's tenants. It is safe for concurrent use.
 type Deleter struct {
-	cfg  deletion.Config
-	o    Options
-	wake chan struct{}
-	// A request that needs no long search has its own lane, and so has a dry run. Neither delays the other.
-	quickLane, queryLane, dryRunLane chan struct{}
-	// roundTime is the interval between checkpoints. recentTraces is how many traces of a deleted tenant's
-	// blocks its tombstone names.
-	roundTime    time.Duration
+	cfg   deletion.Config
+	o     Options
+	wake  chan struct{}
+	lanes map[lane]chan struct{}
+	// roundTime is the interval between checkpoints. After turnTime, a query lets others of its lane go first.
+	roundTime, turnTime time.Duration
+	// recentTraces is how many traces of a deleted tenant's blocks its tombstone names.
 	recentTraces int
 
 	waiting  prometheus.Gauge
@@ -86,6 +85,9 @@ type Deleter struct {
 	due     map[tenant.ID]time.Time // when the tenant's requests are listed next
 	running map[jobKey]context.CancelFunc
 }
+
+// lane is a class of requests. Long searches and dry runs never delay the requests of another class.
+type lane struct{ byQuery, dryRun bool }
 
 type jobKey struct {
 	tenant tenant.ID
@@ -101,13 +103,15 @@ func New(cfg deletion.Config, o Options) *Deleter {
 		o.Owns = func(tenant.ID) bool { return true }
 	}
 	f := promauto.With(o.Registerer)
-	d := &Deleter{cfg: cfg, o: o, wake: make(chan struct{}, 1), roundTime: 3 * time.Second, recentTraces: 1 << 20,
-		quickLane: make(chan struct{}, jobsPerLane), queryLane: make(chan struct{}, jobsPerLane), dryRunLane: make(chan struct{}, jobsPerLane),
-		due: map[tenant.ID]time.Time{}, running: map[jobKey]context.CancelFunc{},
+	d := &Deleter{cfg: cfg, o: o, wake: make(chan struct{}, 1), roundTime: 3 * time.Second, turnTime: 30 * time.Second, recentTraces: 1 << 20,
+		lanes: map[lane]chan struct{}{}, due: map[tenant.ID]time.Time{}, running: map[jobKey]context.CancelFunc{},
 		waiting:  f.NewGauge(prometheus.GaugeOpts{Name: "clew_querier_deletions_matching", Help: "Deletions and dry runs whose traces this querier is searching for."}),
 		traces:   f.NewCounter(prometheus.CounterOpts{Name: "clew_querier_deletion_traces_total", Help: "Traces that deletions have matched and hidden."}),
 		retries:  f.NewCounter(prometheus.CounterOpts{Name: "clew_querier_deletion_retries_total", Help: "Times that the matching of a deletion had to wait, because a block, an ingester or the store could not be read."}),
 		outcomes: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_querier_deletions_total", Help: "Deletions whose matching has ended, by outcome: hidden, dry_run or failed."}, []string{"outcome"}),
+	}
+	for _, l := range []lane{{false, false}, {false, true}, {true, false}, {true, true}} {
+		d.lanes[l] = make(chan struct{}, jobsPerLane)
 	}
 	for _, outcome := range []string{"hidden", "dry_run", "failed"} {
 		d.outcomes.WithLabelValues(outcome)
@@ -202,6 +206,10 @@ func (d *Deleter) unmatched(ctx context.Context, id tenant.ID) ([]ulid.ULID, err
 	listing, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	ids, err := deletion.Unmatched(listing, d.o.Store, id)
+	if err == nil && !d.o.Owns(id) {
+		// Rules and remote write accept a much older manifest than other queries. They must see the tombstone too.
+		_, err = d.o.Manifests.Read(listing, id, 0)
+	}
 	if err != nil && ctx.Err() == nil && d.logLimit.Allow("list") {
 		d.o.Logger.Warn("cannot list the deletion requests; retrying", "tenant", id, "err", err)
 	}

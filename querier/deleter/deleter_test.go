@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/clewtrace/clew/querier/search"
@@ -142,6 +143,34 @@ func TestProgressAndResume(t *testing.T) {
 	if r := l.record(id); searched != 1 || r.Match.Traces != 20 || l.stored(p, 60) != 40 {
 		t.Errorf("the second process searched %d blocks, want 1: %+v", searched, r)
 	}
+}
+
+// TestLongSearchesTakeTurns has a second query wait for the only free slot of its lane.
+func TestLongSearchesTakeTurns(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.fill(60)
+		first, second, p := l.request(byQuery(aliceQuery)), l.request(byQuery(`{ .user = "bob" }`)), l.start(nil)
+		p.turnTime = 0
+		p.lanes[lane{byQuery: true}] <- struct{}{}
+		var other sync.WaitGroup
+		rounds := 0
+		p.afterRound = func(*search.Round) {
+			switch rounds++; rounds {
+			case 1:
+				other.Go(func() { l.check(p.job(second).attempt(t.Context())) })
+				synctest.Wait()
+			case 3:
+				if a, b := l.record(first).Match, l.record(second).Match; a.Traces != 5 || b.Traces != 5 {
+					t.Errorf("after two rounds the queries have %d and %d matches, want 5 each", a.Traces, b.Traces)
+				}
+			}
+		}
+		l.check(p.job(first).attempt(t.Context()))
+		if other.Wait(); l.stored(l.start(nil), 60) != 20 {
+			t.Errorf("%+v, %+v", l.record(first), l.record(second))
+		}
+	})
 }
 
 // TestSpansThatMoveAreMatched merges and flushes between the rounds.
@@ -366,6 +395,12 @@ func TestRun(t *testing.T) {
 	l.check(p.scan(t.Context()))
 	if busy := p.poll(t.Context(), &jobs); !busy || len(p.running) > 0 {
 		t.Fatalf("another querier owns the tenant: busy %v, %d jobs", busy, len(p.running))
+	}
+	// Background queries accept an old manifest, so a querier that is told of a request must read it again.
+	must(l.manifests().Commit(t.Context(), acme, manifest.AddPin{Name: "news"}))
+	p.Notify(acme)
+	if p.poll(t.Context(), &jobs); len(must(p.o.Manifests.Read(t.Context(), acme, time.Hour)).Pins) == 0 {
+		t.Error("the manifest was not read again")
 	}
 	owns.Store(true)
 	ctx, stop := context.WithCancel(t.Context())

@@ -27,6 +27,9 @@ const (
 // errNotOurs reports that the record has left the state Matching, or that another job has claimed it.
 var errNotOurs = errors.New("another job has the deletion")
 
+// errTurnOver reports that a search has stopped at a checkpoint, to queue again behind others of its lane.
+var errTurnOver = errors.New("the search has had its turn")
+
 // refusal is an error that another attempt would not avoid.
 type refusal struct{ error }
 
@@ -103,7 +106,10 @@ func (j *job) attempt(ctx context.Context) error {
 
 // advance takes the record to its next state.
 func (j *job) advance(ctx context.Context) error {
-	err := j.matchAndCommit(ctx)
+	err := errTurnOver
+	for errors.Is(err, errTurnOver) {
+		err = j.matchAndCommit(ctx)
+	}
 	permanent := errors.As(err, new(refusal)) || errors.As(err, new(*traceql.RequestError))
 	switch {
 	case permanent && !j.record.Match.Committing:
@@ -119,15 +125,10 @@ func (j *job) advance(ctx context.Context) error {
 // matchAndCommit finds the traces and adds the tombstone. If some sources cannot be read, it hides what it
 // has found in the others, and returns an error of the type incomplete.
 func (j *job) matchAndCommit(ctx context.Context) error {
-	lane := j.quickLane
-	if j.record.DryRun {
-		lane = j.dryRunLane
-	} else if j.record.Kind == deletion.ByQuery {
-		lane = j.queryLane
-	}
+	slots := j.lanes[lane{j.record.Kind == deletion.ByQuery, j.record.DryRun}]
 	select {
-	case lane <- struct{}{}:
-		defer func() { <-lane }()
+	case slots <- struct{}{}:
+		defer func() { <-slots }()
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}

@@ -19,9 +19,10 @@ import (
 const (
 	// roundTimeout ends a round before the objects of the blocks in its snapshot can be deleted.
 	roundTimeout = 10 * time.Minute
-	// countTimeout limits the time for counting traces by ID. The count is not worth delaying the deletion.
-	countTimeout = 2 * time.Second
-	sampleSize   = 10
+	// The count of traces by ID is not worth delaying their deletion. It starts no block after countTime, and
+	// is given up after countTimeout.
+	countTime, countTimeout = time.Second, 3 * time.Second
+	sampleSize              = 10
 )
 
 func (j *job) round(ctx context.Context, query *traceql.Query, e *search.Enumeration) (*search.Round, error) {
@@ -57,15 +58,8 @@ func (j *job) countIDs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	counting := ctx
-	if !j.record.DryRun {
-		var cancel context.CancelFunc
-		counting, cancel = context.WithTimeout(ctx, countTimeout)
-		defer cancel()
-	}
 	found, tried := map[trace.ID]bool{}, map[search.PartKey]bool{}
 	var sample []string
-	var missing incomplete
 	e := &search.Enumeration{IDs: ids, For: j.roundTime, Skip: func(k search.PartKey) bool { return tried[k] },
 		Found: func(_ context.Context, ids []trace.ID) error {
 			for _, id := range ids {
@@ -74,29 +68,41 @@ func (j *job) countIDs(ctx context.Context) error {
 			sample = withSample(sample, ids)
 			return nil
 		}}
-	for last := false; !last; {
+	save := func(round *search.Round, exact bool) error {
+		return j.update(ctx, func(r *deletion.Record) {
+			setProgress(&r.Match, round)
+			r.Match.Traces, r.Match.Sample, r.Match.Estimated = len(found), sample, !exact && len(found) < len(ids)
+			r.Match.Complete = round.Last || !r.DryRun
+		})
+	}
+	if !j.record.DryRun {
+		counting, cancel := context.WithTimeout(ctx, countTimeout)
+		defer cancel()
+		e.For, e.LiveAnyway = countTime, true
 		round, err := j.round(counting, nil, e)
 		if err != nil {
-			missing = append(missing, err.Error())
-			break
+			round = new(search.Round)
+		}
+		return save(round, round.Last && len(round.Missing) == 0)
+	}
+	var missing incomplete
+	for !j.record.Match.Complete {
+		round, err := j.round(ctx, nil, e)
+		if err != nil {
+			return err
 		}
 		for _, k := range slices.Concat(round.Searched, round.Failed) {
 			tried[k] = true
 		}
-		if missing, last = withMissing(missing, round), round.Last; !last {
-			if err := j.update(ctx, func(r *deletion.Record) { setProgress(&r.Match, round) }); err != nil {
-				return err
-			}
+		missing = withMissing(missing, round)
+		if err := save(round, len(missing) == 0); err != nil {
+			return err
 		}
 	}
-	err = j.update(ctx, func(r *deletion.Record) {
-		r.Match.Traces, r.Match.Sample, r.Match.Complete = len(found), sample, true
-		r.Match.Estimated = len(missing) > 0 && len(found) < len(ids)
-	})
-	if err == nil && j.record.DryRun && j.record.Match.Estimated {
+	if j.record.Match.Estimated {
 		return missing
 	}
-	return err
+	return nil
 }
 
 func setProgress(m *deletion.Match, round *search.Round) {
@@ -209,7 +215,7 @@ func (j *job) matchQuery(ctx context.Context, text string, start, end uint64) er
 		e.Within, e.Overlapping = storage.TimeRange{}, e.Within
 	}
 	var missing incomplete
-	for {
+	for began := time.Now(); ; {
 		round, err := j.round(ctx, query, e)
 		if err != nil {
 			return err
@@ -242,6 +248,8 @@ func (j *job) matchQuery(ctx context.Context, text string, start, end uint64) er
 			return err
 		case round.Last:
 			return missing
+		case len(missing) == 0 && time.Since(began) >= j.turnTime: // the checkpoint does not say which blocks have failed
+			return errTurnOver
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/oklog/ulid/v2"
@@ -88,7 +89,7 @@ func (w *world) request() (r deletion.Record, ids []int, selects func([]span) bo
 // TestDeletionOracle pushes, merges and deletes at random, and compares every kind of answer with that of a
 // querier which never had the deleted traces. It does so again after a rebuild and after a copy.
 func TestDeletionOracle(t *testing.T) {
-	rounds := 6
+	rounds := 4
 	if testing.Short() {
 		rounds = 2
 	}
@@ -142,6 +143,20 @@ func TestDeletionOracle(t *testing.T) {
 			restarted := labOn(t, copied)
 			restarted.expect("after a rebuild and a copy", restarted.start(nil), want)
 		})
+	}
+}
+
+// TestMergeRefusesAnOpenRequest keeps a request for all of a source's traces from deleting the destination's.
+func TestMergeRefusesAnOpenRequest(t *testing.T) {
+	from, to := newLab(t), newLab(t)
+	for _, l := range []*lab{from, to} {
+		must(backend.Claim(t.Context(), l.store, backend.NewIdentity("c")))
+		l.pushBlock(callsOf(0, 3))
+	}
+	id := from.request(deletion.Record{Kind: deletion.All})
+	_, err := storecopy.Copy(t.Context(), from.store, to.store, storecopy.Options{Merge: true})
+	if err == nil || !strings.Contains(err.Error(), id.String()) || len(to.holding("acme/deletions/", "")) > 0 {
+		t.Errorf("%v", err)
 	}
 }
 

@@ -3,6 +3,7 @@ package storecopy
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -41,6 +42,31 @@ func (j *job) merge(ctx context.Context) error {
 
 func archiveIn(s backend.Store) *archive.Store {
 	return archive.New(s, archive.DefaultConfig(), func(ctx context.Context, id tenant.ID) (*manifest.State, error) { return readManifest(ctx, s, id) })
+}
+
+// refuseUnmatchedDeletions returns an error if a deletion in the source has not found all of its traces yet.
+// In the destination it would go on, and match data that it was not meant for.
+func (j *job) refuseUnmatchedDeletions(ctx context.Context) error {
+	tenants, err := tenantsOf(ctx, j.src)
+	if err != nil {
+		return err
+	}
+	for _, id := range tenants {
+		requests, err := deletion.Unmatched(ctx, j.src, id)
+		if err != nil {
+			return err
+		}
+		for _, request := range requests {
+			r, err := deletion.Get(ctx, j.src, id, request)
+			if err != nil && !errors.Is(err, backend.ErrNotFound) {
+				return err
+			}
+			if err == nil && r.State == deletion.Matching && !r.DryRun {
+				return fmt.Errorf("deletion %s of tenant %s is still matching in the source: run Clew with that store until clew delete list shows another state", request, id)
+			}
+		}
+	}
+	return nil
 }
 
 // mergeBlocks copies a tenant's live blocks, and adds them to its manifest in one step.

@@ -42,6 +42,11 @@ func (j *job) plan(ctx context.Context) (id *backend.Identity, merge bool, err e
 	if !replace && !j.Merge {
 		return nil, false, fmt.Errorf("the destination, %s, holds other data (%d objects): choose an empty store or prefix, or add --merge to keep the data of both", j.dst, j.target.Objects)
 	}
+	if !replace {
+		if err := j.refuseUnmatchedDeletions(ctx); err != nil {
+			return nil, false, err
+		}
+	}
 	cluster, err := j.cluster()
 	if err != nil {
 		return nil, false, err

@@ -19,6 +19,7 @@ nameOverride: ""
 fullnameOverride: ""
 
 # Clew configuration for all components. See docs/configuration.md for the keys.
+# For example, this allows deleting traces (docs/delete.md): config: {deletion: {enabled: true}}
 config: {}
 # Per-tenant overrides, in the format of limits.yaml (docs/limits.md). Changes need no restart.
 tenantLimits: {}
