@@ -59,6 +59,10 @@ var intendedDifferences = []intendedDifference{
 		releases: "f494173 bf2859b0", request: `^POST /api/mcp`,
 		what: `added \.body\.result\.tools\[get-past-findings\]`, reason: "The MCP tool is new.",
 	},
+	{
+		releases: "bf2859b0", request: `^GET /api/clew/compare |^MCP compare-traces`,
+		what: `added \.body\S*\.[ab]\.(extent|queued)`, reason: "A comparison includes the time in queues.",
+	},
 	{releases: "bf2859b0", request: `^GET /api/clew/statements `, what: `changed \.status from 404 to 200`, reason: "The route is new."},
 	{
 		releases: "f494173 bf2859b0", request: `^POST /api/mcp|^MCP get-statements`,

@@ -149,7 +149,7 @@ func TestServices(t *testing.T) {
 			}
 		}
 	}
-	want := "gone rate worse, failing errors worse, slower p95 worse, faster p95, busier rate, deployed -, job -, new -, calm -, thin -"
+	want := "gone rate worse, failing errors worse, slower p95 worse, busier rate, deployed -, faster p95, job -, new -, calm -, thin -"
 	if text := strings.Join(changes, ", "); text != want {
 		t.Errorf("changes:\n%s, want\n%s", text, want)
 	}

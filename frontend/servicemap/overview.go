@@ -137,8 +137,8 @@ func byService(series []rollups.Series) (parts [][]rollups.Series) {
 	return parts
 }
 
-// Services returns a limited number of service rows, and the number that it omits. The rows with the
-// largest changes come first, then those in trouble.
+// Services returns a limited number of service rows, and the number that it omits. The rows that have
+// got worse come first; see Row.urgency.
 func (o *Overview) Services(most int) (rows []Row, omitted int) {
 	namespaces := traffic.Namespaces{}
 	for k := range o.services {
@@ -185,8 +185,9 @@ func (o *Overview) draft(r Row, t *track) draft {
 	periods := extentsOf(o.window, o.window.Before(), o.first)
 	r.Health = healthOf(&t.counts, periods)
 	r.Change = changeOf(&t.counts, &r.Health)
-	if r.Change == nil {
-		r.Change = changeOfRate(&t.counts, &r.Health, periods)
+	// A service that has lost most of its calls often has fewer errors and shorter durations too.
+	if rate := changeOfRate(&t.counts, &r.Health, periods); r.Change == nil || !r.Change.Worse && rate != nil && rate.Now < rate.Before {
+		r.Change = rate
 	}
 	return draft{r, t.points}
 }
@@ -201,9 +202,29 @@ func extentsOf(now, before Window, first rollups.Minute) (periods [2]extent) {
 	return periods
 }
 
+// largestFactor is the factor beyond which changes rank equally, so that the number of calls decides. A larger one
+// says more about how small one of the figures is than about the harm.
+const largestFactor = 10
+
+// urgency ranks rows: those without calls any more, regressions, other trouble, and then changes of the call rate.
+// An improvement counts as no change.
+func (r *Row) urgency() []float64 {
+	switch c := r.Change; {
+	case slices.Contains(r.Trouble, Gone):
+		return []float64{4}
+	case c != nil && c.Worse:
+		return []float64{3, min(c.times, largestFactor)}
+	case len(r.Trouble) > 0:
+		return []float64{2}
+	case c != nil && c.Of == "rate":
+		return []float64{1, min(c.times, largestFactor)}
+	}
+	return nil
+}
+
 func (o *Overview) finish(all []draft, most int) (rows []Row, omitted int) {
 	slices.SortStableFunc(all, func(a, b draft) int {
-		return cmp.Or(cmp.Compare(b.Change.weight(), a.Change.weight()), cmp.Compare(len(b.Trouble), len(a.Trouble)), cmp.Compare(b.Now.Calls, a.Now.Calls))
+		return cmp.Or(slices.Compare(b.urgency(), a.urgency()), cmp.Compare(len(b.Trouble), len(a.Trouble)), cmp.Compare(b.Now.Calls, a.Now.Calls))
 	})
 	rows = []Row{}
 	for _, d := range all[:min(len(all), most)] {

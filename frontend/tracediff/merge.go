@@ -27,6 +27,7 @@ type calls struct {
 	origins              int32
 	span                 int32 // the representative span; see Calls.Span
 	total, own, critical float64
+	queued               float64 // the longest wait in a queue; a sum would count waits that overlap
 	offset               float64 // from the parent's start to the start of the first span
 }
 
@@ -83,6 +84,7 @@ func (c *calls) add(tr *Tree, i, parent int, critical uint64) {
 	c.total += float64(tr.duration(i))
 	c.own += float64(tr.own(i))
 	c.critical += float64(critical)
+	c.queued = max(c.queued, float64(tr.waits[i]))
 	if !tr.failed(i) {
 		return
 	}
@@ -114,6 +116,14 @@ func (p *path) inBoth() bool { return p.calls[0].count > 0 && p.calls[1].count >
 // selfTimeDiff returns A's self time minus B's.
 func (p *path) selfTimeDiff() float64 { return p.calls[0].own - p.calls[1].own }
 
+// queueDiff returns A's time in a queue minus B's.
+func (p *path) queueDiff() float64 { return p.calls[0].queued - p.calls[1].queued }
+
+// queueDiffers reports whether the times in a queue differ by a large part of the longer one, and at least by least.
+func (p *path) queueDiffers(least float64) bool {
+	return math.Abs(p.queueDiff()) >= max(least, 0.3*max(p.calls[0].queued, p.calls[1].queued))
+}
+
 func (m *merged) names(at int) (service, name string) {
 	p := &m.paths[at]
 	tr, i := m.trees[p.side()], int(p.calls[p.side()].span)
@@ -140,7 +150,7 @@ func (m *merged) choose(must []int, limit int) []int {
 	noticeable := m.noticeable()
 	for i := range m.paths {
 		p := &m.paths[i]
-		byWeight[i], weights[i] = i, math.Abs(p.selfTimeDiff())/noticeable
+		byWeight[i], weights[i] = i, max(math.Abs(p.selfTimeDiff()), math.Abs(p.queueDiff()))/noticeable
 		if p.calls[0].origins != p.calls[1].origins {
 			weights[i] += 10
 		}
@@ -204,7 +214,7 @@ func (m *merged) rows(shown, causes []int) []Row {
 		service, name := m.names(at)
 		rows[i] = Row{
 			Parent: -1, Depth: int(p.depth), Service: cut(service), Name: cut(name), A: a.answer(m.trees[0]), B: b.answer(m.trees[1]),
-			Differs: a.count != b.count || a.errors != b.errors || math.Abs(p.selfTimeDiff()) >= max(m.noticeable(), 0.2*min(a.own, b.own)),
+			Differs: a.count != b.count || a.errors != b.errors || math.Abs(p.selfTimeDiff()) >= max(m.noticeable(), 0.2*min(a.own, b.own)) || p.queueDiffers(m.noticeable()),
 			Cause:   slices.Contains(causes, at),
 		}
 		if p.parent >= 0 {
@@ -218,5 +228,5 @@ func (c *calls) answer(tr *Tree) *Calls {
 	if c.count == 0 {
 		return nil
 	}
-	return &Calls{int(c.count), int(c.errors), c.total / 1e9, c.own / 1e9, c.critical / 1e9, tr.span(int(c.span)).ID.String()}
+	return &Calls{int(c.count), int(c.errors), c.total / 1e9, c.own / 1e9, c.critical / 1e9, c.queued / 1e9, tr.span(int(c.span)).ID.String()}
 }

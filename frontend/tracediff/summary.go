@@ -26,6 +26,8 @@ type explanation struct {
 	causes []cause
 	// ownTimeOutlier is a path whose self time differs greatly although the total durations are similar.
 	ownTimeOutlier int
+	// queue is the path whose time in a queue differs most, if that is a large part of the durations.
+	queue int
 }
 
 type cause struct {
@@ -38,14 +40,14 @@ func (e *explanation) paths() (list []int) {
 	for _, c := range e.causes {
 		list = append(list, c.path)
 	}
-	return slices.DeleteFunc(append(list, e.ownTimeOutlier), func(at int) bool { return at < 0 })
+	return slices.DeleteFunc(append(list, e.ownTimeOutlier, e.queue), func(at int) bool { return at < 0 })
 }
 
 // similarRatio is the ratio up to which two durations are about the same.
 const similarRatio = 1.15
 
 func (m *merged) explain() *explanation {
-	e := &explanation{failing: -1, ownTimeOutlier: -1}
+	e := &explanation{failing: -1, ownTimeOutlier: -1, queue: -1}
 	// Prefer an error that reached the root to one that a caller recovered from.
 	reaches := make([][2]bool, len(m.paths))
 	for i := range m.paths {
@@ -61,6 +63,12 @@ func (m *merged) explain() *explanation {
 		e.longer = 1
 	}
 	long, short := m.duration(e.longer), m.duration(1-e.longer)
+	least := max((similarRatio-1)*long, float64(time.Millisecond))
+	for i := range m.paths {
+		if p := &m.paths[i]; p.inBoth() && p.queueDiffers(least) {
+			e.queue, least = i, math.Abs(p.queueDiff())
+		}
+	}
 	if long <= similarRatio*short {
 		most := 0.5 * long
 		for i := range m.paths {
@@ -105,6 +113,13 @@ func (m *merged) summary(e *explanation, shown []int, attributes []Attribute) st
 			}
 		}
 	}
+	sayQueue := func(lead string) {
+		if e.queue >= 0 {
+			c := &m.paths[e.queue].calls
+			say("%s %s waited in a queue for %s in A, and for %s in B.", lead, m.words(e.queue), duration(c[0].queued), duration(c[1].queued))
+			sayAttribute(e.queue)
+		}
+	}
 	// If there is a slowdown to explain, an error that a caller recovered from is mentioned last.
 	failsLast := e.failing >= 0 && !e.fatal && len(e.causes) > 0 && m.roots[0] == m.roots[1]
 	if e.failing >= 0 && !failsLast {
@@ -117,12 +132,17 @@ func (m *merged) summary(e *explanation, shown []int, attributes []Attribute) st
 		say("The traces begin with different operations: A with %s (%s), B with %s (%s).", m.words(m.roots[0]), duration(m.duration(0)), m.words(m.roots[1]), duration(m.duration(1)))
 		return strings.Join(said, " ")
 	case len(e.causes) == 0:
-		say("Both took about as long: %s and %s.", duration(m.duration(0)), duration(m.duration(1)))
+		subject := "Both"
+		if e.queue >= 0 { // the traces as a whole did not take equally long
+			subject = "Both root spans"
+		}
+		say("%s took about as long: %s and %s.", subject, duration(m.duration(0)), duration(m.duration(1)))
+		sayQueue("But")
 		if e.ownTimeOutlier >= 0 {
 			c := &m.paths[e.ownTimeOutlier].calls
 			say("But %s has %s of own time in A, and %s in B.", m.words(e.ownTimeOutlier), duration(c[0].own), duration(c[1].own))
 			sayAttribute(e.ownTimeOutlier)
-		} else if e.failing < 0 {
+		} else if e.failing < 0 && e.queue < 0 {
 			say("%s", m.shapes())
 		}
 		return strings.Join(said, " ")
@@ -139,6 +159,7 @@ func (m *merged) summary(e *explanation, shown []int, attributes []Attribute) st
 	if len(e.causes) == 1 {
 		sayAttribute(e.causes[0].path)
 	}
+	sayQueue("Also,")
 	if failsLast {
 		say("Also, only %s fails in %s.", sideNames[e.failingSide], m.words(e.failing))
 	}

@@ -34,6 +34,8 @@ type Side struct {
 	Name     string  `json:"name"`
 	Start    int64   `json:"start"` // milliseconds since the Unix epoch
 	Duration float64 `json:"duration"`
+	// Extent is the time until the last span ends. It is set only if work goes on well after the root.
+	Extent float64 `json:"extent,omitempty"`
 	// Whole is set if the whole trace was compared.
 	Whole  bool `json:"whole"`
 	Spans  int  `json:"spans"`
@@ -52,7 +54,7 @@ type Row struct {
 	// A and B are nil if that trace has no span on this path.
 	A *Calls `json:"a,omitempty"`
 	B *Calls `json:"b,omitempty"`
-	// Differs is set if the numbers of calls or errors differ, or the self times differ substantially.
+	// Differs is set if the numbers of calls or errors differ, or the self times or queue times differ substantially.
 	Differs bool `json:"differs,omitempty"`
 	// Cause is set if the Summary mentions this row.
 	Cause bool `json:"cause,omitempty"`
@@ -69,6 +71,8 @@ type Calls struct {
 	// Critical is the spans' self time on the critical path, which is their contribution to the root's
 	// duration.
 	Critical float64 `json:"critical"`
+	// Queued is the longest time that one of the spans waited between the end of its parent and its own start.
+	Queued float64 `json:"queued,omitempty"`
 	// Span is the ID of the representative span: the longest failed span, or the longest span if none
 	// failed.
 	Span string `json:"span"`

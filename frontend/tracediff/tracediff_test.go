@@ -101,6 +101,32 @@ func TestSummary(t *testing.T) {
 	}
 }
 
+func TestTimeInAQueue(t *testing.T) {
+	// of returns a request that starts some work, which waits.
+	of := func(took, wait int, kind string) []span {
+		return []span{{0, "web", "POST", 0, took, ""}, {1, "web", "publish", 10, 20, ""}, {2, "mail", "send", 20 + wait, 50 + wait, kind}, {3, "mail", "smtp", 25 + wait, 45 + wait, ""}}
+	}
+	usual := treeOf(t, 2, of(100, 4, "consumer"))
+	const waited = " “send” of mail waited in a queue for 9 s in A, and for 4 ms in B."
+	send := trace.SpanID{7: 3}
+	for want, d := range map[string]*Diff{
+		"Both root spans took about as long: 100 ms and 100 ms. But" + waited:                                                          Compare(treeOf(t, 1, of(100, 9000, "consumer")), usual, 100),
+		"Both root spans took about as long: 30 ms and 30 ms. But" + waited:                                                            Compare(treeOf(t, 1, of(100, 9000, "consumer")).Below(send), usual.Below(send), 100),
+		"Both root spans took about as long: 101 ms and 100 ms. But" + waited:                                                          Compare(treeOf(t, 1, of(101, 9000, "")), treeOf(t, 2, of(100, 4, "")), 100), // a thread pool
+		"Both root spans took about as long: 100 ms and 100 ms. But “send” of mail waited in a queue for 4 ms in A, and for 9 s in B.": Compare(usual, treeOf(t, 1, of(100, 9000, "consumer")), 100),
+		"A took 300 ms, 3 times as long as B (100 ms). It spent 200 ms more in “POST” of web. Also," + waited:                          Compare(treeOf(t, 1, of(300, 9000, "consumer")), usual, 100),
+		"Both took about as long: 100 ms and 100 ms. They make the same calls.":                                                        Compare(treeOf(t, 1, of(100, 9, "consumer")), usual, 100),
+	} {
+		row := d.Rows[slices.IndexFunc(d.Rows, func(r Row) bool { return r.Name == "send" })]
+		if long := strings.Contains(want, "queue"); d.Summary != want || row.Cause != long || long && (!row.Differs || max(row.A.Queued, row.B.Queued) != 9) {
+			t.Errorf("got  %s\nwant %s\n%+v", d.Summary, want, row)
+		}
+	}
+	if d := Compare(treeOf(t, 1, of(100, 9000, "consumer")), usual, 100); d.A.Extent != 9.05 || d.B.Extent != 0 {
+		t.Errorf("%+v and %+v", d.A, d.B)
+	}
+}
+
 func (s span) under(parent int) span { s.parent = parent; return s }
 
 func TestAttributes(t *testing.T) {

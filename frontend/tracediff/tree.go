@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
 	"github.com/clewtrace/clew/frontend/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/trace"
@@ -19,6 +21,7 @@ type Tree struct {
 	failures   []bool
 	order      []int32  // indexes into t.Spans
 	size       []uint32 // size of the subtree at each position
+	waits      []int64  // how long the span at each position waited in a queue; see waitOf
 	root       int      // the root whose duration counts; a trace with missing parents has several roots
 }
 
@@ -30,6 +33,12 @@ func NewTree(t *trace.Trace, rules *derived.Rules) *Tree {
 	tr := &Tree{t: t, rules: rules, operations: make([]string, len(t.Spans)), failures: make([]bool, len(t.Spans)), order: order, size: size}
 	for i, s := range t.DecodeSpans(order) {
 		tr.operations[i], tr.failures[i] = rules.Operation(s), traffic.HasFailed(s)
+	}
+	tr.waits = make([]int64, len(order))
+	for i := range order {
+		for c := range tr.children(i) {
+			tr.waits[c] = tr.waitOf(i, c)
+		}
 	}
 	for i := 0; i < len(order); i += int(size[i]) {
 		if tr.span(i).Parent.IsZero() {
@@ -46,6 +55,15 @@ func (tr *Tree) failed(i int) bool      { return tr.failures[tr.order[i]] }
 func (tr *Tree) duration(i int) int64   { return trace.Duration(tr.span(i).Start, tr.span(i).End) }
 func (tr *Tree) end(i int) uint64       { return trace.EndOf(tr.span(i).Start, tr.span(i).End) }
 
+// waitOf returns the time from the end of a span to the start of its child. No span covers that time: a message
+// or a task spent it in a queue. For the server of a remote call it would be clock skew instead.
+func (tr *Tree) waitOf(parent, child int) int64 {
+	if tr.span(parent).Kind == int32(ptrace.SpanKindClient) && tr.span(child).Kind == int32(ptrace.SpanKindServer) {
+		return 0
+	}
+	return trace.Duration(tr.end(parent), tr.span(child).Start)
+}
+
 // children iterates over the children of span i in order of start time.
 func (tr *Tree) children(i int) func(yield func(int) bool) {
 	return func(yield func(int) bool) {
@@ -61,7 +79,7 @@ func (tr *Tree) from(i int) *Tree {
 	}
 	end := i + int(tr.size[i])
 	below := *tr
-	below.order, below.size, below.root = tr.order[i:end], tr.size[i:end], 0
+	below.order, below.size, below.waits, below.root = tr.order[i:end], tr.size[i:end], tr.waits[i:end], 0
 	return &below
 }
 
@@ -99,10 +117,14 @@ func (tr *Tree) side() Side {
 		Trace: tr.t.ID.String(), Span: root.ID.String(), Service: cut(tr.service(tr.root)), Name: cut(root.Name()),
 		Start: int64(root.Start / 1e6), Duration: float64(tr.duration(tr.root)) / 1e9, Whole: tr.whole(), Spans: len(tr.order),
 	}
+	extent := 0.0
 	for i := range tr.order {
-		if tr.failed(i) {
+		if extent = max(extent, float64(trace.Duration(root.Start, tr.end(i)))/1e9); tr.failed(i) {
 			s.Errors++
 		}
+	}
+	if extent > similarRatio*s.Duration {
+		s.Extent = extent
 	}
 	return s
 }

@@ -10,6 +10,8 @@ export interface Side {
   /** Milliseconds since 1970. */
   start: number;
   duration: number;
+  /** The time until the last span ends. Present only if work goes on well after the root span. */
+  extent?: number;
   whole: boolean;
   spans: number;
   errors: number;
@@ -24,6 +26,8 @@ export interface Calls {
   own: number;
   /** The time that the spans spend on the root span's critical path. */
   critical: number;
+  /** The longest time that one of the spans waited in a queue before it started. */
+  queued?: number;
   /** The representative span: the longest failed span, or the longest span if none failed. */
   span: string;
 }

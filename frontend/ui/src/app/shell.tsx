@@ -6,7 +6,7 @@ import { useHasModels } from './has-models';
 import { Help } from './help';
 import { useShortcuts } from './keyboard';
 import { PasteBox } from './paste-box';
-import { rangeHref, refresh } from './range';
+import { rangeHref, refresh, useRange } from './range';
 import { navigate, useLocation } from './router';
 import { match, routes } from './routes';
 import { useStore } from './store';
@@ -14,6 +14,7 @@ import { toggleTheme, useTheme } from './theme';
 import { Icon } from '../components/icon';
 import { IconButton } from '../components/icon-button';
 import { RangePicker } from '../components/range-picker';
+import { zoneName } from '../model/local-time';
 
 /** The layout around every page: navigation, time range, search box, theme and help. */
 export function Shell({ children }: { children: ComponentChildren }) {
@@ -42,6 +43,7 @@ export function Shell({ children }: { children: ComponentChildren }) {
             <a key={r.pattern} href={rangeHref(r.pattern)} aria-current={match(r.pattern, path) ? 'page' : r.pattern === within || undefined}>{r.nav}</a>
           ))}
         </nav>
+        <Zone />
         {timed && <RangePicker />}
         <PasteBox />
         <IconButton icon={theme === 'dark' ? 'sun' : 'moon'} label={theme === 'dark' ? 'Light theme' : 'Dark theme'} onClick={toggleTheme} />
@@ -54,6 +56,12 @@ export function Shell({ children }: { children: ComponentChildren }) {
       <Announcer />
     </>
   );
+}
+
+/** Names the time zone of all times on the page. It has two offsets if the clocks change within the time range. */
+function Zone() {
+  const { from, to } = useRange();
+  return <span class="zone" title="All times are in your local time zone"><span class="sr-only">Time zone: </span>{[...new Set([from, to].map((at) => zoneName(new Date(at))))].join(' / ')}</span>;
 }
 
 // A plain "#main" would be resolved against <base>, not the page.

@@ -23,6 +23,7 @@ const paths = {
   download: 'M8 2v8M4.5 7 8 10.5 11.5 7M2.5 13.5h11',
   refresh: 'M13.2 6.3A5.6 5.6 0 1 0 13.4 9.6M13.5 2.7v3.8H9.7',
   bell: 'M4 11V7a4 4 0 0 1 8 0v4l1.3 1.5H2.7zM6.7 14.3h2.6M8 1.7V3',
+  pin: 'M5.5 2h5M6.5 2v4.5L4 9.5h8L9.5 6.5V2M8 9.5V14',
   external: 'M6 3H3v10h10v-3M9 2.5h4.5V7M13.3 2.7 7.5 8.5',
 } as const;
 

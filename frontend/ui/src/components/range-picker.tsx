@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { refresh, setRange, useRange } from '../app/range';
-import { lookbackWords } from '../model/durations';
+import { lookbackWords, parseLookback } from '../model/durations';
 import { fromLocalInput, toLocalInput, zoneName } from '../model/local-time';
 import { fixedRange, rangeWords, type TimeRange } from '../model/time-range';
 import { Field } from './field';
@@ -27,10 +27,19 @@ export function RangePicker() {
         {lookbacks.map((l) => <option key={l} value={l}>{upper(lookbackWords(l))}</option>)}
         <option value="custom">Custom range…</option>
       </select>
+      <Pin range={range} />
       <IconButton icon="refresh" label="Refresh" onClick={refresh} />
       {custom && <CustomRange range={range} close={() => setCustom(false)} />}
     </div>
   );
+}
+
+/** Turns a relative range into the times that it covers now, so that a shared link shows the same data. A fixed range
+ * goes back to the shortest relative range of at least its length. */
+function Pin({ range }: { range: TimeRange }) {
+  if (range.lookback) return <IconButton icon="pin" label="Pin these times, to share the link" aria-pressed={false} onClick={() => setRange(fixedRange(range.from, range.to))} />;
+  const lookback = lookbacks.find((l) => parseLookback(l)! >= range.to - range.from) ?? lookbacks.at(-1)!;
+  return <IconButton icon="pin" label={`Unpin, and show the ${lookbackWords(lookback)}`} aria-pressed onClick={() => setRange({ ...range, lookback })} />;
 }
 
 function CustomRange({ range, close }: { range: TimeRange; close: () => void }) {

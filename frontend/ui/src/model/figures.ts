@@ -28,12 +28,18 @@ export function clockTime(ms: number, seconds = false, now = Date.now()): string
 export const formatFigure = (of: string, v: number): string =>
   of === 'errors' || of === 'status' ? formatPercent(v) : of === 'rate' ? `${formatNumber(v)}/s` : of === 'perRequest' ? formatNumber(v) : formatSeconds(v);
 
-/** "p95 4.1×", "errors ÷3", "errors are new". */
+/** A larger factor says more about how small one value is than about the change. */
+const largestFactor = 100;
+
+/** "p95 4.1×", "errors ÷3", "p95 far lower", "errors are new". */
 export function changeWords(c: Change): string {
   const name = c.of === 'rate' ? 'calls' : c.of;
-  if (c.now === 0) return `no ${name} any more`;
-  if (c.before === 0) return `${name} are new`;
-  return c.now > c.before ? `${name} ${formatNumber(c.now / c.before)}×` : `${name} ÷${formatNumber(c.before / c.now)}`;
+  const counted = c.of === 'rate' || c.of === 'errors';
+  if (counted && c.now === 0) return `no ${name} any more`;
+  if (counted && c.before === 0) return `${name} are new`;
+  const factor = Math.max(c.now / c.before, c.before / c.now);
+  if (factor > largestFactor) return `${name} far ${c.now > c.before ? 'higher' : 'lower'}`;
+  return c.now > c.before ? `${name} ${formatNumber(factor)}×` : `${name} ÷${formatNumber(factor)}`;
 }
 
 /** "84 ms → 347 ms". */

@@ -12,7 +12,7 @@ import { spanHref } from './sides';
 const views = [
   { value: 'main', label: 'Main', what: 'Call paths that fail in only one trace or explain much of the time difference, and their ancestors' },
   { value: 'differences', label: 'Differences', what: 'Call paths that differ, and their ancestors' },
-  { value: 'largest', label: 'Largest first', what: 'All call paths, sorted by the difference in self time' },
+  { value: 'largest', label: 'Largest first', what: 'All call paths, sorted by the difference in self time or queue time' },
   { value: 'all', label: 'All', what: 'All call paths' },
 ];
 
@@ -24,16 +24,23 @@ const fewRows = 16;
 
 const moreOwn = (r: DiffRow): number => (r.a?.own ?? 0) - (r.b?.own ?? 0);
 
+const moreQueued = (r: DiffRow): number => (r.a?.queued ?? 0) - (r.b?.queued ?? 0);
+
+/** The larger of the differences in self time and in queue time. */
+const sizeOf = (r: DiffRow): number => Math.max(Math.abs(moreOwn(r)), Math.abs(moreQueued(r)));
+
 /** Returns the indexes of the rows in a view. */
 function rowsOf({ rows, a, b }: Diff, view: string): number[] {
   const all = [...rows.keys()];
-  if (view === 'largest') return all.sort((a, b) => Math.abs(moreOwn(rows[b])) - Math.abs(moreOwn(rows[a])));
+  if (view === 'largest') return all.sort((a, b) => sizeOf(rows[b]) - sizeOf(rows[a]));
   if (view === 'all') return all;
-  const main = (r: DiffRow): boolean => Math.abs(moreOwn(r)) >= 0.02 * Math.max(a.duration, b.duration) || !r.a?.errors !== !r.b?.errors;
+  const main = (r: DiffRow): boolean => sizeOf(r) >= 0.02 * Math.max(a.duration, b.duration) || !r.a?.errors !== !r.b?.errors;
   const shown = rows.map((r) => !!(r.cause || (r.differs && (view !== 'main' || main(r)))));
   for (let i = rows.length - 1; i >= 0; i--) if (shown[i] && rows[i].parent >= 0) shown[rows[i].parent] = true;
   return all.filter((i) => shown[i]);
 }
+
+const hasQueues = (diff: Diff): boolean => diff.rows.some((r) => r.a?.queued || r.b?.queued);
 
 /** Both traces as one tree of call paths. */
 export function Rows({ diff }: { diff: Diff }) {
@@ -42,7 +49,8 @@ export function Rows({ diff }: { diff: Diff }) {
   const view = views.find((v) => v.value === wanted)?.value ?? (differences > fewRows && main > 0 ? 'main' : 'differences');
   const rows = useMemo(() => {
     const most = Math.max(...diff.rows.map((r) => Math.abs(moreOwn(r))));
-    return rowsOf(diff, view).map((i) => <Row diff={diff} row={diff.rows[i]} most={most} flat={view === 'largest'} />);
+    const queues = hasQueues(diff);
+    return rowsOf(diff, view).map((i) => <Row diff={diff} row={diff.rows[i]} most={most} queues={queues} flat={view === 'largest'} />);
   }, [diff, view]);
   const drawn = useGradual(rows, 8);
   const smaller = Math.max(differences - rows.length, 0);
@@ -56,11 +64,11 @@ export function Rows({ diff }: { diff: Diff }) {
       </div>
       {rows.length > 0 && (
         <div class="figures-frame">
-          <table class="figures compare-rows" aria-labelledby="compare-rows">
+          <table class={`figures compare-rows ${hasQueues(diff) ? 'with-queues' : ''}`} aria-labelledby="compare-rows">
             <thead>
               <tr>
                 <th scope="col">Service and operation</th>
-                {['Calls', 'Total', 'Self'].flatMap((name) => ['A', 'B'].map((side) => (
+                {['Calls', ...(hasQueues(diff) ? ['Queued'] : []), 'Total', 'Self'].flatMap((name) => ['A', 'B'].map((side) => (
                   <th key={name + side} scope="col" class={`number of-${side} ${name === 'Calls' ? 'count' : ''}`}>{name} {side}</th>
                 )))}
                 <th scope="col" class="compare-more">Self time, A − B</th>
@@ -81,7 +89,7 @@ export function Rows({ diff }: { diff: Diff }) {
   );
 }
 
-function Row({ diff, row: r, most, flat }: { diff: Diff; row: DiffRow; most: number; flat: boolean }) {
+function Row({ diff, row: r, most, queues, flat }: { diff: Diff; row: DiffRow; most: number; queues: boolean; flat: boolean }) {
   const parent: DiffRow | undefined = diff.rows[r.parent];
   const more = moreOwn(r);
   const only = !r.b ? 'A' : !r.a ? 'B' : '';
@@ -103,6 +111,7 @@ function Row({ diff, row: r, most, flat }: { diff: Diff; row: DiffRow; most: num
         </div>
       </th>
       {pair((c) => groupDigits(c.count), r.a && r.b && r.a.count !== r.b.count ? 'stress' : '')}
+      {queues && pair((c) => (c.queued ? formatSeconds(c.queued) : ''), r.differs && Math.abs(moreQueued(r)) > Math.abs(moreOwn(r)) ? 'stress' : '')}
       {pair((c) => formatSeconds(c.total))}
       {pair((c, side, letter) => <a href={spanHref(side, c.span)} title={`Open ${c.count > 1 ? (c.errors ? 'a failed' : 'the longest') : 'the'} span in trace ${letter}`}>{formatSeconds(c.own)}</a>)}
       <td class="compare-more">

@@ -67,6 +67,7 @@ function Card({ letter, id, side, longest, typical, empty, choose }: CardProps) 
           <div class="compare-length"><div style={{ width: `${longest > 0 ? (100 * side.duration) / longest : 0}%` }} /></div>
           <p class="quiet">
             {clockTime(side.start, true)} · {plural(side.spans, 'span')}{!side.whole && ' of a larger trace'}
+            {side.extent && ` · the last span ends after ${formatSeconds(side.extent)}`}
             {side.errors > 0 && <> · <span class="bad">{plural(side.errors, 'error')}</span></>}
           </p>
         </>

@@ -1,12 +1,13 @@
 import { rangeHref } from '../../app/range';
 import { href } from '../../app/router';
 import { alertHref, AlertLink } from '../../components/alert-link';
+import { Icon } from '../../components/icon';
 import { IconButton } from '../../components/icon-button';
 import { Segmented } from '../../components/segmented';
 import { formatTime, groupDigits, plural } from '../../model/format';
 import type { Area } from '../../model/results';
 import { writeAddress, type SearchAddress } from '../../model/search-address';
-import { formWords, isolated, rangeWords, type SearchForm } from '../../model/search-form';
+import { formWords, isolated, rangeWords, timeRange, type SearchForm } from '../../model/search-form';
 import { readRange } from '../../model/time-range';
 import type { Found } from './use-search';
 
@@ -33,6 +34,8 @@ export function Head({ address, found, shown, area, every, setEvery, again, onVi
   const limit = Number(found.form.limit);
   const byID = address.traceIDs.length > 0;
   const full = found.more && list.length > 0;
+  const covered = byID ? null : timeRange(searched, found.at);
+  const pinned = covered?.open && link({ lookback: 'custom', start: covered.from, end: covered.to });
   const time = formatTime(BigInt(found.at) * 1_000_000n).slice(11, 19);
   return (
     <header class="results-head">
@@ -61,6 +64,7 @@ export function Head({ address, found, shown, area, every, setEvery, again, onVi
       <Segmented label="Order" value={address.sort} onChange={(sort) => onView({ ...address, sort })}
         choices={[{ value: 'newest', label: 'Newest' }, { value: 'slowest', label: 'Slowest', what: byID ? undefined : 'The slowest matching traces in the whole time range' }]} />
       <div class="refresh">
+        {pinned && <a class="icon-button" href={pinned} aria-label="Pin these times, to share the link" title="Pin these times, to share the link"><Icon name="pin" /></a>}
         <select class="select" aria-label="Auto-refresh" value={every} onChange={(e) => setEvery(Number(e.currentTarget.value))}>
           <option value={0}>Refresh: off</option>
           <option value={5}>every 5 s</option>

@@ -24,6 +24,7 @@ import { otherOperations, quote, spanset } from '../../model/traceql';
 import { BreakdownLinks } from './breakdown-links';
 import { alertOn, callsOf, Charts } from './charts';
 import { Neighbours } from './neighbours';
+import { OperationNeighbours, useCallTree } from './operation-neighbours';
 import { searchParams, Slowest } from './slowest';
 import { VersionsPanel } from './versions';
 
@@ -46,6 +47,11 @@ export default function ServicePage() {
   const silentSince = row && withSilence([row], found.list, operation === undefined ? undefined : service)[0]!.silentSince;
   // No search selects the folded operations.
   const searched = operation === otherOperations ? undefined : operation;
+  const tree = useCallTree(service, searched === undefined ? undefined : row, range);
+  // A finding names the services that it affects, but not their operations. It affects this one if that calls the
+  // finding's service, or is in trouble.
+  const reaches = (f: { service: string }): boolean => f.service === service.name || Boolean(row?.trouble) || tree.state === 'failed'
+    || (tree.state === 'loaded' && Boolean(tree.answer.value?.nodes.some((n) => n.service === f.service)));
   return (
     <div class="page">
       <header class="page-head">
@@ -58,7 +64,7 @@ export default function ServicePage() {
         <nav class="page-links" aria-label="Other views of this service">
           <BreakdownLinks service={service} operation={operation} row={row} />
           <a class="button" href={rangeHref('/explore', { q: callsOf(service, row) })}>Explore</a>
-          <a class="button" href={rangeHref('/errors', serviceParams(service))}>Errors</a>
+          <a class="button" href={rangeHref('/errors', { ...serviceParams(service), ...(searched && { filter: searched }) })}>Errors</a>
           <a class="button" href={rangeHref('/map', { service: serviceLabel(service) })}>Map</a>
           <a class="button" href={rangeHref('/search', searchParams(service, searched))}>Traces</a>
           {row && alertOn(service, row) && <a class="button" href={alertOn(service, row, 'objective')}>Create objective</a>}
@@ -66,19 +72,20 @@ export default function ServicePage() {
       </header>
       {loaded?.serviceNamespaces && <Namespaces service={service} all={loaded.serviceNamespaces} />}
       <Firing range={range} service={service.name} operation={operation} />
-      <Findings found={found} range={range} marks={marks} service={service} operation={operation} />
+      <Findings found={operation === undefined ? found : { ...found, list: found.list.filter(reaches) }} range={range} marks={marks} service={service} operation={operation} />
       <Answered of={overview} what="the service">
         {(o) => (
           <>
             {row ? <Charts service={service} row={row} points={o} marks={marks} /> : <p class="panel nothing">No spans in this time range: {rangeWords(range)}.</p>}
-            <Objectives service={service.name} range={range} />
+            <Objectives service={service.name} operation={operation} range={range} />
             {o.operations && <Operations findings={found.list} service={service} overview={o} marks={marks} range={range} current={row} />}
           </>
         )}
       </Answered>
       <div class="panels">
-        <Neighbours service={service} range={range} />
-        <VersionsPanel service={service} range={range} />
+        {operation === undefined && <Neighbours service={service} range={range} />}
+        {searched !== undefined && row && <OperationNeighbours service={service} row={row} tree={tree} range={range} />}
+        <VersionsPanel service={service} operation={operation} range={range} />
         <Slowest service={service} operation={searched} range={range} />
       </div>
     </div>
@@ -150,8 +157,8 @@ function Operations({ findings, service, overview, marks, range, current }: Oper
   );
 }
 
-function Objectives({ service, range }: { service: string; range: ShownRange }) {
-  const list = useObjectives(range).filter((o) => o.service === service);
+function Objectives({ service, operation, range }: { service: string; operation?: string; range: ShownRange }) {
+  const list = useObjectives(range).filter((o) => o.service === service && (operation === undefined || operation === (o.normalizedOperation ?? o.operation)));
   if (list.length === 0) return null;
   return (
     <section class="panel figures-frame" aria-label="Objectives" tabIndex={0}>

@@ -9,21 +9,23 @@ import { serviceParams, type ServiceID } from '../../model/services';
 import { quote, spanset } from '../../model/traceql';
 import { callsOf } from './charts';
 
-/** The versions of a service, and where they differ. */
-export function VersionsPanel({ service, range }: { service: ServiceID; range: ShownRange }) {
+/** The versions of a service, and where they differ. With an operation, only its differences are listed. */
+export function VersionsPanel({ service, operation, range }: { service: ServiceID; operation?: string; range: ShownRange }) {
   const got = useCached(`versions ${range.name} ${JSON.stringify(service)}`, range.version, (signal) => getVersions(range, service, signal));
   return (
     <section class="panel" aria-label="Versions">
-      <div class="panel-head"><h2>Versions</h2>{got.state === 'loaded' && <Estimated from={got.answer.value.estimatedFrom} />}</div>
-      <Answered of={got} what="versions">{(all) => <List service={service} all={all} />}</Answered>
+      <div class="panel-head"><h2>Versions</h2>{operation !== undefined && <p class="quiet">The numbers cover the whole service</p>}{got.state === 'loaded' && <Estimated from={got.answer.value.estimatedFrom} />}</div>
+      <Answered of={got} what="versions">{(all) => <List service={service} operation={operation} all={all} />}</Answered>
     </section>
   );
 }
 
 const named = (version: string): string => version || 'none';
 
-function List({ service, all }: { service: ServiceID; all: Versions }) {
+function List({ service, operation, all }: { service: ServiceID; operation?: string; all: Versions }) {
   if (all.versions.every((v) => v.name === '')) return <p class="nothing">No spans with <code>service.version</code> in this time range.</p>;
+  const differencesOf = (v: Version) => v.differences.filter((d) => operation === undefined || d.name === operation);
+  const none = operation === undefined ? ', no operation differs significantly.' : ', this operation is not among those that differ most.';
   const seen = (v: Version): string =>
     [v.first > all.start + 2 * all.step && `since ${clockTime(v.first)}`, v.last < all.end - 4 * all.step && `until ${clockTime(v.last + all.step)}`].filter(Boolean).join(' ');
   return (
@@ -44,9 +46,9 @@ function List({ service, all }: { service: ServiceID; all: Versions }) {
             {v.against !== undefined && (
               <tr class="differences">
                 <td colSpan={5}>
-                  <span class="quiet">Compared with <bdi>{named(v.against)}</bdi>{v.differences.length === 0 ? ', no operation differs significantly.' : ':'}</span>
+                  <span class="quiet">Compared with <bdi>{named(v.against)}</bdi>{differencesOf(v).length === 0 ? none : ':'}</span>
                   <ul>
-                    {v.differences.map((d) => (
+                    {differencesOf(v).map((d) => (
                       <li key={d.kind + d.name}><a href={rangeHref('/service', { ...serviceParams(service, 'name'), operation: d.name, kind: d.kind })}><bdi>{d.name}</bdi></a> <Changed change={d} /></li>
                     ))}
                   </ul>

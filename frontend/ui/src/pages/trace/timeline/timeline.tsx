@@ -40,7 +40,7 @@ export function Timeline(p: Props) {
   const scroller = useRef<HTMLDivElement>(null);
   const size = useSize(scroller);
   const room = size.width || innerWidth;
-  const width = Math.min(nameWidth, Math.max(140, room * (room < 600 ? 0.5 : 0.7)));
+  const width = Math.min(nameWidth, Math.max(140, room * 0.7));
   const levels = useMemo(() => shownLevels(analysis, folded), [analysis, folded]);
 
   const toggle = (span: number): void => {

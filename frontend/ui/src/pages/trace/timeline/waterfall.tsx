@@ -47,7 +47,8 @@ export function Waterfall(p: Props) {
   const first = Math.max(0, Math.min(Math.floor(top / rowHeight), rows.length - visible) - overscan);
   const last = visible > 0 ? Math.min(rows.length, first + visible + 2 * overscan) : first;
   const pixels = Math.max(0, p.width - p.nameWidth - timePadding);
-  const indent = Math.min(12, (p.nameWidth * 0.55) / Math.max(1, t.levels));
+  // Indentation must leave room for the names, above all in a narrow column.
+  const indent = Math.min(12, (p.nameWidth * (p.nameWidth < 300 ? 0.15 : 0.55)) / Math.max(1, t.levels));
   const marks = useMemo(() => ticks(w.from, w.to, Math.max(2, Math.floor(pixels / 90))), [w, pixels]);
 
   // While only the scroll position changes, rows keep their identity, so Preact skips them.

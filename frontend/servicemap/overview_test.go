@@ -1,0 +1,50 @@
+package servicemap
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+func TestHarmHeadsTheList(t *testing.T) {
+	type period struct {
+		calls, errors int
+		took          time.Duration
+	}
+	const ms = time.Millisecond
+	w := Window{From: 1001, To: 1002, Step: 1, Now: rollups.Minute(2000).Time()}
+	o := NewOverview(w, false)
+	for name, periods := range map[string][2]period{
+		"outage":         {{5000, 0, 50 * ms}, {5000, 4000, 50 * ms}},
+		"small and slow": {{100, 0, time.Microsecond}, {100, 0, 900 * ms}},
+		"twice as slow":  {{9000, 0, 50 * ms}, {9000, 0, 100 * ms}},
+		"always failing": {{500, 300, 50 * ms}, {500, 300, 50 * ms}},
+		"almost dead":    {{4000, 800, 50 * ms}, {200, 0, 50 * ms}},
+		"calm":           {{8000, 0, 50 * ms}, {8000, 0, 50 * ms}},
+		"far faster":     {{300, 0, 30 * time.Second}, {300, 0, 400 * time.Microsecond}},
+		"recovered":      {{200, 100, 50 * ms}, {200, 0, 50 * ms}},
+	} {
+		s := rollups.Series{Key: rollups.Key{Service: name, Kind: 2}}
+		for i, p := range periods {
+			point := rollups.Point{Minute: rollups.Minute(1000 + i), Calls: float64(p.calls), Errors: float64(p.errors)}
+			for range p.calls {
+				point.Durations.Observe(int64(p.took))
+			}
+			s.Points = append(s.Points, point)
+		}
+		o.Add([]rollups.Series{s})
+	}
+	rows, _ := o.Services(100)
+	var got []string
+	for _, r := range rows {
+		if got = append(got, r.Name); r.Change != nil {
+			got[len(got)-1] += ": " + r.Change.Of
+		}
+	}
+	want := []string{"outage: errors", "small and slow: p95", "twice as slow: p95", "always failing", "almost dead: rate", "calm", "far faster: p95", "recovered: errors"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got  %q\nwant %q", got, want)
+	}
+}

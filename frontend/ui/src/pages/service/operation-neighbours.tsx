@@ -1,0 +1,128 @@
+import { getBreakdown, type Breakdown } from '../../api/breakdown';
+import type { Answer } from '../../api/http';
+import type { Row } from '../../api/services';
+import { getTotals, labelText, lacksOf, type Metrics } from '../../api/span-metrics';
+import { weighted } from '../../api/totals';
+import { useCached, type Cached } from '../../api/use-cached';
+import { rangeHref, type ShownRange } from '../../app/range';
+import { Answered } from '../../components/answered';
+import { ServiceName } from '../../components/service-name';
+import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
+import { plural } from '../../model/format';
+import { serviceParams, type ServiceID } from '../../model/services';
+import { rangeParams } from '../../model/time-range';
+import { failedCondition, spanset } from '../../model/traceql';
+import { narrow } from '../../model/traceql-query';
+import { callsOf } from './charts';
+import { calleesOf } from './operation-calls';
+
+// The service graph knows only services, so these panels read spans. That is why they cover at most a day, and are
+// not reloaded with every refresh of the page.
+const day = 86_400_000;
+const reloadAfter = 120_000;
+
+/** The number of rows shown. */
+const most = 50;
+
+interface Caller {
+  /** Empty for calls whose parent span is missing. */
+  name: string;
+  calls: number;
+  errors: number;
+  p95?: number;
+}
+
+async function getCallers(spans: string, row: Row, range: { from: number; to: number }, signal: AbortSignal): Promise<Answer<Caller[]>> {
+  const by = 'parent.resource.service.name';
+  const counting = { sampled: row.now.stored !== undefined, httpErrors: Boolean(row.now.httpErrors) };
+  const ask = (of: string, fn: string) => getTotals(weighted(`${of} | ${fn} by (${by})`, counting), range, signal);
+  const all = await Promise.all([
+    ask(spans, 'count_over_time()'), ask(narrow(spans, spanset(failedCondition(counting.httpErrors))), 'count_over_time()'), ask(spans, 'quantile_over_time(duration, .95)'),
+  ]);
+  // A missing value is the string "nil".
+  const byName = (a: Answer<Metrics>) => new Map(a.value.series.map((s) => [labelText(s.labels, by).replace(/^nil$/, ''), s.values[0] ?? undefined]));
+  const [calls, errors, p95] = all.map(byName);
+  const callers = [...calls].map(([name, n = 0]) => ({ name, calls: n, errors: errors.get(name) ?? 0, p95: p95.get(name) }));
+  return { value: callers.filter((c) => c.calls > 0).sort((a, b) => b.calls - a.calls), incomplete: lacksOf(all).incomplete };
+}
+
+const Head = ({ titles }: { titles: string[] }) => <thead><tr>{titles.map((t, i) => <th key={t} scope="col" class={i > 0 ? 'number' : ''}>{t}</th>)}</tr></thead>;
+
+const More = ({ of }: { of: unknown[] }) => (of.length === 0 ? <p class="nothing">None in this time range.</p> : of.length > most ? <p class="nothing">{of.length - most} more are left out.</p> : null);
+
+const lastDayOf = (range: ShownRange) => ({ from: Math.max(range.from, range.to - day + 60_000), to: range.to });
+
+const versionOf = (range: ShownRange): string => String(Math.floor(Number(range.version) / reloadAfter));
+
+/** Loads the merged call tree of an operation. Without a row, its value is null. */
+export function useCallTree(service: ServiceID, row: Row | undefined, range: ShownRange): Cached<Breakdown | null> {
+  const q = row ? callsOf(service, row) : '';
+  return useCached<Breakdown | null>(`call tree ${range.name} ${q}`, versionOf(range), async (signal) =>
+    (q ? getBreakdown({ q, ...rangeParams(lastDayOf(range)) }, signal) : { value: null, incomplete: null }));
+}
+
+/** Lists the callers and callees of one operation. */
+export function OperationNeighbours({ service, row, tree, range }: { service: ServiceID; row: Row; tree: Cached<Breakdown | null>; range: ShownRange }) {
+  const spans = callsOf(service, row);
+  const callers = useCached(`callers ${range.name} ${spans}`, versionOf(range), (signal) => getCallers(spans, row, lastDayOf(range), signal));
+  const scope = `Of this operation${range.to - range.from > day ? ', in the last day of the range' : ''}`;
+  const read = tree.state === 'loaded' ? tree.answer.value?.selection : undefined;
+  return (
+    <>
+      <section class="panel" aria-label="Callers">
+        <div class="panel-head"><h2>Callers</h2><p class="quiet">{scope}</p></div>
+        <Answered of={callers} what="callers">
+          {(list) => (
+            <div class="figures-frame">
+              <table class="figures" hidden={list.length === 0}>
+                <Head titles={['Name', 'Share of calls', 'Errors', 'p95']} />
+                <tbody>
+                  {list.slice(0, most).map((c) => (
+                    <tr key={c.name}>
+                      <th scope="row"><div class="row-name">{c.name ? <a href={rangeHref('/service', { name: c.name })}><ServiceName name={c.name} /></a> : <span class="quiet">No calling span</span>}</div></th>
+                      <td class="number">{formatPercent(c.calls / list.reduce((sum, o) => sum + o.calls, 0))}</td>
+                      <td class="number">{formatPercent(c.errors / c.calls)}</td>
+                      <td class="number">{c.p95 === undefined ? '–' : formatSeconds(c.p95)}</td>
+                    </tr>
+                  ))}
+                </tbody>
+              </table>
+              <More of={list} />
+            </div>
+          )}
+        </Answered>
+      </section>
+      <section class="panel" aria-label="Callees">
+        <div class="panel-head"><h2>Callees</h2><p class="quiet">{scope}{read?.sampled && `, from a sample of ${plural(read.requests, 'call')}`}</p></div>
+        <Answered of={tree} what="callees">
+          {(calls) => {
+            const list = calleesOf(calls?.nodes ?? []);
+            return (
+              <div class="figures-frame">
+                <table class="figures" hidden={list.length === 0}>
+                  <Head titles={['Name', 'Per call', 'Errors', 'Mean']} />
+                  <tbody>
+                    {list.slice(0, most).map((c, i) => (
+                      <tr key={i}>
+                        <th scope="row">
+                          <div class="row-name">
+                            {c.service && <a href={rangeHref('/service', serviceParams(c.service, 'name'))}><ServiceName {...c.service} /></a>}
+                            <a class="cut" title={c.operation} href={rangeHref('/service', { ...serviceParams(c.service ?? service, 'name'), operation: c.operation, ...(c.kind && { kind: c.kind }) })}><bdi>{c.operation}</bdi></a>
+                          </div>
+                        </th>
+                        <td class="number">{formatNumber(c.calls)}</td>
+                        <td class="number">{formatPercent(c.errors / c.calls)}</td>
+                        <td class="number">{formatSeconds(c.seconds / c.calls)}</td>
+                      </tr>
+                    ))}
+                  </tbody>
+                </table>
+                <More of={list} />
+              </div>
+            );
+          }}
+        </Answered>
+      </section>
+    </>
+  );
+}
