@@ -80,21 +80,23 @@ func TestCrashAtEveryStep(t *testing.T) {
 		for n := 0; n < traces && r.Kind == deletion.ByIDs; n += 3 {
 			ids = append(ids, n)
 		}
-		for step, crashed := 0, true; crashed; step++ {
-			id, writes := l.request(r, ids...), 0
-			crashed = false
+		for step, finished := 0, false; !finished; step++ {
+			id := l.request(r, ids...)
+			var writes atomic.Int64
+			var crashed atomic.Bool
 			_ = l.start(func(op, _ string, do func() error) error {
-				if crashed {
+				switch {
+				case crashed.Load():
 					return errDown
-				} else if op == "Read" || op == "ReadRange" || op == "Stat" || op == "List" {
+				case op == "Read" || op == "ReadRange" || op == "Stat" || op == "List" || writes.Add(1) <= int64(step/2):
 					return do()
-				} else if writes++; writes <= step/2 {
-					return do()
-				} else if crashed = true; step%2 == 1 {
-					_ = do()
+				case step%2 == 1:
+					_ = do() // the response is lost
 				}
+				crashed.Store(true)
 				return errDown
 			}).job(id).attempt(t.Context())
+			finished = !crashed.Load()
 
 			if n := l.spanCount(l.start(nil)); n != 2*traces && n != float64(2*(traces-deleted)) {
 				t.Fatalf("%s, step %d: %v spans after the crash, want all or only those that stay", r.Kind, step, n)
@@ -108,7 +110,7 @@ func TestCrashAtEveryStep(t *testing.T) {
 			if left := must(deletion.Unmatched(t.Context(), l.store, acme)); len(left) > 0 || len(l.holding("acme/deletions/", "alice")) > 0 {
 				t.Fatalf("%s, step %d: unmatched %v, and the query is in %v", r.Kind, step, left, l.holding("acme/deletions/", "alice"))
 			}
-			if !crashed && step < 12 {
+			if finished && step < 12 {
 				t.Fatalf("%s: only %d steps", r.Kind, step)
 			}
 			l.check(l.store.Delete(t.Context(), slices.DeleteFunc(l.holding("", ""), func(key string) bool { return slices.Contains(before, key) })...))
@@ -189,9 +191,9 @@ func TestSpansThatMoveAreMatched(t *testing.T) {
 	l.expect("afterwards", p, answersFor(t, without(spans, isAlice)))
 }
 
-func failing(prefix string, while *bool) func(op, key string, do func() error) error {
+func failing(prefix string, while *atomic.Bool) func(op, key string, do func() error) error {
 	return func(_, key string, do func() error) error {
-		if *while && strings.HasPrefix(key, prefix) {
+		if while.Load() && strings.HasPrefix(key, prefix) {
 			return fmt.Errorf("%w, looking for alice", errDown)
 		}
 		return do()
@@ -201,10 +203,11 @@ func failing(prefix string, while *bool) func(op, key string, do func() error) e
 // TestUnreadableSources hides what was found, and keeps the deletion open until the rest is searched.
 func TestUnreadableSources(t *testing.T) {
 	for _, what := range []string{"block", "ingester"} {
-		l, broken := newLab(t), what == "block"
+		l, broken := newLab(t), new(atomic.Bool)
+		broken.Store(what == "block")
 		spans := l.fill(60)
-		p := l.start(failing(backend.BlockPrefix(acme, l.manifest().Blocks[1].ID), &broken))
-		p.liveFails = !broken
+		p := l.start(failing(backend.BlockPrefix(acme, l.manifest().Blocks[1].ID), broken))
+		p.liveFails = !broken.Load()
 		dry := byQuery(aliceQuery)
 		dry.DryRun = true
 		if m := l.delete(p, dry).Match; m.Traces != 15 || !m.Estimated || !strings.HasPrefix(fmt.Sprint(m.WaitingFor), "["+what) {
@@ -226,7 +229,8 @@ func TestUnreadableSources(t *testing.T) {
 			t.Errorf("without the %s: %d traces are visible, want the 40 others and its 5", what, n)
 		}
 
-		broken, p.liveFails = false, false
+		broken.Store(false)
+		p.liveFails = false
 		l.check(p.job(id).attempt(t.Context()))
 		if r := l.record(id); r.State != deletion.Purging || r.Match.Traces != 20 || len(r.Match.WaitingFor) > 0 {
 			t.Errorf("when the %s is back: %+v", what, r)
@@ -288,9 +292,10 @@ func TestCancelAndTakeOver(t *testing.T) {
 // TestDeleteTenant deletes more traces than the tombstone names, with an unreadable block, a merge just before
 // the commit, and an ingester that is away at first.
 func TestDeleteTenant(t *testing.T) {
-	l, broken := newLab(t), true
+	l, broken := newLab(t), new(atomic.Bool)
+	broken.Store(true)
 	l.fill(60)
-	unreadable, merged := failing(backend.BlockPrefix(acme, l.manifest().Blocks[2].ID), &broken), false
+	unreadable, merged := failing(backend.BlockPrefix(acme, l.manifest().Blocks[2].ID), broken), false
 	p := l.start(func(op, key string, do func() error) error {
 		if op == "Put" && strings.Contains(key, "/tombstones/") && !merged {
 			merged = true

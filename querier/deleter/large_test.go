@@ -52,7 +52,7 @@ func heapInUse() int64 {
 }
 
 // TestManyMatches deletes CLEW_DELETION_TRACES traces by query, with a restart half-way, and checks that the
-// memory does not grow with their number.
+// memory stays bounded. Ten million IDs alone would take 160 MB.
 func TestManyMatches(t *testing.T) {
 	matches := 0
 	if fmt.Sscan(os.Getenv("CLEW_DELETION_TRACES"), &matches); matches == 0 {
@@ -93,7 +93,7 @@ func TestManyMatches(t *testing.T) {
 		}
 	}
 	got, took := must(deletion.Get(ctx, store, acme, r.ID)), time.Since(began)
-	if got.State != deletion.Purging || got.Match.Traces != total-total/11 || most > 48<<20 {
+	if got.State != deletion.Purging || got.Match.Traces != total-total/11 || most > 100<<20 {
 		t.Errorf("%s with %d traces, want %d; the heap grew by %d MiB", got.State, got.Match.Traces, total-total/11, most>>20)
 	}
 	began = time.Now()

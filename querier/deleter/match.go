@@ -140,15 +140,12 @@ func (m *matches) checkLimit(traces int) error {
 	return nil
 }
 
-func (m *matches) addOthers(ctx context.Context, query string, start, end uint64) error {
-	if m.o.Also == nil {
-		return nil
+// others returns the matches in places that queriers do not search.
+func (j *job) others(ctx context.Context, query string, start, end uint64) ([]trace.ID, error) {
+	if j.o.Also == nil {
+		return nil, nil
 	}
-	ids, err := m.o.Also(ctx, m.tenant, query, start, end)
-	if err != nil {
-		return incomplete{err.Error()}
-	}
-	return m.add(ctx, ids)
+	return j.o.Also(ctx, j.tenant, query, start, end)
 }
 
 // checkpoint stores the matches, and then the record that names them.
@@ -231,12 +228,13 @@ func (j *job) matchQuery(ctx context.Context, text string, start, end uint64) er
 		for _, k := range round.Failed {
 			tried[k] = true
 		}
-		if err = m.parts.Add(ctx, searched); err == nil && round.Last {
-			err = m.addOthers(ctx, text, start, end)
+		var others []trace.ID
+		if round.Last {
+			if others, err = j.others(ctx, text, start, end); err != nil {
+				missing = append(missing, err.Error())
+			}
 		}
-		if others := incomplete(nil); errors.As(err, &others) {
-			missing = append(missing, others...)
-		} else if err != nil {
+		if err := errors.Join(m.parts.Add(ctx, searched), m.add(ctx, others)); err != nil {
 			return err
 		}
 		err = m.checkpoint(ctx, func(match *deletion.Match) {

@@ -15,6 +15,8 @@ const (
 	// recentTime limits the time for listing the traces of a tenant's blocks, so that a deletion of any size
 	// takes effect within seconds.
 	recentTime = 3 * time.Second
+	// recentTimeout keeps an ingester or an archive that hangs from delaying the deletion of the blocks for long.
+	recentTimeout = 30 * time.Second
 	// dropAttempts is how often the blocks are listed again because a merge has replaced some of them.
 	dropAttempts = 5
 )
@@ -65,7 +67,9 @@ func (j *job) listRecent(ctx context.Context, s *manifest.State) error {
 	if err != nil {
 		return err
 	}
-	round, err := j.round(ctx, query, &search.Enumeration{For: recentTime, MaxTraces: j.recentTraces, LiveAnyway: true, Found: m.add})
+	listing, cancel := context.WithTimeout(ctx, recentTimeout)
+	defer cancel()
+	round, err := j.round(listing, query, &search.Enumeration{For: recentTime, MaxTraces: j.recentTraces, LiveAnyway: true, Found: m.add})
 	if err != nil {
 		return err
 	}
@@ -73,8 +77,12 @@ func (j *job) listRecent(ctx context.Context, s *manifest.State) error {
 	if round.MissingLive { // an unreadable block is deleted like the others
 		missing = withMissing(missing, round)
 	}
-	if err := m.addOthers(ctx, everyTrace, 0, 0); err != nil && !errors.As(err, new(incomplete)) {
-		return err // other places delete by Tombstone.StoredBefore, so their traces are only counted
+	counting, cancel := context.WithTimeout(ctx, recentTime)
+	defer cancel()
+	// Other places delete by Tombstone.StoredBefore, so an error only lowers the count.
+	others, _ := j.others(counting, everyTrace, 0, 0)
+	if err := m.add(ctx, others); err != nil {
+		return err
 	}
 	err = m.checkpoint(ctx, func(match *deletion.Match) {
 		setProgress(match, round)
