@@ -115,4 +115,7 @@ func TestArchive(t *testing.T) {
 			}
 		}
 	})
+	if out, err := clew(t, "inspect", "bucket", "--data-dir", c.DataDir); err != nil || strings.Contains(out, "/archive/") {
+		t.Errorf("clew inspect does not know the archive: %v\n%s", err, out)
+	}
 }

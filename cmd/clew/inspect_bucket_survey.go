@@ -13,8 +13,6 @@ import (
 	"github.com/oklog/ulid/v2"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/clewtrace/clew/cluster/duty"
-	"github.com/clewtrace/clew/remotewrite"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
@@ -22,7 +20,6 @@ import (
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // storeReport is what clew inspect bucket prints.
@@ -134,7 +131,7 @@ func (r *storeReport) sort(found map[tenant.ID]*listed, o backend.Object) {
 	r.Bytes += o.Size
 	part := strings.Split(o.Key, "/")
 	id, err := tenant.Parse(part[0])
-	if err == nil && len(part) == 2 && (part[1] == limits.Object || o.Key == duplicates.TableKey(id)) || err == nil && len(part) == 3 && (part[1] == duty.Folder || part[1] == remotewrite.WatermarkFolder) {
+	if class, _ := backend.Classify(o.Key); class == backend.State || class == backend.Archive || err == nil && o.Key == duplicates.TableKey(id) {
 		return
 	}
 	if err != nil || len(part) < 3 {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
@@ -12,9 +11,6 @@ import (
 	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
 )
-
-// indexTimeout limits how long a store that hangs can delay lookups of traces that are not archived.
-const indexTimeout = 2 * time.Second
 
 // Trace implements frontend.Querier.
 func (s *Service) Trace(ctx context.Context, t tenant.ID, id trace.ID, within storage.TimeRange) (*trace.Trace, storage.Completeness, error) {
@@ -38,7 +34,7 @@ func (s *Service) Traces(ctx context.Context, t tenant.ID, ids []trace.ID, withi
 		return nil, c, err
 	}
 	for _, one := range t.Each() {
-		if err := s.addCopies(ctx, one, ids, out); ctx.Err() != nil {
+		if err := s.addCopies(ctx, one, ids, out, c.Complete()); ctx.Err() != nil {
 			return nil, c, ctx.Err()
 		} else if errors.As(err, new(*memory.FullError)) {
 			return nil, c, err
@@ -51,16 +47,15 @@ func (s *Service) Traces(ctx context.Context, t tenant.ID, ids []trace.ID, withi
 
 // addCopies merges a tenant's archived copies into the traces in out. It continues after an error, and
 // returns the last one.
-func (s *Service) addCopies(ctx context.Context, t tenant.ID, ids []trace.ID, out []*trace.Trace) error {
-	step, cancel := context.WithTimeout(ctx, indexTimeout)
-	has, failed := s.o.Store.Has(step, t, ids)
-	cancel()
-	if failed != nil {
-		if !slices.Contains(has, true) && !slices.Contains(out, nil) {
-			return nil // every trace was found, and none is known to be archived
-		}
+func (s *Service) addCopies(ctx context.Context, t tenant.ID, ids []trace.ID, out []*trace.Trace, complete bool) error {
+	// Only the archive can say whether a missing trace exists. Waiting for it gains nothing if the answer is
+	// incomplete already, or if every trace was found.
+	missing := slices.Contains(out, nil)
+	has, failed := s.o.Store.Has(ctx, t, ids, missing && complete)
+	if !missing {
+		failed = nil
+	} else if failed != nil {
 		s.count("read", failed)
-		return failed
 	}
 	for i := range ids {
 		if !has[i] {

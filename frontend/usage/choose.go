@@ -170,7 +170,7 @@ func (s *Service) profile(ctx context.Context, t tenant.ID, state *manifest.Stat
 		})
 	}
 	_ = g.Wait() // the functions return no error
-	c.Gets, c.Bytes = reads.Requests(), reads.Bytes.Load()
+	c.Gets, c.Bytes = reads.Gets.Load(), reads.Bytes.Load()
 	borrow(blocks)
 	return ctx.Err()
 }

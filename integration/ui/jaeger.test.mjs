@@ -86,6 +86,9 @@ test("Jaeger's UI searches, shows a trace, and who calls whom", { skip }, async 
   await page.locator('.span-row .span-view').first().click();
   await page.locator('.detail-row').first().waitFor();
   assert.match(await text('.detail-row'), /service\.version/);
+  await page.getByRole('button', { name: 'Archive Trace' }).click();
+  await page.getByText('This trace has been archived.').waitFor();
+  assert.equal((await (await fetch(`${clew.ui}/api/clew/archive`)).json()).traces[0].spans, Number(spans));
 
   await page.goto(`${clew.ui}/dependencies`);
   await page.waitForFunction(() => document.querySelectorAll('svg circle').length >= 15);

@@ -96,8 +96,9 @@ type Store struct {
 
 	// writeMu serializes the replacement of indexes. It is the only protection on a store without
 	// conditional writes, which only one process uses.
-	writeMu sync.Mutex
-	indexes indexCache
+	writeMu   sync.Mutex
+	indexes   indexCache
+	refreshes refreshes
 }
 
 // New returns the archives in a store.
@@ -124,9 +125,10 @@ func (s *Store) List(ctx context.Context, t tenant.ID) ([]Entry, error) {
 }
 
 // Has reports which of some traces have an entry, as of a few seconds ago. A deleted trace has one until it
-// is purged. After an error, the result is from the last index that could be read, if any.
-func (s *Store) Has(ctx context.Context, t tenant.ID, ids []trace.ID) ([]bool, error) {
-	x, err := s.cachedIndex(ctx, t, cacheAge)
+// is purged. Unless patient is set, it waits only briefly for the store. After an error, the result is from
+// the last index that could be read, if any.
+func (s *Store) Has(ctx context.Context, t tenant.ID, ids []trace.ID, patient bool) ([]bool, error) {
+	x, err := s.indexWithoutHanging(ctx, t, patient)
 	has := make([]bool, len(ids))
 	for i := 0; x != nil && len(x.Traces) > 0 && i < len(ids); i++ {
 		has[i] = x.entry(ids[i].String()) != nil

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -370,7 +371,9 @@ func TestLookupsShareTheIndex(t *testing.T) {
 		f, reads := newFixture(t), 0
 		f.add(1, 1)
 		reader := f.process(func(_, _ string, do func() error) error { reads++; return do() })
-		has := func() []bool { return at.Must(reader.Has(t.Context(), at.Tenant, []trace.ID{at.ID(1), at.ID(2)})) }
+		has := func() []bool {
+			return at.Must(reader.Has(t.Context(), at.Tenant, []trace.ID{at.ID(1), at.ID(2)}, true))
+		}
 		has()
 		f.add(1, 2) // replaces the object that the reader knows
 		f.add(2, 1)
@@ -384,6 +387,43 @@ func TestLookupsShareTheIndex(t *testing.T) {
 		time.Sleep(cacheAge)
 		if got := has(); got[0] || !got[1] {
 			t.Errorf("later: %v", got)
+		}
+	})
+}
+
+func TestHangingStoreDelaysOnlyTheFirstLookup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.add(1, 1)
+		var hangs atomic.Bool
+		reader := f.process(func(_, _ string, do func() error) error {
+			if !hangs.Load() {
+				return do()
+			}
+			time.Sleep(refreshTimeout)
+			return context.DeadlineExceeded
+		})
+		lookUp := func() (time.Duration, error) {
+			began := time.Now()
+			has, err := reader.Has(t.Context(), at.Tenant, []trace.ID{at.ID(1)}, false)
+			if !has[0] {
+				t.Error("the archived trace is forgotten")
+			}
+			return time.Since(began), err
+		}
+		at.Must(lookUp())
+		hangs.Store(true)
+		time.Sleep(cacheAge)
+		for i := range 60 {
+			if took, err := lookUp(); err == nil || took > patience || i > 0 && took > impatience {
+				t.Errorf("lookup %d: %v after %s", i, err, took)
+			}
+			time.Sleep(time.Second)
+		}
+		hangs.Store(false)
+		time.Sleep(refreshTimeout)
+		if _, err := lookUp(); err != nil {
+			t.Errorf("after the outage: %v", err)
 		}
 	})
 }

@@ -191,19 +191,25 @@ func (c *indexCache) expire(t tenant.ID) {
 	}
 }
 
+// get returns the last index that was read, or nil, and whether it was current at most maxAge ago.
+func (c *indexCache) get(t tenant.ID, maxAge time.Duration) (x *index, fresh bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e := c.tenants[t]
+	return e.x, e.x != nil && !e.stale && time.Since(e.read) < maxAge
+}
+
 // cachedIndex returns an index that was current at most maxAge ago. With an error it returns the last
 // index that it has read, or nil.
 func (s *Store) cachedIndex(ctx context.Context, t tenant.ID, maxAge time.Duration) (*index, error) {
 	c, began := &s.indexes, time.Now()
-	c.mu.Lock()
-	e := c.tenants[t]
-	c.mu.Unlock()
-	if e.x != nil && !e.stale && began.Sub(e.read) < maxAge {
-		return e.x, nil
+	known, fresh := c.get(t, maxAge)
+	if fresh {
+		return known, nil
 	}
-	x, err := s.readIndex(ctx, t, e.x)
+	x, err := s.readIndex(ctx, t, known)
 	if err != nil {
-		return e.x, err
+		return known, err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
