@@ -31,16 +31,17 @@ type Retention struct {
 	MonthlyCost float64 `json:"monthlyCost,omitempty"`
 }
 
-// Deletion is an unfinished deletion. It never has the query, which may name a secret.
+// Deletion is an unfinished deletion. All readers see it, so it names neither the query, nor the
+// attribute, nor the reason.
 type Deletion struct {
-	ID        string         `json:"id"`
-	Kind      deletion.Kind  `json:"kind"`
-	Attribute string         `json:"attribute,omitempty"`
-	State     deletion.State `json:"state"`
-	By        string         `json:"by,omitempty"`
-	Created   int64          `json:"created"`
-	Deadline  int64          `json:"deadline,omitempty"`
-	Traces    int            `json:"traces"`
+	ID       string         `json:"id"`
+	Kind     deletion.Kind  `json:"kind"`
+	Redacts  bool           `json:"redacts,omitempty"` // it removes one attribute, and keeps the spans
+	State    deletion.State `json:"state"`
+	By       string         `json:"by,omitempty"`
+	Created  int64          `json:"created"`
+	Deadline int64          `json:"deadline,omitempty"`
+	Traces   int            `json:"traces"`
 	// Searched is the progress of matching, from 0 to 1.
 	Searched   *float64 `json:"searched,omitempty"`
 	Step       string   `json:"step,omitempty"`
@@ -109,7 +110,7 @@ func (s *Service) retentionRows(t tenant.ID, rules []retention.RuleUsage) []Rete
 }
 
 func describeDeletion(r *deletion.Record) Deletion {
-	d := Deletion{ID: r.ID.String(), Kind: r.Kind, Attribute: r.Attribute, State: r.State, By: r.User, Created: r.Created.UnixMilli(),
+	d := Deletion{ID: r.ID.String(), Kind: r.Kind, Redacts: r.Attribute != "", State: r.State, By: r.User, Created: r.Created.UnixMilli(),
 		Traces: max(r.Match.Traces, r.Traces.Count()), Step: string(r.Purge.Step), WaitingFor: r.Purge.WaitingFor}
 	if !r.Deadline.IsZero() {
 		d.Deadline = r.Deadline.UnixMilli()

@@ -50,7 +50,8 @@ export interface RetentionRow {
 export interface OpenDeletion {
   id: string;
   kind: 'traces' | 'query' | 'all';
-  attribute?: string;
+  /** It removes one attribute, and keeps the spans. */
+  redacts?: boolean;
   state: 'matching' | 'purging';
   by?: string;
   created: number;

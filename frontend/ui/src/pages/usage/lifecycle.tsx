@@ -62,7 +62,7 @@ export function Deletions({ of: { deletions } }: { of: UsageReport }) {
           <tbody>
             {deletions.map((d) => (
               <tr key={d.id}>
-                <th scope="row">{d.attribute && <><code>{d.attribute}</code> from </>}{what(d)}</th>
+                <th scope="row">{d.redacts && 'one attribute from '}{what(d)}</th>
                 <td class="usage-progress">{progressWords(d)}</td>
                 <td><bdi>{d.by ?? '–'}</bdi></td>
                 <td>{clockTime(d.created)}</td>
