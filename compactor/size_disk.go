@@ -12,6 +12,7 @@ import (
 
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -139,9 +140,12 @@ func (c *Compactor) netGrowth(all []cohort, now time.Time) (perSecond float64) {
 		}
 		own, kept := all[:n], forecastTime
 		bytes := 0.0
-		if retention := c.cfg.RetentionOf(id); retention > 0 {
-			expiring, _ := oldest(own, math.MaxInt64, now.Add(forecastTime-retention))
-			bytes, kept = -float64(bytesOf(expiring)), min(kept, retention+time.Hour)
+		policy := c.knownPolicy(id)
+		if freed, ok := freedByRules(own, policy, now); ok {
+			bytes = -float64(freed)
+		} else if longest := orZero(policy.Longest()); longest > 0 {
+			expiring, _ := oldest(own, math.MaxInt64, now.Add(forecastTime-longest))
+			bytes, kept = -float64(bytesOf(expiring)), min(kept, longest+time.Hour)
 		}
 		bytes += growth(own, now, forecastTime) * kept.Seconds()
 		if limit := c.cfg.retentionBytes(id); limit > 0 {
@@ -150,6 +154,25 @@ func (c *Compactor) netGrowth(all []cohort, now time.Time) (perSecond float64) {
 		perSecond, all = perSecond+bytes/forecastTime.Seconds(), all[n:]
 	}
 	return perSecond
+}
+
+// freedByRules estimates the bytes that a tenant's retention rules will free during the next day. ok is false
+// until they have thinned a day of data. From then on, steady traffic keeps the bytes of each age as they are,
+// so the blocks grow only by what is left of the oldest day, until that reaches the longest retention.
+func freedByRules(own []cohort, p *retention.Policy, now time.Time) (bytes int64, ok bool) {
+	first := time.Unix(0, own[0].committed)
+	if p.Shortest() == p.Longest() || now.Sub(first)-forecastTime < max(p.Shortest(), forecastTime) {
+		return 0, false
+	}
+	storedBy := func(t time.Time) int64 {
+		some, _ := oldest(own, math.MaxInt64, t)
+		return bytesOf(some)
+	}
+	bytes = storedBy(now.Add(-forecastTime)) - storedBy(now.Add(-2*forecastTime))
+	if now.Sub(first)+forecastTime < p.Longest() {
+		bytes -= storedBy(first.Add(forecastTime - 1))
+	}
+	return bytes, true
 }
 
 // forecast exports when the disk will be full, and warns if that is within a day.

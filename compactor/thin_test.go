@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -417,6 +418,26 @@ func TestThinningWithSizeLimit(t *testing.T) {
 			t.Errorf("the configured retention is %v s", got)
 		}
 	})
+}
+
+// Each day brings 1,000 bytes, of which the example rules keep 150 for 30 days and 50 for 90.
+func TestDiskForecastWithRules(t *testing.T) {
+	l, now := newRulesLab(t, 1, exampleRules, nil), time.Now()
+	for days, want := range map[int]float64{2: 1000, 20: 150, 60: 50, 90: 0} {
+		var all []cohort
+		for age := time.Duration(days)*day - time.Minute; age > 0; age -= day {
+			bytes := int64(50)
+			if age < 3*day {
+				bytes = 1000
+			} else if age < 30*day {
+				bytes = 150
+			}
+			all = append(all, cohort{tenant: thinned, committed: now.Add(-age).UnixNano(), bytes: bytes})
+		}
+		if got := l.c.netGrowth(all, now) * day.Seconds(); math.Abs(got-want) > 1 {
+			t.Errorf("after %d days the blocks grow by %v bytes a day, want %v", days, got, want)
+		}
+	}
 }
 
 func TestThinningBesideADamagedBlock(t *testing.T) {
