@@ -29,6 +29,10 @@ func (e *Error) Error() string { return e.Msg }
 // HTTPStatus is the status of the response.
 func (e *Error) HTTPStatus() int { return e.Code }
 
+// Restricted reports whether the caller is a namespace-restricted user. Use it only to refuse a feature or to
+// withhold the text of an error: spans are redacted where they are read.
+func Restricted(ctx context.Context) bool { return redact.FromContext(ctx) != nil }
+
 // BadParam returns an error with status 400 for an invalid parameter.
 func BadParam(name, format string, args ...any) error {
 	return &Error{http.StatusBadRequest, "parameter " + name + ": " + fmt.Sprintf(format, args...)}

@@ -12,7 +12,6 @@ import (
 	"github.com/clewtrace/clew/distributor"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/incidents"
-	"github.com/clewtrace/clew/frontend/usage"
 	"github.com/clewtrace/clew/gateway"
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/querier"
@@ -24,6 +23,7 @@ import (
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
+	"github.com/clewtrace/clew/storage/usage"
 )
 
 //go:generate go test -count=1 -run "^(TestReference|TestReasons|TestMetrics)$" . -update

@@ -22,7 +22,6 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -64,7 +63,7 @@ func (s *Service) Check(ctx context.Context, t tenant.ID) error {
 	switch {
 	case t.Many():
 		return &frontend.Error{Code: http.StatusBadRequest, Msg: "the archive belongs to one tenant: open only that tenant to see or change it"}
-	case redact.FromContext(ctx) != nil:
+	case frontend.Restricted(ctx):
 		return &frontend.Error{Code: http.StatusForbidden, Msg: "namespace-restricted users cannot list or change the archive, whose notes may mention data that is hidden from them"}
 	}
 	if err := s.o.Ready(); err != nil {

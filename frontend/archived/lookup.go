@@ -5,10 +5,10 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -61,7 +61,7 @@ func (s *Service) addCopies(ctx context.Context, t tenant.ID, ids []trace.ID, ou
 		if !has[i] {
 			continue
 		}
-		whole, err := s.withCopy(ctx, t, ids[i], out[i])
+		whole, err := s.o.Store.WithCopy(ctx, t, ids[i], out[i])
 		if s.count("read", err); err != nil {
 			failed = err
 		} else {
@@ -71,33 +71,10 @@ func (s *Service) addCopies(ctx context.Context, t tenant.ID, ids []trace.ID, ou
 	return failed
 }
 
-// withCopy returns the union of a trace, which may be nil, and its archived copy.
-func (s *Service) withCopy(ctx context.Context, t tenant.ID, id trace.ID, found *trace.Trace) (*trace.Trace, error) {
-	data, redactions, err := s.o.Store.Read(ctx, t, id)
-	if err != nil || data == nil {
-		return found, err
-	}
-	copied, err := trace.AssembleFor(ctx, data)
-	if err == nil {
-		copied, err = redact.FromContext(ctx).Trace(ctx, copied)
-	}
-	if err != nil || found == nil {
-		return copied, err
-	}
-	if err := memory.Of(ctx).Charge(int64(found.WireSize() + copied.WireSize())); err != nil {
-		return nil, err
-	}
-	// The querier may not know of a new redaction yet. Its spans would then differ from their copies.
-	if data, err = redactions.Strip(ctx, found.Wire()); err != nil {
-		return nil, err
-	}
-	return trace.AssembleFor(ctx, data, copied.Wire())
-}
-
 // reportFailure marks a result as incomplete. Namespace-restricted users get neither counts nor causes.
 func reportFailure(ctx context.Context, c *storage.Completeness, err error) {
 	failed := storage.FailedSource{Name: "the archive", Reason: "ask the operator of Clew"}
-	if redact.FromContext(ctx) == nil {
+	if !frontend.Restricted(ctx) {
 		failed.Reason = err.Error()
 		c.SourcesPlanned++
 	}

@@ -56,7 +56,7 @@ func (s *Service) matches(ctx context.Context, t tenant.ID, id trace.ID, program
 	defer done()
 	found, _, err := s.FullQuerier.Trace(ctx, t, id, storage.TimeRange{}) // the caller's own search reports unreadable blocks
 	if err == nil {
-		found, err = s.withCopy(ctx, t, id, found)
+		found, err = s.o.Store.WithCopy(ctx, t, id, found)
 	}
 	if err != nil || found == nil {
 		return false, err

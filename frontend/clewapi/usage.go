@@ -1,17 +1,20 @@
 package clewapi
 
 import (
+	"errors"
 	"net/http"
 	"strconv"
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/usage"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/usage"
 )
 
 // The default and the maximum number of rows for each dimension of usage.
 const defaultUsageRows, maxUsageRows = 50, 1000
+
+var usageStatus = map[error]int{usage.ErrManyTenants: http.StatusBadRequest, usage.ErrRestricted: http.StatusForbidden, usage.ErrUnavailable: http.StatusServiceUnavailable}
 
 type usageAnswer struct {
 	answer
@@ -26,6 +29,11 @@ func Usage(s *usage.Service) []Route {
 			return nil, err
 		}
 		report, c, err := s.Report(r.Context(), t, req)
+		for cause, code := range usageStatus {
+			if errors.Is(err, cause) {
+				return nil, &frontend.Error{Code: code, Msg: err.Error()}
+			}
+		}
 		out := &usageAnswer{Report: report}
 		out.addCompleteness(&c)
 		return out, err

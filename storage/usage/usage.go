@@ -19,13 +19,13 @@ package usage
 
 import (
 	"context"
-	"net/http"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/backend"
@@ -50,6 +50,13 @@ type Config struct {
 
 // DefaultConfig has no price, and samples about half a million spans.
 func DefaultConfig() Config { return Config{Currency: "USD", SamplePages: 64} }
+
+// The reasons for which a report is refused.
+var (
+	ErrManyTenants = errors.New("usage is reported for one tenant at a time: open only that tenant")
+	ErrRestricted  = errors.New("namespace-restricted users cannot see usage, because it describes the attributes and sizes of all namespaces")
+	ErrUnavailable = errors.New("the store cannot be used")
+)
 
 // cacheBytes limits the memory of cached profiles.
 const cacheBytes = 32 << 20
@@ -104,12 +111,12 @@ func (s *Service) Report(ctx context.Context, t tenant.ID, req *Request) (*Repor
 	var c storage.Completeness
 	switch {
 	case t.Many():
-		return nil, c, &frontend.Error{Code: http.StatusBadRequest, Msg: "usage is reported for one tenant at a time: open only that tenant"}
+		return nil, c, ErrManyTenants
 	case redact.FromContext(ctx) != nil:
-		return nil, c, &frontend.Error{Code: http.StatusForbidden, Msg: "namespace-restricted users cannot see usage, because it describes the attributes and sizes of all namespaces"}
+		return nil, c, ErrRestricted
 	}
 	if err := s.o.Ready(); err != nil {
-		return nil, c, &frontend.Error{Code: http.StatusServiceUnavailable, Msg: err.Error()}
+		return nil, c, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
 	state, err := s.o.Manifest(ctx, t)
 	if err != nil {

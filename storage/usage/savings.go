@@ -12,7 +12,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
@@ -131,7 +130,7 @@ func (s *Service) expireHealthChecks(t tenant.ID, all *sums, rules []retention.R
 	var sum amount
 	var conditions []string
 	for _, k := range largestFirst(all.healthChecks) {
-		ruled := slices.ContainsFunc(rules, func(r retention.RuleUsage) bool { return strings.Contains(r.Query, canonical(k.name.name)) })
+		ruled := slices.ContainsFunc(rules, func(r retention.RuleUsage) bool { return strings.Contains(bare(r.Query), bare(k.name.name)) })
 		if !k.name.summary && !ruled && len(conditions) < maxConditions {
 			conditions = append(conditions, k.name.name)
 			sum.add(*all.healthChecks[k])
@@ -151,14 +150,8 @@ func (s *Service) expireHealthChecks(t tenant.ID, all *sums, rules []retention.R
 		File:        rulesFile, Config: s.rulesConfig(t, append([]retention.RuleUsage{rule}, rules...))}}
 }
 
-// canonical returns a condition as the stored form of a rule has it.
-func canonical(condition string) string {
-	q, err := traceql.Parse("{ " + condition + " }")
-	if err != nil {
-		return condition
-	}
-	return strings.Trim(q.String(), "{ }")
-}
+// bare removes the characters in which the stored form of a query may differ from the written one.
+var bare = strings.NewReplacer(" ", "", `"`, "", "`", "", "(", "", ")", "").Replace
 
 // thin suggests keeping only a share of the older traces without errors.
 func (s *Service) thin(t tenant.ID, all *sums, blocks []blockUsage, a axis) []Saving {
