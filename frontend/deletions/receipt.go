@@ -107,5 +107,8 @@ func ReceiptOf(r *deletion.Record, now time.Time) *Receipt {
 	if r.DeletesTenant() && m.Estimated && !r.DryRun {
 		out.Notes = append([]string{"All blocks were deleted. Late spans stay out only for the tenant's newest traces."}, out.Notes...)
 	}
+	if r.Attribute != "" && r.State == deletion.Finished && !r.DryRun && r.Purge.Blocks == 0 {
+		out.Notes = append([]string{"No block had this attribute in the selected traces, or an earlier deletion has removed it. Check its key and its scope."}, out.Notes...)
+	}
 	return out
 }

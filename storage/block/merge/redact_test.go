@@ -14,6 +14,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/block/formattest"
 	"github.com/clewtrace/clew/storage/block/read"
@@ -21,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/redaction"
 	"github.com/clewtrace/clew/storage/redaction/redactiontest"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
 )
@@ -174,5 +176,29 @@ func TestRedactedBlockNeverHadTheAttribute(t *testing.T) {
 				t.Errorf("%+v, columns by %+v: the block differs from one that never had the attributes", selection, promotion)
 			}
 		}
+	}
+}
+
+// TestRetryEqualsRewrittenSpanByBytes checks that the cheap comparison of spans suffices for a retry that
+// arrives after the rewrite.
+func TestRetryEqualsRewrittenSpanByBytes(t *testing.T) {
+	rules := redaction.List{{Attribute: redaction.Attribute{Key: "password"}, Traces: redaction.IDs(trace.ID{2})},
+		{Attribute: redaction.Attribute{Key: "pin"}, StartedBefore: math.MaxUint64}}
+	retry := plantedBlock(t, 10, write.DefaultPromotion())
+	rewritten := mergeBlocks(t, []*read.Block{retry}, Options{Redactions: rules}).open(t, 0, nil)
+	identities := func(b *read.Block, rules redaction.List) [][32]byte {
+		parts, _ := b.Parts(t.Context())
+		batches, err := parts[0].(storage.Scanner).Batches(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		ids, err := redact.Attributes(batches[0], rules).(storage.Identifier).Identities(t.Context(), trace.SameBytes, []uint32{0, 1, 2})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return ids
+	}
+	if want := identities(rewritten, nil); !slices.Equal(identities(retry, rules), want) || slices.Equal(identities(retry, nil), want) {
+		t.Error("the spans must be equal without the attributes, and differ with them")
 	}
 }

@@ -168,14 +168,14 @@ func (b *withoutAttributes) keptKeys(ctx context.Context, of storage.FieldOf, ke
 	return kept, nil
 }
 
-// Identities implements storage.Identifier. Spans with the same bytes stay equal when an attribute is
-// removed, so trace.SameBytes needs no redaction.
+// Identities implements storage.Identifier. A merge removes the same bytes, so trace.SameBytes still finds
+// a retry of a span that was rewritten.
 func (b *withoutAttributes) Identities(ctx context.Context, by trace.Likeness, rows []uint32) ([][32]byte, error) {
 	all, ok := b.all.(storage.Identifier)
 	if !ok {
 		return nil, fmt.Errorf("a batch of type %T cannot identify duplicate spans", b.all)
 	}
-	if by == trace.SameBytes || len(rows) == 0 {
+	if len(rows) == 0 {
 		return all.Identities(ctx, by, rows)
 	}
 	t, err := b.TraceIDs(ctx)
