@@ -77,8 +77,8 @@ func New(o Options) *Runner {
 	}
 	f := promauto.With(o.Registerer)
 	return &Runner{o: o,
-		owned:    f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_duty_tenants", Help: "Tenants for which this process runs remote write or rules."}, []string{"duty"}),
-		restarts: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_duty_restarts_total", Help: "Times that remote write or the rules of a tenant restarted from their saved state, after an error or because the state had changed in the store."}, []string{"duty"}),
+		owned:    f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_duty_tenants", Help: "Tenants for which this process runs remote write, rules or findings."}, []string{"duty"}),
+		restarts: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_duty_restarts_total", Help: "Times that remote write, the rules or the findings of a tenant restarted from their saved state, after an error or because the state had changed in the store."}, []string{"duty"}),
 	}
 }
 

@@ -182,13 +182,16 @@ func (c *config) checkForwarding(log *slog.Logger) error {
 	return c.keyError("distributor.forward_file", "%w", err)
 }
 
-// checkDuties refuses remote write and rules on a frontend without a store.
+// checkDuties refuses remote write, rules and notifications on a frontend without a store.
 func (c *config) checkDuties() error {
 	var errs []error
 	for _, d := range [][2]string{{"remote_write.file", c.RemoteWrite.File}, {"ruler.path", c.Ruler.Path}} {
 		if d[1] != "" && c.roles()&blockRoles == 0 && !c.Storage.Shared() {
 			errs = append(errs, c.needsBucket(d[0]))
 		}
+	}
+	if c.Limits.Findings.Notify && c.roles()&blockRoles == 0 && !c.Storage.Shared() {
+		errs = append(errs, c.needsBucket("limits.findings.notify"))
 	}
 	return errors.Join(errs...)
 }

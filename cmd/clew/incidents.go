@@ -14,9 +14,6 @@ import (
 // buildIncidents keeps the findings of tenants, and sends them to the ruler's Alertmanagers.
 func (p *process) buildIncidents(context.Context) error {
 	if p.store == nil {
-		if p.c.Limits.Findings.Notify {
-			return p.c.needsBucket("limits.findings.notify")
-		}
 		return nil
 	}
 	cfg := p.c.rulerConfig()

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 const (
@@ -135,6 +136,20 @@ func (d *Differences) complete() bool {
 // to reveal a value that nine in ten selected spans have, and one in ten of the others.
 func (d *Differences) conclusive() bool {
 	return d.complete() && d.evidenceFor(0.9, 0.1) >= minCauseEvidence
+}
+
+// isVisibleTo reports whether a user may see the attributes of all compared spans.
+func (d *Differences) isVisibleTo(user *redact.Reader) bool {
+	if user == nil {
+		return true
+	}
+	var visible float64
+	for namespace := range strings.SplitSeq(user.String(), ",") {
+		if of := d.stored.compared["resource.k8s.namespace.name"]; of != nil && of.values[strconv.Quote(namespace)] != nil {
+			visible += of.values[strconv.Quote(namespace)].both()
+		}
+	}
+	return visible >= d.stored.spans.both()
 }
 
 // fractions converts counts of spans to fractions of d's sides.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend/traffic"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 const (
@@ -108,7 +109,7 @@ func (f *finder) findCauses(ctx context.Context, found *Finding, q *causeQuery) 
 		}
 		found.Causes = append(found.Causes, c)
 	}
-	found.AttributesCompared = len(causes) > 0 || conclusive && err == nil
+	found.AttributesCompared = len(causes) > 0 || conclusive && err == nil && s.now.isVisibleTo(redact.FromContext(ctx))
 	if len(causes) == 0 {
 		return q.calls, err
 	}
@@ -119,7 +120,7 @@ func (f *finder) findCauses(ctx context.Context, found *Finding, q *causeQuery) 
 func (s *causeSearch) among(ctx context.Context) ([]Cause, error) {
 	first, ok, err := s.firstValid(ctx, s.now.candidates(s.usual))
 	if !ok && err == nil {
-		first, ok, err = s.frequentID(ctx)
+		first, ok, err = s.frequentValues(ctx)
 	}
 	if !ok && err == nil && s.part != (part{}) {
 		// The detection has already found this part to be significantly worse than before.
@@ -218,11 +219,11 @@ func (s *causeSearch) wasAlwaysSlower(ctx context.Context, c *candidate) (bool, 
 	return without >= 1.5 && without >= math.Sqrt(with), nil
 }
 
-// frequentID looks for a cause in the IDs that have too many values to be compared. The affected calls alone have
-// few values if some of them are the cause.
-func (s *causeSearch) frequentID(ctx context.Context) (best Cause, ok bool, err error) {
-	ids := slices.DeleteFunc(slices.Clone(s.now.Skipped), func(name string) bool { return !isID(name) || !mayCause(name) })
-	if len(ids) == 0 {
+// frequentValues looks for a cause in the attributes that have too many values to be compared, such as IDs. The
+// affected calls alone have few values if some of them are the cause.
+func (s *causeSearch) frequentValues(ctx context.Context) (best Cause, ok bool, err error) {
+	names := slices.DeleteFunc(slices.Clone(s.now.Skipped), func(name string) bool { return !s.now.mayExplain(&Difference{Attribute: name}) })
+	if len(names) == 0 {
 		return best, false, nil
 	}
 	affected, err := s.count(ctx, s.calls+" && "+s.bad)
@@ -230,7 +231,7 @@ func (s *causeSearch) frequentID(ctx context.Context) (best Cause, ok bool, err 
 		return best, false, err
 	}
 	var candidates []candidate
-	for _, name := range ids {
+	for _, name := range names {
 		c, ok := affected.commonest(name)
 		if !ok || len(candidates) == maxChecked {
 			continue

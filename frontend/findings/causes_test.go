@@ -25,6 +25,7 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 // storedSpans gives a querier one block and some live spans.
@@ -102,6 +103,7 @@ func callsWith(t *testing.T, perMinute int, shape func(c *testCall)) *querier.Qu
 		shape(&c)
 		rs := halves[c.n%2].ResourceSpans().AppendEmpty()
 		rs.Resource().Attributes().PutStr("service.name", "pay")
+		rs.Resource().Attributes().PutStr("k8s.namespace.name", "money")
 		rs.Resource().Attributes().PutStr("service.version", c.version)
 		s := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
 		s.SetTraceID([16]byte{1, byte(c.n >> 16), byte(c.n >> 8), byte(c.n)})
@@ -283,6 +285,37 @@ func TestCauses(t *testing.T) {
 				t.Errorf("got %s, want %s.%s", text, c.want, causeSentences(found, "affected"))
 			}
 		})
+	}
+}
+
+// The only version fails for some minutes, and a new one then fixes it.
+func TestTheOnlyVersionIsNotBlamed(t *testing.T) {
+	source := callsWith(t, 300, func(c *testCall) {
+		if c.failed = c.at > -4*time.Minute && c.at < 2*time.Minute && c.rng.Float64() < 0.06; c.at >= 2*time.Minute {
+			c.version = "2"
+		}
+	})
+	for _, end := range []time.Duration{2 * time.Minute, 150 * time.Second, 3 * time.Minute, ofFault} {
+		a, err := Find(t.Context(), source, tenant.Single, Request{Start: faultStart.Add(-time.Hour), End: faultStart.Add(end), Causes: true})
+		if err != nil || len(a.Findings) != 1 {
+			t.Fatal(a, err)
+		}
+		if f := a.Findings[0]; strings.Contains(f.Title+f.Only, "version") || len(f.Causes) > 0 || !f.AttributesCompared {
+			t.Errorf("after %s: %s", end, f.Summary)
+		}
+	}
+}
+
+func TestNoClaimAboutAttributesThatWereNotCompared(t *testing.T) {
+	source := callsWith(t, 200, func(c *testCall) { c.failed = c.during() && c.rng.Float64() < 0.3 })
+	for _, c := range []struct {
+		user         *redact.Reader
+		causes, want bool
+	}{{nil, true, true}, {nil, false, false}, {redact.Parse("front,money"), true, true}, {redact.Parse("front"), true, false}} {
+		a, err := Find(redact.NewContext(t.Context(), c.user), source, tenant.Single, Request{Start: faultStart.Add(-time.Hour), End: faultStart.Add(ofFault), Causes: c.causes})
+		if err != nil || len(a.Findings) != 1 || a.Findings[0].AttributesCompared != c.want {
+			t.Errorf("%+v: %+v, %v", c, a.Findings, err)
+		}
 	}
 }
 
