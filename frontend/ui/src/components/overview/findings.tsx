@@ -101,7 +101,7 @@ export function Card({ finding: f, marks, pending, range }: { finding: Finding; 
         </h2>
         <p>
           {measure}{f.origin === 'wait' && slow && ' at the caller'}{f.operation && <> of <b><bdi>{f.operation === otherOperations ? 'rare operations' : f.operation}</bdi></b></>}{f.dependency && <> {f.origin === 'wait' ? `from ${f.service} to` : 'in'} <b><bdi>{f.dependency}</bdi></b></>}:{' '}
-          {f.kind === 'lag' ? formatFigure(f.measure, f.now) : changeValues({ ...f, of: f.measure })}.{f.message && <> Mostly <q><bdi>{f.message}</bdi></q>.</>}
+          {f.kind === 'lag' ? formatFigure(f.measure, f.now) : changeValues({ ...f, of: f.measure })}.{f.message && <> Most common error: <q><bdi>{f.message}</bdi></q>.</>}
         </p>
         {f.estimatedFrom ? <p><Estimated from={f.estimatedFrom} /></p> : null}
         {word && <Causes finding={f} word={word} pending={pending} />}
