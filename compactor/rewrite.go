@@ -61,7 +61,14 @@ func (r *rewrite) write(ctx context.Context, from []*manifest.Entry, committed i
 	r.ends = append(r.ends, end)
 	hidden := o.Hidden
 	o.Hidden = func(t *trace.ID) bool { return deleted.isDeleted(t) || hidden != nil && hidden(t) }
+	first := len(r.made)
 	m, err := block.Merge(ctx, inputs, next, o)
+	if err == nil && deleted.found && len(m.UnusedKeys) > 0 { // keys are data too, and name columns
+		if err = c.deleteObjects(ctx, id, r.made[first:]); err == nil {
+			r.made, o.WithoutColumns = r.made[:first], m.UnusedKeys
+			m, err = block.Merge(ctx, inputs, next, o)
+		}
+	}
 	if err = errors.Join(err, deleted.err()); err == nil {
 		err = m.Verify(ctx, func(m *block.Meta) (*block.Block, error) { return c.open(id, m) })
 	}

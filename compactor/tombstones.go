@@ -260,6 +260,7 @@ type tombstoneFilter struct {
 	inputs []*manifest.Entry
 	seq    uint64 // the last tombstone that it applies
 	cursor *deletion.Cursor
+	found  bool // isDeleted has returned true
 }
 
 // filterFor returns the filter for a merge of some blocks. AwaitMerge counts the merge as running until end is
@@ -269,7 +270,7 @@ func (c *Compactor) filterFor(ctx context.Context, id tenant.ID, s *manifest.Sta
 	for _, e := range inputs {
 		applied = min(applied, e.AppliedTombstones)
 	}
-	f = &tombstoneFilter{inputs, s.LastTombstone, deletion.Deleted(c.store, c.tombstones, id, s.Tombstones, applied).Cursor(ctx)}
+	f = &tombstoneFilter{inputs: inputs, seq: s.LastTombstone, cursor: deletion.Deleted(c.store, c.tombstones, id, s.Tombstones, applied).Cursor(ctx)}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	w := c.state(id)
@@ -282,7 +283,11 @@ func (c *Compactor) filterFor(ctx context.Context, id tenant.ID, s *manifest.Sta
 }
 
 // isDeleted reports whether a trace has a tombstone. Its results are valid only if err returns nil afterwards.
-func (f *tombstoneFilter) isDeleted(id *trace.ID) bool { return f.cursor.Has(id) }
+func (f *tombstoneFilter) isDeleted(id *trace.ID) bool {
+	deleted := f.cursor.Has(id)
+	f.found = f.found || deleted
+	return deleted
+}
 
 func (f *tombstoneFilter) err() error { return f.cursor.Err() }
 

@@ -50,6 +50,8 @@ type Options struct {
 	Hidden func(id *trace.ID) bool
 	// Redactions removes attributes from the spans that it selects.
 	Redactions redaction.List
+	// WithoutColumns lists span attribute keys that get no column, in ascending order. See Merged.UnusedKeys.
+	WithoutColumns []string
 	// MaxRows ends an output after the first trace that brings it to this many rows. 0 means a single
 	// output.
 	MaxRows uint64
@@ -77,6 +79,9 @@ type Merged struct {
 	HiddenTraces              uint64
 	// Removed is the number of removed spans that the rollups of the inputs and of the options count.
 	Removed uint64
+	// UnusedKeys is set if the outputs have an empty column for a key that only hidden spans had. It lists all
+	// such keys. To keep them out of the outputs, merge again with them as Options.WithoutColumns.
+	UnusedKeys []string
 
 	digest  uint64 // of the spans that went into the outputs
 	samples []sampledTrace

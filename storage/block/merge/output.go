@@ -33,7 +33,8 @@ type outputWriter struct {
 	ancestors   []cutAncestor // if the trace began in an earlier row group: its last row there and that row's ancestors
 	duplicates  int           // duplicates dropped from the output
 
-	maxShapes int // the output ends at this many shapes
+	maxShapes int             // the output ends at this many shapes
+	usedKeys  map[string]bool // of the finished outputs
 
 	shapes *textTable
 	key    []byte       // of a shape in shapes
@@ -222,6 +223,7 @@ func (o *outputWriter) finish(ctx context.Context) error {
 			return err
 		}
 	}
+	o.noteUsedKeys()
 	meta, err := o.w.Finish(ctx, o.duplicates)
 	if err != nil {
 		return err

@@ -53,6 +53,7 @@ func (m *merger) run(ctx context.Context) error {
 	if err := m.forgetRedacted(ctx); err != nil {
 		return err
 	}
+	m.tables.withoutColumns(m.opts.WithoutColumns)
 	if err := m.tables.finish(&m.opts.Promotion, m.opts.Format); err != nil {
 		return err
 	}
@@ -80,6 +81,7 @@ func (m *merger) run(ctx context.Context) error {
 	if err := m.output.finish(ctx); err != nil {
 		return err
 	}
+	m.out.UnusedKeys = m.output.unusedKeys()
 	return m.output.finishRemoved(ctx)
 }
 
