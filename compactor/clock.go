@@ -9,16 +9,23 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/base/failpoint"
 )
 
 // clockObject is written to read the store's clock from its modification time. It cannot collide with a
 // tenant, because tenant names contain no tilde.
 const clockObject = "~clock"
 
-const (
-	resyncInterval = 10 * time.Minute // how often the store's clock is read
-	maxSkew        = time.Minute      // a larger difference means that one of the clocks has jumped
-)
+// maxSkew is the largest difference between the clocks that does not mean that one has jumped.
+const maxSkew = time.Minute
+
+// resyncInterval is how often the store's clock is read.
+var resyncInterval = func() time.Duration {
+	if failpoint.Armed() {
+		return 3 * time.Second // tests wait for retention
+	}
+	return 10 * time.Minute
+}()
 
 // storeClock estimates the time on the store's clock, which determines the age of every block. Between two
 // readings it advances with the local monotonic clock, so the estimate is never ahead of the store. It is

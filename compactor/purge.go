@@ -62,6 +62,7 @@ type trackedDeletion struct {
 	record  *deletion.Record // nil until it is read, or if there is none
 	settled bool             // nothing is left to do, until a rewrite finds late spans
 	inRound bool
+	warned  bool      // that it is overdue
 	rounds  int       // completed by this process
 	next    time.Time // when to read the record again
 	seen    time.Time
@@ -189,11 +190,16 @@ func pauseAfter(waited time.Duration) time.Duration {
 // reportDeletions updates the gauges of open and overdue deletions.
 func (c *Compactor) reportDeletions() {
 	var open, overdue float64
-	for _, p := range c.purges {
+	for id, p := range c.purges {
 		for _, d := range p.deletions {
-			if r := d.record; r != nil && r.State.Open() {
-				if open++; c.now().After(r.Deadline) {
-					overdue++
+			r := d.record
+			if r == nil || !r.State.Open() {
+				continue
+			}
+			if open++; c.now().After(r.Deadline) {
+				if overdue++; !d.warned {
+					d.warned = true
+					c.log.Warn("deletion is overdue", "tenant", id, "deletion", r.ID, "deadline", r.Deadline, "step", r.Purge.Step, "waiting_for", r.Purge.WaitingFor)
 				}
 			}
 		}

@@ -55,6 +55,11 @@ func (r *round) enter(step deletion.Step) { r.step, r.since, r.next = step, r.c.
 // advance attempts the steps that are due, and shows in the records what the round waits for.
 func (r *round) advance(ctx context.Context) error {
 	for r.step != "" && !r.c.now().Before(r.next) {
+		if !r.urgent() { // a user may have asked to hurry
+			if err := r.reread(ctx); err != nil {
+				return err
+			}
+		}
 		step := r.step
 		waitingFor, err := r.attempt(ctx)
 		if r.step != step {
@@ -203,13 +208,12 @@ func (r *round) rewrite(ctx context.Context) (waitingFor []string, err error) {
 		return waitingFor, err
 	}
 	// Read the counts first. A block is counted before it is rewritten, so the check below covers it.
+	if err := r.reread(ctx); err != nil {
+		return nil, err
+	}
 	r.counted = r.counted[:0]
 	for _, d := range r.deletions {
-		record, err := deletion.Get(ctx, r.c.store, r.tenant, d.record.ID)
-		if err != nil {
-			return nil, err
-		}
-		d.record, r.counted = record, append(r.counted, record.Purge.Blocks)
+		r.counted = append(r.counted, d.record.Purge.Blocks)
 	}
 	s, waitingFor, err := r.unappliedBlocks(ctx)
 	if err != nil || len(waitingFor) > 0 {
@@ -222,6 +226,18 @@ func (r *round) rewrite(ctx context.Context) (waitingFor []string, err error) {
 	r.version, r.rewritten = s.Version, r.c.now()
 	r.enter(deletion.Indexing)
 	return nil, nil
+}
+
+// reread reads the current records.
+func (r *round) reread(ctx context.Context) error {
+	for _, d := range r.deletions {
+		record, err := deletion.Get(ctx, r.c.store, r.tenant, d.record.ID)
+		if err != nil {
+			return err
+		}
+		d.record = record
+	}
+	return nil
 }
 
 // update changes the record of a deletion.

@@ -194,6 +194,15 @@ func TestPurgeKeepsTheGraceUnlessUrgent(t *testing.T) {
 	}
 }
 
+func TestPurgeCanBeHurried(t *testing.T) {
+	l := newPurgeLab(t)
+	l.delete(false)
+	l.must(l.run(2 * time.Minute))
+	_, err := deletion.Update(t.Context(), l.store, "a", l.id, func(r *deletion.Record) error { r.Now = true; return nil })
+	l.must(errors.Join(err, l.run(30*time.Second)))
+	l.wantFinished()
+}
+
 // TestPurgeSurvivesCrashes ends the compactor at its writes, before and after the write takes effect. The
 // long campaign tries every write. The receipt must never be finished early.
 func TestPurgeSurvivesCrashes(t *testing.T) {

@@ -64,6 +64,10 @@ campaigns() {
     'CLEW_STORE_ROUNDS=20000 go test -count 1 -v -run "PowerCut|Durable" ./storage/backend/local'
   $1 kills 'kills under load, and round trips of random OTLP data' \
     'CLEW_CRASH_ROUNDS=350 CLEW_ROUNDTRIPS=10000 go test -count 1 -timeout 90m -v -run "Kill|Term|Lossless" ./integration'
+  $1 purge 'deletions leave no byte, also after a kill at each step' \
+    'CLEW_CRASH_ROUNDS=1 go test -count 1 -timeout 30m -v -run Purge ./integration ./compactor'
+  $1 deletion-oracle 'random deletions, retention rules and archives against brute force' \
+    'CLEW_DELETION_ROUNDS=120 go test -count 1 -timeout 120m -v -run "DeletionOracle|RetentionOracle" ./integration/system'
   $1 real-data 'round trips of recorded traces' \
     'CLEW_ALL_DATA=1 go test -count 1 -v -run RealData ./integration/realdata'
   $1 damage 'merges under load, S3 outages, full disks and flipped bits' \

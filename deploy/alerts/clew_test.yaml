@@ -34,6 +34,7 @@ tests:
       - {series: 'clew_storage_breaker_open{instance="a",scope="store"}', values: 0x20 1 0x40}
       - {series: 'clew_compactor_debt_seconds{instance="a"}', values: 20000x60}
       - {series: 'clew_compactor_damaged_blocks{instance="a"}', values: 0x60}
+      - {series: 'clew_compactor_overdue_deletions{instance="a"}', values: 0x60}
       - {series: 'clew_compactor_disk_full_seconds{instance="a"}', values: 90000x60}
       - {series: 'clew_compactor_retention_rules_invalid{instance="a"}', values: 0x60}
       - {series: 'clew_compactor_thinning_due_blocks{tenant="a"}', values: 3x60}
@@ -98,6 +99,7 @@ tests:
       - {series: 'clew_storage_breaker_open{instance="a",scope="store"}', values: 1x60}
       - {series: 'clew_compactor_debt_seconds{instance="a"}', values: 21601x60}
       - {series: 'clew_compactor_damaged_blocks{instance="a"}', values: 1x60}
+      - {series: 'clew_compactor_overdue_deletions{instance="a"}', values: 1x60}
       - {series: 'clew_compactor_disk_full_seconds{instance="a"}', values: 80000x60}
       - {series: 'clew_compactor_retention_rules_invalid{instance="a"}', values: 1x60}
       - {series: 'clew_compactor_retention_rules_pending_timestamp_seconds{tenant="a"}', values: 86400x60}
@@ -136,6 +138,7 @@ tests:
           - {labels: '{alertname="ClewClockOff"}', value: 1}
           - {labels: '{alertname="ClewCompactionBehind"}', value: 1}
           - {labels: '{alertname="ClewCopiesDropped"}', value: 1}
+          - {labels: '{alertname="ClewDeletionOverdue"}', value: 1}
           - {labels: '{alertname="ClewDiskFullWithinADay"}', value: 1}
           - {labels: '{alertname="ClewDiskNearlyFull"}', value: 1}
           - {labels: '{alertname="ClewGatewayFilesStale"}', value: 1}

@@ -288,12 +288,13 @@ func TestObserved(t *testing.T) {
 		t.Run("cluster", func(t *testing.T) { t.Parallel(); clusterInTrouble(t, p) })
 		t.Run("machine", func(t *testing.T) { t.Parallel(); machineInTrouble(t, p) })
 		t.Run("disk", func(t *testing.T) { t.Parallel(); diskInTrouble(t, p) })
+		t.Run("deletion", func(t *testing.T) { t.Parallel(); deletionInTrouble(t, p) })
 	})
 	if t.Failed() {
 		return
 	}
 	nobody, _ := porttest.Closed(t) // others may have got the ports of those that have ended
-	for _, namespace := range []string{"cluster", "machine", "disk"} {
+	for _, namespace := range []string{"cluster", "machine", "disk", "deletion"} {
 		p.Watch(t, namespace, nobody)
 	}
 	p.Await(t, "ClewAbsent")

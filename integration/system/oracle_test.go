@@ -33,8 +33,7 @@ func TestClusterOracle(t *testing.T) {
 			t.Fatalf("CLEW_CLUSTER_ROUNDS: %v", err)
 		}
 	}
-	// The spans are recent, and have the same alignment to metrics steps in every run.
-	traceqltest.Now = uint64(time.Now().Add(-10*time.Minute).Truncate(time.Minute).UnixNano()) + 5e9
+	alignOracleClock()
 	settings := []string{"multitenancy=true", "self_tracing.enabled=false", "compactor.interval=1s", "ingester.block.max_idle=1h", "ingester.block.max_age=1h",
 		"querier.names_lookback=1000h"} // traces pause for days, and names that are older are listed only while they are live
 	var flags, toUp []string
@@ -72,6 +71,11 @@ func TestClusterOracle(t *testing.T) {
 		t.Error("no question finds anything")
 	}
 }
+
+// alignOracleClock makes the random spans recent, with the same alignment to metrics steps in every run.
+var alignOracleClock = sync.OnceFunc(func() {
+	traceqltest.Now = uint64(time.Now().Add(-10*time.Minute).Truncate(time.Minute).UnixNano()) + 5e9
+})
 
 // system is a process or a cluster, given by the address of each API.
 type system struct {

@@ -14,11 +14,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oklog/ulid/v2"
+
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/ingester/portionlog"
 	"github.com/clewtrace/clew/ingester/wal"
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/vfs"
@@ -47,6 +51,26 @@ func diskInTrouble(t *testing.T, all *harness.Prometheus) {
 	if spans := c.SpansOf(t, tr.ID(0)); len(spans) > 0 {
 		t.Errorf("%d spans are left", len(spans))
 	}
+}
+
+// deletionInTrouble runs one process that was down until after the deadline of a deletion.
+func deletionInTrouble(t *testing.T, all *harness.Prometheus) {
+	dir, args := t.TempDir(), []string{"--set", "deletion.enabled=true", "--set", "self_tracing.enabled=false", "--set", "frontend.query_timeout=4m"}
+	c := harness.Start(t, dir, args...)
+	r, err := harness.API{Address: c.Tempo}.Submit(map[string]any{"traceIds": []string{"1"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Stop(t, syscall.SIGTERM)
+	store, err := local.Open(vfs.OS{}, filepath.Join(dir, "store"))
+	if err == nil {
+		_, err = deletion.Update(t.Context(), store, tenant.Single, ulid.MustParse(r.ID), func(r *deletion.Record) error { r.Deadline = r.Created; return nil })
+		store.Close()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	all.Watch(t, "deletion", harness.Start(t, dir, args...).Tempo).Await(t, "ClewDeletionOverdue")
 }
 
 // machineInTrouble runs one process on a failing machine: its clock is wrong, its disks flip bits and fill

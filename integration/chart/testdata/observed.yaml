@@ -1148,6 +1148,14 @@ spec:
       for: 15m
       labels:
         severity: critical
+    - alert: ClewDeletionOverdue
+      annotations:
+        runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewdeletionoverdue
+        summary: '{{ $value }} deletions have missed their deadline.'
+      expr: sum by (namespace) (clew_compactor_overdue_deletions) > 0
+      for: 5m
+      labels:
+        severity: critical
   - name: clew-reads
     rules:
     - alert: ClewQueriesFailing

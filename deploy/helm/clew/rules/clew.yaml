@@ -216,6 +216,13 @@ groups:
         annotations:
           summary: '{{ $value }} blocks cannot be read.'
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewblocksdamaged
+      - alert: ClewDeletionOverdue
+        expr: sum by (namespace) (clew_compactor_overdue_deletions) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $value }} deletions have missed their deadline.'
+          runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewdeletionoverdue
 
   - name: clew-reads
     rules:
