@@ -99,6 +99,8 @@ metadata:
     helm.sh/chart: clew-0.1.0
 data:
   distributor.yaml: |
+    compactor:
+      retention_rules_file: /etc/clew/config/retention.yaml
     data_dir: /var/lib/clew
     limits:
       file: /etc/clew/config/limits.yaml
@@ -122,6 +124,8 @@ data:
       cert_file: /etc/clew/tls/tls.crt
       key_file: /etc/clew/tls/tls.key
   ingester.yaml: |
+    compactor:
+      retention_rules_file: /etc/clew/config/retention.yaml
     data_dir: /var/lib/clew
     limits:
       file: /etc/clew/config/limits.yaml
@@ -153,6 +157,8 @@ data:
       cert_file: /etc/clew/tls/tls.crt
       key_file: /etc/clew/tls/tls.key
   frontend.yaml: |
+    compactor:
+      retention_rules_file: /etc/clew/config/retention.yaml
     data_dir: /var/lib/clew
     limits:
       file: /etc/clew/config/limits.yaml
@@ -189,6 +195,8 @@ data:
       cert_file: /etc/clew/tls/tls.crt
       key_file: /etc/clew/tls/tls.key
   querier.yaml: |
+    compactor:
+      retention_rules_file: /etc/clew/config/retention.yaml
     data_dir: /var/lib/clew
     limits:
       file: /etc/clew/config/limits.yaml
@@ -220,6 +228,8 @@ data:
       cert_file: /etc/clew/tls/tls.crt
       key_file: /etc/clew/tls/tls.key
   compactor.yaml: |
+    compactor:
+      retention_rules_file: /etc/clew/config/retention.yaml
     data_dir: /var/lib/clew
     limits:
       file: /etc/clew/config/limits.yaml
@@ -251,6 +261,8 @@ data:
       cert_file: /etc/clew/tls/tls.crt
       key_file: /etc/clew/tls/tls.key
   gateway.yaml: |
+    compactor:
+      retention_rules_file: /etc/clew/config/retention.yaml
     data_dir: /var/lib/clew
     gateway:
       peers:
@@ -287,6 +299,14 @@ data:
         - span.http.route
       query:
         concurrency: 4
+  retention.yaml: |
+    tenants:
+      shop:
+      - query: '{ status = error }'
+        retention: 90d
+      - query: '{}'
+        retention: 30d
+        share: 5%
 ---
 apiVersion: v1
 kind: Secret
@@ -364,7 +384,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: b1bfeaa857632961f8d1a03413251fa344dff22e1ece1c50ae6fb8f086cbac76
+        checksum/config: 81f3de7294753b2567987e4b6a624e78cd12d651f903f8ff5eaf30744063f9f2
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -458,7 +478,7 @@ spec:
             - {name: tls, mountPath: /etc/clew/tls, readOnly: true}
       volumes:
         - name: config
-          configMap: {name: traces-clew, items: [{key: distributor.yaml, path: clew.yaml}, {key: limits.yaml, path: limits.yaml}]}
+          configMap: {name: traces-clew, items: [{key: distributor.yaml, path: clew.yaml}, {key: limits.yaml, path: limits.yaml}, {key: retention.yaml, path: retention.yaml}]}
         - name: data
           emptyDir: {}
         - name: tls
@@ -487,7 +507,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 3fad85de3cfda8da4dbdc5ed3559367bb8bb44496301f24d463d0cfb513f190b
+        checksum/config: cdce7fde0d7059601bc11529c40d28027931f65d81946f8b624441da72108b32
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -589,7 +609,7 @@ spec:
             - {name: tls, mountPath: /etc/clew/tls, readOnly: true}
       volumes:
         - name: config
-          configMap: {name: traces-clew, items: [{key: frontend.yaml, path: clew.yaml}, {key: limits.yaml, path: limits.yaml}]}
+          configMap: {name: traces-clew, items: [{key: frontend.yaml, path: clew.yaml}, {key: limits.yaml, path: limits.yaml}, {key: retention.yaml, path: retention.yaml}]}
         - name: data
           emptyDir: {}
         - name: rules
@@ -623,7 +643,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 6b44b49ab3603888b4517e9a80ca11e22648e993a0e7cc303da8b33ac9f5d624
+        checksum/config: 0587c55f83d5c5b9e48453a63fba460ac79f1c61347c6105cec3ba0234a2c866
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -720,7 +740,7 @@ spec:
             - {name: tls, mountPath: /etc/clew/tls, readOnly: true}
       volumes:
         - name: config
-          configMap: {name: traces-clew, items: [{key: querier.yaml, path: clew.yaml}, {key: limits.yaml, path: limits.yaml}]}
+          configMap: {name: traces-clew, items: [{key: querier.yaml, path: clew.yaml}, {key: limits.yaml, path: limits.yaml}, {key: retention.yaml, path: retention.yaml}]}
         - name: data
           emptyDir: {}
         - name: tls
@@ -749,7 +769,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 0008d2e420d40e7c31d1c94af1b2b56ce81648a9721c433cbe454ba3f8923eb6
+        checksum/config: 991a602723f50d0838fc59ffbb82c828f378da6011d9a9f377f2bb1f92705e05
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -846,7 +866,7 @@ spec:
             - {name: tls, mountPath: /etc/clew/tls, readOnly: true}
       volumes:
         - name: config
-          configMap: {name: traces-clew, items: [{key: compactor.yaml, path: clew.yaml}, {key: limits.yaml, path: limits.yaml}]}
+          configMap: {name: traces-clew, items: [{key: compactor.yaml, path: clew.yaml}, {key: limits.yaml, path: limits.yaml}, {key: retention.yaml, path: retention.yaml}]}
         - name: data
           emptyDir: {}
         - name: tls
@@ -875,7 +895,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 3677bd11a1566fec6ddbd3743f74297c448bcb03b4dc620ba9913f73914ba258
+        checksum/config: 70e26a19e1e6f76789d922fbf923c3e6ba3266cd7b1c664caca3f61773f178a2
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -961,7 +981,7 @@ spec:
             - {name: tls, mountPath: /etc/clew/tls, readOnly: true}
       volumes:
         - name: config
-          configMap: {name: traces-clew, items: [{key: gateway.yaml, path: clew.yaml}, {key: limits.yaml, path: limits.yaml}]}
+          configMap: {name: traces-clew, items: [{key: gateway.yaml, path: clew.yaml}, {key: limits.yaml, path: limits.yaml}, {key: retention.yaml, path: retention.yaml}]}
         - name: data
           emptyDir: {}
         - name: gateway
@@ -1394,7 +1414,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: f7352798a50510a02a89af70253ec88bd52d21837ac088e12a12c96a24f22394
+        checksum/config: f8e598245389226cf5c14ddcca49281781c89357bf39571d00b21a3bf2b9c56f
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -1493,7 +1513,7 @@ spec:
             - {name: tls, mountPath: /etc/clew/tls, readOnly: true}
       volumes:
         - name: config
-          configMap: {name: traces-clew, items: [{key: ingester.yaml, path: clew.yaml}, {key: limits.yaml, path: limits.yaml}]}
+          configMap: {name: traces-clew, items: [{key: ingester.yaml, path: clew.yaml}, {key: limits.yaml, path: limits.yaml}, {key: retention.yaml, path: retention.yaml}]}
         - name: tls
           secret: {secretName: traces-clew-tls}
   volumeClaimTemplates:
@@ -1531,7 +1551,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: f7352798a50510a02a89af70253ec88bd52d21837ac088e12a12c96a24f22394
+        checksum/config: f8e598245389226cf5c14ddcca49281781c89357bf39571d00b21a3bf2b9c56f
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -1630,7 +1650,7 @@ spec:
             - {name: tls, mountPath: /etc/clew/tls, readOnly: true}
       volumes:
         - name: config
-          configMap: {name: traces-clew, items: [{key: ingester.yaml, path: clew.yaml}, {key: limits.yaml, path: limits.yaml}]}
+          configMap: {name: traces-clew, items: [{key: ingester.yaml, path: clew.yaml}, {key: limits.yaml, path: limits.yaml}, {key: retention.yaml, path: retention.yaml}]}
         - name: tls
           secret: {secretName: traces-clew-tls}
   volumeClaimTemplates:
@@ -1668,7 +1688,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: f7352798a50510a02a89af70253ec88bd52d21837ac088e12a12c96a24f22394
+        checksum/config: f8e598245389226cf5c14ddcca49281781c89357bf39571d00b21a3bf2b9c56f
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -1767,7 +1787,7 @@ spec:
             - {name: tls, mountPath: /etc/clew/tls, readOnly: true}
       volumes:
         - name: config
-          configMap: {name: traces-clew, items: [{key: ingester.yaml, path: clew.yaml}, {key: limits.yaml, path: limits.yaml}]}
+          configMap: {name: traces-clew, items: [{key: ingester.yaml, path: clew.yaml}, {key: limits.yaml, path: limits.yaml}, {key: retention.yaml, path: retention.yaml}]}
         - name: tls
           secret: {secretName: traces-clew-tls}
   volumeClaimTemplates:

@@ -1140,6 +1140,26 @@ spec:
       for: 15m
       labels:
         severity: warning
+    - alert: ClewRetentionRulesPending
+      annotations:
+        runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewretentionrulespending
+        summary: In {{ $value | humanizeDuration }}, new retention rules will start
+          to delete traces of tenant {{ $labels.tenant }} earlier than before.
+      expr: clew_compactor_retention_rules_pending_timestamp_seconds - time()
+      for: 5m
+      labels:
+        severity: warning
+    - alert: ClewRetentionRulesNotApplied
+      annotations:
+        runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewretentionrulesnotapplied
+        summary: The file of retention rules on {{ $labels.instance }} is invalid, or
+          its rules have made no progress for 6 hours.
+      expr: clew_compactor_retention_rules_invalid > 0 or min_over_time(clew_compactor_thinning_due_blocks[6h])
+        > 0 and clew_compactor_thinning_due_blocks >= clew_compactor_thinning_due_blocks
+        offset 6h
+      for: 15m
+      labels:
+        severity: warning
     - alert: ClewBlocksDamaged
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewblocksdamaged
