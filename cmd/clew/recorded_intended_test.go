@@ -204,6 +204,10 @@ var intendedDifferences = []intendedDifference{
 		reason: "A finding says whether the attributes of its calls were compared, and a cause says which calls were.",
 	},
 	{
+		releases: "bf2859b0", request: findingsRoutes, what: `added \.body\..*findings\[\w+\]\.(incident|severity|origin|harm|details)`,
+		reason: "A finding says where it arises and what it has cost.",
+	},
+	{
 		releases: "bf2859b0", request: findingsRoutes + `|^GET /api/clew/errors `, what: `added \.body\..*(findings|groups)\[\w+\]`, values: `"operation":"GET /cart"`,
 		reason: httpErrorsCount,
 	},

@@ -45,6 +45,9 @@ func TestKinds(t *testing.T) {
 		"a silence that has ended": {want: "silent cart -12..-6", title: "cart was silent", root: func(m, i int) *step {
 			return pick(i < 20, server("web", 5), pick(i < 40 && (m < -12 || m >= -6), server("cart", 5), nil))
 		}},
+		"one minute of silence": {want: "silent cart -8..-7", root: func(m, i int) *step {
+			return pick(i < 10, server("web", 5), pick(m != -8, server("cart", 5), nil))
+		}},
 		"a silent operation": {want: "silent web -6..", title: "web (login) is silent", severity: Major, root: func(m, i int) *step {
 			return pick(i >= 12, server("web", 5), pick(m >= -6, nil, named("login", server("web", 5))))
 		}},

@@ -13,6 +13,8 @@ const (
 	// minAllSilent is for how many steps all services must be silent. A shorter gap is often a restart of Clew
 	// or of a collector, which sends the spans later.
 	minAllSilent = 5
+	// With plentyOfCalls stored calls, a baseline of two steps is enough to tell silence.
+	plentyOfCalls = 200
 	// minPeriodEvidence is how unlikely it must be that the runs of a job are regular by chance.
 	minPeriodEvidence = 8
 )
@@ -57,7 +59,7 @@ func (fl *fleet) silences(s *subject, c counts, timed bool, least float64) (foun
 	exposure := fl.settled(c.seconds)
 	for i, g := range gaps {
 		quiet := total(exposure[g.from:g.to])
-		if quiet < minCountTime {
+		if quiet < 1 || quiet < minCountTime && g.to == fl.line.steps {
 			continue
 		}
 		shift := rateShift{from: g.from, to: g.to, ongoing: g.to == fl.line.steps}
@@ -126,11 +128,11 @@ func (c counts) stopped(gaps []gap, i int, exposure []float64, least float64, sh
 			u.add(s)
 		}
 	}
-	if len(u.steps) < minCountSteps || u.calls == 0 {
+	if len(u.steps) < minCountSteps && (len(u.steps) < 2 || u.calls < plentyOfCalls*c.weight) || u.calls == 0 {
 		return 0, false
 	}
 	noise := u.noise()
-	if d := u.dispersion(); u.rate() <= 60 && (d < 0.02 || d < 0.2 && len(u.steps) >= 20) {
+	if d := u.dispersion(); len(u.steps) >= minCountSteps && u.rate() <= 60 && (d < 0.02 || d < 0.2 && len(u.steps) >= 20) {
 		noise, period = max(d, 0.1)*c.weight, 1
 	}
 	// Like the evidence for a fall, this allows for the error of the usual rate.

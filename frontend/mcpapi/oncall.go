@@ -9,7 +9,7 @@ import (
 // whose parameters have the same names as the arguments.
 var onCall = []tool{{
 	name:        "get-findings",
-	description: "Says what is wrong: services that are slower or fail more than before, since when, and what the affected calls share, with an example trace. The cause comes first. Nothing is wrong if the list is empty. To be asked first.",
+	description: "Says what is wrong: services that fail, are slower, are silent, lag behind a queue or get unusual traffic; where it arises, since when, and what the affected calls share, with an example trace. The most harmful comes first. Nothing is wrong if the list is empty. To be asked first.",
 	arguments:   []argument{{name: "service", description: "Only findings of this service."}, startArgument, endArgument},
 	request:     own("findings", nil),
 }, {
