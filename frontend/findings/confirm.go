@@ -70,7 +70,7 @@ func (f *finder) confirm(ctx context.Context, sm *sample, episodes []*episode) e
 			i, known = len(known), append(known, sampled{times, e})
 		}
 		t := &known[i].placeTimes
-		if sure := t.evidence(); e.suspect && sure >= thresholdFor(len(sm.fleet.subjects)).evidence {
+		if sure := t.evidence(); e.suspect && sure >= thresholdFor(sm.fleet.size).evidence {
 			e.suspect, e.evidence = false, sure
 		}
 		if before, now := meanOf(t.before)/1e9, meanOf(t.during)/1e9; v.Origin == Wait && len(t.before) > 0 && now-before >= minDelay {

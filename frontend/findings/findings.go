@@ -245,7 +245,7 @@ func Find(ctx context.Context, source frontend.Counter, id tenant.ID, r Request)
 // detect returns the incidents in a timeline. withTraces lets it read a sample of traces, and withAttributes all
 // spans of the last steps.
 func (f *finder) detect(ctx context.Context, line *timeline, withTraces, withAttributes bool) (*fleet, []*group, error) {
-	fleet, err := f.readFleet(ctx, line, nil, nil)
+	fleet, err := f.readScreened(ctx, line, withAttributes)
 	if err != nil {
 		return nil, nil, err
 	}

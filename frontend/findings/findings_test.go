@@ -74,6 +74,9 @@ func (s flows) Rollups(_ context.Context, _ tenant.ID, r *rollups.Request) (*rol
 		if (f.Service == "") != (r.Subject == rollups.Edges) || len(r.Attributes) > 0 && r.Attributes[0].Of == storage.OfSpan {
 			continue
 		}
+		if len(r.Services) > 0 && !slices.Contains(r.Services, cmp.Or(f.Service, f.Client.Name)) && !slices.Contains(r.Services, f.Server.Name) {
+			continue
+		}
 		if len(r.Attributes) > 0 {
 			f.Attributes = rollups.JoinAttributes("", f.region, "", "")
 		}

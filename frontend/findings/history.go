@@ -51,9 +51,9 @@ func (f *finder) withoutUsual(ctx context.Context, fl *fleet, episodes []*episod
 		if fl.line.first < back {
 			break
 		}
-		line := &timeline{first: fl.line.first - back, step: fl.line.step, steps: fl.line.steps + slack}
+		line := &timeline{first: fl.line.first - back, step: fl.line.step, steps: fl.line.steps + slack, services: services}
 		line.end = line.time(line.steps + 1)
-		then, err := f.readFleet(ctx, line, services, fl)
+		then, err := f.readFleet(ctx, line, fl)
 		if err != nil {
 			f.reportMissing("findings were not compared with yesterday and last week: %s", reason(ctx, err))
 			break
@@ -125,7 +125,7 @@ func (f *finder) longView(ctx context.Context, recent *fleet, withSpans bool) ([
 	history, cancel := forHistory(ctx)
 	defer cancel()
 	hours, last := uint32(longDays*24), (uint32(recent.line.minute(recent.line.steps))+59)/60
-	if len(recent.subjects) > largeFleet {
+	if recent.size > largeFleet {
 		hours = 26
 	}
 	hours = min(hours, last)
@@ -134,7 +134,7 @@ func (f *finder) longView(ctx context.Context, recent *fleet, withSpans bool) ([
 	if err != nil || len(totals) == 0 || len(totals[0].Points) < minLongHours {
 		return nil, err
 	}
-	fl, err := f.readFleet(history, line, nil, nil)
+	fl, err := f.readFleet(history, line, nil)
 	if err != nil {
 		return nil, err
 	}

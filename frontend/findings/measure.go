@@ -205,6 +205,7 @@ func (f *finder) readFine(ctx context.Context, source fineSource, wanted *fineRe
 	} else if source.parts {
 		r = line.partsRequest(wanted.from)
 	}
+	r.Services = nil
 	for id := range wanted.readers {
 		r.Services = append(r.Services, id.service.Name)
 		if s := cmp.Or(source.fleet.find(id, answered), source.fleet.find(id, plain)); s != nil {

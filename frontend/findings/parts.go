@@ -107,7 +107,9 @@ func partOf(k *rollups.Key, place int) (p part, ok bool) {
 
 func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []string) (*parts, error) {
 	r := fl.line.partsRequest(from)
-	r.Services = services
+	if services != nil {
+		r.Services = services
+	}
 	series, err := f.minutes(ctx, r)
 	if err != nil {
 		return nil, err
@@ -161,7 +163,7 @@ func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least
 		}
 		steps = fl.line.tallies(steps, s.points)
 		for _, d := range detectors {
-			d.whole(s, d.kind, steps, thresholdFor(len(fl.subjects)))
+			d.whole(s, d.kind, steps, thresholdFor(fl.size))
 		}
 		for _, one := range parts {
 			partSteps = fl.line.tallies(partSteps, one.points)

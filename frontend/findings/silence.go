@@ -144,7 +144,7 @@ func (c counts) stopped(gaps []gap, i int, exposure []float64, least float64, sh
 // allSilent returns the episodes in which no service sends spans, and excludes their steps from fl.covered: one
 // cannot tell then whether a single service works.
 func (fl *fleet) allSilent() (found []*episode) {
-	if len(fl.ordered) < 2 {
+	if len(fl.ordered) < 2 || fl.line.services != nil {
 		return nil
 	}
 	all, busiest := counts{calls: make([]float64, fl.line.steps), weight: 1}, fl.ordered[0]

@@ -38,6 +38,16 @@ func hasCode(code part) string {
 	return is + strconv.Quote(code.value)
 }
 
+// statusRequest returns a request for the status codes of spans, from a step on.
+func (l *timeline) statusRequest(by rollups.Fields, from int) *rollups.Request {
+	r := l.request(rollups.Operations, by, from)
+	r.Durations = false
+	for _, key := range statusKeys {
+		r.Attributes = append(r.Attributes, storage.Field{Of: storage.OfSpan, Key: key})
+	}
+	return r
+}
+
 // statusEpisodes returns the episodes in which an operation answers with a status code more often than before,
 // in calls that do not count as failed.
 func (f *finder) statusEpisodes(ctx context.Context, fl *fleet) (found []*episode, err error) {
@@ -46,12 +56,7 @@ func (f *finder) statusEpisodes(ctx context.Context, fl *fleet) (found []*episod
 		f.reportMissing("status codes were not checked: %d minutes have more than %d spans", minBaselineSteps+1, int(examinedSpans))
 		return nil, nil
 	}
-	r := fl.line.request(rollups.Operations, traffic.ByOperation, from)
-	r.Durations = false
-	for _, key := range statusKeys {
-		r.Attributes = append(r.Attributes, storage.Field{Of: storage.OfSpan, Key: key})
-	}
-	series, err := f.minutes(ctx, r)
+	series, err := f.minutes(ctx, fl.line.statusRequest(traffic.ByOperation, from))
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +65,7 @@ func (f *finder) statusEpisodes(ctx context.Context, fl *fleet) (found []*episod
 	var steps []tally
 	for _, s := range subjects {
 		steps = fl.line.tallies(steps, s.points)
-		for _, e := range d.whole(s, Errors, steps, thresholdFor(len(fl.subjects))) {
+		for _, e := range d.whole(s, Errors, steps, thresholdFor(fl.size)) {
 			rise := e.during.share(failed) - e.usual.share(failed)
 			if e.as = Status; rise >= largeErrorShare || rise >= minStatusShare && !isRedirect(s.code.value) {
 				found = append(found, e)

@@ -19,6 +19,8 @@ type timeline struct {
 	asked int    // the first step of the request
 	steps int
 	end   time.Time // of the request; later spans may not exist yet
+	// services, if not empty, are the only ones whose rollups are read.
+	services []string
 }
 
 // timelineOf aligns steps to multiples of their length, so that successive requests hit the querier's
@@ -30,7 +32,7 @@ func timelineOf(from rollups.Minute, end time.Time, step uint32) *timeline {
 	}
 	first, last := uint32(from)/step, (uint32(to)+step-1)/step
 	before := min(first, maxBaselineSteps)
-	return &timeline{rollups.Minute((first - before) * step), step, int(before), int(last - first + before), end}
+	return &timeline{first: rollups.Minute((first - before) * step), step: step, asked: int(before), steps: int(last - first + before), end: end}
 }
 
 func (l *timeline) minute(step int) rollups.Minute {
@@ -52,7 +54,7 @@ func (l *timeline) seconds() float64 { return 60 * float64(l.step) }
 
 // request returns a rollup request for step from and all later steps.
 func (l *timeline) request(subject rollups.Subject, by rollups.Fields, from int) *rollups.Request {
-	return traffic.Request(rollups.Request{Subject: subject, From: l.minute(from), To: l.minute(l.steps), Step: l.step, By: by, Durations: true})
+	return traffic.Request(rollups.Request{Subject: subject, From: l.minute(from), To: l.minute(l.steps), Step: l.step, By: by, Durations: true, Services: l.services})
 }
 
 // tallies adds up points by step. It reuses buf.
@@ -180,6 +182,7 @@ type fleet struct {
 	namespaces traffic.Namespaces
 	sidecars   map[traffic.Service]traffic.Service // the service of each
 	subjects   []*subject                          // those that are tested for latency or errors
+	size       int                                 // the number of those, including any that were screened out
 	consumers  []*subject
 	producers  map[rollups.Node][]*subject // by queue
 	services   map[traffic.Service]*service
@@ -258,18 +261,15 @@ func (f *finder) minutes(ctx context.Context, r *rollups.Request) ([]rollups.Ser
 	return a.Series, nil
 }
 
-// readFleet reads the rollups of some services, or of all. If like is not nil, services are named as in it.
-func (f *finder) readFleet(ctx context.Context, line *timeline, services []string, like *fleet) (*fleet, error) {
-	r := line.request(rollups.Operations, traffic.ByOperation, 0)
-	r.Services = services
-	operations, err := f.minutes(ctx, r)
+// readFleet reads the rollups of a timeline. If like is not nil, services are named as in it.
+func (f *finder) readFleet(ctx context.Context, line *timeline, like *fleet) (*fleet, error) {
+	operations, err := f.minutes(ctx, line.request(rollups.Operations, traffic.ByOperation, 0))
 	if err != nil {
 		return nil, err
 	}
 	var edges []rollups.Series
-	if r = line.request(rollups.Edges, byEdge, 0); len(operations) > 0 {
-		r.Services = services
-		if edges, err = f.minutes(ctx, r); err != nil {
+	if len(operations) > 0 {
+		if edges, err = f.minutes(ctx, line.request(rollups.Edges, byEdge, 0)); err != nil {
 			return nil, err
 		}
 	}
@@ -286,12 +286,15 @@ func (f *finder) readFleet(ctx context.Context, line *timeline, services []strin
 	}
 	fl.addOperations(operations)
 	fl.addEdges(edges)
+	fl.size = len(fl.subjects)
 	for _, sv := range fl.ordered {
 		works := sv.hasOwnWork()
 		counted := slices.DeleteFunc(slices.Clone(sv.operations), func(s *subject) bool { return s.role == calling && works || sv.hasIncoming && !s.isEntry() })
 		sv.requests = line.countsOf(counted...)
 	}
-	for step := firstPositive(fl.spans); step < line.steps; step++ {
+	// A few very long spans may have begun before Clew got any data.
+	busy := meanOf(fl.spans[firstPositive(fl.spans):]) / 20
+	for step := slices.IndexFunc(fl.spans, func(n float64) bool { return n > busy }); step >= 0 && step < line.steps; step++ {
 		fl.covered[step] = 1
 	}
 	return fl, nil
@@ -429,7 +432,7 @@ func (fl *fleet) serviceAt(n rollups.Node, callerNamespace string) (rollups.Node
 
 // episodes returns the episodes of all subjects.
 func (fl *fleet) episodes(ctx context.Context) (all []*episode, err error) {
-	least := thresholdFor(len(fl.subjects))
+	least := thresholdFor(fl.size)
 	var steps []tally
 	var d detector
 	for _, s := range fl.subjects {
@@ -456,7 +459,9 @@ func (fl *fleet) episodes(ctx context.Context) (all []*episode, err error) {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		all = append(all, fl.countEpisodes(sv, least.evidence)...)
+		if len(sv.operations) > 0 { // or else only some of its edges may have been read
+			all = append(all, fl.countEpisodes(sv, least.evidence)...)
+		}
 	}
 	for _, s := range fl.consumers {
 		all = append(all, fl.lagEpisodes(s)...)

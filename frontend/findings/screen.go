@@ -1,0 +1,175 @@
+package findings
+
+import (
+	"context"
+	"math"
+	"slices"
+
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+// Reading every minute of every operation is what findings cost. A large fleet is therefore screened in longer
+// steps first, with lenient tests, and only the services that stand out are read minute by minute.
+const (
+	minScreenedServices = 300
+	screeningMinutes    = 10
+	// The evidence for more bad calls, and the standard deviations of a count, from which a service stands out.
+	screeningEvidence, screeningSigmas = 7, 3.5
+)
+
+// screen returns a fleet in long steps, and the services of it that may have a finding in a timeline. It returns
+// no fleet if screening saves too little.
+func (f *finder) screen(ctx context.Context, line *timeline, withAttributes bool) (*fleet, []string, error) {
+	if line.step > 1 {
+		return nil, nil, nil
+	}
+	r := line.coarser(60).request(rollups.Operations, rollups.ByService, 0)
+	r.Durations = false
+	services, err := f.minutes(ctx, r)
+	if err != nil || len(services) < minScreenedServices {
+		return nil, nil, err
+	}
+	fl, err := f.readFleet(ctx, line.coarser(screeningMinutes), nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	suspect := map[string]bool{}
+	if withAttributes {
+		if err := f.screenStatuses(ctx, fl, suspect); err != nil {
+			f.reportMissing("status codes were not checked: %s", reason(ctx, err))
+		}
+	}
+	fl.screen(suspect)
+	for sidecar, owner := range fl.sidecars {
+		suspect[sidecar.Name] = suspect[owner.Name]
+	}
+	var names []string
+	for i := range services {
+		if suspect[services[i].Service] {
+			names = append(names, services[i].Service)
+		}
+	}
+	if len(names) > len(services)/2 {
+		return nil, nil, nil
+	}
+	return fl, names, nil
+}
+
+// coarser returns a timeline with longer steps that covers l.
+func (l *timeline) coarser(step uint32) *timeline {
+	first := uint32(l.first) / step
+	return &timeline{first: rollups.Minute(first * step), step: step, steps: int((uint32(l.minute(l.steps))+step-1)/step - first), end: l.end}
+}
+
+// screen marks the services in which anything has changed.
+func (fl *fleet) screen(suspect map[string]bool) {
+	var steps []tally
+	for _, s := range fl.subjects {
+		if !suspect[s.service.Name] {
+			steps = fl.line.tallies(steps, s.points)
+			suspect[s.service.Name] = gotWorse(steps)
+		}
+	}
+	exposure := fl.settled(0)
+	for _, sv := range fl.ordered {
+		name, changed := sv.whole.service.Name, func(s *subject) bool { return fl.countsOf(s).changed(exposure) }
+		suspect[name] = suspect[name] || changed(sv.whole) || slices.ContainsFunc(sv.operations, changed) || slices.ContainsFunc(sv.peers, changed)
+	}
+	for _, s := range fl.consumers {
+		in, out := fl.line.countsOf(fl.producers[s.dependency]...), fl.line.countsOf(s)
+		for step := range in.calls {
+			suspect[s.service.Name] = suspect[s.service.Name] || in.calls[step]-out.calls[step] >= minBacklog/2
+		}
+		for _, producer := range fl.producers[s.dependency] {
+			suspect[producer.service.Name] = suspect[producer.service.Name] || suspect[s.service.Name]
+		}
+	}
+}
+
+// gotWorse reports whether any step has more bad calls than the steps before it.
+func gotWorse(steps []tally) bool {
+	var before tally
+	for i := range steps {
+		now := &steps[i]
+		for t := range failed + 1 {
+			if now.bad[t] >= 2 && now.bad[t]*before.Calls > 1.2*before.bad[t]*now.Calls && before.exceededBy(t, &now.Sample, now.bad[t]) >= screeningEvidence {
+				return true
+			}
+		}
+		before.add(now, 1)
+	}
+	return false
+}
+
+// changed reports whether a count differs from one step to the next by far more than it usually does, or has
+// stopped.
+func (c counts) changed(exposure []float64) bool {
+	var jumps []float64 // in standard deviations of independent calls
+	for step := firstPositive(c.calls) + 2; step < len(exposure); step++ {
+		if exposure[step] <= 0 {
+			continue
+		}
+		expected := c.calls[step-1] * exposure[step]
+		if c.calls[step] == 0 && expected >= 2 || c.calls[step] == 0 && step >= len(exposure)-2 {
+			return true
+		}
+		// Of an incomplete step, up to the whole may have arrived.
+		off := max(expected-c.calls[step], c.calls[step]-c.calls[step-1]*min(exposure[step]+2.0/screeningMinutes, 1), 0)
+		jumps = append(jumps, off/math.Sqrt(c.weight*(expected+c.calls[step]+1)))
+	}
+	slices.Sort(jumps)
+	return len(jumps) > 0 && jumps[len(jumps)-1] >= max(screeningSigmas, 5*jumps[(len(jumps)-1)/2])
+}
+
+// screenStatuses marks the services in which a notable status code has become more frequent.
+func (f *finder) screenStatuses(ctx context.Context, fl *fleet, suspect map[string]bool) error {
+	from := fl.line.steps - fl.stepsWith(fl.line.steps, examinedSteps/screeningMinutes, examinedSpans)
+	if fl.line.steps-from < 2 {
+		f.reportMissing("status codes were not checked in all services: %d minutes have more than %d spans", 2*screeningMinutes, int(examinedSpans))
+		return nil
+	}
+	series, err := f.minutes(ctx, fl.line.statusRequest(rollups.ByService|rollups.ByNamespace, from))
+	for i := range series {
+		s := &series[i]
+		sv := fl.services[fl.namespaces.Service(s.Service, s.Namespace)]
+		if sv == nil || !slices.ContainsFunc(s.AttributeValues(), isNotable) {
+			continue
+		}
+		var before, with float64
+		for step, at := from, 0; step < fl.line.steps; step++ {
+			var now float64
+			if at < len(s.Points) && fl.line.stepOf(s.Points[at].Minute) == step {
+				now, at = s.Points[at].Calls, at+1
+			}
+			calls, w := max(sv.requests.calls[step], now), sv.requests.weight
+			suspect[s.Service] = suspect[s.Service] || evidence(now/w, calls/w, with/w, before/w) >= screeningEvidence
+			before, with = before+calls, with+now
+		}
+	}
+	return err
+}
+
+// readScreened reads the fleet of a timeline. Of a large fleet it has only the services that may have a finding.
+func (f *finder) readScreened(ctx context.Context, line *timeline, withAttributes bool) (*fleet, error) {
+	coarse, services, err := f.screen(ctx, line, withAttributes)
+	if err != nil {
+		return nil, err
+	}
+	if coarse == nil {
+		return f.readFleet(ctx, line, nil)
+	}
+	fl := &fleet{line: line}
+	if line.services = services; len(services) > 0 {
+		if fl, err = f.readFleet(ctx, line, coarse); err != nil {
+			return nil, err
+		}
+	}
+	// These describe the whole fleet.
+	fl.size, fl.spans, fl.covered = coarse.size, make([]float64, line.steps), make([]float64, line.steps)
+	for step := range line.steps {
+		at := coarse.line.stepOf(line.minute(step))
+		minutes := min(screeningMinutes, line.minute(line.steps)-coarse.line.minute(at))
+		fl.spans[step], fl.covered[step] = coarse.spans[at]/float64(minutes), coarse.covered[at]
+	}
+	return fl, nil
+}
