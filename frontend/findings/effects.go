@@ -58,6 +58,10 @@ func (g *graph) causeOfCount(e *episode, all []*episode) *episode {
 			})
 	case e.what() == Silent && first(func(o *episode) bool { return o.isUnanswered() && o.node() == e.node() }) != nil:
 		// Its callers try to reach it, so it is down.
+	case e.role != whole && first(func(o *episode) bool { return o.what() == Silent && o.role == whole && inService(o) }) != nil:
+		candidates = append(candidates, func(o *episode) bool { return o.what() == Silent && o.role == whole && inService(o) })
+	case e.isFall() && first(func(o *episode) bool { return o.what() == Lag && inService(o) }) != nil:
+		// Its queue still gets messages.
 	default:
 		candidates = append(candidates,
 			func(o *episode) bool { return o.isFall() && upstream(o) && g.fellEnough(o, e) },

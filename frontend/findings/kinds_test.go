@@ -74,7 +74,7 @@ func TestKinds(t *testing.T) {
 		"a surge": {want: "traffic web -6..", title: "web gets 5 times as many calls", root: func(m, i int) *step {
 			return pick(m >= -6 || i < 12, server("web", 5, client(1, server("cart", 5))), nil)
 		}},
-		"lag": {want: "lag worker scans -6..", title: "worker is 3 minutes behind the queue scans", root: func(m, i int) *step {
+		"lag": {want: "lag worker scans -6..", title: `worker is 3 minutes behind the queue "scans"`, root: func(m, i int) *step {
 			return pick(i < 30, server("web", 5, publish("scans", consumer("worker", pick(m >= -6, 3*time.Minute, time.Second)))), nil)
 		}},
 		"a consumer that always takes its time": {root: func(m, i int) *step {

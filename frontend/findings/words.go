@@ -78,7 +78,7 @@ func headline(f *Finding, who string) string {
 	case f.Kind == Traffic:
 		return fmt.Sprintf("%s %s %s as many calls", who, f.tense("gets", "got"), times(f.Now/f.Before))
 	case f.Kind == Lag:
-		return fmt.Sprintf("%s %s %s behind the queue %s", who, f.tense("is", "was up to"), roughDuration(f.Now), f.Peer)
+		return fmt.Sprintf("%s %s %s behind the queue %q", who, f.tense("is", "was up to"), roughDuration(f.Now), f.Peer)
 	case f.Kind == Calls:
 		return fmt.Sprintf("%s %s %s %s as often for each request", who, f.tense("calls", "called"), cmp.Or(f.Peer, lead.operation), times(f.Now/f.Before))
 	case f.Wait != nil:
@@ -240,7 +240,7 @@ func (g *group) effects() (clauses []string) {
 		case e.what() == Traffic:
 			clauses = append(clauses, fmt.Sprintf("%s went from %s to %s", who, rateText(e.before), rateText(e.now)))
 		case e.what() == Lag:
-			clauses = append(clauses, fmt.Sprintf("%s fell %s behind the queue %s", who, roughDuration(e.now), e.dependency.Name))
+			clauses = append(clauses, fmt.Sprintf("%s fell %s behind the queue %q", who, roughDuration(e.now), e.dependency.Name))
 		case e.what() == Calls:
 			clauses = append(clauses, fmt.Sprintf("%s called %s %s as often for each request", who, cmp.Or(dependencyLabel(e.dependency), e.operation), times(e.now/e.before)))
 		}

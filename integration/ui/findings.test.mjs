@@ -32,13 +32,11 @@ test('a dead worker is the worst news on the start page and on its own', async (
   await cards.filter({ hasText: /Calls to renderer wait \d+ ms longer on the way/ }).getByText(/requests took \d+ ms longer/).waitFor();
   await cards.filter({ hasText: /index-worker is .* behind the queue/ }).waitFor();
   assert.deepEqual(await axe(page), []);
-  if (process.env.SHOT) await page.screenshot({ path: '/tmp/fnd/a.png' });
 
   const first = page.getByRole('region', { name: 'Services', exact: true }).locator('tbody tr').first();
   assert.match(await first.innerText(), /audit-worker\s+silent since/);
   await first.getByRole('link', { name: 'audit-worker' }).click();
   await page.locator('.page-head').getByText(/silent since/).waitFor();
   assert.equal(await cards.count(), 1);
-  if (process.env.SHOT) { await page.waitForTimeout(2000); await page.screenshot({ path: '/tmp/fnd/b.png' }); await page.setViewportSize({ width: 390, height: 800 }); await page.emulateMedia({ colorScheme: 'dark' }); await page.waitForTimeout(2000); await page.screenshot({ path: '/tmp/fnd/c.png' }); }
   assert.deepEqual(complaints, []);
 });
