@@ -208,6 +208,14 @@ var intendedDifferences = []intendedDifference{
 		reason: "A finding says where it arises and what it has cost.",
 	},
 	{
+		releases: "bf2859b0", request: findingsRoutes, what: `reordered \.body\..*findings|(added|removed) \.body\..*findings\[\w+\]\.suffering\[(orders|web)\]`,
+		reason: "Findings are ordered by harm, and traces decide from which of them a caller suffers.",
+	},
+	{
+		releases: "bf2859b0", request: findingsRoutes, what: `added \.body\..*findings\[\w+\]`, values: `"kind":"silent".*"service":"legacy/cron"`,
+		reason: "A service that has stopped is a finding.",
+	},
+	{
 		releases: "bf2859b0", request: findingsRoutes + `|^GET /api/clew/errors `, what: `added \.body\..*(findings|groups)\[\w+\]`, values: `"operation":"GET /cart"`,
 		reason: httpErrorsCount,
 	},

@@ -98,7 +98,7 @@ func (fl *fleet) anchorOf(e *episode, all []*episode) *episode {
 // nil if that explains too little, as when the spans do not name their peer.
 func (fl *fleet) worstPeer(e *episode, all []*episode) (worst *episode) {
 	v, most := e.verdict, 0.0
-	for _, s := range fl.services[v.service].peers {
+	for _, s := range fl.service(v.service).peers {
 		if s.role == answered {
 			continue
 		}

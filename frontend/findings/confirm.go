@@ -93,7 +93,7 @@ func (f *finder) readPlace(ctx context.Context, sm *sample, e *episode) (t place
 	calls, baseline := fl.countsOf(rate), e.cleanBaseline()
 	read := func(first, last int, when func(*span) bool) []float64 {
 		var matching []*span
-		if from, to := fl.readable(first, last, e.ongoing); err == nil && calls.calls != nil {
+		if from, to := fl.readable(first, last, e.ongoing); err == nil {
 			expected := meanOf(calls.calls[first:last]) / calls.weight * to.Sub(from).Seconds() / fl.line.seconds()
 			matching, err = f.read(ctx, sm, query, periodOf(from, to), expected)
 		}

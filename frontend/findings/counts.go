@@ -13,8 +13,8 @@ const (
 	countBaselineSteps, minCountSteps = 30, 8
 	// The factors by which traffic must rise or fall, and by which the calls for each request must rise.
 	surgeFactor, fallFactor, repeatFactor = 2.5, 0.5, 1.8
-	// A change of a count must last minCountTime steps, and amount to minCountChange calls.
-	minCountTime, minCountChange = 1.5, 30
+	// A change of a count must last two steps, and amount to minCountChange calls.
+	minCountChange = 30
 )
 
 // counted is the part of an episode that is about how many calls there are, and not how they went.
@@ -170,7 +170,7 @@ func (c counts) episodeOf(s *subject, as Kind, shift rateShift, exposure []float
 	e := &episode{subject: s, as: as, from: shift.from, to: shift.to, ongoing: shift.ongoing, evidence: shift.evidence, baselineSteps: shift.baselineSteps}
 	e.counted = counted{before: shift.before / unit, now: shift.now / unit, values: make([]float64, len(exposure))}
 	for step, x := range exposure {
-		if e.values[step] = c.calls[step] / x / unit; x <= 0 {
+		if e.values[step] = c.calls[step] / x / unit; x <= 0 || x < 1 && c.calls[step] > 0 {
 			e.values[step] = math.NaN()
 		}
 	}
@@ -186,15 +186,14 @@ func (c counts) episodeOf(s *subject, as Kind, shift rateShift, exposure []float
 // trafficEpisodes returns the surges and falls of a service or of one of its entry operations. silences are
 // its episodes without any call.
 func (fl *fleet) trafficEpisodes(s *subject, c counts, silences []*episode, least float64) (found []*episode) {
-	settled := fl.settled(c.seconds)
+	exposure := fl.settled(c.seconds)
+	for step := range exposure { // it is not known how much of an incomplete step has arrived
+		exposure[step] = math.Floor(exposure[step])
+	}
 	for _, factor := range []float64{surgeFactor, fallFactor} {
-		exposure := settled
-		if factor > 1 { // the last step has at most the calls of a whole one
-			exposure = fl.covered
-		}
 		for _, shift := range c.shifts(exposure, factor, least) {
 			e := c.episodeOf(s, Traffic, shift, exposure, fl.line.seconds())
-			if total(exposure[e.from:e.to]) >= minCountTime && !slices.ContainsFunc(silences, e.overlaps) && (factor > 1 || !c.isBatch(exposure, e.from)) {
+			if !slices.ContainsFunc(silences, e.overlaps) && (factor > 1 || !c.isBatch(exposure, e.from)) {
 				found = append(found, e)
 			}
 		}

@@ -171,13 +171,15 @@ func (g *group) isFelt() bool {
 	})
 }
 
+const minorRank = 4
+
 // rank orders the classes of groups. An outage that has ended is worse than a small delay that goes on.
 func (g *group) rank() int {
 	switch {
 	case g.severity == Minor && g.ongoing:
-		return 4
+		return minorRank
 	case g.severity == Minor:
-		return 5
+		return minorRank + 1
 	case !g.ongoing:
 		return 3
 	case g.isDead():
@@ -203,7 +205,20 @@ func (s standing) compare(o standing) int {
 // setStandings ranks groups by their harm. If no traces have shown where a group arises, its possible causes
 // come before it.
 func (g *graph) setStandings(groups []*group) {
-	own := func(o *group) standing { return standing{rank: o.rank(), score: o.harm.score()} }
+	var worstMinor float64
+	for _, o := range groups {
+		if o.severity == Minor && o.ongoing {
+			worstMinor = max(worstMinor, o.harm.score())
+		}
+	}
+	own := func(o *group) standing {
+		s := standing{rank: o.rank(), score: o.harm.score()}
+		// A few noticeable delays matter less than very many small ones.
+		if o.ongoing && o.lead().what() == Slow && o.harm.Lost == 0 && s.score < min(worstMinor/10, 1) {
+			s.rank = minorRank
+		}
+		return s
+	}
 	for _, o := range groups {
 		o.standing = own(o)
 	}

@@ -143,8 +143,9 @@ func (f *finder) longView(ctx context.Context, recent *fleet, withSpans bool) ([
 		return nil, err
 	}
 	episodes = slices.DeleteFunc(episodes, func(e *episode) bool {
-		// After a day, a silent service has more likely been retired.
-		return !e.ongoing || e.as != Creep && (e.as != Silent || e.to-e.from > 24)
+		// A service that is silent for a day has more likely been retired, and so has an endpoint after hours.
+		silent := e.as == Silent && e.to-e.from <= 24 && (e.role == whole || e.period > 0 || e.kind == kindConsumer)
+		return !e.ongoing || e.as != Creep && !silent
 	})
 	return f.groupsOf(ctx, fl, episodes, withSpans), nil
 }

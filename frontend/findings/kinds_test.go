@@ -68,7 +68,7 @@ func TestKinds(t *testing.T) {
 			return pick(m < -7 && i < 30, server(pick(i < 20, "web", "cart"), 5), nil)
 		}},
 		"a short gap in all services": {root: func(m, i int) *step { return pick(m < -3 && i < 30, server(pick(i < 20, "web", "cart"), 5), nil) }},
-		"a fall": {want: "traffic web -6..", title: "web gets 78 % fewer calls", root: func(m, i int) *step {
+		"a fall": {want: "traffic web -6..", title: "web gets 80 % fewer calls", root: func(m, i int) *step {
 			return pick(m < -6 || i < 12, server("web", 5, client(1, server("cart", 5))), nil)
 		}},
 		"a surge": {want: "traffic web -6..", title: "web gets 5 times as many calls", root: func(m, i int) *step {
@@ -127,6 +127,9 @@ func TestEarlierDays(t *testing.T) {
 		return func(m int) (int, float64, float64) {
 			return pick(m%period == -period/2 && m < -missed*period, 1, 0), 0, 40
 		}
+	}
+	if testing.Short() {
+		t.Skip("takes seconds under the race detector")
 	}
 	daily, weekly, today := []int{0, 1, 2, 3, 4, 5, 6, 7}, []int{0, 7}, []int{0}
 	for name, c := range map[string]struct {

@@ -35,6 +35,9 @@ func TestBlameForTime(t *testing.T) {
 		"a callee without CPU":   {losses{own: 100, webToStock: 100, cartToStock: 100}, "slow stock own -4..", ""},
 	} {
 		for _, setup := range []string{"plain", "without kinds", "istio", "a shared proxy"} {
+			if testing.Short() && name != "several callers wait" {
+				continue
+			}
 			t.Run(name+", "+setup, func(t *testing.T) {
 				w, call, want := newWorld(t), direct, c.want
 				switch setup {

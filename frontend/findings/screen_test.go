@@ -26,6 +26,9 @@ func (c *pointCounter) Rollups(ctx context.Context, id tenant.ID, r *rollups.Req
 }
 
 func TestLargeFleetIsScreened(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds under the race detector")
+	}
 	const minutes = 40
 	faults := func(m, i int) *step {
 		broken := m >= -4

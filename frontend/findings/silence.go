@@ -10,6 +10,8 @@ import (
 const (
 	// lateness is how long after its end a span may take to arrive, in seconds.
 	lateness = 30
+	// minOngoingSilence is for how many steps calls must be missing while they may still arrive.
+	minOngoingSilence = 1.5
 	// minAllSilent is for how many steps all services must be silent. A shorter gap is often a restart of Clew
 	// or of a collector, which sends the spans later.
 	minAllSilent = 5
@@ -59,7 +61,7 @@ func (fl *fleet) silences(s *subject, c counts, timed bool, least float64) (foun
 	exposure := fl.settled(c.seconds)
 	for i, g := range gaps {
 		quiet := total(exposure[g.from:g.to])
-		if quiet < 1 || quiet < minCountTime && g.to == fl.line.steps {
+		if quiet < 1 || quiet < minOngoingSilence && g.to == fl.line.steps {
 			continue
 		}
 		shift := rateShift{from: g.from, to: g.to, ongoing: g.to == fl.line.steps}

@@ -214,7 +214,7 @@ func (fl *fleet) serviceOf(n rollups.Node) traffic.Service {
 // service returns the subjects of a service. An edge may name one that has no operation in the timeline.
 func (fl *fleet) service(name traffic.Service) *service {
 	if fl.services[name] == nil {
-		sv := &service{whole: &subject{identity: identity{service: name}, role: whole}}
+		sv := &service{whole: &subject{identity: identity{service: name}, role: whole}, requests: fl.line.countsOf()}
 		fl.services[name], fl.ordered, fl.byRole[subjectKey{sv.whole.identity, whole}] = sv, append(fl.ordered, sv), sv.whole
 	}
 	return fl.services[name]

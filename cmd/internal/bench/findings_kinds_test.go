@@ -93,6 +93,9 @@ func TestFindingsOfAllKinds(t *testing.T) {
 		}
 	}
 	t.Logf("%d of %d right, %d of them the only finding: %v", all, faults, alone, right)
+	if faults >= 100 && 100*all < 85*faults {
+		t.Error("that is less than 85 %")
+	}
 }
 
 func fleetOfCampaign(usual loadgen.Fleet) loadgen.Fleet {
