@@ -15,6 +15,8 @@ const (
 	surgeFactor, fallFactor, repeatFactor = 2.5, 0.5, 1.8
 	// A change of a count must last two steps, and amount to minCountChange calls.
 	minCountChange = 30
+	// A surge of fewer calls than this strains nothing.
+	minSurge = 150
 )
 
 // counted is the part of an episode that is about how many calls there are, and not how they went.
@@ -193,7 +195,7 @@ func (fl *fleet) trafficEpisodes(s *subject, c counts, silences []*episode, leas
 	for _, factor := range []float64{surgeFactor, fallFactor} {
 		for _, shift := range c.shifts(exposure, factor, least) {
 			e := c.episodeOf(s, Traffic, shift, exposure, fl.line.seconds())
-			if !slices.ContainsFunc(silences, e.overlaps) && (factor > 1 || !c.isBatch(exposure, e.from)) {
+			if !slices.ContainsFunc(silences, e.overlaps) && (factor > 1 && e.during.Calls >= minSurge || factor < 1 && !c.isBatch(exposure, e.from)) {
 				found = append(found, e)
 			}
 		}

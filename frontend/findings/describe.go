@@ -60,11 +60,8 @@ func (g *group) finding() *Finding {
 		all, affected = append(all, e.calls()), append(affected, e.calls()+" && "+e.badCalls())
 	}
 	f.Query, f.Selection = spansOf(lead.spanService(), all...), spansOf(lead.spanService(), affected...)
-	if lead.role == whole {
-		f.Query = spansOf(lead.spanService(), lead.calls())
-	}
-	if lead.what() == Calls && lead.role == answered { // the caller's spans need not name the callee
-		f.Query = spansOf(traffic.Service{Name: lead.address}, "parent.resource.service.name = "+strconv.Quote(lead.spanService().Name))
+	if lead.role == whole || lead.what() == Calls {
+		f.Query = g.fleet.countedSpans(lead)
 	}
 	if lead.isCount() {
 		f.Selection = f.Query
@@ -73,6 +70,17 @@ func (g *group) finding() *Finding {
 		f.Only = lead.part.condition()
 	}
 	return f
+}
+
+// countedSpans returns the TraceQL for the spans that an episode counts.
+func (fl *fleet) countedSpans(e *episode) string {
+	switch {
+	case e.role == answered: // the caller's spans need not name the callee
+		return spansOf(traffic.Service{Name: e.address}, "parent.resource.service.name = "+strconv.Quote(e.spanService().Name))
+	case e.role == whole && fl.service(e.service).hasIncoming:
+		return spansOf(e.service, "(kind = server || kind = consumer)")
+	}
+	return spansOf(e.spanService(), e.calls())
 }
 
 func hashOf(texts ...string) string {

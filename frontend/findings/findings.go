@@ -4,7 +4,7 @@
 //	          subjects.go  episodes.go  history.go  traces.go   fold.go     describe.go  explain.go
 //	          parts.go     creep.go                 origins.go  effects.go  measure.go   causes.go
 //	          status.go    counts.go                anchors.go  harm.go     words.go     examples.go
-//	                       silence.go, lag.go
+//	                       silence.go, lag.go, bursts.go
 //
 // A subject is a set of calls: an operation, the calls to a dependency, or the part of an operation that runs in
 // one version, region or pod. An episode is a period in which a subject differs from before. A sample of its
@@ -277,7 +277,7 @@ func (f *finder) groupsOf(ctx context.Context, fl *fleet, episodes []*episode, w
 	if cut {
 		f.reportMissing("so much is wrong that only the %d clearest changes were looked at", maxEpisodes)
 	}
-	if episodes = f.withoutUsual(ctx, fl, episodes); withTraces {
+	if episodes = f.withoutBursts(ctx, fl, f.withoutUsual(ctx, fl, episodes), withTraces); withTraces {
 		if err := f.trace(ctx, fl, episodes); err != nil {
 			f.reportMissing("no traces show where the findings arise: %s", reason(ctx, err))
 		}

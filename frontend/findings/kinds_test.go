@@ -74,6 +74,10 @@ func TestKinds(t *testing.T) {
 		"a surge": {want: "traffic web -6..", title: "web gets 5 times as many calls", root: func(m, i int) *step {
 			return pick(m >= -6 || i < 12, server("web", 5, client(1, server("cart", 5))), nil)
 		}},
+		"three large traces": {root: func(m, i int) *step {
+			batch := m >= -4 && m < -1 && i == 0
+			return pick(i < 10, server("web", 5, repeated(pick(batch, 200, 1), func() *step { return client(0.01, server("cart", 0.1)) })...), nil)
+		}},
 		"lag": {want: "lag worker scans -6..", title: `worker is 3 minutes behind the queue "scans"`, root: func(m, i int) *step {
 			return pick(i < 30, server("web", 5, publish("scans", consumer("worker", pick(m >= -6, 3*time.Minute, time.Second)))), nil)
 		}},

@@ -1,0 +1,59 @@
+package findings
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/clewtrace/clew/querier/traceql"
+)
+
+// One run of a batch job can make more calls than a service otherwise gets in minutes. In rollups that looks like a
+// surge, or like more calls for each request.
+const (
+	// A rise is a burst if half of its calls are in at most maxBurstTraces traces of minBurstCalls calls or more.
+	maxBurstTraces, minBurstCalls = 4, 25
+	// maxBurstChecks limits the searches. A rise that is not checked must have lasted minUncheckedSteps.
+	maxBurstChecks, minUncheckedSteps = 12, 15
+)
+
+// withoutBursts drops the rises of counts that a few traces have made. Episodes must be sorted by evidence.
+func (f *finder) withoutBursts(ctx context.Context, fl *fleet, episodes []*episode, withTraces bool) []*episode {
+	checks := 0
+	return slices.DeleteFunc(episodes, func(e *episode) bool {
+		if !e.isSurge() && e.what() != Calls {
+			return false
+		}
+		if checks++; withTraces && checks <= maxBurstChecks {
+			is, err := f.isBurst(ctx, fl, e)
+			if err == nil {
+				return is
+			}
+			f.reportMissing("short surges were not checked: %s", reason(ctx, err))
+		}
+		return e.to-e.from < minUncheckedSteps
+	})
+}
+
+func (f *finder) isBurst(ctx context.Context, fl *fleet, e *episode) (bool, error) {
+	from, to := fl.readable(e.from, e.to, e.ongoing)
+	added := e.during.StoredCalls * (1 - e.before/e.now) * to.Sub(from).Seconds() / (float64(e.to-e.from) * fl.line.seconds())
+	q, err := traceql.Parse(fmt.Sprintf("%s | count() >= %.0f", fl.countedSpans(e), max(added/(4*maxBurstTraces), minBurstCalls)))
+	if err != nil {
+		return false, err
+	}
+	p := periodOf(from, to)
+	a, err := f.source.SearchTraceQL(ctx, f.tenant, &traceql.SearchRequest{Query: q, Start: p.from, End: p.to, Limit: 4 * maxBurstTraces, SpansPerSpanset: 1})
+	if err != nil {
+		return false, err
+	}
+	f.addCompleteness(&a.Completeness.Completeness)
+	var sizes []float64
+	for i := range a.Traces {
+		for _, set := range a.Traces[i].Spansets {
+			sizes = append(sizes, float64(set.Matched))
+		}
+	}
+	slices.Sort(sizes)
+	return total(sizes[max(len(sizes)-maxBurstTraces, 0):]) >= added/2, nil
+}
