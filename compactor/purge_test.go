@@ -3,6 +3,7 @@ package compactor
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -94,9 +95,13 @@ func (l *purgeLab) start() {
 
 // delete does what matching does.
 func (l *purgeLab) delete(now bool) {
-	l.id = newJob(l.now)
-	l.must(deletion.Create(l.t.Context(), l.store, &deletion.Record{ID: l.id, Tenant: "a", Kind: deletion.ByIDs, Now: now, Created: l.now, Deadline: l.now.Add(24 * time.Hour)}))
-	_, err := l.manifests.AddTombstone(l.t.Context(), "a", manifest.AddTombstone{ID: l.id, Traces: []trace.ID{l.trace}})
+	l.deleteWith(deletion.ByIDs, now, manifest.AddTombstone{ID: newJob(l.now), Traces: []trace.ID{l.trace}})
+}
+
+func (l *purgeLab) deleteWith(kind deletion.Kind, now bool, add manifest.AddTombstone) {
+	l.id = add.ID
+	l.must(deletion.Create(l.t.Context(), l.store, &deletion.Record{ID: l.id, Tenant: "a", Kind: kind, Now: now, Created: l.now, Deadline: l.now.Add(24 * time.Hour)}))
+	_, err := l.manifests.AddTombstone(l.t.Context(), "a", add)
 	l.must(err)
 	_, err = deletion.Update(l.t.Context(), l.store, "a", l.id, func(r *deletion.Record) error { r.Hide(l.now); return nil })
 	l.must(err)
@@ -415,6 +420,67 @@ func TestPurgeNamesUnlistedBlock(t *testing.T) {
 	l.must(l.c.deleteObjects(t.Context(), "a", []ulid.ULID{b}))
 	l.must(l.run(time.Minute))
 	l.wantFinished()
+}
+
+// TestPurgeOfTenant has a block that is in no manifest. It must be deleted, and not adopted.
+func TestPurgeOfTenant(t *testing.T) {
+	l := newPurgeLab(t)
+	l.orphan(true)
+	l.quarantine("any", nil)
+	add := manifest.AddTombstone{ID: newJob(l.now), StoredBefore: l.now.UnixNano()}
+	for _, e := range l.blocks("a") {
+		add.Blocks = append(add.Blocks, e.ID)
+	}
+	l.deleteWith(deletion.All, true, add)
+	l.must(l.run(2 * time.Minute))
+	if _, err := l.store.Stat(t.Context(), "a/quarantine/any"); len(l.wantFinished().Purge.Notes) != 1 || len(l.folders("a")) > 0 || err == nil {
+		t.Errorf("%d blocks have objects; the quarantined portion: %v", len(l.folders("a")), err)
+	}
+}
+
+// TestPurgeOfManyTraces deletes a set that is stored beside the manifest. While the set cannot be read, no block
+// may count as clean. Once it is cached, checking a new block must not read its filters again.
+func TestPurgeOfManyTraces(t *testing.T) {
+	l, traces := newPurgeLab(t), 100_000
+	if os.Getenv("CLEW_CRASH_ROUNDS") != "" {
+		traces = 10_000_000
+	}
+	id := newJob(l.now)
+	b, err := deletion.NewBuilder(t.Context(), l.store, "a", id, deletion.IDs{})
+	l.must(err)
+	for range traces / 10_000 {
+		ids := make([]trace.ID, 10_000)
+		for i := range ids {
+			binary.BigEndian.PutUint64(ids[i][:], l.rng.Uint64())
+			binary.BigEndian.PutUint64(ids[i][8:], l.rng.Uint64())
+		}
+		l.must(b.Add(t.Context(), ids))
+	}
+	l.must(b.Add(t.Context(), []trace.ID{l.trace}))
+	set, err := b.Save(t.Context())
+	l.must(err)
+	l.deleteWith(deletion.ByQuery, true, manifest.AddTombstone{ID: id, Traces: set.Inline, Runs: set.Runs})
+	down, reads := true, 0
+	l.memory.Around = func(op, key string, do func() error) error {
+		if op == "ReadRange" && strings.Contains(key, "/deletions/") {
+			if reads++; down {
+				return errors.New("connection refused")
+			}
+		}
+		return do()
+	}
+	l.must(l.run(2 * time.Minute))
+	l.wantOpen("connection refused")
+	down = false
+	l.must(l.run(10 * time.Minute))
+	l.wantFinished()
+	l.wantOthers()
+	reads = 0
+	l.addRequests("a", l.secret...)
+	l.must(l.run(2 * time.Minute))
+	if l.wantFinished(); reads > len(set.Runs) {
+		t.Errorf("a block with late spans took %d reads of %d runs", reads, len(set.Runs))
+	}
 }
 
 func TestExpiredTombstoneLeavesOnlyItsReceipt(t *testing.T) {

@@ -104,3 +104,21 @@ func TestEraseNamesDamagedSegment(t *testing.T) {
 		t.Errorf("got %v, want an error that names %s", err, name)
 	}
 }
+
+// TestNoSpareOfEarlierProcess is about an ingester that was down while its spans were deleted.
+func TestNoSpareOfEarlierProcess(t *testing.T) {
+	mem := vfs.NewMemory()
+	l := open(t, mem, Options{SegmentBytes: 200})
+	for range 10 {
+		if _, err := appendWait(l, "secret"+strings.Repeat(".", 200)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	l.Close()
+	l = open(t, mem, Options{SegmentBytes: 200})
+	defer l.Close()
+	if _, err := l.Replay(t.Context(), func(r Record) error { l.Drop(r.Position); return nil }); err != nil {
+		t.Fatal(err)
+	}
+	testwait.Until(t, "no file has the dropped records", func() bool { return len(filesWith(t, mem, "secret")) == 0 })
+}
