@@ -261,6 +261,7 @@ func (o *oracle) powerCut() {
 			o.t.Fatal(err)
 		}
 	}
+	time.Sleep(time.Second) // the sweep takes only what is older than the process
 	o.start()
 	if err := o.c.sweep(o.t.Context()); err != nil {
 		o.t.Fatal(err)

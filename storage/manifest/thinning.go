@@ -90,5 +90,38 @@ func supersededByThinning(blocks map[ulid.ULID]*scannedBlock) map[ulid.ULID]ulid
 			out[m.Block] = job
 		}
 	}
+	supersedeCopies(blocks, taken, out)
 	return out
+}
+
+// supersedeCopies adds to out the other blocks that have the spans of thinned ones: their ancestors, and the
+// outputs of merges of either that were never committed. Unlike other duplicates, these would count twice.
+func supersedeCopies(blocks map[ulid.ULID]*scannedBlock, thinned map[ulid.ULID]bool, out map[ulid.ULID]ulid.ULID) {
+	committed := map[ulid.ULID][]*block.Meta{} // by input: known outputs of the merge that replaced it
+	replaced := maps.Clone(thinned)
+	for queue := slices.Collect(maps.Keys(thinned)); len(queue) > 0; queue = queue[1:] {
+		f := blocks[queue[0]]
+		if f == nil || f.meta == nil {
+			continue
+		}
+		for _, id := range f.meta.Lineage {
+			if committed[id] = append(committed[id], f.meta); !replaced[id] {
+				replaced[id], out[id], queue = true, out[queue[0]], append(queue, id)
+			}
+		}
+	}
+	for id, f := range blocks {
+		if !f.whole() || f.ofThinning() || replaced[id] {
+			continue
+		}
+		// The outputs of one merge have the same lineage, and share no trace.
+		isRival := func(o *block.Meta) bool {
+			return !slices.Equal(o.Lineage, f.meta.Lineage) || overlap(&o.Normal, &f.meta.Normal) || overlap(&o.Wild, &f.meta.Wild)
+		}
+		for _, input := range f.meta.Lineage {
+			if thinned[input] || slices.ContainsFunc(committed[input], isRival) {
+				out[id] = out[input]
+			}
+		}
+	}
 }

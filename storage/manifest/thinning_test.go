@@ -37,3 +37,33 @@ func TestThinIsRefusedAfterOtherRemovals(t *testing.T) {
 		t.Errorf("the second time: %v, %v", again, err)
 	}
 }
+
+// Blocks 1 and 2 were merged into 3 and 4, after an attempt that left 5. Block 3 was thinned into 7 and 8, after
+// an attempt that left 6, and a rewrite that left 9. Block 1 is already deleted.
+func TestRebuildOmitsCopiesOfThinnedBlocks(t *testing.T) {
+	blocks := map[ulid.ULID]*scannedBlock{}
+	add := func(n, first, last, job byte, lineage ...byte) {
+		m := &block.Meta{Block: ulid.ULID{n}, Origin: &block.Origin{Job: ulid.ULID{job}}}
+		if last > 0 {
+			m.Rows, m.Normal = 1, block.PartMeta{Traces: 1, IDs: block.IDRange{Min: [16]byte{first}, Max: [16]byte{last}}}
+		}
+		for _, input := range lineage {
+			m.Lineage = append(m.Lineage, ulid.ULID{input})
+		}
+		blocks[m.Block] = &scannedBlock{meta: m}
+	}
+	add(2, 1, 9, 0)
+	add(3, 1, 4, 0, 1, 2)
+	add(4, 5, 9, 0, 1, 2)
+	add(5, 1, 4, 0, 1, 2)
+	add(6, 1, 4, 1, 3)
+	add(7, 1, 4, 2, 3)
+	add(8, 0, 0, 2, 3)
+	add(9, 1, 4, 0, 3)
+	omitted := supersededByThinning(blocks)
+	for id := range blocks {
+		if _, got := omitted[id]; got == (id[0] == 4 || id[0] == 7 || id[0] == 8) {
+			t.Errorf("block %d is omitted: %t", id[0], got)
+		}
+	}
+}
