@@ -14,7 +14,10 @@ import (
 
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/ruler/stored"
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
+	"github.com/clewtrace/clew/storage/storecopy"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
@@ -108,7 +111,7 @@ func TestStoredRulesReachTheOwner(t *testing.T) {
 	}
 }
 
-// TestStoredRulesSurviveRestarts also loses the index, as a copy of the store does.
+// TestStoredRulesSurviveRestarts restarts on a copy of the store, which lacks the index.
 func TestStoredRulesSurviveRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t)
@@ -119,7 +122,11 @@ func TestStoredRulesSurviveRestarts(t *testing.T) {
 		l.save(r, "b", "", alwaysFires)
 		since := l.wantFiring(2, "Always Always")[0].StartsAt
 		stop()
-		must(t, l.store.Delete(t.Context(), stored.IndexKey))
+		old := l.store
+		l.store = &backendtest.Memory{}
+		must(t, backend.WriteIdentity(t.Context(), old, backend.NewIdentity("test"), ""))
+		_, err := storecopy.Copy(t.Context(), old, l.store, storecopy.Options{Concurrency: 1})
+		must(t, err)
 		r, _ = l.start(nil)
 		if a := l.wantFiring(20, "Always Always"); !a[0].StartsAt.Equal(since) || len(l.overview(t.Context(), r, "a").Rules[0].History) > 0 {
 			t.Errorf("the restart has resolved the alert: %+v", a)
