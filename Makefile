@@ -54,6 +54,7 @@ test: ## run the tests of all packages, the fuzzers, and the quick process tests
 
 test-system: ## test clusters of processes, the Helm chart, the packages and third-party clients
 	-@integration/kubernetes.sh
+	-@integration/clouds.sh
 	@$(MAKE) --no-print-directory -j 2 test-programs test-build
 	@rm -f build/tests/system.json
 	@$(MAKE) --no-print-directory -j 2 test-clusters test-beside

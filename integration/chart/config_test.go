@@ -27,7 +27,8 @@ func secrets(t *testing.T) map[string]map[string]string {
 	t.Helper()
 	cert, key := certificate(t)
 	certs := map[string]string{"tls.crt": cert, "tls.key": key, "ca.crt": cert}
-	bucket := map[string]string{"bucket": "traces", "endpoint": "https://s3.example.com", "access_key_id": "id", "access_key_secret": "secret", "role_arn": "arn:aws:iam::1:role/clew"}
+	bucket := map[string]string{"bucket": "traces", "endpoint": "https://s3.example.com", "access_key_id": "id", "access_key_secret": "secret", "role_arn": "arn:aws:iam::1:role/clew",
+		"bucketname": "traces", "key.json": `{"type": "service_account"}`}
 	gossip := map[string]string{"key": "5v0bsCcMPnYDSVyBbDfJXZMIYi/VIcIA0GXyqVTTUQE=", "first": "5v0bsCcMPnYDSVyBbDfJXZMIYi/VIcIA0GXyqVTTUQE="}
 	tenants := map[string]string{
 		"tenants.yaml": "tenants: [{name: dev, openshift: {serviceAccount: clew, redirectURL: https://clew.example.com/openshift/dev/callback, cookieSecret: 0123456789abcdef0123456789abcdef}}]",
@@ -36,8 +37,10 @@ func secrets(t *testing.T) map[string]map[string]string {
 	return map[string]map[string]string{
 		"bucket": bucket, "clew-bucket": bucket, "tempo-bucket": bucket, "gossip": gossip, "clew-gossip": gossip, "tenants": tenants, "clew-tenants": tenants,
 		"certificate": certs, "certificates": certs, "traces-tls": certs, "traces-clew-tls": certs, "traces-gateway-tls": certs, "traces-clew-gateway-tls": certs,
-		"authorities":  certs,
-		"clew-targets": {"remote-write.yaml": "targets: [{name: mimir, endpoint: 'https://mimir/api/v1/push', tenants: [shop], bearer_token_file: token}]", "token": "secret"},
+		"authorities":    certs,
+		"clew-container": {"container": "traces", "account_name": "shop", "account_key": "c2VjcmV0"},
+		"container":      {"container": "traces", "connection_string": "AccountName=shop;AccountKey=c2VjcmV0"},
+		"clew-targets":   {"remote-write.yaml": "targets: [{name: mimir, endpoint: 'https://mimir/api/v1/push', tenants: [shop], bearer_token_file: token}]", "token": "secret"},
 	}
 }
 

@@ -70,6 +70,26 @@ properties:
               enabled: {type: boolean}
               roleARN: {type: string}
               audience: {type: string, minLength: 1}
+      azure:
+        type: object
+        additionalProperties: false
+        properties:
+          secretName: {type: string}
+          container: {type: string}
+          accountName: {type: string}
+          endpoint: {type: string, pattern: "^(https?://.+)?$"}
+          workloadIdentity:
+            type: object
+            additionalProperties: false
+            properties:
+              enabled: {type: boolean}
+              clientID: {type: string}
+      gcs:
+        type: object
+        additionalProperties: false
+        properties:
+          secretName: {type: string}
+          bucket: {type: string}
   multitenancy: {type: boolean}
   tls:
     type: object

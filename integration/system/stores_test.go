@@ -20,14 +20,14 @@ func TestOnStores(t *testing.T) {
 	for _, m := range s3test.Vendors {
 		t.Run(m.Name, func(t *testing.T) {
 			t.Parallel() // they mostly wait
-			testOnStore(t, m)
+			testOnStore(t, harness.OnS3(m.Start(t)))
 		})
 	}
 }
 
-func testOnStore(t *testing.T, m s3test.Vendor) {
+func testOnStore(t *testing.T, bucket []string) {
 	const traces = 16 // so many blocks are merged
-	flags := append(harness.OnS3(m.Start(t)), "--set", "compactor.interval=1s")
+	flags := append(bucket, "--set", "compactor.interval=1s")
 	p, tr := harness.Start(t, t.TempDir(), flags...), harness.NewTraffic()
 	for n := range traces + harness.Parts - 1 {
 		if err := p.Send(t.Context(), tr.Request(n)); err != nil {

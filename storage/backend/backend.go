@@ -1,5 +1,5 @@
 // Package backend defines the interface to the store that holds blocks and manifests: a folder on the
-// local disk (backend/local) or a bucket (backend/s3). Every implementation passes the test suite in
+// local disk (backend/local) or a bucket (backend/s3, azure and gcs). Every implementation passes the test suite in
 // backend/backendtest.
 //
 // Keys are slash-separated paths without "." and "..":

@@ -23,23 +23,24 @@ func (c *converter) storage() {
 	switch backend := c.tempo[trace+"backend"]; backend {
 	case "", "local":
 	case "s3":
-		c.bucket(trace+"s3.bucket", trace+"s3.prefix")
+		c.bucket(backend, "bucket", "bucket")
 		c.s3()
 	case "gcs":
-		c.bucket(trace+"gcs.bucket_name", trace+"gcs.prefix")
-		c.set("storage.s3.endpoint", trace+"backend", "https://storage.googleapis.com")
-		c.note(trace+"backend", "Clew uses Google Cloud Storage through its S3 API: make an HMAC key for it, and set storage.s3.access_key_id and storage.s3.secret_access_key")
+		c.bucket(backend, "bucket_name", "bucket")
+		c.gcs()
 	case "azure":
-		c.note(trace+"backend", reasons["storage.trace.azure"]+", and set storage.backend=s3 and storage.s3; until then blocks are on the local disk")
+		c.bucket(backend, "container_name", "container")
+		c.azure()
 	default:
-		c.note(trace+"backend", "Clew supports the backends local and s3")
+		c.note(trace+"backend", "Clew supports the backends local, s3, azure and gcs")
 	}
 }
 
-// bucket sets the bucket and a separate prefix for Clew.
-func (c *converter) bucket(name, prefix string) {
-	c.set("storage.backend", "storage.trace.backend", "s3")
-	c.set("storage.s3.bucket", name, c.tempo[name])
+// bucket sets the bucket and a separate prefix for Clew. from and to are the keys of its name.
+func (c *converter) bucket(backend, from, to string) {
+	name, prefix := "storage.trace."+backend+"."+from, "storage.trace."+backend+".prefix"
+	c.set("storage.backend", "storage.trace.backend", backend)
+	c.set("storage."+backend+"."+to, name, c.tempo[name])
 	folder := "clew"
 	if p := strings.Trim(c.tempo[prefix], "/"); p != "" {
 		folder = p + "-clew"
@@ -49,19 +50,53 @@ func (c *converter) bucket(name, prefix string) {
 	c.set("storage.prefix", cmp.Or(prefix, name), folder)
 }
 
-func (c *converter) s3() {
-	const s3 = "storage.trace.s3."
-	for from, to := range map[string]string{
-		"region": "region", "access_key": "access_key_id", "secret_key": "secret_access_key", "session_token": "session_token",
-		"tls_ca_path": "ca_file", "sse.kms_key_id": "kms_key_id", "sse.encryption_key": "encryption_key",
-	} {
-		if v := c.tempo[s3+from]; v != "" {
-			c.set("storage.s3."+to, s3+from, v)
+// copyKeys copies the settings of a backend that keep their values, and converts hedge_requests_at to the
+// key hedge.
+func (c *converter) copyKeys(backend, hedge string, keys map[string]string) {
+	theirs, ours := "storage.trace."+backend+".", "storage."+backend+"."
+	for from, to := range keys {
+		if v := c.tempo[theirs+from]; v != "" {
+			c.set(ours+to, theirs+from, v)
 		}
 	}
-	if d, ok := parseDuration(c.tempo[s3+"hedge_requests_at"]); ok && d > 0 {
-		c.set("storage.s3.hedge_after", s3+"hedge_requests_at", short(d))
+	if d, ok := parseDuration(c.tempo[theirs+"hedge_requests_at"]); ok && d > 0 {
+		c.set(ours+hedge, theirs+"hedge_requests_at", short(d))
 	}
+}
+
+func (c *converter) azure() {
+	const azure = "storage.trace.azure."
+	keys := map[string]string{"storage_account_name": "account_name", "storage_account_key": "account_key"}
+	if isTrue(c.tempo[azure+"use_managed_identity"]) || isTrue(c.tempo[azure+"use_federated_token"]) { // Tempo then ignores the key
+		keys = map[string]string{"storage_account_name": "account_name", "user_assigned_id": "client_id"}
+	}
+	c.copyKeys("azure", "client.hedge_after", keys)
+	switch account, suffix := c.tempo[azure+"storage_account_name"], c.tempo[azure+"endpoint_suffix"]; {
+	case suffix == "" || suffix == "blob.core.windows.net":
+	case account == "":
+		c.note(azure+"endpoint_suffix", "set storage.azure.endpoint to the URL of the account")
+	case strings.HasPrefix(suffix, "blob."):
+		c.set("storage.azure.endpoint", azure+"endpoint_suffix", "https://"+account+"."+suffix)
+	default: // an emulator
+		c.set("storage.azure.endpoint", azure+"endpoint_suffix", "http://"+suffix+"/"+account)
+	}
+}
+
+func (c *converter) gcs() {
+	const gcs = "storage.trace.gcs."
+	c.copyKeys("gcs", "client.hedge_after", map[string]string{"endpoint": "endpoint"})
+	if isTrue(c.tempo[gcs+"insecure"]) {
+		c.set("storage.gcs.anonymous", gcs+"insecure", "true")
+		c.note(gcs+"insecure", "Clew always verifies the server's certificate: set storage.gcs.client.ca_file to its CA")
+	}
+}
+
+func (c *converter) s3() {
+	const s3 = "storage.trace.s3."
+	c.copyKeys("s3", "hedge_after", map[string]string{
+		"region": "region", "access_key": "access_key_id", "secret_key": "secret_access_key", "session_token": "session_token",
+		"tls_ca_path": "ca_file", "sse.kms_key_id": "kms_key_id", "sse.encryption_key": "encryption_key",
+	})
 	endpoint := c.tempo[s3+"endpoint"]
 	switch m := amazon.FindStringSubmatch(endpoint); {
 	case endpoint == "":

@@ -54,6 +54,24 @@ storage:
       audience: sts.amazonaws.com
     # A ConfigMap whose ca.crt is trusted in addition to the system's CAs.
     caConfigMap: ""
+  # Azure Blob Storage, instead of s3.
+  azure:
+    # A Secret with the keys container, account_name and account_key, in the Tempo operator's
+    # format, or with container and connection_string. The values below override it.
+    secretName: ""
+    container: ""
+    accountName: ""
+    endpoint: ""   # a URL; empty: https://ACCOUNT.blob.core.windows.net
+    # Labels the pods for Microsoft Entra Workload ID, which then needs no key.
+    workloadIdentity:
+      enabled: false
+      clientID: "" # empty: the service account's annotation azure.workload.identity/client-id
+  # Google Cloud Storage, instead of s3.
+  gcs:
+    # A Secret with the keys bucketname and key.json, in the Tempo operator's format. Without
+    # it, pods use the workload identity of their service account.
+    secretName: ""
+    bucket: ""     # empty: bucketname of the Secret
 
 # Reads each request's tenant from the X-Scope-OrgID header. The gateway requires it.
 multitenancy: false

@@ -19,9 +19,7 @@ import (
 type clock struct {
 	next        http.RoundTripper
 	credentials *credentials.Credentials
-	m           *metrics
 	ahead       atomic.Int64 // the server's clock minus ours, in nanoseconds; 0 leaves requests unchanged
-	lastDate    atomic.Int64 // the server's time in its last answer, in Unix seconds; 0: unknown
 }
 
 const (
@@ -51,7 +49,6 @@ func (c *clock) send(r *http.Request) (res *http.Response, learned bool, err err
 	if ahead := c.ahead.Load(); ahead != 0 {
 		r = c.sign(r, time.Now().Add(time.Duration(ahead)))
 	}
-	sent := time.Now()
 	res, err = c.next.RoundTrip(r)
 	if err != nil {
 		return nil, false, err
@@ -60,8 +57,6 @@ func (c *clock) send(r *http.Request) (res *http.Response, learned bool, err err
 	if err != nil {
 		return res, false, nil // no usable Date header
 	}
-	c.lastDate.Store(there.Unix())
-	c.m.clock.Set(ahead(there, sent, time.Now()).Seconds())
 	signed, err := time.Parse(signTime, r.Header.Get("X-Amz-Date"))
 	refused := res.StatusCode == http.StatusForbidden || res.StatusCode == http.StatusBadRequest // as Garage does
 	if err != nil || !refused || there.Sub(signed).Abs() < skewed {
@@ -69,16 +64,6 @@ func (c *clock) send(r *http.Request) (res *http.Response, learned bool, err err
 	}
 	c.ahead.Store(int64(time.Until(there)))
 	return res, true, nil
-}
-
-// ahead returns the smallest offset of the server's clock that explains the Date header there, for a
-// request that ran between the local times from and to. It returns 0 if the clocks may agree. The header
-// has whole seconds, and servers reuse its value for a second or more.
-func ahead(there, from, to time.Time) time.Duration {
-	if least := there.Sub(to); least > 0 {
-		return least
-	}
-	return min(there.Add(2*time.Second).Sub(from), 0)
 }
 
 // sign returns a copy of r that is signed for the time at. It handles only Signature Version 4 without

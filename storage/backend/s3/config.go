@@ -11,6 +11,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
+	"github.com/clewtrace/clew/storage/backend/bucket"
 	"github.com/clewtrace/clew/storage/setting"
 )
 
@@ -105,10 +106,8 @@ func (c *Config) Check() (out []*setting.Violation) {
 	if _, err := c.endpoint(); err != nil {
 		check(true, "endpoint", err.Error())
 	}
-	if c.ProxyURL != "" {
-		u, err := url.Parse(c.ProxyURL)
-		check(err != nil || u.Host == "", "proxy_url", "want a URL such as http://proxy.example:3128")
-	}
+	client := c.client()
+	out = append(out, client.Check("")...)
 	check(c.AccessKeyID != "" && c.SecretAccessKey == "", "secret_access_key", "must not be empty if access_key_id is set")
 	check(c.AccessKeyID == "" && c.SecretAccessKey != "", "access_key_id", "must not be empty if secret_access_key is set")
 	check(c.AccessKeyID == "" && c.SessionToken != "", "session_token", "has no effect without access_key_id")
@@ -120,6 +119,17 @@ func (c *Config) Check() (out []*setting.Violation) {
 		check(err != nil || len(key) != 32, "encryption_key", "want 32 bytes as base64: openssl rand -base64 32 makes such a key")
 	}
 	return out
+}
+
+// CheckFiles checks the files that the configuration refers to. It contacts no server.
+func (c *Config) CheckFiles() error {
+	client := c.client()
+	return client.CheckFiles()
+}
+
+func (c *Config) client() bucket.Config {
+	return bucket.Config{CAFile: c.CAFile, ProxyURL: c.ProxyURL, PartBytes: c.PartBytes, MaxConnections: c.MaxConnections, ConnectTimeout: c.ConnectTimeout,
+		ResponseTimeout: c.ResponseTimeout, StallTimeout: c.StallTimeout, MaxAttempts: c.MaxAttempts, HedgeAfter: c.HedgeAfter}
 }
 
 // endpoint returns the URL of the server, without a path.

@@ -4,6 +4,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/clewtrace/clew/storage/backend/bucket"
 )
 
 // TestReasons checks that the documentation has a remedy for every kind of failure.
@@ -12,7 +14,7 @@ func TestReasons(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	kinds := []*kind{kindTimeout, kindServer, kindConnection, kindTruncated, kindCredentials, kindElsewhere, kindTLS, kindWhole, kindRefused}
+	kinds := []*bucket.Kind{bucket.Timeout, bucket.Server, bucket.Connection, bucket.Truncated, kindCredentials, bucket.Redirected, bucket.TLS, bucket.Whole, bucket.Refused}
 	for _, k := range byCode {
 		kinds = append(kinds, k)
 	}
@@ -20,8 +22,8 @@ func TestReasons(t *testing.T) {
 		kinds = append(kinds, kindOfStatus(status))
 	}
 	for _, k := range kinds {
-		if !k.expected && !strings.Contains(string(doc), "\n| `"+k.name+"` | ") {
-			t.Errorf("docs/storage.md does not explain %s", k.name)
+		if !k.Expected && !strings.Contains(string(doc), "\n| `"+k.Name+"` | ") {
+			t.Errorf("docs/storage.md does not explain %s", k.Name)
 		}
 	}
 }

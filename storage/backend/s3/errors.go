@@ -2,113 +2,55 @@ package s3
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"net/http"
-	"net/url"
 	"strings"
-	"syscall"
 
 	"github.com/minio/minio-go/v7"
 
-	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/backend/bucket"
 )
 
-// kind is a class of request errors.
-type kind struct {
-	name      string // in metrics
-	remedy    string // what an operator can do
-	temporary bool   // trying again may help
-	expected  bool   // not a fault of the server or its configuration
-}
-
+// The kinds of errors that only S3 has.
 var (
-	kindCancelled   = &kind{name: "cancelled", expected: true}
-	kindNotFound    = &kind{name: "not_found", expected: true}
-	kindCondition   = &kind{name: "condition", expected: true}
-	kindConflict    = &kind{name: "conflict", temporary: true, expected: true}
-	kindRange       = &kind{name: "range", expected: true}
-	kindThrottled   = &kind{name: "throttled", remedy: "the server is throttling requests: lower storage.s3.max_connections if this persists", temporary: true}
-	kindServer      = &kind{name: "server", remedy: "the server has an internal error: see its log", temporary: true}
-	kindTimeout     = &kind{name: "timeout", remedy: "check whether the server or the network is overloaded, or raise storage.s3.response_timeout and stall_timeout", temporary: true}
-	kindConnection  = &kind{name: "connection", remedy: "check that the server is running, and that storage.s3.endpoint and the proxy are correct", temporary: true}
-	kindTruncated   = &kind{name: "truncated", remedy: "the server or a proxy in front of it truncates responses: see their logs", temporary: true}
-	kindDamaged     = &kind{name: "damaged", remedy: "the data was corrupted in transit: check the network, any proxy, and this machine's memory", temporary: true}
-	kindExpired     = &kind{name: "expired", remedy: "the credentials have expired: renew storage.s3.session_token, or use an IAM role, which is renewed automatically", temporary: true}
-	kindCredentials = &kind{name: "credentials", remedy: "set storage.s3.access_key_id and secret_access_key, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give this machine or pod a role"}
-	kindDenied      = &kind{name: "denied", remedy: "the credentials are valid but lack permission: docs/storage.md has the policy that Clew needs"}
-	kindClock       = &kind{name: "clock", remedy: "the clock of this machine is wrong: synchronize it with NTP", temporary: true}
-	kindBucket      = &kind{name: "bucket", remedy: "create the bucket, or correct storage.s3.bucket"}
-	kindRegion      = &kind{name: "region", remedy: "set storage.s3.region to the region of the bucket"}
-	kindTLS         = &kind{name: "tls", remedy: "set storage.s3.ca_file to the CA of the server's certificate, and use the certificate's host name in storage.s3.endpoint"}
-	kindElsewhere   = &kind{name: "endpoint", remedy: "set storage.s3.endpoint to the S3 server itself, with https:// if it has TLS"}
-	kindPlain       = &kind{name: "tls", remedy: "begin storage.s3.endpoint with http:// for a server without TLS, and with https:// for one with it"}
-	kindFull        = &kind{name: "full", remedy: "the server has no space left for this bucket: free some, or raise its quota"}
-	kindUnsupported = &kind{name: "unsupported", remedy: "the server lacks an S3 feature that Clew needs: see docs/storage.md"}
-	kindWhole       = &kind{name: "whole", remedy: "the server, or a cache or proxy in front of it, ignores the Range header: pass the header through, or set storage.s3.endpoint to the S3 server itself"}
-	kindRefused     = &kind{name: "refused"}
-	kindInvalid     = &kind{name: "invalid", expected: true}
+	kindExpired     = &bucket.Kind{Name: "expired", Remedy: "the credentials have expired: renew storage.s3.session_token, or use an IAM role, which is renewed automatically", Temporary: true}
+	kindCredentials = &bucket.Kind{Name: "credentials", Remedy: "set storage.s3.access_key_id and secret_access_key, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give this machine or pod a role"}
+	kindClock       = &bucket.Kind{Name: "clock", Remedy: "the clock of this machine is wrong: synchronize it with NTP", Temporary: true}
+	kindBucket      = &bucket.Kind{Name: "bucket", Remedy: "create the bucket, or correct storage.s3.bucket"}
+	kindRegion      = &bucket.Kind{Name: "region", Remedy: "set storage.s3.region to the region of the bucket"}
 )
 
 // byCode maps the S3 error codes that are more specific than their HTTP status.
-var byCode = map[string]*kind{
-	minio.NoSuchKey: kindNotFound, minio.NoSuchBucket: kindBucket, "InvalidBucketName": kindBucket, "AllAccessDisabled": kindBucket,
-	"SlowDown": kindThrottled, "SlowDownRead": kindThrottled, "SlowDownWrite": kindThrottled, "Throttling": kindThrottled, "ThrottlingException": kindThrottled,
-	"RequestLimitExceeded": kindThrottled, "RequestThrottled": kindThrottled, "TooManyRequests": kindThrottled,
+var byCode = map[string]*bucket.Kind{
+	minio.NoSuchKey: bucket.NotFound, minio.NoSuchBucket: kindBucket, "InvalidBucketName": kindBucket, "AllAccessDisabled": kindBucket,
+	"SlowDown": bucket.Throttled, "SlowDownRead": bucket.Throttled, "SlowDownWrite": bucket.Throttled, "Throttling": bucket.Throttled, "ThrottlingException": bucket.Throttled,
+	"RequestLimitExceeded": bucket.Throttled, "RequestThrottled": bucket.Throttled, "TooManyRequests": bucket.Throttled,
 	// The status normally identifies these errors, but they can also arrive in the body of a 200 response.
-	"InternalError": kindServer, "ServiceUnavailable": kindThrottled, "OperationAborted": kindConflict, "AccessDenied": kindDenied,
-	"RequestTimeout":            kindTimeout,
-	"XAmzContentSHA256Mismatch": kindDamaged, "BadDigest": kindDamaged, "XAmzContentChecksumMismatch": kindDamaged,
+	"InternalError": bucket.Server, "ServiceUnavailable": bucket.Throttled, "OperationAborted": bucket.Conflict, "AccessDenied": bucket.Denied,
+	"RequestTimeout":            bucket.Timeout,
+	"XAmzContentSHA256Mismatch": bucket.Damaged, "BadDigest": bucket.Damaged, "XAmzContentChecksumMismatch": bucket.Damaged,
 	"ExpiredToken": kindExpired, "ExpiredTokenException": kindExpired, "TokenRefreshRequired": kindExpired,
 	"InvalidAccessKeyId": kindCredentials, "SignatureDoesNotMatch": kindCredentials, "InvalidToken": kindCredentials, "InvalidSecurity": kindCredentials, "XAdminUserNotFound": kindCredentials,
 	"RequestTimeTooSkewed": kindClock, "RequestExpired": kindClock,
 	"AuthorizationHeaderMalformed": kindRegion, "PermanentRedirect": kindRegion, "TemporaryRedirect": kindRegion, "InvalidRegion": kindRegion, "IllegalLocationConstraintException": kindRegion,
-	"QuotaExceeded": kindFull, "XMinioStorageFull": kindFull, "XMinioAdminBucketQuotaExceeded": kindFull, "InsufficientStorage": kindFull,
-	"NotImplemented": kindUnsupported, "MethodNotAllowed": kindUnsupported,
-	"InvalidRange": kindRange,
+	"QuotaExceeded": bucket.Full, "XMinioStorageFull": bucket.Full, "XMinioAdminBucketQuotaExceeded": bucket.Full, "InsufficientStorage": bucket.Full,
+	"NotImplemented": bucket.Unsupported, "MethodNotAllowed": bucket.Unsupported,
+	"InvalidRange": bucket.Range,
 }
 
 // kindOfStatus returns the kind of an HTTP status, nil for success.
-func kindOfStatus(status int) *kind {
-	switch status {
-	case http.StatusNotModified, http.StatusPreconditionFailed:
-		return kindCondition
-	case http.StatusConflict: // with a concurrent request
-		return kindConflict
-	case http.StatusNotFound:
-		return kindNotFound
-	case http.StatusRequestedRangeNotSatisfiable:
-		return kindRange
-	case http.StatusForbidden, http.StatusUnauthorized:
-		return kindDenied
-	case http.StatusMovedPermanently, http.StatusTemporaryRedirect:
+func kindOfStatus(status int) *bucket.Kind {
+	if status == http.StatusMovedPermanently || status == http.StatusTemporaryRedirect {
 		return kindRegion
-	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
-		return kindThrottled
-	case http.StatusRequestTimeout, http.StatusGatewayTimeout:
-		return kindTimeout
-	case http.StatusInsufficientStorage:
-		return kindFull
-	case http.StatusNotImplemented, http.StatusMethodNotAllowed:
-		return kindUnsupported
 	}
-	switch {
-	case status >= 500:
-		return kindServer
-	case status >= 300:
-		return kindRefused
-	}
-	return nil
+	return bucket.KindOfStatus(status)
 }
 
 // kindOf returns the kind of an error.
-func kindOf(err error) *kind {
+func kindOf(err error) *bucket.Kind {
 	if errors.As(err, new(stopped)) { // regardless of the wrapped error
-		return kindCancelled
+		return bucket.Cancelled
 	}
 	var s3 minio.ErrorResponse
 	if errors.As(err, &s3) {
@@ -116,89 +58,48 @@ func kindOf(err error) *kind {
 			return k
 		}
 		if strings.Contains(s3.Message, "HTTP request to an HTTPS server") {
-			return kindPlain
+			return bucket.Plain
 		}
 		// Any other "not found" is not about the object.
-		if k := kindOfStatus(s3.StatusCode); k != nil && k != kindNotFound {
+		if k := kindOfStatus(s3.StatusCode); k != nil && k != bucket.NotFound {
 			return k
 		}
-		return kindRefused
+		return bucket.Refused
 	}
-	var (
-		record  tls.RecordHeaderError
-		cert    *tls.CertificateVerificationError
-		unknown x509.UnknownAuthorityError
-		host    x509.HostnameError
-		timeout net.Error
-	)
-	switch {
-	case errors.Is(err, backend.ErrNotFound):
-		return kindNotFound
-	case errors.Is(err, context.Canceled):
-		return kindCancelled
-	case errors.Is(err, errKey), errors.Is(err, errLarge), errors.Is(err, errNoTag):
-		return kindInvalid
-	case errors.Is(err, backend.ErrConflict):
-		return kindCondition
-	case errors.Is(err, backend.ErrNoConditions):
-		return kindUnsupported
-	case errors.Is(err, errWhole):
-		return kindWhole
-	case errors.Is(err, errNoCredentials):
+	if errors.Is(err, errNoCredentials) && !errors.Is(err, context.Canceled) {
 		return kindCredentials
-	case errors.As(err, &cert), errors.As(err, &unknown), errors.As(err, &host):
-		return kindTLS
-	case errors.As(err, &record), strings.Contains(err.Error(), "server gave HTTP response to HTTPS client"):
-		return kindPlain
-	case errors.As(err, new(wrongServer)):
-		return kindElsewhere
-	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, errShort):
-		return kindTruncated
-	case errors.Is(err, errStalled), errors.As(err, &timeout) && timeout.Timeout(), errors.Is(err, syscall.ETIMEDOUT):
-		return kindTimeout
 	}
-	return kindConnection
+	return bucket.KindOf(err)
 }
-
-// failure is an error of a Store.
-type failure struct {
-	error
-	kind *kind
-}
-
-func (f *failure) Unwrap() error { return f.error }
 
 // IsTemporary reports whether an error from a Store is transient, for example because the server is
 // unreachable.
-func IsTemporary(err error) bool {
-	var f *failure
-	return errors.As(err, &f) && f.kind.temporary
+func IsTemporary(err error) bool { return bucket.IsTemporary(err) }
+
+// try is bucket.Client.Try that also renews expired credentials.
+func (s *Store) try(ctx context.Context, do func() error) error {
+	return s.client.Try(ctx, func() error {
+		err := do()
+		if err != nil && kindOf(err) == kindExpired {
+			s.credentials.Expire()
+		}
+		return err
+	})
 }
 
 // failed wraps an error with the operation, the key, the store and a remedy.
 func (s *Store) failed(op, key string, err error) error {
 	err = plain(err)
 	k := kindOf(err)
-	remedy := k.remedy
-	var answer minio.ErrorResponse
-	switch {
-	case k == kindNotFound:
-		err = backend.ErrNotFound
-	case k == kindRegion && errors.As(err, &answer) && answer.Region != "":
-		remedy = "set storage.s3.region to " + answer.Region
+	if answer := (minio.ErrorResponse{}); k == kindRegion && errors.As(err, &answer) && answer.Region != "" {
+		k = &bucket.Kind{Name: k.Name, Remedy: "set storage.s3.region to " + answer.Region}
 	}
-	if remedy != "" {
-		remedy = ": " + remedy
-	}
-	return &failure{fmt.Errorf("%s %s in %s: %w%s", op, key, s, err, remedy), k}
+	return bucket.Keys{Store: "storage.s3", Client: "storage.s3"}.Failed(op, key, s, err, k)
 }
 
 // plain removes the redundant URL from an error and adds the server's error code.
 func plain(err error) error {
-	var u *url.Error
-	if errors.As(err, &u) && u.Error() == err.Error() { // the url.Error is the outermost error
-		err = u.Err
-	}
+	err = bucket.WithoutURL(err)
 	var s3 minio.ErrorResponse
 	if errors.As(err, &s3) && s3.Code != "" && !strings.Contains(s3.Error(), s3.Code) {
 		return fmt.Errorf("%w (%s)", err, s3.Code)

@@ -16,8 +16,8 @@ import (
 func TestErrorsInside(t *testing.T) {
 	for code, passes := range map[string]bool{"InternalError": true, "ServiceUnavailable": true, "SlowDown": true, "AccessDenied": false, "SomethingNew": false} {
 		for _, status := range []int{0, 200} {
-			if k := kindOf(minio.ErrorResponse{Code: code, StatusCode: status}); k.temporary != passes {
-				t.Errorf("%s in an answer of status %d is %s, passes %v", code, status, k.name, k.temporary)
+			if k := kindOf(minio.ErrorResponse{Code: code, StatusCode: status}); k.Temporary != passes {
+				t.Errorf("%s in an answer of status %d is %s, passes %v", code, status, k.Name, k.Temporary)
 			}
 		}
 	}

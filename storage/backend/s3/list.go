@@ -10,6 +10,7 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/backend/bucket"
 )
 
 // stopped wraps an error from the callback of List.
@@ -20,7 +21,7 @@ func (s stopped) Unwrap() error { return s.error }
 // list calls fn for the objects under a prefix. After a transient error it resumes after the last key that
 // it has seen.
 func (s *Store) list(ctx context.Context, prefix string, recursive bool, fn func(key string, o *minio.ObjectInfo) error) error {
-	ctx = withTenant(ctx, prefix)
+	ctx = bucket.WithTenant(ctx, prefix)
 	owner := false
 	opts := minio.ListObjectsOptions{Prefix: s.prefix + prefix, Recursive: recursive, FetchOwner: &owner}
 	once := func() error {
@@ -36,7 +37,7 @@ func (s *Store) list(ctx context.Context, prefix string, recursive bool, fn func
 		return ctx.Err()
 	}
 	err := s.try(ctx, once)
-	for last := ""; err != nil && kindOf(err).temporary && opts.StartAfter != last && ctx.Err() == nil; {
+	for last := ""; err != nil && kindOf(err).Temporary && opts.StartAfter != last && ctx.Err() == nil; {
 		last = opts.StartAfter // the listing made progress, so reset the attempt count
 		err = s.try(ctx, once)
 	}
@@ -75,7 +76,7 @@ func (s *Store) Folders(ctx context.Context, prefix string) (out []string, err e
 // Delete implements backend.Store.
 func (s *Store) Delete(ctx context.Context, keys ...string) error {
 	if len(keys) > 0 { // the keys belong to one block, and so to one tenant
-		ctx = withTenant(ctx, keys[0])
+		ctx = bucket.WithTenant(ctx, keys[0])
 	}
 	names := make([]string, 0, len(keys))
 	for _, key := range keys {

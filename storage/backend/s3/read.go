@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"net/http"
 	"strings"
@@ -14,10 +13,8 @@ import (
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/backend/bucket"
 )
-
-// maxRead bounds what Read returns.
-const maxRead = 64 << 20
 
 // getOptions returns the options for every read.
 func (s *Store) getOptions() (o minio.GetObjectOptions) {
@@ -29,7 +26,7 @@ func (s *Store) getOptions() (o minio.GetObjectOptions) {
 
 // ReadRange implements backend.Store.
 func (s *Store) ReadRange(ctx context.Context, key string, off, length int64) ([]byte, error) {
-	b, err := s.readRange(withTenant(ctx, key), key, off, length)
+	b, err := s.readRange(bucket.WithTenant(ctx, key), key, off, length)
 	if err != nil {
 		return nil, s.failed("read", key, err)
 	}
@@ -78,9 +75,9 @@ func (s *Store) Read(ctx context.Context, key string, known backend.Tag) ([]byte
 	}
 	var o content
 	if err == nil {
-		o, err = s.get(withTenant(ctx, key), name, opts, 0, func(size int64) error {
-			if size > maxRead {
-				return fmt.Errorf("%w: %d bytes, more than %d", errLarge, size, int64(maxRead))
+		o, err = s.get(bucket.WithTenant(ctx, key), name, opts, 0, func(size int64) error {
+			if size > bucket.MaxRead {
+				return fmt.Errorf("%w: %d bytes, more than %d", bucket.ErrLarge, size, int64(bucket.MaxRead))
 			}
 			return nil
 		})
@@ -91,8 +88,8 @@ func (s *Store) Read(ctx context.Context, key string, known backend.Tag) ([]byte
 	}
 	if err == nil && o.tag == "" {
 		// SeaweedFS reads folders as empty objects.
-		if _, err = s.stat(withTenant(ctx, key), name); err == nil {
-			err = errNoTag
+		if _, err = s.stat(bucket.WithTenant(ctx, key), name); err == nil {
+			err = bucket.ErrNoTag
 		}
 	}
 	if err != nil {
@@ -116,7 +113,7 @@ type content struct {
 // get reads length bytes, or the whole object if length is 0. check can reject the size of the response.
 func (s *Store) get(ctx context.Context, name string, opts minio.GetObjectOptions, length int64, check func(size int64) error) (c content, err error) {
 	err = s.try(ctx, func() error {
-		c, err = s.hedged(ctx, length, func(ctx context.Context) (content, error) { return s.getOnce(ctx, name, opts, length, check) })
+		c, err = bucket.Hedged(ctx, s.client, length, func(ctx context.Context) (content, error) { return s.getOnce(ctx, name, opts, length, check) })
 		return err
 	})
 	return c, err
@@ -128,21 +125,8 @@ func (s *Store) getOnce(ctx context.Context, name string, opts minio.GetObjectOp
 		return content{}, err
 	}
 	defer body.Close()
-	if info.Size < 0 { // a proxy uses chunked encoding
-		b, err := io.ReadAll(io.LimitReader(body, cmp.Or(length, maxRead)+1))
-		if err == nil {
-			err = check(int64(len(b)))
-		}
-		return content{b, tagOf(info.ETag)}, err
-	}
-	if err := check(info.Size); err != nil {
-		return content{}, err
-	}
-	b := make([]byte, info.Size)
-	if n, err := io.ReadFull(body, b); err != nil {
-		return content{}, fmt.Errorf("the response ended after %d of %d bytes: %w", n, len(b), err)
-	}
-	return content{b, tagOf(info.ETag)}, nil
+	data, err := bucket.ReadBody(body, info.Size, cmp.Or(length, bucket.MaxRead), check)
+	return content{data, tagOf(info.ETag)}, err
 }
 
 // Stat implements backend.Store.
@@ -150,7 +134,7 @@ func (s *Store) Stat(ctx context.Context, key string) (backend.Object, error) {
 	name, err := s.object(key)
 	var o minio.ObjectInfo
 	if err == nil {
-		o, err = s.stat(withTenant(ctx, key), name)
+		o, err = s.stat(bucket.WithTenant(ctx, key), name)
 	}
 	if err != nil {
 		return backend.Object{}, s.failed("stat", key, err)

@@ -1,17 +1,18 @@
 // Package s3 stores objects in a bucket of Amazon S3 or an S3-compatible server. storage/backend/stores
 // opens it. A request passes through these layers:
 //
-//	Store ─► try (retries transient errors) ─► minio-go ─► observer (metrics, stalls)
+//	Store ─► try (retries transient errors) ─► minio-go ─► bucket.Client.Observe (metrics, stalls)
 //	      ─► clock (signs with the server's time) ─► transport
 package s3
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/http"
 	"os"
 	"sync/atomic"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -19,6 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/backend/bucket"
 )
 
 // Store implements backend.Store.
@@ -27,16 +29,13 @@ type Store struct {
 	prefix              string // before every key; empty, or ends with a slash
 	endpoint            string
 	core                minio.Core
-	transport           *http.Transport
+	client              *bucket.Client
 	clock               *clock
 	credentials         *credentials.Credentials
 	encryption          encrypt.ServerSide // nil uses the bucket's default
-	m                   *metrics
-	hedges              budget
-	uploads             chan struct{} // semaphore for parts being uploaded
-	buffers             chan []byte   // pool of part buffers
-	noConditionalWrites atomic.Bool   // the server was seen to ignore conditions
-	pace                writePacer    // of conditional writes
+	uploads             chan struct{}      // semaphore for parts being uploaded
+	buffers             chan []byte        // pool of part buffers
+	noConditionalWrites atomic.Bool        // the server was seen to ignore conditions
 	seen                uploadsSeen
 }
 
@@ -52,7 +51,7 @@ func Open(cfg Config, prefix string, reg prometheus.Registerer) (*Store, error) 
 	if prefix != "" {
 		prefix += "/"
 	}
-	s := &Store{cfg: cfg, prefix: prefix, m: newMetrics(reg), uploads: make(chan struct{}, cfg.UploadConcurrency), buffers: make(chan []byte, cfg.UploadConcurrency)}
+	s := &Store{cfg: cfg, prefix: prefix, uploads: make(chan struct{}, cfg.UploadConcurrency), buffers: make(chan []byte, cfg.UploadConcurrency)}
 	endpoint, err := cfg.endpoint()
 	if err != nil {
 		return nil, err
@@ -61,14 +60,14 @@ func Open(cfg Config, prefix string, reg prometheus.Registerer) (*Store, error) 
 	if s.encryption, err = cfg.encryption(); err != nil {
 		return nil, err
 	}
-	if s.transport, err = newTransport(&cfg); err != nil {
+	if s.client, err = bucket.NewClient(cfg.client(), kindOf, reg); err != nil {
 		return nil, err
 	}
-	s.credentials = newCredentials(&cfg, roleTransport(s.transport))
-	s.clock = &clock{next: s.transport, credentials: s.credentials, m: s.m}
+	s.credentials = newCredentials(&cfg, s.client.RoleTransport())
+	s.clock = &clock{next: s.client.Transport, credentials: s.credentials}
 	opts := &minio.Options{
 		Creds: s.credentials, Secure: endpoint.Scheme == "https", Region: region(&cfg),
-		Transport: &observer{next: s.clock, stall: cfg.StallTimeout, first: cfg.ResponseTimeout, m: s.m},
+		Transport: s.client.Observe(s.clock, bucket.Protocol{Operation: Operation, Inspect: kindOfResponse}),
 		// Disable minio-go's retries, because a conditional write must not be sent twice.
 		MaxRetries: 1,
 	}
@@ -113,18 +112,24 @@ func (s *Store) Close() error {
 }
 
 // CloseIdleConnections makes the next requests open new connections.
-func (s *Store) CloseIdleConnections() { s.transport.CloseIdleConnections() }
+func (s *Store) CloseIdleConnections() { s.client.Transport.CloseIdleConnections() }
 
-var (
-	errKey   = errors.New("invalid key")
-	errLarge = errors.New("too large")
-	errNoTag = errors.New("the response has no ETag: check whether a proxy removes it")
-)
+// Probe is bucket.Client.Probe. If the bucket ignores conditions, Swap fails from then on.
+func (s *Store) Probe(ctx context.Context) error {
+	err := s.client.Probe(ctx, s)
+	s.noConditionalWrites.Store(errors.Is(err, backend.ErrNoConditions))
+	return err
+}
+
+// SweepProbes is bucket.Client.SweepProbes.
+func (s *Store) SweepProbes(ctx context.Context, minAge time.Duration) (deleted, young int, err error) {
+	return s.client.SweepProbes(ctx, s, minAge)
+}
 
 // object returns the name of a key in the bucket.
 func (s *Store) object(key string) (string, error) {
 	if !fs.ValidPath(key) || key == "." {
-		return "", errKey
+		return "", bucket.ErrKey
 	}
 	return s.prefix + key, nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/backend/bucket"
 )
 
 // maxParts is the most that S3 allows for an object.
@@ -49,7 +50,7 @@ func (s *Store) Create(ctx context.Context, key string) (backend.Writer, error) 
 		return nil, s.failed("create", key, err)
 	}
 	u := &upload{s: s, key: key, name: name, mark: uuid.NewString()}
-	u.ctx, u.cancel = context.WithCancel(withTenant(ctx, key))
+	u.ctx, u.cancel = context.WithCancel(bucket.WithTenant(ctx, key))
 	return u, nil
 }
 
@@ -104,7 +105,7 @@ func (u *upload) send() error {
 		}
 	}
 	if u.count == maxParts {
-		return fmt.Errorf("%w: more than %d parts of %s: raise storage.s3.part_bytes", errLarge, maxParts, u.s.cfg.PartBytes)
+		return fmt.Errorf("%w: more than %d parts of %s: raise storage.s3.part_bytes", bucket.ErrLarge, maxParts, u.s.cfg.PartBytes)
 	}
 	select {
 	case u.s.uploads <- struct{}{}:
@@ -123,7 +124,7 @@ func (u *upload) send() error {
 			done, err = u.s.core.PutObjectPart(u.ctx, u.s.cfg.Bucket, u.name, u.id, number, bytes.NewReader(part), int64(len(part)),
 				minio.PutObjectPartOptions{Sha256Hex: hash(part), SSE: u.s.encryption, DisableContentSha256: true})
 			if err == nil && tagOf(done.ETag) == "" {
-				err = errNoTag
+				err = bucket.ErrNoTag
 			}
 			return err
 		})

@@ -12,6 +12,7 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/backend/bucket"
 )
 
 // putOptions returns the options for every write. The signature covers a hash of the payload, so the
@@ -35,7 +36,7 @@ func hash(data []byte) string {
 func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 	name, err := s.object(key)
 	if err == nil {
-		err = s.put(withTenant(ctx, key), name, data)
+		err = s.put(bucket.WithTenant(ctx, key), name, data)
 	}
 	if err != nil {
 		return s.failed("write", key, err)
@@ -50,9 +51,6 @@ func (s *Store) put(ctx context.Context, name string, data []byte) error {
 	})
 }
 
-// maxSwap bounds an object that Swap writes.
-const maxSwap = 5 << 20
-
 // Swap implements backend.Store with one conditional PUT. It resends the request only if the server
 // reports that it rejected the request unprocessed. The size is limited because not all servers support
 // conditions on multipart uploads.
@@ -61,12 +59,12 @@ func (s *Store) Swap(ctx context.Context, key string, data []byte, old backend.T
 	if err == nil && s.noConditionalWrites.Load() {
 		err = backend.ErrNoConditions
 	}
-	if err == nil && len(data) > maxSwap {
-		err = fmt.Errorf("%w: %d bytes, more than %d", errLarge, len(data), maxSwap)
+	if err == nil && len(data) > bucket.MaxSwap {
+		err = fmt.Errorf("%w: %d bytes, more than %d", bucket.ErrLarge, len(data), bucket.MaxSwap)
 	}
 	var tag backend.Tag
 	if err == nil {
-		ctx = withTenant(ctx, key)
+		ctx = bucket.WithTenant(ctx, key)
 		opts := s.putOptions()
 		if old == "" {
 			opts.SetMatchETagExcept("*")
@@ -74,7 +72,7 @@ func (s *Store) Swap(ctx context.Context, key string, data []byte, old backend.T
 			opts.SetMatchETag(string(old))
 		}
 		for attempt := 1; ; attempt++ {
-			if err = s.pace.wait(ctx, name); err != nil {
+			if err = s.client.Pacer.Wait(ctx, name); err != nil {
 				break
 			}
 			tag, err = s.putOnce(ctx, name, data, opts)
@@ -85,12 +83,12 @@ func (s *Store) Swap(ctx context.Context, key string, data []byte, old backend.T
 			if !again || !tooSoon(err) {
 				break
 			}
-			s.pace.refused(name)
-			s.m.retries.Inc()
+			s.client.Pacer.Refused(name)
+			s.client.Metrics.Retries.Inc()
 		}
 	}
 	if err == nil && tag == "" {
-		err = errNoTag
+		err = bucket.ErrNoTag
 	}
 	if err != nil {
 		return "", s.failed("replace", key, conflict(err))

@@ -14,7 +14,7 @@ import (
 // than the breaker's timeout. Neither takes the bucket out of use.
 func TestBreakerOnRealBucket(t *testing.T) {
 	proxy := s3test.Start(t).Proxy(t)
-	p := bucket(t, &proxy.Server)
+	p := onBucket(t, &proxy.Server)
 	p.S3.StallTimeout, p.S3.ResponseTimeout = time.Hour, time.Hour
 	p.Breaker.Timeout, p.Breaker.CheckInterval = 300*time.Millisecond, 50*time.Millisecond
 	s, err := p.start(t)

@@ -185,6 +185,25 @@ func (b *checkedBucket) DropUploads(ctx context.Context, before time.Time) (int,
 	return u.DropUploads(ctx, before)
 }
 
+// KeepsDeleted implements backend.Retaining.
+func (b *checkedBucket) KeepsDeleted(ctx context.Context) (string, error) {
+	if r, ok := b.client.(backend.Retaining); ok {
+		return r.KeepsDeleted(ctx)
+	}
+	return "", nil
+}
+
+// warnOfKeptObjects logs a warning if the bucket keeps what Clew deletes. Reading the bucket's settings takes
+// a permission that Clew does not otherwise need, so a failure is no warning.
+func (b *checkedBucket) warnOfKeptObjects(ctx context.Context, log *slog.Logger) {
+	switch how, err := b.KeepsDeleted(ctx); {
+	case how != "":
+		log.Warn("the bucket keeps the objects that Clew deletes: they are billed, and deleted traces stay in them; turn the setting off", "store", b, "setting", how)
+	case err != nil && ctx.Err() == nil:
+		log.Info("cannot tell whether the bucket keeps the objects that Clew deletes: check that soft delete is off", "err", err)
+	}
+}
+
 // retryInterval is the pause between attempts to verify or claim a bucket that was down.
 const retryInterval = 2 * time.Second
 

@@ -55,7 +55,7 @@ func comparisons(file *ast.File) (at []token.Pos) {
 
 func TestComparisons(t *testing.T) {
 	for code, want := range map[string]int{
-		`c.Backend == "s3"`: 1, `"local" != c.Backend`: 1, `c.Backend == "gcs"`: 0, `f("s3")`: 0,
+		`c.Backend == "s3"`: 1, `"local" != c.Backend`: 1, `c.Backend == "gcs"`: 1, `c.Backend == "tape"`: 0, `f("s3")`: 0,
 		`func() { switch x { case "a", "s3": } }`: 1,
 	} {
 		file, err := parser.ParseFile(token.NewFileSet(), "", "package p\nvar _ = "+code, 0)

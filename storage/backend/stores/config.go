@@ -2,7 +2,7 @@
 // which kinds there are:
 //
 //	storage.backend ─► kinds ─► local: blocks are built and kept in data_dir/store
-//	                        └─► s3:    blocks are built in data_dir/stage, and kept in a bucket
+//	                        └─► s3, azure, gcs: blocks are built in data_dir/stage, and kept in a bucket
 //
 // cmd/clew calls it for the processes, for clew inspect and for clew store copy.
 //
@@ -15,8 +15,10 @@ import (
 	"fmt"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/backend/azure"
 	"github.com/clewtrace/clew/storage/backend/breaker"
 	"github.com/clewtrace/clew/storage/backend/diskcache"
+	"github.com/clewtrace/clew/storage/backend/gcs"
 	"github.com/clewtrace/clew/storage/backend/s3"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/setting"
@@ -24,8 +26,9 @@ import (
 
 // Config configures where blocks are stored and how they are cached.
 type Config struct {
-	// Backend selects where blocks are stored: local (a folder in data_dir) or s3 (a bucket).
-	Backend string `yaml:"backend" oneof:"local s3"`
+	// Backend selects where blocks are stored: local (a folder in data_dir), s3 (Amazon S3 or a compatible
+	// server), azure (Azure Blob Storage) or gcs (Google Cloud Storage).
+	Backend string `yaml:"backend" oneof:"local s3 azure gcs"`
 	// Prefix is the folder in the bucket that Clew uses. If empty, Clew uses the whole bucket.
 	Prefix string `yaml:"prefix"`
 	// ClusterID identifies the cluster that owns the store. No other cluster can write to that store. If
@@ -37,6 +40,10 @@ type Config struct {
 	AbandonStore string `yaml:"abandon_store"`
 	// S3 configures the bucket if backend is s3.
 	S3 s3.Config `yaml:"s3"`
+	// Azure configures the container if backend is azure.
+	Azure azure.Config `yaml:"azure"`
+	// GCS configures the bucket if backend is gcs.
+	GCS gcs.Config `yaml:"gcs"`
 	// Breaker keeps queries from waiting for a bucket that hangs.
 	Breaker breaker.Config `yaml:"breaker"`
 	// CacheBytes limits the in-memory cache of decoded parts of blocks.
@@ -53,7 +60,8 @@ type Config struct {
 
 // DefaultConfig keeps blocks in a folder.
 func DefaultConfig() Config {
-	return Config{Backend: kinds[0].name, S3: s3.DefaultConfig(), Breaker: breaker.DefaultConfig(), CacheBytes: block.DefaultCacheBytes, DiskCacheBytes: diskcache.DefaultBytes}
+	return Config{Backend: kinds[0].name, S3: s3.DefaultConfig(), Azure: azure.DefaultConfig(), GCS: gcs.DefaultConfig(),
+		Breaker: breaker.DefaultConfig(), CacheBytes: block.DefaultCacheBytes, DiskCacheBytes: diskcache.DefaultBytes}
 }
 
 // Shared reports whether several processes can use the store: it is a bucket.
@@ -64,7 +72,7 @@ func (c *Config) Check() (out []*setting.Violation) {
 	if k := c.kind(); k.check != nil {
 		out = k.check(c)
 	} else if c.Prefix != "" {
-		out = append(out, &setting.Violation{Key: "prefix", Problem: "is for a bucket: set storage.backend to s3"})
+		out = append(out, &setting.Violation{Key: "prefix", Problem: "is for a bucket: set storage.backend to s3, azure or gcs"})
 	}
 	if err := backend.ValidatePrefix(c.Prefix); err != nil {
 		out = append(out, &setting.Violation{Key: "prefix", Problem: err.Error()})

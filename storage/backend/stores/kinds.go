@@ -2,12 +2,16 @@ package stores
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/backend/azure"
+	"github.com/clewtrace/clew/storage/backend/bucket"
+	"github.com/clewtrace/clew/storage/backend/gcs"
 	"github.com/clewtrace/clew/storage/backend/s3"
 	"github.com/clewtrace/clew/storage/setting"
 )
@@ -38,9 +42,12 @@ type kind struct {
 	temporary func(error) bool
 	// forHealthChecks returns the settings of a client that sends each request once.
 	forHealthChecks func(Config) *Config
+	// locate returns the endpoint, the region and the name of the configured bucket. relocate sets them.
+	locate   func(*Config) location
+	relocate func(*Config, location)
 }
 
-// kinds lists all kinds of store. To add one, write a package next to backend/s3 that passes
+// kinds lists all kinds of store. To add one, write a bucket.Driver whose store passes
 // backend/backendtest, and add a row here and a section to Config.
 var kinds = []kind{
 	{name: "local"},
@@ -54,6 +61,36 @@ var kinds = []kind{
 			c.S3.MaxAttempts, c.S3.HedgeAfter, c.S3.MaxConnections = 1, 0, s3.DefaultConfig().MaxConnections
 			return &c
 		},
+		locate: func(c *Config) location {
+			return location{Endpoint: strings.TrimSuffix(c.S3.Endpoint, "/"), Region: c.S3.Region, Bucket: c.S3.Bucket}
+		},
+		relocate: func(c *Config, l location) { c.S3.Endpoint, c.S3.Region, c.S3.Bucket = l.Endpoint, l.Region, l.Bucket },
+	},
+	{
+		name:       "azure",
+		open:       func(c *Config, reg prometheus.Registerer) (Bucket, error) { return azure.Open(c.Azure, c.Prefix, reg) },
+		check:      func(c *Config) []*setting.Violation { return below("azure.", c.Azure.Check()) },
+		checkFiles: func(c *Config) error { return c.Azure.CheckFiles() },
+		temporary:  bucket.IsTemporary,
+		forHealthChecks: func(c Config) *Config {
+			c.Azure.Client = c.Azure.Client.ForHealthChecks()
+			return &c
+		},
+		locate:   func(c *Config) location { return location{Endpoint: c.Azure.Location(), Bucket: c.Azure.Container} },
+		relocate: func(c *Config, l location) { c.Azure.MoveTo(l.Endpoint, l.Bucket) },
+	},
+	{
+		name:       "gcs",
+		open:       func(c *Config, reg prometheus.Registerer) (Bucket, error) { return gcs.Open(c.GCS, c.Prefix, reg) },
+		check:      func(c *Config) []*setting.Violation { return below("gcs.", c.GCS.Check()) },
+		checkFiles: func(c *Config) error { return c.GCS.CheckFiles() },
+		temporary:  bucket.IsTemporary,
+		forHealthChecks: func(c Config) *Config {
+			c.GCS.Client = c.GCS.Client.ForHealthChecks()
+			return &c
+		},
+		locate:   func(c *Config) location { return location{Endpoint: c.GCS.Location(), Bucket: c.GCS.Bucket} },
+		relocate: func(c *Config, l location) { c.GCS.Endpoint, c.GCS.Bucket = l.Endpoint, l.Bucket },
 	},
 }
 
@@ -73,13 +110,11 @@ func IsBucket(name string) bool { return (&Config{Backend: name}).Shared() }
 
 // BucketSettings says what to set for processes to share a store.
 func BucketSettings() string {
-	var all []string
-	for _, k := range kinds {
-		if k.open != nil {
-			all = append(all, "storage.backend="+k.name+", and storage."+k.name)
-		}
+	var others []string
+	for _, k := range kinds[2:] {
+		others = append(others, k.name)
 	}
-	return strings.Join(all, ", or ")
+	return fmt.Sprintf("storage.backend=%s, and storage.%[1]s (or the same for %s)", kinds[1].name, strings.Join(others, " or "))
 }
 
 func below(prefix string, all []*setting.Violation) []*setting.Violation {

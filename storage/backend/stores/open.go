@@ -209,6 +209,7 @@ func (s *Stores) Run(ctx context.Context) error {
 	if s.down && ctx.Err() == nil {
 		s.log.Info("store opened", "store", s.Store, "cluster", s.Cluster)
 	}
+	s.bucket.warnOfKeptObjects(ctx, s.log)
 	s.bucket.sweepProbes(ctx, s.log)
 	return nil
 }

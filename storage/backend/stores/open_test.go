@@ -22,7 +22,7 @@ type place struct {
 
 func folder(t *testing.T) *place { return &place{DefaultConfig(), t.TempDir()} }
 
-func bucket(t *testing.T, s *s3test.Server) *place {
+func onBucket(t *testing.T, s *s3test.Server) *place {
 	p := folder(t)
 	p.Backend, p.S3 = "s3", s.Config()
 	return p
@@ -79,11 +79,11 @@ func TestOpen(t *testing.T) {
 	})
 	t.Run("bucket of two clusters", func(t *testing.T) {
 		srv := s3test.Start(t)
-		one, err := open(bucket(t, srv))
+		one, err := open(onBucket(t, srv))
 		if err != nil {
 			t.Fatal(err)
 		}
-		two := bucket(t, srv)
+		two := onBucket(t, srv)
 		_, err = open(two)
 		if !errors.Is(err, backend.ErrClaimed) || !strings.Contains(err.Error(), one.Cluster) || !strings.Contains(err.Error(), srv.Bucket) {
 			t.Errorf("two clusters have one bucket: %v", err)
@@ -94,7 +94,7 @@ func TestOpen(t *testing.T) {
 		}
 	})
 	t.Run("damaged name", func(t *testing.T) {
-		for _, c := range []*place{folder(t), bucket(t, s3test.Start(t))} {
+		for _, c := range []*place{folder(t), onBucket(t, s3test.Start(t))} {
 			s, err := open(c)
 			if err != nil {
 				t.Fatal(err)
@@ -116,7 +116,7 @@ func TestOpen(t *testing.T) {
 	t.Run("bucket that is away", func(t *testing.T) {
 		p := s3test.Start(t).Proxy(t)
 		p.Down()
-		c := bucket(t, &p.Server)
+		c := onBucket(t, &p.Server)
 		c.S3.MaxAttempts = 1
 		s, err := open(c)
 		if err != nil || !strings.Contains(logged.String(), "cannot be reached") {
@@ -132,7 +132,7 @@ func TestOpen(t *testing.T) {
 		}
 	})
 	t.Run("bucket that does not exist", func(t *testing.T) {
-		c := bucket(t, s3test.Start(t))
+		c := onBucket(t, s3test.Start(t))
 		c.S3.Bucket = "no-such-bucket"
 		if _, err := open(c); err == nil || !strings.Contains(err.Error(), "create the bucket") {
 			t.Errorf("got %v", err)

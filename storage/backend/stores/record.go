@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/vfs"
@@ -50,12 +49,16 @@ func (c *Config) location() location {
 	if !c.Shared() {
 		return location{Backend: c.kind().name}
 	}
-	return location{c.Backend, strings.TrimSuffix(c.S3.Endpoint, "/"), c.S3.Region, c.S3.Bucket, c.Prefix}
+	l := c.kind().locate(c)
+	l.Backend, l.Prefix = c.Backend, c.Prefix
+	return l
 }
 
 // apply makes c name the location, and keeps its other settings.
 func (l location) apply(c *Config) {
-	c.Backend, c.S3.Endpoint, c.S3.Region, c.S3.Bucket, c.Prefix = l.Backend, l.Endpoint, l.Region, l.Bucket, l.Prefix
+	if c.Backend, c.Prefix = l.Backend, l.Prefix; c.Shared() {
+		c.kind().relocate(c, l)
+	}
 }
 
 func (l location) isBucket() bool { return IsBucket(l.Backend) }

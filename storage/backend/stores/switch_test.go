@@ -171,14 +171,14 @@ var lastWeek = time.Now().Add(-7 * 24 * time.Hour)
 func TestSwitchIsRefused(t *testing.T) {
 	switches := map[string]func(t *testing.T) (from, to *place){
 		"local to bucket": func(t *testing.T) (*place, *place) { p := folder(t); return p, p.on(s3test.Start(t)) },
-		"bucket to local": func(t *testing.T) (*place, *place) { p := bucket(t, s3test.Start(t)); return p, p.local() },
-		"another bucket":  func(t *testing.T) (*place, *place) { p := bucket(t, s3test.Start(t)); return p, p.on(s3test.Start(t)) },
+		"bucket to local": func(t *testing.T) (*place, *place) { p := onBucket(t, s3test.Start(t)); return p, p.local() },
+		"another bucket":  func(t *testing.T) (*place, *place) { p := onBucket(t, s3test.Start(t)); return p, p.on(s3test.Start(t)) },
 		"a prefix in the bucket": func(t *testing.T) (*place, *place) {
-			p := bucket(t, s3test.Start(t))
+			p := onBucket(t, s3test.Start(t))
 			return p, p.with(func(c *Config) { c.Prefix = "new" })
 		},
 		"no prefix any more": func(t *testing.T) (*place, *place) {
-			p := bucket(t, s3test.Start(t))
+			p := onBucket(t, s3test.Start(t))
 			return p.with(func(c *Config) { c.Prefix = "old" }), p
 		},
 		"one process becomes a cluster": func(t *testing.T) (*place, *place) {
@@ -186,7 +186,7 @@ func TestSwitchIsRefused(t *testing.T) {
 			return p, p.on(s3test.Start(t)).with(func(c *Config) { c.ClusterID = "production" })
 		},
 		"a bucket that a member with an empty disk has claimed": func(t *testing.T) (*place, *place) {
-			p := bucket(t, s3test.Start(t)).with(func(c *Config) { c.ClusterID = "old" })
+			p := onBucket(t, s3test.Start(t)).with(func(c *Config) { c.ClusterID = "old" })
 			to := p.on(s3test.Start(t))
 			(&place{to.Config, t.TempDir()}).run(t, 0)
 			return p, to
@@ -238,12 +238,12 @@ func TestSwitchIsRefused(t *testing.T) {
 func TestHarmlessChanges(t *testing.T) {
 	t.Run("another endpoint", func(t *testing.T) {
 		srv := s3test.Start(t)
-		p := bucket(t, srv)
+		p := onBucket(t, srv)
 		p.run(t, 1)
 		p.on(&srv.Proxy(t).Server).finds(t, 1)
 	})
 	t.Run("moved data directory", func(t *testing.T) {
-		for _, p := range []*place{folder(t), bucket(t, s3test.Start(t))} {
+		for _, p := range []*place{folder(t), onBucket(t, s3test.Start(t))} {
 			p.run(t, 1)
 			moved := &place{p.Config, filepath.Join(t.TempDir(), "moved")}
 			must(t, os.Rename(p.dir, moved.dir))
@@ -251,7 +251,7 @@ func TestHarmlessChanges(t *testing.T) {
 		}
 	})
 	t.Run("backup in another bucket", func(t *testing.T) {
-		p := bucket(t, s3test.Start(t))
+		p := onBucket(t, s3test.Start(t))
 		p.run(t, 1)
 		to := p.on(s3test.Start(t))
 		src, err := OpenReadOnly(&p.Config, "")
@@ -268,7 +268,7 @@ func TestHarmlessChanges(t *testing.T) {
 		restored.finds(t, 1)
 	})
 	t.Run("deleted identity", func(t *testing.T) {
-		for _, p := range []*place{folder(t), bucket(t, s3test.Start(t))} {
+		for _, p := range []*place{folder(t), onBucket(t, s3test.Start(t))} {
 			p.run(t, 1)
 			s, _, err := OpenToEdit(t.Context(), &p.Config, p.dir)
 			must(t, err)
@@ -290,7 +290,7 @@ func TestHarmlessChanges(t *testing.T) {
 		}
 	})
 	t.Run("upgrade", func(t *testing.T) {
-		for _, p := range []*place{folder(t), bucket(t, s3test.Start(t))} {
+		for _, p := range []*place{folder(t), onBucket(t, s3test.Start(t))} {
 			p.writeAsRelease(t, "old", lastWeek, 1)
 			p.finds(t, 1)
 		}
@@ -324,7 +324,7 @@ func TestReleaseWroteToBothStores(t *testing.T) {
 }
 
 func TestOutdatedCopyIsRefused(t *testing.T) {
-	for _, from := range []*place{folder(t), bucket(t, s3test.Start(t))} {
+	for _, from := range []*place{folder(t), onBucket(t, s3test.Start(t))} {
 		to := from.on(s3test.Start(t))
 		from.run(t, 1)
 		must(t, from.copyTo(t, to, false))
@@ -339,7 +339,7 @@ func TestOutdatedCopyIsRefused(t *testing.T) {
 
 // TestCopyOfStoreInUse has a process on this machine, and one that the copy cannot see.
 func TestCopyOfStoreInUse(t *testing.T) {
-	from := bucket(t, s3test.Start(t))
+	from := onBucket(t, s3test.Start(t))
 	to := from.on(s3test.Start(t))
 	s, err := from.start(t)
 	must(t, err)
@@ -357,7 +357,7 @@ func TestCopyOfStoreInUse(t *testing.T) {
 func TestCopyToAnotherDataDirectory(t *testing.T) {
 	from := folder(t)
 	from.writeAsRelease(t, "old", lastWeek, 1)
-	for _, to := range []*place{folder(t), bucket(t, s3test.Start(t))} {
+	for _, to := range []*place{folder(t), onBucket(t, s3test.Start(t))} {
 		for range 2 {
 			must(t, from.copyTo(t, to, false))
 		}
@@ -376,19 +376,19 @@ func TestCopyToAnotherDataDirectory(t *testing.T) {
 func TestClusterIDMismatch(t *testing.T) {
 	named := func(p *place, id string) *place { return p.with(func(c *Config) { c.ClusterID = id }) }
 	srv := s3test.Start(t)
-	for _, p := range []*place{folder(t), bucket(t, srv)} {
+	for _, p := range []*place{folder(t), onBucket(t, srv)} {
 		named(p, "a").run(t, 1)
 		if message := named(p, "b").refused(t, backend.ErrClaimed); !strings.Contains(message, `set storage.cluster_id to "a"`) {
 			t.Error(message)
 		}
 		p.finds(t, 1) // the directory remembers it
 	}
-	fresh := bucket(t, srv)
+	fresh := onBucket(t, srv)
 	fresh.refused(t, backend.ErrClaimed)
 	named(fresh, "b").refused(t, backend.ErrClaimed)
 	named(fresh, "a").finds(t, 1)
 
-	leftover := bucket(t, srv)
+	leftover := onBucket(t, srv)
 	leftover.writeAsRelease(t, "random", lastWeek, -1)
 	named(leftover, "a").finds(t, 1)
 
@@ -414,12 +414,12 @@ func TestCheckedWhenBucketAnswers(t *testing.T) {
 	}
 	t.Run("the same bucket", func(t *testing.T) {
 		srv := s3test.Start(t)
-		p := bucket(t, srv)
+		p := onBucket(t, srv)
 		p.run(t, 1)
 		addBlock(t, startDown(t, p, srv).Store)
 	})
 	t.Run("another bucket", func(t *testing.T) {
-		p, other := bucket(t, s3test.Start(t)), s3test.Start(t)
+		p, other := onBucket(t, s3test.Start(t)), s3test.Start(t)
 		p.writeAsRelease(t, "old", lastWeek, 1)
 		s := startDown(t, p, other)
 		if _, _, err := s.Store.Read(t.Context(), "acme/manifest/root", ""); !errors.Is(err, ErrOtherStore) {
@@ -433,9 +433,9 @@ func TestCheckedWhenBucketAnswers(t *testing.T) {
 	})
 	t.Run("another cluster's bucket", func(t *testing.T) {
 		srv := s3test.Start(t)
-		owner := bucket(t, srv).with(func(c *Config) { c.ClusterID = "a" })
+		owner := onBucket(t, srv).with(func(c *Config) { c.ClusterID = "a" })
 		owner.run(t, 1)
-		p := bucket(t, srv)
+		p := onBucket(t, srv)
 		s := startDown(t, p, srv)
 		if err := s.Run(t.Context()); !errors.Is(err, backend.ErrClaimed) {
 			t.Errorf("run: %v", err)
@@ -473,7 +473,7 @@ func TestDamagedRecord(t *testing.T) {
 
 func TestProbeObjectsAreDeleted(t *testing.T) {
 	proxy := s3test.Start(t).Proxy(t)
-	p := bucket(t, &proxy.Server)
+	p := onBucket(t, &proxy.Server)
 	client, err := p.kind().open(&p.Config, nil)
 	must(t, err)
 	defer client.Close()

@@ -4,7 +4,10 @@
 {{- $cluster := eq $v.mode "cluster" -}}
 {{- $out := or $v.ingress.enabled $v.httpRoute.enabled $v.route.enabled -}}
 {{- if and $cluster (not (include "clew.hasBucket" .)) -}}
-{{- fail "storage.s3: the pods of a cluster share their blocks in a bucket: set storage.s3.secretName or storage.s3.bucket, or mode=single" -}}
+{{- fail "storage.s3: the pods of a cluster share their blocks in a bucket: set storage.s3.secretName or storage.s3.bucket, the same for storage.azure or storage.gcs, or mode=single" -}}
+{{- end -}}
+{{- if and (eq (include "clew.hasBucket" .) "azure") (not $v.storage.azure.secretName) (not $v.storage.azure.accountName) -}}
+{{- fail "storage.azure.accountName: name the storage account, or set storage.azure.secretName to a Secret with account_name" -}}
 {{- end -}}
 {{- if and $v.storage.s3.webIdentity.enabled (not $v.storage.s3.webIdentity.roleARN) (not $v.storage.s3.secretName) -}}
 {{- fail "storage.s3.webIdentity.roleARN: name the role, or set storage.s3.secretName to a Secret with role_arn" -}}

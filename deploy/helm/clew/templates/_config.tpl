@@ -39,7 +39,25 @@
 {{- end -}}
 {{- if include "clew.remoteWrite" . -}}{{- $_ := set $c "remote_write" (dict "file" "/etc/clew/remote-write/remote-write.yaml") -}}{{- end -}}
 {{- $storage := dict "cluster_id" ($v.storage.clusterID | default (printf "%s-%s" $root.Release.Namespace $root.Release.Name)) -}}
-{{- if and (include "clew.hasBucket" $root) (include "clew.needsBucket" .) -}}
+{{- $backend := and (include "clew.needsBucket" .) (include "clew.hasBucket" $root) -}}
+{{- if eq $backend "azure" -}}
+{{- $s := $v.storage.azure -}}
+{{- $azure := dict "container" ($s.container | default "${AZURE_CONTAINER}") -}}
+{{- range $key, $value := dict "account_name" $s.accountName "endpoint" $s.endpoint "client_id" $s.workloadIdentity.clientID -}}
+{{- if $value -}}{{- $_ := set $azure $key $value -}}{{- end -}}
+{{- end -}}
+{{- if $s.secretName -}}
+{{- $azure = merge $azure (dict "account_name" "${AZURE_ACCOUNT_NAME:-}") -}}
+{{- if not $s.workloadIdentity.enabled -}}
+{{- $azure = merge $azure (dict "account_key" "${AZURE_ACCOUNT_KEY:-}" "connection_string" "${AZURE_CONNECTION_STRING:-}") -}}
+{{- end -}}
+{{- end -}}
+{{- $storage = merge $storage (dict "backend" "azure" "prefix" $v.storage.prefix "azure" $azure) -}}
+{{- else if eq $backend "gcs" -}}
+{{- $gcs := dict "bucket" ($v.storage.gcs.bucket | default "${GCS_BUCKET}") -}}
+{{- if $v.storage.gcs.secretName -}}{{- $_ := set $gcs "credentials_file" "/etc/clew/gcs/key.json" -}}{{- end -}}
+{{- $storage = merge $storage (dict "backend" "gcs" "prefix" $v.storage.prefix "gcs" $gcs) -}}
+{{- else if $backend -}}
 {{- $s := $v.storage.s3 -}}
 {{- $s3 := dict "bucket" ($s.bucket | default "${S3_BUCKET}") -}}
 {{- range $key, $from := dict "endpoint" "S3_ENDPOINT" "region" "S3_REGION" -}}
@@ -59,8 +77,16 @@
 {{- mergeOverwrite $c $all (get $ofSize "config" | default dict) (deepCopy $v.config) (get (get $v .name) "config" | default dict | deepCopy) | toYaml -}}
 {{- end -}}
 
+{{/* The value of storage.backend, or nothing if no bucket is configured. */}}
 {{- define "clew.hasBucket" -}}
-{{- if or .Values.storage.s3.bucket .Values.storage.s3.secretName -}}yes{{- end -}}
+{{- $s := .Values.storage -}}
+{{- $named := list -}}
+{{- range $backend, $key := dict "s3" "bucket" "azure" "container" "gcs" "bucket" -}}
+{{- $of := get $s $backend | default dict -}}
+{{- if or (get $of $key) $of.secretName -}}{{- $named = append $named $backend -}}{{- end -}}
+{{- end -}}
+{{- if gt (len $named) 1 -}}{{- fail (printf "storage: %s both name a bucket: keep one" (join " and " $named)) -}}{{- end -}}
+{{- join "" $named -}}
 {{- end -}}
 
 {{/* Frontends need it for stored rules, saved queries, deletion requests, and the state of rules and remote write. */}}

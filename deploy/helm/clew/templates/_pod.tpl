@@ -8,7 +8,10 @@
 {{- $ingests := eq .name "ingester" -}}
 {{- $lets := or (eq .name "gateway") (and (eq .name "single") $v.gateway.enabled) -}}
 {{- $tls := and (include "clew.tls" $root) (ne .name "single") -}}
-{{- $s3 := and (include "clew.hasBucket" $root) (include "clew.needsBucket" .) -}}
+{{- $backend := and (include "clew.needsBucket" .) (include "clew.hasBucket" $root) -}}
+{{- $s3 := eq $backend "s3" -}}
+{{- $azure := and (eq $backend "azure") $v.storage.azure -}}
+{{- $gcsSecret := and (eq $backend "gcs") $v.storage.gcs.secretName -}}
 {{- $identity := and $s3 $v.storage.s3.webIdentity.enabled -}}
 metadata:
   annotations:
@@ -21,6 +24,9 @@ metadata:
     app.kubernetes.io/component: {{ .name }}
     {{- with .zone }}
     clew.zone: {{ . }}
+    {{- end }}
+    {{- if and $azure $azure.workloadIdentity.enabled }}
+    azure.workload.identity/use: "true"
     {{- end }}
     {{- with $s.labels }}
     {{- toYaml . | nindent 4 }}
@@ -99,6 +105,16 @@ spec:
         {{- end }}
         {{- end }}
         {{- end }}
+        {{- if and $azure $azure.secretName }}
+        {{- range $key := list "container" "account_name" "account_key" "connection_string" }}
+        - name: AZURE_{{ upper $key }}
+          valueFrom: {secretKeyRef: {name: {{ $azure.secretName }}, key: {{ $key }}, optional: {{ or (ne $key "container") (not (empty $azure.container)) }}}}
+        {{- end }}
+        {{- end }}
+        {{- if and $gcsSecret (not $v.storage.gcs.bucket) }}
+        - name: GCS_BUCKET
+          valueFrom: {secretKeyRef: {name: {{ $gcsSecret }}, key: bucketname}}
+        {{- end }}
         {{- if $identity }}
         - name: AWS_WEB_IDENTITY_TOKEN_FILE
           value: /var/run/secrets/clew/identity/token
@@ -166,6 +182,9 @@ spec:
         {{- if and $s3 $v.storage.s3.caConfigMap }}
         - {name: s3-ca, mountPath: /etc/clew/s3-ca, readOnly: true}
         {{- end }}
+        {{- if $gcsSecret }}
+        - {name: gcs, mountPath: /etc/clew/gcs, readOnly: true}
+        {{- end }}
         {{- if $identity }}
         - {name: identity, mountPath: /var/run/secrets/clew/identity, readOnly: true}
         {{- end }}
@@ -212,6 +231,10 @@ spec:
     {{- if and $s3 $v.storage.s3.caConfigMap }}
     - name: s3-ca
       configMap: {name: {{ $v.storage.s3.caConfigMap }}}
+    {{- end }}
+    {{- if $gcsSecret }}
+    - name: gcs
+      secret: {secretName: {{ $gcsSecret }}, items: [{key: key.json, path: key.json}]}
     {{- end }}
     {{- if $identity }}
     - name: identity

@@ -1,8 +1,10 @@
-package s3
+package bucket
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"time"
@@ -12,59 +14,36 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 )
 
-// observer is an http.RoundTripper that counts and times every request, and cancels transfers that stall.
-type observer struct {
-	next  http.RoundTripper
-	stall time.Duration
-	first time.Duration // how long the server may take to start its response
-	m     *metrics
+// Protocol describes the requests and responses of a provider.
+type Protocol struct {
+	// Operation returns the value of the operation label for a request.
+	Operation func(*http.Request) string
+	// Inspect returns the kind of a response, nil for success. It returns an error if the response shows a
+	// failure that the provider's SDK would miss. It may replace the body.
+	Inspect func(op string, r *http.Request, res *http.Response) (*Kind, error)
 }
 
-// Operation returns the value of the operation label for a request.
-func Operation(r *http.Request) string {
-	q := r.URL.Query()
-	switch r.Method {
-	case http.MethodGet:
-		switch {
-		case q.Has("list-type"):
-			return "list"
-		case q.Has("location"):
-			return "location"
-		case q.Has("uploads"):
-			return "list_uploads"
-		}
-		return "get"
-	case http.MethodHead:
-		return "head"
-	case http.MethodPut:
-		if q.Has("partNumber") {
-			return "upload_part"
-		}
-		return "put"
-	case http.MethodPost:
-		switch {
-		case q.Has("uploads"):
-			return "upload_begin"
-		case q.Has("uploadId"):
-			return "upload_end"
-		}
-		return "delete"
-	}
-	if q.Has("uploadId") {
-		return "upload_abort"
-	}
-	return "delete"
+// Observe returns an http.RoundTripper that passes requests to next. It counts and times every request, and
+// cancels transfers that stall.
+func (c *Client) Observe(next http.RoundTripper, p Protocol) http.RoundTripper {
+	return &observer{c, p, next}
+}
+
+type observer struct {
+	*Client
+	Protocol
+	next http.RoundTripper
 }
 
 // RoundTrip implements http.RoundTripper.
 func (o *observer) RoundTrip(r *http.Request) (*http.Response, error) {
-	op, tenant := Operation(r), tenantOf(r.Context())
+	op, tenant := o.Operation(r), tenantOf(r.Context())
 	ctx, cancel := context.WithCancelCause(r.Context())
 	watch := time.AfterFunc(time.Hour, func() { cancel(errStalled) })
 	watch.Stop()
 	r = r.WithContext(ctx)
-	if r.Body != nil {
-		r.Body = &requestBody{ReadCloser: r.Body, o: o, bytes: o.m.written.WithLabelValues(op, tenant), watch: watch, left: r.ContentLength}
+	if r.Body != nil && r.Body != http.NoBody {
+		r.Body = &requestBody{ReadCloser: r.Body, o: o, bytes: o.Metrics.written.WithLabelValues(op, tenant), watch: watch, left: cmp.Or(r.ContentLength, -1)}
 	}
 	began := time.Now()
 	res, err := o.next.RoundTrip(r)
@@ -72,19 +51,20 @@ func (o *observer) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		err = reason(ctx, err)
 		cancel(nil)
-		o.m.request(op, tenant, time.Since(began), kindOf(err))
+		o.Metrics.request(op, tenant, time.Since(began), o.kindOf(err))
 		return nil, err
 	}
-	k := kindOfStatus(res.StatusCode)
+	o.noteDate(res, began)
+	k := KindOfStatus(res.StatusCode)
 	end := func(err error) {
 		watch.Stop()
 		cancel(nil)
 		if err != nil {
-			k = kindOf(err)
+			k = o.kindOf(err)
 		}
-		o.m.request(op, tenant, time.Since(began), k)
+		o.Metrics.request(op, tenant, time.Since(began), k)
 	}
-	body := &responseBody{ReadCloser: res.Body, o: o, bytes: o.m.read.WithLabelValues(op, tenant), ctx: ctx, watch: watch, end: end}
+	body := &responseBody{ReadCloser: res.Body, o: o, bytes: o.Metrics.read.WithLabelValues(op, tenant), ctx: ctx, watch: watch, end: end}
 	res.Body = body
 	if r.Method == http.MethodPut && res.StatusCode == http.StatusPreconditionFailed {
 		// A server that has not read the rejected body may close the connection silently, as MinIO does,
@@ -94,16 +74,37 @@ func (o *observer) RoundTrip(r *http.Request) (*http.Response, error) {
 		res.Body, res.ContentLength = http.NoBody, 0
 		return res, nil
 	}
-	inside, err := inspect(op, r, res)
+	k, err = o.Inspect(op, r, res)
 	if err != nil {
 		body.err = err
 		body.Close()
 		return nil, err
 	}
-	if inside != nil {
-		k = inside
-	}
 	return res, nil
+}
+
+// Fits reports whether the Range header asked is empty or covers a whole object of the given size. A size
+// of -1 means unknown.
+func Fits(asked string, size int64) bool {
+	return asked == "" || size >= 0 && asked == fmt.Sprintf("bytes=0-%d", size-1)
+}
+
+// noteDate records the server's time, and how far it is ahead of this machine's.
+func (o *observer) noteDate(res *http.Response, sent time.Time) {
+	if there, err := http.ParseTime(res.Header.Get("Date")); err == nil {
+		o.lastDate.Store(there.Unix())
+		o.Metrics.clock.Set(ahead(there, sent, time.Now()).Seconds())
+	}
+}
+
+// ahead returns the smallest offset of the server's clock that explains the Date header there, for a
+// request that ran between the local times from and to. It returns 0 if the clocks may agree. The header
+// has whole seconds, and servers reuse its value for a second or more.
+func ahead(there, from, to time.Time) time.Duration {
+	if least := there.Sub(to); least > 0 {
+		return least
+	}
+	return min(there.Add(2*time.Second).Sub(from), 0)
 }
 
 // reason translates an error from net/http into errStalled or errClosed where one of them applies.
@@ -124,17 +125,17 @@ type requestBody struct {
 	o     *observer
 	bytes prometheus.Counter
 	watch *time.Timer
-	left  int64
+	left  int64 // negative if the length is unknown
 }
 
 func (b *requestBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	b.left -= int64(n)
 	b.bytes.Add(float64(n))
-	if err != nil || b.left <= 0 {
-		b.watch.Reset(b.o.stall + b.o.first)
+	if err != nil || b.left == 0 {
+		b.watch.Reset(b.o.cfg.StallTimeout + b.o.cfg.ResponseTimeout)
 	} else {
-		b.watch.Reset(b.o.stall)
+		b.watch.Reset(b.o.cfg.StallTimeout)
 	}
 	return n, err
 }
@@ -151,7 +152,7 @@ type responseBody struct {
 }
 
 func (b *responseBody) Read(p []byte) (int, error) {
-	b.watch.Reset(b.o.stall)
+	b.watch.Reset(b.o.cfg.StallTimeout)
 	n, err := b.ReadCloser.Read(p)
 	b.watch.Stop()
 	b.bytes.Add(float64(n))

@@ -1,4 +1,4 @@
-package s3
+package bucket
 
 import (
 	"cmp"
@@ -19,13 +19,12 @@ import (
 const probes = 3
 
 // Probe tests that the bucket allows writes, reads and deletes, and that only one of two conditional
-// writes with the same condition succeeds. If both succeed, it returns backend.ErrNoConditions, and Swap
-// fails from then on.
-func (s *Store) Probe(ctx context.Context) error {
+// writes with the same condition succeeds. If both succeed, it returns backend.ErrNoConditions.
+func (c *Client) Probe(ctx context.Context, s backend.Store) error {
 	var errs [probes]error
 	var wg sync.WaitGroup
 	for k := range errs {
-		wg.Go(func() { errs[k] = s.probe(ctx) })
+		wg.Go(func() { errs[k] = c.probe(ctx, s) })
 	}
 	wg.Wait()
 	var err error // report one error, preferring ErrNoConditions
@@ -34,15 +33,14 @@ func (s *Store) Probe(ctx context.Context) error {
 			err = one
 		}
 	}
-	s.noConditionalWrites.Store(errors.Is(err, backend.ErrNoConditions))
 	return err
 }
 
-func (s *Store) probe(ctx context.Context) error {
+func (c *Client) probe(ctx context.Context, s backend.Store) error {
 	key := backend.ProbePrefix + uuid.NewString()
-	tag, err := s.race(ctx, key, "")
+	tag, err := c.race(ctx, s, key, "")
 	if err == nil {
-		tag, err = s.race(ctx, key, tag)
+		tag, err = c.race(ctx, s, key, tag)
 	}
 	if err == nil {
 		var now backend.Tag
@@ -61,7 +59,7 @@ func (s *Store) probe(ctx context.Context) error {
 
 // SweepProbes deletes the objects that interrupted probes have left, of any process. It keeps and
 // counts those that are younger than minAge by the clock of the server: they may be in use.
-func (s *Store) SweepProbes(ctx context.Context, minAge time.Duration) (deleted, young int, err error) {
+func (c *Client) SweepProbes(ctx context.Context, s backend.Store, minAge time.Duration) (deleted, young int, err error) {
 	var old []string
 	flush := func() error {
 		err := s.Delete(ctx, old...)
@@ -76,7 +74,7 @@ func (s *Store) SweepProbes(ctx context.Context, minAge time.Duration) (deleted,
 			return nil // such as the objects of a tenant whose name starts the same way
 		}
 		now := time.Now()
-		if date := s.clock.lastDate.Load(); date != 0 {
+		if date := c.lastDate.Load(); date != 0 {
 			now = time.Unix(date, 0)
 		}
 		if minAge > 0 && now.Sub(o.Modified) < minAge {
@@ -99,9 +97,9 @@ var errNoWinner = errors.New("both conditional writes were refused, and neither 
 
 // race lets two writers swap the same tag concurrently, and returns the resulting tag. A server may reject
 // both concurrent writes with 409, in which case race tries again.
-func (s *Store) race(ctx context.Context, key string, old backend.Tag) (tag backend.Tag, err error) {
-	for range s.cfg.MaxAttempts {
-		if tag, err = s.raceOnce(ctx, key, old); !errors.Is(err, errNoWinner) {
+func (c *Client) race(ctx context.Context, s backend.Store, key string, old backend.Tag) (tag backend.Tag, err error) {
+	for range c.cfg.MaxAttempts {
+		if tag, err = c.raceOnce(ctx, s, key, old); !errors.Is(err, errNoWinner) {
 			break
 		}
 	}
@@ -110,7 +108,7 @@ func (s *Store) race(ctx context.Context, key string, old backend.Tag) (tag back
 
 // raceOnce runs one race. A failed write proves nothing unless the server reports that its condition
 // failed.
-func (s *Store) raceOnce(ctx context.Context, key string, old backend.Tag) (backend.Tag, error) {
+func (c *Client) raceOnce(ctx context.Context, s backend.Store, key string, old backend.Tag) (backend.Tag, error) {
 	var data [2]string
 	var tags [2]backend.Tag
 	var errs [2]error
@@ -118,7 +116,7 @@ func (s *Store) raceOnce(ctx context.Context, key string, old backend.Tag) (back
 	for w := range data {
 		data[w] = uuid.NewString()
 		wg.Go(func() {
-			errs[w] = s.try(ctx, func() (err error) {
+			errs[w] = c.Try(ctx, func() (err error) {
 				tags[w], err = s.Swap(ctx, key, []byte(data[w]), old)
 				return err
 			})

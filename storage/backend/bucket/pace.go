@@ -1,4 +1,4 @@
-package s3
+package bucket
 
 import (
 	"context"
@@ -10,15 +10,15 @@ import (
 // Google allow one write per second.
 const minWriteInterval = 1100 * time.Millisecond
 
-// writePacer spaces out writes to the same key, once the server has throttled a write. It never delays
+// Pacer spaces out writes to the same key, once the server has throttled a write. It never delays
 // writes to servers without such a limit.
-type writePacer struct {
+type Pacer struct {
 	mu   sync.Mutex
 	last map[string]time.Time // time of each key's recent write; nil until a write is throttled
 }
 
-// wait waits until a key may be written again.
-func (p *writePacer) wait(ctx context.Context, name string) error {
+// Wait waits until a key may be written again.
+func (p *Pacer) Wait(ctx context.Context, name string) error {
 	p.mu.Lock()
 	if p.last == nil {
 		p.mu.Unlock()
@@ -44,8 +44,8 @@ func (p *writePacer) wait(ctx context.Context, name string) error {
 	}
 }
 
-// refused records that the server throttled a write.
-func (p *writePacer) refused(name string) {
+// Refused records that the server throttled a write.
+func (p *Pacer) Refused(name string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.last == nil {

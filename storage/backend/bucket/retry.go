@@ -1,4 +1,4 @@
-package s3
+package bucket
 
 import (
 	"context"
@@ -13,8 +13,8 @@ const (
 	maxPause   = 5 * time.Second
 )
 
-// try calls do until it succeeds, fails permanently or reaches MaxAttempts. It returns do's last error.
-func (s *Store) try(ctx context.Context, do func() error) error {
+// Try calls do until it succeeds, fails permanently or reaches MaxAttempts. It returns do's last error.
+func (c *Client) Try(ctx context.Context, do func() error) error {
 	pause := firstPause
 	for attempt := 1; ; attempt++ {
 		err := do()
@@ -24,14 +24,10 @@ func (s *Store) try(ctx context.Context, do func() error) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		k := kindOf(err)
-		if k == kindExpired {
-			s.credentials.Expire()
-		}
-		if !k.temporary || attempt >= s.cfg.MaxAttempts {
+		if !c.kindOf(err).Temporary || attempt >= c.cfg.MaxAttempts {
 			return err
 		}
-		s.m.retries.Inc()
+		c.Metrics.Retries.Inc()
 		select {
 		case <-time.After(rand.N(pause)):
 		case <-ctx.Done():

@@ -1,9 +1,8 @@
-package s3
+package bucket
 
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -18,7 +17,7 @@ func (c *Config) CheckFiles() error {
 	return err
 }
 
-// newTransport returns the HTTP transport for the S3 server.
+// newTransport returns the HTTP transport for a bucket.
 func newTransport(cfg *Config) (*http.Transport, error) {
 	t := &http.Transport{
 		Proxy:                 http.ProxyFromEnvironment,
@@ -55,10 +54,10 @@ func newTransport(cfg *Config) (*http.Transport, error) {
 	return t, nil
 }
 
-// roleTransport returns a copy of t that bypasses the proxy for link-local and loopback addresses, where
+// RoleTransport returns a copy of the transport that bypasses the proxy for link-local and loopback addresses, where
 // the metadata service provides role credentials.
-func roleTransport(t *http.Transport) *http.Transport {
-	t = t.Clone()
+func (c *Client) RoleTransport() *http.Transport {
+	t := c.Transport.Clone()
 	proxy := t.Proxy
 	t.Proxy = func(r *http.Request) (*url.URL, error) {
 		if ip := net.ParseIP(r.URL.Hostname()); ip != nil && (ip.IsLinkLocalUnicast() || ip.IsLoopback()) {
@@ -68,8 +67,3 @@ func roleTransport(t *http.Transport) *http.Transport {
 	}
 	return t
 }
-
-var (
-	errClosed  = errors.New("the server closed the connection")
-	errStalled = errors.New("the transfer stood still")
-)

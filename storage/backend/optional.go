@@ -11,3 +11,9 @@ type Uploads interface {
 	// returns their number.
 	DropUploads(ctx context.Context, before time.Time) (int, error)
 }
+
+// Retaining is implemented by stores that can be set to keep the objects that Clew deletes or replaces.
+type Retaining interface {
+	// KeepsDeleted names the setting by which the store keeps them, or returns "".
+	KeepsDeleted(ctx context.Context) (string, error)
+}

@@ -1,4 +1,4 @@
-package s3
+package bucket
 
 import (
 	"errors"
@@ -15,16 +15,16 @@ func TestRetriesSpread(t *testing.T) {
 	const clients, attempts = 1000, 12
 	synctest.Test(t, func(t *testing.T) {
 		cfg := DefaultConfig()
-		cfg.Bucket, cfg.MaxAttempts = "bucket", attempts
+		cfg.MaxAttempts = attempts
 		tries := make([][]time.Time, clients)
 		var wg sync.WaitGroup
 		for i := range tries {
-			s, err := Open(cfg, "", nil)
+			s, err := NewClient(cfg, KindOf, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
 			wg.Go(func() {
-				if err := s.try(t.Context(), func() error { tries[i] = append(tries[i], time.Now()); return io.ErrUnexpectedEOF }); !errors.Is(err, io.ErrUnexpectedEOF) {
+				if err := s.Try(t.Context(), func() error { tries[i] = append(tries[i], time.Now()); return io.ErrUnexpectedEOF }); !errors.Is(err, io.ErrUnexpectedEOF) {
 					t.Errorf("client %d: %v", i, err)
 				}
 			})

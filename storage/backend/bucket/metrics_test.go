@@ -1,10 +1,10 @@
-package s3
+package bucket
 
 import "testing"
 
 func TestTenantOfKey(t *testing.T) {
 	for key, want := range map[string]string{"acme/blocks/01/data.parquet": "acme", "acme/": "acme", "clew.json": "", "": ""} {
-		if got := tenantOf(withTenant(t.Context(), key)); got != want {
+		if got := tenantOf(WithTenant(t.Context(), key)); got != want {
 			t.Errorf("%q: tenant %q, want %q", key, got, want)
 		}
 	}

@@ -1,4 +1,4 @@
-package s3
+package bucket
 
 import (
 	"context"
@@ -36,38 +36,38 @@ func (b *budget) hedge() bool {
 	return true
 }
 
-// hedged calls get, which reads about length bytes. If the call is slow, hedged starts a second one. It
+// Hedged calls get, which reads about length bytes. If the call is slow, Hedged starts a second one. It
 // returns the first success and cancels the other call.
-func (s *Store) hedged(ctx context.Context, length int64, get func(context.Context) (content, error)) (content, error) {
-	s.hedges.read()
-	if s.cfg.HedgeAfter == 0 {
+func Hedged[T any](ctx context.Context, c *Client, length int64, get func(context.Context) (T, error)) (T, error) {
+	c.hedges.read()
+	if c.cfg.HedgeAfter == 0 {
 		return get(ctx)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type result struct {
-		content
-		err error
+		value T
+		err   error
 	}
 	results := make(chan result, 2) // so that the slower one can end
 	run := func() {
-		c, err := get(ctx)
-		results <- result{c, err}
+		value, err := get(ctx)
+		results <- result{value, err}
 	}
 	go run()
 	running := 1
-	slow := time.NewTimer(s.cfg.HedgeAfter + time.Duration(length)*time.Second/slowRate)
+	slow := time.NewTimer(c.cfg.HedgeAfter + time.Duration(length)*time.Second/slowRate)
 	defer slow.Stop()
 	for {
 		select {
 		case r := <-results:
 			running--
 			if r.err == nil || running == 0 {
-				return r.content, r.err
+				return r.value, r.err
 			}
 		case <-slow.C:
-			if s.hedges.hedge() {
-				s.m.hedges.Inc()
+			if c.hedges.hedge() {
+				c.Metrics.hedges.Inc()
 				go run()
 				running++
 			}

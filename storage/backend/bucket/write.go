@@ -1,0 +1,137 @@
+package bucket
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/clewtrace/clew/storage/backend"
+)
+
+// TooSoon is the kind of status 429. A server sends it before it processes the request, so even a
+// conditional write can be sent again.
+var TooSoon = &Kind{Name: Throttled.Name, Remedy: Throttled.Remedy, Temporary: true}
+
+// Put implements backend.Store.
+func (s *Store) Put(ctx context.Context, key string, data []byte) error {
+	return s.on(ctx, "write", key, func(ctx context.Context, name string) error {
+		return s.client.Try(ctx, func() error {
+			_, err := s.putPaced(ctx, name, data, nil)
+			return err
+		})
+	})
+}
+
+// putPaced writes an object as soon as the provider allows another write to its name.
+func (s *Store) putPaced(ctx context.Context, name string, data []byte, old *backend.Tag) (backend.Tag, error) {
+	if err := s.client.Pacer.Wait(ctx, name); err != nil {
+		return "", err
+	}
+	tag, err := s.driver.Put(ctx, name, data, old)
+	if err != nil && KindOf(err) == TooSoon {
+		s.client.Pacer.Refused(name)
+	}
+	return tag, err
+}
+
+// Swap implements backend.Store with one conditional write. It resends the request only if the server
+// reports that it rejected the request unprocessed.
+func (s *Store) Swap(ctx context.Context, key string, data []byte, old backend.Tag) (tag backend.Tag, err error) {
+	err = s.on(ctx, "replace", key, func(ctx context.Context, name string) error {
+		if s.noConditions.Load() {
+			return backend.ErrNoConditions
+		}
+		if len(data) > MaxSwap {
+			return fmt.Errorf("%w: %d bytes, more than %d", ErrLarge, len(data), MaxSwap)
+		}
+		for attempt := 1; ; attempt++ {
+			if tag, err = s.putPaced(ctx, name, data, &old); err == nil && tag == "" {
+				return ErrNoTag
+			} else if err == nil {
+				return nil
+			}
+			switch k := KindOf(err); {
+			case k == Condition, k == Conflict, k == NotFound:
+				return backend.ErrConflict
+			case k != TooSoon || attempt >= s.client.cfg.MaxAttempts:
+				return err
+			}
+			s.client.Metrics.Retries.Inc()
+		}
+	})
+	if err != nil {
+		return "", err
+	}
+	return tag, nil
+}
+
+// Create implements backend.Store.
+func (s *Store) Create(ctx context.Context, key string) (backend.Writer, error) {
+	if err := s.on(ctx, "write", key, func(context.Context, string) error { return ctx.Err() }); err != nil {
+		return nil, err
+	}
+	return &writer{s: s, ctx: ctx, key: key}, nil
+}
+
+// writer collects the first part of an object. If more follows, it streams everything to Driver.Upload.
+type writer struct {
+	s     *Store
+	ctx   context.Context
+	key   string
+	first []byte
+	ended bool
+
+	pipe   *io.PipeWriter // nil until the upload has started
+	cancel context.CancelFunc
+	done   chan error
+}
+
+var errAborted = errors.New("the upload was aborted")
+
+func (w *writer) Write(b []byte) (int, error) {
+	if w.pipe == nil && len(w.first)+len(b) <= int(w.s.client.cfg.PartBytes) {
+		w.first = append(w.first, b...)
+		return len(b), nil
+	}
+	if w.pipe == nil {
+		w.start()
+	}
+	return w.pipe.Write(b)
+}
+
+func (w *writer) start() {
+	rest, pipe := io.Pipe()
+	ctx, cancel := context.WithCancel(w.ctx)
+	from := io.MultiReader(bytes.NewReader(w.first), rest)
+	w.first, w.pipe, w.cancel, w.done = nil, pipe, cancel, make(chan error, 1)
+	go func() {
+		err := w.s.on(ctx, "write", w.key, func(ctx context.Context, name string) error { return w.s.driver.Upload(ctx, name, from) })
+		rest.CloseWithError(err) // makes Write fail
+		w.done <- err
+	}()
+}
+
+func (w *writer) Commit() error {
+	if w.ended {
+		return w.s.failed("write", w.key, WithKind(errAborted, Invalid))
+	}
+	if w.ended = true; w.pipe == nil {
+		return w.s.Put(w.ctx, w.key, w.first)
+	}
+	defer w.cancel()
+	w.pipe.Close()
+	return <-w.done
+}
+
+func (w *writer) Abort() {
+	if w.ended {
+		return
+	}
+	if w.ended, w.first = true, nil; w.pipe != nil {
+		w.pipe.CloseWithError(errAborted)
+		w.cancel()
+		<-w.done
+	}
+}

@@ -1,0 +1,131 @@
+package gcs
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"sync"
+	"time"
+
+	"golang.org/x/oauth2"
+	"golang.org/x/oauth2/google"
+	"google.golang.org/api/storage/v1"
+
+	"github.com/clewtrace/clew/storage/backend/bucket"
+)
+
+// readCredentials returns the content and the type of a file of credentials.
+func readCredentials(name string) ([]byte, google.CredentialsType, error) {
+	raw, err := os.ReadFile(name)
+	if err != nil {
+		return nil, "", err
+	}
+	raw = bytes.TrimPrefix(raw, []byte("\xef\xbb\xbf")) // Windows programs add a byte order mark
+	var file struct{ Type google.CredentialsType }
+	if json.Unmarshal(raw, &file) != nil || file.Type == "" {
+		return nil, "", fmt.Errorf("%s: want the JSON file of a service account's key, or of workload identity federation", name)
+	}
+	return raw, file.Type, nil
+}
+
+// authorizer is an http.RoundTripper that adds an access token to each request.
+type authorizer struct {
+	next   http.RoundTripper
+	file   string
+	tokens *http.Client
+
+	mu     sync.Mutex
+	source oauth2.TokenSource // nil until the credentials were found
+	token  *oauth2.Token
+	fetch  *fetch // the request for a token that is running
+}
+
+// fetch is one request for a token, which all waiting requests share.
+type fetch struct {
+	done  chan struct{}
+	token *oauth2.Token
+	err   error
+}
+
+func newAuthorizer(next http.RoundTripper, file string, tokens http.RoundTripper, timeout time.Duration) *authorizer {
+	return &authorizer{next: next, file: file, tokens: &http.Client{Transport: tokens, Timeout: timeout}}
+}
+
+// RoundTrip implements http.RoundTripper.
+func (a *authorizer) RoundTrip(r *http.Request) (*http.Response, error) {
+	token, err := a.currentToken(r.Context())
+	if err != nil {
+		if r.Body != nil {
+			r.Body.Close()
+		}
+		return nil, err
+	}
+	r = r.Clone(r.Context())
+	token.SetAuthHeader(r)
+	return a.next.RoundTrip(r)
+}
+
+// currentToken returns when ctx ends, unlike an oauth2.TokenSource.
+func (a *authorizer) currentToken(ctx context.Context) (*oauth2.Token, error) {
+	a.mu.Lock()
+	if token := a.token; token.Valid() {
+		a.mu.Unlock()
+		return token, nil
+	}
+	f := a.fetch
+	if f == nil {
+		f = &fetch{done: make(chan struct{})}
+		a.fetch = f
+		go a.run(f)
+	}
+	a.mu.Unlock()
+	select {
+	case <-f.done:
+		return f.token, f.err
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
+
+func (a *authorizer) run(f *fetch) {
+	f.token, f.err = a.newToken()
+	a.mu.Lock()
+	a.token, a.fetch = f.token, nil
+	a.mu.Unlock()
+	close(f.done)
+}
+
+// newToken runs in one goroutine at a time.
+func (a *authorizer) newToken() (*oauth2.Token, error) {
+	if a.source == nil {
+		found, err := a.find(context.WithValue(context.Background(), oauth2.HTTPClient, a.tokens))
+		if err != nil {
+			return nil, bucket.WithKind(err, kindCredentials)
+		}
+		a.source = found.TokenSource
+	}
+	token, err := a.source.Token()
+	var refused *oauth2.RetrieveError
+	switch {
+	case err == nil:
+		return token, nil
+	case errors.As(err, &refused) && refused.Response.StatusCode < http.StatusInternalServerError && refused.Response.StatusCode != http.StatusTooManyRequests:
+		return nil, bucket.WithKind(bucket.OneLine(err), kindCredentials)
+	}
+	return nil, bucket.WithKind(bucket.OneLine(err), kindNoToken)
+}
+
+func (a *authorizer) find(ctx context.Context) (*google.Credentials, error) {
+	if a.file == "" {
+		return google.FindDefaultCredentials(ctx, storage.DevstorageReadWriteScope)
+	}
+	raw, kind, err := readCredentials(a.file)
+	if err != nil {
+		return nil, err
+	}
+	return google.CredentialsFromJSONWithType(ctx, raw, kind, storage.DevstorageReadWriteScope)
+}
