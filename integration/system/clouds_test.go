@@ -92,7 +92,7 @@ func testMoveToCloud(t *testing.T, server *cloudtest.Server) {
 	for _, p := range all {
 		p.AwaitReady(t)
 	}
-	harness.SendRange(t, all[2], tr, 4, 12)
+	harness.SendRange(t, all[2], tr, 4, 12+harness.Parts-1)
 	for _, p := range all {
 		p.Flush(t)
 	}

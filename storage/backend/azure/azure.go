@@ -108,7 +108,7 @@ func (d *driver) Get(ctx context.Context, name string, off, length int64, known 
 		return bucket.Content{}, classified(err)
 	}
 	if raw.StatusCode == http.StatusNotModified { // a success for the SDK
-		res.Body.Close()
+		raw.Body.Close()
 		return bucket.Content{}, bucket.WithKind(backend.ErrNotModified, bucket.Condition)
 	}
 	return bucket.Content{Body: res.Body, Size: raw.ContentLength, Tag: tagOf(res.ETag)}, nil
