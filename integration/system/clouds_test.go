@@ -3,10 +3,12 @@ package system
 import (
 	"errors"
 	"fmt"
+	"os/exec"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend"
@@ -31,6 +33,7 @@ func TestOnClouds(t *testing.T) {
 			}
 			t.Run("similar tenants", func(t *testing.T) { testSimilarTenants(t, openCloud(t, server.NewBucket(t, "tenants"), "")) })
 			t.Run("main job", func(t *testing.T) { testOnStore(t, server.NewBucket(t, "main-job").Flags()) })
+			t.Run("deletion", func(t *testing.T) { testDeletionOnCloud(t, server.NewBucket(t, "deletion")) })
 			t.Run("copy and cluster", func(t *testing.T) { testMoveToCloud(t, server) })
 		})
 	}
@@ -107,5 +110,50 @@ func testMoveToCloud(t *testing.T, server *cloudtest.Server) {
 			}
 			return nil
 		})
+	}
+}
+
+// testDeletionOnCloud deletes a trace of a block by a query. The trace must be hidden within 10 seconds, and then
+// be in no object or file.
+func testDeletionOnCloud(t *testing.T, b cloudtest.Bucket) {
+	const secret = "Quagga7b"
+	bin, err := harness.ClewToCrash() // it accepts a short grace period
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, tr, store := t.TempDir(), harness.NewTraffic(), openCloud(t, b, "")
+	p, err := harness.Launch(t, bin, nil, dir, append(b.Flags(), "--set", "deletion.enabled=true", "--set", "compactor.interval=1s",
+		"--set", "frontend.query_timeout=10s", "--set", "compactor.grace=10s", "--set", "self_tracing.enabled=false")...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.AwaitReady(t)
+	leak := tr.Request(0) // it has only the first trace
+	leak.ResourceSpans[0].ScopeSpans[0].Spans[0].Name = secret
+	p.MustSend(t, leak)
+	harness.SendRange(t, p, tr, 1, 1+harness.Parts)
+	if p.Flush(t); len(harness.ReadFiles(t, store).With(secret)) == 0 {
+		t.Fatal("the secret is not in the bucket")
+	}
+	if out, err := exec.Command(bin, "delete", "--url", p.Tempo, "--query", fmt.Sprintf("{ name = %q }", secret), "--yes", "--now").CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	matched := time.Now()
+	testwait.Until(t, "the trace is hidden", func() bool {
+		spans, said, err := p.Ask(t.Context(), tr.ID(0))
+		return len(spans) == 0 && said == "" && err == nil
+	})
+	if took := time.Since(matched); harness.Late(took, 10*time.Second) {
+		t.Errorf("the trace was hidden after %v", took)
+	}
+	testwait.Until(t, "the deletion is finished", func() bool {
+		_, body := harness.Get(t, "http://"+p.Tempo+"/api/clew/deletions")
+		return strings.Contains(string(body), `"state":"finished"`)
+	})
+	if left := harness.ReadFiles(t, store, dir).With(secret); len(left) > 0 {
+		t.Errorf("the secret is still in %q", left)
+	}
+	if v := harness.Judge([harness.Parts]bool{true, true, true}, p.SpansOf(t, tr.ID(1))); v != (harness.Verdict{}) {
+		t.Errorf("another trace: %v", v)
 	}
 }
