@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -229,7 +228,9 @@ func TestTenantsFromTempo(t *testing.T) {
 			t.Errorf("%s\nwant %s", notes, want)
 		}
 	}
-	if _, err := limits.New(limits.Config{File: file(t, got), Reload: time.Second, Ingest: limits.Ingest{RateStrategy: "local"}}, limits.Options{}); err != nil {
+	cfg := limits.DefaultConfig()
+	cfg.File = file(t, got)
+	if _, err := limits.New(cfg, limits.Options{}); err != nil {
 		t.Errorf("%v\n%s", err, got)
 	}
 	if _, _, err := runFromTempo(t, "target: all", "--tenants", "-"); err == nil {

@@ -107,7 +107,7 @@ func TestRefused(t *testing.T) {
 		{"memory without a unit that exists", bucket + "querier: {resources: {limits: {memory: 2GB}}}", "'2GB' does not match"},
 
 		{"a cluster without a bucket", "{}", "storage.s3: the pods of a cluster share"},
-		{"two buckets", "storage: {s3: {bucket: b}, gcs: {bucket: b}}", "storage: gcs and s3 both name a bucket"},
+		{"two buckets", "storage: {s3: {bucket: b}, gcs: {bucket: b}}", "storage: gcs and s3 each name a bucket"},
 		{"a container without an account", "storage: {azure: {container: traces}}", "storage.azure.accountName: "},
 		{"a role without a name", "storage: {s3: {bucket: b, webIdentity: {enabled: true}}}", "storage.s3.webIdentity.roleARN: "},
 		{"a gateway without tenants' names", bucket + "gateway: {enabled: true, secretName: tenants}", "multitenancy: "},

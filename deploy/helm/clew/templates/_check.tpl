@@ -6,6 +6,9 @@
 {{- if and $cluster (not (include "clew.hasBucket" .)) -}}
 {{- fail "storage.s3: the pods of a cluster share their blocks in a bucket: set storage.s3.secretName or storage.s3.bucket, the same for storage.azure or storage.gcs, or mode=single" -}}
 {{- end -}}
+{{- if contains " and " (include "clew.hasBucket" .) -}}
+{{- fail (printf "storage: %s each name a bucket: keep one" (include "clew.hasBucket" .)) -}}
+{{- end -}}
 {{- if and (eq (include "clew.hasBucket" .) "azure") (not $v.storage.azure.secretName) (not $v.storage.azure.accountName) -}}
 {{- fail "storage.azure.accountName: name the storage account, or set storage.azure.secretName to a Secret with account_name" -}}
 {{- end -}}

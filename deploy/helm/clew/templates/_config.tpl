@@ -85,8 +85,7 @@
 {{- $of := get $s $backend | default dict -}}
 {{- if or (get $of $key) $of.secretName -}}{{- $named = append $named $backend -}}{{- end -}}
 {{- end -}}
-{{- if gt (len $named) 1 -}}{{- fail (printf "storage: %s both name a bucket: keep one" (join " and " $named)) -}}{{- end -}}
-{{- join "" $named -}}
+{{- join " and " $named -}}
 {{- end -}}
 
 {{/* Frontends need it for stored rules, saved queries, deletion requests, and the state of rules and remote write. */}}
