@@ -173,7 +173,7 @@ func (p *pair) each(t *testing.T, who string, at time.Time, spans *told, yield f
 }
 
 // closedToGuests matches the questions that namespace-restricted users are refused.
-var closedToGuests = regexp.MustCompile(`/api/clew/(usage|archive)\?|/ArchiveTrace `)
+var closedToGuests = regexp.MustCompile(`/api/clew/(usage|archive|rules/export)\?|/ArchiveTrace `)
 
 // compare asks as a reader of the namespace bank.
 func (p *pair) compare(t *testing.T, where string, at time.Time, spans *told) {

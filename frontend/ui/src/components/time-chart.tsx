@@ -138,7 +138,9 @@ function drawShade(u: uPlot, shaded: readonly boolean[], step: number, color: st
   const x = (at: number): number => Math.min(Math.round(u.valToPos(at, 'x', true)), bbox.left + bbox.width);
   ctx.save();
   Object.assign(ctx, { fillStyle: color, globalAlpha: 0.18 });
-  shaded.forEach((is, i) => is && ctx.fillRect(x(u.data[0][i]), bbox.top, Math.max(x(u.data[0][i] + step) - x(u.data[0][i]), 2), bbox.height));
+  ctx.beginPath(); // one path, so that overlapping rectangles are not darker
+  shaded.forEach((is, i) => is && ctx.rect(x(u.data[0][i]), bbox.top, Math.max(x(u.data[0][i] + step) - x(u.data[0][i]), 2), bbox.height));
+  ctx.fill();
   ctx.restore();
 }
 
