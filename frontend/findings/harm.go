@@ -178,7 +178,7 @@ func (g *group) rank() int {
 	switch {
 	case g.severity == Minor && g.ongoing:
 		return minorRank
-	case g.severity == Minor:
+	case g.severity == Minor, !g.ongoing && g.lead().what() == Slow && g.harm.Lost == 0 && g.harm.Waited < patience:
 		return minorRank + 1
 	case !g.ongoing:
 		return 3

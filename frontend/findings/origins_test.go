@@ -155,6 +155,19 @@ func TestRankByHarm(t *testing.T) {
 	}
 }
 
+func TestFewDelaysRankLow(t *testing.T) {
+	w := newWorld(t).run(16, 200, func(m, i int) *step {
+		switch {
+		case i < 3:
+			return server("rare", pick(m >= -4, 50.0, 10))
+		case i < 6:
+			return server("past", pick(m >= -8 && m < -4, 200.0, 10))
+		}
+		return server("busy", pick(m >= -8, 24.0, 4))
+	})
+	w.expect(true, "slow busy own -8..; slow rare own -4..; slow past own -8..-4")
+}
+
 // A bank is slow, and then times out. Users give up, and fewer messages are sent.
 func TestOneIncidentIsOneFinding(t *testing.T) {
 	w := newWorld(t).run(20, 60, func(m, i int) *step {
