@@ -55,10 +55,10 @@ func (c *Compactor) retire(ctx context.Context, id tenant.ID) error {
 		}
 		removed, aborted = c.deletable(id, s)
 	}
-	if err := c.deleteRemoved(ctx, id, removed); err != nil {
+	if err := c.deleteAll(ctx, id, aborted); err != nil {
 		return err
 	}
-	if err := c.deleteAll(ctx, id, aborted); err != nil {
+	if err := c.deleteRemoved(ctx, id, removed); err != nil {
 		return err
 	}
 	now, settled, err := c.clock.now(ctx)
@@ -158,6 +158,12 @@ func (c *Compactor) expiredRemovals(id tenant.ID, s *manifest.State, now time.Ti
 // partly deleted block never looks complete.
 func (c *Compactor) deleteRemoved(ctx context.Context, id tenant.ID, blocks []manifest.Removed) error {
 	var metas, rest []string
+	together := max(len(blocks), 1)
+	if p := c.knownPolicy(id); p.Shortest() < p.Longest() {
+		// A rebuild recognizes the ancestors of a thinned block only through that block, so they must go first.
+		together, blocks = 1, slices.Clone(blocks)
+		slices.SortFunc(blocks, func(a, b manifest.Removed) int { return cmp.Or(cmp.Compare(a.Version, b.Version), a.ID.Compare(b.ID)) })
+	}
 	for i := range blocks {
 		for _, o := range blocks[i].Objects() {
 			if key := backend.BlockPrefix(id, blocks[i].ID) + o; o == block.MetaObject {
@@ -171,8 +177,10 @@ func (c *Compactor) deleteRemoved(ctx context.Context, id tenant.ID, blocks []ma
 		return nil
 	}
 	failpoint.Reach("delete-metas")
-	if err := c.store.Delete(ctx, metas...); err != nil {
-		return err
+	for some := range slices.Chunk(metas, together) {
+		if err := c.store.Delete(ctx, some...); err != nil {
+			return err
+		}
 	}
 	failpoint.Reach("delete-objects")
 	if err := c.store.Delete(ctx, rest...); err != nil {
