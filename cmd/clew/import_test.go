@@ -1,0 +1,136 @@
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	it "github.com/clewtrace/clew/cmd/internal/importer/importertest"
+	"github.com/clewtrace/clew/storage/backend/s3"
+	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
+)
+
+// oldSpans writes a file with 30 traces of two services, that are from 1 to 10 days old.
+func oldSpans(t *testing.T) string {
+	var otlp []byte
+	for n := range uint64(30) {
+		start := time.Now().Add(-time.Duration(1+n%10)*24*time.Hour + time.Duration(n)*time.Second)
+		otlp = append(otlp, it.Request("shop", it.Span(n+1, 1, start))...)
+		otlp = append(otlp, it.Request("db", it.Span(n+1, 2, start))...)
+	}
+	return file(t, string(otlp))
+}
+
+func mustImport(t *testing.T, want string, args ...string) {
+	t.Helper()
+	if out, err := clew(t, append([]string{"import"}, args...)...); err != nil || !strings.Contains(out, want) {
+		t.Fatalf("%q: %v, want %q in:\n%s", args, err, want, out)
+	}
+}
+
+// spansOfLastDays returns what a metrics query counts in the last 12 days.
+func spansOfLastDays(t *testing.T, addr map[string]string) (n int) {
+	q := url.Values{"q": {"{} | count_over_time()"}, "start": {fmt.Sprint(time.Now().Add(-12 * 24 * time.Hour).Unix())}, "end": {fmt.Sprint(time.Now().Unix())}, "step": {"1h"}}
+	for _, s := range jsonAt[struct {
+		Series []struct{ Samples []struct{ Value float64 } }
+	}](t, "http://"+addr["ports.tempo"]+"/api/metrics/query_range?"+q.Encode()).Series {
+		for _, sample := range s.Samples {
+			n += int(sample.Value)
+		}
+	}
+	return n
+}
+
+// TestImportFilesAndJaeger imports a file into one Clew, and imports that through its Jaeger API into another.
+func TestImportFilesAndJaeger(t *testing.T) {
+	first, second, spans := testConfig(t), testConfig(t), oldSpans(t)
+	first.SelfTracing.Enabled, second.SelfTracing.Enabled = false, false
+	absent := filepath.Join(t.TempDir(), "absent")
+	mustImport(t, "would import 60 spans", "files", spans, "--data-dir", absent, "--dry-run")
+	if _, err := os.Stat(absent); err == nil {
+		t.Error("a dry run has created the data directory")
+	}
+	mustImport(t, "18 spans: too recent", "files", spans, "--data-dir", first.DataDir, "--set", "ruler.alertmanager.urls=[http://alertmanager.test]")
+	mustImport(t, "Imported   18 spans", "files", spans, "--data-dir", first.DataDir)
+	mustImport(t, "60 spans: imported before", "files", spans, "--data-dir", first.DataDir)
+	out, err := clew(t, "import", "files", file(t, "order,price\n"), spans, "--data-dir", first.DataDir, "--again")
+	if err == nil || !strings.Contains(out, "clew.yaml: it is not OTLP") || !strings.Contains(out, "Imported   60 spans") {
+		t.Errorf("with a foreign file: %v\n%s", err, out)
+	}
+	runFor(t, first, func(addr map[string]string) {
+		if n := spansOfLastDays(t, addr); n != 60 {
+			t.Errorf("after importing twice, %d spans count", n)
+		}
+		if _, err := clew(t, "import", "files", spans, "--data-dir", first.DataDir); err == nil || !strings.Contains(err.Error(), "stop Clew first") {
+			t.Errorf("while Clew runs: %v", err)
+		}
+		args := []string{"jaeger", addr["ports.jaeger"], "--data-dir", second.DataDir, "--rate", "1000", "--search-depth", "2", "--start", "now-50h"}
+		mustImport(t, "Imported   12 spans", args...)
+		mustImport(t, "Imported   0 spans", args...)
+	})
+	runFor(t, second, func(addr map[string]string) {
+		if n := spansOfLastDays(t, addr); n != 12 {
+			t.Errorf("%d spans count", n)
+		}
+	})
+}
+
+// TestImportIntoRunningBucket imports beside a running Clew, and reads Tempo's bucket with Clew's credentials.
+func TestImportIntoRunningBucket(t *testing.T) {
+	server, c := s3test.Start(t), testConfig(t)
+	c.Storage.Backend, c.Storage.S3, c.Storage.Prefix, c.SelfTracing.Enabled = "s3", server.Config(), "clew", false
+	settings := file(t, fmt.Sprintf("storage: {backend: s3, prefix: clew, s3: {endpoint: %q, bucket: %q, region: %q, access_key_id: %q, secret_access_key: %q}}",
+		server.Endpoint, server.Bucket, server.Region, server.AccessKey, server.SecretKey))
+	spans := oldSpans(t)
+	if _, err := clew(t, "import", "files", spans, "--config", settings); err == nil || !strings.Contains(err.Error(), "no Clew has used") {
+		t.Errorf("into an unused bucket: %v", err)
+	}
+	runFor(t, c, func(addr map[string]string) {
+		mustImport(t, "Imported   60 spans", "files", spans, "--config", settings)
+		testwait.Until(t, "the spans count", func() bool { return spansOfLastDays(t, addr) == 60 })
+		if code, body := fetch(t, fmt.Sprintf("http://%s/api/traces/%x", addr["ports.tempo"], it.TraceID(10))); code != http.StatusOK {
+			t.Errorf("a trace of ten days ago: %d %s", code, body)
+		}
+	})
+
+	tempo := it.Must(s3.Open(server.Config(), "tempo", nil))
+	defer tempo.Close()
+	for _, tenant := range []string{"a", "b"} {
+		it.Must(0, tempo.Put(t.Context(), tenant+"/0b6f3c1e-7a52-4d0e-9c41-5e8a2f6d7b90/meta.json", []byte(`{"format":"vParquet3"}`)))
+	}
+	source := "s3://" + server.Bucket + "/tempo/"
+	if _, err := clew(t, "import", "tempo", source, "--config", settings); err == nil || !strings.Contains(err.Error(), `"a, b" would become one tenant`) {
+		t.Errorf("two tenants without multitenancy: %v", err)
+	}
+	out, err := clew(t, "import", "tempo", source, "--config", settings, "--set", "multitenancy=true", "--from-tenant", "b")
+	if err == nil || !strings.Contains(out, "into tenant b") || !strings.Contains(out, `block b/0b6f3c1e-7a52-4d0e-9c41-5e8a2f6d7b90: its encoding is "vParquet3"`) || strings.Contains(out, "tenant a") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+func TestImportFlags(t *testing.T) {
+	empty := t.TempDir()
+	for want, args := range map[string][]string{
+		"--end must be after":       {"files", empty, "--start", "now", "--end", "now-1h"},
+		`--start "soon"`:            {"files", empty, "--start", "soon"},
+		"--memory-mib 1":            {"files", empty, "--memory-mib", "1"},
+		"there are no files":        {"files", empty},
+		"multitenancy is off":       {"files", empty, "--tenant", "acme"},
+		"name the tenant":           {"files", empty, "--set", "multitenancy=true"},
+		"has no blocks of Tempo":    {"tempo", empty},
+		"must be a folder, s3://":   {"tempo", "ftp://none"},
+		"the URL of Jaeger's UI":    {"jaeger", "ftp://none"},
+		"--rate 0":                  {"jaeger", "ftp://none", "--rate", "0"},
+		"--search-depth 1: want 2 ": {"jaeger", "ftp://none", "--search-depth", "1"},
+	} {
+		if _, err := clew(t, append(append([]string{"import"}, args...), "--data-dir", empty)...); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want %q", args, err, want)
+		}
+	}
+}

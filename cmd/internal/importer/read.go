@@ -1,0 +1,276 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/distributor/otlpwire"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+const (
+	// maxProblemsNamed limits the messages about one unit.
+	maxProblemsNamed = 20
+	// searchLag is how long a span may take to become searchable in a source.
+	searchLag = uint64(5 * time.Minute)
+)
+
+// task is a unit or a part. It enters the journal when it has been read and all its spans are committed.
+type task struct {
+	key      string
+	searched bool
+	before   progress // of earlier runs
+	// waits counts the uncommitted hours with spans of the task, and 1 while it is being read.
+	waits  int
+	failed bool
+	// older and newer are set if the task has spans before or after the wanted times.
+	older, newer bool
+	spans        int64  // imported by this run or an earlier one
+	newest       uint64 // the latest start of any span
+}
+
+func (j *Job) newTask(key string, searched bool) *task {
+	return &task{key: key, searched: searched, before: j.done(key), waits: 1}
+}
+
+// release ends one of the waits of a task.
+func (j *Job) release(t *task) {
+	if t.waits--; t.waits > 0 || t.failed {
+		return
+	}
+	// If no span lay outside the wanted times, a run that wants more has no reason to read the task again.
+	covered := Always
+	if t.older || t.searched {
+		covered.From = j.filter.wanted.From
+	}
+	if t.newer || t.searched {
+		covered.To = j.filter.wanted.To
+	}
+	if t.searched {
+		covered.To = min(covered.To, j.filter.now-searchLag)
+	}
+	j.journal.add(t.key, progress{union(covered), t.spans, t.newest})
+}
+
+// unitReader is the Output of one unit.
+type unitReader struct {
+	j        *Job
+	ctx      context.Context
+	unit     *Unit
+	tasks    []*task // the unit's, and then that of the current part if there is one
+	problems int
+	err      error // ends the import
+
+	valid, byHour otlpwire.Splitter
+	editor        otlpwire.Editor
+	ids           []trace.ID
+	starts        []uint64
+	groups        []int
+}
+
+// read reads a unit. It returns only the errors that end the import.
+func (j *Job) read(ctx context.Context, u *Unit) error {
+	r := &unitReader{j: j, ctx: ctx, unit: u, tasks: []*task{j.newTask(u.Key, u.Searched)}}
+	if u.Times != Always {
+		r.tasks[0].newest = u.Times.To
+	}
+	err := u.Read(ctx, j.filter.wanted.intersect(u.Times), r)
+	switch {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case r.err != nil:
+		return r.err
+	case errors.Is(err, ErrSourceDown):
+		return fmt.Errorf("%s: %w", u.Name, err)
+	case err != nil:
+		r.Problem(err)
+	}
+	if more := r.problems - maxProblemsNamed; more > 0 {
+		j.o.Report(fmt.Sprintf("cannot read %s: %d more problems", u.Name, more))
+	}
+	for _, t := range r.tasks {
+		j.release(t)
+	}
+	return j.checkpoint(ctx)
+}
+
+// Problem implements Output.
+func (r *unitReader) Problem(err error) {
+	for _, t := range r.tasks {
+		t.failed = true
+	}
+	r.j.result.Problems++
+	if r.problems++; r.problems <= maxProblemsNamed {
+		r.j.o.Report(fmt.Sprintf("cannot read %s: %v", r.unit.Name, err))
+	}
+}
+
+// Warning implements Output.
+func (r *unitReader) Warning(text string) {
+	r.j.o.Report(fmt.Sprintf("warning: %s: %s", r.unit.Name, text))
+}
+
+// Part implements Output.
+func (r *unitReader) Part(n int) (done bool, err error) {
+	whole, wanted := r.tasks[0], r.j.filter.wanted
+	if len(r.tasks) > 1 {
+		r.j.release(r.tasks[1])
+		r.tasks = r.tasks[:1]
+	}
+	if r.err = r.j.checkpoint(r.ctx); r.err != nil {
+		return false, r.err
+	}
+	part := r.j.newTask(fmt.Sprintf("%s part %d", whole.key, n), false)
+	if done := part.before; len(done.ranges) > 0 && done.ranges.covers(wanted) {
+		whole.older = whole.older || !done.ranges.covers(Range{0, wanted.To})
+		whole.newer = whole.newer || !done.ranges.covers(Range{wanted.From, Always.To})
+		whole.spans, whole.newest = whole.spans+done.spans, max(whole.newest, done.newest)
+		r.j.result.LeftOut[ImportedBefore] += done.spans
+		return true, nil
+	}
+	r.tasks = append(r.tasks, part)
+	return false, nil
+}
+
+// Spans implements Output.
+func (r *unitReader) Spans(otlp []byte) error {
+	if r.err == nil {
+		r.err = r.ctx.Err()
+	}
+	if r.err == nil {
+		r.err = r.add(otlp)
+	}
+	return r.err
+}
+
+func (r *unitReader) add(otlp []byte) error {
+	j := r.j
+	if otlp = r.validate(otlp); len(otlp) == 0 {
+		return nil
+	}
+	if err := j.filter.refresh(r.ctx); err != nil {
+		return err
+	}
+	hours, err := r.assignHours()
+	if err != nil {
+		return err
+	}
+	next := 0
+	split, err := r.byHour.Split(otlp, func(trace.ID) int { next++; return r.groups[next-1] })
+	if err != nil {
+		return err
+	}
+	for i, start := range hours {
+		spans := split.Parts[i+1].Payload
+		if rules := j.filter.attributes; rules != nil {
+			spans, _ = r.editor.Edit(spans, rules, j.o.Now)
+		}
+		if spans, err = j.filter.redactions.Strip(r.ctx, spans); err != nil {
+			return err
+		}
+		rejected, err := j.append(start, spans, r.tasks)
+		if r.reject(rejected); err != nil {
+			r.Problem(err)
+		}
+	}
+	return j.limitMemory(r.ctx)
+}
+
+// validate returns the spans whose IDs are valid, and sets r.ids and r.starts for them.
+func (r *unitReader) validate(otlp []byte) []byte {
+	r.ids = r.ids[:0]
+	split, err := r.valid.Split(otlp, func(id trace.ID) int { r.ids = append(r.ids, id); return 0 })
+	if err == nil {
+		otlp, r.starts = split.Parts[0].Payload, r.starts[:0]
+		EachSpan(otlp, func(_, span []byte) { r.starts = append(r.starts, StartOf(span)) })
+		if len(r.starts) != len(r.ids) {
+			err = otlpwire.ErrMalformed
+		}
+	}
+	if err != nil {
+		r.Problem(err)
+		return nil
+	}
+	r.reject(split.Dropped)
+	r.j.Progress.Read.Add(int64(len(r.ids)))
+	return otlp
+}
+
+// reject counts spans that Clew would not accept from a client either. Reading them again would not help, so
+// the tasks still succeed.
+func (r *unitReader) reject(byReason map[string]int) {
+	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
+		r.j.result.LeftOut[Invalid] += int64(byReason[reason])
+		r.j.result.Problems++
+		if r.problems++; r.problems <= maxProblemsNamed {
+			r.j.o.Report(fmt.Sprintf("cannot read %s: %d of its spans: %s", r.unit.Name, byReason[reason], reason))
+		}
+	}
+}
+
+// StartOf returns the start time of an encoded span.
+func StartOf(span []byte) (start uint64) {
+	const startField = 7
+	for i := 0; i >= 0 && i < len(span); {
+		var f trace.Field
+		if f, i = trace.NextField(span, i); f.Num == startField {
+			start = f.Val
+		}
+	}
+	return start
+}
+
+// EachSpan calls yield for each span in TracesData, with the ResourceSpans that holds it.
+func EachSpan(otlp []byte, yield func(resourceSpans, span []byte)) {
+	trace.EachOccurrence(otlp, 1, func(resource []byte) {
+		trace.EachOccurrence(resource, 2, func(scope []byte) {
+			trace.EachOccurrence(scope, 2, func(span []byte) { yield(resource, span) })
+		})
+	})
+}
+
+// assignHours sets r.groups for each span: 0 if it is left out, and otherwise 1 + the index of its hour in
+// the result.
+func (r *unitReader) assignHours() (hours []uint64, err error) {
+	f := r.j.filter
+	deleted, err := f.deleted.Has(r.ctx, r.ids)
+	if err != nil {
+		return nil, err
+	}
+	r.groups = r.groups[:0]
+	groupOf, group := map[uint64]int{}, 0
+	for i, start := range r.starts {
+		why, excluded := f.excludes(start)
+		for _, t := range r.tasks {
+			t.older, t.newer, t.newest = t.older || start < f.wanted.From, t.newer || start >= f.wanted.To, max(t.newest, start)
+			if !excluded && t.before.ranges.has(start) {
+				why, excluded = ImportedBefore, true
+			}
+		}
+		if !excluded && deleted != nil && deleted.Has(i) {
+			why, excluded = Deleted, true
+		}
+		for _, t := range r.tasks {
+			if !excluded || why == ImportedBefore {
+				t.spans++
+			}
+		}
+		if excluded {
+			r.j.result.LeftOut[why]++
+			r.groups = append(r.groups, 0)
+			continue
+		}
+		if h := start / hour * hour; group == 0 || hours[group-1] != h {
+			if group = groupOf[h]; group == 0 {
+				hours = append(hours, h)
+				group, groupOf[h] = len(hours), len(hours)
+			}
+		}
+		r.groups = append(r.groups, group)
+	}
+	return hours, nil
+}
