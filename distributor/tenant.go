@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/grpctenant"
 )
 
 func (d *Distributor) tenantOfHTTP(r *http.Request) (tenant.ID, error) {
@@ -36,7 +37,7 @@ func (d *Distributor) tenantOfGRPC(ctx context.Context) (tenant.ID, error) {
 		return tenant.Single, nil
 	}
 	md, _ := metadata.FromIncomingContext(ctx)
-	switch vals := md.Get(tenant.MetadataKey); len(vals) {
+	switch vals := grpctenant.Names(md.Get); len(vals) {
 	case 0:
 		return "", status.Error(codes.Unauthenticated, tenant.ErrMissing.Error())
 	case 1:

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/grpctenant"
 )
 
 const (
@@ -40,7 +41,7 @@ func NewGRPCServer(c Config, o ...grpc.ServerOption) *grpc.Server {
 func (f *Frontend) CallGRPC(ctx context.Context, api, route, parameters string, h func(context.Context) error) error {
 	md, _ := metadata.FromIncomingContext(ctx)
 	who := Caller{Namespaces: md.Get(tenant.NamespacesHeader)}
-	if orgs := md.Get(tenant.MetadataKey); len(orgs) > 0 {
+	if orgs := grpctenant.Names(md.Get); len(orgs) > 0 {
 		who.Org = orgs[0]
 	}
 	code, msg := f.Call(ctx, api, route, who, parameters, h)

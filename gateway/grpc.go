@@ -22,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/gateway/authz"
 	"github.com/clewtrace/clew/gateway/relay"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/grpctenant"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
@@ -59,7 +60,7 @@ func (g *Gateway) AuthorizeRelayedExport(ctx context.Context, c *relay.Call) ([]
 	h := http.Header{}
 	setIdentityHeaders(h, p)
 	out := slices.DeleteFunc(c.Fields, func(f hpack.HeaderField) bool {
-		return f.Name == "authorization" || f.Name == "cookie" || f.Name == "x-forwarded-access-token" || isIdentityHeader(f.Name)
+		return f.Name == "authorization" || f.Name == "cookie" || f.Name == "x-forwarded-access-token" || f.Name == jaegerTokenKey || isIdentityHeader(f.Name)
 	})
 	for name, v := range h {
 		out = append(out, hpack.HeaderField{Name: strings.ToLower(name), Value: v[0]})
@@ -69,7 +70,7 @@ func (g *Gateway) AuthorizeRelayedExport(ctx context.Context, c *relay.Call) ([]
 
 // authorizePush decides on a push by its metadata and the client's certificates. Errors have a status.
 func (g *Gateway) authorizePush(ctx context.Context, md metadata.MD, state *tls.ConnectionState) (*access.Grant, error) {
-	names := md.Get(tenant.MetadataKey)
+	names := grpctenant.Names(md.Get)
 	if len(names) != 1 {
 		return nil, status.Error(codes.InvalidArgument, tenant.MetadataKey+": must name exactly one tenant")
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/gateway/authn"
 	"github.com/clewtrace/clew/gateway/authz"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/grpctenant"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
@@ -24,7 +25,7 @@ func (g *Gateway) handler() http.Handler {
 		}
 		switch {
 		case isGRPC(r):
-			g.serveGRPC(w, r)
+			g.serveGRPC(w, withJaegerToken(r))
 		case strings.HasPrefix(r.URL.Path, tenantPrefix):
 			g.serveTenant(w, r)
 		default:
@@ -80,7 +81,7 @@ func (g *Gateway) serveTenant(w http.ResponseWriter, r *http.Request) {
 	if to.permission == authz.Delete {
 		g.access.Audit("allowed", a, p.Caller)
 	} else if to.permission != authz.Write && to.name != "ui" {
-		if r.Method == http.MethodPost && (to.name == "tempo" || to.permission.Changes() != "") || r.Method == http.MethodPut {
+		if r.Method == http.MethodPost && (to.name == "tempo" || isJaegerSearch("/"+rest) || to.permission.Changes() != "") || r.Method == http.MethodPut {
 			a.Query = bodyText(r)
 		} else if r.Method == http.MethodPost && to.name == "prometheus" {
 			a.Query = formText(r)
@@ -173,13 +174,35 @@ var grpcRoutes = map[string]route{
 	"tempopb.BackendScheduler":                            {authz.Delete, toTempo, "", deletionsRoute},
 	"jaeger.api_v2.QueryService":                          {authz.Read, toJaegerGRPC, "", "jaeger_grpc"},
 	"jaeger.api_v3.QueryService":                          {authz.Read, toJaegerGRPC, "", "jaeger_grpc"},
+	"jaeger.api_v3.Capabilities":                          {authz.Read, toJaegerGRPC, "", "jaeger_grpc"},
+	"jaeger.storage.v2.TraceReader":                       {authz.Read, toJaegerGRPC, "", "jaeger_grpc"},
+	"jaeger.storage.v2.DependencyReader":                  {authz.Read, toJaegerGRPC, "", "jaeger_grpc"},
+	"jaeger.storage.v2.Capabilities":                      {authz.Read, toJaegerGRPC, "", "jaeger_grpc"},
+}
+
+// jaegerTokenKey is the metadata in which Jaeger passes its user's token on to the remote storage.
+const jaegerTokenKey = "bearer.token"
+
+// withJaegerToken returns the request with Jaeger's token as its Authorization header. A request that has
+// that header keeps it.
+func withJaegerToken(r *http.Request) *http.Request {
+	token := r.Header.Get(jaegerTokenKey)
+	if token == "" {
+		return r
+	}
+	r = r.Clone(r.Context())
+	r.Header.Del(jaegerTokenKey)
+	if r.Header.Get("Authorization") == "" {
+		r.Header.Set("Authorization", "Bearer "+token)
+	}
+	return r
 }
 
 // serveGRPC answers calls of gRPC. Their tenant is in the metadata.
 func (g *Gateway) serveGRPC(w http.ResponseWriter, r *http.Request) {
 	service, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 	to, ok := grpcRoutes[service]
-	names := r.Header.Values(tenant.Header)
+	names := grpctenant.Names(r.Header.Values)
 	switch {
 	case !ok:
 		writeError(w, r, http.StatusNotFound, "unknown service "+service)

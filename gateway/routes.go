@@ -86,12 +86,17 @@ func routeOf(method, p string) (route, bool) {
 		return route{authz.Read, toJaeger, "", "zipkin"}, true
 	case get && below("/prometheus"), method == http.MethodPost && isPromQuery(p):
 		return route{authz.Read, toJaeger, "", "prometheus"}, true
-	case method == http.MethodPost && p == "/api/transform":
+	case method == http.MethodPost && (p == "/api/transform" || isJaegerSearch(p)):
 		return route{authz.Read, toJaeger, "", "jaeger"}, true
 	case get && !below("/api", "/tempo", "/v1", "/zipkin"):
 		return route{authz.Read, toJaeger, "", "ui"}, true
 	}
 	return route{}, false
+}
+
+// isJaegerSearch reports whether a path is a search of Jaeger's API, which is read-only even with POST.
+func isJaegerSearch(p string) bool {
+	return p == "/api/v3/spans" || p == "/api/v3/traces" || p == "/api/v3/trace-summaries"
 }
 
 // isPromQuery reports whether a Prometheus API path is read-only even with POST.

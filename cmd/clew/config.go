@@ -118,6 +118,9 @@ type portsConfig struct {
 	Jaeger int `yaml:"jaeger" min:"0" max:"65535"`
 	// JaegerQueryGRPC serves Jaeger's query API over gRPC.
 	JaegerQueryGRPC int `yaml:"jaeger_query_grpc" min:"-1" max:"65535"`
+	// JaegerStorage serves a Jaeger that uses Clew as its remote storage: queries, and spans over OTLP, on one
+	// gRPC port. It is disabled by default. Jaeger's own storage server uses port 17271.
+	JaegerStorage int `yaml:"jaeger_storage" min:"-1" max:"65535"`
 	// Tempo serves Tempo's API, /status, /metrics and the other operational endpoints.
 	Tempo int `yaml:"tempo" min:"0" max:"65535"`
 	// TempoGRPC serves Tempo's streaming API over gRPC. The port of Tempo's HTTP API serves it too.
@@ -163,7 +166,7 @@ type selfTracingConfig struct {
 func defaultConfig() config {
 	return config{
 		Target: "all", DataDir: "clew-data", ListenHost: "127.0.0.1", LogLevel: "info", ShutdownDelay: 3 * time.Second,
-		Ports:       portsConfig{OTLPGRPC: 4317, OTLPHTTP: 4318, JaegerHTTP: 14268, JaegerGRPC: 14250, JaegerCompact: 6831, JaegerBinary: 6832, Zipkin: 9411, SamplingHTTP: 5778, SamplingGRPC: 5779, Jaeger: 16686, JaegerQueryGRPC: 16685, Tempo: 3200, TempoGRPC: 9095, Internal: 9096, Gateway: 8080, GatewayGRPC: 8090, GatewayInternal: 8081},
+		Ports:       portsConfig{OTLPGRPC: 4317, OTLPHTTP: 4318, JaegerHTTP: 14268, JaegerGRPC: 14250, JaegerCompact: 6831, JaegerBinary: 6832, Zipkin: 9411, SamplingHTTP: 5778, SamplingGRPC: 5779, Jaeger: 16686, JaegerQueryGRPC: 16685, JaegerStorage: -1, Tempo: 3200, TempoGRPC: 9095, Internal: 9096, Gateway: 8080, GatewayGRPC: 8090, GatewayInternal: 8081},
 		SelfTracing: selfTracingConfig{Enabled: true, Tenant: "clew", PushRatio: 0.01},
 		Limits:      limits.DefaultConfig(),
 		Distributor: distributor.DefaultConfig(),

@@ -32,6 +32,7 @@ func (c *config) checkPorts() (errs []error) {
 		{"ports.zipkin", p.Zipkin, roles&(ring.Distributor|ring.Frontend) != 0, false},
 		{"ports.jaeger", p.Jaeger, roles&ring.Frontend != 0, false},
 		{"ports.jaeger_query_grpc", p.JaegerQueryGRPC, roles&ring.Frontend != 0, false},
+		{"ports.jaeger_storage", p.JaegerStorage, roles&ring.Frontend != 0, false},
 		{"ports.tempo_grpc", p.TempoGRPC, roles&ring.Frontend != 0, false},
 		{"ports.internal", p.Internal, c.Ring.Enabled, false},
 		{"ring.port", c.Ring.Port, c.Ring.Enabled, false},

@@ -82,6 +82,16 @@ func hiddenRequests(at time.Time, spans *told) map[string][]string {
 		jaeger("GET /api/v3/traces", "/api/v3/traces?"+v3+of)
 		jaeger("GET /api/v3/trace-summaries", "/api/v3/trace-summaries?"+v3+of)
 	}
+	for _, of := range []string{"", "&query.pagination.pageSize=7", "&query.filter=" + q(`{"op":"exists","args":[{"attr":{"key":"user.id"}}]}`),
+		"&query.orderBy=" + q(`[{"expression":{"field":{"level":"span","name":"duration"}},"direction":"desc"}]`)} {
+		jaeger("GET /api/v3/spans", "/api/v3/spans?"+v3+of)
+	}
+	jaeger("GET /api/v3/trace-summaries", "/api/v3/trace-summaries?"+v3+"&query.pagination.pageSize=3&query.attributes="+q(`{"http.route":"value-1"}`))
+	jaeger("GET /api/v3/dependencies", "/api/v3/dependencies?startTime="+q(begin.Format(time.RFC3339))+"&endTime="+q(end.Format(time.RFC3339)))
+	jaeger("GET /api/v3/capabilities", "/api/v3/capabilities")
+	for _, path := range []string{"/api/v3/spans", "/api/v3/traces", "/api/v3/trace-summaries"} {
+		jaeger("POST "+path, path) // the same handlers as for GET
+	}
 
 	zipkin := to("frontend/zipkinapi")
 	zipkin("GET /api/v2/services", "/api/v2/services")
@@ -238,9 +248,24 @@ func hiddenCalls(at time.Time, spans *told) map[string][]string {
 		tempoapi.StreamingService + "/SearchTagValues": {},
 	}
 	add := func(method, msg string) { out[method] = append(out[method], msg) }
+	for _, service := range []string{jaegerapi.ServiceV3Capabilities, jaegerapi.ServiceStorageCapabilities} {
+		add(service+"/GetCapabilities", "")
+	}
+	add(jaegerapi.ServiceTraceReader+"/GetServices", "")
+	add(jaegerapi.ServiceTraceReader+"/GetOperations", message(1, "service-1"))
+	add(jaegerapi.ServiceDependencyReader+"/GetDependencies", message(1, from, 2, to))
+	for _, service := range []string{jaegerapi.ServiceV3, jaegerapi.ServiceTraceReader} {
+		add(service+"/FindSpans", message(1, message(1, from, 2, to)))
+	}
+	for _, method := range []string{"FindTraces", "FindTraceIDs", "FindTraceSummaries"} {
+		for _, of := range []string{message(8, int64(5)), message(3, message(1, "http.route", 2, message(1, "value-1")))} {
+			add(jaegerapi.ServiceTraceReader+"/"+method, message(1, of+message(4, from, 5, to)))
+		}
+	}
 	for _, id := range spans.ids[:4] {
 		b, _ := hex.DecodeString(id)
 		add(jaegerapi.ServiceV2+"/GetTrace", message(1, string(b)))
+		add(jaegerapi.ServiceTraceReader+"/GetTraces", message(1, message(1, string(b))))
 		add(jaegerapi.ServiceV3+"/GetTrace", message(1, id))
 		add(jaegerapi.ServiceV2+"/ArchiveTrace", message(1, string(b)))
 	}

@@ -100,6 +100,9 @@ func recordedRequests() []recordedRequest {
 	for _, route := range []string{"/api/v3/traces", "/api/v3/trace-summaries"} {
 		jaeger(route, each("$V3&query.searchDepth=2&%s", "query.serviceName=mail", `query.serviceName=payment&query.attributes={"card.brand":"amex"}`, "query.serviceName=nobody")...)
 	}
+	jaeger("/api/v3/spans", "$V3&query.pagination.pageSize=2")
+	jaeger("/api/v3/dependencies", "startTime="+rfc(begin)+"&endTime="+rfc(end))
+	jaeger("/api/v3/capabilities", "")
 	jaeger("/api/v3/traces/{id}", each("/api/v3/traces/%s", ids...)...)
 	all = append(all, recordedRequest{route: "POST /api/transform", port: "ports.jaeger", path: "/api/transform", body: `{"resourceSpans":[{"resource":{"attributes":[{"key":"service.name","value":{"stringValue":"a"}}]},
 		"scopeSpans":[{"spans":[{"traceId":"0af7651916cd43dd8448eb211c80319c","spanId":"b7ad6b7169203331","name":"x","kind":2,"startTimeUnixNano":"1700000000000000000","endTimeUnixNano":"1700000001000000000","status":{"code":2}}]}]}]}`})
@@ -240,6 +243,15 @@ func recordedRequests() []recordedRequest {
 	}
 	call("ports.jaeger_query_grpc", jaegerapi.ServiceV3+"/FindTraceSummaries", "", find)
 	call("ports.jaeger_query_grpc", jaegerapi.ServiceV2+"/ArchiveTrace", "", message(1, string(failed[:])))
+	findSpans, findStored := message(1, message(1, from, 2, to, 4, message(1, int64(2)))), message(1, message(1, "payment", 4, from, 5, to, 8, int64(2)))
+	for method, body := range map[string]string{"GetTraces": message(1, message(1, string(failed[:]))), "GetServices": "", "GetOperations": message(1, "orders"),
+		"FindTraces": findStored, "FindTraceIDs": findStored, "FindTraceSummaries": findStored, "FindSpans": findSpans} {
+		call("ports.jaeger_query_grpc", jaegerapi.ServiceTraceReader+"/"+method, "", body)
+	}
+	call("ports.jaeger_query_grpc", jaegerapi.ServiceDependencyReader+"/GetDependencies", "", message(1, from, 2, to))
+	call("ports.jaeger_query_grpc", jaegerapi.ServiceStorageCapabilities+"/GetCapabilities", "", "")
+	call("ports.jaeger_query_grpc", jaegerapi.ServiceV3Capabilities+"/GetCapabilities", "", "")
+	call("ports.jaeger_query_grpc", jaegerapi.ServiceV3+"/FindSpans", "", findSpans)
 	call("ports.sampling_grpc", "jaeger.api_v2.SamplingManager/GetSamplingStrategy", "", message(1, "web"))
 	stream := func(method, label, body string) {
 		call("ports.tempo_grpc", tempoapi.StreamingService+"/"+method, label, body)

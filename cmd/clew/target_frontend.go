@@ -60,6 +60,9 @@ func (p *process) buildFrontend(context.Context) error {
 			return err
 		}
 	}
+	if err := p.openJaegerStorage(streams); err != nil {
+		return err
+	}
 	if p.servesZipkinQueries() {
 		if err := p.openZipkin(zipkin); err != nil {
 			return err

@@ -1,10 +1,13 @@
 package jaegerapi
 
 import (
+	"context"
 	"net/http"
+	"time"
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // dependencies returns links in Jaeger's format. details=true adds errors and latencies. Only the service
@@ -50,6 +53,58 @@ func (a *api) dependencies(w http.ResponseWriter, r *http.Request) {
 	}
 	e.EndArray()
 	e.endEnvelope(len(edges)+len(dependencies), listErrors(r, &got.Completeness))
+}
+
+// graphBetween returns the graph of a time range. links is the value of the parameter links.
+func (a *api) graphBetween(ctx context.Context, id tenant.ID, start, end uint64, links string) (*frontend.Graph, error) {
+	if end <= start {
+		return nil, frontend.BadParam("end_time", "must be after start_time")
+	}
+	kinds, err := frontend.ParseLinks(links, frontend.AllLinks)
+	if err != nil {
+		return nil, err
+	}
+	return a.fe.Graph(ctx, a.ql, id, frontend.GraphRequest{End: end, Back: time.Duration(end - start), Links: kinds})
+}
+
+func (a *api) v3Graph(r *http.Request) (*frontend.Graph, error) {
+	v := r.URL.Query()
+	start, hasStart, err := v3Time(v, "startTime", "start_time")
+	if err != nil {
+		return nil, err
+	}
+	end, hasEnd, err := v3Time(v, "endTime", "end_time")
+	if err != nil {
+		return nil, err
+	}
+	if !hasStart || !hasEnd {
+		return nil, frontend.BadParam("startTime", "and endTime are required")
+	}
+	return a.graphBetween(r.Context(), tenantOf(r), start, end, v.Get("links"))
+}
+
+func (a *api) v3Dependencies(w http.ResponseWriter, r *http.Request) {
+	got, err := a.v3Graph(r)
+	if err != nil {
+		a.failV3(w, r, err)
+		return
+	}
+	got.SetLookback(w.Header())
+	dependencies := a.fe.Dependencies(r.Context(), got)
+	e := beginV3(w, &got.Completeness, "dependencies")
+	e.Array()
+	for _, d := range dependencies {
+		e.Object()
+		e.Key("parent")
+		e.Str(d.Parent)
+		e.Key("child")
+		e.Str(d.Child)
+		e.Key("callCount")
+		e.UintString(d.Calls) // protobuf's JSON has 64-bit integers as strings
+		e.EndObject()
+	}
+	e.EndArray()
+	e.endV3()
 }
 
 func (e encoder) beginDependency(parent, child string, calls uint64) {

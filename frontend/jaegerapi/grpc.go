@@ -21,8 +21,16 @@ import (
 
 // The services of Jaeger's query API over gRPC.
 const (
-	ServiceV2 = "jaeger.api_v2.QueryService"
-	ServiceV3 = "jaeger.api_v3.QueryService"
+	ServiceV2             = "jaeger.api_v2.QueryService"
+	ServiceV3             = "jaeger.api_v3.QueryService"
+	ServiceV3Capabilities = "jaeger.api_v3.Capabilities"
+)
+
+// The services of Jaeger's remote storage API.
+const (
+	ServiceTraceReader         = "jaeger.storage.v2.TraceReader"
+	ServiceDependencyReader    = "jaeger.storage.v2.DependencyReader"
+	ServiceStorageCapabilities = "jaeger.storage.v2.Capabilities"
 )
 
 // call is a gRPC request. All methods are registered as streams, because on the wire a unary method is a
@@ -43,8 +51,10 @@ type message interface {
 }
 
 // unmarshal reads the request.
-func (c *call) unmarshal(m message) error {
-	if err := m.Unmarshal(c.req); err != nil {
+func (c *call) unmarshal(m message) error { return unmarshal(c.req, m) }
+
+func unmarshal(b []byte, m message) error {
+	if err := m.Unmarshal(b); err != nil {
 		return &frontend.Error{Code: http.StatusBadRequest, Msg: "read the request: " + err.Error()}
 	}
 	return nil
@@ -89,7 +99,7 @@ func (c *call) reply(m message, on *storage.Completeness) error {
 	return c.send(m)
 }
 
-// NewGRPCServer returns a gRPC server for both versions of the API.
+// NewGRPCServer returns a gRPC server for both versions of the query API, and for the storage API.
 func (a *API) NewGRPCServer(o ...grpc.ServerOption) *grpc.Server {
 	s := frontend.NewGRPCServer(a.cfg, o...)
 	well := health.NewServer()
@@ -102,13 +112,24 @@ func (a *API) NewGRPCServer(o ...grpc.ServerOption) *grpc.Server {
 		ServiceV3: {
 			"GetTrace": (*call).traceV3, "FindTraces": (*call).tracesV3, "FindTraceSummaries": (*call).summariesV3,
 			"GetServices": (*call).services, "GetOperations": (*call).operationsV3, "GetDependencies": (*call).dependencies,
+			"FindSpans": (*call).spans,
 		},
+		ServiceTraceReader: {
+			"GetTraces": (*call).storedTraces, "FindTraces": (*call).findStored, "FindTraceSummaries": (*call).storedSummaries,
+			"FindTraceIDs": (*call).storedIDs, "FindSpans": (*call).spans, "GetServices": (*call).services, "GetOperations": (*call).operationsV3,
+		},
+		ServiceDependencyReader: {"GetDependencies": (*call).dependencies},
 	} {
 		desc := &grpc.ServiceDesc{ServiceName: service, HandlerType: (*any)(nil)}
 		for name, do := range methods {
 			desc.Streams = append(desc.Streams, grpc.StreamDesc{StreamName: name, ServerStreams: true, Handler: a.method(service+"/"+name, do)})
 		}
 		s.RegisterService(desc, a)
+		well.SetServingStatus(service, healthpb.HealthCheckResponse_SERVING)
+	}
+	for _, service := range []string{ServiceV3Capabilities, ServiceStorageCapabilities} {
+		s.RegisterService(&grpc.ServiceDesc{ServiceName: service, HandlerType: (*any)(nil),
+			Streams: []grpc.StreamDesc{{StreamName: "GetCapabilities", ServerStreams: true, Handler: a.capabilities}}}, a)
 		well.SetServingStatus(service, healthpb.HealthCheckResponse_SERVING)
 	}
 	return s
@@ -138,12 +159,11 @@ func nanos(t time.Time) uint64 {
 	return uint64(t.UnixNano())
 }
 
-// parameters parses a search request. The v3 message has the fields of v2 and some more, and it requires a
-// start time.
-func (c *call) parameters() (*api_v2.TraceQueryParameters, request, error) {
+// parameters parses a FindTracesRequest of api_v2. The other APIs add fields to it.
+func (c *call) parameters(b []byte) (*api_v2.TraceQueryParameters, request, error) {
 	var r request
 	var m api_v2.FindTracesRequest
-	if err := c.unmarshal(&m); err != nil {
+	if err := unmarshal(b, &m); err != nil {
 		return nil, r, err
 	}
 	p := m.Query
@@ -237,18 +257,11 @@ func (c *call) dependencies() error {
 	if err := c.unmarshal(&m); err != nil {
 		return err
 	}
-	start, end := nanos(m.StartTime), nanos(m.EndTime)
-	switch {
-	case m.StartTime.IsZero() || m.EndTime.IsZero():
+	if m.StartTime.IsZero() || m.EndTime.IsZero() {
 		return frontend.BadParam("start_time", "and end_time are required")
-	case end <= start:
-		return frontend.BadParam("end_time", "must be after start_time")
 	}
-	links, err := frontend.ParseLinks(strings.Join(metadata.ValueFromIncomingContext(c.ctx, linksKey), ","), frontend.AllLinks)
-	if err != nil {
-		return err
-	}
-	got, err := c.fe.Graph(c.ctx, c.ql, c.tenant, frontend.GraphRequest{End: end, Back: time.Duration(end - start), Links: links})
+	links := strings.Join(metadata.ValueFromIncomingContext(c.ctx, linksKey), ",")
+	got, err := c.graphBetween(c.ctx, c.tenant, nanos(m.StartTime), nanos(m.EndTime), links)
 	if err != nil {
 		return err
 	}

@@ -253,7 +253,7 @@ func TestGRPCOfTenants(t *testing.T) {
 
 func TestGRPCHealth(t *testing.T) {
 	conn := serveGRPC(t, both{&ft.Querier{}, &ft.TraceQL{}}, frontend.Options{})
-	for _, service := range []string{"", ServiceV2, ServiceV3} {
+	for _, service := range []string{"", ServiceV2, ServiceV3, ServiceTraceReader, ServiceStorageCapabilities} {
 		got, err := healthpb.NewHealthClient(conn).Check(t.Context(), &healthpb.HealthCheckRequest{Service: service})
 		if err != nil || got.Status != healthpb.HealthCheckResponse_SERVING {
 			t.Errorf("%q: %v, %v", service, got, err)

@@ -28,7 +28,7 @@ func (c *call) traceV2() error {
 }
 
 func (c *call) tracesV2() error {
-	_, r, err := c.parameters()
+	_, r, err := c.parameters(c.req)
 	if err != nil {
 		return err
 	}

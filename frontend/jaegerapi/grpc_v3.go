@@ -10,9 +10,6 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// The v3 messages have no generated Go code. Most are wire-compatible with those of v2, and the others are
-// encoded here by field number.
-
 // traceV3 is like traceV2, but the trace ID is a string.
 func (c *call) traceV3() error {
 	text, rest, err := cutField(c.req, 1)
@@ -31,75 +28,67 @@ func (c *call) traceV3() error {
 	return c.sendTrace(id, m.RawTraces, c.sendOTLP)
 }
 
-// cutField returns the last length-delimited field with the number want, and the message without that
-// field.
-func cutField(b []byte, want protowire.Number) (field, rest []byte, err error) {
-	for len(b) > 0 {
-		num, typ, n := protowire.ConsumeField(b)
-		if n < 0 {
-			return nil, nil, frontend.BadParam("message", "%s", protowire.ParseError(n))
-		}
-		if num == want && typ == protowire.BytesType {
-			_, _, tag := protowire.ConsumeTag(b)
-			field, _ = protowire.ConsumeBytes(b[tag:])
-		} else {
-			rest = append(rest, b[:n]...)
-		}
-		b = b[n:]
-	}
-	return field, rest, nil
-}
-
-// parametersV3 parses a search request. page is the requested page size, or 0 without pagination.
-func (c *call) parametersV3() (r request, page int, err error) {
-	p, r, err := c.parameters()
+// parametersV3 parses a search request. Unlike api_v2, it requires a start time.
+func (c *call) parametersV3() (request, error) {
+	p, r, err := c.parameters(c.req)
 	if err != nil {
-		return r, 0, err
+		return r, err
 	}
 	if p.StartTimeMin.IsZero() {
-		return r, 0, frontend.BadParam("start_time_min", "is required")
+		return r, frontend.BadParam("start_time_min", "is required")
 	}
-	text, rest, err := cutField(p.XXX_unrecognized, 10)
-	if err != nil {
-		return r, 0, err
-	}
-	if text != nil {
-		f, err := filter.FromWire(text)
-		if err != nil {
-			return r, 0, frontend.BadParam("filter", "%s", err)
-		}
-		if err := r.filterBy("filter", f); err != nil {
-			return r, 0, err
-		}
-	}
-	pagination, _, err := cutField(rest, 11)
-	if err != nil || pagination == nil {
-		return r, 0, err
-	}
-	token, rest, err := cutField(pagination, 2)
-	if err != nil {
-		return r, 0, err
-	}
-	if len(token) > 0 {
-		return r, 0, frontend.BadParam("page_token", "was not issued by this server, which returns only one page")
-	}
-	if num, typ, n := protowire.ConsumeTag(rest); num == 1 && typ == protowire.VarintType {
-		size, _ := protowire.ConsumeVarint(rest[n:])
-		page = int(min(size, uint64(c.cfg.MaxResults)))
-	}
-	if page == 0 || p.SearchDepth != 0 {
-		return r, 0, frontend.BadParam("pagination", "requires page_size, and cannot be combined with search_depth")
-	}
-	return r, page, nil
+	err = r.readFilterAndPage(p.XXX_unrecognized, 10, p.SearchDepth)
+	return r, err
 }
 
-func (c *call) tracesV3() error {
-	r, page, err := c.parametersV3()
+// readFilterAndPage reads the filter and the pagination of a query. In all messages, the pagination is the
+// field after the filter.
+func (r *request) readFilterAndPage(query []byte, filterField protowire.Number, searchDepth int32) error {
+	b, _, err := cutField(query, filterField)
 	if err != nil {
 		return err
 	}
-	if page != 0 {
-		return frontend.BadParam("pagination", "is for summaries; traces have search_depth")
+	if b != nil {
+		f, err := filter.FromWire(b)
+		if err != nil {
+			return frontend.BadParam("filter", "%s", err)
+		}
+		if err := r.filterBy("filter", f); err != nil {
+			return err
+		}
+	}
+	pagination, _, err := cutField(query, filterField+1)
+	if err != nil || pagination == nil {
+		return err
+	}
+	token, _, err := cutField(pagination, 2)
+	if err != nil {
+		return err
+	}
+	r.page = page{int(min(varintField(pagination, 1), maxPageSize)), string(token)}
+	if r.page.size == 0 || searchDepth != 0 {
+		return frontend.BadParam("pagination", "requires page_size, and cannot be combined with search_depth")
+	}
+	return nil
+}
+
+// appendToken appends the field next_page_token unless it is empty.
+func appendToken(b []byte, num protowire.Number, token string) []byte {
+	if token == "" {
+		return b
+	}
+	return appendField(b, num, []byte(token))
+}
+
+var errTracesHaveNoPages = frontend.BadParam("pagination", "is for summaries; traces have search_depth")
+
+func (c *call) tracesV3() error {
+	r, err := c.parametersV3()
+	if err != nil {
+		return err
+	}
+	if r.page.size != 0 {
+		return errTracesHaveNoPages
 	}
 	return c.sendFound(r, c.sendOTLP)
 }
@@ -113,14 +102,16 @@ func (c *call) sendOTLP(t *trace.Trace, raw bool) error {
 }
 
 func (c *call) summariesV3() error {
-	r, page, err := c.parametersV3()
+	r, err := c.parametersV3()
 	if err != nil {
 		return err
 	}
-	if page != 0 {
-		r.limit = page
-	}
-	found, on, err := c.search(c.ctx, c.tenant, r)
+	return c.sendSummaries(r, func(id trace.ID) []byte { return []byte(id.String()) })
+}
+
+// sendSummaries serves FindTraceSummaries. The APIs differ only in how they encode trace IDs.
+func (c *call) sendSummaries(r request, encodeID func(trace.ID) []byte) error {
+	found, next, on, err := c.searchPage(c.ctx, c.tenant, r)
 	if err != nil {
 		return err
 	}
@@ -129,7 +120,7 @@ func (c *call) summariesV3() error {
 	}
 	var b []byte
 	for i := range found {
-		s := summaryV3(&found[i])
+		s := encodeSummary(&found[i], encodeID(found[i].ID))
 		if len(b) > 0 && len(b)+len(s) > frontend.MaxMessage {
 			if err := c.sendBytes(b); err != nil {
 				return err
@@ -138,15 +129,15 @@ func (c *call) summariesV3() error {
 		}
 		b = protowire.AppendBytes(protowire.AppendTag(b, 1, protowire.BytesType), s)
 	}
-	return c.sendBytes(b)
+	return c.sendBytes(appendToken(b, 2, next))
 }
 
-// summaryV3 encodes a TraceSummary.
-func summaryV3(s *storage.Summary) (b []byte) {
+// encodeSummary encodes a TraceSummary.
+func encodeSummary(s *storage.Summary, id []byte) []byte {
+	b := appendField(nil, 1, id)
 	text := func(num protowire.Number, v string) {
 		b = protowire.AppendString(protowire.AppendTag(b, num, protowire.BytesType), valid(v))
 	}
-	text(1, s.ID.String())
 	if s.HasRoot {
 		text(2, s.RootService)
 		text(3, s.RootName)
@@ -158,14 +149,6 @@ func summaryV3(s *storage.Summary) (b []byte) {
 		own := protowire.AppendString(protowire.AppendTag(nil, 1, protowire.BytesType), valid(svc.Name))
 		own = appendCounts(own, 2, svc.Spans, svc.Errors)
 		b = protowire.AppendBytes(protowire.AppendTag(b, 9, protowire.BytesType), own)
-	}
-	return b
-}
-
-// appendCounts appends counts as consecutive fields, starting at the number first.
-func appendCounts(b []byte, first protowire.Number, counts ...int) []byte {
-	for i, n := range counts {
-		b = protowire.AppendVarint(protowire.AppendTag(b, first+protowire.Number(i), protowire.VarintType), uint64(n))
 	}
 	return b
 }

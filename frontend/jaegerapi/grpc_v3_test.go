@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/bufbuild/protocompile/parser"
@@ -33,16 +34,21 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// schemaV3 is Jaeger's own schema of api_v3, as its module has it. Options are left out:
+var idlDirectory = sync.OnceValues(exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/jaegertracing/jaeger-idl").Output)
+
+type protoName = protoreflect.Name
+
+// schema is Jaeger's own schema of a service, as its module has it. Options are left out:
 // they are about other things than the wire.
-func schemaV3(t *testing.T) protoreflect.ServiceDescriptor {
+func schema(t *testing.T, service string) protoreflect.ServiceDescriptor {
 	t.Helper()
-	module, err := exec.CommandContext(t.Context(), "go", "list", "-m", "-f", "{{.Dir}}", "github.com/jaegertracing/jaeger-idl").Output()
+	module, err := idlDirectory()
 	if err != nil {
 		t.Fatal(err)
 	}
 	var own protoregistry.Files
-	for _, name := range []string{"expression/v1/vocabulary.proto", "expression/v1/expression.proto", "api_v3/query_service.proto"} {
+	for _, name := range []string{"expression/v1/vocabulary.proto", "expression/v1/expression.proto", "api_v3/query_service.proto", "api_v3/capabilities.proto",
+		"storage/v2/trace_storage.proto", "storage/v2/dependency_storage.proto", "storage/v2/capabilities.proto"} {
 		source, err := os.ReadFile(filepath.Join(strings.TrimSpace(string(module)), "proto", name))
 		if err != nil {
 			t.Fatal(err)
@@ -81,11 +87,11 @@ func schemaV3(t *testing.T) protoreflect.ServiceDescriptor {
 			t.Fatal(err)
 		}
 	}
-	service, err := own.FindDescriptorByName(ServiceV3)
+	found, err := own.FindDescriptorByName(protoreflect.FullName(service))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return service.(protoreflect.ServiceDescriptor)
+	return found.(protoreflect.ServiceDescriptor)
 }
 
 func withoutOptions(list []*descriptorpb.DescriptorProto) {
@@ -161,7 +167,7 @@ func (c *caller) ask(t *testing.T, method protoreflect.Name, request string) (an
 func TestGRPCV3(t *testing.T) {
 	// Clients of protobuf refuse texts that are no UTF-8; OTLP is passed on as it came.
 	held := &ft.Querier{Stored: []*trace.Trace{ft.Zipkin(), ft.Orphan()}}
-	c := &caller{serveGRPC(t, both{held, newEvaluated(t)}, frontend.Options{}), schemaV3(t)}
+	c := &caller{serveGRPC(t, both{held, newEvaluated(t)}, frontend.Options{}), schema(t, ServiceV3)}
 	const times = `"startTimeMin":"2023-11-14T22:00:00Z","startTimeMax":"2023-11-14T23:00:00Z"`
 	for _, q := range []struct {
 		method        protoreflect.Name
@@ -174,7 +180,7 @@ func TestGRPCV3(t *testing.T) {
 			`{"dependencies":[{"parent":"frontend","child":"cartservice","callCount":"1"},{"parent":"web","child":"backend","callCount":"1"}]}`},
 		{"FindTraceSummaries", `{"query":{"serviceName":"backend",` + times + `}}`,
 			`{"summaries":[{"traceId":"00000000000000005b4c3d2e1f001122","rootServiceName":"web","rootOperationName":"page","minStartTimeUnixNano":"1700000060000000000","maxEndTimeUnixNano":"1700000060040000000","spanCount":4,"services":[{"name":"backend","spanCount":2},{"name":"web","spanCount":2}]}]}`},
-		{"FindTraceSummaries", `{"query":{"pagination":{"pageSize":1},` + times + `}}`, `{"summaries":[{"traceId":"ff000000000000000000000000000001","minStartTimeUnixNano":"1700000120000000000","maxEndTimeUnixNano":"1700000120000000000","spanCount":1,"orphanSpanCount":1,"services":[{"name":"unknown-service","spanCount":1}]}]}`},
+		{"FindTraceSummaries", `{"query":{"searchDepth":1,` + times + `}}`, `{"summaries":[{"traceId":"ff000000000000000000000000000001","minStartTimeUnixNano":"1700000120000000000","maxEndTimeUnixNano":"1700000120000000000","spanCount":1,"orphanSpanCount":1,"services":[{"name":"unknown-service","spanCount":1}]}]}`},
 		{"FindTraceSummaries", `{"query":{"serviceName":"nobody",` + times + `}}`, `{}`},
 		{"FindTraceSummaries", `{"query":{"filter":{"op":"eq","args":[{"field":{"name":"service","level":"resource"}},{"scalar":{"value":"nobody"}}]},` + times + `}}`, `{}`},
 	} {
@@ -236,7 +242,7 @@ func TestGRPCV3(t *testing.T) {
 		{"FindTraceSummaries", `{"query":{"pagination":{},` + times + `}}`, codes.InvalidArgument},
 		{"FindTraceSummaries", `{"query":{"pagination":{"pageSize":5,"pageToken":"x"},` + times + `}}`, codes.InvalidArgument},
 		{"GetDependencies", `{}`, codes.InvalidArgument},
-		{"FindSpans", `{}`, codes.Unimplemented},
+		{"FindSpans", `{}`, codes.InvalidArgument},
 	} {
 		if _, err := c.ask(t, q.method, q.request); status.Code(err) != q.want {
 			t.Errorf("%s %s: %v, want %s", q.method, q.request, err, q.want)

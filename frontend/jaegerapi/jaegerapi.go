@@ -1,6 +1,6 @@
 // Package jaegerapi serves Jaeger's query API. Version 2 is under /api/, for Kiali, Grafana and older UIs.
-// Version 3 is under /api/v3/, for the current UI. Both are also served over gRPC. Trace IDs in responses
-// always have 32 digits.
+// Version 3 is under /api/v3/, for the current UI. Both are also served over gRPC, and so is the storage API
+// through which a Jaeger uses Clew as its backend. Trace IDs in responses always have 32 digits.
 //
 // params.go parses the requests of both versions, find and search call the querier, and model.go converts
 // traces to Jaeger's model for JSON and protobuf.
@@ -65,6 +65,12 @@ func (a *api) routes() http.Handler {
 		"GET /api/v3/operations":                 a.v3Operations,
 		"GET /api/v3/trace-summaries":            a.v3Summaries,
 		"GET /api/v3/traces":                     a.v3Traces,
+		"POST /api/v3/trace-summaries":           a.v3Summaries,
+		"POST /api/v3/traces":                    a.v3Traces,
+		"GET /api/v3/spans":                      a.v3Spans,
+		"POST /api/v3/spans":                     a.v3Spans,
+		"GET /api/v3/dependencies":               a.v3Dependencies,
+		"GET /api/v3/capabilities":               a.v3Capabilities,
 		"GET /api/v3/traces/{id}":                a.v3Trace,
 	} {
 		mux.HandleFunc(pattern, a.fe.Route(pattern, h))

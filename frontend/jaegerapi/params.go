@@ -27,7 +27,10 @@ type request struct {
 	// filter, if not nil, replaces all conditions of query except the time range.
 	filter *filter.Filter
 	limit  int
-	ids    []trace.ID
+	page   page
+	// order is set only in a span search.
+	order spanOrder
+	ids   []trace.ID
 	format
 }
 

@@ -78,12 +78,12 @@ func (a *api) v3Operations(w http.ResponseWriter, r *http.Request) {
 }
 
 func (a *api) v3Summaries(w http.ResponseWriter, r *http.Request) {
-	req, err := v3Request(r.URL.Query(), a.cfg, a.now())
+	req, err := a.searchRequest(r)
 	if err != nil {
 		a.failV3(w, r, err)
 		return
 	}
-	found, c, err := a.search(r.Context(), tenantOf(r), req)
+	found, next, c, err := a.searchPage(r.Context(), tenantOf(r), req)
 	if err != nil {
 		a.failV3(w, r, err)
 		return
@@ -94,7 +94,16 @@ func (a *api) v3Summaries(w http.ResponseWriter, r *http.Request) {
 		e.summary(&found[i])
 	}
 	e.EndArray()
+	e.nextPageToken(next)
 	e.endV3()
+}
+
+// nextPageToken writes the token unless it is empty.
+func (e encoder) nextPageToken(token string) {
+	if token != "" {
+		e.Key("nextPageToken")
+		e.Str(token)
+	}
 }
 
 // summary writes a trace summary. Clients require 32-digit IDs, and times as strings.
@@ -150,7 +159,10 @@ func (a *api) v3Trace(w http.ResponseWriter, r *http.Request) {
 }
 
 func (a *api) v3Traces(w http.ResponseWriter, r *http.Request) {
-	req, err := v3Request(r.URL.Query(), a.cfg, a.now())
+	req, err := a.searchRequest(r)
+	if err == nil && req.page.size != 0 {
+		err = errTracesHaveNoPages
+	}
 	if err != nil {
 		a.failV3(w, r, err)
 		return

@@ -3,6 +3,7 @@ package jaegerapi
 import (
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 
@@ -79,13 +80,10 @@ func v3Request(v url.Values, cfg frontend.Config, now time.Time) (r request, err
 	default:
 		q.End += uint64(time.Millisecond)
 	}
-	name, s := v3Param(v, "query.searchDepth", "query.search_depth")
-	if s == "" {
-		if v.Get("query.num_traces") != "" {
-			name = "query.num_traces"
-		}
+	if r.limit, err = limitParam(v, depthParam(v), cfg); err != nil {
+		return r, err
 	}
-	if r.limit, err = limitParam(v, name, cfg); err != nil {
+	if r.page, err = pageParams(v); err != nil {
 		return r, err
 	}
 	lo, _ := v3Param(v, "query.durationMin", "query.duration_min")
@@ -107,14 +105,55 @@ func v3Request(v url.Values, cfg frontend.Config, now time.Time) (r request, err
 			return r, err
 		}
 	}
-	name, _ = v3Param(v, "query.rawTraces", "query.raw_traces")
+	name, _ := v3Param(v, "query.rawTraces", "query.raw_traces")
 	r.raw, err = frontend.BoolParam(v, name)
 	return r, err
 }
 
+// searchRequest reads a trace search from the URL or the body.
+func (a *api) searchRequest(r *http.Request) (request, error) {
+	v, err := a.v3Values(r)
+	if err != nil {
+		return request{}, err
+	}
+	return v3Request(v, a.cfg, a.now())
+}
+
+// depthParam returns the name under which a request has its search depth.
+func depthParam(v url.Values) string {
+	name, s := v3Param(v, "query.searchDepth", "query.search_depth")
+	if s == "" && v.Get("query.num_traces") != "" {
+		return "query.num_traces"
+	}
+	return name
+}
+
+// pageParams reads the pagination of a search.
+func pageParams(v url.Values) (page, error) {
+	name, size := v3Param(v, "query.pagination.pageSize", "query.pagination.page_size")
+	_, token := v3Param(v, "query.pagination.pageToken", "query.pagination.page_token")
+	if size == "" && token == "" {
+		return page{}, nil
+	}
+	n, err := strconv.ParseUint(size, 10, 32)
+	if err != nil || n == 0 {
+		return page{}, frontend.BadParam(name, "%.40q: want a positive whole number", size)
+	}
+	if depth := depthParam(v); v.Get(depth) != "" && v.Get(depth) != "0" {
+		return page{}, frontend.BadParam(name, "cannot be combined with %s", depth)
+	}
+	return page{int(min(n, maxPageSize)), token}, nil
+}
+
+// hasConditions reports whether the request has conditions outside of a filter.
+func (r *request) hasConditions() bool {
+	q := &r.query
+	return q.Service != "" || q.Operation != "" || q.MinDuration != 0 || q.MaxDuration != 0 || len(q.Tags) > 0
+}
+
 // filterBy sets the filter. As in Jaeger it cannot be combined with other conditions.
 func (r *request) filterBy(param string, f *filter.Filter) error {
-	if q := r.query; q.Service != "" || q.Operation != "" || q.MinDuration != 0 || q.MaxDuration != 0 || len(q.Tags) > 0 {
+	if r.hasConditions() {
 		return frontend.BadParam(param, "cannot be combined with other conditions: put service, operation, duration and attributes into the filter")
 	}
 	r.filter = f

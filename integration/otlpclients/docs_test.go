@@ -58,6 +58,9 @@ func TestDocumentedExporters(t *testing.T) {
 		}
 		for name := range exporters.ToStringMap() {
 			kind, _, _ := strings.Cut(name, "/")
+			if kind == "jaeger_storage_exporter" { // part of Jaeger, not of the Collector
+				continue
+			}
 			f := factories[kind]
 			if f == nil {
 				t.Errorf("%s: no exporter of that kind is known here", name)

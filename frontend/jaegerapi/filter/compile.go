@@ -21,7 +21,7 @@ func compile(c *call) (*Filter, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Filter{root}, nil
+	return &Filter{root, c}, nil
 }
 
 func (c *compiler) call(from *call) (predicate, error) {

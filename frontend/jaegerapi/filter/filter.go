@@ -13,8 +13,10 @@
 package filter
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 
 	"github.com/jaegertracing/jaeger-idl/query/expression/v1"
 
@@ -24,7 +26,23 @@ import (
 )
 
 // Filter is a condition on spans. It is safe for concurrent use.
-type Filter struct{ root predicate }
+type Filter struct {
+	root   predicate
+	source *call // nil if no client sent the filter
+}
+
+// All returns the filter that every span matches.
+func All() *Filter { return &Filter{root: always(true)} }
+
+// String returns the filter as the client sent it, in a canonical form. It is empty for other filters, and
+// for nil.
+func (f *Filter) String() string {
+	if f == nil || f.source == nil {
+		return ""
+	}
+	b, _ := json.Marshal(f.source) // cannot fail: a call has only strings
+	return string(b)
+}
 
 // call is an operator with its arguments, as in the JSON of clients.
 type call struct {
@@ -84,21 +102,32 @@ func (f *Filter) Superset() *traceql.Query {
 
 // Matches reports whether the trace has a matching span that starts within a time range.
 func (f *Filter) Matches(t *trace.Trace, within storage.TimeRange) bool {
-	for r := range t.Resources {
-		rs := t.DecodeResource(r)
-		for ss, spans := range t.DecodeScopes(r) {
-			for s := range spans {
-				start := uint64(s.StartTimestamp())
-				if start < within.Start || within.End != 0 && start >= within.End {
-					continue
-				}
-				if f.root.matches(&span{Span: s, scope: ss, resource: rs, service: t.Resources[r].Service}) {
-					return true
+	for range f.MatchingSpans(t, within) {
+		return true
+	}
+	return false
+}
+
+// MatchingSpans yields the indexes in t.Spans of the matching spans that start within a time range.
+func (f *Filter) MatchingSpans(t *trace.Trace, within storage.TimeRange) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		i := -1
+		for r := range t.Resources {
+			rs := t.DecodeResource(r)
+			for ss, spans := range t.DecodeScopes(r) {
+				for s := range spans {
+					i++
+					start := uint64(s.StartTimestamp())
+					if start < within.Start || within.End != 0 && start >= within.End {
+						continue
+					}
+					if f.root.matches(&span{Span: s, scope: ss, resource: rs, service: t.Resources[r].Service}) && !yield(i) {
+						return
+					}
 				}
 			}
 		}
 	}
-	return false
 }
 
 // maxDepth is how deeply calls may be nested, as in Jaeger.
@@ -118,11 +147,11 @@ func HasAnyTag(service string, tags []storage.Tag) *Filter {
 		}
 	}
 	if service == "" {
-		return &Filter{any}
+		return &Filter{root: any}
 	}
 	f, err := builtin(string(expression.LevelResource), expression.ResourceFieldService)
 	if err != nil {
 		panic(err) // a constant
 	}
-	return &Filter{conjunction{&comparison{op: "eq", l: f, with: []value{{kind: text, text: service}}}, any}}
+	return &Filter{root: conjunction{&comparison{op: "eq", l: f, with: []value{{kind: text, text: service}}}, any}}
 }

@@ -255,7 +255,7 @@ func checkSaid(t *testing.T, f *Filter, text string, data *traceqltest.Data, tra
 		return out
 	}
 	wide := selected(f.Superset())
-	narrow := selected((&Filter{said1{f.root}}).Superset())
+	narrow := selected((&Filter{root: said1{f.root}}).Superset())
 	for _, tr := range traces {
 		is := f.Matches(tr, storage.TimeRange{})
 		if is && !wide[tr.ID] || narrow[tr.ID] && !is {
