@@ -155,7 +155,7 @@ func (u *usualRate) shiftFrom(from int, factor, least float64) (shift rateShift,
 			peak, shift.to, callsAtPeak, exposedAtPeak = sum, s+1, calls, exposed
 		}
 	}
-	if shift.to-from < 2 {
+	if shift.to-from < 2 || !u.holds(from, shift.to, factor) {
 		return shift, false
 	}
 	shift.from, shift.before, shift.now = from, rate, callsAtPeak/exposedAtPeak
@@ -165,6 +165,21 @@ func (u *usualRate) shiftFrom(from int, factor, least float64) (shift rateShift,
 	shift.evidence = (logLikelihood(callsAtPeak, all, callsAtPeak/all) - logLikelihood(callsAtPeak, all, share)) / noise
 	shift.baselineSteps = slices.Clone(u.steps)
 	return shift, shift.evidence >= least && (shift.now/rate-factor)*(factor-1) >= 0 && math.Abs(shift.now-rate)*exposedAtPeak >= minCountChange
+}
+
+// holds reports whether two in three steps are nearer to factor times the usual rate than to that rate. Otherwise
+// a series of bursts, with normal steps between them, would pass for one long change.
+func (u *usualRate) holds(from, to int, factor float64) bool {
+	var all, changed int
+	for s := from; s < to; s++ {
+		if u.exposure[s] <= 0 {
+			continue
+		}
+		if all++; (u.counts.calls[s]-math.Sqrt(factor)*u.rate()*u.exposure[s])*(factor-1) > 0 {
+			changed++
+		}
+	}
+	return 3*changed >= 2*all
 }
 
 // episodeOf returns the episode of a shift. Its measure is calls for each unit of exposure, divided by unit.

@@ -78,6 +78,7 @@ func TestKinds(t *testing.T) {
 			batch := m >= -4 && m < -1 && i == 0
 			return pick(i < 10, server("web", 5, repeated(pick(batch, 200, 1), func() *step { return client(0.01, server("cart", 0.1)) })...), nil)
 		}},
+		"a series of bursts": {root: func(m, i int) *step { return pick(i < 3 || m >= -18 && m%3 == 0, server("web", 5), nil) }},
 		"lag": {want: "lag worker scans -6..", title: `worker is 3 minutes behind the queue "scans"`, root: func(m, i int) *step {
 			return pick(i < 30, server("web", 5, publish("scans", consumer("worker", pick(m >= -6, 3*time.Minute, time.Second)))), nil)
 		}},
