@@ -65,7 +65,7 @@ test-system: ## test clusters of processes, the Helm chart, the packages and thi
 # go command, so the libraries that only the separate modules use have their own list.
 ONLY_IN_TESTS = github.com/bufbuild github.com/versity github.com/gofiber
 ONLY_IN_MODULES = k8s.io sigs.k8s.io helm.sh github.com/cert-manager github.com/openshift github.com/prometheus-operator \
-	go.opentelemetry.io/collector/exporter github.com/uber github.com/google/go-tpm github.com/felixge github.com/stretchr
+	go.opentelemetry.io/collector/exporter github.com/uber github.com/google/go-tpm github.com/stretchr
 unoptimized = $(foreach p,$(1),'-gcflags=$(p)/...=-l -dwarf=false')
 lint: export GOFLAGS := $(GOFLAGS) $(call unoptimized,$(ONLY_IN_TESTS))
 

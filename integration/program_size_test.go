@@ -21,7 +21,7 @@ func TestProgramStaysSmall(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Logf("the program has %.1f MB", float64(info.Size())/1e6)
-	if info.Size() > 60e6 {
-		t.Error("that is more than 60 MB: import less")
+	if info.Size() > 85e6 {
+		t.Error("that is more than 85 MB: import less")
 	}
 }

@@ -26,6 +26,9 @@ var redactionExceptions = map[string]string{
 	"engine/promeval/query.go":            "refuses a feature: the series of rules, which are computed from all namespaces",
 	"ruler/api.go":                        "refuses a feature: the results of rules",
 	"ruler/series.go":                     "refuses a feature: the series of rules",
+	"frontend/findings/causes.go":         "refuses a feature: the claim that no attribute is a cause, if some were hidden",
+	"frontend/findings/candidates.go":     "refuses a feature: the same claim",
+	"frontend/incidents/list.go":          "refuses a feature: the details of stored findings, which were computed from all namespaces",
 	"cluster/querygrpc/older_queriers.go": "hides the statistics that the queriers of earlier releases send",
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend/incidents"
 	"github.com/clewtrace/clew/ruler/alertmanager"
-	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -31,12 +30,15 @@ func (p *process) buildIncidents(context.Context) error {
 		Alertmanagers: cfg.Alertmanager.URLs, ExternalLabels: cfg.ExternalLabels, Logger: p.component("findings"), Registerer: p.reg,
 		OlderFrontend: func() bool { return p.olderFrontend() != nil },
 		Link:          func(id tenant.ID, incident string) string { return cfg.UIOf(id) + page + incident },
-		Tombstones: func(ctx context.Context, id tenant.ID) ([]manifest.Tombstone, error) {
+		Tombstones: func(ctx context.Context, id tenant.ID) (out []incidents.Tombstone, _ error) {
 			s, err := p.newestManifest(ctx, id)
 			if err != nil {
 				return nil, err
 			}
-			return s.Tombstones, nil
+			for _, t := range s.Tombstones {
+				out = append(out, incidents.Tombstone{Seq: t.Seq, ID: t.ID, WholeTenant: t.StoredBefore != 0})
+			}
+			return out, nil
 		},
 		Post: func(ctx context.Context, url string, id tenant.ID, alerts []incidents.Alert) (bool, error) {
 			converted := make([]alertmanager.Alert, len(alerts))

@@ -16,7 +16,6 @@ import (
 	"github.com/clewtrace/clew/frontend/findings"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/deletion"
-	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -34,6 +33,13 @@ const (
 
 var errIncomplete = errors.New("some spans could not be read")
 
+// Tombstone says that a deletion has taken effect. Which spans it hides is the querier's concern.
+type Tombstone struct {
+	Seq         uint64
+	ID          ulid.ULID
+	WholeTenant bool
+}
+
 // mark identifies a set of tombstones. It has both numbers because a deletion with an earlier ID can end later, and
 // because a rebuilt manifest numbers its tombstones anew.
 type mark struct {
@@ -41,11 +47,11 @@ type mark struct {
 	ID  ulid.ULID `json:"id"`
 }
 
-func (m mark) has(t *manifest.Tombstone) bool { return t.Seq <= m.Seq && t.ID.Compare(m.ID) <= 0 }
+func (m mark) has(t *Tombstone) bool { return t.Seq <= m.Seq && t.ID.Compare(m.ID) <= 0 }
 
-func (m mark) covers(stones []manifest.Tombstone) bool { return m.with(stones) == m }
+func (m mark) covers(stones []Tombstone) bool { return m.with(stones) == m }
 
-func (m mark) with(stones []manifest.Tombstone) mark {
+func (m mark) with(stones []Tombstone) mark {
 	for i := range stones {
 		if m.Seq = max(m.Seq, stones[i].Seq); stones[i].ID.Compare(m.ID) > 0 {
 			m.ID = stones[i].ID
@@ -55,11 +61,11 @@ func (m mark) with(stones []manifest.Tombstone) mark {
 }
 
 // erase applies the tombstones that a state has not applied yet. After an error the incidents have no names at all.
-func (k *Keeper) erase(ctx context.Context, id tenant.ID, s *state, stones []manifest.Tombstone) (err error) {
+func (k *Keeper) erase(ctx context.Context, id tenant.ID, s *state, stones []Tombstone) (err error) {
 	if s.Applied.covers(stones) {
 		return nil
 	}
-	if slices.ContainsFunc(stones, func(t manifest.Tombstone) bool { return t.StoredBefore != 0 && !s.Applied.has(&t) }) {
+	if slices.ContainsFunc(stones, func(t Tombstone) bool { return t.WholeTenant && !s.Applied.has(&t) }) {
 		*s = state{Applied: s.Applied}
 	}
 	s.Applied = s.Applied.with(stones)

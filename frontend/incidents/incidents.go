@@ -22,7 +22,6 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/findings"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
@@ -59,7 +58,7 @@ type Options struct {
 	// Store must be the store of the duty.Runner that is passed to Run.
 	Store backend.Store
 	// Tombstones returns the tombstones of the newest version of a tenant's manifest.
-	Tombstones   func(context.Context, tenant.ID) ([]manifest.Tombstone, error)
+	Tombstones   func(context.Context, tenant.ID) ([]Tombstone, error)
 	Limits       func(tenant.ID) *limits.Limits
 	Multitenancy bool
 	// QueryOffset delays the computation so that spans have time to arrive.

@@ -22,7 +22,6 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/deletion"
-	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
@@ -42,7 +41,7 @@ type lab struct {
 	found      []findings.Finding
 	answer     func(*findings.Answer) error // changes each answer; may be nil
 	namespaces map[string][]string          // of the services that have spans
-	stones     []manifest.Tombstone
+	stones     []Tombstone
 	storeDown  bool
 	postsFail  bool
 	firing     map[string]Alert // in Alertmanager, by labels
@@ -89,7 +88,7 @@ func (l *lab) keeper() *Keeper {
 			l.set(func() { all = &limits.Limits{Findings: l.limits} })
 			return all
 		},
-		Tombstones: func(context.Context, tenant.ID) (stones []manifest.Tombstone, _ error) {
+		Tombstones: func(context.Context, tenant.ID) (stones []Tombstone, _ error) {
 			l.set(func() { stones = slices.Clone(l.stones) })
 			return stones, nil
 		},
@@ -406,7 +405,7 @@ func TestRetentionAndBounds(t *testing.T) {
 	})
 }
 
-func (l *lab) delete(stone manifest.Tombstone, gone ...string) {
+func (l *lab) delete(stone Tombstone, gone ...string) {
 	l.set(func() {
 		stone.Seq, stone.ID = uint64(len(l.stones)+1), ulid.MustNew(ulid.Now(), nil)
 		l.stones = append(l.stones, stone)
@@ -425,7 +424,7 @@ func TestDeletion(t *testing.T) {
 		l.after(time.Minute, "fired pay", "fired cart")
 		stop()
 
-		l.delete(manifest.Tombstone{}, "cart")
+		l.delete(Tombstone{}, "cart")
 		h := l.list(t.Context(), Query{})
 		answer, _ := json.Marshal(h)
 		if got := titles(h); !slices.Equal(got, []string{"Failed calls deletion", "Failed calls in pay deletion"}) || h.Incidents[1].Finding.Operation != "GET /pay" ||
@@ -456,7 +455,7 @@ func TestDeletion(t *testing.T) {
 		l.after(validity, "resolved cart")
 
 		l.finds()
-		l.delete(manifest.Tombstone{StoredBefore: time.Now().UnixNano()})
+		l.delete(Tombstone{WholeTenant: true})
 		if got := titles(l.list(t.Context(), Query{})); got != nil {
 			t.Errorf("after the deletion of the tenant: %q", got)
 		}
