@@ -376,7 +376,7 @@ func TestPurgeRebuildsIndexes(t *testing.T) {
 	large.Block.Normal.Rows, large.Block.Normal.MinStart = 1e6, 1 // due for edge deltas
 	l.must(l.commit("a", large))
 	l.c.opts.Correct = func(ctx context.Context, _ *blocklist.List, _ *memory.Budget, id tenant.ID, notes corrections.Sink) (bool, error) {
-		n := corrections.Name{Block: large.Block.ID, Kind: corrections.Split, Digest: uint64(l.blocks(id)[2].ID.Time())<<16 + uint64(l.blocks(id)[2].ID[15])}
+		n := corrections.Name{Block: large.Block.ID, Kind: corrections.Split, Digest: l.blocks(id)[2].ID.Time()<<16 + uint64(l.blocks(id)[2].ID[15])}
 		if notes.Wants(large.Block, n) {
 			return false, notes.Put(ctx, n, l.blocks(id)[2].ID[:])
 		}

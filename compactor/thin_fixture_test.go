@@ -218,7 +218,7 @@ func (l *rulesLab) metrics(ctx context.Context, id tenant.ID, text string, step 
 		l.t.Fatal(err)
 	}
 	a, err := l.q.QueryMetrics(ctx, id, &traceql.MetricsRequest{Query: q, Start: uint64(l.began.UnixNano()), End: uint64(l.began.Add(30 * day).UnixNano()), Step: uint64(step)})
-	if err != nil || !a.Completeness.Complete() {
+	if err != nil || !a.Complete() {
 		l.t.Fatalf("%s: %v, %+v", text, err, a)
 	}
 	return a

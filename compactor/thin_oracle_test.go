@@ -174,9 +174,9 @@ func (o *oracle) verify(idle bool) {
 	query := []string{"{} | rate() by (resource.service.name, kind)", `{ name != "get" } | quantile_over_time(duration, .5, .99) by (span:operation)`,
 		"{ kind = server } | histogram_over_time(duration) with (extrapolate=true)"}[o.rng.IntN(3)]
 	step := []time.Duration{time.Hour, 7 * time.Minute}[o.rng.IntN(2)]
-	if got, want := o.metrics(ctx, thinned, query, step), o.metrics(ctx, "b", query, step); fmt.Sprint(got.Series) != fmt.Sprint(want.Series) && !got.Completeness.Estimated {
+	if got, want := o.metrics(ctx, thinned, query, step), o.metrics(ctx, "b", query, step); fmt.Sprint(got.Series) != fmt.Sprint(want.Series) && !got.Estimated {
 		t.Fatalf("%s:\n%v\nwant\n%v", query, got.Series, want.Series)
-	} else if !got.Completeness.Estimated { // the spans with an invalid status or service name make it an estimate
+	} else if !got.Estimated { // the spans with an invalid status or service name make it an estimate
 		o.counts["exact TraceQL"]++
 	}
 

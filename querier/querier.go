@@ -77,6 +77,8 @@ func New(cfg Config, recent Recent, blocks Blocks, o Options) *Querier {
 	promauto.With(o.Registerer).NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "clew_querier_counts_cache_bytes",
 		Help: "Memory for the partial aggregates of metrics queries (querier.counts_cache_bytes).",
-	}, func() float64 { return float64(env.Cache.Bytes(exec.MetricsPartials, exec.ErrorPartials, rollup.Partials)) })
+	}, func() float64 {
+		return float64(env.Cache.Bytes(exec.MetricsPartials, exec.ErrorPartials, rollup.Partials))
+	})
 	return &Querier{cfg, env, memory.NewTurns()}
 }

@@ -36,7 +36,7 @@ func (s *memoryBlocks) markRedacted(r redactiontest.Rule) {
 	next := *s.state
 	next.Version++
 	next.Tombstones = append(slices.Clip(next.Tombstones), manifest.Tombstone{Seq: uint64(len(next.Tombstones) + 1), ID: ulid.Make(),
-		Attribute: r.Attribute.String(), Traces: r.Traces, StartedBefore: r.StartedBefore})
+		Attribute: r.String(), Traces: r.Traces, StartedBefore: r.StartedBefore})
 	s.state, s.redactions = &next, append(s.redactions, redactiontest.Rules{r}.List()...)
 }
 

@@ -70,14 +70,14 @@ func classified(err error) error {
 
 // operation is bucket.Protocol.Operation.
 func operation(r *http.Request) string {
-	switch comp := r.URL.Query().Get("comp"); {
-	case comp == "list":
+	switch r.URL.Query().Get("comp") {
+	case "list":
 		return "list"
-	case comp == "block":
+	case "block":
 		return "upload_part"
-	case comp == "blocklist":
+	case "blocklist":
 		return "upload_end"
-	case comp == "properties":
+	case "properties":
 		return "settings"
 	}
 	return strings.ToLower(r.Method)

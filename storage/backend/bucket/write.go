@@ -132,6 +132,6 @@ func (w *writer) Abort() {
 	if w.ended, w.first = true, nil; w.pipe != nil {
 		w.pipe.CloseWithError(errAborted)
 		w.cancel()
-		<-w.done
+		<-w.done //nolint:errcheck // it says that the upload was aborted
 	}
 }

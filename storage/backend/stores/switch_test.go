@@ -172,7 +172,10 @@ func TestSwitchIsRefused(t *testing.T) {
 	switches := map[string]func(t *testing.T) (from, to *place){
 		"local to bucket": func(t *testing.T) (*place, *place) { p := folder(t); return p, p.on(s3test.Start(t)) },
 		"bucket to local": func(t *testing.T) (*place, *place) { p := onBucket(t, s3test.Start(t)); return p, p.local() },
-		"another bucket":  func(t *testing.T) (*place, *place) { p := onBucket(t, s3test.Start(t)); return p, p.on(s3test.Start(t)) },
+		"another bucket": func(t *testing.T) (*place, *place) {
+			p := onBucket(t, s3test.Start(t))
+			return p, p.on(s3test.Start(t))
+		},
 		"a prefix in the bucket": func(t *testing.T) (*place, *place) {
 			p := onBucket(t, s3test.Start(t))
 			return p, p.with(func(c *Config) { c.Prefix = "new" })
