@@ -56,8 +56,8 @@ func searchOfLink(link string) string {
 	return parameters
 }
 
-// remember adds resolved alerts of a rule to the history, and enforces its limits. stateMu is held.
-func (w *worker) remember(key string, resolved []alert) {
+// addToHistory adds resolved alerts of a rule to the history, and enforces its limits. stateMu is held.
+func (w *worker) addToHistory(key string, resolved []alert) {
 	limits, history := &w.cfg.History, w.state.History
 	if len(resolved) == 0 && (len(history) == 0 || !limits.expired(&history[0])) {
 		return

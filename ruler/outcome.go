@@ -102,7 +102,7 @@ func (w *worker) logChanges(o *outcome, old, rs *ruleState) {
 // resolve adds alerts of a rule to the history and to the list for the senders. Entries of that list that are
 // too old or exceed the size limit are dropped, and expire in Alertmanager. stateMu is held.
 func (w *worker) resolve(key string, alerts []alert) {
-	w.remember(key, alerts)
+	w.addToHistory(key, alerts)
 	list := w.state.Resolved
 	for _, a := range alerts {
 		a.ResolvedAt = time.Now() // the evaluation time may be long ago

@@ -22,7 +22,7 @@ type Kind struct {
 	// Place is the code location of the error, or of its root cause if it has one.
 	Place Place `json:"place,omitzero"`
 	Cause Cause `json:"cause,omitzero"`
-	// Service and Operation tell apart failed spans that have neither type nor message.
+	// Service and Operation distinguish failed spans that have neither type nor message.
 	Service   string `json:"service,omitempty"`
 	Operation string `json:"operation,omitempty"`
 	// Mixed is set if the errors have too many distinct messages to give each its own group.

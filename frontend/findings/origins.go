@@ -171,7 +171,7 @@ type visit struct {
 	place
 }
 
-// ballot counts votes. It remembers the span with the largest vote for each place.
+// ballot counts votes. It records the span with the largest vote for each place.
 type ballot struct {
 	options []*option
 }

@@ -81,7 +81,7 @@ func (s *Store) hidesLookup(ctx context.Context, t tenant.ID, d *deletions, id t
 	return err == nil && r.State == deletion.Matching, err
 }
 
-// purgeProgress remembers which objects a round of a redaction has checked.
+// purgeProgress records which objects a round of a redaction has checked.
 type purgeProgress struct {
 	mu     sync.Mutex
 	rounds map[string]map[string]bool

@@ -28,8 +28,8 @@ const (
 	valueSample = 4 << 10
 	// firstSlot is the finest resolution of time, in milliseconds.
 	firstSlot = 5000
-	// maxRemembered limits the resources and span names for which results are remembered.
-	maxRemembered = 2000
+	// maxCached limits the resources and span names for which results are cached.
+	maxCached = 2000
 )
 
 // scope is what an attribute belongs to.
@@ -175,7 +175,7 @@ func (c *counter) resource(rs, resource []byte) (o origin, known bool) {
 	if o, known = c.resources[hash]; !known {
 		o.service = nameLabel(trace.ServiceNameFromResource(rs))
 		o.namespace = nameLabel(cmp.Or(trace.ResourceText(rs, "k8s.namespace.name"), trace.ResourceText(rs, "service.namespace")))
-		if len(c.resources) == 5*maxRemembered {
+		if len(c.resources) == 5*maxCached {
 			clear(c.resources)
 		}
 		c.resources[hash] = o
@@ -287,7 +287,7 @@ func (c *counter) operationOf(span []byte) label {
 	if td, err := new(ptrace.ProtoUnmarshaler).UnmarshalTraces(wrap(1, wrap(2, wrap(2, fields)))); err == nil {
 		l = nameLabel(c.operations.Operation(td.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0)))
 	}
-	if len(c.operationNames) == maxRemembered {
+	if len(c.operationNames) == maxCached {
 		clear(c.operationNames)
 	}
 	if len(fields) <= 2*maxName {

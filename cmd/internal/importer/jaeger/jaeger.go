@@ -144,7 +144,7 @@ func (s *Source) mayBeCut(a *answer) bool {
 	return n >= s.o.Depth || n >= minCap && n == s.largest || a.spans >= 3*s.o.Depth
 }
 
-// seenTraces remembers the numbers of spans of the last one or two million traces, because a trace is found
+// seenTraces holds the numbers of spans of the last one or two million traces, because a trace is found
 // once for each of its services. Forgetting one only costs work: duplicate spans count once.
 type seenTraces struct{ current, previous map[trace.ID]uint32 }
 
