@@ -12,6 +12,7 @@ import (
 // choices lists the allowed values of enumerated flags, by flag name.
 var choices = map[string][]string{
 	"protocol":    {"grpc", "http/protobuf", "http/json"},
+	"format":      {"parquet", "otlp", "otlp-json"},
 	"compression": {"none", "gzip", "zstd", "snappy"},
 }
 

@@ -51,7 +51,7 @@ process, stores its data in ./clew-data and listens on localhost only.`,
 	root.Version = readBuildInfo().String()
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.Flags().AddFlagSet(run.Flags())
-	root.AddCommand(run, newLoadCommand(), newVerifyCommand(), newInspectCommand(), newStoreCommand(), newImportCommand(), newArchiveCommand(), newDeleteCommand(), newRetentionCommand(), newConfigCommand(), newHashCommand(), newLeaveCommand(), newVersionCommand(), newManCommand())
+	root.AddCommand(run, newLoadCommand(), newVerifyCommand(), newInspectCommand(), newStoreCommand(), newImportCommand(), newArchiveCommand(), newDeleteCommand(), newRetentionCommand(), newSQLCommand(), newExportCommand(), newConfigCommand(), newHashCommand(), newLeaveCommand(), newVersionCommand(), newManCommand())
 	completeValues(root)
 	return root
 }

@@ -1,0 +1,180 @@
+// Package offline reads the blocks of one tenant straight from the store, for commands that need no running
+// Clew. It reads through the querier's views, so it sees what a query sees: each span once, and nothing that
+// was deleted. Unlike a query, it fails if anything cannot be read.
+//
+//	blocks.go   which rows of each block count
+//	select.go   the spans that a TraceQL query selects
+//	split.go    the same for traces that lie in several blocks
+//	traces.go   reads traces of a block as OTLP
+//	span.go     single spans in OTLP's wire format
+package offline
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/blocklist"
+	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
+)
+
+// Options configure a Reader.
+type Options struct {
+	// Tenant may be empty if the store has only one.
+	Tenant string
+	// Limits are the configured limits. They name the tenant's weight attribute and operation patterns.
+	Limits limits.Config
+	// Memory is the budget for reading, including caches. MemoryFlag is the flag that errors name for it.
+	Memory     setting.Bytes
+	MemoryFlag string
+}
+
+// Reader reads one version of a tenant's manifest. It is not safe for concurrent use.
+type Reader struct {
+	Tenant   tenant.ID
+	Manifest *manifest.State
+	Rules    *derived.Rules
+
+	store backend.Store
+	cache *block.Cache
+	env   *snapshot.Env
+}
+
+// concurrency is the number of blocks whose indexes are read at a time.
+const concurrency = 8
+
+// Open reads the newest manifest of a tenant. It writes nothing to the store.
+func Open(ctx context.Context, store backend.Store, o Options) (_ *Reader, err error) {
+	r := &Reader{store: store}
+	manifests, err := manifest.Open(store, manifest.Options{ListMode: true})
+	if err != nil {
+		return nil, err
+	}
+	if r.Tenant, err = r.chooseTenant(ctx, manifests, strings.TrimSpace(o.Tenant)); err != nil {
+		return nil, err
+	}
+	if r.Rules, err = rulesOf(ctx, store, o.Limits, r.Tenant); err != nil {
+		return nil, err
+	}
+	if r.Manifest, err = manifests.Read(ctx, r.Tenant, 0); err != nil {
+		return nil, err
+	}
+	if r.cache, err = block.NewCache(int64(o.Memory/8), nil); err != nil {
+		return nil, err
+	}
+	r.env = &snapshot.Env{
+		Recent: noLiveSpans{}, Blocks: pinned{blocklist.New(store, manifests, blocklist.Options{Cache: r.cache}), r.Manifest},
+		Memory: memory.NewForRequests(o.Memory/4*3, o.MemoryFlag, nil, nil), Cache: cache.New(int64(o.Memory/8), nil),
+		Rules: plan.DefaultRules().Without(plan.CacheRule), Report: snapshot.NewReporter(nil, nil),
+		Concurrency: concurrency, MaxReadBytes: math.MaxInt64, MaxMemoryBytes: o.Memory / 2,
+	}
+	return r, nil
+}
+
+// Close releases the caches. It does not close the store.
+func (r *Reader) Close() { r.cache.Close() }
+
+// DeletedSince reports whether a deletion has been added since Open.
+func (r *Reader) DeletedSince(ctx context.Context) (bool, error) {
+	manifests, err := manifest.Open(r.store, manifest.Options{ListMode: true})
+	if err != nil {
+		return false, err
+	}
+	s, err := manifests.Read(ctx, r.Tenant, 0)
+	return err == nil && s.LastTombstone > r.Manifest.LastTombstone, err
+}
+
+func (r *Reader) chooseTenant(ctx context.Context, manifests *manifest.Manifests, name string) (tenant.ID, error) {
+	ids, err := manifests.Tenants(ctx)
+	slices.Sort(ids)
+	some := fmt.Sprint(ids[:min(len(ids), 20)])
+	switch {
+	case err != nil:
+		return "", err
+	case len(ids) == 0:
+		return "", fmt.Errorf("%s has no blocks: check --config and --data-dir, or POST to /flush on port 3200 if the spans are new", r.store)
+	case name == "" && len(ids) == 1:
+		return ids[0], nil
+	case name == "":
+		return "", fmt.Errorf("the store has %d tenants: choose one with --tenant, such as one of %s", len(ids), some)
+	case !slices.Contains(ids, tenant.ID(name)):
+		return "", fmt.Errorf("--tenant: %.160q has no blocks; tenants with blocks include %s", name, some)
+	}
+	return tenant.ID(name), nil
+}
+
+// rulesOf returns a tenant's rules for operations and weights, including the overrides in the store.
+func rulesOf(ctx context.Context, store backend.Store, c limits.Config, id tenant.ID) (*derived.Rules, error) {
+	source, err := limits.New(c, limits.Options{Store: &readOnce{Store: store}})
+	if err != nil {
+		return nil, err
+	}
+	if _, _, err := source.Stored(ctx, id); err != nil && !errors.Is(err, limits.ErrNone) {
+		return nil, fmt.Errorf("read the limit overrides of tenant %s: %w", id, err)
+	}
+	return source.Of(id).Derived(), nil
+}
+
+// readOnce remembers the last object that was read. limits.Source.Of ignores the overrides if the store takes
+// more than a second, which would give wrong weights without an error.
+type readOnce struct {
+	backend.Store
+	key  string
+	data []byte
+	tag  backend.Tag
+	err  error
+}
+
+func (s *readOnce) Read(ctx context.Context, key string, _ backend.Tag) ([]byte, backend.Tag, error) {
+	if key != s.key {
+		s.key = key
+		s.data, s.tag, s.err = s.Store.Read(ctx, key, "")
+	}
+	return s.data, s.tag, s.err
+}
+
+// pinned presents one manifest for as long as the command runs.
+type pinned struct {
+	*blocklist.List
+	state *manifest.State
+}
+
+func (p pinned) View(context.Context, tenant.ID, uint64) (*manifest.State, error) {
+	return p.state, nil
+}
+
+type noLiveSpans struct{}
+
+func (noLiveSpans) Recent(context.Context, tenant.ID, uint64) (r storage.Recent, newer uint64) {
+	return r, 0
+}
+
+// run calls do once with the views of the manifest.
+func (r *Reader) run(ctx context.Context, do func(context.Context, *view.Set) error) error {
+	_, err := view.Run(derived.NewContext(ctx, r.Rules), r.env, snapshot.Request{Tenant: r.Tenant, Kind: "export"}, do)
+	return err
+}
+
+// checked returns err, or else an error if a source has failed. The views only record such a failure.
+func checked(s *view.Set, err error) error {
+	if err != nil || len(s.Completeness.Failed) == 0 {
+		return err
+	}
+	f := s.Completeness.Failed[0]
+	return fmt.Errorf("cannot read %s: %s\nif compaction has removed a block meanwhile, pin the manifest and try again (docs/sql.md)", f.Name, f.Reason)
+}

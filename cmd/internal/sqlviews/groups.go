@@ -1,0 +1,97 @@
+package sqlviews
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/clewtrace/clew/storage/block/index"
+	"github.com/clewtrace/clew/storage/columns"
+)
+
+// group is blocks that one call of read_parquet reads. DuckDB matches their columns by name, ignores case, and
+// converts different types to one. So blocks share a group only if their attribute columns agree.
+type group struct {
+	Files []string // as literals
+	// attributes has the columns by their names in lower case. For a block that is read by position, it has
+	// them by their references.
+	attributes map[string]index.Column
+	byPosition bool
+}
+
+// maxGroupColumns limits the attribute columns of a group, each of which costs time for every row.
+const maxGroupColumns = 256
+
+// addToGroup adds a block's file to the first group that fits, or to a new one.
+func addToGroup(groups []*group, file string, all []index.Column) []*group {
+	own := &group{Files: []string{file}, attributes: map[string]index.Column{}}
+	for _, c := range all {
+		if name := strings.ToLower(c.Name); c.Attr {
+			_, ambiguous := own.attributes[name]
+			own.attributes[name], own.byPosition = c, own.byPosition || ambiguous || strings.ContainsFunc(name, unicode.IsControl)
+		}
+	}
+	if own.byPosition {
+		clear(own.attributes)
+		for i, c := range all {
+			if c.Attr {
+				own.attributes["#"+strconv.Itoa(i+1)] = c
+			}
+		}
+	}
+	for _, g := range groups {
+		if g.fits(own) {
+			g.Files = append(g.Files, file)
+			maps.Copy(g.attributes, own.attributes)
+			return groups
+		}
+	}
+	return append(groups, own)
+}
+
+func (g *group) fits(o *group) bool {
+	if g.byPosition || o.byPosition {
+		return maps.Equal(g.attributes, o.attributes)
+	}
+	added := 0
+	for name, c := range o.attributes {
+		if have, ok := g.attributes[name]; !ok {
+			added++
+		} else if have != c {
+			return false
+		}
+	}
+	return added == 0 || len(g.attributes)+added <= maxGroupColumns
+}
+
+// ByName reports whether the files may have different columns.
+func (g *group) ByName() bool { return !g.byPosition }
+
+// Members returns an expression for each attribute column: a member of a JSON object, or null.
+func (g *group) Members() (list []string) {
+	for _, name := range slices.Sorted(maps.Keys(g.attributes)) {
+		c, value := g.attributes[name], name
+		if !g.byPosition {
+			value = `"` + strings.ReplaceAll(c.Name, `"`, `""`) + `"`
+		}
+		switch c.Type {
+		case columns.String:
+			value = "to_json(" + value + ")"
+		case columns.Bytes:
+			value = "to_json(to_base64(" + value + "))"
+		case columns.Double:
+			value = "clew_double(" + value + ")"
+		} // the text of the other types is JSON already
+		list = append(list, literal(jsonKey(c.Key))+" || "+value)
+	}
+	return list
+}
+
+// jsonKey returns the start of a member of a JSON object.
+func jsonKey(key string) string {
+	quoted, _ := json.Marshal(key) // a string cannot fail
+	return string(quoted) + ":"
+}
