@@ -3,7 +3,7 @@
 #
 # Installs programs that tests start. A program that is not in PATH is downloaded from conda-forge
 # into DIRECTORY in the user's cache, where the tests also look for it. Only the program is kept,
-# unless --with-libraries says that it needs the shared libraries of its packages.
+# unless --with-libraries says that it needs the other files of its packages.
 set -eu
 libraries=
 if [ "$1" = --with-libraries ]; then
@@ -32,7 +32,7 @@ trap 'rm -rf "$new"' EXIT
 CONDA_PKGS_DIRS="$new/packages" "$conda" create -y -q -p "$new/all" --override-channels -c conda-forge $(printf '%s\n' $missing | cut -d: -f2 | sort -u) >"$new/log" 2>&1 || { cat "$new/log" >&2; exit 1; }
 if [ -n "$libraries" ]; then
   kept=$(mktemp -d "$dir/packages.XXXXXX")
-  mv "$new/all/bin" "$new/all/lib" "$kept/"
+  mv "$new/all"/* "$kept/"
 fi
 for pair in $missing; do
   if [ -n "$libraries" ]; then

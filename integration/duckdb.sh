@@ -1,3 +1,3 @@
 #!/bin/sh
-# Installs DuckDB, with which the tests in integration/sql read blocks.
-exec "$(dirname "$0")/conda.sh" --with-libraries duckdb duckdb:duckdb-cli
+# Installs DuckDB and its extension for buckets, with which the tests in integration/sql read blocks.
+exec "$(dirname "$0")/conda.sh" --with-libraries sql duckdb:duckdb-cli duckdb:duckdb-extension-httpfs

@@ -70,6 +70,8 @@ campaigns() {
     'CLEW_CRASH_ROUNDS=1 go test -count 1 -timeout 30m -v -run Purge ./integration ./compactor'
   $1 deletion-oracle 'random deletions, retention rules and archives against brute force' \
     'CLEW_DELETION_ROUNDS=120 go test -count 1 -timeout 120m -v -run "DeletionOracle|RetentionOracle" ./integration/system'
+  $1 trino 'exports in Trino against TraceQL' \
+    'integration/duckdb.sh; integration/trino.sh; CLEW_TRINO=1 go test -count 1 -timeout 30m -v -run Trino ./integration/sql'
   $1 real-data 'round trips of recorded traces' \
     'CLEW_ALL_DATA=1 go test -count 1 -v -run RealData ./integration/realdata'
   $1 damage 'merges under load, S3 outages, full disks and flipped bits' \

@@ -1,2 +1,3 @@
-// Package sql tests that a real SQL engine, DuckDB, can read everything in the data.parquet of blocks.
+// Package sql tests with real SQL engines. DuckDB reads the data.parquet of blocks, the views of clew sql views,
+// and the files of clew export. Trino reads an export in a soak campaign.
 package sql

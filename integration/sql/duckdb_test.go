@@ -18,23 +18,48 @@ import (
 // now is when the spans of these tests arrive.
 const now = 1_700_000_000_000_000_000
 
+// missing skips a test whose program is not installed, or fails it in CI.
+func missing(t *testing.T, format string, args ...any) {
+	t.Helper()
+	if os.Getenv("CI") != "" {
+		t.Fatalf(format, args...)
+	}
+	t.Skipf(format, args...)
+}
+
+// installed finds a program in PATH, or in the folder in which integration/conda.sh installs it.
+func installed(folder, name string) (string, error) {
+	program, err := exec.LookPath(name)
+	if cache, cacheErr := os.UserCacheDir(); err != nil && cacheErr == nil {
+		return exec.LookPath(filepath.Join(cache, "clew-tests", folder, name))
+	}
+	return program, err
+}
+
+func duckDBProgram(t *testing.T) string {
+	t.Helper()
+	program, err := installed("sql", "duckdb")
+	if err != nil {
+		missing(t, "%v: integration/duckdb.sh installs it", err)
+	}
+	return program
+}
+
+// runDuckDB runs statements in a directory. DuckDB downloads nothing, and has no credentials but those in env.
+func runDuckDB(t *testing.T, dir string, env []string, statements string) (string, error) {
+	t.Helper()
+	// conda-forge's extensions are not signed.
+	cmd := exec.CommandContext(t.Context(), duckDBProgram(t), "-unsigned", "-init", os.DevNull, "-batch", "-bail", "-list", "-noheader")
+	cmd.Dir, cmd.Env = dir, append([]string{"HOME=" + dir, "TZ=UTC"}, env...)
+	cmd.Stdin = strings.NewReader("SET threads = 1; SET autoinstall_known_extensions = false;\n" + statements + ";\n")
+	out, err := cmd.CombinedOutput()
+	return strings.TrimSpace(string(out)), err
+}
+
 // duckDB runs statements in a directory of blocks. The view `spans` has their rows.
 func duckDB(t *testing.T, dir, statements string) (string, error) {
 	t.Helper()
-	program, err := exec.LookPath("duckdb")
-	if cache, cacheErr := os.UserCacheDir(); err != nil && cacheErr == nil {
-		program, err = exec.LookPath(filepath.Join(cache, "clew-tests/duckdb/duckdb"))
-	}
-	if err != nil {
-		t.Skipf("%v: integration/duckdb.sh installs it", err)
-	}
-	cmd := exec.CommandContext(t.Context(), program, "-init", os.DevNull, "-batch", "-bail", "-list", "-noheader")
-	cmd.Dir = dir
-	cmd.Stdin = strings.NewReader(`SET threads = 1; SET autoinstall_known_extensions = false;
-		CREATE VIEW spans AS FROM read_parquet('*/data.parquet', union_by_name = true, filename = true, file_row_number = true);
-		` + statements + ";\n")
-	out, err := cmd.CombinedOutput()
-	return strings.TrimSpace(string(out)), err
+	return runDuckDB(t, dir, nil, "CREATE VIEW spans AS FROM read_parquet('*/data.parquet', union_by_name = true, filename = true, file_row_number = true);\n"+statements)
 }
 
 // expect compares the result of a query with lines of values that are separated by "|".
