@@ -9,7 +9,6 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/base/failpoint"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -73,7 +72,6 @@ func (r *round) salvage(ctx context.Context, e *manifest.Entry) error {
 	if len(replace.Outputs) == 0 {
 		replace.Why = manifest.Dropped
 	}
-	failpoint.Reach("purge-salvaged")
 	if _, err := c.manifests.Commit(ctx, id, replace); err != nil {
 		return err // the outputs are leftovers of this round, or of the next sweep
 	}

@@ -51,10 +51,7 @@ func TestArchiveKills(t *testing.T) {
 		})
 	}
 	previous, archived := "the start", false
-	for _, step := range []struct {
-		name, method string
-		archived     bool
-	}{{"archive-commit", http.MethodPut, false}, {"archive-committed", http.MethodPut, true}, {"archive-sweep", http.MethodDelete, false}} {
+	for _, step := range archiveSteps {
 		p := launch("CLEW_KILL_AT=" + step.name + ":1")
 		check(p, previous, archived)
 		if change(p, step.method) == nil {
@@ -72,3 +69,11 @@ func TestArchiveKills(t *testing.T) {
 		t.Errorf("the next release must delete what the crashes left, and keep only the index: %q", left)
 	}
 }
+
+// archiveStep is a failpoint, the request that reaches it, and whether the trace is archived after a kill there.
+type archiveStep struct {
+	name, method string
+	archived     bool
+}
+
+var archiveSteps = []archiveStep{{"archive-commit", http.MethodPut, false}, {"archive-committed", http.MethodPut, true}, {"archive-sweep", http.MethodDelete, false}}

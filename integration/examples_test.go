@@ -32,6 +32,9 @@ var elsewhere = map[string]string{
 	"pip":     "a program in Python",
 	"npm":     "a program for Node",
 
+	"docs/archive.md":         "a trace with that ID: TestArchive has one",
+	"docs/delete.md":          "deletion turned on, and traces to lose: TestDeleteCommand and TestRedactCommand have both",
+	"docs/import.md":          "another backend's data: TestImportFilesAndJaeger and TestImportIntoRunningBucket have some",
 	"docs/cluster.md":         "a cluster, and hosts by name: TestUp has one",
 	"docs/components/ring.md": "a cluster: TestDepartures has one",
 	"docs/findings.md":        "a campaign of minutes: make soak runs it",

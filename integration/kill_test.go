@@ -289,6 +289,10 @@ func TestSteps(t *testing.T) {
 			want = append(want, s.name)
 		}
 	}
+	// Other tests kill the process at the steps of deletions and of the archive.
+	got = slices.DeleteFunc(got, func(name string) bool {
+		return !slices.Contains(want, name) && (slices.Contains(purgeSteps, name) || slices.ContainsFunc(archiveSteps, func(s archiveStep) bool { return s.name == name }))
+	})
 	slices.Sort(got)
 	slices.Sort(want)
 	if !slices.Equal(got, want) {

@@ -8,7 +8,6 @@ import (
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -208,7 +207,10 @@ func hasRemoved(batch []fragment) bool {
 }
 
 func (s *selector) countPart(ctx context.Context, p part, to *rollups.Builder) error {
-	fields, number := rollups.OperationFields(ctx, rollups.Finest, nil), index.PartNumber(s.set.Sources[p.source].OutOfWindow)
+	fields, number := rollups.OperationFields(ctx, rollups.Finest, nil), 0
+	if s.set.Sources[p.source].OutOfWindow {
+		number = 1
+	}
 	return s.set.View(p.source).Each(ctx, "count removed spans", fields, func(ctx context.Context, n int, b *view.Batch) error {
 		if !hasRemoved(p.batches[n]) {
 			return nil

@@ -326,17 +326,27 @@ func (noConditions) Swap(context.Context, string, []byte, backend.Tag) (backend.
 	return "", backend.ErrNoConditions
 }
 
-type lostResponses struct{ backend.Store }
+type lostResponses struct {
+	backend.Store
+	intN func(int) int
+}
 
 func (s lostResponses) Swap(ctx context.Context, key string, data []byte, old backend.Tag) (backend.Tag, error) {
 	tag, err := s.Store.Swap(ctx, key, data, old)
-	if rand.IntN(2) == 0 {
+	if s.intN(2) == 0 {
 		return "", backend.ErrConflict
 	}
 	return tag, err
 }
 
 func TestConcurrentChanges(t *testing.T) {
+	var mu sync.Mutex
+	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+	intN := func(n int) int {
+		mu.Lock()
+		defer mu.Unlock()
+		return rng.IntN(n)
+	}
 	for _, shared := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFixture(t)
@@ -345,7 +355,7 @@ func TestConcurrentChanges(t *testing.T) {
 			for n := 1; n <= 6; n++ {
 				s := alone
 				if shared {
-					s = New(lostResponses{f.Store.Client(func(_, _ string, do func() error) error { time.Sleep(rand.N(time.Millisecond)); return do() })}, DefaultConfig(), f.Manifest)
+					s = New(lostResponses{f.Store.Client(func(_, _ string, do func() error) error { time.Sleep(time.Duration(intN(1e6))); return do() }), intN}, DefaultConfig(), f.Manifest)
 				}
 				wg.Go(func() {
 					_, common := s.Add(t.Context(), at.Tenant, at.ID(0), Note{}, found(spans(0, n)))

@@ -28,7 +28,7 @@ var layers = [][]string{
 var helpers = []string{"blocktest", "formattest"}
 
 // TestLayers checks the imports of all files in the module. A layer may import only lower layers, and no
-// outside package may import a layer.
+// outside package may import a layer. The tests of any package may use blocktest.
 func TestLayers(t *testing.T) {
 	const own = "github.com/clewtrace/clew/storage/block"
 	floor := func(layer string) int {
@@ -59,7 +59,7 @@ func TestLayers(t *testing.T) {
 			}
 			seen[to] = true
 			switch {
-			case !inside:
+			case !inside && (to != "blocktest" || !test):
 				t.Errorf("%s imports %s: what it needs is in storage/block", name, path)
 			case slices.Contains(helpers, to):
 				if !test {

@@ -54,6 +54,7 @@ const (
 	SectionStates     = index.SectionStates
 	SectionCallers    = index.SectionCallers
 	SectionPeers      = index.SectionPeers
+	SectionValues     = index.SectionValues
 )
 
 // The scopes of attribute names.

@@ -17,7 +17,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/base/failpoint"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -93,7 +92,6 @@ func Create(ctx context.Context, store backend.Store, r *Record) error {
 		err = store.Put(ctx, keyOf(r.Tenant, matchingFolder, r.ID), nil)
 	}
 	if err == nil {
-		failpoint.Reach("deletion-announced")
 		err = store.Put(ctx, r.key(), b)
 	}
 	if err != nil {

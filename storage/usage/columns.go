@@ -4,12 +4,11 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/block/index"
-	"github.com/clewtrace/clew/storage/block/page"
 	"github.com/clewtrace/clew/storage/manifest"
 )
 
@@ -57,9 +56,9 @@ func columnSizes(x *block.Index, header *block.IndexHeader, e *manifest.Entry) (
 	}
 	for _, section := range header.Sections {
 		switch section.ID {
-		case index.SectionTables:
+		case block.SectionTables:
 			s.shared[resourceScope] = float64(section.Length)
-		case index.SectionValues:
+		case block.SectionValues:
 			s.filter = float64(section.Length)
 		}
 	}
@@ -80,14 +79,22 @@ func (s *sizes) poolOf(a *attribute) (pool, float64) {
 	return pool{scope: poolOf[a.scope]}, s.shared[poolOf[a.scope]]
 }
 
+// compressor compresses like the writer of blocks.
+var compressor = sync.OnceValue(func() *zstd.Encoder {
+	z, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false),
+		zstd.WithSingleSegment(true), zstd.WithWindowSize(512<<10))
+	if err != nil {
+		panic(err) // the options are constants
+	}
+	return z
+})
+
 // ratios estimates how well the distinct values of each attribute compress.
 func (c *counter) ratios() []float64 {
-	z := page.Compressors.Get().(*zstd.Encoder)
-	defer page.Compressors.Put(z)
 	out := make([]float64, len(c.attributes))
 	for i := range c.attributes {
 		if v := c.attributes[i].values; len(v) > 0 {
-			c.scratch = z.EncodeAll(v, c.scratch[:0])
+			c.scratch = compressor().EncodeAll(v, c.scratch[:0])
 			out[i] = min(1, float64(len(c.scratch))/float64(len(v)))
 		}
 	}
