@@ -152,15 +152,7 @@ func (o *tempoImport) openSource(own *config, where string) (backend.Store, erro
 		}
 	}
 	s := &c.Storage
-	bucket, prefix, _ := strings.Cut(rest, "/")
-	switch s.Prefix = strings.Trim(prefix, "/"); strings.ToLower(scheme) {
-	case "s3":
-		s.Backend, s.S3.Bucket = "s3", bucket
-	case "gs", "gcs":
-		s.Backend, s.GCS.Bucket = "gcs", bucket
-	case "azure", "az":
-		s.Backend, s.Azure.Container = "azure", bucket
-	default:
+	if !s.UseBucket(scheme, rest) {
 		return nil, errors.New("the source must be a folder, s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or azure://CONTAINER/PREFIX")
 	}
 	var errs []error

@@ -67,7 +67,7 @@ func nothingPlain(t *testing.T, addr map[string]string) map[string]string {
 		if speaksPlain(t, key, local[key]) {
 			t.Errorf("%s answers without TLS", key)
 		}
-		if web := slices.Contains([]string{"ports.otlp_http", "ports.jaeger_http", "ports.zipkin", "ports.sampling_http", "ports.jaeger", "ports.tempo"}, key); speaksToAnybody(local[key]) != web {
+		if web := slices.Contains([]string{"ports.otlp_http", "ports.jaeger_http", "ports.zipkin", "ports.sampling_http", "ports.jaeger", "ports.jaeger_storage", "ports.tempo"}, key); speaksToAnybody(local[key]) != web {
 			t.Errorf("%s answers without a certificate: %t, want %t", key, !web, web) // over HTTP the answer is 403
 		}
 	}

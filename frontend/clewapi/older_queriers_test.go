@@ -10,6 +10,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/frontend"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
 	"github.com/clewtrace/clew/querier/traceql"
@@ -40,6 +41,10 @@ func (s releasedQuerier) QueryMetrics(ctx context.Context, t tenant.ID, r *trace
 		return nil, err
 	}
 	return s.site.QueryMetrics(ctx, t, r)
+}
+
+func (releasedQuerier) CountErrors(context.Context, tenant.ID, *errorcount.Request) (*errorcount.Answer, error) {
+	return nil, errorcount.ErrUnsupported
 }
 
 func TestPagesWithOlderQueriers(t *testing.T) {

@@ -60,6 +60,9 @@ func TestStatementsOfInstrumentations(t *testing.T) {
 		`redis:25101: INCR reserved: stock "POST /reserve" 3`,
 		`redis:25101: SET order: shop "POST" 3`,
 		`redis:25101: redis.dial: stock "" 1`,
+		`reservations: reservations process: stock "reservations process" 3`,
+		`reservations: reservations publish: stock "POST /reserve" 3`,
+		`reservations: reservations receive: stock "reservations receive" 3`,
 		`shipments: create shipments: stock "POST /ship" 3`,
 		`shipments: send shipments: stock "POST /ship" 1`,
 		`shipments: shipments process: shop "shipments process" 3`)

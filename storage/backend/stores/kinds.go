@@ -3,6 +3,7 @@ package stores
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -32,6 +33,8 @@ type Bucket interface {
 // kind is a kind of store, by its name in storage.backend.
 type kind struct {
 	name string
+	// schemes begin the addresses of its buckets, as in s3://BUCKET/PREFIX.
+	schemes []string
 	// open opens a bucket without sending a request. It is nil if the store is a folder in data_dir.
 	open func(*Config, prometheus.Registerer) (Bucket, error)
 	// check reports invalid settings of this kind. Their keys are relative to storage.
@@ -53,6 +56,7 @@ var kinds = []kind{
 	{name: "local"},
 	{
 		name:       "s3",
+		schemes:    []string{"s3"},
 		open:       func(c *Config, reg prometheus.Registerer) (Bucket, error) { return s3.Open(c.S3, c.Prefix, reg) },
 		check:      func(c *Config) []*setting.Violation { return below("s3.", c.S3.Check()) },
 		checkFiles: func(c *Config) error { return c.S3.CheckFiles() },
@@ -68,6 +72,7 @@ var kinds = []kind{
 	},
 	{
 		name:       "azure",
+		schemes:    []string{"azure", "az"},
 		open:       func(c *Config, reg prometheus.Registerer) (Bucket, error) { return azure.Open(c.Azure, c.Prefix, reg) },
 		check:      func(c *Config) []*setting.Violation { return below("azure.", c.Azure.Check()) },
 		checkFiles: func(c *Config) error { return c.Azure.CheckFiles() },
@@ -81,6 +86,7 @@ var kinds = []kind{
 	},
 	{
 		name:       "gcs",
+		schemes:    []string{"gs", "gcs"},
 		open:       func(c *Config, reg prometheus.Registerer) (Bucket, error) { return gcs.Open(c.GCS, c.Prefix, reg) },
 		check:      func(c *Config) []*setting.Violation { return below("gcs.", c.GCS.Check()) },
 		checkFiles: func(c *Config) error { return c.GCS.CheckFiles() },
@@ -102,6 +108,21 @@ func (c *Config) kind() *kind {
 		}
 	}
 	return &kinds[0]
+}
+
+// UseBucket makes c name the bucket at the address SCHEME://BUCKET/PREFIX, and keeps its endpoint and
+// credentials. It returns false if no kind of store has the scheme.
+func (c *Config) UseBucket(scheme, bucketAndPrefix string) bool {
+	for _, k := range kinds {
+		if slices.Contains(k.schemes, strings.ToLower(scheme)) {
+			l := k.locate(c)
+			name, prefix, _ := strings.Cut(bucketAndPrefix, "/")
+			l.Backend, l.Bucket, l.Prefix = k.name, name, strings.Trim(prefix, "/")
+			l.apply(c)
+			return true
+		}
+	}
+	return false
 }
 
 // IsBucket reports whether a value of storage.backend stands for a store that processes can
