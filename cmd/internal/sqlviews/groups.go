@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/clewtrace/clew/storage/block/index"
+	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
 )
 
@@ -18,7 +18,7 @@ type group struct {
 	Files []string // as literals
 	// attributes has the columns by their names in lower case. For a block that is read by position, it has
 	// them by their references.
-	attributes map[string]index.Column
+	attributes map[string]block.Column
 	byPosition bool
 }
 
@@ -26,8 +26,8 @@ type group struct {
 const maxGroupColumns = 256
 
 // addToGroup adds a block's file to the first group that fits, or to a new one.
-func addToGroup(groups []*group, file string, all []index.Column) []*group {
-	own := &group{Files: []string{file}, attributes: map[string]index.Column{}}
+func addToGroup(groups []*group, file string, all []block.Column) []*group {
+	own := &group{Files: []string{file}, attributes: map[string]block.Column{}}
 	for _, c := range all {
 		if name := strings.ToLower(c.Name); c.Attr {
 			_, ambiguous := own.attributes[name]
