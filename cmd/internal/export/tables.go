@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/clewtrace/clew/cmd/internal/offline"
-	"github.com/clewtrace/clew/storage/block/spanjson"
+	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -133,7 +133,7 @@ func (t *tables) finish() error {
 func (t *tables) resourceOf(raw []byte) resource {
 	r, ok := t.resources[string(raw)]
 	if !ok {
-		r.service = spanjson.AppendValid(nil, []byte(trace.ServiceNameFromResource(raw)))
+		r.service = block.AppendValidText(nil, []byte(trace.ServiceNameFromResource(raw)))
 		r.attributes = append(r.attributes, t.attributes(innerOf(raw), resourceAttributes)...)
 		t.resources[string(raw)], t.cached = r, t.cached+len(raw)+len(r.attributes)
 	}
@@ -145,7 +145,7 @@ func (t *tables) scopeOf(raw []byte) scope {
 	if !ok {
 		message := innerOf(raw)
 		f := fieldsOf(message)
-		s.name, s.version = spanjson.AppendValid(nil, f[scopeName].Data), spanjson.AppendValid(nil, f[scopeVersion].Data)
+		s.name, s.version = block.AppendValidText(nil, f[scopeName].Data), block.AppendValidText(nil, f[scopeVersion].Data)
 		s.attributes = append(s.attributes, t.attributes(message, scopeAttributes)...)
 		t.scopes[string(raw)], t.cached = s, t.cached+2*len(raw)+len(s.attributes)
 	}
@@ -177,7 +177,7 @@ func (t *tables) attributes(message []byte, field uint32) []byte {
 	t.pairs = t.pairs[:0]
 	trace.EachOccurrence(message, field, func(pair []byte) { t.pairs = offline.AppendField(t.pairs, inner, pair) })
 	t.value = offline.AppendField(t.value[:0], anyValueMap, t.pairs)
-	t.out = spanjson.AppendValue(t.out[:0], t.value)
+	t.out = block.AppendJSONValue(t.out[:0], t.value)
 	return t.out
 }
 
@@ -187,7 +187,7 @@ func (t *tables) hex(f trace.Field) []byte {
 }
 
 func (t *tables) valid(f trace.Field) []byte {
-	t.out = spanjson.AppendValid(t.out[:0], f.Data)
+	t.out = block.AppendValidText(t.out[:0], f.Data)
 	return t.out
 }
 

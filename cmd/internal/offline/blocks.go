@@ -7,7 +7,6 @@ import (
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/redaction"
@@ -17,7 +16,7 @@ import (
 type Block struct {
 	*manifest.Entry
 	// Columns are the columns of the file in order, without the JSON columns at its end.
-	Columns []index.Column
+	Columns []block.Column
 	// Counted excludes duplicates and deleted traces. It may include rows outside the time range.
 	Counted storage.Bitmap
 	// Redacted has the rows that must not show an attribute, but may still hold it.

@@ -9,7 +9,6 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/redaction"
 	"github.com/clewtrace/clew/storage/trace"
@@ -20,7 +19,7 @@ type part struct {
 	source *block.Part
 	*snapshot.Opened
 	entry      *manifest.Entry
-	index      *index.Index
+	index      *block.Index
 	first      []int          // by batch: its first row in the block
 	redactions redaction.List // those whose attribute the part may still hold
 }
