@@ -112,6 +112,29 @@ func (u *usualRate) noise() float64 {
 	return max(u.dispersion()*(1+math.Sqrt(2/float64(len(u.steps)))), u.weight)
 }
 
+// burstiness returns the dispersion of all steps before to, given that the rate changes in step from.
+//
+// Calls come in traces, and a trace of 50 calls is one event and not 50. The baseline can understate that: it may
+// fall into a lull, and it leaves out the bursts that looked like changes. This estimate compares each step with
+// the one before, so that a lasting change adds little to it, and every burst adds its size.
+func (u *usualRate) burstiness(from, to int) float64 {
+	var squares, calls float64
+	var largest [2]float64
+	for s := firstPositive(u.counts.calls) + 2; s < to; s++ {
+		x, y := u.exposure[s-1], u.exposure[s]
+		if x <= 0 || y <= 0 || s == from || s == from+1 { // the change may begin in the middle of a step
+			continue
+		}
+		// For independent calls the split between two steps is binomial, and square has the mean a+b.
+		a, b := u.counts.calls[s-1], u.counts.calls[s]
+		square := (b*x - a*y) * (b*x - a*y) / (x * y)
+		squares, calls = squares+square, calls+a+b
+		largest = [2]float64{max(largest[0], square), max(largest[1], min(largest[0], square))}
+	}
+	// The start and the end of one earlier incident must not hide the next.
+	return (squares - largest[0] - largest[1]) / max(calls, 1)
+}
+
 // rateShift is a period in which a count has another rate than before.
 type rateShift struct {
 	from, to              int
@@ -162,6 +185,7 @@ func (u *usualRate) shiftFrom(from int, factor, least float64) (shift rateShift,
 	shift.ongoing = (peak-sum < seemsOver || factor > 1 && shift.to == len(u.exposure)-1) && len(u.exposure)-shift.to <= maxSilentSteps // the last step is incomplete
 	// The split of all calls between the two periods is binomial.
 	all, share := callsAtPeak+u.calls, exposedAtPeak/(exposedAtPeak+u.exposed)
+	noise = max(noise, u.burstiness(from, shift.to))
 	shift.evidence = (logLikelihood(callsAtPeak, all, callsAtPeak/all) - logLikelihood(callsAtPeak, all, share)) / noise
 	shift.baselineSteps = slices.Clone(u.steps)
 	return shift, shift.evidence >= least && (shift.now/rate-factor)*(factor-1) >= 0 && math.Abs(shift.now-rate)*exposedAtPeak >= minCountChange

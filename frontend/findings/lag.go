@@ -10,7 +10,8 @@ import (
 // needs no link between the spans of a message.
 const (
 	// A finding needs a lag of minLag seconds, and a backlog of minBacklog stored messages that is minLagSigmas
-	// standard deviations above what the usual differences add up to.
+	// standard deviations above what the usual differences add up to. A short baseline may understate those
+	// differences, so the backlog must be as significant by Student's t-test.
 	minLag, minBacklog, minLagSigmas = 5, 5, 6
 	// A lag that has recurred minHabit times is how the consumer works.
 	minHabit = 3
@@ -53,10 +54,12 @@ func (fl *fleet) lagFrom(s *subject, u *usualRate, from int, settled []float64) 
 	for _, step := range u.steps {
 		squares += (share*in[step] - out[step]) * (share*in[step] - out[step])
 	}
-	sigma := max(math.Sqrt(squares/float64(len(u.steps)-1)), u.weight/2)
+	n := float64(len(u.steps))
+	measured := math.Sqrt(squares / (n - 1))
+	sigma := max(measured, u.weight/2)
 	e := &episode{subject: s, as: Lag, from: from, to: from, baselineSteps: slices.Clone(u.steps), harm: &Harm{background: 1}}
 	e.values = make([]float64, len(in))
-	var backlog, peak float64
+	var backlog, peak, significance float64
 	for e.ongoing = true; e.to < len(in) && settled[e.to] == 1; e.to++ {
 		if backlog += share*in[e.to] - out[e.to]; backlog < max(2*sigma, peak/10) {
 			e.ongoing = false
@@ -68,12 +71,14 @@ func (fl *fleet) lagFrom(s *subject, u *usualRate, from int, settled []float64) 
 			age, left = age+min(left/(share*in[step]), 1), left-share*in[step]
 		}
 		steps := float64(e.to - from + 1)
-		sigmas := backlog / sigma / math.Sqrt(steps+steps*steps/float64(len(u.steps)))
+		perStep := backlog / math.Sqrt(steps+steps*steps/n)
+		sigmas := perStep / sigma
+		significance = max(significance, min(sigmas*sigmas/2, studentEvidence(perStep/measured, n)))
 		peak, e.values[e.to], e.evidence = max(peak, backlog), age*fl.line.seconds(), max(e.evidence, sigmas*sigmas/2)
 		e.backlog, e.now = backlog, e.values[e.to]
 		e.harm.Delayed, e.harm.Waited = e.harm.Delayed+share*in[e.to], e.harm.Waited+backlog*fl.line.seconds()
 	}
-	if peak < minBacklog*u.weight || e.evidence < minLagSigmas*minLagSigmas/2 || slices.Max(e.values) < minLag {
+	if peak < minBacklog*u.weight || significance < minLagSigmas*minLagSigmas/2 || slices.Max(e.values) < minLag {
 		return nil
 	}
 	if e.during.Calls = total(out[e.from:e.to]); !e.ongoing {

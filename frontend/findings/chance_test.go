@@ -1,0 +1,68 @@
+package findings
+
+import (
+	"testing"
+
+	"go.opentelemetry.io/collector/pdata/ptrace"
+)
+
+// batchRun is one trace of a job that calls a service many times.
+func batchRun(service, callee string, calls int) *step {
+	return job(service, repeated(calls, func() *step { return client(0.01, server(callee, 0.1)) })...)
+}
+
+// The earlier runs of a job look like surges themselves, so they are not in the baseline. The later ones are too
+// many to be dismissed as a few large traces.
+func TestRunsOfJobAreNoSurge(t *testing.T) {
+	for want, steady := range map[string]int{"": 18, "traffic orders -20..": 400} {
+		newWorld(t).run(60, steady+1, func(m, i int) *step {
+			if i > 0 {
+				return pick(i <= 10 || m >= -20, server("orders", 0.1), nil)
+			}
+			earlier := m >= -50 && m < -20 && (m+50)%10 < 2
+			return pick(earlier || m >= -20 && m%2 == 0, batchRun("billing", "orders", 150), nil)
+		}).expect(true, want)
+	}
+}
+
+// The baseline has only small runs of a job, and so understates how much the count varies.
+func TestLullOfJobIsNoBaseline(t *testing.T) {
+	for want, perRequest := range map[string]int{"": 0, "calls search catalog -6..": 30} {
+		newWorld(t).run(90, 12, func(m, i int) *step {
+			switch {
+			case i >= 2:
+				return server("search", 50, batchRun("", "catalog", pick(m >= -6, perRequest, 0)).children...)
+			case m < -40:
+				return pick(i == 0 && m%2 == 0, batchRun("search", "catalog", 80), nil)
+			case m < -6:
+				return pick(i == 0 && m%3 == 0, batchRun("search", "catalog", 10), nil)
+			}
+			return batchRun("search", "catalog", 40)
+		}).expect(true, want)
+	}
+}
+
+// Ten minutes tell only roughly how much the two sides of a queue differ by chance.
+func TestLagAfterShortBaseline(t *testing.T) {
+	for want, missing := range map[string]int{"": 10, "lag worker scans -5..": 34} {
+		newWorld(t).run(16, 80, func(m, i int) *step {
+			if i < 40 {
+				return server("web", 5, publish("scans"))
+			}
+			taken := 38
+			if m < -5 {
+				taken += pick(m%2 == 0, 2, -2)
+			} else if m < -2 {
+				taken -= missing
+			}
+			process := &step{service: "worker", name: "process", kind: ptrace.SpanKindConsumer, ms: 10}
+			return pick(i-40 < taken, process.with("messaging.destination.name", "scans"), nil)
+		}).expect(true, want)
+	}
+}
+
+func TestEarlierSpikeHidesNoSurge(t *testing.T) {
+	newWorld(t).run(90, 1000, func(m, i int) *step {
+		return pick(i < 20 || m == -70 || m >= -5 && i < 80, server("web", 5), nil)
+	}).expect(true, "traffic web -5..")
+}
