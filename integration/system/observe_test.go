@@ -289,12 +289,13 @@ func TestObserved(t *testing.T) {
 		t.Run("machine", func(t *testing.T) { t.Parallel(); machineInTrouble(t, p) })
 		t.Run("disk", func(t *testing.T) { t.Parallel(); diskInTrouble(t, p) })
 		t.Run("deletion", func(t *testing.T) { t.Parallel(); deletionInTrouble(t, p) })
+		t.Run("retention", func(t *testing.T) { t.Parallel(); retentionInTrouble(t, p) })
 	})
 	if t.Failed() {
 		return
 	}
 	nobody, _ := porttest.Closed(t) // others may have got the ports of those that have ended
-	for _, namespace := range []string{"cluster", "machine", "disk", "deletion"} {
+	for _, namespace := range []string{"cluster", "machine", "disk", "deletion", "retention"} {
 		p.Watch(t, namespace, nobody)
 	}
 	p.Await(t, "ClewAbsent")
@@ -311,6 +312,24 @@ func TestObserved(t *testing.T) {
 			t.Errorf("no fault makes %s fire: add one here", rule[1])
 		}
 	}
+}
+
+// retentionInTrouble starts a process with a rule that shortens retention, and then breaks the rule file.
+func retentionInTrouble(t *testing.T, all *harness.Prometheus) {
+	file := filepath.Join(t.TempDir(), "retention.yaml")
+	write := func(text string) {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("rules: [{query: '{}', retention: 1h}]")
+	c := harness.Start(t, t.TempDir(), "--set", "compactor.retention_rules_file="+file, "--set", "compactor.interval=1s", "--set", "self_tracing.enabled=false")
+	harness.SendRange(t, c, harness.NewTraffic(), 0, 1)
+	c.Flush(t)
+	p := all.Watch(t, "retention", c.Tempo)
+	p.Await(t, "ClewRetentionRulesPending")
+	write("rules: [{query: '{', retention: 1h}]")
+	p.Await(t, "ClewRetentionRulesNotApplied")
 }
 
 // clusterInTrouble makes the store fail, and makes ingesters hang and die.
