@@ -214,7 +214,7 @@ func (o *oracle) verify(idle bool) {
 	}
 	o.counts["estimates"]++
 	for query, want := range map[string]float64{"{ duration >= 0 } | count_over_time()": spans, "{ status = error && trace:duration >= 0 } | count_over_time()": errs} {
-		if got := o.metrics(ctx, thinned, query, time.Hour); totalOf(got) != want || removed && !got.Completeness.Estimated {
+		if got := o.metrics(ctx, thinned, query, time.Hour); totalOf(got) != want || removed && !got.Estimated {
 			t.Fatalf("after %v, %s counts %v, want %v: %+v", time.Since(o.began), query, totalOf(got), want, got.Completeness)
 		}
 	}

@@ -93,11 +93,11 @@ func TestThinning(t *testing.T) {
 		} {
 			l.at(step.at)
 			l.checkAllRollups(all)
-			if a := l.metrics(ctx, thinned, "{} | quantile_over_time(duration, .5, .9) by (resource.service.name)", time.Hour); fmt.Sprint(a.Series) != exact || a.Completeness.Estimated {
+			if a := l.metrics(ctx, thinned, "{} | quantile_over_time(duration, .5, .9) by (resource.service.name)", time.Hour); fmt.Sprint(a.Series) != exact || a.Estimated {
 				t.Errorf("after %v, the percentiles are %v, want %v: %+v", step.at, a.Series, exact, a.Completeness)
 			}
 			a := l.metrics(ctx, thinned, "{ duration > 0 } | count_over_time()", time.Hour)
-			if l.rows() != step.spans || totalOf(a) != float64(step.count) || a.Completeness.Estimated != (step.at > 3*day) {
+			if l.rows() != step.spans || totalOf(a) != float64(step.count) || a.Estimated != (step.at > 3*day) {
 				t.Errorf("after %v: %d spans that count %v, want %d and %d: %+v", step.at, l.rows(), totalOf(a), step.spans, step.count, a.Completeness)
 			}
 			if step.at == 5*day {
@@ -141,7 +141,7 @@ func checkEstimates(l *rulesLab, errs, others int) {
 		"{ nestedSetParent < 0 } | sum_over_time(duration)":                                   seconds,
 		`{ resource.service.name = "service1" && duration = 20ms } | max_over_time(duration)`: 0.02,
 	} {
-		if a := l.metrics(ctx, thinned, query, day); totalOf(a) < want-1e-9 || totalOf(a) > want+1e-9 || !a.Completeness.Estimated {
+		if a := l.metrics(ctx, thinned, query, day); totalOf(a) < want-1e-9 || totalOf(a) > want+1e-9 || !a.Estimated {
 			t.Errorf("%s: %v, want %v: %+v", query, totalOf(a), want, a.Completeness)
 		}
 	}
@@ -172,7 +172,7 @@ func checkEstimates(l *rulesLab, errs, others int) {
 	}
 	query, _ := traceql.Parse("{ nestedSetParent < 0 } | select(span:weight)")
 	found, err := l.q.SearchTraceQL(ctx, thinned, &traceql.SearchRequest{Query: query, Limit: 1000, SpansPerSpanset: 1})
-	if err != nil || !found.Completeness.Estimated {
+	if err != nil || !found.Estimated {
 		t.Fatal(err, found)
 	}
 	for _, m := range found.Traces {
