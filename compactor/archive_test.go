@@ -4,7 +4,6 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/clewtrace/clew/storage"
@@ -13,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -58,7 +58,7 @@ func TestArchiveOutlivesRetention(t *testing.T) {
 }
 
 func TestArchiveOutlivesRules(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
 		l := newRulesLab(t, 1, `rules: [{query: '{ name = "keep" }', retention: 9d}, {query: '{}', retention: 1h}]`, nil)
 		kept := archive.New(l.store, archive.DefaultConfig(), func(ctx context.Context, id tenant.ID) (*manifest.State, error) { return l.manifests.Read(ctx, id, 0) })
 		l.c.opts.Archive = kept

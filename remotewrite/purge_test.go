@@ -3,10 +3,10 @@ package remotewrite
 import (
 	"bytes"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -32,7 +32,7 @@ func (w *world) purge(p *process, request string, redacted bool) bool {
 // TestPurge deletes a span with a secret in its name, and redacts an attribute with a secret. The state must
 // lose both, and no span may count twice or not at all.
 func TestPurge(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
 		w := newWorld(t, "", v2)
 		w.limits.Store(&limits.Limits{Metrics: limits.Metrics{Attributes: []string{"span.http.route"}}})
 		const removedTarget = string(tenant.Single) + "/state/remote_write.removed"

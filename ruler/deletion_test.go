@@ -4,13 +4,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/storage/deletion"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -49,7 +49,7 @@ func (l *lab) objects() (text string) {
 
 func TestDeletedValuesLeaveAlertsAndRules(t *testing.T) {
 	for _, keepFiring := range []string{"0s", "1h"} {
-		synctest.Test(t, func(t *testing.T) {
+		testwait.Bubble(t, func(t *testing.T) {
 			l := newLab(t)
 			l.write("a.yaml", `groups: [{name: g, rules: [{alert: Filed, expr: '{} | count_over_time() by (span.http.route) > 0', keep_firing_for: `+keepFiring+`, labels: {team: web, copy: '{{ $labels.span_http_route }}'}}]}]`)
 			l.cluster = true
@@ -89,7 +89,7 @@ func TestDeletedValuesLeaveAlertsAndRules(t *testing.T) {
 
 func TestDeletedTenantLosesRulesAndHistory(t *testing.T) {
 	for _, rulesRemain := range []bool{true, false} {
-		synctest.Test(t, func(t *testing.T) {
+		testwait.Bubble(t, func(t *testing.T) {
 			l := newLab(t)
 			l.cfg.Path = ""
 			l.calls(tenant.Single, 0, 2, 1, failed)

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/clewtrace/clew/querier/traceql"
@@ -17,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/storecopy"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -62,7 +62,7 @@ func wantRefusal(t *testing.T, status int, text string) func(any, error) {
 // TestStoredRulesReachTheOwner changes rules at one frontend while another evaluates them.
 func TestStoredRulesReachTheOwner(t *testing.T) {
 	for _, c := range []struct{ many, loseNotices bool }{{false, false}, {false, true}, {true, false}, {true, true}} {
-		synctest.Test(t, func(t *testing.T) {
+		testwait.Bubble(t, func(t *testing.T) {
 			l := newLab(t)
 			l.cfg.Path, l.cluster, l.many, l.loseNotices = "", true, c.many, c.loseNotices
 			if !c.loseNotices {
@@ -113,7 +113,7 @@ func TestStoredRulesReachTheOwner(t *testing.T) {
 
 // TestStoredRulesSurviveRestarts restarts on a copy of the store, which lacks the index.
 func TestStoredRulesSurviveRestarts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
 		l := newLab(t)
 		l.many = true
 		l.write("a/rules.yaml", "groups: [{name: g, rules: [{alert: Never, expr: vector(0) > 1}]}]")
@@ -138,7 +138,7 @@ func TestStoredRulesSurviveRestarts(t *testing.T) {
 }
 
 func TestExportLoadsAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
 		l := newLab(t)
 		utf16 := []byte{0xff, 0xfe}
 		for _, c := range "# mine\r\ngroups: [{name: g, rules: [{alert: FromFile, expr: vector(1)}, {record: one, expr: vector(1)}]}]" {
@@ -188,7 +188,7 @@ func TestExportLoadsAgain(t *testing.T) {
 }
 
 func TestStoredRulesRefusals(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
 		l := newLab(t)
 		l.cfg.Stored.MaxRules = 3
 		l.write("a.yaml", "objectives: [{name: Filed, service: shop, target: 90%, alerts: false}]")
@@ -232,7 +232,7 @@ func TestStoredRulesRefusals(t *testing.T) {
 }
 
 func TestHistoryIsBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
 		l := newLab(t)
 		l.cfg.History = HistoryConfig{Retention: time.Hour, MaxAlerts: 20}
 		l.write("a.yaml", "groups: [{name: g, rules: [{alert: Flaps, expr: 'vector(time()) % 120 == 0 and hour() == 0'}, {alert: Once, expr: 'minute() == 2 and hour() == 0'}]}]")
@@ -252,7 +252,7 @@ func TestHistoryIsBounded(t *testing.T) {
 // TestPreviewOracle lets rules run on random traffic, and compares their history with a preview afterwards.
 func TestPreviewOracle(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(testseed.New(t), 0))
-	synctest.Test(t, func(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
 		const minutes = 150
 		l := newLab(t)
 		l.cfg.Path = ""
@@ -323,7 +323,7 @@ func (s slowSpans) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.
 }
 
 func TestPreviewCoversAWeek(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
 		const day = 24 * 60
 		l := newLab(t)
 		l.cfg.Path = ""

@@ -23,6 +23,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -51,7 +52,7 @@ type lab struct {
 const acme = tenant.ID("acme")
 
 func inLab(t *testing.T, test func(*testing.T, *lab)) {
-	synctest.Test(t, func(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
 		l := &lab{t: t, cfg: DefaultConfig(), store: &backendtest.Memory{}, firing: map[string]Alert{},
 			limits:     limits.Findings{Retention: 14 * 24 * time.Hour, Notify: true, MinSeverity: "major"},
 			namespaces: map[string][]string{"pay": {"money"}, "web": {"front"}, "cart": {"front"}, "both": {"front", "money"}, "plain": {""}}}

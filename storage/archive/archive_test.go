@@ -12,7 +12,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/oklog/ulid/v2"
@@ -22,6 +21,7 @@ import (
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
 )
@@ -348,7 +348,7 @@ func TestConcurrentChanges(t *testing.T) {
 		return rng.IntN(n)
 	}
 	for _, shared := range []bool{true, false} {
-		synctest.Test(t, func(t *testing.T) {
+		testwait.Bubble(t, func(t *testing.T) {
 			f := newFixture(t)
 			alone := New(noConditions{f.Store}, DefaultConfig(), f.Manifest)
 			var wg sync.WaitGroup
@@ -377,7 +377,7 @@ func TestConcurrentChanges(t *testing.T) {
 }
 
 func TestLookupsShareTheIndex(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
 		f, reads := newFixture(t), 0
 		f.add(1, 1)
 		reader := f.process(func(_, _ string, do func() error) error { reads++; return do() })
@@ -402,7 +402,7 @@ func TestLookupsShareTheIndex(t *testing.T) {
 }
 
 func TestHangingStoreDelaysOnlyTheFirstLookup(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)
 		f.add(1, 1)
 		var hangs atomic.Bool

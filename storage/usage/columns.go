@@ -79,22 +79,24 @@ func (s *sizes) poolOf(a *attribute) (pool, float64) {
 	return pool{scope: poolOf[a.scope]}, s.shared[poolOf[a.scope]]
 }
 
-// compressor compresses like the writer of blocks.
-var compressor = sync.OnceValue(func() *zstd.Encoder {
+// compressors compress like the writer of blocks.
+var compressors = sync.Pool{New: func() any {
 	z, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false),
 		zstd.WithSingleSegment(true), zstd.WithWindowSize(512<<10))
 	if err != nil {
 		panic(err) // the options are constants
 	}
 	return z
-})
+}}
 
 // ratios estimates how well the distinct values of each attribute compress.
 func (c *counter) ratios() []float64 {
+	z := compressors.Get().(*zstd.Encoder)
+	defer compressors.Put(z)
 	out := make([]float64, len(c.attributes))
 	for i := range c.attributes {
 		if v := c.attributes[i].values; len(v) > 0 {
-			c.scratch = compressor().EncodeAll(v, c.scratch[:0])
+			c.scratch = z.EncodeAll(v, c.scratch[:0])
 			out[i] = min(1, float64(len(c.scratch))/float64(len(v)))
 		}
 	}

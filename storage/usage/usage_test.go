@@ -13,7 +13,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/oklog/ulid/v2"
@@ -23,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
@@ -302,7 +302,7 @@ func TestUnreadableBlocksStillAddUp(t *testing.T) {
 
 // TestSlowStore lets the time for sampling end after the first row group.
 func TestSlowStore(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)
 		f.AddBlock(noon.Add(time.Hour), at.OTLP(append(shop(0, 700, noon), at.Span{Trace: 9999, N: 1, Start: time.Unix(1e9, 0)})...))
 		reads := 0
