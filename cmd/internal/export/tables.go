@@ -71,7 +71,7 @@ type resource struct{ service, attributes []byte }
 
 type scope struct{ name, version, attributes []byte }
 
-// maxCached limits the bytes of the resources and scopes whose columns are remembered.
+// maxCached limits the bytes of the resources and scopes whose columns are cached.
 const maxCached = 4 << 20
 
 func newTables(dir string, bufferBytes int) *tables {

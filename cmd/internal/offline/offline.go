@@ -130,7 +130,7 @@ func rulesOf(ctx context.Context, store backend.Store, c limits.Config, id tenan
 	return source.Of(id).Derived(), nil
 }
 
-// readOnce remembers the last object that was read. limits.Source.Of ignores the overrides if the store takes
+// readOnce caches the last object that was read. limits.Source.Of ignores the overrides if the store takes
 // more than a second, which would give wrong weights without an error.
 type readOnce struct {
 	backend.Store
