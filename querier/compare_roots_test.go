@@ -12,6 +12,31 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
+// TestRootOfSharedSpans has a client span and a server span without a parent, which share their ID and their
+// start. The service and then the name decide which is the root, for every query and every kind of source.
+func TestRootOfSharedSpans(t *testing.T) {
+	seed := testseed.New(t)
+	for round := range 8 {
+		rng := rand.New(rand.NewPCG(seed, uint64(round)))
+		var spans []*oSpan
+		for n := range 12 {
+			root := &oSpan{trace: [16]byte{15: byte(n + 1)}, id: [8]byte{7: 1}, service: "a", name: "get", kind: 2 + n%2, start: base, end: base + 1}
+			other := *root
+			if other.kind, other.name = 3-n%2, "put"; n%4 < 2 {
+				other.service, other.name = "b", "delete"
+			}
+			spans = append(spans, root, &other)
+		}
+		q := newQuerier(mix(t, rng, pushesOf(t, rng, spans), newCache(t, rng)))
+		for _, text := range []string{`{ rootName = "get" && rootServiceName = "a" } | count_over_time()`, `{ } | count_over_time() by (rootName, rootServiceName)`} {
+			a, err := q.QueryMetrics(t.Context(), tenant.Single, &traceql.MetricsRequest{Query: parse(t, text), Start: base - 1, End: base + 60e9, Instant: true})
+			if err != nil || len(a.Series) != 1 || a.Series[0].Points[0].Value != 24 {
+				t.Fatalf("round %d: %s: %v, %+v", round, text, err, a.Series)
+			}
+		}
+	}
+}
+
 // TestCompareRoots spreads traces with zero, one or several roots over blocks and remote sources, with
 // some duplicates. It counts by hand which root the spans on each side of compare() have. Traces are large
 // and values are few, so that the query is pushed down.

@@ -1,6 +1,9 @@
 package scan
 
 import (
+	"cmp"
+	"strings"
+
 	"github.com/clewtrace/clew/engine/datum"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -50,10 +53,7 @@ func (r *Scan) TraceField(i traceql.Intrinsic) (func(t int) traceql.Value, error
 	}
 	return func(t int) traceql.Value {
 		if row := root(t); row >= 0 {
-			if n := column.Number(row); n >= 0 {
-				v := column.Value(n)
-				return datum.FromAttribute(&v)
-			}
+			return valueAt(column, row)
 		}
 		return traceql.Value{}
 	}, nil
@@ -85,20 +85,51 @@ func (r *Scan) Roots() (func(t int) int, error) {
 	if err != nil {
 		return nil, err
 	}
-	first, starts := parentless.All, start.Ints()
-	return func(t int) int {
-		from, to := r.Bounds(t)
-		root := NextRow(first, from)
-		if root < 0 || root >= to {
-			return -1
-		}
-		for row := NextRow(first, root+1); row >= 0 && row < to; row = NextRow(first, row+1) {
-			if uint64(starts[row]) < uint64(starts[root]) || starts[row] == starts[root] && SpanIDAt(id, row) < SpanIDAt(id, root) {
-				root = row
+	if err := r.FindTraces(); err != nil {
+		return nil, err
+	}
+	first, starts, roots := parentless.All, start.Ints(), make([]int32, len(r.Traces.IDs))
+	row := NextRow(first, 0)
+	for t := range roots {
+		_, to := r.Bounds(t)
+		for roots[t] = -1; row >= 0 && row < to; row = NextRow(first, row+1) {
+			order := -1
+			if root := int(roots[t]); root >= 0 {
+				order = cmp.Or(cmp.Compare(uint64(starts[row]), uint64(starts[root])), cmp.Compare(SpanIDAt(id, row), SpanIDAt(id, root)))
+			}
+			if order == 0 { // a client and a server span that share their ID, as Zipkin's may
+				if order, err = r.compareNames(row, int(roots[t])); err != nil {
+					return nil, err
+				}
+			}
+			if order < 0 {
+				roots[t] = int32(row)
 			}
 		}
-		return root
-	}, nil
+	}
+	return func(t int) int { return int(roots[t]) }, nil
+}
+
+// compareNames orders two rows by service, and then by name.
+func (r *Scan) compareNames(a, b int) (int, error) {
+	for _, of := range []storage.FieldOf{storage.OfService, storage.OfName} {
+		column, err := r.Column(storage.Field{Of: of})
+		if err != nil {
+			return 0, err
+		}
+		if order := strings.Compare(valueAt(column, a).S, valueAt(column, b).S); order != 0 {
+			return order, nil
+		}
+	}
+	return 0, nil
+}
+
+func valueAt(column storage.Column, row int) traceql.Value {
+	if n := column.Number(row); n >= 0 {
+		v := column.Value(n)
+		return datum.FromAttribute(&v)
+	}
+	return traceql.Value{}
 }
 
 // ParentlessRows returns the spans that have no parent ID. The result must not be modified.
