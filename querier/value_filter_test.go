@@ -327,7 +327,8 @@ func TestValueFilterReads(t *testing.T) {
 		}
 		return a.Plan[len(a.Plan)-1].Bytes
 	}
-	if absent, scan := counting(`{ has("nothing") } | rate()`), counting(`{ has("nothing") || duration > 1h } | rate()`); absent > 4*piece || scan < 20*piece {
+	// Only the cache merges concurrent reads. Without it, each row group and the prefetch may read the piece.
+	if absent, scan := counting(`{ has("nothing") } | rate()`), counting(`{ has("nothing") || duration > 1h } | rate()`); absent > header+5*piece || scan < 20*piece {
 		t.Errorf("metrics of an absent value cost %d bytes, and a scan %d", absent, scan)
 	}
 
