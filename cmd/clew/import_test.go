@@ -1,16 +1,19 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	it "github.com/clewtrace/clew/cmd/internal/importer/importertest"
+	"github.com/clewtrace/clew/cmd/internal/importer/tempo/tempotest"
 	"github.com/clewtrace/clew/storage/backend/s3"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
@@ -78,6 +81,29 @@ func TestImportFilesAndJaeger(t *testing.T) {
 		if n := spansOfLastDays(t, addr); n != 12 {
 			t.Errorf("%d spans count", n)
 		}
+	})
+}
+
+func TestImportsShowProgress(t *testing.T) {
+	shows := func(want, dataDir string, args ...string) {
+		t.Helper()
+		out, err := clew(t, append([]string{"import", "--data-dir", dataDir, "--progress", "1ms"}, args...)...)
+		if err != nil || !regexp.MustCompile(`(?m)^\d+s: `+want+`$`).MatchString(out) {
+			t.Errorf("%q: %v, want %q in:\n%s", args, err, want, out)
+		}
+	}
+	tempo, at := t.TempDir(), time.Now().Add(-time.Hour)
+	block := filepath.Join(tempo, "single-tenant", "0b6f3c1e-7a52-4d0e-9c41-5e8a2f6d7b90")
+	data, _ := tempotest.V5.File(2, 50, at)
+	it.Must(0, errors.Join(os.MkdirAll(block, 0o700), os.WriteFile(filepath.Join(block, "data.parquet"), data, 0o600),
+		os.WriteFile(filepath.Join(block, "meta.json"), []byte(tempotest.V5.Meta(at)), 0o600)))
+	shows(`1 of 1 block; 200 spans read, [\d,]+ a second; 200 imported`, t.TempDir(), "tempo", tempo)
+
+	c := testConfig(t)
+	c.SelfTracing.Enabled = false
+	shows(`1 of 1 file; 60 spans read, [\d,]+ a second; 60 imported`, c.DataDir, "files", oldSpans(t))
+	runFor(t, c, func(addr map[string]string) {
+		shows(`\d+ of \d+ [\w -]+; \d+ spans read, [\d,]+ a second; 6 imported`, t.TempDir(), "jaeger", addr["ports.jaeger"], "--rate", "1000", "--start", "now-25h")
 	})
 }
 

@@ -417,6 +417,19 @@ func TestMemoryIsBounded(t *testing.T) {
 	}
 }
 
+func TestProgressWhileItRuns(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		f := newFixture(t)
+		slow := func() error { time.Sleep(4 * time.Second); return nil }
+		j := it.Must(New(t.Context(), f.Options))
+		j.Select([]Unit{then(f.unit("a", ago(1, day), ago(2, day)), slow), then(f.unit("b", ago(3, 2*day)), slow), then(f.unit("c", ago(4, 3*day)), slow)})
+		stop := (&Printer{Progress: &f.printed, Unit: "block"}).Follow(j, 5*time.Second)
+		it.Must(j.Run(t.Context()))
+		stop()
+		f.says("5s: 1 of 3 blocks; 3 spans read", "2 imported\n10s: 2 of 3 blocks; 4 spans read", "3 imported\n12s: 3 of 3 blocks; 4 spans read", "4 imported\n")
+	})
+}
+
 func TestDryRunWritesNothing(t *testing.T) {
 	f := newFixture(t)
 	f.DryRun = true

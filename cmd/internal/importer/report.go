@@ -89,7 +89,8 @@ func (p *Printer) Plan(j *Job) {
 	p.Line("Reads", "%s", Counted(plan.ToRead, p.Unit))
 }
 
-// Follow writes a line of progress at every interval, until stop is called.
+// Follow writes a line of progress at every interval, until stop is called. If the job took longer than one
+// interval, stop writes a last line.
 func (p *Printer) Follow(j *Job, interval time.Duration) (stop func()) {
 	if interval <= 0 {
 		return func() {}
@@ -102,13 +103,23 @@ func (p *Printer) Follow(j *Job, interval time.Duration) (stop func()) {
 			case <-done:
 				return
 			case <-time.After(interval):
+				p.progress(j, time.Since(began))
 			}
-			took, read := time.Since(began), j.Progress.Read.Load()
-			fmt.Fprintf(p.Progress, "%s: %s of %s; %s read, %s a second; %s imported\n", took.Round(time.Second), status.Count(j.Progress.Units.Load()).Text,
-				Counted(j.Plan.ToRead, p.Unit), Counted(read, "span"), status.Count(int64(float64(read)/took.Seconds())).Text, status.Count(j.Progress.Imported.Load()).Text)
 		}
 	})
-	return func() { close(done); wg.Wait() }
+	return func() {
+		close(done)
+		wg.Wait()
+		if took := time.Since(began); took > interval {
+			p.progress(j, took)
+		}
+	}
+}
+
+func (p *Printer) progress(j *Job, took time.Duration) {
+	read := j.Progress.Read.Load()
+	fmt.Fprintf(p.Progress, "%s: %s of %s; %s read, %s a second; %s imported\n", took.Round(time.Second), status.Count(j.Progress.Units.Load()).Text,
+		Counted(j.Plan.ToRead, p.Unit), Counted(read, "span"), status.Count(int64(float64(read)/took.Seconds())).Text, status.Count(j.Progress.Imported.Load()).Text)
 }
 
 // Result writes the counts of a job that has ended.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/importer"
 	it "github.com/clewtrace/clew/cmd/internal/importer/importertest"
+	"github.com/clewtrace/clew/cmd/internal/importer/tempo/tempotest"
 	"github.com/clewtrace/clew/distributor/otlpjson"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -38,7 +39,7 @@ func recordedFolder(t testing.TB) string {
 	return ""
 }
 
-func readRecorded(t testing.TB, e encoding) []byte {
+func readRecorded(t testing.TB, e tempotest.Encoding) []byte {
 	store := it.Must(local.OpenReadOnly(vfs.ReadOnly{}, filepath.Join(recordedFolder(t), string(e))))
 	defer store.Close()
 	out := &it.Output{}
@@ -74,7 +75,7 @@ func TestBlocksOfRealTempo(t *testing.T) {
 		}
 	}
 	want := it.Identities(it.Must(proto.Marshal(sent)))
-	for _, e := range []encoding{v4, v5} {
+	for _, e := range []tempotest.Encoding{v4, v5} {
 		got, wrong := it.Identities(readRecorded(t, e)), 0
 		for id, n := range got {
 			if n != 1 || want[id] == 0 {
@@ -95,7 +96,7 @@ func BenchmarkImport(b *testing.B) {
 	for b.Loop() {
 		store := it.Must(local.Open(vfs.NewMemory(), "store"))
 		job := it.Must(importer.New(b.Context(), importer.Options{Store: store, Manifests: it.Must(manifest.Open(store, manifest.Options{})), Tenant: "acme",
-			Limits: &limits.Limits{}, Policy: &retention.Policy{Default: retention.Forever}, Now: time.Now(), Range: importer.Always, MemoryBytes: 256 << 20}))
+			Limits: &limits.Limits{}, Policy: &retention.Policy{Default: retention.Forever}, Now: time.Now(), Range: importer.Always, MemoryBytes: 256 << 20, Checkpoint: time.Minute}))
 		job.Select(units)
 		spans += it.Must(job.Run(b.Context())).Imported
 		store.Close()
