@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
 	"github.com/clewtrace/clew/cmd/internal/conf"
 	"github.com/clewtrace/clew/storage/setting"
 )
@@ -124,4 +125,17 @@ func (c *config) report(w io.Writer, m memoryLimit) error {
 		}
 	}
 	return nil
+}
+
+// inspectConfig implements inspect.ConfigFlags.
+func inspectConfig(f *pflag.FlagSet) func() (*inspect.Config, error) {
+	var o configFlags
+	o.register(f)
+	return func() (*inspect.Config, error) {
+		c, err := o.load(f)
+		if err != nil {
+			return nil, err
+		}
+		return &inspect.Config{Storage: c.Storage, DataDir: c.DataDir, IngesterDir: c.ingesterDir(), TempoPort: c.Ports.Tempo}, nil
+	}
 }

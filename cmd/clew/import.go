@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/clewtrace/clew/cmd/internal/importer"
+	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/compactor/retentionfile"
 	"github.com/clewtrace/clew/frontend/deletions"
 	"github.com/clewtrace/clew/ruler/stored"
@@ -149,7 +150,7 @@ func (r *importRun) run(ctx context.Context, imports func() error) error {
 	}
 	err := errors.Join(imports(), r.closeAll())
 	if err == nil && r.problems > 0 {
-		return fmt.Errorf("parts of the source could not be read (%s, named above); the rest is not affected", plural(r.problems, "problem"))
+		return fmt.Errorf("parts of the source could not be read (%s, named above); the rest is not affected", status.Plural(r.problems, "problem"))
 	}
 	return err
 }

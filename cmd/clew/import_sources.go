@@ -91,9 +91,9 @@ func (o *tempoImport) run(cmd *cobra.Command, where string) error {
 					if err != nil {
 						return nil, "", err
 					}
-					summary := fmt.Sprintf("%s, %s, %s", plural(len(t.Units), "block"), importer.Counted(t.Traces, "trace"), status.Bytes(t.Bytes).Text)
+					summary := fmt.Sprintf("%s, %s, %s", status.Plural(len(t.Units), "block"), status.Plural(t.Traces, "trace"), status.Bytes(t.Bytes).Text)
 					if t.Compacted > 0 {
-						summary += fmt.Sprintf(", and %s that Tempo has replaced", plural(t.Compacted, "block"))
+						summary += fmt.Sprintf(", and %s that Tempo has replaced", status.Plural(t.Compacted, "block"))
 					}
 					return t.Units, summary, nil
 				}})
@@ -238,7 +238,7 @@ func (o *jaegerImport) run(cmd *cobra.Command, address string) error {
 					return nil, "", errors.New("this tenant keeps spans forever, so give the time of Jaeger's oldest trace with --start")
 				}
 				units, err := source.Units(wanted)
-				return units, plural(len(source.Services), "service") + ". Jaeger cannot count its spans, so times that are left out have no counts", err
+				return units, status.Plural(len(source.Services), "service") + ". Jaeger cannot count its spans, so times that are left out have no counts", err
 			}})
 	})
 }
@@ -298,7 +298,7 @@ Jaeger and Zipkin. A file may be compressed with gzip, zstd or bzip2.
 			}
 			return r.run(cmd.Context(), func() error {
 				return r.into(cmd.Context(), id, importSource{name: "files", unit: "file", list: func(importer.Range) ([]importer.Unit, string, error) {
-					return files.Units, fmt.Sprintf("%s, %s", plural(len(files.Units), "file"), status.Bytes(files.Bytes).Text), nil
+					return files.Units, fmt.Sprintf("%s, %s", status.Plural(len(files.Units), "file"), status.Bytes(files.Bytes).Text), nil
 				}})
 			})
 		},

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 )
 
@@ -34,7 +35,7 @@ func inspectS3(t *testing.T, srv *s3test.Server, limited int) {
 		if code, body, _ := ask(t, "PATCH", "http://"+addr["ports.tempo"]+"/api/overrides", "acme", "", `{"query":{"max_results":9}}`); code != limited {
 			t.Errorf("set a limit: %d %s, want %d", code, body, limited)
 		}
-		r, err := inspected[storeReport](t, append([]string{"bucket", "--verify"}, flags...)...)
+		r, err := inspected[inspect.StoreReport](t, append([]string{"bucket", "--verify"}, flags...)...)
 		if err != nil || !strings.Contains(r.Store, srv.Bucket) || r.Cluster == "" || len(r.Tenants) != 1 || r.Tenants[0].Live.Blocks != 1 || r.Tenants[0].Spans != 10 ||
 			len(r.Unlisted)+len(r.Unknown)+len(r.Damage) != 0 {
 			t.Fatalf("%v, %+v", err, r)
@@ -42,7 +43,7 @@ func inspectS3(t *testing.T, srv *s3test.Server, limited int) {
 		if out, err := clew(t, append([]string{"inspect", "manifest", "--pin", "copy"}, flags...)...); err != nil || !strings.Contains(out, "acme: version ") {
 			t.Errorf("pin beside the process: %v\n%s", err, out)
 		}
-		if m, err := inspected[manifestsReport](t, append([]string{"manifest", "--verify"}, flags...)...); err != nil || len(m) != 1 || len(m[0].Pins) != 1 || m[0].RootBytes == 0 {
+		if m, err := inspected[inspect.ManifestsReport](t, append([]string{"manifest", "--verify"}, flags...)...); err != nil || len(m) != 1 || len(m[0].Pins) != 1 || m[0].RootBytes == 0 {
 			t.Errorf("%v, %+v", err, m)
 		}
 	})
@@ -62,9 +63,9 @@ func TestInspectBucket(t *testing.T) {
 		}
 	})
 	args := []string{"bucket", "--data-dir", c.DataDir}
-	look := func(more ...string) (r storeReport, err error) {
+	look := func(more ...string) (r inspect.StoreReport, err error) {
 		t.Helper()
-		return inspected[storeReport](t, append(args, more...)...)
+		return inspected[inspect.StoreReport](t, append(args, more...)...)
 	}
 	if r, err := look("--verify"); err != nil || len(r.Tenants) != 2 || r.Tenants[0].Live.Blocks != 1 || r.Tenants[0].OldestSpan.IsZero() || len(r.Unlisted)+len(r.Unknown) != 0 {
 		t.Fatalf("%v, %+v", err, r)
@@ -78,7 +79,7 @@ func TestInspectBucket(t *testing.T) {
 	if r, err := look(); err != nil || len(r.Damage) != 0 {
 		t.Errorf("%v, %v", err, r.Damage)
 	}
-	if r, err := look("--verify"); !errors.Is(err, errDamage) || len(r.Damage) == 0 || !strings.HasPrefix(r.Damage[0], "acme: block ") {
+	if r, err := look("--verify"); !errors.Is(err, inspect.ErrDamage) || len(r.Damage) == 0 || !strings.HasPrefix(r.Damage[0], "acme: block ") {
 		t.Errorf("%v, %v", err, r.Damage)
 	}
 	if err := os.Remove(filepath.Join(blocks[0], "bloom-0")); err != nil {

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
 )
 
 // inspected runs an inspect command and reads its JSON form.
@@ -34,13 +36,13 @@ func TestInspectManifest(t *testing.T) {
 		if code, body := send(t, "POST", ops+"/flush", ""); code != 200 {
 			t.Fatalf("flush: %d %s", code, body)
 		}
-		if got, err := inspected[manifestsReport](t, append(args, "--verify")...); err != nil || len(got) != 2 || len(got[0].Blocks) != 1 || got[0].Spans != 10 || got[0].RootBytes == 0 {
+		if got, err := inspected[inspect.ManifestsReport](t, append(args, "--verify")...); err != nil || len(got) != 2 || len(got[0].Blocks) != 1 || got[0].Spans != 10 || got[0].RootBytes == 0 {
 			t.Errorf("%v, %+v", err, got)
 		}
 		if code, body := send(t, "PUT", ops+"/pins/copy", ""); code != 200 || !strings.Contains(body, "acme: version ") || !strings.Contains(body, "1 pin\n") {
 			t.Errorf("pin: %d %s", code, body)
 		}
-		if got, err := inspected[manifestsReport](t, acme...); err != nil || len(got) != 1 || len(got[0].Pins) != 1 || got[0].Pins[0].Name != "copy" {
+		if got, err := inspected[inspect.ManifestsReport](t, acme...); err != nil || len(got) != 1 || len(got[0].Pins) != 1 || got[0].Pins[0].Name != "copy" {
 			t.Errorf("%v, %+v", err, got)
 		}
 		if _, err := clew(t, append([]string{"inspect"}, append(args, "--unpin", "copy")...)...); err == nil || !strings.Contains(err.Error(), "/pins/NAME") {
@@ -62,7 +64,7 @@ func TestInspectManifest(t *testing.T) {
 		t.Fatal(blocks, err)
 	}
 	flip(t, filepath.Join(c.DataDir, "store", "acme", "manifest", "root"))
-	if got, err := inspected[manifestsReport](t, args...); !errors.Is(err, errDamage) || len(got) != 2 || len(got[0].Damage) != 1 || len(got[1].Damage) != 0 {
+	if got, err := inspected[inspect.ManifestsReport](t, args...); !errors.Is(err, inspect.ErrDamage) || len(got) != 2 || len(got[0].Damage) != 1 || len(got[1].Damage) != 0 {
 		t.Errorf("a damaged root: %v, %+v", err, got)
 	}
 	if out, err := change(append(acme, "--rebuild", "--replace")...); err != nil || !strings.Contains(out, "1 block\n") {
@@ -71,10 +73,10 @@ func TestInspectManifest(t *testing.T) {
 	if err := os.Remove(blocks[0]); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := inspected[manifestsReport](t, acme...); err != nil || len(got[0].Blocks) != 1 {
+	if got, err := inspected[inspect.ManifestsReport](t, acme...); err != nil || len(got[0].Blocks) != 1 {
 		t.Errorf("%v, %+v", err, got)
 	}
-	if got, err := inspected[manifestsReport](t, append(acme, "--verify")...); !errors.Is(err, errDamage) || len(got[0].Damage) != 1 {
+	if got, err := inspected[inspect.ManifestsReport](t, append(acme, "--verify")...); !errors.Is(err, inspect.ErrDamage) || len(got[0].Damage) != 1 {
 		t.Errorf("a block without its meta.json: %v, %+v", err, got)
 	}
 	for _, wrong := range [][]string{{"--rebuild"}, {"--replace"}, {"--tenant", "a", "--rebuild", "--pin", "x"}, {"--tenant", "a/b"}} {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
 	"github.com/clewtrace/clew/storage/block"
 )
 
@@ -81,12 +82,12 @@ func TestInspectBlockVerify(t *testing.T) {
 	}
 	flip(t, filepath.Join(folder, "data.parquet"))
 	out, err = clew(t, args...)
-	if !errors.Is(err, errDamage) || !strings.Contains(out, "\ndata.parquet: checksum mismatch") || !strings.Contains(out, "\ndata.parquet: row group ") {
+	if !errors.Is(err, inspect.ErrDamage) || !strings.Contains(out, "\ndata.parquet: checksum mismatch") || !strings.Contains(out, "\ndata.parquet: row group ") {
 		t.Errorf("%v\n%s", err, out)
 	}
 	out, err = clew(t, append(args, "--output", "json")...)
 	var data struct{ Damage []string }
-	if e := json.Unmarshal([]byte(out), &data); e != nil || !errors.Is(err, errDamage) || len(data.Damage) != 2 {
+	if e := json.Unmarshal([]byte(out), &data); e != nil || !errors.Is(err, inspect.ErrDamage) || len(data.Damage) != 2 {
 		t.Errorf("%v, %v\n%s", e, err, out)
 	}
 }
@@ -119,7 +120,7 @@ func TestInspectWAL(t *testing.T) {
 		t.Fatal(err)
 	}
 	args := []string{"inspect", "wal", "--data-dir", dir}
-	read := func(args ...string) (r walReport, err error) {
+	read := func(args ...string) (r inspect.WALReport, err error) {
 		out, err := clew(t, append(args, "--output", "json")...)
 		if e := json.Unmarshal([]byte(out), &r); e != nil {
 			t.Fatalf("%v, %v\n%s", e, err, out)
@@ -138,7 +139,7 @@ func TestInspectWAL(t *testing.T) {
 	if r, err := read(args...); err != nil || len(r.Damage) != 1 {
 		t.Errorf("%v, damage %+v", err, r.Damage)
 	}
-	if _, err := read(append(args, "--verify")...); !errors.Is(err, errDamage) {
+	if _, err := read(append(args, "--verify")...); !errors.Is(err, inspect.ErrDamage) {
 		t.Errorf("--verify of a damaged log: %v", err)
 	}
 	if _, err := clew(t, "inspect", "wal", "--data-dir", t.TempDir()); err == nil {

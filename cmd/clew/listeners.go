@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+
+	"github.com/clewtrace/clew/cmd/internal/httphead"
 )
 
 // listener is one port and what it serves.
@@ -76,32 +78,30 @@ func (p *process) openGRPCBeside(name, key string, port int, s *grpc.Server, toH
 		if secure := p.secure(tls.RequireAndVerifyClientCert); secure != nil {
 			l = tls.NewListener(l, secure)
 		}
-		p.listeners = append(p.listeners, newGRPCListener(answerHTTP1(l, toHTTP1), name, key, s))
+		p.listeners = append(p.listeners, newGRPCListener(httphead.AnswerHTTP1(l, toHTTP1), name, key, s))
 	}
 	return err
 }
 
-const readHeaderTimeout = 10 * time.Second
-
 // newHTTPServer returns a server with timeouts for headers, bodies and idle connections.
-func newHTTPServer(h http.Handler, secure *tls.Config, limit headLimit) *http.Server {
+func newHTTPServer(h http.Handler, secure *tls.Config, limit httphead.Limit) *http.Server {
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
 	protocols.SetUnencryptedHTTP2(true)
 	protocols.SetHTTP2(true)
 	return &http.Server{
-		Handler: limit.handler(h), Protocols: protocols, TLSConfig: secure.Clone(), ConnState: trackHead,
-		ReadHeaderTimeout: readHeaderTimeout, ReadTimeout: 2 * time.Minute, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: limit.bytes() + http2Allowance,
+		Handler: limit.Handler(h), Protocols: protocols, TLSConfig: secure.Clone(), ConnState: httphead.Track,
+		ReadHeaderTimeout: httphead.Timeout, ReadTimeout: 2 * time.Minute, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: limit.Bytes() + httphead.HTTP2Allowance,
 	}
 }
 
 // newHTTPListener serves a handler, with TLS unless secure is nil.
-func newHTTPListener(l net.Listener, name, key string, h http.Handler, secure *tls.Config, limit headLimit) *listener {
+func newHTTPListener(l net.Listener, name, key string, h http.Handler, secure *tls.Config, limit httphead.Limit) *listener {
 	s := newHTTPServer(h, secure, limit)
 	return &listener{
 		name: name, key: key, socket: l,
 		serve: func() error {
-			if err := s.Serve(limit.listener(l, secure)); !errors.Is(err, http.ErrServerClosed) {
+			if err := s.Serve(limit.Listener(l, secure)); !errors.Is(err, http.ErrServerClosed) {
 				return fmt.Errorf("%s: %w", name, err)
 			}
 			return nil
@@ -134,4 +134,8 @@ func newGRPCListener(l net.Listener, name, key string, s *grpc.Server) *listener
 			}
 		},
 	}
+}
+
+func (c *config) headLimit() httphead.Limit {
+	return httphead.Limit(min(c.Frontend.MaxURLBytes, 1<<30))
 }

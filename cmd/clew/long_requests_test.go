@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"github.com/clewtrace/clew/cmd/internal/httphead"
 	"github.com/clewtrace/clew/frontend/jaegerapi"
 	"github.com/clewtrace/clew/frontend/tempoapi"
 )
@@ -92,7 +93,7 @@ func TestTooLongQueriesNameTheLimit(t *testing.T) {
 					if code, body, err := sendWhole(addr[to[0]], to[0] == "remote", short, long); code != 414 || !strings.Contains(body, key) {
 						t.Errorf("%s, %d bytes: %d %.200s %v", to, size, code, body, err)
 					}
-					if size > http2Allowance {
+					if size > httphead.HTTP2Allowance {
 						return
 					}
 					scheme := map[bool]string{false: "http://", true: "https://"}[to[0] == "remote"]

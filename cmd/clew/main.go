@@ -14,6 +14,10 @@ import (
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/grpclog"
+
+	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
+	"github.com/clewtrace/clew/cmd/internal/commands/requests"
+	"github.com/clewtrace/clew/cmd/internal/commands/traffic"
 )
 
 func main() {
@@ -51,7 +55,7 @@ process, stores its data in ./clew-data and listens on localhost only.`,
 	root.Version = readBuildInfo().String()
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.Flags().AddFlagSet(run.Flags())
-	root.AddCommand(run, newLoadCommand(), newVerifyCommand(), newInspectCommand(), newStoreCommand(), newImportCommand(), newArchiveCommand(), newDeleteCommand(), newRetentionCommand(), newSQLCommand(), newExportCommand(), newConfigCommand(), newHashCommand(), newLeaveCommand(), newVersionCommand(), newManCommand())
+	root.AddCommand(run, traffic.NewLoadCommand(), traffic.NewVerifyCommand(), inspect.NewCommand(inspectConfig), newStoreCommand(), newImportCommand(), requests.NewArchiveCommand(), requests.NewDeleteCommand(), newRetentionCommand(), newSQLCommand(), newExportCommand(), newConfigCommand(), newHashCommand(), newLeaveCommand(), newVersionCommand(), newManCommand())
 	completeValues(root)
 	return root
 }

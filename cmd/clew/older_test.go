@@ -14,6 +14,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
@@ -30,7 +31,7 @@ func TestOlderData(t *testing.T) {
 	c.DataDir, c.Multitenancy, c.SelfTracing.Enabled = filepath.Join(dir, "data"), true, false
 	c.Compactor.Retention = 0 // the spans grow old
 
-	lists, err := inspected[manifestsReport](t, "manifest", "--verify", "--data-dir", c.DataDir)
+	lists, err := inspected[inspect.ManifestsReport](t, "manifest", "--verify", "--data-dir", c.DataDir)
 	if err != nil || len(lists) != 2 {
 		t.Fatalf("lists of blocks: %v, %+v", err, lists)
 	}

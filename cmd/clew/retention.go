@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/compactor/retentionfile"
 	"github.com/clewtrace/clew/querier/thin"
@@ -39,7 +40,7 @@ the long run at the current traffic. Spans that are not in a block yet are left 
 	f := try.Flags()
 	f.StringVar(&o.tenant, "tenant", "", "read only this tenant")
 	f.Var(setting.Duration{To: &o.since}, "since", "read only the blocks that were stored within this time; 0 means all")
-	f.StringVar(&o.output, "output", "text", "output format: text or json")
+	f.StringVar(&o.Format, "output", "text", "output format: text or json")
 	o.config.register(f)
 	cmd := &cobra.Command{Use: "retention", Short: "Try retention rules", Args: cobra.NoArgs}
 	cmd.AddCommand(try)
@@ -59,7 +60,8 @@ func (c *config) checkRetentionRules() error {
 
 // retentionTrial is a run of clew retention try.
 type retentionTrial struct {
-	inspectFlags
+	status.Output
+	config configFlags
 	tenant string
 	since  time.Duration
 }
@@ -87,8 +89,8 @@ type triedRule struct {
 }
 
 func (o *retentionTrial) run(cmd *cobra.Command, path string) error {
-	if o.output != "text" && o.output != "json" { // before all blocks are read
-		return fmt.Errorf("--output %s: want text or json", o.output)
+	if err := o.Check(); err != nil { // before all blocks are read
+		return err
 	}
 	file, err := retentionfile.Read(path)
 	if err != nil {
@@ -103,7 +105,7 @@ func (o *retentionTrial) run(cmd *cobra.Command, path string) error {
 		return err
 	}
 	defer store.Close()
-	manifests, err := openManifests(store)
+	manifests, err := inspect.OpenManifests(store)
 	if err != nil {
 		return err
 	}
@@ -142,7 +144,7 @@ func (o *retentionTrial) run(cmd *cobra.Command, path string) error {
 		all, v.Sections = append(all, t), append(v.Sections, t.section())
 	}
 	v.Data = all
-	return o.print(cmd, v)
+	return o.Print(cmd.OutOrStdout(), v)
 }
 
 func (o *retentionTrial) try(ctx context.Context, blocks *blocklist.List, id tenant.ID, p *retention.Policy) (*triedTenant, error) {
@@ -211,11 +213,11 @@ func (t *triedTenant) section() status.Section {
 		return status.Cell{Text: strconv.FormatFloat(100*share, 'g', 3, 64) + " %", Number: true}
 	}
 	amount := func(a thin.Amount) string {
-		return fmt.Sprintf("%s, %s, %s", plural(a.Traces, "trace"), plural(a.Spans, "span"), size(&a.Bytes).Text)
+		return fmt.Sprintf("%s, %s, %s", status.Plural(a.Traces, "trace"), status.Plural(a.Spans, "span"), size(&a.Bytes).Text)
 	}
 	table := &status.Table{Columns: []string{"Rule", "Query", "Share", "Retention", "Traces", "Spans", "Of all spans", "Size", "Removed now", "In the long run"}}
 	for _, r := range t.Rules {
-		query := keyCell(cmp.Or(r.Query, "–"))
+		query := status.Key(cmp.Or(r.Query, "–"))
 		table.Rows = append(table.Rows, []status.Cell{status.Text(r.Name), query, percent(r.Share), status.Text(r.Retention), status.Count(r.Matched.Traces), status.Count(r.Matched.Spans),
 			percent(float64(r.Matched.Spans) / float64(max(t.Stored.Spans, 1))), size(&r.Matched.Bytes), size(&r.Ended.Bytes), size(r.LongRun)})
 	}
@@ -230,7 +232,7 @@ func (t *triedTenant) section() status.Section {
 		result += fmt.Sprintf(": they add %.0f %%", 100*(*t.LongRun / *t.Without - 1))
 	}
 	return status.Section{Title: "Tenant " + string(t.Tenant), Note: "Sizes are estimated from the numbers of spans. The rollups of removed spans come on top.", Table: table, Facts: []status.Fact{
-		{Name: "Read", Value: status.Text(plural(t.Blocks, "block") + ": " + amount(t.Stored))},
+		{Name: "Read", Value: status.Text(status.Plural(t.Blocks, "block") + ": " + amount(t.Stored))},
 		{Name: "Removed now", Value: status.Text(amount(t.Ended))},
 		{Name: "Traffic", Value: status.Text(size(&t.BytesPerDay).Text + " a day")},
 		{Name: "In the long run", Value: status.Text(result)},

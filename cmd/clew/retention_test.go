@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/querier/thin"
@@ -88,7 +89,7 @@ func TestAnswersAfterThinning(t *testing.T) {
 	c := testConfig(t)
 	c.Multitenancy, c.SelfTracing.Enabled, c.Compactor.Retention = true, false, 0
 	at := thinnedStore(t, c.DataDir)
-	reports, err := inspected[manifestsReport](t, "manifest", "--data-dir", c.DataDir, "--verify")
+	reports, err := inspected[inspect.ManifestsReport](t, "manifest", "--data-dir", c.DataDir, "--verify")
 	if err != nil || len(reports) != 3 || reports[1].Tenant != "thinned" || reports[1].Spans > reports[2].Spans/2 {
 		t.Fatalf("%v: %+v", err, reports)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/offline"
 	"github.com/clewtrace/clew/cmd/internal/sqlviews"
+	"github.com/clewtrace/clew/cmd/internal/status"
 )
 
 func newSQLCommand() *cobra.Command {
@@ -49,7 +50,7 @@ func printViews(cmd *cobra.Command, o *offlineFlags, location string) error {
 			return err
 		}
 		fmt.Fprintf(cmd.ErrOrStderr(), "The views read %s of tenant %s and hide %s. Spans that are not in a block yet are missing.\n",
-			plural(sum.Blocks, "block"), r.Tenant, plural(sum.Hidden, "row"))
+			status.Plural(sum.Blocks, "block"), r.Tenant, status.Plural(sum.Hidden, "row"))
 		return nil
 	})
 }

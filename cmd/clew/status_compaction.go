@@ -51,7 +51,7 @@ func retentionCell(t *compactor.Tenant) status.Cell {
 		text = seconds(t.Retention).String()
 	}
 	if t.Rules > 0 {
-		text += " at most, by " + plural(t.Rules, "rule")
+		text += " at most, by " + status.Plural(t.Rules, "rule")
 	}
 	pending := !t.RulesPendingUntil.IsZero()
 	if pending {

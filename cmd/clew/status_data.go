@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/setting"
@@ -12,21 +13,21 @@ import (
 
 // logStatus is the state of the WAL, as /status/log shows it.
 type logStatus struct {
-	Dir       string         `json:"dir"`
-	Segments  int            `json:"segments"`
-	Bytes     int64          `json:"bytes"`
-	LiveBytes int64          `json:"live_bytes"` // not in a block yet
-	MaxBytes  setting.Bytes  `json:"max_bytes"`
-	MinFree   setting.Bytes  `json:"min_free_bytes"`
-	Refusing  bool           `json:"refusing"` // a disk budget is exhausted
-	Replaying bool           `json:"replaying"`
-	Next      uint64         `json:"next"`   // position of the next record
-	Synced    uint64         `json:"synced"` // all earlier positions are fsynced
-	Fsyncs    int            `json:"fsyncs"`
-	FsyncP50  float64        `json:"fsync_p50_seconds"` // over the last 1,024 fsyncs
-	FsyncP99  float64        `json:"fsync_p99_seconds"`
-	Kept      []keptStatus   `json:"kept"` // replicas held for other builders
-	Damage    []damageStatus `json:"damage"`
+	Dir       string              `json:"dir"`
+	Segments  int                 `json:"segments"`
+	Bytes     int64               `json:"bytes"`
+	LiveBytes int64               `json:"live_bytes"` // not in a block yet
+	MaxBytes  setting.Bytes       `json:"max_bytes"`
+	MinFree   setting.Bytes       `json:"min_free_bytes"`
+	Refusing  bool                `json:"refusing"` // a disk budget is exhausted
+	Replaying bool                `json:"replaying"`
+	Next      uint64              `json:"next"`   // position of the next record
+	Synced    uint64              `json:"synced"` // all earlier positions are fsynced
+	Fsyncs    int                 `json:"fsyncs"`
+	FsyncP50  float64             `json:"fsync_p50_seconds"` // over the last 1,024 fsyncs
+	FsyncP99  float64             `json:"fsync_p99_seconds"`
+	Kept      []keptStatus        `json:"kept"` // replicas held for other builders
+	Damage    []inspect.WALDamage `json:"damage"`
 }
 
 // keptStatus summarizes the portions that the WAL holds for another builder.
@@ -38,15 +39,6 @@ type keptStatus struct {
 	Bytes       int64  `json:"bytes"`
 }
 
-type damageStatus struct {
-	Segment string `json:"segment"`
-	Offset  int64  `json:"offset"`
-	Bytes   int64  `json:"bytes"`
-	From    uint64 `json:"from"`
-	To      uint64 `json:"to"`
-	Reason  string `json:"reason"`
-}
-
 func (o *ops) logPage(*http.Request) (*status.View, error) {
 	st := o.ingester.Stats()
 	l := st.Log
@@ -54,14 +46,13 @@ func (o *ops) logPage(*http.Request) (*status.View, error) {
 	data := logStatus{
 		Dir: l.Dir, Segments: l.Segments, Bytes: l.Bytes, LiveBytes: l.LiveBytes, MaxBytes: limits.MaxBytes, MinFree: limits.MinFreeBytes,
 		Refusing: l.Full, Replaying: st.Replaying, Next: uint64(l.Next), Synced: uint64(l.Synced),
-		Fsyncs: l.Fsyncs, FsyncP50: l.FsyncP50.Seconds(), FsyncP99: l.FsyncP99.Seconds(), Damage: []damageStatus{}, Kept: []keptStatus{},
+		Fsyncs: l.Fsyncs, FsyncP50: l.FsyncP50.Seconds(), FsyncP99: l.FsyncP99.Seconds(), Damage: inspect.WALDamageOf(st.Damage), Kept: []keptStatus{},
 	}
 	table := &status.Table{Columns: []string{"Segment", "Offset", "Bytes", "Positions", "Reason"}, Empty: "None was found when the WAL was replayed."}
 	if st.Replaying {
 		table.Empty = "The WAL is still being replayed."
 	}
 	for _, d := range st.Damage {
-		data.Damage = append(data.Damage, damageStatus{d.Segment, d.Offset, d.Bytes, uint64(d.From), uint64(d.To), d.Reason})
 		table.Rows = append(table.Rows, []status.Cell{status.Code(d.Segment), status.Count(d.Offset), status.Bytes(d.Bytes),
 			status.Text(fmt.Sprintf("%d to %d", d.From, d.To)), status.Text(d.Reason).BadIf(true)})
 	}

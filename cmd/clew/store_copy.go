@@ -192,12 +192,12 @@ func printCopyProgress(w io.Writer, p *storecopy.Progress, interval time.Duratio
 
 func printCopied(w io.Writer, res *stores.CopyResult, p *storecopy.Progress, from, to *stores.Place) {
 	objects, written := p.Objects.Load(), p.Written.Load()
-	fmt.Fprintf(w, "verified %s, %s: %s written, %s already there\n", plural(int(objects), "object"), status.Bytes(p.Bytes.Load()).Text, status.Count(int(written)).Text, status.Count(int(objects-written)).Text)
+	fmt.Fprintf(w, "verified %s, %s: %s written, %s already there\n", status.Plural(int(objects), "object"), status.Bytes(p.Bytes.Load()).Text, status.Count(int(written)).Text, status.Count(int(objects-written)).Text)
 	if res.Merged {
 		fmt.Fprintln(w, "The destination has kept its own data. Spans that both stores had are counted once.")
 	}
 	if s := res.Source; s.Foreign > 0 {
-		fmt.Fprintf(w, "Not copied: %s outside this store's layout, such as %q.\n", plural(s.Foreign, "object"), s.FirstForeign)
+		fmt.Fprintf(w, "Not copied: %s outside this store's layout, such as %q.\n", status.Plural(s.Foreign, "object"), s.FirstForeign)
 	}
 	switch {
 	case res.WALCopied:

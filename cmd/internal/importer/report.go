@@ -39,18 +39,10 @@ func (p *Printer) Line(label, format string, args ...any) {
 	fmt.Fprintf(p.Out, "  %-10s %s\n", label, fmt.Sprintf(format, args...))
 }
 
-// Counted returns a number with its noun.
-func Counted[T ~int | ~int64](n T, thing string) string {
-	if n != 1 {
-		thing += "s"
-	}
-	return status.Count(n).Text + " " + thing
-}
-
 func timeText(t uint64) string { return time.Unix(0, int64(t)).UTC().Format(time.RFC3339) }
 
 func (s Stored) String() string {
-	return Counted(s.Spans, "span") + " in " + Counted(s.Blocks, "block")
+	return status.Plural(s.Spans, "span") + " in " + status.Plural(s.Blocks, "block")
 }
 
 // Plan writes what the job will read and what it will leave out.
@@ -73,20 +65,20 @@ func (p *Printer) Plan(j *Job) {
 		}
 	}
 	if named > maxRangesNamed {
-		p.Line("Leaves out", "spans in %s that retention rules have thinned", Counted(named-maxRangesNamed, "more period"))
+		p.Line("Leaves out", "spans in %s that retention rules have thinned", status.Plural(named-maxRangesNamed, "more period"))
 	}
 	if from := j.filter.recentFrom; from < j.o.Range.To {
 		p.Line("Leaves out", "spans that started from %s on: they would change %s. Run the import again later, or add --include-recent", timeText(from), p.Watched)
 	}
 	if plan.Tombstones > 0 {
-		p.Line("Leaves out", "the traces and attributes of %s. A deletion by query covers only the traces that it found: repeat it after the import", Counted(plan.Tombstones, "deletion"))
+		p.Line("Leaves out", "the traces and attributes of %s. A deletion by query covers only the traces that it found: repeat it after the import", status.Plural(plan.Tombstones, "deletion"))
 	}
 	for why, n := range plan.Skipped {
 		if n > 0 {
-			p.Line("Skips", "%s: %s", Counted(n, p.Unit), Reason(why))
+			p.Line("Skips", "%s: %s", status.Plural(n, p.Unit), Reason(why))
 		}
 	}
-	p.Line("Reads", "%s", Counted(plan.ToRead, p.Unit))
+	p.Line("Reads", "%s", status.Plural(plan.ToRead, p.Unit))
 }
 
 // Follow writes a line of progress at every interval, until stop is called. If the job took longer than one
@@ -119,26 +111,26 @@ func (p *Printer) Follow(j *Job, interval time.Duration) (stop func()) {
 func (p *Printer) progress(j *Job, took time.Duration) {
 	read := j.Progress.Read.Load()
 	fmt.Fprintf(p.Progress, "%s: %s of %s; %s read, %s a second; %s imported\n", took.Round(time.Second), status.Count(j.Progress.Units.Load()).Text,
-		Counted(j.Plan.ToRead, p.Unit), Counted(read, "span"), status.Count(int64(float64(read)/took.Seconds())).Text, status.Count(j.Progress.Imported.Load()).Text)
+		status.Plural(j.Plan.ToRead, p.Unit), status.Plural(read, "span"), status.Count(int64(float64(read)/took.Seconds())).Text, status.Count(j.Progress.Imported.Load()).Text)
 }
 
 // Result writes the counts of a job that has ended.
 func (p *Printer) Result(j *Job, r *Result, took time.Duration) {
 	if j.o.DryRun {
-		p.Line("Dry run", "would import %s", Counted(r.Imported, "span"))
+		p.Line("Dry run", "would import %s", status.Plural(r.Imported, "span"))
 	} else {
 		p.Line("Imported", "%s, in %s", Stored{int64(r.Blocks), r.Imported}, took.Round(100*time.Millisecond))
 	}
 	if r.Duplicates > 0 {
-		p.Line("Left out", "%s: duplicates", Counted(r.Duplicates, "span"))
+		p.Line("Left out", "%s: duplicates", status.Plural(r.Duplicates, "span"))
 	}
 	for why, n := range r.LeftOut {
 		if n > 0 {
-			p.Line("Left out", "%s: %s", Counted(n, "span"), Reason(why))
+			p.Line("Left out", "%s: %s", status.Plural(n, "span"), Reason(why))
 		}
 	}
 	if r.Problems > 0 {
-		p.Line("Not read", "%s, named above", Counted(r.Problems, "problem"))
+		p.Line("Not read", "%s, named above", status.Plural(r.Problems, "problem"))
 	}
 	if r.Blocks > 1 || r.Blocks > 0 && j.Plan.Before.Blocks > 0 {
 		p.Line("After", "Clew has %s, including any duplicates, which queries count once", r.After)

@@ -1,4 +1,4 @@
-package main
+package inspect
 
 import (
 	"cmp"
@@ -22,8 +22,8 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-func newInspectWALCommand() *cobra.Command {
-	var o inspectFlags
+func newWALCommand(config ConfigFlags) *cobra.Command {
+	o := flags{config: config}
 	cmd := &cobra.Command{
 		Use: "wal", Short: "Show the WAL's contents by tenant, and any damage", Args: cobra.NoArgs,
 		Long: `Read the write-ahead log in the data directory: its segments, the portions of
@@ -37,11 +37,11 @@ Nothing is changed. A torn tail stays until the next start truncates it.`,
 			if err != nil {
 				return err
 			}
-			if err := o.print(cmd, &status.View{Data: r, Sections: r.sections()}); err != nil {
+			if err := o.Print(cmd.OutOrStdout(), &status.View{Data: r, Sections: r.sections()}); err != nil {
 				return err
 			}
 			if o.verify && len(r.Damage)+len(r.Unreadable) > 0 {
-				return errDamage
+				return ErrDamage
 			}
 			return nil
 		},
@@ -50,8 +50,8 @@ Nothing is changed. A torn tail stays until the next start truncates it.`,
 	return cmd
 }
 
-// walReport is what clew inspect wal prints.
-type walReport struct {
+// WALReport is what clew inspect wal prints.
+type WALReport struct {
 	Dir         string          `json:"dir"`
 	Cluster     string          `json:"cluster"`
 	Ingester    string          `json:"ingester"`
@@ -61,8 +61,8 @@ type walReport struct {
 	Next        uint64          `json:"next"`        // position of the next record
 	Tenants     []*walTenant    `json:"tenants"`
 	Segments    []segmentStatus `json:"segments"`
-	Damage      []damageStatus  `json:"damage"`
-	Torn        []damageStatus  `json:"torn"`       // partly written during a crash, and never acknowledged
+	Damage      []WALDamage     `json:"damage"`
+	Torn        []WALDamage     `json:"torn"`       // partly written during a crash, and never acknowledged
 	Unreadable  []string        `json:"unreadable"` // intact records that contain no valid portion
 	// Unknown is the error that prevented reading which portions are in blocks.
 	Unknown string `json:"unknown_coverage,omitempty"`
@@ -100,20 +100,20 @@ type segmentStatus struct {
 }
 
 // readWAL reads the WAL in the configured data directory.
-func (o *inspectFlags) readWAL(cmd *cobra.Command) (*walReport, error) {
-	c, err := o.config.load(cmd.Flags())
+func (o *flags) readWAL(cmd *cobra.Command) (*WALReport, error) {
+	c, err := o.load()
 	if err != nil {
 		return nil, err
 	}
-	r := &walReport{Dir: path.Join(c.ingesterDir(), "log"), verify: o.verify}
-	if r.flushed, err = flushed.OpenOffline(vfs.ReadOnly{}, c.ingesterDir()); err != nil {
+	r := &WALReport{Dir: path.Join(c.IngesterDir, "log"), verify: o.verify}
+	if r.flushed, err = flushed.OpenOffline(vfs.ReadOnly{}, c.IngesterDir); err != nil {
 		return nil, err
 	}
 	var manifests *manifest.Manifests
-	store, err := o.store(cmd)
+	store, err := o.store()
 	if err == nil {
 		defer store.Close()
-		manifests, err = openManifests(store)
+		manifests, err = OpenManifests(store)
 	}
 	if err != nil {
 		r.Unknown = err.Error()
@@ -136,12 +136,12 @@ func (o *inspectFlags) readWAL(cmd *cobra.Command) (*walReport, error) {
 		r.Bytes += s.Bytes
 		r.Segments = append(r.Segments, segmentStatus{path.Base(s.Name), s.Bytes, s.Records, uint64(s.Base), uint64(s.End), s.Tail, s.Damaged})
 	}
-	r.Damage, r.Torn = newDamageStatus(look.Report.Damaged), newDamageStatus(look.Report.Torn)
+	r.Damage, r.Torn = WALDamageOf(look.Report.Damaged), WALDamageOf(look.Report.Torn)
 	return r, nil
 }
 
 // add counts one record.
-func (r *walReport) add(ctx context.Context, manifests *manifest.Manifests, rec wal.Record) {
+func (r *WALReport) add(ctx context.Context, manifests *manifest.Manifests, rec wal.Record) {
 	if rec.Kind == portionlog.KindRole {
 		return // refers to another record, which is counted itself
 	}
@@ -189,15 +189,26 @@ func (r *walReport) add(ctx context.Context, manifests *manifest.Manifests, rec 
 	}
 }
 
-func newDamageStatus(list []wal.Damage) []damageStatus {
-	out := []damageStatus{}
+// WALDamage is a part of a WAL that cannot be read.
+type WALDamage struct {
+	Segment string `json:"segment"`
+	Offset  int64  `json:"offset"`
+	Bytes   int64  `json:"bytes"`
+	From    uint64 `json:"from"`
+	To      uint64 `json:"to"`
+	Reason  string `json:"reason"`
+}
+
+// WALDamageOf converts damage for reports. The result is never nil.
+func WALDamageOf(list []wal.Damage) []WALDamage {
+	out := []WALDamage{}
 	for _, d := range list {
-		out = append(out, damageStatus{d.Segment, d.Offset, d.Bytes, uint64(d.From), uint64(d.To), d.Reason})
+		out = append(out, WALDamage{d.Segment, d.Offset, d.Bytes, uint64(d.From), uint64(d.To), d.Reason})
 	}
 	return out
 }
 
-func (r *walReport) sections() []status.Section {
+func (r *WALReport) sections() []status.Section {
 	var portions, waiting int
 	var bytes int64
 	tenants := &status.Table{Columns: []string{"Tenant", "Portions", "Spans", "Size", "Not in a block", "Since"}, Empty: "No portions."}
@@ -209,7 +220,7 @@ func (r *walReport) sections() []status.Section {
 	facts := []status.Fact{
 		{Name: "WAL", Value: status.Text(r.Dir)},
 		{Name: "Ingester", Value: status.Text(fmt.Sprintf("%s, incarnation %s", r.Ingester, r.Incarnation))},
-		{Name: "Size", Value: status.Text(fmt.Sprintf("%s in %s", status.Bytes(r.Bytes).Text, plural(len(r.Segments), "segment")))},
+		{Name: "Size", Value: status.Text(fmt.Sprintf("%s in %s", status.Bytes(r.Bytes).Text, status.Plural(len(r.Segments), "segment")))},
 		{Name: "Needed", Value: status.Text(fmt.Sprintf("%s: %s of %s portions are not in a block yet", status.Bytes(bytes).Text, status.Count(waiting).Text, status.Count(portions).Text))},
 	}
 	if r.Unknown != "" {
@@ -252,7 +263,7 @@ func (r *walReport) sections() []status.Section {
 }
 
 // damageRows returns a table of the damaged ranges of the WAL.
-func damageRows(list []damageStatus) *status.Table {
+func damageRows(list []WALDamage) *status.Table {
 	t := &status.Table{Columns: []string{"Segment", "Offset", "Bytes", "Positions", "Reason"}, Empty: "No damage."}
 	for _, d := range list {
 		t.Rows = append(t.Rows, []status.Cell{status.Code(path.Base(d.Segment)), status.Count(d.Offset), status.Bytes(d.Bytes),

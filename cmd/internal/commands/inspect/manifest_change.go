@@ -1,4 +1,4 @@
-package main
+package inspect
 
 import (
 	"errors"
@@ -6,12 +6,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"context"
+	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/vfs"
+	"io"
 )
 
 // manifestChange holds the flags of clew inspect manifest that modify a manifest.
@@ -36,7 +39,7 @@ func (w *manifestChange) check(of string) error {
 }
 
 // changeManifests applies w to the manifest of one tenant, or of all tenants.
-func (o *inspectFlags) changeManifests(cmd *cobra.Command, of string, w *manifestChange) error {
+func (o *flags) changeManifests(cmd *cobra.Command, of string, w *manifestChange) error {
 	if err := w.check(of); err != nil {
 		return err
 	}
@@ -58,7 +61,7 @@ func (o *inspectFlags) changeManifests(cmd *cobra.Command, of string, w *manifes
 		return err
 	}
 	if !w.rebuild {
-		return pin(cmd.Context(), cmd.OutOrStdout(), manifests, ids, w.ops()...)
+		return Pin(cmd.Context(), cmd.OutOrStdout(), manifests, ids, w.ops()...)
 	}
 	if w.replace {
 		if err := o.recordFlushed(cmd, store, ids[0], unconditional); err != nil {
@@ -69,14 +72,14 @@ func (o *inspectFlags) changeManifests(cmd *cobra.Command, of string, w *manifes
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: version %d, %s\n", ids[0], s.Version, plural(len(s.Blocks), "block"))
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: version %d, %s\n", ids[0], s.Version, status.Plural(len(s.Blocks), "block"))
 	return err
 }
 
 // recordFlushed saves in the data directory what a manifest covers, before it is replaced. The
 // spans of a block that the rebuild leaves out would otherwise come back from the WAL.
-func (o *inspectFlags) recordFlushed(cmd *cobra.Command, store backend.Store, id tenant.ID, listMode bool) error {
-	c, err := o.config.load(cmd.Flags())
+func (o *flags) recordFlushed(cmd *cobra.Command, store backend.Store, id tenant.ID, listMode bool) error {
+	c, err := o.load()
 	if err != nil {
 		return err
 	}
@@ -85,32 +88,45 @@ func (o *inspectFlags) recordFlushed(cmd *cobra.Command, store backend.Store, id
 		return err
 	}
 	old, _ := manifests.Read(cmd.Context(), id, 0) // a damaged manifest reads as empty
-	if err := ingester.RecordFlushed(cmd.Context(), vfs.OS{}, c.ingesterDir(), id, old); err != nil {
-		return fmt.Errorf("record what is flushed in %s: %w", c.ingesterDir(), err)
+	if err := ingester.RecordFlushed(cmd.Context(), vfs.OS{}, c.IngesterDir, id, old); err != nil {
+		return fmt.Errorf("record what is flushed in %s: %w", c.IngesterDir, err)
 	}
 	return nil
 }
 
 func (w *manifestChange) ops() (ops []manifest.Op) {
 	if w.unpin != "" {
-		ops = append(ops, dropPin(w.unpin))
+		ops = append(ops, manifest.DropPin{Name: w.unpin})
 	}
 	if w.pin != "" {
-		ops = append(ops, addPin(w.pin))
+		ops = append(ops, manifest.AddPin{Name: w.pin})
 	}
 	return ops
 }
 
 // writableStore opens the configured store for changing manifests, and reports whether it lacks
 // conditional writes. Only one process at a time can write to a local store.
-func (o *inspectFlags) writableStore(cmd *cobra.Command) (store backend.Store, unconditional bool, err error) {
-	c, err := o.config.load(cmd.Flags())
+func (o *flags) writableStore(cmd *cobra.Command) (store backend.Store, unconditional bool, err error) {
+	c, err := o.load()
 	if err != nil {
 		return nil, false, err
 	}
 	store, unconditional, err = stores.OpenToEdit(cmd.Context(), &c.Storage, c.DataDir)
 	if errors.Is(err, vfs.ErrLocked) {
-		err = fmt.Errorf("%w; stop it, or let it set the pin: curl -X PUT localhost:%d/pins/NAME", err, c.Ports.Tempo)
+		err = fmt.Errorf("%w; stop it, or let it set the pin: curl -X PUT localhost:%d/pins/NAME", err, c.TempoPort)
 	}
 	return store, unconditional, err
+}
+
+// Pin applies pin operations to the manifests of the given tenants and prints the results. While a pin
+// exists, the objects of blocks that leave the manifest are not deleted.
+func Pin(ctx context.Context, w io.Writer, manifests *manifest.Manifests, ids []tenant.ID, ops ...manifest.Op) error {
+	for _, id := range ids {
+		s, err := manifests.Commit(ctx, id, ops...)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(w, "%s: version %d, %s, %s\n", id, s.Version, status.Plural(len(s.Blocks), "block"), status.Plural(len(s.Pins), "pin"))
+	}
+	return nil
 }

@@ -1,4 +1,5 @@
-package main
+// Package traffic has the commands that send generated spans: clew load and clew verify.
+package traffic
 
 import (
 	"context"
@@ -50,7 +51,8 @@ type loadFlags struct {
 	quiet       bool
 }
 
-func newLoadCommand() *cobra.Command {
+// NewLoadCommand returns clew load.
+func NewLoadCommand() *cobra.Command {
 	var o loadFlags
 	cmd := &cobra.Command{
 		Use:   "load",

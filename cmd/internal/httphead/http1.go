@@ -1,4 +1,4 @@
-package main
+package httphead
 
 import (
 	"bufio"
@@ -17,9 +17,9 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// answerHTTP1 wraps a gRPC listener so that HTTP/1 clients get a readable error instead of HTTP/2 frames.
+// AnswerHTTP1 wraps a gRPC listener so that HTTP/1 clients get a readable error instead of HTTP/2 frames.
 // say returns the error message for a request path.
-func answerHTTP1(l net.Listener, say func(path string) string) net.Listener {
+func AnswerHTTP1(l net.Listener, say func(path string) string) net.Listener {
 	return &http1Listener{Listener: l, message: say}
 }
 

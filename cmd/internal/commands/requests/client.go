@@ -1,4 +1,5 @@
-package main
+// Package requests has the commands that ask a running Clew to delete or to archive traces.
+package requests
 
 import (
 	"bytes"

@@ -1,4 +1,4 @@
-package main
+package requests
 
 import (
 	"bufio"
@@ -45,7 +45,8 @@ type deleteFlags struct {
 	out, notice io.Writer // for the result, and for progress and questions
 }
 
-func newDeleteCommand() *cobra.Command {
+// NewDeleteCommand returns clew delete.
+func NewDeleteCommand() *cobra.Command {
 	var o deleteFlags
 	cmd := &cobra.Command{
 		Use: "delete", Short: "Delete traces by ID, by a TraceQL query, or all of a tenant", Args: cobra.NoArgs,

@@ -1,11 +1,11 @@
-package main
+package inspect
 
 import (
 	"github.com/spf13/cobra"
 )
 
-func newInspectManifestCommand() *cobra.Command {
-	var o inspectFlags
+func newManifestCommand(config ConfigFlags) *cobra.Command {
+	o := flags{config: config}
 	var of string
 	var w manifestChange
 	cmd := &cobra.Command{
@@ -28,7 +28,7 @@ that uses the store. Deletions stay in effect, and pins are lost.`,
 			if w.any() {
 				return o.changeManifests(cmd, of, &w)
 			}
-			store, err := o.store(cmd)
+			store, err := o.store()
 			if err != nil {
 				return err
 			}
@@ -37,11 +37,11 @@ that uses the store. Deletions stay in effect, and pins are lost.`,
 			if err != nil {
 				return err
 			}
-			if err := o.print(cmd, r.view(of)); err != nil {
+			if err := o.Print(cmd.OutOrStdout(), r.view(of)); err != nil {
 				return err
 			}
 			if r.damaged() {
-				return errDamage
+				return ErrDamage
 			}
 			return nil
 		},

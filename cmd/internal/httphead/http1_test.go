@@ -1,4 +1,4 @@
-package main
+package httphead
 
 import (
 	"bytes"
@@ -29,7 +29,7 @@ func TestHTTP1ToGRPC(t *testing.T) {
 	ptraceotlp.RegisterGRPCServer(s, &acceptAll{})
 	done := make(chan error)
 	go func() {
-		done <- s.Serve(answerHTTP1(l, func(path string) string { return "gRPC alone, not " + path }))
+		done <- s.Serve(AnswerHTTP1(l, func(path string) string { return "gRPC alone, not " + path }))
 	}()
 	defer func() { s.Stop(); <-done }()
 	url := "http://" + l.Addr().String() + "/v1/traces"

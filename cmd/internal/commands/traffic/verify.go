@@ -1,4 +1,4 @@
-package main
+package traffic
 
 import (
 	"context"
@@ -33,7 +33,8 @@ type verifyFlags struct {
 	retried     bool
 }
 
-func newVerifyCommand() *cobra.Command {
+// NewVerifyCommand returns clew verify.
+func NewVerifyCommand() *cobra.Command {
 	var o verifyFlags
 	cmd := &cobra.Command{
 		Use:   "verify",

@@ -1,4 +1,4 @@
-package main
+package inspect
 
 import (
 	"fmt"
@@ -6,11 +6,11 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/status"
 )
 
-func (r *storeReport) sections() []status.Section {
+func (r *StoreReport) sections() []status.Section {
 	facts := []status.Fact{
 		{Name: "Store", Value: status.Text(r.Store)},
 		{Name: "Cluster", Value: status.Text(r.Cluster)},
-		{Name: "Size", Value: status.Text(fmt.Sprintf("%s in %s", status.Bytes(r.Bytes).Text, plural(r.Objects, "object")))},
+		{Name: "Size", Value: status.Text(fmt.Sprintf("%s in %s", status.Bytes(r.Bytes).Text, status.Plural(r.Objects, "object")))},
 	}
 	tenants := &status.Table{Columns: []string{"Tenant", "Blocks", "Spans", "Size", "Removed", "Not in manifest", "Oldest span"}, Empty: "No tenants."}
 	for _, t := range r.Tenants {

@@ -1,4 +1,5 @@
-package main
+// Package httphead answers requests that the servers of net/http and gRPC would refuse without an explanation.
+package httphead
 
 import (
 	"bytes"
@@ -17,32 +18,34 @@ import (
 // way to change that. So Clew applies its own limit below that of net/http: in the connection for HTTP/1,
 // and in a handler for HTTP/2.
 
-// headLimit bounds the head of a request: its URL and headers. Its value is frontend.max_url_bytes.
-type headLimit int
+// Limit bounds the head of a request: its URL and headers. Its value is frontend.max_url_bytes.
+type Limit int
+
+// Timeout is how long a client may take to send the head of a request.
+const Timeout = 10 * time.Second
 
 const (
 	// headerAllowance is added to the URL's limit for the headers of clients and proxies.
 	headerAllowance = 68 << 10
-	// http2Allowance is how far an HTTP/2 request may exceed the limit and still get a message. The server
+	// HTTP2Allowance is how far an HTTP/2 request may exceed the limit and still get a message. The server
 	// has to hold the whole head in memory to decode it. Browsers send URLs of up to 2 MiB. The server
 	// announces its limit, so other clients refuse a larger request themselves.
-	http2Allowance = 2 << 20
+	HTTP2Allowance = 2 << 20
 )
 
-func (c *config) headLimit() headLimit { return headLimit(min(c.Frontend.MaxURLBytes, 1<<30)) }
-
-func (l headLimit) bytes() int { return int(l) + headerAllowance }
+// Bytes is the limit of the URL and the headers together.
+func (l Limit) Bytes() int { return int(l) + headerAllowance }
 
 // refusal returns the status and the message for a head above the limit.
-func (l headLimit) refusal(longURL bool) (code int, msg string) {
+func (l Limit) refusal(longURL bool) (code int, msg string) {
 	if longURL {
 		return http.StatusRequestURITooLong, fmt.Sprintf("the URL is too long: at most %d bytes are accepted (frontend.max_url_bytes)", l)
 	}
-	return http.StatusRequestHeaderFieldsTooLarge, fmt.Sprintf("the headers are too long: URL and headers may have %d bytes together (frontend.max_url_bytes plus %d)", l.bytes(), headerAllowance)
+	return http.StatusRequestHeaderFieldsTooLarge, fmt.Sprintf("the headers are too long: URL and headers may have %d bytes together (frontend.max_url_bytes plus %d)", l.Bytes(), headerAllowance)
 }
 
-// handler applies the limit to HTTP/2 requests.
-func (l headLimit) handler(h http.Handler) http.Handler {
+// Handler applies the limit to HTTP/2 requests.
+func (l Limit) Handler(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		size := len(r.RequestURI)
 		for name, values := range r.Header {
@@ -50,7 +53,7 @@ func (l headLimit) handler(h http.Handler) http.Handler {
 				size += len(name) + len(v) + len(": \r\n")
 			}
 		}
-		if r.ProtoMajor < 2 || size <= l.bytes() {
+		if r.ProtoMajor < 2 || size <= l.Bytes() {
 			h.ServeHTTP(w, r)
 			return
 		}
@@ -59,9 +62,9 @@ func (l headLimit) handler(h http.Handler) http.Handler {
 	})
 }
 
-// listener applies the limit to the HTTP/1 connections of inner, with TLS unless secure is nil. The server
-// must have trackHead as its ConnState.
-func (l headLimit) listener(inner net.Listener, secure *tls.Config) net.Listener {
+// Listener applies the limit to the HTTP/1 connections of inner, with TLS unless secure is nil. The server
+// must have Track as its ConnState.
+func (l Limit) Listener(inner net.Listener, secure *tls.Config) net.Listener {
 	if secure == nil {
 		return &headListener{inner, l}
 	}
@@ -73,7 +76,7 @@ func (l headLimit) listener(inner net.Listener, secure *tls.Config) net.Listener
 
 type headListener struct {
 	net.Listener
-	limit headLimit
+	limit Limit
 }
 
 func (l *headListener) Accept() (net.Conn, error) {
@@ -88,7 +91,7 @@ func (l *headListener) Accept() (net.Conn, error) {
 // known, and net/http serves HTTP/2 only on an unwrapped *tls.Conn.
 type tlsHeadListener struct {
 	net.Listener
-	limit    headLimit
+	limit    Limit
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
 	accepted chan acceptResult
@@ -111,7 +114,7 @@ func (l *tlsHeadListener) acceptAll() {
 
 // handshake delivers a connection whose handshake failed too: the server gets the same error, and reports it.
 func (l *tlsHeadListener) handshake(c *tls.Conn) {
-	ctx, cancel := context.WithTimeout(l.ctx, readHeaderTimeout)
+	ctx, cancel := context.WithTimeout(l.ctx, Timeout)
 	defer cancel()
 	if err := c.HandshakeContext(ctx); err != nil || c.ConnectionState().NegotiatedProtocol == "h2" {
 		l.deliver(acceptResult{conn: c})
@@ -155,7 +158,7 @@ func (c tlsHeadConn) ConnectionState() tls.ConnectionState { return c.secure.Con
 // headConn counts the bytes of each request head, and refuses one that exceeds the limit.
 type headConn struct {
 	net.Conn
-	limit     headLimit
+	limit     Limit
 	inRequest atomic.Bool // the server has read the head
 
 	// Only Read uses these.
@@ -165,8 +168,8 @@ type headConn struct {
 	refused bool
 }
 
-// trackHead is an http.Server.ConnState. A connection becomes active when its head has been read.
-func trackHead(c net.Conn, state http.ConnState) {
+// Track is an http.Server.ConnState. A connection becomes active when its head has been read.
+func Track(c net.Conn, state http.ConnState) {
 	if c, ok := c.(interface{ setInRequest(bool) }); ok {
 		c.setInRequest(state == http.StateActive)
 	}
@@ -184,11 +187,11 @@ func (c *headConn) Read(b []byte) (int, error) {
 	if c.isHTTP2() || c.inRequest.Load() {
 		return c.Conn.Read(b)
 	}
-	if c.size >= c.limit.bytes() {
+	if c.size >= c.limit.Bytes() {
 		c.refuse()
 		return 0, io.EOF
 	}
-	n, err := c.Conn.Read(b[:min(len(b), c.limit.bytes()-c.size)])
+	n, err := c.Conn.Read(b[:min(len(b), c.limit.Bytes()-c.size)])
 	c.start = append(c.start, b[:min(n, len(preface)-len(c.start))]...)
 	if end := bytes.IndexByte(b[:n], '\n'); end >= 0 && c.size+end <= int(c.limit)+len("OPTIONS  HTTP/1.1\r") {
 		c.urlRead = true

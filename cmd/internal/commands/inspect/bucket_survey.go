@@ -1,4 +1,4 @@
-package main
+package inspect
 
 import (
 	"context"
@@ -22,8 +22,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// storeReport is what clew inspect bucket prints.
-type storeReport struct {
+// StoreReport is what clew inspect bucket prints.
+type StoreReport struct {
 	Store   string          `json:"store"`
 	Cluster string          `json:"cluster"`
 	Objects int             `json:"objects"`
@@ -84,13 +84,13 @@ type listedObjects struct {
 
 // surveyStore lists all objects of a store. It reads each manifest before and after the listing, so that
 // concurrent changes are not reported as damage.
-func surveyStore(ctx context.Context, store backend.Store, of string) (*storeReport, error) {
-	r := &storeReport{Store: store.String(), Tenants: []*tenantReport{}, Unlisted: []unlistedBlock{}, Unknown: []string{}, Damage: []string{}}
+func surveyStore(ctx context.Context, store backend.Store, of string) (*StoreReport, error) {
+	r := &StoreReport{Store: store.String(), Tenants: []*tenantReport{}, Unlisted: []unlistedBlock{}, Unknown: []string{}, Damage: []string{}}
 	var err error
 	if r.Cluster, err = backend.Cluster(ctx, store); err != nil {
 		r.Damage = append(r.Damage, err.Error())
 	}
-	manifests, err := openManifests(store)
+	manifests, err := OpenManifests(store)
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +126,7 @@ func surveyStore(ctx context.Context, store backend.Store, of string) (*storeRep
 }
 
 // sort classifies an object and adds it to found or to the unknown keys.
-func (r *storeReport) sort(found map[tenant.ID]*listed, o backend.Object) {
+func (r *StoreReport) sort(found map[tenant.ID]*listed, o backend.Object) {
 	r.Objects++
 	r.Bytes += o.Size
 	part := strings.Split(o.Key, "/")
@@ -165,7 +165,7 @@ func (r *storeReport) sort(found map[tenant.ID]*listed, o backend.Object) {
 }
 
 // tenant compares a tenant's objects with its manifest. known reports whether the manifest could be read.
-func (r *storeReport) tenant(id tenant.ID, found *listed, before, after *manifest.State, known bool) {
+func (r *StoreReport) tenant(id tenant.ID, found *listed, before, after *manifest.State, known bool) {
 	t := &tenantReport{Tenant: id, Manifest: found.manifest}
 	r.Tenants = append(r.Tenants, t)
 	for b, f := range found.blocks {
@@ -222,7 +222,7 @@ func missing(e *manifest.Entry, id tenant.ID, f *listedObjects) error {
 }
 
 // verify reads and checks every block that a manifest lists.
-func (r *storeReport) verify(ctx context.Context, store backend.Store) error {
+func (r *StoreReport) verify(ctx context.Context, store backend.Store) error {
 	var mu sync.Mutex // guards r.Damage
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(runtime.GOMAXPROCS(0))

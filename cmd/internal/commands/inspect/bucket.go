@@ -1,4 +1,4 @@
-package main
+package inspect
 
 import (
 	"github.com/spf13/cobra"
@@ -6,8 +6,8 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/status"
 )
 
-func newInspectBucketCommand() *cobra.Command {
-	var o inspectFlags
+func newBucketCommand(config ConfigFlags) *cobra.Command {
+	o := flags{config: config}
 	var of string
 	cmd := &cobra.Command{
 		Use: "bucket", Short: "Compare the objects in the store with the manifests", Args: cobra.NoArgs,
@@ -21,7 +21,7 @@ With --verify, every block in a manifest is checked as by clew inspect block
 		Example: `  clew inspect bucket --config clew.yaml
   clew inspect bucket --data-dir backup --verify --output json`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			store, err := o.store(cmd)
+			store, err := o.store()
 			if err != nil {
 				return err
 			}
@@ -33,11 +33,11 @@ With --verify, every block in a manifest is checked as by clew inspect block
 			if err != nil {
 				return err
 			}
-			if err := o.print(cmd, &status.View{Data: r, Sections: r.sections()}); err != nil {
+			if err := o.Print(cmd.OutOrStdout(), &status.View{Data: r, Sections: r.sections()}); err != nil {
 				return err
 			}
 			if o.verify && len(r.Damage) > 0 {
-				return errDamage
+				return ErrDamage
 			}
 			return nil
 		},

@@ -1,4 +1,4 @@
-package main
+package requests
 
 import (
 	"cmp"
@@ -39,11 +39,11 @@ func receiptTime(millis int64) string { return status.Time(time.UnixMilli(millis
 func matchedTraces(r *deletions.Receipt) string {
 	switch {
 	case !r.Matched.Estimated:
-		return plural(r.Matched.Traces, "trace")
+		return status.Plural(r.Matched.Traces, "trace")
 	case r.Kind == deletion.All:
-		return "about " + plural(r.Matched.Traces, "trace")
+		return "about " + status.Plural(r.Matched.Traces, "trace")
 	}
-	return "at least " + plural(r.Matched.Traces, "trace")
+	return "at least " + status.Plural(r.Matched.Traces, "trace")
 }
 
 func timeRangeOf(r *deletions.Receipt) string {
@@ -64,7 +64,7 @@ func foundOf(r *deletions.Receipt) string {
 	case deletion.ByIDs:
 		return fmt.Sprintf("%s of %s requested", matchedTraces(r), status.Count(r.Requested).Text)
 	case deletion.All:
-		return fmt.Sprintf("%s with %s; %s with %s", matchedTraces(r), plural(m.Spans, "span"), plural(m.Blocks, "block"), status.Bytes(m.Bytes).Text)
+		return fmt.Sprintf("%s with %s; %s with %s", matchedTraces(r), status.Plural(m.Spans, "span"), status.Plural(m.Blocks, "block"), status.Bytes(m.Bytes).Text)
 	}
 	return matchedTraces(r)
 }
@@ -101,7 +101,7 @@ func questionOf(preview *deletions.Receipt) string {
 	what := "all traces of tenant " + preview.Tenant
 	switch preview.Kind {
 	case deletion.ByIDs:
-		what = plural(preview.Requested, "trace")
+		what = status.Plural(preview.Requested, "trace")
 	case deletion.ByQuery:
 		what = matchedTraces(preview) + ", and any that match by then"
 	}
@@ -115,7 +115,7 @@ func questionOf(preview *deletions.Receipt) string {
 
 // progressOf describes an open deletion in one line.
 func progressOf(r *deletions.Receipt) string {
-	line := fmt.Sprintf("Matching: %.0f %% searched, %s found", 100*r.Matched.Progress, plural(r.Matched.Traces, "trace"))
+	line := fmt.Sprintf("Matching: %.0f %% searched, %s found", 100*r.Matched.Progress, status.Plural(r.Matched.Traces, "trace"))
 	if r.State == deletion.Purging {
 		line = "Removing the bytes"
 	} else if r.Matched.Progress == 1 && len(r.WaitingFor) == 0 && !r.DryRun {
@@ -149,7 +149,7 @@ func selectionOf(r *deletions.Receipt) string {
 	what := "all traces"
 	switch r.Kind {
 	case deletion.ByIDs:
-		what = plural(r.Requested, "trace") + " by ID"
+		what = status.Plural(r.Requested, "trace") + " by ID"
 	case deletion.ByQuery:
 		what = "traces by query, " + timeRangeOf(r)
 	case "": // the record is damaged
@@ -164,7 +164,7 @@ func selectionOf(r *deletions.Receipt) string {
 // removedOf describes what the compactor has removed from blocks, or returns "".
 func removedOf(r *deletions.Receipt) string {
 	m := &r.Removed
-	what := plural(m.Spans, "span")
+	what := status.Plural(m.Spans, "span")
 	switch {
 	case m.Blocks == 0:
 		return ""
@@ -173,7 +173,7 @@ func removedOf(r *deletions.Receipt) string {
 	case m.LateSpans > 0:
 		what += fmt.Sprintf(" (%s of them late)", status.Count(m.LateSpans).Text)
 	}
-	return what + " from " + plural(m.Blocks, "rewritten block")
+	return what + " from " + status.Plural(m.Blocks, "rewritten block")
 }
 
 func printReceipt(w io.Writer, r *deletions.Receipt) {

@@ -1,4 +1,4 @@
-package main
+package inspect
 
 import (
 	"context"
@@ -18,8 +18,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// manifestsReport is what clew inspect manifest prints, by tenant.
-type manifestsReport []*manifestReport
+// ManifestsReport is what clew inspect manifest prints, by tenant.
+type ManifestsReport []*manifestReport
 
 type manifestReport struct {
 	Tenant     tenant.ID         `json:"tenant"`
@@ -80,8 +80,8 @@ type pinReport struct {
 
 // readManifests reads the manifest of one tenant, or of all tenants. It reports an unreadable manifest as
 // damage.
-func readManifests(ctx context.Context, store backend.Store, of string, verify bool) (manifestsReport, error) {
-	manifests, err := openManifests(store)
+func readManifests(ctx context.Context, store backend.Store, of string, verify bool) (ManifestsReport, error) {
+	manifests, err := OpenManifests(store)
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +89,7 @@ func readManifests(ctx context.Context, store backend.Store, of string, verify b
 	if err != nil {
 		return nil, err
 	}
-	out := manifestsReport{}
+	out := ManifestsReport{}
 	for _, id := range ids {
 		s, err := manifests.Read(ctx, id, 0)
 		if ctx.Err() != nil {
@@ -196,7 +196,7 @@ func (r *manifestReport) sizes(ctx context.Context, store backend.Store) error {
 	})
 }
 
-func (r manifestsReport) damaged() bool {
+func (r ManifestsReport) damaged() bool {
 	return slices.ContainsFunc(r, func(m *manifestReport) bool { return len(m.Damage) > 0 })
 }
 

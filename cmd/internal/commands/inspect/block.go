@@ -1,4 +1,4 @@
-package main
+package inspect
 
 import (
 	"context"
@@ -21,8 +21,8 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-func newInspectBlockCommand() *cobra.Command {
-	var o inspectFlags
+func newBlockCommand(config ConfigFlags) *cobra.Command {
+	o := flags{config: config}
 	var of, index string
 	cmd := &cobra.Command{
 		Use: "block ULID|FOLDER", Short: "Show a block's contents and what takes up its space", Args: cobra.ExactArgs(1),
@@ -50,7 +50,7 @@ Name the block by its ULID in the configured store, or by its folder.`,
 			if err != nil {
 				return err
 			}
-			return o.print(cmd, &status.View{Data: r, Sections: blockSections(r)})
+			return o.Print(cmd.OutOrStdout(), &status.View{Data: r, Sections: blockSections(r)})
 		},
 	}
 	cmd.Flags().StringVar(&of, "tenant", string(tenant.Single), "the block's tenant, if the block is named by its ULID")
@@ -75,7 +75,7 @@ func (b *storedBlock) ReadRange(ctx context.Context, object string, off, length 
 func (b *storedBlock) Local() bool { return b.store.Local() }
 
 // openBlock finds a block by its ULID or its folder.
-func (o *inspectFlags) openBlock(cmd *cobra.Command, name, of string) (*storedBlock, error) {
+func (o *flags) openBlock(cmd *cobra.Command, name, of string) (*storedBlock, error) {
 	var store backend.Store
 	var prefix string
 	id, err := ulid.ParseStrict(name)
@@ -85,7 +85,7 @@ func (o *inspectFlags) openBlock(cmd *cobra.Command, name, of string) (*storedBl
 			return nil, err
 		}
 		prefix = backend.BlockPrefix(t, id)
-		store, err = o.store(cmd)
+		store, err = o.store()
 	} else {
 		var folder string
 		if folder, err = filepath.Abs(name); err != nil {
@@ -124,7 +124,7 @@ func (b *storedBlock) check(ctx context.Context) []string {
 }
 
 // verifyBlock verifies a block and prints the problems.
-func (o *inspectFlags) verifyBlock(cmd *cobra.Command, b *storedBlock) error {
+func (o *flags) verifyBlock(cmd *cobra.Command, b *storedBlock) error {
 	data := struct {
 		Block   ulid.ULID `json:"block"`
 		Tenant  tenant.ID `json:"tenant"`
@@ -138,15 +138,15 @@ func (o *inspectFlags) verifyBlock(cmd *cobra.Command, b *storedBlock) error {
 	if err := cmd.Context().Err(); err != nil {
 		return err
 	}
-	err := o.print(cmd, &status.View{Data: data, Sections: []status.Section{
+	err := o.Print(cmd.OutOrStdout(), &status.View{Data: data, Sections: []status.Section{
 		{Facts: []status.Fact{
 			{Name: "Block", Value: status.Text(fmt.Sprintf("%s of %s", data.Block, data.Tenant))},
-			{Name: "Read", Value: status.Text(fmt.Sprintf("%s in %s, %s", status.Bytes(data.Bytes).Text, plural(len(b.meta.Objects), "object"), plural(data.Spans, "span")))},
+			{Name: "Read", Value: status.Text(fmt.Sprintf("%s in %s, %s", status.Bytes(data.Bytes).Text, status.Plural(len(b.meta.Objects), "object"), status.Plural(data.Spans, "span")))},
 		}},
 		{Table: damageTable(data.Damaged)},
 	}})
 	if err == nil && len(data.Damaged) > 0 {
-		err = errDamage
+		err = ErrDamage
 	}
 	return err
 }
@@ -167,7 +167,7 @@ func (b *storedBlock) rebuildIndex(cmd *cobra.Command, name string) error {
 		return fmt.Errorf("write %s: %w", name, err)
 	}
 	if lost != nil {
-		return fmt.Errorf("%w; %s has everything else, but metrics would lack %s; restore the index from a backup if you have one", lost, name, plural(b.meta.Removed, "removed span"))
+		return fmt.Errorf("%w; %s has everything else, but metrics would lack %s; restore the index from a backup if you have one", lost, name, status.Plural(b.meta.Removed, "removed span"))
 	}
 	was, _ := b.meta.Object(block.IndexObject)
 	if crc := crc32.Checksum(index, crc32.MakeTable(crc32.Castagnoli)); crc != was.CRC || uint64(len(index)) != was.Size {
@@ -190,28 +190,28 @@ func blockSections(r *block.Report) []status.Section {
 	}
 	facts := []status.Fact{
 		{Name: "Block", Value: status.Text(fmt.Sprintf("%s of %s", m.Block, m.Tenant))},
-		{Name: "Spans", Value: status.Text(plural(m.Rows, "span") + " in " + plural(m.Traces, "trace"))},
+		{Name: "Spans", Value: status.Text(status.Plural(m.Rows, "span") + " in " + status.Plural(m.Traces, "trace"))},
 		{Name: "Size", Value: status.Text(fmt.Sprintf("%s, %s bytes a span", status.Bytes(total).Text, perSpan(total).Text))},
 	}
 	if m.Removed > 0 {
-		facts = append(facts, status.Fact{Name: "Removed", Value: status.Text(plural(m.Removed, "span") + ", which the rollups still count")})
+		facts = append(facts, status.Fact{Name: "Removed", Value: status.Text(status.Plural(m.Removed, "span") + ", which the rollups still count")})
 	}
 	if m.Normal.Rows > 0 {
 		facts = append(facts, status.Fact{Name: "Times", Value: status.Text(nanoTime(m.Normal.MinStart).Text + " to " + nanoTime(m.Normal.MaxEnd).Text)})
 	}
 	if m.Wild.Traces > 0 {
-		facts = append(facts, status.Fact{Name: "Out of window", Value: status.Text(plural(m.Wild.Traces, "trace"))})
+		facts = append(facts, status.Fact{Name: "Out of window", Value: status.Text(status.Plural(m.Wild.Traces, "trace"))})
 	}
 	made := fmt.Sprintf("%s, level %d", status.Time(m.Created).Text, m.Level)
 	if len(m.Lineage) > 0 {
-		made += ", of " + plural(len(m.Lineage), "block")
+		made += ", of " + status.Plural(len(m.Lineage), "block")
 	}
 	facts = append(facts, status.Fact{Name: "Written", Value: status.Text(made)})
 
 	columns := &status.Table{Columns: []string{"Column", "Size", "Share", "Bytes/span", "Values", "Distinct", "Encoding"}}
 	for i := range r.Columns {
 		c := &r.Columns[i]
-		columns.Rows = append(columns.Rows, []status.Cell{keyCell(c.Name), status.Bytes(c.Bytes), share(c.Bytes), perSpan(c.Bytes),
+		columns.Rows = append(columns.Rows, []status.Cell{status.Key(c.Name), status.Bytes(c.Bytes), share(c.Bytes), perSpan(c.Bytes),
 			status.Count(c.Values), about(c.Distinct), status.Text(strings.Join(c.Encodings, ", "))})
 	}
 	attributes := &status.Table{Columns: []string{"Attribute", "Size", "Share", "Values", "Distinct", "Type", "In"}, Empty: "No span has attributes."}
@@ -221,12 +221,12 @@ func blockSections(r *block.Report) []status.Section {
 		if a.Own {
 			in = "own column"
 		}
-		attributes.Rows = append(attributes.Rows, []status.Cell{keyCell(a.Key), status.Bytes(a.TotalBytes()), share(a.TotalBytes()), status.Count(a.Values), about(a.Distinct),
+		attributes.Rows = append(attributes.Rows, []status.Cell{status.Key(a.Key), status.Bytes(a.TotalBytes()), share(a.TotalBytes()), status.Count(a.Values), about(a.Distinct),
 			status.Text(a.Type), status.Text(in)})
 	}
 	services := &status.Table{Columns: []string{"Service", "Spans", "Errors", "Operations"}}
 	for _, s := range r.Services {
-		services.Rows = append(services.Rows, []status.Cell{keyCell(s.Service), status.Count(s.Spans), status.Count(s.Errors), status.Count(s.Operations)})
+		services.Rows = append(services.Rows, []status.Cell{status.Key(s.Service), status.Count(s.Spans), status.Count(s.Errors), status.Count(s.Operations)})
 	}
 	return []status.Section{{Facts: facts}, {Table: blockObjects(r, share)}, {Table: attributes}, {Table: columns}, {Table: services}, {Table: blockBlooms(r)}}
 }
@@ -239,7 +239,7 @@ func blockObjects(r *block.Report, share func(uint64) status.Cell) *status.Table
 		tables = append(tables, fmt.Sprintf("%s %s", status.Count(e.Entries).Text, e.Name))
 	}
 	holds := map[string]string{
-		block.DataObject:  plural(len(r.Columns), "column") + ", " + plural(len(r.RowGroups), "row group"),
+		block.DataObject:  status.Plural(len(r.Columns), "column") + ", " + status.Plural(len(r.RowGroups), "row group"),
 		block.IndexObject: strings.Join(tables, ", "),
 	}
 	if r.SQLBytes > 0 {
@@ -254,7 +254,7 @@ func blockObjects(r *block.Report, share func(uint64) status.Cell) *status.Table
 	for _, b := range r.Blooms {
 		blooms, traces = blooms+b.Bytes, traces+b.Traces
 	}
-	t.Rows = append(t.Rows, []status.Cell{status.Code(fmt.Sprintf("%d × bloom", len(r.Blooms))), status.Bytes(blooms), share(blooms), status.Text(plural(traces, "trace"))})
+	t.Rows = append(t.Rows, []status.Cell{status.Code(fmt.Sprintf("%d × bloom", len(r.Blooms))), status.Bytes(blooms), share(blooms), status.Text(status.Plural(traces, "trace"))})
 	return t
 }
 

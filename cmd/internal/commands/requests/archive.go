@@ -1,4 +1,4 @@
-package main
+package requests
 
 import (
 	"cmp"
@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -28,7 +29,8 @@ type archiveAnswer struct {
 	Incomplete string          `json:"incomplete,omitempty"`
 }
 
-func newArchiveCommand() *cobra.Command {
+// NewArchiveCommand returns clew archive.
+func NewArchiveCommand() *cobra.Command {
 	var api apiFlags
 	var by, reason string
 	cmd := &cobra.Command{
@@ -52,7 +54,7 @@ Archiving a trace again replaces its reason, if one is given.`,
 					return err
 				}
 				for _, e := range a.Traces {
-					fmt.Fprintf(cmd.OutOrStdout(), "archived %s: %s\n", e.TraceID, plural(e.Spans, "span"))
+					fmt.Fprintf(cmd.OutOrStdout(), "archived %s: %s\n", e.TraceID, status.Plural(e.Spans, "span"))
 				}
 				if a.Incomplete != "" {
 					fmt.Fprintf(cmd.ErrOrStderr(), "clew: %s: %s; spans that can be read later are added to the archive\n", id, a.Incomplete)

@@ -1,0 +1,79 @@
+// Package inspect is clew inspect, which reads and verifies blocks, WALs, manifests and buckets.
+package inspect
+
+import (
+	"errors"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/backend/stores"
+	"github.com/clewtrace/clew/storage/manifest"
+)
+
+// Config is the part of Clew's configuration that the commands need.
+type Config struct {
+	Storage              stores.Config
+	DataDir, IngesterDir string
+	TempoPort            int
+}
+
+// ConfigFlags adds the flags that choose a configuration to a command. It returns the function that loads it.
+type ConfigFlags func(*pflag.FlagSet) (load func() (*Config, error))
+
+// NewCommand returns clew inspect.
+func NewCommand(config ConfigFlags) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "inspect", Short: "Inspect and verify stored data", Args: cobra.NoArgs,
+		Long: `Inspect the data that Clew has stored. Clew may be running.
+With --verify, all data is read and checked. If there is damage, it is listed
+and the exit status is 1.`,
+	}
+	cmd.AddCommand(newBlockCommand(config), newWALCommand(config), newManifestCommand(config), newBucketCommand(config))
+	return cmd
+}
+
+// ErrDamage makes a command exit with status 1 after it has printed its findings.
+var ErrDamage = errors.New("damage was found")
+
+// flags are the flags that all inspect commands share.
+type flags struct {
+	status.Output
+	config ConfigFlags
+	load   func() (*Config, error)
+	verify bool
+}
+
+func (o *flags) register(cmd *cobra.Command, verify string) {
+	f := cmd.Flags()
+	f.StringVar(&o.Format, "output", "text", "output format: text or json")
+	f.BoolVar(&o.verify, "verify", false, verify)
+	f.IntVar(&o.Limit, "limit", 20, "maximum rows per table; 0 means all. JSON output is never truncated")
+	o.load = o.config(f)
+}
+
+// store opens the configured store for reading.
+func (o *flags) store() (backend.Store, error) {
+	c, err := o.load()
+	if err != nil {
+		return nil, err
+	}
+	return stores.OpenReadOnly(&c.Storage, c.DataDir)
+}
+
+// OpenManifests opens the manifests of a read-only store. It uses list mode, which finds manifests written in
+// either mode.
+func OpenManifests(store backend.Store) (*manifest.Manifests, error) {
+	return manifest.Open(store, manifest.Options{ListMode: true})
+}
+
+// damageTable returns a table with one row for each problem.
+func damageTable(problems []string) *status.Table {
+	t := &status.Table{Columns: []string{"Damage"}, Empty: "No damage."}
+	for _, p := range problems {
+		t.Rows = append(t.Rows, []status.Cell{status.Text(p).BadIf(true)})
+	}
+	return t
+}

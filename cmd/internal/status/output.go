@@ -1,0 +1,58 @@
+package status
+
+import (
+	"fmt"
+	"io"
+)
+
+// Output is how a command prints its View.
+type Output struct {
+	Format string // the value of --output
+	Limit  int    // the most rows of a table in text; 0 means all
+}
+
+// Check reports a format that does not exist.
+func (o Output) Check() error {
+	if o.Format != "text" && o.Format != "json" {
+		return fmt.Errorf("--output %s: want text or json", o.Format)
+	}
+	return nil
+}
+
+// Print prints a view. It may truncate the view's tables.
+func (o Output) Print(w io.Writer, v *View) error {
+	if err := o.Check(); err != nil {
+		return err
+	}
+	if o.Format == "json" {
+		return v.PrintJSON(w)
+	}
+	for _, s := range v.Sections {
+		if t := s.Table; t != nil && o.Limit > 0 && len(t.Rows) > o.Limit {
+			more := len(t.Rows) - o.Limit
+			t.Rows = append(t.Rows[:o.Limit:o.Limit], []Cell{Text(fmt.Sprintf("… and %s more", Count(more).Text))})
+		}
+	}
+	return v.Print(w)
+}
+
+// maxKey is the longest key that a table shows, in runes.
+const maxKey = 40
+
+// Key returns a table cell with a key, truncated to maxKey.
+func Key(s string) Cell {
+	if s == "" {
+		s = `""`
+	} else if r := []rune(s); len(r) > maxKey {
+		s = string(r[:maxKey-1]) + "…"
+	}
+	return Code(s)
+}
+
+// Plural formats a count with its noun, such as "3 blocks".
+func Plural[T ~int | ~int64 | ~uint64](n T, thing string) string {
+	if n != 1 {
+		thing += "s"
+	}
+	return Count(n).Text + " " + thing
+}
