@@ -17,10 +17,12 @@ const (
 	BlocksChanged Topic = 2 // the manifest has changed, or is about to
 	// DeletionRequested means that a request to delete traces waits for a querier.
 	DeletionRequested Topic = 4
+	// ForwardedChanges has no notices. It says that an ingester accepts the calls of package committer.
+	ForwardedChanges Topic = 16
 )
 
 // allTopics is the set of topics that this version sends and receives.
-const allTopics = LimitsChanged | BlocksChanged | DeletionRequested
+const allTopics = LimitsChanged | BlocksChanged | DeletionRequested | ForwardedChanges
 
 // String returns the topic's label value in metrics.
 func (n Topic) String() string {

@@ -16,6 +16,7 @@ import (
 	oteltrace "go.opentelemetry.io/otel/trace"
 
 	"github.com/clewtrace/clew/cluster/certs"
+	"github.com/clewtrace/clew/cluster/committer"
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/distributor"
@@ -57,6 +58,7 @@ type process struct {
 	cache     *block.Cache
 	manifests *manifest.Manifests
 	blocks    *blocklist.List
+	forwarder atomic.Pointer[committer.Forwarder] // nil without a ring
 	// archive and newestManifest are set in compactors, queriers and frontends that have a store.
 	archive        *archive.Store
 	newestManifest archive.ManifestFunc

@@ -78,6 +78,7 @@ func run(ctx context.Context, c *config, out io.Writer, ready func(*process)) er
 		{ring.Compactor, p.buildCompactor},
 		{ring.Ingester, p.buildIngester},
 		{everything, p.joinCluster},
+		{blockRoles, p.buildCommitter},
 		{everything, p.setUpSelfTracing},
 		{ring.Distributor, p.buildDistributor},
 		{ring.Querier, p.buildQuerier},

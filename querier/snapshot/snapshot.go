@@ -85,9 +85,9 @@ type Snapshot struct {
 	// Everything else refers to a source by its index in this list.
 	Sources      []Source
 	Completeness storage.Completeness
-	reader       *redact.Reader          // nil: the user sees everything
-	manifestOf   map[*manifest.Entry]int // index in Manifests, if there are several
-	added        storage.Bitmap          // two bits for each entry: its normal and its out-of-window part
+	reader       *redact.Reader           // nil: the user sees everything
+	manifestOf   map[*manifest.Entry]int  // index in Manifests, if there are several
+	added        map[*manifest.Part]int32 // index in Sources of the parts that Add has added
 	began        time.Time
 	last         bool // no other snapshot will be tried
 	usage        *block.Usage
@@ -190,7 +190,6 @@ func (s *Snapshot) pinAll(ctx context.Context) error {
 		}
 		slices.SortFunc(s.Entries, func(a, b *manifest.Entry) int { return a.ID.Compare(b.ID) })
 	}
-	s.added = storage.NewBitmap(2 * len(s.Entries))
 	return nil
 }
 

@@ -70,7 +70,7 @@ func BoundsOf(p *manifest.Part) storage.Bounds {
 // ordered by their newest trace, newest first.
 func (s *Snapshot) InRange(within storage.TimeRange) []int32 {
 	before := len(s.Sources)
-	s.AddBlocks(func(_ *manifest.Entry, p *manifest.Part, _ bool) bool {
+	s.addOf(s.EntriesIn(within), func(_ *manifest.Entry, p *manifest.Part, _ bool) bool {
 		return Extent{p.MinStart, p.MaxStart}.In(within)
 	})
 	s.Completeness.SourcesPlanned += len(s.Sources) - before
@@ -106,16 +106,38 @@ func (s *Snapshot) sortNewestFirst(order []int32) {
 }
 
 // AddBlocks adds the parts of blocks for which wanted is true, unless they are sources already.
-// If wanted is nil it adds all.
+// If wanted is nil it adds all. It looks at every block of the tenant: prefer InRange and Add.
 func (s *Snapshot) AddBlocks(wanted func(e *manifest.Entry, p *manifest.Part, outOfWindow bool) bool) {
-	for n, e := range s.Entries {
+	s.addOf(s.Entries, wanted)
+}
+
+func (s *Snapshot) addOf(entries []*manifest.Entry, wanted func(e *manifest.Entry, p *manifest.Part, outOfWindow bool) bool) {
+	for _, e := range entries {
 		for k, p := range [...]*manifest.Part{&e.Normal, &e.OutOfWindow} {
-			if p.Traces > 0 && !s.added.Has(2*n+k) && (wanted == nil || wanted(e, p, k == 1)) {
-				s.added.Set(2*n + k)
-				s.Sources = append(s.Sources, Source{Entry: e, Bounds: BoundsOf(p), OutOfWindow: k == 1})
+			if p.Traces > 0 && (wanted == nil || wanted(e, p, k == 1)) {
+				s.Add(e, k == 1)
 			}
 		}
 	}
+}
+
+// Add returns the index in Sources of a part of a block, and adds the part if it is no source yet. e must
+// be one of Entries.
+func (s *Snapshot) Add(e *manifest.Entry, outOfWindow bool) int32 {
+	p := &e.Normal
+	if outOfWindow {
+		p = &e.OutOfWindow
+	}
+	i, ok := s.added[p]
+	if !ok {
+		if s.added == nil {
+			s.added = map[*manifest.Part]int32{}
+		}
+		i = int32(len(s.Sources))
+		s.added[p] = i
+		s.Sources = append(s.Sources, Source{Entry: e, Bounds: BoundsOf(p), OutOfWindow: outOfWindow})
+	}
+	return i
 }
 
 // Attach gives a block its handle, without reading anything.
@@ -141,7 +163,7 @@ func (e *Env) Rows(ctx context.Context, id tenant.ID, within storage.TimeRange) 
 		} else if state == nil {
 			continue
 		}
-		for _, b := range state.Blocks {
+		for _, b := range appendEntriesIn(nil, state, within) {
 			for _, p := range [...]*manifest.Part{&b.Normal, &b.OutOfWindow} {
 				if p.Traces > 0 && (Extent{p.MinStart, p.MaxStart}).In(within) {
 					rows += int64(p.Rows)

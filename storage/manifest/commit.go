@@ -19,6 +19,17 @@ type change struct {
 	done  chan struct{} // closed once state and err are set
 	state *State
 	err   error
+	// received is set if another process has forwarded the change to this one.
+	received bool
+}
+
+func (c *change) isDone() bool {
+	select {
+	case <-c.done:
+		return true
+	default:
+		return false
+	}
 }
 
 func (c *change) apply(s *State) (*State, error) {
@@ -34,26 +45,37 @@ func (c *change) apply(s *State) (*State, error) {
 // commit queues ops and waits until they are committed. It is a group commit: the caller that gets the
 // write lock commits all queued changes in one swap.
 func (l *tenantManifest) commit(ctx context.Context, ops []Op) (*State, error) {
-	c := &change{ops: ops, at: time.Now(), done: make(chan struct{})}
+	c := &change{ops: ops}
+	l.enqueue(c)
+	return l.await(ctx, c)
+}
+
+func (l *tenantManifest) enqueue(changes ...*change) {
 	l.mu.Lock()
-	l.waiting = append(l.waiting, c)
-	l.mu.Unlock()
-	for ctx.Err() == nil {
+	defer l.mu.Unlock()
+	for _, c := range changes {
+		c.at, c.done = time.Now(), make(chan struct{})
+	}
+	l.waiting = append(l.waiting, changes...)
+}
+
+// await returns when a queued change is done. If ctx ends first, it takes the change out of the queue.
+func (l *tenantManifest) await(ctx context.Context, c *change) (*State, error) {
+	for ctx.Err() == nil && !c.isDone() {
 		select {
 		case <-c.done:
-			return c.state, c.err
 		case l.writing <- struct{}{}:
-			l.write(ctx)
+			if !c.isDone() {
+				l.write(ctx)
+			}
 			<-l.writing
 		case <-ctx.Done():
 		}
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	select {
-	case <-c.done:
+	if c.isDone() {
 		return c.state, c.err
-	default:
 	}
 	l.waiting = slices.DeleteFunc(l.waiting, func(o *change) bool { return o == c })
 	return nil, l.unknown(ctx.Err())
@@ -68,15 +90,29 @@ const attempts = 5
 
 // write commits the queued changes. If ctx ends first, they stay queued for another caller.
 func (l *tenantManifest) write(ctx context.Context) {
-	failed := 0
+	l.pacing.wait(ctx)
+	var batch []*change
+	failed, lost := 0, 0
+	forwarded := false // the batch was forwarded, and takes no more changes until it is known what became of it
 	for round := 0; ctx.Err() == nil; round++ {
-		l.mu.Lock()
-		batch := slices.Clone(l.waiting)
-		l.mu.Unlock()
+		if !forwarded {
+			l.mu.Lock()
+			batch = slices.Clone(l.waiting)
+			l.mu.Unlock()
+		}
 		if len(batch) == 0 {
 			return
 		}
 		base := l.cached()
+		if !forwarded && l.forwardBatch(ctx, base.state, batch) {
+			forwarded = true
+			if _, err := l.read(ctx, time.Now()); err != nil && ctx.Err() == nil {
+				l.finish(batch, nil, l.unknown(err))
+				return
+			}
+			l.changed(l.id)
+			continue
+		}
 		next, needs := apply(base.state, batch)
 		if (base.at.IsZero() || l.listMode) && needs.IsZero() {
 			needs = batch[0].at
@@ -102,6 +138,7 @@ func (l *tenantManifest) write(ctx context.Context) {
 		l.changed(l.id)
 		if err == nil {
 			l.update(k)
+			l.pacing.wrote(batch, k.at)
 			l.finish(batch, k.state, nil)
 			return
 		}
@@ -115,6 +152,10 @@ func (l *tenantManifest) write(ctx context.Context) {
 			failed++
 		}
 		_, again := l.read(ctx, time.Now())
+		if lost++; lost >= busyFailures {
+			l.setBusy()
+		}
+		forwarded = false
 		if ctx.Err() == nil && (again != nil || failed == attempts) {
 			l.finish(batch, nil, l.unknown(errors.Join(err, again)))
 			return
@@ -145,7 +186,7 @@ func (l *tenantManifest) save(ctx context.Context, next *State, old backend.Tag)
 		}
 		b = r.encode()
 	}
-	s.chunks, s.rootBytes = r.state.chunks, len(b)
+	s.chunks, s.rest, s.storedBlocks, s.rootBytes = r.state.chunks, r.rest, s.Blocks, len(b)
 	failpoint.Reach("swap")
 	if l.listMode {
 		name := newRootName(s.Version)
@@ -192,8 +233,12 @@ func (l *tenantManifest) finish(batch []*change, s *State, err error) {
 
 // pause waits a random time that grows with each round.
 func pause(ctx context.Context, round int) {
+	sleep(ctx, rand.N(10*time.Millisecond<<min(round, 7)))
+}
+
+func sleep(ctx context.Context, d time.Duration) {
 	select {
-	case <-time.After(rand.N(10 * time.Millisecond << min(round, 7))):
+	case <-time.After(d):
 	case <-ctx.Done():
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"math/bits"
 	"slices"
+	"sync"
 
 	"github.com/clewtrace/clew/storage/block"
 )
@@ -17,6 +18,9 @@ type items struct {
 	streams          []Stream
 	tombstones       []Tombstone
 	pins             []Pin
+
+	indexOnce sync.Once
+	byTime    timeIndex
 }
 
 func (p *items) len() int {
@@ -37,6 +41,16 @@ func compareStreams(a, b Stream) int { return block.CompareStreams(&a.Coverage, 
 func compareTombstones(a, b Tombstone) int { return cmp.Compare(a.Seq, b.Seq) }
 
 func comparePins(a, b Pin) int { return cmp.Compare(a.Name, b.Name) }
+
+func equal[T comparable](a, b T) bool { return a == b }
+
+func sameEntry(a, b *Entry) bool { return a == b || bytes.Equal(a.encode(), b.encode()) }
+
+func sameStream(a, b Stream) bool {
+	return compareStreams(a, b) == 0 && a.Version == b.Version && slices.Equal(a.Intervals, b.Intervals)
+}
+
+func sameTombstone(a, b Tombstone) bool { return a.Seq == b.Seq && a.ID == b.ID }
 
 // add merges o into p in place. The slices of p must not be shared.
 func (p *items) add(o *items) {
@@ -120,9 +134,11 @@ func (p *items) without(gone bitset) *items {
 }
 
 func without[T any](list []T, gone bitset, at int) (out []T, next int) {
-	for i, v := range list {
-		if !gone.has(at + i) {
-			out = append(out, v)
+	for i := 0; i < len(list); i++ {
+		if n := at + i; n%8 == 0 && n/8 < len(gone) && gone[n/8] == 0xff {
+			i += 7
+		} else if !gone.has(n) {
+			out = append(out, list[i])
 		}
 	}
 	return out, at + len(list)
@@ -134,12 +150,12 @@ func (p *items) split(chunks []Chunk) (gone []bitset, rest *items) {
 	found := make(bitset, p.len()/8+1)
 	for i := range chunks {
 		c, l := chunks[i].items, lookup{found: found, before: chunks[i].dropped}
-		seek(&l, c.blocks, p.blocks, compareEntries, func(a, b *Entry) bool { return a == b || a.AppliedTombstones == b.AppliedTombstones })
-		seek(&l, c.removed, p.removed, compareRemoved, func(a, b Removed) bool { return a == b })
-		seek(&l, c.aborted, p.aborted, compareRemoved, func(a, b Removed) bool { return a == b })
-		seek(&l, c.streams, p.streams, compareStreams, func(a, b Stream) bool { return a.Version == b.Version && slices.Equal(a.Intervals, b.Intervals) })
-		seek(&l, c.tombstones, p.tombstones, compareTombstones, func(a, b Tombstone) bool { return a.ID == b.ID })
-		seek(&l, c.pins, p.pins, comparePins, func(a, b Pin) bool { return a == b })
+		seek(&l, c.blocks, p.blocks, compareEntries, sameEntry)
+		seek(&l, c.removed, p.removed, compareRemoved, equal)
+		seek(&l, c.aborted, p.aborted, compareRemoved, equal)
+		seek(&l, c.streams, p.streams, compareStreams, sameStream)
+		seek(&l, c.tombstones, p.tombstones, compareTombstones, sameTombstone)
+		seek(&l, c.pins, p.pins, comparePins, equal)
 		gone = append(gone, l.gone)
 	}
 	return gone, p.without(found)

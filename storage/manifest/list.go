@@ -21,10 +21,12 @@ type tenantManifest struct {
 	// The error and time of the last failed read, guarded by reading.
 	failed   error
 	failedAt time.Time
+	pacing   pacing
 
-	mu      sync.Mutex
-	latest  snapshot
-	waiting []*change
+	mu       sync.Mutex
+	latest   snapshot
+	waiting  []*change
+	activity activity
 }
 
 // snapshot is a manifest version and a time at which it was known to be the newest.
@@ -54,6 +56,7 @@ func (l *tenantManifest) update(k snapshot) snapshot {
 	}
 	if k.at.After(l.latest.at) {
 		l.latest.at = k.at
+		l.activity.observe(l.latest.state.Version, k.at)
 	}
 	return l.latest
 }
@@ -124,9 +127,9 @@ func (l *tenantManifest) fetch(ctx context.Context, old snapshot) (*State, backe
 		if err != nil {
 			return nil, "", err
 		}
-		r, err := l.open(ctx, rootName, b, old.state)
+		s, err := l.decode(ctx, b, old.state)
 		if err == nil {
-			return r.version(), tag, nil
+			return s, tag, nil
 		}
 		if !errors.Is(err, backend.ErrNotFound) {
 			return nil, "", err
@@ -136,6 +139,22 @@ func (l *tenantManifest) fetch(ctx context.Context, old snapshot) (*State, backe
 			return nil, "", err
 		}
 	}
+}
+
+// decode returns the version of a root. It reuses what it can of the version old.
+func (l *tenantManifest) decode(ctx context.Context, b []byte, old *State) (*State, error) {
+	if shared, same := l.decoded.get(l.id, b); same {
+		return shared, nil
+	} else if shared != nil {
+		old = shared
+	}
+	r, err := l.open(ctx, rootName, b, old)
+	if err != nil {
+		return nil, err
+	}
+	s := r.version(old)
+	l.decoded.put(l.id, b, s)
+	return s, nil
 }
 
 func (l *tenantManifest) readRoot(ctx context.Context, known backend.Tag) ([]byte, backend.Tag, error) {

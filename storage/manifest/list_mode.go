@@ -93,9 +93,9 @@ func (l *tenantManifest) openHeads(ctx context.Context, names []string, old *Sta
 			replaced[o] = true
 		}
 		if heads++; heads == 1 {
-			s = r.version()
+			s = r.version(old)
 		} else {
-			s = join(s, r.version())
+			s = join(s, r.version(old))
 		}
 	}
 	s.Version += uint64(heads - 1)
@@ -107,6 +107,7 @@ func (l *tenantManifest) openHeads(ctx context.Context, names []string, old *Sta
 // stays removed.
 func join(a, b *State) *State {
 	s := *a
+	s.rest, s.storedBlocks = nil, nil
 	if b.Version <= a.ForgottenUpTo {
 		return &s // b is so old that a may have forgotten removals since; b's writer will notice
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/base/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -24,7 +25,12 @@ type Options struct {
 	Shared bool
 	// Changed is called when this process has changed, or may have changed, a tenant's manifest, and when
 	// it starts a block for the tenant. It may be nil, and must not block.
-	Changed    func(tenant.ID)
+	Changed func(tenant.ID)
+	// Forward sends a request to the process that commits a busy tenant's changes, which passes it to
+	// CommitForwarded. It returns when that call has returned, or with ErrNoCommitter. If Forward is nil, this
+	// process writes all its changes itself.
+	Forward    func(ctx context.Context, id tenant.ID, request []byte) error
+	Decoded    *Decoded              // nil, except in simulations
 	Logger     *slog.Logger          // may be nil
 	Registerer prometheus.Registerer // may be nil
 }
@@ -37,7 +43,10 @@ type Manifests struct {
 	listMode bool
 	shared   bool
 	changed  func(tenant.ID)
+	forward  func(context.Context, tenant.ID, []byte) error
+	decoded  *Decoded
 	limits   limits
+	logLimit loglimit.Limiter
 	log      *slog.Logger
 	m        *metrics
 
@@ -59,7 +68,8 @@ func Open(store backend.Store, o Options) (*Manifests, error) {
 	if o.Changed == nil {
 		o.Changed = func(tenant.ID) {}
 	}
-	return &Manifests{store: store, cluster: o.Cluster, listMode: o.ListMode, shared: o.Shared && !o.ListMode, changed: o.Changed, limits: defaultLimits, log: o.Logger, m: newMetrics(o.Registerer, o.ListMode), tenants: map[tenant.ID]*tenantManifest{}}, nil
+	return &Manifests{store: store, cluster: o.Cluster, listMode: o.ListMode, shared: o.Shared && !o.ListMode, changed: o.Changed,
+		forward: o.Forward, decoded: o.Decoded, limits: defaultLimits, log: o.Logger, m: newMetrics(o.Registerer, o.ListMode), tenants: map[tenant.ID]*tenantManifest{}}, nil
 }
 
 func (m *Manifests) forTenant(id tenant.ID) *tenantManifest {

@@ -11,8 +11,8 @@ import (
 )
 
 type metrics struct {
-	reads, swaps, refusals        *prometheus.CounterVec
-	version, rootBytes, intervals *prometheus.GaugeVec
+	reads, swaps, refusals, forwards *prometheus.CounterVec
+	version, rootBytes, intervals    *prometheus.GaugeVec
 }
 
 func newMetrics(reg prometheus.Registerer, listMode bool) *metrics {
@@ -27,6 +27,7 @@ func newMetrics(reg prometheus.Registerer, listMode bool) *metrics {
 		reads:     counter("reads_total", "Reads of a manifest from the store, by result (changed, unchanged, failed).", "result"),
 		swaps:     counter("swaps_total", "Compare-and-swap updates of a manifest, by result (done, conflict, unknown). Conflicts and unknown outcomes are retried.", "result"),
 		refusals:  counter("refused_total", "Manifest changes that were refused, by reason (covered, aborted, other).", "reason"),
+		forwards:  counter("forwards_total", "Requests that forward a busy tenant's manifest changes to its committer, by result (done, failed). After a failure, this process writes the changes itself.", "result"),
 		version:   gauge("version", "Newest manifest version that this process knows."),
 		rootBytes: gauge("root_bytes", "Size of the manifest's root object, which every update rewrites."),
 		intervals: gauge("coverage_intervals", "Intervals of portions in the manifest's coverage. More than 10,000 suggest that blocks are built out of order or that portions are lost."),
@@ -56,6 +57,14 @@ func (m *metrics) swap(err error) {
 		result = "unknown"
 	}
 	m.swaps.WithLabelValues(result).Inc()
+}
+
+func (m *metrics) forwarded(err error) {
+	result := "done"
+	if err != nil {
+		result = "failed"
+	}
+	m.forwards.WithLabelValues(result).Inc()
 }
 
 func (m *metrics) refused(err error) {

@@ -172,7 +172,7 @@ func (s *State) removeBlocks(ids []ulid.ULID, why Reason, job ulid.ULID) *State 
 		from = i + 1
 	}
 	n.Blocks = append(n.Blocks, s.Blocks[from:]...)
-	n.Removed = sorted(slices.Concat(s.Removed, gone))
+	n.Removed = edit(s.Removed, nil, gone, compareRemoved, equal)
 	return &n
 }
 
@@ -225,13 +225,13 @@ type Forget struct{ Blocks []ulid.ULID }
 func (f Forget) Apply(s *State) (*State, error) {
 	n := *s
 	drop := func(list []Removed) []Removed {
-		return slices.DeleteFunc(slices.Clone(list), func(r Removed) bool {
-			gone := slices.Contains(f.Blocks, r.ID)
-			if gone {
-				n.ForgottenUpTo = max(n.ForgottenUpTo, r.Version)
+		var gone []Removed
+		for _, id := range f.Blocks {
+			if i, found := find(list, id); found {
+				gone, n.ForgottenUpTo = append(gone, list[i]), max(n.ForgottenUpTo, list[i].Version)
 			}
-			return gone
-		})
+		}
+		return edit(list, gone, nil, compareRemoved, equal)
 	}
 	n.Removed, n.Aborted = drop(s.Removed), drop(s.Aborted)
 	if len(n.Removed) == len(s.Removed) && len(n.Aborted) == len(s.Aborted) {

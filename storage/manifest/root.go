@@ -95,7 +95,7 @@ type root struct {
 // in rest.
 func newRoot(s *State) *root {
 	r := &root{state: *s}
-	all := &items{s.Blocks, s.Removed, s.Aborted, s.Coverage, s.Tombstones, s.Pins}
+	all := &items{blocks: s.Blocks, removed: s.Removed, aborted: s.Aborted, streams: s.Coverage, tombstones: s.Tombstones, pins: s.Pins}
 	r.state.chunks, r.rest = nil, nil
 	gone, rest := all.split(s.chunks)
 	r.rest = rest
@@ -105,17 +105,6 @@ func newRoot(s *State) *root {
 		}
 	}
 	return r
-}
-
-// version assembles the State from the chunks and the root's own items. All chunks must have been read.
-func (r *root) version() *State {
-	all, s := new(items), r.state
-	for i := range s.chunks {
-		all.add(s.chunks[i].items.without(s.chunks[i].dropped))
-	}
-	all.add(r.rest)
-	s.Blocks, s.Removed, s.Aborted, s.Coverage, s.Tombstones, s.Pins = all.blocks, all.removed, all.aborted, all.streams, all.tombstones, all.pins
-	return &s
 }
 
 // encode includes a nonce, so that no two roots have the same bytes.

@@ -46,6 +46,9 @@ type State struct {
 	rootBytes    int
 	versionTimes []versionTime
 	chunks       []Chunk // hold most of the items
+	rest         *items  // the items that are in the root; nil unless the version was read or written
+	// storedBlocks is Blocks as chunks and rest describe it. It differs from Blocks after an Op.
+	storedBlocks []*Entry
 }
 
 // Chunks returns the chunks that this version references. Callers must not modify them.

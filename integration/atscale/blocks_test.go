@@ -1,0 +1,102 @@
+package atscale
+
+import (
+	"encoding/binary"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/block/bloom"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// The sizes of the traffic of clew load, from docs/scaling.md.
+const (
+	spansPerTrace = 20
+	bytesPerSpan  = 43 // in a block, with its index and Bloom filters
+	// fullBlockBytes is the default of compactor.block_bytes.
+	fullBlockBytes = 512 << 20
+)
+
+// newID returns the ID of a block or job that is created at the given time.
+func (w *world) newID(at time.Time) (id ulid.ULID) {
+	binary.BigEndian.PutUint64(id[8:], uint64(w.random(math.MaxInt64)))
+	if err := id.SetTime(ulid.Timestamp(at)); err != nil {
+		panic(err)
+	}
+	return id
+}
+
+// meta describes a new block whose spans start between two times. The trace IDs are divided into equal parts, of
+// which the block has the given one, as the outputs of a merge do.
+func (w *world) meta(level int, rows uint64, from, to time.Time, part, parts int) *block.Meta {
+	traces := max(rows/spansPerTrace, 1)
+	m := &block.Meta{Block: w.newID(time.Now()), Tenant: big, Format: block.FormatVersion(), MinReader: block.FormatVersion(), Level: level, Rows: rows, Traces: traces}
+	first, last := uint64(from.UnixNano()), uint64(to.UnixNano())
+	m.Normal = block.PartMeta{Rows: rows, Traces: traces, MinStart: first, MaxStart: last, MaxEnd: last + uint64(time.Second), MaxTraceStart: last}
+	blooms := (traces + bloom.MaxTraces - 1) / bloom.MaxTraces
+	width := math.MaxUint64 / (uint64(parts) * blooms)
+	idAt := func(position uint64) (id trace.ID) {
+		binary.BigEndian.PutUint64(id[:], position)
+		return id
+	}
+	bloomBytes := uint64(0)
+	m.Blooms = make([]block.BloomMeta, blooms)
+	for n := range blooms {
+		b, start := &m.Blooms[n], (uint64(part)*blooms+n)*width
+		b.Traces = min(bloom.MaxTraces, traces-n*bloom.MaxTraces)
+		b.Probe, b.Size = 2*b.Traces, 5*b.Traces
+		b.IDs.Min, b.IDs.Max = idAt(start+width/1024), idAt(start+width-width/1024)
+		bloomBytes += b.Size
+	}
+	m.Objects = []block.ObjectMeta{{Name: block.DataObject, Size: (bytesPerSpan-1)*rows - bloomBytes}, {Name: block.IndexObject, Size: rows}}
+	return m
+}
+
+// seed writes the manifest that the days before the start have left: for each hour the full blocks of level 2,
+// and for the last day the records of the ingesters' blocks, which were merged. The start is on the hour.
+func (w *world) seed() {
+	start := time.Now()
+	hours := int(math.Ceil(w.days * 24))
+	spans := uint64(w.spansPerSecond * 3600)
+	parts := int((spans*bytesPerSpan + fullBlockBytes - 1) / fullBlockBytes)
+	var ops seeded
+	for h := hours; h > 0; h-- {
+		end := start.Add(-time.Duration(h-1) * time.Hour)
+		for part := range parts {
+			m := w.meta(2, spans/uint64(parts), end.Add(-time.Hour), end.Add(-time.Millisecond), part, parts)
+			m.Block = w.newID(end.Add(-time.Duration(parts-part) * time.Millisecond))
+			entries := []*manifest.Entry{manifest.NewEntry(m, end.Add(-time.Millisecond))}
+			if w.aged != nil {
+				entries = w.aged(entries[0], start.Sub(end))
+			}
+			ops.blocks = append(ops.blocks, entries...)
+		}
+	}
+	if w.ingesters > 0 {
+		every := cutInterval(w.spansPerSecond/float64(w.ingesters)) / time.Duration(w.ingesters)
+		for ago := time.Duration(min(hours, 24)) * time.Hour; ago > time.Minute; ago -= every {
+			at := start.Add(-ago)
+			ops.removed = append(ops.removed, manifest.Removed{ID: w.newID(at), Version: 1, Blooms: 2, Why: manifest.Merged, Job: w.newID(at.Add(time.Minute))})
+		}
+	}
+	must(must(manifest.Open(w.server.instantClient(), manifest.Options{})).Commit(w.ctx, big, ops))
+	w.manifest()
+}
+
+// seeded is an Op that fills an empty manifest.
+type seeded struct {
+	blocks  []*manifest.Entry
+	removed []manifest.Removed // sorted
+}
+
+func (o seeded) Apply(s *manifest.State) (*manifest.State, error) {
+	n := *s
+	n.Blocks, n.Removed = o.blocks, o.removed
+	slices.SortFunc(n.Blocks, func(a, b *manifest.Entry) int { return a.ID.Compare(b.ID) })
+	return &n, nil
+}
