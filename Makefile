@@ -16,7 +16,7 @@ TOOLS = env GOGC=off GOMEMLIMIT=2GiB
 # Runs tests, records the results in build/tests, and retries failed tests that are not oracles.
 RERUN = $(GO) run ./cmd/internal/rerun
 
-.PHONY: help run up build docs proto image release test test-programs test-build test-integration test-packages test-fuzzers test-system test-clusters test-beside test-race test-released test-summary lint fuzz soak chaos bench steady microbench ui test-ui screenshots
+.PHONY: help run up build docs proto image release test test-programs test-build test-integration test-packages test-fuzzers test-system test-clusters test-beside test-race-build test-race test-released test-summary lint fuzz soak chaos bench steady microbench ui test-ui screenshots
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 15
@@ -70,7 +70,7 @@ unoptimized = $(foreach p,$(1),'-gcflags=$(p)/...=-l -dwarf=false')
 lint: export GOFLAGS := $(GOFLAGS) $(call unoptimized,$(ONLY_IN_TESTS))
 
 # Test binaries are linked without symbols, which halves the link time.
-test test-system test-race steady: export GOFLAGS := $(GOFLAGS) $(call unoptimized,$(ONLY_IN_TESTS)) -ldflags=-s '-toolexec=$(TOOLS)'
+test test-system test-race-build test-race steady: export GOFLAGS := $(GOFLAGS) $(call unoptimized,$(ONLY_IN_TESTS)) -ldflags=-s '-toolexec=$(TOOLS)'
 
 # Tests collect garbage less often, which saves a fifth of the CPU time and costs memory.
 test test-system steady: export GOGC ?= 400
@@ -126,6 +126,8 @@ CONCURRENT = $(sort $(patsubst %/,%,$(dir $(shell grep -rlE --include='*.go' --e
 RACED_FIRST = ./cmd/clew ./querier ./integration
 NOT_RACED = ./cmd/internal/bench ./integration/realdata ./storage/block ./storage/crossblock/traceindex
 NOT_RACED_TESTS = ^Test(Pushdown|(Rollups|StoredCorrections|Restricted|ValueFilter)Oracle|RollupsSkipNewerTraces|Refresh(JoinsNewTraces|edWholeTraces)|NamesThatDefeatPatterns)$$
+test-race-build:
+	@CGO_ENABLED=1 $(GO) list -race -export -deps -test -f '{{/* only compiles */}}' $(filter-out $(NOT_RACED),$(filter $(CONCURRENT),$(PACKAGES)))
 test-race: ## run the tests of concurrent code under the race detector, with less data
 	@rm -f build/tests/race.json
 	@CGO_ENABLED=1 $(RERUN) -to build/tests/race.json -- -race -short -vet=off -timeout=40m '-skip=$(NOT_RACED_TESTS)' \
