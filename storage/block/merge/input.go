@@ -76,7 +76,6 @@ func (in *inputBlock) parse(raw *index.RawSections, t *mergedTables) error {
 		}
 	}
 	in.x = x
-	t.rows += uint64(x.Rows)
 	t.add(in)
 	x.Tables = index.Tables{}
 	for i := range x.RowGroups {
