@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/ingester/wal"
 	"github.com/clewtrace/clew/storage/base/failpoint"
+	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -24,6 +26,49 @@ const forgetPurgeAfter = time.Hour
 type purges struct {
 	mu       sync.Mutex // guards requests, and is not held during I/O
 	requests map[purgeKey]purge
+	// oldestFlushed has, by tenant, when the oldest portion was received that replay has found in a block. Only
+	// replay uses it.
+	oldestFlushed map[tenant.ID]uint64
+}
+
+func (p *purges) noteFlushed(id tenant.ID, received uint64) {
+	if p.oldestFlushed == nil {
+		p.oldestFlushed = map[tenant.ID]uint64{}
+	}
+	if oldest, ok := p.oldestFlushed[id]; !ok || received < oldest {
+		p.oldestFlushed[id] = received
+	}
+}
+
+// maxStartupErase limits how long replay waits for eraseMissedDeletions. The WAL's cleaner then goes on alone.
+const maxStartupErase = 30 * time.Second
+
+// eraseMissedDeletions erases the records that replay has dropped, if a deletion is newer than one of them. The
+// ingester may have been down and forgotten, and then no compactor asks it. The cleaner alone would keep those
+// records for as long as their segments have others that are needed.
+func (i *Ingester) eraseMissedDeletions(ctx context.Context) {
+	missed := false
+	for id, oldest := range i.purges.oldestFlushed {
+		s, err := i.spans.List(ctx, id, time.Now().Add(-time.Hour)) // replay has read it
+		if err != nil {
+			break // the store is down, and each further tenant would wait for it
+		}
+		missed = missed || slices.ContainsFunc(s.Tombstones, func(t manifest.Tombstone) bool { return t.ID.Time() >= oldest/1e6 })
+	}
+	if i.purges.oldestFlushed = nil; !missed {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxStartupErase)
+	defer cancel()
+	for below := i.log.WAL.Next(); ; time.Sleep(20 * time.Millisecond) {
+		err := i.log.WAL.Erase(below)
+		if err == nil {
+			return
+		} else if !errors.Is(err, wal.ErrErasing) || ctx.Err() != nil {
+			i.logger.Warn("the WAL may still hold spans that were deleted while this ingester was down", "err", err)
+			return
+		}
+	}
 }
 
 type purgeKey struct {

@@ -8,6 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
@@ -93,6 +97,29 @@ func TestEraseTenantWaitsForTheStore(t *testing.T) {
 		time.Sleep(time.Minute)
 		if waitingFor := c.erase(0, "x"); waitingFor != "" || !has(t, in, "a", 1) {
 			t.Errorf("waiting for %q, or the trace is lost", waitingFor)
+		}
+	})
+}
+
+// TestReturningReplicaErasesItsWAL deletes a trace while a replica is down, and never asks that replica. Its WAL
+// segment also has a span that is in no block, so the cleaner alone would keep the segment.
+func TestReturningReplicaErasesItsWAL(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		c.push(1, 0, 1, 2)
+		c.push(2, 2, 1, 0)
+		c.kill(2)
+		c.nodes[0].FlushTenant(c.Context(), "a", "x")
+		time.Sleep(time.Second)
+		lists, err := manifest.Open(c.store, manifest.Options{})
+		must(t, err)
+		_, err = lists.AddTombstone(c.Context(), "a", manifest.AddTombstone{ID: ulid.MustNewDefault(time.Unix(60, int64(now))), Traces: []trace.ID{traceID(1)}})
+		if must(t, err); len(filesWithTrace(t, c.nodes[2].mem, ".", 1)) == 0 {
+			t.Fatal("the replica has nothing to erase")
+		}
+		c.start(2)
+		<-c.nodes[2].Replayed()
+		if left := filesWithTrace(t, c.nodes[2].mem, ".", 1); len(left) > 0 || !has(t, c.nodes[2].Instance, "a", 2) {
+			t.Errorf("when the replay has ended, the deleted trace is in %v, or the other trace is lost", left)
 		}
 	})
 }

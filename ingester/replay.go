@@ -30,6 +30,7 @@ func (i *Ingester) replay(ctx context.Context) error {
 	i.follower.ReadTaken(ctx)
 	i.follower.SetReplayed(i.isRecovering)
 	_ = i.flushed.Sync(ctx) // Journal.Run reports a failure, and tries again
+	i.eraseMissedDeletions(ctx)
 	i.spans.EndReplay()
 	if rep.Records > 0 || len(rep.Damaged) > 0 {
 		i.logger.Info("WAL replayed", "records", rep.Records, "bytes", rep.Bytes, "damaged", len(rep.Damaged), "torn", len(rep.Torn), "took", time.Since(start).Round(time.Millisecond))
@@ -81,6 +82,7 @@ func (i *Ingester) readRecord(ctx context.Context, r wal.Record, decodeQueue cha
 	id, size := p.Stream.Tenant, wal.RecordSize(len(r.Data))
 	i.log.AddBytes(id, size)
 	if i.spans.IsInBlock(ctx, p, r.Position) {
+		i.purges.noteFlushed(id, p.ReceivedUnixNano)
 		return nil
 	}
 	// Compare only the name, because an ingester may have a new incarnation after WAL damage.

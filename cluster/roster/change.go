@@ -55,7 +55,7 @@ func (r *Roster) Clear(ctx context.Context, id portion.Identity, version uint64,
 // that only they had. Query results no longer report those spans as missing, either for them or for
 // ingesters that were lost together with them.
 func (r *Roster) GiveUp(ctx context.Context, name string, alive func(portion.Identity) bool, quorum int) (gone []portion.Identity, err error) {
-	_, err = r.change(ctx, "give up "+name+" in", func(list []Entry) []Entry {
+	_, err = r.changeWithout(ctx, "give up "+name+" in", func(list []Entry) []Entry {
 		list = slices.DeleteFunc(list, func(e Entry) bool {
 			given := e.Name == name && (e.State == Lost || !alive(e.Identity))
 			if given && !slices.Contains(gone, e.Identity) { // the change may be retried
@@ -65,7 +65,7 @@ func (r *Roster) GiveUp(ctx context.Context, name string, alive func(portion.Ide
 		})
 		done, _ := clearable(list, quorum)
 		return slices.DeleteFunc(list, func(e Entry) bool { return slices.Contains(done, e.Identity) })
-	})
+	}, func(absent string) bool { return absent == name })
 	return gone, err
 }
 
@@ -101,6 +101,11 @@ const maxSwaps = 50
 // change applies fn to the roster with a compare-and-swap. Changes are idempotent, so after an error it
 // does not matter whether the change was made.
 func (r *Roster) change(ctx context.Context, what string, fn func([]Entry) []Entry) (*List, error) {
+	return r.changeWithout(ctx, what, fn, nil)
+}
+
+// changeWithout is change, and also drops some absent ingesters.
+func (r *Roster) changeWithout(ctx context.Context, what string, fn func([]Entry) []Entry, drop func(name string) bool) (*List, error) {
 	if r.store == nil {
 		return r.list, nil
 	}
@@ -142,8 +147,8 @@ func (r *Roster) change(ctx context.Context, what string, fn func([]Entry) []Ent
 				e.LostAt = time.Now().Unix()
 			}
 		}
-		next.Gone = old.goneAfter(next.Entries)
-		if !recreate && slices.Equal(next.Entries, old.Entries) {
+		next.Gone, next.Absent = old.goneAfter(next.Entries), old.absentAfter(next.Entries, drop)
+		if !recreate && slices.Equal(next.Entries, old.Entries) && slices.Equal(next.Absent, old.Absent) {
 			return old, nil
 		}
 		began, raw := time.Now(), encode(next)

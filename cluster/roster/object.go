@@ -33,7 +33,8 @@ type stored struct {
 	Ingesters []entry `json:"ingesters"`
 	// An older ingester that does not know Gone drops it when it updates the roster. Query results may
 	// then report departed ingesters as missing for a few more minutes.
-	Gone []identity `json:"gone,omitempty"`
+	Gone   []identity `json:"gone,omitempty"`
+	Absent []string   `json:"absent,omitempty"`
 }
 
 type identity struct {
@@ -162,9 +163,9 @@ func parse(raw []byte) (*List, error) {
 	if s.Format > format {
 		return nil, fmt.Errorf("format %d, and this version knows %d: use a newer clew", s.Format, format)
 	}
-	l := &List{Version: s.Version}
+	l := &List{Version: s.Version, Absent: s.Absent}
 	for _, e := range s.Ingesters {
-		l.Entries = append(l.Entries, Entry{portion.Identity{Name: e.Name, Incarnation: e.Incarnation}, e.Zone, e.State, e.Since, e.LostAt, e.Clear, e.Reads, e.Position})
+		l.Entries = append(l.Entries, Entry{portion.Identity{Name: e.Name, Incarnation: e.Incarnation}, e.Zone, e.State, e.Since, e.LostAt, e.Clear, e.Reads, e.Position, e.Forgotten})
 	}
 	for _, id := range s.Gone {
 		l.Gone = append(l.Gone, portion.Identity(id))
@@ -173,9 +174,9 @@ func parse(raw []byte) (*List, error) {
 }
 
 func encode(l *List) []byte {
-	s := stored{Format: format, Version: l.Version, Ingesters: []entry{}}
+	s := stored{Format: format, Version: l.Version, Ingesters: []entry{}, Absent: l.Absent}
 	for _, e := range l.Entries {
-		s.Ingesters = append(s.Ingesters, entry{e.Name, e.Incarnation, e.Zone, e.State, e.Since, e.LostAt, e.Clear, e.Reads, e.Position})
+		s.Ingesters = append(s.Ingesters, entry{e.Name, e.Incarnation, e.Zone, e.State, e.Since, e.LostAt, e.Clear, e.Reads, e.Position, e.Forgotten})
 	}
 	for _, id := range l.Gone {
 		s.Gone = append(s.Gone, identity(id))

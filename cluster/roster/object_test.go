@@ -225,7 +225,7 @@ func TestBefore(t *testing.T) {
 
 // FuzzParse parses arbitrary bytes as a roster.
 func FuzzParse(f *testing.F) {
-	f.Add(encode(&List{Version: 3, Entries: []Entry{{id("a", 1), "z", Serving, 0, 0, 2, versions.Newest(), 9}, {id("b", 2), "", Lost, 3, 4, 0, versions.Set{}, 0}}, Gone: []portion.Identity{id("c", 1)}}))
+	f.Add(encode(&List{Version: 3, Entries: []Entry{{id("a", 1), "z", Serving, 0, 0, 2, versions.Newest(), 9, true}, {id("b", 2), "", Lost, 3, 4, 0, versions.Set{}, 0, false}}, Absent: []string{"b"}, Gone: []portion.Identity{id("c", 1)}}))
 	f.Add([]byte(`{"ingesters":[null]}`))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		l, err := parse(raw)

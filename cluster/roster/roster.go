@@ -56,6 +56,8 @@ type Entry struct {
 	// Position is a position that the ingester's WAL has durably reached. A data directory whose WAL ends
 	// before it is an outdated copy. It is 0 if an older version has dropped the field.
 	Position uint64
+	// Forgotten means that an operator does not expect the ingester to return. See List.Absent.
+	Forgotten bool
 }
 
 // List is one immutable version of the roster.
@@ -65,6 +67,10 @@ type List struct {
 	// Gone lists the most recently removed incarnations, latest last. Query results are complete without
 	// them, although other ingesters may still hold portions that name them.
 	Gone []portion.Identity
+	// Absent names the ingesters that were declared lost because they timed out, latest last. Queries soon stop
+	// needing them, but their disks may still hold spans, so deletions wait for them. A name stays until an
+	// ingester joins under it, or an operator forgets it.
+	Absent []string
 }
 
 // maxGone limits the length of Gone. Portions name a departed ingester only until they are in blocks.
@@ -288,4 +294,5 @@ type entry struct {
 	Clear       uint64       `json:"clear,omitempty"`
 	Reads       versions.Set `json:"reads,omitzero"`
 	Position    uint64       `json:"position,omitempty"`
+	Forgotten   bool         `json:"forgotten,omitempty"`
 }

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"time"
 
 	"github.com/clewtrace/clew/cluster/ring"
 )
@@ -29,8 +31,8 @@ func (o *ops) prepareShutdown(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintln(w, "nobody needs this ingester any more: stop it; its data directory can be deleted")
 }
 
-// forget removes the ingester named by the parameter name from the ring. With spans=lost it also removes
-// it from the roster, so that queries stop reporting its spans as missing.
+// forget removes the ingester named by the parameter name from the ring, and deletions stop waiting for it.
+// With spans=lost it also removes it from the roster, so that queries stop reporting its spans as missing.
 func (o *ops) forget(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, 1<<10)
 	name, spans := r.FormValue("name"), r.FormValue("spans")
@@ -50,13 +52,26 @@ func (o *ops) forget(w http.ResponseWriter, r *http.Request) {
 		o.giveUp(w, r, name, err)
 		return
 	}
-	if err != nil {
-		http.Error(w, err.Error(), ringStatusCode(err))
+	var waited bool
+	var notRecorded error
+	if o.cluster != nil && o.cluster.roster != nil && !errors.Is(err, ring.ErrAlive) {
+		ctx, cancel := context.WithTimeout(r.Context(), forgetTimeout)
+		defer cancel()
+		waited, notRecorded = o.cluster.roster.Forget(ctx, name)
+	}
+	if err != nil && (!waited || notRecorded != nil) { // after a timeout, only the roster knows the ingester
+		http.Error(w, errors.Join(err, notRecorded).Error(), ringStatusCode(err))
 		return
 	}
 	o.log.Info("ingester forgotten by the ring", "name", name, "client", r.RemoteAddr)
 	fmt.Fprintf(w, "%s is no longer in the ring\n", name)
+	if notRecorded != nil {
+		fmt.Fprintf(w, "deletions may still wait for it, so repeat this request: %v\n", notRecorded)
+	}
 }
+
+// forgetTimeout limits how long forget waits for the store.
+const forgetTimeout = 10 * time.Second
 
 func ringStatusCode(err error) int {
 	if errors.Is(err, ring.ErrAlive) {
