@@ -108,11 +108,10 @@ func (r *round) attempt(ctx context.Context) (waitingFor []string, err error) {
 		failpoint.Reach("purge-erased")
 		return nil, r.awaitBlocks(ctx, deletion.Checking) // the ingesters have flushed again
 	case deletion.Checking:
-		s, waitingFor, err := r.unappliedBlocks(ctx)
-		if err != nil || len(waitingFor) > 0 {
+		if _, waitingFor, err = r.unappliedBlocks(ctx); err != nil || len(waitingFor) > 0 {
 			return waitingFor, err
 		}
-		return nil, r.finish(ctx, s)
+		return nil, r.finish(ctx)
 	}
 	return nil, nil
 }
@@ -284,11 +283,8 @@ func (r *round) note(ctx context.Context, text string) error {
 }
 
 // finish ends the round. A receipt stays open if late spans were found meanwhile.
-func (r *round) finish(ctx context.Context, s *manifest.State) error {
+func (r *round) finish(ctx context.Context) error {
 	c, unreachable := r.c, r.c.opts.Purge.Unreachable(r.tenant)
-	if slices.ContainsFunc(s.Blocks, (*manifest.Entry).RollupsOnly) {
-		unreachable = append(unreachable, "Service, span and peer names in the rollups of spans that retention rules had already removed.")
-	}
 	failpoint.Reach("purge-finish")
 	for i, d := range r.deletions {
 		wasOpen := d.record.State == deletion.Purging

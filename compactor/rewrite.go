@@ -57,6 +57,9 @@ func (r *rewrite) write(ctx context.Context, from []*manifest.Entry, committed i
 	if o.Redactions, err = c.redactionsFor(id, s, from); err != nil {
 		return nil, err
 	}
+	if o.EditRemoved, err = rollupEditFor(s, from, o.Rules); err != nil {
+		return nil, err
+	}
 	deleted, end := c.filterFor(ctx, id, s, from)
 	r.ends = append(r.ends, end)
 	hidden := o.Hidden

@@ -129,7 +129,7 @@ func unreadable(s *manifest.State, e *manifest.Entry) (found []finding) {
 // the block has not applied. For most blocks, the Bloom filters or the time range decide without further reads.
 func (c *Compactor) findDeleted(ctx context.Context, id tenant.ID, s *manifest.State, e *manifest.Entry, deleted *deletion.Set) (found []finding, err error) {
 	if e.Traces() == 0 {
-		return nil, nil
+		return c.findInRollups(ctx, id, s, e)
 	}
 	cache, _, err := readingMemory()
 	if err != nil {
@@ -158,6 +158,9 @@ func (c *Compactor) findDeleted(ctx context.Context, id tenant.ID, s *manifest.S
 		if has {
 			found = append(found, f)
 		}
+	}
+	if len(found) == 0 && err == nil {
+		return findEmptyColumns(ctx, s, e, b)
 	}
 	return found, err
 }

@@ -82,6 +82,7 @@ type tenantState struct {
 	mu        sync.Mutex // guards what follows
 	attribute string     // the attribute whose values key usage
 	usage     map[string]usage
+	purged    []string // see PurgeUsage
 }
 
 // New returns a Distributor that sends spans to the given ingesters.

@@ -1,4 +1,4 @@
-// Package purge lets a compactor ask every process of a cluster to remove its copies of deleted data. A call
+// Package purge asks every process of a cluster to remove its copies of deleted data. A call
 // is idempotent and does not wait for the work, so the compactor repeats it until all processes confirm.
 package purge
 
@@ -32,6 +32,8 @@ const (
 	maxDeparted = 10
 	// diskRoles are the roles that keep spans on their own disk.
 	diskRoles = ring.Ingester | ring.Querier
+	// memoryRoles are the roles that keep labels from spans in memory.
+	memoryRoles = ring.Distributor | ring.Frontend
 )
 
 type request struct {
@@ -47,15 +49,18 @@ type response struct {
 
 // Process holds the places of one process. Add all places before the process serves calls.
 type Process struct {
-	// Flush has the places that must finish before the blocks are rewritten, and Erase those that follow.
-	Flush, Erase deletion.Places
+	// Hide has the places that give answers from memory, Flush those that must finish before the blocks are
+	// rewritten, and Erase those that follow.
+	Hide, Flush, Erase deletion.Places
 }
 
 // Ask runs a step in this process, and returns what it still waits for.
 func (p *Process) Ask(ctx context.Context, step deletion.Step, id tenant.ID, records []*deletion.Record) (waitingFor []string) {
 	switch step {
+	case deletion.Hiding:
+		return p.Hide.Purge(ctx, id, records)
 	case deletion.Flushing:
-		return p.Flush.Purge(ctx, id, records)
+		return append(p.Hide.Purge(ctx, id, records), p.Flush.Purge(ctx, id, records)...)
 	case deletion.Erasing:
 		return p.Erase.Purge(ctx, id, records)
 	}
@@ -107,35 +112,53 @@ type Cluster struct {
 	Net    *rpc.Net
 }
 
-// Ask runs a step in every process, and returns what they still wait for. A process that is down is waited for
-// if it has spans on its disk, until the cluster has given it up.
+// Ask runs a step in every process, and returns what they still wait for. An ingester that is down is waited for
+// until an operator forgets it, and a querier until the ring does.
 func (c *Cluster) Ask(ctx context.Context, step deletion.Step, id tenant.ID, records []*deletion.Record) (waitingFor []string) {
-	if !c.Ring.Complete() {
-		return []string{"the compactor does not know all processes of the ring yet"}
-	}
-	list, err := c.Roster.Read(ctx, roster.MaxAge)
-	if err != nil {
-		return []string{fmt.Sprintf("the list of ingesters cannot be read: %v", err)}
-	}
-	members := c.Ring.View().All()
-	for _, e := range list.Entries {
-		if e.State != roster.Lost && !slices.ContainsFunc(members, func(m ring.Member) bool { return m.Name == e.Name }) {
-			waitingFor = append(waitingFor, fmt.Sprintf("%s is not in the ring: start it", e.Name))
+	members, roles := c.Ring.View().All(), memoryRoles
+	if step != deletion.Hiding {
+		if !c.Ring.Complete() {
+			return []string{"the compactor does not know all processes of the ring yet"}
 		}
+		list, err := c.Roster.Read(ctx, roster.MaxAge)
+		if err != nil {
+			return []string{fmt.Sprintf("the list of ingesters cannot be read: %v", err)}
+		}
+		waitingFor, roles = notInRing(list, members), memoryRoles|diskRoles|ring.Compactor
 	}
 	answers := make([][]string, len(members))
 	var wg sync.WaitGroup
 	for i, m := range members {
 		switch {
-		case m.Roles&(diskRoles|ring.Compactor|ring.Frontend) == 0:
+		case m.Roles&roles == 0:
 		case m.Alive:
 			wg.Go(func() { answers[i] = c.call(ctx, &m, &request{m.Name, step, id, records}) })
-		case m.Roles&ring.Ingester != 0, m.Roles&diskRoles != 0 && step == deletion.Erasing:
-			answers[i] = []string{fmt.Sprintf("%s is %s: start it, or remove it from the ring if its disk is gone", m.Name, m.Condition())}
+		case m.Roles&ring.Ingester != 0 && step == deletion.Flushing, m.Roles&diskRoles != 0 && step == deletion.Erasing:
+			answers[i] = []string{isDown(m.Name, m.Condition())}
 		}
 	}
 	wg.Wait()
 	return append(waitingFor, slices.Concat(answers...)...)
+}
+
+func isDown(name, condition string) string {
+	return fmt.Sprintf("%s is %s: start it, or if its disk is gone, send POST /ring/forget with name=%s to a compactor", name, condition, name)
+}
+
+// notInRing describes the ingesters that the ring has forgotten, and whose disks may still hold the data.
+func notInRing(list *roster.List, members []ring.Member) (waitingFor []string) {
+	var names []string
+	for _, e := range list.Entries {
+		if e.State != roster.Lost && !e.Forgotten {
+			names = append(names, e.Name)
+		}
+	}
+	for _, name := range append(names, list.Absent...) {
+		if !slices.ContainsFunc(members, func(m ring.Member) bool { return m.Name == name }) {
+			waitingFor = append(waitingFor, isDown(name, "not in the ring"))
+		}
+	}
+	return waitingFor
 }
 
 func (c *Cluster) call(ctx context.Context, m *ring.Member, r *request) (waitingFor []string) {
@@ -175,7 +198,7 @@ func (c *Cluster) Departed() string {
 	list, members := c.Roster.Known(), c.Ring.View().All()
 	all := slices.Clone(list.Gone)
 	for _, e := range list.Entries {
-		if e.State == roster.Lost {
+		if e.State == roster.Lost || e.Forgotten {
 			all = append(all, e.Identity)
 		}
 	}

@@ -6,20 +6,27 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/cluster/roster"
 	"github.com/clewtrace/clew/frontend/deletions"
 	"github.com/clewtrace/clew/ingester/upgrade"
+	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/backend/s3"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
@@ -242,56 +249,145 @@ func TestEarlierReleasesPreventDeletion(t *testing.T) {
 }
 
 // TestDeleteInCluster sends a request to a frontend without a querier. When the receipt says that the traces
-// are hidden, neither of two queriers may find them.
+// are hidden, neither of two frontends, which both use two queriers, may find them at the first attempt. The
+// metrics and status pages of no process may have their names, not even those of a pure distributor.
+// TestHiddenWithinTenSeconds bounds the time on a virtual clock.
 func TestDeleteInCluster(t *testing.T) {
-	store := s3test.Start(t)
-	member := func(name, target string, join ...string) *config {
-		c := ringConfig(t, store, name, name, join...)
-		c.Target, c.Ring.ReplicationFactor, c.Deletion.Enabled, c.ShutdownDelay = target, 1, true, 0
+	store, urls := s3test.Start(t), map[string]string{}
+	var gossip []string
+	var otlp string
+	var start func(members ...[2]string)
+	start = func(members ...[2]string) {
+		if len(members) == 0 {
+			testDeleteInCluster(t, urls, otlp)
+			testForgetAbsentIngester(t, store, urls["a"])
+			return
+		}
+		name := members[0][0]
+		c := ringConfig(t, store, name, name, gossip...)
+		c.Target, c.Ring.ReplicationFactor, c.Deletion.Enabled, c.ShutdownDelay = members[0][1], 1, true, 0
 		c.Frontend.Queriers.ShardSpans = 1
-		return c
-	}
-	runFor(t, member("a", "distributor,ingester,querier"), func(a map[string]string) {
-		awaitReady(t, "http://"+a["ports.tempo"])
-		gossip := jsonAt[ringStatus](t, "http://"+a["ports.tempo"]+"/status/ring").Address
-		runFor(t, member("b", "querier", gossip), func(b map[string]string) {
-			runFor(t, member("c", "frontend", gossip), func(c map[string]string) {
-				for _, addr := range []map[string]string{a, b, c} {
-					testwait.Until(t, "all know each other", func() bool {
-						return len(jsonAt[ringStatus](t, "http://"+addr["ports.tempo"]+"/status/ring").Members) == 3
-					})
-				}
-				awaitReady(t, "http://"+c["ports.tempo"])
-				for _, marker := range []string{"Quagga7b", "Okapi3a", "Quagga7c"} {
-					body, err := marked(marker).MarshalProto()
-					if code, answer := send(t, "POST", "http://"+a["ports.otlp_http"]+"/v1/traces", string(body), "Content-Type", "application/x-protobuf"); err != nil || code != 200 {
-						t.Fatalf("push: %v, %d %s", err, code, answer)
-					}
-					if marker == "Okapi3a" {
-						send(t, "POST", "http://"+a["ports.tempo"]+"/flush", "")
-					}
-				}
-				// found counts the traces with a query that the frontend divides between the queriers.
-				found := func() int {
-					_, answer := fetch(t, "http://"+c["ports.tempo"]+"/api/search?limit=500&q="+url.QueryEscape(`{ .text != nil }`))
-					return strings.Count(answer, `"traceID"`)
-				}
-				testwait.NoError(t, "both queriers find the traces", func() error {
-					if n := found(); n != 80 {
-						return fmt.Errorf("%d traces", n)
-					}
-					for _, querier := range []map[string]string{a, b} {
-						if _, metrics := fetch(t, "http://"+querier["ports.tempo"]+"/metrics"); !strings.Contains(metrics, `clew_querier_read_bytes_count{query="traceql"}`) {
-							return errors.New("a querier has had no query")
-						}
-					}
-					return nil
-				})
-				out, progress, err := clewDelete(t, "", "--query", `{ name =~ "span Quagga.*" }`, "--yes", "--url", c["ports.tempo"])
-				if left := found(); err != nil || left != 20 || !strings.Contains(progress, "Matching: ") {
-					t.Errorf("%v; %d traces are left\n%s%s", err, left, progress, out)
-				}
-			})
+		c.Limits.Ingest.UsageAttribute, c.Limits.Ingest.UsageDimensions = "k8s.namespace.name", []string{"resource.service.name"}
+		runFor(t, c, func(addr map[string]string) {
+			urls[name], otlp = "http://"+addr["ports.tempo"], "http://"+addr["ports.otlp_http"]
+			if gossip == nil {
+				awaitReady(t, urls[name])
+				gossip = []string{jsonAt[ringStatus](t, urls[name]+"/status/ring").Address}
+			}
+			start(members[1:]...)
 		})
+	}
+	start([2]string{"a", "ingester,querier,compactor"}, [2]string{"b", "querier,frontend"}, [2]string{"c", "frontend"}, [2]string{"d", "distributor"})
+}
+
+func testDeleteInCluster(t *testing.T, urls map[string]string, otlp string) {
+	for _, at := range urls {
+		testwait.Until(t, "all know each other", func() bool { return len(jsonAt[ringStatus](t, at+"/status/ring").Members) == len(urls) })
+		awaitReady(t, at)
+	}
+	for _, marker := range []string{"Quagga7b", "Okapi3a", "Quagga7c"} {
+		body, err := marked(marker).MarshalProto()
+		if code, answer := send(t, "POST", otlp+"/v1/traces", string(body), "Content-Type", "application/x-protobuf"); err != nil || code != 200 {
+			t.Fatalf("push: %v, %d %s", err, code, answer)
+		}
+		if marker == "Okapi3a" {
+			send(t, "POST", urls["a"]+"/flush", "")
+		}
+	}
+	// found counts the traces with a query that a frontend divides between the queriers.
+	found := func(frontend string) int {
+		_, answer := fetch(t, urls[frontend]+"/api/search?limit=500&q="+url.QueryEscape(`{ .text != nil }`))
+		return strings.Count(answer, `"traceID"`)
+	}
+	showing := func() (pages []string) {
+		for name, at := range urls {
+			paths := []string{"/metrics", "/usage_metrics", "/api/v2/search/tag/resource.service.name/values", "/api/v2/search/tag/name/values"}
+			for _, path := range append(paths, jsonAt[struct{ Pages []string }](t, at+"/status").Pages...) {
+				if _, body := fetch(t, at+path); strings.Contains(body, "Quagga") {
+					pages = append(pages, name+path)
+				}
+			}
+		}
+		return pages
+	}
+	testwait.NoError(t, "both queriers find the traces", func() error {
+		if b, c := found("b"), found("c"); b != 80 || c != 80 {
+			return fmt.Errorf("%d and %d traces", b, c)
+		}
+		for _, querier := range []string{"a", "b"} {
+			if _, metrics := fetch(t, urls[querier]+"/metrics"); !strings.Contains(metrics, `clew_querier_read_bytes_count{query="traceql"}`) {
+				return errors.New("a querier has had no query")
+			}
+		}
+		return nil
+	})
+	if pages := showing(); len(pages) != 6 || !slices.Contains(pages, "d/metrics") || !slices.Contains(pages, "d/usage_metrics") {
+		t.Fatalf("before the deletion, the names are in %q", pages)
+	}
+	out, progress, err := clewDelete(t, "", "--query", `{ name =~ "span Quagga.*" }`, "--yes", "--output", "json", "--url", urls["c"])
+	var r deletions.Receipt
+	if b, c := found("b"), found("c"); err != nil || json.Unmarshal([]byte(out), &r) != nil || b != 20 || c != 20 || !strings.Contains(progress, "Matching: ") {
+		t.Fatalf("%v; %d and %d traces are left\n%s%s", err, b, c, progress, out)
+	}
+	testwait.NoError(t, "no page has the names", func() error { // a distributor that is slow for 2 s is asked again later
+		if pages := showing(); len(pages) > 0 {
+			return fmt.Errorf("%q", pages)
+		}
+		return nil
+	})
+	if took := time.Since(time.UnixMilli(r.Created)); r.Hidden == 0 || harness.Late(took, 10*time.Second) {
+		t.Errorf("the data was in no answer only after %v: %s", took, out)
+	}
+}
+
+// testForgetAbsentIngester has an operator forget an ingester that the ring has already forgotten after a timeout.
+func testForgetAbsentIngester(t *testing.T, server *s3test.Server, at string) {
+	bucket, err := s3.Open(server.Config(), "", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer bucket.Close()
+	list, id := roster.New(bucket, slog.New(slog.DiscardHandler)), portion.Identity{Name: "gone", Incarnation: uuid.New()}
+	if _, err = list.Join(t.Context(), id, ""); err == nil {
+		_, err = list.MarkLost(t.Context(), id)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []int{200, 404} {
+		if code, body := send(t, "POST", at+"/ring/forget?name=gone", ""); code != want {
+			t.Errorf("%d %s, want %d", code, body, want)
+		}
+	}
+	if l, err := list.Read(t.Context(), 0); err != nil || len(l.Absent) > 0 {
+		t.Errorf("deletions still wait for %q: %v", l.Absent, err)
+	}
+}
+
+// TestDeleteFromRollups deletes a service of which retention rules have removed most spans.
+func TestDeleteFromRollups(t *testing.T) {
+	c := testConfig(t)
+	c.Multitenancy, c.SelfTracing.Enabled, c.Compactor.Retention, c.Deletion.Enabled = true, false, 0, true
+	at := thinnedStore(t, c.DataDir)
+	runFor(t, c, func(addr map[string]string) {
+		run := func(input string, args ...string) string {
+			out, notices, err := clewDelete(t, input, append(args, "--tenant", "thinned", "--url", addr["ports.tempo"])...)
+			if err != nil {
+				t.Fatal(err, notices)
+			}
+			return out + notices
+		}
+		hasService := func() bool {
+			_, graph := send(t, "GET", fmt.Sprintf("http://%s/api/dependencies?endTs=%d000&lookback=18000000", addr["ports.jaeger"], at.Unix()+4*3600), "", "X-Scope-OrgID", "thinned")
+			return strings.Contains(graph, `:"a"`)
+		}
+		if text := run("", "--query", `{ span.code = 200 }`, "--dry-run"); !strings.Contains(text, "Out of reach: Names and counts in the rollups") || !hasService() {
+			t.Errorf("the preview of a query on an attribute is\n%s", text)
+		}
+		text := run("y\n", "--query", `{ resource.service.name = "a" }`)
+		if strings.Count(text, "and the rollups of") != 3 || strings.Contains(text, "Out of reach: Names") || hasService() {
+			t.Errorf("the graph has the service: %t\n%s", hasService(), text)
+		}
+		t.Log(text)
 	})
 }

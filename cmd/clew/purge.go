@@ -27,13 +27,16 @@ func (p *process) purgeOptions() *compactor.PurgeOptions {
 	p.places.inStore.Add("archive", p.archive.Purge)
 	return &compactor.PurgeOptions{
 		Places: &p.places.inStore, QueryTimeout: p.c.Frontend.QueryTimeout, Unreachable: p.unreachable, Expected: p.c.Deletion.Enabled,
-		Ask: func(ctx context.Context, step deletion.Step, id tenant.ID, records []*deletion.Record) []string {
-			if p.cluster == nil {
-				return p.places.Ask(ctx, step, id, records)
-			}
-			return p.cluster.purge().Ask(ctx, step, id, records)
-		},
+		Ask: p.askPlaces,
 	}
+}
+
+// askPlaces runs a step of a deletion in every process.
+func (p *process) askPlaces(ctx context.Context, step deletion.Step, id tenant.ID, records []*deletion.Record) (waitingFor []string) {
+	if p.cluster == nil {
+		return p.places.Ask(ctx, step, id, records)
+	}
+	return p.cluster.purge().Ask(ctx, step, id, records)
 }
 
 func (c *cluster) purge() *purge.Cluster {
@@ -58,9 +61,13 @@ func (p *process) unreachable(tenant.ID) (copies []string) {
 	return append(copies, "Backups, disk snapshots, and the free space of file systems.", "Notifications that were sent, and queries that users have saved.")
 }
 
-// buildPurge adds the places of the ingester, the compactor and the disk cache, and serves all places to the
-// compactors of the cluster.
+// buildPurge adds the places of the distributor, the ingester, the compactor and the disk cache, and serves all
+// places to the cluster.
 func (p *process) buildPurge(context.Context) error {
+	if p.distributor != nil {
+		p.places.Hide.Add("usage metrics", p.distributor.PurgeUsage)
+		p.places.Erase.Add("usage metrics", p.distributor.PurgeUsage)
+	}
 	if p.ingester != nil {
 		p.places.Flush.Add("ingester", func(ctx context.Context, id tenant.ID, r *deletion.Record) (bool, string, error) {
 			return doneUnless(p.ingester.FlushTenant(ctx, id, r.Purge.Round), nil)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/frontend"
@@ -16,20 +15,20 @@ import (
 	"github.com/clewtrace/clew/querier/deleter"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
+	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-const (
-	// deletionFormat is the block format of the first release that can delete.
-	deletionFormat = 4
-	// tombstonePropagation is the age up to which other queriers use their cached manifests.
-	tombstonePropagation = 5 * time.Second
-)
+// deletionFormat is the block format of the first release that can delete.
+const deletionFormat = 4
 
 // buildDeleter builds the part of a querier that finds the traces of deletion requests.
 func (p *process) buildDeleter(context.Context) error {
 	o := deleter.Options{Store: p.store, Manifests: p.manifests, Querier: p.querier, Logger: p.component("deletion"), Registerer: p.reg}
 	o.BeforeHide = p.eraseStoredRules
+	o.Announce = func(ctx context.Context, r *deletion.Record) []string {
+		return p.askPlaces(ctx, deletion.Hiding, r.Tenant, []*deletion.Record{r})
+	}
 	o.Also = archived.New(p.querier, archived.Options{Store: p.archive}).Match
 	if p.cluster != nil {
 		name, err := p.c.Ring.MemberName()
@@ -37,7 +36,7 @@ func (p *process) buildDeleter(context.Context) error {
 			return err
 		}
 		o.Owns = func(id tenant.ID) bool { return p.cluster.ring.View().First(ring.Querier, string(id)) == name }
-		o.Propagation = tombstonePropagation
+		o.Propagation = deleter.ClusterPropagation
 	}
 	p.deleter = deleter.New(p.c.Deletion, o)
 	return p.runDuty("deletion.enabled", p.deleter.Run)

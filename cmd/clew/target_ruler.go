@@ -32,7 +32,7 @@ func (p *process) buildRuler(context.Context) (err error) {
 		return err
 	}
 	p.runningRuler.Store(p.ruler)
-	p.places.Flush.Add("alerts", p.ruler.BeginPurge)
+	p.places.Hide.Add("alerts", p.ruler.BeginPurge)
 	p.places.Erase.Add("alerts", p.ruler.Purge)
 	return p.runDuty("ruler.path", func(ctx context.Context) { p.ruler.Run(ctx, p.duties.Runner) })
 }

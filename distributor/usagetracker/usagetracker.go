@@ -153,6 +153,15 @@ func (t *Tracker) dropStale(now time.Time) {
 	})
 }
 
+// Forget drops a tenant's series if one of its dimensions is affected. Their counters start again at 0.
+func (t *Tracker) Forget(id tenant.ID, affected func(limits.UsageDimension) bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if c := t.tenants[id]; c != nil && slices.ContainsFunc(c.dimensions, affected) {
+		delete(t.tenants, id)
+	}
+}
+
 // Handler serves the series of all tenants.
 func (t *Tracker) Handler() http.Handler {
 	reg := prometheus.NewRegistry()

@@ -47,6 +47,10 @@ type Matched struct {
 	Traces    int      `json:"traces"`
 	Estimated bool     `json:"estimated,omitempty"`
 	Sample    []string `json:"sample,omitempty"`
+	// Rollups means that the deletion changes the rollups of spans that retention rules had already removed.
+	// RollupSpans counts those of the spans that a query has selected.
+	Rollups     bool   `json:"rollups,omitempty"`
+	RollupSpans uint64 `json:"rollupSpans,omitempty"`
 	// Progress is the share of the spans that were searched, from 0 to 1.
 	Progress float64 `json:"progress"`
 	// Spans, Blocks and Bytes describe a whole tenant.
@@ -86,7 +90,8 @@ func ReceiptOf(r *deletion.Record, now time.Time) *Receipt {
 		Kind: r.Kind, QueryHash: r.QueryHash, Start: int64(r.Start / 1e6), End: int64(r.End / 1e6), Attribute: r.Attribute,
 		Created: millis(r.Created), Hidden: millis(r.Hidden), Deadline: millis(r.Deadline), Finished: millis(r.Finished),
 		Now: r.Now, Overdue: r.State.Open() && !r.DryRun && now.After(r.Deadline), Error: r.Error,
-		Matched:    Matched{Traces: m.Traces, Estimated: m.Estimated, Sample: m.Sample, Progress: 1, Spans: m.Spans, Blocks: m.Blocks, Bytes: m.Bytes},
+		Matched: Matched{Traces: m.Traces, Estimated: m.Estimated, Sample: m.Sample, Progress: 1, Spans: m.Spans, Blocks: m.Blocks, Bytes: m.Bytes,
+			Rollups: m.Rollups.Changed, RollupSpans: m.Rollups.Spans},
 		Removed:    Removed{Spans: r.Purge.Spans, LateSpans: r.Purge.LateSpans, Blocks: r.Purge.Blocks},
 		WaitingFor: m.WaitingFor, Notes: r.Purge.Notes, Unreachable: r.Unreachable,
 	}
@@ -110,5 +115,23 @@ func ReceiptOf(r *deletion.Record, now time.Time) *Receipt {
 	if r.Attribute != "" && r.State == deletion.Finished && !r.DryRun && r.Purge.Blocks == 0 {
 		out.Notes = append([]string{"No block had this attribute in the selected traces, or an earlier deletion has removed it. Check its key and its scope."}, out.Notes...)
 	}
+	if r.State != deletion.Failed && r.State != deletion.Canceled {
+		describeRollups(out, r)
+	}
 	return out
+}
+
+// describeRollups says what the deletion does to the rollups of spans that retention rules had already removed.
+func describeRollups(out *Receipt, r *deletion.Record) {
+	const removed = "the rollups of spans that retention rules had already removed"
+	switch {
+	case !r.Match.Rollups.Changed:
+	case r.Attribute != "":
+		out.Notes = append([]string{"In " + removed + ", the selected rows lose every operation, peer or namespace name that may have come from this attribute. Their counts stay."}, out.Notes...)
+	default:
+		out.Notes = append([]string{"In " + removed + ", the matching rows are deleted. Other spans of their traces stay counted there, and so do their calls in the service graph, unless the query names the service, namespace or peer."}, out.Notes...)
+	}
+	if r.Match.Rollups.Undecided {
+		out.Unreachable = append([]string{"Names and counts in " + removed + ", because rollups have neither attributes nor trace IDs. To remove a name there, delete by span name, operation, service or namespace, or redact the attribute that it came from in all traces."}, out.Unreachable...)
+	}
 }

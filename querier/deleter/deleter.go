@@ -2,10 +2,12 @@
 // queriers, which divide the tenants among themselves. Frontends create the requests, and compactors remove
 // the bytes: see package deletion.
 //
-//	deleter.go  finds the requests that wait, and starts a job for each
-//	job.go      takes one request from the state Matching to the next
-//	match.go    finds its traces, and saves the progress
-//	tenant.go   deletes all blocks of a tenant
+//	deleter.go       finds the requests that wait, and starts a job for each
+//	job.go           takes one request from the state Matching to the next
+//	match.go         finds its traces, and saves the progress
+//	tenant.go        deletes all blocks of a tenant
+//	rollups.go       finds its rows in the rollups of spans that retention rules have removed
+//	rollup_query.go  evaluates a query on those rows
 package deleter
 
 import (
@@ -30,8 +32,9 @@ import (
 
 const (
 	// pollInterval is how often the requests of a tenant are listed while some wait. It lets a querier take
-	// over from one that has died.
-	pollInterval = 5 * time.Second
+	// over from one that has died. Other queriers read the manifest each time, so it must be at least a second
+	// below ClusterPropagation.
+	pollInterval = 3 * time.Second
 	// scanInterval is how often all tenants are checked, in case a notification was lost.
 	scanInterval = 10 * time.Minute
 	// dryRunLifetime is how long the result of a dry run is kept.
@@ -39,6 +42,9 @@ const (
 	// jobsPerLane limits the requests of one lane that are matched at a time. Each takes up to 25 MiB.
 	jobsPerLane = 2
 )
+
+// ClusterPropagation is Options.Propagation in a cluster: the age up to which queriers use a cached manifest.
+const ClusterPropagation = 5 * time.Second
 
 // Querier is the part of querier.Querier that a Deleter uses.
 type Querier interface {
@@ -60,6 +66,8 @@ type Options struct {
 	// BeforeHide, if not nil, is called after the tombstone of a deletion by query was added, and before the
 	// query is erased from the record. It is called again after an error or a crash.
 	BeforeHide func(context.Context, *deletion.Record) error
+	// Announce, if not nil, runs the step deletion.Hiding in every process, and returns what has failed.
+	Announce   func(context.Context, *deletion.Record) (waitingFor []string)
 	Logger     *slog.Logger          // may be nil
 	Registerer prometheus.Registerer // may be nil
 }

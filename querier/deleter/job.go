@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,6 +21,8 @@ const (
 	minPause, maxPause = time.Second, time.Minute
 	// abandonedAfter is the age at which a request whose record was never written is forgotten.
 	abandonedAfter = 10 * time.Minute
+	// announceTimeout keeps a process that hangs from delaying a deletion.
+	announceTimeout = 2 * time.Second
 	// maxNamed limits the unreadable sources that a record names.
 	maxNamed = 10
 )
@@ -45,6 +48,8 @@ type job struct {
 	log    *slog.Logger
 	worker ulid.ULID
 	record *deletion.Record // as last read or written; nil before that
+
+	rollups *rollupMatches // nil until the manifest has rollups of removed spans
 }
 
 // run returns when the request has left the state Matching, or another job has it.
@@ -149,24 +154,39 @@ func (j *job) matchAndCommit(ctx context.Context) error {
 	return j.commitAfter(ctx, err)
 }
 
-// commitAfter adds the tombstone after a search that has returned searchErr.
+// commitAfter searches the rollups of removed spans and adds the tombstone, after a search of the spans that has
+// returned searchErr.
 func (j *job) commitAfter(ctx context.Context, searchErr error) error {
-	partial := errors.As(searchErr, new(incomplete)) && j.record.Traces.Count() > 0
-	if j.record.DryRun || searchErr != nil && !partial {
+	var missing incomplete
+	if searchErr != nil && !errors.As(searchErr, &missing) {
 		return searchErr
 	}
-	add := j.tombstone()
 	s, err := j.o.Manifests.Read(ctx, j.tenant, 0)
-	if err != nil {
-		return err
+	// A thinning may have moved matches into new rollups just before the commit, so those are searched after it.
+	// No later thinning counts them.
+	for committed := -1; err == nil; {
+		var unread incomplete
+		if unread, err = j.matchRollups(ctx, s); err != nil {
+			break
+		}
+		if len(unread) > 0 {
+			searchErr = slices.Concat(missing, unread)
+		}
+		add := j.tombstone()
+		nothingYet := searchErr != nil && j.record.Traces.Count() == 0 && len(add.Rollups) == 0
+		if j.record.DryRun || nothingYet || len(add.Rollups) == committed {
+			return searchErr
+		}
+		if old := s.Tombstone(j.id); old != nil {
+			add.StoredBefore = old.StoredBefore
+			if len(old.Rollups) > len(add.Rollups) { // the compactor has removed all rollups that it selects
+				add.Rollups = old.Rollups
+			}
+		}
+		committed = len(j.rollups.tombstoneField())
+		s, err = j.commit(ctx, add)
 	}
-	if old := s.Tombstone(j.id); old != nil {
-		add.StoredBefore = old.StoredBefore
-	}
-	if err := j.commit(ctx, add); err != nil {
-		return err
-	}
-	return searchErr
+	return err
 }
 
 // claim makes this job the only one that can update the record. Each attempt claims it anew, so that a
@@ -202,18 +222,19 @@ func (j *job) update(ctx context.Context, change func(*deletion.Record)) error {
 
 func (j *job) tombstone() manifest.AddTombstone {
 	r := j.record
-	return manifest.AddTombstone{ID: r.ID, Traces: r.Traces.Inline, Runs: r.Traces.Runs, Attribute: r.Attribute, StartedBefore: r.StartedBefore}
+	return manifest.AddTombstone{ID: r.ID, Traces: r.Traces.Inline, Runs: r.Traces.Runs, Attribute: r.Attribute, StartedBefore: r.StartedBefore,
+		Rollups: j.rollups.tombstoneField()}
 }
 
 // commit adds the tombstone. The record says so first, because a request cannot be canceled afterwards.
-func (j *job) commit(ctx context.Context, add manifest.AddTombstone) error {
+func (j *job) commit(ctx context.Context, add manifest.AddTombstone) (*manifest.State, error) {
 	if err := j.update(ctx, func(r *deletion.Record) { r.Match.Committing = true }); err != nil {
-		return err
+		return nil, err
 	}
 	failpoint.Reach("deletion-matched")
-	_, err := j.o.Manifests.AddTombstone(ctx, j.tenant, add)
+	s, err := j.o.Manifests.AddTombstone(ctx, j.tenant, add)
 	failpoint.Reach("deletion-committed")
-	return err
+	return s, err
 }
 
 // hide waits until every process knows the tombstone, and hands the request over to the compactor.
@@ -226,6 +247,7 @@ func (j *job) hide(ctx context.Context) error {
 			return err
 		}
 	}
+	j.announce(ctx)
 	if err := j.update(ctx, func(r *deletion.Record) { r.Hide(time.Now()) }); err != nil {
 		return err
 	}
@@ -235,6 +257,20 @@ func (j *job) hide(ctx context.Context) error {
 	j.traces.Add(float64(r.Match.Traces))
 	j.log.Info("the data of a deletion is hidden", "kind", r.Kind, "traces", r.Match.Traces, "took", r.Hidden.Sub(r.Created).Round(time.Millisecond))
 	return nil
+}
+
+// announce runs the step Hiding. The compactor repeats it for the processes that do not respond.
+func (j *job) announce(ctx context.Context) {
+	if j.o.Announce == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, announceTimeout)
+	defer cancel()
+	r := *j.record
+	r.Hide(time.Now()) // the query must not leave this process
+	if waitingFor := j.o.Announce(ctx, &r); len(waitingFor) > 0 {
+		j.log.Warn("some processes may show labels from deleted spans until the compactor reaches them", "err", j.masked(waitingFor).Error())
+	}
 }
 
 // finishDryRun keeps the result of a dry run. searchErr is nil or incomplete.

@@ -78,13 +78,16 @@ func TestManyMatches(t *testing.T) {
 
 	idle, most, began := heapInUse(), int64(0), time.Now()
 	var p *process
+	var byQuarter [4]int64 // the most memory while each quarter of the spans was searched
 	for _, crashes := range []bool{true, false} {
 		p = l.start(nil)
 		cfg := querier.DefaultConfig()
 		cfg.Concurrency = 2
 		p.o.Store, p.o.Manifests, p.q = store, lists, querier.New(cfg, p, blocks, querier.Options{})
 		p.afterRound = func(round *search.Round) {
-			if most = max(most, heapInUse()-idle); crashes && round.SpansLeft < round.Spans/2 {
+			used, quarter := heapInUse()-idle, min(3, 4*(round.Spans-round.SpansLeft)/round.Spans)
+			byQuarter[quarter] = max(byQuarter[quarter], used)
+			if most = max(most, used); crashes && round.SpansLeft < round.Spans/2 {
 				p.o.Store = l.store.Client(func(string, string, func() error) error { return io.ErrClosedPipe })
 			}
 		}
@@ -96,6 +99,11 @@ func TestManyMatches(t *testing.T) {
 	if got.State != deletion.Purging || got.Match.Traces != total-total/11 || most > 100<<20 {
 		t.Errorf("%s with %d traces, want %d; the heap grew by %d MiB", got.State, got.Match.Traces, total-total/11, most>>20)
 	}
+	// The buffer for one run of IDs is full within the first quarter, if there are enough matches.
+	if growth := byQuarter[3] - byQuarter[0]; matches >= 8<<20 && growth > int64(matches)*3/4*4 {
+		t.Errorf("the heap grew by more than 4 bytes for each match: %d bytes by quarter", byQuarter)
+	}
+	t.Logf("bytes by quarter of the search: %d", byQuarter)
 	began = time.Now()
 	if n := l.spanCount(p); int(n) != total/11 || l.stored(p, 110) != 10 {
 		t.Errorf("%v spans are left, want %d", n, total/11)

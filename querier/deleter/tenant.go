@@ -40,12 +40,12 @@ func (j *job) matchAll(ctx context.Context) error {
 	searchErr := j.listRecent(ctx, s)
 	switch {
 	case j.record.DryRun || searchErr != nil && !errors.As(searchErr, new(incomplete)):
-		return searchErr
+		return j.commitAfter(ctx, searchErr)
 	case !j.record.DeletesTenant(): // a redaction selects spans by their time, so it need not wait for an ingester
 		if err := j.update(ctx, func(r *deletion.Record) { r.Match.Complete = true }); err != nil {
 			return err
 		}
-		return j.commit(ctx, j.tombstone())
+		return j.commitAfter(ctx, nil)
 	}
 	for attempt := 1; ; attempt++ {
 		if err := j.dropBlocks(ctx); err == nil {
@@ -123,5 +123,6 @@ func (j *job) dropBlocks(ctx context.Context) error {
 	for _, r := range s.Removed { // a rebuild could bring these back
 		add.Blocks = append(add.Blocks, r.ID)
 	}
-	return j.commit(ctx, add)
+	_, err = j.commit(ctx, add)
+	return err
 }

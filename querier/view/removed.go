@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -83,19 +84,33 @@ func (s *Set) WeightOf(t *split.Trace) (weight uint32) {
 
 // Digest identifies what the query sees of the rollups.
 func (r Removed) Digest() cache.Digest {
-	return cache.With(cache.With(cache.With(r.set.Digest(), "removed"), r.entry.ID), r.outOfWindow)
+	d := cache.With(cache.With(cache.With(r.set.Digest(), "removed"), r.entry.ID), r.outOfWindow)
+	for t := range deletion.PendingInRollups(r.manifest().Tombstones, r.entry) {
+		d = cache.With(cache.With(d, t.ID), t.Seq)
+	}
+	return d
 }
+
+func (r Removed) manifest() *snapshot.Manifest { return &r.set.Manifests[r.set.ManifestOf(r.entry)] }
 
 // Rollup returns counts from which a view can be derived. If exact is false, the totals are right, but the
 // view needs span names, operations, weights or peers that the counts lack.
 func (r Removed) Rollup(ctx context.Context, subject rollups.Subject, v rollups.View) (series rollups.Packed, exact bool, err error) {
 	s := r.set
-	b, err := s.Blocks.Open(s.Manifests[s.ManifestOf(r.entry)].Tenant, r.entry)
+	b, err := s.Blocks.Open(r.manifest().Tenant, r.entry)
 	if err != nil {
 		return nil, false, err
 	}
+	edit, err := deletion.RollupEdit(r.manifest().Tombstones, r.entry, s.Derived)
+	if err != nil {
+		return nil, false, err
+	}
+	if edit != nil && v.Tier() == rollups.FineHours { // a deletion selects single minutes
+		v.Step, v.Phase = 1, 0
+	}
 	part, _ := b.Part(r.outOfWindow)
 	stored, exact, err := part.RemovedRollup(ctx, subject, v)
+	stored.Series = stored.Series.Edited(subject, edit)
 	switch {
 	case err != nil:
 		return nil, false, err

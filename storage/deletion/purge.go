@@ -13,6 +13,10 @@ import (
 // Step is a step of removing the bytes. docs/components/deletion.md describes them.
 type Step string
 
+// Hiding is not a step of a round. The querier that has added a tombstone runs it once, for the answers that
+// processes give from their memory. It waits for no process, so the step Flushing must do the same work.
+const Hiding Step = "hiding"
+
 // The steps of a round, in order.
 const (
 	Flushing  Step = "flushing ingesters"

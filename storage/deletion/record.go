@@ -15,6 +15,7 @@
 //	run.go      the object that holds up to a million trace IDs
 //	builder.go  writes a set of trace IDs of any size
 //	set.go      tests whether tombstones name a trace
+//	rollups.go  selects and changes rows in the rollups of spans that retention rules have removed
 package deletion
 
 import (
@@ -105,6 +106,8 @@ type Match struct {
 	Blocks int    `json:"blocks,omitempty"`
 	Spans  uint64 `json:"spans,omitempty"`
 	Bytes  uint64 `json:"bytes,omitempty"`
+	// Rollups is the result for the spans that retention rules had already removed.
+	Rollups RollupMatch `json:"rollups,omitzero"`
 	// SpansSearched of SpansToSearch is the progress.
 	SpansSearched int64 `json:"spans_searched"`
 	SpansToSearch int64 `json:"spans_to_search"`
@@ -119,6 +122,16 @@ type Match struct {
 	Complete bool `json:"complete,omitempty"`
 	// Committing is set before a tombstone is first added. After that, the deletion cannot be canceled.
 	Committing bool `json:"committing,omitempty"`
+}
+
+// RollupMatch is what matching has found in the rollups of spans that retention rules had already removed.
+type RollupMatch struct {
+	// Changed means that the deletion removes or renames rows. Spans counts the spans in the selected rows of
+	// operations, except for the redaction of all traces, which reads no rollups.
+	Changed bool   `json:"changed,omitempty"`
+	Spans   uint64 `json:"spans,omitempty"`
+	// Undecided means that the rollups may count selected spans which cannot be recognized there.
+	Undecided bool `json:"undecided,omitempty"`
 }
 
 // DeletesTenant reports whether the record asks for all data of the tenant to be deleted.

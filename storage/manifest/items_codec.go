@@ -158,7 +158,7 @@ func (m *Tombstone) encode() []byte {
 	}
 	b = putFixed(b, 5, uint64(m.StoredBefore))
 	b = putBytes(b, 6, []byte(m.Attribute))
-	return putFixed(b, 7, m.StartedBefore)
+	return putBytes(putFixed(b, 7, m.StartedBefore), 8, m.Rollups)
 }
 
 func decodeTombstone(b []byte) (m Tombstone, err error) {
@@ -178,6 +178,8 @@ func decodeTombstone(b []byte) (m Tombstone, err error) {
 			m.Attribute = string(f.bytes)
 		case 7:
 			m.StartedBefore = f.value
+		case 8:
+			m.Rollups = slices.Clone(f.bytes)
 		}
 		return err
 	})

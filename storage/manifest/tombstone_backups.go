@@ -30,7 +30,7 @@ func TombstoneBackupKey(id tenant.ID, tombstone ulid.ULID) string {
 func (m *Manifests) AddTombstone(ctx context.Context, id tenant.ID, add AddTombstone) (*State, error) {
 	backup := add
 	if old, err := ReadTombstoneBackup(ctx, m.store, id, add.ID); err == nil {
-		if old.count() > add.count() {
+		if old.size() > add.size() {
 			backup = old
 		}
 		add.Blocks = slices.Concat(old.Blocks, add.Blocks)
@@ -45,9 +45,9 @@ func (m *Manifests) AddTombstone(ctx context.Context, id tenant.ID, add AddTombs
 	return m.Commit(ctx, id, add)
 }
 
-func (h AddTombstone) count() int {
+func (h AddTombstone) size() int {
 	t := h.tombstone(0)
-	return t.Count()
+	return t.size()
 }
 
 func encodeBackup(add AddTombstone) []byte {

@@ -25,6 +25,9 @@ type Tombstone struct {
 	// before StartedBefore. Such a tombstone deletes no trace.
 	Attribute     string `json:",omitempty"`
 	StartedBefore uint64 `json:",omitempty"`
+	// Rollups selects rows in the rollups of spans that retention rules have removed. It is an encoded
+	// deletion.RollupSelection, and only ever grows.
+	Rollups []byte `json:",omitempty"`
 }
 
 // Run names an immutable object with sorted trace IDs. Large sets of IDs are stored in runs, to keep the
@@ -43,9 +46,12 @@ func (t *Tombstone) Count() int {
 	return n
 }
 
+// size grows with each version of a deletion's tombstone.
+func (t *Tombstone) size() int { return t.Count() + len(t.Rollups) }
+
 // needsFormat2 reports whether a release that knows only format 1 would misread the tombstone.
 func needsFormat2(t Tombstone) bool {
-	return len(t.Runs) > 0 || t.StoredBefore != 0 || t.Attribute != ""
+	return len(t.Runs) > 0 || t.StoredBefore != 0 || t.Attribute != "" || len(t.Rollups) > 0
 }
 
 // Tombstone returns the tombstone of a deletion, or nil.
@@ -59,7 +65,7 @@ func (s *State) Tombstone(id ulid.ULID) *Tombstone {
 }
 
 // AddTombstone adds a Tombstone with the same fields. If the manifest has a tombstone with this ID that
-// names fewer traces, the new one replaces it under a new sequence number. Commit it with
+// names fewer traces or rollups, the new one replaces it under a new sequence number. Commit it with
 // Manifests.AddTombstone, so that it survives a rebuild.
 type AddTombstone struct {
 	ID            ulid.ULID
@@ -68,6 +74,7 @@ type AddTombstone struct {
 	StoredBefore  int64
 	Attribute     string
 	StartedBefore uint64
+	Rollups       []byte
 	// Blocks are deleted whole. Those that are live leave the manifest.
 	Blocks []ulid.ULID
 	// Expect lists blocks that must still be live when the tombstone is first added. It prevents a
@@ -80,17 +87,17 @@ type DropTombstone struct{ Seq uint64 }
 
 // Op returns the operation that adds the tombstone to another manifest.
 func (t *Tombstone) Op() AddTombstone {
-	return AddTombstone{ID: t.ID, Traces: t.Traces, Runs: t.Runs, StoredBefore: t.StoredBefore, Attribute: t.Attribute, StartedBefore: t.StartedBefore}
+	return AddTombstone{ID: t.ID, Traces: t.Traces, Runs: t.Runs, StoredBefore: t.StoredBefore, Attribute: t.Attribute, StartedBefore: t.StartedBefore, Rollups: t.Rollups}
 }
 
 func (h AddTombstone) tombstone(seq uint64) Tombstone {
-	return Tombstone{Seq: seq, ID: h.ID, Traces: h.Traces, Runs: h.Runs, StoredBefore: h.StoredBefore, Attribute: h.Attribute, StartedBefore: h.StartedBefore}
+	return Tombstone{Seq: seq, ID: h.ID, Traces: h.Traces, Runs: h.Runs, StoredBefore: h.StoredBefore, Attribute: h.Attribute, StartedBefore: h.StartedBefore, Rollups: h.Rollups}
 }
 
 // Apply implements Op.
 func (h AddTombstone) Apply(s *State) (*State, error) {
 	added, old := h.tombstone(s.LastTombstone+1), s.Tombstone(h.ID)
-	if old != nil && old.Count() >= added.Count() {
+	if old != nil && old.size() >= added.size() {
 		return s, nil
 	}
 	for _, id := range h.Expect {

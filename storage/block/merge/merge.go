@@ -41,6 +41,8 @@ type Options struct {
 	// drop those spans with Hidden. The first output keeps the sum of these rollups and of those of the
 	// inputs' removed rows. If there are any, a Format below 4 fails with write.ErrOldFormat.
 	Removed *rollups.Built
+	// EditRemoved, if not nil, changes the inputs' rollups of removed rows.
+	EditRemoved rollups.Edit
 	// Thinning and Origin are those of the outputs, see Meta.
 	Thinning *meta.Thinning
 	Origin   *meta.Origin

@@ -23,7 +23,7 @@ func (m *merger) sumRemoved(ctx context.Context) (*rollups.Built, error) {
 		if err != nil {
 			return nil, b.IndexError(err)
 		}
-		add(r)
+		add(r.Edited(m.opts.EditRemoved))
 	}
 	if len(list) > 0 && m.opts.Format < 4 {
 		return nil, fmt.Errorf("format %d: %w", m.opts.Format, write.ErrOldFormat)

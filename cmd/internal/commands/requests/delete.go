@@ -184,7 +184,7 @@ func (o *deleteFlags) run(cmd *cobra.Command) error {
 		if err != nil {
 			return err
 		}
-		if o.dryRun || q.Query != "" && preview.Matched.Traces == 0 && !preview.Matched.Estimated {
+		if o.dryRun || q.Query != "" && preview.Matched.Traces == 0 && !preview.Matched.Estimated && !preview.Matched.Rollups {
 			return o.print(preview, func() { fmt.Fprintln(o.out, "Nothing was deleted.") })
 		}
 		if err := o.confirm(ctx, preview); err != nil {

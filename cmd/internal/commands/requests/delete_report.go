@@ -66,7 +66,18 @@ func foundOf(r *deletions.Receipt) string {
 	case deletion.All:
 		return fmt.Sprintf("%s with %s; %s with %s", matchedTraces(r), status.Plural(m.Spans, "span"), status.Plural(m.Blocks, "block"), status.Bytes(m.Bytes).Text)
 	}
-	return matchedTraces(r)
+	return matchedTraces(r) + rollupsOf(r)
+}
+
+// rollupsOf describes what a query has matched in the rollups of removed spans, or returns "".
+func rollupsOf(r *deletions.Receipt) string {
+	switch m := &r.Matched; {
+	case m.RollupSpans > 0:
+		return " and the rollups of " + status.Plural(m.RollupSpans, "removed span")
+	case m.Rollups:
+		return " and some rollups of removed spans"
+	}
+	return ""
 }
 
 func printPreview(w io.Writer, r *deletions.Receipt, sample []sampledTrace) {
@@ -95,6 +106,12 @@ func printPreview(w io.Writer, r *deletions.Receipt, sample []sampledTrace) {
 	for _, missing := range r.WaitingFor {
 		fmt.Fprintln(w, "Not searched:", terminalText(missing))
 	}
+	for _, note := range r.Notes {
+		fmt.Fprintln(w, "Note:", terminalText(note))
+	}
+	for _, place := range r.Unreachable {
+		fmt.Fprintln(w, "Out of reach:", terminalText(place))
+	}
 }
 
 func questionOf(preview *deletions.Receipt) string {
@@ -103,7 +120,7 @@ func questionOf(preview *deletions.Receipt) string {
 	case deletion.ByIDs:
 		what = status.Plural(preview.Requested, "trace")
 	case deletion.ByQuery:
-		what = matchedTraces(preview) + ", and any that match by then"
+		what = matchedTraces(preview) + rollupsOf(preview) + ", and any that match by then"
 	}
 	if a, err := redaction.ParseAttribute(preview.Attribute); err == nil { // the description shows how its scope was read
 		return fmt.Sprintf("Remove %s from %s?", terminalText(a.Describe()), what)
@@ -170,6 +187,8 @@ func removedOf(r *deletions.Receipt) string {
 		return ""
 	case r.Attribute != "":
 		what = "the attribute"
+	case m.Spans == 0:
+		what = "names"
 	case m.LateSpans > 0:
 		what += fmt.Sprintf(" (%s of them late)", status.Count(m.LateSpans).Text)
 	}
