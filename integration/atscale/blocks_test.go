@@ -9,7 +9,6 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/block/bloom"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -17,7 +16,8 @@ import (
 // The sizes of the traffic of clew load, from docs/scaling.md.
 const (
 	spansPerTrace = 20
-	bytesPerSpan  = 43 // in a block, with its index and Bloom filters
+	bytesPerSpan  = 43     // in a block, with its index and Bloom filters
+	bloomTraces   = 30_000 // in one Bloom filter object
 	// fullBlockBytes is the default of compactor.block_bytes.
 	fullBlockBytes = 512 << 20
 )
@@ -38,7 +38,7 @@ func (w *world) meta(level int, rows uint64, from, to time.Time, part, parts int
 	m := &block.Meta{Block: w.newID(time.Now()), Tenant: big, Format: block.FormatVersion(), MinReader: block.FormatVersion(), Level: level, Rows: rows, Traces: traces}
 	first, last := uint64(from.UnixNano()), uint64(to.UnixNano())
 	m.Normal = block.PartMeta{Rows: rows, Traces: traces, MinStart: first, MaxStart: last, MaxEnd: last + uint64(time.Second), MaxTraceStart: last}
-	blooms := (traces + bloom.MaxTraces - 1) / bloom.MaxTraces
+	blooms := (traces + bloomTraces - 1) / bloomTraces
 	width := math.MaxUint64 / (uint64(parts) * blooms)
 	idAt := func(position uint64) (id trace.ID) {
 		binary.BigEndian.PutUint64(id[:], position)
@@ -48,7 +48,7 @@ func (w *world) meta(level int, rows uint64, from, to time.Time, part, parts int
 	m.Blooms = make([]block.BloomMeta, blooms)
 	for n := range blooms {
 		b, start := &m.Blooms[n], (uint64(part)*blooms+n)*width
-		b.Traces = min(bloom.MaxTraces, traces-n*bloom.MaxTraces)
+		b.Traces = min(bloomTraces, traces-n*bloomTraces)
 		b.Probe, b.Size = 2*b.Traces, 5*b.Traces
 		b.IDs.Min, b.IDs.Max = idAt(start+width/1024), idAt(start+width-width/1024)
 		bloomBytes += b.Size
@@ -62,19 +62,15 @@ func (w *world) meta(level int, rows uint64, from, to time.Time, part, parts int
 func (w *world) seed() {
 	start := time.Now()
 	hours := int(math.Ceil(w.days * 24))
-	spans := uint64(w.spansPerSecond * 3600)
-	parts := int((spans*bytesPerSpan + fullBlockBytes - 1) / fullBlockBytes)
 	var ops seeded
 	for h := hours; h > 0; h-- {
 		end := start.Add(-time.Duration(h-1) * time.Hour)
-		for part := range parts {
-			m := w.meta(2, spans/uint64(parts), end.Add(-time.Hour), end.Add(-time.Millisecond), part, parts)
-			m.Block = w.newID(end.Add(-time.Duration(parts-part) * time.Millisecond))
-			entries := []*manifest.Entry{manifest.NewEntry(m, end.Add(-time.Millisecond))}
-			if w.aged != nil {
-				entries = w.aged(entries[0], start.Sub(end))
+		for _, e := range w.fullBlocks(2, end.Add(-time.Hour), end) {
+			if w.aged == nil {
+				ops.blocks = append(ops.blocks, e)
+			} else {
+				ops.blocks = append(ops.blocks, w.aged(e, start.Sub(end))...)
 			}
-			ops.blocks = append(ops.blocks, entries...)
 		}
 	}
 	if w.ingesters > 0 {
@@ -99,4 +95,40 @@ func (o seeded) Apply(s *manifest.State) (*manifest.State, error) {
 	n.Blocks, n.Removed = o.blocks, o.removed
 	slices.SortFunc(n.Blocks, func(a, b *manifest.Entry) int { return a.ID.Compare(b.ID) })
 	return &n, nil
+}
+
+// startHourlyBlocks stands in for the ingesters and the compactors, where their work does not matter. Each minute it
+// adds blocks of level 1, and after each hour it replaces them with blocks of level 2.
+func (w *world) startHourlyBlocks() {
+	m := must(manifest.Open(w.server.instantClient(), manifest.Options{Decoded: w.decoded}))
+	w.running.Go(func() {
+		var hour []ulid.ULID
+		for sleep(w.ctx, time.Minute) {
+			now, s := time.Now(), w.manifest()
+			var ops []manifest.Op
+			for _, e := range w.fullBlocks(1, now.Add(-time.Minute), now) {
+				ops, hour = append(ops, manifest.Add{Block: e, BegunAt: s.Version}), append(hour, e.ID)
+			}
+			if now.Minute() == 0 {
+				ops = append(ops, manifest.Replace{Job: w.newID(now), Inputs: hour, Outputs: w.fullBlocks(2, now.Add(-time.Hour), now), Why: manifest.Merged, BegunAt: s.Version})
+				hour = nil
+			}
+			if _, err := m.Commit(w.ctx, big, ops...); err != nil && w.ctx.Err() == nil {
+				w.t.Error(err)
+			}
+		}
+	})
+}
+
+// fullBlocks returns the outputs of a merge of all spans between two times, as stored at the second.
+func (w *world) fullBlocks(level int, from, to time.Time) (out []*manifest.Entry) {
+	spans := uint64(w.spansPerSecond * to.Sub(from).Seconds())
+	parts := int((spans*bytesPerSpan + fullBlockBytes - 1) / fullBlockBytes)
+	last := to.Add(-time.Millisecond)
+	for part := range parts {
+		m := w.meta(level, spans/uint64(parts), from, last, part, parts)
+		m.Block = w.newID(to.Add(-time.Duration(parts-part) * time.Millisecond))
+		out = append(out, manifest.NewEntry(m, last))
+	}
+	return out
 }

@@ -115,7 +115,7 @@ func (s *Set) addHolders(ids []trace.ID, wanted []int, within storage.TimeRange)
 		active := snapshot.Extent{From: p.MinStart, To: max(p.MaxStart, p.MaxEnd)} // a span may end before it starts
 		return p.Traces > 0 && active.Overlaps(near) && slices.ContainsFunc(wanted, func(n int) bool { return e.MayHold(&ids[n], outOfWindow) })
 	}
-	for _, e := range s.Entries {
+	for _, e := range s.EntriesIn(within) {
 		if mayHold(e, &e.Normal, false) || mayHold(e, &e.OutOfWindow, true) {
 			s.Sources = append(s.Sources, snapshot.Source{Entry: e, OutOfWindow: e.Normal.Traces == 0})
 			s.Completeness.SourcesPlanned++

@@ -33,7 +33,7 @@ type Removed struct {
 
 // RemovedIn returns the rollups of removed spans that may start in a time range.
 func (s *Set) RemovedIn(t storage.TimeRange) (out []Removed) {
-	for _, e := range s.Entries {
+	for _, e := range s.EntriesIn(t) {
 		if !e.RollupsOnly() {
 			continue
 		}
@@ -55,7 +55,7 @@ func (s *Set) Estimate(t storage.TimeRange) {
 		}
 		return e.Share() < block.WholeShare && (in(&e.Normal) || in(&e.OutOfWindow))
 	}
-	if len(s.RemovedIn(t)) > 0 || slices.ContainsFunc(s.Entries, weighted) {
+	if len(s.RemovedIn(t)) > 0 || slices.ContainsFunc(s.EntriesIn(t), weighted) {
 		s.Completeness.Estimated = true
 	}
 }
