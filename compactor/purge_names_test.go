@@ -318,3 +318,26 @@ func TestPurgeOfKeyInSiblingBlock(t *testing.T) {
 		})
 	}
 }
+
+// TestUnreadableRollupsKeepADeletionOpen must not report names as hidden that it could not search.
+func TestUnreadableRollupsKeepADeletionOpen(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newNamesLab(t)
+		key := backend.BlockPrefix(thinned, l.blocks(thinned)[0].ID) + "index"
+		index, _, err := l.store.Read(t.Context(), key, "")
+		if err = errors.Join(err, l.store.Delete(t.Context(), key)); err != nil {
+			t.Fatal(err)
+		}
+		r := l.match(deletion.Record{Kind: deletion.ByQuery, Query: `{ name = "Name1" }`}, deleter.Options{})
+		if r.State != deletion.Matching || !strings.Contains(fmt.Sprint(r.Match.WaitingFor), l.blocks(thinned)[0].ID.String()) {
+			t.Fatalf("%+v", r)
+		}
+		if err := l.store.Put(t.Context(), key, index); err != nil {
+			t.Fatal(err)
+		}
+		l.match(deletion.Record{Kind: deletion.ByIDs, DryRun: true}, deleter.Options{}) // a new process takes up both requests
+		if r = l.record(r.ID); r.State != deletion.Purging || strings.Contains(l.names(), "Name1") {
+			t.Errorf("%+v: %s", r, l.names())
+		}
+	})
+}

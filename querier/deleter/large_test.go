@@ -96,7 +96,7 @@ func TestManyMatches(t *testing.T) {
 		}
 	}
 	got, took := must(deletion.Get(ctx, store, acme, r.ID)), time.Since(began)
-	if got.State != deletion.Purging || got.Match.Traces != total-total/11 || most > 100<<20 {
+	if got.State != deletion.Purging || got.Match.Traces != total-total/11 || most > 64<<20 {
 		t.Errorf("%s with %d traces, want %d; the heap grew by %d MiB", got.State, got.Match.Traces, total-total/11, most>>20)
 	}
 	// The buffer for one run of IDs is full within the first quarter, if there are enough matches.

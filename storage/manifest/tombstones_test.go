@@ -25,6 +25,7 @@ func TestTombstoneFormat(t *testing.T) {
 		"runs":      {manifest.AddTombstone{Runs: []manifest.Run{{Name: ulid.Make(), Count: 7}}}, 2},
 		"tenant":    {manifest.AddTombstone{StoredBefore: 5}, 2},
 		"attribute": {manifest.AddTombstone{Traces: []trace.ID{{1}}, Attribute: "span.a", StartedBefore: 9}, 2},
+		"rollups":   {manifest.AddTombstone{Traces: []trace.ID{{1}}, Rollups: []byte{1, 2}}, 2},
 	} {
 		store := &backendtest.Memory{}
 		minReader := func(op manifest.Op) byte {
