@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/clewtrace/clew/cluster/remote/remotepb"
+	"github.com/clewtrace/clew/cluster/rpc"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
 )
@@ -140,6 +141,7 @@ func (s *Server) Columns(ctx context.Context, m *remotepb.ColumnsRequest) (*remo
 		return nil, err
 	}
 	defer s.slots.Release()
+	rpc.CountRows(ctx, rows-from)
 	out := &remotepb.ColumnsResponse{}
 	for size, i := 0, 0; i < len(fields) && size < maxChunkBytes; i++ {
 		c, err := b.Column(ctx, fields[i])
@@ -181,6 +183,9 @@ func (s *Server) Evaluate(ctx context.Context, m *remotepb.EvaluateRequest) (*re
 		return nil, err
 	}
 	defer slots.Release()
+	for _, b := range batches {
+		rpc.CountRows(ctx, b.Rows())
+	}
 	ctx, leave := s.budget.Account(ctx)
 	defer leave()
 	answer, err := s.evaluate(ctx, batches, m.GetAsk())

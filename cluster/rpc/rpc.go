@@ -56,11 +56,12 @@ type Net struct {
 	codec   codec
 	version func() int
 	metrics *metrics
+	served  *servedMetrics
 }
 
 // New returns the gRPC transport of a process.
 func New(o Options) *Net {
-	n := &Net{Buffers: NewBuffers(o.MaxMessage), max: o.MaxMessage, creds: o.Credentials, version: o.Version, metrics: newMetrics(o.Registerer)}
+	n := &Net{Buffers: NewBuffers(o.MaxMessage), max: o.MaxMessage, creds: o.Credentials, version: o.Version, metrics: newMetrics(o.Registerer), served: newServedMetrics(o.Registerer)}
 	if n.version == nil {
 		n.version = func() int { return versions.Newest().RPC }
 	}
@@ -77,7 +78,7 @@ func (n *Net) MaxMessage() int { return n.max }
 // ServerOptions returns the options for a server that other processes of the cluster call.
 func (n *Net) ServerOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{
-		grpc.Creds(n.creds), grpc.UnaryInterceptor(checkUnary), grpc.StreamInterceptor(checkStream),
+		grpc.Creds(n.creds), grpc.UnaryInterceptor(checkUnary), grpc.StreamInterceptor(checkStream), grpc.StatsHandler(n.served),
 		grpc.ForceServerCodecV2(n.codec), experimental.BufferPool(n.Buffers),
 		grpc.MaxRecvMsgSize(n.max), grpc.MaxSendMsgSize(n.max),
 		grpc.ReadBufferSize(socketBuffer), grpc.WriteBufferSize(socketBuffer),

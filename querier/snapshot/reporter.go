@@ -20,6 +20,7 @@ import (
 type Reporter struct {
 	logger   *slog.Logger
 	failures prometheus.Counter
+	rows     prometheus.Counter
 	gets     *prometheus.CounterVec
 	bytes    *prometheus.HistogramVec
 	over     *prometheus.CounterVec
@@ -48,6 +49,10 @@ func NewReporter(logger *slog.Logger, reg prometheus.Registerer) *Reporter {
 		failures: f.NewCounter(prometheus.CounterOpts{
 			Name: "clew_querier_source_failures_total",
 			Help: "Blocks and other sources that a query could not read. Its result was marked incomplete.",
+		}),
+		rows: f.NewCounter(prometheus.CounterOpts{
+			Name: "clew_querier_scanned_rows_total",
+			Help: "Spans in the row groups and live batches that queries scanned, in the querier or by pushdown. Rollups and cached results add nothing.",
 		}),
 		gets: f.NewCounterVec(prometheus.CounterOpts{
 			Name: "clew_querier_gets_total",

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/clewtrace/clew/storage/backend"
 )
 
@@ -18,50 +20,102 @@ import (
 // ingesters write.
 var roles = []string{"ingester", "ingester", "ingester", "distributor", "distributor", "querier", "querier", "frontend"}
 
-// cluster is a set of real processes on this machine, with blocks in a bucket. Each ingester is in its own
-// zone.
+// cluster is a set of real processes on this machine, with blocks in a bucket.
 type cluster struct {
-	place *storeLocation
-	all   []*server
+	place    *storeLocation
+	settings []string // of all processes
+	all      []*server
+	roles    []string // of each element of all
+	started  int      // processes so far, for unique directories
 }
 
 // newCluster starts a cluster with the given replication factor.
-func (l *lab) newCluster(replicas int) (c *cluster, err error) {
-	c = new(cluster)
-	defer func() {
-		if err != nil {
-			c.kill()
-		}
-	}()
+func (l *lab) newCluster(replicas int) (*cluster, error) {
+	return l.startCluster(roles, fmt.Sprintf("ring.replication_factor=%d", replicas))
+}
+
+// startCluster starts one process for each element of roles.
+func (l *lab) startCluster(roles []string, settings ...string) (c *cluster, err error) {
+	c = &cluster{settings: settings}
 	if c.place, err = l.newStoreLocation(true); err != nil {
-		return c, err
+		return nil, err
 	}
-	for n, role := range roles {
-		name := fmt.Sprintf("%s-%d", role, n)
-		settings := slices.Concat(baseSettings, c.place.settings, []string{"target=" + role, "listen_host=127.0.0.1", "ring.enabled=true", "ring.name=" + name, "ring.zone=" + name,
-			fmt.Sprintf("ring.replication_factor=%d", replicas)})
-		if n > 0 {
-			settings = append(settings, "ring.join=["+c.all[0].addr(portGossip)+"]")
+	if err := c.add(l, roles...); err != nil {
+		c.kill()
+		return nil, err
+	}
+	return c, nil
+}
+
+// add starts one process for each element of roles, and waits until all are ready.
+func (c *cluster) add(l *lab, roles ...string) error {
+	for _, role := range roles {
+		if err := c.start(l, role); err != nil {
+			return err
 		}
-		folder := filepath.Join(c.place.dataDir, name)
-		s, err := start(l.binary, folder, folder+".log", append(settings, l.settings...)...)
-		if err != nil {
-			return c, err
-		}
-		c.all = append(c.all, s)
 	}
 	for _, s := range c.all {
 		if err := s.waitRead(l.ctx); err != nil {
-			return c, err
+			return err
 		}
 	}
-	return c, nil
+	return nil
+}
+
+// zones is the number of zones over which the processes of each role are spread.
+const zones = 3
+
+// start starts a process with an empty data directory, and waits until it listens. The processes of a role are
+// numbered from 0.
+func (c *cluster) start(l *lab, role string) (err error) {
+	n := len(c.of(role))
+	name := fmt.Sprintf("%s-%d", role, n)
+	settings := slices.Concat(baseSettings, c.place.settings, []string{"target=" + role, "listen_host=127.0.0.1", "ring.enabled=true", "ring.name=" + name,
+		fmt.Sprintf("ring.zone=zone-%d", n%zones)}, c.settings, l.settings)
+	if len(c.all) > 0 {
+		settings = append(settings, "ring.join=["+c.all[0].addr(portGossip)+"]")
+	}
+	for range 3 { // a connection of another process may take a free port before this one listens on it
+		c.started++
+		folder := filepath.Join(c.place.dataDir, fmt.Sprintf("%d-%s", c.started, name))
+		var s *server
+		if s, err = start(l.binary, folder, folder+".log", settings...); err != nil {
+			return err
+		}
+		err = s.waitFor(l.ctx, "start", time.Minute, 20*time.Millisecond, func() bool {
+			_, err := s.activeMembers()
+			return err == nil
+		})
+		if err == nil {
+			c.all, c.roles = append(c.all, s), append(c.roles, role)
+			return nil
+		}
+		if s.kill(); !strings.Contains(err.Error(), "address already in use") {
+			break
+		}
+	}
+	return fmt.Errorf("%s: %w", name, err)
+}
+
+// remove stops all processes of a role.
+func (c *cluster) remove(role string) error {
+	var stopping errgroup.Group
+	for n := len(c.all) - 1; n >= 0; n-- {
+		if s := c.all[n]; c.roles[n] == role {
+			c.all, c.roles = slices.Delete(c.all, n, n+1), slices.Delete(c.roles, n, n+1)
+			stopping.Go(func() error {
+				_, err := s.stop()
+				return err
+			})
+		}
+	}
+	return stopping.Wait()
 }
 
 // of returns the processes of a role.
 func (c *cluster) of(role string) (out []*server) {
 	for n, s := range c.all {
-		if roles[n] == role {
+		if c.roles[n] == role {
 			out = append(out, s)
 		}
 	}
@@ -73,7 +127,7 @@ func (c *cluster) kill() {
 	for _, s := range c.all {
 		s.kill()
 	}
-	c.all = nil
+	c.all, c.roles = nil, nil
 }
 
 // flush puts everything in blocks.
@@ -107,7 +161,7 @@ func (c *cluster) spent() (cpuTimes, error) {
 		if err != nil {
 			return nil, err
 		}
-		out[roles[n]] += cpu
+		out[c.roles[n]] += cpu
 	}
 	return out, nil
 }

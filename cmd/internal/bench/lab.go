@@ -138,6 +138,8 @@ type traffic struct {
 	fleet bool
 	// idsInNames is the share of spans with an ID in their name.
 	idsInNames float64
+	// wrap, if set, is applied to each connection.
+	wrap func(drive.Sender) drive.Sender
 }
 
 // The fractions of retried requests and paused traces in fleet traffic.
@@ -197,6 +199,9 @@ func (l *lab) send(ctx context.Context, t traffic) (*drive.Report, error) {
 			return nil, err
 		}
 		senders = append(senders, some...)
+	}
+	for n := 0; n < len(senders) && t.wrap != nil; n++ {
+		senders[n] = t.wrap(senders[n])
 	}
 	rep, err := drive.Run(ctx, gen, senders, meter, drive.Config{
 		Paced: t.rate > 0, Origin: cfg.Origin, AheadBytes: 256 << 20, Grace: time.Second,

@@ -27,6 +27,7 @@ var parts = []part{
 	{"scale-duplicates", "counting 100 million spans, some of them duplicates", onDay((*day).duplicates)},
 	{"scale-memory", "resident memory after heavy queries on 100 million spans", onDay((*day).memory)},
 	{"scale-bucket", "the same queries on remote object storage", onDay((*day).inBucket)},
+	{"growth", "how ingest and queries divide among 3, 9 and 24 ingesters and 1, 4 and 8 queriers, 6 CPU-minutes", growthPart},
 	{"duties", "CPU that remote write and rules add to ingest, 17 minutes", dutiesCPU},
 	{"names", "CPU and memory of ingest and of all pages, if every span has a name of its own", namesPart},
 	{"ui", "pages of the web app in Chromium, on 400,000 spans", uiPart},
