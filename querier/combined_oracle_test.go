@@ -55,7 +55,7 @@ func truthOf(f *fleet, namespaces []string) *truth {
 // probe asks a querier one question, and says how the answer differs from the truth.
 type probe struct {
 	name string
-	ask  func(w *truth, q *querier.Querier) (diff string, steps []traceql.PlanStep)
+	ask  func(w *truth, q anyQuerier) (diff string, steps []traceql.PlanStep)
 }
 
 func differ(got, want any, c storage.Completeness, err error) string {
@@ -77,7 +77,7 @@ func randomProbes(f *fleet) []probe {
 		return pick(rng, `{ }`, `{ status = error }`, `{ span.code != nil }`, `{ resource.pod = "p1" }`, `{ } >> { kind = server }`, `{ } | count() > 2`, `{ nestedSetParent < 0 }`, `{ trace:duration > 10s }`)
 	}
 	metricsOf := func(req *traceql.MetricsRequest) probe {
-		return probe{fmt.Sprintf("%v %+v", req.Query, req), func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+		return probe{fmt.Sprintf("%v %+v", req.Query, req), func(w *truth, q anyQuerier) (string, []traceql.PlanStep) {
 			a, err := q.QueryMetrics(w.ctx, tenant.Single, req)
 			if err != nil || !a.Complete() {
 				return fmt.Sprintf("%v, %+v", err, a), nil
@@ -106,7 +106,7 @@ func randomProbes(f *fleet) []probe {
 			req = rollupstest.RandomRequest(rng, minutesBegin)
 		}
 		req.Explain = true
-		return probe{fmt.Sprintf("rollups %+v", req), func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+		return probe{fmt.Sprintf("rollups %+v", req), func(w *truth, q anyQuerier) (string, []traceql.PlanStep) {
 			a, err := q.Rollups(w.ctx, tenant.Single, req)
 			if err != nil || !a.Completeness.Complete() {
 				return fmt.Sprintf("%v, %+v", err, a), nil
@@ -126,7 +126,7 @@ func randomProbes(f *fleet) []probe {
 		metrics(selection() + ` | compare({ status = error })`),
 		counts(rollups.Operations),
 		counts(rollups.Edges),
-		{promQL, func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+		{promQL, func(w *truth, q anyQuerier) (string, []traceql.PlanStep) {
 			evaluate := func(from rollups.Source) *promeval.Result {
 				r, err := promeval.New(promeval.DefaultConfig(), promeval.Options{Source: from}).Range(w.ctx, tenant.Single, promQL, minutesBegin, minutesBegin.Add(10*time.Minute), 2*time.Minute)
 				if err != nil {
@@ -137,18 +137,18 @@ func randomProbes(f *fleet) []probe {
 			got := evaluate(q)
 			return differ(got.Value.String(), evaluate(w.traces).Value.String(), got.Completeness, nil), nil
 		}},
-		{fmt.Sprintf("%v %+v", search.Query, search), func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+		{fmt.Sprintf("%v %+v", search.Query, search), func(w *truth, q anyQuerier) (string, []traceql.PlanStep) {
 			a, err := q.SearchTraceQL(w.ctx, tenant.Single, search)
 			if err != nil || !a.Complete() {
 				return fmt.Sprintf("%v, %+v", err, a), nil
 			}
 			return traceqltest.DiffSearch(a, w.data.Search(search)), nil
 		}},
-		{fmt.Sprintf("search %+v", conditions), func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+		{fmt.Sprintf("search %+v", conditions), func(w *truth, q anyQuerier) (string, []traceql.PlanStep) {
 			got, c, err := q.Search(w.ctx, tenant.Single, conditions, 4)
 			return differ(got, w.search(conditions, 4), c, err), nil
 		}},
-		{"lookup", func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+		{"lookup", func(w *truth, q anyQuerier) (string, []traceql.PlanStep) {
 			ids, want := slices.Clone(f.deleted), make([][]string, len(f.deleted))
 			for _, t := range w.traces[:min(3, len(w.traces))] {
 				seen, err := redact.FromContext(w.ctx).Trace(w.ctx, t)
@@ -166,7 +166,7 @@ func randomProbes(f *fleet) []probe {
 			}
 			return differ(got, want, c, err), nil
 		}},
-		{fmt.Sprintf("values of %v in %v", field, filter), func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+		{fmt.Sprintf("values of %v in %v", field, filter), func(w *truth, q anyQuerier) (string, []traceql.PlanStep) {
 			req := &traceql.TagValuesRequest{Field: field, Filter: filter, End: end}
 			a, err := q.TagValues(w.ctx, tenant.Single, req)
 			if err != nil {
@@ -174,7 +174,7 @@ func randomProbes(f *fleet) []probe {
 			}
 			return differ(a.Values, w.data.TagValues(req).Values, a.Completeness.Completeness, nil), nil
 		}},
-		{fmt.Sprintf("names in %v", filter), func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+		{fmt.Sprintf("names in %v", filter), func(w *truth, q anyQuerier) (string, []traceql.PlanStep) {
 			req := &traceql.TagNamesRequest{Filter: filter}
 			a, err := q.TagNames(w.ctx, tenant.Single, req)
 			if err != nil {
@@ -182,7 +182,7 @@ func randomProbes(f *fleet) []probe {
 			}
 			return differ(a.Scopes, w.data.TagNames(req).Scopes, a.Completeness.Completeness, nil), nil
 		}},
-		{"services and operations", func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+		{"services and operations", func(w *truth, q anyQuerier) (string, []traceql.PlanStep) {
 			want := w.operations()
 			services, c, err := q.Services(w.ctx, tenant.Single)
 			if diff := differ(services, slices.Sorted(maps.Keys(want)), c, err); diff != "" {

@@ -16,7 +16,6 @@ import (
 
 	"github.com/clewtrace/clew/cluster/remote/remotetest"
 	"github.com/clewtrace/clew/engine/pushdown"
-	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/traceqltest"
 	"github.com/clewtrace/clew/storage"
@@ -118,7 +117,7 @@ func probesOfSecrets(f *fleet) (probes []probe) {
 		pick(f.rng, `{ span:operation = "GET /hunter" }`, `{ .secret != nil } >> { }`, `{ } | by(span.secret)`),
 	} {
 		req := &traceql.SearchRequest{Query: parse(f.t, text), Start: start, End: end, Limit: 100}
-		probes = append(probes, probe{text, func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+		probes = append(probes, probe{text, func(w *truth, q anyQuerier) (string, []traceql.PlanStep) {
 			a, err := q.SearchTraceQL(w.ctx, tenant.Single, req)
 			if err != nil || !a.Complete() {
 				return fmt.Sprintf("%v, %+v", err, a), nil
@@ -128,7 +127,7 @@ func probesOfSecrets(f *fleet) (probes []probe) {
 	}
 	for _, text := range []string{`{ } | count_over_time()`, `{ } | rate() by (` + secret() + `)`, `{ } | rate() by (span:operation)`, `{ } | count() > 1 | rate() by (span.secret)`} {
 		req := &traceql.MetricsRequest{Query: parse(f.t, text), Start: start, End: end, Step: uint64(time.Minute), Exemplars: pick(f.rng, 0, 10)}
-		probes = append(probes, probe{text, func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+		probes = append(probes, probe{text, func(w *truth, q anyQuerier) (string, []traceql.PlanStep) {
 			a, err := q.QueryMetrics(w.ctx, tenant.Single, req)
 			if err != nil || !a.Complete() {
 				return fmt.Sprintf("%v, %+v", err, a), nil
@@ -149,19 +148,19 @@ func probesOfSecrets(f *fleet) (probes []probe) {
 		}
 		return ids
 	}
-	return append(probes, probe{"values of " + values.Field.String(), func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+	return append(probes, probe{"values of " + values.Field.String(), func(w *truth, q anyQuerier) (string, []traceql.PlanStep) {
 		a, err := q.TagValues(w.ctx, tenant.Single, values)
 		if err != nil {
 			return err.Error(), nil
 		}
 		return differ(a.Values, w.data.TagValues(values).Values, a.Completeness.Completeness, nil), nil
-	}}, probe{"has()", func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+	}}, probe{"has()", func(w *truth, q anyQuerier) (string, []traceql.PlanStep) {
 		a, err := q.SearchTraceQL(w.ctx, tenant.Single, anywhere)
 		if err != nil {
 			return err.Error(), nil
 		}
 		return differ(idsOf(a), idsOf(w.data.Search(withLinks)), a.Completeness.Completeness, nil), nil
-	}}, probe{"Jaeger's search by tag", func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+	}}, probe{"Jaeger's search by tag", func(w *truth, q anyQuerier) (string, []traceql.PlanStep) {
 		found, c, err := q.Search(w.ctx, tenant.Single, tagged, 100)
 		var got []trace.ID
 		for _, s := range found {

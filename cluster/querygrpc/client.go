@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -43,11 +44,21 @@ var _ Querier = (*Client)(nil)
 func ask[A any](ctx context.Context, c *Client, method string, id tenant.ID, req []byte, interims func(*A)) (*A, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // ends the stream
-	out, err := receive(outgoing(ctx, id), c, method, req, interims)
+	call, isShard, err := sendTask(outgoing(ctx, id))
+	if err != nil {
+		return nil, err
+	}
+	if isShard {
+		method += shardSuffix
+	}
+	out, err := receive(call, c, method, req, interims)
 	var broken *streamError
 	if errors.As(err, &broken) {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
+		}
+		if isShard && status.Code(broken.err) == codes.Unimplemented {
+			return nil, plan.ErrNoTasks
 		}
 		return nil, &Unavailable{c.name, broken.err}
 	}
@@ -102,7 +113,7 @@ func receive[A any](ctx context.Context, c *Client, method string, req []byte, i
 			}
 			return nil, &streamError{err}
 		}
-		if len(b) == 0 || b[0] > kindFailed {
+		if len(b) == 0 || b[0] > kindReport {
 			return nil, &streamError{errors.New("its response has an unknown format: are the versions too far apart?")}
 		}
 		if size+len(b) > c.maxAnswerBytes {
@@ -124,6 +135,12 @@ func receive[A any](ctx context.Context, c *Client, method string, req []byte, i
 				return nil, &streamError{err}
 			}
 			return nil, f.error()
+		}
+		if kind == kindReport {
+			if err := receiveReport(ctx, all); err != nil {
+				return nil, &streamError{err}
+			}
+			continue
 		}
 		out := new(A)
 		if _, counts := any(out).(*wire.MetricsCount); counts {

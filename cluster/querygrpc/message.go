@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
@@ -75,6 +76,7 @@ func parseFilter(text string) (*traceql.Filter, error) {
 type failure struct {
 	Field, Reason string // of a *traceql.RequestError
 	Status        int    // of an error that has an HTTP status
+	Work          int64  // of a *plan.TooMuchWorkError
 	Text          string
 }
 
@@ -82,7 +84,10 @@ func failureOf(err error) failure {
 	f := failure{Text: err.Error()}
 	var bad *traceql.RequestError
 	var own interface{ HTTPStatus() int }
+	var large *plan.TooMuchWorkError
 	switch {
+	case errors.As(err, &large):
+		f.Work = large.Work
 	case errors.As(err, &bad):
 		f.Field, f.Reason = bad.Field, bad.Reason
 	case errors.As(err, &own):
@@ -92,6 +97,9 @@ func failureOf(err error) failure {
 }
 
 func (f *failure) error() error {
+	if f.Work > 0 {
+		return &plan.TooMuchWorkError{Work: f.Work}
+	}
 	if f.Reason != "" {
 		return &traceql.RequestError{Field: f.Field, Reason: f.Reason}
 	}

@@ -37,15 +37,21 @@ func Register(s grpc.ServiceRegistrar, q Querier, budget *memory.Budget, log *sl
 	for _, as := range []string{service, limitedService} {
 		d := &grpc.ServiceDesc{ServiceName: as, HandlerType: (*any)(nil)}
 		for name, serve := range methods {
-			d.Streams = append(d.Streams, grpc.StreamDesc{StreamName: name, ServerStreams: true, Handler: func(_ any, stream grpc.ServerStream) error {
+			handler := func(_ any, stream grpc.ServerStream) error {
 				ctx, err := readerOf(stream.Context(), as == limitedService)
+				if err == nil {
+					ctx, err = receiveTask(ctx)
+				}
 				if err != nil {
 					return err
 				}
 				ctx, leave := budget.Request(withManifestAge(ctx))
 				defer leave()
 				return handle(ctx, stream, name, q, serve, log)
-			}})
+			}
+			for _, method := range []string{name, name + shardSuffix} {
+				d.Streams = append(d.Streams, grpc.StreamDesc{StreamName: method, ServerStreams: true, Handler: handler})
+			}
 		}
 		s.RegisterService(d, nil)
 	}
@@ -225,6 +231,9 @@ func handle(ctx context.Context, stream grpc.ServerStream, name string, q Querie
 	}
 	if err != nil {
 		return sendAs(stream, kindFailed, failureOf(err))
+	}
+	if err := sendReport(ctx, stream); err != nil {
+		return err
 	}
 	if traces, ok := out.(tracesAnswer); ok {
 		return traces.send(stream)

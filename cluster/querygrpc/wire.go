@@ -23,6 +23,7 @@ const (
 	kindInterim byte = 1 // the end of an interim answer
 	kindLast    byte = 2 // the end of the final answer
 	kindFailed  byte = 3 // the end of a failure
+	kindReport  byte = 4 // the end of a plan.Report, which precedes the final answer to a request with a task
 )
 
 // message is raw bytes. Their meaning depends on the method and on the position in the stream.

@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/cluster/remote/remotepb"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/storage/columns"
 )
 
 // Server serves local sources to other processes. It is safe for concurrent use.
@@ -48,7 +49,9 @@ type session struct {
 
 	mu      sync.Mutex
 	users   int // reference count: running calls plus the opener; 0 when the session has ended
-	batches []storage.Batch
+	// batches returns each batch that was listed. That of a shard is built for each request, so that an open
+	// session holds no copy of its rows.
+	batches []func() storage.Batch
 }
 
 // Open makes sources available to clients until close is called. The sources are then released as soon as
@@ -137,11 +140,21 @@ func (s *Server) batch(at *remotepb.BatchAt) (b storage.Batch, o *session, err e
 
 func (o *session) batch(n uint32) (storage.Batch, error) {
 	o.mu.Lock()
-	defer o.mu.Unlock()
-	if uint64(n) >= uint64(len(o.batches)) {
-		return nil, status.Errorf(codes.InvalidArgument, "batch %d of %d", n, len(o.batches))
+	listed := o.batches
+	o.mu.Unlock()
+	if uint64(n) >= uint64(len(listed)) {
+		return nil, status.Errorf(codes.InvalidArgument, "batch %d of %d", n, len(listed))
 	}
-	return o.batches[n], nil
+	return listed[n](), nil
+}
+
+// list adds a batch to the session, and returns its description. mark is that of its traces.
+func (o *session) list(get func() storage.Batch, rows int, t storage.Times, mark uint64) *remotepb.Batch {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.batches = append(o.batches, get)
+	return &remotepb.Batch{Number: uint32(len(o.batches) - 1), Rows: uint32(rows), Traces: mark, Excerpts: true,
+		MinStart: t.MinStart, MaxStart: t.MaxStart, MinDuration: t.MinDuration, MaxDuration: t.MaxDuration}
 }
 
 func bad(err error) error { return status.Error(codes.InvalidArgument, err.Error()) }
@@ -165,23 +178,33 @@ func (s *Server) Batches(ctx context.Context, at *remotepb.At) (*remotepb.Batche
 	if err != nil {
 		return nil, err
 	}
-	o.mu.Lock()
-	first := len(o.batches)
-	o.batches = append(o.batches, batches...)
-	o.mu.Unlock()
-	out := &remotepb.BatchesResponse{Batches: make([]*remotepb.Batch, len(batches))}
-	for i, b := range batches {
-		t := b.Times()
-		out.Batches[i] = &remotepb.Batch{Number: uint32(first + i), Rows: uint32(b.Rows()), Excerpts: true, MinStart: t.MinStart, MaxStart: t.MaxStart, MinDuration: t.MinDuration, MaxDuration: t.MaxDuration}
-		if m, ok := b.(marked); ok {
-			out.Batches[i].Traces = m.Mark()
-			continue // do not read a block's traces from its file until they are requested
+	out := new(remotepb.BatchesResponse)
+	if shard := requestedShard(ctx); !shard.All() {
+		if some, ok := columns.ShardOf(batches, shard); ok { // otherwise it is a block, which is sorted by trace ID
+			for _, b := range some {
+				out.Batches = append(out.Batches, o.list(b.Build, b.Rows, b.Times, b.Mark))
+			}
+			return out, nil
 		}
-		traces, err := b.Traces(ctx)
+	}
+	for _, b := range batches {
+		mark, err := markOf(ctx, b)
 		if err != nil {
 			return nil, err
 		}
-		out.Batches[i].Traces = traces.Mark
+		out.Batches = append(out.Batches, o.list(func() storage.Batch { return b }, b.Rows(), b.Times(), mark))
 	}
 	return out, nil
+}
+
+// markOf returns the storage.TraceRows.Mark of a batch.
+func markOf(ctx context.Context, b storage.Batch) (uint64, error) {
+	if m, ok := b.(marked); ok { // do not read a block's traces from its file until they are requested
+		return m.Mark(), nil
+	}
+	traces, err := b.Traces(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return traces.Mark, nil
 }

@@ -72,6 +72,14 @@ func (r *Request) Check() error {
 	return nil
 }
 
+// points returns the number of points of a group. A request with Known has none.
+func (r *Request) points() int {
+	if len(r.Known) > 0 {
+		return 0
+	}
+	return int((r.End-r.Start-1)/uint64(r.Step) + 1)
+}
+
 // Answer has the errors that a Request asks for. Times are Unix milliseconds.
 type Answer struct {
 	// Groups is sorted by descending frequency. Unlisted counts those beyond Request.Listed.
@@ -91,6 +99,9 @@ type Answer struct {
 	// Stopped names the limit that ended the counting, if any. Errors before CountedFrom are then missing.
 	Stopped     string
 	CountedFrom int64
+
+	// Part replaces Groups, Unlisted, Known and Oldest in the answer of a shard.
+	Part *Part `cbor:",omitempty"`
 
 	Completeness traceql.Completeness
 }

@@ -101,7 +101,10 @@ func shortened(stack string) string {
 	return strings.Clone(stack)
 }
 
-func addShare(all []Share, s Share) []Share {
+func addShare(all []Share, s Share) []Share { return addShareUpTo(all, s, maxShares) }
+
+// addShareUpTo adds a share to a list, unless it is new and the list has the given length.
+func addShareUpTo(all []Share, s Share, most int) []Share {
 	for i := range all {
 		if o := &all[i]; o.Service == s.Service && o.Name == s.Name {
 			o.Count, o.First, o.Last = o.Count+s.Count, min(o.First, s.First), max(o.Last, s.Last)
@@ -109,7 +112,7 @@ func addShare(all []Share, s Share) []Share {
 			return all
 		}
 	}
-	if len(all) == maxShares {
+	if len(all) == most {
 		return all
 	}
 	return append(all, s)

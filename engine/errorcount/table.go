@@ -135,7 +135,7 @@ func (t *Table) groupOf(listed *listedKind) *Group {
 	}
 	g := t.groups[id]
 	if g == nil && len(t.groups) < t.req.Groups {
-		g = &Group{ID: id, Kind: kind, Points: make([]int, (t.req.End-t.req.Start-1)/uint64(t.req.Step)+1), Versions: []Share{}}
+		g = &Group{ID: id, Kind: kind, Points: make([]int, t.req.points()), Versions: []Share{}}
 		if t.groups[id] = g; family != "" {
 			t.familyOf[id] = family
 			t.messages[family]++
@@ -159,19 +159,24 @@ func (t *Table) fold() {
 func (t *Table) Answer() *Answer {
 	t.fold()
 	a := t.out
-	a.Known, a.Oldest = slices.Sorted(maps.Keys(t.groups)), int64(t.req.End/1e6)
-	for _, g := range t.groups {
-		if a.Oldest = min(a.Oldest, g.First); t.req.Group == "" || g.ID == t.req.Group {
+	a.list(t.req, t.groups)
+	for _, g := range a.Groups {
+		g.Where, g.Example = g.Kind.Where(), g.newest.shown(t.req.Stacks)
+	}
+	return &a
+}
+
+// list sets the fields that name the groups.
+func (a *Answer) list(req *Request, groups map[string]*Group) {
+	a.Known, a.Oldest = slices.Sorted(maps.Keys(groups)), int64(req.End/1e6)
+	for _, g := range groups {
+		if a.Oldest = min(a.Oldest, g.First); req.Group == "" || g.ID == req.Group {
 			a.Groups = append(a.Groups, g)
 		}
 	}
 	slices.SortFunc(a.Groups, func(a, b *Group) int {
 		return cmp.Or(Weighted(b.Count, b.Extra)-Weighted(a.Count, a.Extra), cmp.Compare(b.Last, a.Last), strings.Compare(a.ID, b.ID))
 	})
-	a.Unlisted = max(len(a.Groups)-t.req.Listed, 0)
+	a.Unlisted = max(len(a.Groups)-req.Listed, 0)
 	a.Groups = a.Groups[:len(a.Groups)-a.Unlisted]
-	for _, g := range a.Groups {
-		g.Where, g.Example = g.Kind.Where(), g.newest.shown(t.req.Stacks)
-	}
-	return &a
 }

@@ -90,12 +90,13 @@ func checkRows(ctx context.Context, r *wire.Rows, b storage.Batch) error {
 }
 
 // CountEdges asks the process that holds a batch to count its service graph edges, and adds them to a
-// table. If done is false, nothing was added and the caller must count them.
+// table. If only is not nil, it selects the traces. If done is false, nothing was added and the caller must
+// count them.
 //
 // Edges need about twenty columns, so pushdown pays. Operations need six, which are smaller than their
 // series.
-func CountEdges(ctx context.Context, b storage.Batch, to *rollups.Table) (done bool, err error) {
-	r, done, err := wire.Call(ctx, b, func() *wire.Request { return &wire.Request{What: wire.Edges} })
+func CountEdges(ctx context.Context, b storage.Batch, only storage.Bitmap, to *rollups.Table) (done bool, err error) {
+	r, done, err := wire.Call(ctx, b, func() *wire.Request { return &wire.Request{What: wire.Edges, Only: only} })
 	if !done || err != nil {
 		return done, err
 	}
@@ -107,9 +108,18 @@ func CountEdges(ctx context.Context, b storage.Batch, to *rollups.Table) (done b
 }
 
 // serveEdges answers the request of CountEdges.
-func serveEdges(ctx context.Context, b storage.Batch) (*wire.Response, error) {
+func serveEdges(ctx context.Context, b storage.Batch, only storage.Bitmap) (*wire.Response, error) {
+	if err := checkRows(ctx, &wire.Rows{Only: only}, b); err != nil {
+		return nil, err
+	}
 	t := rollups.NewTable(rollups.Finest)
-	if err := rollups.CountEdges(ctx, b, func(int) *rollups.Table { return t }); err != nil {
+	err := rollups.CountEdges(ctx, b, func(at int) *rollups.Table {
+		if only != nil && !only.Has(at) {
+			return nil
+		}
+		return t
+	})
+	if err != nil {
 		return nil, err
 	}
 	return &wire.Response{PackedEdges: t.Pack()}, nil

@@ -118,7 +118,7 @@ func TestRulesReachOtherProcesses(t *testing.T) {
 		"weight":  {count(`{ span:weight > 1 } | sum_over_time(span:weight)`), []float64{150}},
 		"edges": {func(b storage.Batch) (any, error) {
 			table := rollups.NewTable(rollups.Finest)
-			done, err := CountEdges(ctx, b, table)
+			done, err := CountEdges(ctx, b, nil, table)
 			if !done && err == nil {
 				err = rollups.CountEdges(ctx, b, func(int) *rollups.Table { return table })
 			}

@@ -47,7 +47,7 @@ func answer(ctx context.Context, req *wire.Request, batches []storage.Batch) (*w
 		return nil, err
 	}
 	if req.What == wire.Edges {
-		return serveEdges(ctx, batches[0])
+		return serveEdges(ctx, batches[0], req.Only)
 	}
 	evaluate, count := evaluators[req.What], req.What == wire.Count || req.What == wire.WeightedCount
 	if evaluate == nil && !count {

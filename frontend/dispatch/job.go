@@ -9,10 +9,10 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// runJob runs one shard of a query on a querier. Jobs with the same key go to the same querier if
+// runJob runs one shard of a query on a querier. Jobs with the same route go to the same querier if
 // possible. first is false for a retry or a hedged request, when another querier may be running the job
 // too.
-func runJob[A any](ctx context.Context, d *Dispatcher, id tenant.ID, key uint64, do func(ctx context.Context, q querygrpc.Querier, first bool) (A, error)) (out A, err error) {
+func runJob[A any](ctx context.Context, d *Dispatcher, id tenant.ID, to route, do func(ctx context.Context, q querygrpc.Querier, first bool) (A, error)) (out A, err error) {
 	began := time.Now()
 	leave, err := d.queue.Enter(ctx, id)
 	if err != nil {
@@ -22,7 +22,7 @@ func runJob[A any](ctx context.Context, d *Dispatcher, id tenant.ID, key uint64,
 	d.metrics.queueSeconds.Observe(time.Since(began).Seconds())
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	a := &attempts[A]{dispatcher: d, key: key, do: do, results: make(chan result[A], maxAttempts)}
+	a := &attempts[A]{dispatcher: d, route: to, do: do, results: make(chan result[A], maxAttempts)}
 	if !a.start(ctx) {
 		return out, errNoQueriers
 	}
@@ -32,7 +32,7 @@ func runJob[A any](ctx context.Context, d *Dispatcher, id tenant.ID, key uint64,
 // attempts tracks the requests to queriers for one shard.
 type attempts[A any] struct {
 	dispatcher *Dispatcher
-	key        uint64
+	route      route
 	do         func(ctx context.Context, q querygrpc.Querier, first bool) (A, error)
 	tried      []string // by name
 	running    int
@@ -49,7 +49,7 @@ func (a *attempts[A]) start(ctx context.Context) bool {
 	if len(a.tried) == maxAttempts {
 		return false
 	}
-	w, ok := a.dispatcher.pick(a.key, a.tried)
+	w, ok := a.dispatcher.pick(a.route, a.tried)
 	if !ok {
 		return false
 	}
@@ -73,12 +73,16 @@ func (a *attempts[A]) wait(ctx context.Context) (out A, err error) {
 		defer t.Stop()
 		slow = t.C
 	}
+	var behind <-chan struct{}
 	for {
 		select {
 		case <-slow:
-			if len(a.tried) < min(maxAttempts, len(d.workers())) && d.mayHedge() && a.start(ctx) {
-				d.metrics.retries.WithLabelValues("slow").Inc()
+			if behind = a.route.behind; behind == nil {
+				a.hedge(ctx)
 			}
+		case <-behind:
+			behind = nil
+			a.hedge(ctx)
 		case r := <-a.results:
 			a.running--
 			var gone *querygrpc.Unavailable
@@ -95,6 +99,13 @@ func (a *attempts[A]) wait(ctx context.Context) (out A, err error) {
 				return out, &unansweredError{r.err}
 			}
 		}
+	}
+}
+
+// hedge sends the job to a second querier too, if the budget for that allows.
+func (a *attempts[A]) hedge(ctx context.Context) {
+	if d := a.dispatcher; len(a.tried) < min(maxAttempts, len(d.workers())) && d.mayHedge() && a.start(ctx) {
+		d.metrics.retries.WithLabelValues("slow").Inc()
 	}
 }
 

@@ -11,8 +11,8 @@ import (
 	"github.com/clewtrace/clew/storage/base/ctxsort"
 )
 
-// joinCompleteness merges the completeness of several shards' results.
-func joinCompleteness(of []traceql.Completeness) traceql.Completeness {
+// join merges the completeness of several shards' results.
+func (how sharding) join(of []traceql.Completeness) traceql.Completeness {
 	if len(of) == 1 {
 		return of[0]
 	}
@@ -40,7 +40,20 @@ func joinCompleteness(of []traceql.Completeness) traceql.Completeness {
 		}
 	}
 	slices.SortFunc(out.Failed, func(a, b storage.FailedSource) int { return strings.Compare(a.Name, b.Name) })
+	if how == byBlock { // every shard reports the sources of the whole query
+		worst := slices.MinFunc(of, func(a, b traceql.Completeness) int { return a.SourcesRead - b.SourcesRead })
+		out.SourcesPlanned, out.SourcesRead, out.SourcesPruned = worst.SourcesPlanned, worst.SourcesRead, worst.SourcesPruned
+	}
 	return out
+}
+
+// joinSources is join for answers that have no statistics of TraceQL.
+func (how sharding) joinSources(of []storage.Completeness) storage.Completeness {
+	all := make([]traceql.Completeness, len(of))
+	for n := range of {
+		all[n].Completeness = of[n]
+	}
+	return how.join(all).Completeness
 }
 
 // joinSearch merges the results of several shards into the result that a single querier would return. The
@@ -63,7 +76,7 @@ func joinSearch(ctx context.Context, req *traceql.SearchRequest, parts []*traceq
 			sure = max(sure, p.Oldest)
 		}
 	}
-	out.Completeness = joinCompleteness(completeness)
+	out.Completeness = byTrace.join(completeness)
 	if sure > 0 {
 		out.Traces = slices.DeleteFunc(out.Traces, func(t traceql.TraceMatch) bool { return t.Start < sure })
 	}

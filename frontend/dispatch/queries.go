@@ -4,10 +4,10 @@ import (
 	"context"
 
 	"github.com/clewtrace/clew/cluster/querygrpc"
-	"github.com/clewtrace/clew/engine/tags"
+	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -23,8 +23,8 @@ type listed[T any] struct {
 }
 
 // runUnsharded runs a query on a single querier.
-func runUnsharded[T any](ctx context.Context, d *Dispatcher, id tenant.ID, key uint64, do func(ctx context.Context, q querygrpc.Querier) ([]T, storage.Completeness, error)) ([]T, storage.Completeness, error) {
-	a, err := runJob(ctx, d, id, key, func(ctx context.Context, q querygrpc.Querier, _ bool) (a listed[T], err error) {
+func runUnsharded[T any](ctx context.Context, d *Dispatcher, id tenant.ID, to route, do func(ctx context.Context, q querygrpc.Querier) ([]T, storage.Completeness, error)) ([]T, storage.Completeness, error) {
+	a, err := runJob(ctx, d, id, to, func(ctx context.Context, q querygrpc.Querier, _ bool) (a listed[T], err error) {
 		a.list, a.Completeness, err = do(ctx, q)
 		return a, err
 	})
@@ -48,7 +48,7 @@ func (d *Dispatcher) Traces(ctx context.Context, id tenant.ID, ids []trace.ID, w
 		part.N++
 	}
 	err = d.turns.Do(ctx, id, func(ctx context.Context) (err error) {
-		out, c, err = runUnsharded(ctx, d, id, affinityKey(id, part), func(ctx context.Context, q querygrpc.Querier) ([]*trace.Trace, storage.Completeness, error) {
+		out, c, err = runUnsharded(ctx, d, id, lookupRoute(id, part), func(ctx context.Context, q querygrpc.Querier) ([]*trace.Trace, storage.Completeness, error) {
 			return q.Traces(ctx, id, ids, within)
 		})
 		return err
@@ -56,32 +56,11 @@ func (d *Dispatcher) Traces(ctx context.Context, id tenant.ID, ids []trace.ID, w
 	return out, c, err
 }
 
-// Search implements frontend.Querier.
+// Search implements frontend.Querier. It is not sharded: sources evaluate it on all of their traces, and it stops at
+// the newest matches.
 func (d *Dispatcher) Search(ctx context.Context, id tenant.ID, query *storage.Query, limit int) ([]storage.Summary, storage.Completeness, error) {
-	return runUnsharded(ctx, d, id, affinityKey(id, storage.Shard{}), func(ctx context.Context, q querygrpc.Querier) ([]storage.Summary, storage.Completeness, error) {
+	return runUnsharded(ctx, d, id, routeOf(id), func(ctx context.Context, q querygrpc.Querier) ([]storage.Summary, storage.Completeness, error) {
 		return q.Search(ctx, id, query, limit)
-	})
-}
-
-// Services implements frontend.Querier.
-func (d *Dispatcher) Services(ctx context.Context, id tenant.ID) ([]string, storage.Completeness, error) {
-	return runUnsharded(ctx, d, id, affinityKey(id, storage.Shard{}), func(ctx context.Context, q querygrpc.Querier) ([]string, storage.Completeness, error) {
-		return q.Services(ctx, id)
-	})
-}
-
-// Operations implements frontend.Querier.
-func (d *Dispatcher) Operations(ctx context.Context, id tenant.ID, service string) ([]storage.Operation, storage.Completeness, error) {
-	return runUnsharded(ctx, d, id, affinityKey(id, storage.Shard{}), func(ctx context.Context, q querygrpc.Querier) ([]storage.Operation, storage.Completeness, error) {
-		return q.Operations(ctx, id, service)
-	})
-}
-
-// Rollups implements rollups.Source. The request is not sharded, because a block's rollups cover all of
-// its traces, and the querier caches each block's partial aggregate.
-func (d *Dispatcher) Rollups(ctx context.Context, id tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
-	return runJob(ctx, d, id, affinityKey(id, storage.Shard{}), func(ctx context.Context, q querygrpc.Querier, _ bool) (*rollups.Answer, error) {
-		return q.Rollups(ctx, id, req)
 	})
 }
 
@@ -90,7 +69,11 @@ func (d *Dispatcher) SearchTraceQL(ctx context.Context, id tenant.ID, req *trace
 	soFar := newInterimAnswers(func(all []*traceql.SearchAnswer) { req.Progress(joinSearch(ctx, req, all)) })
 	defer soFar.end()
 	memory := traceql.NewMemory(d.opts.MaxMemoryBytes)
-	parts, err := runShards(ctx, d, id, storage.TimeRange{Start: req.Start, End: req.End}, func(ctx context.Context, q querygrpc.Querier, p part) (*traceql.SearchAnswer, error) {
+	s := scan{within: storage.TimeRange{Start: req.Start, End: req.End}, cost: plan.ScanCost}
+	if p, err := engine.New(req.Query.Pipeline, s.within); err == nil && !p.PerSpan() { // the querier reports an error
+		s.cost = plan.WholeTracesCost
+	}
+	parts, err := runScan(ctx, d, id, s, func(ctx context.Context, q querygrpc.Querier, p part) (*traceql.SearchAnswer, error) {
 		own := *req
 		own.Shard, own.Progress = p.shard, soFar.progress(p, req.Progress != nil)
 		a, err := q.SearchTraceQL(ctx, id, &own)
@@ -108,58 +91,4 @@ func (d *Dispatcher) SearchTraceQL(ctx context.Context, id tenant.ID, req *trace
 		return nil, err
 	}
 	return joinSearch(ctx, req, parts), ctx.Err()
-}
-
-// TagNames implements frontend.TraceQL.
-func (d *Dispatcher) TagNames(ctx context.Context, id tenant.ID, req *traceql.TagNamesRequest) (*traceql.TagNamesAnswer, error) {
-	answer := func(parts []*traceql.TagNamesAnswer) *traceql.TagNamesAnswer {
-		out := &traceql.TagNamesAnswer{}
-		lists, completeness := make([][]traceql.ScopeNames, len(parts)), make([]traceql.Completeness, len(parts))
-		for i, p := range parts {
-			lists[i], completeness[i] = p.Scopes, p.Completeness
-		}
-		out.Scopes, out.Completeness = tags.JoinNames(lists, req.Limit), joinCompleteness(completeness)
-		return out
-	}
-	soFar := newInterimAnswers(func(all []*traceql.TagNamesAnswer) { req.Progress(answer(all)) })
-	defer soFar.end()
-	ask := func(ctx context.Context, q querygrpc.Querier, p part) (*traceql.TagNamesAnswer, error) {
-		own := *req
-		own.Shard, own.Progress = p.shard, soFar.progress(p, req.Progress != nil)
-		return q.TagNames(ctx, id, &own)
-	}
-	if req.Filter == nil { // sources list their names, and a list cannot be split into shards
-		return runJob(ctx, d, id, affinityKey(id, storage.Shard{}), func(ctx context.Context, q querygrpc.Querier, first bool) (*traceql.TagNamesAnswer, error) {
-			return ask(ctx, q, part{first: first})
-		})
-	}
-	parts, err := runShards(ctx, d, id, storage.TimeRange{Start: req.Start, End: req.End}, ask)
-	if err != nil {
-		return nil, err
-	}
-	return answer(parts), nil
-}
-
-// TagValues implements frontend.TraceQL.
-func (d *Dispatcher) TagValues(ctx context.Context, id tenant.ID, req *traceql.TagValuesRequest) (*traceql.TagValuesAnswer, error) {
-	answer := func(parts []*traceql.TagValuesAnswer) *traceql.TagValuesAnswer {
-		out := &traceql.TagValuesAnswer{}
-		lists, completeness := make([][]traceql.Value, len(parts)), make([]traceql.Completeness, len(parts))
-		for i, p := range parts {
-			lists[i], completeness[i] = p.Values, p.Completeness
-		}
-		out.Values, out.Completeness = tags.JoinValues(ctx, lists, req.Limit), joinCompleteness(completeness)
-		return out
-	}
-	soFar := newInterimAnswers(func(all []*traceql.TagValuesAnswer) { req.Progress(answer(all)) })
-	defer soFar.end()
-	parts, err := runShards(ctx, d, id, storage.TimeRange{Start: req.Start, End: req.End}, func(ctx context.Context, q querygrpc.Querier, p part) (*traceql.TagValuesAnswer, error) {
-		own := *req
-		own.Shard, own.Progress = p.shard, soFar.progress(p, req.Progress != nil)
-		return q.TagValues(ctx, id, &own)
-	})
-	if err != nil {
-		return nil, err
-	}
-	return answer(parts), ctx.Err()
 }

@@ -20,41 +20,64 @@ func (d *Dispatcher) QueryMetrics(ctx context.Context, id tenant.ID, req *traceq
 	if err != nil {
 		return nil, err
 	}
-	shards := []storage.Shard{{}} // a rollup covers all traces of its block
+	how, shards := byBlock, []storage.Shard{{}} // a rollup covers all traces of its block
 	if plan.Scans(m.Needs(), plan.DefaultRules()) {
-		if shards, err = d.shards(ctx, id, m.Within()); err != nil {
+		how = byTrace
+		if shards, err = d.shards(ctx, id, scan{m.Within(), costOf(m), minAggregateShards}); err != nil {
 			return nil, err
 		}
 	}
 	ctx, done := memory.Step(ctx) // for the partial aggregates; the caller charges for the result
 	defer done()
 	soFar := newInterimAnswers(func(all []*wire.MetricsCount) {
-		if a, err := joinMetrics(ctx, m, all, finishedPoints(m, all, len(shards))); err == nil { // the final result reports any error
+		if a, err := joinMetrics(ctx, m, how, all, finishedPoints(m, all, len(shards))); err == nil { // the final result reports any error
 			req.Progress(a)
 		}
 	})
 	defer soFar.end()
-	parts, err := runParts(ctx, d, id, shards, func(ctx context.Context, q querygrpc.Querier, p part) (*wire.MetricsCount, error) {
+	count := func(ctx context.Context, q querygrpc.Querier, p part) (*wire.MetricsCount, error) {
 		own := *req
-		own.Shard, own.Progress = p.shard, nil
-		count, err := q.CountMetrics(ctx, id, &own, soFar.progress(p, req.Progress != nil))
+		if own.Progress = nil; how == byTrace {
+			own.Shard = p.shard
+		}
+		// Sharded by block, no point is final before all shards are known to have used the same blocks.
+		interim := how == byTrace || p.shard.All()
+		count, err := q.CountMetrics(ctx, id, &own, soFar.progress(p, interim && req.Progress != nil))
 		if err == nil {
 			err = memory.Of(ctx).Charge(count.Part.MemoryUsed())
 		}
-		if err == nil {
+		if err == nil && interim {
 			soFar.record(p.n, count)
 		}
 		return count, err
-	})
+	}
+	var parts []*wire.MetricsCount
+	if how == byBlock {
+		parts, err = runTasks(ctx, d, id, how, count)
+	} else {
+		d.metrics.shards.Observe(float64(len(shards)))
+		parts, err = runParts(ctx, d, id, shards, count)
+	}
 	if err != nil {
 		return nil, err
 	}
-	return joinMetrics(ctx, m, parts, nil)
+	return joinMetrics(ctx, m, how, parts, nil)
+}
+
+// costOf returns the cost of a metrics query that scans blocks.
+func costOf(m *enginemetrics.Aggregator) plan.Cost {
+	switch {
+	case m.IsCompare():
+		return plan.CompareCost
+	case m.PerSpan() || m.Needs().RootsOnly:
+		return plan.ScanCost
+	}
+	return plan.WholeTracesCost
 }
 
 // joinMetrics merges the queriers' partial aggregates into one result. finished marks the points that all
 // queriers have completed. Nil means all points.
-func joinMetrics(ctx context.Context, m *enginemetrics.Aggregator, parts []*wire.MetricsCount, finished storage.Bitmap) (out *traceql.MetricsAnswer, err error) {
+func joinMetrics(ctx context.Context, m *enginemetrics.Aggregator, how sharding, parts []*wire.MetricsCount, finished storage.Bitmap) (out *traceql.MetricsAnswer, err error) {
 	total := m.Fork()
 	held := memory.NewMeter(ctx)
 	defer held.Release()
@@ -80,7 +103,7 @@ func joinMetrics(ctx context.Context, m *enginemetrics.Aggregator, parts []*wire
 		return nil, err
 	}
 	truncated := out.Truncated
-	out.Completeness, out.Plan = joinCompleteness(completeness), plan
+	out.Completeness, out.Plan = how.join(completeness), plan
 	out.Truncated = truncated
 	return out, nil
 }

@@ -35,6 +35,9 @@ type errorQuery struct {
 // Errors counts the errors that a request asks for. reader is its compiled condition. If the query reaches its
 // limit of bytes, the answer has the newest errors and says so.
 func Errors(ctx context.Context, s *view.Set, req *errorcount.Request, reader *errorcount.Reader) (*errorcount.Answer, error) {
+	if err := s.Divide(req.Within(), plan.ErrorsCost); err != nil {
+		return nil, err
+	}
 	sources, err := s.WithSpansIn(ctx, req.Within(), snapshot.Encloses)
 	if err != nil {
 		return nil, err
@@ -55,7 +58,11 @@ func Errors(ctx context.Context, s *view.Set, req *errorcount.Request, reader *e
 	if err = j.Run(ctx); err != nil && (!errors.As(err, &limit) || q.table.Spans() == 0) {
 		return nil, err
 	}
-	out := q.table.Answer()
+	answer := q.table.Answer
+	if s.IsShard() {
+		answer = q.table.Part
+	}
+	out := answer()
 	if out.Completeness = j.completeness(); limit != nil {
 		out.Stopped = "more would exceed the bytes that a query may read (querier.max_read_bytes or limits.query.max_read_bytes)"
 		for _, i := range sources[done:] { // newest first

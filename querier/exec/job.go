@@ -129,7 +129,7 @@ func (j *Job[A]) pass(ctx context.Context) (again bool, err error) {
 	for _, i := range j.Sources {
 		j.points.sourcePending(i, &s.Sources[i].Bounds)
 	}
-	for round := range slices.Chunk(s.Working(j.Sources), s.Concurrency) {
+	for round := range slices.Chunk(s.Owned(s.Working(j.Sources)), s.Concurrency) {
 		if err := j.round(ctx, round); err != nil {
 			return false, err
 		}

@@ -25,6 +25,9 @@ type Counted struct {
 // Metrics executes a TraceQL metrics query, for which m has counted nothing. It calls answer when
 // everything is counted, and if progress is set also at intervals before that.
 func Metrics(ctx context.Context, s *view.Set, m *metrics.Aggregator, progress bool, answer func(context.Context, Counted) error) error {
+	if err := s.Divide(m.Within(), plan.MetricsRollupCost); err != nil { // only such queries have a task
+		return err
+	}
 	sources, err := s.WithSpansIn(ctx, m.Within(), snapshot.Crosses) // see snapshot.Source.BoundsIn
 	if err != nil {
 		return err

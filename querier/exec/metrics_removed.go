@@ -13,9 +13,6 @@ import (
 
 // addRemoved adds the rollups of the spans that retention rules have removed. It is Job.First.
 func addRemoved(ctx context.Context, j *Job[*metrics.Aggregator]) error {
-	if j.Set.Shard.N > 0 { // they have no trace IDs, so the first shard counts them all
-		return nil
-	}
 	var mu sync.Mutex // guards Total
 	add := func(ctx context.Context, to func(total *metrics.Aggregator) error) error {
 		mu.Lock()
@@ -26,7 +23,7 @@ func addRemoved(ctx context.Context, j *Job[*metrics.Aggregator]) error {
 		return j.chargeTotal(ctx)
 	}
 	partials, _ := j.Partials.(*metricsPartials)
-	return j.Set.ReadRemoved(ctx, j.Set.RemovedIn(j.Empty.Within()), func(ctx context.Context, r view.Removed) (exact bool, err error) {
+	return j.Set.ReadRemoved(ctx, j.Set.OwnRemovedIn(j.Empty.Within()), func(ctx context.Context, r view.Removed) (exact bool, err error) {
 		if partials != nil {
 			counts, exact, err := partials.ofRemoved(ctx, r)
 			if err == nil {

@@ -33,8 +33,12 @@ func newTagJob[A tagAggregator[A]](s *view.Set, empty A) *Job[A] {
 // TagValues returns the values that a field has. empty is the compiled request.
 func TagValues(ctx context.Context, s *view.Set, req *traceql.TagValuesRequest, empty *tags.Values) (_ *traceql.TagValuesAnswer, err error) {
 	j, within := newTagJob(s, empty), storage.TimeRange{Start: req.Start, End: req.End}
+	cost := plan.ScanCost
 	if f, ok := operationFilterOf(req); ok {
-		j.Needs.Rollups, j.Rollup = plan.OperationNames, f.addValues
+		j.Needs.Rollups, j.Rollup, cost = plan.OperationNames, f.addValues, plan.ListCost
+	}
+	if err := s.Divide(within, cost); err != nil {
+		return nil, err
 	}
 	if req.Progress != nil {
 		j.onProgress(ctx, func() error {
@@ -57,7 +61,14 @@ func TagValues(ctx context.Context, s *view.Set, req *traceql.TagValuesRequest, 
 // spans outside the time range have.
 func TagNames(ctx context.Context, s *view.Set, req *traceql.TagNamesRequest, empty *tags.Names) (_ *traceql.TagNamesAnswer, err error) {
 	j, within := newTagJob(s, empty), storage.TimeRange{Start: req.Start, End: req.End}
-	if req.Filter == nil && s.HasAttributeLists() {
+	listed, cost := req.Filter == nil && s.HasAttributeLists(), plan.ScanCost
+	if listed {
+		cost = plan.ListCost
+	}
+	if err := s.Divide(within, cost); err != nil {
+		return nil, err
+	}
+	if listed {
 		// A source that is scanned, such as one with a deleted trace, is read whole, as its rollup would be.
 		if j.Empty, err = tags.NewNames(req.Scope, nil, storage.TimeRange{}); err != nil {
 			return nil, err

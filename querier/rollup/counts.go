@@ -29,7 +29,7 @@ func (c *counts) Merge(_ context.Context, fork *counts) error {
 // counts of edges, are finer than the answer, so Request.MaxBytes does not apply to them.
 func (c *counts) checkSize() error {
 	if c.q.req.Subject == rollups.Operations {
-		if err := c.q.checkRequestedSize(c.spans.SeriesBytes()); err != nil {
+		if err := c.q.req.CheckSize(c.spans.SeriesBytes()); err != nil {
 			return err
 		}
 	}
@@ -62,10 +62,8 @@ func observe(ctx context.Context, c *counts, b *view.Batch) (err error) {
 }
 
 func (c *counts) observeEdges(ctx context.Context, b *view.Batch) error {
-	if b.Traces == nil { // another process can only count all traces of a batch
-		if done, err := pushdown.CountEdges(ctx, b.Spans, c.spans); done {
-			return err
-		}
+	if done, err := pushdown.CountEdges(ctx, b.Spans, b.Traces, c.spans); done {
+		return err
 	}
 	return rollups.CountEdges(ctx, b.Spans, func(at int) *rollups.Table {
 		if b.Traces != nil && !b.Traces.Has(at) {

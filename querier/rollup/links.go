@@ -29,14 +29,15 @@ import (
 // linking is a part whose links are followed.
 type linking struct {
 	correction
+	view  view.View // of the part
 	links *rollups.Links
 }
 
 // cachedLinks has the links of blocks near live spans, and an empty entry for parts without links.
 var cachedLinks = cache.Kind[*rollups.Links]{Name: "links", Size: (*rollups.Links).Bytes}
 
-func (q *query) linksKey(p *snapshot.Part) cache.Key {
-	return q.key(&q.fine, cache.With(cache.DigestOf(p.Key), q.set.PartDigest(p)))
+func (q *query) linksKey(v view.View) cache.Key {
+	return q.key(&q.fine, v.WithShard(cache.With(cache.DigestOf(v.Part.Key), q.set.PartDigest(v.Part))))
 }
 
 // addLinks adds the calls that only links show.
@@ -44,17 +45,18 @@ func (q *query) addLinks(ctx context.Context) error {
 	var list []*linking
 	var reach *partsByTime
 	for _, p := range q.parts {
-		if !q.set.HasSpansIn(p, q.within) {
+		if !q.set.HasSpansIn(p, q.within) || !q.set.Owns(p.Source) {
 			continue
 		}
-		links, _ := cachedLinks.Get(q.cache, q.linksKey(p))
+		v := q.set.ViewOf(p)
+		links, _ := cachedLinks.Get(q.cache, q.linksKey(v))
 		if links != nil && links.Bytes() == 0 {
 			continue
 		}
 		if reach == nil {
 			reach = q.partsByTime()
 		}
-		list = append(list, &linking{correction{corrections.Links, p, reach.digest(reachOf(p)) + weightsDigest(q.set.Derived), p.Starts}, links})
+		list = append(list, &linking{q.correctionOf(corrections.Links, p, reach.digest(reachOf(p)), p.Starts), v, links})
 	}
 	of := func(l *linking) correction { return l.correction }
 	list, err := addCached(ctx, q, list, of)
@@ -124,15 +126,16 @@ func (q *query) findClaims(ctx context.Context, all *rollups.Links, round []*lin
 	}
 	known := map[*snapshot.Part]bool{}
 	for _, l := range round {
-		all.Claim(l.links)
-		known[l.part] = true
+		if known[l.part] = l.view.Shard().All(); known[l.part] {
+			all.Claim(l.links)
+		}
 	}
 	for _, p := range q.parts {
 		if known[p] || q.set.Sources[p.Source].Failed || !p.Starts.Overlaps(snapshot.Extent{From: from, To: to}) {
 			continue
 		}
-		other := &linking{correction: correction{part: p}}
-		other.links, _ = cachedLinks.Get(q.cache, q.linksKey(p))
+		other := &linking{correction: correction{part: p}, view: q.set.ViewOf(p).OfAllShards()}
+		other.links, _ = cachedLinks.Get(q.cache, q.linksKey(other.view))
 		step, done := memory.Step(ctx)
 		err := q.readLinks(step, []*linking{other})
 		if err == nil {
@@ -152,7 +155,7 @@ func (q *query) readLinks(ctx context.Context, round []*linking) error {
 	held := memory.Of(ctx)
 	for _, l := range round {
 		if l.links == nil {
-			l.links, unknown, views = new(rollups.Links), append(unknown, l), append(views, q.set.ViewOf(l.part))
+			l.links, unknown, views = new(rollups.Links), append(unknown, l), append(views, l.view)
 		} else if err := held.Charge(l.links.Bytes()); err != nil { // they are copied
 			return err
 		}
@@ -172,7 +175,7 @@ func (q *query) readLinks(ctx context.Context, round []*linking) error {
 			}
 		}
 		if l.links.Bytes() <= q.maxSize {
-			cachedLinks.Put(q.cache, q.linksKey(l.part), l.links)
+			cachedLinks.Put(q.cache, q.linksKey(l.view), l.links)
 		}
 		return nil
 	})

@@ -11,7 +11,7 @@ import (
 
 // addRemoved adds the rollups of the spans that retention rules have removed.
 func (q *query) addRemoved(ctx context.Context) error {
-	return q.set.ReadRemoved(ctx, q.set.RemovedIn(q.within), func(ctx context.Context, r view.Removed) (exact bool, err error) {
+	return q.set.ReadRemoved(ctx, q.set.OwnRemovedIn(q.within), func(ctx context.Context, r view.Removed) (exact bool, err error) {
 		in := inputs{r.Digest(), r.Starts}
 		if p, ok := q.find(in); ok {
 			return true, q.add(ctx, p)

@@ -10,13 +10,14 @@
 //
 // The last two terms are the corrections. The compactor stores those of older blocks (stored.go).
 // Both sums also include the rollups of the spans that retention rules have removed (removed.go).
+//
+// Queriers share a large request by block (plan.Task). Each then adds up the terms of its own blocks, and
+// those of its own range of live traces.
 package rollup
 
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"slices"
 	"sync"
 
 	"github.com/clewtrace/clew/engine/plan"
@@ -33,7 +34,7 @@ import (
 // Needs describes a request to the planner.
 func Needs(req *rollups.Request) plan.Needs {
 	switch {
-	case req.Exemplars > 0 || slices.ContainsFunc(req.Attributes, func(f storage.Field) bool { return f.Of != storage.OfResource }):
+	case req.ScansSpans():
 		return plan.Needs{}
 	case req.Subject == rollups.Edges:
 		// Edges need some twenty columns, so they are counted where the spans are. Operations need
@@ -50,8 +51,24 @@ func Needs(req *rollups.Request) plan.Needs {
 	return needs
 }
 
+func costOf(req *rollups.Request) plan.Cost {
+	switch {
+	case req.ScansSpans():
+		return plan.RollupScanCost
+	case req.Subject == rollups.Edges:
+		return plan.EdgesCost
+	}
+	return plan.OperationsCost
+}
+
 // Answer answers a request that has passed its Check.
 func Answer(ctx context.Context, s *view.Set, req *rollups.Request) (*rollups.Answer, error) {
+	if err := s.Divide(req.Within(), costOf(req)); err != nil {
+		return nil, err
+	}
+	if req.Subject == rollups.Edges {
+		s.OpenLiveWhole()
+	}
 	sources, err := s.WithSpansIn(ctx, req.Within(), snapshot.Encloses)
 	if err != nil {
 		return nil, err
@@ -59,7 +76,9 @@ func Answer(ctx context.Context, s *view.Set, req *rollups.Request) (*rollups.An
 	q, out := newQuery(s, req), &rollups.Answer{Rules: s.Derived.ID()}
 	if req.Exemplars > 0 {
 		out.Exemplars, err = q.exemplars(ctx, sources)
-	} else if err = q.count(ctx, sources); err == nil {
+	} else if err = q.count(ctx, sources); err == nil && s.IsShard() {
+		out.Total = q.total.PackTotal()
+	} else if err == nil {
 		out.Series = q.total.Series()
 	}
 	out.Plan = s.Steps()
@@ -144,7 +163,7 @@ func (q *query) addTimes(ctx context.Context, p partial, n uint32) error {
 		m += p.offset
 		return m, m >= q.req.From && m < q.req.To
 	})
-	if err := cmp.Or(q.checkRequestedSize(q.total.Bytes()), q.checkSize(q.total.Bytes())); err != nil {
+	if err := cmp.Or(q.req.CheckSize(q.total.Bytes()), q.checkSize(q.total.Bytes())); err != nil {
 		return err
 	}
 	if more := q.total.Bytes() - q.charged; more > 0 {
@@ -156,20 +175,12 @@ func (q *query) addTimes(ctx context.Context, p partial, n uint32) error {
 	return nil
 }
 
-// checkRequestedSize refuses an answer that is larger than its request allows.
-func (q *query) checkRequestedSize(bytes int64) error {
-	if most := q.req.MaxBytes; most > 0 && bytes > most {
-		return &storage.RequestError{Field: "query", Reason: fmt.Sprintf("has more series and points than fit into the %d bytes that it allows", most)}
-	}
-	return nil
-}
-
 // checkSize refuses a query that holds too much.
 func (q *query) checkSize(bytes int64) error {
 	if bytes <= int64(q.set.MaxMemoryBytes) {
 		return nil
 	}
-	return q.set.OverMemoryLimit("query", "has more series and points than fit into %s: use a shorter time range, a longer step or fewer labels")
+	return q.set.OverMemoryLimit("query", rollups.TooLarge)
 }
 
 // each is view.View.Each for a query that collects something in grows, which is charged to ctx.

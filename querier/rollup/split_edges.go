@@ -17,9 +17,13 @@ import (
 // A part counts the edges of its fragment of a trace. A client whose server span is in another part
 // therefore seems to call an external peer. The correction adds the edges of each whole split
 // trace, and subtracts those that its fragments have counted.
+//
+// In a query that is sharded by block, the shard of a block cannot know which live spans another shard has
+// seen. It therefore corrects its traces as if they had none. The shard that has the trace's ID subtracts that
+// correction, and adds the one for all fragments.
 
 func (q *query) splitCorrection(o *split.Owner) correction {
-	return correction{corrections.Split, o.Part, o.Digest + weightsDigest(q.set.Derived), o.Starts}
+	return q.correctionOf(corrections.Split, o.Part, o.Digest, o.Starts)
 }
 
 // addSplitEdges adds the corrections for split traces.
@@ -31,7 +35,8 @@ func (q *query) addSplitEdges(ctx context.Context) error {
 	}
 	among := inRange
 	of := func(o *split.Owner) correction { return q.splitCorrection(among.Of[o.Part]) }
-	unknown, err := addCached(ctx, q, slices.Collect(maps.Values(inRange.Of)), of)
+	own := slices.DeleteFunc(slices.Collect(maps.Values(inRange.Of)), func(o *split.Owner) bool { return !s.Owns(o.Part.Source) })
+	unknown, err := addCached(ctx, q, own, of)
 	if err != nil {
 		return err
 	}
@@ -48,7 +53,27 @@ func (q *query) addSplitEdges(ctx context.Context) error {
 	if unknown, err = addStored(ctx, q, unknown, of); err != nil {
 		return err
 	}
-	return s.EachOwner(ctx, "calls between blocks", exec.SplitStep, inRange, unknown, q.correctOwners)
+	var live []*split.Owner
+	if s.ByBlock() { // a trace may have an owner of each kind, so they cannot be in one round
+		live = slices.DeleteFunc(slices.Clone(unknown), func(o *split.Owner) bool { return !o.Part.Live() })
+		unknown = slices.DeleteFunc(unknown, func(o *split.Owner) bool { return o.Part.Live() })
+	}
+	for _, owners := range [][]*split.Owner{live, unknown} {
+		if err := s.EachOwner(ctx, "calls between blocks", exec.SplitStep, inRange, owners, q.correctOwners); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// inBlocks returns the traces that are split between blocks of the manifest, without their other fragments.
+func (q *query) inBlocks(traces []split.Trace) (out []split.Trace) {
+	for _, t := range traces {
+		if t, ok := t.Only(q.set.InManifest); ok {
+			out = append(out, t)
+		}
+	}
+	return out
 }
 
 // correctOwners computes and adds the corrections of some owners.
@@ -57,19 +82,35 @@ func (q *query) correctOwners(ctx context.Context, owners []*split.Owner, traces
 	for range owners {
 		sum.tables = append(sum.tables, rollups.NewTable(q.fine.View))
 	}
-	err := q.set.Join(ctx, traces, view.Joining{
-		Fields: rollups.EdgeFields(ctx),
-		Whole:  func(ctx context.Context, b storage.Batch) error { return sum.count(ctx, b, nil, (*rollups.Table).Add) },
-		Fragments: func(ctx context.Context, b storage.Batch, traces []uint32) error {
-			ctx, leave := q.set.EnterBatch(ctx, b)
-			defer leave()
-			return sum.count(ctx, b, traces, (*rollups.Table).Subtract)
-		},
-	})
+	var err error
+	switch {
+	case !q.set.ByBlock():
+		err = q.join(ctx, sum, traces, (*rollups.Table).Add, (*rollups.Table).Subtract)
+	case !owners[0].Part.Live():
+		err = q.join(ctx, sum, q.inBlocks(traces), (*rollups.Table).Add, (*rollups.Table).Subtract)
+	default:
+		traces = slices.DeleteFunc(traces, func(t split.Trace) bool { return !q.set.LiveShard().Has(&t.ID) }) // their hashes may collide
+		if err = q.join(ctx, sum, traces, (*rollups.Table).Add, (*rollups.Table).Subtract); err == nil {
+			err = q.join(ctx, sum, q.inBlocks(traces), (*rollups.Table).Subtract, (*rollups.Table).Add)
+		}
+	}
 	for k := 0; k < len(owners) && err == nil; k++ {
 		err = q.addCorrection(ctx, q.splitCorrection(owners[k]), sum.tables[k], complete())
 	}
 	return err
+}
+
+// join counts the edges of some whole traces and those of their fragments, and applies them to sum.
+func (q *query) join(ctx context.Context, sum *splitEdges, traces []split.Trace, whole, fragments func(*rollups.Table, rollups.Packed)) error {
+	return q.set.Join(ctx, traces, view.Joining{
+		Fields: rollups.EdgeFields(ctx),
+		Whole:  func(ctx context.Context, b storage.Batch) error { return sum.count(ctx, b, nil, whole) },
+		Fragments: func(ctx context.Context, b storage.Batch, traces []uint32) error {
+			ctx, leave := q.set.EnterBatch(ctx, b)
+			defer leave()
+			return sum.count(ctx, b, traces, fragments)
+		},
+	})
 }
 
 // splitEdges are the corrections of some owners while they are counted. It is safe for concurrent use.

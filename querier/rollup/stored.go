@@ -28,6 +28,11 @@ type correction struct {
 	part   *snapshot.Part
 	digest uint64 // of everything else that it depends on
 	starts snapshot.Extent
+	shard  storage.Shard // of a live part; see view.View.Shard
+}
+
+func (q *query) correctionOf(kind corrections.Kind, p *snapshot.Part, digest uint64, starts snapshot.Extent) correction {
+	return correction{kind, p, digest + weightsDigest(q.set.Derived), starts, q.set.ViewOf(p).Shard()}
 }
 
 // weightsDigest is added to the digest of every correction, because corrections count each weight apart.
@@ -42,7 +47,11 @@ func (c correction) name() corrections.Name {
 }
 
 func (c correction) inputs() inputs {
-	return inputs{cache.With(cache.DigestOf(c.part.Key), c.name()), c.starts}
+	digest := cache.With(cache.DigestOf(c.part.Key), c.name())
+	if !c.shard.All() {
+		digest = cache.With(digest, c.shard)
+	}
+	return inputs{digest, c.starts}
 }
 
 // addCached adds the cached corrections of some items, and returns the other items.

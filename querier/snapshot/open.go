@@ -35,10 +35,7 @@ func (s *Snapshot) Open(ctx context.Context, i int32) (*Opened, error) {
 		batches, _ := e.TableBytes(ctx)
 		return batches
 	})
-	batches, err := scanner.Batches(ctx)
-	if err == nil && !s.Shard.All() {
-		batches, err = inShard(ctx, batches, s.Shard)
-	}
+	batches, err := batchesOf(ctx, scanner, s.shardToOpen(i))
 	if err != nil {
 		return nil, err
 	}
@@ -72,9 +69,26 @@ func (s *Snapshot) Opened(i int32) *Opened {
 	return s.opened[i]
 }
 
-// inShard returns the batches that have traces of a shard. Blocks are sorted by trace ID, so
+// shardScanner is a source in another process that can leave out the traces of other shards.
+type shardScanner interface {
+	BatchesOfShard(context.Context, storage.Shard) ([]storage.Batch, error)
+}
+
+// batchesOf returns the batches that have traces of a shard. Blocks are sorted by trace ID, so
 // this leaves out most batches of a large block.
-func inShard(ctx context.Context, all []storage.Batch, shard storage.Shard) (some []storage.Batch, err error) {
+func batchesOf(ctx context.Context, src storage.Scanner, shard storage.Shard) (some []storage.Batch, err error) {
+	if shard.All() {
+		return src.Batches(ctx)
+	}
+	var all []storage.Batch
+	if remote, ok := src.(shardScanner); ok {
+		all, err = remote.BatchesOfShard(ctx, shard)
+	} else {
+		all, err = src.Batches(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
 	for _, b := range all {
 		t, err := storage.TraceIDsOf(ctx, b)
 		if err != nil {

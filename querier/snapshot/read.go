@@ -126,7 +126,7 @@ func (s *Snapshot) wasRemoved(ctx context.Context, src *Source) bool {
 // Fail marks a source as failed and names it in the answer.
 func (s *Snapshot) Fail(i int32, err error) {
 	if src := &s.Sources[i]; !src.Failed {
-		src.Failed = true
+		src.Failed, src.reason = true, err.Error()
 		s.failures++
 		s.Completeness.Failed = append(s.Completeness.Failed, storage.FailedSource{Name: src.Name(), Reason: err.Error()})
 	}

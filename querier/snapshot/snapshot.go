@@ -95,6 +95,7 @@ type Snapshot struct {
 	failures     int
 	tooLarge     int // how often a trace was too large to be handled as a whole
 
+	share   share
 	limiter batchLimiter
 	held    heldBlocks
 	steps   stepLog
@@ -139,15 +140,23 @@ func (e *Env) Run(ctx context.Context, req Request, answer func(context.Context,
 	defer end()
 	reader := redact.FromContext(ctx)
 	req.Explain = req.Explain && reader == nil // a plan reveals blocks, timings and what other users have cached
+	task, report := plan.TaskOf(ctx)
+	if !task.Shard.All() && !task.ByBlock() {
+		req.Shard = task.Shard
+	}
 	for try := 1; ; try++ {
-		s := &Snapshot{Env: e, Request: req, reader: reader, began: time.Now(), last: try == maxAttempts, usage: &u, opened: map[int32]*Opened{}}
+		s := &Snapshot{Env: e, Request: req, share: share{task: task}, reader: reader, began: time.Now(), last: try == maxAttempts, usage: &u, opened: map[int32]*Opened{}}
 		err := s.pinAll(ctx)
 		if err == nil {
+			s.beginShare()
 			err = answer(ctx, s)
 		}
 		s.release()
 		if errors.Is(err, errBlockGone) {
 			continue
+		}
+		if report != nil {
+			*report = s.report()
 		}
 		c := s.Completeness
 		c.Gets, c.Bytes, c.Ahead = u.Gets.Load()-u.Cached.Load(), u.Bytes.Load()-u.CachedBytes.Load(), s.ahead(time.Now())
@@ -198,6 +207,9 @@ func (s *Snapshot) pin(ctx context.Context, id tenant.ID) error {
 	for atLeast, try := uint64(0), 1; ; try++ {
 		began := time.Now()
 		read, cancel := memory.WithHalfTheTime(ctx)
+		if s.share.task.Refresh && try == 1 {
+			s.refresh(read, id)
+		}
 		state, err := s.Blocks.View(read, id, atLeast)
 		cancel()
 		if ctx.Err() != nil {

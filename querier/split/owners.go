@@ -16,6 +16,9 @@ import (
 //
 // The first batch of a live source owns the traces of all its batches. Late spans change nearly
 // every batch between two queries, so separate results would cost more than they save.
+//
+// In a query that is sharded by block, the shards do not see the same live spans. Blocks then own their
+// traces as if there were none. A trace of the shard that has live spans has a live owner in addition.
 type Owner struct {
 	Part *snapshot.Part
 	// Digest identifies the traces and the parts that have each. For blocks it is part of the
@@ -79,11 +82,18 @@ func (f *Finder) Owners(ctx context.Context, within storage.TimeRange, digest fu
 			addBlock(rest[0].list)
 		}
 		o.moved[hash] = true
-		if owner := o.add(blocks, live[hash], traceindex.Digest(hash)); owner != nil {
-			owner.others = append(owner.others, hash)
+		if len(live[hash].parts) > 0 && f.s.ByBlock() {
+			o.addTrace(hash, blocks, liveFragments{})
 		}
+		o.addTrace(hash, blocks, live[hash])
 	}
 	return o, nil
+}
+
+func (o *Owners) addTrace(hash uint64, blocks []*snapshot.Part, live liveFragments) {
+	if owner := o.add(blocks, live, traceindex.Digest(hash)); owner != nil {
+		owner.others = append(owner.others, hash)
+	}
 }
 
 // add adds traces that the same parts have, given by the sum of their digests. It returns their
@@ -128,7 +138,7 @@ func (o *Owners) liveFragments(ctx context.Context) (map[uint64]liveFragments, e
 				return nil, err
 			}
 			for at := range t.IDs {
-				if hash := traceindex.Hash(&t.IDs[at]); len(f.unindexed.of(hash)) > 0 {
+				if hash := traceindex.Hash(&t.IDs[at]); len(f.unindexed.of(hash)) > 0 && f.s.LiveShard().Has(&t.IDs[at]) {
 					known, starts := out[hash&f.mask], snapshot.Extent{From: t.Start[at], To: t.End[at]}
 					if t.Source == 0 { // an ingester of the first release may report an end before the start
 						starts = p.Starts

@@ -74,6 +74,17 @@ func (t *Trace) add(f Fragment, at storage.Location) {
 	t.all.fragments, t.all.spans = append(t.all.fragments, f), t.all.spans+at.Spans
 }
 
+// Only returns the trace with those of its fragments whose sources keep selects. Its times and its number of
+// spans stay those of all fragments. ok is false if fewer than two are left.
+func (t Trace) Only(keep func(source int32) bool) (_ Trace, ok bool) {
+	kept := slices.DeleteFunc(slices.Clone(t.Fragments()), func(f Fragment) bool { return !keep(f.Source) })
+	if len(kept) < 2 {
+		return t, false
+	}
+	t.Found, t.all = kept[0], &located{kept, t.all.spans}
+	return t, true
+}
+
 // CompareIDs orders traces by ID.
 func CompareIDs(a, b Trace) int { return bytes.Compare(a.ID[:], b.ID[:]) }
 

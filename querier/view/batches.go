@@ -93,7 +93,7 @@ func (v View) Batches(ctx context.Context) ([]Batch, error) {
 		stored, duplicates = stored[v.Part.Batch:][:1], duplicates[v.Part.Batch:]
 	}
 	out := make([]Batch, len(stored))
-	byTrace := !s.Shard.All() || s.unit == Traces || s.tombstones.mayHold(v.Source)
+	byTrace := !s.Shard.All() || !v.Shard().All() || s.unit == Traces || s.tombstones.mayHold(v.Source)
 	deleted, err := v.deletedIn(ctx, stored)
 	if err != nil {
 		return nil, err
@@ -118,12 +118,12 @@ func (v View) Batches(ctx context.Context) ([]Batch, error) {
 // mark decides for each trace of a batch whether it counts, given the traces that are deleted and the rows
 // that are duplicates.
 func (v View) mark(ctx context.Context, b *Batch, t *storage.TraceRows, deleted, duplicates storage.Bitmap) error {
-	s, counted, all := v.set, storage.NewBitmap(len(t.IDs)), true
+	s, shard, counted, all := v.set, v.Shard(), storage.NewBitmap(len(t.IDs)), true
 	for at := range t.IDs {
 		if at%storage.StepsPerCheck == 0 && ctx.Err() != nil {
 			return ctx.Err()
 		}
-		here := !s.hides(t.IDs, at, deleted)
+		here := !s.hides(t.IDs, at, deleted) && shard.Has(&t.IDs[at])
 		if here && s.unit == Traces {
 			if hash := traceindex.Hash(&t.IDs[at]); s.Split.Has(hash) {
 				repeated := s.repeated.in(hash, v.Source)

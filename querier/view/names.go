@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/storage"
@@ -112,11 +113,14 @@ func (s *Set) RecentOperations(ctx context.Context, lookback time.Duration, l Li
 		return outOfWindow == (e.Normal.Traces == 0) && (outOfWindow || e.Normal.MaxStart >= since)
 	})
 	s.Completeness.SourcesPlanned += len(s.Sources) - live
-	if err := s.findDeleted(ctx, s.All()); err != nil {
+	if err := s.CheckWork(s.All(), plan.ListCost); err != nil {
+		return err
+	}
+	if err := s.findDeleted(ctx, s.Owned(s.All())); err != nil {
 		return err
 	}
 	var mu sync.Mutex
-	sources := s.Working(s.All())
+	sources := s.Owned(s.Working(s.All()))
 	err := s.Read(ctx, sources, func(ctx context.Context, k int, _ storage.Source) error {
 		v, from := s.View(sources[k]), uint64(0)
 		if e := v.source().Entry; e != nil && e.Normal.Traces > 0 && e.Normal.MinStart < since {

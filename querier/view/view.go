@@ -16,13 +16,15 @@ type View struct {
 	set    *Set
 	Source int32
 	Part   *snapshot.Part // nil: the whole source
+
+	ofAllShards bool
 }
 
 // View returns the view of a whole source.
 func (s *Set) View(source int32) View { return View{set: s, Source: source} }
 
 // ViewOf returns the view of a part.
-func (s *Set) ViewOf(p *snapshot.Part) View { return View{s, p.Source, p} }
+func (s *Set) ViewOf(p *snapshot.Part) View { return View{set: s, Source: p.Source, Part: p} }
 
 func (v View) source() *snapshot.Source { return &v.set.Sources[v.Source] }
 
@@ -47,7 +49,7 @@ func (v View) Digest() (d cache.Digest, ok bool) {
 	for _, found := range v.hiddenDuplicates() {
 		hidden.Add(cache.With(cache.DigestOf(found.Earlier.Key), found.Len()))
 	}
-	return cache.DigestOf([...]cache.Digest{cache.DigestOf(key), hidden, v.set.Digest()}), ok
+	return v.WithShard(cache.DigestOf([...]cache.Digest{cache.DigestOf(key), hidden, v.set.Digest()})), ok
 }
 
 // hiddenDuplicates returns the duplicates that the view hides row by row.

@@ -87,8 +87,10 @@ type Request struct {
 
 // Answer has the series that have calls in the requested range, sorted by key.
 type Answer struct {
-	Series       []Series
-	Exemplars    []Exemplar // for Request.Exemplars; also sorted by key
+	Series    []Series
+	Exemplars []Exemplar // for Request.Exemplars; also sorted by key
+	// Total replaces Series in the answer of a shard.
+	Total        *PackedTotal `cbor:",omitempty"`
 	Completeness storage.Completeness
 	Plan         []storage.PlanStep // for Request.Explain
 	// Rules is the derived.Rules.ID by which the querier counted. It is empty if the querier runs an earlier

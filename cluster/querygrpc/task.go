@@ -1,0 +1,61 @@
+package querygrpc
+
+import (
+	"context"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/engine/wire"
+)
+
+// taskKey is the metadata key for the plan.Task of a request. Earlier releases ignore it, and answer the
+// whole query.
+const taskKey = "clew-task-bin"
+
+// shardSuffix ends the name of a method if its task is a shard. Earlier releases lack these methods, so they
+// refuse the shard and do not answer the whole query in its place.
+const shardSuffix = "Shard"
+
+// sendTask adds the task of ctx, if it has one, to the metadata of a call.
+func sendTask(ctx context.Context) (_ context.Context, isShard bool, err error) {
+	task, report := plan.TaskOf(ctx)
+	if report == nil {
+		return ctx, false, nil
+	}
+	b, err := wire.Encoding.Marshal(task)
+	return metadata.AppendToOutgoingContext(ctx, taskKey, string(b)), !task.Shard.All(), err
+}
+
+// receiveTask adds the task of a call, if it has one, to ctx.
+func receiveTask(ctx context.Context) (context.Context, error) {
+	for _, value := range metadata.ValueFromIncomingContext(ctx, taskKey) {
+		var task plan.Task
+		err := wire.Decoding.Unmarshal([]byte(value), &task)
+		if err == nil {
+			err = task.Check()
+		}
+		if err != nil {
+			return nil, status.Error(codes.InvalidArgument, taskKey+": "+err.Error())
+		}
+		ctx, _ = plan.WithTask(ctx, task)
+	}
+	return ctx, nil
+}
+
+// sendReport sends the report of a shard.
+func sendReport(ctx context.Context, stream grpc.ServerStream) error {
+	if task, report := plan.TaskOf(ctx); !task.Shard.All() {
+		return sendAs(stream, kindReport, report)
+	}
+	return nil
+}
+
+// receiveReport decodes the report for the task of ctx.
+func receiveReport(ctx context.Context, b []byte) error {
+	_, report := plan.TaskOf(ctx)
+	return wire.Decoding.Unmarshal(b, report) // it refuses a nil report
+}

@@ -1,0 +1,118 @@
+package plan
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/clewtrace/clew/storage"
+)
+
+// Task is what a frontend asks of one querier when several may share an aggregating query. It travels in the
+// context of the query, and between processes by the names of its fields.
+//
+// A query is sharded in one of two ways. By trace, each shard has a range of trace IDs in all sources. By
+// block, each block of the manifest belongs to one shard, and only live spans are divided by trace ID. That
+// suits queries that read what a block has precomputed for all of its traces. It is exact only if all shards
+// use the same blocks, which their Reports show.
+type Task struct {
+	// MaxWork, if not 0, has the querier answer the whole query unless it is more work than this. It then
+	// returns a *TooMuchWorkError.
+	MaxWork int64
+
+	// Shard is the querier's shard. Its answer is then a partial result, which the frontend merges.
+	Shard storage.Shard
+	// Seeds is empty for sharding by trace. For sharding by block it has a number for each shard, by which
+	// blocks are placed. The number is derived from the name of the shard's querier, so that a block stays with
+	// its querier when others come and go.
+	Seeds []uint64
+	// Refresh has the manifest read from the store and not from the cache.
+	Refresh bool
+	// Without lists blocks that another shard could not read. They count as failed from the start.
+	Without []FailedBlock
+}
+
+// ByBlock reports whether the query is sharded by block.
+func (t *Task) ByBlock() bool { return len(t.Seeds) > 0 }
+
+// Check returns an error for a task that no frontend sends.
+func (t *Task) Check() error {
+	if t.Shard.N >= max(t.Shard.Of, 1) || t.ByBlock() && len(t.Seeds) != int(t.Shard.Of) {
+		return fmt.Errorf("invalid task: shard %d of %d, with %d seeds", t.Shard.N, t.Shard.Of, len(t.Seeds))
+	}
+	return nil
+}
+
+// FailedBlock is a part of a block that a shard could not read.
+type FailedBlock struct {
+	ID          [16]byte
+	OutOfWindow bool
+	Reason      string
+}
+
+// Report says what the answer of a shard is based on.
+type Report struct {
+	// Basis identifies the versions of the manifests, and the tenant's rules. It is empty if the querier has
+	// ignored the task.
+	Basis  string
+	Failed []FailedBlock
+}
+
+type taskKey struct{}
+
+type reportedTask struct {
+	task   Task
+	report Report
+}
+
+// WithTask returns the context for one call to a querier, and the report that the call fills in.
+func WithTask(ctx context.Context, t Task) (context.Context, *Report) {
+	r := &reportedTask{task: t}
+	return context.WithValue(ctx, taskKey{}, r), &r.report
+}
+
+// TaskOf returns the task of a query, and where to put its report. The report is nil if there is no task.
+func TaskOf(ctx context.Context) (Task, *Report) {
+	if r, ok := ctx.Value(taskKey{}).(*reportedTask); ok {
+		return r.task, &r.report
+	}
+	return Task{}, nil
+}
+
+// ErrNoTasks means that a querier runs a release that cannot answer the shard of a Task.
+var ErrNoTasks = errors.New("the querier runs an earlier release, which cannot answer a shard of this query")
+
+// TooMuchWorkError refuses a query that exceeds Task.MaxWork.
+type TooMuchWorkError struct{ Work int64 }
+
+func (e *TooMuchWorkError) Error() string {
+	return fmt.Sprintf("the query is as much work as scanning %d spans, and must be sharded", e.Work)
+}
+
+// Cost estimates the work of a query with empty caches. Its unit is one span of the simplest scan, such as
+// rate() by service, which takes about 10 ns.
+type Cost struct {
+	Block          int64 // for each block
+	Span, LiveSpan int64 // for each span in a block, and in an ingester
+}
+
+// The costs of the kinds of queries, from the CPU times in docs/performance.md and of the benchmark "growth".
+var (
+	// ScanCost is for TraceQL conditions on single spans. Ingesters evaluate them on their live spans.
+	ScanCost = Cost{Span: 1, LiveSpan: 1}
+	// WholeTracesCost is for TraceQL queries that need the tree of each trace, and join split traces.
+	WholeTracesCost = Cost{Span: 8}
+	// CompareCost is for compare(), which reads all columns.
+	CompareCost = Cost{Span: 32}
+	// ErrorsCost is for counting errors by their messages and stack traces.
+	ErrorsCost = Cost{Span: 8, LiveSpan: 16}
+	// ListCost is for the names that each block lists in its index.
+	ListCost = Cost{Block: 30_000}
+	// MetricsRollupCost is for a TraceQL metrics query that rollups answer.
+	MetricsRollupCost = Cost{Block: 100_000, LiveSpan: 1}
+	// OperationsCost and EdgesCost are for rollups. Edges also need the split traces and the links of blocks.
+	OperationsCost = Cost{Block: 200_000, LiveSpan: 32}
+	EdgesCost      = Cost{Block: 200_000, Span: 4, LiveSpan: 32}
+	// RollupScanCost is for rollups that must be counted from spans.
+	RollupScanCost = Cost{Span: 16, LiveSpan: 32}
+)

@@ -1,0 +1,108 @@
+package dispatch
+
+import (
+	"context"
+	"math/bits"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/clewtrace/clew/cluster/querygrpc"
+	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// minAggregateShards is the number of shards of an aggregating query that is just large enough to be sharded.
+// A page sends many such queries, and the first queriers would get most of its work if each had only a few
+// shards. Searches have no minimum, because most of them stop early in every shard.
+const minAggregateShards = 8
+
+// maxShards returns the number of shards of the largest queries.
+func (d *Dispatcher) maxShards() int { return min(len(d.workers()), d.cfg.MaxShards) }
+
+// shardsFor returns the shards for some work, in the unit of plan.Cost. Their number is a power of two or the
+// maximum, so that it seldom changes: queriers cache their results by shard.
+func (d *Dispatcher) shardsFor(work int64, atLeast int) []storage.Shard {
+	needed := uint64(max(work-1, 0) / int64(d.cfg.ShardSpans)) // less one
+	n := min(d.maxShards(), max(atLeast, 1<<min(bits.Len64(needed), 30)))
+	if needed == 0 || n <= 1 {
+		return []storage.Shard{{}}
+	}
+	out := make([]storage.Shard, n)
+	for i := range out {
+		out[i] = storage.Shard{N: uint32(i), Of: uint32(n)}
+	}
+	return out
+}
+
+// scan describes a TraceQL query that reads the spans of a time range.
+type scan struct {
+	within    storage.TimeRange
+	cost      plan.Cost
+	minShards int // if it is sharded at all
+}
+
+// shards splits a scan into ranges of trace IDs. Queriers of all releases can run them. Live spans do not count
+// as its work, because the ingesters evaluate them.
+func (d *Dispatcher) shards(ctx context.Context, id tenant.ID, s scan) ([]storage.Shard, error) {
+	if d.maxShards() <= 1 {
+		return []storage.Shard{{}}, nil
+	}
+	rows, err := runJob(ctx, d, id, routeOf(id), func(ctx context.Context, q querygrpc.Querier, _ bool) (int64, error) {
+		return q.Rows(ctx, id, s.within)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return d.shardsFor(rows*s.cost.Span, s.minShards), nil
+}
+
+// part is the shard of a query that one querier runs.
+type part struct {
+	n     int // the shard's index
+	shard storage.Shard
+	first bool // this is the first attempt for the shard
+}
+
+// shardFunc runs one shard of a query on a querier.
+type shardFunc[A any] = func(ctx context.Context, q querygrpc.Querier, p part) (A, error)
+
+// runScan splits a scan into shards and runs them concurrently.
+func runScan[A any](ctx context.Context, d *Dispatcher, id tenant.ID, s scan, do shardFunc[A]) ([]A, error) {
+	shards, err := d.shards(ctx, id, s)
+	if err != nil {
+		return nil, err
+	}
+	d.metrics.shards.Observe(float64(len(shards)))
+	return runParts(ctx, d, id, shards, do)
+}
+
+// behindFactor is how many times as long as the fastest shard of its query a shard may take before it is
+// hedged. If all shards are slow, the query is large, and hedging would only add to the work.
+const behindFactor = 3
+
+// runParts runs shards concurrently, and returns their results in order.
+func runParts[A any](ctx context.Context, d *Dispatcher, id tenant.ID, shards []storage.Shard, do shardFunc[A]) ([]A, error) {
+	out, began, behind := make([]A, len(shards)), time.Now(), make(chan struct{})
+	var fastest sync.Once
+	var timer *time.Timer
+	g, ctx := errgroup.WithContext(ctx)
+	for n, s := range shards {
+		r := routeOf(id)
+		if r.shard = s; len(shards) > 1 {
+			r.behind = behind
+		}
+		g.Go(func() (err error) {
+			out[n], err = runJob(ctx, d, id, r, func(ctx context.Context, q querygrpc.Querier, first bool) (A, error) {
+				return do(ctx, q, part{n, s, first})
+			})
+			fastest.Do(func() { timer = time.AfterFunc((behindFactor-1)*time.Since(began), func() { close(behind) }) })
+			return err
+		})
+	}
+	err := g.Wait()
+	timer.Stop()
+	return out, err
+}

@@ -1,0 +1,97 @@
+package dispatch_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/clewtrace/clew/cluster/querygrpc"
+	"github.com/clewtrace/clew/frontend/dispatch"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// searches is a querier that records the shards of searches. takes says how long each lasts.
+type searches struct {
+	querygrpc.Querier
+	rows  int64
+	takes func(storage.Shard) time.Duration
+
+	mu     sync.Mutex
+	shards []storage.Shard
+}
+
+func (s *searches) Rows(context.Context, tenant.ID, storage.TimeRange) (int64, error) {
+	return s.rows, nil
+}
+
+func (s *searches) SearchTraceQL(ctx context.Context, _ tenant.ID, r *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+	s.mu.Lock()
+	s.shards = append(s.shards, r.Shard)
+	s.mu.Unlock()
+	select {
+	case <-time.After(s.takes(r.Shard)):
+	case <-ctx.Done():
+	}
+	return new(traceql.SearchAnswer), ctx.Err()
+}
+
+// searchOn runs a search on eight queriers, and returns how many shards each got, in ascending order.
+func searchOn(t *testing.T, id tenant.ID, query string, rows int64, takes func(storage.Shard) time.Duration) (counts []int) {
+	f, queriers := &fleet{}, []*searches{}
+	for n := range 8 {
+		queriers = append(queriers, &searches{rows: rows, takes: takes})
+		f.all = append(f.all, dispatch.Worker{Name: fmt.Sprint("querier-", n), Querier: queriers[n]})
+	}
+	q, err := traceql.Parse(query)
+	if err == nil {
+		_, err = dispatcher(dispatch.DefaultConfig(), f).SearchTraceQL(t.Context(), id, &traceql.SearchRequest{Query: q, Limit: 1})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	synctest.Wait()
+	for _, s := range queriers {
+		counts = append(counts, len(s.shards))
+	}
+	slices.Sort(counts)
+	return counts
+}
+
+// TestShardsGoToDifferentQueriers also checks that the number of shards follows the work.
+func TestShardsGoToDifferentQueriers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for n, c := range []struct {
+			query  string
+			rows   int64
+			shards int
+		}{{`{ }`, 8e6, 1}, {`{ }`, 9e6, 2}, {`{ }`, 17e6, 4}, {`{ }`, 33e6, 8}, {`{ }`, 1e12, 8}, {`{ } >> { }`, 1e6, 1}, {`{ } >> { }`, 5e6, 8}} {
+			got := searchOn(t, tenant.ID(fmt.Sprint("tenant-", n)), c.query, c.rows, func(storage.Shard) time.Duration { return time.Second })
+			if want := append(make([]int, 8-c.shards), slices.Repeat([]int{1}, c.shards)...); !slices.Equal(got, want) {
+				t.Errorf("%s over %d spans: the queriers got %v shards, want %v", c.query, c.rows, got, want)
+			}
+		}
+	})
+}
+
+// TestOnlyStragglersAreHedged checks that a large query is not hedged because all of its shards take long.
+func TestOnlyStragglersAreHedged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for slowest, hedged := range map[time.Duration]int{25 * time.Second: 0, 35 * time.Second: 1} {
+			got := searchOn(t, "a", `{ }`, 1e9, func(s storage.Shard) time.Duration {
+				if s.N == 3 {
+					return slowest
+				}
+				return 10 * time.Second
+			})
+			if got[0] != 1 || got[7] != 1+hedged {
+				t.Errorf("seven shards take 10 s and one %v: the queriers got %v shards", slowest, got)
+			}
+		}
+	})
+}

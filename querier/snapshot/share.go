@@ -1,0 +1,178 @@
+package snapshot
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// In a query that is sharded by block (plan.Task), every shard has all sources in its snapshot, because
+// duplicates and split traces lie in any of them. It counts only its own blocks, and its own range of trace
+// IDs in live sources. Live sources cannot belong to one shard, because they grow: each shard sees them at
+// another moment.
+
+// share is the state of a query that has a plan.Task.
+type share struct {
+	task      plan.Task
+	placed    map[ulid.ULID]uint32 // the shard of each block that Divide has placed
+	wholeLive bool                 // see OpenLiveWhole
+}
+
+// stagedBlock is a block that an ingester of this process has not added to the manifest yet. Other shards see
+// it as live spans. The wrapper makes this one do so too.
+type stagedBlock struct{ *block.Part }
+
+// refresh has the next View of a tenant return the version that the store has now.
+func (s *Snapshot) refresh(ctx context.Context, id tenant.ID) {
+	if cached, err := s.Blocks.View(ctx, id, 0); err == nil && cached != nil {
+		_, _ = s.Blocks.View(ctx, id, cached.Version+1) // an error usually means that there is no newer version
+	}
+}
+
+// beginShare prepares a snapshot for sharding by block.
+func (s *Snapshot) beginShare() {
+	if !s.ByBlock() {
+		return
+	}
+	for i := range s.Sources {
+		if b, ok := s.Sources[i].Handle.(*block.Part); ok {
+			s.Sources[i].Handle = stagedBlock{b}
+		}
+	}
+	if len(s.share.task.Without) == 0 {
+		return
+	}
+	reasons, live := map[plan.FailedBlock]string{}, len(s.Sources)
+	for _, f := range s.share.task.Without {
+		reasons[plan.FailedBlock{ID: f.ID, OutOfWindow: f.OutOfWindow}] = f.Reason
+	}
+	s.AddBlocks(func(e *manifest.Entry, _ *manifest.Part, outOfWindow bool) bool {
+		_, failed := reasons[plan.FailedBlock{ID: e.ID, OutOfWindow: outOfWindow}]
+		return failed
+	})
+	for i := live; i < len(s.Sources); i++ {
+		src := &s.Sources[i]
+		s.Fail(int32(i), errors.New(reasons[plan.FailedBlock{ID: src.Entry.ID, OutOfWindow: src.OutOfWindow}]))
+	}
+	s.Completeness.SourcesPlanned += len(s.Sources) - live
+	s.logged = len(s.Completeness.Failed) // the shards that tried to read them have logged them
+}
+
+// report returns what the answer is based on.
+func (s *Snapshot) report() (r plan.Report) {
+	r.Basis = "rules " + s.Limits.Of(s.Tenant).Derived().ID()
+	for _, m := range s.Manifests {
+		r.Basis += fmt.Sprintf(", version %d", m.Version)
+	}
+	for i := range s.Sources {
+		if src := &s.Sources[i]; src.Failed && src.Entry != nil {
+			r.Failed = append(r.Failed, plan.FailedBlock{ID: src.Entry.ID, OutOfWindow: src.OutOfWindow, Reason: src.reason})
+		}
+	}
+	return r
+}
+
+// IsShard reports whether the query is the shard of a plan.Task, whose answer a frontend merges with others.
+func (s *Snapshot) IsShard() bool { return !s.share.task.Shard.All() }
+
+// ByBlock reports whether the query is sharded by block. It is safe for concurrent use.
+func (s *Snapshot) ByBlock() bool { return s.share.task.ByBlock() }
+
+// LiveShard returns the traces that count in live sources, if the query is sharded by block. Otherwise it
+// returns the shard of all traces. It is safe for concurrent use.
+func (s *Snapshot) LiveShard() storage.Shard {
+	if s.ByBlock() {
+		return s.share.task.Shard
+	}
+	return storage.Shard{}
+}
+
+// OpenLiveWhole has Open return the live traces of all shards, for a query that is sharded by block and
+// follows links to any trace. Call it before anything is opened.
+func (s *Snapshot) OpenLiveWhole() { s.share.wholeLive = true }
+
+// shardToOpen returns the traces that the query needs of a source.
+func (s *Snapshot) shardToOpen(i int32) storage.Shard {
+	if s.ByBlock() && s.Sources[i].Entry == nil && !s.share.wholeLive {
+		return s.LiveShard()
+	}
+	return s.Shard
+}
+
+// CheckWork returns a *plan.TooMuchWorkError if reading some sources is more work than the task allows.
+func (s *Snapshot) CheckWork(sources []int32, cost plan.Cost) error {
+	most, work := s.share.task.MaxWork, int64(0)
+	if most == 0 {
+		return nil
+	}
+	if s.reader != nil { // few rollups serve a namespace-restricted user, so blocks are scanned like live spans
+		cost.Span = max(cost.Span, cost.LiveSpan)
+	}
+	for _, i := range sources {
+		if src := &s.Sources[i]; src.Entry == nil {
+			work += cost.LiveSpan * int64(src.Bounds.Spans)
+		} else {
+			work += cost.Block + cost.Span*int64(src.Bounds.Spans)
+		}
+	}
+	if work > most {
+		return &plan.TooMuchWorkError{Work: work}
+	}
+	return nil
+}
+
+// Divide is CheckWork for the sources of a time range. If the query is sharded by block, it places the blocks
+// of that range so that the shards get about as many spans each. All shards must pass the same range.
+func (s *Snapshot) Divide(within storage.TimeRange, cost plan.Cost) error {
+	if s.share.task.MaxWork == 0 && !s.ByBlock() {
+		return nil
+	}
+	pruned := s.Completeness.SourcesPruned
+	sources := s.InRange(within)
+	s.Completeness.SourcesPruned = pruned // the query calls InRange again
+	if s.ByBlock() {
+		var blocks []*manifest.Entry
+		for _, i := range sources {
+			if e := s.Sources[i].Entry; e != nil {
+				blocks = append(blocks, e)
+			}
+		}
+		slices.SortFunc(blocks, func(a, b *manifest.Entry) int { return a.ID.Compare(b.ID) })
+		s.share.placed = place(slices.Compact(blocks), s.share.task.Seeds)
+	}
+	return s.CheckWork(sources, cost)
+}
+
+// OwnsBlock reports whether this shard counts a block of the manifest. It is safe for concurrent use.
+func (s *Snapshot) OwnsBlock(e *manifest.Entry) bool {
+	if !s.ByBlock() {
+		return true
+	}
+	n, ok := s.share.placed[e.ID]
+	if !ok {
+		n = preferred(e.ID, s.share.task.Seeds, nil)
+	}
+	return n == s.share.task.Shard.N
+}
+
+// InManifest reports whether a source is a block of the manifest.
+func (s *Snapshot) InManifest(i int32) bool { return s.Sources[i].Entry != nil }
+
+// Owns reports whether this shard counts any of a source.
+func (s *Snapshot) Owns(i int32) bool {
+	return s.Sources[i].Entry == nil || s.OwnsBlock(s.Sources[i].Entry)
+}
+
+// Owned returns the sources of a list of which this shard counts anything.
+func (s *Snapshot) Owned(list []int32) []int32 {
+	return slices.DeleteFunc(slices.Clone(list), func(i int32) bool { return !s.Owns(i) })
+}
