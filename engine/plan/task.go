@@ -92,9 +92,12 @@ func (e *TooMuchWorkError) Error() string {
 // Cost estimates the work of a query with empty caches. Its unit is one span of the simplest scan, such as
 // rate() by service, which takes about 10 ns.
 type Cost struct {
-	Block          int64 // for each block
+	Block          int64 // for the index of a large block
 	Span, LiveSpan int64 // for each span in a block, and in an ingester
 }
+
+// OfBlock returns the work for a block with some spans. The index of a small block has few series and names.
+func (c Cost) OfBlock(spans int64) int64 { return min(c.Block, 10_000+4*spans) + c.Span*spans }
 
 // The costs of the kinds of queries, from the CPU times in docs/performance.md and of the benchmark "growth".
 var (
@@ -105,14 +108,14 @@ var (
 	// CompareCost is for compare(), which reads all columns.
 	CompareCost = Cost{Span: 32}
 	// ErrorsCost is for counting errors by their messages and stack traces.
-	ErrorsCost = Cost{Span: 8, LiveSpan: 16}
+	ErrorsCost = Cost{Span: 16, LiveSpan: 16}
 	// ListCost is for the names that each block lists in its index.
 	ListCost = Cost{Block: 30_000}
 	// MetricsRollupCost is for a TraceQL metrics query that rollups answer.
 	MetricsRollupCost = Cost{Block: 100_000, LiveSpan: 1}
 	// OperationsCost and EdgesCost are for rollups. Edges also need the split traces and the links of blocks.
 	OperationsCost = Cost{Block: 200_000, LiveSpan: 32}
-	EdgesCost      = Cost{Block: 200_000, Span: 4, LiveSpan: 32}
+	EdgesCost      = Cost{Block: 200_000, Span: 8, LiveSpan: 32}
 	// RollupScanCost is for rollups that must be counted from spans.
 	RollupScanCost = Cost{Span: 16, LiveSpan: 32}
 )

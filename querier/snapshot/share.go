@@ -121,7 +121,7 @@ func (s *Snapshot) CheckWork(sources []int32, cost plan.Cost) error {
 		if src := &s.Sources[i]; src.Entry == nil {
 			work += cost.LiveSpan * int64(src.Bounds.Spans)
 		} else {
-			work += cost.Block + cost.Span*int64(src.Bounds.Spans)
+			work += cost.OfBlock(int64(src.Bounds.Spans))
 		}
 	}
 	if work > most {
