@@ -40,7 +40,7 @@ func newClient(t Target, o *Options) (*client, error) {
 	if err != nil {
 		return nil, err
 	}
-	transport := o.transport
+	transport := o.Transport
 	if transport == nil {
 		transport = &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: secure, ForceAttemptHTTP2: true, MaxIdleConnsPerHost: 8, IdleConnTimeout: 5 * time.Minute}
 	}

@@ -18,6 +18,9 @@ const (
 	queryTimeout = 2 * time.Minute
 	// agingStep is how many minutes a tier grows before its oldest minutes move to the next tier.
 	agingStep = 60
+	// Samples wait while the days are checked for late spans, which takes minutes at a million spans per second. The
+	// next check therefore comes restFactor times its duration later at the earliest, or after longestRest.
+	restFactor, longestRest = 30, 2 * time.Hour
 )
 
 // reviewEvery is the number of rounds between two checks of a tier for late spans.
@@ -45,6 +48,7 @@ type counter struct {
 	tooLarge map[owner]backoff
 	// unweighted is the number of sampled spans in the newest minutes, if they were counted without weights.
 	unweighted float64
+	restUntil  time.Time // no check of the days begins earlier
 }
 
 // query runs one rollup request. gap is the reason why the answer is incomplete, if it is.
@@ -241,7 +245,8 @@ func (c *counter) lookBack(ctx context.Context, round int, lateness time.Duratio
 	keep := [tiers]rollups.Minute{hours: min(60, rollups.Minute(lateness/time.Minute)), days: rollups.Minute(lateness / time.Minute)}
 	var errs []error
 	for tier := hours; tier < tiers; tier++ {
-		if round%reviewEvery[tier] != 0 {
+		began := time.Now()
+		if round%reviewEvery[tier] != 0 || tier == days && began.Before(c.restUntil) {
 			continue
 		}
 		due := c.edges[0]-c.edges[tier+1] >= keep[tier]+agingStep
@@ -249,7 +254,9 @@ func (c *counter) lookBack(ctx context.Context, round int, lateness time.Duratio
 		if err == nil && due {
 			err = c.moveOldest(ctx, tier, min(c.edges[0]-keep[tier], c.edges[tier]))
 		}
-		errs = append(errs, err)
+		if errs = append(errs, err); tier == days {
+			c.restUntil = began.Add(min(restFactor*time.Since(began), longestRest))
+		}
 	}
 	return errors.Join(errs...)
 }

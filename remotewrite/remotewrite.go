@@ -50,10 +50,10 @@ type Options struct {
 	Version      string                // of the program
 	Logger       *slog.Logger          // may be nil
 	Registerer   prometheus.Registerer // may be nil
+	// Transport, if not nil, replaces the connections to all targets. Tests and simulations set it.
+	Transport http.RoundTripper
 
-	// For tests.
-	transport http.RoundTripper
-	reread    time.Duration
+	reread time.Duration // for tests
 }
 
 // Writer sends the metrics of the tenants that this process owns. It is safe for concurrent use.

@@ -74,7 +74,7 @@ func TestTotalsAfterThinning(t *testing.T) {
 			c, err := compactor.New(manifests, store, cfg, compactor.Options{Judge: thin.New})
 			must(t, err)
 			o := Options{Source: querier.New(querier.DefaultConfig(), onlyBlocks{}, list, querier.Options{}), Duties: duty.New(duty.Options{Store: &w.store, Logger: log}),
-				Limits: func(tenant.ID) *limits.Limits { return w.limits.Load() }, Logger: log, transport: w.to, reread: time.Minute}
+				Limits: func(tenant.ID) *limits.Limits { return w.limits.Load() }, Logger: log, Transport: w.to, reread: time.Minute}
 			if byAttribute {
 				w.limits.Store(&limits.Limits{Metrics: limits.Metrics{Attributes: []string{"span.plan"}}})
 				o.Retention = func(tenant.ID) time.Duration { return time.Hour }

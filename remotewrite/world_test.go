@@ -100,7 +100,7 @@ func (w *world) start(around func(p *process, op string, do func() error) error)
 	log := slog.New(slog.NewTextHandler(w, nil))
 	o := Options{Source: &w.source, Duties: duty.New(duty.Options{Store: store, Logger: log}), Limits: func(tenant.ID) *limits.Limits { return w.limits.Load() }, Multitenancy: w.multitenancy, Logger: log, Registerer: p.reg, reread: time.Minute + time.Millisecond}
 	if w.to != nil {
-		o.transport = w.to
+		o.Transport = w.to
 	}
 	var err error
 	p.Writer, err = New(w.cfg, o)

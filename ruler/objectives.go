@@ -17,7 +17,8 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// backlogTime is how long the objectives of a tenant together may spend on older spans in one evaluation.
+// backlogTime is how long the objectives of a tenant together may spend in one evaluation on recounting older hours,
+// and again on deciding older calls.
 const backlogTime = 10 * time.Second
 
 // byIndicator groups objectives by the key of the ledger that they share.
@@ -44,7 +45,7 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 		next, src := ledger.Clone(), spansOf{w.own.querier, w.id}
 		var unread error
 		took, ok := w.withSlot(ctx, func(ctx context.Context) {
-			next.Update(ctx, src, indicator, window, rollups.Of(at), w.o.Limits.Of(w.id).Metrics.Weighted)
+			next.Update(ctx, src, indicator, window, rollups.Of(at), w.o.Limits.Of(w.id).Metrics.Weighted, backlog)
 			began := time.Now()
 			unread = next.Decide(ctx, src, indicator, func() bool { return time.Since(began) < backlog })
 		})

@@ -55,7 +55,7 @@ func TestLedgerOracle(t *testing.T) {
 			add(30, passed)
 			add(5, 8*time.Hour)
 			weighted := round < 8 // the stored calls are counted all along
-			l.Update(t.Context(), spansOf{src, "t"}, &i, window, rollups.Of(now), weighted)
+			l.Update(t.Context(), spansOf{src, "t"}, &i, window, rollups.Of(now), weighted, time.Hour)
 			must(t, l.Decide(t.Context(), spansOf{src, "t"}, &i, func() bool { return true }))
 			stored, err := encoding.Marshal(l)
 			l = &objective.Ledger{}

@@ -25,7 +25,7 @@ type Ledger struct {
 	Fine  rollups.Minute
 	// From and To bound the time that was counted.
 	From, To rollups.Minute
-	// Reviewed is the value of To at the last full recount for late spans.
+	// Reviewed is the value of To when all minutes were last recounted for late spans.
 	Reviewed rollups.Minute
 	// Kinds are the span kinds that calls have had.
 	Kinds Kinds
@@ -36,6 +36,10 @@ type Ledger struct {
 
 	// LastSampled is the start of the latest slot with sampled calls, or 0.
 	LastSampled rollups.Minute `cbor:",omitempty"`
+	// Unreviewed is the end of the hours that the current review has not reached, or 0 between reviews. Slice is
+	// the number of hours that it counts with one query.
+	Unreviewed rollups.Minute `cbor:",omitempty"`
+	Slice      uint32         `cbor:",omitempty"`
 	// Weighted, if not nil, has the same calls with their weights. The slots above always count stored spans.
 	Weighted *Ledger `cbor:",omitempty"`
 }
@@ -112,8 +116,8 @@ func (l *Ledger) Lacks(window time.Duration) string {
 		return l.Weighted.Lacks(window)
 	case l.MinutesLack != "" || window <= FineWindow:
 		return l.MinutesLack
-	case start(l.To, window) < l.From:
-		return "the window has become longer, and is not counted yet"
+	case l.HoursLack == "" && start(l.To, window) < l.From:
+		return "the older hours of the window are not counted yet"
 	}
 	return l.HoursLack
 }

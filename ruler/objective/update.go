@@ -35,55 +35,69 @@ type query struct {
 
 // Update counts the calls before a minute, for windows up to a given length. With weighted it also counts
 // their weights. Lacks reports what could not be counted.
-func (l *Ledger) Update(ctx context.Context, src Source, i *Indicator, window time.Duration, to rollups.Minute, weighted bool) {
-	if weighted && l.Weighted == nil {
-		l.Weighted, l.Reviewed = &Ledger{}, 0 // both are recounted in full now, and at the same times from now on
-	}
-	l.update(window, to, func(from, to rollups.Minute, step uint32) string {
-		counted, lacks, err := l.count(ctx, query{src, i, false}, from, to, step)
-		if err != nil {
-			return err.Error()
-		}
-		l.enter(counted, from, to, lacks == "")
-		return lacks
-	})
+//
+// The minutes come first, because the fast alerts need only them. budget is roughly how long Update may then
+// spend on older hours. A later call continues with those that are left.
+func (l *Ledger) Update(ctx context.Context, src Source, i *Indicator, window time.Duration, to rollups.Minute, weighted bool, budget time.Duration) {
 	if !weighted {
 		l.Weighted = nil
-		return
+	} else if l.Weighted == nil {
+		l.Weighted, l.Reviewed = &Ledger{}, 0 // both are recounted in full now, and at the same times from now on
 	}
-	l.Weighted.update(window, to, func(from, to rollups.Minute, step uint32) string {
-		counted, lacks, err := l.count(ctx, query{src, i, true}, from, to, step)
-		if err != nil {
-			return err.Error()
-		}
-		l.enterWeighted(counted, from, to, lacks == "")
-		return lacks
-	})
+	from, need := l.updateMinutes(ctx, query{src, i, false}, l, window, to)
+	if weighted {
+		_, again := l.updateMinutes(ctx, query{src, i, true}, l.Weighted, window, to)
+		need = max(need, again)
+	}
+	if need == restart || need == due && l.Unreviewed == 0 {
+		l.Unreviewed = l.Fine
+	}
+	l.reviewHours(ctx, src, i, from, budget)
 }
 
-// update moves the ledger on to a minute, and calls recount for the slots that are due. That returns what is
-// missing.
-func (l *Ledger) update(window time.Duration, to rollups.Minute, recount func(from, to rollups.Minute, step uint32) string) {
+// updateMinutes moves part, which is l or l.Weighted, on to a minute, and recounts the minutes that are due. It
+// returns the start of its first hour, and whether the hours need a review.
+func (l *Ledger) updateMinutes(ctx context.Context, q query, part *Ledger, window time.Duration, to rollups.Minute) (from rollups.Minute, need reviewNeed) {
 	oldest := to - rollups.Minute(History/time.Minute)
 	fine := start(oldest, FineWindow)
 	fine -= fine % hour
-	from := min(start(oldest, window), fine)
-	if fine < l.Fine { // the previous owner's clock was ahead, and hourly slots cannot be split
-		l.Slots = l.Slots[:l.find(fine)]
+	from = min(start(oldest, window), fine)
+	if fine < part.Fine { // the previous owner's clock was ahead, and hourly slots cannot be split
+		part.Slots = part.Slots[:part.find(fine)]
 	}
-	l.age(from, fine)
-	all := l.To == 0 || from < l.From || to < l.To || to-l.Reviewed >= review
-	if all || l.HoursLack != "" {
-		l.HoursLack = recount(from, fine, hour)
+	all := to < part.To || to-part.Reviewed >= review
+	switch {
+	case part.To < fine: // the ledger is new, or the hours since its last update were never counted
+		part.From, all, need = fine, true, restart
+	case to < part.To, part.MinutesLack != "" && fine > part.Fine:
+		need = restart
+	case all, from < part.From, part.HoursLack != "":
+		need = due
 	}
+	part.age(from, fine)
 	since := fine
-	if !all && l.MinutesLack == "" {
+	if !all && part.MinutesLack == "" {
 		since = to - recent
 	}
-	l.MinutesLack = recount(since, to, 1)
-	if l.From, l.To = from, to; all {
-		l.Reviewed = to
+	part.MinutesLack = l.recount(ctx, q, since, to, 1)
+	if part.From, part.To = min(max(part.From, from), fine), to; all {
+		part.Reviewed = to
 	}
+	return from, need
+}
+
+// recount counts the slots of a time range again, and returns what is missing.
+func (l *Ledger) recount(ctx context.Context, q query, from, to rollups.Minute, step uint32) string {
+	counted, lacks, err := l.count(ctx, q, from, to, step)
+	switch {
+	case err != nil:
+		return err.Error()
+	case q.weighted:
+		l.enterWeighted(counted, from, to, lacks == "")
+	default:
+		l.enter(counted, from, to, lacks == "")
+	}
+	return lacks
 }
 
 // recounted is a slot as one answer has it.
