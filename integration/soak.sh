@@ -54,6 +54,8 @@ campaigns() {
     'CLEW_SIMULATION_ROUNDS=2000 go test -tags soak -count 1 -timeout 180m -v ./integration/simulation'
   $1 manifest 'the manifest on an unreliable store' \
     'CLEW_MANIFEST_ROUNDS=300 go test -count 1 -timeout 60m -v -run Model ./storage/manifest'
+  $1 atscale 'one tenant at a million and at ten million spans per second, on a virtual clock' \
+    'CLEW_ATSCALE=full go test -count 1 -timeout 120m -v ./integration/atscale ./cluster/ring'
   $1 deletion-matching 'deletions against brute force, and a query that matches ten million traces' \
     'CLEW_DELETION_ROUNDS=600 CLEW_DELETION_TRACES=10000000 go test -count 1 -timeout 60m -v -run "Oracle|ManyMatches" ./querier/deleter'
   $1 quorum 'quorum writes to unreliable ingesters' \

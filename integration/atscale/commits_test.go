@@ -13,10 +13,12 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 )
 
+const fewDays = 1.0 / 24
+
 // million returns the cluster for a million spans per second. The short tests start with few blocks, because the
 // time of a commit on the virtual clock does not depend on their number.
 func million() setup {
-	s := setup{spansPerSecond: 1e6, ingesters: 100, days: 0.25}
+	s := setup{spansPerSecond: 1e6, ingesters: 100, days: fewDays}
 	if full {
 		s.days = 14
 	}
@@ -29,6 +31,20 @@ func lasting(short, long time.Duration) time.Duration {
 		return long
 	}
 	return short
+}
+
+func needsFull(t *testing.T) {
+	t.Helper()
+	if !full {
+		t.Skip("needs CLEW_ATSCALE=full")
+	}
+}
+
+func skipIfShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("takes about a second")
+	}
 }
 
 // otherWriters are the commits that compete with those of the ingesters.
@@ -167,22 +183,21 @@ func testCommits(t *testing.T, s setup, d time.Duration) {
 }
 
 func TestCommitsKeepUp(t *testing.T) {
-	testCommits(t, million(), lasting(6*time.Minute, time.Hour))
+	testCommits(t, million(), lasting(4*time.Minute, time.Hour))
 }
 
 func TestCommitsAtTenMillion(t *testing.T) {
-	if !full {
-		t.Skip("needs CLEW_ATSCALE=full")
-	}
+	needsFull(t)
 	testCommits(t, setup{spansPerSecond: 10e6, ingesters: 100, days: 14}, 5*time.Minute)
 }
 
 // This shows that the simulation has the limit that forwarding removes.
 func TestCommitsWithoutForwardingFallBehind(t *testing.T) {
+	skipIfShort(t)
 	s := million()
-	s.days, s.earlier = 0.25, func(string) bool { return true }
+	s.days, s.earlier = fewDays, func(string) bool { return true }
 	simulate(t, s, func(w *world) {
-		w.commitFigures(lasting(2*time.Minute, 20*time.Minute))
+		w.commitFigures(lasting(time.Minute, 20*time.Minute))
 		if w.keepsUp(10*time.Second) == "" {
 			t.Error("the commits keep up")
 		}
@@ -192,10 +207,11 @@ func TestCommitsWithoutForwardingFallBehind(t *testing.T) {
 
 // During an upgrade or a downgrade, some ingesters write the manifest themselves.
 func TestCommitsInAMixedCluster(t *testing.T) {
+	skipIfShort(t)
 	s := million()
-	s.days, s.earlier = 0.25, func(name string) bool { return strings.HasPrefix(name, "ingester-") && name < "ingester-025" }
+	s.days, s.earlier = fewDays, func(name string) bool { return strings.HasPrefix(name, "ingester-") && name < "ingester-025" }
 	simulate(t, s, func(w *world) {
-		w.commitFigures(lasting(3*time.Minute, 20*time.Minute))
+		w.commitFigures(lasting(2*time.Minute, 20*time.Minute))
 		if why := w.keepsUp(4 * time.Minute); why != "" {
 			t.Error(why)
 		}
@@ -205,13 +221,14 @@ func TestCommitsInAMixedCluster(t *testing.T) {
 
 // The committer is killed at any point of its work, again and again.
 func TestCommittersDie(t *testing.T) {
+	skipIfShort(t)
 	s := million()
-	s.days = 0.25
+	s.days = fewDays
 	simulate(t, s, func(w *world) {
 		w.startIngesters()
 		w.run(warmUp)
 		w.ingest.commits.reset()
-		for range lasting(4*time.Minute, 20*time.Minute) / (30 * time.Second) {
+		for range lasting(2*time.Minute, 20*time.Minute) / (30 * time.Second) {
 			w.process(w.view.Load().Committers(string(big))[0].Name).kill()
 			w.run(25*time.Second + time.Duration(w.random(int64(10*time.Second))))
 		}

@@ -37,6 +37,8 @@ type setup struct {
 	// earlier reports whether a process runs a release that neither forwards manifest changes nor accepts them.
 	// It may be nil.
 	earlier func(name string) bool
+	// before, if not nil, runs before the manifest is written. It must end on the hour.
+	before func(w *world)
 }
 
 // world is one simulation. Its methods are safe for concurrent use.
@@ -68,6 +70,9 @@ func simulate(t *testing.T, s setup, run func(w *world)) {
 		defer cancel()
 		w.view.Store(ring.NewView(nil, nil))
 		w.onlook = must(manifest.Open(w.server.instantClient(), manifest.Options{Decoded: w.decoded}))
+		if s.before != nil {
+			s.before(w)
+		}
 		w.seed()
 		run(w)
 	})
