@@ -98,8 +98,10 @@ func (w *world) startOtherWriters() *otherWriters {
 	return o
 }
 
-// warmUp is the time in which every ingester has cut a block.
-const warmUp = 2 * time.Minute
+// warmUp returns the time in which nearly every ingester has added a block.
+func (w *world) warmUp() time.Duration {
+	return cutInterval(w.spansPerSecond/float64(w.ingesters)) + 30*time.Second
+}
 
 // commitFigures runs the ingesters and the other writers, and reports on their commits after the warm-up.
 func (w *world) commitFigures(d time.Duration) *otherWriters {
@@ -114,7 +116,7 @@ func (w *world) commitFigures(d time.Duration) *otherWriters {
 			}
 		}
 	})
-	w.run(warmUp)
+	w.run(w.warmUp())
 	w.report("first commits", "%s", &w.ingest.commits)
 	w.ingest.commits.reset()
 	w.server.resetTraffic()
@@ -188,7 +190,7 @@ func TestCommitsKeepUp(t *testing.T) {
 
 func TestCommitsAtTenMillion(t *testing.T) {
 	needsFull(t)
-	testCommits(t, setup{spansPerSecond: 10e6, ingesters: 100, days: 14}, 5*time.Minute)
+	testCommits(t, setup{spansPerSecond: 10e6, ingesters: 100, days: 14}, 3*time.Minute)
 }
 
 // This shows that the simulation has the limit that forwarding removes.
@@ -226,7 +228,7 @@ func TestCommittersDie(t *testing.T) {
 	s.days = fewDays
 	simulate(t, s, func(w *world) {
 		w.startIngesters()
-		w.run(warmUp)
+		w.run(w.warmUp())
 		w.ingest.commits.reset()
 		for range lasting(2*time.Minute, 20*time.Minute) / (30 * time.Second) {
 			w.process(w.view.Load().Committers(string(big))[0].Name).kill()

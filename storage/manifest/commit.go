@@ -32,6 +32,13 @@ func (c *change) isDone() bool {
 	}
 }
 
+func (c *change) onlyAdd() (add Add, ok bool) {
+	if len(c.ops) == 1 {
+		add, ok = c.ops[0].(Add)
+	}
+	return add, ok
+}
+
 func (c *change) apply(s *State) (*State, error) {
 	for _, op := range c.ops {
 		var err error
@@ -203,8 +210,19 @@ func (l *tenantManifest) save(ctx context.Context, next *State, old backend.Tag)
 // apply applies every change that is not refused. The result is valid only if s was the newest version at
 // the time needs or later.
 func apply(s *State, batch []*change) (next *State, needs time.Time) {
+	// An Add has copied s.Blocks, and nothing else has seen the copy. Further ones need not copy it again, which
+	// would take 8 MB each for a million blocks.
+	private := false
 	for _, c := range batch {
-		after, err := c.apply(s)
+		var after *State
+		var err error
+		if add, ok := c.onlyAdd(); ok {
+			after, err = add.apply(s, private)
+			private = private || err == nil && after != s
+		} else {
+			after, err = c.apply(s)
+			private = false
+		}
 		if (err != nil || after == s) && c.at.After(needs) {
 			needs = c.at
 		}

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -164,6 +165,34 @@ func TestOnlyBusyTenantsAreForwarded(t *testing.T) {
 		}
 		if addEvery(30*time.Second, 5); addEvery(30*time.Second, 20) > 0 {
 			t.Error("changes are still forwarded when the tenant is quiet again")
+		}
+	})
+}
+
+// The additions of a batch share one copy of the list of blocks, which must not be that of an earlier version.
+func TestBatchLeavesEarlierVersionsAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, rng := newPair(t).committer, rand.New(rand.NewPCG(5, 6))
+		s := fill(t, m, 3000)
+		for range 3 {
+			before, want := s, slices.Clone(s.Blocks)
+			var wg sync.WaitGroup
+			for n := range 20 {
+				var op manifest.Op = manifest.Add{Block: &manifest.Entry{ID: ulid.ULID{0, byte(rng.Uint32()), byte(n), byte(s.Version)}}, BegunAt: s.Version}
+				if n%7 == 3 {
+					op = manifest.Add{Block: want[n]} // changes nothing
+				}
+				wg.Go(func() {
+					if _, err := m.Commit(t.Context(), "x", op); err != nil {
+						t.Error(err)
+					}
+				})
+			}
+			wg.Wait()
+			s, _ = m.Read(t.Context(), "x", 0)
+			if !slices.Equal(before.Blocks, want) || len(s.Blocks) != len(want)+17 || s.Version > before.Version+2 {
+				t.Fatalf("version %d has changed, or version %d has %d blocks instead of %d", before.Version, s.Version, len(s.Blocks), len(want)+17)
+			}
 		}
 	})
 }

@@ -38,7 +38,10 @@ type Add struct {
 }
 
 // Apply implements Op.
-func (a Add) Apply(s *State) (*State, error) {
+func (a Add) Apply(s *State) (*State, error) { return a.apply(s, false) }
+
+// apply is Apply. With inPlace it may overwrite s.Blocks, unless it fails or changes nothing.
+func (a Add) apply(s *State, inPlace bool) (*State, error) {
 	if s.Block(a.Block.ID) != nil || s.WasRemoved(a.Block.ID) {
 		return s, nil
 	}
@@ -49,7 +52,7 @@ func (a Add) Apply(s *State) (*State, error) {
 		return nil, fmt.Errorf("add block %s: %w", a.Block.ID, err)
 	}
 	n := *s
-	n.Blocks = s.withBlock(a.Block)
+	n.Blocks = s.withBlock(a.Block, inPlace)
 	n.Coverage = cover(s.Coverage, a.Coverage, s.Version+1)
 	n.expireIdleStreams(a.Block.Committed)
 	return &n, nil

@@ -105,10 +105,14 @@ func (s *State) Block(id ulid.ULID) *Entry {
 	return s.Blocks[i]
 }
 
-// withBlock returns a copy of Blocks with e inserted.
-func (s *State) withBlock(e *Entry) []*Entry {
+// withBlock returns Blocks with e inserted. Unless inPlace is set it is a copy, with room for more.
+func (s *State) withBlock(e *Entry, inPlace bool) []*Entry {
+	blocks := s.Blocks
+	if !inPlace {
+		blocks = append(make([]*Entry, 0, len(blocks)+1+len(blocks)/1024), blocks...)
+	}
 	i, _ := s.index(e.ID)
-	return slices.Concat(s.Blocks[:i], []*Entry{e}, s.Blocks[i:])
+	return slices.Insert(blocks, i, e)
 }
 
 func find(list []Removed, id ulid.ULID) (int, bool) {
