@@ -9,3 +9,9 @@ func (m *Manifests) Shrink() {
 
 // Visit is Overlapping, and also returns how many entries it has looked at.
 func (s *State) Visit(from, to uint64) (found []int, visited int) { return s.overlapping(from, to) }
+
+// Request returns the request that forwards an operation.
+func Request(op Op) []byte {
+	b, _ := encodeChanges([]*change{{ops: []Op{op}}})
+	return b
+}

@@ -25,10 +25,11 @@ const (
 	busyVersions, busyWindow = 10, time.Minute
 	busyFailures             = 2
 
-	// After a write that took slowWrite, the committer pauses for committerPause after each write, during
-	// slowFor. Otherwise it would use every write that the store allows, and would starve the changes that
-	// are not forwarded, including all those of earlier releases.
-	slowWrite, slowFor = 800 * time.Millisecond, time.Minute
+	// A committer pauses after each write. Otherwise it would starve the changes that are not forwarded, including
+	// all those of earlier releases. The pause is pauseFactor times as long as the write.
+	// A write that takes slowWrite was probably throttled, and all pauses then take committerPause, for slowFor.
+	pauseFactor        = 4
+	slowWrite, slowFor = 500 * time.Millisecond, time.Minute
 	committerPause     = 2400 * time.Millisecond
 )
 
@@ -117,8 +118,12 @@ func (p *pacing) wrote(batch []*change, began time.Time) {
 	if now.Sub(began) >= slowWrite {
 		p.slowUntil = now.Add(slowFor)
 	}
-	if now.Before(p.committerUntil) && now.Before(p.slowUntil) {
+	switch {
+	case !now.Before(p.committerUntil):
+	case now.Before(p.slowUntil):
 		p.next = now.Add(committerPause)
+	default:
+		p.next = now.Add(pauseFactor * now.Sub(began))
 	}
 }
 

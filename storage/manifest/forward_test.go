@@ -19,9 +19,10 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// pair is a sender and its committer. Each request to the store takes a millisecond.
+// pair is a sender and its committer. Each request to the store takes a millisecond more than latency.
 type pair struct {
 	sender, committer *manifest.Manifests
+	latency           atomic.Int64
 	senderWrites      atomic.Int32
 	requests          [][]byte
 	// network carries a request. It calls deliver to have it committed.
@@ -31,7 +32,10 @@ type pair struct {
 func newPair(t *testing.T) *pair {
 	t.Helper()
 	p, store := &pair{network: func(deliver func() error) error { return deliver() }}, &backendtest.Memory{}
-	slow := func(_, _ string, do func() error) error { time.Sleep(time.Millisecond); return do() }
+	slow := func(_, _ string, do func() error) error {
+		time.Sleep(time.Millisecond + time.Duration(p.latency.Load()))
+		return do()
+	}
 	p.committer = open(t, store.Client(slow))
 	var err error
 	p.sender, err = manifest.Open(store.Client(func(op, key string, do func() error) error {
@@ -192,6 +196,31 @@ func TestBatchLeavesEarlierVersionsAlone(t *testing.T) {
 			s, _ = m.Read(t.Context(), "x", 0)
 			if !slices.Equal(before.Blocks, want) || len(s.Blocks) != len(want)+17 || s.Version > before.Version+2 {
 				t.Fatalf("version %d has changed, or version %d has %d blocks instead of %d", before.Version, s.Version, len(s.Blocks), len(want)+17)
+			}
+		}
+	})
+}
+
+// On a store without a rate limit, a committer that always has work still lets others write.
+func TestCommitterLeavesGaps(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPair(t)
+		p.latency.Store(int64(100 * time.Millisecond))
+		p.makeBusy(t)
+		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+		var wg sync.WaitGroup
+		defer wg.Wait()
+		defer stop()
+		wg.Go(func() {
+			for ; ctx.Err() == nil; time.Sleep(40 * time.Millisecond) {
+				request := manifest.Request(manifest.Add{Block: &manifest.Entry{ID: ulid.Make()}})
+				wg.Go(func() { _ = p.committer.CommitForwarded(ctx, "x", request) }) // fails when ctx ends
+			}
+		})
+		for range 5 {
+			time.Sleep(time.Second)
+			if _, err := p.sender.Commit(ctx, "x", manifest.AddPin{Name: ulid.Make().String()}); err != nil {
+				t.Fatal(err)
 			}
 		}
 	})
