@@ -11,7 +11,9 @@ import (
 	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/crossblock/segments"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
+	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -30,6 +32,10 @@ type Finder struct {
 	sourceOf  []int32           // by the index's number of a part; -1 if it is not in the manifest
 	indexed   storage.Bitmap    // by source
 	unindexed *occurrences      // split traces that an unindexed source has; nil before FindAll
+
+	segments    *segments.Index   // the trace index of a very large tenant; nil if there is none
+	lacking     []*manifest.Entry // the blocks that segments does not cover
+	suspectsAll bool              // see SuspectAll
 
 	digestsOnce sync.Once
 	digests     map[int32]cache.Digest
@@ -53,8 +59,13 @@ func (f *Finder) FindAll(ctx context.Context) error {
 	if f.unindexed != nil {
 		return nil
 	}
-	if !f.HasIndex(ctx) {
-		if err := f.compareBlocks(ctx); err != nil {
+	if !f.loadIndex(ctx) {
+		loaded, err := f.loadSegments(ctx)
+		if !loaded && err == nil {
+			f.segments = nil // it lacks some of the blocks that are indexed from now on
+			err = f.compareBlocks(ctx)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -64,7 +75,7 @@ func (f *Finder) FindAll(ctx context.Context) error {
 // Has reports whether a trace may be split. It looks only at the bits in mask, so that it gives
 // the same answer after more blocks were indexed. It is safe for concurrent use.
 func (f *Finder) Has(hash uint64) bool {
-	return f.index.Several(hash) || f.unindexed.hasLike(hash, f.mask)
+	return f.suspectsAll || f.index.Several(hash) || f.unindexed.hasLike(hash, f.mask)
 }
 
 // EachSource calls yield for each source that is known to have a split trace, possibly twice.
@@ -134,17 +145,25 @@ func (f *Finder) use(x index, mask uint64) {
 	}
 }
 
-// HasIndex reports whether an index is available without comparing all blocks, and loads it.
+// HasIndex reports whether FindAll can do without comparing all blocks.
 func (f *Finder) HasIndex(ctx context.Context) bool {
+	return f.loadIndex(ctx) || f.segmentsFit()
+}
+
+// loadIndex looks for the tenant's indexes, and reports whether one has all split traces in memory.
+func (f *Finder) loadIndex(ctx context.Context) bool {
 	if f.asked {
 		return f.index != nil
 	}
 	f.asked = true
+	ctx, cancel := memory.WithHalfTheTime(ctx)
+	defer cancel()
+	if f.readSegments(ctx); f.segments != nil {
+		return false
+	}
 	if o, ok := cachedOverlaps.Get(f.s.Cache, f.overlapKey()); ok {
 		f.use(o, allBits)
 	} else if from := f.traceIndexes(); from != nil {
-		ctx, cancel := memory.WithHalfTheTime(ctx)
-		defer cancel()
 		if t := from.TraceIndex(ctx, f.s.Tenant); t != nil && f.coversMost(t) {
 			f.table = t
 			f.use(t, traceindex.Mask)
@@ -190,7 +209,9 @@ func (f *Finder) coversMost(t *traceindex.Table) bool {
 // findInTable calls yield for each indexed source that may have one of some traces, given by
 // their sorted hashes. ok is false if there is no trace index, or if it can no longer be read.
 func (f *Finder) findInTable(ctx context.Context, hashes []uint64, yield func(hash uint64, source int32)) (ok bool, err error) {
-	if f.table == nil {
+	if f.segments != nil {
+		return f.findInSegments(ctx, hashes, yield)
+	} else if f.table == nil {
 		return false, nil
 	}
 	reading, cancel := memory.WithHalfTheTime(ctx)

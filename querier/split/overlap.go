@@ -2,7 +2,6 @@ package split
 
 import (
 	"context"
-	"sync"
 
 	"github.com/oklog/ulid/v2"
 
@@ -64,6 +63,10 @@ const IDsPerPass = 4 << 20
 // compareBlocks builds the index by comparing the trace IDs of all blocks.
 func (f *Finder) compareBlocks(ctx context.Context) error {
 	s := f.s
+	if o, ok := cachedOverlaps.Get(s.Cache, f.overlapKey()); ok {
+		f.use(o, allBits)
+		return nil
+	}
 	s.AddBlocks(nil)
 	o := &overlap{numbers: map[duplicates.Key]int32{}}
 	var blocks []int32
@@ -102,8 +105,7 @@ func (f *Finder) compareBlocks(ctx context.Context) error {
 	if err := sortOccurrences(ctx, all); err != nil {
 		return err
 	}
-	o.traces = newOccurrences(all)
-	o.overlaps = sync.OnceValue(func() []traceindex.Overlap { return traceindex.OverlapsOf(o.traces.each) })
+	o.setTraces(all)
 	if s.Failures() == 0 {
 		cachedOverlaps.Put(s.Cache, f.overlapKey(), o)
 	}

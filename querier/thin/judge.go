@@ -18,6 +18,7 @@ import (
 
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
@@ -36,6 +37,10 @@ type Judge struct {
 	budget *memory.Budget
 	tenant tenant.ID
 	last   *snapshot.Env // its cache serves the next run on the same manifest
+
+	// What Select has found, for LostEdges.
+	focus  *split.Focus // the traces of the blocks that it has judged
+	linked bool         // span links may connect them with other traces
 }
 
 const (

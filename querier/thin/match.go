@@ -60,6 +60,7 @@ type splitTrace struct {
 // matcher evaluates the queries of a policy on whole traces.
 type matcher struct {
 	set      *view.Set
+	focus    *split.Focus
 	policy   *retention.Policy
 	queries  []string
 	programs []*engine.Program
@@ -71,8 +72,8 @@ type matcher struct {
 	split  map[trace.ID]*splitTrace
 }
 
-func newMatcher(ctx context.Context, s *view.Set, policy *retention.Policy) (*matcher, error) {
-	m := &matcher{set: s, policy: policy, queries: policy.Queries(), fateOf: map[string]int32{}, split: map[trace.ID]*splitTrace{}}
+func newMatcher(s *view.Set, policy *retention.Policy) (*matcher, error) {
+	m := &matcher{set: s, focus: new(split.Focus), policy: policy, queries: policy.Queries(), fateOf: map[string]int32{}, split: map[trace.ID]*splitTrace{}}
 	for _, text := range m.queries {
 		var p *engine.Program
 		q, err := traceql.Parse(text)
@@ -84,11 +85,19 @@ func newMatcher(ctx context.Context, s *view.Set, policy *retention.Policy) (*ma
 		}
 		m.programs = append(m.programs, p)
 	}
-	_, err := s.AllParts(ctx)
-	return m, err
+	return m, nil
 }
 
-// match reads a block, and the other fragments of its traces.
+// prepare finds the other fragments of the traces of some blocks.
+func (m *matcher) prepare(ctx context.Context, blocks []*manifest.Entry) error {
+	err := m.set.Split.Focus(ctx, m.focus, blocks)
+	if err == nil {
+		_, err = m.set.AllParts(ctx)
+	}
+	return err
+}
+
+// match reads a prepared block, and the other fragments of its traces.
 func (m *matcher) match(ctx context.Context, e *manifest.Entry) (*matched, error) {
 	s, out := m.set, &matched{Entry: e}
 	var candidates []split.Trace

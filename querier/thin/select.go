@@ -27,12 +27,14 @@ type selector struct {
 	retention.Job
 	blocks []*matched
 	inJob  map[*manifest.Entry]bool
+	// cutsTraces is true if a fragment is removed while another block keeps a fragment of its trace.
+	cutsTraces bool
 }
 
 // Select implements retention.Judge.
 func (j *Judge) Select(ctx context.Context, state *manifest.State, job retention.Job) (out *retention.Selection, err error) {
 	err = j.run(ctx, state, func(ctx context.Context, set *view.Set) error {
-		m, err := newMatcher(ctx, set, job.Policy)
+		m, err := newMatcher(set, job.Policy)
 		if err != nil {
 			return err
 		}
@@ -40,8 +42,13 @@ func (j *Judge) Select(ctx context.Context, state *manifest.State, job retention
 		if err := s.matchAll(ctx); err != nil {
 			return err
 		}
-		out = s.decide()
-		return s.countRemoved(ctx, out)
+		out, j.focus = s.decide(), m.focus
+		if err := s.countRemoved(ctx, out); err != nil || len(out.Inputs) == 0 {
+			return err
+		}
+		j.linked, err = s.nearLinks(ctx, out.Inputs)
+		out.Independent = !j.linked && !s.cutsTraces
+		return err
 	})
 	return out, err
 }
@@ -54,7 +61,13 @@ func (s *selector) matchAll(ctx context.Context) error {
 	for _, e := range s.Blocks {
 		take(e)
 	}
-	for n := 0; n < len(queue); n++ {
+	for n, prepared := 0, 0; n < len(queue); n++ {
+		if n == prepared {
+			if err := s.prepare(ctx, queue[n:]); err != nil {
+				return err
+			}
+			prepared = len(queue)
+		}
 		b, err := s.match(ctx, queue[n])
 		if err != nil {
 			return err
@@ -62,7 +75,7 @@ func (s *selector) matchAll(ctx context.Context) error {
 		s.blocks = append(s.blocks, b)
 		for f := range b.fragments {
 			t := s.split[f.id]
-			if t == nil || newest(t.blocks).After(hour) {
+			if t == nil || s.Alone || newest(t.blocks).After(hour) {
 				continue
 			}
 			if keep, _ := s.fates[f.fate].Of(retention.Position(&f.id)); keep > s.Now.Sub(newest(t.blocks)) {
@@ -99,6 +112,7 @@ type lane struct {
 type verdict struct {
 	lane
 	remove bool
+	cuts   bool          // other fragments of the trace may stay
 	until  time.Duration // the age of its block at which it must be judged again
 	rule   uint32
 }
@@ -109,8 +123,10 @@ func (s *selector) verdictOf(e *manifest.Entry, f *fragment) verdict {
 	keep, rule := fate.Of(position)
 	v := verdict{lane: lane{hour: retention.HourOf(e).Unix(), share: e.Share(), weight: e.Weight()}, rule: rule}
 	switch {
-	case own-retention.MaxWait >= keep, age >= keep && !slices.ContainsFunc(holders, func(e *manifest.Entry) bool { return !s.inJob[e] }):
+	case age >= keep && !slices.ContainsFunc(holders, func(e *manifest.Entry) bool { return !s.inJob[e] }):
 		v.remove = true
+	case own-retention.MaxWait >= keep:
+		v.remove, v.cuts = true, true
 	case age >= keep: // the thinning of a younger block will take this one along
 		v.waiting, v.until = true, own+time.Hour
 	default:
@@ -147,6 +163,7 @@ func (s *selector) decide() *retention.Selection {
 		for f := range b.fragments {
 			v := s.verdictOf(b.Entry, f)
 			if v.remove {
+				s.cutsTraces = s.cutsTraces || v.cuts
 				f.fate = removed
 				continue
 			}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/blocklist"
@@ -41,13 +42,23 @@ type Outcome struct {
 func Try(ctx context.Context, list *blocklist.List, id tenant.ID, state *manifest.State, job retention.Job) (out map[uint32]Outcome, err error) {
 	j := &Judge{blocks: list, tenant: id}
 	err = j.run(ctx, state, func(ctx context.Context, s *view.Set) error {
-		m, err := newMatcher(ctx, s, job.Policy)
+		m, err := newMatcher(s, job.Policy)
 		if err != nil {
 			return err
 		}
 		out = map[uint32]Outcome{}
 		starts := startMinutes{}
-		for _, e := range job.Blocks {
+		prepared := 0
+		for n, e := range job.Blocks {
+			if n == prepared {
+				for traces := uint64(0); prepared < len(job.Blocks) && prepared-n < maxBlocks && traces < maxTraces; prepared++ {
+					traces += job.Blocks[prepared].Traces()
+				}
+				m.focus = new(split.Focus)
+				if err := m.prepare(ctx, job.Blocks[n:prepared]); err != nil {
+					return err
+				}
+			}
 			if m.observe = nil; e.Thinning == nil {
 				m.observe = starts.add
 			}

@@ -60,7 +60,7 @@ func Classify(key string) (class Class, mutable bool) {
 	case kind == "manifest" && depth == 3:
 		return Manifest, path[2] == "root"
 	case kind == "traces" && depth == 3, kind == "corrections" && depth == 3:
-		return Index, path[2] == "root"
+		return Index, strings.HasSuffix(path[2], "root") || strings.HasPrefix(path[2], "copies.")
 	case kind == "copies" && depth == 2:
 		return Index, true
 	case kind == "deletions" && depth >= 3:

@@ -16,13 +16,16 @@ import (
 type Thin struct {
 	Replace
 	Before *State
+	// Independent says that the rollups depend on the inputs alone: no span link is near them, and each removed
+	// trace is removed whole. Other thinnings may then have been committed since.
+	Independent bool
 }
 
 // Apply implements Op.
 func (t Thin) Apply(s *State) (*State, error) {
 	if !t.done(s) {
 		isNew := func(e *Entry) bool { return e.RollupsOnly() && t.Before.Block(e.ID) == nil }
-		if s.LastTombstone != t.Before.LastTombstone || slices.ContainsFunc(s.Blocks, isNew) {
+		if s.LastTombstone != t.Before.LastTombstone || !t.Independent && slices.ContainsFunc(s.Blocks, isNew) {
 			return nil, fmt.Errorf("thinning %s: %w: other traces were removed meanwhile", t.Job, ErrRefused)
 		}
 	}

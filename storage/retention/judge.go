@@ -20,7 +20,7 @@ type Judge interface {
 	// Select decides what becomes of each trace of some blocks.
 	Select(ctx context.Context, s *manifest.State, j Job) (*Selection, error)
 	// LostEdges returns the edges of the service graph that one manifest has and another lacks, in the view
-	// rollups.Finest.
+	// rollups.Finest. The two differ by the outcome of the last call of Select.
 	LostEdges(ctx context.Context, before, after *manifest.State) (rollups.Packed, error)
 }
 
@@ -69,6 +69,10 @@ type Job struct {
 	// Blocks are due, and have the same HourOf. Select adds blocks that are not younger if they have parts
 	// of the traces that end.
 	Blocks []*manifest.Entry
+	// Alone forbids Select to add blocks, because other compactors are thinning them.
+	Alone bool
+	// HasLinks remembers, from one job to the next, which blocks have span links. It may be nil.
+	HasLinks map[ulid.ULID]bool
 }
 
 // Selection is what a thinning must do.
@@ -80,6 +84,8 @@ type Selection struct {
 	Unchanged manifest.Judge
 	// Removed has counted the operations of the spans that are in no output, apart from deleted ones.
 	Removed *rollups.Builder
+	// Independent is true if no thinning of other blocks can change the result. See manifest.Thin.
+	Independent bool
 }
 
 // Output is a set of traces that have the same age and weight.

@@ -40,8 +40,8 @@ const (
 )
 
 // MinTraces is the number of traces up to which a tenant has no use for the index, so that nobody needs to
-// look for it.
-const MinTraces = 4 << 20
+// look for it. Only tests change it.
+var MinTraces uint64 = 4 << 20
 
 // Possible reports whether a tenant with some blocks may have an index.
 func Possible(blocks []*manifest.Entry) bool {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/oklog/ulid/v2"
@@ -150,7 +151,8 @@ func DeleteOrphans(ctx context.Context, store backend.Store, id tenant.ID, befor
 	named := append(r.objects(id, r.data, r.before), Prefix(id)+rootObject)
 	var left []string
 	err = store.List(ctx, Prefix(id), func(o backend.Object) error {
-		if o.Modified.Before(before) && !slices.Contains(named, o.Key) {
+		// Objects with a dot in their names belong to packages segments and duplicates.
+		if o.Modified.Before(before) && !strings.Contains(o.Key[len(Prefix(id)):], ".") && !slices.Contains(named, o.Key) {
 			left = append(left, o.Key)
 		}
 		return nil
