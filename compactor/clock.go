@@ -3,7 +3,6 @@ package compactor
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/oklog/ulid/v2"
@@ -18,6 +17,9 @@ const clockObject = "~clock"
 
 // maxSkew is the largest difference between the clocks that does not mean that one has jumped.
 const maxSkew = time.Minute
+
+// justWritten is the age up to which the write of another compactor tells the time.
+const justWritten = 5 * time.Second
 
 // resyncInterval is how often the store's clock is read.
 var resyncInterval = func() time.Duration {
@@ -34,7 +36,7 @@ type storeClock struct {
 	store     backend.Store
 	monotonic func() time.Time // the local clock
 
-	mu                    sync.Mutex
+	mu                    lock
 	syncedAt, agreedSince time.Time // local times: the last sync, and since when both clocks agree
 	storeTime             time.Time // the store's time at the last sync
 }
@@ -42,8 +44,7 @@ type storeClock struct {
 // now returns the store's time. settled reports whether that time has agreed with the local clock for a
 // while, so that a wrong clock that is about to be corrected does not expire data.
 func (c *storeClock) now(ctx context.Context) (now time.Time, settled bool, err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	defer c.mu.hold()()
 	if c.syncedAt.IsZero() || c.monotonic().Sub(c.syncedAt) >= resyncInterval {
 		if err := c.sync(ctx); err != nil && c.syncedAt.IsZero() { // after the first sync, the local clock bridges failures
 			return time.Time{}, false, fmt.Errorf("read the store's clock: %w", err)
@@ -58,11 +59,12 @@ func newJob(now time.Time) ulid.ULID {
 }
 
 func (c *storeClock) sync(ctx context.Context) error {
-	if err := c.store.Put(ctx, clockObject, nil); err != nil {
-		return err
-	}
+	refused := c.store.Put(ctx, clockObject, nil)
 	o, err := c.store.Stat(ctx, clockObject)
-	if err != nil {
+	// Some stores accept one write a second to a key. What another compactor has just written serves as well.
+	if refused != nil && (err != nil || time.Since(o.Modified).Abs() > justWritten) {
+		return refused
+	} else if err != nil {
 		return err
 	}
 	now := c.monotonic()

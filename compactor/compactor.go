@@ -56,6 +56,7 @@ type Options struct {
 	Rules func(tenant.ID) *derived.Rules
 	// Purge lets the compactor finish deletions. If it is nil, it only rewrites blocks for their tombstones.
 	Purge      *PurgeOptions
+	Model      Model                 // nil except in simulations
 	Logger     *slog.Logger          // may be nil
 	Registerer prometheus.Registerer // may be nil
 }
@@ -77,6 +78,8 @@ type Compactor struct {
 	now           func() time.Time // the local monotonic clock; tests replace it
 	// started is when the compactor was created. No other process was writing to a local store then.
 	started time.Time
+	// A tenant is large from largeBytes on, and its trace index is segmented above segmentedTraces. Tests lower them.
+	largeBytes, segmentedTraces uint64
 
 	disk      diskState
 	rulesFile *retentionfile.Reloader
@@ -115,6 +118,11 @@ type tenantState struct {
 	excluded     map[ulid.ULID]*exclusion    // blocks that are excluded from merges
 	removed      map[ulid.ULID]*removedBlock // blocks that were removed from the manifest
 	traceIndex   traceIndexState
+	segments     segmentsState
+	hourly       hourlyState        // used only by mergeNext, without mu
+	large        bool               // see checkLarge
+	checks       stall              // see checksHaveStalled
+	hasLinks     map[ulid.ULID]bool // see retention.Job; used only by mergeNext, without mu
 	size         sizeState
 	policy       policyState
 	neverThinned map[ulid.ULID]bool      // see restoreThinning; used only by mergeNext, without mu
@@ -150,6 +158,7 @@ func New(manifests *manifest.Manifests, store backend.Store, cfg Config, o Optio
 		o.Rules = func(tenant.ID) *derived.Rules { return nil }
 	}
 	c := &Compactor{cfg: cfg, store: store, manifests: manifests, opts: o, log: o.Logger, now: time.Now, started: time.Now(), tenants: map[tenant.ID]*tenantState{}}
+	c.largeBytes, c.segmentedTraces = largeBlocks*uint64(cfg.BlockBytes), segmentedTraces
 	c.compared, c.corrected = map[tenant.ID]map[ulid.ULID]bool{}, map[tenant.ID]*correctedBlocks{}
 	c.working, c.indexing, c.mergesDue = make(lock, 1), make(lock, 1), make(chan struct{}, 1)
 	c.tombstones, c.purges = cache.New(int64(memory.Fit(tombstoneCacheBytes)), nil), map[tenant.ID]*tenantPurge{}
@@ -163,7 +172,7 @@ func New(manifests *manifest.Manifests, store backend.Store, cfg Config, o Optio
 	if c.reads = store; o.Busy != nil {
 		c.reads = &yieldingStore{Store: store, busy: o.Busy}
 	}
-	c.clock = storeClock{store: store, monotonic: func() time.Time { return c.now() }}
+	c.clock = storeClock{mu: make(lock, 1), store: store, monotonic: func() time.Time { return c.now() }}
 	c.m = newMetrics(o.Registerer, c)
 	return c, nil
 }
@@ -262,7 +271,7 @@ func eachTenant(ctx context.Context, ids []tenant.ID, fn func(tenant.ID) error) 
 func (c *Compactor) state(id tenant.ID) *tenantState {
 	w := c.tenants[id]
 	if w == nil {
-		w = &tenantState{changed: c.now(), excluded: map[ulid.ULID]*exclusion{}, removed: map[ulid.ULID]*removedBlock{}, medians: map[ulid.ULID]time.Time{}}
+		w = &tenantState{changed: c.now(), policy: policyState{mu: make(lock, 1)}, excluded: map[ulid.ULID]*exclusion{}, removed: map[ulid.ULID]*removedBlock{}, medians: map[ulid.ULID]time.Time{}}
 		c.tenants[id] = w
 	}
 	return w

@@ -89,8 +89,10 @@ func (c *Compactor) correctAll(ctx context.Context) error {
 
 func (c *Compactor) correct(ctx context.Context, id tenant.ID, s *manifest.State, known *correctedBlocks) (err error) {
 	var due []ulid.ULID
+	x := c.segmentsOf(id)
+	possible := x == nil || x.FitsInMemory() // edge deltas need all split traces at once
 	for _, e := range s.Blocks {
-		if c.cfg.CorrectionsInterval > 0 && corrections.Due(e, c.now()) {
+		if possible && c.cfg.CorrectionsInterval > 0 && corrections.Due(e, c.now()) {
 			due = append(due, e.ID)
 		}
 	}

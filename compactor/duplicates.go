@@ -59,7 +59,7 @@ func (c *Compactor) compareAll(ctx context.Context) error {
 			return nil
 		}
 		s, err := c.readManifest(ctx, id)
-		if err != nil || !duplicates.Outdated(s.Blocks, func(b ulid.ULID) bool { return c.compared[id][b] }) {
+		if err != nil || c.mayBeSegmented(id, s) || !duplicates.Outdated(s.Blocks, func(b ulid.ULID) bool { return c.compared[id][b] }) {
 			return err
 		}
 		return c.compare(ctx, id, s, left)
@@ -67,24 +67,7 @@ func (c *Compactor) compareAll(ctx context.Context) error {
 }
 
 func (c *Compactor) compare(ctx context.Context, id tenant.ID, s *manifest.State, most time.Duration) error {
-	cache, budget, err := readingMemory()
-	if err != nil {
-		return err
-	}
-	defer cache.Close()
-	ctx, leave, err := budget.Enter(ctx, id)
-	if err != nil {
-		return err
-	}
-	defer leave()
-	u := duplicates.Update{Store: c.store, Tenant: id, List: s.Blocks, Time: most, Open: func(e *manifest.Entry) (*block.Block, error) {
-		if int(e.MinReader) > block.FormatVersion() {
-			return nil, block.ErrNewer
-		}
-		return block.Open(ctx, backend.BlockObjects(c.reads, id, e.ID), e.Meta(id), cache)
-	}}
-	began := time.Now()
-	done, err := u.Run(ctx)
+	done, err := c.compareBlocks(ctx, id, duplicates.TableKey(id), s.Blocks, most)
 	if err != nil {
 		return err
 	}
@@ -92,8 +75,36 @@ func (c *Compactor) compare(ctx context.Context, id tenant.ID, s *manifest.State
 	for _, e := range s.Blocks {
 		c.compared[id][e.ID] = done.Table.Has(e.ID) || done.Full // if the index is full, a retry would not add the block
 	}
+	return nil
+}
+
+// compareBlocks updates the duplicate index with some key for a list of blocks.
+func (c *Compactor) compareBlocks(ctx context.Context, id tenant.ID, key string, list []*manifest.Entry, most time.Duration) (done duplicates.Updated, err error) {
+	cache, budget, err := readingMemory()
+	if err != nil {
+		return done, err
+	}
+	defer cache.Close()
+	ctx, leave, err := budget.Enter(ctx, id)
+	if err != nil {
+		return done, err
+	}
+	defer leave()
+	u := duplicates.Update{Store: c.store, Tenant: id, Key: key, List: list, Time: most, Open: func(e *manifest.Entry) (*block.Block, error) {
+		if int(e.MinReader) > block.FormatVersion() {
+			return nil, block.ErrNewer
+		}
+		return block.Open(ctx, backend.BlockObjects(c.reads, id, e.ID), e.Meta(id), cache)
+	}}
+	if c.opts.Model != nil {
+		u.Model = c.opts.Model.Compare
+	}
+	began := time.Now()
+	if done, err = u.Run(ctx); err != nil {
+		return done, err
+	}
 	c.m.compared.Add(float64(done.Blocks))
 	c.m.leftOpen.Add(float64(done.LeftOpen))
-	c.log.Debug("updated the duplicate index", "tenant", id, "blocks", done.Blocks, "pairs_left_open", done.LeftOpen, "full", done.Full, "took", time.Since(began))
-	return nil
+	c.log.Debug("updated the duplicate index", "tenant", id, "object", key, "blocks", done.Blocks, "pairs_left_open", done.LeftOpen, "full", done.Full, "took", time.Since(began))
+	return done, nil
 }

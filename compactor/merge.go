@@ -60,9 +60,9 @@ func (c *Compactor) mergeNext(ctx context.Context, id tenant.ID) (bool, error) {
 		return false, err
 	}
 	excluded, damaged := c.excludedBlocks(id, s)
-	limits := Limits{Now: now, Retention: orZero(policy.Shortest()), BlockBytes: c.blockBytes(id), Exclude: excluded, MedianStart: c.medianStarts(ctx, id, s)}
-	jobs := Plan(s, limits)
-	debt := jobs
+	limits := Limits{Now: now, Retention: orZero(policy.Shortest()), BlockBytes: c.blockBytes(id), Exclude: excluded, Shared: c.checkLarge(id, s), MedianStart: c.medianStarts(ctx, id, s)}
+	planned := Plan(s, limits)
+	debt := planned
 	if len(excluded) > len(damaged) { // failed merges that will be retried also count as debt
 		limits.Exclude = damaged
 		debt = Plan(s, limits)
@@ -76,13 +76,16 @@ func (c *Compactor) mergeNext(ctx context.Context, id tenant.ID) (bool, error) {
 	}
 	c.setDebt(id, debt)
 	c.setOutdated(id, len(outdated))
-	jobs, more, err := c.withRewrites(ctx, id, s, jobs)
+	jobs, more, err := c.withRewrites(ctx, id, s, planned, now)
 	if more || err != nil {
 		return more, err
 	}
-	if c.owns(id) && len(jobs) == 0 {
+	if len(jobs) == 0 && (limits.Shared || c.owns(id) && !anyReady(s, planned)) {
 		limits.Exclude = excluded
 		j, more, err := c.nextForRules(ctx, id, s, policy, limits, settled)
+		if j == nil && !more && err == nil {
+			more, err = c.compareNextHour(ctx, id, s, planned, now)
+		}
 		if j == nil && !more && err == nil {
 			j = c.nextUpgrade(outdated, excluded)
 		}
@@ -91,7 +94,6 @@ func (c *Compactor) mergeNext(ctx context.Context, id tenant.ID) (bool, error) {
 		}
 		jobs = []Job{*j}
 	}
-	jobs = c.ownJobs(id, jobs)
 	if len(jobs) == 0 {
 		return false, nil
 	}

@@ -20,6 +20,9 @@ const (
 	// If some peers do not notify the compactor, it polls the manifests that have not changed for
 	// quietAfter at a total rate of one per pollPerTenant.
 	pollPerTenant, quietAfter = 30 * time.Second, 5 * time.Minute
+	// largeManifestAge is how long a changed manifest of a large tenant is used. It must be well below
+	// commitGrace, so that all compactors plan the same merges.
+	largeManifestAge = 5 * time.Second
 	// activeFor is how long every sweep includes a tenant after its manifest has changed. The writer may
 	// have left objects behind, and by the end of this time they are old enough to delete.
 	activeFor = orphanAge + 8*time.Hour
@@ -43,7 +46,9 @@ func (c *Compactor) allPeersNotify() bool {
 // has been unchanged.
 func (c *Compactor) maxManifestAge(id tenant.ID) time.Duration {
 	notified, least := c.allPeersNotify(), c.cfg.Interval
-	if !c.owns(id) {
+	if c.isLarge(id) {
+		least = min(least, largeManifestAge)
+	} else if !c.owns(id) {
 		least *= pollFactor
 	}
 	c.mu.Lock()
@@ -72,7 +77,9 @@ func (c *Compactor) sweepLongestUnswept(ctx context.Context) error {
 	var id tenant.ID
 	c.mu.Lock()
 	for t, w := range c.tenants {
-		if (next == nil || w.lastSweep.Before(next.lastSweep)) && c.owns(t) {
+		// Listing a large tenant takes minutes, so it is left to the regular sweep while that includes it.
+		regular := (w.large || w.segments.index != nil) && !w.lastSweep.IsZero() && time.Since(w.lastActivity) < activeFor
+		if (next == nil || w.lastSweep.Before(next.lastSweep)) && !regular && c.owns(t) {
 			next, id = w, t
 		}
 	}

@@ -31,6 +31,7 @@ type Limits struct {
 	Retention  time.Duration      // 0 means forever
 	BlockBytes uint64             // size of a full output block
 	Exclude    map[ulid.ULID]bool // blocks that must not be merged
+	Shared     bool               // several compactors run the merges (plan_shared.go)
 	// MedianStart returns the median start time of a block's spans, if it is known. It may be nil.
 	MedianStart func(*manifest.Entry) (time.Time, bool)
 }
@@ -108,7 +109,9 @@ type planner struct {
 // smallBytes is the size from which a block is no longer merged with blocks of other periods.
 func (p *planner) smallBytes() uint64 { return p.BlockBytes / 4 }
 
-func (p *planner) small(e *manifest.Entry) bool { return e.Bytes() < p.smallBytes() }
+func (p *planner) small(e *manifest.Entry) bool {
+	return e.DataBytes < p.smallBytes() && e.Bytes() < p.smallBytes()
+}
 
 // allSmall reports whether the total size of the blocks is small.
 func (p *planner) allSmall(in []*manifest.Entry) bool {
@@ -162,6 +165,10 @@ func below(in []*manifest.Entry, level uint8) (out []*manifest.Entry) {
 // hour plans the merges of one hour: of all its blocks if the hour is over, and otherwise of its level-0
 // blocks if there are enough.
 func (p *planner) hour(in []*manifest.Entry, level uint8, over bool) {
+	if p.Shared {
+		p.sharedHour(in, over)
+		return
+	}
 	if !over {
 		if in, level = below(in, 1), 1; len(in) < youngInputs {
 			return

@@ -3,7 +3,6 @@ package compactor
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/clewtrace/clew/storage/manifest"
@@ -20,7 +19,7 @@ const warnOfRulesEvery = time.Hour
 
 // policyState is what the owner of a tenant knows of its rules.
 type policyState struct {
-	mu      sync.Mutex         // held while the history is read or written; it guards warned
+	mu      lock               // held while the history is read or written; it guards warned
 	history *retention.History // as in the store, or nil if it must be read; Compactor.mu guards it
 	warned  time.Time
 }
@@ -60,8 +59,7 @@ func (c *Compactor) policy(ctx context.Context, id tenant.ID, s *manifest.State,
 	c.mu.Lock()
 	w := &c.state(id).policy
 	c.mu.Unlock()
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	defer w.mu.hold()()
 	var h *retention.History
 	var err error
 	if c.owns(id) && len(s.Blocks) > 0 {

@@ -110,7 +110,7 @@ func (c *Compactor) purgeTenant(ctx context.Context, id tenant.ID) error {
 	if err != nil {
 		return err
 	}
-	if c.purges[id].isNew(s) && slices.ContainsFunc(s.Blocks, func(e *manifest.Entry) bool { return isUnchecked(s, e) }) {
+	if c.purges[id].isNew(s) && !c.isLarge(id) && slices.ContainsFunc(s.Blocks, func(e *manifest.Entry) bool { return isUnchecked(s, e) }) {
 		c.wakeMerges()
 	}
 	p := c.purges[id]
@@ -137,6 +137,7 @@ func (c *Compactor) startRound(ctx context.Context, id tenant.ID, s *manifest.St
 	c.state(id).found = nil
 	c.mu.Unlock()
 	live := make(map[ulid.ULID]bool, len(s.Tombstones))
+	large := c.isLarge(id) // other compactors find late spans too, and only the record shows that
 	r := &round{c: c, tenant: id, name: ulid.Make().String()}
 	var errs []error
 	for i := range s.Tombstones {
@@ -147,7 +148,7 @@ func (c *Compactor) startRound(ctx context.Context, id tenant.ID, s *manifest.St
 			p.deletions[t.ID] = d
 		}
 		d.settled = d.settled && !found[t.ID]
-		if d.settled || d.inRound || c.now().Before(d.next) || len(r.deletions) == maxRoundRecords {
+		if d.settled && !large || d.inRound || c.now().Before(d.next) || len(r.deletions) == maxRoundRecords {
 			continue
 		}
 		record, err := deletion.Get(ctx, c.store, id, t.ID)
@@ -231,6 +232,13 @@ func (c *Compactor) AwaitMerge(ctx context.Context, id tenant.ID, r *deletion.Re
 
 // lock is a mutex whose waiters are served in order and can give up.
 type lock chan struct{}
+
+// hold takes the lock, and returns the function that releases it. Unlike a sync.Mutex, it lets a virtual clock
+// advance while the holder waits for the store.
+func (l lock) hold() (release func()) {
+	l <- struct{}{}
+	return func() { <-l }
+}
 
 // do calls fn while it holds the lock.
 func (l lock) do(ctx context.Context, fn func() error) error {

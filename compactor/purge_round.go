@@ -48,6 +48,9 @@ type round struct {
 	rewritten time.Time
 	counted   []int // Purge.Blocks of each deletion
 	leftovers leftovers
+
+	countsFixed    bool // counted is not read again
+	segmentsPurged bool
 }
 
 func (r *round) enter(step deletion.Step) { r.step, r.since, r.next = step, r.c.now(), time.Time{} }
@@ -91,6 +94,9 @@ func (r *round) attempt(ctx context.Context) (waitingFor []string, err error) {
 	case deletion.Rewriting:
 		return r.rewrite(ctx)
 	case deletion.Indexing:
+		if waitingFor, err = r.purgeSegments(ctx); err != nil || len(waitingFor) > 0 {
+			return waitingFor, err
+		}
 		if done, err := r.rebuildIndexes(ctx); !done {
 			return nil, err
 		}
@@ -207,12 +213,8 @@ func (r *round) rewrite(ctx context.Context) (waitingFor []string, err error) {
 		return waitingFor, err
 	}
 	// Read the counts first. A block is counted before it is rewritten, so the check below covers it.
-	if err := r.reread(ctx); err != nil {
+	if err := r.readCounts(ctx); err != nil {
 		return nil, err
-	}
-	r.counted = r.counted[:0]
-	for _, d := range r.deletions {
-		r.counted = append(r.counted, d.record.Purge.Blocks)
 	}
 	s, waitingFor, err := r.unappliedBlocks(ctx)
 	if err != nil || len(waitingFor) > 0 {
@@ -225,6 +227,28 @@ func (r *round) rewrite(ctx context.Context) (waitingFor []string, err error) {
 	r.version, r.rewritten = s.Version, r.c.now()
 	r.enter(deletion.Indexing)
 	return nil, nil
+}
+
+// readCounts sets counted. For a large tenant, other compactors have counted blocks that this one does not know
+// of. The round then waits for all blocks that exist now, and leaves later ones to the next round.
+func (r *round) readCounts(ctx context.Context) error {
+	if r.countsFixed {
+		return nil
+	}
+	if err := r.reread(ctx); err != nil {
+		return err
+	}
+	r.counted = r.counted[:0]
+	for _, d := range r.deletions {
+		r.counted = append(r.counted, d.record.Purge.Blocks)
+	}
+	s, err := r.c.manifests.Read(ctx, r.tenant, purgeInterval)
+	if err != nil || !r.c.checkLarge(r.tenant, s) {
+		return err
+	}
+	err = r.awaitBlocks(ctx, r.step)
+	r.countsFixed = err == nil
+	return err
 }
 
 // reread reads the current records.

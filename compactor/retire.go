@@ -3,6 +3,7 @@ package compactor
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -26,6 +27,10 @@ type removedBlock struct {
 // this long, so the time of the job that removed the block counts too. Dropping a record too early only
 // means that such a block is built again.
 const removedRetention = 24 * time.Hour
+
+// Records are dropped when they are 1/forgetShare of all, so that a large tenant's manifest is not written for a
+// few of them.
+const forgetShare = 100
 
 func (c *Compactor) retireAll(ctx context.Context) error {
 	own := slices.DeleteFunc(c.knownTenants(), func(id tenant.ID) bool {
@@ -71,7 +76,7 @@ func (c *Compactor) retire(ctx context.Context, id tenant.ID) error {
 	}
 	longest := orZero(policy.Longest()) // until then, thinning removes what ends earlier
 	ops := c.expiredTombstones(ctx, id, s, longest, now)
-	if forget := c.expiredRemovals(id, s, now); len(forget) > 0 {
+	if forget := c.expiredRemovals(id, s, now); len(forget) > len(s.Removed)/forgetShare {
 		ops = append(ops, manifest.Forget{Blocks: forget})
 	}
 	var old []ulid.ULID
@@ -117,16 +122,18 @@ func expired(s *manifest.State, retention time.Duration, now time.Time) (out []u
 func (c *Compactor) deletable(id tenant.ID, s *manifest.State) (removed []manifest.Removed, aborted []ulid.ULID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	old, next := c.state(id).removed, map[ulid.ULID]*removedBlock{}
+	known, now := c.state(id).removed, c.now()
 	see := func(b ulid.ULID) *removedBlock {
-		if next[b] = old[b]; next[b] == nil {
-			next[b] = &removedBlock{seen: c.now()}
+		g := known[b]
+		if g == nil {
+			g = &removedBlock{seen: now}
+			known[b] = g
 		}
-		return next[b]
+		return g
 	}
 	for i := range s.Removed {
 		r := &s.Removed[i]
-		if g := see(r.ID); !g.deleted && c.now().Sub(g.seen) >= c.cfg.Grace && !s.IsPinned(r) {
+		if g := see(r.ID); !g.deleted && now.Sub(g.seen) >= c.cfg.Grace && !s.IsPinned(r) {
 			removed = append(removed, *r)
 		}
 	}
@@ -135,7 +142,9 @@ func (c *Compactor) deletable(id tenant.ID, s *manifest.State) (removed []manife
 			aborted = append(aborted, b)
 		}
 	}
-	c.state(id).removed = next
+	if len(known) > len(s.Removed)+len(s.Aborted) {
+		maps.DeleteFunc(known, func(b ulid.ULID, _ *removedBlock) bool { return !s.WasRemoved(b) && !s.IsAborted(b) })
+	}
 	return removed, aborted
 }
 
@@ -143,10 +152,11 @@ func (c *Compactor) deletable(id tenant.ID, s *manifest.State) (removed []manife
 func (c *Compactor) expiredRemovals(id tenant.ID, s *manifest.State, now time.Time) (out []ulid.ULID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	known, seenBefore, jobsBefore := c.state(id).removed, c.now().Add(-removedRetention), now.Add(-removedRetention).UnixMilli()
 	for _, list := range [][]manifest.Removed{s.Removed, s.Aborted} {
 		for i := range list {
 			r := &list[i]
-			if g := c.state(id).removed[r.ID]; g != nil && g.deleted && (c.now().Sub(g.seen) >= removedRetention || now.Sub(r.Job.Timestamp()) >= removedRetention) {
+			if g := known[r.ID]; g != nil && g.deleted && (!g.seen.After(seenBefore) || int64(r.Job.Time()) <= jobsBefore) {
 				out = append(out, r.ID)
 			}
 		}
@@ -157,17 +167,20 @@ func (c *Compactor) expiredRemovals(id tenant.ID, s *manifest.State, now time.Ti
 // deleteRemoved deletes blocks that were in the manifest. It deletes their meta objects first, so that a
 // partly deleted block never looks complete.
 func (c *Compactor) deleteRemoved(ctx context.Context, id tenant.ID, blocks []manifest.Removed) error {
-	var metas, rest []string
-	together := max(len(blocks), 1)
-	if p := c.knownPolicy(id); p.Shortest() < p.Longest() {
-		// A rebuild recognizes the ancestors of a thinned block only through that block, so they must go first.
-		together, blocks = 1, slices.Clone(blocks)
-		slices.SortFunc(blocks, func(a, b manifest.Removed) int { return cmp.Or(cmp.Compare(a.Version, b.Version), a.ID.Compare(b.ID)) })
-	}
+	var metas [][]string // each is deleted before the next
+	var rest []string
+	p := c.knownPolicy(id)
+	// A rebuild recognizes the ancestors of a thinned block only through that block, so they must go first. They
+	// have left the manifest in earlier versions.
+	inOrder := p.Shortest() < p.Longest()
+	blocks = slices.SortedFunc(slices.Values(blocks), func(a, b manifest.Removed) int { return cmp.Or(cmp.Compare(a.Version, b.Version), a.ID.Compare(b.ID)) })
 	for i := range blocks {
+		if i == 0 || inOrder && blocks[i].Version != blocks[i-1].Version {
+			metas = append(metas, nil)
+		}
 		for _, o := range blocks[i].Objects() {
 			if key := backend.BlockPrefix(id, blocks[i].ID) + o; o == block.MetaObject {
-				metas = append(metas, key)
+				metas[len(metas)-1] = append(metas[len(metas)-1], key)
 			} else {
 				rest = append(rest, key)
 			}
@@ -177,7 +190,7 @@ func (c *Compactor) deleteRemoved(ctx context.Context, id tenant.ID, blocks []ma
 		return nil
 	}
 	failpoint.Reach("delete-metas")
-	for some := range slices.Chunk(metas, together) {
+	for _, some := range metas {
 		if err := c.store.Delete(ctx, some...); err != nil {
 			return err
 		}

@@ -64,6 +64,13 @@ func (r *rewrite) write(ctx context.Context, from []*manifest.Entry, committed i
 	r.ends = append(r.ends, end)
 	hidden := o.Hidden
 	o.Hidden = func(t *trace.ID) bool { return deleted.isDeleted(t) || hidden != nil && hidden(t) }
+	if c.opts.Model != nil {
+		m, err := c.opts.Model.Merge(ctx, from, o)
+		if err == nil {
+			r.addOutputs(m, committed)
+		}
+		return m, err
+	}
 	first := len(r.made)
 	m, err := block.Merge(ctx, inputs, next, o)
 	if err == nil && deleted.found && len(m.UnusedKeys) > 0 { // keys are data too, and name columns
@@ -78,12 +85,16 @@ func (r *rewrite) write(ctx context.Context, from []*manifest.Entry, committed i
 	if err != nil {
 		return nil, err
 	}
+	r.addOutputs(m, committed)
+	return m, nil
+}
+
+func (r *rewrite) addOutputs(m *block.Merged, committed int64) {
 	for _, b := range m.Blocks {
 		e := manifest.NewEntry(b, time.Unix(0, committed))
-		e.AppliedTombstones = s.LastTombstone
+		e.AppliedTombstones = r.before.LastTombstone
 		r.outputs = append(r.outputs, e)
 	}
-	return m, nil
 }
 
 // abandon deletes the outputs after an error. No other process knows them, so that is safe.

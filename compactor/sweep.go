@@ -102,14 +102,14 @@ func (c *Compactor) sweepTenant(ctx context.Context, id tenant.ID) (kept int, er
 	if started := c.startByStoreClock(now); c.store.Local() && started.After(before) {
 		before = started // only this process writes to a local store, so earlier writers are gone
 	}
-	if err := traceindex.DeleteOrphans(ctx, c.store, id, before); err != nil {
-		return 0, err
-	}
 	if kept, err = c.sweepBlocks(ctx, id, func(f *folder) bool { return f.newest.Before(before) }); err != nil {
 		return kept, err
 	}
 	s, err := c.readManifest(ctx, id)
 	if err != nil {
+		return kept, err
+	}
+	if err := traceindex.DeleteOrphans(ctx, c.store, id, before, usedByLargeIndexes(id, s)); err != nil {
 		return kept, err
 	}
 	return kept, c.sweepTombstones(ctx, id, s, orZero(c.knownPolicy(id).Longest()), now)

@@ -42,11 +42,16 @@ const (
 // nextForRules runs a tenant's next thinning, and reports whether there was one. If none is due, it returns a
 // merge of thinned blocks, or nil. Those merges wait, so that they find all blocks of their period.
 func (c *Compactor) nextForRules(ctx context.Context, id tenant.ID, s *manifest.State, p *retention.Policy, l Limits, settled bool) (j *Job, thinned bool, err error) {
-	l.Exclude = maps.Clone(l.Exclude)
-	for _, e := range s.Blocks { // deletions must learn what these hold
-		l.Exclude[e.ID] = l.Exclude[e.ID] || isUnchecked(s, e)
+	if !c.owns(id) {
+		if p, err = c.ownersPolicy(ctx, id, l.Now); p == nil {
+			return nil, false, err
+		}
 	}
-	due := dueBlocks(s, p, l)
+	due := slices.DeleteFunc(dueBlocks(s, p, l), func(e *manifest.Entry) bool { return isUnchecked(s, e) }) // deletions must learn what these hold
+	alone := false
+	if l.Shared {
+		due, alone = c.ownThinning(id, due, p, l.Now)
+	}
 	switch {
 	case c.opts.Writes().Block < firstFormatWithThinning:
 		if len(due) > 0 && c.logLimit.Allow("thinning") {
@@ -54,14 +59,18 @@ func (c *Compactor) nextForRules(ctx context.Context, id tenant.ID, s *manifest.
 		}
 		return nil, false, nil
 	case len(due) == 0:
-		if jobs := planThinned(s, p, l); len(jobs) > 0 {
+		jobs := slices.DeleteFunc(planThinned(s, p, l), func(j Job) bool { return !isReady(s, j) })
+		if l.Shared {
+			jobs = c.ownThinnedMerges(id, jobs)
+		}
+		if len(jobs) > 0 {
 			return &jobs[0], false, nil
 		}
 		return nil, false, nil
 	case !settled || c.opts.Judge == nil:
 		return nil, false, nil
 	}
-	job := retention.Job{Policy: p, Now: l.Now, Blocks: oldestHour(due)}
+	job := retention.Job{Policy: p, Now: l.Now, Blocks: oldestHour(due), Alone: alone, HasLinks: c.knownLinks(id, s)}
 	shown := jobOf(job.Blocks, levelOf(job.Blocks), l.BlockBytes)
 	if fits, err := c.firstThatFits([]Job{shown}); fits == nil {
 		return nil, false, err
@@ -79,10 +88,23 @@ func (c *Compactor) nextForRules(ctx context.Context, id tenant.ID, s *manifest.
 	return nil, false, nil
 }
 
+// knownLinks returns the retention.Job.HasLinks of a tenant.
+func (c *Compactor) knownLinks(id tenant.ID, s *manifest.State) map[ulid.ULID]bool {
+	c.mu.Lock()
+	w := c.state(id)
+	c.mu.Unlock()
+	if w.hasLinks == nil {
+		w.hasLinks = map[ulid.ULID]bool{}
+	}
+	maps.DeleteFunc(w.hasLinks, func(b ulid.ULID, _ bool) bool { return s.Block(b) == nil })
+	return w.hasLinks
+}
+
 // dueBlocks returns the blocks that must be judged now.
 func dueBlocks(s *manifest.State, p *retention.Policy, l Limits) (due []*manifest.Entry) {
+	schedule := p.Schedule()
 	for _, e := range s.Blocks {
-		if p.Due(e, l.Now) && int(e.MinReader) <= block.FormatVersion() && !l.Exclude[e.ID] {
+		if schedule.Due(e, l.Now) && int(e.MinReader) <= block.FormatVersion() && !l.Exclude[e.ID] {
 			due = append(due, e)
 		}
 	}
@@ -136,7 +158,7 @@ func (c *Compactor) thin(ctx context.Context, id tenant.ID, s *manifest.State, j
 	if err := t.writeAll(ctx); err != nil {
 		return nil, t.abandon(ctx, err)
 	}
-	if err := t.commit(ctx, manifest.Thin{Replace: t.replace(), Before: s}, t.Unchanged); err != nil {
+	if err := t.commit(ctx, manifest.Thin{Replace: t.replace(), Before: s, Independent: t.Independent}, t.Unchanged); err != nil {
 		return nil, err
 	}
 	c.m.thinnedSpans.Add(float64(t.sum.Removed))

@@ -45,6 +45,7 @@ type rulesLab struct {
 	registry *prometheus.Registry
 	began    time.Time
 	pushed   [][]byte
+	large    bool // see makeLarge
 }
 
 func newRulesLab(t *testing.T, seed uint64, rules string, change func(*Config)) *rulesLab {
@@ -80,6 +81,9 @@ func (l *rulesLab) start() {
 	if err != nil {
 		l.t.Fatal(err)
 	}
+	if l.large {
+		l.c.opts.Owns, l.c.largeBytes, l.c.segmentedTraces = func(string) bool { return true }, 0, 0
+	}
 	_, _ = l.manifests.Read(l.t.Context(), thinned, 0) // as at a real start; after a power cut, work fails too
 	cfg := querier.DefaultConfig()
 	cfg.MaxMetricsRange = math.MaxInt64
@@ -105,7 +109,11 @@ func (l *rulesLab) work() error {
 			time.Sleep(resyncInterval)
 		}
 	}
-	for _, step := range []func(context.Context) error{l.c.mergeAndCompare, l.c.indexAllTraces, l.c.retireAll} {
+	steps := []func(context.Context) error{l.c.mergeAndCompare, l.c.indexAllTraces, l.c.retireAll}
+	if l.large { // a round of the trace index takes several passes
+		steps = append(slices.Repeat(steps[1:2], 5), steps...)
+	}
+	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return err
 		}

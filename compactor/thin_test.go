@@ -521,7 +521,7 @@ func TestObjectivesAfterThinning(t *testing.T) {
 		l.pushMany(1, 400)
 		count := func(ledger *objective.Ledger, threshold time.Duration) objective.Count {
 			i, now := &objective.Indicator{Service: "service2", FasterThan: threshold}, rollups.Of(time.Now())
-			ledger.Update(t.Context(), l, i, 30*day, now, false)
+			ledger.Update(t.Context(), l, i, 30*day, now, false, time.Hour)
 			if err := ledger.Decide(t.Context(), l, i, func() bool { return true }); err != nil {
 				t.Fatal(err)
 			}

@@ -33,10 +33,10 @@ type lane struct {
 
 // planThinned returns the merges of the blocks that retention rules have judged.
 func planThinned(s *manifest.State, p *retention.Policy, l Limits) (jobs []Job) {
-	lanes := map[lane][]*manifest.Entry{}
+	lanes, schedule := map[lane][]*manifest.Entry{}, p.Schedule()
 	for _, e := range s.Blocks {
-		if t := e.Thinning; t != nil && !t.Waiting {
-			k := lane{t.Share, t.Weight, t.Policy, t.At, p.Until(e), e.RollupsOnly()}
+		if t := e.Thinning; t != nil && !t.Waiting && (e.Level < hour.level || e.DataBytes < l.BlockBytes/4) {
+			k := lane{t.Share, t.Weight, t.Policy, t.At, schedule.Until(e), e.RollupsOnly()}
 			lanes[k] = append(lanes[k], e)
 		}
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// The owner of a tenant checks every block against the tombstones that it has not applied, and rewrites it if
+// The owner of a tenant, or any compactor if it is large, checks every block against the tombstones that it has not applied, and rewrites it if
 // it holds deleted data. No other merge takes a block before that check. So the record of a deletion learns
 // of every block with late spans, whose WAL records another round of the purge must erase.
 
@@ -40,21 +40,36 @@ func isUnchecked(s *manifest.State, e *manifest.Entry) bool {
 	return len(s.Tombstones) > 0 && e.AppliedTombstones < s.Tombstones[len(s.Tombstones)-1].Seq
 }
 
-// withRewrites returns the jobs to choose from, given the planned merges. Rewrites and merges take turns, so
-// that neither delays the other for long. If more is true, the manifest has changed and needs a new plan.
-func (c *Compactor) withRewrites(ctx context.Context, id tenant.ID, s *manifest.State, planned []Job) (jobs []Job, more bool, err error) {
-	jobs = slices.DeleteFunc(slices.Clone(planned), func(j Job) bool {
-		return slices.ContainsFunc(j.Inputs, func(e *manifest.Entry) bool { return isUnchecked(s, e) })
-	})
+// isReady reports whether all inputs of a merge have been checked.
+func isReady(s *manifest.State, j Job) bool {
+	return !slices.ContainsFunc(j.Inputs, func(e *manifest.Entry) bool { return isUnchecked(s, e) })
+}
+
+func anyReady(s *manifest.State, jobs []Job) bool {
+	return slices.ContainsFunc(jobs, func(j Job) bool { return isReady(s, j) })
+}
+
+// withRewrites returns this compactor's jobs to choose from, given the planned merges. Rewrites and merges take
+// turns, so that neither delays the other for long. If more is true, the manifest has changed and needs a new plan.
+func (c *Compactor) withRewrites(ctx context.Context, id tenant.ID, s *manifest.State, planned []Job, now time.Time) (jobs []Job, more bool, err error) {
+	ready := slices.DeleteFunc(slices.Clone(planned), func(j Job) bool { return !isReady(s, j) })
+	if jobs = c.ownJobs(id, ready); len(jobs) == 0 && c.isLarge(id) && c.owns(id) {
+		jobs = overdueMerge(ready, now)
+	}
 	c.mu.Lock()
 	w := c.state(id)
-	mergeFirst := w.rewroteLast && len(c.ownJobs(id, jobs)) > 0
+	mergeFirst := w.rewroteLast && len(jobs) > 0
 	w.rewroteLast = false
 	c.mu.Unlock()
-	if mergeFirst || !c.owns(id) {
+	if mergeFirst {
 		return jobs, false, nil
 	}
-	j, more, err := c.nextRewrite(ctx, id, s)
+	j, more, err := c.nextRewrite(ctx, id, s, c.checksOf(id, s, planned))
+	if j == nil && more && c.isLarge(id) { // the checks alone take hours
+		c.mu.Lock()
+		w.rewroteLast = true
+		c.mu.Unlock()
+	}
 	if j == nil || err != nil {
 		return jobs, more, err
 	}
@@ -66,15 +81,16 @@ func (c *Compactor) withRewrites(ctx context.Context, id tenant.ID, s *manifest.
 
 // nextRewrite looks for a block that contains deleted data, newest first, and returns the job that rewrites
 // it, or nil. It records in the manifest which blocks contain none, and more reports whether there were any.
-func (c *Compactor) nextRewrite(ctx context.Context, id tenant.ID, s *manifest.State) (j *Job, more bool, err error) {
-	if len(s.Tombstones) == 0 {
+// checks comes from checksOf.
+func (c *Compactor) nextRewrite(ctx context.Context, id tenant.ID, s *manifest.State, checks func(*manifest.Entry) bool) (j *Job, more bool, err error) {
+	if checks == nil {
 		return nil, false, nil
 	}
 	out, _ := c.excludedBlocks(id, s)
 	clean := manifest.ApplyTombstones{Seq: s.LastTombstone}
 	sets := map[uint64]*deletion.Set{} // by Entry.AppliedTombstones
 	for _, e := range slices.Backward(s.Blocks) {
-		if !isUnchecked(s, e) || out[e.ID] {
+		if !isUnchecked(s, e) || out[e.ID] || !checks(e) {
 			continue
 		}
 		if sets[e.AppliedTombstones] == nil {
@@ -130,6 +146,9 @@ func unreadable(s *manifest.State, e *manifest.Entry) (found []finding) {
 func (c *Compactor) findDeleted(ctx context.Context, id tenant.ID, s *manifest.State, e *manifest.Entry, deleted *deletion.Set) (found []finding, err error) {
 	if e.Traces() == 0 {
 		return c.findInRollups(ctx, id, s, e)
+	}
+	if c.opts.Model != nil {
+		return c.findInModel(ctx, s, e)
 	}
 	cache, _, err := readingMemory()
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/crossblock/duplicates"
+	"github.com/clewtrace/clew/storage/crossblock/segments"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -40,10 +41,13 @@ func (c *Compactor) indexAllTraces(ctx context.Context) error {
 			c.mu.Lock()
 			c.state(id).traceIndex = traceIndexState{} // another compactor writes the index now
 			c.mu.Unlock()
-			return nil
+			return c.helpWithSegments(ctx, id)
 		}
 		s, err := c.readManifest(ctx, id)
 		if err != nil {
+			return err
+		}
+		if segmented, err := c.advanceSegments(ctx, id, s); segmented || err != nil {
 			return err
 		}
 		return c.indexTraces(ctx, id, s)
@@ -111,7 +115,7 @@ func (c *Compactor) buildTraceIndex(ctx context.Context, id tenant.ID, s *manife
 	}
 	made, err := traceindex.Build(ctx, c.store, id, blocks)
 	if errors.Is(err, traceindex.ErrTooLarge) {
-		if !n.over {
+		if !n.over && (!segments.Possible(s.Blocks) || !c.allShare()) { // otherwise advanceSegments takes over
 			c.log.Warn("cannot build the trace index; searches check all blocks for the spans of traces that pause", "tenant", id, "err", err)
 		}
 		n.over = true

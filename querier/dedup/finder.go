@@ -11,6 +11,8 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/oklog/ulid/v2"
+
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
@@ -24,7 +26,8 @@ type Finder struct {
 	s          *snapshot.Snapshot
 	redactions Redactions
 	index      *duplicates.Index
-	tables     []*duplicates.Table // the compactor's, one for each tenant; nil until they are read
+	tables     []*duplicates.Table             // the compactor's, one for each tenant; nil until they are read
+	hourly     map[ulid.ULID]*duplicates.Table // for a very large tenant, that of the hour of each block in scope
 
 	scope    []int32
 	parts    []*snapshot.Part // of scope; nil until they are needed
@@ -249,7 +252,7 @@ func (f *Finder) open(ctx context.Context, p *snapshot.Part) (spans *duplicates.
 		}
 		opened, err := duplicates.Open(ctx, p.Key, f.redacted(p.Source, batches))
 		if err == nil {
-			spans = opened
+			spans, opened.LastStart = opened, p.Starts.To
 		}
 		return err
 	})

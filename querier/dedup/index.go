@@ -2,6 +2,10 @@ package dedup
 
 import (
 	"context"
+	"sync"
+
+	"github.com/oklog/ulid/v2"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/clewtrace/clew/querier/join"
 	"github.com/clewtrace/clew/querier/split"
@@ -9,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/crossblock/duplicates"
+	"github.com/clewtrace/clew/storage/crossblock/segments"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -38,6 +43,49 @@ func (f *Finder) ReadIndex(ctx context.Context) {
 	for _, m := range f.s.Manifests {
 		f.tables = append(f.tables, from.DuplicateIndex(ctx, m.Tenant, m.Blocks))
 	}
+	if len(f.tables) == 1 && segments.Possible(f.s.Entries) {
+		f.readHours(ctx)
+	}
+}
+
+// hourlyIndexes is implemented by snapshot.Blocks that have the duplicate indexes of very large tenants.
+type hourlyIndexes interface {
+	HourlyDuplicateIndex(ctx context.Context, id tenant.ID, h duplicates.Hour, list []*manifest.Entry) *duplicates.Table
+}
+
+// hoursAtOnce is how many hourly indexes are read at a time.
+const hoursAtOnce = 16
+
+// readHours reads the duplicate indexes of the hours in which the blocks of the scope were stored,
+// unless the index of the whole tenant has these blocks.
+func (f *Finder) readHours(ctx context.Context) {
+	from, ok := f.s.Blocks.(hourlyIndexes)
+	if !ok {
+		return
+	}
+	var blocks []*manifest.Entry
+	for _, i := range f.scope {
+		if src := &f.s.Sources[i]; src.Entry != nil && !src.OutOfWindow && !f.tables[0].Has(src.Entry.ID) {
+			blocks = append(blocks, src.Entry)
+		}
+	}
+	byHour := duplicates.ByHour(blocks)
+	f.hourly = make(map[ulid.ULID]*duplicates.Table, len(blocks))
+	var mu sync.Mutex
+	var g errgroup.Group
+	g.SetLimit(hoursAtOnce)
+	for h, list := range byHour {
+		g.Go(func() error {
+			t := from.HourlyDuplicateIndex(ctx, f.s.Tenant, h, h.Blocks(byHour))
+			mu.Lock()
+			defer mu.Unlock()
+			for _, e := range list {
+				f.hourly[e.ID] = t
+			}
+			return nil
+		})
+	}
+	_ = g.Wait() // an index that cannot be read is nil
 }
 
 // known returns the spans of later that earlier has too. ok is false if the two must be compared. The
@@ -46,6 +94,13 @@ func (f *Finder) known(earlier, later duplicates.Key, asStored bool) (c *duplica
 	for n := 0; n < len(f.tables) && asStored; n++ {
 		if c, ok := f.tables[n].Get(earlier, later); ok {
 			return c, true
+		}
+	}
+	if asStored && f.hourly != nil { // the index of the later hour has the pair
+		for _, k := range [...]duplicates.Key{later, earlier} {
+			if c, ok := f.hourly[k.Block].Get(earlier, later); ok {
+				return c, true
+			}
 		}
 	}
 	return f.index.Get(earlier, later)

@@ -18,12 +18,8 @@ import (
 // A very large tenant has a segmented trace index. Its split traces may not fit into memory, so Locate looks
 // each trace up, and makes only the blocks that have one sources.
 
-const (
-	// segmentsMaxAge is how long a root is used before the store is checked for a newer one.
-	segmentsMaxAge = 30 * time.Second
-	// maxLoadedPairs is the number of pairs up to which FindAll takes the split traces from the index.
-	maxLoadedPairs = 8 << 20
-)
+// segmentsMaxAge is how long a root is used before the store is checked for a newer one.
+const segmentsMaxAge = 30 * time.Second
 
 // knownSegments is a root, or the knowledge that there is none.
 type knownSegments struct {
@@ -143,7 +139,7 @@ func (f *Finder) askSegments(ctx context.Context, list []Trace) (asks [][]int32,
 }
 
 func (f *Finder) segmentsFit() bool {
-	return f.segments != nil && f.segments.Pairs() <= uint64(memory.Fit(maxLoadedPairs))
+	return f.segments != nil && f.segments.FitsInMemory()
 }
 
 // loadSegments makes the split traces of the segmented index the index of FindAll, if they are few enough.

@@ -100,6 +100,11 @@ func (l *List) DuplicateIndex(ctx context.Context, id tenant.ID, list []*manifes
 	return l.duplicateIndexes.Of(ctx, id, list)
 }
 
+// HourlyDuplicateIndex is DuplicateIndex for one hour of a very large tenant.
+func (l *List) HourlyDuplicateIndex(ctx context.Context, id tenant.ID, h duplicates.Hour, list []*manifest.Entry) *duplicates.Table {
+	return l.duplicateIndexes.OfHour(ctx, id, h, list)
+}
+
 // MayHaveCorrections reports whether the compactor computes edge deltas for the block.
 func (l *List) MayHaveCorrections(e *manifest.Entry) bool { return corrections.Due(e, l.opts.Now()) }
 

@@ -44,21 +44,40 @@ func HourOf(e *manifest.Entry) time.Time {
 	return time.Unix(0, e.Committed).Truncate(time.Hour).Add(time.Hour)
 }
 
+// Schedule says when blocks must be judged. Use one for many blocks, because it saves going through the rules.
+type Schedule struct {
+	Checksum          uint32 // of the policy
+	shortest, longest time.Duration
+}
+
+// Schedule returns the schedule of the policy.
+func (p *Policy) Schedule() Schedule { return Schedule{p.Checksum(), p.Shortest(), p.Longest()} }
+
+// Due is Schedule.Due.
+func (p *Policy) Due(e *manifest.Entry, now time.Time) bool { return p.Schedule().Due(e, now) }
+
+// Until is Schedule.Until.
+func (p *Policy) Until(e *manifest.Entry) time.Duration { return p.Schedule().Until(e) }
+
 // Due reports whether a block must be judged.
-func (p *Policy) Due(e *manifest.Entry, now time.Time) bool {
+func (s Schedule) Due(e *manifest.Entry, now time.Time) bool {
+	until := s.Until(e)
+	if e.Traces() == 0 || time.Duration(now.UnixNano()-e.Committed) < until { // most blocks end here
+		return false
+	}
 	age := now.Sub(HourOf(e))
-	return e.Traces() > 0 && age >= p.Until(e) && age < p.Longest()
+	return age >= until && age < s.longest
 }
 
 // Until returns the age at which a block must be judged next, or expires.
-func (p *Policy) Until(e *manifest.Entry) time.Duration {
+func (s Schedule) Until(e *manifest.Entry) time.Duration {
 	switch t := e.Thinning; {
 	case e.RollupsOnly():
-		return p.Longest()
-	case t == nil || t.Policy != p.Checksum():
-		return p.Shortest()
+		return s.longest
+	case t == nil || t.Policy != s.Checksum:
+		return s.shortest
 	default:
-		return min(OrForever(t.Until), p.Longest())
+		return min(OrForever(t.Until), s.longest)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"math"
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
@@ -14,6 +15,9 @@ import (
 // Spans holds the spans of one source, opened for comparison. The spans must not change. It is not safe
 // for concurrent use.
 type Spans struct {
+	// LastStart is the latest start of any span. It may be left 0 if that is before the year 2262.
+	LastStart uint64
+
 	key     Key
 	batches []storage.Batch
 	traces  []*storage.TraceRows
@@ -66,7 +70,11 @@ func (s *Spans) fragment(place uint32) fragment {
 	n, _ := slices.BinarySearch(s.first, place+1)
 	n--
 	t, at := s.traces[n], place-s.first[n]
-	return fragment{n, at, &t.IDs[at], t.First[at], t.First[at+1], t.Start[at], max(t.Start[at], t.End[at])}
+	end := max(t.Start[at], t.End[at])
+	if s.LastStart > math.MaxInt64 { // the end of such a span may have wrapped around, so the trace's end is no bound
+		end = s.LastStart
+	}
+	return fragment{n, at, &t.IDs[at], t.First[at], t.First[at+1], t.Start[at], end}
 }
 
 // span is a row of a batch, with the fields that distinguish it.

@@ -2,6 +2,7 @@ package duplicates
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,11 +30,14 @@ const (
 type Update struct {
 	Store  backend.Store
 	Tenant tenant.ID
+	Key    string // of the table; empty for TableKey
 	List   []*manifest.Entry
 	Open   func(*manifest.Entry) (*block.Block, error)
 	// Time is the time limit after which no further block is started. The next Update continues from
 	// there.
 	Time time.Duration
+	// Model, if not nil, stands in for the comparison of two blocks, in a simulation. They have no duplicates.
+	Model func(ctx context.Context, earlier, later *manifest.Entry) error
 
 	maxBytes int // 0: maxTableBytes
 }
@@ -52,7 +56,8 @@ func (u *Update) Run(ctx context.Context) (done Updated, err error) {
 	if u.maxBytes == 0 {
 		u.maxBytes = maxTableBytes
 	}
-	stored, _, err := u.Store.Read(ctx, TableKey(u.Tenant), "")
+	key := cmp.Or(u.Key, TableKey(u.Tenant))
+	stored, _, err := u.Store.Read(ctx, key, "")
 	if err != nil && !errors.Is(err, backend.ErrNotFound) {
 		return done, err
 	}
@@ -63,7 +68,7 @@ func (u *Update) Run(ctx context.Context) (done Updated, err error) {
 	done.Table.keepOnly(u.List)
 	shrunk := len(done.Table.blocks) < had // deleted traces must leave the stored table
 	if err = u.addLacking(ctx, &done); done.Blocks > 0 || shrunk {
-		err = errors.Join(err, u.Store.Put(ctx, TableKey(u.Tenant), done.Table.encode()))
+		err = errors.Join(err, u.Store.Put(ctx, key, done.Table.encode()))
 	}
 	return done, err
 }
@@ -99,7 +104,7 @@ func (u *Update) addLacking(ctx context.Context, done *Updated) error {
 func (u *Update) pairsOf(ctx context.Context, e *manifest.Entry, t *Table, budget int) (map[blockPair]*Copies, error) {
 	pairs := map[blockPair]*Copies{}
 	for _, o := range u.List {
-		if a, b := &e.Normal, &o.Normal; a.Traces == 0 || b.Traces == 0 || a.MaxStart < b.MinStart || b.MaxStart < a.MinStart || !t.Has(o.ID) {
+		if a, b := &e.Normal, &o.Normal; a.Traces == 0 || b.Traces == 0 || a.MaxStart < b.MinStart || b.MaxStart < a.MinStart || !shareIDRange(e, o) || !t.Has(o.ID) {
 			continue
 		}
 		earlier, later := o, e
@@ -119,6 +124,12 @@ func (u *Update) pairsOf(ctx context.Context, e *manifest.Entry, t *Table, budge
 	return pairs, nil
 }
 
+// shareIDRange reports whether two blocks may have a trace in common. The outputs of a merge have none.
+func shareIDRange(a, b *manifest.Entry) bool {
+	sorted := func(e *manifest.Entry) bool { return e.MinReader > 1 && len(e.Blooms) > 0 }
+	return !sorted(a) || !sorted(b) || a.Blooms[0].First <= b.Blooms[len(b.Blooms)-1].Last && b.Blooms[0].First <= a.Blooms[len(a.Blooms)-1].Last
+}
+
 // isPermanent reports whether a retry would fail with the same error.
 func isPermanent(err error) bool {
 	var full *memory.FullError
@@ -126,6 +137,9 @@ func isPermanent(err error) bool {
 }
 
 func (u *Update) compare(ctx context.Context, earlier, later *manifest.Entry) (*Copies, error) {
+	if u.Model != nil {
+		return nil, u.Model(ctx, earlier, later)
+	}
 	ctx, done := memory.Step(ctx)
 	defer done()
 	var parts [2]*block.Part

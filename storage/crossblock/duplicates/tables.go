@@ -43,35 +43,39 @@ func NewTables(store backend.Store, log *slog.Logger) *Tables {
 // Of returns the tenant's duplicate index, or nil. The entries of an index never become wrong, so Of
 // checks the store only if the cached index is outdated for the given blocks.
 func (t *Tables) Of(ctx context.Context, id tenant.ID, list []*manifest.Entry) *Table {
-	k, _ := cachedTables.Get(cache.FromContext(ctx), cache.Key{Tenant: id})
+	return t.of(ctx, id, TableKey(id), cache.Key{Tenant: id}, list)
+}
+
+func (t *Tables) of(ctx context.Context, id tenant.ID, object string, key cache.Key, list []*manifest.Entry) *Table {
+	k, _ := cachedTables.Get(cache.FromContext(ctx), key)
 	if time.Since(k.checkedAt) < refreshInterval || !Outdated(list, k.table.Has) {
 		return k.table
 	}
 	select {
-	case r := <-t.flights.DoChan(string(id), func() (any, error) { return t.refresh(ctx, id, k), nil }):
+	case r := <-t.flights.DoChan(object, func() (any, error) { return t.refresh(ctx, id, object, key, k), nil }):
 		return r.Val.(*Table)
 	case <-ctx.Done():
 		return k.table
 	}
 }
 
-func (t *Tables) refresh(ctx context.Context, id tenant.ID, k cachedTable) *Table {
-	err := t.read(ctx, id, &k)
+func (t *Tables) refresh(ctx context.Context, id tenant.ID, object string, key cache.Key, k cachedTable) *Table {
+	err := t.read(ctx, object, &k)
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return k.table // the next query retries
 	}
 	if err != nil {
-		t.log.Warn("cannot read the duplicate index: queries compare the blocks instead, which is slower", "tenant", id, "object", TableKey(id), "err", err)
+		t.log.Warn("cannot read the duplicate index: queries compare the blocks instead, which is slower", "tenant", id, "object", object, "err", err)
 	}
 	k.checkedAt = time.Now()
-	cachedTables.Put(cache.FromContext(ctx), cache.Key{Tenant: id}, k)
+	cachedTables.Put(cache.FromContext(ctx), key, k)
 	return k.table
 }
 
 // read replaces the table of k if the store has a newer one. It keeps the tag of an unusable table, so
 // that the table is not downloaded again.
-func (t *Tables) read(ctx context.Context, id tenant.ID, k *cachedTable) error {
-	b, tag, err := t.store.Read(ctx, TableKey(id), k.tag)
+func (t *Tables) read(ctx context.Context, object string, k *cachedTable) error {
+	b, tag, err := t.store.Read(ctx, object, k.tag)
 	if errors.Is(err, backend.ErrNotModified) || errors.Is(err, backend.ErrNotFound) {
 		return nil
 	} else if err != nil {

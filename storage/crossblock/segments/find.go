@@ -8,6 +8,8 @@ import (
 
 	"github.com/oklog/ulid/v2"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/clewtrace/clew/storage/base/memory"
 )
 
 // Place says that a part of a block has a trace with some hash (traceindex.Hash). The block may have left the
@@ -92,8 +94,13 @@ func (x *Index) SharedBy(ctx context.Context, id ulid.ULID) ([]Place, error) {
 	return x.placesOfPairs(ctx, pairs)
 }
 
-// Pairs returns about how many pairs AllShared reads, each of which takes 16 bytes of memory.
-func (x *Index) Pairs() uint64 { return bytesOf(x.pairTables(0)) / pairBytes }
+// maxLoadedPairs limits the memory of AllShared.
+const maxLoadedPairs = 8 << 20
+
+// FitsInMemory reports whether the split traces are few enough for AllShared.
+func (x *Index) FitsInMemory() bool {
+	return bytesOf(x.pairTables(0))/pairBytes <= uint64(memory.Fit(maxLoadedPairs))
+}
 
 // AllShared returns the places of all traces that are in several parts, ordered by hash.
 func (x *Index) AllShared(ctx context.Context) ([]Place, error) {

@@ -26,7 +26,7 @@ import (
 
 // lab is a tenant whose blocks are only lists of trace IDs.
 type lab struct {
-	t      *testing.T
+	t      testing.TB
 	store  *backendtest.Memory
 	plan   Plan
 	ids    map[ulid.ULID][2][]trace.ID
@@ -34,7 +34,7 @@ type lab struct {
 	sorted uint64 // entries, by all tasks
 }
 
-func newLab(t *testing.T, atOnce uint64) *lab {
+func newLab(t testing.TB, atOnce uint64) *lab {
 	return &lab{t: t, store: new(backendtest.Memory), ids: map[ulid.ULID][2][]trace.ID{}, broken: map[ulid.ULID]bool{},
 		plan: Plan{Manifest: &manifest.State{}, Now: time.Unix(1767323045, 0), SortedAtOnce: atOnce}}
 }

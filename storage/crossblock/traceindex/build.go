@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/oklog/ulid/v2"
@@ -142,8 +141,8 @@ func Delete(ctx context.Context, store backend.Store, id tenant.ID) error {
 }
 
 // DeleteOrphans deletes data objects that a crash left behind: those that were written before the given
-// time and that the root does not refer to.
-func DeleteOrphans(ctx context.Context, store backend.Store, id tenant.ID, before time.Time) error {
+// time and that the root does not refer to. keep reports which keys under Prefix other indexes are using.
+func DeleteOrphans(ctx context.Context, store backend.Store, id tenant.ID, before time.Time, keep func(key string) bool) error {
 	r, err := readRoot(ctx, store, id)
 	if err != nil {
 		return err
@@ -151,8 +150,7 @@ func DeleteOrphans(ctx context.Context, store backend.Store, id tenant.ID, befor
 	named := append(r.objects(id, r.data, r.before), Prefix(id)+rootObject)
 	var left []string
 	err = store.List(ctx, Prefix(id), func(o backend.Object) error {
-		// Objects with a dot in their names belong to packages segments and duplicates.
-		if o.Modified.Before(before) && !strings.Contains(o.Key[len(Prefix(id)):], ".") && !slices.Contains(named, o.Key) {
+		if o.Modified.Before(before) && !keep(o.Key) && !slices.Contains(named, o.Key) {
 			left = append(left, o.Key)
 		}
 		return nil

@@ -1,0 +1,72 @@
+package compactor
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/crossblock/duplicates"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// A tenant with a segmented trace index has a duplicate index for each hour. Each stays small, and the
+// compactors divide the hours among themselves.
+
+// hourlyInterval is how often a compactor looks for hours whose blocks have changed.
+const hourlyInterval = 5 * time.Minute
+
+// hourlyState is what the compactor knows of the duplicate indexes of its hours.
+type hourlyState struct {
+	current map[duplicates.Hour]cache.Digest // of the blocks that each index was last completed for
+	next    time.Time
+}
+
+// compareNextHour works on the index of the newest of this compactor's hours whose blocks have changed, for
+// compareTime. It reports whether there was one. Hours with planned merges wait.
+func (c *Compactor) compareNextHour(ctx context.Context, id tenant.ID, s *manifest.State, planned []Job, now time.Time) (worked bool, err error) {
+	c.mu.Lock()
+	w := &c.state(id).hourly
+	c.mu.Unlock()
+	if c.segmentsOf(id) == nil || c.now().Before(w.next) {
+		return false, nil
+	}
+	owns := func(int64) bool { return c.owns(id) }
+	if c.isLarge(id) {
+		owns = c.ownerOf(id, "compare")
+	}
+	byHour := duplicates.ByHour(s.Blocks)
+	hours := slices.DeleteFunc(slices.Sorted(maps.Keys(byHour)), func(h duplicates.Hour) bool {
+		return !owns(int64(h)) || now.Before(h.End().Add(arrivalGrace)) ||
+			slices.ContainsFunc(planned, func(j Job) bool { return duplicates.HourOf(j.Inputs[0]) == h })
+	})
+	if w.current == nil {
+		w.current = map[duplicates.Hour]cache.Digest{}
+	}
+	maps.DeleteFunc(w.current, func(h duplicates.Hour, _ cache.Digest) bool { return byHour[h] == nil })
+	for _, h := range slices.Backward(hours) {
+		var digest cache.Digest
+		list := h.Blocks(byHour)
+		for _, e := range list {
+			digest.Add(cache.DigestOf(e.ID))
+		}
+		if w.current[h] == digest {
+			continue
+		}
+		done, err := c.compareBlocks(ctx, id, h.Key(id), list, compareTime)
+		if err != nil {
+			w.next = c.now().Add(hourlyInterval)
+			return false, err
+		}
+		if done.Full || !slices.ContainsFunc(list, func(e *manifest.Entry) bool { return !done.Table.Has(e.ID) }) {
+			w.current[h] = digest
+		}
+		if done.Blocks > 0 {
+			return true, nil
+		}
+	}
+	w.next = c.now().Add(hourlyInterval)
+	return false, nil
+}
