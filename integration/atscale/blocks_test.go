@@ -9,6 +9,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -36,6 +37,7 @@ func (w *world) newID(at time.Time) (id ulid.ULID) {
 func (w *world) meta(level int, rows uint64, from, to time.Time, part, parts int) *block.Meta {
 	traces := max(rows/spansPerTrace, 1)
 	m := &block.Meta{Block: w.newID(time.Now()), Tenant: big, Format: block.FormatVersion(), MinReader: block.FormatVersion(), Level: level, Rows: rows, Traces: traces}
+	m.Rules = (*derived.Rules)(nil).ID() // otherwise a compactor would upgrade the block
 	first, last := uint64(from.UnixNano()), uint64(to.UnixNano())
 	m.Normal = block.PartMeta{Rows: rows, Traces: traces, MinStart: first, MaxStart: last, MaxEnd: last + uint64(time.Second), MaxTraceStart: last}
 	blooms := (traces + bloomTraces - 1) / bloomTraces
