@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/archive"
@@ -56,6 +57,12 @@ func New(q frontend.FullQuerier, o Options) *Service {
 		s.operations.WithLabelValues(operation, "error")
 	}
 	return s
+}
+
+// CountErrors implements errorcount.Source, which FullQuerier does not include. Without it, the page Errors
+// would fall back to searches.
+func (s *Service) CountErrors(ctx context.Context, t tenant.ID, req *errorcount.Request) (*errorcount.Answer, error) {
+	return errorcount.Ask(ctx, s.FullQuerier, t, req)
 }
 
 // Check explains why the caller cannot list or change the archive. It returns nil if the caller can.
