@@ -21,6 +21,9 @@ const maxSourcesNamed = 5
 // estimatedMessage describes storage.Completeness.Estimated.
 const estimatedMessage = "estimated answer: retention rules have removed traces in this time range, so it is based on the traces that were kept"
 
+// outOfTimeAdvice says what to do about storage.Completeness.OutOfTime.
+const outOfTimeAdvice = "use a shorter time range, or raise frontend.query_timeout"
+
 // IncompleteMessage says what is missing from a result, and whether it is an estimate. It returns "" for a
 // complete and exact result.
 func IncompleteMessage(c *storage.Completeness) string {
@@ -55,6 +58,9 @@ func missingMessage(c *storage.Completeness) string {
 			parts = append(parts, fmt.Sprintf("%d of %d sources could not be read: %s", n, c.SourcesPlanned, strings.Join(named, ", ")))
 		}
 	}
+	if c.OutOfTime() {
+		parts = append(parts, outOfTimeAdvice)
+	}
 	return "incomplete answer: " + strings.Join(parts, "; ")
 }
 
@@ -78,6 +84,9 @@ func SetCompleteness(h http.Header, c *storage.Completeness) {
 	v := fmt.Sprintf("incomplete; planned=%d; read=%d; pruned=%d; failed=%d", c.SourcesPlanned, c.SourcesRead, c.SourcesPruned, len(c.Failed))
 	if len(c.Failed) > 0 && c.SourcesPlanned == 0 { // as in IncompleteMessage
 		v = "incomplete"
+	}
+	if c.OutOfTime() {
+		v += "; timeout"
 	}
 	if c.Replaying {
 		v += "; replaying"

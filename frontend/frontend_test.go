@@ -197,6 +197,22 @@ func TestCompression(t *testing.T) {
 	}
 }
 
+// An answer that lacks sources for want of time says what to narrow.
+func TestOutOfTimeSaysWhatToNarrow(t *testing.T) {
+	for reason, advised := range map[string]bool{
+		storage.ReasonNoTime:                                    true,
+		storage.ReasonNoTime + "; retry":                        true,
+		storage.ReasonAbandoned + ": context deadline exceeded": true,
+		"checksum mismatch":                                     false,
+	} {
+		c, h := storage.Completeness{SourcesPlanned: 9, Failed: []storage.FailedSource{{Name: "block", Reason: reason}}}, http.Header{}
+		SetCompleteness(h, &c)
+		if msg, header := IncompleteMessage(&c), h.Get(CompletenessHeader); strings.Contains(msg, "shorter time range") != advised || strings.HasSuffix(header, "; timeout") != advised {
+			t.Errorf("%s: message %q, header %q", reason, msg, header)
+		}
+	}
+}
+
 func TestCompleteness(t *testing.T) {
 	c := storage.Completeness{SourcesPlanned: 9, SourcesRead: 2, Replaying: true, Gets: 7, Bytes: 1234, Horizon: time.Hour}
 	for i := range 7 {

@@ -127,7 +127,7 @@ func (q *Querier) checkRange(id tenant.ID, within storage.TimeRange, needs plan.
 		return nil
 	}
 	q.env.Report.OverLimit(id, reasons.QueryMetricsRange, key)
-	return &traceql.RequestError{Field: "end", Reason: fmt.Sprintf("is %v after start, but the time range of a metrics query is limited to %v (%s)", time.Duration(n), most, key)}
+	return &traceql.RequestError{Field: "end", Reason: fmt.Sprintf("is %v after start, but the time range of a metrics query is limited to %v (%s): use a shorter time range", time.Duration(n), most, key)}
 }
 
 // Rows estimates how many spans a query over a time range reads.

@@ -61,7 +61,7 @@ func (f *finder) classify(ctx context.Context, groups []*Group, all *errorcount.
 			return err
 		}
 		if !whole {
-			f.out.Cut = appendLimit(f.out.Cut, len(open), "Of %d groups it is not known whether they are new: the time before could not be searched to its end.")
+			f.out.Cut = appendLimit(f.out.Cut, len(open), "Of %d groups it is not known whether they are new: the time before could not be searched to its end. Ask for one service.")
 		}
 	}
 	counted := f.out.CountedFrom == 0 // otherwise First may be later than the true first error

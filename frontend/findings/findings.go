@@ -195,7 +195,7 @@ func Find(ctx context.Context, source frontend.Counter, id tenant.ID, r Request)
 		return nil, err
 	}
 	if from < recent {
-		_, earlier, err := f.detect(ctx, timelineOf(from, r.End, (uint32(to-from)+analyzedSteps-1)/analyzedSteps), r.Causes, false)
+		earlier, err := f.detectEarlier(ctx, timelineOf(from, r.End, (uint32(to-from)+analyzedSteps-1)/analyzedSteps), r.Causes)
 		if err != nil {
 			return nil, err
 		}
@@ -265,6 +265,23 @@ func (f *finder) detect(ctx context.Context, line *timeline, withTraces, withAtt
 		episodes = slices.Concat(episodes, more, codes)
 	}
 	return fleet, f.groupsOf(ctx, fleet, episodes, withTraces), nil
+}
+
+// detectEarlier is detect for the long steps of a long range. For a large fleet that may exceed the time or the
+// memory of a query, and the findings of the last steps are then still returned.
+func (f *finder) detectEarlier(ctx context.Context, line *timeline, withTraces bool) ([]*group, error) {
+	limited := ctx
+	if deadline, ok := ctx.Deadline(); ok {
+		var cancel context.CancelFunc
+		limited, cancel = context.WithTimeout(ctx, time.Until(deadline)*3/4)
+		defer cancel()
+	}
+	_, groups, err := f.detect(limited, line, withTraces, false)
+	if err != nil && ctx.Err() == nil && (limited.Err() != nil || errors.As(err, new(*traceql.RequestError))) {
+		f.reportMissing("only the last %d minutes were analyzed, so choose a shorter time range for earlier findings: %s", analyzedSteps, reason(limited, err))
+		return nil, nil
+	}
+	return groups, err
 }
 
 // groupsOf folds episodes into incidents.

@@ -93,7 +93,7 @@ func (s *Snapshot) HandleError(ctx, step context.Context, i int32, err error) er
 		return fmt.Errorf("query %s: %w", src.Name(), context.Cause(ctx))
 	}
 	if step.Err() != nil {
-		err = fmt.Errorf("read abandoned to respond before the query timeout: %w", err)
+		err = fmt.Errorf("%s: %w", storage.ReasonAbandoned, err)
 	}
 	if errors.As(err, new(*traceql.RequestError)) || memory.IsTentative(err) {
 		return err // not the fault of the source
@@ -157,7 +157,7 @@ func (s *Snapshot) Watch() (complete func() bool) {
 
 // Reasons why a source was not read.
 var (
-	ErrNoTime   = errors.New("not read: the query was about to time out")
+	ErrNoTime   = errors.New(storage.ReasonNoTime)
 	ErrAskAgain = fmt.Errorf("%w; retry, because the data read so far is cached", ErrNoTime)
 )
 

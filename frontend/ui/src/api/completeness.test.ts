@@ -8,6 +8,7 @@ test('the header in words', () => {
   const said = (h: string): string => incompleteText(parseCompleteness(h)!);
   assert.equal(said('incomplete; planned=5; read=4; pruned=0; failed=1'), '1 of 5 sources (blocks or ingesters) could not be read.');
   assert.match(said('incomplete; planned=1; read=1; pruned=0; failed=0; replaying'), /^The server has just started .* may be missing\.$/);
+  assert.match(said('incomplete; planned=168; read=40; pruned=0; failed=128; timeout'), /^128 of 168 .* choose a shorter time range\.$/);
   assert.match(said('estimated'), /^Retention rules have removed traces/);
   assert.match(said('incomplete; estimated'), /^The server could not read everything; retention rules/);
   assert.equal(said('something new'), 'The server could not read everything.');
