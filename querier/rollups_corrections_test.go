@@ -81,7 +81,9 @@ func TestStoredCorrectionsOracle(t *testing.T) {
 			all := f.traces(nil)
 			for range 3 {
 				ctx, req := t.Context(), rollupstest.RandomRequest(rng, minutesBegin)
-				req.Subject, req.Attributes, req.Explain = rollups.Edges, nil, true
+				if req.Attributes, req.Explain = nil, true; rng.IntN(3) > 0 {
+					req.Subject = rollups.Edges
+				}
 				if rng.IntN(5) == 0 {
 					ctx = redact.NewContext(ctx, redact.Parse("n1"))
 				}

@@ -92,6 +92,9 @@ func (m *Aggregator) ObserveRollup(ctx context.Context, stored rollups.Stored) (
 	if stored.Folded {
 		return false, nil
 	}
+	if len(stored.Hidden) > 0 {
+		stored.Series = stored.In(m.RollupView())
+	}
 	b := m.rollupRows(stored.Series)
 	if slices.ContainsFunc(b.list, func(r rollupRow) bool { return r.State&rollups.Unusual != 0 }) {
 		return false, nil

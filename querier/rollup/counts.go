@@ -14,8 +14,8 @@ import (
 // counts is the exec.Aggregator of one part. It has either counted spans or read a rollup.
 type counts struct {
 	q      *query
-	spans  *rollups.Table // at the fine resolution
-	rollup *rollups.Table // at the resolution of the request
+	spans  *rollups.Table  // at the fine resolution
+	rollup *rollups.Packed // at the resolution of the request
 }
 
 func (c *counts) Fork() *counts { return &counts{q: c.q, spans: rollups.NewTable(c.q.fine.View)} }
@@ -89,11 +89,11 @@ func fromRollup(ctx context.Context, c *counts, v view.View) (ok bool, err error
 	if !ok || err != nil {
 		return false, err
 	}
-	t, add := q.newTable(in), q.addOperations
+	reduce := q.reduceOperations
 	if q.req.Subject == rollups.Edges {
-		add = addEdges
+		reduce = reduceEdges
 	}
-	rest, ok, err := add(ctx, v.Rollup(), stored, t)
+	sum, rest, ok, err := reduce(ctx, v.Rollup(), stored, resolution.View)
 	if !ok || err != nil {
 		return false, err
 	}
@@ -111,35 +111,40 @@ func fromRollup(ctx context.Context, c *counts, v view.View) (ok bool, err error
 			series = rest.pack(counted)
 			q.put(&q.fine, digest, series)
 		}
-		t.Add(series)
+		sum = rollups.Reduce(ofAllServices(resolution.View), sum, rollups.Reduce(resolution.View, series))
 	}
-	c.rollup = t
+	c.rollup = &sum
 	return true, nil
 }
 
-// addEdges adds the rollup of a block's edges. It lacks the traces that are larger than a row group.
-func addEdges(_ context.Context, _ rollups.Block, stored rollups.Stored, t *rollups.Table) (rest *remainder, ok bool, err error) {
-	if t.Add(stored.Series); len(stored.Uncounted) > 0 {
+// ofAllServices returns the view for counts that have only the wanted services, and may no longer name them.
+func ofAllServices(v rollups.View) rollups.View {
+	v.Services = nil
+	return v
+}
+
+// reduceEdges returns the rollup of a block's edges. It lacks the traces that are larger than a row group.
+func reduceEdges(_ context.Context, _ rollups.Block, stored rollups.Stored, in rollups.View) (sum rollups.Packed, rest *remainder, ok bool, err error) {
+	if len(stored.Uncounted) > 0 {
 		rest = &remainder{"count", nil, func(ctx context.Context, b storage.Batch, _ storage.Bitmap, to *rollups.Table) error {
 			return rollups.CountEdgesOf(ctx, b, stored.Uncounted, to)
 		}, (*rollups.Table).Pack}
 	}
-	return rest, true, nil
+	return stored.In(in), rest, true, nil
 }
 
-// addOperations adds the rollup of a block's operations. It gives each service the resource
+// reduceOperations returns the rollup of a block's operations. It gives each service the resource
 // attributes that most of its resources have. The remainder moves the other spans to their own.
-func (q *query) addOperations(ctx context.Context, from rollups.Block, stored rollups.Stored, t *rollups.Table) (rest *remainder, ok bool, err error) {
+func (q *query) reduceOperations(ctx context.Context, from rollups.Block, stored rollups.Stored, in rollups.View) (sum rollups.Packed, rest *remainder, ok bool, err error) {
 	attributes := q.req.Attributes
 	if len(attributes) == 0 {
-		t.Add(stored.Series)
-		return nil, true, nil
+		return stored.In(in), nil, true, nil
 	}
 	usual, err := rollups.ReadUsualAttributes(ctx, from, attributes, q.req.Services)
 	if err != nil || usual.Others && stored.Folded {
-		return nil, false, err
+		return nil, nil, false, err
 	}
-	if usual.Add(stored.Series, t); usual.Others {
+	if usual.Others {
 		rest = &remainder{"count", rollups.OperationFields(ctx, q.fine.View, attributes), func(ctx context.Context, b storage.Batch, counted storage.Bitmap, to *rollups.Table) error {
 			rows, err := usual.OtherRows(ctx, b)
 			for w := range rows {
@@ -151,7 +156,12 @@ func (q *query) addOperations(ctx context.Context, from rollups.Block, stored ro
 			return rollups.CountOperations(ctx, b, rows, attributes, to)
 		}, usual.Correction}
 	}
-	return rest, true, nil
+	byService := in
+	byService.By |= rollups.ByService
+	if sum = usual.Apply(stored.In(byService)); byService.By != in.By {
+		sum = rollups.Reduce(ofAllServices(in), sum)
+	}
+	return sum, rest, true, nil
 }
 
 func inputsOf(v view.View) inputs {
@@ -173,7 +183,7 @@ func (q *query) Begin(view.View) (*counts, bool) { return &counts{q: q}, true }
 // Finish implements exec.Partials.
 func (q *query) Finish(v view.View, c *counts, _ exec.Seen) *exec.Partial[*counts] {
 	if c.rollup != nil {
-		return q.adding(v, q.pack(inputsOf(v), c.rollup, true))
+		return q.adding(v, q.keep(inputsOf(v), *c.rollup, true))
 	}
 	return q.adding(v, q.fromFine(inputsOf(v), c.spans.Pack(), true))
 }

@@ -100,33 +100,28 @@ func (p *partials) find(in inputs) (partial, bool) {
 	if !ok {
 		return partial{}, false
 	}
-	t := p.newTable(in)
-	t.Add(fine)
-	return p.pack(in, t, true), true
+	return p.reduce(in, fine, true), true
 }
 
-// newTable returns an empty table at the resolution of the request, for pack.
-func (p *partials) newTable(in inputs) *rollups.Table {
+// reduce turns series of any finer resolution into a partial aggregate, and caches it if it is complete.
+func (p *partials) reduce(in inputs, series rollups.Packed, complete bool) partial {
 	r, _ := p.resolutionFor(in)
-	return rollups.NewTable(r.View)
+	return p.keep(in, rollups.Reduce(r.View, series), complete)
 }
 
-// pack turns a table from newTable into a partial aggregate, and caches it if it is complete.
-func (p *partials) pack(in inputs, t *rollups.Table, complete bool) partial {
+// keep is reduce for series that have the resolution of the request.
+func (p *partials) keep(in inputs, series rollups.Packed, complete bool) partial {
 	r, offset := p.resolutionFor(in)
-	series := t.Pack()
 	if complete {
 		p.put(r, in.digest, series)
 	}
 	return partial{series, offset}
 }
 
-// fromFine is pack for series at the fine resolution.
+// fromFine is reduce for series at the fine resolution, which it caches too.
 func (p *partials) fromFine(in inputs, fine rollups.Packed, complete bool) partial {
 	if complete {
 		p.put(&p.fine, in.digest, fine)
 	}
-	t := p.newTable(in)
-	t.Add(fine)
-	return p.pack(in, t, complete)
+	return p.reduce(in, fine, complete)
 }

@@ -21,9 +21,7 @@ func (q *query) addRemoved(ctx context.Context) error {
 		if err != nil {
 			return false, err
 		}
-		t := q.newTable(in)
-		t.Add(series)
-		return exact, q.add(ctx, q.pack(in, t, exact))
+		return exact, q.add(ctx, q.reduce(in, series, exact))
 	})
 }
 

@@ -155,6 +155,11 @@ func Precompute(ctx context.Context, s *view.Set, notes corrections.Sink) (more 
 			return false, err
 		}
 	}
+	if len(s.Completeness.Failed) == 0 {
+		if err := s.StoreDuplicates(ctx, notes); err != nil {
+			return false, err
+		}
+	}
 	for _, f := range s.Completeness.Failed {
 		if more = true; f.Reason != snapshot.ErrAskAgain.Error() {
 			return more, fmt.Errorf("%s: %s", f.Name, f.Reason)

@@ -3,6 +3,7 @@ package view
 import (
 	"context"
 
+	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -31,6 +32,11 @@ func (s *Set) storable(p *snapshot.Part) *manifest.Entry {
 func (s *Set) MayHaveCorrections(p *snapshot.Part) bool {
 	store, ok := s.Blocks.(correctionStore)
 	return ok && s.storable(p) != nil && store.MayHaveCorrections(s.storable(p))
+}
+
+// usesStoredCorrections reports whether the rules of the plan allow them.
+func (s *Set) usesStoredCorrections() bool {
+	return plan.Build(plan.Needs{Rollups: plan.Edges}, nil, s.Rules).StoredCorrections
 }
 
 // Correction reads a correction of a part for which MayHaveCorrections is true. It is safe for

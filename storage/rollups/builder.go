@@ -28,7 +28,13 @@ type spilling struct {
 	packed []Packed
 }
 
+// spillBytes is the size from which a table is packed. The following tables log their calls, and may be
+// twice as large, because their logs grow by doubling.
 const spillBytes = 16 << 20
+
+func (s *spilling) isFull() bool {
+	return s.table != nil && s.table.Bytes() > spillBytes*int64(1+min(len(s.packed), 1))
+}
 
 // NewBuilder returns a Builder without spans.
 func NewBuilder(rules *derived.Rules) *Builder {
@@ -37,12 +43,13 @@ func NewBuilder(rules *derived.Rules) *Builder {
 
 func (b *Builder) table(part int, subject Subject) *Table {
 	s := &b.counts[part][subject]
-	if s.table != nil && s.table.Bytes() > spillBytes {
+	if s.isFull() {
 		s.spill()
 	}
 	if s.table == nil {
 		s.table = NewTable(Finest)
 		s.table.folding = folding{dropsNames: true, censuses: b.censuses}
+		s.table.logs = len(s.packed) > 0
 	}
 	return s.table
 }
@@ -134,6 +141,13 @@ type keyedEntry struct {
 }
 
 func keyedEntries(list ...Packed) (out []keyedEntry) {
+	n := 0
+	for _, p := range list {
+		for range p.Entries {
+			n++
+		}
+	}
+	out = make([]keyedEntry, 0, n)
 	for _, p := range list {
 		for e := range p.Entries {
 			out = append(out, keyedEntry{e, weightedKey{e.Key(), e.Weight()}})
@@ -166,42 +180,62 @@ func (b *Builder) fold(entries []keyedEntry) {
 	}
 }
 
-// eachGroup sorts entries, and yields those of each key together.
-func eachGroup(entries []keyedEntry, yield func([]keyedEntry)) {
-	slices.SortFunc(entries, func(a, b keyedEntry) int {
+// eachGroup yields the entries of each key together, in the order of the keys.
+func eachGroup(entries []keyedEntry, yield func([]*keyedEntry)) {
+	sorted := make([]*keyedEntry, len(entries)) // an entry is too large to be moved around
+	for i := range entries {
+		sorted[i] = &entries[i]
+	}
+	slices.SortFunc(sorted, func(a, b *keyedEntry) int {
 		return cmp.Or(a.as.Compare(&b.as.Key), cmp.Compare(a.as.weight, b.as.weight))
 	})
-	for len(entries) > 0 {
+	for len(sorted) > 0 {
 		n := 1
-		for n < len(entries) && entries[n].as == entries[0].as {
+		for n < len(sorted) && sorted[n].as == sorted[0].as {
 			n++
 		}
-		yield(entries[:n])
-		entries = entries[n:]
+		yield(sorted[:n])
+		sorted = sorted[n:]
 	}
 }
 
-// merged returns the sum of a group of entries, as a row that is not in the table.
-func (t *Table) merged(group []keyedEntry, one *pointReader) *row {
-	r := &row{table: t, key: group[0].as}
+// merger adds up groups of entries.
+type merger struct {
+	table  Table // has only a view
+	points scratchPoints
+	one    pointReader
+	sorted []*Point
+}
+
+// merged returns the sum of a group of entries, and its points in time order. Both are valid until the next
+// call.
+func (m *merger) merged(group []*keyedEntry) (*row, []*Point) {
+	r := m.table.scratchRow(group[0].as, &m.points)
 	for i := range group {
-		r.addEntry(group[i].Entry, one, 1, nil)
+		r.addEntry(group[i].Entry, &m.one, 1, nil)
 	}
-	return r
+	m.sorted = r.sorted(m.sorted[:0])
+	return r, m.sorted
 }
 
 // packTiers merges the entries of each key, one key at a time, and packs them in each resolution.
 func packTiers(entries []keyedEntry) (out [Tiers]Packed) {
-	var packers [Tiers]packer
-	var tables [Tiers]Table
-	var one pointReader
-	for tier := range tables {
-		tables[tier].view = Tier(tier).view()
+	if len(entries) == 0 {
+		return out
 	}
-	eachGroup(entries, func(group []keyedEntry) {
-		for tier := range tables {
-			packers[tier].row(tables[tier].merged(group, &one))
+	var packers [Tiers]packer
+	m, hours, hourPoints := &merger{table: Table{view: FineMinutes.view()}}, &Table{view: FineHours.view()}, new(scratchPoints)
+	eachGroup(entries, func(group []*keyedEntry) {
+		r, points := m.merged(group)
+		packers[FineMinutes].series(&r.key, points)
+		byHour := hours.scratchRow(r.key, hourPoints)
+		for _, p := range points {
+			byHour.add(p)
+			p.Durations.Coarsen()
+			p.ClientDurations.Coarsen()
 		}
+		packers[FineHours].row(byHour)
+		packers[CoarseMinutes].series(&r.key, slices.DeleteFunc(points, func(p *Point) bool { return !p.trim(r.zero()) }))
 	})
 	for tier := range out {
 		out[tier] = packers[tier].out
@@ -210,17 +244,16 @@ func packTiers(entries []keyedEntry) (out [Tiers]Packed) {
 }
 
 // EachSeries yields the sum of some Packed in a view, in the order of the keys. Unlike a Table, it holds
-// only one series at a time. The view must be neither weighted nor restricted to services.
+// only one series at a time, and reuses the memory of its points. The view must be neither weighted nor
+// restricted to services.
 func EachSeries(v View, list []Packed, yield func(Key, []*Point)) {
 	entries := keyedEntries(list...)
 	for i := range entries {
 		entries[i].as = weightedKey{entries[i].as.Only(v.By), 1}
 	}
-	t := &Table{view: v}
-	var one pointReader
-	var points []*Point
-	eachGroup(entries, func(group []keyedEntry) {
-		points = t.merged(group, &one).sorted(points[:0])
-		yield(group[0].as.Key, points)
+	m := &merger{table: Table{view: v}}
+	eachGroup(entries, func(group []*keyedEntry) {
+		r, points := m.merged(group)
+		yield(r.key.Key, points)
 	})
 }

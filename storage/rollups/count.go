@@ -38,6 +38,10 @@ func (r *row) count(c call) {
 			r = to
 		}
 	}
+	if r.table.logs && c.more == 0 {
+		r.log(&c)
+		return
+	}
 	p := r.point(OfNanos(c.start))
 	if p == nil {
 		return

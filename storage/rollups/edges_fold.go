@@ -47,14 +47,9 @@ func (t *Table) foldPeers() {
 		}
 		delete(t.rows, k)
 		peer.Name = OtherPeers
-		to := t.rowOf(k)
-		t.bytes -= rowBytes
+		r.moveTo(t.rowOf(k))
 		for _, text := range r.key.texts() {
 			t.bytes -= int64(len(*text))
-		}
-		for p := range r.each {
-			to.add(p)
-			t.bytes -= pointBytes + p.bucketBytes()
 		}
 	}
 	if len(kept) > 0 {
@@ -77,10 +72,8 @@ func (t *Table) keptPeers() map[peerGroup]map[string]bool {
 		if groups[group] == nil {
 			groups[group] = map[string]float64{}
 		}
-		for p := range r.each {
-			if !isZero(p.Calls) {
-				groups[group][peer.Name] += p.Calls
-			}
+		if n, ok := r.calls(); ok {
+			groups[group][peer.Name] += n
 		}
 	}
 	kept := map[peerGroup]map[string]bool{}

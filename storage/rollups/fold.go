@@ -125,10 +125,8 @@ func (t *Table) fold() {
 	}
 	busiest := callsByOperation{}
 	for k, r := range t.rows {
-		for p := range r.each {
-			if !isZero(p.Calls) {
-				busiest.add(&k.Key, p.Calls)
-			}
+		if n, ok := r.calls(); ok {
+			busiest.add(&k.Key, n)
 		}
 	}
 	busiest.keepBusiest(func(string) bool { return false })
@@ -138,12 +136,7 @@ func (t *Table) fold() {
 		}
 		delete(t.rows, k)
 		k.Operation = OtherOperations
-		to := t.rowOf(k)
-		t.bytes -= rowBytes
-		for p := range r.each {
-			to.add(p)
-			t.bytes -= pointBytes + p.bucketBytes()
-		}
+		r.moveTo(t.rowOf(k))
 	}
 	if len(busiest) > 0 {
 		for key := range t.byPacked {

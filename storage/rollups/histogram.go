@@ -173,7 +173,13 @@ func isZero(count float64) bool { return math.Abs(count) < 0.5 }
 
 // trim removes empty buckets, so that equal histograms have equal representations.
 func (h *Histogram) trim(zero float64) {
-	if h.Counts = slices.DeleteFunc(h.Counts, func(c BucketCount) bool { return math.Abs(c.Count) < zero }); len(h.Counts) == 0 {
+	for i := range h.Counts {
+		if math.Abs(h.Counts[i].Count) < zero { // most histograms have no such bucket
+			h.Counts = slices.DeleteFunc(h.Counts, func(c BucketCount) bool { return math.Abs(c.Count) < zero })
+			break
+		}
+	}
+	if len(h.Counts) == 0 {
 		h.Counts = nil
 	}
 }

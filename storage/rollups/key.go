@@ -21,9 +21,14 @@ type Key struct {
 }
 
 // texts returns the key's strings, in the order in which they are packed.
-func (k *Key) texts() [10]*string {
+func (k *Key) texts() [keyTexts]*string {
 	return [...]*string{&k.Service, &k.Namespace, &k.Name, &k.Operation, &k.Attributes,
 		&k.Client.Name, &k.Client.Namespace, &k.Server.Name, &k.Server.Namespace, (*string)(&k.Connection)}
+}
+
+// numbers returns the key's numbers, in the order in which they are packed.
+func (k *Key) numbers() [5]int64 {
+	return [...]int64{int64(k.Kind), int64(k.Status), int64(k.State), int64(k.Client.Kind), int64(k.Server.Kind)}
 }
 
 // State is a set of the properties of a span that only TraceQL distinguishes. It is 0 for most spans.

@@ -17,8 +17,12 @@ type Packed []byte
 func (t *Table) Pack() Packed {
 	t.flush()
 	var p packer
+	var s *scratchPoints
+	if t.logs {
+		s = new(scratchPoints)
+	}
 	for _, r := range t.rows {
-		p.row(r)
+		p.row(r.withLogged(s))
 	}
 	t.rows, t.byPacked = nil, nil
 	return slices.Clone(p.out)
@@ -31,12 +35,24 @@ type packer struct {
 }
 
 func (p *packer) row(r *row) {
-	if p.sorted = r.sorted(p.sorted[:0]); len(p.sorted) == 0 {
+	p.sorted = r.sorted(p.sorted[:0])
+	p.series(&r.key, p.sorted)
+}
+
+// series appends an entry. The points must be trimmed, and in time order.
+func (p *packer) series(k *weightedKey, points []*Point) {
+	p.key = k.appendTo(p.key[:0])
+	p.entry(points)
+}
+
+// entry is series for the key in p.key.
+func (p *packer) entry(points []*Point) {
+	if len(points) == 0 {
 		return
 	}
-	p.points, p.extra = p.points[:0], r.key.weight == extraWeight
+	p.points, p.extra = p.points[:0], Entry{key: p.key}.IsExtra()
 	last := Minute(0)
-	for _, point := range p.sorted {
+	for _, point := range points {
 		p.points = binary.AppendUvarint(p.points, uint64(point.Minute-last))
 		for _, n := range [...]float64{point.Calls, point.Errors, point.httpErrors, point.Sampled} {
 			p.points = p.appendCount(p.points, n)
@@ -49,7 +65,9 @@ func (p *packer) row(r *row) {
 		}
 		last = point.Minute
 	}
-	p.key = r.key.appendTo(p.key[:0])
+	if need := len(p.key) + len(p.points) + 2*binary.MaxVarintLen64; cap(p.out)-len(p.out) < need {
+		p.out = slices.Grow(p.out, len(p.out)+need) // append would copy a large slice five times as often
+	}
 	p.out = appendText(appendText(p.out, p.key), p.points)
 }
 
@@ -100,7 +118,8 @@ func (k *weightedKey) appendTo(b []byte) []byte {
 	for _, text := range k.texts() {
 		b = appendText(b, *text)
 	}
-	return appendNumbers(b, int64(k.Kind), int64(k.Status), int64(k.State), int64(k.Client.Kind), int64(k.Server.Kind))
+	numbers := k.numbers()
+	return appendNumbers(b, numbers[:]...)
 }
 
 // Add adds packed counts, whose view must be at least as fine as the table's.

@@ -22,12 +22,17 @@ type Block interface {
 // Stored is a rollup of a block. It is shared, and must not be modified.
 type Stored struct {
 	Series Packed
+	// Hidden has the negative counts of the spans in Series that do not count, such as duplicates.
+	Hidden Packed
 	// Folded reports whether the rollup has OtherOperations in place of some that the view asks for. The
 	// counts of single spans cannot be subtracted from it then.
 	Folded bool
 	// Uncounted lists the traces whose edges are missing, because they are larger than a row group.
 	Uncounted []trace.ID
 }
+
+// In returns the counts of the spans that count, in a view that the rollup serves.
+func (s *Stored) In(v View) Packed { return Reduce(v, s.Series, s.Hidden) }
 
 // Tier is one of the resolutions in which a block stores its rollups. The numbers are part of the format.
 type Tier uint8

@@ -23,6 +23,7 @@ type Table struct {
 	bytes    int64
 	hash     uint64 // a random seed for hashes that include the table
 	pending  pending
+	logs     bool // see loggedCall
 	// moreTimes is the number of further spans that each added span stands for; see AddTimes.
 	moreTimes float64
 	folding
@@ -40,18 +41,53 @@ type row struct {
 	points   map[Minute]*Point // nil as long as last is the only point
 	last     *Point            // the most recently used point
 	siblings []*row            // the rows of the same key with other weights; see ofWeight
+	logged   []loggedCall
+	scratch  *scratchPoints // if not nil, it has the points
+}
+
+// scratchRow returns an empty row that is not in the table. It is valid until s is used again.
+func (t *Table) scratchRow(k weightedKey, s *scratchPoints) *row {
+	s.reset()
+	return &row{table: t, key: k, scratch: s}
+}
+
+// calls returns the number of calls in a row. ok is false if no point has any.
+func (r *row) calls() (n float64, ok bool) {
+	n, ok = float64(len(r.logged)), len(r.logged) > 0
+	for p := range r.each {
+		if !isZero(p.Calls) {
+			n, ok = n+p.Calls, true
+		}
+	}
+	return n, ok
+}
+
+// moveTo adds a row that has been removed from its table to another row of that table.
+func (r *row) moveTo(to *row) {
+	t := r.table
+	for p := range r.each {
+		to.add(p)
+		t.bytes -= pointBytes + p.bucketBytes()
+	}
+	before := cap(to.logged) + cap(r.logged)
+	to.logged = append(to.logged, r.logged...)
+	t.bytes += int64(cap(to.logged)-before)*loggedBytes - rowBytes
 }
 
 // NewTable returns an empty table.
 func NewTable(v View) *Table {
-	t := &Table{view: v, rows: map[weightedKey]*row{}, hash: rand.Uint64()}
-	if len(v.Services) > 0 {
-		t.services = make(map[string]bool, len(v.Services))
-		for _, name := range v.Services {
-			t.services[name] = true
-		}
+	return &Table{view: v, services: serviceSet(v.Services), rows: map[weightedKey]*row{}, hash: rand.Uint64()}
+}
+
+// serviceSet returns nil for an empty list, which stands for all services.
+func serviceSet(names []string) (set map[string]bool) {
+	if len(names) > 0 {
+		set = make(map[string]bool, len(names))
 	}
-	return t
+	for _, name := range names {
+		set[name] = true
+	}
+	return set
 }
 
 // NewTotal returns a table for the answer to a request. It sums Packed tables that have the request's
@@ -118,6 +154,9 @@ func (r *row) point(m Minute) *Point {
 	if !ok {
 		return nil
 	}
+	if r.scratch != nil {
+		return r.scratch.point(m)
+	}
 	if r.last != nil && r.last.Minute == m {
 		return r.last
 	}
@@ -155,6 +194,13 @@ func (p *Point) bucketBytes() int64 {
 
 // each yields the points, in no order.
 func (r *row) each(yield func(*Point) bool) {
+	if r.scratch != nil {
+		for _, p := range r.scratch.all[:r.scratch.used] {
+			if !yield(p) {
+				return
+			}
+		}
+	}
 	if r.points == nil && r.last != nil {
 		yield(r.last)
 	}

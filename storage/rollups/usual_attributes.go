@@ -95,18 +95,16 @@ type checkedValue struct {
 	other   bool
 }
 
-// Add adds packed counts to a table, with the usual values as their attributes.
-func (a *UsualAttributes) Add(p Packed, to *Table) { a.add(p, 1, to) }
-
-func (a *UsualAttributes) add(p Packed, sign float64, to *Table) {
-	var one pointReader
+// Apply returns counts that are grouped by service with the usual values as their attributes.
+func (a *UsualAttributes) Apply(p Packed) (out Packed) {
+	var key []byte
 	for e := range p.Entries {
-		k := e.Key()
+		k := weightedKey{e.Key(), e.Weight()}
 		k.Attributes = a.forService(k.Service)
-		if r := to.weightedRow(k, e.Weight()); r != nil {
-			r.addEntry(e, &one, sign, nil)
-		}
+		key = k.appendTo(key[:0])
+		out = appendText(appendText(out, key), e.points)
 	}
+	return out
 }
 
 // Correction takes a table in which OtherRows were counted. It returns the correction that moves those
@@ -114,6 +112,6 @@ func (a *UsualAttributes) add(p Packed, sign float64, to *Table) {
 func (a *UsualAttributes) Correction(others *Table) Packed {
 	out, counted := NewTable(others.view), others.Pack()
 	out.Add(counted)
-	a.add(counted, -1, out)
+	out.Subtract(a.Apply(counted))
 	return out.Pack()
 }

@@ -33,6 +33,8 @@ type Kind string
 const (
 	Split Kind = "split2" // traces whose last fragment is in the block
 	Links Kind = "links2" // calls known from the block's span links
+	// Duplicates is the only kind that corrects operations: it subtracts the spans that earlier blocks have too.
+	Duplicates Kind = "copies2"
 )
 
 // Name identifies a correction.

@@ -1,0 +1,91 @@
+package rollups
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"runtime"
+	"testing"
+	"time"
+)
+
+// randomCall returns a call in some minutes. A few have fractional weights, or stand for a batch of messages.
+func randomCall(r *rand.Rand, minutes int) call {
+	c := call{start: uint64(r.Int64N(int64(minutes) * int64(time.Minute))), weight: 1, duration: r.Int64N(1 << 20), client: noDuration,
+		failed: r.IntN(50) == 0, httpFailed: r.IntN(50) == 0}
+	switch r.IntN(40) {
+	case 0:
+		c.weight = 1 + float64(r.IntN(12))/4
+	case 1:
+		c.more = 3
+	case 2, 3, 4:
+		c.client = c.duration + r.Int64N(2)
+	}
+	return c
+}
+
+// Logged calls, and the tiers that a Builder derives from each other, equal what a plain table counts. The
+// test spans more minutes than scratchPoints has slots, and has enough peers and operations to fold them.
+func TestLoggedCallsEqualCountedCalls(t *testing.T) {
+	logging, plain, r := NewTable(Finest), NewTable(Finest), rand.New(rand.NewPCG(1, 2))
+	logging.logs, logging.dropsNames, plain.dropsNames = true, true, true
+	for range 30_000 {
+		k, c := Key{Service: "shop", Operation: fmt.Sprint(r.IntN(1 + r.IntN(2*MaxOperations)))}, randomCall(r, 5000)
+		if r.IntN(2) == 0 {
+			k = Key{Client: Node{Name: "shop"}, Server: Node{Name: fmt.Sprint(r.IntN(1 + r.IntN(2*MaxPeers))), Kind: Queue}}
+		}
+		logging.row(k).count(c)
+		plain.row(k).count(c)
+	}
+	before := len(plain.rows)
+	logging.fold()
+	if plain.fold(); len(plain.rows) > before/2 {
+		t.Fatalf("%d of %d rows are left after folding", len(plain.rows), before)
+	}
+	series := func(v View, p Packed) []Series {
+		total := NewTable(v)
+		total.total = true
+		total.Add(p)
+		return total.Series()
+	}
+	want := plain.Pack()
+	for tier, got := range packTiers(keyedEntries(logging.Pack())) {
+		v := Tier(tier).view()
+		direct := NewTable(v)
+		direct.Add(want)
+		if expected := packTiers(keyedEntries(direct.Pack()))[FineMinutes]; !reflect.DeepEqual(got, expected) || len(series(v, got)) < KeptOperations {
+			t.Errorf("tier %d has %d bytes that differ from the %d of a plain table", tier, len(got), len(expected))
+		}
+	}
+}
+
+// A Builder allocates no point or histogram for each span of a large fleet.
+func TestBuilderOfLargeFleet(t *testing.T) {
+	const services, rounds, perRound = 2000, 20, 50_000
+	b, r := NewBuilder(nil), rand.New(rand.NewPCG(1, 2))
+	var before, after runtime.MemStats
+	for round := range rounds {
+		if round == 2 { // the first table has been packed
+			runtime.ReadMemStats(&before)
+		}
+		table, rows := b.table(0, Operations), make([]*row, services)
+		for s := range rows {
+			rows[s] = table.row(Key{Service: fmt.Sprint(s)})
+		}
+		for range perRound {
+			rows[r.IntN(services)].count(call{start: uint64(r.Int64N(int64(2 * time.Hour))), weight: 1, duration: r.Int64N(1 << 20), client: noDuration})
+		}
+	}
+	built := b.Finish()
+	runtime.ReadMemStats(&after)
+	if perSpan := float64(after.Mallocs-before.Mallocs) / (rounds * perRound); perSpan > 0.3 {
+		t.Errorf("%.2f allocations for each span", perSpan)
+	}
+	for tier, parts := range built.Series[Operations] {
+		total := NewTable(View{})
+		total.Add(parts[0])
+		if got := total.Series()[0].Points[0].Calls; got != rounds*perRound {
+			t.Errorf("tier %d has %.0f calls", tier, got)
+		}
+	}
+}

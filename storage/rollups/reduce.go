@@ -1,0 +1,131 @@
+package rollups
+
+import (
+	"encoding/binary"
+	"math"
+)
+
+// Reduce returns the sum of some Packed in a view, which must not be finer than theirs. The result equals that
+// of a Table, but Reduce holds the points of only one series at a time, and decodes no key. A large fleet has
+// thousands of series in each block.
+func Reduce(v View, list ...Packed) Packed {
+	var groups []entryGroup
+	var entries []linkedEntry
+	var key []byte
+	byKey, keys := map[string]int{}, newKeyReducer(&v)
+	for _, p := range list {
+		for e := range p.Entries {
+			var wanted bool
+			if key, wanted = keys.reduce(key[:0], e); !wanted {
+				continue
+			}
+			if at, known := byKey[string(key)]; known {
+				entries[groups[at].last].next, groups[at].last = len(entries), len(entries)
+			} else {
+				text := string(key)
+				byKey[text], groups = len(groups), append(groups, entryGroup{text, len(entries), len(entries)})
+			}
+			entries = append(entries, linkedEntry{Entry: e})
+		}
+	}
+	if len(groups) == 0 {
+		return nil
+	}
+	var out packer
+	m := &merger{table: Table{view: v}}
+	r := &row{table: &m.table, scratch: &m.points}
+	for _, g := range groups {
+		out.key = append(out.key[:0], g.key...)
+		r.key.weight = Entry{key: out.key}.Weight()
+		m.points.reset()
+		for at := g.first; ; at = entries[at].next {
+			if r.addEntry(entries[at].Entry, &m.one, 1, nil); at == g.last {
+				break
+			}
+		}
+		m.sorted = r.sorted(m.sorted[:0])
+		out.entry(m.sorted)
+	}
+	return append(make(Packed, 0, len(out.out)), out.out...) // caches count the capacity
+}
+
+// entryGroup is the entries that have the same key in a view, as a list of linkedEntry.
+type entryGroup struct {
+	key         string
+	first, last int
+}
+
+type linkedEntry struct {
+	Entry
+	next int
+}
+
+// keyReducer does for packed keys what Table.weightedRow does for a Key.
+type keyReducer struct {
+	weighted bool
+	services map[string]bool // nil: all
+	// texts and numbers say which parts of a packed key are kept.
+	texts   [keyTexts]bool
+	numbers [5]bool
+}
+
+// The number of texts in a packed key, and the positions of those that name services.
+const keyTexts, serviceText, clientText, serverText = 10, 0, 5, 7
+
+func newKeyReducer(v *View) *keyReducer {
+	r := &keyReducer{weighted: v.Weighted, services: serviceSet(v.Services)}
+	full := Key{Kind: 1, Status: 1, State: 1, Client: Node{Kind: 1}, Server: Node{Kind: 1}}
+	for _, text := range full.texts() {
+		*text = "kept"
+	}
+	kept := full.Only(v.By)
+	for i, text := range kept.texts() {
+		r.texts[i] = *text != ""
+	}
+	for i, n := range kept.numbers() {
+		r.numbers[i] = n != 0
+	}
+	return r
+}
+
+// reduce appends the key of an entry in the view. wanted is false if the view excludes the entry.
+func (r *keyReducer) reduce(b []byte, e Entry) (_ []byte, wanted bool) {
+	weight := e.Weight()
+	if !r.weighted {
+		if weight = 1; e.IsExtra() {
+			return b, false
+		}
+	}
+	var texts [keyTexts][]byte
+	u := unpacker{left: e.key[weightBytes:]}
+	for i := range texts {
+		if texts[i] = u.text(); i == serviceText && r.services != nil && len(texts[i]) > 0 && !r.services[string(texts[i])] {
+			return b, false
+		}
+	}
+	if r.services != nil && len(texts[serviceText]) == 0 && !r.services[string(texts[clientText])] && !r.services[string(texts[serverText])] {
+		return b, false
+	}
+	b = binary.LittleEndian.AppendUint64(b, math.Float64bits(weight))
+	for i, text := range texts {
+		if !r.texts[i] {
+			text = nil
+		}
+		b = appendText(b, text)
+	}
+	for _, kept := range r.numbers {
+		n := u.signed()
+		if !kept {
+			n = 0
+		}
+		b = binary.AppendVarint(b, n)
+	}
+	return b, true
+}
+
+// Negated returns the counts with the opposite sign. They must have been counted in the view v.
+func (p Packed) Negated(v View) Packed {
+	t := NewTable(v)
+	t.Subtract(p)
+	return t.Pack()
+}

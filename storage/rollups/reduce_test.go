@@ -1,0 +1,55 @@
+package rollups
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"testing"
+)
+
+func randomKey(r *rand.Rand) Key {
+	name := func() string { return fmt.Sprint("s", r.IntN(3)) }
+	if r.IntN(2) == 0 {
+		return Key{Service: name(), Namespace: name(), Name: name(), Operation: name(), Kind: r.Int32N(2), Status: r.Int32N(2), State: State(r.IntN(2)), Attributes: name()}
+	}
+	return Key{Client: Node{name(), NodeKind(r.IntN(2)), name()}, Server: Node{name(), NodeKind(r.IntN(2)), name()}, Connection: Connection(name())}
+}
+
+// Reduce gives the same entries as a Table, in any view and with negative counts.
+func TestReduceEqualsTable(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	all, hidden, busy := NewTable(Finest), NewTable(Finest), randomKey(r)
+	for n := range 1500 {
+		k, c := randomKey(r), randomCall(r, 300)
+		if n%5 == 0 { // it gets more than maxWeights weights
+			k, c.weight = busy, 1+float64(r.IntN(20))/4
+		}
+		if all.row(k).count(c); n%7 == 0 && c.weight == 1 {
+			hidden.row(k).count(c)
+		}
+	}
+	stored := Stored{Series: all.Pack(), Hidden: hidden.Pack().Negated(Finest)}
+	if !stored.Series.HasExtra() {
+		t.Fatal("no series has the extra weight")
+	}
+	byKey := func(p Packed) map[string]string {
+		entries := map[string]string{}
+		for e := range p.Entries {
+			entries[string(e.key)] += string(e.points)
+		}
+		return entries
+	}
+	for range 100 {
+		v := View{By: Fields(r.IntN(int(byEverything) + 1)), Step: uint32(r.IntN(4)) * 7, Durations: r.IntN(3) > 0, HTTPErrors: r.IntN(2) == 0, Weighted: r.IntN(2) == 0,
+			Services: []string{"s1", "nobody"}[:r.IntN(3)]}
+		if v.Percentiles = v.Durations && r.IntN(2) == 0; v.Step > 0 {
+			v.Phase = r.Uint32N(v.Step)
+		}
+		table := NewTable(v)
+		table.Add(stored.Series)
+		table.Add(stored.Hidden)
+		if got, want := byKey(stored.In(v)), byKey(table.Pack()); !reflect.DeepEqual(got, want) || len(want) == 0 {
+			t.Errorf("%+v: %d entries that differ from the %d of a table", v, len(got), len(want))
+		}
+	}
+}

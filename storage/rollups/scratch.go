@@ -1,0 +1,53 @@
+package rollups
+
+// scratchPoints holds the points of one series at a time, and reuses their memory for the next series.
+// Merging the series of a large fleet would otherwise allocate a point and two histograms for every few
+// spans.
+type scratchPoints struct {
+	all  []*Point // the first used belong to the current series
+	used int
+	// near finds a point by the low bits of its minute. far has the points whose slot was taken.
+	near [1 << 11]*Point
+	far  map[Minute]*Point
+}
+
+func (s *scratchPoints) slot(m Minute) **Point { return &s.near[uint32(m)%uint32(len(s.near))] }
+
+// reset starts the next series.
+func (s *scratchPoints) reset() {
+	for _, p := range s.all[:s.used] {
+		*s.slot(p.Minute) = nil
+	}
+	clear(s.far)
+	s.used = 0
+}
+
+// point returns the point of a minute, and adds it if the series has none.
+func (s *scratchPoints) point(m Minute) *Point {
+	slot := s.slot(m)
+	switch {
+	case *slot == nil:
+		*slot = s.add(m)
+	case (*slot).Minute != m:
+		if s.far == nil {
+			s.far = map[Minute]*Point{}
+		}
+		p := s.far[m]
+		if p == nil {
+			p = s.add(m)
+			s.far[m] = p
+		}
+		return p
+	}
+	return *slot
+}
+
+func (s *scratchPoints) add(m Minute) *Point {
+	if s.used == len(s.all) {
+		s.all = append(s.all, new(Point))
+	}
+	p := s.all[s.used]
+	s.used++
+	*p = Point{Minute: m, Durations: Histogram{Counts: p.Durations.Counts[:0]}, ClientDurations: Histogram{Counts: p.ClientDurations.Counts[:0]}}
+	return p
+}
