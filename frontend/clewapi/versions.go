@@ -1,7 +1,9 @@
 package clewapi
 
 import (
+	"context"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
@@ -40,16 +42,44 @@ func (a *api) deployments(r *http.Request, t tenant.ID) (answerer, error) {
 		before = min(before, uint32(max(most-w.To.Time().Sub(w.From.Time()), 0)/time.Minute)/w.Step)
 	}
 	from := w.From - rollups.Minute(min(before, uint32(w.From)/w.Step)*w.Step)
-	got, err := a.ql.Rollups(r.Context(), t, &rollups.Request{From: from, To: w.To, Step: w.Step,
-		By: rollups.ByService, Services: v["service"], Attributes: []storage.Field{servicemap.VersionField}})
+	out := &deploymentsAnswer{counted: times}
+	series, err := a.readVersions(r.Context(), t, rollups.Request{From: from, To: w.To, Step: w.Step,
+		By: rollups.ByService, Services: v["service"], Attributes: []storage.Field{servicemap.VersionField}}, &out.answer)
 	if err != nil {
 		return nil, err
 	}
-	marks := servicemap.Marks(got.Series, w.From)
-	out := &deploymentsAnswer{counted: times, Omitted: max(len(marks)-maxMarks, 0)}
+	marks := servicemap.Marks(series, w.From)
+	out.Omitted = max(len(marks)-maxMarks, 0)
 	out.Marks = marks[out.Omitted:]
-	out.addCompleteness(&got.Completeness)
 	return out, nil
+}
+
+// readVersions answers a request for the services that have several versions. Most services of a large fleet
+// have one, so it first reads all versions as a single point.
+func (a *api) readVersions(ctx context.Context, t tenant.ID, req rollups.Request, out *answer) ([]rollups.Series, error) {
+	read := func(req rollups.Request) ([]rollups.Series, error) {
+		got, err := a.ql.Rollups(ctx, t, &req)
+		if err != nil {
+			return nil, err
+		}
+		out.addCompleteness(&got.Completeness)
+		return got.Series, nil
+	}
+	if len(req.Services) > 0 {
+		return read(req)
+	}
+	whole := req
+	whole.Step = max(uint32(req.To-req.From), 1)
+	all, err := read(whole)
+	for i := 1; i < len(all); i++ {
+		if all[i].Service == all[i-1].Service {
+			req.Services = append(req.Services, all[i].Service)
+		}
+	}
+	if req.Services = slices.Compact(req.Services); len(req.Services) == 0 {
+		return nil, err
+	}
+	return read(req)
 }
 
 type versionsAnswer struct {

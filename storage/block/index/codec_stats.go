@@ -3,6 +3,7 @@ package index
 import (
 	"math"
 
+	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/columns"
 )
 
@@ -106,9 +107,45 @@ func (e *OperationEncoder) Add(service, name string, kind int32, minutes []Minut
 func (e *OperationEncoder) Finish() []byte { return e.texts.before(e.n, &e.list) }
 
 func parseOperations(p *Parser) []OperationStats {
+	var arena []Bucket
+	return parseOperationsWith(p, func() []MinuteStats { return p.minutes(&arena) })
+}
+
+// LastMinutes decodes SectionOperations, and reduces each rollup to its last minute, without counts. A large
+// fleet has hundreds of thousands of minutes in a block, which a list of names does not need.
+func LastMinutes(section []byte) ([]OperationStats, error) {
+	p := &Parser{B: section}
+	out := parseOperationsWith(p, p.lastMinute)
+	if !p.End() {
+		return nil, object.Corruptf("section %d", SectionOperations)
+	}
+	return out, nil
+}
+
+// lastMinute skips a rollup, and returns only its last minute.
+func (p *Parser) lastMinute() []MinuteStats {
+	n, last := p.Count(4), uint64(0)
+	for j := 0; j < n && !p.bad; j++ {
+		d := p.Uvarint()
+		if last += d; last > math.MaxUint32 || j > 0 && d == 0 {
+			p.Fail()
+		}
+		p.Uvarint() // the errors
+		p.Uvarint() // the sum of durations
+		for range p.Count(2) {
+			p.byte()
+			p.Uvarint()
+		}
+	}
+	if n == 0 {
+		return nil
+	}
+	return []MinuteStats{{Minute: uint32(last)}}
+}
+
+func parseOperationsWith(p *Parser, minutes func() []MinuteStats) []OperationStats {
 	texts := parseStrings(p)
 	out := make([]OperationStats, p.Count(4))
-	var arena []Bucket
 	for i := range out {
 		o := &out[i]
 		service := p.Uvarint()
@@ -118,7 +155,7 @@ func parseOperations(p *Parser) []OperationStats {
 		}
 		o.Service, o.Name = texts[service], p.string()
 		o.Kind = p.int32v()
-		o.Minutes = p.minutes(&arena)
+		o.Minutes = minutes()
 		if p.bad {
 			return nil
 		}

@@ -3,6 +3,7 @@ package read
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/object"
@@ -138,16 +139,13 @@ func (b *Block) operations(ctx context.Context) ([]index.OperationStats, error) 
 		if err != nil {
 			return nil, 0, err
 		}
-		x, err := raw.Decode(1 << index.SectionOperations)
-		if err != nil {
-			return nil, 0, err
+		ops, err := index.LastMinutes(raw[index.SectionOperations])
+		size := int64(len(ops)) * 160
+		for i := range ops { // the names must not keep the section in memory
+			ops[i].Service, ops[i].Name = strings.Clone(ops[i].Service), strings.Clone(ops[i].Name)
+			size += int64(len(ops[i].Service) + len(ops[i].Name))
 		}
-		for i := range x.Operations {
-			if m := x.Operations[i].Minutes; len(m) > 0 {
-				x.Operations[i].Minutes = []index.MinuteStats{{Minute: m[len(m)-1].Minute}}
-			}
-		}
-		return x.Operations, int64(len(x.Operations))*128 + int64(len(raw[index.SectionOperations])), nil
+		return ops, size, err
 	})
 	if err != nil {
 		return nil, b.IndexError(err)
