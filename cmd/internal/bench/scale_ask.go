@@ -16,17 +16,27 @@ const answerTimeout = 2 * time.Minute
 
 // reply is an answer and its cost.
 type reply struct {
-	body  []byte
-	whole bool // false if the answer is marked incomplete
-	took  time.Duration
-	cpu   time.Duration // of the server
+	body   []byte
+	header http.Header
+	whole  bool // false if the answer is marked incomplete
+	took   time.Duration
+	cpu    time.Duration // of the server
 }
 
 // ask runs a query once.
 func (s *server) ask(ctx context.Context, p port, path string) (*reply, error) {
+	return s.askWith(ctx, p, path, "")
+}
+
+// askWith is ask with a body. It posts the body unless that is empty.
+func (s *server) askWith(ctx context.Context, p port, path, post string) (*reply, error) {
+	method := http.MethodGet
+	if post != "" {
+		method = http.MethodPost
+	}
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout+10*time.Second)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, s.url(p, path), nil)
+	req, err := http.NewRequestWithContext(ctx, method, s.url(p, path), strings.NewReader(post))
 	if err != nil {
 		return nil, err
 	}
@@ -42,9 +52,9 @@ func (s *server) ask(ctx context.Context, p port, path string) (*reply, error) {
 	defer resp.Body.Close()
 	var body bytes.Buffer
 	if _, err := body.ReadFrom(resp.Body); err != nil {
-		return nil, fmt.Errorf("GET %s: %w", path, err)
+		return nil, fmt.Errorf("%s %s: %w", method, path, err)
 	}
-	r := &reply{body: body.Bytes(), took: time.Since(began)}
+	r := &reply{body: body.Bytes(), header: resp.Header, took: time.Since(began)}
 	if after, err := procCPU(s.pid()); err == nil {
 		r.cpu = after - before
 	}

@@ -12,6 +12,8 @@ import (
 
 var errIncomplete = errors.New("incomplete")
 
+const newestWithError = "20 newest of a service with an error"
+
 // lookups returns searches that must take only milliseconds at any data size. They look for data in the
 // oldest part of the day, and for the newest matches.
 func (d *day) lookups() ([]question, error) {
@@ -41,7 +43,7 @@ func (d *day) lookups() ([]question, error) {
 			}
 			return nil
 		}},
-		newestOf("20 newest of a service with an error", `{ resource.service.name = "checkout" && status = error }`, 20),
+		newestOf(newestWithError, `{ resource.service.name = "checkout" && status = error }`, 20),
 		newestOf("20 newest with a rare value", fmt.Sprintf(`{ span.user.id = %q }`, rare), most),
 		newestOf("a value that nobody has", `{ span.user.id = "u0nobody" }`, 0),
 	}, nil

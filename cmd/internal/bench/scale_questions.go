@@ -27,10 +27,13 @@ type question struct {
 	what string
 	port port
 	path func(interval) string
+	post string // the body, if the request is a POST
 	// check compares the answer with what was sent. truth is nil if that is not known.
 	check func(body []byte, in interval, truth *dayTruth) error
-	times int // repetitions; the median is reported
-	heavy bool
+	// checkListed checks the series that an answer lists, if it has only some.
+	checkListed func(body []byte, in interval) error
+	times       int // repetitions; the median is reported
+	heavy       bool
 }
 
 // ranged returns a metrics range query, as a graph sends it. The first point covers the step before it.
