@@ -188,9 +188,11 @@ func TestCommitsKeepUp(t *testing.T) {
 	testCommits(t, million(), lasting(4*time.Minute, time.Hour))
 }
 
+// A manifest of 14 days would take too much memory here, for the copies of the processes that write at the start.
+// TestPlanningAtTenMillion measures what its size costs.
 func TestCommitsAtTenMillion(t *testing.T) {
 	needsFull(t)
-	testCommits(t, setup{spansPerSecond: 10e6, ingesters: 100, days: 14}, 3*time.Minute)
+	testCommits(t, setup{spansPerSecond: 10e6, ingesters: 100, days: fewDays}, 3*time.Minute)
 }
 
 // This shows that the simulation has the limit that forwarding removes.

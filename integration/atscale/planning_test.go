@@ -30,6 +30,13 @@ func (c cost) String() string {
 	return fmt.Sprintf("%d µs of CPU, %d kB allocated", c.cpu.Microseconds(), c.bytes/1000)
 }
 
+func heap() uint64 {
+	var m runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&m)
+	return m.HeapAlloc
+}
+
 func measure(times int, call func()) cost {
 	var before, after runtime.MemStats
 	runtime.GC()
@@ -64,9 +71,12 @@ func planningCost(t *testing.T, s setup) (plan cost) {
 				t.Fatalf("the plan has %d sources with %d spans, and two hours have %d blocks", len(sources), rows, want)
 			}
 		}
+		before := heap()
 		load := measure(1, query)
+		load.bytes = max(heap(), before) - before
 		read := w.server.traffic("root").ReadBytes + w.server.traffic("chunk").ReadBytes
-		w.report(label+"a new process loads the manifest", "%d blocks in %.1f s; %d kB read, %s", len(w.manifest().Blocks), time.Since(now).Seconds(), read/1000, load)
+		w.report(label+"a new process loads the manifest", "%d blocks in %.1f s; %d kB read, %d ms of CPU, %d kB in memory",
+			len(w.manifest().Blocks), time.Since(now).Seconds(), read/1000, load.cpu.Milliseconds(), load.bytes/1000)
 		must(p.blocks.View(w.ctx, big, 0))
 
 		w.server.resetTraffic()
@@ -76,7 +86,9 @@ func planningCost(t *testing.T, s setup) (plan cost) {
 		}
 
 		e := manifest.NewEntry(w.meta(0, 1e6, now, now, 0, 1), now)
-		version := must(w.onlook.Commit(w.ctx, big, manifest.Add{Block: e, BegunAt: 1})).Version
+		var version uint64
+		commit := measure(1, func() { version = must(w.onlook.Commit(w.ctx, big, manifest.Add{Block: e, BegunAt: 1})).Version })
+		w.report(label+"writing a new version", "%s", commit)
 		refresh := measure(1, func() { must(p.blocks.View(w.ctx, big, version)) })
 		w.report(label+"taking in a new version", "%d kB read, %s", w.server.traffic("root").ReadBytes/1000, refresh)
 		if w.server.traffic("chunk").Reads > 0 {
