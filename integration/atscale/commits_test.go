@@ -216,8 +216,8 @@ func TestCommitsInAMixedCluster(t *testing.T) {
 	s.days, s.earlier = fewDays, func(name string) bool { return strings.HasPrefix(name, "ingester-") && name < "ingester-025" }
 	simulate(t, s, func(w *world) {
 		w.commitFigures(lasting(2*time.Minute, 20*time.Minute))
-		if why := w.keepsUp(4 * time.Minute); why != "" {
-			t.Error(why)
+		if c := &w.ingest.commits; c.count() == 0 || c.quantile(0.5) > 30*time.Second { // the slowest ones are the earlier releases
+			t.Errorf("adding a block takes %s", c)
 		}
 		w.checkAdded()
 	})
