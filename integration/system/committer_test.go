@@ -70,7 +70,7 @@ func testCommitter(t *testing.T, first, present string) {
 		}
 		testwait.Until(t, what, done)
 	}
-	// The ring chooses the committer by the names, and a is its last choice.
+	// The committer forwards nothing. With these names it is not a.
 	committer, other := "b", "c"
 	busy("changes are forwarded", func() bool { return forwards("b")+forwards("c") >= 5 })
 	if forwards("b") > forwards("c") {
