@@ -165,3 +165,15 @@ func TestDamageIsInAnswers(t *testing.T) {
 		}
 	}
 }
+
+// TestHeadOfSmallTenant checks that a head has no large minimum size, so that thousands fit into the default budget.
+func TestHeadOfSmallTenant(t *testing.T) {
+	cfg := ingester.DefaultConfig()
+	cfg.Log.MinFreeBytes = 0
+	in := ingestertest.Open(t, vfs.NewMemory(), "data", cfg)
+	defer in.Stop()
+	must(t, newClient(in, "a").push(t, in, payload(1, 0, 100), 100))
+	if n := in.Stats().LiveBytes; n > 48<<10 {
+		t.Errorf("100 spans take %d bytes", n)
+	}
+}

@@ -106,13 +106,13 @@ func TestBurst(t *testing.T) {
 		cfg.Block.MaxBytes, cfg.MaxLiveBytes = 8<<20, 8<<20
 		scarce := ingestertest.Open(t, vfs.NewMemory(), "data", cfg)
 		defer scarce.Stop()
-		for n := range 12 {
-			if err := newClient(scarce, tenant.ID(fmt.Sprint("tenant-", n))).push(t, scarce, payload(1, 0, 1), 1); err != nil {
+		for n := 0; scarce.Stats().LiveBytes < 4<<20; n++ {
+			if err := newClient(scarce, tenant.ID(fmt.Sprint("tenant-", n))).push(t, scarce, payload(1, 0, 2000), 2000); err != nil {
 				t.Fatal(err)
 			}
 		}
 		time.Sleep(35 * time.Second)
-		if live := scarce.Stats().LiveBytes; live > 1<<20 {
+		if live := scarce.Stats().LiveBytes; live >= 4<<20 {
 			t.Errorf("after 35 s live columns take %d bytes of 8 MiB", live)
 		}
 	})

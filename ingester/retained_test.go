@@ -19,7 +19,7 @@ import (
 func TestQueriesRetainLiveColumnsWithinTheBudget(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := smallConfig()
-		cfg.MaxLiveBytes = 4 << 20
+		cfg.MaxLiveBytes = 1 << 20
 		in := ingestertest.Open(t, vfs.NewMemory(), "data", cfg)
 		defer in.Stop()
 		abandoned, timeOut := context.WithCancel(t.Context())
@@ -36,7 +36,7 @@ func TestQueriesRetainLiveColumnsWithinTheBudget(t *testing.T) {
 		var held int64
 		cl := newClient(in, "a")
 		for k := uint64(0); !errors.As(cl.push(t, in, payload(k, 0, 100), 100), &refusal); k++ {
-			if k == 20 { // each head takes a third of a MiB or more
+			if k == 200 { // each head takes 10 KiB or more
 				t.Fatalf("queries keep %d heads, and pushes go on", k)
 			}
 			slow, held = append(slow, begin(t.Context())...), in.LiveBytes()

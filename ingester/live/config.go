@@ -22,13 +22,15 @@ const (
 	// memory.
 	largePart = 16
 	largeIdle = 30 * time.Second
-	// When live spans use at least Options.MaxBytes/fullPart, largeIdle applies to every head.
-	fullPart = 2
+	// When live spans use half of Options.MaxBytes, largeIdle also applies to heads of at least
+	// Options.MaxBytes/smallPart. From three quarters on it applies to every head. Cutting smaller ones early frees
+	// little, and would give thousands of tenants a block for each push.
+	smallPart = 1024
 )
 
 // maxIdle returns how long a head of the given size may stay idle when all heads together use live bytes.
 func (o *Options) maxIdle(size, live int64) time.Duration {
-	if size >= int64(o.Block.MaxBytes)/largePart || live >= o.MaxBytes/fullPart {
+	if size >= int64(o.Block.MaxBytes)/largePart || live >= o.MaxBytes/2 && size >= o.MaxBytes/smallPart || live >= o.MaxBytes/4*3 {
 		return min(o.Block.MaxIdle, largeIdle)
 	}
 	return o.Block.MaxIdle

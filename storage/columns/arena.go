@@ -10,6 +10,9 @@ func (r Ref) Len() int { return int(r.len) }
 
 const arenaChunk = 256 << 10
 
+// chunkSize returns the size of an arena's next chunk. The first chunks are small, because many tenants are.
+func chunkSize(chunks, full int) int { return full >> max(0, 8-chunks) }
+
 // arena keeps byte strings in chunks that never move.
 type arena struct {
 	chunks [][]byte
@@ -22,10 +25,7 @@ func (a *arena) put(b []byte) Ref {
 	}
 	last := len(a.chunks) - 1
 	if last < 0 || len(a.chunks[last])+len(b) > cap(a.chunks[last]) {
-		size := max(arenaChunk, len(b))
-		if last < 0 {
-			size = max(16<<10, len(b)) // many tenants are small
-		}
+		size := max(chunkSize(len(a.chunks), arenaChunk), len(b))
 		a.chunks = append(a.chunks, prefetch.Pages(make([]byte, 0, size)))
 		a.bytes += int64(size)
 		last++
@@ -59,10 +59,7 @@ type slotArena struct {
 func (a *slotArena) reserve(n int) (uint32, []uint32) {
 	last := len(a.chunks) - 1
 	if last < 0 || len(a.chunks[last])+n > cap(a.chunks[last]) || len(a.chunks[last]) >= slotChunk {
-		size := max(slotChunk, n)
-		if last < 0 {
-			size = max(4<<10, n)
-		}
+		size := max(chunkSize(len(a.chunks), slotChunk), n)
 		a.chunks = append(a.chunks, prefetch.Pages(make([]uint32, 0, size)))
 		a.bytes += int64(size) * 4
 		last++

@@ -69,6 +69,8 @@ func DefaultOptions() Options { return Options{MaxAge: 7 * 24 * time.Hour, MaxAh
 const (
 	rowChunkBits = 12
 	rowChunk     = 1 << rowChunkBits
+	// firstRows is the initial size of the first chunk, which doubles when it is full: many tenants are small.
+	firstRows = 64
 )
 
 // Set holds spans in columns. Only one goroutine at a time may call Append or Seal. All other methods may
@@ -81,7 +83,7 @@ type Set struct {
 	mu     sync.RWMutex // held for writing by Append, for reading by queries
 	sealed bool
 	nrows  uint32
-	rows   []*[rowChunk]Row
+	rows   [][]Row // rowChunk rows each; the first chunk starts smaller
 	traces traceTable
 	slots  slotArena
 	blobs  arena
@@ -183,7 +185,8 @@ func (s *Set) Seal() {
 	s.names.slots, s.firstOps, s.opIndex = nil, nil, nil // only Append looks up names and operations
 }
 
-// Row returns row r. The pointer is valid as long as the Set; do not write.
+// Row returns row r. The pointer is valid as long as the Set; do not write. Rows never change once they are
+// part of the Set.
 func (s *Set) Row(r uint32) *Row { return &s.rows[r>>rowChunkBits][r&(rowChunk-1)] }
 
 // Prefetch loads the given scattered rows into the CPU cache.
@@ -243,12 +246,16 @@ func (s *Set) nextRow() *Row {
 	if s.nrows == math.MaxUint32-1 {
 		panic("columns: too many rows in one Set") // 2^32 rows are 300 GiB; the head is cut long before that
 	}
-	if int(s.nrows>>rowChunkBits) == len(s.rows) {
-		chunk := new([rowChunk]Row)
-		if s.nrows > 0 { // many tenants are small
-			prefetch.Pages(chunk[:])
+	switch n := int(s.nrows); {
+	case n < rowChunk && (len(s.rows) == 0 || n == len(s.rows[0])):
+		first := make([]Row, max(firstRows, 2*n))
+		if n > 0 {
+			copy(first, s.rows[0])
 		}
-		s.rows = append(s.rows, chunk)
+		s.rows = [][]Row{first} // a new list, because snapshots read the old one without a lock
+		s.bytes += int64(len(first)-n) * rowSize
+	case n>>rowChunkBits == len(s.rows):
+		s.rows = append(s.rows, prefetch.Pages(make([]Row, rowChunk)))
 		s.bytes += rowChunk * rowSize
 	}
 	return &s.rows[s.nrows>>rowChunkBits][s.nrows&(rowChunk-1)]

@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	traceChunkBits = 9
+	traceChunkBits = 6 // small, because many tenants are
 	traceChunk     = 1 << traceChunkBits
 )
 
