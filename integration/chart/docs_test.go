@@ -11,6 +11,7 @@ import (
 
 	"helm.sh/helm/v3/pkg/chartutil"
 	"helm.sh/helm/v3/pkg/strvals"
+	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 )
 
@@ -56,6 +57,38 @@ func TestDocs(t *testing.T) {
 			check(t, o)
 		}
 		accepted(t, example, objects)
+	}
+}
+
+// TestJaegerStorageAddresses checks that the chart has, in both modes, the addresses that docs/migrate.md gives to a
+// Jaeger that uses Clew as its storage. It therefore does not need ports.jaeger_storage.
+func TestJaegerStorageAddresses(t *testing.T) {
+	t.Parallel()
+	text, err := os.ReadFile("../../docs/migrate.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	row := regexp.MustCompile("(?m)^\\| with \\[the Helm chart.*`(.+)` \\| `(.+)` \\|$").FindStringSubmatch(string(text))
+	if row == nil {
+		t.Fatal("docs/migrate.md has no addresses for the chart")
+	}
+	for _, mode := range []string{"single", "cluster"} {
+		objects, _, err := render(load(t), map[string]any{"mode": mode, "fullnameOverride": "clew", "storage": map[string]any{"s3": map[string]any{"bucket": "traces"}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var addresses []string
+		for _, text := range objects {
+			o, _ := decode(text) // TestGolden reports errors
+			if s, ok := o.(*corev1.Service); ok {
+				for _, p := range s.Spec.Ports {
+					addresses = append(addresses, fmt.Sprintf("%s:%d", s.Name, p.Port))
+				}
+			}
+		}
+		if !slices.Contains(addresses, row[1]) || !slices.Contains(addresses, row[2]) {
+			t.Errorf("mode %s has the addresses %v, want %v among them", mode, addresses, row[1:])
+		}
 	}
 }
 

@@ -5,7 +5,8 @@
 mode: cluster
 
 # A preset for replica counts and resources: demo for evaluation, small for 10,000 spans per
-# second, medium for 100,000, large for 1,000,000. Component settings below override it.
+# second, medium for 100,000, large for 1,000,000. The folder sizes has their values.
+# Component settings below override them.
 size: small
 
 image:

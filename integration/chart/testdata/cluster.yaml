@@ -71,6 +71,9 @@ data:
     target: distributor
   ingester.yaml: |
     data_dir: /var/lib/clew
+    ingester:
+      log:
+        max_bytes: 8GiB
     listen_host: 0.0.0.0
     multitenancy: false
     ring:
@@ -868,7 +871,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: fbb484728ed96c73766e76dd83e6cecf5fd8b2181351ec3dcb088daa2d103f90
+        checksum/config: e038c98ff8dde7b1dcb9f6e86ee8f915595eedf47a4caeefc8bc70cfb8fd6100
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -1000,7 +1003,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: fbb484728ed96c73766e76dd83e6cecf5fd8b2181351ec3dcb088daa2d103f90
+        checksum/config: e038c98ff8dde7b1dcb9f6e86ee8f915595eedf47a4caeefc8bc70cfb8fd6100
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -1132,7 +1135,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: fbb484728ed96c73766e76dd83e6cecf5fd8b2181351ec3dcb088daa2d103f90
+        checksum/config: e038c98ff8dde7b1dcb9f6e86ee8f915595eedf47a4caeefc8bc70cfb8fd6100
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces

@@ -77,6 +77,9 @@ data:
       key_file: /etc/clew/tls/tls.key
   ingester.yaml: |
     data_dir: /var/lib/clew
+    ingester:
+      log:
+        max_bytes: 8GiB
     listen_host: 0.0.0.0
     multitenancy: false
     ring:
@@ -938,7 +941,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 5d8b07ac241c06ba109da9a5cd8f9a65302114696df645e5eb267e68cc1e91bf
+        checksum/config: 7d18aa6c329c092dae54ad662c830c893fcd2037b5c6908cd95f43ae7f5a5437
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -1075,7 +1078,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 5d8b07ac241c06ba109da9a5cd8f9a65302114696df645e5eb267e68cc1e91bf
+        checksum/config: 7d18aa6c329c092dae54ad662c830c893fcd2037b5c6908cd95f43ae7f5a5437
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -1212,7 +1215,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 5d8b07ac241c06ba109da9a5cd8f9a65302114696df645e5eb267e68cc1e91bf
+        checksum/config: 7d18aa6c329c092dae54ad662c830c893fcd2037b5c6908cd95f43ae7f5a5437
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces

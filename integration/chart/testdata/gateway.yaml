@@ -127,6 +127,9 @@ data:
     compactor:
       retention_rules_file: /etc/clew/config/retention.yaml
     data_dir: /var/lib/clew
+    ingester:
+      log:
+        max_bytes: 8GiB
     limits:
       file: /etc/clew/config/limits.yaml
     listen_host: 0.0.0.0
@@ -1414,7 +1417,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: f8e598245389226cf5c14ddcca49281781c89357bf39571d00b21a3bf2b9c56f
+        checksum/config: b472bcad7b671eb969ccf8458c8f95a3c7c5a6bf584e6e255bbf6c9b6cfe1694
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -1551,7 +1554,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: f8e598245389226cf5c14ddcca49281781c89357bf39571d00b21a3bf2b9c56f
+        checksum/config: b472bcad7b671eb969ccf8458c8f95a3c7c5a6bf584e6e255bbf6c9b6cfe1694
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -1688,7 +1691,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: f8e598245389226cf5c14ddcca49281781c89357bf39571d00b21a3bf2b9c56f
+        checksum/config: b472bcad7b671eb969ccf8458c8f95a3c7c5a6bf584e6e255bbf6c9b6cfe1694
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces

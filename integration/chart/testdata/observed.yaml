@@ -178,6 +178,9 @@ data:
     data_dir: /var/lib/clew
     frontend:
       query_timeout: 20s
+    ingester:
+      log:
+        max_bytes: 8GiB
     listen_host: 0.0.0.0
     multitenancy: false
     ring:
@@ -1496,7 +1499,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 378a93d1fc36e0d1b13dfda48c261b3708bb1bac89e730bd2f32d7fbb4fcb389
+        checksum/config: 9c94614136200ff22f0f8af10f02a399555acdc5e9a5a349755e8e819121d79c
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -1618,7 +1621,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 378a93d1fc36e0d1b13dfda48c261b3708bb1bac89e730bd2f32d7fbb4fcb389
+        checksum/config: 9c94614136200ff22f0f8af10f02a399555acdc5e9a5a349755e8e819121d79c
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -1740,7 +1743,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 378a93d1fc36e0d1b13dfda48c261b3708bb1bac89e730bd2f32d7fbb4fcb389
+        checksum/config: 9c94614136200ff22f0f8af10f02a399555acdc5e9a5a349755e8e819121d79c
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces

@@ -71,9 +71,9 @@
 {{- $storage = merge $storage (dict "backend" "s3" "prefix" $v.storage.prefix "s3" $s3) -}}
 {{- end -}}
 {{- $_ := set $c "storage" $storage -}}
-{{- $size := get (include "clew.sizes" $root | fromYaml) $v.size -}}
+{{- $size := include "clew.size" $root | fromYaml -}}
 {{- $ofSize := get $size .name -}}
-{{- $all := ternary (dict) (get $size "all" | default dict) (eq .name "single") -}}
+{{- $all := ternary (dict) (get $size "config" | default dict) (eq .name "single") -}}
 {{- mergeOverwrite $c $all (get $ofSize "config" | default dict) (deepCopy $v.config) (get (get $v .name) "config" | default dict | deepCopy) | toYaml -}}
 {{- end -}}
 
