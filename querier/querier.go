@@ -25,6 +25,7 @@ import (
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/rollup"
 	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/tenant/limits"
@@ -40,8 +41,9 @@ type (
 type Options struct {
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
-	Limits     *limits.Source // of the tenants; nil: only those of Config apply
-	Memory     *memory.Budget // of all queries together; nil: no bound
+	Limits     *limits.Source       // of the tenants; nil: only those of Config apply
+	Memory     *memory.Budget       // of all queries together; nil: no bound
+	Compute    *storage.ComputePool // nil: each query may use all processors
 	// ProgressEvery is the interval between intermediate answers, by default half a second.
 	ProgressEvery time.Duration
 	// WithoutRules names rules of the planner that are turned off. Answers do not depend on it.
@@ -66,7 +68,7 @@ func New(cfg Config, recent Recent, blocks Blocks, o Options) *Querier {
 		rules = rules.Without(plan.CacheRule)
 	}
 	env := &snapshot.Env{
-		Recent: recent, Blocks: blocks, Limits: o.Limits, Memory: o.Memory, Rules: rules,
+		Recent: recent, Blocks: blocks, Limits: o.Limits, Memory: o.Memory, Compute: o.Compute, Rules: rules,
 		Cache:       cache.New(int64(cfg.CountsCacheBytes)+int64(memory.Fit(indexCacheBytes)), o.Registerer),
 		Report:      snapshot.NewReporter(o.Logger, o.Registerer),
 		Concurrency: cfg.Concurrency, MaxReadBytes: cfg.MaxReadBytes, MaxMemoryBytes: cfg.MaxMemoryBytes,

@@ -19,6 +19,8 @@ import (
 // Never block while holding a slot: not on a read, on a lock that others hold while they read, or on a
 // second slot.
 type ComputeSlots struct {
+	share *poolShare // nil outside a ComputePool
+
 	mu       sync.Mutex
 	free     int
 	waiting  []slotWaiter // longest waiter first
@@ -54,6 +56,16 @@ func (s *ComputeSlots) Acquire(ctx context.Context) error {
 	if err := ctx.Err(); err != nil || s == nil {
 		return err
 	}
+	if err := s.acquire(ctx); err != nil {
+		return err
+	}
+	if s.share != nil {
+		s.share.acquire(ctx)
+	}
+	return nil
+}
+
+func (s *ComputeSlots) acquire(ctx context.Context) error {
 	s.mu.Lock()
 	var w slotWaiter
 	for place := len(s.waiting); s.free == 0; place = 0 {
@@ -103,6 +115,13 @@ func (s *ComputeSlots) Release() {
 	if s == nil {
 		return
 	}
+	if s.share != nil {
+		s.share.release()
+	}
+	s.release()
+}
+
+func (s *ComputeSlots) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.waiting) > 0 && time.Since(s.lastTurn) >= slotTurn {

@@ -18,7 +18,7 @@ func (p *process) buildQuerier(context.Context) error {
 	} else {
 		from = recent.Alone(p.ingester.Identity(), p.ingester)
 	}
-	p.querier = querier.New(p.c.Querier, from, p.blocks, querier.Options{Limits: p.limits, Memory: p.queryMemory(), Logger: p.component("querier"), Registerer: p.reg})
+	p.querier = querier.New(p.c.Querier, from, p.blocks, querier.Options{Limits: p.limits, Memory: p.queryMemory(), Compute: p.computePool(), Logger: p.component("querier"), Registerer: p.reg})
 	if p.cluster != nil {
 		querygrpc.Register(p.cluster.server, p.querier, p.queryMemory(), p.component("querier"))
 	}

@@ -49,13 +49,14 @@ type Blocks interface {
 
 // Env is what all queries of a querier share. It does not change once it is in use.
 type Env struct {
-	Recent Recent
-	Blocks Blocks
-	Limits *limits.Source // nil: tenants have no limits of their own
-	Memory *memory.Budget // nil: no bound
-	Cache  *cache.Cache
-	Rules  plan.Rules
-	Report *Reporter
+	Recent  Recent
+	Blocks  Blocks
+	Limits  *limits.Source       // nil: tenants have no limits of their own
+	Memory  *memory.Budget       // nil: no bound
+	Compute *storage.ComputePool // nil: each query may use all processors
+	Cache   *cache.Cache
+	Rules   plan.Rules
+	Report  *Reporter
 
 	Concurrency     int           // querier.concurrency
 	MaxReadBytes    setting.Bytes // querier.max_read_bytes
@@ -136,7 +137,9 @@ func (e *Env) Run(ctx context.Context, req Request, answer func(context.Context,
 	defer leave()
 	ctx = cache.NewContext(ctx, e.Cache)
 	var u block.Usage
-	ctx, end := block.WithReadahead(storage.WithComputeSlots(block.WithUsage(ctx, &u)), prefetchBytes)
+	ctx, leavePool := e.Compute.Enter(ctx, req.Tenant)
+	defer leavePool()
+	ctx, end := block.WithReadahead(block.WithUsage(ctx, &u), prefetchBytes)
 	defer end()
 	reader := redact.FromContext(ctx)
 	req.Explain = req.Explain && reader == nil // a plan reveals blocks, timings and what other users have cached

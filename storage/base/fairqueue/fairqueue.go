@@ -7,12 +7,15 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // Queue lets a limited number of jobs run at the same time. Tenants whose jobs wait are
-// served in rotation, so that one with many jobs does not hold up the others. It is safe for concurrent use.
+// served in rotation, so that one with many jobs does not hold up the others. While several tenants use the
+// queue, none takes its last places: the others would have to wait until one of its long jobs ends. A Queue is
+// safe for concurrent use.
 type Queue struct {
 	capacity       func() int          // how many jobs may run
 	tenantCapacity func(tenant.ID) int // how many jobs of one tenant may run; 0 means no limit
@@ -21,7 +24,13 @@ type Queue struct {
 	running int
 	tenants map[tenant.ID]*tenantQueue
 	waiting []*tenantQueue // tenants with waiting jobs; the first is next
+
+	last     tenant.ID // whose job came last
+	switched time.Time // when a job last followed that of another tenant
 }
+
+// One tenant leaves 1/reservedPart of the places to the others, for sharedFor after another tenant's last job.
+const reservedPart, sharedFor = 4, 10 * time.Minute
 
 // tenantQueue holds the jobs of one tenant.
 type tenantQueue struct {
@@ -44,6 +53,10 @@ func (q *Queue) Enter(ctx context.Context, id tenant.ID) (leave func(), err erro
 		q.release(id)
 	}
 	q.mu.Lock()
+	if q.last != id && q.last != "" {
+		q.switched = time.Now()
+	}
+	q.last = id
 	t := q.tenants[id]
 	if t == nil {
 		t = &tenantQueue{id: id}
@@ -88,9 +101,13 @@ func (q *Queue) removeIdle(t *tenantQueue) {
 // startWaiting starts as many waiting jobs as the limits allow. The caller holds mu.
 func (q *Queue) startWaiting() {
 	capacity := max(1, q.capacity())
+	share := capacity
+	if len(q.waiting) > 0 && time.Since(q.switched) < sharedFor {
+		share -= capacity / reservedPart
+	}
 	for k := 0; k < len(q.waiting) && q.running < capacity; {
 		t := q.waiting[k]
-		if most := q.tenantCapacity(t.id); most > 0 && t.running >= most {
+		if most := q.tenantCapacity(t.id); most > 0 && t.running >= most || t.running >= share {
 			k++
 			continue
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -84,5 +85,43 @@ func TestTenantCapacity(t *testing.T) {
 		if running["a"] != 3 {
 			t.Errorf("%v ran in the end", running)
 		}
+	})
+}
+
+// TestPlacesForOthers checks that a tenant may take all places only while no other tenant uses the queue.
+func TestPlacesForOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q := New(func() int { return 8 }, func(tenant.ID) int { return 0 })
+		flood := func(want int, meanwhile func()) {
+			t.Helper()
+			end := make(chan struct{})
+			for range 20 {
+				go func() {
+					if leave, err := q.Enter(t.Context(), "large"); err == nil {
+						<-end
+						leave()
+					}
+				}()
+			}
+			if synctest.Wait(); q.running != want {
+				t.Errorf("%d jobs of one tenant run, want %d", q.running, want)
+			}
+			meanwhile()
+			close(end)
+			synctest.Wait()
+		}
+		small := func() {
+			leave, err := q.Enter(t.Context(), "small") // it must not block
+			if err != nil {
+				t.Fatal(err)
+			}
+			leave()
+		}
+		flood(8, func() {})
+		small()
+		flood(6, small)
+		flood(6, func() {})
+		time.Sleep(sharedFor)
+		flood(8, func() {})
 	})
 }

@@ -1,0 +1,137 @@
+package storage
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// ComputePool keeps heavy queries from delaying light ones. A query is heavy once it has computed for lightTime.
+// From then on, each of its ComputeSlots also needs a slot of its tenant and a slot of the pool. So all heavy
+// queries together run on no more goroutines than there are processors, tenants share those equally, and a light
+// query never waits behind them. It is safe for concurrent use.
+type ComputePool struct {
+	size int
+	all  *ComputeSlots
+
+	mu      sync.Mutex
+	tenants map[tenant.ID]*tenantSlots // of the running queries
+}
+
+// tenantSlots limits how many goroutines of one tenant compete for the slots of the pool.
+type tenantSlots struct {
+	*ComputeSlots
+	queries int
+}
+
+const (
+	// lightTime is how long a query may compute outside the pool, on all its goroutines together.
+	lightTime = 20 * time.Millisecond
+	// maxPoolWait is how long a goroutine waits for the pool before it computes anyway. The holder of a slot may
+	// be waiting for a cache entry that this goroutine is about to fill.
+	maxPoolWait = time.Second
+)
+
+// NewComputePool returns a pool for a number of processors.
+func NewComputePool(processors int) *ComputePool {
+	return &ComputePool{size: processors, all: &ComputeSlots{free: processors}, tenants: map[tenant.ID]*tenantSlots{}}
+}
+
+// Enter returns a context that carries new slots for one query of a tenant. Call leave when the query has ended.
+// On a nil pool, Enter equals WithComputeSlots.
+func (p *ComputePool) Enter(ctx context.Context, id tenant.ID) (_ context.Context, leave func()) {
+	if p == nil {
+		return WithComputeSlots(ctx), func() {}
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	t := p.tenants[id]
+	if t == nil {
+		t = &tenantSlots{ComputeSlots: &ComputeSlots{free: p.size}}
+		p.tenants[id] = t
+	}
+	t.queries++
+	slots := &ComputeSlots{free: p.size, share: &poolShare{tenant: t.ComputeSlots, all: p.all}}
+	return context.WithValue(ctx, computeSlotsKey{}, slots), func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if t.queries--; t.queries == 0 {
+			delete(p.tenants, id)
+		}
+	}
+}
+
+// poolShare is one query's use of a ComputePool.
+type poolShare struct {
+	tenant, all *ComputeSlots
+
+	mu        sync.Mutex
+	computing int           // goroutines that hold a slot of the query
+	pooled    int           // those of them that hold slots of the pool too
+	used      time.Duration // computing time until counted; it stops growing at lightTime
+	counted   time.Time
+}
+
+// add changes the number of computing goroutines, and reports whether the query is heavy. The caller holds mu.
+func (s *poolShare) add(n int) (heavy bool) {
+	if s.used < lightTime {
+		now := time.Now()
+		if s.computing > 0 {
+			s.used += time.Duration(s.computing) * now.Sub(s.counted)
+		}
+		s.counted = now
+	}
+	s.computing += n
+	return s.used >= lightTime
+}
+
+// acquire takes slots of the pool if the query is heavy. It may return without them.
+func (s *poolShare) acquire(ctx context.Context) {
+	s.mu.Lock()
+	heavy := s.add(1)
+	s.mu.Unlock()
+	if !heavy || !s.tenant.acquireWithin(ctx, maxPoolWait) {
+		return
+	}
+	if !s.all.acquireWithin(ctx, maxPoolWait) {
+		s.tenant.release()
+		return
+	}
+	s.mu.Lock()
+	s.pooled++
+	s.mu.Unlock()
+}
+
+// release gives back slots of the pool if the query holds any. Slots are interchangeable, so it does not matter
+// which goroutine took them.
+func (s *poolShare) release() {
+	s.mu.Lock()
+	s.add(-1)
+	pooled := s.pooled > 0
+	if pooled {
+		s.pooled--
+	}
+	s.mu.Unlock()
+	if pooled {
+		s.all.release()
+		s.tenant.release()
+	}
+}
+
+// acquireWithin reports whether it has got a slot in time.
+func (s *ComputeSlots) acquireWithin(ctx context.Context, d time.Duration) bool {
+	s.mu.Lock()
+	free := s.free > 0
+	if free {
+		s.free--
+	}
+	s.mu.Unlock()
+	if free {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, d)
+	defer cancel()
+	return s.acquire(ctx) == nil
+}
