@@ -81,6 +81,7 @@ type Compactor struct {
 	// A tenant is large from largeBytes on, and its trace index is segmented above segmentedTraces. Tests lower them.
 	largeBytes, segmentedTraces uint64
 
+	turns     turns
 	disk      diskState
 	rulesFile *retentionfile.Reloader
 

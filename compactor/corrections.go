@@ -64,7 +64,7 @@ func (c *Compactor) correctAll(ctx context.Context) error {
 		return nil
 	}
 	defer func() { c.nextCorrect = c.now().Add(compareRest * c.now().Sub(began)) }()
-	return eachTenant(ctx, c.knownTenants(), func(id tenant.ID) error {
+	return eachTenant(ctx, c.dueTenants(&c.turns.correct), func(id tenant.ID) error {
 		if !c.owns(id) {
 			delete(c.corrected, id)
 			return nil

@@ -50,7 +50,7 @@ func (c *Compactor) compareAll(ctx context.Context) error {
 		return nil
 	}
 	defer func() { c.nextCompare = c.now().Add(compareRest * c.now().Sub(began)) }()
-	return eachTenant(ctx, c.knownTenants(), func(id tenant.ID) error {
+	return eachTenant(ctx, c.dueTenants(&c.turns.compare), func(id tenant.ID) error {
 		left := compareTime - c.now().Sub(began)
 		if !c.owns(id) {
 			delete(c.compared, id)

@@ -20,7 +20,7 @@ import (
 func (c *Compactor) mergeAll(ctx context.Context) error {
 	began := c.now()
 	discovered := c.discoverTenants(ctx) // an error here must not block the known tenants
-	ids := c.knownTenants()
+	ids := c.dueTenants(&c.turns.merge)
 	for len(ids) > 0 {
 		var more []tenant.ID
 		err := eachTenant(ctx, ids, func(id tenant.ID) error {

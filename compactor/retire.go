@@ -33,7 +33,7 @@ const removedRetention = 24 * time.Hour
 const forgetShare = 100
 
 func (c *Compactor) retireAll(ctx context.Context) error {
-	own := slices.DeleteFunc(c.knownTenants(), func(id tenant.ID) bool {
+	own := slices.DeleteFunc(c.dueTenants(&c.turns.retire), func(id tenant.ID) bool {
 		if c.owns(id) {
 			return false
 		}
@@ -41,6 +41,9 @@ func (c *Compactor) retireAll(ctx context.Context) error {
 		return true
 	})
 	err := eachTenant(ctx, own, func(id tenant.ID) error { return c.retire(ctx, id) })
+	if c.opts.Disk != nil { // the limit of the disk concerns all tenants together
+		own = slices.DeleteFunc(c.knownTenants(), func(id tenant.ID) bool { return !c.owns(id) })
+	}
 	return cmp.Or(err, c.retireBySize(ctx, own))
 }
 

@@ -36,7 +36,7 @@ type traceIndexState struct {
 // indexAllTraces rebuilds the trace indexes of the tenants that this compactor owns, if that saves queries
 // enough work.
 func (c *Compactor) indexAllTraces(ctx context.Context) error {
-	return eachTenant(ctx, c.knownTenants(), func(id tenant.ID) error {
+	return eachTenant(ctx, c.dueTenants(&c.turns.index), func(id tenant.ID) error {
 		if !c.owns(id) {
 			c.mu.Lock()
 			c.state(id).traceIndex = traceIndexState{} // another compactor writes the index now

@@ -40,6 +40,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/blocklist"
+	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/storage/versions"
 	"github.com/clewtrace/clew/storage/vfs"
@@ -56,7 +57,9 @@ type Options struct {
 	Stage backend.Store
 	// Writes returns the format versions to write. If it is nil, no other process reads the data and the
 	// newest versions are written.
-	Writes     func() versions.Set
+	Writes func() versions.Set
+	// Active, if not nil, is called within a minute after a tenant has got new spans. It must not block.
+	Active     func(tenant.ID)
 	Limits     *limits.Source // per-tenant limits; nil means none
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer // may be nil
@@ -120,7 +123,7 @@ func Open(fs vfs.FS, dir string, cfg Config, blocks *blocklist.List, opts Option
 	i.spans, err = live.Open(fs, dir, live.Options{
 		MaxBytes: int64(cfg.MaxLiveBytes), Block: cfg.Block,
 		Log: i.log, Ledger: i.ledger, Flushed: i.flushed, Blocks: blocks, Stage: opts.Stage, ClusterID: opts.ClusterID,
-		Writes: opts.Writes, Limits: opts.Limits, Logger: opts.Logger, Registerer: opts.Registerer,
+		Writes: opts.Writes, Limits: opts.Limits, Active: opts.Active, Logger: opts.Logger, Registerer: opts.Registerer,
 	})
 	if err != nil {
 		return nil, errors.Join(err, log.Close())

@@ -65,6 +65,7 @@ func (d *destination) work(ctx context.Context, id tenant.ID, state *duty.State)
 		saveErrors:     warnings(log, "remote write cannot save its counters; samples are delayed", "remote write saves its counters again", 0),
 	}
 	defer d.w.m.forget(d.name, id)
+	began := time.Now()
 	err := f.resume(ctx)
 	for {
 		if errors.Is(err, errReceiverAhead) {
@@ -74,10 +75,14 @@ func (d *destination) work(ctx context.Context, id tenant.ID, state *duty.State)
 			break
 		}
 		f.sentAt = f.at
+		if f.mayStop(began) {
+			d.forgetPurges(f)
+			return duty.Idle(time.Time{})
+		}
 		f.report()
 		var at time.Time
 		if at, err = f.waitForRound(ctx); err == nil {
-			err = f.round(ctx, at)
+			err = f.round(ctx, f.skipEmptyBacklog(ctx, at))
 		}
 	}
 	if errors.Is(err, duty.ErrTakenOver) && f.savedAt > 0 {

@@ -86,6 +86,7 @@ func (w *Writer) Purge(ctx context.Context, id tenant.ID, request string, redact
 		if i < 0 {
 			unused = append(unused, o.Key) // if the target returns, its counters restart at 0
 		} else if !all[i].purgeRequests(id).request(request, redacted) {
+			w.o.Duties.Wake(id)
 			waitingFor = fmt.Sprintf("the counters for target %s are not saved yet", name)
 		}
 		return nil

@@ -165,7 +165,7 @@ func (w *Writer) update(ctx context.Context, targets []Target) error {
 		d.ctx, d.end = context.WithCancel(ctx)
 		w.destinations[t.Name] = d
 		w.running.Go(func() {
-			w.o.Duties.Run(d.ctx, duty.Duty{Name: dutyPrefix + d.name, Tenants: d.tenants, Work: d.work})
+			w.o.Duties.Run(d.ctx, duty.Duty{Name: dutyPrefix + d.name, Tenants: d.tenants, Work: d.work, MayIdle: true})
 		})
 	}
 	return nil
@@ -177,6 +177,9 @@ func (d *destination) tenants(ctx context.Context) ([]tenant.ID, error) {
 		return named, nil
 	}
 	all, err := d.w.o.Duties.AllTenants(ctx)
+	if len(named) == 1 {
+		return all, err
+	}
 	return slices.DeleteFunc(slices.Concat(named, all), func(id tenant.ID) bool { return id == allTenants }), err
 }
 

@@ -107,7 +107,7 @@ func (f *feed) continueSaved(ctx context.Context, due time.Time) error {
 	if err := f.writeWatermark(ctx, false); err != nil {
 		return err
 	}
-	if !f.savedIdle || !slices.ContainsFunc(f.entries, func(e *entry) bool { return e.active }) {
+	if f.skipIdleTime(); !f.savedIdle || !f.hasActiveSeries() {
 		return f.sendValues(ctx, nil) // a receiver accepts the same samples twice
 	}
 	// Unchanged values may have been sent without a save, until the first series ended. Skip those times.

@@ -46,6 +46,7 @@ type world struct {
 	store        backendtest.Memory
 	cfg          Config
 	multitenancy bool
+	hearsAll     func() bool // of duty.Options
 	limits       atomic.Pointer[limits.Limits]
 
 	logMu sync.Mutex
@@ -98,7 +99,7 @@ func (w *world) start(around func(p *process, op string, do func() error) error)
 		store.Around = func(op, _ string, do func() error) error { return around(p, op, do) }
 	}
 	log := slog.New(slog.NewTextHandler(w, nil))
-	o := Options{Source: &w.source, Duties: duty.New(duty.Options{Store: store, Logger: log}), Limits: func(tenant.ID) *limits.Limits { return w.limits.Load() }, Multitenancy: w.multitenancy, Logger: log, Registerer: p.reg, reread: time.Minute + time.Millisecond}
+	o := Options{Source: &w.source, Duties: duty.New(duty.Options{Store: store, HearsAll: w.hearsAll, Logger: log}), Limits: func(tenant.ID) *limits.Limits { return w.limits.Load() }, Multitenancy: w.multitenancy, Logger: log, Registerer: p.reg, reread: time.Minute + time.Millisecond}
 	if w.to != nil {
 		o.Transport = w.to
 	}

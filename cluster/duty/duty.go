@@ -7,7 +7,6 @@ package duty
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -18,7 +17,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/base/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -28,8 +26,9 @@ const (
 	// restartDelay is the pause before work that has returned is restarted. It lets the ring settle if two
 	// processes both believed that they owned the tenant.
 	restartDelay = 5 * time.Second
-	// tenantsAge is how long the list of all tenants is cached. Each refresh costs a LIST request.
-	tenantsAge = time.Minute
+	// tenantsAge is how long the list of all tenants is cached. Each refresh costs a LIST request. While
+	// every tenant with new spans is known to be in the list, it is cached for quietTenantsAge.
+	tenantsAge, quietTenantsAge = time.Minute, 15 * time.Minute
 )
 
 // Options are the dependencies of a Runner.
@@ -37,7 +36,10 @@ type Options struct {
 	Store backend.Store
 	// Owns reports whether this process owns all duties of a tenant. The answer may change at any time. nil
 	// means that it owns every tenant.
-	Owns       func(tenant.ID) bool
+	Owns func(tenant.ID) bool
+	// HearsAll reports whether Runner.Wake is called for every tenant that gets new spans. If it is nil or
+	// returns false, no work pauses: see Idle.
+	HearsAll   func() bool
 	Logger     *slog.Logger          // may be nil
 	Registerer prometheus.Registerer // may be nil
 }
@@ -53,18 +55,23 @@ type Duty struct {
 	// tenant, or the tenant no longer has this work. If Work returns earlier, as it must after ErrTakenOver,
 	// it is called again after a few seconds with a new State. Calls for one tenant never overlap.
 	Work func(context.Context, tenant.ID, *State) error
+	// MayIdle is set if Work can return Idle.
+	MayIdle bool
 }
 
 // Runner runs the duties of a process. It is safe for concurrent use.
 type Runner struct {
-	o        Options
-	owned    *prometheus.GaugeVec
-	restarts *prometheus.CounterVec
+	o           Options
+	owned       *prometheus.GaugeVec
+	idleTenants *prometheus.GaugeVec
+	restarts    *prometheus.CounterVec
+	activity    activity
 
-	mu       sync.Mutex // guards the list of all tenants
-	tenants  []tenant.ID
-	listErr  error
-	listedAt time.Time
+	mu        sync.Mutex // guards the list of all tenants
+	tenants   []tenant.ID
+	listErr   error
+	listedAt  time.Time
+	checkedAt time.Time // when knowsActiveTenants was last called
 }
 
 // New returns a Runner, which does nothing before Run.
@@ -76,9 +83,10 @@ func New(o Options) *Runner {
 		o.Owns = func(tenant.ID) bool { return true }
 	}
 	f := promauto.With(o.Registerer)
-	return &Runner{o: o,
-		owned:    f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_duty_tenants", Help: "Tenants for which this process runs remote write, rules or findings."}, []string{"duty"}),
-		restarts: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_duty_restarts_total", Help: "Times that remote write, the rules or the findings of a tenant restarted from their saved state, after an error or because the state had changed in the store."}, []string{"duty"}),
+	return &Runner{o: o, activity: activity{hearsAll: o.HearsAll, wokenAt: map[tenant.ID]time.Time{}},
+		idleTenants: f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_duty_idle_tenants", Help: "Tenants for which this process has paused remote write or findings until they have new spans. They are not in clew_duty_tenants."}, []string{"duty"}),
+		owned:       f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_duty_tenants", Help: "Tenants for which this process runs remote write, rules or findings."}, []string{"duty"}),
+		restarts:    f.NewCounterVec(prometheus.CounterOpts{Name: "clew_duty_restarts_total", Help: "Times that remote write, the rules or the findings of a tenant restarted from their saved state, after an error or because the state had changed in the store."}, []string{"duty"}),
 	}
 }
 
@@ -88,13 +96,21 @@ func (r *Runner) Store() backend.Store { return r.o.Store }
 // Owns reports whether this process currently owns a tenant.
 func (r *Runner) Owns(id tenant.ID) bool { return r.o.Owns(id) }
 
-// AllTenants returns the sorted tenants that have objects in the store, as of at most a minute ago. A new
-// tenant appears with its first block. The caller must not modify the slice.
+// AllTenants returns the sorted tenants that have objects in the store, as an earlier LIST request found them. A
+// new tenant appears within a minute of its first block. The caller must not modify the slice.
 func (r *Runner) AllTenants(ctx context.Context) ([]tenant.ID, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if age := time.Since(r.listedAt); r.listErr == nil && age < tenantsAge || age < restartDelay {
 		return r.tenants, r.listErr
+	}
+	if r.listErr == nil && time.Since(r.listedAt) < quietTenantsAge {
+		if time.Since(r.checkedAt) < tenantsAge {
+			return r.tenants, nil
+		}
+		if r.checkedAt = time.Now(); r.knowsActiveTenants() {
+			return r.tenants, nil
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
@@ -109,86 +125,14 @@ func (r *Runner) AllTenants(ctx context.Context) ([]tenant.ID, error) {
 			r.tenants = append(r.tenants, id)
 		}
 	}
+	slices.Sort(r.tenants)
 	return r.tenants, nil
 }
 
-// job is the running work of one duty for one tenant.
-type job struct {
-	end   context.CancelFunc
-	ended chan struct{}
-}
-
-// Run runs a duty for the tenants that this process owns. It returns when ctx has ended and all work has
-// stopped.
-func (r *Runner) Run(ctx context.Context, d Duty) {
-	log := r.o.Logger.With("duty", d.Name)
-	jobs := map[tenant.ID]job{}
-	var wanted []tenant.ID
-	tick := time.NewTicker(checkInterval)
-	defer tick.Stop()
-	failures := loglimit.Streak{Log: log, Level: slog.LevelWarn, Failed: "cannot discover new tenants; retrying", Recovered: "new tenants are discovered again"}
-	for ctx.Err() == nil {
-		ids, err := d.Tenants(ctx)
-		if err == nil {
-			wanted = slices.Sorted(slices.Values(ids))
-		}
-		if ctx.Err() == nil {
-			failures.Note(err)
-		}
-		for id, t := range jobs {
-			if _, ok := slices.BinarySearch(wanted, id); !ok || !r.Owns(id) {
-				t.end()
-			}
-			select {
-			case <-t.ended:
-				delete(jobs, id)
-			default:
-			}
-		}
-		for _, id := range wanted {
-			if _, running := jobs[id]; !running && r.Owns(id) {
-				jobs[id] = r.begin(ctx, d, id, log.With("tenant", id))
-			}
-		}
-		select {
-		case <-ctx.Done():
-		case <-tick.C:
-		}
-	}
-	for _, t := range jobs {
-		<-t.ended
-	}
-}
-
-func (r *Runner) begin(ctx context.Context, d Duty, id tenant.ID, log *slog.Logger) job {
-	ctx, end := context.WithCancel(ctx)
-	t := job{end, make(chan struct{})}
-	log.Info("duty started")
-	r.owned.WithLabelValues(d.Name).Inc()
-	go func() {
-		defer close(t.ended)
-		defer log.Info("duty stopped")
-		defer r.owned.WithLabelValues(d.Name).Dec()
-		for last := ""; ; {
-			began := time.Now()
-			err := d.Work(ctx, id, NewState(r.o.Store, id, d.Name))
-			if ctx.Err() != nil {
-				return
-			}
-			r.restarts.WithLabelValues(d.Name).Inc()
-			switch {
-			case errors.Is(err, ErrTakenOver):
-				log.Info("the state of the duty was changed in the store; reloading it")
-			case err != nil && (err.Error() != last || time.Since(began) > time.Minute):
-				last = err.Error()
-				log.Error("duty failed; retrying", "err", err)
-			}
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(restartDelay):
-			}
-		}
-	}()
-	return t
+// knowsActiveTenants reports whether the cached list has all tenants with new spans. The caller holds mu.
+func (r *Runner) knowsActiveTenants() bool {
+	return r.activity.reliable() && !r.activity.anyAwake(func(id tenant.ID) bool {
+		_, listed := slices.BinarySearch(r.tenants, id)
+		return !listed
+	})
 }

@@ -56,11 +56,16 @@ type State struct {
 	tag    backend.Tag
 	writer [8]byte // identifies this State's own write after a lost response
 	saves  uint64
+
+	// For Quiet and IdleUntil.
+	tenant    tenant.ID
+	activity  *activity // nil outside a Runner
+	idleUntil time.Time
 }
 
 // NewState returns the state of a duty. Work gets one from Runner.Run.
 func NewState(store backend.Store, id tenant.ID, duty string) *State {
-	s := &State{store: store, key: string(id) + "/" + Folder + "/" + duty}
+	s := &State{store: store, tenant: id, key: string(id) + "/" + Folder + "/" + duty}
 	_, _ = rand.Read(s.writer[:]) // never fails
 	return s
 }

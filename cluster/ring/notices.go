@@ -17,12 +17,14 @@ const (
 	BlocksChanged Topic = 2 // the manifest has changed, or is about to
 	// DeletionRequested means that a request to delete traces waits for a querier.
 	DeletionRequested Topic = 4
+	// SpansArrived means that an ingester has new spans, so that the tenant is not idle.
+	SpansArrived Topic = 8
 	// ForwardedChanges has no notices. It says that an ingester accepts the calls of package committer.
 	ForwardedChanges Topic = 16
 )
 
 // allTopics is the set of topics that this version sends and receives.
-const allTopics = LimitsChanged | BlocksChanged | DeletionRequested | ForwardedChanges
+const allTopics = LimitsChanged | BlocksChanged | DeletionRequested | SpansArrived | ForwardedChanges
 
 // String returns the topic's label value in metrics.
 func (n Topic) String() string {
@@ -31,18 +33,23 @@ func (n Topic) String() string {
 		return "limits"
 	case DeletionRequested:
 		return "deletions"
+	case SpansArrived:
+		return "spans"
 	}
 	return "blocks"
 }
 
 // urgent reports whether notices are sent immediately, because a user waits for their effect.
-func (n Topic) urgent() bool { return n != BlocksChanged }
+func (n Topic) urgent() bool { return n == LimitsChanged || n == DeletionRequested }
 
 // publishers returns the roles that make such changes, and subscribers the roles that need to know of
 // them.
 func (n Topic) publishers() Roles {
-	if n == BlocksChanged {
+	switch n {
+	case BlocksChanged:
 		return Ingester | Compactor
+	case SpansArrived:
+		return Ingester
 	}
 	return Frontend
 }
@@ -53,6 +60,8 @@ func (n Topic) subscribers() Roles {
 		return Distributor | Ingester | Querier | Frontend
 	case DeletionRequested:
 		return Querier
+	case SpansArrived:
+		return Frontend
 	}
 	return Compactor
 }
@@ -63,8 +72,7 @@ type notice struct {
 	tenant string
 }
 
-// noticesEvery is the minimum interval between manifest notices to one member. Other notices are sent
-// immediately.
+// noticesEvery is the minimum interval between notices to one member, unless they are urgent.
 const noticesEvery = 10 * time.Second
 
 // outbox holds the notices that have not been sent yet.

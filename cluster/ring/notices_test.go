@@ -66,6 +66,9 @@ func TestNotices(t *testing.T) {
 	// Who sets limits may do so where nobody hears it.
 	f := l.start("f", "5", as(0, Frontend))
 	testwait.Until(t, "f is there", func() bool { return len(b.View().With(Frontend)) == 2 && b.HearsAll(LimitsChanged) })
+	testwait.Until(t, "a knows f", func() bool { return len(a.View().With(Frontend)) == 2 && f.HearsAll(SpansArrived) })
+	a.Notify(SpansArrived, "z")
+	testwait.Until(t, "f is told of spans", func() bool { return of[0].heard() == "spans of z" })
 	f.kill()
 	testwait.Until(t, "b does not count on f", func() bool { return !b.HearsAll(LimitsChanged) && c.HearsAll(BlocksChanged) })
 	// An ingester of f494173 has no topics.
@@ -75,7 +78,7 @@ func TestNotices(t *testing.T) {
 	c.known.merge(&old)
 	c.refresh(time.Now())
 	c.mu.Unlock()
-	if c.HearsAll(BlocksChanged) {
+	if c.HearsAll(BlocksChanged) || c.HearsAll(SpansArrived) {
 		t.Error("an ingester that does not tell of blocks goes unnoticed")
 	}
 }

@@ -165,7 +165,7 @@ func decodeMessage(b []byte) (*message, error) {
 		case f.num == fieldNotice && f.typ == protowire.BytesType:
 			if n, err := decodeNotice(f.text); err != nil {
 				m.refused = append(m.refused, err)
-			} else if n.topic == LimitsChanged || n.topic == BlocksChanged || n.topic == DeletionRequested { // other topics are from newer versions
+			} else if n.topic == LimitsChanged || n.topic == BlocksChanged || n.topic == DeletionRequested || n.topic == SpansArrived { // other topics are from newer versions
 				m.notices = append(m.notices, n)
 			}
 		}

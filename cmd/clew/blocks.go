@@ -21,8 +21,10 @@ func (p *process) openBlocks(ctx context.Context) error {
 		return err
 	}
 	p.atEnd(func() error { p.cache.Close(); return nil })
-	if p.stores, err = stores.Open(ctx, &p.c.Storage, p.c.DataDir, p.reg, p.component("store")); err != nil {
-		return err
+	if p.stores == nil { // a test on a virtual clock brings its own
+		if p.stores, err = stores.Open(ctx, &p.c.Storage, p.c.DataDir, p.reg, p.component("store")); err != nil {
+			return err
+		}
 	}
 	p.atEnd(p.stores.Close)
 	p.background(p.stores.Run)

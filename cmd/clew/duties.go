@@ -26,7 +26,13 @@ func (p *process) buildDuties(context.Context) error {
 		}
 		o.Owns = func(id tenant.ID) bool { return p.cluster.ring.View().First(ring.Frontend, string(id)) == name }
 	}
+	if p.c.Multitenancy {
+		if o.HearsAll = p.allPeersNotify(ring.SpansArrived); o.HearsAll == nil {
+			o.HearsAll = func() bool { return true } // the only ingester is in this process
+		}
+	}
 	p.duties = &duties{Runner: duty.New(o), querier: p.dutyQuerier()}
+	p.runningDuties.Store(p.duties)
 	return nil
 }
 

@@ -23,6 +23,18 @@ func (p *process) allPeersNotify(of ring.Topic) func() bool {
 	return func() bool { return p.cluster.ring.HearsAll(of) }
 }
 
+// spansArrived wakes the duties of a tenant, in this process and in the other frontends. Without multitenancy,
+// duties never pause.
+func (p *process) spansArrived(id tenant.ID) {
+	if !p.c.Multitenancy {
+		return
+	}
+	p.notified(ring.SpansArrived, string(id))
+	if p.cluster != nil {
+		p.cluster.ring.Notify(ring.SpansArrived, string(id))
+	}
+}
+
 // notified passes a notification from another member to the component that it concerns.
 func (p *process) notified(of ring.Topic, name string) {
 	id, err := tenant.Parse(name)
@@ -35,6 +47,10 @@ func (p *process) notified(of ring.Topic, name string) {
 		}
 	case of == ring.DeletionRequested && p.deleter != nil:
 		p.deleter.Notify(id)
+	case of == ring.SpansArrived:
+		if d := p.runningDuties.Load(); d != nil {
+			d.Wake(id)
+		}
 	case of == ring.BlocksChanged && p.compactor != nil:
 		p.compactor.ManifestChanged(id)
 	}

@@ -80,10 +80,11 @@ type process struct {
 	remoteWrite *remotewrite.Writer // nil without targets
 	ruler       *ruler.Ruler
 	incidents   *incidents.Keeper
-	// runningRuler is ruler, for notifications, which can arrive during startup.
-	runningRuler atomic.Pointer[ruler.Ruler]
-	held         *memory.Budget    // see queryMemory
-	local        gateway.Upstreams // the upstreams that this process serves itself
+	// runningRuler is ruler, and runningDuties is duties, for notifications, which can arrive during startup.
+	runningRuler  atomic.Pointer[ruler.Ruler]
+	runningDuties atomic.Pointer[duties]
+	held          *memory.Budget    // see queryMemory
+	local         gateway.Upstreams // the upstreams that this process serves itself
 
 	tracing     oteltrace.TracerProvider // for self-tracing
 	stopTracing func(context.Context)

@@ -67,6 +67,21 @@ func run(ctx context.Context, c *config, out io.Writer, ready func(*process)) er
 		return err
 	}
 	began := time.Now()
+	if err := p.build(ctx); err != nil {
+		return err
+	}
+	if p.hasRole(blockRoles) {
+		if err := p.claimStores(ctx); err != nil {
+			return err
+		}
+	}
+	_, span := p.tracing.Tracer("clew").Start(context.WithoutCancel(ctx), "start", oteltrace.WithTimestamp(began))
+	span.End()
+	return p.serve(ctx, ready)
+}
+
+// build creates the components of the target and registers their background tasks.
+func (p *process) build(ctx context.Context) error {
 	for _, part := range []struct {
 		of    ring.Roles
 		build func(context.Context) error
@@ -91,7 +106,6 @@ func run(ctx context.Context, c *config, out io.Writer, ready func(*process)) er
 		{ring.Gateway, p.buildGateway},
 		{everything, p.buildPurge},
 		{everything, p.openOps},
-		{blockRoles, p.claimStores},
 	} {
 		if !p.hasRole(part.of) {
 			continue
@@ -100,7 +114,6 @@ func run(ctx context.Context, c *config, out io.Writer, ready func(*process)) er
 			return err
 		}
 	}
-	_, span := p.tracing.Tracer("clew").Start(context.WithoutCancel(ctx), "start", oteltrace.WithTimestamp(began))
-	span.End()
-	return p.serve(ctx, ready)
+	p.background(p.reg.expireIdleSeries)
+	return nil
 }

@@ -14,7 +14,7 @@ func (p *process) buildIngester(context.Context) error {
 	if err != nil {
 		return err
 	}
-	o := ingester.Options{Name: name, ClusterID: p.stores.Cluster, Stage: p.stores.Staging, Writes: p.writes.Writes, Limits: p.limits, Logger: p.component("ingester"), Registerer: p.reg}
+	o := ingester.Options{Name: name, ClusterID: p.stores.Cluster, Stage: p.stores.Staging, Writes: p.writes.Writes, Limits: p.limits, Active: p.spansArrived, Logger: p.component("ingester"), Registerer: p.reg}
 	if p.c.Ring.Enabled {
 		o.Roster = roster.New(p.stores.Store, p.component("roster"))
 	}

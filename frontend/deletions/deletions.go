@@ -190,6 +190,9 @@ func create(ctx context.Context, store backend.Store, r *deletion.Record, ids []
 	if err == nil {
 		r.Traces, err = b.Save(ctx)
 	}
+	if err == nil {
+		err = deletion.MarkRecent(ctx, store, r.Tenant, r.ID)
+	}
 	if err != nil {
 		return err
 	}

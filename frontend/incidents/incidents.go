@@ -135,7 +135,7 @@ func New(cfg Config, o Options) *Keeper {
 		},
 		evaluations: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_frontend_findings_evaluations_total", Help: "Times that the findings of a tenant were computed and stored in the background, by outcome: ok or failed."}, []string{"outcome"}),
 		posts:       f.NewCounterVec(prometheus.CounterOpts{Name: "clew_frontend_findings_notifications_total", Help: "Attempts to send the findings of a tenant to an Alertmanager, by outcome: ok or failed."}, []string{"outcome"}),
-		open:        f.NewGauge(prometheus.GaugeOpts{Name: "clew_frontend_findings_open_incidents", Help: "Unresolved incidents of the tenants that this process owns."}),
+		open:        f.NewGauge(prometheus.GaugeOpts{Name: "clew_frontend_findings_open_incidents", Help: "Unresolved incidents of the tenants that this process owns, except for idle tenants without notifications."}),
 	}
 	for _, outcome := range []string{"ok", "failed"} {
 		k.evaluations.WithLabelValues(outcome)
@@ -161,7 +161,7 @@ func (k *Keeper) Run(ctx context.Context, duties *duty.Runner) {
 	if !k.o.Multitenancy {
 		tenants = func(context.Context) ([]tenant.ID, error) { return []tenant.ID{tenant.Single}, nil }
 	}
-	duties.Run(ctx, duty.Duty{Name: dutyName, Work: k.work, Tenants: tenants})
+	duties.Run(ctx, duty.Duty{Name: dutyName, Work: k.work, Tenants: tenants, MayIdle: true})
 }
 
 // take waits for a turn. The caller must receive from turns when it is done.

@@ -51,6 +51,9 @@ type worker struct {
 	namespacesAt time.Time
 	alerts       []Alert
 	opened       int // its part of the gauge
+	// idle is the result of idleTime in the last round, and expiry that of nextExpiry for the last state.
+	idle   time.Duration
+	expiry time.Time
 }
 
 func (k *Keeper) work(ctx context.Context, id tenant.ID, object *duty.State) error {
@@ -89,6 +92,9 @@ func (k *Keeper) work(ctx context.Context, id tenant.ID, object *duty.State) err
 			}
 			failures.Note(err)
 			k.evaluations.WithLabelValues(outcomeOf(err)).Inc()
+			if until, ok := w.pauseUntil(time.Now(), l.Notify); ok && err == nil {
+				return duty.Idle(until)
+			}
 		}
 		pause := k.cfg.HistoryInterval
 		if len(w.senders) > 0 { // the tenant may turn notifications on
@@ -113,6 +119,7 @@ func (w *worker) round(ctx context.Context, l limits.Findings) error {
 	defer func() { <-turns }()
 	var s *state
 	var err error
+	w.idle = w.idleTime(ctx)
 	start, idle := time.Now().Add(-lookback), time.Now().Before(w.idleUntil)
 	if !idle {
 		if s, err = w.load(ctx); err != nil {
@@ -120,7 +127,7 @@ func (w *worker) round(ctx context.Context, l limits.Findings) error {
 		}
 		start = s.start(time.Now())
 	}
-	o, wanted := &observation{at: time.Now()}, l.Notify || l.Retention > 0
+	o, wanted := &observation{at: time.Now()}, (l.Notify || l.Retention > 0) && w.idle < dormantAfter
 	var findErr error
 	if wanted {
 		o, findErr = w.observe(ctx, start)
@@ -146,6 +153,7 @@ func (w *worker) round(ctx context.Context, l limits.Findings) error {
 		})
 	}
 	if err == nil {
+		w.expiry = s.nextExpiry(l.Retention)
 		w.publish(s)
 	}
 	return cmp.Or(err, findErr)

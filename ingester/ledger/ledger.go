@@ -5,6 +5,7 @@
 package ledger
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -42,6 +43,13 @@ type group struct {
 // New returns the empty ledger of an ingester.
 func New(self portion.Identity) *Ledger {
 	return &Ledger{self: self, began: time.Now(), tenants: map[tenant.ID]map[portion.Stream]*stream{}}
+}
+
+// Tenants returns the tenants that have portions in the ledger, in no particular order.
+func (l *Ledger) Tenants() []tenant.ID {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Collect(maps.Keys(l.tenants))
 }
 
 // update calls fn for a stream, and deletes the stream if it is empty afterwards.

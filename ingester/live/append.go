@@ -89,6 +89,7 @@ func (s *Spans) appendToHead(t *tenantState, p *portion.Portion, pos wal.Positio
 	rejected, bug := s.decode(h, p, raw)
 	if bug == nil {
 		h.add(p, pos)
+		t.hasNews = true
 		s.countSizes(t, raw)
 	} else {
 		rejected = s.reportUndecodable(t, p, bug)

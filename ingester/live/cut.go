@@ -58,6 +58,10 @@ func (s *Spans) Cut(of portion.Set, why string) {
 const (
 	// cutEvery is how often the age of heads is checked.
 	cutEvery = time.Second
+	// announceEvery is the minimum interval between two calls of Options.Active for a tenant.
+	announceEvery = time.Minute
+	// forgetSizesAfter is how long the sizes of an idle tenant's traces are kept.
+	forgetSizesAfter = time.Hour
 	// longPause is how long a process can be paused before other ingesters may consider it dead.
 	longPause = 10 * time.Second
 )
@@ -84,8 +88,23 @@ func (s *Spans) cutByTime(ctx context.Context) {
 			if why := s.due(t.open, now); why != "" {
 				s.cut(t, why)
 			}
+			s.announce(t, now)
 			t.mu.Unlock()
 		}
+	}
+}
+
+// announce reports that a tenant has new spans, at once if it was idle, and frees what an idle tenant does not
+// need. The caller holds the lock of t.
+func (s *Spans) announce(t *tenantState, now time.Time) {
+	switch since := now.Sub(t.announcedAt); {
+	case t.hasNews && since >= announceEvery:
+		t.hasNews, t.announcedAt = false, now
+		if s.opts.Active != nil {
+			s.opts.Active(t.id)
+		}
+	case since >= forgetSizesAfter && t.open == nil:
+		t.sizes = traceSizes{}
 	}
 }
 

@@ -42,7 +42,7 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// Options configures Spans. All fields except Limits and Registerer are required.
+// Options configures Spans. All fields except Limits, Active and Registerer are required.
 type Options struct {
 	MaxBytes int64 // memory budget for all live columns
 	Block    BlockConfig
@@ -53,10 +53,12 @@ type Options struct {
 	Blocks  *blocklist.List
 	// Stage is where blocks are built. It is either the store of Blocks, or a local directory from which
 	// blocks are uploaded.
-	Stage      backend.Store
-	ClusterID  string // written into blocks
-	Writes     func() versions.Set
-	Limits     *limits.Source
+	Stage     backend.Store
+	ClusterID string // written into blocks
+	Writes    func() versions.Set
+	Limits    *limits.Source
+	// Active is called within announceEvery after a tenant has got new spans. It must not block.
+	Active     func(tenant.ID)
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
 }

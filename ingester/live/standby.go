@@ -54,6 +54,7 @@ func (s *Spans) BuildStandby(id tenant.ID, h *Head, rest []*Head) {
 	t := s.tenant(id)
 	h.set.Seal()
 	t.setStandby(rest, func(v *View) {
+		t.hasNews = true
 		sealed := len(v.heads)
 		if t.open != nil {
 			sealed-- // the open head stays last

@@ -48,12 +48,9 @@ func (s *Spans) Stats() (out []TenantStats) {
 	return out
 }
 
-// Tenants returns every tenant that was seen since the start, in no particular order.
-func (s *Spans) Tenants() []tenant.ID {
-	states := s.allTenants()
-	out := make([]tenant.ID, len(states))
-	for i, t := range states {
-		out[i] = t.id
-	}
-	return out
+// Knows reports whether a tenant has had spans or queries since the start.
+func (s *Spans) Knows(id tenant.ID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.tenants[id] != nil
 }

@@ -17,6 +17,10 @@ type tenantState struct {
 	open *Head      // nil until the first append
 	view atomic.Pointer[View]
 
+	// hasNews is set if spans have arrived since announcedAt. mu guards both.
+	hasNews     bool
+	announcedAt time.Time
+
 	sizes        traceSizes
 	droppedKnown atomic.Bool // View.Dropped accounts for portions dropped before the start
 	// flushedIn is the newest manifest version for which portions have entered the flush journal

@@ -3,6 +3,7 @@ package standby
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -64,17 +65,27 @@ func (f *Follower) readKept(ctx context.Context) {
 		}
 		f.ReadTaken(ctx)
 		answers, now := f.answering(), map[portion.Identity]bool{}
-		for _, id := range f.spans.Tenants() {
+		for _, id := range f.tenantsToRead() {
 			if ctx.Err() == nil {
 				f.readMissing(ctx, id, answers)
 			}
-			for _, h := range f.columnsOf(id).heads {
+			c := f.columnsOf(id)
+			for _, h := range c.heads {
 				now[h.builder] = true
+			}
+			if len(c.heads)+len(c.unreadable) == 0 {
+				delete(f.columns, id)
 			}
 		}
 		f.logChanges(before, now)
 		before = now
 	}
+}
+
+// tenantsToRead returns the tenants that have standby columns or may need some, which idle tenants do not.
+func (f *Follower) tenantsToRead() []tenant.ID {
+	ids := slices.DeleteFunc(f.ledger.Tenants(), func(id tenant.ID) bool { return f.columns[id] != nil || !f.spans.Knows(id) })
+	return slices.AppendSeq(ids, maps.Keys(f.columns))
 }
 
 // logChanges logs when this ingester starts or stops answering queries on behalf of another.

@@ -35,7 +35,7 @@ const (
 	// over from one that has died. Other queriers read the manifest each time, so it must be at least a second
 	// below ClusterPropagation.
 	pollInterval = 3 * time.Second
-	// scanInterval is how often all tenants are checked, in case a notification was lost.
+	// scanInterval is how often the tenants with recent requests are checked, in case a notification was lost.
 	scanInterval = 10 * time.Minute
 	// dryRunLifetime is how long the result of a dry run is kept.
 	dryRunLifetime = 24 * time.Hour
@@ -224,14 +224,15 @@ func (d *Deleter) unmatched(ctx context.Context, id tenant.ID) ([]ulid.ULID, err
 	return ids, err
 }
 
-// scanRegularly finds the requests from before the start of this process, and deletes old dry runs.
+// scanRegularly finds the requests whose notification this process has missed, and deletes old dry runs. Only the
+// first scan visits all tenants.
 func (d *Deleter) scanRegularly(ctx context.Context) {
-	for {
+	for scan := d.scan; ; {
 		pause := scanInterval
-		if err := d.scan(ctx); err != nil && ctx.Err() == nil {
-			if pause = 2 * pollInterval; d.logLimit.Allow("scan") {
-				d.o.Logger.Warn("cannot look for unfinished deletions; retrying", "err", err)
-			}
+		if err := scan(ctx); err == nil {
+			scan = d.scanRecent
+		} else if pause = 2 * pollInterval; ctx.Err() == nil && d.logLimit.Allow("scan") {
+			d.o.Logger.Warn("cannot look for unfinished deletions; retrying", "err", err)
 		}
 		if !sleep(ctx, pause) {
 			return
@@ -241,21 +242,41 @@ func (d *Deleter) scanRegularly(ctx context.Context) {
 
 func (d *Deleter) scan(ctx context.Context) error {
 	tenants, err := d.o.Manifests.Tenants(ctx)
+	for i := 0; i < len(tenants) && err == nil; i++ {
+		_, err = d.scanTenant(ctx, tenants[i], time.Now().Add(-dryRunLifetime))
+	}
+	return err
+}
+
+// scanRecent scans the tenants that have marked requests, and removes the marks that are no longer needed.
+func (d *Deleter) scanRecent(ctx context.Context) error {
+	recent, err := deletion.Recent(ctx, d.o.Store)
 	if err != nil {
 		return err
 	}
-	for _, id := range tenants {
-		ids, err := deletion.Unmatched(ctx, d.o.Store, id)
-		if len(ids) > 0 {
-			d.Notify(id)
-		} else if err == nil && d.o.Owns(id) {
-			err = deletion.DeleteDryRuns(ctx, d.o.Store, id, time.Now().Add(-dryRunLifetime))
+	expired := time.Now().Add(-dryRunLifetime)
+	for id, requests := range recent {
+		cleaned, err := d.scanTenant(ctx, id, expired)
+		for i := 0; cleaned && err == nil && i < len(requests) && requests[i].Timestamp().Before(expired); i++ {
+			err = deletion.UnmarkRecent(ctx, d.o.Store, id, requests[i])
 		}
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// scanTenant schedules a tenant's unmatched requests. If there are none, its owner deletes the dry runs from before
+// a time, and cleaned is true.
+func (d *Deleter) scanTenant(ctx context.Context, id tenant.ID, expired time.Time) (cleaned bool, err error) {
+	ids, err := deletion.Unmatched(ctx, d.o.Store, id)
+	if len(ids) > 0 {
+		d.Notify(id)
+	} else if err == nil && d.o.Owns(id) {
+		return true, deletion.DeleteDryRuns(ctx, d.o.Store, id, expired)
+	}
+	return false, err
 }
 
 // sleep reports whether the time has passed before ctx ended.

@@ -2,6 +2,9 @@ package blocklist
 
 import (
 	"context"
+	"maps"
+	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,29 +23,37 @@ type BlockCache interface {
 // objects are deleted after about the same time.
 const forgetEvery = 10 * time.Minute
 
+// forgetReads limits the manifests that are read from the store each time. The tenants take turns, and the cached
+// manifest is used for the others. That is current for the tenants that are being queried.
+const forgetReads = 10
+
 // ForgetRemoved periodically evicts the blocks that are no longer in a manifest from a cache, until ctx
 // ends.
 func (l *List) ForgetRemoved(ctx context.Context, of BlockCache) {
 	tick := time.NewTicker(forgetEvery)
 	defer tick.Stop()
-	for {
+	for turn := 0; ; turn += forgetReads {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			l.forgetRemoved(ctx, of)
+			l.forgetRemoved(ctx, of, turn)
 		}
 	}
 }
 
-func (l *List) forgetRemoved(ctx context.Context, of BlockCache) {
+func (l *List) forgetRemoved(ctx context.Context, of BlockCache, turn int) {
 	cached := map[tenant.ID][]string{}
 	for _, block := range of.Blocks() {
 		name, _, _ := strings.Cut(block, "/")
 		cached[tenant.ID(name)] = append(cached[tenant.ID(name)], block)
 	}
-	for id, blocks := range cached {
-		s, err := l.manifests.Read(ctx, id, maxAge)
+	for i, id := range slices.Sorted(maps.Keys(cached)) {
+		age := maxAge
+		if (i+turn)%len(cached) >= forgetReads {
+			age = math.MaxInt64
+		}
+		s, err := l.manifests.Read(ctx, id, age)
 		if err != nil {
 			continue // retried on the next tick
 		}
@@ -50,7 +61,7 @@ func (l *List) forgetRemoved(ctx context.Context, of BlockCache) {
 		for _, e := range s.Blocks {
 			listed[backend.BlockPrefix(id, e.ID)] = true
 		}
-		for _, block := range blocks {
+		for _, block := range cached[id] {
 			if !listed[block] {
 				of.Forget(block)
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -18,17 +19,22 @@ import (
 // maxAge is how long a table is used before the store is checked for a newer one.
 const maxAge = 30 * time.Second
 
+// forgetAfter is how long the table of a tenant without queries stays in memory.
+const forgetAfter = time.Hour
+
 // Tables holds the root of the current trace index of each tenant in a store. Pages are read on demand,
 // and kept in the cache of the query's context. It is safe for concurrent use.
 type Tables struct {
 	store backend.Store
 	log   *slog.Logger
 
-	mu sync.Mutex
-	of map[tenant.ID]*entry
+	mu    sync.Mutex
+	of    map[tenant.ID]*entry
+	swept time.Time // when unused tables were last removed
 }
 
 type entry struct {
+	used      time.Time     // guarded by Tables.mu
 	lock      chan struct{} // guards the fields below; a send acquires it
 	checkedAt time.Time
 	tag       backend.Tag
@@ -51,6 +57,10 @@ func (t *Tables) Of(ctx context.Context, id tenant.ID) *Table {
 	if e == nil {
 		e = &entry{lock: make(chan struct{}, 1)}
 		t.of[id] = e
+	}
+	if e.used = time.Now(); e.used.Sub(t.swept) > forgetAfter {
+		t.swept = e.used
+		maps.DeleteFunc(t.of, func(_ tenant.ID, other *entry) bool { return t.swept.Sub(other.used) > forgetAfter })
 	}
 	t.mu.Unlock()
 	select {
