@@ -171,6 +171,7 @@ data:
     listen_host: 0.0.0.0
     multitenancy: true
     querier:
+      counts_cache_bytes: 1GiB
       max_memory_bytes: 2GiB
     ring:
       advertise_host: ${POD_IP}
@@ -574,7 +575,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 11a2c8556380c45d938f335d92b9046e78425a92439d717c40517aadc701bd17
+        checksum/config: 7a9fd9bb9c0447dd114665c1d734ded6149c44e77a602ba75ba16b8ec32e1350
         example.com/team: observability
       labels:
         app.kubernetes.io/name: clew
