@@ -132,16 +132,24 @@ func (s *tenantsServer) store(tenants int, origin time.Time) (err error) {
 			return err
 		}
 		set.Seal()
-		version, err := blocks.BeginBlock(ctx, tenant.ID(id))
-		if err != nil {
-			return err
-		}
-		m, err := blocks.Build(ctx, bucket, set, block.WriteOptions{Tenant: tenant.ID(id), ClusterID: clusterID})
-		if err == nil {
-			_, err = blocks.Add(ctx, m, version)
+		err := addBlock(ctx, blocks, tenant.ID(id), set)
+		for try := 0; err != nil && try < 5 && s.wait(5*time.Second) == nil; try++ { // requests time out on a busy machine
+			err = addBlock(ctx, blocks, tenant.ID(id), set)
 		}
 		return err
 	})
+}
+
+func addBlock(ctx context.Context, blocks *blocklist.List, id tenant.ID, set *columns.Set) error {
+	version, err := blocks.BeginBlock(ctx, id)
+	if err != nil {
+		return err
+	}
+	m, err := blocks.Build(ctx, blocks.Store(), set, block.WriteOptions{Tenant: id, ClusterID: clusterID})
+	if err == nil {
+		_, err = blocks.Add(ctx, m, version)
+	}
+	return err
 }
 
 // eachTenant generates one request for each of the first tenants, and calls do for several of them at a time.
