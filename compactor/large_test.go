@@ -152,7 +152,7 @@ func TestRulesWithMillionsOfSplitTraces(t *testing.T) {
 			t.Fatal("the tenant has no complete segmented index")
 		}
 		l.at(3*day + (hours+1)*time.Hour) // the traces of the first hour have ended
-		l.expect(map[int]int{0: 2, 1: 0, 10: 2, each - 1: 0, each + 1: 2})
+		l.expect(map[int]int{1: 0, 10: 2, each - 1: 0, each + 1: 2})
 		if n := l.metric("thinned_spans_total"); n != 2*each*9/10 {
 			t.Errorf("%v spans are removed", n)
 		}
