@@ -121,6 +121,9 @@ func MergeCompleteness(a, b *storage.Completeness) storage.Completeness {
 			c.Failed = append(c.Failed, f)
 		}
 	}
+	if c.SourcesPlanned > 0 && len(c.Failed) > max(len(a.Failed), len(b.Failed)) { // the queries may have had different sources
+		c.SourcesPlanned = max(c.SourcesPlanned, len(c.Failed))
+	}
 	return c
 }
 

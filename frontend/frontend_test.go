@@ -213,6 +213,15 @@ func TestOutOfTimeSaysWhatToNarrow(t *testing.T) {
 	}
 }
 
+// Queries over different times have different sources. No more of those can fail than were planned.
+func TestMergedFailuresOfDifferentSources(t *testing.T) {
+	c := MergeCompleteness(&storage.Completeness{SourcesPlanned: 2, Failed: []storage.FailedSource{{Name: "a"}, {Name: "b"}}},
+		&storage.Completeness{SourcesPlanned: 2, Failed: []storage.FailedSource{{Name: "b"}, {Name: "c"}}})
+	if msg := IncompleteMessage(&c); !strings.Contains(msg, "3 of 3 sources") {
+		t.Error(msg)
+	}
+}
+
 func TestCompleteness(t *testing.T) {
 	c := storage.Completeness{SourcesPlanned: 9, SourcesRead: 2, Replaying: true, Gets: 7, Bytes: 1234, Horizon: time.Hour}
 	for i := range 7 {

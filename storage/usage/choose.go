@@ -3,6 +3,7 @@ package usage
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"math"
 	"math/bits"
 	"slices"
@@ -162,6 +163,9 @@ func (s *Service) profile(ctx context.Context, t tenant.ID, state *manifest.Stat
 				cachedProfile.Put(s.profiles, keyOf(ch), p)
 				s.sampled.Add(float64(p.sampled))
 				return nil
+			}
+			if step.Err() != nil {
+				err = fmt.Errorf("%s: %w", storage.ReasonAbandoned, err)
 			}
 			mu.Lock()
 			defer mu.Unlock()

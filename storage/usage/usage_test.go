@@ -322,6 +322,26 @@ func TestSlowStore(t *testing.T) {
 	})
 }
 
+// A block that is not read in time is reported as such, so that the answer advises a shorter time range.
+func TestOutOfTime(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.AddBlock(noon.Add(time.Hour), at.OTLP(shop(0, 10, noon)...))
+		f.s.o.Store = f.Store.Client(func(_, key string, do func() error) error {
+			if strings.HasSuffix(key, "/index") {
+				time.Sleep(16 * time.Second)
+				return context.DeadlineExceeded
+			}
+			return do()
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		defer cancel()
+		if _, c, err := f.s.Report(ctx, at.Tenant, &Request{Limit: 5}); err != nil || !c.OutOfTime() {
+			t.Errorf("%+v, %v", c, err)
+		}
+	})
+}
+
 func TestWhoSeesUsage(t *testing.T) {
 	f := newFixture(t)
 	f.AddBlock(noon.Add(time.Hour), at.OTLP(shop(0, 5, noon)...))
