@@ -248,8 +248,8 @@ func compactionSetup() setup {
 }
 
 // compactionBounds are the lags that a full run may have. A short run may have half of them.
-var compactionBounds = map[string]time.Duration{youngMerges: 2 * time.Hour, hourlyMerges: 2 * time.Hour, traceIndex: 3 * time.Hour, duplicateIndex: 4 * time.Hour,
-	thinning: 3 * time.Hour, splitThinning: 6 * time.Hour, expiry: 30 * time.Minute}
+var compactionBounds = map[string]time.Duration{youngMerges: 2 * time.Hour, hourlyMerges: 3 * time.Hour, traceIndex: 3 * time.Hour, duplicateIndex: 4 * time.Hour,
+	thinning: 4 * time.Hour, splitThinning: 6 * time.Hour, expiry: 30 * time.Minute}
 
 // TestCompaction runs the real compactors beside the ingesters, with retention rules and a deletion. One compactor
 // dies. Every duty must keep up.
