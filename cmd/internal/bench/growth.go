@@ -20,7 +20,8 @@ type clusterSize struct{ ingesters, queriers int }
 
 func (s clusterSize) String() string { return fmt.Sprintf("%d + %d", s.ingesters, s.queriers) }
 
-var growthSizes = []clusterSize{{3, 1}, {9, 4}, {24, 8}}
+// growthSizes begins with the two clusters that the targets are about.
+var growthSizes = []clusterSize{{24, 8}, {3, 1}, {9, 4}}
 
 const (
 	// growthSpans is the default number of spans. They cover growthWindow.
@@ -33,17 +34,16 @@ const (
 	growthRequest = 8192
 )
 
-// growthSettings apply to all processes.
-var growthSettings = []string{
+// growthSettings apply to all processes. Only the benchmark cuts blocks.
+var growthSettings = slices.Concat(holdBlocks, []string{
 	"memory_limit_bytes=512MiB",
-	// Only the benchmark cuts blocks. Merged blocks are small, so that there are about as many as a large tenant
-	// has in a few minutes.
-	"ingester.block.max_age=1h", "ingester.block.max_idle=1h", "compactor.block_bytes=2MiB", "compactor.interval=1s",
+	// Merged blocks are small, so that there are about as many as a large tenant has in a few minutes.
+	"compactor.block_bytes=2MiB", "compactor.interval=1s",
 	// No queries run in the background.
 	"limits.findings.retention=0s",
 	// All processes share the cores of one machine, so a slow answer does not indicate a slow process.
 	"distributor.replication.promote_after=20s", "distributor.replication.timeout=25s", "frontend.queriers.hedge_after=0s", "frontend.query_timeout=5m",
-}
+})
 
 // growthPart measures how work divides. It sends the same spans to clusters of three sizes, and runs the same
 // queries on each.
@@ -61,6 +61,7 @@ func growthPart(l *lab, out io.Writer) error {
 		r.print(out)
 		runs = append(runs, r)
 	}
+	slices.SortFunc(runs, func(a, b *growthRun) int { return a.size.ingesters - b.size.ingesters })
 	return printGrowthVerdict(out, runs)
 }
 
@@ -111,6 +112,9 @@ func (l *lab) runGrowth(size clusterSize, spans int64) (r *growthRun, err error)
 		if err := r.measure(l, q.name, func() (string, error) { return q.ask(r.of("frontend")[0], end.Add(-time.Hour), end) }); err != nil {
 			return r, err
 		}
+	}
+	if live, err := counted(r.of("ingester"), liveMetrics[0]); err != nil || int64(live) < spans/growthLiveShare/2 {
+		return r, cmp.Or(err, fmt.Errorf("only %.0f spans have stayed live", live))
 	}
 	return r, r.measureIdle()
 }
