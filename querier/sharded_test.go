@@ -227,6 +227,22 @@ func (f *fleet) checkRollups(when string, q anyQuerier, want rollupstest.Traces)
 	}
 }
 
+// withStaged is a Recent that has a block besides its live columns.
+type withStaged struct {
+	sets
+	staged *block.Block
+}
+
+func (w withStaged) Recent(ctx context.Context, id tenant.ID, version uint64) (storage.Recent, uint64) {
+	r, _ := w.sets.Recent(ctx, id, version)
+	for _, outOfWindow := range []bool{false, true} {
+		if p, ok := w.staged.Part(outOfWindow); ok {
+			r.Sources = append(r.Sources, p)
+		}
+	}
+	return r, 0
+}
+
 // TestShardsSeeOtherLiveSpans gives each querier its own view of the ingesters, as when spans arrive while a
 // query starts. The views differ only in duplicates, so the answer must not change. They split other traces in
 // each view.
@@ -245,7 +261,15 @@ func TestShardsSeeOtherLiveSpans(t *testing.T) {
 		var workers []dispatch.Worker
 		for n := range 3 {
 			retried := slices.DeleteFunc(slices.Clone(f.pushed), func([]byte) bool { return f.rng.IntN(4) > 0 })
-			seen := append(slices.Clone(f.live.sets), setOf(t, slices.Concat(retried...)))
+			var seen querier.Recent = append(slices.Clone(f.live.sets), setOf(t, slices.Concat(retried...)))
+			if n == 0 && len(f.inLive[0]) > 0 { // its own ingester has built a block, which is not in the manifest yet
+				disk := newMemoryBlocks(nil)
+				b, err := disk.Open(tenant.Single, disk.write(t, f.rng, setOf(t, slices.Concat(f.inLive[0]...))))
+				if err != nil {
+					t.Fatal(err)
+				}
+				seen = withStaged{f.live.sets[1:], b}
+			}
 			workers = append(workers, workerOf(t, n, querier.New(shardedConfig(), seen, f.blocks, querier.Options{}), nil))
 		}
 		f.checkRollups(fmt.Sprint("round ", round), shardedOver(1, workers...), f.traces(nil))

@@ -34,7 +34,7 @@ func (l *lab) newCluster(replicas int) (*cluster, error) {
 	return l.startCluster(roles, fmt.Sprintf("ring.replication_factor=%d", replicas))
 }
 
-// startCluster starts one process for each element of roles.
+// startCluster starts one process for each element of roles. The first must be an ingester.
 func (l *lab) startCluster(roles []string, settings ...string) (c *cluster, err error) {
 	c = &cluster{settings: settings}
 	if c.place, err = l.newStoreLocation(true); err != nil {
@@ -47,14 +47,28 @@ func (l *lab) startCluster(roles []string, settings ...string) (c *cluster, err 
 	return c, nil
 }
 
-// add starts one process for each element of roles, and waits until all are ready.
+// add starts one process for each element of roles, and waits until all are ready. The processes of a role are
+// numbered from 0.
 func (c *cluster) add(l *lab, roles ...string) error {
+	first := len(c.all)
 	for _, role := range roles {
-		if err := c.start(l, role); err != nil {
+		s, err := c.start(l, role, len(c.of(role)))
+		if err != nil {
+			return err
+		}
+		c.all, c.roles = append(c.all, s), append(c.roles, role)
+		if len(c.all) == 1 { // the others join it
+			if err := c.waitListening(l, 0); err != nil {
+				return err
+			}
+		}
+	}
+	for n := first; n < len(c.all); n++ {
+		if err := c.waitListening(l, n); err != nil {
 			return err
 		}
 	}
-	for _, s := range c.all {
+	for _, s := range c.all[first:] {
 		if err := s.waitRead(l.ctx); err != nil {
 			return err
 		}
@@ -65,36 +79,38 @@ func (c *cluster) add(l *lab, roles ...string) error {
 // zones is the number of zones over which the processes of each role are spread.
 const zones = 3
 
-// start starts a process with an empty data directory, and waits until it listens. The processes of a role are
-// numbered from 0.
-func (c *cluster) start(l *lab, role string) (err error) {
-	n := len(c.of(role))
+// start starts process n of a role, with an empty data directory.
+func (c *cluster) start(l *lab, role string, n int) (*server, error) {
 	name := fmt.Sprintf("%s-%d", role, n)
 	settings := slices.Concat(baseSettings, c.place.settings, []string{"target=" + role, "listen_host=127.0.0.1", "ring.enabled=true", "ring.name=" + name,
 		fmt.Sprintf("ring.zone=zone-%d", n%zones)}, c.settings, l.settings)
-	if len(c.all) > 0 {
+	if role != "ingester" || n > 0 {
 		settings = append(settings, "ring.join=["+c.all[0].addr(portGossip)+"]")
 	}
-	for range 3 { // a connection of another process may take a free port before this one listens on it
-		c.started++
-		folder := filepath.Join(c.place.dataDir, fmt.Sprintf("%d-%s", c.started, name))
-		var s *server
-		if s, err = start(l.binary, folder, folder+".log", settings...); err != nil {
-			return err
-		}
-		err = s.waitFor(l.ctx, "start", time.Minute, 20*time.Millisecond, func() bool {
+	c.started++
+	folder := filepath.Join(c.place.dataDir, fmt.Sprintf("%d-%s", c.started, name))
+	return start(l.binary, folder, folder+".log", settings...)
+}
+
+// waitListening waits until element n of all answers. It starts the process again if another one has taken a
+// port that was free when it was chosen.
+func (c *cluster) waitListening(l *lab, n int) error {
+	for tries := 1; ; tries++ {
+		s, role := c.all[n], c.roles[n]
+		err := s.waitFor(l.ctx, "start a process of the role "+role, 3*time.Minute, 100*time.Millisecond, func() bool {
 			_, err := s.activeMembers()
 			return err == nil
 		})
-		if err == nil {
-			c.all, c.roles = append(c.all, s), append(c.roles, role)
-			return nil
+		if err == nil || tries == 3 || !strings.Contains(err.Error(), "address already in use") {
+			return err
 		}
-		if s.kill(); !strings.Contains(err.Error(), "address already in use") {
-			break
+		number := slices.Index(c.of(role), s)
+		s.kill()
+		if s, err = c.start(l, role, number); err != nil {
+			return err
 		}
+		c.all[n] = s
 	}
-	return fmt.Errorf("%s: %w", name, err)
 }
 
 // remove stops all processes of a role.

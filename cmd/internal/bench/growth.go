@@ -8,8 +8,11 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/clewtrace/clew/cmd/internal/loadgen"
 	"github.com/clewtrace/clew/cmd/internal/loadgen/drive"
@@ -43,6 +46,7 @@ var growthSettings = slices.Concat(holdBlocks, []string{
 	"limits.findings.retention=0s",
 	// All processes share the cores of one machine, so a slow answer does not indicate a slow process.
 	"distributor.replication.promote_after=20s", "distributor.replication.timeout=25s", "frontend.queriers.hedge_after=0s", "frontend.query_timeout=5m",
+	"storage.breaker.timeout=1m",
 })
 
 // growthPart measures how work divides. It sends the same spans to clusters of three sizes, and runs the same
@@ -55,10 +59,12 @@ func growthPart(l *lab, out io.Writer) error {
 	var runs []*growthRun
 	for _, size := range growthSizes {
 		r, err := l.runGrowth(size, spans)
+		if r != nil {
+			r.print(out)
+		}
 		if err != nil {
 			return fmt.Errorf("%d ingesters and %d queriers: %w", size.ingesters, size.queriers, err)
 		}
-		r.print(out)
 		runs = append(runs, r)
 	}
 	slices.SortFunc(runs, func(a, b *growthRun) int { return a.size.ingesters - b.size.ingesters })
@@ -159,14 +165,14 @@ func (r *growthRun) measure(l *lab, name string, call func() (answer string, err
 		step.used[r.roles[n]] = append(step.used[r.roles[n]], u)
 	}
 	r.steps = append(r.steps, step)
-	l.progress("%s: %s took %.1f s and %.1f CPU-s", r.size, name, step.took.Seconds(), step.cpu())
+	l.progress("%s: %s took %.1f s and %.1f CPU-s %s", r.size, name, step.took.Seconds(), step.cpu(), strings.Join(step.shares(), "; "))
 	return nil
 }
 
-// waitForRing waits until every process sees all others.
+// waitForRing waits until the processes that send requests see all others.
 func (r *growthRun) waitForRing(l *lab) error {
-	for _, s := range r.all {
-		err := s.waitFor(l.ctx, "see the whole ring", 2*time.Minute, 200*time.Millisecond, func() bool {
+	for _, s := range slices.Concat(r.of("distributor"), r.of("querier"), r.of("frontend")) {
+		err := s.waitFor(l.ctx, "see the whole ring", 2*time.Minute, 500*time.Millisecond, func() bool {
 			alive, err := s.activeMembers()
 			return err == nil && alive == len(r.all)
 		})
@@ -203,7 +209,11 @@ func (c *cutter) admit(ctx context.Context, spans int) error {
 	if c.left > 0 && c.sent >= c.every {
 		c.sending.Wait()
 		c.sent, c.left = c.sent-c.every, c.left-1
-		if err := c.flush(ctx); err != nil {
+		var flushing errgroup.Group
+		for _, s := range c.of("ingester") {
+			flushing.Go(func() error { return s.build(ctx) })
+		}
+		if err := flushing.Wait(); err != nil {
 			return err
 		}
 	}

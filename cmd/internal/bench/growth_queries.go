@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -51,7 +52,14 @@ func (q *growthQuery) ask(frontend *server, from, to time.Time) (string, error) 
 	var g errgroup.Group
 	for n, r := range q.requests {
 		g.Go(func() (err error) {
-			answers[n], err = r.send(frontend, from, to)
+			// On a busy machine an ingester may miss the second that it has to answer a querier. The work of the
+			// incomplete answer counts too.
+			for range 5 {
+				if answers[n], err = r.send(frontend, from, to); !errors.Is(err, errIncomplete) {
+					break
+				}
+				time.Sleep(5 * time.Second) // that is how long the ingester is skipped
+			}
 			return err
 		})
 	}
@@ -75,7 +83,7 @@ func (r *pageRequest) send(frontend *server, from, to time.Time) (string, error)
 	case resp.StatusCode != http.StatusOK:
 		return "", &statusError{resp.StatusCode, r.path, body}
 	case missing != "":
-		return "", fmt.Errorf("the answer of %s is incomplete: %s", r.path, missing)
+		return "", fmt.Errorf("%s: %w: %s", r.path, errIncomplete, missing)
 	case r.field == "":
 		return "", nil
 	}

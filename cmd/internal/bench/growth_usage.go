@@ -117,7 +117,11 @@ func (s *growthStep) cpu() float64 {
 
 // print writes the table of a cluster.
 func (r *growthRun) print(out io.Writer) {
-	fmt.Fprintf(out, "\n### Ingesters + queriers: %s\n\nAn idle process uses %.1f %% of a core.\n\n| step | role |", r.size, 100*r.idle)
+	fmt.Fprintf(out, "\n### Ingesters + queriers: %s\n\n", r.size)
+	if r.idle > 0 {
+		fmt.Fprintf(out, "An idle process uses %.1f %% of a core.\n\n", 100*r.idle)
+	}
+	fmt.Fprint(out, "| step | role |")
 	for _, column := range usageColumns {
 		fmt.Fprintf(out, " %s |", column.title)
 	}
