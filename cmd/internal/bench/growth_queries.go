@@ -52,8 +52,8 @@ func (q *growthQuery) ask(frontend *server, from, to time.Time) (string, error) 
 	var g errgroup.Group
 	for n, r := range q.requests {
 		g.Go(func() (err error) {
-			// On a busy machine an ingester may miss the second that it has to answer a querier. The work of the
-			// incomplete answer counts too.
+			// On a busy machine a process may miss a deadline, such as the second that an ingester has to
+			// answer a querier. The work for the incomplete answer counts too.
 			for range 5 {
 				if answers[n], err = r.send(frontend, from, to); !errors.Is(err, errIncomplete) {
 					break
@@ -80,6 +80,8 @@ func (r *pageRequest) send(frontend *server, from, to time.Time) (string, error)
 	switch missing := resp.Header.Get("Clew-Completeness"); {
 	case err != nil:
 		return "", err
+	case resp.StatusCode == http.StatusServiceUnavailable:
+		return "", fmt.Errorf("%w: %w", errIncomplete, &statusError{resp.StatusCode, r.path, body})
 	case resp.StatusCode != http.StatusOK:
 		return "", &statusError{resp.StatusCode, r.path, body}
 	case missing != "":

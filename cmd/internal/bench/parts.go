@@ -27,7 +27,7 @@ var parts = []part{
 	{"scale-duplicates", "counting 100 million spans, some of them duplicates", onDay((*day).duplicates)},
 	{"scale-memory", "resident memory after heavy queries on 100 million spans", onDay((*day).memory)},
 	{"scale-bucket", "the same queries on remote object storage", onDay((*day).inBucket)},
-	{"growth", "how ingest and queries divide among 3, 9 and 24 ingesters and 1, 4 and 8 queriers, 6 CPU-minutes", growthPart},
+	{"growth", "how ingest and queries divide among 3, 9 and 24 ingesters and 1, 4 and 8 queriers, on an idle machine", growthPart},
 	{"billion", "the three below: a billion spans of 2,000 services over 14 days, in 4 GiB of memory; over an hour and 25 GB", onFortnight((*billion).aims, (*billion).pages, (*billion).queries)},
 	{"billion-aims", "the start page, a trace by ID and a pasted value", onFortnight((*billion).aims)},
 	{"billion-pages", "the other pages of the web app", onFortnight((*billion).pages)},
