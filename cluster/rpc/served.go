@@ -23,7 +23,7 @@ func newServedMetrics(reg prometheus.Registerer) *servedMetrics {
 		return f.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, []string{"method"})
 	}
 	return &servedMetrics{
-		requests: counter("clew_storage_rpc_server_requests_total", "gRPC request messages received from other processes of the cluster."),
+		requests: counter("clew_storage_rpc_server_requests_total", "Request messages received in gRPC calls from other processes of the cluster."),
 		received: counter("clew_storage_rpc_server_received_bytes_total", "Request bytes received in gRPC calls from other processes of the cluster."),
 		sent:     counter("clew_storage_rpc_server_sent_bytes_total", "Response bytes sent in gRPC calls from other processes of the cluster."),
 		rows: f.NewCounter(prometheus.CounterOpts{

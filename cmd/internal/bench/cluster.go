@@ -101,7 +101,7 @@ func (c *cluster) waitListening(l *lab, n int) error {
 			_, err := s.activeMembers()
 			return err == nil
 		})
-		if err == nil || tries == 3 || !strings.Contains(err.Error(), "address already in use") {
+		if err == nil || tries == 3 || !strings.Contains(err.Error(), "is in use by another program") {
 			return err
 		}
 		number := slices.Index(c.of(role), s)
