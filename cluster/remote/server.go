@@ -47,8 +47,8 @@ func (s *Server) Register(to *grpc.Server) { remotepb.RegisterSourcesServer(to, 
 type session struct {
 	sources []storage.Source
 
-	mu      sync.Mutex
-	users   int // reference count: running calls plus the opener; 0 when the session has ended
+	mu    sync.Mutex
+	users int // reference count: running calls plus the opener; 0 when the session has ended
 	// batches returns each batch that was listed. That of a shard is built for each request, so that an open
 	// session holds no copy of its rows.
 	batches []func() storage.Batch
