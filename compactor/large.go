@@ -59,7 +59,7 @@ func (c *Compactor) isLarge(id tenant.ID) bool {
 }
 
 // ownerOf returns a function that reports whether this compactor has the piece of a large tenant's work with
-// some number. The function remembers its answers, so use it for one decision only.
+// some number. The function caches its results, so use it for one decision only.
 func (c *Compactor) ownerOf(id tenant.ID, work string) func(n int64) bool {
 	known := map[int64]bool{}
 	return func(n int64) bool {

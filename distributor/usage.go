@@ -32,7 +32,7 @@ type usage struct{ spans, bytes prometheus.Counter }
 // UsageMetrics returns the handler of /usage_metrics.
 func (d *Distributor) UsageMetrics() http.Handler { return d.tracker.Handler() }
 
-// maxPurged is how many calls of PurgeUsage a tenant remembers. Repeating one only resets the counters again.
+// maxPurged is how many calls of PurgeUsage are recorded for a tenant. Repeating one only resets the counters again.
 const maxPurged = 512
 
 // PurgeUsage is a deletion.Place. Nothing records which spans a label of the usage metrics came from, so it

@@ -90,7 +90,7 @@ type Job struct {
 	Blocks []*manifest.Entry
 	// Alone forbids Select to add blocks, because other compactors are thinning them.
 	Alone bool
-	// HasLinks remembers, from one job to the next, which blocks have span links. It may be nil.
+	// HasLinks caches, from one job to the next, which blocks have span links. It may be nil.
 	HasLinks map[ulid.ULID]bool
 }
 
