@@ -10,8 +10,12 @@ import (
 )
 
 // The work for a quiet tenant comes only from the passing of time, such as the expiry of a block. If there are
-// many, each pass of a job visits a share of them: about quietPerPass, but all within maxRotation.
-const quietPerPass, maxRotation = 100, 10 * time.Minute
+// many, each pass of a job visits a share of them: about quietPerPass, but all within maxRotation. That must be
+// well below the 5 minutes after which a tenant's limits are forgotten, or every visit would read them again.
+const quietPerPass, maxRotation = 100, 2 * time.Minute
+
+// rotateAfter is how long a tenant's manifest must be unchanged before the tenant is visited in turns.
+const rotateAfter = 10 * time.Minute
 
 // turns counts the passes of each job. Only the job's own goroutine uses its counter.
 type turns struct{ merge, retire, index, compare, correct uint64 }
@@ -30,7 +34,7 @@ func (c *Compactor) dueTenants(pass *uint64) []tenant.ID {
 		defer c.mu.Unlock()
 		w := c.tenants[id]
 		if w != nil && w.version == s.Version && len(s.Tombstones) == 0 && w.debt.Blocks+w.outdated == 0 &&
-			now.Sub(w.changed) > maxRotation && time.Since(w.notified) > maxRotation {
+			now.Sub(w.changed) > rotateAfter && time.Since(w.notified) > rotateAfter {
 			quiet[id] = true
 		}
 	})

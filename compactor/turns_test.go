@@ -32,12 +32,12 @@ func TestQuietTenantsTakeTurns(t *testing.T) {
 		if n := len(c.dueTenants(&pass)); n != tenants {
 			t.Errorf("%d of %d new tenants are due", n, tenants)
 		}
-		time.Sleep(maxRotation + time.Second)
+		time.Sleep(rotateAfter + time.Second)
 		c.ManifestChanged("t7")
 		visits, passes := map[tenant.ID]int{}, int(maxRotation/c.cfg.Interval)
 		for range passes {
 			due := c.dueTenants(&pass)
-			if len(due) > 2*quietPerPass {
+			if len(due) > tenants/3 {
 				t.Fatalf("a pass visits %d of %d quiet tenants", len(due), tenants)
 			}
 			for _, id := range due {
