@@ -23,7 +23,7 @@ func TestThinningIsStored(t *testing.T) {
 func TestThinIsRefusedAfterOtherRemovals(t *testing.T) {
 	input, rollups := &Entry{ID: ulid.ULID{1}, Normal: Part{Rows: 1, Traces: 1}}, &Entry{ID: ulid.ULID{2}, Normal: Part{MaxEnd: 1}}
 	before := &State{Blocks: []*Entry{input}}
-	op := Thin{Replace{Job: ulid.ULID{9}, Inputs: []ulid.ULID{input.ID}, Outputs: []*Entry{{ID: ulid.ULID{3}, Normal: Part{MaxEnd: 1}}}, Why: Merged}, before}
+	op := Thin{Replace: Replace{Job: ulid.ULID{9}, Inputs: []ulid.ULID{input.ID}, Outputs: []*Entry{{ID: ulid.ULID{3}, Normal: Part{MaxEnd: 1}}}, Why: Merged}, Before: before}
 	for _, s := range []*State{{Blocks: before.Blocks, LastTombstone: 1}, {Blocks: []*Entry{input, rollups}}} {
 		if _, err := op.Apply(s); !errors.Is(err, ErrRefused) {
 			t.Errorf("%+v: %v", s, err)
