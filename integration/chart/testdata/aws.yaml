@@ -717,7 +717,7 @@ metadata:
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: compactor
 spec:
-  replicas: 11
+  replicas: 34
   strategy:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 1}
   selector:
