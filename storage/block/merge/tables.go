@@ -103,6 +103,9 @@ func (t *mergedTables) attr(k attrKind) uint32 {
 
 // finish chooses the columns of the outputs, and orders the services.
 func (t *mergedTables) finish(rule *write.Promotion, format int) error {
+	if format < 4 {
+		t.rows *= 2 // bf2859b0 counts them twice when it promotes attributes, and its format keeps its exact bytes
+	}
 	t.keyNumber = nil // attrNumber is needed once more
 	for i := range t.resources {
 		t.services = append(t.services, t.resources[i].Service)
