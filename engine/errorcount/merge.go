@@ -34,7 +34,7 @@ func (t *Table) Part() *Answer {
 		g.Where, g.Example = g.Kind.Where(), g.newest.shown(t.req.Stacks)
 		own := PartGroup{Group: g, Start: g.newest.start}
 		if family, ok := t.familyOf[id]; ok {
-			kind := g.Kind.Family()
+			kind := g.Family()
 			own.Family = &Group{ID: family, Kind: kind, Where: kind.Where()}
 		} else if t.messages[id] >= t.req.Messages {
 			a.Part.Mixed = append(a.Part.Mixed, id)

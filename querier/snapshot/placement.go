@@ -19,7 +19,7 @@ import (
 // place returns the shard of each block. blocks must be sorted, oldest first, so that a new block does not
 // displace older ones.
 func place(blocks []*manifest.Entry, seeds []uint64) map[ulid.ULID]uint32 {
-	rows := func(e *manifest.Entry) uint64 { return uint64(e.Normal.Rows) + uint64(e.OutOfWindow.Rows) }
+	rows := (*manifest.Entry).Rows
 	total := uint64(0)
 	for _, e := range blocks {
 		total += rows(e)

@@ -72,7 +72,7 @@ func (t *Table) AddTotal(total *PackedTotal) (ok bool) {
 		one.histograms(true) // they have the resolution of the request already
 		r.add(&one.Point)
 	}) && each(total.Extrapolated, func(r *row) {
-		r.add(&Point{Minute: one.Point.Minute, Extrapolated: one.Calls, ExtrapolatedErrors: one.Errors})
+		r.add(&Point{Minute: one.Minute, Extrapolated: one.Calls, ExtrapolatedErrors: one.Errors})
 	})
 	t.foldIfGrown()
 	return ok
