@@ -196,6 +196,11 @@ func compareSpans(a, b *span) int {
 	return cmp.Or(cmp.Compare(a.start, b.start), bytes.Compare(a.id[:], b.id[:]), bytes.Compare(a.identity[:], b.identity[:]))
 }
 
+// compareRoots orders the spans without a parent as storage/FORMAT.md does when it defines the root.
+func compareRoots(a, b *span) int {
+	return cmp.Or(cmp.Compare(a.start, b.start), bytes.Compare(a.id[:], b.id[:]), cmp.Compare(a.service(), b.service()), cmp.Compare(a.name, b.name))
+}
+
 func (t *tree) parentOf(s *span) *span {
 	first := func(id trace.SpanID, kinds ...int64) (best *span) {
 		for _, p := range t.spans {
@@ -245,7 +250,7 @@ func (t *tree) summarize(id trace.ID) storage.Summary {
 		}
 		switch {
 		case s.names.IsZero():
-			if root == nil || compareSpans(s, root) < 0 {
+			if root == nil || compareRoots(s, root) < 0 {
 				root = s
 			}
 		case !slices.ContainsFunc(t.spans, func(p *span) bool { return p.id == s.names }):
