@@ -21,8 +21,8 @@ const (
 	// minQuiet is how long the work of a tenant keeps running after Wake. It exceeds the time that a
 	// notification takes.
 	minQuiet = 2 * time.Minute
-	// rememberWake is how long the time of a call of Wake is kept.
-	rememberWake = 2 * time.Hour
+	// wakeLifetime is how long the time of a call of Wake is kept.
+	wakeLifetime = 2 * time.Hour
 	// recheckInterval is how often one idle tenant is checked, if it has been idle for recheckAfter.
 	recheckInterval, recheckAfter = 10 * time.Minute, time.Hour
 	// maxStarts limits the tenants without new spans whose work starts in one second. After a restart, the
@@ -75,7 +75,7 @@ func (a *activity) wakeCount() uint64 {
 	defer a.mu.Unlock()
 	if now := time.Now(); now.Sub(a.pruned) >= recheckInterval {
 		a.pruned = now
-		maps.DeleteFunc(a.wokenAt, func(_ tenant.ID, at time.Time) bool { return now.Sub(at) > rememberWake })
+		maps.DeleteFunc(a.wokenAt, func(_ tenant.ID, at time.Time) bool { return now.Sub(at) > wakeLifetime })
 	}
 	return a.wakes
 }

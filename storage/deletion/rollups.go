@@ -89,7 +89,7 @@ const (
 	selectionVersion = 1
 )
 
-// NewRollupSelection returns a selection without rows. It tells rows apart by the given fields, and covers the
+// NewRollupSelection returns a selection without rows. It distinguishes rows by the given fields, and covers the
 // minutes [from, to) in the blocks that were stored up to a time, in Unix nanoseconds by the store's clock.
 func NewRollupSelection(fields RowFields, from, to rollups.Minute, storedUntil int64) RollupSelection {
 	s := make(RollupSelection, atHashes)
