@@ -75,6 +75,7 @@ const firing = () => page.getByRole('region', { name: 'Firing alerts' });
 const verdict = (text) => page.locator('.alert-verdict', { hasText: text }).waitFor();
 
 async function logIn(user) {
+  await page.goto('about:blank'); // otherwise the requests of the previous page get a 401
   await page.context().clearCookies();
   await go('alerts');
   await page.getByLabel('Name').fill(user);

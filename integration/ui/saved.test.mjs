@@ -50,6 +50,7 @@ async function open() {
 
 /** Logs in anew in the same browser, and opens the saved queries. */
 async function visit(user, tenant, q = '') {
+  await page.goto('about:blank'); // otherwise the requests of the previous page get a 401
   await page.context().clearCookies();
   await page.goto(`${clew.gateway}/api/traces/v1/${tenant}/explore?${new URLSearchParams({ q })}`);
   await page.getByLabel('Name').fill(user);
