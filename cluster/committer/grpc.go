@@ -119,17 +119,7 @@ func (t *Transport) Register(s grpc.ServiceRegistrar, manifests *manifest.Manife
 	serve := func(ctx context.Context, in any) (any, error) {
 		return new(emptypb.Empty), t.commit(ctx, manifests, in.(*wrapperspb.BytesValue).Value)
 	}
-	s.RegisterService(&grpc.ServiceDesc{ServiceName: service, HandlerType: (*any)(nil), Methods: []grpc.MethodDesc{{MethodName: method,
-		Handler: func(_ any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
-			in := new(wrapperspb.BytesValue)
-			if err := decode(in); err != nil {
-				return nil, err
-			}
-			if intercept == nil {
-				return serve(ctx, in)
-			}
-			return intercept(ctx, in, &grpc.UnaryServerInfo{FullMethod: "/" + service + "/" + method}, serve)
-		}}}}, nil)
+	rpc.RegisterUnary(s, service, method, serve)
 }
 
 func (t *Transport) commit(ctx context.Context, manifests *manifest.Manifests, in []byte) error {

@@ -86,17 +86,7 @@ func (p *Process) Register(s grpc.ServiceRegistrar, name string) {
 		out, err := json.Marshal(response{p.Ask(ctx, r.Step, r.Tenant, r.Records)})
 		return wrapperspb.Bytes(out), err
 	}
-	s.RegisterService(&grpc.ServiceDesc{ServiceName: service, HandlerType: (*any)(nil), Methods: []grpc.MethodDesc{{MethodName: method,
-		Handler: func(_ any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
-			in := new(wrapperspb.BytesValue)
-			if err := decode(in); err != nil {
-				return nil, err
-			}
-			if intercept == nil {
-				return serve(ctx, in)
-			}
-			return intercept(ctx, in, &grpc.UnaryServerInfo{FullMethod: "/" + service + "/" + method}, serve)
-		}}}}, nil)
+	rpc.RegisterUnary(s, service, method, serve)
 }
 
 // Ring is the part of ring.Ring that Cluster uses.
