@@ -160,3 +160,23 @@ func TestQueriesOverTenants(t *testing.T) {
 		}
 	})
 }
+
+// TestTenantsCannotSetRetention checks that the API for a tenant's limits refuses retention and its rules, which
+// come only from the operator's files.
+func TestTenantsCannotSetRetention(t *testing.T) {
+	c := testConfig(t)
+	c.Multitenancy, c.SelfTracing.Enabled = true, false
+	runFor(t, c, func(addr map[string]string) {
+		url := "http://" + addr["ports.tempo"] + "/api/overrides"
+		const rules = `[{"query":"{}","retention":"1h"}]`
+		for _, body := range []string{`{"rules":` + rules + `}`, `{"retention":{"rules":` + rules + `}}`, `{"compaction":{"block_retention":"1h"}}`,
+			`{"compactor":{"retention_rules_file":"rules.yaml"}}`} {
+			if code, answer, _ := ask(t, "PATCH", url, "acme", "", body); code != http.StatusBadRequest {
+				t.Errorf("%s: %d %s", body, code, answer)
+			}
+		}
+		if code, answer, _ := ask(t, "PATCH", url, "acme", "", `{"findings":{"min_severity":"minor"}}`); code != http.StatusOK {
+			t.Errorf("a valid change: %d %s", code, answer)
+		}
+	})
+}
