@@ -12,7 +12,6 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/recent"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
@@ -233,7 +232,7 @@ func TestOracle(t *testing.T) {
 	t.Logf("%d searches compared", cases)
 }
 
-func check(t *testing.T, rng *rand.Rand, where string, q *querier.Querier, spans []*oSpan) {
+func check(t *testing.T, rng *rand.Rand, where string, q anyQuerier, spans []*oSpan) {
 	t.Helper()
 	ctx := t.Context()
 	for range 12 {

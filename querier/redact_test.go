@@ -9,7 +9,6 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -32,7 +31,7 @@ func (s *oSpan) redacted(namespaces ...string) *oSpan {
 
 // checkLimited queries as a namespace-restricted user. The answers must equal those for spans that were
 // stored already redacted.
-func checkLimited(t *testing.T, rng *rand.Rand, where string, q *querier.Querier, all []*oSpan) {
+func checkLimited(t *testing.T, rng *rand.Rand, where string, q anyQuerier, all []*oSpan) {
 	t.Helper()
 	ctx := redact.NewContext(t.Context(), redact.Parse("n1"))
 	var spans []*oSpan

@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/frontend/dispatch"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -116,6 +117,10 @@ func aggregatingQueries(t *testing.T) map[string]func(context.Context, anyQuerie
 		"compare()":  metrics(`{ } | compare({ status = error })`),
 		"search": func(ctx context.Context, q anyQuerier) error {
 			_, err := q.SearchTraceQL(ctx, tenant.Single, &traceql.SearchRequest{Query: parse(t, `{ status = error } >> { } | count() > 100`), Start: start, End: end, Limit: 20})
+			return err
+		},
+		"Jaeger's search": func(ctx context.Context, q anyQuerier) error {
+			_, _, err := q.Search(ctx, tenant.Single, &storage.Query{Start: start, End: end, Service: "service-1", Tags: []storage.Tag{{Key: "span.kind", Value: "consumer"}}}, 20)
 			return err
 		},
 		"errors": func(ctx context.Context, q anyQuerier) error {

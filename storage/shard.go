@@ -20,6 +20,12 @@ func (s Shard) All() bool { return s.Of <= 1 }
 // Has reports whether a trace is in the shard.
 func (s Shard) Has(id *trace.ID) bool { return s.All() || s.of(id) == s.N }
 
+// MayHave reports whether the shard may have a trace whose ID lies between two others, or is one of them.
+func (s Shard) MayHave(first, last *trace.ID) bool {
+	short := func(id *trace.ID) bool { return binary.BigEndian.Uint64(id[:]) == 0 }
+	return s.All() || short(first) != short(last) || s.of(first) <= s.N && s.N <= s.of(last)
+}
+
 // of returns the shard of a trace.
 func (s Shard) of(id *trace.ID) uint32 {
 	place := binary.BigEndian.Uint64(id[:])

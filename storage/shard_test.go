@@ -1,11 +1,34 @@
 package storage
 
 import (
+	"bytes"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/clewtrace/clew/storage/trace"
 )
+
+// TestShardMayHave checks that no range of IDs is ruled out for the shard of an ID in it, and that others are.
+func TestShardMayHave(t *testing.T) {
+	rng, ruledOut := rand.New(rand.NewPCG(1, 2)), 0
+	for range 20_000 {
+		ids := make([]trace.ID, 3)
+		for i := range ids {
+			ids[i][8*rng.IntN(2)], ids[i][15] = byte(rng.Uint32()), byte(rng.Uint32())
+		}
+		slices.SortFunc(ids, func(a, b trace.ID) int { return bytes.Compare(a[:], b[:]) })
+		s := Shard{rng.Uint32N(7), 7}
+		if !s.MayHave(&ids[0], &ids[2]) {
+			if ruledOut++; slices.ContainsFunc(ids, func(id trace.ID) bool { return s.Has(&id) }) {
+				t.Fatalf("shard %v has one of %v", s, ids)
+			}
+		}
+	}
+	if ruledOut < 1000 {
+		t.Errorf("only %d ranges were ruled out", ruledOut)
+	}
+}
 
 // TestShard checks that each trace is in one shard, that shards are about equally large, and that each is
 // a contiguous range.

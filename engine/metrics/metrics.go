@@ -212,6 +212,9 @@ func (m *Aggregator) MayMatch(ctx context.Context, b storage.Batch, only storage
 	return out, nil
 }
 
+// Columns returns the columns that the query may read.
+func (m *Aggregator) Columns() []storage.Field { return slices.Clip(m.query.reads) }
+
 // Bytes returns an upper estimate of the bytes that Observe reads from storage.
 func (m *Aggregator) Bytes(b storage.Batch) int64 { return scan.Bytes(b, m.query.reads) }
 

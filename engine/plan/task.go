@@ -19,6 +19,9 @@ type Task struct {
 	// MaxWork, if not 0, has the querier answer the whole query unless it is more work than this. It then
 	// returns a *TooMuchWorkError.
 	MaxWork int64
+	// Totals has the querier return rollups in their packed form, which is several times smaller than series.
+	// A shard always does.
+	Totals bool
 
 	// Shard is the querier's shard. Its answer is then a partial result, which the frontend merges.
 	Shard storage.Shard
@@ -57,6 +60,10 @@ type Report struct {
 	Basis  string
 	Failed []FailedBlock
 }
+
+// OlderTraces names what a search lacks if it has reached its read limit. Its result is then complete down to its
+// last trace.
+const OlderTraces = "older traces"
 
 type taskKey struct{}
 
@@ -99,10 +106,33 @@ type Cost struct {
 // OfBlock returns the work for a block with some spans. The index of a small block has few series and names.
 func (c Cost) OfBlock(spans int64) int64 { return min(c.Block, 10_000+4*spans) + c.Span*spans }
 
+// An attribute of spans, events or links adds attributeCost, because its values must be decoded and tested. At
+// most maxCostedAttributes count, since later conditions are tested on few spans.
+const attributeCost, maxCostedAttributes = 3, 4
+
+// WithAttributes returns the cost of a scan that also reads some attributes of spans.
+func (c Cost) WithAttributes(n int) Cost {
+	c.Span += attributeCost * int64(min(n, maxCostedAttributes))
+	return c
+}
+
+// Reading is WithAttributes for those among some columns.
+func (c Cost) Reading(columns []storage.Field) Cost {
+	n := 0
+	for _, f := range columns {
+		if f.Of == storage.OfSpan || f.Of == storage.OfEvent || f.Of == storage.OfLink {
+			n++
+		}
+	}
+	return c.WithAttributes(n)
+}
+
 // The costs of the kinds of queries, from the CPU times in docs/performance.md and of the benchmark "growth".
 var (
 	// ScanCost is for TraceQL conditions on single spans. Ingesters evaluate them on their live spans.
 	ScanCost = Cost{Span: 1, LiveSpan: 1}
+	// SearchCost is for Jaeger's and Zipkin's searches. Sharding does not divide the search of live spans.
+	SearchCost = Cost{Span: 1}
 	// WholeTracesCost is for TraceQL queries that need the tree of each trace, and join split traces.
 	WholeTracesCost = Cost{Span: 8}
 	// CompareCost is for compare(), which reads all columns.

@@ -68,7 +68,7 @@ func joinLists[T comparable](lists []listed[T], compare func(a, b T) int) listed
 // only the whole query reports its progress: a shard may have to run again.
 func runTags[A any](ctx context.Context, d *Dispatcher, id tenant.ID, how sharding, within storage.TimeRange, do shardFunc[A]) ([]A, error) {
 	if how == byTrace {
-		return runScan(ctx, d, id, scan{within, plan.ScanCost, minAggregateShards}, do)
+		return runScan(ctx, d, id, scan{within, plan.ScanCost.WithAttributes(1), minAggregateShards}, do)
 	}
 	return runTasks(ctx, d, id, byBlock, func(ctx context.Context, q querygrpc.Querier, p part) (A, error) {
 		return do(ctx, q, part{first: p.first && p.shard.All()})

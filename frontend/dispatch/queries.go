@@ -56,22 +56,17 @@ func (d *Dispatcher) Traces(ctx context.Context, id tenant.ID, ids []trace.ID, w
 	return out, c, err
 }
 
-// Search implements frontend.Querier. It is not sharded: sources evaluate it on all of their traces, and it stops at
-// the newest matches.
-func (d *Dispatcher) Search(ctx context.Context, id tenant.ID, query *storage.Query, limit int) ([]storage.Summary, storage.Completeness, error) {
-	return runUnsharded(ctx, d, id, routeOf(id), func(ctx context.Context, q querygrpc.Querier) ([]storage.Summary, storage.Completeness, error) {
-		return q.Search(ctx, id, query, limit)
-	})
-}
-
 // SearchTraceQL implements frontend.TraceQL.
 func (d *Dispatcher) SearchTraceQL(ctx context.Context, id tenant.ID, req *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
 	soFar := newInterimAnswers(func(all []*traceql.SearchAnswer) { req.Progress(joinSearch(ctx, req, all)) })
 	defer soFar.end()
 	memory := traceql.NewMemory(d.opts.MaxMemoryBytes)
 	s := scan{within: storage.TimeRange{Start: req.Start, End: req.End}, cost: plan.ScanCost}
-	if p, err := engine.New(req.Query.Pipeline, s.within); err == nil && !p.PerSpan() { // the querier reports an error
-		s.cost = plan.WholeTracesCost
+	if p, err := engine.New(req.Query.Pipeline, s.within); err == nil { // the querier reports an error
+		if !p.PerSpan() {
+			s.cost = plan.WholeTracesCost
+		}
+		s.cost = s.cost.Reading(p.Columns())
 	}
 	parts, err := runScan(ctx, d, id, s, func(ctx context.Context, q querygrpc.Querier, p part) (*traceql.SearchAnswer, error) {
 		own := *req

@@ -70,9 +70,9 @@ func costOf(m *enginemetrics.Aggregator) plan.Cost {
 	case m.IsCompare():
 		return plan.CompareCost
 	case m.PerSpan() || m.Needs().RootsOnly:
-		return plan.ScanCost
+		return plan.ScanCost.Reading(m.Columns())
 	}
-	return plan.WholeTracesCost
+	return plan.WholeTracesCost.Reading(m.Columns())
 }
 
 // joinMetrics merges the queriers' partial aggregates into one result. finished marks the points that all

@@ -32,7 +32,7 @@ func (d *Dispatcher) Rollups(ctx context.Context, id tenant.ID, req *rollups.Req
 	if err != nil {
 		return nil, err
 	}
-	if len(parts) == 1 {
+	if len(parts) == 1 && parts[0].Total == nil { // exemplars, or series from a querier of an earlier release
 		return parts[0], nil
 	}
 	out, completeness := &rollups.Answer{Rules: parts[0].Rules}, make([]storage.Completeness, len(parts))

@@ -70,7 +70,8 @@ func TestShardsGoToDifferentQueriers(t *testing.T) {
 			query  string
 			rows   int64
 			shards int
-		}{{`{ }`, 8e6, 1}, {`{ }`, 9e6, 2}, {`{ }`, 17e6, 4}, {`{ }`, 33e6, 8}, {`{ }`, 1e12, 8}, {`{ } >> { }`, 1e6, 1}, {`{ } >> { }`, 5e6, 8}} {
+		}{{`{ }`, 8e6, 1}, {`{ }`, 9e6, 2}, {`{ }`, 17e6, 4}, {`{ }`, 33e6, 8}, {`{ }`, 1e12, 8}, {`{ } >> { }`, 1e6, 1}, {`{ } >> { }`, 5e6, 8},
+			{`{ span.a =~ "x" }`, 2e6, 1}, {`{ span.a =~ "x" }`, 3e6, 2}, {`{ span.a =~ "x" && event.b = 1 }`, 5e6, 8}, {`{ resource.a = "x" }`, 8e6, 1}} {
 			got := searchOn(t, tenant.ID(fmt.Sprint("tenant-", n)), c.query, c.rows, func(storage.Shard) time.Duration { return time.Second })
 			if want := append(make([]int, 8-c.shards), slices.Repeat([]int{1}, c.shards)...); !slices.Equal(got, want) {
 				t.Errorf("%s over %d spans: the queriers got %v shards, want %v", c.query, c.rows, got, want)

@@ -29,17 +29,15 @@ const (
 // A query that cannot be sharded exactly runs whole: during an upgrade, or if the shards do not agree on the
 // blocks.
 func runTasks[A any](ctx context.Context, d *Dispatcher, id tenant.ID, how sharding, do shardFunc[A]) ([]A, error) {
-	whole := func(limit plan.Task) ([]A, error) {
+	whole := func(maxWork int64) ([]A, error) {
 		return runParts(ctx, d, id, []storage.Shard{{}}, func(ctx context.Context, q querygrpc.Querier, p part) (A, error) {
-			if limit.MaxWork > 0 {
-				ctx, _ = plan.WithTask(ctx, limit)
-			}
+			ctx, _ = plan.WithTask(ctx, plan.Task{MaxWork: maxWork, Totals: true})
 			return do(ctx, q, p)
 		})
 	}
-	var limit plan.Task
+	var limit int64
 	if d.maxShards() > 1 {
-		limit.MaxWork = int64(d.cfg.ShardSpans)
+		limit = int64(d.cfg.ShardSpans)
 	}
 	out, err := whole(limit)
 	var large *plan.TooMuchWorkError
@@ -60,7 +58,7 @@ func runTasks[A any](ctx context.Context, d *Dispatcher, id tenant.ID, how shard
 		}
 	}
 	d.metrics.shards.Observe(1)
-	return whole(plan.Task{})
+	return whole(0)
 }
 
 // taskRun is a sharded query.

@@ -3,7 +3,8 @@
 //
 // Of two equal spans, the one in the earlier part is the original and the other is the duplicate.
 // The compactor's duplicate index covers most pairs of blocks. Other pairs that overlap in time are
-// compared once (package storage/crossblock/duplicates), and the result is cached.
+// compared once (package storage/crossblock/duplicates), and the result is cached. If a query is
+// sharded by trace, each shard compares only its own traces.
 package dedup
 
 import (
@@ -90,7 +91,11 @@ func (f *Finder) addKnown(p *snapshot.Part) (unknown []*snapshot.Part) {
 			continue
 		}
 		earlier, later := inOrder(p, o)
-		if c, ok := f.known(earlier.Key, later.Key, f.asStored(p.Source, o.Source)); ok {
+		c, ok := f.known(earlier.Key, later.Key, f.asStored(p.Source, o.Source))
+		if !ok && !f.s.Shard.All() {
+			c, ok = f.index.OfShard(f.s.Shard).Get(earlier.Key, later.Key)
+		}
+		if ok {
 			f.add(Found{later, earlier, c})
 		} else {
 			unknown = append(unknown, o)
@@ -147,9 +152,12 @@ func inOrder(a, b *snapshot.Part) (earlier, later *snapshot.Part) {
 }
 
 // compare compares a part with others, and calls yield for each pair that could be read. If wanted
-// is not nil it compares only those traces, and caches nothing.
+// is not nil it compares only those traces, and caches nothing. Otherwise it compares those of the query's shard.
 func (f *Finder) compare(ctx context.Context, p *snapshot.Part, others []*snapshot.Part, wanted map[uint64]bool, yield func(Found)) error {
-	s := f.s
+	s, shard := f.s, storage.Shard{}
+	if wanted == nil {
+		shard = s.Shard
+	}
 	others = slices.DeleteFunc(others, func(o *snapshot.Part) bool { return s.Sources[o.Source].Failed })
 	if s.Sources[p.Source].Failed || len(others) == 0 {
 		return nil
@@ -185,9 +193,13 @@ func (f *Finder) compare(ctx context.Context, p *snapshot.Part, others []*snapsh
 		earlier, later := inOrder(p, others[k])
 		var found *duplicates.Copies
 		var ok bool
-		if found, ok, err = f.compareSpans(ctx, earlier, later, shared[k]); ok {
-			if yield(Found{later, earlier, found}); wanted == nil {
-				f.index.Put(earlier.Key, later.Key, found)
+		if found, ok, err = f.compareSpans(ctx, earlier, later, shared[k], shard); ok {
+			switch yield(Found{later, earlier, found}); {
+			case wanted != nil:
+			case len(shared[k]) == 0: // that holds for all shards
+				f.index.Put(earlier.Key, later.Key, nil)
+			default:
+				f.index.OfShard(shard).Put(earlier.Key, later.Key, found)
 			}
 		}
 	}
@@ -215,14 +227,14 @@ func (f *Finder) hashesOf(ctx context.Context, p *snapshot.Part, src storage.Sou
 }
 
 // compareSpans compares the spans of traces that two parts share. ok is false if one of them failed.
-func (f *Finder) compareSpans(ctx context.Context, earlier, later *snapshot.Part, shared []duplicates.Shared) (found *duplicates.Copies, ok bool, err error) {
+func (f *Finder) compareSpans(ctx context.Context, earlier, later *snapshot.Part, shared []duplicates.Shared, shard storage.Shard) (found *duplicates.Copies, ok bool, err error) {
 	if len(shared) == 0 {
 		return nil, true, nil
 	}
 	ctx, done := memory.Step(ctx)
 	defer done()
 	defer f.s.DoneWith(ctx, earlier.Source, later.Source)
-	c := duplicates.Comparison{Index: f.index, MaxSpans: f.s.MaxTraceSpans()}
+	c := duplicates.Comparison{Index: f.index, MaxSpans: f.s.MaxTraceSpans(), Shard: shard}
 	if c.Earlier, err = f.open(ctx, earlier); c.Earlier == nil {
 		return nil, false, err
 	}

@@ -76,7 +76,7 @@ func Answer(ctx context.Context, s *view.Set, req *rollups.Request) (*rollups.An
 	q, out := newQuery(s, req), &rollups.Answer{Rules: s.Derived.ID()}
 	if req.Exemplars > 0 {
 		out.Exemplars, err = q.exemplars(ctx, sources)
-	} else if err = q.count(ctx, sources); err == nil && s.IsShard() {
+	} else if err = q.count(ctx, sources); err == nil && s.SendsTotals() {
 		out.Total = q.total.PackTotal()
 	} else if err == nil {
 		out.Series = q.total.Series()

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
@@ -11,19 +12,25 @@ import (
 )
 
 // ByConditions returns the summaries of the newest traces with a span that matches a query, at
-// most limit. Jaeger's and Zipkin's searches use it.
+// most limit. Jaeger's and Zipkin's searches use it. A shard returns the traces with a match in its own
+// sources, and sums up all their fragments.
 func ByConditions(ctx context.Context, set *view.Set, query *storage.Query, limit int) ([]storage.Summary, error) {
+	within := storage.TimeRange{Start: query.Start, End: query.End}
+	set.LeaveLiveToFirst()
+	if err := set.Divide(within, plan.SearchCost.WithAttributes(len(query.Tags))); err != nil {
+		return nil, err
+	}
 	s := &search{set: set, finder: conditionFinder{query}, filter: set.NewValueFilter(valuefilter.Search(query)), newest: &newestTraces{limit: limit}}
 	if !set.CanSearch(query) {
 		s.finder = newColumnFinder(set, engine.NewSearch(query))
 	}
-	found, err := s.run(ctx, storage.TimeRange{Start: query.Start, End: query.End})
+	found, err := s.run(ctx, within)
 	if err != nil {
 		return nil, err
 	}
 	out, err := set.Summarize(ctx, found)
 	if s.truncated != "" {
-		set.NameMissing("older traces", s.truncated)
+		set.NameMissing(plan.OlderTraces, s.truncated)
 	}
 	return out, err
 }

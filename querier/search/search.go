@@ -71,6 +71,7 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]split.Tra
 	if err != nil {
 		return nil, err
 	}
+	unread = set.Owned(unread)
 	set.PrefetchIndexes(ctx)
 	s.asked, s.verified = map[int32]*asked{}, map[trace.ID]bool{}
 	var pending []split.Trace // matches that are not verified yet

@@ -25,6 +25,7 @@ type share struct {
 	task      plan.Task
 	placed    map[ulid.ULID]uint32 // the shard of each block that Divide has placed
 	wholeLive bool                 // see OpenLiveWhole
+	firstLive bool                 // see LeaveLiveToFirst
 }
 
 // stagedBlock is a block that an ingester of this process has not added to the manifest yet. Other shards see
@@ -84,13 +85,16 @@ func (s *Snapshot) report() (r plan.Report) {
 // IsShard reports whether the query is the shard of a plan.Task, whose answer a frontend merges with others.
 func (s *Snapshot) IsShard() bool { return !s.share.task.Shard.All() }
 
+// SendsTotals reports whether the answer should have rollups in their packed form.
+func (s *Snapshot) SendsTotals() bool { return s.IsShard() || s.share.task.Totals }
+
 // ByBlock reports whether the query is sharded by block. It is safe for concurrent use.
 func (s *Snapshot) ByBlock() bool { return s.share.task.ByBlock() }
 
 // LiveShard returns the traces that count in live sources, if the query is sharded by block. Otherwise it
 // returns the shard of all traces. It is safe for concurrent use.
 func (s *Snapshot) LiveShard() storage.Shard {
-	if s.ByBlock() {
+	if s.ByBlock() && !s.share.firstLive {
 		return s.share.task.Shard
 	}
 	return storage.Shard{}
@@ -99,6 +103,11 @@ func (s *Snapshot) LiveShard() storage.Shard {
 // OpenLiveWhole has Open return the live traces of all shards, for a query that is sharded by block and
 // follows links to any trace. Call it before anything is opened.
 func (s *Snapshot) OpenLiveWhole() { s.share.wholeLive = true }
+
+// LeaveLiveToFirst gives all live sources to the first shard of a query that is sharded by block, and lets every
+// shard see all of their traces. It suits searches: the ingesters evaluate them, and it does no harm if two shards
+// find the same trace. Call it before anything is opened.
+func (s *Snapshot) LeaveLiveToFirst() { s.share.firstLive = true }
 
 // shardToOpen returns the traces that the query needs of a source.
 func (s *Snapshot) shardToOpen(i int32) storage.Shard {
@@ -169,7 +178,10 @@ func (s *Snapshot) InManifest(i int32) bool { return s.Sources[i].Entry != nil }
 
 // Owns reports whether this shard counts any of a source.
 func (s *Snapshot) Owns(i int32) bool {
-	return s.Sources[i].Entry == nil || s.OwnsBlock(s.Sources[i].Entry)
+	if e := s.Sources[i].Entry; e != nil {
+		return s.OwnsBlock(e)
+	}
+	return !s.share.firstLive || s.share.task.Shard.N == 0
 }
 
 // Owned returns the sources of a list of which this shard counts anything.

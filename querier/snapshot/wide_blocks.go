@@ -34,10 +34,12 @@ func Crosses(b *storage.Bounds, t storage.TimeRange) bool {
 	return b.MinStart < t.Start || b.MaxStart > t.End-1
 }
 
-// WithSpansIn is InRange without the wide blocks that have no span in the range.
+// WithSpansIn is InRange without the wide blocks that have no span in the range, and without the blocks that
+// have no trace of the query's shard. A merge divides its outputs by trace ID, so a shard needs few of them.
 func (s *Snapshot) WithSpansIn(ctx context.Context, t storage.TimeRange, check Check) ([]int32, error) {
 	order := s.InRange(t)
-	left, err := s.KeepWithSpansIn(ctx, order, t, check)
+	own := slices.DeleteFunc(order, func(i int32) bool { e := s.Sources[i].Entry; return e != nil && !e.MayHoldOf(s.Shard) })
+	left, err := s.KeepWithSpansIn(ctx, own, t, check)
 	s.Completeness.SourcesPruned += len(order) - len(left)
 	return left, err
 }

@@ -2,7 +2,9 @@ package manifest
 
 import (
 	"encoding/binary"
+	"slices"
 
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -49,6 +51,14 @@ func previousID(id trace.ID) trace.ID {
 		}
 	}
 	return id
+}
+
+// MayHoldOf reports whether the block may contain a trace of a shard, judging by the ID ranges in the manifest.
+func (e *Entry) MayHoldOf(s storage.Shard) bool {
+	return len(e.Blooms) == 0 || slices.ContainsFunc(e.Blooms, func(b Bloom) bool {
+		ids := idsBetween(b.First, b.Last)
+		return s.MayHave(&ids.Min, &ids.Max)
+	})
 }
 
 // MayHold reports whether the block's normal or out-of-window part may contain the trace, judging by the

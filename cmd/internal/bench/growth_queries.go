@@ -43,6 +43,8 @@ var growthQueries = []growthQuery{
 		"q": {`{ kind = server } >> { span.db.statement =~ ".*SELECT.*" } | count_over_time() by (resource.service.name)`}}, "series"}}},
 	{"compare()", true, []pageRequest{{"/tempo/api/metrics/query_range", url.Values{"step": {"3600s"}, "exemplars": {"0"},
 		"q": {`{ } | compare({ status = error })`}}, ""}}},
+	{"scan of an attribute", true, []pageRequest{{"/tempo/api/metrics/query_range", url.Values{"step": {"60s"}, "exemplars": {"0"},
+		"q": {`{ span.db.statement =~ ".*SELECT.*" } | count_over_time() by (resource.service.name)`}}, "series"}}},
 	{"errors page", true, []pageRequest{{"/api/clew/errors", nil, "groups"}}},
 }
 

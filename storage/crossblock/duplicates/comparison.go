@@ -6,6 +6,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -29,6 +30,8 @@ type Comparison struct {
 	Index          *Index // caches results for traces in live columns; may be nil
 	// MaxSpans limits the spans of a trace in both sources together. Larger traces are not compared.
 	MaxSpans int
+	// Shard selects the traces to compare. The zero value selects all.
+	Shard storage.Shard
 
 	out Copies
 	// The spans of Earlier and of Later, respectively, whose ID and start match a span on the other side.
@@ -51,6 +54,9 @@ type candidate struct {
 func (c *Comparison) Run(ctx context.Context, list []Shared) (*Copies, error) {
 	defer c.Earlier.Close()
 	defer c.Later.Close()
+	if !c.Shard.All() {
+		list = slices.DeleteFunc(slices.Clone(list), func(s Shared) bool { return !c.Shard.Has(c.Later.fragment(s.Later).trace) })
+	}
 	list, err := c.prefilter(ctx, list)
 	if err != nil {
 		return nil, err

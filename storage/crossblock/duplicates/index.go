@@ -6,6 +6,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/cache"
 )
 
@@ -51,6 +52,14 @@ func NewIndex(c *cache.Cache) *Index { return &Index{cache: c} }
 // Under returns an Index for comparisons that have another idea of which spans are equal, as when attributes
 // are redacted. equality identifies that idea. The zero digest stands for trace.Identity.
 func (x *Index) Under(equality cache.Digest) *Index { return &Index{x.cache, equality} }
+
+// OfShard returns an Index for comparisons that cover only the traces of a shard.
+func (x *Index) OfShard(s storage.Shard) *Index {
+	if s.All() {
+		return x
+	}
+	return x.Under(cache.With(x.equality, s))
+}
 
 // resultKey is the cacheKey of the result of a comparison.
 func resultKey[T comparable](x *Index, inputs T) cache.Key {
