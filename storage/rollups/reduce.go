@@ -33,16 +33,22 @@ func Reduce(v View, list ...Packed) Packed {
 	}
 	var out packer
 	m := &merger{table: Table{view: v}}
-	r := &row{table: &m.table, scratch: &m.points}
+	r, sum := &row{table: &m.table, scratch: &m.points}, newSeriesSum(&v)
 	for _, g := range groups {
 		out.key = append(out.key[:0], g.key...)
 		r.key.weight = Entry{key: out.key}.Weight()
 		m.points.reset()
 		for at := g.first; ; at = entries[at].next {
-			if r.addEntry(entries[at].Entry, &m.one, 1, nil); at == g.last {
+			if e := entries[at].Entry; e.IsExtra() {
+				r.addEntry(e, &m.one, 1, nil)
+			} else {
+				sum.add(e)
+			}
+			if at == g.last {
 				break
 			}
 		}
+		sum.finish(&m.points)
 		m.sorted = r.sorted(m.sorted[:0])
 		out.entry(m.sorted)
 	}
