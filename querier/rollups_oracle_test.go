@@ -208,7 +208,7 @@ func TestRollupsOracle(t *testing.T) {
 				if rng.IntN(5) == 0 {
 					ctx = redact.NewContext(ctx, redact.Parse(pick(rng, "n1", "n2")))
 				}
-				req.Explain = true
+				req.Explain, req.Narrow = true, (req.From+req.To)%3 == 0
 				got, err := f.querier.Rollups(ctx, tenant.Single, req)
 				if err != nil || !got.Completeness.Complete() {
 					t.Fatalf("round %d, change %d: %v, %+v", round, change, err, got)

@@ -194,18 +194,17 @@ func Find(ctx context.Context, source frontend.Counter, id tenant.ID, r Request)
 	if err != nil {
 		return nil, err
 	}
-	if from < recent {
-		earlier, err := f.detectEarlier(ctx, timelineOf(from, r.End, (uint32(to-from)+analyzedSteps-1)/analyzedSteps), r.Causes)
-		if err != nil {
-			return nil, err
-		}
-		groups = append(groups, slices.DeleteFunc(earlier, func(g *group) bool {
-			return g.line.minute(g.since()+1) > recent || slices.ContainsFunc(groups, g.isSame)
-		})...)
-	}
+	// The long view goes first, because a long range may use up most of the time.
 	lasting, err := f.longView(ctx, fleet, r.Causes)
 	if err != nil {
 		f.reportMissing("creep and silence that last for hours were not looked for: %s", reason(ctx, err))
+	}
+	if from < recent {
+		earlier, err := f.detectEarlier(ctx, timelineOf(from, r.End, (uint32(to-from)+analyzedSteps-1)/analyzedSteps), recent, r.Causes)
+		if err != nil {
+			return nil, err
+		}
+		groups = append(groups, slices.DeleteFunc(earlier, func(g *group) bool { return slices.ContainsFunc(groups, g.isSame) })...)
 	}
 	groups = append(groups, slices.DeleteFunc(lasting, func(g *group) bool {
 		return slices.ContainsFunc(groups, func(o *group) bool { return o.ongoing && o.includes(g.lead()) })
@@ -267,21 +266,34 @@ func (f *finder) detect(ctx context.Context, line *timeline, withTraces, withAtt
 	return fleet, f.groupsOf(ctx, fleet, episodes, withTraces), nil
 }
 
-// detectEarlier is detect for the long steps of a long range. For a large fleet that may exceed the time or the
-// memory of a query, and the findings of the last steps are then still returned.
-func (f *finder) detectEarlier(ctx context.Context, line *timeline, withTraces bool) ([]*group, error) {
+// detectEarlier returns the incidents of a long range that began before the minute recent, in long steps. For a
+// large fleet that may exceed the time or the memory of a query, and the later findings are then still returned.
+func (f *finder) detectEarlier(ctx context.Context, line *timeline, recent rollups.Minute, withTraces bool) ([]*group, error) {
 	limited := ctx
 	if deadline, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
 		limited, cancel = context.WithTimeout(ctx, time.Until(deadline)*3/4)
 		defer cancel()
 	}
-	_, groups, err := f.detect(limited, line, withTraces, false)
+	var episodes []*episode
+	fleet, err := f.readScreened(limited, line, false)
+	if err == nil {
+		episodes, err = fleet.episodes(limited)
+	}
 	if err != nil && ctx.Err() == nil && (limited.Err() != nil || errors.As(err, new(*traceql.RequestError))) {
-		f.reportMissing("only the last %d minutes were analyzed, so choose a shorter time range for earlier findings: %s", analyzedSteps, reason(limited, err))
+		why := "the query ran out of time (frontend.query_timeout)"
+		if limited.Err() == nil {
+			why = reason(limited, err)
+		}
+		f.reportMissing("only the last %d minutes were analyzed, so choose a shorter time range for earlier findings: %s", analyzedSteps, why)
 		return nil, nil
 	}
-	return groups, err
+	// Comparing episodes with earlier days reads the whole range twice more, which is not worth it for recent ones.
+	isEarlier := func(step int) bool { return line.minute(step+1) <= recent }
+	if err != nil || !slices.ContainsFunc(episodes, func(e *episode) bool { return isEarlier(min(e.from, e.start())) }) {
+		return nil, err
+	}
+	return slices.DeleteFunc(f.groupsOf(limited, fleet, episodes, withTraces), func(g *group) bool { return !isEarlier(g.since()) }), nil
 }
 
 // groupsOf folds episodes into incidents.
@@ -318,8 +330,8 @@ func reason(ctx context.Context, err error) string {
 	var refused *traceql.RequestError
 	var own *frontend.Error
 	switch {
-	case ctx.Err() != nil:
-		return "the time was over (frontend.query_timeout)"
+	case ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded): // a step may have a deadline of its own
+		return "the query ran out of time, so use a shorter time range, or raise frontend.query_timeout"
 	case errors.As(err, &refused) || errors.As(err, &own):
 		return err.Error()
 	}

@@ -30,3 +30,45 @@ func TestRangeThatIsTooLong(t *testing.T) {
 		t.Errorf("%+v, %v", a, err)
 	}
 }
+
+// longReads counts the requests for more than ten days.
+type longReads struct {
+	flows
+	n *int
+}
+
+func (q longReads) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+	if r.To-r.From > 10*minutesPerDay {
+		*q.n++
+	}
+	return q.flows.Rollups(ctx, id, r)
+}
+
+// A long range is read again, to compare it with earlier days, only if it has an incident that is not recent.
+func TestRecentIncidentInLongRange(t *testing.T) {
+	for began, again := range map[int]bool{-30: false, -600: true} {
+		q := longReads{flows{list: []flow{{Key: operation("shop", "GET /"), at: change(began, began+30, 0.5, 10)}}, minutes: 3 * minutesPerDay}, new(int)}
+		a, err := Find(t.Context(), q, tenant.Single, Request{Start: now.Add(-14 * 24 * time.Hour), End: now})
+		if err != nil || len(a.Findings) != 1 || len(a.Lacks) > 0 || (*q.n > 2) != again {
+			t.Errorf("an incident from minute %d: %d long reads, %+v, %v", began, *q.n, a, err)
+		}
+	}
+}
+
+// slowHours has no time for rollups by the hour.
+type slowHours struct{ *querier.Querier }
+
+func (q slowHours) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+	if r.To-r.From > minutesPerDay {
+		return nil, context.DeadlineExceeded
+	}
+	return q.Querier.Rollups(ctx, id, r)
+}
+
+func TestStepOutOfTimeSaysWhatToDo(t *testing.T) {
+	w := newWorld(t).run(10, 5, func(int, int) *step { return server("shop", 10) })
+	a, err := Find(t.Context(), slowHours{w.querier}, tenant.Single, Request{Start: now.Add(-time.Hour), End: now})
+	if err != nil || len(a.Lacks) != 1 || !strings.Contains(a.Lacks[0], "frontend.query_timeout") {
+		t.Errorf("%+v, %v", a, err)
+	}
+}

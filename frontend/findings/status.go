@@ -41,7 +41,7 @@ func hasCode(code part) string {
 // statusRequest returns a request for the status codes of spans, from a step on.
 func (l *timeline) statusRequest(by rollups.Fields, from int) *rollups.Request {
 	r := l.request(rollups.Operations, by, from)
-	r.Durations = false
+	r.Durations, r.Narrow = false, true
 	for _, key := range statusKeys {
 		r.Attributes = append(r.Attributes, storage.Field{Of: storage.OfSpan, Key: key})
 	}

@@ -54,8 +54,10 @@ func newPartials(s *view.Set, req *rollups.Request, store bool) partials {
 	if req.Subject == rollups.Operations { // there may be as many names as spans, and attributes take time to read
 		fine = whole
 		fine.By |= rollups.ByService | rollups.ByKind | rollups.ByStatus
-		fine.Step, fine.Phase, fine.Durations = 1, 0, true
-		if req.MaxBytes == 0 { // otherwise the names of other services must not count against the limit
+		if !req.Narrow {
+			fine.Step, fine.Phase, fine.Durations = 1, 0, true
+		}
+		if req.MaxBytes == 0 && !req.Narrow { // otherwise the names of other services must not count against the limit
 			fine.Services = nil
 		}
 	}

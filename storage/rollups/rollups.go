@@ -82,7 +82,10 @@ type Request struct {
 	Exemplars int
 	// MaxBytes, if not 0, lowers the limit on the memory of the answer. Earlier releases ignore it.
 	MaxBytes int64
-	Explain  bool
+	// Narrow has spans counted only for the services, steps and histograms of this request, which is several
+	// times faster. Their cached counts then serve no other request. It does not change the answer.
+	Narrow  bool
+	Explain bool
 }
 
 // Answer has the series that have calls in the requested range, sorted by key.
