@@ -29,6 +29,8 @@ type Side struct {
 	Requests int `json:"requests"`
 	// Sampled is set if those traces are a uniform sample of the matching ones.
 	Sampled bool `json:"sampled"`
+	// SearchedInPart is set if they come from a random part of the stored spans, so that rare requests may be missing.
+	SearchedInPart bool `json:"searchedInPart,omitempty"`
 	// Weighted is set if a sampler in front of Clew has dropped requests, so that others count for them.
 	Weighted bool `json:"weighted"`
 	// AllRequests is the number of requests that were made. It is an estimate if Sampled or Weighted is set.

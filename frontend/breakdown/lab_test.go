@@ -134,6 +134,14 @@ func (l *lab) push(flush bool) {
 	}
 }
 
+// block writes the spans that were added into a block with small row groups.
+func (l *lab) block(rowGroupRows int) {
+	l.Helper()
+	ingestertest.AddBlock(l, l.in.Blocks, "a", l.next, rowGroupRows)
+	l.next = ptrace.NewTraces()
+	clear(l.services)
+}
+
 func (l *lab) request(query string) Request {
 	l.Helper()
 	q, err := traceql.Parse(query)

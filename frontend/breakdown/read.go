@@ -35,21 +35,27 @@ func (j *job) read(ctx context.Context, side int, s *sample) error {
 		switch {
 		case t.spans == 0:
 			j.tree.sides[side].tooLarge++
-		case t.start+outlying < from || t.end > to+outlying:
+		case t.start+outlying < from || t.end > to+outlying || s.ofSomeRowGroups && t.end > t.start+outlying:
 			far = append(far, t)
 		default:
 			near = append(near, t)
 		}
 	}
 	for _, list := range slices.Concat(j.withinMaxRange(near), j.withinMaxRange(far)) {
-		// Blocks are sorted by trace ID, so pages in that order read different row groups.
-		slices.SortFunc(list, func(a, b listedTrace) int { return compareIDs(a, b.id) })
+		// Blocks are sorted by trace ID, so pages in that order read different row groups. A sample of row groups
+		// has only a few of each block, so pages in the order of time read different blocks.
+		if s.ofSomeRowGroups {
+			slices.SortFunc(list, func(a, b listedTrace) int { return cmp.Or(cmp.Compare(a.start, b.start), byID(a, b)) })
+		} else {
+			slices.SortFunc(list, byID)
+		}
 		for len(list) > 0 {
 			most := memory.Of(ctx).AtOnce(pageSpans, spanBytes)
 			n, spans := 1, list[0].spans
 			for ; n < len(list) && spans+list[n].spans <= most; n++ {
 				spans += list[n].spans
 			}
+			slices.SortFunc(list[:n], byID)
 			if err := j.readPage(ctx, query, side, list[:n]); err != nil {
 				return err
 			}
@@ -58,6 +64,8 @@ func (j *job) read(ctx context.Context, side int, s *sample) error {
 	}
 	return nil
 }
+
+func byID(a, b listedTrace) int { return compareIDs(a, b.id) }
 
 func compareIDs(t listedTrace, id trace.ID) int { return bytes.Compare(t.id[:], id[:]) }
 
@@ -105,7 +113,8 @@ func (j *job) readPage(ctx context.Context, query *traceql.Query, side int, page
 	seen, left := make([]bool, len(page)), len(page)
 	for left > 0 {
 		before := j.tree.bytes
-		req.After, err = j.searchPage(ctx, &req, func(found []traceql.TraceMatch) error {
+		req.After, err = j.searchPage(ctx, &req, func(answer *traceql.SearchAnswer) error {
+			found := answer.Traces
 			for i := range found {
 				at, wanted := slices.BinarySearchFunc(page, found[i].ID, compareIDs)
 				if !wanted || seen[at] {
@@ -134,8 +143,12 @@ func (j *job) addTrace(side int, t *listedTrace, spans *spanTree) {
 	if len(spans.list) < t.spans {
 		sums.cut++
 	}
+	add := func(roots []int32, r *request) {
+		sums.weighted = sums.weighted || r.weight > 1
+		j.tree.add(side, t.id, spans, roots, r.weight*t.oneIn)
+	}
 	if j.WholeTraces {
-		j.tree.add(side, t.id, spans, spans.roots, t.requests[0].weight)
+		add(spans.roots, &t.requests[0])
 		return
 	}
 	// Zipkin's client and server spans share an ID, so the times must match too.
@@ -149,7 +162,7 @@ func (j *job) addTrace(side int, t *listedTrace, spans *spanTree) {
 		visit = visit[:len(visit)-1]
 		s := &spans.list[i]
 		if at, ok := slices.BinarySearchFunc(t.requests, request{span: s.id, start: s.start, duration: s.duration}, order); ok {
-			j.tree.add(side, t.id, spans, []int32{i}, t.requests[at].weight)
+			add([]int32{i}, &t.requests[at])
 		} else {
 			visit = append(visit, s.children...)
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 	"unsafe"
 
 	"github.com/clewtrace/clew/frontend"
@@ -23,6 +24,11 @@ const (
 	listedAtOnce = 32_768
 	// margin makes an estimated sample a little too large, because one that is too small is listed again.
 	margin = 1.15
+	// searchedSpans is how many spans of a long time range the first search looks at. A selection that is rare
+	// among them gets up to maxWidening times as many in each further search.
+	searchedSpans, maxWidening = 8_000_000, 16
+	// listingShare is the share of the remaining time that a wider search may take. Reading its traces takes longer.
+	listingShare = 0.2
 )
 
 // request is a selected span that has no selected ancestor, or else a whole trace.
@@ -42,19 +48,24 @@ type listedTrace struct {
 	// spans is 0 and requests is nil if the trace is too large to read.
 	spans    int
 	requests []request
+	// oneIn is the number of traces that it stands for because the search has left out row groups. It is at least 1.
+	oneIn float64
 }
 
 // sample holds all matching traces whose traceql.SampleHash is at most maxHash. The hash depends on
-// neither the time nor the content of a trace, so the sample is uniform, and the same each time.
+// neither the time nor the content of a trace, so the sample is uniform, and the same each time. Of a long
+// time range it holds only those in a random sample of the row groups.
 type sample struct {
 	Selection
 	traces  []listedTrace
 	maxHash uint64
+	// ofSomeRowGroups is set if the search has left out row groups; see traceql.TraceFilter.MaxSpans.
+	ofSomeRowGroups bool
 }
 
-func (s *sample) isSampled() bool { return s.maxHash < math.MaxUint64 }
+func (s *sample) isSampled() bool { return s.maxHash < math.MaxUint64 || s.ofSomeRowGroups }
 
-// share returns the probability that a matching trace is in the sample.
+// share returns the probability that a matching trace of the searched row groups is in the sample.
 func (s *sample) share() float64 { return (float64(s.maxHash) + 1) / (1 << 64) }
 
 func hashOfShare(share float64) uint64 {
@@ -64,10 +75,31 @@ func hashOfShare(share float64) uint64 {
 	return uint64(share * (1 << 64))
 }
 
-// list returns the matching traces with the smallest hashes, as many as the limits allow. more is appended
-// to the query. It starts with a share of all traces, and lists a larger one if that does not fill the
-// sample. The share affects the cost, but not the result.
+// list returns a sample of the matching traces. more is appended to the query. It looks at a limited number of
+// spans, so that its time does not grow with the time range. If that leaves the sample less than half full, it
+// looks at more, as long as there is time.
 func (j *job) list(ctx context.Context, of Selection, more string, share float64) (*sample, error) {
+	for spans := int64(searchedSpans); ; share = 1 {
+		began := time.Now()
+		s, err := j.listAmong(ctx, of, more, share, spans)
+		if err != nil || !s.ofSomeRowGroups || s.maxHash < math.MaxUint64 {
+			return s, err
+		}
+		wider := min(j.shareToFill(s), maxWidening)
+		if deadline, ok := ctx.Deadline(); ok {
+			wider = min(wider, listingShare*time.Until(deadline).Seconds()/time.Since(began).Seconds())
+		}
+		if !(wider >= 2*margin) {
+			return s, nil
+		}
+		spans = int64(float64(spans) * wider)
+	}
+}
+
+// listAmong returns the matching traces with the smallest hashes among about so many spans, as many as the limits
+// allow. It starts with a share of all traces, and lists a larger one if that does not fill the sample. The share
+// affects the cost, but not the result.
+func (j *job) listAmong(ctx context.Context, of Selection, more string, share float64, spans int64) (*sample, error) {
 	req := traceql.SearchRequest{Start: uint64(of.Start.UnixNano()), End: uint64(of.End.UnixNano()), SpansPerSpanset: maxTraceSpans}
 	text := fmt.Sprintf("(%[1]s) !>> (%[1]s)", of.Spans)
 	if j.WholeTraces {
@@ -81,10 +113,11 @@ func (j *job) list(ctx context.Context, of Selection, more string, share float64
 	held, charged := memory.Of(ctx), int64(0)
 	isFull := false
 	for req.Limit = min(2*j.MaxTraces, listedAtOnce); ; {
-		req.Only = &traceql.TraceFilter{MaxHash: s.maxHash}
-		req.After, err = j.searchPage(ctx, &req, func(found []traceql.TraceMatch) error {
-			for i := range found {
-				j.addTo(s, &found[i])
+		req.Only = &traceql.TraceFilter{MaxHash: s.maxHash, MaxSpans: spans}
+		req.After, err = j.searchPage(ctx, &req, func(found *traceql.SearchAnswer) error {
+			s.ofSomeRowGroups = s.ofSomeRowGroups || found.Sampled
+			for i := range found.Traces {
+				j.addTo(s, &found.Traces[i])
 			}
 			return nil
 		})
@@ -100,7 +133,7 @@ func (j *job) list(ctx context.Context, of Selection, more string, share float64
 		}
 		switch {
 		case req.After != nil:
-		case isFull || !s.isSampled():
+		case isFull || s.maxHash == math.MaxUint64:
 			return s, nil
 		default:
 			s.maxHash, s.traces = hashOfShare(j.shareToFill(s)), nil
@@ -110,7 +143,7 @@ func (j *job) list(ctx context.Context, of Selection, more string, share float64
 
 // addTo adds a matching trace to a sample, if its hash is small enough.
 func (j *job) addTo(s *sample, m *traceql.TraceMatch) {
-	t := listedTrace{id: m.ID, hash: traceql.SampleHash(&m.ID), start: m.Start, end: m.End}
+	t := listedTrace{id: m.ID, hash: traceql.SampleHash(&m.ID), start: m.Start, end: m.End, oneIn: max(m.OneIn, 1)}
 	if t.hash > s.maxHash {
 		return
 	}
@@ -180,6 +213,7 @@ func (s *sample) threshold(share float64) int64 {
 	total := 0.0
 	for i := range s.traces {
 		for _, r := range s.traces[i].requests {
+			r.weight *= max(s.traces[i].oneIn, 1)
 			all, total = append(all, r), total+r.weight
 		}
 	}
@@ -199,7 +233,7 @@ func (s *sample) threshold(share float64) int64 {
 
 // filter returns a sample with the requests that keep accepts. Traces that are too large stay in it.
 func (s *sample) filter(keep func(*request) bool) *sample {
-	out := &sample{Selection: s.Selection, maxHash: s.maxHash}
+	out := &sample{Selection: s.Selection, maxHash: s.maxHash, ofSomeRowGroups: s.ofSomeRowGroups}
 	for _, t := range s.traces {
 		t.requests = slices.DeleteFunc(slices.Clone(t.requests), func(r request) bool { return !keep(&r) })
 		if len(t.requests) > 0 || t.spans == 0 {

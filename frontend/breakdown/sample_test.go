@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math"
 	"reflect"
 	"slices"
 	"strings"
@@ -146,6 +147,63 @@ func TestSearchesWithLimits(t *testing.T) {
 	})
 	if _, err := Compute(t.Context(), l.searcher, "a", req); err == nil || !strings.Contains(err.Error(), "querier.max_read_bytes") {
 		t.Errorf("a search that has only the newest traces gives %v, want an error that names the limit", err)
+	}
+}
+
+// TestLongRange has 8 blocks of 40 row groups, and lets the first search look at an eighth of them.
+func TestLongRange(t *testing.T) {
+	const blocks, perBlock = 8, 400
+	l := newLab(t)
+	for i := range blocks * perBlock {
+		name := quarters[i*4/(blocks*perBlock)]
+		if i%perBlock == 7 {
+			name = "rare"
+		}
+		l.trace(time.Duration(i)*time.Second, at("root", "", 0, 10), at(name, "root", 1, 5))
+		if i%perBlock == perBlock-1 {
+			l.block(20)
+		}
+	}
+	direct := l.searcher
+	var listed int64
+	l.searcher = searchFunc(func(ctx context.Context, r *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+		only := *r.Only
+		only.MaxSpans /= searchedSpans / (2 * perBlock)
+		r.Only = &only
+		a, err := direct.SearchTraceQL(ctx, "a", r)
+		if err == nil && len(only.IDs) == 0 {
+			listed = max(listed, a.Spans)
+		}
+		return a, err
+	})
+	local := direct
+	conn, _ := querygrpctest.Serve(t, direct.(querygrpc.Querier))
+	workers := []dispatch.Worker{{Name: "a", Querier: querygrpc.NewClient("a", conn, 1<<30)}, {Name: "b", Querier: querygrpc.NewClient("b", conn, 1<<30)}}
+	sharded := dispatch.DefaultConfig()
+	sharded.ShardSpans = 1
+	for _, direct = range []Searcher{dispatch.New(sharded, func() []dispatch.Worker { return workers }, dispatch.Options{Logger: slog.New(slog.DiscardHandler)}), local} {
+		req := l.request(`{ name = "root" }`)
+		req.MaxTraces, req.MaxResults, listed = 500, 100, 0
+		a := l.compute(req)
+		if s := a.Selection; !s.Sampled || !s.SearchedInPart || s.Weighted || s.Traces != perBlock || s.AllRequests != blocks*perBlock {
+			t.Errorf("%T: %+v, want a sample of %d from %d", direct, *s, perBlock, blocks*perBlock)
+		}
+		for _, name := range quarters {
+			if calls := byPath(a)["root > "+name].Selection.Calls; calls < 0.24 || calls > 0.25 {
+				t.Errorf("%T: the %s quarter has %v of the sample", direct, name, calls)
+			}
+		}
+	}
+	if listed > 2*perBlock {
+		t.Errorf("a search looks at %d spans to list the traces", listed)
+	}
+	one := &traceql.SearchRequest{Query: &traceql.Query{Pipeline: l.request("{ }").Selection.Spans}, Limit: 2,
+		Only: &traceql.TraceFilter{MaxHash: math.MaxUint64, IDs: []trace.ID{{7: 1, 15: 1}}}}
+	if a, err := local.SearchTraceQL(t.Context(), "a", one); err != nil || len(a.Traces) != 1 || a.Spans != 2*perBlock {
+		t.Errorf("want a search for one trace to look at only its block: %+v, %v", a, err)
+	}
+	if s := l.compute(l.request(`{ name = "rare" }`)).Selection; s.Sampled || s.Traces != blocks || s.AllRequests != blocks {
+		t.Errorf("%+v, want all %d rare requests", *s, blocks)
 	}
 }
 

@@ -9,9 +9,9 @@ import (
 	"github.com/clewtrace/clew/storage/base/memory"
 )
 
-// searchPage runs one search, passes its traces to use, and returns the cursor of the next page. If the
+// searchPage runs one search, passes its answer to use, and returns the cursor of the next page. If the
 // answer does not fit into memory, it lowers req.Limit and tries again.
-func (j *job) searchPage(ctx context.Context, req *traceql.SearchRequest, use func([]traceql.TraceMatch) error) (next *traceql.Key, err error) {
+func (j *job) searchPage(ctx context.Context, req *traceql.SearchRequest, use func(*traceql.SearchAnswer) error) (next *traceql.Key, err error) {
 	if j.MaxResults > 0 {
 		req.Limit = min(req.Limit, j.MaxResults)
 	}
@@ -29,7 +29,7 @@ func (j *job) searchPage(ctx context.Context, req *traceql.SearchRequest, use fu
 		}
 		if err == nil {
 			j.completeness = frontend.MergeCompleteness(&j.completeness, &found.Completeness.Completeness)
-			next, err = found.Next, use(found.Traces)
+			next, err = found.Next, use(found)
 		}
 		done()
 		return next, err

@@ -58,6 +58,7 @@ type path struct {
 
 // sideSums describes the requests of one side.
 type sideSums struct {
+	weighted                                bool // a sampler in front of Clew has dropped requests
 	traces, requests, skewed, tooLarge, cut int
 	// weight is the sum of the requests' weights, and duration the weighted sum of their durations.
 	weight, duration float64

@@ -84,6 +84,11 @@ func (a *api) statements(r *http.Request, t tenant.ID) (answerer, error) {
 	}
 	req.Current, req.Before, req.Now = period(in.Now), period(in.Before), in.Now.Now
 	req.Edges, req.Namespaces, req.Rules, req.MaxSpans = in.Edges, traffic.Namespaces{}, a.fe.Derived(t), a.cfg.MaxStatementSpans
+	for i := range in.Services {
+		all := in.Services[i].Total()
+		stored, _ := all.Stored()
+		req.Spans += stored
+	}
 	req.MaxRange, req.MaxTraces = a.fe.SearchLimits(t)
 	for i := range m.Nodes {
 		if n := &m.Nodes[i]; n.ServiceNamespace != nil {

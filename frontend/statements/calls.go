@@ -99,7 +99,7 @@ func (f *finder) readCalls(ctx context.Context) (*calls, error) {
 
 func (f *finder) readPeriod(ctx context.Context, c *calls, where string, period Period, consumers bool) (stopped string, err error) {
 	withEntries := period == f.Current && !consumers
-	s := search{within: period, query: func() string { return f.callQuery(where, c.sample, withEntries) }}
+	s := search{within: period, only: f.rowGroups.filter, query: func() string { return f.callQuery(where, c.sample, withEntries) }}
 	if withEntries {
 		s.within = f.earlier(period, min(max(period.To.Sub(period.From)/4, time.Minute), endpointLookback))
 	}
@@ -108,7 +108,7 @@ func (f *finder) readPeriod(ctx context.Context, c *calls, where string, period 
 	s.visit = func(page []traceql.TraceMatch) bool {
 		for i := range page {
 			for _, set := range page[i].Spansets {
-				f.addCalls(c, page[i].ID, set.Spans, period, consumers)
+				f.addCalls(c, &page[i], set.Spans, period, consumers)
 			}
 			for len(c.list) > f.MaxSpans && c.level < maxLevel {
 				c.sample = c.shrink(c.list)
@@ -132,7 +132,7 @@ func (c *calls) bytes() int64 {
 }
 
 // addCalls adds the calls among the spans of one trace.
-func (f *finder) addCalls(c *calls, id trace.ID, spans []traceql.SpanMatch, period Period, consumers bool) {
+func (f *finder) addCalls(c *calls, t *traceql.TraceMatch, spans []traceql.SpanMatch, period Period, consumers bool) {
 	type placed struct {
 		*traceql.SpanMatch
 		fields
@@ -156,7 +156,7 @@ func (f *finder) addCalls(c *calls, id trace.ID, spans []traceql.SpanMatch, peri
 			above = append(above, s)
 			continue
 		}
-		o := call{trace: id, span: s.ID, start: s.Start, duration: max(s.End, s.Start) - s.Start, weight: s.weight(), failed: s.value("status").N == int64(ptrace.StatusCodeError)}
+		o := call{trace: t.ID, span: s.ID, start: s.Start, duration: max(s.End, s.Start) - s.Start, weight: s.weight() * max(t.OneIn, 1), failed: s.value("status").N == int64(ptrace.StatusCodeError)}
 		if !period.has(o.start) || !c.has(&o) {
 			continue
 		}

@@ -104,7 +104,9 @@ func (f *finder) rank(c *calls) {
 		}
 	}
 	share := func(total float64) float64 { return rounded(total / max(all, math.SmallestNonzeroFloat64)) }
-	f.out.OneIn = c.reported()
+	if f.out.OneIn = c.reported(); f.rowGroups.applied {
+		f.out.OneIn = math.Round(c.oneIn() * f.rowGroups.oneIn)
+	}
 	listed := min(len(groups), f.Limit)
 	for _, g := range groups[:listed] {
 		s := f.describe(g)

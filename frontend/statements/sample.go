@@ -1,12 +1,14 @@
 package statements
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math"
 	"math/bits"
 	"strings"
 
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -58,7 +60,15 @@ type sample struct {
 	failed bool   // all failed calls are read
 }
 
-// planSample chooses a sample from the rollups of the node's edges.
+const (
+	// searchedSpans is how many spans of all services a search for calls looks at in a long period. The time of a
+	// request then no longer grows with its time range.
+	searchedSpans = 12_000_000
+	// minRowGroupSaving is the least factor that is worth missing some of the slowest calls.
+	minRowGroupSaving = 4
+)
+
+// planSample chooses a sample from the rollups of the node's edges. It also sets f.rowGroups.
 func (f *finder) planSample() (s sample) {
 	var calls, errors float64
 	var durations rollups.Histogram
@@ -70,7 +80,16 @@ func (f *finder) planSample() (s sample) {
 			durations.Add(&p.Durations)
 		}
 	}
-	most := float64(f.MaxSpans)
+	most, spans := float64(f.MaxSpans), f.Spans
+	if !f.Before.isEmpty() {
+		now := f.elapsed(f.Current)
+		spans *= now / (now + f.elapsed(f.Before))
+	}
+	// The row groups that are read must still hold enough calls to fill the sample.
+	if oneIn := min(spans/float64(cmp.Or(f.searchedSpans, searchedSpans)), calls/most); oneIn >= minRowGroupSaving {
+		f.rowGroups.filter, f.rowGroups.oneIn = &traceql.TraceFilter{MaxHash: math.MaxUint64, MaxSpans: int64(spans / oneIn)}, oneIn
+		calls, errors = calls/oneIn, errors/oneIn
+	}
 	if calls <= most {
 		return s
 	}

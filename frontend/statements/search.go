@@ -30,6 +30,7 @@ type search struct {
 	// query is called for each page, because the sample can become smaller.
 	query  func() string
 	within Period
+	only   *traceql.TraceFilter
 	// visit gets each page, which is valid only during the call. It returns false to end the search.
 	visit func([]traceql.TraceMatch) bool
 }
@@ -46,7 +47,7 @@ func (f *finder) run(ctx context.Context, s search) (stopped string, err error) 
 	}
 	var refused *traceql.RequestError
 	// A querier treats a start of 0 as unbounded.
-	req := traceql.SearchRequest{Start: uint64(max(s.within.From.UnixNano(), 1)), End: uint64(s.within.To.UnixNano()), Limit: firstPage, SpansPerSpanset: spansOfTrace}
+	req := traceql.SearchRequest{Start: uint64(max(s.within.From.UnixNano(), 1)), End: uint64(s.within.To.UnixNano()), Limit: firstPage, SpansPerSpanset: spansOfTrace, Only: s.only}
 	seen := map[trace.ID]bool{}
 	for more := true; more && stopped == ""; {
 		if req.Query, err = traceql.Parse(s.query()); err != nil {
@@ -60,6 +61,10 @@ func (f *finder) run(ctx context.Context, s search) (stopped string, err error) 
 		switch {
 		case err == nil:
 			f.out.Completeness = frontend.MergeCompleteness(&f.out.Completeness, &found.Completeness.Completeness)
+			if found.Sampled {
+				f.rowGroups.applied = true
+				f.report("The statements are estimated from a part of the stored spans, so rare ones may be missing, even if they are slow or fail. Choose a shorter time range to find them.")
+			}
 			req.After, req.Limit, stopped = found.Next, nextPage(found.Traces), found.Truncated
 			if len(found.Failed) > 0 && isLate() { // a querier gives up on its sources shortly before the deadline
 				stopped = tooSlow

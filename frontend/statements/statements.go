@@ -40,6 +40,8 @@ type Request struct {
 	// Edges has the rollups of the service graph in both periods, with percentiles. They tell how many spans
 	// to expect, and which services consume a queue.
 	Edges []rollups.Series
+	// Spans is the number of stored spans of all services in both periods, or 0 if it is not known.
+	Spans float64
 	// Namespaces tells which service names are ambiguous.
 	Namespaces traffic.Namespaces
 	Rules      *derived.Rules
@@ -51,6 +53,8 @@ type Request struct {
 	// MaxTraces and MaxRange are the tenant's limits for one search. 0 means unlimited.
 	MaxTraces int
 	MaxRange  time.Duration
+
+	searchedSpans int64 // replaces the constant of that name in tests
 }
 
 // Answer lists statements by descending total time. Durations are in seconds.
@@ -77,6 +81,13 @@ type finder struct {
 	q      Querier
 	tenant tenant.ID
 	out    Answer
+	// rowGroups has a filter if the searches for calls look at only one in so many spans. A querier of an
+	// earlier release does not apply it.
+	rowGroups struct {
+		filter  *traceql.TraceFilter
+		oneIn   float64
+		applied bool
+	}
 }
 
 // Find answers a request. If the deadline of ctx is too close, it returns a partial result and says so in

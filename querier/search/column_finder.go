@@ -23,7 +23,8 @@ type columnFinder struct {
 	set     *view.Set
 	program *engine.Program
 	only    *traceql.TraceFilter
-	width   int // batches of a source that are read at a time
+	sampled map[int32]blockSample // see sampleBlocks
+	width   int                   // batches of a source that are read at a time
 
 	mu      sync.Mutex
 	matched map[int32][]matches // by source, in case it is asked again
@@ -41,6 +42,29 @@ func newColumnFinder(set *view.Set, program *engine.Program) *columnFinder {
 		set.Begin(view.Traces, nil)
 	}
 	return &columnFinder{set: set, program: program, matched: map[int32][]matches{}, spans: map[int32]int64{}}
+}
+
+// sample applies traceql.TraceFilter.MaxSpans, and returns the sources that are left.
+func (f *columnFinder) sample(sources []int32) []int32 {
+	if f.only != nil {
+		f.sampled = sampleBlocks(f.set.Sources, sources, f.only.MaxSpans)
+	}
+	return slices.DeleteFunc(sources, func(i int32) bool {
+		s, ok := f.sampled[i]
+		return ok && s.oneIn == 0
+	})
+}
+
+// weights returns traceql.TraceMatch.OneIn for some traces, from the sources in which they were found.
+func (f *columnFinder) weights(found []split.Trace) map[trace.ID]float64 {
+	if f.sampled == nil {
+		return nil
+	}
+	oneIn := make(map[trace.ID]float64, len(found))
+	for k := range found {
+		oneIn[found[k].ID] = f.sampled[found[k].Found.Source].oneIn
+	}
+	return oneIn
 }
 
 // prepare implements finder.
@@ -69,10 +93,22 @@ func (f *columnFinder) find(ctx context.Context, v view.View, limit int) (_ []sp
 
 // match evaluates the pipeline on every batch of a view.
 func (f *columnFinder) match(ctx context.Context, v view.View) ([]matches, error) {
+	if f.only != nil && len(f.only.IDs) > 0 && f.set.InManifest(v.Source) { // a Bloom filter costs less than the trace table
+		if has, err := v.Ordinals(ctx, f.only.IDs); err != nil || len(has) == 0 {
+			return nil, err
+		}
+	}
 	batches, err := v.Batches(ctx)
 	if err != nil {
 		return nil, err
 	}
+	sample, kept := f.sampled[v.Source], 0
+	for n := range batches {
+		if sample.has(n) {
+			batches[kept], kept = batches[n], kept+1
+		}
+	}
+	batches = batches[:kept]
 	found, spans := make([]matches, len(batches)), int64(0)
 	err = f.set.Step(ctx, "match", v.Name(), func(ctx context.Context, step *traceql.PlanStep) error {
 		snapshot.ExpectTraces(ctx, f.set.Sources[v.Source].Handle)
@@ -119,7 +155,7 @@ func (f *columnFinder) narrow(ctx context.Context, b *view.Batch) (some bool, er
 	if f.only == nil {
 		return true, nil
 	}
-	rows, err := b.Spans.Traces(ctx)
+	rows, err := storage.TraceIDsOf(ctx, b.Spans)
 	if err != nil {
 		return false, err
 	}

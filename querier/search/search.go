@@ -37,6 +37,9 @@ type search struct {
 	// in the answer.
 	thinOut func(ctx context.Context, found [][]split.Trace) error
 
+	// sample, if not nil, returns those of the sources in the time range that the search reads.
+	sample func(sources []int32) []int32
+
 	asked     map[int32]*asked
 	verified  map[trace.ID]bool // traces that were judged on all of their fragments
 	rejected  int               // how many of those did not match
@@ -70,6 +73,11 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]split.Tra
 	unread, err := set.ToSearch(ctx, within)
 	if err != nil {
 		return nil, err
+	}
+	if s.sample != nil {
+		all := len(unread)
+		unread = s.sample(unread)
+		set.Completeness.SourcesPruned += all - len(unread)
 	}
 	unread = set.Owned(unread)
 	set.PrefetchIndexes(ctx)

@@ -31,7 +31,7 @@ type traceSearch struct {
 func TraceQL(ctx context.Context, set *view.Set, req *traceql.SearchRequest, program *engine.Program) (*traceql.SearchAnswer, error) {
 	columns := newColumnFinder(set, program)
 	columns.only = req.Only
-	s := &traceSearch{search{set: set, finder: columns, filter: set.NewValueFilter(program.Wanted())}, req, storage.TimeRange{Start: req.Start, End: req.End}, program, columns}
+	s := &traceSearch{search{set: set, finder: columns, sample: columns.sample, filter: set.NewValueFilter(program.Wanted())}, req, storage.TimeRange{Start: req.Start, End: req.End}, program, columns}
 	out, find := &traceql.SearchAnswer{}, s.findNewest
 	if req.Query.Pipeline.Order() != nil {
 		find = s.findInOrder
@@ -48,7 +48,7 @@ func TraceQL(ctx context.Context, set *view.Set, req *traceql.SearchRequest, pro
 		covered.Start = out.Oldest
 	}
 	set.Estimate(covered)
-	out.Plan, out.Truncated = set.Steps(), s.truncated
+	out.Plan, out.Truncated, out.Sampled = set.Steps(), s.truncated, columns.sampled != nil
 	return out, nil
 }
 
@@ -136,10 +136,11 @@ func (s *traceSearch) describe(ctx context.Context, found []split.Trace) ([]trac
 	for k := range found {
 		weigh(sets[found[k].ID], s.set.WeightOf(&found[k]))
 	}
+	oneIn := s.columns.weights(found)
 	out := make([]traceql.TraceMatch, 0, len(sums))
 	for _, sum := range sums {
 		if spansets := sets[sum.ID]; len(spansets) > 0 { // otherwise its source failed meanwhile, which the answer reports
-			out = append(out, traceql.TraceMatch{Summary: sum, Spansets: spansets})
+			out = append(out, traceql.TraceMatch{Summary: sum, Spansets: spansets, OneIn: oneIn[sum.ID]})
 		}
 	}
 	return out, nil

@@ -52,6 +52,8 @@ type SearchAnswer struct {
 type TraceMatch struct {
 	storage.Summary
 	Spansets []Spanset
+	// OneIn is the number of traces that this one stands for because of TraceFilter.MaxSpans, or else 0.
+	OneIn float64 `json:",omitempty"`
 }
 
 // Spanset is a group of spans of one trace.
@@ -88,6 +90,8 @@ type Completeness struct {
 	Truncated string
 	// The answer is known to be complete for traces that start in [Oldest, Newest].
 	Newest, Oldest uint64
+	// Sampled is true if a search has left out row groups because of TraceFilter.MaxSpans.
+	Sampled bool `json:",omitempty"`
 }
 
 // RestsOn returns c. It gives all answers that embed Completeness a common accessor.

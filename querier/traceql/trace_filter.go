@@ -2,6 +2,7 @@ package traceql
 
 import (
 	"bytes"
+	"math"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
@@ -16,6 +17,9 @@ type TraceFilter struct {
 	IDs []trace.ID
 	// MaxHash is the largest SampleHash of a trace to return. With math.MaxUint64 it excludes none.
 	MaxHash uint64
+	// MaxSpans, if above 0, lets the search look at only about so many spans of blocks, if they hold at least twice
+	// as many. It then reads a random sample of their row groups, and sets TraceMatch.OneIn and Completeness.Sampled.
+	MaxSpans int64 `json:",omitempty"`
 }
 
 // SampleHash orders traces for uniform sampling. It mixes all 128 bits, because samplers in front of Clew
@@ -27,7 +31,7 @@ func (f *TraceFilter) Has(id *trace.ID) bool {
 	if f == nil {
 		return true
 	}
-	if SampleHash(id) > f.MaxHash {
+	if f.MaxHash < math.MaxUint64 && SampleHash(id) > f.MaxHash {
 		return false
 	}
 	compare := func(a trace.ID, b *trace.ID) int { return bytes.Compare(a[:], b[:]) }

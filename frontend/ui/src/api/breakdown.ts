@@ -9,6 +9,7 @@ export interface Side {
   traces: number;
   requests: number;
   sampled: boolean;
+  searchedInPart?: boolean;
   weighted: boolean;
   allRequests: number;
   duration: number;

@@ -52,6 +52,7 @@ function Coverage({ of, limits, bound }: { of: Side; limits: { maxTraces: number
   const sentences = [
     of.requests === 0 ? `No requests${bound}.` : of.sampled ? `A uniform sample of ${read} out of about ${about}${bound}.` : `All ${read}${bound}.`,
     of.sampled && `Clew reads at most ${plural(limits.maxTraces, 'trace')} and ${plural(limits.maxSpans, 'span')} (frontend.breakdown).`,
+    of.searchedInPart && 'Clew searched only a random part of the spans in this time range. Choose a shorter time range to search all of them.',
     of.weighted && `A sampler has kept only some, so these are estimates${of.sampled ? '' : ` for about ${about}`}.`,
     of.skewed && `${plural(of.skewed, 'request')} with clock skew, which moves time from callees to their callers.`,
     of.tooLarge && `${plural(of.tooLarge, 'trace')} left out as too large.`,

@@ -1,0 +1,71 @@
+package search
+
+import (
+	"cmp"
+	"encoding/binary"
+	"math"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/clewtrace/clew/querier/snapshot"
+)
+
+// sampledBlocks is about how many blocks a sample is drawn from. Each costs its trace table, however few of its
+// row groups are read.
+const sampledBlocks = 32
+
+// blockSample says which batches of a block a search reads for traceql.TraceFilter.MaxSpans.
+type blockSample struct {
+	stride, phase int     // it reads every stride-th batch, from the one numbered phase
+	oneIn         float64 // how many traces each trace of those batches stands for
+}
+
+func (s blockSample) has(batch int) bool { return s.stride <= 1 || batch%s.stride == s.phase }
+
+// sampleBlocks chooses batches with about most spans from the blocks among some sources, without reading anything.
+// The result has a zero blockSample for a block that is left out, and no entry for a source that is read whole. It
+// is nil if the blocks are small enough to be read whole.
+//
+// The blocks are lined up by time and cut into sampledBlocks parts with equal numbers of spans. Each part draws
+// one span, and with it that span's block. The sample therefore covers the whole time range, cannot fall in step
+// with a daily pattern, and does not depend on how trace IDs are made. The same blocks give the same sample.
+func sampleBlocks(all []snapshot.Source, sources []int32, most int64) map[int32]blockSample {
+	blocks, total := make([]int32, 0, len(sources)), 0.0
+	for _, i := range sources {
+		if all[i].InManifest() {
+			blocks, total = append(blocks, i), total+float64(all[i].Bounds.Spans)
+		}
+	}
+	if most <= 0 || total < 2*float64(most) {
+		return nil
+	}
+	slices.SortFunc(blocks, func(a, b int32) int {
+		x, y := &all[a].Bounds, &all[b].Bounds
+		return cmp.Or(cmp.Compare(x.MaxStart, y.MaxStart), cmp.Compare(x.MinStart, y.MinStart), cmp.Compare(x.Spans, y.Spans))
+	})
+	out, share, seed := make(map[int32]blockSample, len(blocks)), float64(most)/total, all[blocks[0]].Bounds.MaxStart
+	at := 0.0 // on the line, in parts
+	for k, i := range blocks {
+		chance, draws := min(1, max(share, float64(all[i].Bounds.Spans)*sampledBlocks/total)), 1.0
+		if chance < 1 {
+			draws = 0
+			for part := math.Floor(at); part < at+chance; part++ {
+				if drawn := part + random(seed, 2*uint64(part)); at <= drawn && drawn < at+chance {
+					draws++
+				}
+			}
+			at += chance
+		}
+		if out[i] = (blockSample{}); draws > 0 {
+			stride := math.Round(chance / share)
+			out[i] = blockSample{int(stride), int(stride * random(seed, 2*uint64(k)+1)), draws * stride / chance}
+		}
+	}
+	return out
+}
+
+// random returns the n-th number in [0, 1) of a seed.
+func random(seed, n uint64) float64 {
+	return float64(xxhash.Sum64(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, seed), n))>>11) / (1 << 53)
+}
