@@ -156,6 +156,11 @@ func (r *Reader) EachTrace(ctx context.Context, ids []trace.ID, visit func(*trac
 func (r *Reader) Scan(ctx context.Context, within storage.TimeRange, identities bool, visit func(*Span) error) error {
 	s := scan{Reader: r, query: modelSpans + selection, visit: visit, seen: map[trace.ID]bool{}}
 	if identities {
+		// That query reads the trace IDs of every block, and this one skips the blocks that lack the attributes.
+		some, err := r.search(ctx, modelSpans, traceql.SearchRequest{Start: within.Start, End: within.End, Limit: 1, SpansPerSpanset: 1})
+		if err != nil || len(some.Traces) == 0 {
+			return err
+		}
 		s.query = withIdentities + selection
 	}
 	s.next = traceql.SearchRequest{Start: within.Start, End: within.End, Limit: firstPage}

@@ -1,6 +1,8 @@
 package llm_test
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -15,6 +17,8 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/engine/genai"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -252,4 +256,30 @@ func TestBadRequests(t *testing.T) {
 			t.Errorf("%v: %d %s", p, code, body)
 		}
 	}
+}
+
+// Without spans of models, the overview must not read the trace IDs of the time range.
+func TestOverviewWithoutModels(t *testing.T) {
+	l := newLab(t)
+	l.root(time.Second, attributes{"user.id": "u"})
+	l.push(true)
+	searches := 0
+	reader := genai.Reader{Querier: withoutStructure{l.q, t}, Tenant: "a", MaxSpans: 100, OnRead: func(*storage.Completeness) { searches++ }}
+	err := reader.Scan(t.Context(), storage.TimeRange{}, true, func(*genai.Span) error { return errors.New("there is a span") })
+	if err != nil || searches != 1 {
+		t.Errorf("%d searches: %v", searches, err)
+	}
+}
+
+// withoutStructure fails a test that searches with a structural operator.
+type withoutStructure struct {
+	genai.Querier
+	t *testing.T
+}
+
+func (q withoutStructure) SearchTraceQL(ctx context.Context, id tenant.ID, r *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+	if strings.Contains(r.Query.String(), "<<") {
+		q.t.Errorf("searches for %s", r.Query)
+	}
+	return q.Querier.SearchTraceQL(ctx, id, r)
 }
