@@ -3,6 +3,7 @@ package frontend
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/clewtrace/clew/storage"
@@ -21,8 +22,17 @@ const maxSourcesNamed = 5
 // estimatedMessage describes storage.Completeness.Estimated.
 const estimatedMessage = "estimated answer: retention rules have removed traces in this time range, so it is based on the traces that were kept"
 
-// outOfTimeAdvice says what to do about storage.Completeness.OutOfTime.
-const outOfTimeAdvice = "use a shorter time range, or raise frontend.query_timeout"
+// Advice says what to narrow so that a result is complete. It returns "" if a narrower query would not help, as
+// with a damaged block. The text has no semicolon, because it is a field of CompletenessHeader.
+func Advice(c *storage.Completeness) string {
+	switch {
+	case c.OutOfTime():
+		return storage.AdviceShorterRange + ", or raise frontend.query_timeout"
+	case c.OverLimit():
+		return storage.AdviceShorterRange
+	}
+	return ""
+}
 
 // IncompleteMessage says what is missing from a result, and whether it is an estimate. It returns "" for a
 // complete and exact result.
@@ -55,13 +65,14 @@ func missingMessage(c *storage.Completeness) string {
 		if c.SourcesPlanned == 0 { // the count is hidden from namespace-restricted users
 			parts = append(parts, strings.Join(named, ", ")+" could not be read")
 		} else {
-			parts = append(parts, fmt.Sprintf("%d of %d sources could not be read: %s", n, c.SourcesPlanned, strings.Join(named, ", ")))
+			parts = append(parts, fmt.Sprintf("%d of %d sources could not be read: %s", n, c.Consistent().SourcesPlanned, strings.Join(named, ", ")))
 		}
 	}
-	if c.OutOfTime() {
-		parts = append(parts, outOfTimeAdvice)
+	message := "incomplete answer: " + strings.Join(parts, "; ")
+	if advice := Advice(c); !strings.Contains(message, advice) {
+		message += "; " + advice
 	}
-	return "incomplete answer: " + strings.Join(parts, "; ")
+	return message
 }
 
 // SetCompleteness sets ReadsHeader on a response, and CompletenessHeader if the result is incomplete or
@@ -81,7 +92,8 @@ func SetCompleteness(h http.Header, c *storage.Completeness) {
 		}
 		return
 	}
-	v := fmt.Sprintf("incomplete; planned=%d; read=%d; pruned=%d; failed=%d", c.SourcesPlanned, c.SourcesRead, c.SourcesPruned, len(c.Failed))
+	counts := c.Consistent()
+	v := fmt.Sprintf("incomplete; planned=%d; read=%d; pruned=%d; failed=%d", counts.SourcesPlanned, counts.SourcesRead, counts.SourcesPruned, len(c.Failed))
 	if len(c.Failed) > 0 && c.SourcesPlanned == 0 { // as in IncompleteMessage
 		v = "incomplete"
 	}
@@ -94,6 +106,9 @@ func SetCompleteness(h http.Header, c *storage.Completeness) {
 	if c.Estimated {
 		v += "; estimated"
 	}
+	if advice := Advice(c); advice != "" {
+		v += fmt.Sprintf("; advice=%q", advice)
+	}
 	h.Set(CompletenessHeader, v)
 }
 
@@ -104,7 +119,7 @@ func MergeCompleteness(a, b *storage.Completeness) storage.Completeness {
 		SourcesRead:    max(a.SourcesRead, b.SourcesRead),
 		SourcesPruned:  min(a.SourcesPruned, b.SourcesPruned),
 		BlockBytes:     max(a.BlockBytes, b.BlockBytes),
-		Failed:         append([]storage.FailedSource(nil), a.Failed...),
+		Failed:         slices.Clone(a.Failed),
 		Replaying:      a.Replaying || b.Replaying,
 		Estimated:      a.Estimated || b.Estimated,
 		Horizon:        max(a.Horizon, b.Horizon),
@@ -112,18 +127,7 @@ func MergeCompleteness(a, b *storage.Completeness) storage.Completeness {
 		Gets:           a.Gets + b.Gets,
 		Bytes:          a.Bytes + b.Bytes,
 	}
-	for _, f := range b.Failed {
-		known := false
-		for _, g := range a.Failed {
-			known = known || g.Name == f.Name
-		}
-		if !known {
-			c.Failed = append(c.Failed, f)
-		}
-	}
-	if c.SourcesPlanned > 0 && len(c.Failed) > max(len(a.Failed), len(b.Failed)) { // the queries may have had different sources
-		c.SourcesPlanned = max(c.SourcesPlanned, len(c.Failed))
-	}
+	c.AddFailed(b.Failed)
 	return c
 }
 

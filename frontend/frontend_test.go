@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 // serve answers one request at /x with handler h.
@@ -207,8 +209,69 @@ func TestOutOfTimeSaysWhatToNarrow(t *testing.T) {
 	} {
 		c, h := storage.Completeness{SourcesPlanned: 9, Failed: []storage.FailedSource{{Name: "block", Reason: reason}}}, http.Header{}
 		SetCompleteness(h, &c)
-		if msg, header := IncompleteMessage(&c), h.Get(CompletenessHeader); strings.Contains(msg, "shorter time range") != advised || strings.HasSuffix(header, "; timeout") != advised {
+		if msg, header := IncompleteMessage(&c), h.Get(CompletenessHeader); strings.Contains(msg, "shorter time range") != advised || strings.Contains(header, `; timeout; advice="use a shorter time range`) != advised {
 			t.Errorf("%s: message %q, header %q", reason, msg, header)
+		}
+	}
+}
+
+// A limit on memory or bytes gives advice too, once, and also if the message has no room for that source.
+func TestLimitSaysWhatToNarrow(t *testing.T) {
+	limit := storage.FailedSource{Name: "block", Reason: "would read more than 1GiB; use a shorter time range, or filter"}
+	for _, damaged := range []int{0, maxSourcesNamed} {
+		c, h := storage.Completeness{SourcesPlanned: 9, Failed: append(make([]storage.FailedSource, damaged), limit)}, http.Header{}
+		SetCompleteness(h, &c)
+		if msg, header := IncompleteMessage(&c), h.Get(CompletenessHeader); strings.Count(msg, "shorter time range") != 1 || !strings.HasSuffix(header, `; advice="use a shorter time range"`) {
+			t.Errorf("message %q, header %q", msg, header)
+		}
+	}
+}
+
+// A namespace-restricted user gets the same advice, without the details.
+func TestRestrictedUserLearnsWhatToNarrow(t *testing.T) {
+	hide := func(reason string) *storage.Completeness {
+		return new(redact.Parse("shop").Completeness(storage.Completeness{SourcesPlanned: 777, Failed: []storage.FailedSource{{Name: "777", Reason: reason + " 777"}}}))
+	}
+	for _, reason := range []string{storage.ReasonNoTime, storage.ReasonAbandoned, storage.AdviceShorterRange} {
+		c, h := MergeCompleteness(hide("checksum mismatch"), hide(reason)), http.Header{}
+		SetCompleteness(h, &c)
+		for _, text := range []string{IncompleteMessage(&c), h.Get(CompletenessHeader)} {
+			if !strings.Contains(text, "shorter time range") || strings.ContainsAny(text, "0123456789") {
+				t.Errorf("%s: %s", reason, text)
+			}
+		}
+	}
+}
+
+// The counts of an answer add up, however its queries overlap, and whatever else it names as missing.
+func TestCountsOfSourcesAddUp(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	for range 500 {
+		var all storage.Completeness
+		names := map[string]bool{}
+		for range 1 + rng.IntN(4) {
+			one, first := storage.Completeness{SourcesPlanned: 1 + rng.IntN(13)}, rng.IntN(20)
+			for i := range one.SourcesPlanned {
+				if rng.IntN(3) == 0 {
+					one.SourcesRead++
+				} else {
+					one.Failed = append(one.Failed, storage.FailedSource{Name: fmt.Sprint("block ", first+i)})
+				}
+			}
+			if all = MergeCompleteness(&all, &one); all.SourcesRead+all.SourcesPruned+len(all.Failed) > all.SourcesPlanned {
+				t.Fatalf("merged: %+v", all)
+			}
+			for _, f := range one.Failed {
+				names[f.Name] = true
+			}
+		}
+		all.Failed = append(all.Failed, storage.FailedSource{Name: "duplicates"}, storage.FailedSource{Name: "a querier"})
+		h := http.Header{}
+		SetCompleteness(h, &all)
+		var planned, read, pruned, failed int
+		_, err := fmt.Sscanf(h.Get(CompletenessHeader), "incomplete; planned=%d; read=%d; pruned=%d; failed=%d", &planned, &read, &pruned, &failed)
+		if msg := IncompleteMessage(&all); err != nil || failed != len(names)+2 || read+pruned+failed > planned || !strings.Contains(msg, fmt.Sprintf(" %d of %d sources", failed, planned)) {
+			t.Fatalf("%s: %s: %v", h.Get(CompletenessHeader), msg, err)
 		}
 	}
 }

@@ -54,7 +54,7 @@ func LimitList[T any](ctx context.Context, f *Frontend, list []T, l ListLimit[T]
 	for i, at := range order {
 		kept[i] = list[at]
 	}
-	truncated = fmt.Sprintf("truncated: the %d %s of %d %s are left out, because the response would be larger than %s (frontend.max_list_bytes)",
+	truncated = fmt.Sprintf("truncated: the %d %s of %d %s are left out, because the response would be larger than %s (frontend.max_list_bytes): narrow the request, or raise that limit",
 		len(list)-len(kept), which, len(list), l.What, f.cfg.MaxListBytes)
 	if q, ok := ctx.Value(queryKey{}).(*query); ok {
 		q.truncated = truncated

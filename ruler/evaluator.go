@@ -77,11 +77,15 @@ func (g *gaps) String() string {
 
 // describeGap describes the data that is missing from a result, or returns "" if the result is complete.
 func describeGap(c *storage.Completeness) string {
+	advice := ""
+	if c.OutOfTime() || c.OverLimit() {
+		advice = "; narrow the query, or shorten its window"
+	}
 	switch {
 	case len(c.Failed) > 1:
-		return fmt.Sprintf("%s (%s) and %d more could not be read", c.Failed[0].Name, c.Failed[0].Reason, len(c.Failed)-1)
+		return fmt.Sprintf("%s (%s) and %d more could not be read", c.Failed[0].Name, c.Failed[0].Reason, len(c.Failed)-1) + advice
 	case len(c.Failed) == 1:
-		return fmt.Sprintf("%s (%s) could not be read", c.Failed[0].Name, c.Failed[0].Reason)
+		return fmt.Sprintf("%s (%s) could not be read", c.Failed[0].Name, c.Failed[0].Reason) + advice
 	case !c.Complete():
 		return "the WAL is still being replayed after a restart"
 	}

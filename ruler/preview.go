@@ -247,7 +247,7 @@ func asRuleError(err error) error {
 
 func (p *replay) noteGaps(timedOut bool, lacks string, unweighted bool) {
 	if timedOut {
-		p.warn("the preview covers only the most recent part of the week, because it reached ruler.stored.preview_timeout")
+		p.warn("the preview covers only the most recent part of the week, because it reached ruler.stored.preview_timeout: narrow the query, or raise that timeout")
 	}
 	if lacks != "" {
 		p.warn("the preview is incomplete: %s", lacks)

@@ -11,8 +11,6 @@ package storage
 
 import (
 	"context"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/storage/trace"
@@ -182,19 +180,6 @@ type Completeness struct {
 
 // FailedSource is a source that could not be read.
 type FailedSource struct{ Name, Reason string }
-
-// The Reason of a FailedSource begins with one of these if the query had no time to read it.
-const (
-	ReasonNoTime    = "not read: the query was about to time out"
-	ReasonAbandoned = "read abandoned to respond before the query timeout"
-)
-
-// OutOfTime reports whether something is missing because the query had no time to read it.
-func (c *Completeness) OutOfTime() bool {
-	return slices.ContainsFunc(c.Failed, func(f FailedSource) bool {
-		return strings.HasPrefix(f.Reason, ReasonNoTime) || strings.HasPrefix(f.Reason, ReasonAbandoned)
-	})
-}
 
 // Complete reports whether nothing is missing from the answer.
 func (c *Completeness) Complete() bool { return len(c.Failed) == 0 && !c.Replaying }

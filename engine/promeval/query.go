@@ -176,11 +176,7 @@ func (q *query) addCompleteness(o *storage.Completeness) {
 	c.BlockBytes, c.Gets, c.Bytes = c.BlockBytes+o.BlockBytes, c.Gets+o.Gets, c.Bytes+o.Bytes
 	c.Horizon, c.Ahead, c.Replaying = max(c.Horizon, o.Horizon), max(c.Ahead, o.Ahead), c.Replaying || o.Replaying
 	c.Estimated = c.Estimated || o.Estimated
-	for _, f := range o.Failed {
-		if !slices.ContainsFunc(c.Failed, func(g storage.FailedSource) bool { return g.Name == f.Name }) {
-			c.Failed = append(c.Failed, f)
-		}
-	}
+	c.AddFailed(o.Failed)
 }
 
 // Querier makes a query a promstorage.Queryable.

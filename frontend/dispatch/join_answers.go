@@ -33,16 +33,14 @@ func (how sharding) join(of []traceql.Completeness) traceql.Completeness {
 		if out.Truncated == "" {
 			out.Truncated = c.Truncated
 		}
-		for _, f := range c.Failed { // the same source may have failed for several
-			if !slices.ContainsFunc(out.Failed, func(o storage.FailedSource) bool { return o.Name == f.Name }) {
-				out.Failed = append(out.Failed, f)
-			}
-		}
+		out.Sampled = out.Sampled || c.Sampled
+		out.AddFailed(c.Failed) // the same source may have failed for several
 	}
 	slices.SortFunc(out.Failed, func(a, b storage.FailedSource) int { return strings.Compare(a.Name, b.Name) })
 	if how == byBlock { // every shard reports the sources of the whole query
 		worst := slices.MinFunc(of, func(a, b traceql.Completeness) int { return a.SourcesRead - b.SourcesRead })
 		out.SourcesPlanned, out.SourcesRead, out.SourcesPruned = worst.SourcesPlanned, worst.SourcesRead, worst.SourcesPruned
+		out.Completeness = out.Consistent()
 	}
 	return out
 }

@@ -341,6 +341,29 @@ func TestNothingIsNewInAnIncompleteAnswer(t *testing.T) {
 	}
 }
 
+// slowLookback has no time to read the blocks of the lookback period.
+type slowLookback struct{ Querier }
+
+func (q slowLookback) CountErrors(ctx context.Context, id tenant.ID, r *errorcount.Request) (*errorcount.Answer, error) {
+	a, err := errorcount.Ask(ctx, q.Querier, id, r)
+	if err == nil && len(r.Known) > 0 {
+		a.Completeness.Failed = []storage.FailedSource{{Name: "block", Reason: storage.ReasonAbandoned}}
+	}
+	return a, err
+}
+
+// A shorter time range would not help, so the answer must not advise one.
+func TestLookbackOutOfTime(t *testing.T) {
+	l := newLab(t)
+	l.span(0, -time.Hour, "cart", "", "get")
+	fail(l.span(0, 0, "cart", "", "get"), "x")
+	l.push("a", false)
+	a := l.find(t.Context(), func(f *finder) { f.q = slowLookback{f.q} })
+	if states(a) != "x unknown" || !a.Completeness.Complete() || len(a.Cut) != 1 || !strings.Contains(a.Cut[0], "Ask for one service") {
+		t.Errorf("%s, %v, %+v", states(a), a.Cut, a.Completeness)
+	}
+}
+
 // BenchmarkDistinct has 40,000 errors in blocks, each with a message and a stack trace of its own.
 func BenchmarkDistinct(b *testing.B) {
 	l := newLab(b)

@@ -115,7 +115,13 @@ func (f *finder) lookBack(parent context.Context, open map[string]*Group, known 
 		ctx, cancel = context.WithTimeout(parent, time.Until(deadline)/2)
 		defer cancel()
 	}
+	counted := f.out.Completeness
 	whole, err = f.searchBefore(ctx, open, known)
+	if c := &f.out.Completeness; c.OutOfTime() && !counted.OutOfTime() {
+		// The counts lack nothing for want of time, and a shorter time range would not shorten the lookback period.
+		counted.Gets, counted.Bytes = c.Gets, c.Bytes
+		*c, whole = counted, false
+	}
 	if parent.Err() == nil && err != nil && (ctx.Err() != nil || errors.As(err, new(*traceql.RequestError))) {
 		return false, nil
 	}

@@ -5,6 +5,7 @@ package mcpapi
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	"github.com/modelcontextprotocol/go-sdk/mcp"
@@ -116,6 +118,10 @@ func ask(r *http.Request, tempo http.Handler, path string, v url.Values) (string
 	}
 	if a.status != http.StatusOK {
 		return "", fmt.Errorf("status %d: %s", a.status, a.body)
+	}
+	// Only the headers say what a list of attributes or values lacks, and the model does not see them.
+	if lacks := cmp.Or(a.header.Get(frontend.CompletenessHeader), a.header.Get(frontend.TruncatedHeader)); lacks != "" && strings.HasPrefix(path, "/api/v2/search/tag") {
+		return string(a.body) + "\nThis list is " + lacks, nil
 	}
 	return string(a.body), nil
 }

@@ -96,6 +96,12 @@ func (a *api) answer(ask endpoint) http.HandlerFunc {
 			return
 		}
 		h.Set("Content-Type", typeJSON)
+		switch got.Answer.(type) {
+		case tempopb.TagNames, tempopb.TagNamesV2, tempopb.TagValues, tempopb.TagValuesV2:
+			if show, _ := frontend.BoolParam(v, "completeness"); show { // these routes have always ignored other values
+				got.Answer = tempopb.WithCoverage(got.Answer, got.completeness)
+			}
+		}
 		tempopb.WriteJSON(w, got)
 	}
 }
@@ -103,13 +109,13 @@ func (a *api) answer(ask endpoint) http.HandlerFunc {
 // coverageJSON encodes a Completeness for a header: as ASCII-only JSON, with at most five failed sources.
 func coverageJSON(c *traceql.Completeness) string {
 	const sources, text = 5, 200
-	short := *c
+	short := tempopb.NewCoverage(c)
 	short.Failed = nil
 	for _, f := range c.Failed[:min(len(c.Failed), sources)] {
 		short.Failed = append(short.Failed, storage.FailedSource{Name: f.Name, Reason: f.Reason[:min(len(f.Reason), text)]})
 	}
 	var b bytes.Buffer
-	tempopb.WriteJSON(&b, tempopb.Coverage{Completeness: &short})
+	tempopb.WriteJSON(&b, short)
 	return strings.Map(func(r rune) rune {
 		if r > '~' {
 			return '?'

@@ -2,10 +2,12 @@ package tempoapi
 
 import (
 	"context"
+	"net/http"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/clewtrace/clew/frontend"
@@ -91,6 +93,12 @@ func (a *api) send(ctx context.Context, s grpc.ServerStream, most int, ask func(
 	}
 	if failed != nil {
 		return failed
+	}
+	// Lists of tags have no place for what they lack, and the headers may have been sent with earlier results.
+	h := http.Header{}
+	frontend.SetCompleteness(h, &got.completeness.Completeness)
+	if said := h.Get(frontend.CompletenessHeader); said != "" {
+		s.SetTrailer(metadata.Pairs(frontend.CompletenessHeader, said))
 	}
 	return sendAll(ctx, s, out.Full(got))
 }

@@ -31,7 +31,7 @@ func (x *Extra) write(w *writer, c *traceql.Completeness) {
 		return
 	}
 	m := w.open(numCompleteness, "completeness")
-	writeCompleteness(w, c)
+	NewCoverage(c).write(w)
 	w.close(m)
 	w.string(numNext, "next", x.Next)
 	if len(x.Plan) == 0 {
@@ -56,11 +56,33 @@ func (x *Extra) write(w *writer, c *traceql.Completeness) {
 }
 
 // Coverage is the completeness of an answer as a message of its own.
-type Coverage struct{ *traceql.Completeness }
+type Coverage struct {
+	*traceql.Completeness
+	// Advice says what to narrow; see frontend.Advice.
+	Advice string
+}
 
-func (c Coverage) write(w *writer) { writeCompleteness(w, c.Completeness) }
+// NewCoverage returns a Coverage with its own copy of c.
+func NewCoverage(c *traceql.Completeness) Coverage {
+	own := *c
+	own.Completeness = c.Consistent()
+	return Coverage{&own, frontend.Advice(&c.Completeness)}
+}
 
-func writeCompleteness(w *writer, c *traceql.Completeness) {
+// WithCoverage adds the completeness to the JSON of a list of tag names or values, which has no place for it.
+func WithCoverage(list Answer, c *traceql.Completeness) Answer { return withCoverage{list, c} }
+
+type withCoverage struct {
+	Answer
+	completeness *traceql.Completeness
+}
+
+func (a withCoverage) write(w *writer) {
+	a.Answer.write(w)
+	(&Extra{Show: true}).write(w, a.completeness)
+}
+
+func (c Coverage) write(w *writer) {
 	w.putBool(1, "complete", c.Complete() && c.Truncated == "" && !c.Estimated)
 	w.uint32(2, "sourcesPlanned", int64(c.SourcesPlanned))
 	w.uint32(3, "sourcesRead", int64(c.SourcesRead))
@@ -85,6 +107,7 @@ func writeCompleteness(w *writer, c *traceql.Completeness) {
 		w.string(10, "ahead", "spans lie up to "+c.Ahead.String()+" ahead of now: the clock of a sender runs ahead")
 	}
 	w.bool(11, "estimated", c.Estimated)
+	w.string(12, "advice", c.Advice)
 }
 
 // writeMetrics writes a SearchMetrics. What Tempo counts as jobs are sources.

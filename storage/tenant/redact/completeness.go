@@ -10,7 +10,12 @@ func (r *Reader) Completeness(c storage.Completeness) storage.Completeness {
 		return c
 	}
 	out := storage.Completeness{Replaying: c.Replaying, Estimated: c.Estimated}
-	if len(c.Failed) > 0 {
+	switch { // the reader still learns what to narrow, as it would from a refusal
+	case c.OutOfTime():
+		out.Failed = []storage.FailedSource{{Name: "some spans of the time range", Reason: storage.ReasonNoTime}}
+	case c.OverLimit():
+		out.Failed = []storage.FailedSource{{Name: "some spans beyond a limit", Reason: storage.AdviceShorterRange}}
+	case len(c.Failed) > 0:
 		out.Failed = []storage.FailedSource{{Name: "some spans", Reason: "the log of Clew says why"}}
 	}
 	return out

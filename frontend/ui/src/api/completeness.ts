@@ -4,6 +4,8 @@ export interface Completeness {
   failed: number;
   /** The query had no time to read the failed sources. */
   timeout?: boolean;
+  /** What to narrow, if that would help. */
+  advice?: string;
   /** The server has just started and is still replaying its WAL. */
   replaying: boolean;
   /** Retention rules have removed some of the traces. With 'only', nothing else is missing. */
@@ -20,7 +22,8 @@ export function parseCompleteness(header: string | null): Completeness | null {
     return p ? Number(p.slice(name.length + 1)) || 0 : 0;
   };
   const estimated = parts.includes('estimated') ? (parts.length === 1 ? 'only' : 'also') : undefined;
-  return { planned: count('planned'), failed: count('failed'), timeout: parts.includes('timeout'), replaying: parts.includes('replaying'), estimated };
+  const advice = /\badvice="([^"]*)"/.exec(header)?.[1];
+  return { planned: count('planned'), failed: count('failed'), timeout: parts.includes('timeout'), advice, replaying: parts.includes('replaying'), estimated };
 }
 
 /** Describes the missing data for the user. */
@@ -29,8 +32,12 @@ export function incompleteText(c: Completeness): string {
   if (c.replaying) parts.push('the server has just started and is still replaying its WAL, so recent spans may be missing');
   if (c.failed > 0) parts.push(`${c.failed} of ${c.planned} sources (blocks or ingesters) could not be read`);
   if (c.timeout) parts.push('the query ran out of time, so choose a shorter time range');
+  else if (c.advice) parts.push(`the query reached a limit, so ${c.advice}`);
   if (parts.length === 0 && c.estimated !== 'only') parts.push('the server could not read everything');
   if (c.estimated) parts.push('retention rules have removed traces in this time range, so lists have only the traces that were kept, and counts are estimated from those');
   const text = parts.join('; ');
   return text[0].toUpperCase() + text.slice(1) + '.';
 }
+
+/** Describes what a list of suggestions lacks. Returns undefined if the list is complete. */
+export const listNote = (c: Completeness | null): string | undefined => (c ? `This list may be incomplete. ${incompleteText(c)}` : undefined);

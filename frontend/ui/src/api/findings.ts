@@ -67,6 +67,8 @@ export interface Finding extends Estimate {
 
 export interface Findings {
   findings: Finding[];
+  /** What the analysis has left out, in clauses that are separated by semicolons. */
+  incomplete?: string;
 }
 
 /** Fetches the findings. Without causes, the server reads no spans and responds quickly. */

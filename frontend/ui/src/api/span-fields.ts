@@ -1,5 +1,5 @@
 // Fetches field names and values for autocomplete from the Tempo API.
-import { getJSON } from './http';
+import { getJSON, type Answer } from './http';
 import { rangeParams } from '../model/time-range';
 import { attribute, quote, spanset } from '../model/traceql';
 import { isDuration, isKeyword, narrow } from '../model/traceql-query';
@@ -21,36 +21,36 @@ export const mostValues = 500;
 // Caches requests, because each keystroke usually repeats the previous one.
 const asked = new Map<string, Promise<unknown>>();
 
-function once<T>(route: string, params: Record<string, string>): Promise<T> {
+function once<T>(route: string, params: Record<string, string>): Promise<Answer<T>> {
   const key = JSON.stringify([route, params]);
   if (!asked.has(key)) {
     if (asked.size >= 50) asked.delete(asked.keys().next().value!);
-    const answer = getJSON<T>(route, params).then((a) => a.value);
+    const answer = getJSON<T>(route, params);
     asked.set(key, answer);
     answer.then(() => setTimeout(() => asked.delete(key), 30_000), () => asked.delete(key));
   }
-  return asked.get(key) as Promise<T>;
+  return asked.get(key) as Promise<Answer<T>>;
 }
 
 const among = (spans: string, time: Time): Record<string, string> => ({ ...rangeParams(time), ...(spans === spanset() ? {} : { q: spans }) });
 
 /** Returns the fields of the given spans in TraceQL syntax, most used first. */
-export async function getFields(spans: string, time: Time): Promise<string[]> {
-  const { scopes = [] } = await once<{ scopes?: { name: string; tags?: string[] }[] }>('tempo/api/v2/search/tags', { ...among(spans, time), limit: '2000' });
+export async function getFields(spans: string, time: Time): Promise<Answer<string[]>> {
+  const { value: { scopes = [] }, incomplete } = await once<{ scopes?: { name: string; tags?: string[] }[] }>('tempo/api/v2/search/tags', { ...among(spans, time), limit: '2000' });
   const attributes = scopes.filter((s) => s.name !== 'intrinsic').flatMap((s) => (s.tags ?? []).map((name) => attribute(s.name, name)));
-  return [...new Set([...first, ...attributes, ...last])];
+  return { value: [...new Set([...first, ...attributes, ...last])], incomplete };
 }
 
 /** Returns a field's values in the given spans, in TraceQL syntax. If there are very many, returns only values that
  * contain the typed text. */
-export async function getValues(field: string, spans: string, time: Time, typed = ''): Promise<string[]> {
-  if (isDuration(field)) return typed ? [] : ['100ms', '500ms', '1s', '5s'];
-  if (isKeyword(field)) return field.endsWith('status') ? statuses : kinds;
+export async function getValues(field: string, spans: string, time: Time, typed = ''): Promise<Answer<string[]>> {
+  if (isDuration(field)) return { value: typed ? [] : ['100ms', '500ms', '1s', '5s'], incomplete: null };
+  if (isKeyword(field)) return { value: field.endsWith('status') ? statuses : kinds, incomplete: null };
   const route = `tempo/api/v2/search/tag/${encodeURIComponent(field)}/values`;
-  const { tagValues = [] } = await once<{ tagValues?: { type: string; value?: string }[] }>(route, { ...among(spans, time), limit: String(mostValues) });
+  const { value: { tagValues = [] }, incomplete } = await once<{ tagValues?: { type: string; value?: string }[] }>(route, { ...among(spans, time), limit: String(mostValues) });
   if (typed && tagValues.length >= mostValues && tagValues.some((v) => v.type === 'string')) {
     const holding = `(?i).*${typed.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&')}.*`;
     return getValues(field, narrow(spans, spanset(`${field} =~ ${quote(holding)}`)), time);
   }
-  return tagValues.map((v) => (v.type === 'string' ? quote(v.value ?? '') : v.value ?? ''));
+  return { value: tagValues.map((v) => (v.type === 'string' ? quote(v.value ?? '') : v.value ?? '')), incomplete };
 }

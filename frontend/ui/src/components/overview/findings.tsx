@@ -12,7 +12,7 @@ import { fixedRange } from '../../model/time-range';
 import { otherOperations } from '../../model/traceql';
 import { alertHref } from '../alert-link';
 import { Answered } from '../answered';
-import { IncompleteBanner } from '../banner';
+import { Banner, IncompleteBanner } from '../banner';
 import { Estimated } from '../estimated';
 import { TimeChart } from '../time-chart';
 import { Causes } from './causes';
@@ -53,10 +53,15 @@ export function Findings({ found, range, marks, service, operation }: Props) {
   if (best.state === 'failed') return <Answered of={best} what="findings">{() => null}</Answered>;
   const list = found.list.filter((f) => service === undefined || concerns(f, service, operation));
   const pending = whole.state === 'loading' ? 'Looking for what these calls have in common…' : whole.state === 'failed' ? `Could not find what these calls have in common. ${whole.error.message}` : '';
-  if (list.length === 0) return <IncompleteBanner of={best.answer.incomplete} onRetry={best.again} />;
+  // Other clauses name fixed limits, about which the user can do nothing here.
+  const advice = best.answer.value.incomplete?.split('; ').find((clause) => clause.includes('shorter time range'));
+  const lacks = advice && !best.answer.incomplete
+    ? <Banner onRetry={best.again}><strong>Findings may be missing:</strong> {advice}.</Banner>
+    : <IncompleteBanner of={best.answer.incomplete} onRetry={best.again} />;
+  if (list.length === 0) return lacks;
   return (
     <section class="findings" aria-label="Findings">
-      <IncompleteBanner of={best.answer.incomplete} onRetry={best.again} />
+      {lacks}
       <div class="finding-cards">
         {(all ? list : list.slice(0, first)).map((f) => <Card key={f.id} finding={f} marks={marks.filter((m) => m.service === blamedService(f).name)} pending={pending} range={range} />)}
       </div>

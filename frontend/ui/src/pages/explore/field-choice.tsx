@@ -1,4 +1,5 @@
 import { useMemo, useRef, useState } from 'preact/hooks';
+import { listNote } from '../../api/completeness';
 import { getFields, intrinsicFields } from '../../api/span-fields';
 import { useAnswer } from '../../api/use-answer';
 import { Combobox } from '../../components/combobox';
@@ -19,7 +20,7 @@ interface Props {
 /** An input for a field name. It fetches the names when it gets the focus. */
 export function FieldChoice({ control, value, empty, spans, time, onChange, onPick }: Props) {
   const [wanted, setWanted] = useState(false);
-  const fields = useAnswer(`${wanted} ${spans}`, async () => ({ value: wanted ? await getFields(spans, time) : intrinsicFields, incomplete: null }));
+  const fields = useAnswer(`${wanted} ${spans}`, async () => (wanted ? getFields(spans, time) : { value: intrinsicFields, incomplete: null }));
   const names = fields.state === 'loaded' ? fields.answer.value : intrinsicFields;
   const choices = useMemo(() => names.map((name) => ({ value: name })), [names]);
   // The combobox reports picking and typing alike, but only typing fires an input event.
@@ -30,7 +31,7 @@ export function FieldChoice({ control, value, empty, spans, time, onChange, onPi
   };
   return (
     <div onFocusIn={() => setWanted(true)} onInputCapture={() => { typing.current = true; }}>
-      <Combobox control={control} value={value} choices={choices} empty={empty} onChange={changed} />
+      <Combobox control={control} value={value} choices={choices} empty={empty} note={fields.state === 'loaded' ? listNote(fields.answer.incomplete) : undefined} onChange={changed} />
     </div>
   );
 }

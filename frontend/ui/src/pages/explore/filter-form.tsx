@@ -1,5 +1,6 @@
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { FieldChoice } from './field-choice';
+import { listNote } from '../../api/completeness';
 import { getFields, getValues } from '../../api/span-fields';
 import { useAnswer } from '../../api/use-answer';
 import { Combobox } from '../../components/combobox';
@@ -34,10 +35,11 @@ export function FilterForm({ condition, others, time, onDone, onCancel }: Props)
 
   const values = useAnswer(`${field} ${value}`, async () => {
     // Fetch values only for a complete field name, not for every prefix.
-    const known = (await getFields(others, time)).some((f) => f === field || (field.startsWith('.') && f.endsWith(field)));
-    return { value: known ? await getValues(field, others, time, value) : [], incomplete: null };
+    const known = (await getFields(others, time)).value.some((f) => f === field || (field.startsWith('.') && f.endsWith(field)));
+    return known ? getValues(field, others, time, value) : { value: [], incomplete: null };
   });
   const found = values.state === 'loaded' ? values.answer.value : null;
+  const note = values.state === 'loaded' ? listNote(values.answer.incomplete) : values.state === 'failed' ? values.error.message : undefined;
   const choices = useMemo(() => (found ?? []).map((v) => ({ value: typedAs(field, v) })), [found]);
 
   const submit = (e: Event): void => {
@@ -60,7 +62,7 @@ export function FilterForm({ condition, others, time, onDone, onCancel }: Props)
         )}
       </Field>
       <Field id="filter-value" label="Value">
-        {(control) => <Combobox control={control} value={value} choices={choices} empty="Any value" onChange={setValue} />}
+        {(control) => <Combobox control={control} value={value} choices={choices} empty="Any value" note={note} onChange={setValue} />}
       </Field>
       <button type="submit" class="button primary">{was ? 'Change' : 'Add'}</button>
       <button type="button" class="button" onClick={onCancel}>Cancel</button>

@@ -1,5 +1,6 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { getOperations, getServices, type Operation } from '../../api/catalog';
+import { listNote } from '../../api/completeness';
 import { useAnswer, type Loaded } from '../../api/use-answer';
 import { announce } from '../../app/announce';
 import { useShortcuts } from '../../app/keyboard';
@@ -143,7 +144,7 @@ export function SearchFormPanel({ form, onSearch }: Props) {
 
 function noteOn(l: Loaded<unknown>, what: string): string | undefined {
   if (l.state === 'loading') return `Loading ${what}…`;
-  return l.state === 'failed' ? `The ${what} cannot be listed: ${l.error.message}` : undefined;
+  return l.state === 'failed' ? `The ${what} cannot be listed: ${l.error.message}` : listNote(l.answer.incomplete);
 }
 
 /** Returns one choice per operation name, with all of its span kinds. */

@@ -1,4 +1,6 @@
 import { pickedCompletion, startCompletion, type Completion, type CompletionContext, type CompletionResult, type CompletionSource } from '@codemirror/autocomplete';
+import { listNote } from '../../../api/completeness';
+import type { Answer } from '../../../api/http';
 import { getFields, getValues, intrinsicFields, mostValues } from '../../../api/span-fields';
 import { complete } from '../../../model/complete';
 import { placeAt, type Place } from '../../../model/traceql-complete';
@@ -19,12 +21,23 @@ const stages: Offer[] = [
   ['by(¦)'], ['coalesce()'], ['select(¦)'], ['order by duration desc', 'the slowest traces first'],
 ];
 
-async function offersAt(p: Place, time: { from: number; to: number }): Promise<Offer[]> {
+interface Offers {
+  list: Offer[];
+  /** What the list lacks. */
+  note?: string;
+}
+
+async function fetched(answer: Promise<Answer<string[]>>, otherwise: string[]): Promise<Offers> {
+  const { value, incomplete } = await answer.catch(() => ({ value: otherwise, incomplete: null }));
+  return { list: value.map((v) => [v]), note: listNote(incomplete) };
+}
+
+async function offersAt(p: Place, time: { from: number; to: number }): Promise<Offers> {
   switch (p.wants) {
-    case 'stage': return stages;
-    case 'operator': return isKeyword(p.field) ? operators.slice(0, 2) : isDuration(p.field) ? operators.slice(4) : operators;
-    case 'value': return (await getValues(p.field, p.others, time, p.typed).catch(() => [])).map((v) => [v]);
-    default: return (await getFields(p.others, time).catch(() => intrinsicFields)).map((f) => [f]);
+    case 'stage': return { list: stages };
+    case 'operator': return { list: isKeyword(p.field) ? operators.slice(0, 2) : isDuration(p.field) ? operators.slice(4) : operators };
+    case 'value': return fetched(getValues(p.field, p.others, time, p.typed), []);
+    default: return fetched(getFields(p.others, time), intrinsicFields);
   }
 }
 
@@ -35,13 +48,13 @@ function written(text: string, p: Place, after: string): { text: string; goesOn:
   return { text: goesOn ? `${text} ` : text, goesOn: goesOn || text.includes('¦)') };
 }
 
-function choices(offers: Offer[], p: Place, context: CompletionContext): CompletionResult | null {
+function choices({ list: offers, note }: Offers, p: Place, context: CompletionContext): CompletionResult | null {
   // After a complete token, Enter must run the query instead of completing.
   const there = context.state.sliceDoc(p.from, p.to);
   if (!context.explicit && offers.some(([text]) => text === there)) return null;
   const fromSpans = p.wants !== 'stage';
   const options = complete(offers.map(([value, detail]) => ({ value, detail })), p.typed).slice(0, 200).map(({ value, detail }): Completion => ({
-    label: fromSpans ? value : value.replace('¦', '…'), detail,
+    label: fromSpans ? value : value.replace('¦', '…'), detail, info: note,
     apply(view, completion, from, to) {
       const { text, goesOn } = written(value, p, view.state.sliceDoc(to));
       const cursor = fromSpans && p.wants !== 'query' ? -1 : text.lastIndexOf('¦');
@@ -56,7 +69,7 @@ function choices(offers: Offer[], p: Place, context: CompletionContext): Complet
   const update: CompletionResult['update'] = (_result, _from, _to, now) => {
     const next = placeAt(now.state.doc.toString(), now.pos);
     const all = p.wants !== 'value' || (offers.length < mostValues && !isDuration(p.field));
-    return all && next?.wants === p.wants && next.from === p.from && next.typed.startsWith(p.typed) ? choices(offers, next, now) : null;
+    return all && next?.wants === p.wants && next.from === p.from && next.typed.startsWith(p.typed) ? choices({ list: offers, note }, next, now) : null;
   };
   return { from: p.from, to: p.to, options, filter: false, update };
 }
