@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/cmd/internal/bench/fortnight"
@@ -249,7 +250,12 @@ func (b *billion) checkCallers(body []byte, in interval) error {
 
 func (b *billion) checkDatabase(name string) func([]byte, interval) error {
 	return func(body []byte, in interval) error {
-		var got struct{ Node struct{ Now callFigures } }
+		var got struct {
+			Node       struct{ Now callFigures }
+			Statements []struct{ Now callFigures }
+			OneIn      float64
+			Cut        []string
+		}
 		err := json.Unmarshal(body, &got)
 		var want fortnight.Totals
 		services, _ := b.data.Last(in.length)
@@ -258,15 +264,18 @@ func (b *billion) checkDatabase(name string) func([]byte, interval) error {
 				want.Add(&services[s])
 			}
 		}
+		calls, tolerance := 0.0, 0.0
+		for _, s := range got.Statements {
+			calls += s.Now.Calls
+		}
+		if got.OneIn > 0 {
+			tolerance = sampleTolerance
+		}
+		if !strings.Contains(strings.Join(got.Cut, " "), "Only the newest") {
+			err = cmp.Or(err, near("calls of the statements", calls, float64(want.Queries.Weighted), tolerance))
+		}
 		return cmp.Or(err, got.Node.Now.check(name, want.Queries, fortnight.Count{}))
 	}
-}
-
-func (b *billion) checkErrors(body []byte, in interval) error {
-	var got struct{ Spans float64 }
-	err := json.Unmarshal(body, &got)
-	_, all := b.data.Last(in.length)
-	return cmp.Or(err, about("spans with errors", got.Spans, all.Errors.Stored))
 }
 
 func (b *billion) checkTotals(body []byte, in interval) error {
@@ -337,4 +346,124 @@ func checkFound(e fortnight.Example) func([]byte, interval) error {
 		}
 		return nil
 	}
+}
+
+// checkErrors checks the total and each listed group, and that no group is left out that is more frequent than
+// one of them. All server spans fail with one message, and are one group. The calls of each service are another.
+func (b *billion) checkErrors(body []byte, in interval) error {
+	var got struct {
+		Spans       float64
+		CountedFrom int64
+		Groups      []struct {
+			Service, Operation, Message string
+			Count                       float64
+		}
+	}
+	if err := json.Unmarshal(body, &got); err != nil || got.CountedFrom > 0 {
+		return cmp.Or(err, errNotChecked)
+	}
+	type group struct{ service, operation, message string }
+	services, all := b.data.Last(in.length)
+	want := map[group]int64{{message: fortnight.ErrorMessage}: all.ServerErrors.Weighted}
+	for s, t := range services {
+		want[group{fortnight.ServiceName(s), "GET", ""}] = t.Errors.Weighted - t.ServerErrors.Weighted
+	}
+	err, rarest := about("spans with errors", got.Spans, all.Errors.Stored), 0.0
+	for i, g := range got.Groups {
+		key := group{g.Service, g.Operation, ""}
+		if g.Message != "" {
+			key = group{message: g.Message}
+		}
+		if err = cmp.Or(err, about(fmt.Sprint(key), g.Count, want[key])); i == 0 || g.Count < rarest {
+			rarest = g.Count
+		}
+		delete(want, key)
+	}
+	for key, n := range want {
+		if float64(n) > rarest {
+			return cmp.Or(err, fmt.Errorf("%v with %d errors is missing", key, n))
+		}
+	}
+	return err
+}
+
+// checkUsage checks the exact size of the store, and the estimates for the time range and its largest service.
+func (b *billion) checkUsage(body []byte, in interval) error {
+	type size struct {
+		Name  string
+		Spans float64
+	}
+	var got struct {
+		Total, Blocks size
+		By            struct{ Service struct{ Rows []size } }
+	}
+	if err := json.Unmarshal(body, &got); err != nil || len(got.By.Service.Rows) == 0 {
+		return cmp.Or(err, errors.New("no services"))
+	}
+	_, stored := b.data.Last(b.length)
+	_, all := b.data.Last(in.length)
+	err := cmp.Or(about("spans in blocks", got.Blocks.Spans, stored.Spans.Stored+b.data.Duplicates), near("spans", got.Total.Spans, float64(all.Spans.Stored), 0.01))
+	// A service's share is that in the blocks around the time range, which says little about a few spans.
+	if largest := got.By.Service.Rows[0]; all.Spans.Stored > 10_000 {
+		err = cmp.Or(err, near("spans of "+largest.Name, largest.Spans, float64(cmp.Or(b.byName(in)[largest.Name], &fortnight.Totals{}).Spans.Stored), sampleTolerance))
+	}
+	return err
+}
+
+// checkNoModels checks the page Models. Lean spans have no calls of language models.
+func checkNoModels(body []byte, _ interval) error {
+	var got struct {
+		Total struct{ Calls float64 }
+		By    map[string]struct{ Count float64 }
+	}
+	if err := json.Unmarshal(body, &got); err != nil || len(got.By) == 0 {
+		return cmp.Or(err, errors.New("no tables"))
+	}
+	return cmp.Or(about("calls", got.Total.Calls, 0), about("models", got.By["model"].Count, 0))
+}
+
+// checkTagNames checks the names of the attributes.
+func (b *billion) checkTagNames(body []byte, _ interval) error {
+	var got struct {
+		Scopes []struct {
+			Name string
+			Tags []string
+		}
+	}
+	err := json.Unmarshal(body, &got)
+	var names []string
+	for _, s := range got.Scopes {
+		for _, tag := range s.Tags {
+			if s.Name != "intrinsic" {
+				names = append(names, s.Name+"."+tag)
+			}
+		}
+	}
+	return cmp.Or(err, sameSet(names, []string{"resource.service.name", "resource.service.version", "span.db.system.name", "span.http.response.status_code",
+		"span.order.id", "span.server.address", "span.user.id"}))
+}
+
+// checkAddresses checks the values of server.address, which are the databases that were queried.
+func (b *billion) checkAddresses(body []byte, in interval) error {
+	var got struct{ TagValues []struct{ Value string } }
+	err := json.Unmarshal(body, &got)
+	var values, want []string
+	for _, v := range got.TagValues {
+		values = append(values, v.Value)
+	}
+	services, _ := b.data.Last(in.length)
+	for s := range services {
+		if name := fortnight.DatabaseName(s); services[s].Queries.Stored > 0 && !slices.Contains(want, name) {
+			want = append(want, name)
+		}
+	}
+	return cmp.Or(err, sameSet(values, want))
+}
+
+func sameSet(got, want []string) error {
+	slices.Sort(got)
+	if slices.Sort(want); !slices.Equal(got, want) {
+		return fmt.Errorf("%v, want %v", got, want)
+	}
+	return nil
 }

@@ -44,12 +44,21 @@ func (q question) over(change func(interval) interval) question {
 	if check != nil {
 		q.check = func(body []byte, in interval, truth *dayTruth) error { return check(body, change(in), truth) }
 	}
+	if listed := q.checkListed; listed != nil {
+		q.checkListed = func(body []byte, in interval) error { return listed(body, change(in)) }
+	}
 	return q
 }
 
 func (q question) checked(check func(body []byte, in interval) error) question {
 	q.check = func(body []byte, in interval, _ *dayTruth) error { return check(body, in) }
 	return q
+}
+
+// checkedInPart is like checked, for a check that also holds for an answer that leaves something out and says so.
+func (q question) checkedInPart(check func(body []byte, in interval) error) question {
+	q.checkListed = check
+	return q.checked(check)
 }
 
 func atLeastADay(in interval) interval { in.length = max(in.length, 24*time.Hour); return in }
@@ -115,7 +124,7 @@ func (b *billion) aims(out io.Writer) error {
 	absent := visitOf("A pasted value that no trace has", timed("/api/clew/find", "text", "ord-00000000000x", "limit", "100").checked(checkEmpty("traces")))
 	absent.aim = pasted.aim
 	return b.table(out, "page", []visit{
-		start, visitOf("… the causes of its findings", timed("/api/clew/findings", "causes", "true").checked(b.checkFindings)),
+		start, visitOf("… the causes of its findings", timed("/api/clew/findings", "causes", "true").checked(b.checkCauses)),
 		trace, visitOf("… the traces that link to it", b.ofColumn(linking)),
 		pasted, absent,
 	})
@@ -139,24 +148,26 @@ func (b *billion) pages(out io.Writer) error {
 			timed("/api/clew/deployments"), plain("/api/clew/alerts", "service", service),
 			timed("/api/clew/versions", "service", service).checked(b.checkVersions),
 			timed("/api/clew/graph", "service", service).checked(b.checkCallers),
-			timed("/api/clew/search", "service", service, "sort", "slowest", "limit", "5").checked(b.checkTraces(5, serversOfFailing))),
+			timed("/api/clew/search", "service", service, "sort", "slowest", "limit", "5").checked(b.checkSlowest(5, fortnight.Failing))),
 		visitOf("… one of its operations",
 			instant(calls+" | count_over_time()"+byCaller).checked(b.checkSum(serversOfFailing)).over(atMostADay),
 			instant(calls+" | { status = error } | count_over_time()"+byCaller).checked(b.checkSum(errorsOfFailing)).over(atMostADay),
 			instant(calls+" | quantile_over_time(duration, .95)"+byCaller).over(atMostADay),
-			timed("/api/clew/breakdown", "q", calls).over(atMostADay)),
-		visitOf("Breakdown", timed("/api/clew/breakdown", "service", service, "wholeTraces", "false")),
-		visitOf("Errors", timed("/api/clew/errors", "stacks", "true").checked(b.checkErrors)),
+			timed("/api/clew/breakdown", "q", calls).checked(b.checkBreakdown).over(atMostADay)),
+		visitOf("Breakdown", timed("/api/clew/breakdown", "service", service, "wholeTraces", "false").checked(b.checkBreakdown)),
+		visitOf("Errors", timed("/api/clew/errors", "stacks", "true").checkedInPart(b.checkErrors)),
 		visitOf("Map", timed("/api/clew/graph").checked(b.checkGraph)),
-		visitOf("A database", timed("/api/clew/statements", "name", database, "kind", "database", "lines", "true", "limit", "100").checked(b.checkDatabase(database))),
+		visitOf("A database", timed("/api/clew/statements", "name", database, "kind", "database", "lines", "true", "limit", "100").checkedInPart(b.checkDatabase(database))),
 	}, b.explore(), []visit{
 		visitOf("Search", plain("/api/v3/services").checked(b.checkNames), timed("/api/clew/operations", "service", service),
 			timed("/api/clew/search", "service", service, "limit", "100").checked(b.checkTraces(100, serversOfFailing))),
-		visitOf("Compare with a typical trace", b.ofColumn(func(e fortnight.Example) question { return plain("/api/clew/compare", "a", e.ID) })),
-		visitOf("Models", timed("/api/clew/llm")),
-		visitOf("Usage", timed("/api/clew/usage")),
+		visitOf("Compare with a typical trace", b.ofColumn(func(e fortnight.Example) question {
+			return plain("/api/clew/compare", "a", e.ID).checked(b.checkComparison(e))
+		})),
+		visitOf("Models", timed("/api/clew/llm").checked(checkNoModels)),
+		visitOf("Usage", timed("/api/clew/usage").checked(b.checkUsage)),
 		visitOf("Past findings, Alerts and Archive", plain("/api/clew/incidents", "limit", "500"), plain("/api/clew/rules"), plain("/api/clew/archive")),
-		visitOf("A new alert, with its preview of a week", previewOf(service), timed("/api/clew/services", "service", service).
+		visitOf("A new alert, with its preview of a week", previewOf(service).checkedInPart(b.checkPreview), timed("/api/clew/services", "service", service).checked(b.checkServices).
 			over(func(in interval) interval { return atMostADay(atLeastADay(in)) })),
 	}))
 }
@@ -195,7 +206,8 @@ func (b *billion) explore() []visit {
 	}}
 	return []visit{page, groups,
 		visitOf("… what is different about errors", timed("/api/clew/differences", "q", "{ }", "selection", "{ status = error }", "limit", "50").checked(b.checkDifferences)),
-		visitOf("… suggestions", timed("/tempo/api/v2/search/tags", "limit", "2000"), timed("/tempo/api/v2/search/tag/span.server.address/values", "limit", "500")),
+		visitOf("… suggestions", timed("/tempo/api/v2/search/tags", "limit", "2000").checked(b.checkTagNames),
+			timed("/tempo/api/v2/search/tag/span.server.address/values", "limit", "500").checked(b.checkAddresses)),
 	}
 }
 
@@ -213,6 +225,10 @@ func (b *billion) queries(out io.Writer) error {
 		switch q.what {
 		case "`" + rateByService + "`":
 			q.checkListed = b.checkRates(func(t *fortnight.Totals) fortnight.Count { return t.Spans })
+		case "`" + p99ByService + "`":
+			q = q.checkedInPart(b.checkP99)
+		case slowestTraces:
+			q = q.checked(b.checkSlowest(20, anyService))
 		case newestWithError:
 			q = q.checked(b.checkTraces(20, errorsOfFailing))
 		case "`" + rateOfRoots + "`":

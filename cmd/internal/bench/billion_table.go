@@ -54,6 +54,10 @@ func (b *billion) table(out io.Writer, title string, visits []visit) error {
 		for n < len(visits) && visits[n].continues() {
 			n++
 		}
+		if only := b.l.rows; only != nil && !only.MatchString(visits[0].what) {
+			visits = visits[n:]
+			continue
+		}
 		rows := make([][]outcome, n)
 		measure := func(in interval, wanted func(row int) bool) error {
 			if err := b.startAfresh(); err != nil {
@@ -181,13 +185,24 @@ func (o *outcome) judge(q *question, r *reply, failed error, in interval, truth 
 		if q.checkListed == nil || failed != nil || !r.whole {
 			return nil
 		}
-		return q.checkListed(r.body, in)
+		return o.note(q.checkListed(r.body, in))
 	}
 	if q.check == nil {
 		return nil
 	}
+	return o.note(q.check(r.body, in, truth))
+}
+
+// errNotChecked is what a check returns if the right answer is not known.
+var errNotChecked = errors.New("not checked")
+
+// note records the result of a check, and returns it if it is a fault.
+func (o *outcome) note(err error) error {
+	if errors.Is(err, errNotChecked) {
+		return nil
+	}
 	o.checked = true
-	return q.check(r.body, in, truth)
+	return err
 }
 
 var namedSources = regexp.MustCompile(`(sources could not be read): .*(; use a shorter)`)
@@ -199,7 +214,7 @@ func adviceIn(message string) string { return namedSources.ReplaceAllString(mess
 func whatLacks(r *reply, refused bool) string {
 	var said struct {
 		Error, Incomplete, Status, Message string
-		Cut                                []string
+		Cut, Warnings                      []string
 	}
 	_ = json.Unmarshal(r.body, &said) // Tempo's errors are plain text
 	if refused {
@@ -208,7 +223,8 @@ func whatLacks(r *reply, refused bool) string {
 	if said.Status != "PARTIAL" {
 		said.Message = ""
 	}
-	lacks := cmp.Or(said.Incomplete, said.Message, strings.Join(said.Cut, " "), r.header.Get("Clew-Truncated"))
+	said.Warnings = slices.DeleteFunc(said.Warnings, func(w string) bool { return !strings.HasPrefix(w, "the preview ") })
+	lacks := cmp.Or(said.Incomplete, said.Message, strings.Join(append(said.Cut, said.Warnings...), " "), r.header.Get("Clew-Truncated"))
 	if lacks == "" && !r.whole {
 		return cmp.Or(r.header.Get("Clew-Completeness"), r.header.Get("Clew-Coverage"))
 	}

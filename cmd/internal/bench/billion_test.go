@@ -34,7 +34,7 @@ func TestBillion(t *testing.T) {
 	if err := onFortnight(keepServer, (*billion).aims, (*billion).pages, (*billion).queries, countsErrorsInQuerier)(l, out); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
-	if n := strings.Count(out.String(), "| right"); n < 20 {
+	if n := strings.Count(out.String(), "| right"); n < 30 {
 		t.Errorf("only %d rows were checked:\n%s", n, out)
 	}
 }
@@ -64,6 +64,7 @@ func TestJudge(t *testing.T) {
 		{`{"status": "PARTIAL", "message": "use fewer attributes"}`, true, nil, true},
 		{`{"cut": ["Some are missing."]}`, true, nil, false},
 		{`{}`, false, nil, false},
+		{`{"warnings": ["the preview is incomplete"]}`, true, nil, false},
 	} {
 		r := &reply{body: []byte(c.body), whole: c.whole, header: http.Header{"Clew-Completeness": {"incomplete"}}}
 		if err := new(outcome).judge(&wrong, r, c.failed, interval{}, nil); (err == nil) != c.accepted {

@@ -25,6 +25,7 @@ import (
 // options is the command line.
 type options struct {
 	run      *regexp.Regexp
+	rows     *regexp.Regexp // nil: all
 	spans    int64
 	runs     int
 	queries  int
@@ -52,6 +53,10 @@ func parseFlags(args []string, stderr io.Writer) (*options, error) {
 	}
 	f.Func("run", "measure only the figures whose name matches this `regexp` (see -list)", func(s string) (err error) {
 		o.run, err = regexp.Compile(s)
+		return err
+	})
+	f.Func("rows", "in the tables of billion, measure only the rows whose name matches this `regexp`, and those that continue them", func(s string) (err error) {
+		o.rows, err = regexp.Compile(s)
 		return err
 	})
 	f.Int64Var(&o.spans, "spans", 1_000_000, "spans of a write run; searches use 4 times as many, and WAL replay 2.5 times")

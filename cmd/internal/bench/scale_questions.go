@@ -75,6 +75,8 @@ const (
 	rateByService = `{} | rate() by (resource.service.name)`
 	rateOfRoots   = `{ nestedSetParent < 0 } | rate() by (resource.service.name)` // as Traces Drilldown asks
 	rateBelow     = `{ kind = server } >> { status = error } | rate() by (resource.service.name)`
+	p99ByService  = `{} | quantile_over_time(duration, .99) by (resource.service.name)`
+	slowestTraces = "the slowest traces"
 	countAll      = `{} | count_over_time()`
 )
 
@@ -84,8 +86,7 @@ func questions() []question {
 		{what: "`" + rateByService + "`", port: portTempo, path: ranged(rateByService), check: checkSeries(sameRates), times: 1, heavy: true},
 		{what: "… refreshed", port: portTempo, path: later(ranged(rateByService)), times: 3},
 		{what: "`{ status = error } | rate()`", port: portTempo, path: ranged(`{ status = error } | rate()`), check: checkSeries(sameErrors), times: 1, heavy: true},
-		{what: "`{} | quantile_over_time(duration, .99) by (resource.service.name)`", port: portTempo,
-			path: ranged(`{} | quantile_over_time(duration, .99) by (resource.service.name)`), check: checkSeries(sameServices), times: 1, heavy: true},
+		{what: "`" + p99ByService + "`", port: portTempo, path: ranged(p99ByService), check: checkSeries(sameServices), times: 1, heavy: true},
 		{what: "`{ kind = server } | compare({ status = error })`", port: portTempo,
 			path: within("/api/metrics/query", url.Values{"q": {`{ kind = server } | compare({ status = error })`}}), check: checkSeries(sameCompared), times: 1, heavy: true},
 		{what: "dependencies", port: portJaeger, path: graphPath, check: checkCalls, times: 1, heavy: true},
@@ -94,7 +95,7 @@ func questions() []question {
 		{what: "… refreshed", port: portTempo, path: later(ranged(rateOfRoots)), times: 3},
 		{what: "`" + rateBelow + "`", port: portTempo, path: ranged(rateBelow), times: 1, heavy: true},
 		{what: "… refreshed", port: portTempo, path: later(ranged(rateBelow)), times: 3},
-		{what: "the slowest traces", port: portTempo, path: within("/api/search", url.Values{"q": {`{} | order by duration desc`}}), times: 1, heavy: true},
+		{what: slowestTraces, port: portTempo, path: within("/api/search", url.Values{"q": {`{} | order by duration desc`}}), times: 1, heavy: true},
 		{what: "values of `span.user.id`", port: portTempo, path: within("/api/v2/search/tag/span.user.id/values", url.Values{"limit": {"10000000"}}), check: checkUsers, times: 1, heavy: true},
 	}
 }
