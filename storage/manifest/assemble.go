@@ -42,7 +42,7 @@ func (r *root) version(old *State) *State {
 	s.Coverage = edit(old.Coverage, gone.streams, added.streams, compareStreams, sameStream)
 	s.Tombstones = edit(old.Tombstones, gone.tombstones, added.tombstones, compareTombstones, sameTombstone)
 	s.Pins = edit(old.Pins, gone.pins, added.pins, comparePins, equal)
-	s.rest, s.storedBlocks = r.rest, s.Blocks
+	s.rest, s.storedBlocks, s.storedRemoved = r.rest, s.Blocks, s.Removed
 	return &s
 }
 

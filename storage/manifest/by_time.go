@@ -22,7 +22,7 @@ func (s *State) overlapping(from, to uint64) (out []int, visited int) {
 		visited++
 		return e.Normal.overlaps(from, to) || e.OutOfWindow.overlaps(from, to)
 	}
-	if len(s.Blocks) == 0 || len(s.Blocks) != len(s.storedBlocks) || &s.Blocks[0] != &s.storedBlocks[0] {
+	if len(s.Blocks) == 0 || !sameSlice(s.Blocks, s.storedBlocks) {
 		for i, e := range s.Blocks { // this version was not stored, so the chunks do not describe it
 			if overlaps(e) {
 				out = append(out, i)

@@ -193,7 +193,7 @@ func (l *tenantManifest) save(ctx context.Context, next *State, old backend.Tag)
 		}
 		b = r.encode()
 	}
-	s.chunks, s.rest, s.storedBlocks, s.rootBytes = r.state.chunks, r.rest, s.Blocks, len(b)
+	s.chunks, s.rest, s.storedBlocks, s.storedRemoved, s.rootBytes = r.state.chunks, r.rest, s.Blocks, s.Removed, len(b)
 	failpoint.Reach("swap")
 	if l.listMode {
 		name := newRootName(s.Version)

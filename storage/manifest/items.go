@@ -152,10 +152,7 @@ func (p *items) split(chunks []Chunk) (gone []bitset, rest *items) {
 		c, l := chunks[i].items, lookup{found: found, before: chunks[i].dropped}
 		seek(&l, c.blocks, p.blocks, compareEntries, sameEntry)
 		seek(&l, c.removed, p.removed, compareRemoved, equal)
-		seek(&l, c.aborted, p.aborted, compareRemoved, equal)
-		seek(&l, c.streams, p.streams, compareStreams, sameStream)
-		seek(&l, c.tombstones, p.tombstones, compareTombstones, sameTombstone)
-		seek(&l, c.pins, p.pins, comparePins, equal)
+		l.seekOthers(c, p)
 		gone = append(gone, l.gone)
 	}
 	return gone, p.without(found)
@@ -165,6 +162,14 @@ type lookup struct {
 	found, gone bitset
 	before      bitset // items that were already dropped and need no lookup
 	at, now     int    // index of the current kind's first item, in the chunk and in the version
+}
+
+// seekOthers calls seek for the kinds of items that follow the blocks and the removed blocks.
+func (l *lookup) seekOthers(chunk, now *items) {
+	seek(l, chunk.aborted, now.aborted, compareRemoved, equal)
+	seek(l, chunk.streams, now.streams, compareStreams, sameStream)
+	seek(l, chunk.tombstones, now.tombstones, compareTombstones, sameTombstone)
+	seek(l, chunk.pins, now.pins, comparePins, equal)
 }
 
 // seek matches a chunk's items of one kind against the version's items of that kind. An item of the

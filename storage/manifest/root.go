@@ -95,10 +95,13 @@ type root struct {
 // in rest.
 func newRoot(s *State) *root {
 	r := &root{state: *s}
-	all := &items{blocks: s.Blocks, removed: s.Removed, aborted: s.Aborted, streams: s.Coverage, tombstones: s.Tombstones, pins: s.Pins}
-	r.state.chunks, r.rest = nil, nil
-	gone, rest := all.split(s.chunks)
-	r.rest = rest
+	var gone []bitset
+	if r.state.chunks = nil; s.rest != nil {
+		gone, r.rest = s.splitChanges()
+	} else {
+		all := &items{blocks: s.Blocks, removed: s.Removed, aborted: s.Aborted, streams: s.Coverage, tombstones: s.Tombstones, pins: s.Pins}
+		gone, r.rest = all.split(s.chunks)
+	}
 	for i, c := range s.chunks {
 		if c.dropped, c.Dropped = gone[i], gone[i].count(); c.Dropped < c.Items {
 			r.state.chunks = append(r.state.chunks, c)

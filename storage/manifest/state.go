@@ -47,8 +47,9 @@ type State struct {
 	versionTimes []versionTime
 	chunks       []Chunk // hold most of the items
 	rest         *items  // the items that are in the root; nil unless the version was read or written
-	// storedBlocks is Blocks as chunks and rest describe it. It differs from Blocks after an Op.
-	storedBlocks []*Entry
+	// These are Blocks and Removed as chunks and rest describe them. They differ from those after an Op.
+	storedBlocks  []*Entry
+	storedRemoved []Removed
 }
 
 // Chunks returns the chunks that this version references. Callers must not modify them.
@@ -103,6 +104,11 @@ func (s *State) Block(id ulid.ULID) *Entry {
 		return nil
 	}
 	return s.Blocks[i]
+}
+
+// HasAll reports whether all of some blocks are live.
+func (s *State) HasAll(ids []ulid.ULID) bool {
+	return !slices.ContainsFunc(ids, func(id ulid.ULID) bool { return s.Block(id) == nil })
 }
 
 // withBlock returns Blocks with e inserted. Unless inPlace is set it is a copy, with room for more.
