@@ -12,6 +12,7 @@ import (
 	"github.com/oklog/ulid/v2"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/clewtrace/clew/compactor/inventory"
 	"github.com/clewtrace/clew/compactor/retentionfile"
 	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/backend"
@@ -111,8 +112,9 @@ type Compactor struct {
 
 // tenantState is the compactor's in-memory state for a tenant.
 type tenantState struct {
-	version      uint64    // of the manifest when it was last read
-	changed      time.Time // when that version was first read
+	version      uint64               // of the manifest when it was last read
+	changed      time.Time            // when that version was first read
+	blocks       *inventory.Inventory // of a recent version
 	debt         Debt
 	debtSince    time.Time                   // since when debt has been nonzero; zero if there is no debt
 	outdated     int                         // number of blocks that need an upgrade
@@ -120,25 +122,27 @@ type tenantState struct {
 	removed      map[ulid.ULID]*removedBlock // blocks that were removed from the manifest
 	traceIndex   traceIndexState
 	segments     segmentsState
-	hourly       hourlyState        // used only by mergeNext, without mu
-	large        bool               // see checkLarge
-	checks       stall              // see checksHaveStalled
-	hasLinks     map[ulid.ULID]bool // see retention.Job; used only by mergeNext, without mu
+	hourly       hourlyState       // used only by mergeNext, without mu
+	large        bool              // see checkLarge
+	checks       stall             // see checksHaveStalled
+	links        map[ulid.ULID]int // see retention.Job; used only by mergeNext, without mu
 	size         sizeState
 	policy       policyState
 	neverThinned map[ulid.ULID]bool      // see restoreThinning; used only by mergeNext, without mu
 	retention    time.Duration           // what results from the size limits; 0 if none applies
 	medians      map[ulid.ULID]time.Time // cached median span starts; used only by mergeNext, without mu
 
-	found       map[ulid.ULID]bool // deletions whose data was found in a block since purgeAll last looked
-	newestFound int64              // the latest Entry.Committed of such a block
-	rewroteLast bool               // the last job was a rewrite for tombstones
-	filters     []*tombstoneFilter // of the running merges
+	found         map[ulid.ULID]bool // deletions whose data was found in a block since purgeAll last looked
+	newestFound   int64              // the latest Entry.Committed of such a block
+	checkedOthers time.Time          // see nextOfLarge; used only by mergeNext, without mu
+	rewroteLast   bool               // the last job was a rewrite for tombstones
+	filters       []*tombstoneFilter // of the running merges
 
 	// These times come from time.Now rather than Compactor.now, as the ages of cached manifests do.
 	notified     time.Time // when another process last reported a manifest change
 	lastActivity time.Time // the last event that may have left objects to sweep
 	lastSweep    time.Time // zero before the first sweep
+	sweeps       int       // that are running
 	unlisted     int       // blocks missing from the manifest that the last sweep kept
 }
 
@@ -294,4 +298,17 @@ func (c *Compactor) readManifest(ctx context.Context, id tenant.ID) (*manifest.S
 		w.version, w.changed = s.Version, c.now()
 	}
 	return s, nil
+}
+
+// inventoryOf returns the inventory of a version of a tenant's manifest.
+func (c *Compactor) inventoryOf(id tenant.ID, s *manifest.State) *inventory.Inventory {
+	c.mu.Lock()
+	w := c.state(id)
+	known := w.blocks
+	c.mu.Unlock()
+	blocks := known.Update(s.Blocks)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	w.blocks = blocks
+	return blocks
 }

@@ -46,7 +46,7 @@ func BenchmarkCosts(b *testing.B) {
 		measure("compare-ns/span", func(s *manifest.State, _ Job) { must(nil, c.compare(ctx, "a", s, time.Hour)) })
 		measure("merge-ns/span", func(s *manifest.State, j Job) { must(c.merge(ctx, "a", s, &j, newJob(time.Now()))) })
 		measure("thin-ns/span", func(s *manifest.State, j Job) {
-			must(c.thin(ctx, "a", s, retention.Job{Policy: policy, Now: retention.HourOf(j.Inputs[0]).Add(day), Blocks: j.Inputs}))
+			must(c.thin(ctx, "a", s, retention.Job{Policy: policy, Now: retention.HourOf(j.Inputs[0]).Add(day), Blocks: j.Inputs, LinkBytes: linkBytes}))
 		})
 	}
 }

@@ -37,9 +37,20 @@ func (c *Compactor) compareNextHour(ctx context.Context, id tenant.ID, s *manife
 	if c.isLarge(id) {
 		owns = c.ownerOf(id, "compare")
 	}
-	byHour := duplicates.ByHour(s.Blocks)
-	hours := slices.DeleteFunc(slices.Sorted(maps.Keys(byHour)), func(h duplicates.Hour) bool {
-		return !owns(int64(h)) || now.Before(h.End().Add(arrivalGrace)) ||
+	var hours []duplicates.Hour
+	var needed []*manifest.Entry // the blocks of those hours, and of the hour before each
+	all := c.inventoryOf(id, s).Hours()
+	for i, h := range all {
+		if owns(h.Number) {
+			hours = append(hours, duplicates.Hour(h.Number))
+		}
+		if owns(h.Number) || i+1 < len(all) && owns(all[i+1].Number) {
+			needed = append(needed, h.Blocks...)
+		}
+	}
+	byHour := duplicates.ByHour(needed)
+	hours = slices.DeleteFunc(hours, func(h duplicates.Hour) bool {
+		return byHour[h] == nil || now.Before(h.End().Add(arrivalGrace)) ||
 			slices.ContainsFunc(planned, func(j Job) bool { return duplicates.HourOf(j.Inputs[0]) == h })
 	})
 	if w.current == nil {

@@ -16,7 +16,7 @@ import (
 // while other pieces are done, so they need no locks and rarely do anything twice:
 //
 //	a merge                    by the time of its first input
-//	a thinning                 by the time of its blocks, which the outputs of one merge have in common
+//	a thinning                 by the time of its blocks, which the outputs of one merge have in common, and their trace IDs
 //	a check for deleted data   by the block, or with the merge that needs it
 //	the trace index            by task (segments.go)
 //	the duplicate index        by hour (duplicates_hourly.go)
@@ -97,12 +97,12 @@ func overdueMerge(jobs []Job, now time.Time) []Job {
 
 // checksOf returns a function that reports whether this compactor checks a block for deleted data, or nil if it
 // checks none.
-func (c *Compactor) checksOf(id tenant.ID, s *manifest.State, planned []Job) func(*manifest.Entry) bool {
-	owner := c.owns(id)
-	switch large := c.isLarge(id); {
-	case len(s.Tombstones) == 0, !large && !owner:
+func (c *Compactor) checksOf(p *pass) func(*manifest.Entry) bool {
+	id, planned, owner := p.tenant, p.planned, c.owns(p.tenant)
+	switch {
+	case len(p.manifest.Tombstones) == 0, !p.Shared && !owner:
 		return nil
-	case !large, owner && c.checksHaveStalled(id, s):
+	case !p.Shared, owner && c.checksHaveStalled(p):
 		return func(*manifest.Entry) bool { return true }
 	}
 	inMerge, owns := map[*manifest.Entry]bool{}, c.ownerOf(id, "block")
@@ -127,26 +127,30 @@ type stall struct {
 	since     time.Time
 }
 
-func (c *Compactor) checksHaveStalled(id tenant.ID, s *manifest.State) bool {
+func (c *Compactor) checksHaveStalled(p *pass) bool {
 	unchecked, now := 0, c.now()
 	before := now.Add(-stalledAfter).UnixNano()
-	for _, e := range s.Blocks {
-		if isUnchecked(s, e) && e.Committed < before {
+	for e := range p.blocks.Newest(p.isUnchecked) {
+		if e.Committed < before {
 			unchecked++
 		}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	w := c.state(id)
+	w := c.state(p.tenant)
 	if unchecked == 0 || unchecked != w.checks.unchecked {
 		w.checks = stall{unchecked, now}
 	}
 	return now.Sub(w.checks.since) > stalledAfter
 }
 
-// ownersPolicy returns the policy that a tenant's owner has recorded. It returns nil while this compactor has
+// policyInEffect returns the policy that a tenant's owner has recorded. It returns nil while this compactor has
 // other rules, because one of the two has not yet reloaded the file.
-func (c *Compactor) ownersPolicy(ctx context.Context, id tenant.ID, now time.Time) (*retention.Policy, error) {
+func (c *Compactor) policyInEffect(ctx context.Context, p *pass) (*retention.Policy, error) {
+	id, now := p.tenant, p.Now
+	if c.owns(id) {
+		return p.policy, nil
+	}
 	h, err := retention.Read(ctx, c.store, id)
 	if errors.Is(err, retention.ErrDamaged) { // the owner writes it again
 		return nil, nil
@@ -165,20 +169,22 @@ func (c *Compactor) ownersPolicy(ctx context.Context, id tenant.ID, now time.Tim
 // The first thinning of a block takes no other block along, because other compactors are thinning them. Split
 // traces therefore wait. Once all blocks of the hour have had that first thinning, one compactor takes those
 // that are due again, together with the other blocks of their traces.
-func (c *Compactor) ownThinning(id tenant.ID, due []*manifest.Entry, p *retention.Policy, now time.Time) (own []*manifest.Entry, alone bool) {
+func (c *Compactor) ownThinning(in *pass, due []*manifest.Entry, p *retention.Policy) (own []*manifest.Entry, alone bool) {
+	id, now := in.tenant, in.Now
 	index, ownsFirst, ownsAgain := c.segmentsOf(id), c.ownerOf(id, "thin"), c.ownerOf(id, "waiting")
 	var first, again []*manifest.Entry
 	firstPending, checksum := now, p.Checksum()
 	for _, e := range due {
 		t, at := e.Thinning, retention.HourOf(e)
 		judged := t != nil && t.Policy == checksum && t.At == p.LastEnded(now.Sub(at))
-		indexed := index == nil || index.Tried(e.ID) // otherwise each of its traces would be looked up
-		if (!judged || !indexed) && at.Before(firstPending) {
+		// Deletions must learn what the block holds, and without the index each of its traces would be looked up.
+		ready := !in.isUnchecked(e) && (index == nil || index.Tried(e.ID))
+		if (!judged || !ready) && at.Before(firstPending) {
 			firstPending = at
 		}
 		switch {
-		case !indexed:
-		case !judged && ownsFirst(e.Committed):
+		case !ready:
+		case !judged && ownsFirst(e.Committed+quarterOf(e)):
 			first = append(first, e)
 		case judged && ownsAgain(at.Unix()):
 			again = append(again, e)
@@ -188,6 +194,15 @@ func (c *Compactor) ownThinning(id tenant.ID, due []*manifest.Entry, p *retentio
 		return again, false
 	}
 	return first, true
+}
+
+// quarterOf returns the quarter of all trace IDs in which those of a block begin. A quarter of the outputs of a full
+// merge is as much as one thinning takes.
+func quarterOf(e *manifest.Entry) int64 {
+	if len(e.Blooms) == 0 {
+		return 0
+	}
+	return int64(e.Blooms[0].First >> 61) // the first bit of a position tells the length of the ID
 }
 
 // ownThinnedMerges is ownMerges for the merges of thinned blocks.

@@ -12,20 +12,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus/testutil"
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/querier/thin"
+	"github.com/clewtrace/clew/compactor/inventory"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/base/memory"
-	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/crossblock/duplicates"
 	"github.com/clewtrace/clew/storage/crossblock/segments"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
-	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -68,7 +66,7 @@ func TestRetentionOracleOfLargeTenant(t *testing.T) {
 		o := newOracle(t, testseed.New(t), map[string]int{})
 		o.makeLarge()
 		due := func() bool {
-			return len(dueBlocks(&manifest.State{Blocks: o.blocks(thinned)}, o.c.knownPolicy(thinned), Limits{Now: time.Now()})) > 0
+			return len(dueBlocks(inventory.Of(o.blocks(thinned)), o.c.knownPolicy(thinned), Limits{Now: time.Now()})) > 0
 		}
 		for hour := 0; hour < 6*24; hour++ {
 			time.Sleep(time.Until(o.began.Add(time.Duration(hour)*time.Hour + 10*time.Minute)))
@@ -225,70 +223,6 @@ func TestHourlyDuplicateIndex(t *testing.T) {
 	})
 }
 
-// interruptedJudge calls a function between Select and the commit.
-type interruptedJudge struct {
-	retention.Judge
-	meanwhile func()
-}
-
-func (j interruptedJudge) Select(ctx context.Context, s *manifest.State, job retention.Job) (*retention.Selection, error) {
-	defer j.meanwhile()
-	return j.Judge.Select(ctx, s, job)
-}
-
-// withLink adds a link to the first span of trace n.
-func withLink(span []byte, n int) []byte {
-	td, _ := new(ptrace.ProtoUnmarshaler).UnmarshalTraces(span) // spanOf has marshalled it
-	s := td.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0)
-	s.SetKind(ptrace.SpanKindConsumer)
-	link := s.Links().AppendEmpty()
-	link.SetTraceID(pcommon.TraceID(numbered(n)))
-	link.SetSpanID(pcommon.SpanID{7: 1})
-	span, _ = new(ptrace.ProtoMarshaler).MarshalTraces(td)
-	return span
-}
-
-// TestConcurrentThinnings thins one block while the thinning of its neighbor is running. Both must commit, unless
-// a span link connects them, whose edge both would count as lost.
-func TestConcurrentThinnings(t *testing.T) {
-	for _, linked := range []bool{false, true} {
-		testwait.Bubble(t, func(t *testing.T) {
-			l := newRulesLab(t, 1, "rules: [{query: '{}', retention: 1d}]", nil)
-			l.makeLarge()
-			time.Sleep(50 * time.Minute)
-			l.push(spanOf(1, 1, "get", unset), spanOf(1, 2, "get", unset), spanOf(3, 1, "get", unset))
-			time.Sleep(20 * time.Minute)
-			second := spanOf(2, 2, "get", unset)
-			if linked {
-				second = withLink(second, 1)
-			}
-			l.push(spanOf(2, 1, "get", unset), second, spanOf(3, 2, "get", unset))
-			l.hours(6 * time.Hour)
-			time.Sleep(21 * time.Hour)
-
-			inner := l.c
-			l.start()
-			outer := l.c
-			l.c = inner
-			first := l.blocks(thinned)[0]
-			inner.opts.Owns = func(work string) bool { return !strings.HasSuffix(work, "/thin/"+fmt.Sprint(first.Committed)) }
-			outer.clock, outer.opts.Owns = inner.clock, func(work string) bool { return !inner.opts.Owns(work) } // it is not the tenant's owner
-			outer.opts.Judge = func(blocks *blocklist.List, budget *memory.Budget, id tenant.ID) retention.Judge {
-				return interruptedJudge{thin.New(blocks, budget, id), func() { l.at(0) }}
-			}
-			if committed, err := outer.mergeNext(t.Context(), thinned); err != nil || committed == linked {
-				t.Fatalf("linked: %v, committed: %v, %v", linked, committed, err)
-			}
-			l.expect(map[int]int{2: 0, 3: 2}) // the split trace waits
-			l.checkAllRollups(l.all())
-			inner.opts.Owns = func(string) bool { return true }
-			l.hours(32 * time.Hour)
-			l.expect(map[int]int{1: 0, 3: 0})
-			l.checkAllRollups(l.all())
-		})
-	}
-}
-
 // TestSharedMergesAreStable finishes the merges of a large tenant in random order while blocks arrive. A merge
 // that was planned must stay in the plan until it is done.
 func TestSharedMergesAreStable(t *testing.T) {
@@ -401,6 +335,25 @@ func TestSharedDeletion(t *testing.T) {
 		if r := p.receipt(); r.Purge.LateSpans != uint64(n+1) || r.NeedsPurge() {
 			t.Fatalf("after late span %d: %+v", n, r.Purge)
 		}
+	}
+}
+
+// TestLongWorkLeavesTurnsToOthers checks that the merge loop attends to other tenants and jobs, although a deletion
+// gives it more work for a large tenant.
+func TestLongWorkLeavesTurnsToOthers(t *testing.T) {
+	w := largeCrew(t)
+	c, blocks := w.all["a"], 8
+	w.alive, w.now = w.alive[:1], w.now.Truncate(day).Add(day)
+	for n := range blocks {
+		w.addRequests("a", spanOf(1, n+1, "get", unset), spanOf(n+2, 1, "get", unset))
+		w.now = w.now.Add(time.Hour)
+	}
+	p := &purgeLab{lab: w.lab}
+	p.deleteWith(deletion.ByIDs, false, manifest.AddTombstone{ID: newJob(w.now), Traces: []trace.ID{numbered(1)}})
+	rewritten := func() int { return int(testutil.ToFloat64(c.m.merges)) }
+	c.now = func() time.Time { return w.now.Add(time.Duration(rewritten()) * longestPass / 2) }
+	if err := c.mergeAll(t.Context()); err != nil || rewritten() != 3 || len(c.mergesDue) != 1 {
+		t.Fatalf("the first pass has rewritten %d of %d blocks, and the next is due: %v; %v", rewritten(), blocks, len(c.mergesDue) == 1, err)
 	}
 }
 

@@ -9,11 +9,17 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/compactor/inventory"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
 )
+
+// longestPass is how long mergeAll goes on for a large tenant, whose work may never end. Other tenants and the
+// other jobs of the merge loop then get a turn.
+const longestPass = 5 * time.Minute
 
 // mergeAll runs the planned merges of all tenants, one at a time and round-robin by tenant. After a failed
 // merge, the remaining merges wait for the next call.
@@ -35,11 +41,28 @@ func (c *Compactor) mergeAll(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		ids = more
+		if ids = more; c.now().Sub(began) > longestPass && slices.ContainsFunc(ids, c.isLarge) {
+			c.wakeMerges()
+			break
+		}
 	}
 	c.clearDiskWait(began)
 	return discovered
 }
+
+// pass is what the choice of a tenant's next job depends on.
+type pass struct {
+	Limits
+	tenant   tenant.ID
+	manifest *manifest.State
+	blocks   *inventory.Inventory
+	policy   *retention.Policy
+	settled  bool // the store's clock can be trusted
+	planned  []Job
+	outdated []*manifest.Entry // set only for the owner
+}
+
+func (p *pass) isUnchecked(e *manifest.Entry) bool { return isUnchecked(p.manifest, e) }
 
 // mergeNext runs the first merge in a tenant's plan that fits on the disk, and reports whether there was
 // one.
@@ -48,7 +71,8 @@ func (c *Compactor) mergeNext(ctx context.Context, id tenant.ID) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if changed, err := c.restoreThinning(ctx, id, s); changed || err != nil {
+	blocks := c.inventoryOf(id, s)
+	if changed, err := c.restoreThinning(ctx, id, blocks); changed || err != nil {
 		return changed, err
 	}
 	now, settled, err := c.clock.now(ctx)
@@ -60,42 +84,29 @@ func (c *Compactor) mergeNext(ctx context.Context, id tenant.ID) (bool, error) {
 		return false, err
 	}
 	excluded, damaged := c.excludedBlocks(id, s)
-	limits := Limits{Now: now, Retention: orZero(policy.Shortest()), BlockBytes: c.blockBytes(id), Exclude: excluded, Shared: c.checkLarge(id, s), MedianStart: c.medianStarts(ctx, id, s)}
-	planned := Plan(s, limits)
-	debt := planned
-	if len(excluded) > len(damaged) { // failed merges that will be retried also count as debt
-		limits.Exclude = damaged
-		debt = Plan(s, limits)
-	}
-	var outdated []*manifest.Entry
-	if !c.owns(id) {
-		debt = nil // the owner reports the debt
-	} else {
-		outdated = c.outdatedBlocks(id, s)
-		c.m.setDue(id, policy, len(dueBlocks(s, policy, Limits{Now: now})))
+	p := &pass{tenant: id, manifest: s, blocks: blocks, policy: policy, settled: settled,
+		Limits: Limits{Now: now, Retention: orZero(policy.Shortest()), BlockBytes: c.blockBytes(id), Exclude: excluded, Shared: c.checkLarge(id, s), MedianStart: c.medianStarts(ctx, id, s)}}
+	mergeable := &manifest.State{Blocks: blocks.Select(p.mayMerge)}
+	p.planned = Plan(mergeable, p.Limits)
+	var debt []Job // only the owner reports it
+	if c.owns(id) {
+		if debt = p.planned; len(excluded) > len(damaged) { // failed merges that will be retried also count as debt
+			limits := p.Limits
+			limits.Exclude = damaged
+			debt = Plan(mergeable, limits)
+		}
+		p.outdated = c.outdatedBlocks(id, blocks)
+		c.m.setDue(id, policy, len(dueBlocks(blocks, policy, Limits{Now: now})))
 	}
 	c.setDebt(id, debt)
-	c.setOutdated(id, len(outdated))
-	jobs, more, err := c.withRewrites(ctx, id, s, planned, now)
-	if more || err != nil {
+	c.setOutdated(id, len(p.outdated))
+	next := c.nextOfSmall
+	if p.Shared {
+		next = c.nextOfLarge
+	}
+	jobs, more, err := next(ctx, p)
+	if len(jobs) == 0 || more || err != nil {
 		return more, err
-	}
-	if len(jobs) == 0 && (limits.Shared || c.owns(id) && !anyReady(s, planned)) {
-		limits.Exclude = excluded
-		j, more, err := c.nextForRules(ctx, id, s, policy, limits, settled)
-		if j == nil && !more && err == nil {
-			more, err = c.compareNextHour(ctx, id, s, planned, now)
-		}
-		if j == nil && !more && err == nil {
-			j = c.nextUpgrade(outdated, excluded)
-		}
-		if j == nil || err != nil {
-			return more, err
-		}
-		jobs = []Job{*j}
-	}
-	if len(jobs) == 0 {
-		return false, nil
 	}
 	j, err := c.firstThatFits(jobs)
 	if j == nil || err != nil {
@@ -127,6 +138,22 @@ func (c *Compactor) mergeNext(ctx context.Context, id tenant.ID) (bool, error) {
 	}
 	c.failed(ctx, id, j, err)
 	return false, nil
+}
+
+// nextOfSmall returns the merges to choose from. It may do another job instead, and then sets more, because that
+// job may have changed the plan.
+func (c *Compactor) nextOfSmall(ctx context.Context, p *pass) (jobs []Job, more bool, err error) {
+	jobs, more, err = c.withRewrites(ctx, p)
+	if len(jobs) > 0 || more || err != nil || !c.owns(p.tenant) || len(readyJobs(p.manifest, p.planned)) > 0 {
+		return jobs, more, err
+	}
+	if jobs, more, err = c.nextForRules(ctx, p); len(jobs) > 0 || more || err != nil {
+		return jobs, more, err
+	}
+	if more, err = c.compareNextHour(ctx, p.tenant, p.manifest, p.planned, p.Now); more || err != nil {
+		return nil, more, err
+	}
+	return c.nextUpgrade(p.outdated, p.Exclude), false, nil
 }
 
 // firstThatFits returns the first merge whose outputs fit on the disk, or nil.

@@ -1,12 +1,10 @@
 package compactor
 
 import (
-	"time"
-
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/compactor/inventory"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -21,7 +19,7 @@ type metrics struct {
 	retention, configuredRetention, excess, diskFull *prometheus.GaugeVec
 	unlisted, openDeletions, overdueDeletions        prometheus.Gauge
 	purgeRounds                                      prometheus.Counter
-	thinnedSpans, thinningRewrote                    prometheus.Counter
+	thinnedSpans, thinningRewrote, thinningRebases   prometheus.Counter
 	rulesPending, thinningDue                        *prometheus.GaugeVec
 	seconds                                          prometheus.Histogram
 }
@@ -66,6 +64,7 @@ func newMetrics(reg prometheus.Registerer, c *Compactor) *metrics {
 	m.overdueDeletions = f.NewGauge(prometheus.GaugeOpts{Name: "clew_compactor_overdue_deletions", Help: "Open deletions whose deadline has passed. Their receipts say what they wait for."})
 	m.thinnedSpans = counter("thinned_spans_total", "Spans that retention rules have removed. Their rollups are kept.")
 	m.thinningRewrote = counter("thinning_rewritten_spans_total", "Spans that were rewritten because retention rules removed other spans of their blocks.")
+	m.thinningRebases = counter("thinning_recounts_total", "Times that a thinning counted the edges of its span links again, because another compactor had replaced a linked block.")
 	m.rulesPending = vector("retention_rules_pending_timestamp_seconds", "When retention rules that may delete a tenant's traces earlier take effect. It is reported only until then.", "tenant")
 	m.thinningDue = vector("thinning_due_blocks", "Blocks that retention rules must judge now. It is reported only for tenants with rules or with a longer retention of rollups.", "tenant")
 	gauge := func(name, help string, of func() float64) {
@@ -86,19 +85,14 @@ func newMetrics(reg prometheus.Registerer, c *Compactor) *metrics {
 }
 
 // stored updates the gauges that describe a tenant's blocks.
-func (m *metrics) stored(id tenant.ID, s *manifest.State) {
-	var bytes, spans uint64
-	for _, e := range s.Blocks {
-		bytes, spans = bytes+e.Bytes(), spans+e.Rows()
-	}
-	m.blockBytes.WithLabelValues(string(id)).Set(float64(bytes))
-	m.blockSpans.WithLabelValues(string(id)).Set(float64(spans))
-	first := oldestSpan(s)
-	if first.IsZero() {
+func (m *metrics) stored(id tenant.ID, t inventory.Totals) {
+	m.blockBytes.WithLabelValues(string(id)).Set(float64(t.Bytes))
+	m.blockSpans.WithLabelValues(string(id)).Set(float64(t.Spans))
+	if t.FirstStart == 0 {
 		m.oldestSpan.DeleteLabelValues(string(id))
 		return
 	}
-	m.oldestSpan.WithLabelValues(string(id)).Set(float64(first.UnixNano()) / 1e9)
+	m.oldestSpan.WithLabelValues(string(id)).Set(float64(t.FirstStart) / 1e9)
 }
 
 // setDue records how many of a tenant's blocks wait for thinning.
@@ -115,19 +109,4 @@ func (m *metrics) forget(id tenant.ID) {
 	for _, g := range []*prometheus.GaugeVec{m.oldestSpan, m.blockBytes, m.blockSpans, m.retention, m.configuredRetention, m.excess, m.rulesPending, m.thinningDue} {
 		g.DeleteLabelValues(string(id))
 	}
-}
-
-// oldestSpan returns the earliest span start in the blocks of a manifest, ignoring out-of-window traces.
-// It returns the zero time if there are no spans.
-func oldestSpan(s *manifest.State) time.Time {
-	first := uint64(0)
-	for _, e := range s.Blocks {
-		if e.Normal.Rows > 0 && (first == 0 || e.Normal.MinStart < first) {
-			first = e.Normal.MinStart
-		}
-	}
-	if first == 0 {
-		return time.Time{}
-	}
-	return time.Unix(0, int64(first)).UTC()
 }

@@ -79,7 +79,7 @@ func (c *Compactor) sweepLongestUnswept(ctx context.Context) error {
 	for t, w := range c.tenants {
 		// Listing a large tenant takes minutes, so it is left to the regular sweep while that includes it.
 		regular := (w.large || w.segments.index != nil) && !w.lastSweep.IsZero() && time.Since(w.lastActivity) < activeFor
-		if (next == nil || w.lastSweep.Before(next.lastSweep)) && !regular && c.owns(t) {
+		if (next == nil || w.lastSweep.Before(next.lastSweep)) && !regular && w.sweeps == 0 && c.owns(t) {
 			next, id = w, t
 		}
 	}

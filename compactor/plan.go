@@ -71,7 +71,12 @@ const (
 // would make queries over a short range read more. For the same reason, a backlog is merged by the hours
 // of its spans (backlog.go). Blocks that retention rules have judged are left to planThinned.
 func Plan(s *manifest.State, l Limits) []Job {
-	return planBlocks(slices.DeleteFunc(slices.Clone(s.Blocks), func(e *manifest.Entry) bool { return e.Thinning != nil || e.RollupsOnly() }), l)
+	return planBlocks(slices.DeleteFunc(slices.Clone(s.Blocks), func(e *manifest.Entry) bool { return !l.mayMerge(e) }), l)
+}
+
+// mayMerge is an inventory.Filter for the blocks that Plan looks at.
+func (l *Limits) mayMerge(e *manifest.Entry) bool {
+	return e.Thinning == nil && !e.RollupsOnly() && (e.Level < hour.level || e.DataBytes < l.BlockBytes/4)
 }
 
 func byAge(a, b *manifest.Entry) int {

@@ -24,6 +24,9 @@ const (
 	planningTime = 15 * time.Second
 	// maxOpenRounds is the number of rounds after which a receipt is finished although late spans keep coming.
 	maxOpenRounds = 3
+	// sharedRecordPause is the least time between two updates of a record's progress while all compactors count their
+	// blocks in it. Some stores accept only one write per second to a key.
+	sharedRecordPause = 30 * time.Second
 	// maxWaitingFor and maxNotes limit the lines of a receipt.
 	maxWaitingFor, maxNotes = 20, 20
 )
@@ -68,7 +71,11 @@ func (r *round) advance(ctx context.Context) error {
 		if r.step != step {
 			continue
 		}
-		if r.next = r.c.now().Add(pauseAfter(r.c.now().Sub(r.since))); ctx.Err() != nil {
+		pause := pauseAfter(r.c.now().Sub(r.since))
+		if r.step == deletion.Rewriting && r.c.isLarge(r.tenant) {
+			pause = max(pause, sharedRecordPause)
+		}
+		if r.next = r.c.now().Add(pause); ctx.Err() != nil {
 			return ctx.Err()
 		}
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/compactor/inventory"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/base/failpoint"
 	"github.com/clewtrace/clew/storage/block"
@@ -84,7 +85,7 @@ func (c *Compactor) retire(ctx context.Context, id tenant.ID) error {
 	}
 	var old []ulid.ULID
 	if settled {
-		old = expired(s, longest, now)
+		old = expired(c.inventoryOf(id, s), longest, now)
 	}
 	if len(old) > 0 {
 		if err := c.keepArchivedOfExpired(ctx, id, s, old); err != nil {
@@ -101,23 +102,18 @@ func (c *Compactor) retire(ctx context.Context, id tenant.ID) error {
 		c.m.expired.Add(float64(len(old)))
 		c.log.Info("blocks have expired", "tenant", id, "blocks", len(old), "retention", longest)
 	}
-	c.m.stored(id, s)
+	c.m.stored(id, c.inventoryOf(id, s).Totals())
 	return nil
 }
 
 // expired returns the blocks whose data was all stored longer ago than the retention. Blocks expire on the
 // hour, so that the manifest changes rarely.
-func expired(s *manifest.State, retention time.Duration, now time.Time) (out []ulid.ULID) {
+func expired(blocks *inventory.Inventory, retention time.Duration, now time.Time) []ulid.ULID {
 	if retention == 0 {
 		return nil
 	}
 	before := now.Add(-retention).Truncate(time.Hour).UnixNano()
-	for _, e := range s.Blocks {
-		if e.Committed < before {
-			out = append(out, e.ID)
-		}
-	}
-	return out
+	return idsOf(blocks.Select(func(e *manifest.Entry) bool { return e.Committed < before }))
 }
 
 // deletable returns the blocks whose objects can be deleted. An aborted block needs no grace period: it
@@ -149,6 +145,25 @@ func (c *Compactor) deletable(id tenant.ID, s *manifest.State) (removed []manife
 		maps.DeleteFunc(known, func(b ulid.ULID, _ *removedBlock) bool { return !s.WasRemoved(b) && !s.IsAborted(b) })
 	}
 	return removed, aborted
+}
+
+// skipDeleted records that those removed blocks of a manifest which a later listing does not show need no deletion.
+// Otherwise a new owner would delete the blocks of a whole day again, which takes an hour for a large tenant.
+func (c *Compactor) skipDeleted(id tenant.ID, s *manifest.State, listed []folder) {
+	slices.SortFunc(listed, func(a, b folder) int { return a.block.Compare(b.block) })
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	known, now := c.state(id).removed, c.now()
+	for i := range s.Removed {
+		b := s.Removed[i].ID
+		if _, found := slices.BinarySearchFunc(listed, b, func(f folder, b ulid.ULID) int { return f.block.Compare(b) }); found {
+			continue
+		}
+		if known[b] == nil {
+			known[b] = &removedBlock{seen: now}
+		}
+		known[b].deleted = true
+	}
 }
 
 // expiredRemovals returns the deleted blocks whose records the manifest no longer needs to keep.

@@ -113,9 +113,18 @@ func (r *rewrite) replace() manifest.Replace {
 
 // commit changes the manifest, or else deletes the outputs.
 func (r *rewrite) commit(ctx context.Context, ops ...manifest.Op) error {
+	return r.settle(ctx, r.tryCommit(ctx, ops...))
+}
+
+func (r *rewrite) tryCommit(ctx context.Context, ops ...manifest.Op) error {
 	failpoint.Reach("merge-commit")
 	_, err := r.c.manifests.Commit(ctx, r.tenant, ops...)
 	failpoint.Reach("merge-committed")
+	return err
+}
+
+// settle deletes the outputs if err, the result of tryCommit, is not nil. It returns err.
+func (r *rewrite) settle(ctx context.Context, err error) error {
 	if err == nil || len(r.made) == 0 {
 		return err
 	}

@@ -18,13 +18,10 @@ func (c *Compactor) owns(id tenant.ID) bool {
 	return c.opts.Owns == nil || c.opts.Owns(string(id))
 }
 
-// ownJobs returns the merges of a tenant that this compactor should run. Normally the tenant's owner runs
+// ownJobs returns the merges of a small tenant that this compactor should run. Normally the tenant's owner runs
 // all of them. If there are many, each merge has its own owner. If two compactors run the same merge, the
 // manifest accepts the first commit.
 func (c *Compactor) ownJobs(id tenant.ID, jobs []Job) (mine []Job) {
-	if c.isLarge(id) {
-		return c.ownMerges(id, jobs)
-	}
 	if c.opts.Owns == nil || len(jobs) < shareThreshold {
 		if c.owns(id) {
 			return jobs

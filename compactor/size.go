@@ -84,9 +84,10 @@ func (c *Compactor) retireBySize(ctx context.Context, ids []tenant.ID) error {
 	failed := eachTenant(ctx, ids, func(id tenant.ID) error {
 		s, err := c.readManifest(ctx, id)
 		if limit := c.cfg.retentionBytes(id); err == nil && limit > 0 {
-			all := cohortsOf(id, s)
+			blocks := c.inventoryOf(id, s)
+			excess := int64(blocks.Totals().Bytes) - limit
 			var old []cohort
-			old, lacking[id] = oldest(all, bytesOf(all)-limit, now.Add(-c.cfg.MinRetention))
+			old, lacking[id] = oldest(cohortsOf(id, &manifest.State{Blocks: blocks.Oldest(excess)}), excess, now.Add(-c.cfg.MinRetention))
 			s, err = c.expireForSize(ctx, id, s, old, now, "compactor.retention_bytes")
 		}
 		if err == nil {
@@ -122,7 +123,7 @@ func (c *Compactor) expireForSize(ctx context.Context, id tenant.ID, s *manifest
 	}
 	c.m.expired.Add(float64(len(op.Blocks)))
 	c.m.expiredForSize.Add(float64(len(op.Blocks)))
-	c.m.stored(id, s)
+	c.m.stored(id, c.inventoryOf(id, s).Totals())
 	c.log.Info("blocks have expired to stay within a size limit", "tenant", id, "blocks", len(op.Blocks), "bytes", bytesOf(old),
 		"age", now.Sub(time.Unix(0, old[len(old)-1].committed)).Round(time.Minute), "key", key)
 	c.mu.Lock()
@@ -137,15 +138,15 @@ func (c *Compactor) reportSize(id tenant.ID, s *manifest.State, lacking int64, d
 	if limit == 0 && c.cfg.RetentionDiskPercent == 0 {
 		return
 	}
-	configured := orZero(c.knownPolicy(id).Longest())
+	configured, blocks := orZero(c.knownPolicy(id).Longest()), c.inventoryOf(id, s)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	w, all := c.state(id), cohortsOf(id, s)
+	w := c.state(id)
 	w.retention = configured
-	if diskIsFull || limit > 0 && bytesOf(all) >= limit/100*nearlyFull || !w.size.expired.IsZero() && c.now().Sub(w.size.expired) < limitedFor {
+	if diskIsFull || limit > 0 && int64(blocks.Totals().Bytes) >= limit/100*nearlyFull || !w.size.expired.IsZero() && c.now().Sub(w.size.expired) < limitedFor {
 		age := c.cfg.MinRetention
-		if len(all) > 0 {
-			age = max(age, now.Sub(time.Unix(0, all[0].committed)))
+		for _, e := range blocks.Oldest(0) {
+			age = max(age, now.Sub(time.Unix(0, e.Committed)))
 		}
 		if configured == 0 || age < configured {
 			w.retention = max(age, time.Second) // 0 would mean forever

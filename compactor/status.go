@@ -188,3 +188,18 @@ func (c *Compactor) mergeEnded(done *block.Merged, err error) {
 	c.last = slices.Insert(c.last, 0, m)
 	c.last = c.last[:min(len(c.last), keptMerges)]
 }
+
+// oldestSpan returns the earliest span start in the blocks of a manifest, ignoring out-of-window traces.
+// It returns the zero time if there are no spans.
+func oldestSpan(s *manifest.State) time.Time {
+	first := uint64(0)
+	for _, e := range s.Blocks {
+		if e.Normal.Rows > 0 && (first == 0 || e.Normal.MinStart < first) {
+			first = e.Normal.MinStart
+		}
+	}
+	if first == 0 {
+		return time.Time{}
+	}
+	return time.Unix(0, int64(first)).UTC()
+}

@@ -44,14 +44,17 @@ func (c *Compactor) sweep(ctx context.Context) error {
 
 // sweepOne sweeps one tenant.
 func (c *Compactor) sweepOne(ctx context.Context, id tenant.ID) error {
+	c.mu.Lock()
+	w := c.state(id)
+	w.sweeps++
+	c.mu.Unlock()
 	kept, err := c.sweepTenant(ctx, id)
 	if err == nil {
 		_, err = c.manifests.Sweep(ctx, id)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	w := c.state(id)
-	w.lastSweep, w.unlisted = time.Now(), kept
+	w.lastSweep, w.unlisted, w.sweeps = time.Now(), kept, w.sweeps-1
 	if err != nil {
 		w.lastActivity = w.lastSweep // makes the next sweep retry this tenant
 	}
@@ -121,10 +124,15 @@ func (c *Compactor) sweepBlocks(ctx context.Context, id tenant.ID, abandoned fun
 	if err != nil {
 		return 0, err
 	}
+	earlier, err := c.readManifest(ctx, id)
+	if err != nil {
+		return 0, err
+	}
 	folders, err := c.folders(ctx, id)
 	if err != nil {
 		return 0, err
 	}
+	c.skipDeleted(id, earlier, folders)
 	// Read the manifest after the LIST, so that it includes every block that was added before the LIST.
 	s, err := c.manifests.Read(ctx, id, 0)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/compactor/inventory"
 	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/blocklist"
@@ -35,22 +36,25 @@ const (
 	firstFormatWithThinning = 4
 	// thinnedAtOnce is the number of traces up to which a thinning takes further blocks that are due.
 	thinnedAtOnce = 2 << 20
-	// thinBytes is the memory budget for judging.
-	thinBytes = 512 << 20
+	// thinBytes is the memory budget for judging, and linkBytes limits the span links that are held afterwards.
+	thinBytes, linkBytes = 512 << 20, 768 << 20
+	// maxRebases is how often a thinning tries to commit while others remove the ends of its span links.
+	maxRebases = 50
 )
 
 // nextForRules runs a tenant's next thinning, and reports whether there was one. If none is due, it returns a
-// merge of thinned blocks, or nil. Those merges wait, so that they find all blocks of their period.
-func (c *Compactor) nextForRules(ctx context.Context, id tenant.ID, s *manifest.State, p *retention.Policy, l Limits, settled bool) (j *Job, thinned bool, err error) {
-	if !c.owns(id) {
-		if p, err = c.ownersPolicy(ctx, id, l.Now); p == nil {
-			return nil, false, err
-		}
+// merge of thinned blocks, if there is one. Those merges wait, so that they find all blocks of their period.
+func (c *Compactor) nextForRules(ctx context.Context, in *pass) (jobs []Job, thinned bool, err error) {
+	p, err := c.policyInEffect(ctx, in)
+	if p == nil {
+		return nil, false, err
 	}
-	due := slices.DeleteFunc(dueBlocks(s, p, l), func(e *manifest.Entry) bool { return isUnchecked(s, e) }) // deletions must learn what these hold
-	alone := false
+	id, s, l := in.tenant, in.manifest, in.Limits
+	due, alone := dueBlocks(in.blocks, p, l), false
 	if l.Shared {
-		due, alone = c.ownThinning(id, due, p, l.Now)
+		due, alone = c.ownThinning(in, due, p)
+	} else {
+		due = slices.DeleteFunc(due, in.isUnchecked) // deletions must learn what these hold
 	}
 	switch {
 	case c.opts.Writes().Block < firstFormatWithThinning:
@@ -59,18 +63,14 @@ func (c *Compactor) nextForRules(ctx context.Context, id tenant.ID, s *manifest.
 		}
 		return nil, false, nil
 	case len(due) == 0:
-		jobs := slices.DeleteFunc(planThinned(s, p, l), func(j Job) bool { return !isReady(s, j) })
-		if l.Shared {
+		if jobs = readyJobs(s, planThinned(in.blocks, p, l)); l.Shared {
 			jobs = c.ownThinnedMerges(id, jobs)
 		}
-		if len(jobs) > 0 {
-			return &jobs[0], false, nil
-		}
-		return nil, false, nil
-	case !settled || c.opts.Judge == nil:
+		return jobs[:min(len(jobs), 1)], false, nil
+	case !in.settled || c.opts.Judge == nil:
 		return nil, false, nil
 	}
-	job := retention.Job{Policy: p, Now: l.Now, Blocks: oldestHour(due), Alone: alone, HasLinks: c.knownLinks(id, s)}
+	job := retention.Job{Policy: p, Now: l.Now, Blocks: oldestHour(due), Alone: alone, LinkBytes: int64(memory.Fit(linkBytes)), Links: c.knownLinks(id, s)}
 	shown := jobOf(job.Blocks, levelOf(job.Blocks), l.BlockBytes)
 	if fits, err := c.firstThatFits([]Job{shown}); fits == nil {
 		return nil, false, err
@@ -83,32 +83,33 @@ func (c *Compactor) nextForRules(ctx context.Context, id tenant.ID, s *manifest.
 		return nil, true, nil
 	case ctx.Err() != nil:
 		return nil, false, ctx.Err()
+	case errors.Is(err, manifest.ErrChanged): // the blocks are not at fault, so they need no backoff
+		c.m.failures.WithLabelValues("refused").Inc()
+		return nil, false, nil
 	}
 	c.thinningFailed(ctx, id, s, &shown, err)
 	return nil, false, nil
 }
 
-// knownLinks returns the retention.Job.HasLinks of a tenant.
-func (c *Compactor) knownLinks(id tenant.ID, s *manifest.State) map[ulid.ULID]bool {
+// knownLinks returns the retention.Job.Links of a tenant.
+func (c *Compactor) knownLinks(id tenant.ID, s *manifest.State) map[ulid.ULID]int {
 	c.mu.Lock()
 	w := c.state(id)
 	c.mu.Unlock()
-	if w.hasLinks == nil {
-		w.hasLinks = map[ulid.ULID]bool{}
+	if w.links == nil {
+		w.links = map[ulid.ULID]int{}
 	}
-	maps.DeleteFunc(w.hasLinks, func(b ulid.ULID, _ bool) bool { return s.Block(b) == nil })
-	return w.hasLinks
+	maps.DeleteFunc(w.links, func(b ulid.ULID, _ int) bool { return s.Block(b) == nil })
+	return w.links
 }
 
 // dueBlocks returns the blocks that must be judged now.
-func dueBlocks(s *manifest.State, p *retention.Policy, l Limits) (due []*manifest.Entry) {
+func dueBlocks(blocks *inventory.Inventory, p *retention.Policy, l Limits) []*manifest.Entry {
 	schedule := p.Schedule()
-	for _, e := range s.Blocks {
-		if schedule.Due(e, l.Now) && int(e.MinReader) <= block.FormatVersion() && !l.Exclude[e.ID] {
-			due = append(due, e)
-		}
-	}
-	return due
+	due := blocks.Select(func(e *manifest.Entry) bool {
+		return schedule.Due(e, l.Now) && int(e.MinReader) <= block.FormatVersion()
+	})
+	return slices.DeleteFunc(due, func(e *manifest.Entry) bool { return l.Exclude[e.ID] })
 }
 
 // oldestHour returns as many of the blocks of the oldest hour as one thinning takes.
@@ -155,10 +156,10 @@ func (c *Compactor) thin(ctx context.Context, id tenant.ID, s *manifest.State, j
 	}
 	t.inputs = idsOf(t.Inputs)
 	defer t.end()
-	if err := t.writeAll(ctx); err != nil {
+	if err := t.writeKept(ctx); err != nil {
 		return nil, t.abandon(ctx, err)
 	}
-	if err := t.commit(ctx, manifest.Thin{Replace: t.replace(), Before: s, Independent: t.Independent}, t.Unchanged); err != nil {
+	if err := t.commitWithRollups(ctx); err != nil {
 		return nil, err
 	}
 	c.m.thinnedSpans.Add(float64(t.sum.Removed))
@@ -172,6 +173,9 @@ func (c *Compactor) thin(ctx context.Context, id tenant.ID, s *manifest.State, j
 // stop all thinning.
 func (c *Compactor) withoutDamaged(id tenant.ID, s *manifest.State) *manifest.State {
 	_, damaged := c.excludedBlocks(id, s)
+	if len(damaged) == 0 {
+		return s
+	}
 	out := *s
 	out.Blocks = slices.DeleteFunc(slices.Clone(s.Blocks), func(e *manifest.Entry) bool { return damaged[e.ID] })
 	return &out
@@ -182,12 +186,15 @@ type thinning struct {
 	rewrite
 	retention.Job
 	*retention.Selection
-	judge    retention.Judge
-	readable *manifest.State
-	sum      block.Merged
+	judge      retention.Judge
+	readable   *manifest.State
+	sum        block.Merged
+	loss       retention.Loss
+	operations *rollups.Built // of the removed spans
 }
 
-func (t *thinning) writeAll(ctx context.Context) error {
+// writeKept writes the traces that are kept, and computes what the service graph loses without the others.
+func (t *thinning) writeKept(ctx context.Context) error {
 	for _, o := range t.Outputs {
 		j := jobOf(o.Inputs, levelOf(o.Inputs), t.c.blockBytes(t.tenant))
 		if err := t.add(ctx, o.Inputs, o.Inputs, block.MergeOptions{Level: j.Level, MaxRows: j.MaxSpans, Hidden: o.Lacks, Thinning: &o.Thinning}); err != nil {
@@ -198,15 +205,63 @@ func (t *thinning) writeAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	edges, err := t.judge.LostEdges(ctx, t.readable, after)
-	if err != nil {
-		return err
+	t.operations = t.Removed.Finish()
+	t.loss, err = t.judge.LostEdges(ctx, t.readable, after)
+	return err
+}
+
+// commitWithRollups writes the rollups of the removed spans and commits, or else deletes all outputs. If another
+// thinning has removed the other ends of some span links, only those rollups are written again.
+func (t *thinning) commitWithRollups(ctx context.Context) error {
+	made, outputs, sum := len(t.made), len(t.outputs), t.sum
+	for attempt := 1; ; attempt++ {
+		err := t.rebase(ctx)
+		if err == nil {
+			err = t.writeRollups(ctx)
+		}
+		if err != nil {
+			return t.abandon(ctx, err)
+		}
+		op := manifest.Thin{Replace: t.replace(), LastTombstone: t.before.LastTombstone, Needs: t.loss.Needs}
+		if t.loss.Exclusive {
+			op.OnlyAfter = t.before
+		}
+		ops := []manifest.Op{op}
+		if len(t.Unchanged) > 0 { // a change with this operation cannot be forwarded
+			ops = append(ops, t.Unchanged)
+		}
+		if err = t.tryCommit(ctx, ops...); !errors.Is(err, manifest.ErrChanged) || len(op.Needs) == 0 || attempt == maxRebases {
+			return t.settle(ctx, err)
+		}
+		// Blocks never return to the manifest, so the refusal is final. A rebuild must not find two sets of rollups.
+		if err := t.c.deleteObjects(ctx, t.tenant, t.made[made:]); err != nil {
+			return t.abandon(ctx, err)
+		}
+		t.made, t.outputs, t.sum = t.made[:made], t.outputs[:outputs], sum
 	}
-	for part, some := range byPart(edges, t.Inputs) {
-		t.Removed.AddEdges(part, some)
+}
+
+// rebase updates the lost edges if the newest manifest lacks a block on which they depend.
+func (t *thinning) rebase(ctx context.Context) error {
+	if len(t.loss.Needs) == 0 {
+		return nil
 	}
+	s, err := t.c.manifests.Read(ctx, t.tenant, 0)
+	switch {
+	case err != nil:
+	case s.LastTombstone != t.before.LastTombstone || !s.HasAll(t.inputs):
+		err = manifest.ErrChanged
+	case !s.HasAll(t.loss.Needs):
+		t.c.m.thinningRebases.Inc()
+		t.loss, err = t.judge.Rebase(ctx, t.c.withoutDamaged(t.tenant, s))
+	}
+	return err
+}
+
+func (t *thinning) writeRollups(ctx context.Context) error {
+	removed := t.operations.WithEdges(byPart(t.loss.Edges, t.Inputs))
 	record := &block.Thinning{Share: retention.All, Weight: 1, At: t.Policy.LastEnded(t.Now.Sub(retention.HourOf(t.Blocks[0])))}
-	return t.add(ctx, nil, t.Inputs, block.MergeOptions{Level: int(levelOf(t.Inputs)), Removed: t.Removed.Finish(), Thinning: record})
+	return t.add(ctx, nil, t.Inputs, block.MergeOptions{Level: int(levelOf(t.Inputs)), Removed: removed, Thinning: record})
 }
 
 // add writes outputs that are as old as the newest of some blocks.

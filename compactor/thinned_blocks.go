@@ -8,6 +8,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/compactor/inventory"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
@@ -32,13 +33,15 @@ type lane struct {
 }
 
 // planThinned returns the merges of the blocks that retention rules have judged.
-func planThinned(s *manifest.State, p *retention.Policy, l Limits) (jobs []Job) {
+func planThinned(blocks *inventory.Inventory, p *retention.Policy, l Limits) (jobs []Job) {
 	lanes, schedule := map[lane][]*manifest.Entry{}, p.Schedule()
-	for _, e := range s.Blocks {
-		if t := e.Thinning; t != nil && !t.Waiting && (e.Level < hour.level || e.DataBytes < l.BlockBytes/4) {
-			k := lane{t.Share, t.Weight, t.Policy, t.At, schedule.Until(e), e.RollupsOnly()}
-			lanes[k] = append(lanes[k], e)
-		}
+	mayMerge := func(e *manifest.Entry) bool {
+		return e.Thinning != nil && !e.Thinning.Waiting && (e.Level < hour.level || e.DataBytes < l.BlockBytes/4)
+	}
+	for _, e := range blocks.Select(mayMerge) {
+		t := e.Thinning
+		k := lane{t.Share, t.Weight, t.Policy, t.At, schedule.Until(e), e.RollupsOnly()}
+		lanes[k] = append(lanes[k], e)
 	}
 	for k, blocks := range lanes {
 		// A period is over when its last hour has been thinned.
@@ -85,15 +88,15 @@ func keepThinning(o *block.MergeOptions, inputs []*manifest.Entry, committed int
 
 // restoreThinning copies thinning records from meta.json into the manifest entries that an earlier release has
 // rewritten without them. It reports whether the manifest has changed.
-func (c *Compactor) restoreThinning(ctx context.Context, id tenant.ID, s *manifest.State) (bool, error) {
+func (c *Compactor) restoreThinning(ctx context.Context, id tenant.ID, blocks *inventory.Inventory) (bool, error) {
 	c.mu.Lock()
 	w := c.state(id)
 	c.mu.Unlock()
 	restored, checked := manifest.Judge{}, map[ulid.ULID]bool{}
-	for _, e := range s.Blocks {
-		if e.Rules != 0 || e.Thinning != nil || e.MinReader < firstFormatWithThinning || int(e.MinReader) > block.FormatVersion() {
-			continue
-		}
+	mayLackRecord := func(e *manifest.Entry) bool {
+		return e.Rules == 0 && e.Thinning == nil && e.MinReader >= firstFormatWithThinning && int(e.MinReader) <= block.FormatVersion()
+	}
+	for _, e := range blocks.Select(mayLackRecord) {
 		if checked[e.ID] = true; w.neverThinned[e.ID] {
 			continue
 		}

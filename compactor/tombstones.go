@@ -3,6 +3,8 @@ package compactor
 import (
 	"context"
 	"errors"
+	"iter"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -33,6 +35,8 @@ const (
 	// tombstoneCacheBytes is the memory for the filters of large sets of deleted traces, which every new block
 	// is checked against.
 	tombstoneCacheBytes = 64 << 20
+	// The pauses between the attempts to count a block in the record of a deletion grow from countPause.
+	countPause, maxCountPause = 8 * time.Second, 3 * time.Minute
 )
 
 // isUnchecked reports whether a block may hold deleted data.
@@ -45,51 +49,45 @@ func isReady(s *manifest.State, j Job) bool {
 	return !slices.ContainsFunc(j.Inputs, func(e *manifest.Entry) bool { return isUnchecked(s, e) })
 }
 
-func anyReady(s *manifest.State, jobs []Job) bool {
-	return slices.ContainsFunc(jobs, func(j Job) bool { return isReady(s, j) })
+// readyJobs returns those of some merges whose inputs have been checked.
+func readyJobs(s *manifest.State, jobs []Job) []Job {
+	return slices.DeleteFunc(slices.Clone(jobs), func(j Job) bool { return !isReady(s, j) })
 }
 
-// withRewrites returns this compactor's jobs to choose from, given the planned merges. Rewrites and merges take
-// turns, so that neither delays the other for long. If more is true, the manifest has changed and needs a new plan.
-func (c *Compactor) withRewrites(ctx context.Context, id tenant.ID, s *manifest.State, planned []Job, now time.Time) (jobs []Job, more bool, err error) {
-	ready := slices.DeleteFunc(slices.Clone(planned), func(j Job) bool { return !isReady(s, j) })
-	if jobs = c.ownJobs(id, ready); len(jobs) == 0 && c.isLarge(id) && c.owns(id) {
-		jobs = overdueMerge(ready, now)
-	}
+// withRewrites returns this compactor's jobs to choose from, for a small tenant. Rewrites and merges take turns, so
+// that neither delays the other for long. If more is true, the manifest has changed and needs a new plan.
+func (c *Compactor) withRewrites(ctx context.Context, p *pass) (jobs []Job, more bool, err error) {
+	jobs = c.ownJobs(p.tenant, readyJobs(p.manifest, p.planned))
 	c.mu.Lock()
-	w := c.state(id)
+	w := c.state(p.tenant)
 	mergeFirst := w.rewroteLast && len(jobs) > 0
 	w.rewroteLast = false
 	c.mu.Unlock()
 	if mergeFirst {
 		return jobs, false, nil
 	}
-	j, more, err := c.nextRewrite(ctx, id, s, c.checksOf(id, s, planned))
-	if j == nil && more && c.isLarge(id) { // the checks alone take hours
-		c.mu.Lock()
-		w.rewroteLast = true
-		c.mu.Unlock()
-	}
-	if j == nil || err != nil {
+	rewrite, more, err := c.nextRewrite(ctx, p, p.blocks.Newest(p.isUnchecked), c.checksOf(p))
+	if rewrite == nil || err != nil {
 		return jobs, more, err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	w.rewroteLast = true
-	return []Job{*j}, false, nil
+	return rewrite, false, nil
 }
 
-// nextRewrite looks for a block that contains deleted data, newest first, and returns the job that rewrites
-// it, or nil. It records in the manifest which blocks contain none, and more reports whether there were any.
-// checks comes from checksOf.
-func (c *Compactor) nextRewrite(ctx context.Context, id tenant.ID, s *manifest.State, checks func(*manifest.Entry) bool) (j *Job, more bool, err error) {
+// nextRewrite looks for the first of some blocks that contains deleted data, and returns the job that rewrites it.
+// It records in the manifest which blocks contain none. If there were only such blocks, it sets more. checks comes
+// from checksOf.
+func (c *Compactor) nextRewrite(ctx context.Context, p *pass, blocks iter.Seq[*manifest.Entry], checks func(*manifest.Entry) bool) (j []Job, more bool, err error) {
 	if checks == nil {
 		return nil, false, nil
 	}
+	id, s := p.tenant, p.manifest
 	out, _ := c.excludedBlocks(id, s)
 	clean := manifest.ApplyTombstones{Seq: s.LastTombstone}
 	sets := map[uint64]*deletion.Set{} // by Entry.AppliedTombstones
-	for _, e := range slices.Backward(s.Blocks) {
+	for e := range blocks {
 		if !isUnchecked(s, e) || out[e.ID] || !checks(e) {
 			continue
 		}
@@ -111,7 +109,7 @@ func (c *Compactor) nextRewrite(ctx context.Context, id tenant.ID, s *manifest.S
 			c.failed(ctx, id, &rewrite, err)
 			return nil, false, nil
 		case len(found) > 0:
-			j = &rewrite
+			j = []Job{rewrite}
 		default:
 			clean.Blocks = append(clean.Blocks, e.ID)
 		}
@@ -122,7 +120,7 @@ func (c *Compactor) nextRewrite(ctx context.Context, id tenant.ID, s *manifest.S
 	if len(clean.Blocks) > 0 {
 		_, err = c.manifests.Commit(ctx, id, clean)
 	}
-	return j, len(clean.Blocks) > 0, err
+	return j, j == nil && len(clean.Blocks) > 0, err
 }
 
 // finding is what a block holds of one deletion.
@@ -254,16 +252,12 @@ func (c *Compactor) countFound(ctx context.Context, id tenant.ID, e *manifest.En
 	w.newestFound = max(w.newestFound, e.Committed)
 	c.mu.Unlock()
 	for _, f := range found {
-		_, err := deletion.Update(ctx, c.store, id, f.deletion, func(r *deletion.Record) error {
-			if p := &r.Purge; p.LastBlock != e.ID && (!f.unsure || r.State.Open()) {
-				p.LastBlock, p.Blocks, p.Spans = e.ID, p.Blocks+1, p.Spans+f.spans
-				if r.State == deletion.Finished {
-					p.LateSpans += f.spans
-				}
-			}
-			return nil
-		})
-		if err != nil && !errors.Is(err, backend.ErrNotFound) && !errors.Is(err, deletion.ErrDamaged) {
+		err := c.countInRecord(ctx, id, e, f)
+		// All compactors write the record of a large tenant, so the store may throttle them.
+		for pause := countPause; err != nil && c.isLarge(id) && pause <= maxCountPause && sleep(ctx, rand.N(pause)); pause *= 2 {
+			err = c.countInRecord(ctx, id, e, f)
+		}
+		if err != nil {
 			return err
 		}
 		c.mu.Lock()
@@ -275,6 +269,22 @@ func (c *Compactor) countFound(ctx context.Context, id tenant.ID, e *manifest.En
 	}
 	failpoint.Reach("purge-counted")
 	return nil
+}
+
+func (c *Compactor) countInRecord(ctx context.Context, id tenant.ID, e *manifest.Entry, f finding) error {
+	_, err := deletion.Update(ctx, c.store, id, f.deletion, func(r *deletion.Record) error {
+		if p := &r.Purge; p.LastBlock != e.ID && (!f.unsure || r.State.Open()) {
+			p.LastBlock, p.Blocks, p.Spans = e.ID, p.Blocks+1, p.Spans+f.spans
+			if r.State == deletion.Finished {
+				p.LateSpans += f.spans
+			}
+		}
+		return nil
+	})
+	if errors.Is(err, backend.ErrNotFound) || errors.Is(err, deletion.ErrDamaged) {
+		return nil
+	}
+	return err
 }
 
 // tombstoneFilter applies the tombstones of a manifest to one merge.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/compactor/inventory"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -18,28 +19,24 @@ import (
 const firstFormatWithRules = 4
 
 // outdatedBlocks returns a tenant's blocks that need a rewrite.
-func (c *Compactor) outdatedBlocks(id tenant.ID, s *manifest.State) (list []*manifest.Entry) {
+func (c *Compactor) outdatedBlocks(id tenant.ID, blocks *inventory.Inventory) []*manifest.Entry {
 	format, rules := c.opts.Writes().Block, manifest.RulesChecksum(c.opts.Rules(id).ID())
 	reader := block.MinReaderOf(format)
-	for _, e := range s.Blocks {
-		var outdated bool
+	return blocks.Select(func(e *manifest.Entry) bool {
 		switch has := int(e.MinReader); {
 		case has > block.FormatVersion():
+			return false
 		case has > reader: // a process of an earlier release may also hold the format back, but only for a while
-			outdated = c.opts.PinnedFormat == format && !needsThinningFormat(e)
-		case format >= firstFormatWithRules:
-			outdated = has < reader || e.Rules != rules
+			return c.opts.PinnedFormat == format && !needsThinningFormat(e)
+		default:
+			return format >= firstFormatWithRules && (has < reader || e.Rules != rules)
 		}
-		if outdated {
-			list = append(list, e)
-		}
-	}
-	return list
+	})
 }
 
 // nextUpgrade returns the job that rewrites the newest of some outdated blocks, because the newest are
 // queried most. It returns nil if there is none, or if the rate does not allow one yet.
-func (c *Compactor) nextUpgrade(outdated []*manifest.Entry, excluded map[ulid.ULID]bool) *Job {
+func (c *Compactor) nextUpgrade(outdated []*manifest.Entry, excluded map[ulid.ULID]bool) []Job {
 	if c.cfg.UpgradeRateBytes == 0 || c.now().Before(c.upgradeFrom) {
 		return nil
 	}
@@ -54,7 +51,7 @@ func (c *Compactor) nextUpgrade(outdated []*manifest.Entry, excluded map[ulid.UL
 	}
 	j := jobOf([]*manifest.Entry{newest}, newest.Level, uint64(c.cfg.BlockBytes))
 	j.upgrade = true
-	return &j
+	return []Job{j}
 }
 
 // chargeUpgrade delays the next upgrade by the time that this one takes at the allowed rate. The pause

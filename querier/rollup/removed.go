@@ -27,8 +27,8 @@ func (q *query) addRemoved(ctx context.Context) error {
 
 // SumEdges adds up some of the terms that make all edges of the set, in the view rollups.Finest: the edges
 // within each part, and the corrections. It calls wanted for each term. Terms with the same digest have the
-// same value, in any snapshot.
-func SumEdges(ctx context.Context, s *view.Set, wanted func(term cache.Digest) bool) (rollups.Packed, error) {
+// same value, in any snapshot. Unless withLinks is set, it leaves out the calls that only span links show.
+func SumEdges(ctx context.Context, s *view.Set, withLinks bool, wanted func(term cache.Digest) bool) (rollups.Packed, error) {
 	parts, err := s.AllParts(ctx)
 	if err != nil {
 		return nil, err
@@ -43,6 +43,9 @@ func SumEdges(ctx context.Context, s *view.Set, wanted func(term cache.Digest) b
 	q.wanted = wanted
 	j := q.job(sources)
 	j.BeforePass, j.Unit, j.AfterPass = func() { q.total = rollups.NewTable(rollups.Finest) }, view.Fragments, q.correct
+	if !withLinks {
+		q.parts, j.AfterPass = parts, q.addSplitEdges
+	}
 	if err := j.Run(ctx); err != nil {
 		return nil, err
 	}

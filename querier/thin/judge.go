@@ -5,6 +5,8 @@
 //	match.go    which rules each trace matches
 //	select.go   which traces are removed, and the weights of the others
 //	edges.go    what the service graph loses by that
+//	links.go    the part of that loss which depends on other traces
+//	rebase.go   how other thinnings change that part
 //	try.go      what rules would keep
 package thin
 
@@ -26,8 +28,10 @@ import (
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // Judge implements retention.Judge. It takes the tenant's derived.Rules from the context. It is not safe for
@@ -38,9 +42,18 @@ type Judge struct {
 	tenant tenant.ID
 	last   *snapshot.Env // its cache serves the next run on the same manifest
 
-	// What Select has found, for LostEdges.
-	focus  *split.Focus // the traces of the blocks that it has judged
-	linked bool         // span links may connect them with other traces
+	// What Select has found.
+	focus      *split.Focus // the traces of the blocks that it has judged
+	linked     bool         // span links may connect them with other traces
+	cutsTraces bool         // see selector
+	linkBytes  int64        // of the job
+	inputs     []ulid.ULID
+	removed    []trace.ID // sorted; set only if linked is
+	newest     int64      // the latest Entry.Committed of the manifest
+
+	// What LostEdges has found, if links is not nil.
+	links        *linkLoss
+	withoutLinks rollups.Packed
 }
 
 const (
@@ -75,13 +88,19 @@ func (noLiveSpans) Recent(context.Context, tenant.ID, uint64) (r storage.Recent,
 
 // run calls do with the views of a manifest. It fails if anything could not be read.
 func (j *Judge) run(ctx context.Context, state *manifest.State, do func(context.Context, *view.Set) error) error {
+	return j.runN(ctx, state, concurrency, do)
+}
+
+// runN is run with n blocks at a time.
+func (j *Judge) runN(ctx context.Context, state *manifest.State, n int, do func(context.Context, *view.Set) error) error {
 	if blocks := (pinned{j.blocks, state}); j.last == nil || j.last.Blocks != blocks {
 		j.last = &snapshot.Env{
 			Recent: noLiveSpans{}, Blocks: blocks, Memory: j.budget, Rules: plan.DefaultRules().Without(plan.CacheRule),
 			Cache: cache.New(int64(memory.Fit(cacheBytes)), nil), Report: snapshot.NewReporter(nil, nil),
-			Concurrency: concurrency, MaxReadBytes: math.MaxInt64, MaxMemoryBytes: setting.Bytes(memory.Fit(maxMemoryBytes)),
+			MaxReadBytes: math.MaxInt64, MaxMemoryBytes: setting.Bytes(memory.Fit(maxMemoryBytes)),
 		}
 	}
+	j.last.Concurrency = n
 	c, err := view.Run(ctx, j.last, snapshot.Request{Tenant: j.tenant, Kind: "minutes"}, do)
 	for _, f := range c.Failed {
 		kind, name, _ := strings.Cut(f.Name, " ")

@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // A trace is as old as its newest fragment, and all of its fragments are removed in one thinning. Nearly every
@@ -39,6 +40,9 @@ func (j *Judge) Select(ctx context.Context, state *manifest.State, job retention
 			return err
 		}
 		s := &selector{matcher: m, Job: job, inJob: map[*manifest.Entry]bool{}}
+		if err := s.limitByLinks(ctx, job.LinkBytes*2/3); err != nil { // the rest is for the blocks that it takes along
+			return err
+		}
 		if err := s.matchAll(ctx); err != nil {
 			return err
 		}
@@ -46,11 +50,35 @@ func (j *Judge) Select(ctx context.Context, state *manifest.State, job retention
 		if err := s.countRemoved(ctx, out); err != nil || len(out.Inputs) == 0 {
 			return err
 		}
-		j.linked, err = s.nearLinks(ctx, out.Inputs)
-		out.Independent = !j.linked && !s.cutsTraces
+		j.cutsTraces, j.linkBytes, j.inputs, j.removed, j.links = s.cutsTraces, job.LinkBytes, nil, nil, nil
+		for _, e := range out.Inputs {
+			j.inputs = append(j.inputs, e.ID)
+		}
+		if j.linked, err = s.nearLinks(ctx, out.Inputs); j.linked {
+			j.removed = s.removedTraces()
+		}
 		return err
 	})
+	for _, e := range state.Blocks {
+		j.newest = max(j.newest, e.Committed)
+	}
 	return out, err
+}
+
+// removedTraces returns the sorted IDs of the traces that decide has removed.
+func (s *selector) removedTraces() (ids []trace.ID) {
+	for _, b := range s.blocks {
+		for _, p := range b.parts {
+			for _, batch := range p.batches {
+				for i := range batch {
+					if batch[i].fate == removed {
+						ids = append(ids, batch[i].id)
+					}
+				}
+			}
+		}
+	}
+	return distinct(ids)
 }
 
 // matchAll matches the blocks of the job, and those that it takes along.
@@ -125,7 +153,7 @@ func (s *selector) verdictOf(e *manifest.Entry, f *fragment) verdict {
 	switch {
 	case age >= keep && !slices.ContainsFunc(holders, func(e *manifest.Entry) bool { return !s.inJob[e] }):
 		v.remove = true
-	case own-retention.MaxWait >= keep:
+	case own-retention.MaxWait >= keep && (!s.Alone || age < keep): // the second thinning removes an ended trace whole
 		v.remove, v.cuts = true, true
 	case age >= keep: // the thinning of a younger block will take this one along
 		v.waiting, v.until = true, own+time.Hour

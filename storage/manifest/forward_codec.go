@@ -22,6 +22,7 @@ const (
 	opExpire
 	opForget
 	opApplyTombstones
+	opThin
 )
 
 // opFields is the union of the fields of those operations.
@@ -33,6 +34,7 @@ type opFields struct {
 	begunAt  uint64
 	why      Reason
 	seq      uint64
+	needs    []ulid.ULID
 }
 
 // encodeChanges returns the request for a batch. ok is false if the batch cannot be forwarded.
@@ -71,6 +73,12 @@ func fieldsOf(op Op) (protowire.Number, opFields) {
 		return opForget, opFields{ids: o.Blocks}
 	case ApplyTombstones:
 		return opApplyTombstones, opFields{ids: o.Blocks, seq: o.Seq}
+	case Thin:
+		if o.OnlyAfter == nil {
+			_, f := fieldsOf(o.Replace)
+			f.seq, f.needs = o.LastTombstone, o.Needs
+			return opThin, f
+		}
 	}
 	return 0, opFields{}
 }
@@ -82,6 +90,9 @@ func (o *opFields) encode() []byte {
 	}
 	for _, c := range o.coverage {
 		b = putBytes(b, 4, (&Stream{Coverage: c}).encode())
+	}
+	if len(o.needs) > 0 {
+		b = putIDs(b, 8, o.needs)
 	}
 	return putNumber(putNumber(putNumber(b, 5, o.begunAt), 6, uint64(o.why)), 7, o.seq)
 }
@@ -126,6 +137,8 @@ func decodeOp(num protowire.Number, b []byte) (Op, error) {
 			o.why = Reason(min(f.value, math.MaxUint8))
 		case 7:
 			o.seq = f.value
+		case 8:
+			o.needs, err = decodeIDs[ulid.ULID](f.bytes)
 		default:
 			err = ErrNewer // ignoring the field could change what the operation does
 		}
@@ -134,6 +147,7 @@ func decodeOp(num protowire.Number, b []byte) (Op, error) {
 	if err != nil {
 		return nil, err
 	}
+	replace := Replace{Job: o.job, Inputs: o.ids, Outputs: o.entries, Why: o.why, BegunAt: o.begunAt}
 	switch num {
 	case opAdd:
 		if len(o.entries) != 1 {
@@ -143,7 +157,9 @@ func decodeOp(num protowire.Number, b []byte) (Op, error) {
 	case opCover:
 		return Cover{Coverage: o.coverage}, nil
 	case opReplace:
-		return Replace{Job: o.job, Inputs: o.ids, Outputs: o.entries, Why: o.why, BegunAt: o.begunAt}, nil
+		return replace, nil
+	case opThin:
+		return Thin{Replace: replace, LastTombstone: o.seq, Needs: o.needs}, nil
 	case opExpire:
 		return Expire{Job: o.job, Blocks: o.ids}, nil
 	case opForget:

@@ -10,23 +10,27 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 )
 
+// ErrChanged is ErrRefused for a thinning whose rollups may be wrong, because other traces have been removed.
+var ErrChanged = fmt.Errorf("%w: other traces were removed meanwhile", ErrRefused)
+
 // Thin replaces blocks with the traces that retention rules keep of them, and with the rollups of the other
-// traces. Those rollups were computed from the whole manifest Before. The operation is therefore refused if
-// traces have been deleted or thinned since.
+// traces. Those rollups also depend on other blocks, so it is refused with ErrChanged if these have changed.
 type Thin struct {
 	Replace
-	Before *State
-	// Independent says that the rollups depend on the inputs alone: no span link is near them, and each removed
-	// trace is removed whole. Other thinnings may then have been committed since.
-	Independent bool
+	// LastTombstone is that of the manifest from which the rollups were computed.
+	LastTombstone uint64
+	// Needs are other blocks that must be live.
+	Needs []ulid.ULID
+	// OnlyAfter, if not nil, is a manifest after which no other thinning may have been committed.
+	OnlyAfter *State
 }
 
 // Apply implements Op.
 func (t Thin) Apply(s *State) (*State, error) {
 	if !t.done(s) {
-		isNew := func(e *Entry) bool { return e.RollupsOnly() && t.Before.Block(e.ID) == nil }
-		if s.LastTombstone != t.Before.LastTombstone || !t.Independent && slices.ContainsFunc(s.Blocks, isNew) {
-			return nil, fmt.Errorf("thinning %s: %w: other traces were removed meanwhile", t.Job, ErrRefused)
+		isNew := func(e *Entry) bool { return e.RollupsOnly() && t.OnlyAfter.Block(e.ID) == nil }
+		if s.LastTombstone != t.LastTombstone || !s.HasAll(t.Needs) || t.OnlyAfter != nil && slices.ContainsFunc(s.Blocks, isNew) {
+			return nil, fmt.Errorf("thinning %s: %w", t.Job, ErrChanged)
 		}
 	}
 	return t.Replace.Apply(s)

@@ -23,7 +23,7 @@ func TestThinningIsStored(t *testing.T) {
 func TestThinIsRefusedAfterOtherRemovals(t *testing.T) {
 	input, rollups := &Entry{ID: ulid.ULID{1}, Normal: Part{Rows: 1, Traces: 1}}, &Entry{ID: ulid.ULID{2}, Normal: Part{MaxEnd: 1}}
 	before := &State{Blocks: []*Entry{input}}
-	op := Thin{Replace: Replace{Job: ulid.ULID{9}, Inputs: []ulid.ULID{input.ID}, Outputs: []*Entry{{ID: ulid.ULID{3}, Normal: Part{MaxEnd: 1}}}, Why: Merged}, Before: before}
+	op := Thin{Replace: Replace{Job: ulid.ULID{9}, Inputs: []ulid.ULID{input.ID}, Outputs: []*Entry{{ID: ulid.ULID{3}, Normal: Part{MaxEnd: 1}}}, Why: Merged}, OnlyAfter: before}
 	for _, s := range []*State{{Blocks: before.Blocks, LastTombstone: 1}, {Blocks: []*Entry{input, rollups}}} {
 		if _, err := op.Apply(s); !errors.Is(err, ErrRefused) {
 			t.Errorf("%+v: %v", s, err)
@@ -35,6 +35,31 @@ func TestThinIsRefusedAfterOtherRemovals(t *testing.T) {
 	}
 	if again, err := op.Apply(after); again != after || err != nil {
 		t.Errorf("the second time: %v, %v", again, err)
+	}
+}
+
+func TestThinNeedsOnlyLinkedBlocks(t *testing.T) {
+	input, linked, rollups := &Entry{ID: ulid.ULID{1}}, &Entry{ID: ulid.ULID{2}}, &Entry{ID: ulid.ULID{4}, Normal: Part{MaxEnd: 1}}
+	sent := Thin{Replace: Replace{Job: ulid.ULID{9}, Inputs: []ulid.ULID{input.ID}, Outputs: []*Entry{{ID: ulid.ULID{3}}}, Why: Merged}, LastTombstone: 5, Needs: []ulid.ULID{linked.ID}}
+	request, ok := encodeChanges([]*change{{ops: []Op{sent}}})
+	received, err := decodeChanges(request)
+	if !ok || err != nil {
+		t.Fatal("it cannot be forwarded:", err)
+	}
+	for _, op := range []Op{sent, received[0].ops[0]} {
+		for s, want := range map[*State]error{
+			{Blocks: []*Entry{input, linked, rollups}, LastTombstone: 5}: nil,
+			{Blocks: []*Entry{input, rollups}, LastTombstone: 5}:         ErrChanged,
+			{Blocks: []*Entry{input, linked}, LastTombstone: 6}:          ErrChanged,
+		} {
+			if _, err := op.Apply(s); !errors.Is(err, want) {
+				t.Errorf("%d blocks, tombstone %d: %v, want %v", len(s.Blocks), s.LastTombstone, err, want)
+			}
+		}
+	}
+	sent.OnlyAfter = new(State)
+	if _, ok := encodeChanges([]*change{{ops: []Op{sent}}}); ok {
+		t.Error("a thinning that depends on the whole manifest is forwarded")
 	}
 }
 

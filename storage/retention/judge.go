@@ -19,9 +19,21 @@ import (
 type Judge interface {
 	// Select decides what becomes of each trace of some blocks.
 	Select(ctx context.Context, s *manifest.State, j Job) (*Selection, error)
-	// LostEdges returns the edges of the service graph that one manifest has and another lacks, in the view
-	// rollups.Finest. The two differ by the outcome of the last call of Select.
-	LostEdges(ctx context.Context, before, after *manifest.State) (rollups.Packed, error)
+	// LostEdges returns the edges of the service graph that one manifest has and another lacks. The two differ by
+	// the outcome of the last call of Select.
+	LostEdges(ctx context.Context, before, after *manifest.State) (Loss, error)
+	// Rebase returns what the same outcome loses of a later manifest. Call it if that manifest lacks some of
+	// Loss.Needs, but has all inputs and no new tombstone.
+	Rebase(ctx context.Context, now *manifest.State) (Loss, error)
+}
+
+// Loss is what the service graph loses by a thinning.
+type Loss struct {
+	Edges rollups.Packed // in the view rollups.Finest
+	// Needs are the blocks with the other ends of span links. Edges is right as long as they are live.
+	Needs []ulid.ULID
+	// Exclusive says that any other thinning may change Edges.
+	Exclusive bool
 }
 
 // UnreadableError is how a Judge reports a block that it cannot read.
@@ -86,12 +98,14 @@ type Job struct {
 	Policy *Policy
 	Now    time.Time
 	// Blocks are due, and have the same HourOf. Select adds blocks that are not younger if they have parts
-	// of the traces that end.
+	// of the traces that end. It may leave all but the first block to a later job.
 	Blocks []*manifest.Entry
 	// Alone forbids Select to add blocks, because other compactors are thinning them.
 	Alone bool
-	// HasLinks caches, from one job to the next, which blocks have span links. It may be nil.
-	HasLinks map[ulid.ULID]bool
+	// LinkBytes limits the memory for the span links that lead into and out of the blocks.
+	LinkBytes int64
+	// Links caches, from one job to the next, the number of span links in each block. It may be nil.
+	Links map[ulid.ULID]int
 }
 
 // Selection is what a thinning must do.
@@ -103,8 +117,6 @@ type Selection struct {
 	Unchanged manifest.Judge
 	// Removed has counted the operations of the spans that are in no output, apart from deleted ones.
 	Removed *rollups.Builder
-	// Independent is true if no thinning of other blocks can change the result. See manifest.Thin.
-	Independent bool
 }
 
 // Output is a set of traces that have the same age and weight.

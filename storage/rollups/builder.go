@@ -92,12 +92,6 @@ func (b *Builder) AddOperations(ctx context.Context, part int, batch storage.Bat
 	return CountOperations(derived.NewContext(ctx, b.rules), batch, rows, nil, b.table(part, Operations))
 }
 
-// AddEdges adds edges that were counted in the view Finest. Their numbers may be negative.
-func (b *Builder) AddEdges(part int, edges Packed) {
-	s := &b.counts[part][Edges]
-	s.packed = append(s.packed, edges)
-}
-
 // Built is the result of a Builder. It depends only on the batches and the rules.
 type Built struct {
 	Info
