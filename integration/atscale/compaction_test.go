@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -28,12 +28,18 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// spansPerCompactor gives the recommended number of compactors for a tenant with retention rules.
-const spansPerCompactor = 1e6 / 32
+// compactors returns the recommended number of compactors for a tenant with retention rules.
+func (s *setup) compactors() int {
+	perMillion := 32.0
+	if s.links {
+		perMillion += 12
+	}
+	return int(s.spansPerSecond/1e6*perMillion) + 2
+}
 
 // keptLonger is how much longer than the others the rules keep errors and a sample. It is short, so that these
-// blocks expire during a full run.
-const keptLonger = 5 * time.Hour
+// blocks expire during a full run. But it exceeds the bounds of thinning, whose lag would otherwise end in expiry.
+const keptLonger = 7 * time.Hour
 
 // compaction is the real compactors of a world, with a workModel.
 type compaction struct {
@@ -42,8 +48,8 @@ type compaction struct {
 	cfg        compactor.Config
 	compactors []*process
 	began      time.Time
-	// worst has the largest lag that was seen of each duty.
-	worst map[string]time.Duration
+	// lags has the lag of each duty, for each time that watch has looked.
+	lags []map[string]time.Duration
 	// indexed and compare have the hours for which the trace index and the duplicate index were once complete.
 	indexed, compare map[duplicates.Hour]bool
 }
@@ -65,24 +71,27 @@ func asMerged(spansPerSecond float64) func(*manifest.Entry, time.Duration) []*ma
 
 // startCompactors starts compactors with rules that end at the age of the oldest blocks. assign maps the name of
 // some work to the name by which the ring assigns it.
-func (w *world) startCompactors(n int, assign func(work string) string) *compaction {
-	c := &compaction{world: w, cfg: compactor.DefaultConfig(), began: time.Now(), worst: map[string]time.Duration{}, indexed: map[duplicates.Hour]bool{}, compare: map[duplicates.Hour]bool{}}
-	c.model = &workModel{w: w, free: c.began, busy: map[string]time.Duration{}, merged: map[ulid.ULID]bool{}}
-	c.cfg.Retention, c.cfg.RetentionRulesDelay = time.Duration(w.days*24)*time.Hour, 0
-	c.cfg.Interval = lasting(time.Minute, 3*time.Minute) // most of the CPU time of a run goes into planning
+func (w *world) startCompactors(assign func(work string) string) *compaction {
+	c := &compaction{world: w, cfg: compactor.DefaultConfig(), began: time.Now(), indexed: map[duplicates.Hour]bool{}, compare: map[duplicates.Hour]bool{}}
+	c.model = &workModel{w: w, free: c.began, deletedEvery: 100, busy: map[string]time.Duration{}, merged: map[ulid.ULID]bool{}}
+	c.cfg.Retention, c.cfg.RetentionRulesDelay = time.Duration(math.Round(w.days*24))*time.Hour, 0
+	c.cfg.Interval = max(time.Minute, time.Duration(w.compactors())*time.Second/2) // fewer idle passes than by default, to save CPU time
+	c.cfg.RetentionBytes = 1 << 60                                                 // it is checked, but never reached
 	c.cfg.RetentionRulesFile = filepath.Join(w.t.TempDir(), "rules.yaml")
 	rules := fmt.Sprintf("rules:\n- {query: '{ status = error }', retention: %v}\n- {query: '{}', share: 5%%, retention: %[1]v}\n", c.cfg.Retention+keptLonger)
 	if err := os.WriteFile(c.cfg.RetentionRulesFile, []byte(rules), 0o600); err != nil {
 		w.t.Fatal(err)
 	}
 	c.seedTraceIndex()
-	for i := range n {
+	for i := range w.compactors() {
 		c.compactors = append(c.compactors, w.start(fmt.Sprint("compactor-", i), ring.Compactor))
 	}
 	for _, p := range c.compactors {
-		running := must(compactor.New(p.manifests, p.store, c.cfg, compactor.Options{
+		running := must(compactor.New(p.manifests, listedBlocks{p.store, w}, c.cfg, compactor.Options{
 			Owns: func(work string) bool { return p.owns(assign(work)) }, AllPeersNotify: func() bool { return true },
-			Model: indexModel{c.model, p}, Judge: func(*blocklist.List, *memory.Budget, tenant.ID) retention.Judge { return c.model },
+			Model: indexModel{c.model, p}, Judge: func(*blocklist.List, *memory.Budget, tenant.ID) retention.Judge {
+				return &judgeModel{workModel: c.model}
+			},
 			Logger: slog.New(failOnError{w.t, p}),
 			Purge: &compactor.PurgeOptions{Places: new(deletion.Places), QueryTimeout: 30 * time.Second, Unreachable: func(tenant.ID) []string { return nil },
 				Ask: func(context.Context, deletion.Step, tenant.ID, []*deletion.Record) []string { return nil }}}))
@@ -146,14 +155,20 @@ const (
 	thinning       = "thinning, after a rule has ended"
 	splitThinning  = "thinning of split traces, after a rule has ended"
 	expiry         = "expiry"
+
+	growing = " (growing)"
 )
 
-// watch lets time pass, and records the lags every ten minutes.
+const watchEvery = 10 * time.Minute
+
+// watch lets time pass, and records the lags.
 func (c *compaction) watch(d time.Duration) {
 	for end := time.Now().Add(d); time.Now().Before(end); {
-		c.run(10 * time.Minute)
+		c.run(watchEvery)
 		now, s, store := time.Now(), c.manifest(), c.server.instantClient()
-		lag := func(duty string, since time.Time) { c.worst[duty] = max(c.worst[duty], now.Sub(since)) }
+		lags := map[string]time.Duration{}
+		c.lags = append(c.lags, lags)
+		lag := func(duty string, since time.Time) { lags[duty] = max(lags[duty], now.Sub(since)) }
 		x := must(segments.Read(c.ctx, store, big, c.model.index.Load()))
 		c.model.index.Store(x)
 		unmerged := map[duplicates.Hour][]*manifest.Entry{}
@@ -185,9 +200,6 @@ func (c *compaction) watch(d time.Duration) {
 				lag(traceIndex, h.End())
 			}
 		}
-		if now.Minute()%30 == 0 {
-			c.t.Logf("after %v: %d blocks, lags so far %v", now.Sub(c.began), len(s.Blocks), c.worst)
-		}
 		byHour := duplicates.ByHour(s.Blocks)
 		for h, blocks := range byHour {
 			if c.compare[h] || h.End().After(now) {
@@ -198,6 +210,15 @@ func (c *compaction) watch(d time.Duration) {
 			if h.End().After(c.began) {
 				lag(duplicateIndex, h.End())
 			}
+		}
+		if perHour := int(time.Hour / watchEvery); len(c.lags)%perHour == 0 {
+			var minutes []int
+			for _, duty := range []string{youngMerges, hourlyMerges, traceIndex, duplicateIndex, thinning, splitThinning, expiry} {
+				longest, _ := lagOf(duty, c.lags[len(c.lags)-perHour:])
+				minutes = append(minutes, int(longest.Minutes()))
+			}
+			c.t.Logf("hour %d: %d blocks, longest lags in minutes %v; so far %d thinnings, %d recounts, %.0f CPU-s",
+				len(c.lags)/perHour, len(s.Blocks), minutes, c.model.thinnings.Load(), c.model.recounts.Load(), cpuTime().Seconds())
 		}
 	}
 }
@@ -214,13 +235,38 @@ func (c *compaction) deleteTraces() ulid.ULID {
 	return id
 }
 
-// behind reports the figures of a run, and returns the duties whose lag has exceeded its bound.
+func lagOf(duty string, samples []map[string]time.Duration) (longest, mean time.Duration) {
+	for _, lags := range samples {
+		longest, mean = max(longest, lags[duty]), mean+lags[duty]/time.Duration(len(samples))
+	}
+	return longest, mean
+}
+
+const (
+	// settlingTime is the shortest run whose first third is enough for the lags to reach their usual size.
+	settlingTime = 12 * time.Hour
+	// lagNoise is how much the mean lag of some hours varies because the ring assigns jobs at random. A duty that
+	// gets 8 % less done than arrives exceeds it within a third of settlingTime.
+	lagNoise = 20 * time.Minute
+)
+
+// behind reports the figures of a run, and returns the duties that do not keep up. Their lag has exceeded its bound,
+// or has grown from the second third of the run to the last.
 func (c *compaction) behind(bounds map[string]time.Duration) (late []string) {
+	third := len(c.lags) / 3
 	for _, duty := range slices.Sorted(maps.Keys(bounds)) {
-		if c.report("lag: "+duty, "%.0f min", c.worst[duty].Minutes()); c.worst[duty] > lasting(bounds[duty]/2, bounds[duty]) {
+		longest, _ := lagOf(duty, c.lags)
+		_, earlier := lagOf(duty, c.lags[third:2*third])
+		_, last := lagOf(duty, c.lags[2*third:])
+		c.report("lag: "+duty, "longest %.0f min; mean %.0f min in the second third, %.0f min in the last", longest.Minutes(), earlier.Minutes(), last.Minutes())
+		if longest > lasting(bounds[duty]/2, bounds[duty]) {
 			late = append(late, duty)
 		}
+		if time.Since(c.began) >= settlingTime && last > earlier+lagNoise {
+			late = append(late, duty+growing)
+		}
 	}
+	c.report("thinnings", "%d begun, %d recounts of links", c.model.thinnings.Load(), c.model.recounts.Load())
 	m := c.model
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -234,69 +280,130 @@ func (c *compaction) behind(bounds map[string]time.Duration) (late []string) {
 }
 
 // compactionSetup returns the cluster of the tests. The short one has a tenth of the spans, and just enough
-// traces for a segmented index. CLEW_ATSCALE_DAYS overrides the days that are kept.
+// traces for a segmented index.
 func compactionSetup() setup {
 	s := million()
 	if !full {
 		s = setup{spansPerSecond: 1e5, ingesters: 10, days: 2.5}
 	}
-	if days, err := strconv.ParseFloat(os.Getenv("CLEW_ATSCALE_DAYS"), 64); err == nil {
-		s.days = days
-	}
-	s.aged = asMerged(s.spansPerSecond)
+	s.aged, s.links = asMerged(s.spansPerSecond), true
 	return s
 }
+
+func byName(work string) string { return work }
 
 // compactionBounds are the lags that a full run may have. A short run may have half of them.
 var compactionBounds = map[string]time.Duration{youngMerges: 2 * time.Hour, hourlyMerges: 3 * time.Hour, traceIndex: 3 * time.Hour, duplicateIndex: 4 * time.Hour,
 	thinning: 4 * time.Hour, splitThinning: 6 * time.Hour, expiry: 30 * time.Minute}
 
-// TestCompaction runs the real compactors beside the ingesters, with retention rules and a deletion. One compactor
-// dies. Every duty must keep up.
+// checkKeepsUp fails the test unless all duties of the compactors and the commits of the ingesters keep up.
+func (c *compaction) checkKeepsUp() {
+	c.t.Helper()
+	if late := c.behind(compactionBounds); len(late) > 0 {
+		c.t.Errorf("these do not keep up: %q", late)
+	}
+	s := c.manifest()
+	c.report("manifest", "%d blocks, %d removed blocks; %d segments in the trace index", len(s.Blocks), len(s.Removed), len(c.model.index.Load().Segments))
+	c.report("adding a block", "%s", &c.ingest.commits)
+	if why := c.keepsUp(15 * time.Second); why != "" {
+		c.t.Error(why)
+	}
+	c.checkAdded()
+}
+
+// TestCompaction runs the real compactors beside the ingesters, with retention rules, span links and a deletion. One
+// compactor dies. Every duty must keep up. The full run has rules and remote write too.
 func TestCompaction(t *testing.T) {
 	if testing.Short() {
 		t.Skip("simulates many hours")
 	}
-	simulate(t, compactionSetup(), func(w *world) {
-		c := w.startCompactors(int(w.spansPerSecond/spansPerCompactor)+2, func(work string) string { return work })
+	s := compactionSetup()
+	if full {
+		s.before = ageRemoteWrite
+	}
+	simulate(t, s, func(w *world) {
+		c := w.startCompactors(byName)
 		w.startIngesters()
-		c.watch(time.Hour)
-		id := c.deleteTraces()
-		c.watch(time.Hour)
-		c.compactors[slices.IndexFunc(c.compactors, func(p *process) bool { return p.owns(string(big)) })].kill()
-		c.watch(lasting(2*time.Hour, 5*time.Hour))
-
-		if late := c.behind(compactionBounds); len(late) > 0 {
-			t.Errorf("these do not keep up: %q", late)
+		phase := func(_ string, took, _, _ time.Duration) { c.watch(took) }
+		if full {
+			d := w.startDuties(8, 20)
+			d.pass, phase = c.watch, d.check
 		}
-		r, s := must(deletion.Get(w.ctx, w.server.instantClient(), big, id)), w.manifest()
+		phase("new objectives and empty caches", time.Hour, coldRules, coldSamples)
+		id := c.deleteTraces()
+		phase("deletion", time.Hour, warmRules, warmSamples)
+		c.compactors[slices.IndexFunc(c.compactors, func(p *process) bool { return p.owns(string(big)) })].kill()
+		phase("steady", lasting(2*time.Hour, 13*time.Hour), warmRules, warmSamples)
+
+		c.checkKeepsUp()
+		r := must(deletion.Get(w.ctx, w.server.instantClient(), big, id))
 		w.report("deletion", "%d blocks rewritten, %s after %.0f min", r.Purge.Blocks, r.State, r.Finished.Sub(r.Created).Minutes())
 		if r.State != deletion.Finished || r.Purge.Blocks == 0 {
 			t.Errorf("the deletion is not finished: %+v", r.Purge)
 		}
-		w.report("manifest", "%d blocks, %d removed blocks; %d segments in the trace index", len(s.Blocks), len(s.Removed), len(c.model.index.Load().Segments))
-		w.report("adding a block", "%s", &w.ingest.commits)
-		if why := w.keepsUp(15 * time.Second); why != "" {
-			t.Error(why)
-		}
-		w.checkAdded()
 	})
 }
 
-// TestCompactionByOneOwner shows that TestCompaction can fail: with as many compactors, of which only the tenant's
-// owner works for it, nothing keeps up.
-func TestCompactionByOneOwner(t *testing.T) {
-	if !full {
+// TestDeletionFromEveryBlock deletes traces that are in all blocks. That takes days, so the test computes the time
+// from the rate. The other duties must keep up meanwhile, and the deletion must get the time that they leave.
+func TestDeletionFromEveryBlock(t *testing.T) {
+	if testing.Short() {
 		t.Skip("simulates many hours")
 	}
+	simulate(t, compactionSetup(), func(w *world) {
+		c := w.startCompactors(byName)
+		c.model.deletedEvery = 1
+		w.startIngesters()
+		blocks, id, took := len(w.manifest().Blocks), c.deleteTraces(), lasting(4*time.Hour, settlingTime)
+		c.watch(took)
+		c.checkKeepsUp()
+		done := must(deletion.Get(w.ctx, w.server.instantClient(), big, id)).Purge.Blocks
+		w.report("deletion", "%d of %d blocks rewritten in %v, so all would take %.0f hours", done, blocks, took, took.Hours()*ratio(int64(blocks), int64(done)))
+		c.model.mu.Lock()
+		defer c.model.mu.Unlock()
+		if share := ratio(int64(c.model.busy["deletion"]), int64(took)*int64(len(c.compactors))); share < 0.25 {
+			t.Errorf("the deletion gets %.0f %% of the compactors' time", 100*share)
+		}
+	})
+}
+
+// TestCompactionAtTenMillion reports the lags at ten million spans per second. It keeps only a few hours, because a
+// manifest of 14 days would take too much CPU time here. TestPlanningAtTenMillion measures what its size costs.
+func TestCompactionAtTenMillion(t *testing.T) {
+	needsFull(t)
+	for _, links := range []bool{false, true} {
+		t.Run(fmt.Sprint("links=", links), func(t *testing.T) {
+			simulate(t, setup{spansPerSecond: 10e6, ingesters: 100, days: 3.0 / 24, aged: asMerged(10e6), links: links}, func(w *world) {
+				w.days -= 1.0 / 24 // the rules end for the first hour at once
+				c := w.startCompactors(byName)
+				w.startIngesters()
+				c.watch(3 * time.Hour)
+				w.report("beyond the bounds", "%q", c.behind(compactionBounds))
+				w.report("adding a block", "%s", &w.ingest.commits)
+				if why := w.keepsUp(15 * time.Second); why != "" {
+					t.Error(why)
+				}
+				w.checkAdded()
+			})
+		})
+	}
+}
+
+// TestCompactionByOneOwner shows that TestCompaction can fail: with as many compactors, of which only the tenant's
+// owner works for it, the lags exceed their bounds and grow.
+func TestCompactionByOneOwner(t *testing.T) {
+	needsFull(t)
 	s := compactionSetup()
 	s.spansPerSecond, s.ingesters, s.days, s.aged = 2e5, 20, 1.25, asMerged(2e5)
 	simulate(t, s, func(w *world) {
-		c := w.startCompactors(int(w.spansPerSecond/spansPerCompactor)+2, func(work string) string { return strings.Split(work, "/")[0] })
+		c := w.startCompactors(func(work string) string { return strings.Split(work, "/")[0] })
 		w.startIngesters()
-		c.watch(6 * time.Hour)
-		if late := c.behind(compactionBounds); !slices.Contains(late, thinning) || !slices.Contains(late, duplicateIndex) {
-			t.Errorf("only these do not keep up: %q", late)
+		c.watch(settlingTime)
+		late := c.behind(compactionBounds)
+		for _, want := range []string{thinning, duplicateIndex, duplicateIndex + growing, hourlyMerges + growing} {
+			if !slices.Contains(late, want) {
+				t.Errorf("%q keeps up; only these do not: %q", want, late)
+			}
 		}
 	})
 }

@@ -31,6 +31,7 @@ type duties struct {
 	queriers   *queriers
 	objectives int
 	metrics    *prometheus.Registry
+	pass       func(time.Duration) // lets the time of a phase pass
 
 	// Sampled every 5 s.
 	sampleDelay durations // how long the oldest unsent sample of span metrics has been due
@@ -109,7 +110,7 @@ objectives:
 // startDuties starts a frontend whose objectives are new, and queriers whose caches are empty.
 func (w *world) startDuties(queriersCount, objectives int) *duties {
 	p := w.start("frontend", ring.Frontend)
-	d := &duties{w: w, objectives: objectives, metrics: prometheus.NewRegistry(), recorded: map[string]time.Time{},
+	d := &duties{w: w, pass: w.run, objectives: objectives, metrics: prometheus.NewRegistry(), recorded: map[string]time.Time{},
 		queriers: &queriers{p: w.start("querier", ring.Querier), count: queriersCount, cpu: make(chan struct{}, 1)}}
 	runner := duty.New(duty.Options{Store: knownTenants{p.store}, Owns: func(id tenant.ID) bool { return p.owns(string(id)) }})
 	writer := w.remoteWrite(remotewrite.DefaultConfig(), d.queriers, runner, d.metrics)
@@ -195,7 +196,7 @@ func (d *duties) check(phase string, took, ruleLimit, sampleLimit time.Duration)
 	d.ruleDelay.reset()
 	d.sampleDelay.reset()
 	missed, cpu, reads := d.metric("clew_ruler_missed_evaluations_total"), d.queriers.cpuTime.Load(), d.queriers.reads.Load()
-	w.run(took)
+	d.pass(took)
 	missed = d.metric("clew_ruler_missed_evaluations_total") - missed
 	_, budgets := d.status(time.Now())
 	w.report(phase+": delay of rules and objectives", "%s; %.0f evaluations missed; %d of %d objectives have counted their whole window", &d.ruleDelay, missed, budgets, d.objectives)

@@ -32,6 +32,7 @@ type setup struct {
 	spansPerSecond float64
 	ingesters      int
 	days           float64 // of blocks in the manifest at the start
+	links          bool    // the spans have links
 	// aged returns what retention rules have made of a block that was stored some time ago. It may be nil.
 	aged func(e *manifest.Entry, age time.Duration) []*manifest.Entry
 	// earlier reports whether a process runs a release that neither forwards manifest changes nor accepts them.
@@ -44,14 +45,16 @@ type setup struct {
 // world is one simulation. Its methods are safe for concurrent use.
 type world struct {
 	setup
-	t       *testing.T
-	ctx     context.Context
-	server  *server
-	decoded *manifest.Decoded
-	onlook  *manifest.Manifests // reads without latency
-	view    atomic.Pointer[ring.View]
-	running sync.WaitGroup
-	ingest  ingestStats
+	t        *testing.T
+	ctx      context.Context
+	server   *server
+	decoded  *manifest.Decoded
+	onlook   *manifest.Manifests // reads without latency
+	view     atomic.Pointer[ring.View]
+	owners   atomic.Pointer[owners]
+	listings durations // of all objects of the blocks
+	running  sync.WaitGroup
+	ingest   ingestStats
 
 	mu        sync.Mutex
 	processes map[string]*process
@@ -193,8 +196,31 @@ func (w *world) send(ctx context.Context, to *ring.Instance, id tenant.ID, reque
 // spawn runs a goroutine of the process. It must return when ctx ends.
 func (p *process) spawn(run func(ctx context.Context)) { p.w.running.Go(func() { run(p.ctx) }) }
 
+// owners caches the results of ring.View.First for all processes.
+type owners struct {
+	view  *ring.View
+	first sync.Map // by assignment
+}
+
+type assignment struct {
+	roles ring.Roles
+	work  string
+}
+
 // owns reports whether the ring assigns some work to this process.
-func (p *process) owns(work string) bool { return p.w.view.Load().First(p.Roles, work) == p.Name }
+func (p *process) owns(work string) bool {
+	known, view := p.w.owners.Load(), p.w.view.Load()
+	if known == nil || known.view != view {
+		known = &owners{view: view}
+		p.w.owners.Store(known)
+	}
+	name, ok := known.first.Load(assignment{p.Roles, work})
+	if !ok {
+		name = view.First(p.Roles, work)
+		known.first.Store(assignment{p.Roles, work}, name)
+	}
+	return name == p.Name
+}
 
 // detection is how long the ring takes to find that a member has died.
 const detection = 5 * time.Second
