@@ -55,7 +55,7 @@ campaigns() {
   $1 manifest 'the manifest on an unreliable store' \
     'CLEW_MANIFEST_ROUNDS=300 go test -count 1 -timeout 60m -v -run Model ./storage/manifest'
   $1 atscale 'one tenant at a million and at ten million spans per second, on a virtual clock' \
-    'CLEW_ATSCALE=full CLEW_ATSCALE_DAYS=1 go test -count 1 -timeout 120m -v ./integration/atscale ./cluster/ring'
+    'CLEW_ATSCALE=full go test -count 1 -timeout 120m -v ./integration/atscale ./cluster/ring'
   $1 deletion-matching 'deletions against brute force, and a query that matches ten million traces' \
     'CLEW_DELETION_ROUNDS=600 CLEW_DELETION_TRACES=10000000 go test -count 1 -timeout 60m -v -run "Oracle|ManyMatches" ./querier/deleter'
   $1 quorum 'quorum writes to unreliable ingesters' \

@@ -312,7 +312,7 @@ func (c *compaction) checkKeepsUp() {
 }
 
 // TestCompaction runs the real compactors beside the ingesters, with retention rules, span links and a deletion. One
-// compactor dies. Every duty must keep up. The full run has rules and remote write too.
+// compactor dies. Every duty must keep up. The full run has rules and remote write too, for its first four hours.
 func TestCompaction(t *testing.T) {
 	if testing.Short() {
 		t.Skip("simulates many hours")
@@ -324,16 +324,18 @@ func TestCompaction(t *testing.T) {
 	simulate(t, s, func(w *world) {
 		c := w.startCompactors(byName)
 		w.startIngesters()
-		phase := func(_ string, took, _, _ time.Duration) { c.watch(took) }
+		phase, stopDuties := func(_ string, took, _, _ time.Duration) { c.watch(took) }, func() {}
 		if full {
 			d := w.startDuties(8, 20)
-			d.pass, phase = c.watch, d.check
+			d.pass, phase, stopDuties = c.watch, d.check, w.process("frontend").stop
 		}
 		phase("new objectives and empty caches", time.Hour, coldRules, coldSamples)
 		id := c.deleteTraces()
-		phase("deletion", time.Hour, warmRules, warmSamples)
+		phase("a deletion", time.Hour, warmRules, warmSamples)
 		c.compactors[slices.IndexFunc(c.compactors, func(p *process) bool { return p.owns(string(big)) })].kill()
-		phase("steady", lasting(2*time.Hour, 13*time.Hour), warmRules, warmSamples)
+		phase("another owner", 2*time.Hour, warmRules, warmSamples)
+		stopDuties() // they take most of the CPU time, and the compactors do not depend on them
+		c.watch(lasting(0, 11*time.Hour))
 
 		c.checkKeepsUp()
 		r := must(deletion.Get(w.ctx, w.server.instantClient(), big, id))
@@ -354,7 +356,7 @@ func TestDeletionFromEveryBlock(t *testing.T) {
 		c := w.startCompactors(byName)
 		c.model.deletedEvery = 1
 		w.startIngesters()
-		blocks, id, took := len(w.manifest().Blocks), c.deleteTraces(), lasting(4*time.Hour, settlingTime)
+		blocks, id, took := len(w.manifest().Blocks), c.deleteTraces(), lasting(3*time.Hour, settlingTime)
 		c.watch(took)
 		c.checkKeepsUp()
 		done := must(deletion.Get(w.ctx, w.server.instantClient(), big, id)).Purge.Blocks

@@ -202,6 +202,7 @@ func (l *tenantManifest) save(ctx context.Context, next *State, old backend.Tag)
 		}
 		return &s, backend.Tag(name), errListMode
 	}
+	l.decoded.put(l.id, b, &s)
 	tag, err := l.store.Swap(ctx, l.key(rootName), b, old)
 	failpoint.Reach("swapped")
 	return &s, tag, err
