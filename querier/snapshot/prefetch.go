@@ -73,6 +73,7 @@ func (s *Snapshot) ReadBatch(ctx context.Context, p *Prefetch, n int, bytes int6
 	return p.Read(ctx, n, func() error {
 		ctx, leave := s.EnterBatch(ctx, p.batches[n])
 		defer leave()
+		defer s.batchesRead.Add(1)
 		s.Report.rows.Add(float64(p.batches[n].Rows()))
 		return read(ctx)
 	})

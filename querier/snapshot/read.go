@@ -33,8 +33,8 @@ func (s *Snapshot) ReadOne(ctx context.Context, i int32, job func(context.Contex
 	return s.Read(ctx, []int32{i}, func(ctx context.Context, _ int, src storage.Source) error { return job(ctx, src) })
 }
 
-// ReadN is Read with n jobs at a time. The jobs get half of the time that the query has left, so
-// that there is an answer even if the store hangs.
+// ReadN is Read with n jobs at a time. The jobs get only a part of the time that the query has left;
+// see stepContext.
 func (s *Snapshot) ReadN(ctx context.Context, sources []int32, n int, job Job) error {
 	if len(sources) == 0 {
 		return nil
@@ -46,7 +46,7 @@ func (s *Snapshot) ReadN(ctx context.Context, sources []int32, n int, job Job) e
 			}
 		}
 	}
-	step, cancel := memory.WithHalfTheTime(block.WithoutValueFilters(ctx, s.hidesValuesOf))
+	step, cancel := s.stepContext(block.WithoutValueFilters(ctx, s.hidesValuesOf))
 	defer cancel()
 	errs := make([]error, len(sources))
 	var next atomic.Int64

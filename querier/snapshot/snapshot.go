@@ -16,6 +16,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/clewtrace/clew/engine/plan"
@@ -100,6 +101,8 @@ type Snapshot struct {
 	limiter batchLimiter
 	held    heldBlocks
 	steps   stepLog
+
+	batchesRead atomic.Int64 // see stepContext
 
 	mu     sync.Mutex
 	opened map[int32]*Opened
