@@ -200,7 +200,11 @@ func Find(ctx context.Context, source frontend.Counter, id tenant.ID, r Request)
 		f.reportMissing("creep and silence that last for hours were not looked for: %s", reason(ctx, err))
 	}
 	if from < recent {
-		earlier, err := f.detectEarlier(ctx, timelineOf(from, r.End, (uint32(to-from)+analyzedSteps-1)/analyzedSteps), recent, r.Causes)
+		step := (uint32(to-from) + analyzedSteps - 1) / analyzedSteps
+		if fleet.size > largeFleet && to-from >= minutesPerDay { // its rollups by the minute take ten times as long
+			step = max(step, 60)
+		}
+		earlier, err := f.detectEarlier(ctx, timelineOf(from, r.End, step), recent, r.Causes)
 		if err != nil {
 			return nil, err
 		}

@@ -2,6 +2,7 @@ package findings
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -70,5 +71,30 @@ func TestStepOutOfTimeSaysWhatToDo(t *testing.T) {
 	a, err := Find(t.Context(), slowHours{w.querier}, tenant.Single, Request{Start: now.Add(-time.Hour), End: now})
 	if err != nil || len(a.Lacks) != 1 || !strings.Contains(a.Lacks[0], "frontend.query_timeout") {
 		t.Errorf("%+v, %v", a, err)
+	}
+}
+
+// minuteReads records the longest request that needs rollups by the minute.
+type minuteReads struct {
+	flows
+	longest *rollups.Minute
+}
+
+func (q minuteReads) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+	if r.Step%60 != 0 {
+		*q.longest = max(*q.longest, r.To-r.From)
+	}
+	return q.flows.Rollups(ctx, id, r)
+}
+
+func TestDayOfLargeFleetIsReadByTheHour(t *testing.T) {
+	for operations, byMinute := range map[int]bool{10: true, largeFleet + 1: false} {
+		q := minuteReads{flows{minutes: 2}, new(rollups.Minute)}
+		for i := range operations {
+			q.list = append(q.list, flow{Key: operation(fmt.Sprint("shop", i%100), fmt.Sprint("GET /", i)), at: func(int) (int, float64, float64) { return 1, 0, 10 }})
+		}
+		if _, err := Find(t.Context(), q, tenant.Single, Request{Start: now.Add(-24 * time.Hour), End: now}); err != nil || (*q.longest >= minutesPerDay) != byMinute {
+			t.Errorf("%d operations: reads %d minutes by the minute: %v", operations, *q.longest, err)
+		}
 	}
 }
