@@ -193,6 +193,9 @@ func (c *Compactor) Run(ctx context.Context) {
 			return c.indexing.do(ctx, func() error { return c.indexAllTraces(ctx) })
 		})
 	})
+	wg.Go(func() {
+		c.repeat(ctx, "updating the cross-block edge deltas", c.cfg.Interval, often, c.correctSegmented)
+	})
 	if c.opts.Purge != nil {
 		wg.Go(func() { c.repeat(ctx, "purging deleted data", purgeInterval, nextPurge, c.purgeAll) })
 	}

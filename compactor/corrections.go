@@ -57,7 +57,7 @@ func (k *correctedBlocks) worthMaking(s *manifest.State, due []ulid.ULID, waited
 }
 
 // correctAll computes edge deltas for each tenant that this compactor owns and whose set of due blocks has
-// changed.
+// changed. It leaves the tenants with a segmented trace index to correctSegmented.
 func (c *Compactor) correctAll(ctx context.Context) error {
 	began := c.now()
 	if c.opts.Correct == nil || began.Before(c.nextCorrect) {
@@ -65,7 +65,7 @@ func (c *Compactor) correctAll(ctx context.Context) error {
 	}
 	defer func() { c.nextCorrect = c.now().Add(compareRest * c.now().Sub(began)) }()
 	return eachTenant(ctx, c.dueTenants(&c.turns.correct), func(id tenant.ID) error {
-		if !c.owns(id) {
+		if !c.owns(id) || c.segmentsOf(id) != nil {
 			delete(c.corrected, id)
 			return nil
 		}
@@ -77,7 +77,7 @@ func (c *Compactor) correctAll(ctx context.Context) error {
 			return nil
 		}
 		s, err := c.readManifest(ctx, id)
-		if err != nil {
+		if err != nil || c.mayBeSegmented(id, s) {
 			return err
 		}
 		if err = c.correct(ctx, id, s, known); err != nil {
@@ -89,10 +89,8 @@ func (c *Compactor) correctAll(ctx context.Context) error {
 
 func (c *Compactor) correct(ctx context.Context, id tenant.ID, s *manifest.State, known *correctedBlocks) (err error) {
 	var due []ulid.ULID
-	x := c.segmentsOf(id)
-	possible := x == nil || x.FitsInMemory() // edge deltas need all split traces at once
 	for _, e := range s.Blocks {
-		if possible && c.cfg.CorrectionsInterval > 0 && corrections.Due(e, c.now()) {
+		if c.cfg.CorrectionsInterval > 0 && corrections.Due(e, c.now()) {
 			due = append(due, e.ID)
 		}
 	}
@@ -116,7 +114,7 @@ func (c *Compactor) correct(ctx context.Context, id tenant.ID, s *manifest.State
 		return err
 	}
 	notes, began := &storedNotes{c, id, known, map[corrections.Name]bool{}}, time.Now()
-	more, err := c.runCorrector(ctx, id, notes)
+	more, err := c.runCorrector(ctx, id, notes, correctTime)
 	if err != nil || more {
 		return err
 	}
@@ -125,13 +123,13 @@ func (c *Compactor) correct(ctx context.Context, id tenant.ID, s *manifest.State
 	return c.keepCorrections(ctx, id, known, func(n corrections.Name) bool { return notes.current[n] })
 }
 
-func (c *Compactor) runCorrector(ctx context.Context, id tenant.ID, notes corrections.Sink) (more bool, err error) {
+func (c *Compactor) runCorrector(ctx context.Context, id tenant.ID, notes corrections.Sink, most time.Duration) (more bool, err error) {
 	cache, budget, err := readingMemory()
 	if err != nil {
 		return false, err
 	}
 	defer cache.Close()
-	ctx, cancel := context.WithTimeout(derived.NewContext(ctx, c.opts.Rules(id)), correctTime)
+	ctx, cancel := context.WithTimeout(derived.NewContext(ctx, c.opts.Rules(id)), most)
 	defer cancel()
 	return c.opts.Correct(ctx, blocklist.New(c.reads, c.manifests, blocklist.Options{Cache: cache, Logger: c.log}), budget, id, notes)
 }
@@ -161,6 +159,8 @@ type storedNotes struct {
 	known   *correctedBlocks
 	current map[corrections.Name]bool
 }
+
+func (s *storedNotes) Blocks() []ulid.ULID { return nil }
 
 func (s *storedNotes) Wants(e *manifest.Entry, n corrections.Name) bool {
 	s.current[n] = true

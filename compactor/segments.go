@@ -32,6 +32,7 @@ type segmentsState struct {
 	index  *segments.Index // nil if there is none, or if it has not been read
 	absent bool            // the owner has looked for it in vain
 	purge  uint64          // see segments.Plan.Purge
+	deltas *dividedState   // only correctSegmented uses what it points to
 }
 
 func (c *Compactor) segmentsOf(id tenant.ID) *segments.Index {
@@ -179,7 +180,7 @@ func usedByLargeIndexes(id tenant.ID, s *manifest.State) func(key string) bool {
 }
 
 // purgeSegments is the part of the step Indexing for a tenant with a segmented index. The hashes of the deleted
-// traces must leave it, and the duplicate index of each hour.
+// traces must leave it and the duplicate index of each hour, and their counts must leave the edge deltas.
 func (r *round) purgeSegments(ctx context.Context) (waitingFor []string, err error) {
 	c, id := r.c, r.tenant
 	if r.segmentsPurged || !r.any(func(d *deletion.Record) bool { return d.Purge.Blocks > d.Purge.Erased || d.DeletesTenant() }) {
@@ -190,6 +191,11 @@ func (r *round) purgeSegments(ctx context.Context) (waitingFor []string, err err
 		return nil, err
 	}
 	x, err := segments.Read(ctx, c.store, id, c.segmentsOf(id))
+	if x != nil { // before the index, whose purge has the compactors compute them again
+		if err := r.purgeDeltas(ctx); err != nil {
+			return nil, err
+		}
+	}
 	switch {
 	case errors.Is(err, segments.ErrUnusable), x != nil && !segments.Possible(s.Blocks):
 		err = c.indexing.try(ctx, func() error { return c.deleteSegments(ctx, id) })

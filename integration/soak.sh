@@ -23,7 +23,7 @@ campaigns() {
   $1 fuzz 'every fuzzer for one minute' \
     'integration/fuzz.sh 60s'
   $1 oracles 'queries against brute force' \
-    'CLEW_ORACLE_ROUNDS=5000 CLEW_MINUTES_ROUNDS=1000 CLEW_TRACEQL_ROUNDS=2000 go test -count 1 -timeout 180m -v -run "Oracle|Failing" ./querier ./engine/...'
+    'CLEW_ORACLE_ROUNDS=5000 CLEW_MINUTES_ROUNDS=1000 CLEW_TRACEQL_ROUNDS=2000 CLEW_SEGMENTS_ROUNDS=100 go test -count 1 -timeout 180m -v -run "Oracle|Failing" ./querier ./engine/...'
   $1 retention 'retention rules against brute force' \
     'CLEW_RETENTION_ROUNDS=500 go test -count 1 -timeout 120m -run "RetentionOracle|ThinningsOracle|MillionsOfSplit" ./compactor'
   $1 race 'all tests under the race detector' \

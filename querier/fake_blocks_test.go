@@ -108,6 +108,7 @@ type memoryBlocks struct {
 	table       atomic.Pointer[traceindex.Table] // nil: none
 	copies      atomic.Pointer[duplicates.Table]
 	copiesStore backendtest.Memory
+	segments    segmentedIndex
 	notes       notes          // nil means that corrections are not used
 	redactions  redaction.List // what merges apply
 
@@ -162,6 +163,7 @@ func (s *memoryBlocks) create(rng *rand.Rand) (ulid.ULID, *objects) {
 
 // replace makes a new version of the manifest.
 func (s *memoryBlocks) replace(old []*manifest.Entry, metas ...*block.Meta) []*manifest.Entry {
+	defer s.manifestChanged()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	next := *s.state
@@ -245,6 +247,9 @@ func (s *memoryBlocks) buildTraceTable(t testing.TB) *backendtest.Memory {
 		t.Fatal(err)
 	}
 	s.table.Store(traceindex.New(store, nil).Of(t.Context(), tenant.Single))
+	if segmentEvery > 0 {
+		s.addSegment(tenant.Single, s.list())
+	}
 	s.updateDuplicateIndex(t)
 	return store
 }

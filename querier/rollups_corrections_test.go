@@ -26,6 +26,8 @@ import (
 // notes holds corrections in memory. Outdated corrections stay, to catch a query that uses the wrong ones.
 type notes map[corrections.Name][]byte
 
+func (n notes) Blocks() []ulid.ULID { return nil }
+
 func (n notes) Wants(_ *manifest.Entry, name corrections.Name) bool {
 	_, has := n[name]
 	return !has

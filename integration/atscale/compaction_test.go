@@ -45,6 +45,7 @@ const keptLonger = 7 * time.Hour
 type compaction struct {
 	*world
 	model      *workModel
+	deltas     *deltasModel
 	cfg        compactor.Config
 	compactors []*process
 	began      time.Time
@@ -82,17 +83,18 @@ func (w *world) startCompactors(assign func(work string) string) *compaction {
 	if err := os.WriteFile(c.cfg.RetentionRulesFile, []byte(rules), 0o600); err != nil {
 		w.t.Fatal(err)
 	}
+	c.deltas = newDeltasModel()
 	c.seedTraceIndex()
 	for i := range w.compactors() {
 		c.compactors = append(c.compactors, w.start(fmt.Sprint("compactor-", i), ring.Compactor))
 	}
 	for _, p := range c.compactors {
-		running := must(compactor.New(p.manifests, listedBlocks{p.store, w}, c.cfg, compactor.Options{
+		running := must(compactor.New(p.manifests, deltasStore{listedBlocks{p.store, w}, c.deltas}, c.cfg, compactor.Options{
 			Owns: func(work string) bool { return p.owns(assign(work)) }, AllPeersNotify: func() bool { return true },
 			Model: indexModel{c.model, p}, Judge: func(*blocklist.List, *memory.Budget, tenant.ID) retention.Judge {
 				return &judgeModel{workModel: c.model}
 			},
-			Logger: slog.New(failOnError{w.t, p}),
+			Logger: slog.New(failOnError{w.t, p}), Correct: c.correct,
 			Purge: &compactor.PurgeOptions{Places: new(deletion.Places), QueryTimeout: 30 * time.Second, Unreachable: func(tenant.ID) []string { return nil },
 				Ask: func(context.Context, deletion.Step, tenant.ID, []*deletion.Record) []string { return nil }}}))
 		p.spawn(func(ctx context.Context) {
@@ -201,6 +203,7 @@ func (c *compaction) watch(d time.Duration) {
 			}
 		}
 		byHour := duplicates.ByHour(s.Blocks)
+		c.watchDeltas(byHour, lag)
 		for h, blocks := range byHour {
 			if c.compare[h] || h.End().After(now) {
 				continue
@@ -294,7 +297,7 @@ func byName(work string) string { return work }
 
 // compactionBounds are the lags that a full run may have. A short run may have half of them.
 var compactionBounds = map[string]time.Duration{youngMerges: 2 * time.Hour, hourlyMerges: 3 * time.Hour, traceIndex: 3 * time.Hour, duplicateIndex: 4 * time.Hour,
-	thinning: 4 * time.Hour, splitThinning: 6 * time.Hour, expiry: 30 * time.Minute}
+	thinning: 4 * time.Hour, splitThinning: 6 * time.Hour, expiry: 30 * time.Minute, edgeDeltas: 4 * time.Hour}
 
 // checkKeepsUp fails the test unless all duties of the compactors and the commits of the ingesters keep up.
 func (c *compaction) checkKeepsUp() {

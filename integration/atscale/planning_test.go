@@ -2,16 +2,26 @@ package atscale
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/oklog/ulid/v2"
+
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/split"
+	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/crossblock/segments"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 type noIngesters struct{}
@@ -50,13 +60,67 @@ func measure(times int, call func()) cost {
 	return cost{cpu / time.Duration(times), (after.TotalAlloc - before.TotalAlloc) / uint64(times)}
 }
 
-// planningCost returns the cost of finding the sources of an hour in the last day, as the frontend and a querier do.
-func planningCost(t *testing.T, s setup) (plan cost) {
+// indexFewTraces gives the blocks a segmented trace index in which each shares one trace with the next.
+func (w *world) indexFewTraces() {
+	s, number := new(manifest.State), map[ulid.ULID]uint64{}
+	for n, e := range w.manifest().Blocks {
+		few := &manifest.Entry{ID: e.ID, Level: e.Level}
+		few.Normal.Traces, number[e.ID], s.Blocks = 2, uint64(n), append(s.Blocks, few)
+	}
+	idsOf := func(_ context.Context, b ulid.ULID) (ids [2][]trace.ID, err error) {
+		ids[0] = make([]trace.ID, 2)
+		binary.LittleEndian.PutUint64(ids[0][0][:], number[b]+1)
+		binary.LittleEndian.PutUint64(ids[0][1][:], number[b]+2)
+		return ids, nil
+	}
+	for x, before := segments.New(w.server.instantClient(), big), (*segments.Index)(nil); x != before; {
+		before, x = x, must(x.Advance(w.ctx, segments.Plan{Manifest: s, Now: time.Now()}))
+		for _, task := range must(x.Tasks(w.ctx)) {
+			if err := x.Run(w.ctx, task, idsOf); err != nil {
+				w.t.Fatal(err)
+			}
+		}
+	}
+}
+
+// wholeTracePlans are what queries on whole traces do before they read a block. They return the number of split
+// traces that they have found.
+var wholeTracePlans = map[string]func(context.Context, *view.Set, storage.TimeRange) (int, error){
+	"the service graph": func(ctx context.Context, s *view.Set, hour storage.TimeRange) (traces int, err error) {
+		s.InRange(hour)
+		err = s.Split.EachShare(ctx, hour, nil, func(share *split.Share) error {
+			s.AddAround(share.Sources, rollups.LinkBefore, rollups.ClaimAfter)
+			must(s.AllParts(ctx))
+			for _, o := range must(s.Owners(ctx, hour, share)).Of {
+				traces += o.Len()
+			}
+			return nil
+		})
+		return traces, err
+	},
+	"a structural query": func(ctx context.Context, s *view.Set, hour storage.TimeRange) (traces int, err error) {
+		sources := s.InRange(hour)
+		err = s.Split.Find(ctx, sources)
+		for _, i := range sources {
+			if s.Split.Digest(i) != (cache.Digest{}) {
+				traces++
+			}
+		}
+		return traces + 1, err
+	},
+}
+
+// planningCost returns the costs of finding the sources of an hour in the last day, as the frontend and a querier
+// do, by the kind of query.
+func planningCost(t *testing.T, s setup) map[string]cost {
 	t.Helper()
+	plans := map[string]cost{}
 	simulate(t, s, func(w *world) {
 		label := fmt.Sprintf("%.0f days at %.0f spans/s: ", s.days, s.spansPerSecond)
+		w.indexFewTraces()
 		p := w.newProcess("querier", ring.Querier, nil)
-		env := &snapshot.Env{Recent: noIngesters{}, Blocks: p.blocks, Report: snapshot.NewReporter(nil, nil), Concurrency: readsAtOnce}
+		env := &snapshot.Env{Recent: noIngesters{}, Blocks: p.blocks, Report: snapshot.NewReporter(nil, nil), Concurrency: readsAtOnce,
+			Cache: cache.New(256<<20, nil), MaxReadBytes: 16 << 30, MaxMemoryBytes: 512 << 20}
 		now := time.Now()
 		hour := storage.TimeRange{Start: uint64(now.Add(-150 * time.Minute).UnixNano()), End: uint64(now.Add(-90 * time.Minute).UnixNano())}
 		want := 2 * len(w.fullBlocks(2, now.Add(-time.Hour), now))
@@ -80,9 +144,31 @@ func planningCost(t *testing.T, s setup) (plan cost) {
 		must(p.blocks.View(w.ctx, big, 0))
 
 		w.server.resetTraffic()
-		plan = measure(200, query)
-		if w.report(label+"planning an hour", "%d sources; %s", want, plan); w.server.traffic("root").Reads+w.server.traffic("chunk").Reads > 0 {
+		plans["a search"] = measure(200, query)
+		if w.report(label+"planning an hour", "%d sources; %s", want, plans["a search"]); w.server.traffic("root").Reads+w.server.traffic("chunk").Reads > 0 {
 			t.Error("planning reads from the store")
+		}
+
+		for name, plan := range wholeTracePlans {
+			for _, id := range []tenant.ID{big, big + "|other"} {
+				sources := 0
+				query := func() {
+					c := must(view.Run(w.ctx, env, snapshot.Request{Tenant: id}, func(ctx context.Context, s *view.Set) error {
+						traces, err := plan(ctx, s, hour)
+						if sources = len(s.Sources); traces != want+1 || sources > 3*want {
+							t.Fatalf("%s of %s has %d split traces in %d sources, and two hours have %d blocks", name, id, traces, sources, want)
+						}
+						return err
+					}))
+					if !c.Complete() {
+						t.Fatalf("%s of %s lacks %v", name, id, c.Failed)
+					}
+				}
+				query() // it reads the index
+				what := name + " of " + strings.ReplaceAll(string(id), "|", " and ")
+				plans[what] = measure(20, query)
+				w.report(label+"planning an hour of "+what, "%d sources; %s", sources, plans[what])
+			}
 		}
 
 		e := manifest.NewEntry(w.meta(0, 1e6, now, now, 0, 1), now)
@@ -95,7 +181,7 @@ func planningCost(t *testing.T, s setup) (plan cost) {
 			t.Error("a new version with one more block needs chunks")
 		}
 	})
-	return plan
+	return plans
 }
 
 func TestPlanningDoesNotGrowWithDays(t *testing.T) {
@@ -105,9 +191,11 @@ func TestPlanningDoesNotGrowWithDays(t *testing.T) {
 	}
 	day := planningCost(t, setup{spansPerSecond: rate, days: 1})
 	for _, d := range days {
-		// CPU time is too noisy for the short test. TestOverlappingSkipsOtherBlocks counts the entries instead.
-		if c := planningCost(t, setup{spansPerSecond: rate, days: d}); c.bytes > day.bytes*5/4 || full && c.cpu > 3*day.cpu {
-			t.Errorf("planning takes %s with %.0f days, and %s with one", c, d, day)
+		for what, c := range planningCost(t, setup{spansPerSecond: rate, days: d}) {
+			// CPU time is too noisy for the short test. TestOverlappingSkipsOtherBlocks counts the entries instead.
+			if one := day[what]; c.bytes > one.bytes*5/4 || full && c.cpu > 3*one.cpu {
+				t.Errorf("planning %s takes %s with %.0f days, and %s with one", what, c, d, one)
+			}
 		}
 	}
 }

@@ -43,7 +43,7 @@ func (f *Finder) ReadIndex(ctx context.Context) {
 	for _, m := range f.s.Manifests {
 		f.tables = append(f.tables, from.DuplicateIndex(ctx, m.Tenant, m.Blocks))
 	}
-	if len(f.tables) == 1 && segments.Possible(f.s.Entries) {
+	if len(f.tables) == 1 && segments.Possible(f.s.Entries()) {
 		f.readHours(ctx)
 	}
 }

@@ -34,7 +34,7 @@ func Metrics(ctx context.Context, s *view.Set, m *metrics.Aggregator, progress b
 	}
 	overall := plan.Build(m.Needs(), nil, s.Rules)
 	if overall.RootsAsSpans && len(sources) > 0 {
-		if hold, err := rootsHold(ctx, s, m.Within()); err != nil {
+		if hold, err := rootsHold(ctx, s, sources, m.Within()); err != nil {
 			return err
 		} else if hold {
 			m = m.TrustingRoots()

@@ -22,12 +22,15 @@ const rootsStep = "find roots of traces of several sources"
 var cachedRootsHold = cache.Kind[bool]{Name: "roots_hold", Size: func(bool) int64 { return 0 }}
 
 // rootsHold reports whether every root in a time range is still a root after split traces are
-// joined. See metrics.Aggregator.TrustingRoots.
-func rootsHold(ctx context.Context, s *view.Set, within storage.TimeRange) (bool, error) {
+// joined. sources are those of the range. See metrics.Aggregator.TrustingRoots.
+func rootsHold(ctx context.Context, s *view.Set, sources []int32, within storage.TimeRange) (bool, error) {
+	if err := s.Split.Find(ctx, sources); err != nil {
+		return false, err
+	}
 	if _, err := s.AllParts(ctx); err != nil {
 		return false, err
 	}
-	all, err := s.Owners(ctx, within)
+	all, err := s.Owners(ctx, within, nil)
 	if err != nil {
 		return false, err
 	}
@@ -92,7 +95,7 @@ type rootFinder struct {
 // find sets the roots of the split traces in some sources. It is Job.BeforeRound.
 func (f *rootFinder) find(ctx context.Context, sources []int32) error {
 	s := f.set
-	if err := s.Split.FindAll(ctx); err != nil {
+	if err := s.Split.Find(ctx, s.InPass()); err != nil {
 		return err
 	}
 	sources = slices.DeleteFunc(s.Working(sources), func(i int32) bool { return s.Split.Digest(i) == cache.Digest{} })

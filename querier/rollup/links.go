@@ -40,12 +40,20 @@ func (q *query) linksKey(v view.View) cache.Key {
 	return q.key(&q.fine, v.WithShard(cache.With(cache.DigestOf(v.Part.Key), q.set.PartDigest(v.Part))))
 }
 
+// corrects reports whether the corrections of a part are added now, by this shard.
+func (q *query) corrects(p *snapshot.Part) bool {
+	if q.share != nil {
+		return q.share.Has(p.Source)
+	}
+	return q.set.Owns(p.Source)
+}
+
 // addLinks adds the calls that only links show.
 func (q *query) addLinks(ctx context.Context) error {
 	var list []*linking
 	var reach *partsByTime
 	for _, p := range q.parts {
-		if !q.set.HasSpansIn(p, q.within) || !q.set.Owns(p.Source) {
+		if !q.set.HasSpansIn(p, q.within) || !q.corrects(p) {
 			continue
 		}
 		v := q.set.ViewOf(p)
@@ -99,7 +107,7 @@ func (q *query) followLinks(ctx context.Context, round []*linking) error {
 	for _, l := range round {
 		l.links = nil // its memory is released with the round
 	}
-	isSplit := func(id *trace.ID) bool { return q.set.Split.Has(traceindex.Hash(id)) }
+	isSplit := func(id *trace.ID) bool { return q.set.Split.MayBeSplit(traceindex.Hash(id)) }
 	all.Count(isSplit)
 	if err := q.findTargets(ctx, &all, true); err != nil {
 		return err
@@ -162,7 +170,7 @@ func (q *query) readLinks(ctx context.Context, round []*linking) error {
 	}
 	return q.set.ReadViews(ctx, views, func(ctx context.Context, k int) error {
 		l := unknown[k]
-		if err := q.each(memory.With(ctx, held), views[k], "read links", rollups.LinkFields, l.links, l.links.Gather); err != nil {
+		if err := q.each(memory.With(ctx, held), views[k], "read links", q.prefetched(rollups.LinkFields, rollups.AllLinkFields(ctx)), l.links, l.links.Gather); err != nil {
 			return err
 		}
 		if l.links.Bytes() > 0 {
@@ -170,7 +178,7 @@ func (q *query) readLinks(ctx context.Context, round []*linking) error {
 				return nil
 			}
 			l.links.Sort()
-			if err := findIn(ctx, l.links, views[k], l.part.Starts); err != nil {
+			if err := q.findIn(ctx, l.links, views[k], l.part.Starts); err != nil {
 				return err
 			}
 		}
@@ -214,17 +222,17 @@ func (q *query) findTargets(ctx context.Context, links *rollups.Links, live bool
 		return err
 	}
 	return q.set.Read(ctx, sources, func(ctx context.Context, k int, _ storage.Source) error {
-		return findIn(ctx, links, q.set.View(sources[k]), starts[sources[k]])
+		return q.findIn(ctx, links, q.set.View(sources[k]), starts[sources[k]])
 	})
 }
 
 // findIn looks for the targets of links in a source whose spans start within an extent.
-func findIn(ctx context.Context, links *rollups.Links, v view.View, starts snapshot.Extent) error {
+func (q *query) findIn(ctx context.Context, links *rollups.Links, v view.View, starts snapshot.Extent) error {
 	ordinals, err := v.Ordinals(ctx, links.Traces(starts.From, starts.To))
 	if err != nil || len(ordinals) == 0 {
 		return err
 	}
-	return v.EachExcerpt(ctx, ordinals, rollups.TargetFields, links.Find)
+	return v.EachExcerpt(ctx, ordinals, q.prefetched(rollups.TargetFields, rollups.AllLinkFields(ctx)), links.Find)
 }
 
 // partsByTime gives the sum of the digests of the parts that have spans in any extent.

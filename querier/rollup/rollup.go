@@ -23,6 +23,7 @@ import (
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
@@ -68,6 +69,9 @@ func Answer(ctx context.Context, s *view.Set, req *rollups.Request) (*rollups.An
 	}
 	if req.Subject == rollups.Edges {
 		s.OpenLiveWhole()
+		if s.ByBlock() && s.Split.Scoped(ctx) {
+			s.AgreeOn("split traces by block") // see split.Share
+		}
 	}
 	sources, err := s.WithSpansIn(ctx, req.Within(), snapshot.Encloses)
 	if err != nil {
@@ -93,6 +97,8 @@ type query struct {
 	plan   plan.Plan
 	partials
 	parts  []*snapshot.Part             // of all sources, for corrections
+	share  *split.Share                 // what is being corrected; nil: everything
+	blocks []int32                      // if not nil, only these are corrected; see Precompute
 	notes  corrections.Sink             // if not nil, it gets the corrections and nothing is added up
 	wanted func(term cache.Digest) bool // if not nil, it selects the corrections; see SumEdges
 	// estimates is true if the request needs what the rollups of removed spans lack. The traces that were
@@ -142,14 +148,20 @@ func (q *query) views(ctx context.Context, sources []int32) (out []view.View, er
 }
 
 // correct adds the corrections of the edges.
-func (q *query) correct(ctx context.Context) (err error) {
-	if q.parts, err = q.set.AllParts(ctx); err == nil {
-		err = q.addSplitEdges(ctx)
-	}
-	if err != nil {
-		return err
-	}
-	return q.addLinks(ctx)
+func (q *query) correct(ctx context.Context) error {
+	s := q.set
+	return s.Split.EachShare(ctx, q.within, q.blocks, func(share *split.Share) (err error) {
+		if q.share = share; share != nil {
+			s.AddAround(share.Sources, rollups.LinkBefore, rollups.ClaimAfter) // as rollups.LinkReach
+		}
+		if q.parts, err = s.AllParts(ctx); err == nil {
+			err = q.addSplitEdges(ctx)
+		}
+		if err != nil {
+			return err
+		}
+		return q.addLinks(ctx)
+	})
 }
 
 // add adds the points of a partial aggregate that are in the range of the request. It is safe for

@@ -1,6 +1,7 @@
 package rollup
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -29,28 +30,27 @@ func (q *query) splitCorrection(o *split.Owner) correction {
 // addSplitEdges adds the corrections for split traces.
 func (q *query) addSplitEdges(ctx context.Context) error {
 	s := q.set
-	inRange, err := s.Owners(ctx, q.within)
+	inRange, err := s.Owners(ctx, q.within, q.share)
 	if err != nil {
 		return err
 	}
-	among := inRange
-	of := func(o *split.Owner) correction { return q.splitCorrection(among.Of[o.Part]) }
-	own := slices.DeleteFunc(slices.Collect(maps.Values(inRange.Of)), func(o *split.Owner) bool { return !s.Owns(o.Part.Source) })
-	unknown, err := addCached(ctx, q, own, of)
+	own := slices.Collect(maps.Values(inRange.Of))
+	if q.share == nil {
+		own = slices.DeleteFunc(own, func(o *split.Owner) bool { return !s.Owns(o.Part.Source) })
+	}
+	unknown, err := addCached(ctx, q, own, q.splitCorrection)
 	if err != nil {
 		return err
 	}
-	// The request needs only some traces of an owner outside its range. The stored correction has
-	// all of them, and serves as well, because the others add nothing within the range.
-	if slices.ContainsFunc(unknown, func(o *split.Owner) bool { return !s.HasSpansIn(o.Part, q.within) && q.mayBeStored(o.Part) }) {
-		if among, err = s.Owners(ctx, storage.TimeRange{}); err == nil {
-			unknown, err = addCached(ctx, q, unknown, of)
-		}
-		if err != nil {
-			return err
-		}
+	whole, err := q.wholeOwners(ctx, unknown)
+	of := func(o *split.Owner) correction { return q.splitCorrection(cmp.Or(whole[o], o)) }
+	if err == nil && len(whole) > 0 {
+		unknown, err = addCached(ctx, q, unknown, of)
 	}
-	if unknown, err = addStored(ctx, q, unknown, of); err != nil {
+	if err == nil {
+		unknown, err = addStored(ctx, q, unknown, of)
+	}
+	if err != nil {
 		return err
 	}
 	var live []*split.Owner
@@ -64,6 +64,32 @@ func (q *query) addSplitEdges(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// wholeOwners returns some owners outside the range of the request with all of their traces. The request needs
+// only some of these. The stored correction has all, and serves as well, because the others add nothing within
+// the range.
+func (q *query) wholeOwners(ctx context.Context, owners []*split.Owner) (map[*split.Owner]*split.Owner, error) {
+	s := q.set
+	owners = slices.DeleteFunc(slices.Clone(owners), func(o *split.Owner) bool { return s.HasSpansIn(o.Part, q.within) || !q.mayBeStored(o.Part) })
+	if q.share != nil {
+		var err error
+		if owners, err = q.share.Complete(ctx, owners); err == nil && len(owners) > 0 {
+			q.parts, err = s.AllParts(ctx)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if len(owners) == 0 {
+		return nil, nil
+	}
+	all, err := s.Owners(ctx, storage.TimeRange{}, nil)
+	whole := map[*split.Owner]*split.Owner{}
+	for k := 0; k < len(owners) && err == nil; k++ {
+		whole[owners[k]] = all.Of[owners[k].Part]
+	}
+	return whole, err
 }
 
 // inBlocks returns the traces that are split between blocks of the manifest, without their other fragments.
@@ -103,7 +129,7 @@ func (q *query) correctOwners(ctx context.Context, owners []*split.Owner, traces
 // join counts the edges of some whole traces and those of their fragments, and applies them to sum.
 func (q *query) join(ctx context.Context, sum *splitEdges, traces []split.Trace, whole, fragments func(*rollups.Table, rollups.Packed)) error {
 	return q.set.Join(ctx, traces, view.Joining{
-		Fields: rollups.EdgeFields(ctx),
+		Fields: q.prefetched(rollups.EdgeFields(ctx), rollups.AllEdgeFields(ctx)),
 		Whole:  func(ctx context.Context, b storage.Batch) error { return sum.count(ctx, b, nil, whole) },
 		Fragments: func(ctx context.Context, b storage.Batch, traces []uint32) error {
 			ctx, leave := q.set.EnterBatch(ctx, b)

@@ -136,19 +136,36 @@ func (q *query) addCorrection(ctx context.Context, c correction, counted *rollup
 // maxComparedTraces is how many traces Precompute compares itself if there is no trace index.
 const maxComparedTraces = 4 * split.IDsPerPass
 
+// prefetched chooses the fields to request ahead. Queries read many blocks at a time, and avoid columns that they
+// may not need. The compactor of a large tenant has the memory for only one block, so it avoids round trips.
+func (q *query) prefetched(usual, all []storage.Field) []storage.Field {
+	if q.notes != nil && q.share != nil {
+		return all
+	}
+	return usual
+}
+
+// blocksFor returns the sources of the blocks whose corrections notes asks for.
+func blocksFor(s *view.Set, notes corrections.Sink) []int32 {
+	if notes.Blocks() == nil {
+		return s.InRange(storage.TimeRange{})
+	}
+	return s.AddByID(notes.Blocks())
+}
+
 // Precompute computes the corrections that notes wants, for the compactor. It returns more if there
 // was not enough time for all. If a block cannot be read, it returns an error after it has computed
 // the other corrections.
 func Precompute(ctx context.Context, s *view.Set, notes corrections.Sink) (more bool, err error) {
-	traces := 0
-	for _, i := range s.InRange(storage.TimeRange{}) {
+	blocks, traces := blocksFor(s, notes), 0
+	for _, i := range blocks {
 		traces += s.Sources[i].Bounds.Traces
 	}
-	if traces > maxComparedTraces && !s.Split.HasIndex(ctx) {
+	if notes.Blocks() != nil && !s.Split.Scoped(ctx) || traces > maxComparedTraces && !s.Split.HasIndex(ctx) {
 		return false, errors.New("the trace index is missing")
 	}
 	q := newQuery(s, &rollups.Request{Subject: rollups.Edges, To: math.MaxUint32, Step: math.MaxUint32})
-	q.notes = notes
+	q.notes, q.blocks = notes, blocks
 	for failures := -1; failures != s.Failures() && traces > 0; { // all corrections must agree on the sources
 		failures = s.Failures()
 		if err := q.correct(ctx); err != nil {
@@ -156,7 +173,7 @@ func Precompute(ctx context.Context, s *view.Set, notes corrections.Sink) (more 
 		}
 	}
 	if len(s.Completeness.Failed) == 0 {
-		if err := s.StoreDuplicates(ctx, notes); err != nil {
+		if err := s.StoreDuplicates(ctx, blocks, notes); err != nil {
 			return false, err
 		}
 	}

@@ -75,7 +75,7 @@ func (f *columnFinder) prepare(ctx context.Context, sources []int32) error {
 	if _, f.width = snapshot.RowGroupsEach(ctx, len(sources)); f.program.PerSpan() {
 		return nil
 	}
-	return f.set.Step(ctx, "compare trace IDs", "", func(ctx context.Context, _ *traceql.PlanStep) error { return f.set.Split.FindAll(ctx) })
+	return f.set.Step(ctx, "compare trace IDs", "", func(ctx context.Context, _ *traceql.PlanStep) error { return f.set.Split.Find(ctx, sources) })
 }
 
 // find implements finder.

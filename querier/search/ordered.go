@@ -36,7 +36,9 @@ func (s *traceSearch) findInOrder(ctx context.Context, out *traceql.SearchAnswer
 	if by.Limit > 0 {
 		limit = max(0, min(limit, by.Limit-int(after.Nth)))
 	}
-	s.search.thinOut = func(ctx context.Context, found [][]split.Trace) error { return s.thinOut(ctx, found, limit) }
+	s.search.thinOut = func(ctx context.Context, sources []int32, found [][]split.Trace) error {
+		return s.thinOut(ctx, sources, found, limit)
+	}
 	most := int(min(s.set.MaxMemoryBytes/orderedBytes, math.MaxInt32))
 	s.newest = &newestTraces{limit: most}
 	all, err := s.run(ctx, s.within)
@@ -73,7 +75,7 @@ func (s *traceSearch) findInOrder(ctx context.Context, out *traceql.SearchAnswer
 // thinOut reduces the matches of each source to the split traces and the first limit+1 of the others. The
 // extra trace shows whether there is a next page. Finding the split traces has a cost, so a small result
 // is left as it is.
-func (s *traceSearch) thinOut(ctx context.Context, found [][]split.Trace, limit int) error {
+func (s *traceSearch) thinOut(ctx context.Context, sources []int32, found [][]split.Trace, limit int) error {
 	all := 0
 	for _, list := range found {
 		all += len(list)
@@ -81,7 +83,7 @@ func (s *traceSearch) thinOut(ctx context.Context, found [][]split.Trace, limit 
 	if all <= max(orderedAtOnce, 2*limit) {
 		return nil
 	}
-	if err := s.set.Split.FindAll(ctx); err != nil {
+	if err := s.set.Split.Find(ctx, sources); err != nil {
 		return err
 	}
 	return s.set.Step(ctx, "order traces", "", func(ctx context.Context, _ *traceql.PlanStep) error {

@@ -35,7 +35,7 @@ type search struct {
 	filter   *snapshot.ValueFilter // nil if the query requires no value
 	// thinOut, if not nil, gets all matches of a round, by source. It may drop those that cannot be
 	// in the answer.
-	thinOut func(ctx context.Context, found [][]split.Trace) error
+	thinOut func(ctx context.Context, sources []int32, found [][]split.Trace) error
 
 	// sample, if not nil, returns those of the sources in the time range that the search reads.
 	sample func(sources []int32) []int32
@@ -203,7 +203,7 @@ func (s *search) readRound(ctx context.Context, sources []int32) ([]split.Trace,
 		}
 	}
 	if s.thinOut != nil {
-		err = s.thinOut(ctx, found)
+		err = s.thinOut(ctx, sources, found)
 	}
 	return slices.Concat(found...), err
 }

@@ -19,14 +19,24 @@ func (e *ReadLimitError) Unwrap() error { return e.RequestError }
 // BytesRead is how much the query has read of blocks so far.
 func (s *Snapshot) BytesRead() int64 { return s.usage.Bytes.Load() }
 
+func (s *Snapshot) readLimit() (most setting.Bytes, key string) {
+	if own := s.Limits.Of(s.Tenant).Query.MaxReadBytes; own > 0 {
+		return own, "limits.query.max_read_bytes"
+	}
+	return s.MaxReadBytes, "querier.max_read_bytes"
+}
+
+// MayRead returns how many more bytes the query may read, and the key of that limit.
+func (s *Snapshot) MayRead() (bytes int64, key string) {
+	most, key := s.readLimit()
+	return int64(most) - s.BytesRead(), key
+}
+
 // CheckReadLimit returns an error if reading more bytes would exceed the query's limit. The first
 // exempt bytes do not count: a search has one allowance to find traces and another to read their
 // spans, so that it can always return what it found. It is safe for concurrent use.
 func (s *Snapshot) CheckReadLimit(exempt, more int64) error {
-	most, key := s.MaxReadBytes, "querier.max_read_bytes"
-	if own := s.Limits.Of(s.Tenant).Query.MaxReadBytes; own > 0 {
-		most, key = own, "limits.query.max_read_bytes"
-	}
+	most, key := s.readLimit()
 	read := s.BytesRead() - exempt
 	if read+more <= int64(most) {
 		return nil

@@ -26,6 +26,7 @@ type share struct {
 	placed    map[ulid.ULID]uint32 // the shard of each block that Divide has placed
 	wholeLive bool                 // see OpenLiveWhole
 	firstLive bool                 // see LeaveLiveToFirst
+	basis     string               // see AgreeOn
 }
 
 // stagedBlock is a block that an ingester of this process has not added to the manifest yet. Other shards see
@@ -56,7 +57,16 @@ func (s *Snapshot) beginShare() {
 	for _, f := range s.share.task.Without {
 		reasons[plan.FailedBlock{ID: f.ID, OutOfWindow: f.OutOfWindow}] = f.Reason
 	}
-	s.AddBlocks(func(e *manifest.Entry, _ *manifest.Part, outOfWindow bool) bool {
+	var entries []*manifest.Entry
+	for _, f := range s.share.task.Without {
+		for _, m := range s.Manifests {
+			if e := m.Block(f.ID); e != nil {
+				entries = append(entries, e)
+			}
+		}
+	}
+	slices.SortFunc(entries, func(a, b *manifest.Entry) int { return a.ID.Compare(b.ID) })
+	s.addOf(entries, func(e *manifest.Entry, _ *manifest.Part, outOfWindow bool) bool {
 		_, failed := reasons[plan.FailedBlock{ID: e.ID, OutOfWindow: outOfWindow}]
 		return failed
 	})
@@ -70,7 +80,7 @@ func (s *Snapshot) beginShare() {
 
 // report returns what the answer is based on.
 func (s *Snapshot) report() (r plan.Report) {
-	r.Basis = "rules " + s.Limits.Of(s.Tenant).Derived().ID()
+	r.Basis = "rules " + s.Limits.Of(s.Tenant).Derived().ID() + s.share.basis
 	for _, m := range s.Manifests {
 		r.Basis += fmt.Sprintf(", version %d", m.Version)
 	}
@@ -81,6 +91,12 @@ func (s *Snapshot) report() (r plan.Report) {
 	}
 	return r
 }
+
+// AgreeOn records a decision that all shards must make alike. If they do not, the frontend runs them again.
+func (s *Snapshot) AgreeOn(decision string) { s.share.basis = ", " + decision }
+
+// Refreshing reports whether the shards have disagreed before, so that this one should not trust its caches.
+func (s *Snapshot) Refreshing() bool { return s.share.task.Refresh }
 
 // IsShard reports whether the query is the shard of a plan.Task, whose answer a frontend merges with others.
 func (s *Snapshot) IsShard() bool { return !s.share.task.Shard.All() }

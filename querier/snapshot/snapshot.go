@@ -81,14 +81,12 @@ type Snapshot struct {
 	Request
 	// Manifests has the pinned manifest of each tenant.
 	Manifests []Manifest
-	// Entries has the blocks of all manifests, sorted by ID.
-	Entries []*manifest.Entry
 	// Sources has the live sources first. Blocks are appended when the query needs them.
 	// Everything else refers to a source by its index in this list.
 	Sources      []Source
 	Completeness storage.Completeness
 	reader       *redact.Reader           // nil: the user sees everything
-	manifestOf   map[*manifest.Entry]int  // index in Manifests, if there are several
+	entries      []*manifest.Entry        // of several manifests; nil until Entries is called
 	added        map[*manifest.Part]int32 // index in Sources of the parts that Add has added
 	began        time.Time
 	last         bool // no other snapshot will be tried
@@ -115,8 +113,30 @@ type Manifest struct {
 	newer *manifest.State // read after an object turned out to be gone
 }
 
-// ManifestOf returns the index in Manifests of the manifest that lists a block.
-func (s *Snapshot) ManifestOf(e *manifest.Entry) int { return s.manifestOf[e] }
+// ManifestOf returns the index in Manifests of the manifest that lists a block. It is safe for concurrent use.
+func (s *Snapshot) ManifestOf(e *manifest.Entry) int {
+	for n := 1; n < len(s.Manifests); n++ {
+		if s.Manifests[n].Block(e.ID) == e {
+			return n
+		}
+	}
+	return 0
+}
+
+// Entries returns the blocks of all manifests, sorted by ID. Work on all of them grows with the retention, so
+// prefer EntriesIn.
+func (s *Snapshot) Entries() []*manifest.Entry {
+	if len(s.Manifests) == 1 {
+		return s.Manifests[0].Blocks
+	}
+	if s.entries == nil {
+		for _, m := range s.Manifests {
+			s.entries = append(s.entries, m.Blocks...)
+		}
+		slices.SortFunc(s.entries, func(a, b *manifest.Entry) int { return a.ID.Compare(b.ID) })
+	}
+	return s.entries
+}
 
 // errBlockGone reports that a block left the manifest while the query read it.
 var errBlockGone = errors.New("a block was merged or has expired")
@@ -193,18 +213,6 @@ func (s *Snapshot) pinAll(ctx context.Context) error {
 		}
 	}
 	s.Completeness.SourcesPlanned = len(s.Sources) + len(s.Completeness.Failed)
-	if len(s.Manifests) == 1 {
-		s.Entries = s.Manifests[0].Blocks
-	} else {
-		s.manifestOf = map[*manifest.Entry]int{}
-		for n, m := range s.Manifests {
-			for _, e := range m.Blocks {
-				s.manifestOf[e] = n
-			}
-			s.Entries = append(s.Entries, m.Blocks...)
-		}
-		slices.SortFunc(s.Entries, func(a, b *manifest.Entry) int { return a.ID.Compare(b.ID) })
-	}
 	return nil
 }
 

@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
+
+	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
@@ -86,6 +89,65 @@ func (s *Snapshot) InRange(within storage.TimeRange) []int32 {
 	return order
 }
 
+// AddOverlapping adds the blocks whose spans may start within an extent, and returns them in the order of their
+// IDs. Unlike InRange, it does not count them as planned.
+func (s *Snapshot) AddOverlapping(starts Extent) (sources []int32) {
+	for _, e := range s.EntriesIn(storage.TimeRange{Start: starts.From, End: max(starts.To, 1)}) {
+		for k, p := range [...]*manifest.Part{&e.Normal, &e.OutOfWindow} {
+			if p.Traces > 0 && starts.Overlaps(Extent{p.MinStart, p.MaxStart}) {
+				sources = append(sources, s.Add(e, k == 1))
+			}
+		}
+	}
+	return sources
+}
+
+// AddAround is AddOverlapping for the start times of some sources, widened by a margin on each side. It returns
+// each block once, in no particular order.
+func (s *Snapshot) AddAround(sources []int32, before, after time.Duration) (around []int32) {
+	var extents []Extent
+	for _, i := range sources {
+		starts := StartsOf(&s.Sources[i].Bounds)
+		for _, p := range s.PartsOf(i) { // a live source may have grown since its bounds were taken
+			starts = starts.With(p.Starts)
+		}
+		extents = append(extents, Extent{starts.From - min(starts.From, uint64(before)), max(starts.To, starts.To+uint64(after))})
+	}
+	slices.SortFunc(extents, func(a, b Extent) int { return cmp.Compare(a.From, b.From) })
+	for len(extents) > 0 {
+		joined := extents[0]
+		for ; len(extents) > 0 && extents[0].Overlaps(joined); extents = extents[1:] {
+			joined = joined.With(extents[0])
+		}
+		around = append(around, s.AddOverlapping(joined)...)
+	}
+	slices.Sort(around)
+	return slices.Compact(around)
+}
+
+// AddByID adds the parts with normal traces of those of some blocks that a manifest lists, and returns them.
+func (s *Snapshot) AddByID(blocks []ulid.ULID) (sources []int32) {
+	for _, id := range blocks {
+		for _, m := range s.Manifests {
+			if e := m.Block(id); e != nil && e.Normal.Traces > 0 {
+				sources = append(sources, s.Add(e, false))
+			}
+		}
+	}
+	return sources
+}
+
+// ExtentOf returns the extent of a time range.
+func ExtentOf(t storage.TimeRange) Extent { return Extent{t.Start, t.End - 1} } // an End of 0 means no end
+
+// Live returns the sources that are not blocks of the manifest.
+func (s *Snapshot) Live() (sources []int32) {
+	for i := int32(0); int(i) < len(s.Sources) && s.Sources[i].Entry == nil; i++ { // they come first
+		sources = append(sources, i)
+	}
+	return sources
+}
+
 // All returns the indexes of all sources that were added so far.
 func (s *Snapshot) All() []int32 {
 	all := make([]int32, len(s.Sources))
@@ -109,7 +171,7 @@ func (s *Snapshot) sortNewestFirst(order []int32) {
 // AddBlocks adds the parts of blocks for which wanted is true, unless they are sources already.
 // If wanted is nil it adds all. It looks at every block of the tenant: prefer InRange and Add.
 func (s *Snapshot) AddBlocks(wanted func(e *manifest.Entry, p *manifest.Part, outOfWindow bool) bool) {
-	s.addOf(s.Entries, wanted)
+	s.addOf(s.Entries(), wanted)
 }
 
 func (s *Snapshot) addOf(entries []*manifest.Entry, wanted func(e *manifest.Entry, p *manifest.Part, outOfWindow bool) bool) {

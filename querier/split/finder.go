@@ -11,9 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/cache"
-	"github.com/clewtrace/clew/storage/crossblock/segments"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
-	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -22,6 +20,8 @@ import (
 // A block is indexed if it is known which traces it shares with other indexed blocks, either from
 // the compactor's trace index or because a query has compared all blocks. Newer blocks and live
 // sources are unindexed.
+//
+// If a tenant has a segmented index, the Finder knows only the split traces of some sources. See scope.go.
 type Finder struct {
 	s     *snapshot.Snapshot
 	asked bool // for an index
@@ -31,11 +31,11 @@ type Finder struct {
 	mask      uint64            // the bits of a hash that the index keeps
 	sourceOf  []int32           // by the index's number of a part; -1 if it is not in the manifest
 	indexed   storage.Bitmap    // by source
-	unindexed *occurrences      // split traces that an unindexed source has; nil before FindAll
+	unindexed *occurrences      // split traces that index lacks, or has only in part; nil before Find
 
-	segments    *segments.Index   // the trace index of a very large tenant; nil if there is none
-	lacking     []*manifest.Entry // the blocks that segments does not cover
-	suspectsAll bool              // see SuspectAll
+	segmented   []segmentedIndex // by manifest; nil unless a tenant has a segmented index
+	scope       *scope           // nil unless Scoped
+	suspectsAll bool             // see SuspectAll
 
 	digestsOnce sync.Once
 	digests     map[int32]cache.Digest
@@ -53,24 +53,26 @@ type index interface {
 // NewFinder returns a Finder that has read nothing yet.
 func NewFinder(s *snapshot.Snapshot) *Finder { return &Finder{s: s} }
 
-// FindAll finds all split traces of the tenant, which Has, EachSource, Digest and Owners need.
-// It makes every block a source.
-func (f *Finder) FindAll(ctx context.Context) error {
+// Find finds the split traces that have a fragment in some sources, which Has, EachSource, Digest and Owners
+// need. If the Finder is Scoped, it may forget those of earlier calls. Otherwise it finds all split traces of
+// the tenant, and makes every block a source.
+func (f *Finder) Find(ctx context.Context, sources []int32) error {
+	if f.Scoped(ctx) {
+		return f.findScoped(ctx, sources)
+	}
 	if f.unindexed != nil {
 		return nil
 	}
 	if !f.loadIndex(ctx) {
-		loaded, err := f.loadSegments(ctx)
-		if !loaded && err == nil {
-			f.segments = nil // it lacks some of the blocks that are indexed from now on
-			err = f.compareBlocks(ctx)
-		}
-		if err != nil {
+		if err := f.compareBlocks(ctx); err != nil {
 			return err
 		}
 	}
 	return f.compareUnindexed(ctx)
 }
+
+// MayBeSplit is Has for a trace of any source, including those that Find was not asked about.
+func (f *Finder) MayBeSplit(hash uint64) bool { return f.scope != nil || f.Has(hash) }
 
 // Has reports whether a trace may be split. It looks only at the bits in mask, so that it gives
 // the same answer after more blocks were indexed. It is safe for concurrent use.
@@ -116,7 +118,7 @@ func (f *Finder) Digest(source int32) cache.Digest {
 			}
 		}
 		for _, o := range f.unindexed.list {
-			if !f.indexed.Has(int(o.list)) || !f.index.Several(o.hash) {
+			if !f.index.Several(o.hash) || !f.indexed.Has(int(o.list)) {
 				add(o.list, cache.DigestOf(o.hash&f.mask))
 			}
 		}
@@ -145,9 +147,9 @@ func (f *Finder) use(x index, mask uint64) {
 	}
 }
 
-// HasIndex reports whether FindAll can do without comparing all blocks.
+// HasIndex reports whether Find can do without comparing all blocks.
 func (f *Finder) HasIndex(ctx context.Context) bool {
-	return f.loadIndex(ctx) || f.segmentsFit()
+	return f.loadIndex(ctx) || f.segmented != nil
 }
 
 // loadIndex looks for the tenant's indexes, and reports whether one has all split traces in memory.
@@ -158,7 +160,7 @@ func (f *Finder) loadIndex(ctx context.Context) bool {
 	f.asked = true
 	ctx, cancel := memory.WithHalfTheTime(ctx)
 	defer cancel()
-	if f.readSegments(ctx); f.segments != nil {
+	if f.readSegments(ctx); f.segmented != nil {
 		return false
 	}
 	if o, ok := cachedOverlaps.Get(f.s.Cache, f.overlapKey()); ok {
@@ -180,7 +182,7 @@ type traceIndexes interface {
 // traceIndexes returns nil if the query cannot use a trace index. Several tenants may share a
 // trace, which their separate indexes do not show.
 func (f *Finder) traceIndexes() traceIndexes {
-	if from, ok := f.s.Blocks.(traceIndexes); ok && len(f.s.Manifests) == 1 && len(f.s.Entries) > 0 {
+	if from, ok := f.s.Blocks.(traceIndexes); ok && len(f.s.Manifests) == 1 && len(f.s.Entries()) > 0 {
 		return from
 	}
 	return nil
@@ -196,7 +198,7 @@ func (f *Finder) Prefetch(ctx context.Context) {
 // coversMost reports whether a trace index covers most traces. If not, it saves little.
 func (f *Finder) coversMost(t *traceindex.Table) bool {
 	in, out := uint64(0), uint64(0)
-	for _, e := range f.s.Entries {
+	for _, e := range f.s.Entries() {
 		if _, ok := t.Part(e.ID, false); ok {
 			in += e.Traces()
 		} else {
@@ -209,7 +211,7 @@ func (f *Finder) coversMost(t *traceindex.Table) bool {
 // findInTable calls yield for each indexed source that may have one of some traces, given by
 // their sorted hashes. ok is false if there is no trace index, or if it can no longer be read.
 func (f *Finder) findInTable(ctx context.Context, hashes []uint64, yield func(hash uint64, source int32)) (ok bool, err error) {
-	if f.segments != nil {
+	if f.segmented != nil {
 		return f.findInSegments(ctx, hashes, yield)
 	} else if f.table == nil {
 		return false, nil

@@ -10,8 +10,8 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 )
 
-// Focus is the traces of a few blocks, with the parts that have them. It replaces FindAll for a caller that
-// evaluates only these traces, as retention rules do. Its memory follows those blocks, however many split
+// Focus is the traces of a few blocks, with the parts that have them. It replaces Find for a caller that
+// compares snapshots by these traces, as retention rules do. Its memory follows those blocks, however many split
 // traces the tenant has. It serves several snapshots of one tenant that have no live sources, as long as all
 // blocks are added in the first. The zero value has no traces.
 type Focus struct {
@@ -25,7 +25,7 @@ type Focus struct {
 func (on *Focus) Shares(block ulid.ULID) bool { return on.sharing[block] }
 
 // Focus adds the traces of some of the snapshot's blocks to a focus. Afterwards, the Finder behaves as after
-// FindAll, but knows only the split traces of the focus.
+// Find, but knows only the split traces of the focus.
 func (f *Finder) Focus(ctx context.Context, on *Focus, more []*manifest.Entry) error {
 	s := f.s
 	if on.in == nil {
@@ -73,14 +73,7 @@ func (f *Finder) search(ctx context.Context, on *Focus, hashes []uint64, wanted 
 	if len(sources) == 0 {
 		return nil
 	}
-	filter := filterOf(hashes)
-	lists, err := f.hashesIn(ctx, sources, func(hash uint64) bool {
-		if !filter.has(hash) {
-			return false
-		}
-		_, found := slices.BinarySearch(hashes, hash)
-		return found
-	})
+	lists, err := f.searchFor(ctx, sources, hashes)
 	for k := 0; k < len(sources) && err == nil; k++ {
 		f.record(on, sources[k], lists[k]...)
 	}
@@ -127,9 +120,9 @@ func (f *Finder) widen(ctx context.Context, on *Focus, more []*manifest.Entry) e
 // askIndexes records where a trace index has the traces of some sources, given their hashes. It returns the
 // blocks for which that is complete.
 func (f *Finder) askIndexes(ctx context.Context, on *Focus, sources []int32, lists [][]uint64) (covers func(ulid.ULID) bool, err error) {
-	f.asked, f.index, f.table = false, nil, nil // an earlier focus has replaced them
+	f.asked, f.index, f.table, f.segmented = false, nil, nil, nil // an earlier focus has replaced them
 	f.loadIndex(ctx)
-	table, x := f.table, f.segments
+	table := f.table
 	record := func(hash uint64, source int32) { f.record(on, source, hash) }
 	var unknown []uint64
 	switch {
@@ -146,10 +139,12 @@ func (f *Finder) askIndexes(ctx context.Context, on *Focus, sources []int32, lis
 				}
 			}
 		}
-	case x != nil:
-		covers = x.Covers
+	case f.segmented != nil:
+		covers = f.segmented[0].index.Covers
 		for k, i := range sources {
-			if !f.askPairs(ctx, f.s.Sources[i].Entry.ID, record) {
+			if places, ok := f.sharedBy(ctx, i); ok {
+				f.eachPlace(f.s.ManifestOf(f.s.Sources[i].Entry), places, record)
+			} else {
 				unknown = append(unknown, lists[k]...)
 			}
 		}
@@ -164,18 +159,4 @@ func (f *Finder) askIndexes(ctx context.Context, on *Focus, sources []int32, lis
 		covers = func(ulid.ULID) bool { return false }
 	}
 	return covers, err
-}
-
-// askPairs calls yield for the sources of the traces that a block shares, if the segmented index knows them.
-func (f *Finder) askPairs(ctx context.Context, block ulid.ULID, yield func(hash uint64, source int32)) (known bool) {
-	if !f.segments.Covers(block) {
-		return false
-	}
-	places, err := f.segments.SharedBy(ctx, block)
-	for _, p := range places {
-		if i, ok := f.sourceAt(p); ok {
-			yield(p.Hash, i)
-		}
-	}
-	return err == nil
 }

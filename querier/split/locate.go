@@ -32,10 +32,8 @@ func (f *Finder) Locate(ctx context.Context, list []Trace) error {
 // whomToAsk returns, for each source, the indexes in list of the traces that it may have.
 func (f *Finder) whomToAsk(ctx context.Context, list []Trace) ([][]int32, error) {
 	s, hasIndex := f.s, f.loadIndex(ctx)
-	if !hasIndex && f.segments != nil {
-		if asks, ok, err := f.askSegments(ctx, list); ok || err != nil {
-			return asks, err
-		}
+	if f.scope != nil || !hasIndex && f.segmented != nil {
+		return f.askSegments(ctx, list)
 	}
 	if !hasIndex {
 		s.AddBlocks(func(e *manifest.Entry, _ *manifest.Part, outOfWindow bool) bool {

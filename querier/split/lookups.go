@@ -60,7 +60,7 @@ func (f *Finder) lookUp(ctx context.Context, unindexed []int32, c *classes) ([][
 			if list != (idList{}) && known.lists[list] {
 				return nil
 			}
-			hashes[k], err = f.appendHashes(ctx, hashes[k], ids, anyHash)
+			hashes[k], err = f.appendHashes(ctx, hashes[k], unindexed[k], ids, anyHash)
 			mu.Lock()
 			defer mu.Unlock()
 			more.lists[list] = true

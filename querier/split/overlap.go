@@ -2,6 +2,7 @@ package split
 
 import (
 	"context"
+	"sync"
 
 	"github.com/oklog/ulid/v2"
 
@@ -50,7 +51,7 @@ func (f *Finder) key(inputs cache.Digest) cache.Key {
 
 func (f *Finder) overlapKey() cache.Key {
 	var blocks cache.Digest
-	for _, e := range f.s.Entries {
+	for _, e := range f.s.Entries() {
 		blocks.Add(cache.DigestOf(e.ID))
 	}
 	return f.key(blocks)
@@ -111,4 +112,10 @@ func (f *Finder) compareBlocks(ctx context.Context) error {
 	}
 	f.use(o, allBits)
 	return nil
+}
+
+// setTraces completes an overlap, given the sorted occurrences of its split traces.
+func (o *overlap) setTraces(list []occurrence) {
+	o.traces = newOccurrences(list)
+	o.overlaps = sync.OnceValue(func() []traceindex.Overlap { return traceindex.OverlapsOf(o.traces.each) })
 }

@@ -37,6 +37,7 @@ type Owners struct {
 
 	f      *Finder
 	within storage.TimeRange
+	share  *Share // nil: all traces
 	digest func(*snapshot.Part) uint64
 	moved  map[uint64]bool // traces that an unindexed source has too
 }
@@ -47,10 +48,11 @@ type liveFragments struct {
 	inRange bool // they may have spans of the time range
 }
 
-// Owners groups the split traces with a fragment in a time range by their owners. It needs FindAll,
-// and Snapshot.Parts for all sources. digest identifies what the query sees of a part.
-func (f *Finder) Owners(ctx context.Context, within storage.TimeRange, digest func(*snapshot.Part) uint64) (*Owners, error) {
-	o := &Owners{map[*snapshot.Part]*Owner{}, f, within, digest, map[uint64]bool{}}
+// Owners groups the split traces with a fragment in a time range by their owners. It needs Find, and
+// Snapshot.Parts for all sources. If share is not nil, it takes only the traces of that. digest identifies
+// what the query sees of a part.
+func (f *Finder) Owners(ctx context.Context, within storage.TimeRange, share *Share, digest func(*snapshot.Part) uint64) (*Owners, error) {
+	o := &Owners{map[*snapshot.Part]*Owner{}, f, within, share, digest, map[uint64]bool{}}
 	var blocks []*snapshot.Part
 	addBlock := func(source int32) {
 		if source < 0 || f.s.Sources[source].Failed {
@@ -81,7 +83,9 @@ func (f *Finder) Owners(ctx context.Context, within storage.TimeRange, digest fu
 		for ; len(rest) > 0 && rest[0].hash&f.mask == hash; rest = rest[1:] {
 			addBlock(rest[0].list)
 		}
-		o.moved[hash] = true
+		if f.index.Several(hash) {
+			o.moved[hash] = true
+		}
 		if len(live[hash].parts) > 0 && f.s.ByBlock() {
 			o.addTrace(hash, blocks, liveFragments{})
 		}
@@ -103,7 +107,9 @@ func (o *Owners) add(blocks []*snapshot.Part, live liveFragments, digest uint64)
 	if len(parts) < 2 || !live.inRange && !slices.ContainsFunc(blocks, func(p *snapshot.Part) bool { return s.HasSpansIn(p, o.within) }) {
 		return nil
 	}
-	byAge := func(a, b *snapshot.Part) int { return a.Compare(b.Key) }
+	if o.share != nil && !o.share.has(blocks, live) {
+		return nil
+	}
 	first, last := slices.MinFunc(parts, byAge), slices.MaxFunc(parts, byAge)
 	last = s.PartsOf(last.Source)[0]
 	owner := o.Of[last]
@@ -121,6 +127,17 @@ func (o *Owners) add(blocks []*snapshot.Part, live liveFragments, digest uint64)
 	}
 	owner.Digest += digest * (where | 1)
 	return owner
+}
+
+func byAge(a, b *snapshot.Part) int { return a.Compare(b.Key) }
+
+// Len returns the number of the owner's traces, or a few more.
+func (o *Owner) Len() int {
+	n := len(o.others)
+	for _, list := range o.indexed {
+		n += len(list)
+	}
+	return n
 }
 
 // liveFragments returns the split traces of live sources, by hash. It uses the times of each trace

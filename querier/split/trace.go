@@ -4,6 +4,9 @@
 // different ingesters. The pause can last for days, so no time window is safe to search. The
 // compactor's trace index says which older blocks share traces. Newer blocks and live spans are
 // compared by the hashes of their trace IDs, and the results are cached.
+//
+// A tenant with a segmented index has too many split traces for memory. A query then finds only those of
+// the sources that it scans.
 package split
 
 import (

@@ -118,14 +118,23 @@ func (f *Finder) hashesIn(ctx context.Context, sources []int32, wanted func(hash
 	lists := make([][]uint64, len(sources))
 	return lists, f.s.Read(ctx, sources, func(ctx context.Context, k int, _ storage.Source) error {
 		return f.eachIDList(ctx, sources[k], func(_ idList, ids []trace.ID) (err error) {
-			lists[k], err = f.appendHashes(ctx, lists[k], ids, wanted)
+			lists[k], err = f.appendHashes(ctx, lists[k], sources[k], ids, wanted)
 			return err
 		})
 	})
 }
 
-func (f *Finder) appendHashes(ctx context.Context, out []uint64, ids []trace.ID, wanted func(hash uint64) bool) ([]uint64, error) {
-	return appendHashes(ctx, out, ids, func(id *trace.ID, hash uint64) bool { return wanted(hash) && f.s.Shard.Has(id) })
+func (f *Finder) appendHashes(ctx context.Context, out []uint64, source int32, ids []trace.ID, wanted func(hash uint64) bool) ([]uint64, error) {
+	shard := f.shardOf(source)
+	return appendHashes(ctx, out, ids, func(id *trace.ID, hash uint64) bool { return wanted(hash) && shard.Has(id) })
+}
+
+// shardOf returns the traces of a source that matter to the query.
+func (f *Finder) shardOf(source int32) storage.Shard {
+	if f.scope != nil && f.s.ByBlock() && !f.s.InManifest(source) {
+		return f.s.LiveShard()
+	}
+	return f.s.Shard
 }
 
 // idList identifies a list of trace IDs: that of a block, of a live batch, or of a range of

@@ -81,11 +81,11 @@ func (v View) storedHiddenRows(ctx context.Context) (hidden rollups.Packed, ok b
 	return hidden, ok && hidden.Valid() && memory.Of(ctx).Charge(int64(len(hidden))) == nil
 }
 
-// StoreDuplicates counts the duplicates in the blocks whose corrections notes wants. It is for the compactor,
-// and begins a new pass.
-func (s *Set) StoreDuplicates(ctx context.Context, notes corrections.Sink) error {
-	sources := s.Working(s.InRange(storage.TimeRange{}))
-	s.Begin(Spans, sources)
+// StoreDuplicates counts the duplicates in those of some blocks whose corrections notes wants. It is for the
+// compactor, and begins a new pass.
+func (s *Set) StoreDuplicates(ctx context.Context, sources []int32, notes corrections.Sink) error {
+	sources = s.Working(sources)
+	s.Begin(Spans, s.Working(s.AddAround(sources, 0, 0)))
 	for round := range slices.Chunk(sources, s.Concurrency) {
 		if s.NearlyOver(ctx) {
 			s.NameMissing("duplicates", snapshot.ErrAskAgain.Error())

@@ -100,7 +100,7 @@ func (v View) OperationsWithin(ctx context.Context, t storage.TimeRange, l Listi
 // at most lookback before the newest span. The result does not depend on how blocks were cut.
 func (s *Set) RecentOperations(ctx context.Context, lookback time.Duration, l Listing, add AddOperation) error {
 	newest := uint64(0)
-	for _, e := range s.Entries {
+	for _, e := range s.Entries() {
 		newest = max(newest, e.Normal.MaxStart)
 	}
 	for i := range s.Sources { // the live ones, unless their clocks run ahead

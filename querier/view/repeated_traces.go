@@ -30,7 +30,7 @@ func (r *repeatedTraces) in(hash uint64, source int32) bool { return r.traces[tr
 
 // prepareTraces is Prepare for a query on whole traces.
 func (s *Set) prepareTraces(ctx context.Context, sources []int32) error {
-	if err := s.Split.FindAll(ctx); err != nil {
+	if err := s.Split.Find(ctx, s.InPass()); err != nil {
 		return err
 	}
 	if !slices.ContainsFunc(sources, func(i int32) bool { return s.Split.Digest(i) != cache.Digest{} }) {

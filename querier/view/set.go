@@ -54,6 +54,7 @@ type Set struct {
 	redactions redactions
 
 	unit       Unit
+	pass       []int32 // its sources
 	duplicates *dedup.Finder
 	prepared   map[int32]prepared
 	repeated   repeatedTraces
@@ -85,9 +86,12 @@ func Run(ctx context.Context, env *snapshot.Env, req snapshot.Request, answer fu
 // Begin starts a pass over some sources, and forgets what an earlier pass has decided. A span that
 // several of these sources have counts in the earliest.
 func (s *Set) Begin(unit Unit, sources []int32) {
-	s.unit, s.duplicates = unit, dedup.NewFinder(s.Snapshot, sources, &s.redactions)
+	s.unit, s.pass, s.duplicates = unit, sources, dedup.NewFinder(s.Snapshot, sources, &s.redactions)
 	s.prepared, s.repeated, s.reliedOn = map[int32]prepared{}, repeatedTraces{}, map[int32]bool{}
 }
+
+// InPass returns the sources of the pass that this shard reads.
+func (s *Set) InPass() []int32 { return s.Owned(s.pass) }
 
 // Prepare decides which rows count in some sources of the pass. Without it, their views hide no
 // duplicates and have neither a digest nor rollups.

@@ -58,21 +58,19 @@ func (s *Set) TracesIn(ctx context.Context, sources []int32, wanted func(*trace.
 	return list, s.Split.Locate(ctx, list)
 }
 
-// AllParts returns the parts of all sources of the tenant, and finds its split traces. Owners and
-// PartDigest need that.
+// AllParts returns the parts of all sources that were added so far. Owners and PartDigest need it, after
+// Split.Find has added the sources of the split traces.
 func (s *Set) AllParts(ctx context.Context) ([]*snapshot.Part, error) {
-	if err := s.Split.FindAll(ctx); err != nil {
-		return nil, err
-	}
 	if err := s.findDeleted(ctx, s.All()); err != nil {
 		return nil, err
 	}
 	return s.Parts(ctx, s.All())
 }
 
-// Owners groups the split traces with a fragment in a time range by their owners. It needs AllParts.
-func (s *Set) Owners(ctx context.Context, within storage.TimeRange) (*split.Owners, error) {
-	return s.Split.Owners(ctx, within, s.PartDigest)
+// Owners groups the split traces with a fragment in a time range by their owners. It needs AllParts. share
+// may be nil.
+func (s *Set) Owners(ctx context.Context, within storage.TimeRange, share *split.Share) (*split.Owners, error) {
+	return s.Split.Owners(ctx, within, share, s.PartDigest)
 }
 
 // EachOwner calls do with the split traces of a few owners at a time, as steps of the query.

@@ -52,21 +52,24 @@ func (n Name) Key(id tenant.ID) string {
 	return fmt.Sprintf("%s%s.%s.%016x", Prefix(id), n.Block, n.Kind, n.Digest)
 }
 
-const (
-	// minRows is the number of spans at which reading a block takes longer than fetching its corrections.
-	minRows = 100_000
-	// minAge is the age by which a span's hour and the following hour have been compacted. Until then,
-	// each merge changes the digests of the nearby blocks.
-	minAge = 3 * time.Hour
-)
+// MinRows is the number of spans at which reading a block takes longer than fetching its corrections. Only tests
+// change it.
+var MinRows uint64 = 100_000
+
+// MinAge is the age by which a span's hour and the following hour have been compacted. Until then, each merge
+// changes the digests of the nearby blocks.
+const MinAge = 3 * time.Hour
 
 // Due reports whether a block's corrections are worth computing and fetching.
 func Due(e *manifest.Entry, now time.Time) bool {
-	return e.Normal.Rows >= minRows && e.Normal.MinStart < uint64(max(now.Add(-minAge).UnixNano(), 0))
+	return e.Normal.Rows >= MinRows && e.Normal.MinStart < uint64(max(now.Add(-MinAge).UnixNano(), 0))
 }
 
 // Sink receives corrections from the code that computes them. Its methods are not called concurrently.
 type Sink interface {
+	// Blocks returns the blocks whose corrections are wanted, or nil for all. Only a tenant with a segmented
+	// trace index may name some, and the work then does not depend on its other blocks.
+	Blocks() []ulid.ULID
 	// Wants is called for each correction that a block currently has, and reports whether to compute it.
 	Wants(e *manifest.Entry, n Name) bool
 	Put(ctx context.Context, n Name, counts []byte) error
@@ -115,12 +118,27 @@ var errCorrupt = errors.New("corrupt")
 // List returns the names of a tenant's stored corrections. It ignores other keys.
 func List(ctx context.Context, store backend.Store, id tenant.ID) (map[Name]bool, error) {
 	all := map[Name]bool{}
-	return all, store.List(ctx, Prefix(id), func(o backend.Object) error {
+	return all, Each(ctx, store, id, func(n Name, _ bool) { all[n] = true })
+}
+
+// Each calls yield for each stored correction of a tenant. empty is true if it has no counts.
+func Each(ctx context.Context, store backend.Store, id tenant.ID, yield func(n Name, empty bool)) error {
+	return each(ctx, store, id, "", yield)
+}
+
+// OfBlock returns the names of a block's stored corrections.
+func OfBlock(ctx context.Context, store backend.Store, id tenant.ID, block ulid.ULID) (names []Name, err error) {
+	err = each(ctx, store, id, block.String()+".", func(n Name, _ bool) { names = append(names, n) })
+	return names, err
+}
+
+func each(ctx context.Context, store backend.Store, id tenant.ID, prefix string, yield func(n Name, empty bool)) error {
+	return store.List(ctx, Prefix(id)+prefix, func(o backend.Object) error {
 		if part := strings.Split(strings.TrimPrefix(o.Key, Prefix(id)), "."); len(part) == 3 {
 			n := Name{Kind: Kind(part[1])}
 			n.Block, _ = ulid.ParseStrict(part[0])
 			if n.Digest, _ = strconv.ParseUint(part[2], 16, 64); n.Key(id) == o.Key {
-				all[n] = true
+				yield(n, o.Size <= headerBytes)
 			}
 		}
 		return nil

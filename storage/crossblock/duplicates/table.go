@@ -53,8 +53,11 @@ func Outdated(list []*manifest.Entry, has func(ulid.ULID) bool) bool {
 		if !has(e.ID) {
 			blocks, spans = blocks+1, spans+e.Normal.Rows
 		}
+		if blocks > maxLackingBlocks || spans > maxLackingSpans {
+			return len(list) > 1
+		}
 	}
-	return len(list) > 1 && (blocks > maxLackingBlocks || spans > maxLackingSpans)
+	return false
 }
 
 // keepOnly drops the blocks that are not in list.

@@ -2,14 +2,11 @@ package segments
 
 import (
 	"context"
-	"math"
 	"slices"
 	"sync"
 
 	"github.com/oklog/ulid/v2"
 	"golang.org/x/sync/errgroup"
-
-	"github.com/clewtrace/clew/storage/base/memory"
 )
 
 // Place says that a part of a block has a trace with some hash (traceindex.Hash). The block may have left the
@@ -79,40 +76,30 @@ func (x *Index) find(ctx context.Context, hashes []uint64) ([]entry, error) {
 	return keys, err
 }
 
-// SharedBy returns all places of the traces that a covered block shares with another one, or between its two
-// parts, ordered by hash. Its cost depends on that block, and not on the size of the index.
-func (x *Index) SharedBy(ctx context.Context, id ulid.ULID) ([]Place, error) {
+// FindBytes estimates how much Find reads for a number of hashes. It is at most the size of all keys.
+func (x *Index) FindBytes(hashes int) (n int64) {
+	for i := range x.Segments {
+		t := &x.Segments[i].Keys
+		pages := t.Pages * len(t.Sizes)
+		n += int64(float64(t.bytes()) * float64(min(hashes, pages)) / float64(pages))
+	}
+	return n
+}
+
+// SharedBy returns all places of the traces that a part of a covered block shares with another part, ordered
+// by hash. Its cost depends on that block, and not on the size of the index.
+func (x *Index) SharedBy(ctx context.Context, id ulid.ULID, outOfWindow bool) ([]Place, error) {
 	number, _ := x.numberOf(id)
-	var pairs []entry
-	for part := 2 * number; part < 2*number+2; part++ {
-		var err error
-		in := interval{pairOf(part, 0, 0).position, pairOf(part, manyParts, 0).position}
-		if pairs, err = x.collect(ctx, pairs, x.pairTables(x.segmentOf(number)), in, x.livePairs); err != nil {
-			return nil, err
-		}
+	part := 2 * number
+	if outOfWindow {
+		part++
+	}
+	in := interval{pairOf(part, 0, 0).position, pairOf(part, manyParts, 0).position}
+	pairs, err := x.collect(ctx, nil, x.pairTables(x.segmentOf(number)), in, x.livePairs)
+	if err != nil {
+		return nil, err
 	}
 	return x.placesOfPairs(ctx, pairs)
-}
-
-// maxLoadedPairs limits the memory of AllShared.
-const maxLoadedPairs = 8 << 20
-
-// FitsInMemory reports whether the split traces are few enough for AllShared.
-func (x *Index) FitsInMemory() bool {
-	return bytesOf(x.pairTables(0))/pairBytes <= uint64(memory.Fit(maxLoadedPairs))
-}
-
-// AllShared returns the places of all traces that are in several parts, ordered by hash.
-func (x *Index) AllShared(ctx context.Context) ([]Place, error) {
-	keys, err := x.collect(ctx, nil, x.pairTables(0), interval{0, math.MaxUint64}, func(page []entry) []entry {
-		page = x.livePairs(page)
-		for i, pair := range page {
-			part, _ := partsOf(pair)
-			page[i] = entry{pair.value, uint64(part)}
-		}
-		return page
-	})
-	return x.places(keys), err
 }
 
 func (x *Index) pairTables(firstSegment int) (list []*table) {

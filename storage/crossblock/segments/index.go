@@ -18,6 +18,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -61,6 +62,7 @@ type Index struct {
 	tag      backend.Tag
 	blocks   []numbered // sorted by ID; those of the running round too
 	byNumber func() map[uint32]ulid.ULID
+	contents func() string
 }
 
 // root is the part of the root object that is stored as JSON.
@@ -91,13 +93,39 @@ type numbered struct {
 }
 
 func newIndex(f folder, r root, blocks []numbered) *Index {
-	return &Index{root: r, folder: f, blocks: blocks, byNumber: sync.OnceValue(func() map[uint32]ulid.ULID {
+	x := &Index{root: r, folder: f, blocks: blocks}
+	x.byNumber = sync.OnceValue(func() map[uint32]ulid.ULID {
 		ids := make(map[uint32]ulid.ULID, len(blocks))
 		for _, b := range blocks {
 			ids[b.number] = b.id
 		}
 		return ids
-	})}
+	})
+	x.contents = sync.OnceValue(func() (text string) {
+		for i := range r.Segments {
+			text += r.Segments[i].Keys.Name + " "
+		}
+		covered := 0 // while the segments stay the same, blocks can only leave
+		for _, b := range blocks {
+			if x.covers(b.number) {
+				covered++
+			}
+		}
+		return text + strconv.Itoa(covered)
+	})
+	return x
+}
+
+// Contents is equal for two versions of the index only if Find and SharedBy give the same results. It does not
+// change with each step of a round, so it serves as a cache key.
+func (x *Index) Contents() string { return x.contents() }
+
+// Traces returns the number of traces in all segments.
+func (x *Index) Traces() (n uint64) {
+	for i := range x.Segments {
+		n += x.Segments[i].Traces
+	}
+	return n
 }
 
 // New returns an empty index. Advance stores it.

@@ -144,12 +144,10 @@ func (l *lab) check(x *Index) {
 	every := func([]Place) bool { return true }
 	got, err := x.Find(ctx, slices.Sorted(maps.Keys(all)))
 	compare("Find", got, err, 1, every)
-	got, err = x.AllShared(ctx)
-	compare("AllShared", got, err, 2, every)
 	for b := range l.ids {
-		if x.Covers(b) {
-			got, err = x.SharedBy(ctx, b)
-			compare("SharedBy", got, err, 2, func(in []Place) bool { return slices.ContainsFunc(in, func(p Place) bool { return p.Block == b }) })
+		for kind := 0; kind < 2 && x.Covers(b); kind++ {
+			got, err = x.SharedBy(ctx, b, kind == 1)
+			compare("SharedBy", got, err, 2, func(in []Place) bool { return slices.Contains(in, Place{in[0].Hash, b, kind == 1}) })
 		}
 	}
 }
@@ -272,7 +270,11 @@ func TestDamage(t *testing.T) {
 			x, err := Read(ctx, l.store, "a", nil)
 			if err == nil {
 				_, keys := x.Find(ctx, []uint64{1})
-				_, pairs := x.AllShared(ctx)
+				var pairs error
+				for b := range l.ids {
+					_, err := x.SharedBy(ctx, b, false)
+					pairs = errors.Join(pairs, err)
+				}
 				err = errors.Join(keys, pairs)
 			}
 			if err == nil {
@@ -344,7 +346,7 @@ func TestManySplitTraces(t *testing.T) {
 		t.Errorf("the root has %d bytes: %v", root.Size, err)
 	}
 	for _, e := range l.plan.Manifest.Blocks[:3] {
-		if places, err := x.SharedBy(t.Context(), e.ID); err != nil || len(places) != 2*each {
+		if places, err := x.SharedBy(t.Context(), e.ID, false); err != nil || len(places) != 2*each {
 			t.Errorf("%d places, want %d: %v", len(places), 2*each, err)
 		}
 	}

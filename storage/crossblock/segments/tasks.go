@@ -55,11 +55,7 @@ func (x *Index) lackingTasks(objects map[string]int64) (list []Task) {
 			add(r.Keys.object(0), Task{Traces: r.Traces, Sorted: r.Traces, n: n})
 		}
 	case joining:
-		stored := uint64(0)
-		for _, s := range x.Segments {
-			stored += s.Traces
-		}
-		divide(&d.Segment.Keys, d.Segment.Traces, stored)
+		divide(&d.Segment.Keys, d.Segment.Traces, x.Traces())
 	case gathering:
 		divide(&d.Segment.Pairs, bytesOf(x.pairSources())/pairBytes, 0)
 	}
