@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/oklog/ulid/v2"
+
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
@@ -161,6 +163,8 @@ type missingDeltas struct {
 	at      time.Time
 	missing bool
 }
+
+func (m *missingDeltas) Blocks() []ulid.ULID { return nil }
 
 func (m *missingDeltas) Wants(e *manifest.Entry, n corrections.Name) bool {
 	m.missing = m.missing || corrections.Due(e, m.at) && !m.stored[n]
