@@ -63,9 +63,10 @@ type sample struct {
 const (
 	// searchedSpans is how many spans of all services a search for calls looks at in a long period. The time of a
 	// request then no longer grows with its time range.
-	searchedSpans = 12_000_000
-	// minRowGroupSaving is the least factor that is worth missing some of the slowest calls.
-	minRowGroupSaving = 4
+	searchedSpans = 6_000_000
+	// Such a search misses some of the slowest calls. That is worth it only if the period has longPeriod times as many
+	// spans, and if it saves a factor of minRowGroupSaving.
+	longPeriod, minRowGroupSaving = 8, 4
 )
 
 // planSample chooses a sample from the rollups of the node's edges. It also sets f.rowGroups.
@@ -86,7 +87,8 @@ func (f *finder) planSample() (s sample) {
 		spans *= now / (now + f.elapsed(f.Before))
 	}
 	// The row groups that are read must still hold enough calls to fill the sample.
-	if oneIn := min(spans/float64(cmp.Or(f.searchedSpans, searchedSpans)), calls/most); oneIn >= minRowGroupSaving {
+	length := spans / float64(cmp.Or(f.searchedSpans, searchedSpans))
+	if oneIn := min(length, calls/most); length >= longPeriod && oneIn >= minRowGroupSaving {
 		f.rowGroups.filter, f.rowGroups.oneIn = &traceql.TraceFilter{MaxHash: math.MaxUint64, MaxSpans: int64(spans / oneIn)}, oneIn
 		calls, errors = calls/oneIn, errors/oneIn
 	}
