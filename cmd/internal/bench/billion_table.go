@@ -182,7 +182,8 @@ func (o *outcome) judge(q *question, r *reply, failed error, in interval, truth 
 			return fmt.Errorf("does not say what to narrow: %s", lacks)
 		}
 		o.advice, o.refused, o.partial = append(o.advice, adviceIn(lacks)), o.refused || failed != nil, true
-		if q.checkListed == nil || failed != nil || !r.whole {
+		// What a truncated answer lists must be right, but not if sources are missing.
+		if q.checkListed == nil || failed != nil || r.header.Get(frontend.CompletenessHeader) != "" {
 			return nil
 		}
 		return o.note(q.checkListed(r.body, in))

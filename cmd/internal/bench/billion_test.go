@@ -48,6 +48,16 @@ func countsErrorsInQuerier(b *billion, _ io.Writer) error {
 	return err
 }
 
+func TestJudgeChecksTruncatedAnswers(t *testing.T) {
+	wrong := question{}.checkedInPart(func([]byte, interval) error { return errors.New("wrong") })
+	for completeness, accepted := range map[string]bool{"": false, "incomplete": true} {
+		r := &reply{body: []byte(`{"status": "PARTIAL", "message": "use fewer attributes"}`), header: http.Header{"Clew-Completeness": {completeness}}}
+		if err := new(outcome).judge(&wrong, r, nil, interval{}, nil); (err == nil) != accepted {
+			t.Errorf("%q: %v", completeness, err)
+		}
+	}
+}
+
 func TestJudge(t *testing.T) {
 	wrong := question{}.checked(func([]byte, interval) error { return errors.New("wrong") })
 	refusal := &statusError{code: http.StatusBadRequest}
