@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/cmd/internal/bench/fortnight"
@@ -268,12 +269,17 @@ func (b *billion) checkPreview(body []byte, _ interval) error {
 	var got struct {
 		Start, End, Step, Count int64
 		Values                  []float64
+		Warnings                []string
 	}
 	if err := cmp.Or(json.Unmarshal(body, &got), about("alerts", float64(got.Count), 0)); err != nil {
 		return err
 	}
-	const window = 5 // minutes, and also the interval of the evaluations
+	// The oldest piece that it has read may lack blocks for want of time, and a piece has at most 12 hours.
 	from := b.to.Add(-24 * time.Hour)
+	if whole := time.UnixMilli(got.Start).Add(12 * time.Hour); whole.After(from) && strings.Contains(strings.Join(got.Warnings, " "), "is incomplete") {
+		from = whole
+	}
+	const window = 5                  // minutes, and also the interval of the evaluations
 	byMinute := map[int64][]float64{} // by the minute's end
 	b.eachSpan(from, b.to, func(_ *fortnight.Trace, _ int, s *fortnight.Span) {
 		if end := s.Start/int64(time.Minute) + 1; s.Service == fortnight.Failing {
