@@ -86,7 +86,7 @@ func Compute(ctx context.Context, s Searcher, id tenant.ID, req Request) (*Answe
 		return nil, err
 	}
 	for side, s := range samples {
-		if err := j.read(ctx, side, s); err != nil {
+		if err := j.read(ctx, side, s, 1/float64(len(samples)-side)); err != nil {
 			return nil, err
 		}
 	}

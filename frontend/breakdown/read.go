@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"math"
+	"math/bits"
 	"slices"
 	"time"
 
@@ -21,14 +22,63 @@ const (
 	// outlying is how far a trace may extend beyond the selected time range and still share pages with
 	// the others. The range of a page covers all of its traces, and a long range touches more blocks.
 	outlying = uint64(time.Hour)
+	// pageMargin is how many times the slowest page so far must fit into the remaining time to read another.
+	pageMargin = 3
 )
 
-// read adds the requests of a sample to one side of the tree.
-func (j *job) read(ctx context.Context, side int, s *sample) error {
+// read adds the requests of a sample to one side of the tree. A sample of row groups may take only a share of the
+// time that is left. If that is too little, read leaves out some of its pages, which makes the sample smaller.
+func (j *job) read(ctx context.Context, side int, s *sample, timeShare float64) error {
 	query, err := traceql.Parse("{ } | select(" + spanFields + ")")
 	if err != nil {
 		return err
 	}
+	pages, began := j.pagesOf(ctx, side, s), time.Now()
+	if s.ofSomeRowGroups {
+		pages = spread(pages)
+	}
+	var longest time.Duration
+	for n, page := range pages {
+		if deadline, ok := ctx.Deadline(); ok && s.ofSomeRowGroups && n > 0 &&
+			(time.Since(began)+pageMargin*longest).Seconds() > timeShare*deadline.Sub(began).Seconds() {
+			s.unread = weightOfPages(pages[n:]) / weightOfPages(pages)
+			break
+		}
+		pageBegan := time.Now()
+		if err := j.readPage(ctx, query, side, page); err != nil {
+			return err
+		}
+		longest = max(longest, time.Since(pageBegan))
+	}
+	return nil
+}
+
+// spread reorders a list so that any number of its first elements come from all of it.
+func spread[T any](list []T) (out []T) {
+	width := bits.Len(uint(len(list)))
+	for i := range uint(1) << width {
+		if at := bits.Reverse(i) >> (bits.UintSize - width); at < uint(len(list)) {
+			out = append(out, list[at])
+		}
+	}
+	return out
+}
+
+// weightOfPages returns the number of requests that some pages stand for.
+func weightOfPages(pages [][]listedTrace) (weight float64) {
+	for _, page := range pages {
+		for i := range page {
+			for _, r := range page[i].requests {
+				weight += r.weight * page[i].oneIn
+			}
+		}
+	}
+	return weight
+}
+
+// pagesOf divides a sample into lists of traces that one search reads, each sorted by ID. It counts the traces
+// that are too large to read.
+func (j *job) pagesOf(ctx context.Context, side int, s *sample) (pages [][]listedTrace) {
 	from, to := uint64(s.Start.UnixNano()), uint64(s.End.UnixNano())
 	var near, far []listedTrace
 	for _, t := range s.traces {
@@ -56,13 +106,10 @@ func (j *job) read(ctx context.Context, side int, s *sample) error {
 				spans += list[n].spans
 			}
 			slices.SortFunc(list[:n], byID)
-			if err := j.readPage(ctx, query, side, list[:n]); err != nil {
-				return err
-			}
-			list = list[n:]
+			pages, list = append(pages, list[:n]), list[n:]
 		}
 	}
-	return nil
+	return pages
 }
 
 func byID(a, b listedTrace) int { return compareIDs(a, b.id) }

@@ -61,6 +61,8 @@ type sample struct {
 	maxHash uint64
 	// ofSomeRowGroups is set if the search has left out row groups; see traceql.TraceFilter.MaxSpans.
 	ofSomeRowGroups bool
+	// unread is the share of its requests that there was no time to read.
+	unread float64
 }
 
 func (s *sample) isSampled() bool { return s.maxHash < math.MaxUint64 || s.ofSomeRowGroups }

@@ -170,7 +170,7 @@ func TestLongRange(t *testing.T) {
 		only := *r.Only
 		only.MaxSpans /= searchedSpans / (2 * perBlock)
 		r.Only = &only
-		a, err := direct.SearchTraceQL(ctx, "a", r)
+		a, err := direct.SearchTraceQL(context.WithoutCancel(ctx), "a", r)
 		if err == nil && len(only.IDs) == 0 {
 			listed = max(listed, a.Spans)
 		}
@@ -197,6 +197,13 @@ func TestLongRange(t *testing.T) {
 	if listed > 2*perBlock {
 		t.Errorf("a search looks at %d spans to list the traces", listed)
 	}
+	late := l.request(`{ name = "root" }`)
+	late.MaxRange = 10 * time.Minute // for several pages
+	if a, err := Compute(overdue{t.Context()}, l.searcher, "a", late); err != nil {
+		t.Fatal(err)
+	} else if s := a.Selection; !s.Sampled || s.Traces == 0 || s.Traces > perBlock/2 || s.AllRequests != blocks*perBlock {
+		t.Errorf("without time for a second page: %+v", *s)
+	}
 	one := &traceql.SearchRequest{Query: &traceql.Query{Pipeline: l.request("{ }").Selection.Spans}, Limit: 2,
 		Only: &traceql.TraceFilter{MaxHash: math.MaxUint64, IDs: []trace.ID{{7: 1, 15: 1}}}}
 	if a, err := local.SearchTraceQL(t.Context(), "a", one); err != nil || len(a.Traces) != 1 || a.Spans != 2*perBlock {
@@ -204,6 +211,19 @@ func TestLongRange(t *testing.T) {
 	}
 	if s := l.compute(l.request(`{ name = "rare" }`)).Selection; s.Sampled || s.Traces != blocks || s.AllRequests != blocks {
 		t.Errorf("%+v, want all %d rare requests", *s, blocks)
+	}
+}
+
+// overdue is a context whose deadline has passed, although it has not ended.
+type overdue struct{ context.Context }
+
+func (overdue) Deadline() (time.Time, bool) { return time.Unix(1, 0), true }
+
+func TestSpread(t *testing.T) {
+	for n, want := range [][]int{nil, {0}, {0, 1}, {0, 2, 1}, {0, 2, 1, 3}, {0, 4, 2, 1, 3}} {
+		if got := spread(slices.Sorted(slices.Values(want))); !slices.Equal(got, want) {
+			t.Errorf("%d elements: %v, want %v", n, got, want)
+		}
 	}
 }
 
