@@ -128,7 +128,12 @@ func sortHashes(ctx context.Context, list []uint64) ([]uint64, error) {
 
 // sortOccurrences sorts by hash, then list.
 func sortOccurrences(ctx context.Context, list []occurrence) error {
-	return ctxsort.Func(ctx, list, func(a, b occurrence) int { return cmp.Or(cmp.Compare(a.hash, b.hash), cmp.Compare(a.list, b.list)) })
+	return ctxsort.Func(ctx, list, func(a, b occurrence) int {
+		if a.hash != b.hash {
+			return cmp.Compare(a.hash, b.hash)
+		}
+		return int(a.list - b.list)
+	})
 }
 
 // keepRepeated reduces a sorted list to the traces that occur in several lists, once for each list. Traces
