@@ -125,10 +125,15 @@ func (c *compaction) correct(ctx context.Context, blocks *blocklist.List, _ *mem
 	if err != nil || !sleep(ctx, visitTime) {
 		return true, err
 	}
+	digests := map[[3]uint64]uint64{} // the blocks of a group have the same times, with few exceptions
 	for _, b := range notes.Blocks() {
 		e := s.Block(b)
 		for k := 0; k < len(deltaKinds) && e != nil; k++ {
-			n := corrections.Name{Block: b, Kind: deltaKinds[k], Digest: deltasDigest(s, e, deltaKinds[k])}
+			key := [3]uint64{uint64(k), e.Normal.MinStart, e.Normal.MaxStart}
+			if digests[key] == 0 {
+				digests[key] = deltasDigest(s, e, deltaKinds[k])
+			}
+			n := corrections.Name{Block: b, Kind: deltaKinds[k], Digest: digests[key]}
 			if !notes.Wants(e, n) || deltasDue(duplicates.HourOf(e)).Before(c.began) && e.Thinning == nil && c.deltas.storedEarlier(n) {
 				continue
 			}
