@@ -131,8 +131,8 @@ func TestConcurrentThinnings(t *testing.T) {
 }
 
 // TestConcurrentThinningsOracle stores random traces with links and messages in a few blocks, some of them split
-// or twice. The thinnings of the blocks interrupt each other at random. All must commit at their first attempt,
-// and the rollups must be exact after each commit.
+// or twice. The thinnings of the blocks interrupt each other at random, and so do merges. None may be
+// repeated, and the rollups must be exact after each commit.
 func TestConcurrentThinningsOracle(t *testing.T) {
 	rounds, seed, recounts := map[bool]int{false: 4, true: 1}[testing.Short()], testseed.New(t), 0
 	if n, err := strconv.Atoi(os.Getenv("CLEW_RETENTION_ROUNDS")); err == nil {
@@ -149,7 +149,7 @@ func TestConcurrentThinningsOracle(t *testing.T) {
 				if _, known := hourOf[id]; !known {
 					hourOf[id] = l.rng.IntN(len(hours))
 				}
-				for _, h := range [][]int{{hourOf[id]}, {l.rng.IntN(len(hours))}, {hourOf[id], l.rng.IntN(len(hours))}}[max(l.rng.IntN(40)-37, 0)] {
+				for _, h := range [][]int{{hourOf[id]}, {l.rng.IntN(len(hours))}, {hourOf[id], l.rng.IntN(len(hours))}}[max(l.rng.IntN(25)-22, 0)] {
 					hours[h] = append(hours[h], span)
 				}
 			}
@@ -164,21 +164,32 @@ func TestConcurrentThinningsOracle(t *testing.T) {
 			time.Sleep(day)
 
 			all, blocks := l.all(), l.blocks(thinned)
-			var waiting []*Compactor
-			next := func() {
-				c := waiting[0]
+			waiting := slices.Clone(blocks)
+			l.rng.Shuffle(len(waiting), func(i, j int) { waiting[i], waiting[j] = waiting[j], waiting[i] })
+			var next func()
+			meanwhile := func() {
+				switch n := l.rng.IntN(6); {
+				case n == 0 && len(waiting) >= 2: // a merge removes no trace, but may remove duplicates
+					j := jobOf(waiting[:2], hour.level, uint64(l.cfg.BlockBytes))
+					waiting = waiting[2:]
+					s, err := l.manifests.Read(t.Context(), thinned, 0)
+					if err == nil {
+						_, err = l.c.merge(t.Context(), thinned, s, &j, newJob(time.Now()))
+					}
+					if err != nil {
+						t.Fatal(err)
+					}
+				case n < 5 && len(waiting) > 0:
+					next()
+				}
+			}
+			next = func() {
+				c := l.thinner(waiting[0], interruptedJudge{changed: &recounts, meanwhile: meanwhile})
 				waiting = waiting[1:]
 				if committed, err := c.mergeNext(t.Context(), thinned); !committed || err != nil {
 					t.Fatalf("round %d: a thinning is not committed: %v, %+v", round, err, c.Status().Last)
 				}
 				l.checkAllRollups(all)
-			}
-			for _, n := range l.rng.Perm(len(blocks)) {
-				waiting = append(waiting, l.thinner(blocks[n], interruptedJudge{changed: &recounts, meanwhile: func() {
-					if len(waiting) > 0 && l.rng.IntN(3) > 0 {
-						next()
-					}
-				}}))
 			}
 			for len(waiting) > 0 {
 				next()
