@@ -89,6 +89,7 @@ type Compactor struct {
 	// working is held during a merge, and while the duplicate index or edge deltas are computed, so that their
 	// memory does not add up. indexing is held while trace indexes are built.
 	working, indexing lock
+	comparing         lock                       // held while an hourly duplicate index is updated
 	mergesDue         chan struct{}              // holds a token when the merge loop should not wait
 	tombstones        *cache.Cache               // for large sets of deleted traces
 	purges            map[tenant.ID]*tenantPurge // used only by purgeAll
@@ -122,7 +123,7 @@ type tenantState struct {
 	removed      map[ulid.ULID]*removedBlock // blocks that were removed from the manifest
 	traceIndex   traceIndexState
 	segments     segmentsState
-	hourly       hourlyState       // used only by mergeNext, without mu
+	hourly       hourlyState       // guarded by comparing
 	large        bool              // see checkLarge
 	checks       stall             // see checksHaveStalled
 	links        map[ulid.ULID]int // see retention.Job; used only by mergeNext, without mu
@@ -166,6 +167,7 @@ func New(manifests *manifest.Manifests, store backend.Store, cfg Config, o Optio
 	c.largeBytes, c.segmentedTraces = largeBlocks*uint64(cfg.BlockBytes), segmentedTraces
 	c.compared, c.corrected = map[tenant.ID]map[ulid.ULID]bool{}, map[tenant.ID]*correctedBlocks{}
 	c.working, c.indexing, c.mergesDue = make(lock, 1), make(lock, 1), make(chan struct{}, 1)
+	c.comparing = make(lock, 1)
 	c.tombstones, c.purges = cache.New(int64(memory.Fit(tombstoneCacheBytes)), nil), map[tenant.ID]*tenantPurge{}
 	if cfg.Thins() && manifests.ListMode() && o.Owns != nil {
 		return nil, errors.New("retention rules and compactor.rollup_retention need a store with conditional writes in a cluster, because two compactors could otherwise count removed spans twice")
@@ -196,6 +198,7 @@ func (c *Compactor) Run(ctx context.Context) {
 	wg.Go(func() {
 		c.repeat(ctx, "updating the cross-block edge deltas", c.cfg.Interval, often, c.correctSegmented)
 	})
+	wg.Go(func() { c.repeat(ctx, "updating the duplicate indexes", c.cfg.Interval, often, c.compareLargeTenants) })
 	if c.opts.Purge != nil {
 		wg.Go(func() { c.repeat(ctx, "purging deleted data", purgeInterval, nextPurge, c.purgeAll) })
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/compactor/inventory"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/crossblock/duplicates"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -24,13 +25,46 @@ type hourlyState struct {
 	next    time.Time
 }
 
+// compareLargeTenants updates this compactor's duplicate indexes of the large tenants. One compactor needs most of an
+// hour for the index of an hour, mostly to wait for the store. In the merge loop, that would take many hours.
+func (c *Compactor) compareLargeTenants(ctx context.Context) error {
+	for {
+		more := false
+		err := eachTenant(ctx, c.largeTenants(), func(id tenant.ID) error {
+			s, err := c.readManifest(ctx, id)
+			if err != nil {
+				return err
+			}
+			now, _, err := c.clock.now(ctx)
+			if err != nil {
+				return err
+			}
+			worked, err := c.compareNextHour(ctx, id, s, now, func(h *inventory.Hour) bool { return awaitsMerge(h, now) })
+			more = more || worked
+			return err
+		})
+		if !more || err != nil {
+			return err
+		}
+	}
+}
+
+// awaitsMerge reports whether some compactor is about to merge the blocks of an hour of a large tenant.
+func awaitsMerge(h *inventory.Hour, now time.Time) bool {
+	return now.Sub(duplicates.Hour(h.Number).End()) < overdueAfter && len(below(h.Blocks, hour.level)) > 1
+}
+
 // compareNextHour works on the index of the newest of this compactor's hours whose blocks have changed, for
-// compareTime. It reports whether there was one. Hours with planned merges wait.
-func (c *Compactor) compareNextHour(ctx context.Context, id tenant.ID, s *manifest.State, planned []Job, now time.Time) (worked bool, err error) {
+// compareTime. It reports whether there was one. It skips the hours for which waits is true.
+func (c *Compactor) compareNextHour(ctx context.Context, id tenant.ID, s *manifest.State, now time.Time, waits func(*inventory.Hour) bool) (worked bool, err error) {
+	if c.segmentsOf(id) == nil {
+		return false, nil
+	}
+	defer c.comparing.hold()()
 	c.mu.Lock()
 	w := &c.state(id).hourly
 	c.mu.Unlock()
-	if c.segmentsOf(id) == nil || c.now().Before(w.next) {
+	if c.now().Before(w.next) {
 		return false, nil
 	}
 	owns := func(int64) bool { return c.owns(id) }
@@ -41,7 +75,7 @@ func (c *Compactor) compareNextHour(ctx context.Context, id tenant.ID, s *manife
 	var needed []*manifest.Entry // the blocks of those hours, and of the hour before each
 	all := c.inventoryOf(id, s).Hours()
 	for i, h := range all {
-		if owns(h.Number) {
+		if owns(h.Number) && !waits(h) {
 			hours = append(hours, duplicates.Hour(h.Number))
 		}
 		if owns(h.Number) || i+1 < len(all) && owns(all[i+1].Number) {
@@ -49,10 +83,7 @@ func (c *Compactor) compareNextHour(ctx context.Context, id tenant.ID, s *manife
 		}
 	}
 	byHour := duplicates.ByHour(needed)
-	hours = slices.DeleteFunc(hours, func(h duplicates.Hour) bool {
-		return byHour[h] == nil || now.Before(h.End().Add(arrivalGrace)) ||
-			slices.ContainsFunc(planned, func(j Job) bool { return duplicates.HourOf(j.Inputs[0]) == h })
-	})
+	hours = slices.DeleteFunc(hours, func(h duplicates.Hour) bool { return byHour[h] == nil || now.Before(h.End().Add(arrivalGrace)) })
 	if w.current == nil {
 		w.current = map[duplicates.Hour]cache.Digest{}
 	}

@@ -58,6 +58,18 @@ func (c *Compactor) isLarge(id tenant.ID) bool {
 	return c.state(id).large
 }
 
+// largeTenants returns the tenants for which isLarge is true.
+func (c *Compactor) largeTenants() (ids []tenant.ID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for id, w := range c.tenants {
+		if w.large {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
 // ownerOf returns a function that reports whether this compactor has the piece of a large tenant's work with
 // some number. The function caches its results, so use it for one decision only.
 func (c *Compactor) ownerOf(id tenant.ID, work string) func(n int64) bool {

@@ -206,7 +206,7 @@ func TestHourlyDuplicateIndex(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(2 * time.Hour)
-		if worked, err := l.c.compareNextHour(t.Context(), thinned, s, nil, time.Now()); !worked || err != nil {
+		if worked, err := l.c.compareNextHour(t.Context(), thinned, s, time.Now(), func(*inventory.Hour) bool { return false }); !worked || err != nil {
 			t.Fatal(worked, err)
 		}
 		read := &watchedStore{Store: l.store}
@@ -275,7 +275,7 @@ func (w *crew) turns(d time.Duration) {
 		for _, name := range w.alive {
 			c := w.all[name]
 			_, err := c.manifests.Read(w.t.Context(), "a", 0)
-			for _, step := range []func(context.Context) error{c.mergeAll, c.indexAllTraces, c.purgeAll} {
+			for _, step := range []func(context.Context) error{c.mergeAll, c.indexAllTraces, c.compareLargeTenants, c.purgeAll} {
 				if err == nil {
 					err = step(w.t.Context())
 				}

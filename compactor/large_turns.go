@@ -9,7 +9,7 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 )
 
-// A deletion may have to rewrite every block of a large tenant, which takes days. Merges, thinnings and indexes
+// A deletion may have to rewrite every block of a large tenant, which takes days. Merges and thinnings
 // cannot wait for that. So a compactor first checks the blocks that those jobs need, and gives the other blocks
 // the time that is left.
 
@@ -42,14 +42,7 @@ func (c *Compactor) nextOfLarge(ctx context.Context, p *pass) (jobs []Job, more 
 			}
 			return checkOthers()
 		},
-		func() ([]Job, bool, error) { // one merge at a time, so that the others do not delay it
-			if len(own) == 0 || isReady(s, own[0]) {
-				return nil, false, nil
-			}
-			return check(slices.Values(own[0].Inputs))
-		},
-		func() ([]Job, bool, error) { return readyJobs(s, own), false, nil },
-		func() ([]Job, bool, error) {
+		func() ([]Job, bool, error) { // before the merges, because the index and then the thinning must follow
 			if len(s.Tombstones) == 0 {
 				return nil, false, nil
 			}
@@ -62,11 +55,14 @@ func (c *Compactor) nextOfLarge(ctx context.Context, p *pass) (jobs []Job, more 
 				return p.isUnchecked(e) && (schedule.Due(e, p.Now) || schedule.Due(e, soon))
 			})))
 		},
-		func() ([]Job, bool, error) { return c.nextForRules(ctx, p) },
-		func() ([]Job, bool, error) {
-			worked, err := c.compareNextHour(ctx, id, s, p.planned, p.Now)
-			return nil, worked, err
+		func() ([]Job, bool, error) { // one merge at a time, so that the others do not delay it
+			if len(own) == 0 || isReady(s, own[0]) {
+				return nil, false, nil
+			}
+			return check(slices.Values(own[0].Inputs))
 		},
+		func() ([]Job, bool, error) { return readyJobs(s, own), false, nil },
+		func() ([]Job, bool, error) { return c.nextForRules(ctx, p) },
 		func() ([]Job, bool, error) {
 			if !c.owns(id) {
 				return nil, false, nil

@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/compactor/inventory"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/crossblock/duplicates"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -150,7 +151,10 @@ func (c *Compactor) nextOfSmall(ctx context.Context, p *pass) (jobs []Job, more 
 	if jobs, more, err = c.nextForRules(ctx, p); len(jobs) > 0 || more || err != nil {
 		return jobs, more, err
 	}
-	if more, err = c.compareNextHour(ctx, p.tenant, p.manifest, p.planned, p.Now); more || err != nil {
+	isPlanned := func(h *inventory.Hour) bool {
+		return slices.ContainsFunc(p.planned, func(j Job) bool { return int64(duplicates.HourOf(j.Inputs[0])) == h.Number })
+	}
+	if more, err = c.compareNextHour(ctx, p.tenant, p.manifest, p.Now, isPlanned); more || err != nil {
 		return nil, more, err
 	}
 	return c.nextUpgrade(p.outdated, p.Exclude), false, nil

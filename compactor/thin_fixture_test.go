@@ -111,7 +111,7 @@ func (l *rulesLab) work() error {
 	}
 	steps := []func(context.Context) error{l.c.mergeAndCompare, l.c.indexAllTraces, l.c.retireAll}
 	if l.large { // a round of the trace index takes several passes
-		steps = append(slices.Repeat(steps[1:2], 5), steps...)
+		steps = slices.Concat(slices.Repeat(steps[1:2], 5), steps, []func(context.Context) error{l.c.compareLargeTenants})
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {

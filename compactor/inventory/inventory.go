@@ -125,6 +125,7 @@ func (v *Inventory) find(number int64) (int, bool) {
 // with returns a changed copy of h. Both lists are sorted by ID, and h has all blocks of the first.
 func (h *Hour) with(gone, added []*manifest.Entry) *Hour {
 	next := &Hour{Number: h.Number, Blocks: make([]*manifest.Entry, 0, len(h.Blocks)-len(gone)+len(added))}
+	next.Bytes = h.Bytes + bytesOf(added) - bytesOf(gone) // the size of a block is a sum over its Bloom filters
 	for _, e := range h.Blocks {
 		if len(gone) > 0 && e == gone[0] {
 			gone = gone[1:]
@@ -138,7 +139,7 @@ func (h *Hour) with(gone, added []*manifest.Entry) *Hour {
 	next.Blocks = append(next.Blocks, added...)
 	var kinds []kind // of the samples; there are few
 	for _, e := range next.Blocks {
-		t, k := Totals{Bytes: e.Bytes(), Spans: e.Rows()}, kindOf(e)
+		t, k := Totals{Spans: e.Rows()}, kindOf(e)
 		if e.Normal.Rows > 0 {
 			t.FirstStart = e.Normal.MinStart
 		}
@@ -150,6 +151,13 @@ func (h *Hour) with(gone, added []*manifest.Entry) *Hour {
 		}
 	}
 	return next
+}
+
+func bytesOf(blocks []*manifest.Entry) (bytes uint64) {
+	for _, e := range blocks {
+		bytes += e.Bytes()
+	}
+	return bytes
 }
 
 // Hours returns the hours that have blocks, oldest first. Callers must not modify the list.
