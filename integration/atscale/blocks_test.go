@@ -75,7 +75,7 @@ func (w *world) seed() {
 			}
 		}
 	}
-	if w.ingesters > 0 {
+	if w.ingesters > 0 && !w.noneRemoved {
 		every := cutInterval(w.spansPerSecond/float64(w.ingesters)) / time.Duration(w.ingesters)
 		for ago := time.Duration(min(hours, 24)) * time.Hour; ago > time.Minute; ago -= every {
 			at := start.Add(-ago)

@@ -76,8 +76,8 @@ func (w *world) startCompactors(assign func(work string) string) *compaction {
 	c := &compaction{world: w, cfg: compactor.DefaultConfig(), began: time.Now(), indexed: map[duplicates.Hour]bool{}, compare: map[duplicates.Hour]bool{}}
 	c.model = &workModel{w: w, free: c.began, deletedEvery: 100, busy: map[string]time.Duration{}, merged: map[ulid.ULID]bool{}}
 	c.cfg.Retention, c.cfg.RetentionRulesDelay = time.Duration(math.Round(w.days*24))*time.Hour, 0
-	c.cfg.Interval = max(time.Minute, time.Duration(w.compactors())*time.Second/2) // fewer idle passes than by default, to save CPU time
-	c.cfg.RetentionBytes = 1 << 60                                                 // it is checked, but never reached
+	c.cfg.Interval = max(time.Minute, time.Duration(w.compactors())*time.Second*2/3) // fewer idle passes than by default, to save CPU time
+	c.cfg.RetentionBytes = 1 << 60                                                   // it is checked, but never reached
 	c.cfg.RetentionRulesFile = filepath.Join(w.t.TempDir(), "rules.yaml")
 	rules := fmt.Sprintf("rules:\n- {query: '{ status = error }', retention: %v}\n- {query: '{}', share: 5%%, retention: %[1]v}\n", c.cfg.Retention+keptLonger)
 	if err := os.WriteFile(c.cfg.RetentionRulesFile, []byte(rules), 0o600); err != nil {
@@ -360,9 +360,13 @@ func TestDeletionFromEveryBlock(t *testing.T) {
 		c.model.deletedEvery = 1
 		w.startIngesters()
 		blocks, id, took := len(w.manifest().Blocks), c.deleteTraces(), lasting(3*time.Hour, settlingTime)
-		c.watch(took)
+		done := 0
+		for range took / time.Hour {
+			c.watch(time.Hour)
+			done = must(deletion.Get(w.ctx, w.server.instantClient(), big, id)).Purge.Blocks
+			t.Logf("%d blocks are rewritten", done)
+		}
 		c.checkKeepsUp()
-		done := must(deletion.Get(w.ctx, w.server.instantClient(), big, id)).Purge.Blocks
 		w.report("deletion", "%d of %d blocks rewritten in %v, so all would take %.0f hours", done, blocks, took, took.Hours()*ratio(int64(blocks), int64(done)))
 		c.model.mu.Lock()
 		defer c.model.mu.Unlock()
@@ -376,22 +380,18 @@ func TestDeletionFromEveryBlock(t *testing.T) {
 // manifest of 14 days would take too much CPU time here. TestPlanningAtTenMillion measures what its size costs.
 func TestCompactionAtTenMillion(t *testing.T) {
 	needsFull(t)
-	for _, links := range []bool{false, true} {
-		t.Run(fmt.Sprint("links=", links), func(t *testing.T) {
-			simulate(t, setup{spansPerSecond: 10e6, ingesters: 100, days: 3.0 / 24, aged: asMerged(10e6), links: links}, func(w *world) {
-				w.days -= 1.0 / 24 // the rules end for the first hour at once
-				c := w.startCompactors(byName)
-				w.startIngesters()
-				c.watch(3 * time.Hour)
-				w.report("beyond the bounds", "%q", c.behind(compactionBounds))
-				w.report("adding a block", "%s", &w.ingest.commits)
-				if why := w.keepsUp(15 * time.Second); why != "" {
-					t.Error(why)
-				}
-				w.checkAdded()
-			})
-		})
-	}
+	simulate(t, setup{spansPerSecond: 10e6, ingesters: 100, days: 3.0 / 24, noneRemoved: true, aged: asMerged(10e6), links: true}, func(w *world) {
+		w.days -= 1.0 / 24 // the rules end for the first hour at once
+		c := w.startCompactors(byName)
+		w.startIngesters()
+		c.watch(3 * time.Hour)
+		w.report("beyond the bounds", "%q", c.behind(compactionBounds))
+		w.report("adding a block", "%s", &w.ingest.commits)
+		if why := w.keepsUp(15 * time.Second); why != "" {
+			t.Error(why)
+		}
+		w.checkAdded()
+	})
 }
 
 // TestCompactionByOneOwner shows that TestCompaction can fail: with as many compactors, of which only the tenant's

@@ -33,6 +33,8 @@ type setup struct {
 	ingesters      int
 	days           float64 // of blocks in the manifest at the start
 	links          bool    // the spans have links
+	// noneRemoved leaves the records of removed blocks out of that manifest, to save memory.
+	noneRemoved bool
 	// aged returns what retention rules have made of a block that was stored some time ago. It may be nil.
 	aged func(e *manifest.Entry, age time.Duration) []*manifest.Entry
 	// earlier reports whether a process runs a release that neither forwards manifest changes nor accepts them.
