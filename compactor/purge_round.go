@@ -272,10 +272,7 @@ func (r *round) reread(ctx context.Context) error {
 
 // update changes the record of a deletion.
 func (r *round) update(ctx context.Context, d *trackedDeletion, change func(*deletion.Record)) error {
-	record, err := deletion.Update(ctx, r.c.store, r.tenant, d.record.ID, func(record *deletion.Record) error {
-		change(record)
-		return nil
-	})
+	record, err := r.c.updateRecord(ctx, r.tenant, d.record.ID, change)
 	if err == nil {
 		d.record = record
 	}

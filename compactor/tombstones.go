@@ -35,8 +35,8 @@ const (
 	// tombstoneCacheBytes is the memory for the filters of large sets of deleted traces, which every new block
 	// is checked against.
 	tombstoneCacheBytes = 64 << 20
-	// The pauses between the attempts to count a block in the record of a deletion grow from countPause.
-	countPause, maxCountPause = 8 * time.Second, 3 * time.Minute
+	// The pauses between the attempts to update the record of a deletion grow from recordPause.
+	recordPause, maxRecordPause = 4 * time.Second, 5 * time.Minute
 )
 
 // isUnchecked reports whether a block may hold deleted data.
@@ -252,12 +252,15 @@ func (c *Compactor) countFound(ctx context.Context, id tenant.ID, e *manifest.En
 	w.newestFound = max(w.newestFound, e.Committed)
 	c.mu.Unlock()
 	for _, f := range found {
-		err := c.countInRecord(ctx, id, e, f)
-		// All compactors write the record of a large tenant, so the store may throttle them.
-		for pause := countPause; err != nil && c.isLarge(id) && pause <= maxCountPause && sleep(ctx, rand.N(pause)); pause *= 2 {
-			err = c.countInRecord(ctx, id, e, f)
-		}
-		if err != nil {
+		_, err := c.updateRecord(ctx, id, f.deletion, func(r *deletion.Record) {
+			if p := &r.Purge; p.LastBlock != e.ID && (!f.unsure || r.State.Open()) {
+				p.LastBlock, p.Blocks, p.Spans = e.ID, p.Blocks+1, p.Spans+f.spans
+				if r.State == deletion.Finished {
+					p.LateSpans += f.spans
+				}
+			}
+		})
+		if err != nil && !isLostRecord(err) {
 			return err
 		}
 		c.mu.Lock()
@@ -271,20 +274,19 @@ func (c *Compactor) countFound(ctx context.Context, id tenant.ID, e *manifest.En
 	return nil
 }
 
-func (c *Compactor) countInRecord(ctx context.Context, id tenant.ID, e *manifest.Entry, f finding) error {
-	_, err := deletion.Update(ctx, c.store, id, f.deletion, func(r *deletion.Record) error {
-		if p := &r.Purge; p.LastBlock != e.ID && (!f.unsure || r.State.Open()) {
-			p.LastBlock, p.Blocks, p.Spans = e.ID, p.Blocks+1, p.Spans+f.spans
-			if r.State == deletion.Finished {
-				p.LateSpans += f.spans
-			}
+// updateRecord changes the record of a deletion. All compactors write that of a large tenant, and the store may
+// throttle them, so it then keeps trying for a few minutes.
+func (c *Compactor) updateRecord(ctx context.Context, id tenant.ID, record ulid.ULID, change func(*deletion.Record)) (*deletion.Record, error) {
+	for pause := recordPause; ; pause *= 2 {
+		r, err := deletion.Update(ctx, c.store, id, record, func(r *deletion.Record) error { change(r); return nil })
+		if err == nil || isLostRecord(err) || !c.isLarge(id) || pause > maxRecordPause || !sleep(ctx, rand.N(pause)) {
+			return r, err
 		}
-		return nil
-	})
-	if errors.Is(err, backend.ErrNotFound) || errors.Is(err, deletion.ErrDamaged) {
-		return nil
 	}
-	return err
+}
+
+func isLostRecord(err error) bool {
+	return errors.Is(err, backend.ErrNotFound) || errors.Is(err, deletion.ErrDamaged)
 }
 
 // tombstoneFilter applies the tombstones of a manifest to one merge.
@@ -340,7 +342,7 @@ func (c *Compactor) expiredTombstones(ctx context.Context, id tenant.ID, s *mani
 			continue
 		}
 		r, err := deletion.Get(ctx, c.store, id, m.ID)
-		if err == nil && !r.State.Open() && !r.NeedsPurge() || errors.Is(err, backend.ErrNotFound) || errors.Is(err, deletion.ErrDamaged) {
+		if err == nil && !r.State.Open() && !r.NeedsPurge() || isLostRecord(err) {
 			out = append(out, manifest.DropTombstone{Seq: m.Seq})
 		}
 	}

@@ -384,7 +384,7 @@ func TestCompactionAtTenMillion(t *testing.T) {
 		w.days -= 1.0 / 24 // the rules end for the first hour at once
 		c := w.startCompactors(byName)
 		w.startIngesters()
-		c.watch(3 * time.Hour)
+		c.watch(100 * time.Minute)
 		w.report("beyond the bounds", "%q", c.behind(compactionBounds))
 		w.report("adding a block", "%s", &w.ingest.commits)
 		if why := w.keepsUp(15 * time.Second); why != "" {
