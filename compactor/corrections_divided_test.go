@@ -12,6 +12,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/compactor/inventory"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
@@ -334,7 +335,7 @@ func BenchmarkDeltas(b *testing.B) {
 			_, err = c.advanceSegments(ctx, "a", s)
 		}
 		if err == nil {
-			_, err = c.compareNextHour(ctx, "a", s, nil, l.now)
+			_, err = c.compareNextHour(ctx, "a", s, l.now, func(*inventory.Hour) bool { return false })
 		}
 		split, _ := c.segmentsOf("a").SharedBy(ctx, later, false)
 		b.ReportMetric(50*float64(len(split))/float64(s.Block(later).Traces()), "%split")
