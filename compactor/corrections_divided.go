@@ -240,8 +240,11 @@ func (c *Compactor) dueGroups(id tenant.ID, s *manifest.State, x *segments.Index
 	for n, t := range list {
 		// By then the hour has its duplicate index, which saves comparing the blocks.
 		age := now.Sub(duplicates.HourOf(t.blocks[0]).End()) - corrections.MinAge
+		if age < 0 { // each new block has a time of its own, so there are too many to look at all their neighbors
+			continue
+		}
 		neighbors := neighborsOf(list, n)
-		if age < 0 || neighbors.tooEarly {
+		if neighbors.tooEarly {
 			continue
 		}
 		inputs := cache.With(common, neighbors.newest)
