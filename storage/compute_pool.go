@@ -11,19 +11,27 @@ import (
 // ComputePool keeps heavy queries from delaying light ones. A query is heavy once it has computed for lightTime.
 // From then on, each of its ComputeSlots also needs a slot of its tenant and a slot of the pool. So all heavy
 // queries together run on no more goroutines than there are processors, tenants share those equally, and a light
-// query never waits behind them. It is safe for concurrent use.
+// query never waits behind them. While other tenants send queries too, one tenant's heavy queries leave a quarter of
+// the processors free, and at least one. It is safe for concurrent use.
 type ComputePool struct {
 	size int
 	all  *ComputeSlots
 
 	mu      sync.Mutex
 	tenants map[tenant.ID]*tenantSlots // of the running queries
+	latest  [2]arrival                 // of the two tenants that began a query last, the later one first
+}
+
+// arrival is when a tenant last began a query.
+type arrival struct {
+	tenant tenant.ID
+	at     time.Time
 }
 
 // tenantSlots limits how many goroutines of one tenant compete for the slots of the pool.
 type tenantSlots struct {
-	*ComputeSlots
-	queries int
+	alone, beside *ComputeSlots // without other tenants, and beside them
+	queries       int
 }
 
 const (
@@ -32,6 +40,8 @@ const (
 	// maxPoolWait is how long a goroutine waits for the pool before it computes anyway. The holder of a slot may
 	// be waiting for a cache entry that this goroutine is about to fill.
 	maxPoolWait = time.Second
+	// besideFor is how long processors stay free for a tenant after it has begun a query.
+	besideFor = time.Second
 )
 
 // NewComputePool returns a pool for a number of processors.
@@ -49,11 +59,15 @@ func (p *ComputePool) Enter(ctx context.Context, id tenant.ID) (_ context.Contex
 	defer p.mu.Unlock()
 	t := p.tenants[id]
 	if t == nil {
-		t = &tenantSlots{ComputeSlots: &ComputeSlots{free: p.size}}
+		t = &tenantSlots{alone: &ComputeSlots{free: p.size}, beside: &ComputeSlots{free: max(1, p.size-max(1, p.size/4))}}
 		p.tenants[id] = t
 	}
 	t.queries++
-	slots := &ComputeSlots{free: p.size, share: &poolShare{tenant: t.ComputeSlots, all: p.all}}
+	if p.latest[0].tenant != id {
+		p.latest[1] = p.latest[0]
+	}
+	p.latest[0] = arrival{id, time.Now()}
+	slots := &ComputeSlots{free: p.size, share: &poolShare{pool: p, id: id, tenant: t}}
 	return context.WithValue(ctx, computeSlotsKey{}, slots), func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -63,14 +77,27 @@ func (p *ComputePool) Enter(ctx context.Context, id tenant.ID) (_ context.Contex
 	}
 }
 
+// othersQuery reports whether another tenant has recently begun a query.
+func (p *ComputePool) othersQuery(id tenant.ID) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	other := p.latest[0]
+	if other.tenant == id {
+		other = p.latest[1]
+	}
+	return time.Since(other.at) < besideFor
+}
+
 // poolShare is one query's use of a ComputePool.
 type poolShare struct {
-	tenant, all *ComputeSlots
+	pool   *ComputePool
+	id     tenant.ID
+	tenant *tenantSlots
 
 	mu        sync.Mutex
-	computing int           // goroutines that hold a slot of the query
-	pooled    int           // those of them that hold slots of the pool too
-	used      time.Duration // computing time until counted; it stops growing at lightTime
+	computing int             // goroutines that hold a slot of the query
+	pooled    []*ComputeSlots // for each of them that holds a slot of the pool too, the tenant's semaphore
+	used      time.Duration   // computing time until counted; it stops growing at lightTime
 	counted   time.Time
 }
 
@@ -92,15 +119,22 @@ func (s *poolShare) acquire(ctx context.Context) {
 	s.mu.Lock()
 	heavy := s.add(1)
 	s.mu.Unlock()
-	if !heavy || !s.tenant.acquireWithin(ctx, maxPoolWait) {
+	if !heavy {
 		return
 	}
-	if !s.all.acquireWithin(ctx, maxPoolWait) {
-		s.tenant.release()
+	own := s.tenant.alone
+	if s.pool.othersQuery(s.id) {
+		own = s.tenant.beside
+	}
+	if !own.acquireWithin(ctx, maxPoolWait) {
+		return
+	}
+	if !s.pool.all.acquireWithin(ctx, maxPoolWait) {
+		own.release()
 		return
 	}
 	s.mu.Lock()
-	s.pooled++
+	s.pooled = append(s.pooled, own)
 	s.mu.Unlock()
 }
 
@@ -109,14 +143,14 @@ func (s *poolShare) acquire(ctx context.Context) {
 func (s *poolShare) release() {
 	s.mu.Lock()
 	s.add(-1)
-	pooled := s.pooled > 0
-	if pooled {
-		s.pooled--
+	var own *ComputeSlots
+	if n := len(s.pooled); n > 0 {
+		own, s.pooled = s.pooled[n-1], s.pooled[:n-1]
 	}
 	s.mu.Unlock()
-	if pooled {
-		s.all.release()
-		s.tenant.release()
+	if own != nil {
+		s.pool.all.release()
+		own.release()
 	}
 }
 

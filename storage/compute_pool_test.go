@@ -2,6 +2,7 @@ package storage
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -77,6 +78,39 @@ func TestComputePool(t *testing.T) {
 			t.Errorf("%d slots are free, and %d tenants are left", l.pool.all.free, len(l.pool.tenants))
 		}
 	})
+}
+
+// TestComputePoolLeavesProcessorsFree checks that heavy queries use fewer processors only while another tenant
+// sends queries.
+func TestComputePoolLeavesProcessorsFree(t *testing.T) {
+	for processors, beside := range map[int]int{1: 1, 2: 1, 8: 6} {
+		synctest.Test(t, func(t *testing.T) {
+			l := &poolLab{pool: NewComputePool(processors), steps: map[tenant.ID]int{}}
+			ctx, cancel := context.WithCancel(t.Context())
+			var wg sync.WaitGroup
+			for range 3 {
+				wg.Go(func() { l.query(ctx, "large", 8, 1<<30) })
+			}
+			// mostWith returns how many goroutines compute at a time while a tenant sends empty queries.
+			mostWith := func(id tenant.ID) (most int) {
+				for n := range 30 {
+					l.query(ctx, id, 0, 0)
+					time.Sleep(besideFor / 10)
+					l.mu.Lock()
+					if most = l.most; n < 20 {
+						l.most = 0
+					}
+					l.mu.Unlock()
+				}
+				return most
+			}
+			if got, want := []int{mostWith("large"), mostWith("small"), mostWith("large")}, []int{processors, beside, processors}; !slices.Equal(got, want) {
+				t.Errorf("alone, beside another tenant and alone again, %v goroutines computed at a time; want %v", got, want)
+			}
+			cancel()
+			wg.Wait()
+		})
+	}
 }
 
 // TestComputePoolCannotDeadlock has the holder of the only slot wait for another heavy query.
