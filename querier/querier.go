@@ -23,6 +23,7 @@ import (
 
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/querier/exec"
+	"github.com/clewtrace/clew/querier/idlecache"
 	"github.com/clewtrace/clew/querier/rollup"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/storage"
@@ -44,6 +45,7 @@ type Options struct {
 	Limits     *limits.Source       // of the tenants; nil: only those of Config apply
 	Memory     *memory.Budget       // of all queries together; nil: no bound
 	Compute    *storage.ComputePool // nil: each query may use all processors
+	Idle       *idlecache.Evictor   // hears of all queries; nil: only a full cache evicts
 	// ProgressEvery is the interval between intermediate answers, by default half a second.
 	ProgressEvery time.Duration
 	// WithoutRules names rules of the planner that are turned off. Answers do not depend on it.
@@ -68,7 +70,7 @@ func New(cfg Config, recent Recent, blocks Blocks, o Options) *Querier {
 		rules = rules.Without(plan.CacheRule)
 	}
 	env := &snapshot.Env{
-		Recent: recent, Blocks: blocks, Limits: o.Limits, Memory: o.Memory, Compute: o.Compute, Rules: rules,
+		Recent: recent, Blocks: blocks, Limits: o.Limits, Memory: o.Memory, Compute: o.Compute, Idle: o.Idle, Rules: rules,
 		Cache:       cache.New(int64(cfg.CountsCacheBytes)+int64(memory.Fit(indexCacheBytes)), o.Registerer),
 		Report:      snapshot.NewReporter(o.Logger, o.Registerer),
 		Concurrency: cfg.Concurrency, MaxReadBytes: cfg.MaxReadBytes, MaxMemoryBytes: cfg.MaxMemoryBytes,
@@ -84,3 +86,6 @@ func New(cfg Config, recent Recent, blocks Blocks, o Options) *Querier {
 	})
 	return &Querier{cfg, env, memory.NewTurns()}
 }
+
+// Results returns the cache of results, for Options.Idle.
+func (q *Querier) Results() idlecache.Cache { return q.env.Cache }

@@ -178,6 +178,11 @@ func (v *virtualClew) costUntilStop(d time.Duration) (c idleCost) {
 	for _, n := range c.byKey {
 		c.requests += n
 	}
+	cached := map[tenant.ID]bool{}
+	v.cache.Retain(func(id tenant.ID, _ int64) bool { cached[id] = true; return true })
+	if len(cached) == 0 || len(cached) > 100 {
+		v.t.Errorf("the block cache has data of %d idle tenants, want 1 to 100", len(cached))
+	}
 	v.cache.Close()
 	c.retained = liveHeap()
 	v.stop()

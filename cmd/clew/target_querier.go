@@ -6,6 +6,7 @@ import (
 	"github.com/clewtrace/clew/cluster/querygrpc"
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/querier/idlecache"
 	"github.com/clewtrace/clew/querier/recent"
 	"github.com/clewtrace/clew/storage/base/memory"
 )
@@ -18,7 +19,15 @@ func (p *process) buildQuerier(context.Context) error {
 	} else {
 		from = recent.Alone(p.ingester.Identity(), p.ingester)
 	}
-	p.querier = querier.New(p.c.Querier, from, p.blocks, querier.Options{Limits: p.limits, Memory: p.queryMemory(), Compute: p.computePool(), Logger: p.component("querier"), Registerer: p.reg})
+	var idle *idlecache.Evictor
+	if p.c.Multitenancy {
+		idle = new(idlecache.Evictor)
+	}
+	p.querier = querier.New(p.c.Querier, from, p.blocks, querier.Options{Limits: p.limits, Memory: p.queryMemory(), Compute: p.computePool(), Idle: idle,
+		Logger: p.component("querier"), Registerer: p.reg})
+	if idle != nil {
+		p.background(func(ctx context.Context) error { idle.Run(ctx, p.cache, p.querier.Results()); return nil })
+	}
 	if p.cluster != nil {
 		querygrpc.Register(p.cluster.server, p.querier, p.queryMemory(), p.component("querier"))
 	}

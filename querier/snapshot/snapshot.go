@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/querier/idlecache"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/block"
@@ -55,6 +56,7 @@ type Env struct {
 	Limits  *limits.Source       // nil: tenants have no limits of their own
 	Memory  *memory.Budget       // nil: no bound
 	Compute *storage.ComputePool // nil: each query may use all processors
+	Idle    *idlecache.Evictor   // nil: only a full cache evicts
 	Cache   *cache.Cache
 	Rules   plan.Rules
 	Report  *Reporter
@@ -158,6 +160,7 @@ func (e *Env) Run(ctx context.Context, req Request, answer func(context.Context,
 		return storage.Completeness{}, err
 	}
 	defer leave()
+	e.Idle.Queried(req.Tenant)
 	ctx = cache.NewContext(ctx, e.Cache)
 	var u block.Usage
 	ctx, leavePool := e.Compute.Enter(ctx, req.Tenant)

@@ -113,6 +113,17 @@ func New(budget int64, reg prometheus.Registerer) *Cache {
 // most of what other queries need.
 func (c *Cache) MaxValueBytes() int64 { return c.budget / 2 }
 
+// Retain evicts the entries for which keep returns false. keep must not use the cache.
+func (c *Cache) Retain(keep func(id tenant.ID, bytes int64) bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i := len(c.list) - 1; i >= 0; i-- { // remove moves the last entry
+		if e := c.list[i]; !keep(e.key.Tenant, e.bytes) {
+			c.remove(e)
+		}
+	}
+}
+
 // touch marks an entry as used, updates its size, and evicts others until all fit the budget.
 func (c *Cache) touch(e *entry, size int64) {
 	c.clock++

@@ -33,7 +33,7 @@ var parts = []part{
 	{"billion-pages", "the other pages of the web app", onFortnight((*billion).pages)},
 	{"billion-queries", "the queries of scale", onFortnight((*billion).queries)},
 	{"duties", "CPU that remote write and rules add to ingest, 17 minutes", dutiesCPU},
-	{"tenants", "memory, CPU and requests of 5,000 small tenants, idle and active, and the latency below; 45 minutes", tenantsPart},
+	{"tenants", "memory, CPU and requests of 5,000 small tenants, idle and active, and the latency below; 55 minutes", tenantsPart},
 	{"tenants-idle", "only the rows in which the small tenants are idle, or 50 are active", tenantsRowsPart((*tenantsServer).whileIdleAndSomeActive)},
 	{"tenants-active", "only the rows in which all small tenants are active, and then stop", tenantsRowsPart((*tenantsServer).whileActiveAndAfter)},
 	{"tenants-latency", "latency of small tenants beside the heaviest queries of a large one", tenantsLatencyPart},

@@ -23,7 +23,8 @@ const (
 	// idleWindow covers one run of each job that runs every 5 minutes.
 	idleWindow = 5 * time.Minute
 	// The tenants that were active are measured from againAfter to againAfter+againWindow after their last span.
-	againAfter, againWindow = 15 * time.Minute, 15 * time.Minute
+	againAfter, againWindow = 15 * time.Minute, 24 * time.Minute
+	againSamples            = 6
 )
 
 // tenantsRow is what a server has used in one situation.
@@ -160,7 +161,24 @@ func (s *tenantsServer) whileActiveAndAfter(tenants int) error {
 		return err
 	}
 	from := time.Since(s.lastPush)
-	return s.measure(fmt.Sprintf("… %.0f to %.0f minutes after their last span", from.Minutes(), (from+againWindow).Minutes()), againWindow)
+	before, err := s.totals()
+	if err != nil {
+		return err
+	}
+	// Their findings are computed at growing intervals, and all at about the same time. Memory is therefore a mean.
+	var mean tenantsHeld
+	for range againSamples {
+		if err := s.wait(againWindow / againSamples); err != nil {
+			return err
+		}
+		h, err := s.holds()
+		if err != nil {
+			return err
+		}
+		s.l.progress("%.0f minutes after their last span: %+v", time.Since(s.lastPush).Minutes(), h)
+		mean = tenantsHeld{mean.heap + h.heap/againSamples, mean.resident + h.resident/againSamples, mean.goroutines + h.goroutines/againSamples, mean.series + h.series/againSamples}
+	}
+	return s.record(fmt.Sprintf("… %.0f to %.0f minutes after their last span", from.Minutes(), (from+againWindow).Minutes()), before, &mean)
 }
 
 // measure records what the server uses during some time.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // DefaultCacheBytes is the default memory budget of a Cache.
@@ -150,6 +151,22 @@ func (c *Cache) Close() {
 func (c *Cache) Wait() {
 	for _, s := range c.partitions {
 		s.Wait()
+	}
+}
+
+// Retain evicts the entries for which keep returns false. keep must not use the cache.
+func (c *Cache) Retain(keep func(id tenant.ID, bytes int64) bool) {
+	for _, s := range c.partitions {
+		var evicted []uint64
+		s.IterValues(func(e *cacheEntry) (stop bool) {
+			if !keep(tenant.ID(e.key.tenant), e.cost) {
+				evicted = append(evicted, c.hash(&e.key))
+			}
+			return false
+		})
+		for _, hash := range evicted {
+			s.Del(hash)
+		}
 	}
 }
 
