@@ -80,7 +80,7 @@ var wholeTraceQueries = map[string]func(ctx context.Context, t *testing.T, q any
 		}
 		for _, s := range a.Series {
 			for _, p := range s.Points {
-				if s.Key.Client.Name == "shop" && s.Key.Server.Name == "stock" {
+				if s.Client.Name == "shop" && s.Server.Name == "stock" {
 					n += int(p.Calls)
 				}
 			}
