@@ -97,6 +97,7 @@ type poolShare struct {
 	mu        sync.Mutex
 	computing int             // goroutines that hold a slot of the query
 	pooled    []*ComputeSlots // for each of them that holds a slot of the pool too, the tenant's semaphore
+	outside   int             // those of them that compute without one
 	used      time.Duration   // computing time until counted; it stops growing at lightTime
 	counted   time.Time
 }
@@ -119,32 +120,46 @@ func (s *poolShare) acquire(ctx context.Context) {
 	s.mu.Lock()
 	heavy := s.add(1)
 	s.mu.Unlock()
-	if !heavy {
-		return
+	var own *ComputeSlots
+	if heavy {
+		own = s.wait(ctx)
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if own == nil {
+		s.outside++
+	} else {
+		s.pooled = append(s.pooled, own)
+	}
+}
+
+// wait takes a slot of the tenant and one of the pool, and returns the tenant's semaphore. It returns nil if that
+// takes too long.
+func (s *poolShare) wait(ctx context.Context) *ComputeSlots {
 	own := s.tenant.alone
 	if s.pool.othersQuery(s.id) {
 		own = s.tenant.beside
 	}
 	if !own.acquireWithin(ctx, maxPoolWait) {
-		return
+		return nil
 	}
 	if !s.pool.all.acquireWithin(ctx, maxPoolWait) {
 		own.release()
-		return
+		return nil
 	}
-	s.mu.Lock()
-	s.pooled = append(s.pooled, own)
-	s.mu.Unlock()
+	return own
 }
 
-// release gives back slots of the pool if the query holds any. Slots are interchangeable, so it does not matter
-// which goroutine took them.
+// release ends a step of the query. Slots are interchangeable, so it does not matter which goroutine took them.
+// The steps outside the pool are counted off first. Otherwise each of them would free the slot of a step that is
+// still running, and the query could go on with more goroutines than slots.
 func (s *poolShare) release() {
 	s.mu.Lock()
 	s.add(-1)
 	var own *ComputeSlots
-	if n := len(s.pooled); n > 0 {
+	if n := len(s.pooled); s.outside > 0 {
+		s.outside--
+	} else if n > 0 {
 		own, s.pooled = s.pooled[n-1], s.pooled[:n-1]
 	}
 	s.mu.Unlock()
