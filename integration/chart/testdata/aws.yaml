@@ -717,7 +717,7 @@ metadata:
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: compactor
 spec:
-  replicas: 34
+  replicas: 46
   strategy:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 1}
   selector:
@@ -817,10 +817,10 @@ spec:
               sleep: {seconds: 10}
           resources:
             limits:
-              memory: 1Gi
+              memory: 2Gi
             requests:
               cpu: "1"
-              memory: 1Gi
+              memory: 2Gi
           securityContext:
             allowPrivilegeEscalation: false
             capabilities:

@@ -3,7 +3,7 @@ size: large
 distributor: {replicas: 6, resources: {requests: {cpu: "2", memory: 1Gi}, limits: {memory: 1Gi}}}
 frontend: {replicas: 2, resources: {requests: {cpu: "1", memory: 1Gi}, limits: {memory: 1Gi}}}
 querier: {replicas: 8, resources: {requests: {cpu: "4", memory: 8Gi}, limits: {memory: 8Gi}}, config: {storage: {cache_bytes: 2GiB}, querier: {counts_cache_bytes: 1GiB}}}
-compactor: {replicas: 34, resources: {requests: {cpu: "1", memory: 1Gi}, limits: {memory: 1Gi}}}
+compactor: {replicas: 46, resources: {requests: {cpu: "1", memory: 2Gi}, limits: {memory: 2Gi}}}
 gateway: {replicas: 6, resources: {requests: {cpu: "2", memory: 1Gi}, limits: {memory: 1Gi}}}
 ingester:
   replicas: 9

@@ -3,7 +3,7 @@ size: medium
 distributor: {replicas: 2, resources: {requests: {cpu: "1", memory: 512Mi}, limits: {memory: 512Mi}}}
 frontend: {replicas: 2, resources: {requests: {cpu: "1", memory: 512Mi}, limits: {memory: 512Mi}}}
 querier: {replicas: 2, resources: {requests: {cpu: "2", memory: 2Gi}, limits: {memory: 2Gi}}}
-compactor: {replicas: 2, resources: {requests: {cpu: "1", memory: 1Gi}, limits: {memory: 1Gi}}}
+compactor: {replicas: 6, resources: {requests: {cpu: "1", memory: 2Gi}, limits: {memory: 2Gi}}}
 gateway: {replicas: 2, resources: {requests: {cpu: "1", memory: 512Mi}, limits: {memory: 512Mi}}}
 ingester:
   replicas: 3
