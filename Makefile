@@ -125,7 +125,7 @@ test-beside:
 CONCURRENT = $(sort $(patsubst %/,%,$(dir $(shell grep -rlE --include='*.go' --exclude-dir=node_modules '(^|[[:space:]])go [[:alpha:].]+[()]|[.]Go[()]|"sync' .))))
 RACED_FIRST = ./cmd/clew ./querier ./integration
 NOT_RACED = ./cmd/internal/bench ./integration/realdata ./storage/block ./storage/crossblock/traceindex
-NOT_RACED_TESTS = ^Test(Pushdown|(Rollups|StoredCorrections|Restricted|ValueFilter)Oracle|RollupsSkipNewerTraces|Refresh(JoinsNewTraces|edWholeTraces)|NamesThatDefeatPatterns)$$
+NOT_RACED_TESTS = ^Test(Pushdown|(Rollups|StoredCorrections|Restricted|ValueFilter|RedactedAttributes|Combined)Oracle|RollupsSkipNewerTraces|Refresh(JoinsNewTraces|edWholeTraces)|NamesThatDefeatPatterns)$$
 test-race-build:
 	@CGO_ENABLED=1 $(GO) list -race -export -deps -test -f '{{/* only compiles */}}' $(filter-out $(NOT_RACED),$(filter $(CONCURRENT),$(PACKAGES)))
 test-race: ## run the tests of concurrent code under the race detector, with less data
