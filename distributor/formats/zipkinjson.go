@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/big"
 	"net"
 	"slices"
 	"strconv"
@@ -239,14 +238,10 @@ func toIntegers(o map[string]any, report *lenient.Report, names ...string) {
 		case json.Number:
 			text = v.String()
 		}
-		if len(text) == 0 || len(text) > 40 {
+		n, ok := lenient.Integer(text, 64, lenient.Almost)
+		if !ok {
 			continue
 		}
-		f, _, err := big.ParseFloat(text, 10, 128, big.ToZero)
-		if err != nil || f.IsInf() || f.MantExp(nil) > 64 {
-			continue
-		}
-		n, _ := f.Int(nil)
 		if n.Sign() < 0 {
 			report.Add(reasons.InvalidValue, "%s %s is negative, and is stored as 0", name, text)
 			n.SetInt64(0)

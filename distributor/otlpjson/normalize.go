@@ -20,14 +20,14 @@ import (
 // decode reads a span, a resource or a scope. It first rewrites what has one possible meaning
 // into the form of protobuf's JSON mapping. protojson then gets only known fields and runs in its
 // strict mode, because its lenient mode turns an unknown enum name into zero without a word.
-func decode(raw json.RawMessage, m proto.Message, report *lenient.Report) error {
+func (r *reader) decode(raw json.RawMessage, m proto.Message) error {
 	var tree any
 	d := json.NewDecoder(bytes.NewReader(raw))
 	d.UseNumber()
 	if err := d.Decode(&tree); err != nil {
 		return err
 	}
-	tree, err := normalizeMessage(tree, m.ProtoReflect().Descriptor(), report)
+	tree, err := r.normalizeMessage(tree, m.ProtoReflect().Descriptor())
 	if err != nil {
 		return err
 	}
@@ -54,14 +54,14 @@ func fieldsOf(m protoreflect.MessageDescriptor) *lenient.Fields {
 	return f
 }
 
-func normalizeMessage(v any, m protoreflect.MessageDescriptor, report *lenient.Report) (any, error) {
+func (r *reader) normalizeMessage(v any, m protoreflect.MessageDescriptor) (any, error) {
 	o, ok := v.(map[string]any)
 	if !ok {
 		if o = shorthand(v, m); o == nil {
 			return nil, fmt.Errorf("%s: want an object", m.Name())
 		}
 	}
-	o = lenient.Rename(o, fieldsOf(m), report)
+	o = lenient.Rename(o, fieldsOf(m), &r.Unread)
 	for i := range m.Fields().Len() {
 		f := m.Fields().Get(i)
 		value, ok := o[f.JSONName()]
@@ -70,9 +70,9 @@ func normalizeMessage(v any, m protoreflect.MessageDescriptor, report *lenient.R
 		}
 		var err error
 		if f.IsList() {
-			o[f.JSONName()], err = normalizeList(value, f, report)
+			o[f.JSONName()], err = r.normalizeList(value, f)
 		} else {
-			o[f.JSONName()], err = normalizeValue(value, f, report)
+			o[f.JSONName()], err = r.normalizeValue(value, f)
 		}
 		if err != nil {
 			return nil, err
@@ -107,7 +107,7 @@ func shorthand(v any, m protoreflect.MessageDescriptor) map[string]any {
 }
 
 // normalizeList leaves out null, except in an array value, where it is an empty element.
-func normalizeList(v any, f protoreflect.FieldDescriptor, report *lenient.Report) (any, error) {
+func (r *reader) normalizeList(v any, f protoreflect.FieldDescriptor) (any, error) {
 	list, ok := v.([]any)
 	if !ok {
 		return nil, fmt.Errorf("%s: want a list", f.JSONName())
@@ -117,7 +117,7 @@ func normalizeList(v any, f protoreflect.FieldDescriptor, report *lenient.Report
 		if e == nil && f.ContainingMessage().Name() != "ArrayValue" {
 			continue
 		}
-		e, err := normalizeValue(e, f, report)
+		e, err := r.normalizeValue(e, f)
 		if err != nil {
 			return nil, err
 		}
@@ -129,13 +129,16 @@ func normalizeList(v any, f protoreflect.FieldDescriptor, report *lenient.Report
 // idBytes is the length of each ID field.
 var idBytes = map[string]int{"traceId": 16, "spanId": 8, "parentSpanId": 8}
 
-func normalizeValue(v any, f protoreflect.FieldDescriptor, report *lenient.Report) (any, error) {
+func (r *reader) normalizeValue(v any, f protoreflect.FieldDescriptor) (any, error) {
+	if r.saved {
+		v = repair(v, f)
+	}
 	text, isText := v.(string)
 	switch f.Kind() {
 	case protoreflect.MessageKind:
-		return normalizeMessage(v, f.Message(), report)
+		return r.normalizeMessage(v, f.Message())
 	case protoreflect.EnumKind:
-		return enum(fmt.Sprint(v), f, report), nil
+		return enum(fmt.Sprint(v), f, &r.Unread), nil
 	case protoreflect.BytesKind:
 		if n := idBytes[f.JSONName()]; n > 0 && isText && text != "" {
 			return idOf(f.JSONName(), text, n)

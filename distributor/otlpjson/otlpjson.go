@@ -35,15 +35,21 @@ const timeUnit = "nanoseconds"
 
 // Read decodes a request. It drops unreadable spans individually. It returns an error if the structure
 // around the spans is unreadable, or if every span is.
-func Read(body []byte) (Request, error) {
+func Read(body []byte) (Request, error) { return readRequest(body, false) }
+
+// ReadSaved is Read for a request in a file, whose writer cannot be told to correct it. It also accepts IDs without
+// their leading zeros, and numbers that floating-point arithmetic has changed.
+func ReadSaved(body []byte) (Request, error) { return readRequest(body, true) }
+
+func readRequest(body []byte, saved bool) (Request, error) {
 	body = bytes.TrimPrefix(body, []byte("\ufeff"))
-	if td, err := decodeWithCollector(body); err == nil && !mayBeSeveral(body) {
+	if td, err := decodeWithCollector(body); err == nil && !mayBeSeveral(body) && (!saved || !hasHugeNumber(body)) {
 		var out Request
 		out.Unread.Check(td, timeUnit)
 		out.OTLP, err = ptraceotlp.NewExportRequestFromTraces(td).MarshalProto()
 		return out, err
 	}
-	out, err := read(body)
+	out, err := read(body, saved)
 	if err != nil {
 		return Request{}, fmt.Errorf("read OTLP JSON: %w", err)
 	}

@@ -193,7 +193,7 @@ func TestBothWays(t *testing.T) {
 		if err != nil || !utf8.Valid(b) {
 			continue // JSON is UTF-8, or the decoder does not read what its encoder writes, as of numbers that are none
 		}
-		got, err := read(b)
+		got, err := read(b, false)
 		if err != nil {
 			t.Fatalf("%v\n%s", err, b)
 		}

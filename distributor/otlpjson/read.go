@@ -33,13 +33,14 @@ const oldScopeSpans = "instrumentationLibrarySpans"
 // reader reads a request field by field.
 type reader struct {
 	Request
+	saved    bool // the request is from a file
 	kept     int  // spans
 	oldNames bool // the request has oldScopeSpans
 }
 
 // read reads a request, or several that follow each other, as in a file of the Collector.
-func read(body []byte) (Request, error) {
-	var r reader
+func read(body []byte, saved bool) (Request, error) {
+	r := reader{saved: saved}
 	var req collectortrace.ExportTraceServiceRequest
 	docs, err := objectsOf(body)
 	if err != nil {
@@ -122,7 +123,7 @@ func (r *reader) scopeSpans(raw json.RawMessage) (*tracepb.ScopeSpans, error) {
 	spans, err := in.list("spans")
 	for _, raw := range spans {
 		s := new(tracepb.Span)
-		if err := decode(raw, s, &r.Unread); err != nil {
+		if err := r.decode(raw, s); err != nil {
 			r.refuse(fmt.Errorf("span: %w", err))
 			continue
 		}
@@ -138,7 +139,7 @@ func (r *reader) message(o object, name string, m proto.Message) error {
 	if isNull(o[name]) {
 		return nil
 	}
-	if err := decode(o[name], m, &r.Unread); err != nil {
+	if err := r.decode(o[name], m); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	return nil
