@@ -108,8 +108,18 @@ func (o *importFlags) prepare(cmd *cobra.Command) (r *importRun, err error) {
 	if r.times.Empty() {
 		return nil, errors.New("--end must be after --start")
 	}
+	// An empty value usually comes from a shell variable that is not set.
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		if text := f.Value.String(); text == "" || text == "[]" && f.Value.Type() == "stringSlice" {
+			r.warn("--%s is empty, so it has no effect", f.Name)
+		}
+	})
 	r.c, err = o.config.load(cmd.Flags())
 	return r, err
+}
+
+func (r *importRun) warn(format string, args ...any) {
+	fmt.Fprintln(r.errOut, "warning:", printable(fmt.Sprintf(format, args...)))
 }
 
 type lockedWriter struct {
@@ -226,6 +236,7 @@ func (r *importRun) openReadOnly() (err error) {
 type importSource struct {
 	name string
 	unit string // what its units are called
+	note string // what the import may miss; may be empty
 	// altersSpans is set if the source returns spans differently from how they were sent.
 	altersSpans bool
 	// list returns the units for some times, and a summary of them.
@@ -250,6 +261,9 @@ func (r *importRun) into(ctx context.Context, id tenant.ID, source importSource)
 	job.Select(units)
 	fmt.Fprintf(r.out, "From %s into tenant %s of %s\n", printable(source.name), id, &stores.Place{Config: r.c.Storage, DataDir: r.c.DataDir})
 	p.Line("Source", "%s", summary)
+	if source.note != "" {
+		p.Line("Note", "%s", source.note)
+	}
 	if source.altersSpans && job.Plan.HasIngested && r.end == "" {
 		p.Line("Warning", "Clew has received spans itself. Those that the source has too may count twice: set --end to the time when sending to both began")
 	}

@@ -95,6 +95,9 @@ func (o *tempoImport) run(cmd *cobra.Command, where string) error {
 					if t.Compacted > 0 {
 						summary += fmt.Sprintf(", and %s that Tempo has replaced", status.Plural(t.Compacted, "block"))
 					}
+					if n := len(t.Unfinished); n > 0 {
+						r.warn("skipping %s without meta.json, which Tempo is still writing or has abandoned: %.1000s", status.Plural(n, "block"), strings.Join(t.Unfinished, ", "))
+					}
 					return t.Units, summary, nil
 				}})
 			if err != nil {
@@ -135,6 +138,9 @@ func readFolder(path string) (backend.Store, error) {
 
 // openSource opens Tempo's folder or bucket read-only.
 func (o *tempoImport) openSource(own *config, where string) (backend.Store, error) {
+	if where == "" {
+		return nil, errors.New("SOURCE is empty: name Tempo's folder or bucket")
+	}
 	scheme, rest, isBucket := strings.Cut(where, "://")
 	if !isBucket {
 		return readFolder(where)
@@ -192,7 +198,7 @@ is that of Jaeger's UI. Clew sends one search at a time, and at most --rate a se
 	}
 	f := cmd.Flags()
 	o.register(f)
-	f.StringArrayVar(&o.services, "service", nil, "import only the traces that have a span of this service; repeatable")
+	f.StringArrayVar(&o.services, "service", nil, "import only the traces that have a span of this service, which Jaeger need not list; repeatable")
 	f.Float64Var(&o.rate, "rate", 10, fmt.Sprintf("requests a second to Jaeger, above 0 and up to %d", maxJaegerRate))
 	f.IntVar(&o.depth, "search-depth", 200, fmt.Sprintf("traces to ask for in one search, 2 to %d", maxJaegerDepth))
 	f.StringArrayVar(&o.headers, "header", nil, "key=value to send with each request, such as 'Authorization=Bearer TOKEN' or x-tenant=acme; repeatable")
@@ -200,7 +206,7 @@ is that of Jaeger's UI. Clew sends one search at a time, and at most --rate a se
 	f.StringVar(&o.cert, "cert", "", "file with the client's certificate")
 	f.StringVar(&o.key, "key", "", "file with the client's private key")
 	f.BoolVar(&o.insecure, "insecure-skip-verify", false, "trust any certificate")
-	f.Var(setting.Duration{To: &o.timeout}, "timeout", "timeout of one request")
+	f.Var(setting.Duration{To: &o.timeout}, "timeout", "timeout of one request; 0 sets none")
 	return cmd
 }
 
@@ -223,16 +229,12 @@ func (o *jaegerImport) run(cmd *cobra.Command, address string) error {
 	if err != nil {
 		return err
 	}
-	for _, name := range o.services {
-		if !slices.Contains(source.Services, name) {
-			return fmt.Errorf("--service %s: Jaeger has only %.500q", name, strings.Join(source.Services, ", "))
-		}
-	}
-	if len(o.services) > 0 {
-		source.Services = slices.DeleteFunc(source.Services, func(name string) bool { return !slices.Contains(o.services, name) })
+	note := ""
+	if len(o.services) == 0 {
+		note = "Jaeger may not list services that ended days ago. Those that share no trace with another service are imported only with --service"
 	}
 	return r.run(ctx, func() error {
-		return r.into(ctx, id, importSource{name: "Jaeger at " + options.URL.Redacted(), unit: "service hour", altersSpans: true,
+		err := r.into(ctx, id, importSource{name: "Jaeger at " + options.URL.Redacted(), unit: "service hour", altersSpans: true, note: note,
 			list: func(wanted importer.Range) ([]importer.Unit, string, error) {
 				if wanted.From == 0 {
 					return nil, "", errors.New("this tenant keeps spans forever, so give the time of Jaeger's oldest trace with --start")
@@ -240,23 +242,23 @@ func (o *jaegerImport) run(cmd *cobra.Command, address string) error {
 				units, err := source.Units(wanted)
 				return units, status.Plural(len(source.Services), "service") + ". Jaeger cannot count its spans, so times that are left out have no counts", err
 			}})
+		if err != nil {
+			return err
+		}
+		return source.CheckServices()
 	})
 }
 
 func (o *jaegerImport) options(address string) (out jaeger.Options, err error) {
-	out = jaeger.Options{Rate: o.rate, Depth: o.depth, Header: http.Header{}}
+	out = jaeger.Options{Rate: o.rate, Depth: o.depth, Services: o.services, Header: http.Header{}}
 	if inRange := o.rate > 0 && o.rate <= maxJaegerRate; !inRange {
 		return out, fmt.Errorf("--rate %g: want above 0 and up to %d", o.rate, maxJaegerRate)
 	}
 	if o.depth < 2 || o.depth > maxJaegerDepth {
 		return out, fmt.Errorf("--search-depth %d: want 2 to %d", o.depth, maxJaegerDepth)
 	}
-	if address = strings.TrimRight(strings.TrimSpace(address), "/"); !strings.Contains(address, "://") {
-		address = "http://" + address
-	}
-	u, err := url.Parse(address)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.RawQuery != "" {
-		return out, errors.New("want the URL of Jaeger's UI, such as http://jaeger:16686")
+	if slices.Contains(o.services, "") {
+		return out, errors.New("--service is empty: want the name of a service")
 	}
 	for _, h := range o.headers {
 		at := strings.IndexAny(h, "=:")
@@ -265,11 +267,26 @@ func (o *jaegerImport) options(address string) (out jaeger.Options, err error) {
 		}
 		out.Header.Set(strings.TrimSpace(h[:at]), strings.TrimSpace(h[at+1:]))
 	}
+	if address = strings.TrimRight(strings.TrimSpace(address), "/"); !strings.Contains(address, "://") {
+		address = "http://" + address
+	}
+	u, err := url.Parse(address)
+	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.RawQuery != "" {
+		return out, errors.New("want the URL of Jaeger's UI, such as http://jaeger:16686")
+	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.TLSClientConfig, err = drive.TLSFiles(o.ca, o.cert, o.key, o.insecure)
+	if err != nil {
+		return out, err
+	}
+	for _, c := range transport.TLSClientConfig.Certificates {
+		if c.Leaf != nil {
+			out.Subject = fmt.Sprint(c.Leaf.Subject, c.Leaf.DNSNames, c.Leaf.URIs)
+		}
+	}
 	// A redirect leads to a login page.
 	out.URL, out.Client = u, &http.Client{Transport: transport, Timeout: o.timeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	return out, err
+	return out, nil
 }
 
 func newImportFilesCommand() *cobra.Command {
@@ -278,10 +295,12 @@ func newImportFilesCommand() *cobra.Command {
 		Use: "files PATH...", Short: "Import files of OTLP, or of Jaeger's or Zipkin's JSON", Args: cobra.MinimumNArgs(1),
 		Long: `Import files, or all files below folders. The format is recognized by the content:
 OTLP in protobuf or JSON, what the Collector's file exporter writes, and the JSON of
-Jaeger and Zipkin. A file may be compressed with gzip, zstd or bzip2.
+Jaeger and Zipkin. A file may be compressed with gzip, zstd or bzip2. A PATH may
+be a pipe, and - is standard input.
 
 ` + importHelp,
 		Example: `  clew import files traces.json
+  xz -dc traces.jsonl.xz | clew import files -
   clew import files /var/lib/otelcol/traces --config clew.yaml --tenant acme`,
 		RunE: func(cmd *cobra.Command, paths []string) error {
 			r, err := o.prepare(cmd)
@@ -292,17 +311,28 @@ Jaeger and Zipkin. A file may be compressed with gzip, zstd or bzip2.
 			if err != nil {
 				return err
 			}
-			files := spanfile.List(paths)
+			files := spanfile.List(paths, cmd.InOrStdin())
 			if len(files.Units) == 0 {
 				return fmt.Errorf("there are no files in %s", strings.Join(paths, ", "))
 			}
 			return r.run(cmd.Context(), func() error {
 				return r.into(cmd.Context(), id, importSource{name: "files", unit: "file", list: func(importer.Range) ([]importer.Unit, string, error) {
-					return files.Units, fmt.Sprintf("%s, %s", status.Plural(len(files.Units), "file"), status.Bytes(files.Bytes).Text), nil
+					return files.Units, filesSummary(files), nil
 				}})
 			})
 		},
 	}
 	o.register(cmd.Flags())
 	return cmd
+}
+
+func filesSummary(files *spanfile.Files) string {
+	var parts []string
+	if n := len(files.Units) - files.Pipes; n > 0 {
+		parts = append(parts, status.Plural(n, "file"), status.Bytes(files.Bytes).Text)
+	}
+	if files.Pipes > 0 {
+		parts = append(parts, status.Plural(files.Pipes, "pipe"))
+	}
+	return strings.Join(parts, ", ")
 }

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -140,20 +142,88 @@ func TestImportIntoRunningBucket(t *testing.T) {
 	}
 }
 
+// TestImportJaegerTenants reads two tenants of a Jaeger that lists only one of their two services.
+func TestImportJaegerTenants(t *testing.T) {
+	at := time.Now().Add(-5 * 24 * time.Hour).Truncate(time.Hour)
+	jaeger := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/api/v3/services" {
+			fmt.Fprint(w, `{"services":["shop"]}`)
+			return
+		}
+		traceID, services := "a"+r.Header.Get("X-Scope-OrgID"), []string{"shop", "ended"}
+		if r.URL.Query().Get("query.service_name") == "ended" {
+			traceID, services = "b"+traceID, services[1:]
+		}
+		for n, name := range services {
+			fmt.Fprintf(w, `{"traceID":%q,"spans":[{"traceID":%[1]q,"spanID":"%d","startTime":%d,"process":{"serviceName":%q}}]}`, traceID, n+1, at.UnixMicro(), name)
+		}
+	}))
+	defer jaeger.Close()
+	args := []string{"jaeger", jaeger.URL, "--data-dir", t.TempDir(), "--rate", "1000", "--timeout", "0", "--start", fmt.Sprint(at.Unix()), "--end", fmt.Sprint(at.Unix() + 3600)}
+	mustImport(t, "Imported   3 spans", append(args, "--header", "X-Scope-OrgID=1", "--header", "Authorization=Bearer old")...)
+	mustImport(t, "Imported   3 spans", append(args, "--header", "X-Scope-OrgID=2")...)
+	mustImport(t, "3 spans: imported before", append(args, "--header", "X-Scope-OrgID=1", "--header", "Authorization=Bearer new")...)
+}
+
+func TestImportFromStandardInput(t *testing.T) {
+	dataDir := t.TempDir()
+	for n := range uint64(2) {
+		var out strings.Builder
+		cmd := newRootCommand()
+		cmd.SetArgs([]string{"import", "files", "-", "--data-dir", dataDir})
+		cmd.SetIn(bytes.NewReader(it.Request("shop", it.Span(n+1, 1, time.Now().Add(-time.Hour)))))
+		cmd.SetOut(&out)
+		if err := cmd.ExecuteContext(t.Context()); err != nil || !strings.Contains(out.String(), "Imported   1 span") {
+			t.Errorf("run %d: %v\n%s", n+1, err, &out)
+		}
+	}
+}
+
+func TestImportWarnings(t *testing.T) {
+	tempo := t.TempDir()
+	block := filepath.Join(tempo, "single-tenant", "0b6f3c1e-7a52-4d0e-9c41-5e8a2f6d7b90")
+	it.Must(0, errors.Join(os.MkdirAll(block, 0o700), os.WriteFile(filepath.Join(block, "data.parquet"), []byte("PAR1"), 0o600)))
+	args := []string{"tempo", tempo, "--data-dir", t.TempDir(), "--dry-run", "--progress", "0"}
+	mustImport(t, "warning: skipping 1 block without meta.json", args...)
+	for _, flag := range []string{"--start", "--end", "--tenant", "--from-tenant", "--from-config"} {
+		mustImport(t, "warning: "+flag+" is empty", append(args, flag, "")...)
+	}
+}
+
 func TestImportFlags(t *testing.T) {
 	empty := t.TempDir()
 	for want, args := range map[string][]string{
-		"--end must be after":       {"files", empty, "--start", "now", "--end", "now-1h"},
-		`--start "soon"`:            {"files", empty, "--start", "soon"},
-		"--memory-mib 1":            {"files", empty, "--memory-mib", "1"},
-		"there are no files":        {"files", empty},
-		"multitenancy is off":       {"files", empty, "--tenant", "acme"},
-		"name the tenant":           {"files", empty, "--set", "multitenancy=true"},
-		"has no blocks of Tempo":    {"tempo", empty},
-		"must be a folder, s3://":   {"tempo", "ftp://none"},
-		"the URL of Jaeger's UI":    {"jaeger", "ftp://none"},
-		"--rate 0":                  {"jaeger", "ftp://none", "--rate", "0"},
-		"--search-depth 1: want 2 ": {"jaeger", "ftp://none", "--search-depth", "1"},
+		"--memory-mib 0":                             {"files", empty, "--memory-mib", "0"},
+		`"" for "--memory-mib"`:                      {"files", empty, "--memory-mib", ""},
+		`"" for "--progress"`:                        {"files", empty, "--progress", ""},
+		`"5" for "--progress" flag: want a duration`: {"files", empty, "--progress", "5"},
+		`--start "now-7"`:                            {"files", empty, "--start", "now-7"},
+		`--end "now-7"`:                              {"files", empty, "--end", "now-7"},
+		`--end `:                                     {"files", empty, "--end", "0"},
+		`"" for "--dry-run"`:                         {"files", empty, "--dry-run="},
+		`"" for "--again"`:                           {"files", empty, "--again="},
+		`"" for "--include-recent"`:                  {"files", empty, "--include-recent="},
+		`"" for "--insecure-skip-verify"`:            {"jaeger", "ftp://none", "--insecure-skip-verify="},
+		`"" for "--rate"`:                            {"jaeger", "ftp://none", "--rate", ""},
+		`"" for "--search-depth"`:                    {"jaeger", "ftp://none", "--search-depth", ""},
+		"--search-depth 0":                           {"jaeger", "ftp://none", "--search-depth", "0"},
+		`"" for "--timeout"`:                         {"jaeger", "ftp://none", "--timeout", ""},
+		`"30" for "--timeout" flag: want a duration`: {"jaeger", "ftp://none", "--timeout", "30"},
+		"--service is empty":                         {"jaeger", "ftp://none", "--service", ""},
+		"--header: want key=value":                   {"jaeger", "ftp://none", "--header", ""},
+		"--from-set: ":                               {"tempo", "ftp://none", "--from-set", ""},
+		"SOURCE is empty":                            {"tempo", ""},
+		"--end must be after":                        {"files", empty, "--start", "now", "--end", "now-1h"},
+		`--start "soon"`:                             {"files", empty, "--start", "soon"},
+		"--memory-mib 1":                             {"files", empty, "--memory-mib", "1"},
+		"there are no files":                         {"files", empty},
+		"multitenancy is off":                        {"files", empty, "--tenant", "acme"},
+		"name the tenant":                            {"files", empty, "--set", "multitenancy=true"},
+		"has no blocks of Tempo":                     {"tempo", empty},
+		"must be a folder, s3://":                    {"tempo", "ftp://none"},
+		"the URL of Jaeger's UI":                     {"jaeger", "ftp://none"},
+		"--rate 0":                                   {"jaeger", "ftp://none", "--rate", "0"},
+		"--search-depth 1: want 2 ":                  {"jaeger", "ftp://none", "--search-depth", "1"},
 	} {
 		if _, err := clew(t, append(append([]string{"import"}, args...), "--data-dir", empty)...); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", args, err, want)

@@ -28,7 +28,7 @@ import (
 
 // Unit is a piece of a source, such as a file or a block.
 type Unit struct {
-	Key  string // identifies the content from one run to the next
+	Key  string // identifies the content from one run to the next; empty if nothing does
 	Name string // for messages
 	// Times is when the spans started, or Always if that is unknown.
 	Times Range
@@ -39,6 +39,8 @@ type Unit struct {
 	// Read passes the spans to out. They may lie outside wanted. After an error the import goes on with the
 	// next unit, unless the error is ErrSourceDown.
 	Read func(ctx context.Context, wanted Range, out Output) error
+	// More returns the units that Read has found out about. It may be nil.
+	More func() ([]Unit, error)
 }
 
 // ErrSourceDown marks an error that the remaining units would run into as well.
@@ -136,7 +138,10 @@ type Result struct {
 }
 
 // Progress may be read while an import runs.
-type Progress struct{ Units, Read, Imported atomic.Int64 }
+type Progress struct {
+	Units, MoreUnits atomic.Int64 // that were read, and that came after the Plan
+	Read, Imported   atomic.Int64 // spans
+}
 
 // Job is the import into one tenant. Call Select and then Run, once each.
 type Job struct {
@@ -147,7 +152,7 @@ type Job struct {
 	blocks  *blocklist.List
 	journal *journal
 	filter  *filter
-	units   []Unit
+	units   []Unit // that wait to be read
 	skipped []skippedUnit
 
 	hours        map[uint64]*hourBatch // by the start of the hour
@@ -187,29 +192,42 @@ const timesSlack = uint64(time.Hour)
 
 // Select chooses the units to read, newest first, and completes the Plan.
 func (j *Job) Select(units []Unit) {
+	j.Plan.ToRead = j.enqueue(units)
+	for _, u := range j.skipped {
+		j.Plan.Skipped[u.why]++
+	}
+}
+
+// enqueue adds the units that have to be read, and returns their number.
+func (j *Job) enqueue(units []Unit) (added int) {
 	for _, u := range units {
 		times, needed := u.Times.widen(timesSlack), j.filter.wanted
 		if u.Searched {
 			times, needed = u.Times, needed.intersect(u.Times)
 		}
 		why, skip := j.filter.excludesAll(times)
-		if !skip && j.done(u.Key).ranges.covers(needed) {
+		if !skip && j.done(u.Key).ranges.covers(needed) && !j.ledToMore(u.Key) {
 			why, skip = ImportedBefore, true
 		}
 		if skip {
-			j.Plan.Skipped[why]++
 			j.skipped = append(j.skipped, skippedUnit{u, why})
 		} else {
-			j.units = append(j.units, u)
+			j.units, added = append(j.units, u), added+1
 		}
 	}
 	slices.SortStableFunc(j.units, func(a, b Unit) int { return cmp.Compare(b.Times.To, a.Times.To) })
-	j.Plan.ToRead = len(j.units)
+	return added
 }
+
+// leadKey is the key under which the journal notes that a unit has led to more units. The journal has no names, so
+// each run reads such a unit again to find them.
+func leadKey(key string) string { return key + " leads to more" }
+
+func (j *Job) ledToMore(key string) bool { return len(j.done(leadKey(key)).ranges) > 0 }
 
 // done returns what earlier runs have imported of a unit or a part.
 func (j *Job) done(key string) progress {
-	if j.o.Again {
+	if j.o.Again || key == "" {
 		return progress{}
 	}
 	return j.journal.done[hashKey(key)]
@@ -239,8 +257,9 @@ func (j *Job) run(ctx context.Context) error {
 		}
 	}
 	j.checkpointed = time.Now()
-	for i := range j.units {
-		u := &j.units[i]
+	for len(j.units) > 0 {
+		u := new(j.units[0])
+		j.units = j.units[1:]
 		if err := j.commit(ctx, func(h *hourBatch) bool { return h.start >= u.Times.To }); err != nil {
 			return err
 		}

@@ -212,6 +212,41 @@ func TestRunsAgainWithoutCountingTwice(t *testing.T) {
 	}
 }
 
+func TestUnitWithoutKeyIsAlwaysRead(t *testing.T) {
+	f := newFixture(t)
+	for n := range uint64(2) {
+		pipe := f.unit("pipe", ago(n+1, day))
+		pipe.Key = ""
+		if r := f.run(pipe); r.Imported != 1 {
+			t.Errorf("run %d: %+v", n+1, r)
+		}
+	}
+	if keys := f.keys(string(acme) + "/state/imports/"); len(keys) > 0 {
+		t.Errorf("progress is recorded in %q", keys)
+	}
+}
+
+// TestUnitsThatAreFoundLater stops a run after the unit that leads to two others is committed.
+func TestUnitsThatAreFoundLater(t *testing.T) {
+	f := newFixture(t)
+	outage := ErrSourceDown
+	lead := f.unit("lead", ago(1, 2*day))
+	lead.More = func() ([]Unit, error) {
+		return []Unit{then(f.unit("older", ago(2, 4*day)), func() error { return outage }), f.unit("newer", ago(3, day))}, nil
+	}
+	units := []Unit{lead, f.unit("other", ago(4, 3*day))}
+	if _, err := f.try(units...); !errors.Is(err, ErrSourceDown) || !slices.Equal(f.reads, []string{"lead", "newer", "other", "older"}) {
+		t.Errorf("read %q: %v", f.reads, err)
+	}
+	outage = nil
+	if r := f.run(units...); !slices.Equal(f.reads, []string{"lead", "older"}) || r.LeftOut[ImportedBefore] != 3 {
+		t.Errorf("resumed with %q: %+v", f.reads, r)
+	}
+	if r := f.run(units...); r.Imported != 0 || r.LeftOut[ImportedBefore] != 4 {
+		t.Errorf("repeated: %+v", r)
+	}
+}
+
 func TestJournalIsMergedAndSurvivesDamage(t *testing.T) {
 	f := newFixture(t)
 	var units []Unit

@@ -39,7 +39,7 @@ func (j *Job) newTask(key string, searched bool) *task {
 
 // release ends one of the waits of a task.
 func (j *Job) release(t *task) {
-	if t.waits--; t.waits > 0 || t.failed {
+	if t.waits--; t.waits > 0 || t.failed || t.key == "" {
 		return
 	}
 	// If no span lay outside the wanted times, a run that wants more has no reason to read the task again.
@@ -89,6 +89,7 @@ func (j *Job) read(ctx context.Context, u *Unit) error {
 	case err != nil:
 		r.Problem(err)
 	}
+	r.followLeads()
 	if more := r.problems - maxProblemsNamed; more > 0 {
 		j.o.Report(fmt.Sprintf("cannot read %s: %d more problems", u.Name, more))
 	}
@@ -96,6 +97,21 @@ func (j *Job) read(ctx context.Context, u *Unit) error {
 		j.release(t)
 	}
 	return j.checkpoint(ctx)
+}
+
+// followLeads adds the units that reading has found out about.
+func (r *unitReader) followLeads() {
+	if r.unit.More == nil {
+		return
+	}
+	units, err := r.unit.More()
+	if err != nil {
+		r.Problem(err)
+	}
+	if len(units) > 0 {
+		r.j.journal.add(leadKey(r.unit.Key), progress{ranges: ranges{Always}, newest: r.tasks[0].newest})
+		r.j.Progress.MoreUnits.Add(int64(r.j.enqueue(units)))
+	}
 }
 
 // Problem implements Output.
@@ -123,6 +139,9 @@ func (r *unitReader) Part(n int) (done bool, err error) {
 	}
 	if r.err = r.j.checkpoint(r.ctx); r.err != nil {
 		return false, r.err
+	}
+	if whole.key == "" {
+		return false, nil
 	}
 	part := r.j.newTask(fmt.Sprintf("%s part %d", whole.key, n), false)
 	if done := part.before; len(done.ranges) > 0 && done.ranges.covers(wanted) {

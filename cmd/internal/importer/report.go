@@ -111,7 +111,7 @@ func (p *Printer) Follow(j *Job, interval time.Duration) (stop func()) {
 func (p *Printer) progress(j *Job, took time.Duration) {
 	read := j.Progress.Read.Load()
 	fmt.Fprintf(p.Progress, "%s: %s of %s; %s read, %s a second; %s imported\n", took.Round(time.Second), status.Count(j.Progress.Units.Load()).Text,
-		status.Plural(j.Plan.ToRead, p.Unit), status.Plural(read, "span"), status.Count(int64(float64(read)/took.Seconds())).Text, status.Count(j.Progress.Imported.Load()).Text)
+		status.Plural(int64(j.Plan.ToRead)+j.Progress.MoreUnits.Load(), p.Unit), status.Plural(read, "span"), status.Count(int64(float64(read)/took.Seconds())).Text, status.Count(j.Progress.Imported.Load()).Text)
 }
 
 // Result writes the counts of a job that has ended.

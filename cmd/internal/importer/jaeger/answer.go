@@ -35,7 +35,9 @@ func (s *Source) pass(body []byte, service string, asked importer.Range, out imp
 	var ofService bool
 	importer.EachSpan(a.otlp, func(r, span []byte) {
 		if len(resource) == 0 || &r[0] != &resource[0] {
-			resource, ofService = r, trace.ServiceNameFromResource(r) == service
+			name := trace.ServiceNameFromResource(r)
+			resource, ofService = r, name == service
+			s.meet(name, out)
 		}
 		if start := importer.StartOf(span); ofService && asked.From <= start && start < asked.To {
 			a.spans++

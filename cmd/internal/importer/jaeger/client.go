@@ -139,8 +139,8 @@ func (s *Source) listServices(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("list the services of %s: %w", s.o.URL.Redacted(), err)
 	}
-	s.Services = slices.Compact(slices.Sorted(slices.Values(append(answer.Services, answer.Data...))))
-	s.Services = slices.DeleteFunc(s.Services, func(name string) bool { return name == "" })
+	s.listed = slices.Compact(slices.Sorted(slices.Values(append(answer.Services, answer.Data...))))
+	s.listed = slices.DeleteFunc(s.listed, func(name string) bool { return name == "" })
 	return nil
 }
 

@@ -32,54 +32,47 @@ const (
 
 // Options configure a Source.
 type Options struct {
-	URL    *url.URL // of Jaeger's UI
-	Client *http.Client
-	Header http.Header
-	Rate   float64 // requests per second
-	Depth  int     // traces per search
+	URL     *url.URL // of Jaeger's UI
+	Client  *http.Client
+	Header  http.Header
+	Subject string // of the client's certificate
+	// Services limits the import to the traces of some services, which Jaeger need not list.
+	Services []string
+	Rate     float64 // requests per second
+	Depth    int     // traces per search
 }
 
 // Source is one Jaeger. It sends one request at a time, and is not safe for concurrent use.
 type Source struct {
-	// Services are the services that Units searches. Open sets them to all.
+	// Services are the services that Units searches.
 	Services []string
 
 	o       Options
 	limiter *rate.Limiter
 	legacy  bool // Jaeger has only the API of its UI
 
-	windows  map[string]uint64 // by service: the length of the next search
-	largest  int               // the most traces that any answer had
+	identity string
+	listed   []string // by Jaeger
+	services map[string]*service
+	met      []string // services without units yet
+	times    importer.Range
+
+	largest  int // the most traces that any answer had
 	seen     seenTraces
 	failures int
 }
 
 // Open asks Jaeger for its services.
-func Open(ctx context.Context, o Options) (*Source, error) {
-	s := &Source{o: o, limiter: rate.NewLimiter(rate.Limit(o.Rate), 1), windows: map[string]uint64{}}
-	return s, s.listServices(ctx)
-}
-
-// Units returns a unit for each service and each hour of some times.
-func (s *Source) Units(times importer.Range) (units []importer.Unit, err error) {
-	if times.Empty() {
-		return nil, nil
+func Open(ctx context.Context, o Options) (s *Source, err error) {
+	s = &Source{o: o, limiter: rate.NewLimiter(rate.Limit(o.Rate), 1), services: map[string]*service{}}
+	if s.identity, err = identity(&o); err != nil {
+		return nil, err
 	}
-	if hours := (times.To-times.From)/hour + 1; hours*uint64(len(s.Services)) > maxUnits {
-		return nil, fmt.Errorf("%d services in %d hours need more than %d searches: import a shorter time with --start and --end", len(s.Services), hours, maxUnits)
+	if err := s.listServices(ctx); err != nil {
+		return nil, err
 	}
-	for start := times.From / hour * hour; start < times.To; start += hour {
-		for _, service := range s.Services {
-			units = append(units, importer.Unit{Times: importer.Range{From: start, To: start + hour}, Searched: true,
-				// The headers may select a tenant. They are left out because tokens change from run to run.
-				Key:  fmt.Sprintf("jaeger %s%s %q %q %d", s.o.URL.Host, s.o.URL.Path, s.o.Header.Get("X-Tenant"), service, start),
-				Name: fmt.Sprintf("service %q in the hour from %s", service, timeText(start)),
-				Read: func(ctx context.Context, wanted importer.Range, out importer.Output) error {
-					return s.countFailures(s.read(ctx, service, wanted, out))
-				}})
-		}
-	}
-	return units, nil
+	s.choose()
+	return s, nil
 }
 
 func timeText(t uint64) string { return time.Unix(0, int64(t)).UTC().Format(time.RFC3339Nano) }
@@ -94,26 +87,28 @@ func (s *Source) countFailures(err error) error {
 }
 
 // read searches one service, from the end of some times to their start.
-func (s *Source) read(ctx context.Context, service string, times importer.Range, out importer.Output) error {
-	window, tooMuch := s.windows[service], 0
+func (s *Source) read(ctx context.Context, name string, times importer.Range, out importer.Output) error {
+	state := s.services[name]
+	window, tooMuch := state.window, 0
 	if window == 0 {
 		window = hour
 	}
 	for !times.Empty() {
 		asked := importer.Range{From: times.To - min(window, times.To-times.From), To: times.To}
 		length := asked.To - asked.From
-		body, err := s.find(ctx, service, asked)
+		body, err := s.find(ctx, name, asked)
 		if errors.Is(err, errTooMuch) && length > minWindow && tooMuch < maxTooMuch {
 			window, tooMuch = max(length/2, minWindow), tooMuch+1
 			continue
 		} else if err != nil {
 			return err
 		}
-		a, err := s.pass(body, service, asked, out)
+		a, err := s.pass(body, name, asked, out)
 		if err != nil {
 			return err
 		}
 		tooMuch = 0
+		state.hasTraces = state.hasTraces || len(a.traces) > 0
 		switch full := s.mayBeCut(a); {
 		case full && length > minWindow:
 			window = max(length/2, minWindow)
@@ -125,7 +120,8 @@ func (s *Source) read(ctx context.Context, service string, times importer.Range,
 		}
 		times.To = asked.From
 	}
-	s.windows[service] = window
+	state.window = window
+	state.searchedHours++
 	return nil
 }
 

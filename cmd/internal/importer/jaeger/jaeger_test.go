@@ -21,10 +21,11 @@ var noon = time.Date(2030, 5, 20, 12, 0, 0, 0, time.UTC)
 
 // fake is a Jaeger in which each trace has a span of two services, a millisecond apart.
 type fake struct {
-	starts []time.Time // of trace n+1
-	legacy bool        // it has no API v3
-	early  bool        // its API v3 answers with an empty body, or in an early form of OTLP
-	limit  int         // on its answers, whatever the search asks for
+	starts   []time.Time // of trace n+1
+	legacy   bool        // it has no API v3
+	early    bool        // its API v3 answers with an empty body, or in an early form of OTLP
+	unlisted bool        // it does not list db
+	limit    int         // on its answers, whatever the search asks for
 	// fail may answer a search instead.
 	fail     func(w http.ResponseWriter, length time.Duration) bool
 	requests []time.Time
@@ -39,6 +40,8 @@ func (f *fake) RoundTrip(r *http.Request) (*http.Response, error) {
 	switch path := strings.TrimPrefix(r.URL.Path, "/jaeger"); {
 	case r.Header.Get("X-Tenant") != "acme":
 		http.Error(w, "missing tenant header", http.StatusUnauthorized)
+	case path == "/api/v3/services" && f.unlisted:
+		fmt.Fprint(w, `{"services":["shop"]}`)
 	case path == "/api/v3/services" && !f.legacy:
 		fmt.Fprint(w, `{"services":["shop","db"]}`)
 	case path == "/api/services":

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math/big"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	"github.com/jaegertracing/jaeger-idl/proto-gen/api_v2"
 
 	"github.com/clewtrace/clew/distributor/formats"
+	"github.com/clewtrace/clew/distributor/lenient"
 )
 
 // The JSON that Jaeger's UI loads and downloads. Times are in microseconds.
@@ -23,12 +25,11 @@ type (
 	jaegerSpan struct {
 		TraceID, SpanID, ParentSpanID, OperationName, ProcessID string
 
-		Flags               uint32
-		StartTime, Duration int64
-		References          []struct{ RefType, TraceID, SpanID string }
-		Tags                []jaegerTag
-		Logs                []struct {
-			Timestamp int64
+		Flags, StartTime, Duration jaegerInt
+		References                 []struct{ RefType, TraceID, SpanID string }
+		Tags                       []jaegerTag
+		Logs                       []struct {
+			Timestamp jaegerInt
 			Fields    []jaegerTag
 		}
 		Process *jaegerProcess
@@ -42,6 +43,33 @@ type (
 		Value     json.RawMessage
 	}
 )
+
+// jaegerInt is a signed number that Jaeger writes as an unsigned one, so a negative duration is almost 2^64.
+// Grafana's downloads have fractions too, because it keeps times in milliseconds.
+type jaegerInt int64
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (i *jaegerInt) UnmarshalJSON(raw []byte) error {
+	// overshoot is how far above 2^64 floating-point arithmetic may put a number that was just below it.
+	const overshoot = 1 << 13
+	text := string(bytes.Trim(raw, `"`))
+	if n, err := strconv.ParseInt(text, 10, 64); err == nil || text == "null" {
+		*i = jaegerInt(n)
+		return nil
+	}
+	n, ok := lenient.Integer(text, 65, lenient.Nearest)
+	switch {
+	case ok && n.IsInt64():
+		*i = jaegerInt(n.Int64())
+	case ok && n.IsUint64():
+		*i = jaegerInt(n.Uint64())
+	case ok && n.Sign() > 0 && n.SetBit(n, 64, 0).Cmp(big.NewInt(overshoot)) <= 0:
+		*i = 0
+	default:
+		return fmt.Errorf("%.40s is not a number of 64 bits", raw)
+	}
+	return nil
+}
 
 // jaegerTrace converts one trace, by way of the request that Jaeger's clients send.
 func (r *reader) jaegerTrace(rawSpans, rawProcesses json.RawMessage) {
@@ -93,12 +121,15 @@ func (r *reader) jaegerTrace(rawSpans, rawProcesses json.RawMessage) {
 }
 
 func (s *jaegerSpan) model() (_ *model.Span, err error) {
-	out := &model.Span{OperationName: s.OperationName, Flags: model.Flags(s.Flags), StartTime: time.UnixMicro(s.StartTime),
+	out := &model.Span{OperationName: s.OperationName, Flags: model.Flags(s.Flags), StartTime: time.UnixMicro(int64(s.StartTime)),
 		Duration: time.Duration(s.Duration) * time.Microsecond, Tags: tagsOf(s.Tags)}
 	if out.TraceID, out.SpanID, err = idsOf(s.TraceID, s.SpanID); err != nil {
 		return nil, err
 	}
 	for _, ref := range s.References {
+		if ref.SpanID == "" {
+			continue
+		}
 		var to model.SpanRef
 		if to.TraceID, to.SpanID, err = idsOf(cmp.Or(ref.TraceID, s.TraceID), ref.SpanID); err != nil {
 			return nil, fmt.Errorf("reference: %w", err)
@@ -116,7 +147,7 @@ func (s *jaegerSpan) model() (_ *model.Span, err error) {
 		out.References = model.MaybeAddParentSpanID(out.TraceID, parent, out.References)
 	}
 	for _, l := range s.Logs {
-		out.Logs = append(out.Logs, model.Log{Timestamp: time.UnixMicro(l.Timestamp), Fields: tagsOf(l.Fields)})
+		out.Logs = append(out.Logs, model.Log{Timestamp: time.UnixMicro(int64(max(l.Timestamp, 0))), Fields: tagsOf(l.Fields)})
 	}
 	return out, nil
 }

@@ -1,8 +1,6 @@
 package spanfile
 
 import (
-	"bufio"
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,86 +12,39 @@ import (
 	"github.com/clewtrace/clew/distributor/lenient"
 )
 
-const (
-	// lineSniffBytes is how much of a text decides whether each of its lines is a document.
-	lineSniffBytes = 8 << 20
-	// maxDepth limits the lists and objects around a trace or a span.
-	maxDepth = 8
-)
+// maxDepth limits the lists and objects around a trace or a span.
+const maxDepth = 8
 
-// json reads a sequence of JSON documents. If each has a line of its own, a damaged one costs only its line.
-func (r *reader) json(raw io.Reader) error {
-	defer r.flushZipkin()
-	var head bytes.Buffer
-	_, readErr := io.CopyN(&head, raw, lineSniffBytes)
-	if readErr != nil {
-		raw = failing{readErr}
-	}
-	byLine, in := hasLines(head.Bytes()), bufio.NewReaderSize(io.MultiReader(&head, raw), 64<<10)
-	if first := bytes.TrimSpace(head.Bytes()); !byLine && len(first) > 0 && first[0] != '{' && first[0] != '[' {
-		return errUnknownFormat
-	}
-	if !byLine {
-		return r.documents(in)
-	}
-	outer := r.where
-	for n := 1; ; n++ {
-		r.where = fmt.Sprintf("%sline %d: ", outer, n)
-		l := &line{in: in}
-		err := r.documents(l)
+// json reads a sequence of JSON documents. After damage, it goes on with the next line that is a value by itself.
+func (r *reader) json(in *window) error {
+	t := &text{in: in, nextLine: 1}
+	r.text = t
+	defer func() {
+		r.flushZipkin()
+		r.text, r.zeroBytes = nil, r.zeroBytes+t.zeroBytes
+	}()
+	for n := 1; t.next(); n++ {
+		isForeign := n == 1 && !opensValue(in.peek(1)[0])
+		err := r.documents(t)
 		if r.stopped != nil {
 			return r.stopped
 		}
-		if _, readErr := io.Copy(io.Discard, l); readErr != nil {
-			return fmt.Errorf("line %d: %w", n, midway(readErr))
-		} else if err != nil {
+		line := t.line
+		t.finish(err != nil)
+		switch atEnd := len(in.peek(1)) == 0; {
+		case err == nil || t.isRemnant:
+		case atEnd && in.failure() != nil: // it is the cause
+		case atEnd && isForeign:
+			return errUnknownFormat
+		default:
+			t.line = line
 			r.problem(err)
 		}
-		if l.last {
-			return nil
-		}
 	}
-}
-
-// failing is the rest of a stream that has ended or failed.
-type failing struct{ err error }
-
-func (f failing) Read([]byte) (int, error) { return 0, f.err }
-
-// hasLines reports whether a text has one document in each line. The first line may be damaged. Within a larger
-// document, two lines that are documents by themselves cannot follow each other.
-func hasLines(head []byte) bool {
-	lines := bytes.SplitN(bytes.TrimSpace(head), []byte("\n"), 4)
-	isDocument := func(n int) bool {
-		if n >= len(lines) {
-			return false
-		}
-		text := bytes.TrimSpace(lines[n])
-		return len(text) > 0 && (text[0] == '{' || text[0] == '[') && json.Valid(text)
+	if err := in.failure(); err != nil {
+		return fmt.Errorf("line %d: %w", t.nextLine, err)
 	}
-	return len(lines) > 1 && isDocument(0) || isDocument(1) && (len(lines) == 2 || isDocument(2))
-}
-
-// line reads up to the next line break.
-type line struct {
-	in   *bufio.Reader
-	err  error // io.EOF after the line
-	last bool
-}
-
-func (l *line) Read(p []byte) (int, error) {
-	if l.err != nil {
-		return 0, l.err
-	}
-	if _, l.err = l.in.Peek(1); l.err != nil {
-		l.last = true
-		return 0, l.err
-	}
-	b, _ := l.in.Peek(min(len(p), l.in.Buffered()))
-	if end := bytes.IndexByte(b, '\n'); end >= 0 {
-		b, l.err = b[:end+1], io.EOF
-	}
-	return l.in.Discard(copy(p, b))
+	return nil
 }
 
 // walker finds the spans in JSON documents without holding a whole document in memory.
@@ -118,7 +69,8 @@ func (l *itemLimit) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (r *reader) documents(in io.Reader) error {
+func (r *reader) documents(in *text) error {
+	firstLine := in.nextLine
 	limit := &itemLimit{Reader: in}
 	limit.d = json.NewDecoder(limit)
 	w := &walker{r, limit.d}
@@ -129,10 +81,13 @@ func (r *reader) documents(in io.Reader) error {
 		} else if err == nil {
 			err = w.value(t, 0)
 		}
-		if r.stopped != nil {
+		switch {
+		case r.stopped != nil:
 			return r.stopped
-		} else if err != nil {
+		case err != nil && in.line == firstLine:
 			return fmt.Errorf("JSON near byte %d: %w", w.d.InputOffset(), midway(err))
+		case err != nil:
+			return fmt.Errorf("JSON: %w", midway(err))
 		}
 	}
 }
@@ -185,7 +140,10 @@ func (w *walker) object(depth int) error {
 		switch lenient.Fold(key) {
 		case "resourcespans", "batches": // the second is from Tempo's API
 			isContainer = true
-			return w.resourceSpansList()
+			return w.list(key, w.resourceSpans)
+		case "resourcemetrics", "resourcelogs", "resourceprofiles":
+			isContainer, w.hasOtherSignals = true, true
+			return w.list(key, func(json.RawMessage) {})
 		case "data", "result", "trace": // the responses of Jaeger's two APIs, and of Tempo's
 			isContainer = true
 			return w.next(depth + 1)
@@ -204,17 +162,18 @@ func (w *walker) object(depth int) error {
 	return err
 }
 
-func (w *walker) resourceSpansList() error {
+// list passes on the elements of the list in a field.
+func (w *walker) list(field string, each func(json.RawMessage)) error {
 	if t, err := w.d.Token(); err != nil || t == nil {
 		return err
 	} else if t != json.Delim('[') {
-		return errors.New("resourceSpans is not a list")
+		return fmt.Errorf("%.40s is not a list", field)
 	}
 	return w.elements(func() error {
 		var raw json.RawMessage
 		err := w.d.Decode(&raw)
 		if err == nil {
-			w.resourceSpans(raw)
+			each(raw)
 		}
 		return err
 	})
@@ -229,6 +188,10 @@ func (w *walker) classify(fields map[string]json.RawMessage, isContainer bool) {
 	case has("traceId") && has("id"):
 		raw, _ := json.Marshal(fields) // the values are valid JSON
 		w.zipkinSpan(raw)
+	case has("scopeSpans") || has("instrumentationLibrarySpans"):
+		raw, _ := json.Marshal(fields)
+		w.resourceSpans(raw)
+	case w.text.isRemnant: // any part of the damaged document
 	case has("error"):
 		w.problem(fmt.Errorf("it holds an error: %.300s", fields["error"]))
 	case has("errors") && string(fields["errors"]) != "[]":

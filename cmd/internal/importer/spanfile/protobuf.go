@@ -1,7 +1,6 @@
 package spanfile
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/binary"
 	"errors"
@@ -15,7 +14,7 @@ const resourceSpansTag = 1<<3 | 2
 var errUnknownFormat = errors.New("it is not OTLP, nor the JSON of Jaeger or Zipkin")
 
 // protobuf reads one request, or several that were appended to each other. The request may be of any size.
-func (r *reader) protobuf(in *bufio.Reader) error {
+func (r *reader) protobuf(in *window) error {
 	var batch bytes.Buffer
 	for n := 1; ; n++ {
 		whole := batch.Len()
@@ -24,7 +23,7 @@ func (r *reader) protobuf(in *bufio.Reader) error {
 			batch.Truncate(whole)
 		}
 		if batch.Len() >= batchBytes || err != nil && batch.Len() > 0 {
-			if r.emit(batch.Bytes()); r.stopped != nil {
+			if r.request(batch.Bytes()); r.stopped != nil {
 				return r.stopped
 			}
 			batch.Reset()
@@ -38,14 +37,14 @@ func (r *reader) protobuf(in *bufio.Reader) error {
 }
 
 // copyResourceSpans copies one field. It returns io.EOF only at the end of the previous field.
-func copyResourceSpans(to *bytes.Buffer, in *bufio.Reader) error {
+func copyResourceSpans(to *bytes.Buffer, in *window) error {
 	tag, err := in.ReadByte()
 	if err != nil {
 		return err
 	} else if tag != resourceSpansTag {
 		return fmt.Errorf("unexpected byte %#02x", tag)
 	}
-	size, err := readVarintLength(in)
+	size, err := binary.ReadUvarint(in)
 	if err != nil {
 		return midway(err)
 	}
@@ -70,48 +69,4 @@ func midway(err error) error {
 		return errCutOff
 	}
 	return err
-}
-
-// readFixedLength reads a length as the Collector's file exporter writes it.
-func readFixedLength(in *bufio.Reader) (uint64, error) {
-	var size uint32
-	err := binary.Read(in, binary.BigEndian, &size)
-	return uint64(size), err
-}
-
-// readVarintLength reads a length as protobuf's libraries write it before each message of a stream.
-func readVarintLength(in *bufio.Reader) (uint64, error) { return binary.ReadUvarint(in) }
-
-// frames reads messages that each follow their length. A message may be compressed, and may be JSON.
-func (r *reader) frames(in *bufio.Reader, layer int, readLength func(*bufio.Reader) (uint64, error)) error {
-	var frame bytes.Buffer
-	for n := 1; ; n++ {
-		size, err := readLength(in)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if n == 1 && (err != nil || size == 0 || !startsMessage(in)) {
-			return errUnknownFormat
-		}
-		if frame.Reset(); err == nil {
-			err = copyItem(&frame, in, size)
-		}
-		if err != nil {
-			return fmt.Errorf("message %d: %w", n, midway(err))
-		}
-		r.where = fmt.Sprintf("message %d: ", n)
-		if b := frame.Bytes(); len(b) > 0 && b[0] == resourceSpansTag {
-			r.emit(b)
-		} else if err := r.stream(&frame, layer+1); err != nil && r.stopped == nil {
-			r.problem(err)
-		}
-		if r.where = ""; r.stopped != nil {
-			return r.stopped
-		}
-	}
-}
-
-func startsMessage(in *bufio.Reader) bool {
-	head, _ := in.Peek(len(zstdMagic))
-	return len(head) > 0 && (head[0] == resourceSpansTag || head[0] == '{' || string(head) == zstdMagic)
 }

@@ -17,9 +17,14 @@ const batchBytes = 256 << 10
 // becomes the same span whether it is imported or sent.
 type reader struct {
 	out     Sink
-	stopped error  // from out
-	where   string // the line or message that is being read, as a prefix for problems
-	unread  lenient.Report
+	stopped error // from out
+	message int   // the number of the message that is being read, or 0
+	text    *text // that is being read, or nil
+
+	// What becomes a warning at the end.
+	unread          lenient.Report
+	zeroBytes       int64
+	hasOtherSignals bool
 
 	splitter otlpwire.Splitter
 	// zipkin has spans that wait to be converted together.
@@ -27,11 +32,33 @@ type reader struct {
 	zipkinBytes int
 }
 
-func (r *reader) problem(err error) { r.out.Problem(fmt.Errorf("%s%w", r.where, err)) }
+// problem reports damage, and where it is.
+func (r *reader) problem(err error) {
+	if r.text != nil {
+		err = fmt.Errorf("line %d: %w", r.text.line, err)
+	}
+	if r.message > 0 {
+		err = fmt.Errorf("message %d: %w", r.message, err)
+	}
+	r.out.Problem(err)
+}
+
+// warn reports what was passed over.
+func (r *reader) warn() {
+	if text := r.unread.Message(); text != "" {
+		r.out.Warning(text)
+	}
+	if r.zeroBytes > 0 {
+		r.out.Warning(fmt.Sprintf("skipped %d zero bytes, which a rotation or a crash leaves in a file", r.zeroBytes))
+	}
+	if r.hasOtherSignals {
+		r.out.Warning("skipped its metrics, logs or profiles: Clew stores only traces")
+	}
+}
 
 // emit passes on an OTLP request.
 func (r *reader) emit(otlp []byte) {
-	if r.stopped != nil {
+	if r.stopped != nil || len(otlp) == 0 {
 		return
 	}
 	if _, err := r.splitter.Split(otlp, nil); err != nil { // out would report it too, but not where it is
@@ -43,7 +70,7 @@ func (r *reader) emit(otlp []byte) {
 
 // resourceSpans converts one ResourceSpans in JSON.
 func (r *reader) resourceSpans(raw json.RawMessage) {
-	req, err := otlpjson.Read(fmt.Appendf(nil, `{"resourceSpans":[%s]}`, []byte(raw)))
+	req, err := otlpjson.ReadSaved(fmt.Appendf(nil, `{"resourceSpans":[%s]}`, []byte(raw)))
 	if err != nil {
 		r.problem(err)
 		return

@@ -55,6 +55,9 @@ func zstded(text string) string {
 	return string(it.Must(zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1))).EncodeAll([]byte(text), nil))
 }
 
+// rotated returns a file that was truncated while its writer had it open.
+func rotated(text string) string { return strings.Repeat("\x00", 70_001) + text }
+
 func framed(text string) string {
 	return string(binary.BigEndian.AppendUint32(nil, uint32(len(text)))) + text
 }
@@ -73,24 +76,32 @@ func read(text string) *it.Output {
 
 func TestFormats(t *testing.T) {
 	lines := jsonOf(1) + "\n" + jsonOf(2) + "\n"
+	padding := string(it.Request(strings.Repeat("x", 100))) // after zeros, a varint of one byte would be a frame's length
 	for name, text := range map[string]string{
-		"protobuf":               protoOf(1) + protoOf(2),
-		"delimited protobuf":     delimited(protoOf(1)) + delimited(protoOf(2)),
-		"Collector's protobuf":   framed(protoOf(1)) + framed(protoOf(2)),
-		"Collector's zstd":       framed(zstded(protoOf(1))) + framed(zstded(protoOf(2))),
-		"Collector's zstd JSON":  framed(zstded(jsonOf(1))) + framed(zstded(jsonOf(2))),
-		"lines":                  lines,
-		"Windows lines":          utf8BOM + strings.ReplaceAll(lines, "\n", "\r\n\r\n"),
-		"UTF-16":                 it.Must(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(lines)),
-		"indented":               strings.NewReplacer("{", "{\n", "[", "[\n").Replace(`{"resource_spans": [` + resourceOf(1) + "," + resourceOf(2) + "]}"),
-		"list of requests":       "[\n" + jsonOf(1) + ",\n" + jsonOf(2) + "\n]\n",
-		"without line breaks":    jsonOf(1) + jsonOf(2),
-		"Jaeger's v3 response":   `{"result":` + jsonOf(1) + "}\n" + `{"result":` + jsonOf(2) + "}",
-		"Tempo's responses":      `{"batches":[` + resourceOf(1) + `]} {"trace":` + jsonOf(2) + `,"metrics":{}}`,
-		"Jaeger's download":      `{"data":[` + jaegerOf(1) + "," + jaegerOf(2) + `],"total":0,"limit":0,"errors":null}`,
-		"Jaeger's single traces": jaegerOf(1) + "\n" + jaegerOf(2),
+		"protobuf":                protoOf(1) + protoOf(2),
+		"delimited protobuf":      delimited(protoOf(1)+padding) + delimited(protoOf(2)),
+		"Collector's protobuf":    framed(protoOf(1)) + framed(protoOf(2)),
+		"Collector's zstd":        framed(zstded(protoOf(1))) + framed(zstded(protoOf(2))),
+		"Collector's zstd JSON":   framed(zstded(jsonOf(1))) + framed(zstded(jsonOf(2))),
+		"lines":                   lines,
+		"Windows lines":           utf8BOM + strings.ReplaceAll(lines, "\n", "\r\n\r\n"),
+		"UTF-16":                  it.Must(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(lines)),
+		"UTF-16 without a mark":   it.Must(unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM).NewEncoder().String(lines)),
+		"indented":                strings.NewReplacer("{", "{\n", "[", "[\n").Replace(`{"resource_spans": [` + resourceOf(1) + "," + resourceOf(2) + "]}"),
+		"list of requests":        "[\n" + jsonOf(1) + ",\n" + jsonOf(2) + "\n]\n",
+		"without line breaks":     jsonOf(1) + jsonOf(2),
+		"Jaeger's v3 response":    `{"result":` + jsonOf(1) + "}\n" + `{"result":` + jsonOf(2) + "}",
+		"Tempo's responses":       `{"batches":[` + resourceOf(1) + `]} {"trace":` + jsonOf(2) + `,"metrics":{}}`,
+		"Jaeger's download":       `{"data":[` + jaegerOf(1) + "," + jaegerOf(2) + `],"total":0,"limit":0,"errors":null}`,
+		"resources in lines":      resourceOf(1) + "\n" + resourceOf(2),
+		"joined Windows files":    utf8BOM + jsonOf(1) + "\r\n" + utf8BOM + jsonOf(2),
+		"a resource in each line": "{\"batches\":[\n" + resourceOf(1) + ",\n" + resourceOf(2) + "]}\n",
+		"list in one line":        "[" + jsonOf(1) + "," + jsonOf(2) + "]",
+		"Jaeger's single traces":  jaegerOf(1) + "\n" + jaegerOf(2),
 	} {
-		for how, compress := range map[string]func(string) string{"plain": strings.Clone, "gzip": gzipped, "zstd": zstded} {
+		for how, compress := range map[string]func(string) string{"plain": strings.Clone, "gzip": gzipped, "zstd": zstded,
+			"rotated": rotated, "rotated and then compressed": func(text string) string { return gzipped(rotated(text)) },
+			"compressed and then rotated": func(text string) string { return rotated(zstded(text)) }} {
 			t.Run(name+", "+how, func(t *testing.T) {
 				out := read(compress(text))
 				if len(out.Problems) > 0 {
@@ -137,13 +148,13 @@ func TestDamageIsNamedAndTheRestIsRead(t *testing.T) {
 	}{
 		{jsonOf(1) + "\n" + jsonOf(2)[:18] + "\n" + jsonOf(3), "line 2: JSON near byte", 2},
 		{jsonOf(1)[40:] + "\n" + jsonOf(2) + "\n" + jsonOf(3), "line 1: ", 2},
-		{jsonOf(1) + "\n" + `{"resourceMetrics":[]}`, `line 2: an object with the fields "resourceMetrics"`, 1},
+		{jsonOf(1) + "\n" + `{"orders":[]}`, `line 2: an object with the fields "orders"`, 1},
 		{`{"resourceSpans":[` + resourceOf(1) + "," + resourceOf(2)[:50], "ends in the middle", 1},
 		{`{"resourceSpans":[` + resourceOf(1) + "," + strings.Replace(resourceOf(2), `"0000000000000001"`, `"xyz"`, 1) + "]}", "xyz", 1},
 		{protoOf(1) + protoOf(2)[:30], "ResourceSpans 2: the data ends in the middle", 1},
 		{protoOf(1) + "\x0a\xff\xff\xff\xff\x0f", "larger than 128 MiB", 1},
 		{framed(protoOf(1)) + framed("\x0a\x7f") + framed(protoOf(2)), "message 2: malformed", 2},
-		{framed(protoOf(1)) + framed(protoOf(2))[:30], "message 2: the data ends in the middle", 1},
+		{framed(protoOf(1)) + framed(protoOf(2))[:30], "message 2: it is cut off", 1},
 		{compressed, "line 3: the data ends in the middle", 2},
 		{`{"data":[` + strings.Replace(jaegerOf(1), `"spanID":"1"`, `"spanID":"?"`, 1) + "," + jaegerOf(2) + "]}", `spanID "?"`, 1},
 		{`{"data":[` + strings.Replace(jaegerOf(1), `"processID":"p1"`, `"processID":"p2"`, 1) + "]}", `no process "p2"`, 0},
@@ -169,7 +180,7 @@ func TestList(t *testing.T) {
 		it.Must(0, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755))
 		it.Must(0, os.WriteFile(filepath.Join(dir, name), []byte(jsonOf(1)), 0o600))
 	}
-	files := List([]string{dir, filepath.Join(dir, "a.json"), filepath.Join(dir, "missing")})
+	files := List([]string{dir, filepath.Join(dir, "a.json"), filepath.Join(dir, "missing")}, nil)
 	var got []string
 	for _, u := range files.Units {
 		out := &it.Output{}
@@ -180,7 +191,7 @@ func TestList(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	it.Must(0, os.WriteFile(filepath.Join(dir, "a.json"), []byte(jsonOf(1)+jsonOf(2)), 0o600))
-	if List([]string{dir}).Units[0].Key == files.Units[0].Key {
+	if List([]string{dir}, nil).Units[0].Key == files.Units[0].Key {
 		t.Error("a file that has grown would count as imported")
 	}
 }

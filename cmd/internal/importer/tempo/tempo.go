@@ -57,6 +57,9 @@ type Tenant struct {
 	Traces, Bytes int64
 	// Compacted is the number of blocks that Tempo has replaced or expired. They are not in Units.
 	Compacted int
+	// Unfinished has the folders without meta.json, which are not in Units either. Tempo writes that object last,
+	// and keeps the spans elsewhere until it has.
+	Unfinished []string
 }
 
 // Tenants returns the names of the folders that have blocks.
@@ -118,9 +121,17 @@ func List(ctx context.Context, store backend.Store, tenant string) (*Tenant, err
 	if err != nil {
 		return nil, err
 	}
-	t := &Tenant{Compacted: len(blocks)}
-	blocks = slices.DeleteFunc(blocks, func(b *block) bool { return b.compacted && !b.hasMeta })
-	t.Compacted -= len(blocks)
+	t := &Tenant{}
+	for _, b := range blocks {
+		switch {
+		case b.hasMeta:
+		case b.compacted:
+			t.Compacted++
+		default:
+			t.Unfinished = append(t.Unfinished, b.folder)
+		}
+	}
+	blocks = slices.DeleteFunc(blocks, func(b *block) bool { return !b.hasMeta })
 	readers, ctx := errgroup.WithContext(ctx)
 	readers.SetLimit(metaReaders)
 	for _, b := range blocks {
@@ -141,9 +152,6 @@ func List(ctx context.Context, store backend.Store, tenant string) (*Tenant, err
 }
 
 func (b *block) readMeta(ctx context.Context) error {
-	if !b.hasMeta {
-		return fmt.Errorf("%s is missing: Tempo is still writing the block, or did not finish it", metaObject)
-	}
 	raw, _, err := b.store.Read(ctx, b.folder+"/"+metaObject, "")
 	if err != nil {
 		return b.readError(err)

@@ -90,6 +90,7 @@ func TestReadsBucketWithoutWriting(t *testing.T) {
 func TestLists(t *testing.T) {
 	store := storeWith(t, map[string]string{metaObject: v5.Meta(started), dataObject: "12345"})
 	addBlock(store, "acme", map[string]string{compactedObject: v5.Meta(started), dataObject: "1"})
+	addBlock(store, "acme", map[string]string{dataObject: "1"})
 	addBlock(store, "acme-2", map[string]string{metaObject: v4.Meta(started), dataObject: "1"})
 	for _, key := range []string{"tempo_cluster_seed.json", "acme/index.json.gz", "overrides/acme/overrides.json"} {
 		it.Must(0, store.Put(t.Context(), key, []byte("{}")))
@@ -97,7 +98,7 @@ func TestLists(t *testing.T) {
 	if names := it.Must(Tenants(t.Context(), store)); !slices.Equal(names, []string{"acme", "acme-2"}) {
 		t.Errorf("tenants: %v", names)
 	}
-	if got := it.Must(List(t.Context(), store, "acme")); len(got.Units) != 1 || got.Compacted != 1 || got.Traces != 7 || got.Bytes != 5 {
+	if got := it.Must(List(t.Context(), store, "acme")); len(got.Units) != 1 || got.Compacted != 1 || len(got.Unfinished) != 1 || got.Traces != 7 || got.Bytes != 5 {
 		t.Errorf("%+v", got)
 	}
 	if _, err := Tenants(t.Context(), storeWith(t, nil)); err == nil || !strings.Contains(err.Error(), "TENANT/BLOCK-ID/meta.json") {
@@ -114,7 +115,6 @@ func TestNamesWhatItCannotRead(t *testing.T) {
 		`its encoding is "v2"`:            {metaObject: tempotest.Encoding("v2").Meta(started), "data": "x"},
 		"meta.json is damaged":            {metaObject: "{", dataObject: string(data)},
 		"meta.json names no encoding":     {metaObject: "{}", dataObject: string(data)},
-		"meta.json is missing":            {dataObject: string(data)},
 		"data.parquet is missing":         {metaObject: v5.Meta(started)},
 		"data.parquet: parquet: file too": {metaObject: v5.Meta(started), dataObject: ""},
 		"data.parquet: parquet: ":         {metaObject: v5.Meta(started), dataObject: string(data[:len(data)/2])},
