@@ -16,7 +16,7 @@ TOOLS = env GOGC=off GOMEMLIMIT=2GiB
 # Runs tests, records the results in build/tests, and retries failed tests that are not oracles.
 RERUN = $(GO) run ./cmd/internal/rerun
 
-.PHONY: help run up build docs proto image release test test-programs test-build test-integration test-packages test-fuzzers test-system test-clusters test-beside test-race-build test-race test-released test-summary lint fuzz soak chaos bench steady microbench ui test-ui screenshots
+.PHONY: help run up build docs proto image release test test-programs test-build test-integration test-packages test-fuzzers test-system test-clusters test-beside test-race-build test-race test-released test-seeds test-summary lint fuzz soak chaos bench steady microbench ui test-ui screenshots
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 15
@@ -70,10 +70,10 @@ unoptimized = $(foreach p,$(1),'-gcflags=$(p)/...=-l -dwarf=false')
 lint: export GOFLAGS := $(GOFLAGS) $(call unoptimized,$(ONLY_IN_TESTS))
 
 # Test binaries are linked without symbols, which halves the link time.
-test test-system test-race-build test-race steady: export GOFLAGS := $(GOFLAGS) $(call unoptimized,$(ONLY_IN_TESTS)) -ldflags=-s '-toolexec=$(TOOLS)'
+test test-system test-seeds test-race-build test-race steady: export GOFLAGS := $(GOFLAGS) $(call unoptimized,$(ONLY_IN_TESTS)) -ldflags=-s '-toolexec=$(TOOLS)'
 
 # Tests collect garbage less often, which saves a fifth of the CPU time and costs memory.
-test test-system steady: export GOGC ?= 400
+test test-system test-seeds steady: export GOGC ?= 400
 
 # Installs the third-party programs that tests start. This runs while the compiler works.
 test-programs:
@@ -134,9 +134,14 @@ test-race: ## run the tests of concurrent code under the race detector, with les
 		$(RACED_FIRST) $(filter-out $(RACED_FIRST) $(NOT_RACED),$(filter $(CONCURRENT),$(PACKAGES)))
 	@CGO_ENABLED=1 $(RERUN) -again build/tests/race.json
 
-RELEASES = f494173 bf2859b0
+RELEASES = f494173 bf2859b0 1f598f6c
 test-released: ## upgrade a process and a cluster from each release, and roll them back (needs the git history)
 	for c in $(RELEASES); do CLEW_RELEASED=$$c $(GO) test -count 1 -v -run '^TestReleased' ./integration/system || exit 1; done
+
+# The first run uses the fixed seed. It shows which tests take a seed, and how long each takes.
+test-seeds:
+	@CLEW_SEED= $(MAKE) --no-print-directory -j 1 test test-system
+	@$(RERUN) -seeds build/tests/test.json build/tests/system.json
 
 test-summary:
 	@$(RERUN) -sum build/tests/*.json
@@ -147,11 +152,13 @@ fuzz: ## run each fuzzer for FUZZTIME (a count such as 1000x, or a duration)
 soak: ## run the long test campaigns (hours; SOAK="--list", or names of campaigns; docs/soak.md)
 	@GO='$(GO)' integration/soak.sh $(SOAK)
 
-# Set CLEW_SEED to repeat a sequence of faults.
+# Tests use one fixed seed. The targets that search for faults take a new one, unless CLEW_SEED is set.
+NEW_SEED = CLEW_SEED=$${CLEW_SEED:-$$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')}
+
 CHAOS ?= 30m
 chaos: ## inject random faults into a cluster of real processes for the duration CHAOS (needs root on Linux; docs/soak.md)
 	integration/netns.sh
-	CI=1 CLEW_CHAOS_TIME=$(CHAOS) CLEW_CLOCKS=1h CLEW_UPDATE=1 $(GO) test -count 1 -timeout 0 -v -run Chaos ./integration/system
+	$(NEW_SEED) CI=1 CLEW_CHAOS_TIME=$(CHAOS) CLEW_CLOCKS=1h CLEW_UPDATE=1 $(GO) test -count 1 -timeout 0 -v -run Chaos ./integration/system
 
 bench: ## measure a real process with a million spans per run (about 10 minutes, longer the first time; BENCH="--help")
 	$(GO) run ./cmd/internal/bench $(BENCH)
@@ -164,7 +171,7 @@ steady: ## run the tests of make test STEADY times under load, and stop at the f
 	@$(MAKE) --no-print-directory -j 2 test-programs test-build
 	@mkdir -p build/tests
 	@for n in $$(seq $(STEADY)); do echo "run $$n of $(STEADY)"; rm -f build/tests/test.json; \
-		$(MAKE) --no-print-directory -j 3 test-integration test-packages test-fuzzers $(STEADY_FLAGS) >build/tests/steady.txt 2>&1 && \
+		$(NEW_SEED) $(MAKE) --no-print-directory -j 3 test-integration test-packages test-fuzzers $(STEADY_FLAGS) >build/tests/steady.txt 2>&1 && \
 		$(RERUN) -sum build/tests/test.json && ! grep -q '"Failed"' build/tests/test.json || { grep -av '^ok\|^fuzz\|no test files' build/tests/steady.txt; exit 1; }; \
 		uptime; done
 

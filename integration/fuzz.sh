@@ -4,7 +4,8 @@
 #
 # FUZZSHORT turns off coverage guidance, which needs every package recompiled and does not help a
 # short run. It also ignores the inputs that earlier runs cached: replaying them could use up all
-# executions, so that no new input would be tried.
+# executions, so that no new input would be tried. One worker mutates from a fixed seed, so that
+# every machine tries the same inputs.
 #
 # FUZZNOTES names a results file of cmd/internal/rerun. If it is set, each result is appended there
 # and a failed fuzzer does not stop the run. A fuzzer that failed without a failing input is retried
@@ -13,7 +14,7 @@ set -eu
 kept=$PWD/build/fuzzers # make test leaves test binaries here; up-to-date ones are not linked again
 fuzz() { # PACKAGE FUZZER FUZZTIME
   if [ -n "${FUZZSHORT:-}" ]; then
-    cd "$1" && "$kept/${1##*/}.test" -test.timeout 10m -test.run '^$' -test.fuzz "^$2\$" -test.fuzztime "$3" -test.fuzzminimizetime 1s -test.fuzzcachedir "$tmp/found"
+    cd "$1" && GODEBUG=fuzzseed=1 "$kept/${1##*/}.test" -test.parallel 1 -test.timeout 10m -test.run '^$' -test.fuzz "^$2\$" -test.fuzztime "$3" -test.fuzzminimizetime 1s -test.fuzzcachedir "$tmp/found"
   else
     "${GO:-go}" test -vet=off "$1" -run '^$' -fuzz "^$2\$" -fuzztime "$3" -fuzzminimizetime 1s
   fi

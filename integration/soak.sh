@@ -9,7 +9,7 @@ usage() {
 Usage: integration/soak.sh [--print] [CAMPAIGN...]
 
 Runs the named campaigns, or all of them, which takes hours. A failed campaign does not stop
-the others. Set CLEW_SEED to repeat a run.
+the others. Each run has a new seed. Set CLEW_SEED to repeat one.
 
   --list    list the campaigns
   --print   print the commands instead of running them
@@ -20,6 +20,8 @@ END
 # campaigns calls "$1" with the name, the description and the command of each campaign.
 # shellcheck disable=SC2016 # the commands are expanded when they run
 campaigns() {
+  $1 seeds 'every seeded test with 40 new seeds, or with 5 if it is slow' \
+    'make test-seeds'
   $1 fuzz 'every fuzzer for one minute' \
     'integration/fuzz.sh 60s'
   $1 oracles 'queries against brute force' \
@@ -121,6 +123,11 @@ for arg; do
   esac
 done
 names=${names:-$all}
+if [ $action = run ]; then
+  # The tests themselves default to one fixed seed.
+  export CLEW_SEED=${CLEW_SEED:-$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')}
+  echo "CLEW_SEED=$CLEW_SEED repeats this run"
+fi
 trap 'exit 130' INT
 campaigns $action
 [ -z "$failed" ] || { echo "failed campaigns:$failed" >&2; exit 1; }

@@ -14,7 +14,8 @@ import (
 
 // event is one line of go test -json (go doc test2json).
 type event struct {
-	Action, Package, Test, Output string // an event without a package is compiler output
+	Action, Package, Test, Output string  // an event without a package is compiler output
+	Elapsed                       float64 // seconds, when a test ends
 }
 
 // read consumes the events. When a package ends, it prints what go test would print for that package
@@ -64,6 +65,7 @@ type suite struct {
 
 type test struct {
 	name, outcome, seed string
+	seconds             float64
 	race                bool
 	oracle              bool // it or one of its subtests compares answers with a reference
 	onlyTooSlow         bool // it reported that its only failure is a missed deadline
@@ -102,7 +104,7 @@ func (s *suite) take(e event) {
 	case "pass", "skip":
 		t.passed[e.Test] = true
 		if e.Test == root {
-			t.outcome, t.lines = e.Action, nil
+			t.outcome, t.lines, t.seconds = e.Action, nil, e.Elapsed
 		}
 	case "fail":
 		if e.Test == root {
@@ -162,6 +164,9 @@ func (s *suite) result(name, outcome string) result {
 		switch t.outcome {
 		case "pass":
 			r.Passed++
+			if t.seed != "" {
+				r.Seeded = append(r.Seeded, seeded{t.name, t.seconds})
+			}
 		case "skip":
 			r.Skipped++
 		case "fail":

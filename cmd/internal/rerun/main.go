@@ -3,6 +3,7 @@
 //	rerun -to FILE [-C DIR] -- FLAGS PACKAGES   runs go test and appends the results to FILE
 //	rerun -again FILE                           retries each failure in FILE alone, up to twice
 //	rerun -sum FILE...                          prints a summary
+//	rerun -seeds FILE...                        runs the seeded tests of the files with further seeds
 //
 // The first form succeeds even if tests fail, so that several runs can proceed in parallel before the
 // second form judges them all. A test that passes on a retry counts as passed, and the summary lists it as
@@ -44,6 +45,7 @@ func run(args []string) error {
 	with := flags.String("with", "go test -json", "the `program` that runs the tests")
 	again := flags.String("again", "", "retry the failures recorded in this `file`")
 	sum := flags.Bool("sum", false, "print a summary of the results in the given files")
+	reseed := flags.Bool("seeds", false, "run the seeded tests that passed in the given files with further seeds")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -54,6 +56,8 @@ func run(args []string) error {
 		return repeat(*again)
 	case *sum:
 		return conclude(flags.Args()...)
+	case *reseed:
+		return furtherSeeds(flags.Args())
 	}
-	return errors.New("nothing to do: give -to, -again or -sum")
+	return errors.New("nothing to do: give -to, -again, -sum or -seeds")
 }

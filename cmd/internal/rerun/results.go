@@ -18,6 +18,12 @@ type result struct {
 	Alone           string    `json:",omitempty"` // the name of the test, if only one ran
 	Passed, Skipped int       // subtests are not counted
 	Failed          []failure `json:",omitempty"`
+	Seeded          []seeded  `json:",omitempty"` // the tests that took a seed and passed
+}
+
+type seeded struct {
+	Test    string
+	Seconds float64
 }
 
 type failure struct {
@@ -65,22 +71,37 @@ func (o open) name() string {
 	return o.in.Package + " " + o.Test
 }
 
+// recorded returns the results in a file, oldest first.
+func recorded(file string) ([]result, error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = f.Close() }()
+	var all []result
+	results := json.NewDecoder(f)
+	for {
+		var r result
+		err := results.Decode(&r)
+		if errors.Is(err, io.EOF) {
+			return all, nil
+		}
+		if err != nil {
+			return nil, fmt.Errorf("reading the test results in %s: %w; delete the file and run the tests again", file, err)
+		}
+		all = append(all, r)
+	}
+}
+
 func count(file string) (tally, error) {
 	var t tally
-	f, err := os.Open(file)
+	results, err := recorded(file)
 	if err != nil {
 		return t, err
 	}
-	defer func() { _ = f.Close() }()
 	var failed []open               // the first failure of each test
 	whole := map[[2]string]result{} // by directory and package, so that a retried package counts once
-	for results := json.NewDecoder(f); ; {
-		var r result
-		if err := results.Decode(&r); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			return t, fmt.Errorf("reading the test results in %s: %w; delete the file and run the tests again", file, err)
-		}
+	for _, r := range results {
 		t.open = slices.DeleteFunc(t.open, func(o open) bool {
 			return !o.Final && o.in.Dir == r.Dir && o.in.Package == r.Package && (r.Alone == "" || r.Alone == o.Test)
 		})

@@ -42,19 +42,19 @@ func runTests(file string, r result, args, env []string) error {
 		return err
 	}
 	failed := false
-	var recorded error
+	var written error
 	err = read(events, os.Stdout, func(got result) {
 		if r.Alone != "" && got.Passed == 0 && len(got.Failed) == 0 {
 			got.Skipped, got.Failed = 0, []failure{{Test: r.Alone, Why: "the retry did not run it"}}
 		}
 		failed = failed || len(got.Failed) > 0
 		got.Dir, got.With, got.Flags, got.Alone = r.Dir, r.With, r.Flags, r.Alone
-		recorded = errors.Join(recorded, record(file, got))
+		written = errors.Join(written, record(file, got))
 	})
 	if e := cmd.Wait(); e != nil && !failed {
 		err = errors.Join(err, fmt.Errorf("%s in %s: %w, although no test was reported as failed", strings.Join(args, " "), r.Dir, e))
 	}
-	return errors.Join(err, recorded)
+	return errors.Join(err, written)
 }
 
 // repeat retries the failures in the file one at a time, except the final ones, and prints the summary.

@@ -8,8 +8,8 @@ func TestNew(t *testing.T) {
 	var first, again, other uint64
 	t.Run("one", func(t *testing.T) { first, again = New(t), New(t) })
 	t.Run("other", func(t *testing.T) { other = New(t) })
-	if again != first+1 || other != first {
-		t.Errorf("the seeds are %d, %d, and %d for another test; want n, n+1 and n", first, again, other)
+	if first != 1 || again != 1+Stride || other != 1 {
+		t.Errorf("the seeds are %d, %d, and %d for another test; want 1, 1+Stride and 1", first, again, other)
 	}
 	t.Setenv(Env, "18446744073709551615")
 	t.Run("given", func(t *testing.T) {
