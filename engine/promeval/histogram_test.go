@@ -79,6 +79,16 @@ func (w window) sum() (seconds float64) {
 	return seconds
 }
 
+// fractional counts the calls whose weight is not a whole number.
+func (w window) fractional() (n float64) {
+	for _, c := range w {
+		if c.weight != math.Trunc(c.weight) {
+			n++
+		}
+	}
+	return n
+}
+
 func (w window) quantile(q float64) float64 {
 	left := q * w.count() * (1 - 1e-12)
 	for _, c := range w {
@@ -99,9 +109,20 @@ func engineOf(t *testing.T, src rollups.Source, m limits.Metrics) *Engine {
 	})})
 }
 
+// expectation gives the value for a window of some seconds, and how far from it an answer may be.
+type expectation func(w window, seconds float64) (want, margin float64)
+
+// relative expects a value with a relative tolerance.
+func relative(tolerance float64, value func(w window, seconds float64) float64) expectation {
+	return func(w window, seconds float64) (want, margin float64) {
+		want = value(w, seconds)
+		return want, tolerance * math.Abs(want)
+	}
+}
+
 // compareWindows runs a query with one series per service, for random ranges and steps, with and without
 // weights. RANGE in the query stands for the range and the offset.
-func compareWindows(t *testing.T, r *rand.Rand, src *source, query string, tolerance float64, want func(w window, seconds float64) float64) {
+func compareWindows(t *testing.T, r *rand.Rand, src *source, query string, expect expectation) {
 	t.Helper()
 	for _, weighted := range []bool{false, true} {
 		length, offset := time.Duration(pick(r, 1, 5, 60, 170))*time.Minute, time.Duration(pick(r, 0, 0, 7))*time.Minute
@@ -119,8 +140,9 @@ func compareWindows(t *testing.T, r *rand.Rand, src *source, query string, toler
 			service := cmp.Or(s.Metric.Get("service"), s.Metric.Get("service_name"), s.Metric.Get("server"))
 			for _, p := range s.Floats {
 				end := time.UnixMilli(p.T).Add(time.Minute - 1).Truncate(time.Minute).Add(-offset)
-				if w := want(windowOf(src.calls, service, end, length, weighted), length.Seconds()); !near(p.F, w, tolerance) {
-					t.Fatalf("%s every %s, weighted: %v: %s at %s is %v, want %v", text, step, weighted, s.Metric, end, p.F, w)
+				want, margin := expect(windowOf(src.calls, service, end, length, weighted), length.Seconds())
+				if math.IsNaN(p.F) != math.IsNaN(want) || math.Abs(p.F-want) > margin {
+					t.Fatalf("%s every %s, weighted: %v: %s at %s is %v, want %v", text, step, weighted, s.Metric, end, p.F, want)
 				}
 			}
 		}
@@ -152,7 +174,7 @@ func TestQuantiles(t *testing.T) {
 		{`histogram_quantile(PHI, sum by (service) (rate(NATIVE RANGE)) + sum by (service) (rate(NATIVE RANGE)))`, 1},
 	} {
 		q := pick(r, 0, 0.01371, 0.49991, 0.95013, 0.99017, 1) // no rank is a whole number, which Prometheus would round up
-		compareWindows(t, r, src, strings.ReplaceAll(c.query, "PHI", fmt.Sprint(q)), 0.014, func(w window, _ float64) float64 { return w.quantile(q) * c.factor })
+		compareWindows(t, r, src, strings.ReplaceAll(c.query, "PHI", fmt.Sprint(q)), relative(0.014, func(w window, _ float64) float64 { return w.quantile(q) * c.factor }))
 	}
 }
 
@@ -182,13 +204,24 @@ func TestExactHistogramValues(t *testing.T) {
 		{`increase(traces_service_graph_request_server_seconds_bucket{le="0.1"} RANGE)`, upTo(100 * time.Millisecond)},
 		{`histogram_count(sum by (service) (rate(NATIVE RANGE)))`, func(w window, seconds float64) float64 { return w.count() / seconds }},
 		{`histogram_count(sum by (service) (1 * increase(NATIVE RANGE)))`, count},
-		{`histogram_sum(sum by (service) (increase(NATIVE RANGE)))`, func(w window, _ float64) float64 { return w.sum() }},
-		{`histogram_sum(sum by (service_name) (1 * rate(traces_span_metrics_duration_milliseconds RANGE)))`, func(w window, seconds float64) float64 { return 1000 * w.sum() / seconds }},
-		{`histogram_avg(rate(traces_service_graph_request_server_seconds RANGE))`, func(w window, _ float64) float64 { return w.sum() / w.count() }},
 		{`histogram_fraction(0, 0.15, sum by (service) (rate(NATIVE RANGE)))`, func(w window, _ float64) float64 { return w.upTo(150*time.Millisecond) / w.count() }},
 		{`histogram_fraction(0.003, +Inf, sum by (service, le) (rate(BUCKET RANGE)))`, func(w window, _ float64) float64 { return (w.count() - w.upTo(3*time.Millisecond)) / w.count() }},
 	} {
-		compareWindows(t, r, src, c.query, 1e-6, c.want)
+		compareWindows(t, r, src, c.query, relative(1e-9, c.want))
+	}
+	// Sums are whole nanoseconds, so each call with a fractional weight can be rounded by up to one.
+	for _, c := range []struct {
+		query  string
+		factor func(w window, seconds float64) float64
+	}{
+		{`histogram_sum(sum by (service) (increase(NATIVE RANGE)))`, func(window, float64) float64 { return 1 }},
+		{`histogram_sum(sum by (service_name) (1 * rate(traces_span_metrics_duration_milliseconds RANGE)))`, func(_ window, seconds float64) float64 { return 1000 / seconds }},
+		{`histogram_avg(rate(traces_service_graph_request_server_seconds RANGE))`, func(w window, _ float64) float64 { return 1 / w.count() }},
+	} {
+		compareWindows(t, r, src, c.query, func(w window, seconds float64) (want, margin float64) {
+			factor := c.factor(w, seconds)
+			return factor * w.sum(), factor * 1e-9 * (w.sum() + w.fractional())
+		})
 	}
 }
 
