@@ -45,8 +45,14 @@ const maxSteps = 500_000
 // within returns the multiples of step that are later than g's first time minus before, and no later than
 // g's last time.
 func (g grid) within(before time.Duration, step int64) grid {
-	first := (floorDiv(g.first-before.Milliseconds(), step) + 1) * step
-	return grid{first, step, int(min(max(0, floorDiv(g.last()-first, step)+1), maxSteps+1))}
+	return multiples(g.first-before.Milliseconds(), g.last(), step)
+}
+
+// multiples returns the multiples of step in (after, last]. It ends after maxSteps+1 times, which checkSteps
+// refuses.
+func multiples(after, last, step int64) grid {
+	first := (floorDiv(after, step) + 1) * step
+	return grid{first, step, int(min(max(0, floorDiv(last-first, step)+1), maxSteps+1))}
 }
 
 func floorDiv(a, b int64) int64 {
@@ -206,22 +212,46 @@ func keptBy(e *parser.AggregateExpr) func(string) bool {
 // planSelector plans an expression for which isSelector is true. f is counter, or present if the query
 // ignores the values: that saves counting the whole retention.
 func (q *query) planSelector(e parser.Expr, g grid, f function, keep func(string) bool) error {
+	var over time.Duration
 	v, instant := e.(*parser.VectorSelector)
-	if instant {
-		g = g.shifted(v.Timestamp, v.OriginalOffset)
-	} else { // one sample at the end of each completed minute
+	if !instant {
 		m := e.(*parser.MatrixSelector)
-		v = m.VectorSelector.(*parser.VectorSelector)
-		g = g.shifted(v.Timestamp, v.OriginalOffset).within(m.Range, minuteMillis)
-		g.n = int(max(0, min(int64(g.n), floorDiv(q.now.UnixMilli()-g.first, minuteMillis)+1)))
+		v, over = m.VectorSelector.(*parser.VectorSelector), m.Range
+	}
+	g = g.shifted(v.Timestamp, v.OriginalOffset)
+	asked, read := g, g
+	if !instant || v.Smoothed {
+		before, after := marginsOf(v)
+		asked, read = q.samplesFor(g, over, 0), q.samplesFor(g, over+before, after)
 	}
 	s := q.newSelection(v.LabelMatchers, keep)
-	if len(s.parts) == 0 || g.n == 0 {
+	if len(s.parts) == 0 || read.n == 0 {
 		return nil
 	}
-	s.function, s.times = f, g
+	s.function, s.times, s.margins = f, read, read.length()-asked.length()
 	q.add(s, v.LabelMatchers[0])
-	return q.checkRange(g.length())
+	if err := q.checkRange(asked.length()); err != nil {
+		return err
+	}
+	return q.checkSteps(read)
+}
+
+// marginsOf returns how far the engine reads beyond the ends of a selector's range.
+func marginsOf(v *parser.VectorSelector) (before, after time.Duration) {
+	switch {
+	case v.Smoothed:
+		return lookback, lookback
+	case v.Anchored:
+		return lookback, 0
+	}
+	return 0, 0
+}
+
+// samplesFor returns the times of a counter's samples around the times of g. A counter has one sample at the
+// end of each completed minute.
+func (q *query) samplesFor(g grid, before, after time.Duration) grid {
+	last := min(g.last()+after.Milliseconds(), q.now.UnixMilli())
+	return multiples(g.first-before.Milliseconds(), last, minuteMillis)
 }
 
 func (q *query) add(s *selection, key *labels.Matcher) {
@@ -249,6 +279,9 @@ func (q *query) planRate(at *parser.Expr, g grid, outer scope) (done bool, err e
 		return false, nil
 	}
 	c, v := e.(*parser.Call), m.VectorSelector.(*parser.VectorSelector)
+	if v.Anchored || v.Smoothed { // these say how to treat the ends of the range, and the engine does that
+		return false, nil
+	}
 	selectWith := func(keep func(string) bool) *selection {
 		return q.newSelection(v.LabelMatchers, func(name string) bool { return name != nameLabel && keep(name) })
 	}

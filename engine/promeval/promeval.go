@@ -86,6 +86,9 @@ var Parser = parser.NewParser(parser.Options{})
 // subqueryStep is the default step of a subquery.
 const subqueryStep = time.Minute
 
+// lookback is how far from a time the engine looks for a sample, as in Prometheus.
+const lookback = 5 * time.Minute
+
 // New returns an Engine. cfg must be valid.
 func New(cfg Config, o Options) *Engine {
 	if o.Now == nil {
@@ -93,7 +96,7 @@ func New(cfg Config, o Options) *Engine {
 	}
 	return &Engine{cfg, o, promql.NewEngine(promql.EngineOpts{
 		Logger: o.Logger, Parser: Parser, MaxSamples: cfg.MaxSamples, Timeout: 24 * time.Hour, // the context ends a query
-		EnableAtModifier: true, EnableNegativeOffset: true,
+		EnableAtModifier: true, EnableNegativeOffset: true, LookbackDelta: lookback,
 		NoStepSubqueryIntervalFn: func(int64) int64 { return subqueryStep.Milliseconds() },
 	})}
 }

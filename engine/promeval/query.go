@@ -144,7 +144,7 @@ func (q *query) checkSpansRange(s *selection) error {
 	if !s.readsSpans() || s.function == present {
 		return nil
 	}
-	asked := s.times.length()
+	asked := s.times.length() - s.margins
 	if w := s.windows; s.function.isCall() {
 		asked = millis(int64(w.cuts[len(w.cuts)-1]-w.cuts[0]) * minuteMillis)
 	}

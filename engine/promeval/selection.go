@@ -36,6 +36,7 @@ type selection struct {
 	function function
 	over     time.Duration // the range of the function
 	times    grid
+	margins  time.Duration // how much of times lies beyond the range that the query asks for
 	// statistic, if not nil, computes the values from the histograms.
 	statistic *statistic
 	// refined says that classic and native histograms are both given to the engine in refinedSchema.
