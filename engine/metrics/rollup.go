@@ -20,10 +20,15 @@ const nanosPerMinute = 60e9
 // fitsRollups reports whether the rollups of a block can answer the query, apart from
 // exemplars. The result is then the same as from the spans.
 func (q *metricsQuery) fitsRollups() bool {
-	s := q.steps
-	if s.First%nanosPerMinute != 0 || s.Step%nanosPerMinute != 0 {
-		return false
-	}
+	return q.inWholeMinutes() && q.hasRollupFields()
+}
+
+func (q *metricsQuery) inWholeMinutes() bool {
+	return q.steps.First%nanosPerMinute == 0 && q.steps.Step%nanosPerMinute == 0
+}
+
+// hasRollupFields reports whether rollups have all that the query reads of a span, apart from its exact time.
+func (q *metricsQuery) hasRollupFields() bool {
 	return !slices.ContainsFunc(q.pipelines, func(p *metricsPipeline) bool { return !p.fitsRollups() })
 }
 
@@ -99,62 +104,65 @@ func (m *Aggregator) ObserveRollup(ctx context.Context, stored rollups.Stored) (
 	if slices.ContainsFunc(b.list, func(r rollupRow) bool { return r.State&rollups.Unusual != 0 }) {
 		return false, nil
 	}
-	return true, m.observeRollup(ctx, b)
+	_, err = m.observeRollup(ctx, b)
+	return true, err
 }
 
+// CountsRemoved reports whether ObserveRemoved can answer the query. Its steps need not be whole minutes.
+func (m *Aggregator) CountsRemoved() bool { return m.query.hasRollupFields() }
+
 // ObserveRemoved counts the rollup of spans that no longer exist. exact is false if it lacks the true status
-// or service name of some.
+// or service name of some, or if a step ends within a minute whose spans the query counts.
 func (m *Aggregator) ObserveRemoved(ctx context.Context, series rollups.Packed) (exact bool, err error) {
 	b, byStatus := m.rollupRows(series), m.RollupView().By&rollups.ByStatus != 0
 	inexact := slices.ContainsFunc(b.list, func(r rollupRow) bool {
 		return r.State&rollups.Unusual != 0 && (byStatus || r.Service == trace.UnknownService && r.State&rollups.NoServiceName == 0)
 	})
-	return !inexact, m.observeRollup(ctx, b)
+	divided, err := m.observeRollup(ctx, b)
+	return !inexact && !divided, err
 }
 
 // rollupRows returns the entries that have spans in the query's range.
 func (m *Aggregator) rollupRows(series rollups.Packed) *rollupBatch {
 	b := &rollupBatch{within: m.query.within()}
+	wholeMinutes := m.query.inWholeMinutes()
 	var r rollups.Reader
 	for e := range series.Entries {
 		k := e.Key()
+		row, counted := rollupRow{Key: k, entry: e}, false
 		for p := range r.Points(e) {
-			if p.Calls > 0 && m.query.pointOf(p.Minute, k.State) >= 0 {
-				b.list = append(b.list, rollupRow{k, e})
+			if starts := m.query.startsOf(p.Minute, k.State); p.Calls > 0 && starts.overlaps(b.within) {
+				counted = true
+				row.divided = row.divided || m.query.divides(starts)
+			}
+			if row.divided || counted && wholeMinutes {
 				break
 			}
+		}
+		if counted {
+			b.list = append(b.list, row)
 		}
 	}
 	return b
 }
 
-func (m *Aggregator) observeRollup(ctx context.Context, b *rollupBatch) error {
+// observeRollup counts the rows that the query selects, and reports whether it had to divide a minute of one.
+func (m *Aggregator) observeRollup(ctx context.Context, b *rollupBatch) (divided bool, err error) {
 	if len(b.list) == 0 {
-		return nil
+		return false, nil
 	}
 	r, err := scan.Begin(ctx, b)
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer r.End()
-	return m.eachSelection(r, nil, nil, func(c counter, rows storage.Bitmap) error {
+	err = m.eachSelection(r, nil, nil, func(c counter, rows storage.Bitmap) error {
+		for row := range rows.Each {
+			divided = divided || b.list[row].divided
+		}
 		return c.(*seriesCounter).countRollup(r, rows, b.list)
 	})
-}
-
-// pointOf returns the point of the spans that start in a minute, or in an hour if the steps are hourly. It
-// returns -1 if they are out of range. A step includes its end, but a rollup's minute includes its start.
-func (q *metricsQuery) pointOf(minute rollups.Minute, state rollups.State) int {
-	start := uint64(minute) * nanosPerMinute
-	if state&rollups.OnMinute == 0 || state&rollups.OnHour == 0 && q.hourly() {
-		start++
-	}
-	w := q.within()
-	if start < w.Start || start >= w.End {
-		return -1
-	}
-	point, _ := q.steps.Of(start)
-	return point
+	return divided, err
 }
 
 // countRollup counts the spans of the selected rollup rows.
@@ -205,19 +213,21 @@ func (t *seriesCounter) addRollup(group int32, row *rollupRow, r *rollups.Reader
 		}
 	}
 	for p := range r.Points(row.entry) {
-		point := t.query.pointOf(p.Minute, row.State)
-		if point < 0 {
-			continue
-		}
-		if !t.inBuckets() {
-			add(int(group)*t.points+point, p.Calls)
-			continue
-		}
-		for _, c := range r.Durations().Counts {
-			in := placesOfBuckets[c.Bucket]
-			cell := int(t.inBucket(group, int32(in.bucket)))*t.points + point
-			if add(cell, c.Count); t.slices != nil {
-				t.addToSlice(t.slicesOf(cell), int(in.slice), c.Count, w)
+		for part := range t.query.partsOf(t.query.startsOf(p.Minute, row.State)) {
+			if !t.inBuckets() {
+				add(int(group)*t.points+part.point, part.of(p.Calls, row, p.Minute, 0))
+				continue
+			}
+			for _, c := range r.Durations().Counts {
+				spans := part.of(c.Count, row, p.Minute, c.Bucket)
+				if spans == 0 {
+					continue
+				}
+				in := placesOfBuckets[c.Bucket]
+				cell := int(t.inBucket(group, int32(in.bucket)))*t.points + part.point
+				if add(cell, spans); t.slices != nil {
+					t.addToSlice(t.slicesOf(cell), int(in.slice), spans, w)
+				}
 			}
 		}
 	}

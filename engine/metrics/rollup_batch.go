@@ -17,7 +17,8 @@ type rollupBatch struct {
 
 type rollupRow struct {
 	rollups.Key
-	entry rollups.Entry
+	entry   rollups.Entry
+	divided bool // a step of the query begins or ends within one of its minutes
 }
 
 var errNotInRollup = errors.New("a rollup does not have this data")

@@ -46,7 +46,7 @@ func Metrics(ctx context.Context, s *view.Set, m *metrics.Aggregator, progress b
 	j.Rollup = func(ctx context.Context, to *metrics.Aggregator, v view.View) (bool, error) {
 		return metricsFromRollup(ctx, j, to, v)
 	}
-	if j.Needs.Rollups != 0 && s.RemovedServe(rollups.Operations, m.RollupView()) {
+	if m.CountsRemoved() && s.RemovedServe(rollups.Operations, m.RollupView()) {
 		j.First = func(ctx context.Context) error { return addRemoved(ctx, j) }
 	} else {
 		j.Multiply = (*metrics.Aggregator).Multiply

@@ -24,7 +24,7 @@ func addRemoved(ctx context.Context, j *Job[*metrics.Aggregator]) error {
 	}
 	partials, _ := j.Partials.(*metricsPartials)
 	return j.Set.ReadRemoved(ctx, j.Set.OwnRemovedIn(j.Empty.Within()), func(ctx context.Context, r view.Removed) (exact bool, err error) {
-		if partials != nil {
+		if partials != nil && j.Needs.Rollups != 0 { // with other steps, only the query's own range says what is exact
 			counts, exact, err := partials.ofRemoved(ctx, r)
 			if err == nil {
 				return exact, add(ctx, func(total *metrics.Aggregator) error { return total.AddPartial(ctx, counts, nil) })
