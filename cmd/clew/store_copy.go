@@ -7,12 +7,15 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
 	"github.com/clewtrace/clew/cmd/internal/conf"
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/storage/backend/stores"
@@ -30,6 +33,7 @@ func newStoreCommand() *cobra.Command {
 type copyFlags struct {
 	to, from    configFlags
 	merge       bool
+	distinct    bool
 	concurrency int
 	progress    time.Duration
 }
@@ -54,6 +58,8 @@ interrupted, run the same command again: it writes only what is missing or
 differs. Clew does not start with an unfinished copy. No data is deleted from the
 source. Spans that are only in the WAL reach the destination after the next start.
 
+If --merge has to leave data out, the command lists it and exits with status 1.
+
 ` + configHelp,
 		Example: `  clew store copy --config s3.yaml
   clew store copy --config s3.yaml --set storage.prefix=new
@@ -67,15 +73,32 @@ source. Spans that are only in the WAL reach the destination after the next star
 	f.StringArrayVar(&o.from.sets, "from-set", nil, "set one key for the source: path.to.key=value; repeatable")
 	f.StringVar(&o.from.dataDir, "from-data-dir", "", "data directory of the source, if it is not that of the destination")
 	f.BoolVar(&o.merge, "merge", false, "allow a destination that holds other data, and keep the data of both")
+	f.BoolVar(&o.distinct, "distinct", false, "with --merge: the stores never held the same spans, so add up their counts and keep their deletions apart")
 	f.IntVar(&o.concurrency, "concurrency", 4, fmt.Sprintf("objects to copy at a time, 1 to %d; each takes up to 40 MiB of memory", maxCopyConcurrency))
 	f.DurationVar(&o.progress, "progress", 5*time.Second, "time between progress lines on standard error; 0 prints none")
 	return cmd
 }
 
+func (o *copyFlags) check(f *pflag.FlagSet) error {
+	for _, name := range []string{"config", "data-dir", "from-config", "from-data-dir"} {
+		// An unset shell variable must not select the default store.
+		if flag := f.Lookup(name); flag.Changed && strings.TrimSpace(flag.Value.String()) == "" {
+			return fmt.Errorf("--%s is empty: give a path, or omit the flag", name)
+		}
+	}
+	switch {
+	case o.concurrency < 1 || o.concurrency > maxCopyConcurrency:
+		return fmt.Errorf("--concurrency %d: want 1 to %d", o.concurrency, maxCopyConcurrency)
+	case o.distinct && !o.merge:
+		return errors.New("--distinct needs --merge")
+	}
+	return nil
+}
+
 func (o *copyFlags) run(cmd *cobra.Command) error {
 	ctx := cmd.Context()
-	if o.concurrency < 1 || o.concurrency > maxCopyConcurrency {
-		return fmt.Errorf("--concurrency %d: want 1 to %d", o.concurrency, maxCopyConcurrency)
+	if err := o.check(cmd.Flags()); err != nil {
+		return err
 	}
 	dst, err := o.to.load(cmd.Flags())
 	if err != nil {
@@ -92,7 +115,7 @@ func (o *copyFlags) run(cmd *cobra.Command) error {
 	fmt.Fprintf(cmd.OutOrStdout(), "source:      %s\ndestination: %s\n", from, to)
 	progress := new(storecopy.Progress)
 	stop := printCopyProgress(cmd.ErrOrStderr(), progress, o.progress)
-	res, err := stores.Copy(ctx, from, to, storecopy.Options{Merge: o.merge, Concurrency: o.concurrency, Progress: progress, Logger: slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))})
+	res, err := stores.Copy(ctx, from, to, storecopy.Options{Merge: o.merge, Distinct: o.distinct, Concurrency: o.concurrency, Progress: progress, Logger: slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))})
 	stop()
 	if errors.Is(err, storecopy.ErrRefused) {
 		return err
@@ -100,7 +123,44 @@ func (o *copyFlags) run(cmd *cobra.Command) error {
 		return fmt.Errorf("the copy is not finished: %w. Run the same command again to resume it", err)
 	}
 	printCopied(cmd.OutOrStdout(), res, progress, from, to)
+	var omitted []string
+	for _, left := range res.Omitted {
+		omitted = append(omitted, fmt.Sprintf("tenant %s: %s", left.Tenant, left.Text))
+	}
+	if res.WALLeft {
+		omitted = append(omitted, leftInWAL(ctx, src)...)
+	}
+	if len(omitted) > 0 {
+		return fmt.Errorf("the copy is incomplete, so keep the source. Not copied:\n  %s%s", strings.Join(omitted, "\n  "), o.distinctHint(res.Omitted))
+	}
+	printComplete(cmd.OutOrStdout(), res, to)
 	return nil
+}
+
+// leftInWAL describes the spans that are only in the WAL of a data directory.
+func leftInWAL(ctx context.Context, c *config) (left []string) {
+	const remedy = "start Clew on that data directory, flush it, and merge again"
+	r, err := inspect.ReadWAL(ctx, &inspect.Config{Storage: c.Storage, DataDir: c.DataDir, IngesterDir: c.ingesterDir()}, false)
+	if err != nil {
+		return []string{fmt.Sprintf("the WAL in %s, which cannot be read: %v", c.DataDir, err)}
+	}
+	for _, t := range r.Tenants {
+		if spans := t.WaitingSpans + t.RecoverableSpans; spans > 0 {
+			left = append(left, fmt.Sprintf("tenant %s: %s in the WAL in %s: %s", t.Tenant, status.Plural(spans, "span"), c.DataDir, remedy))
+		}
+	}
+	return left
+}
+
+// distinctHint suggests --distinct if it would copy more.
+func (o *copyFlags) distinctHint(omitted []storecopy.Omission) string {
+	helps := func(left storecopy.Omission) bool {
+		return left.Cause == storecopy.Thinned || left.Cause == storecopy.TenantDeleted
+	}
+	if o.distinct || !slices.ContainsFunc(omitted, helps) {
+		return ""
+	}
+	return "\nIf the two stores never held the same spans, add --distinct to copy such blocks and traces too."
 }
 
 // source returns the configuration of the source. Only its store, data directory and ring count.
@@ -196,17 +256,24 @@ func printCopied(w io.Writer, res *stores.CopyResult, p *storecopy.Progress, fro
 	if res.Merged {
 		fmt.Fprintln(w, "The destination has kept its own data. Spans that both stores had are counted once.")
 	}
-	if s := res.Source; s.Foreign > 0 {
-		fmt.Fprintf(w, "Not copied: %s outside this store's layout, such as %q.\n", status.Plural(s.Foreign, "object"), s.FirstForeign)
+	if res.Deletions > 0 {
+		fmt.Fprintf(w, "The traces that the source has deleted or redacted, in %s, are so in the destination too.\n", status.Plural(res.Deletions, "request"))
 	}
-	switch {
-	case res.WALCopied:
+	if res.WALCopied {
 		fmt.Fprintf(w, "The WAL was copied to %s. Do not start Clew on %s again.\n", to.DataDir, from.DataDir)
-	case res.WALLeft:
-		fmt.Fprintf(w, "The WAL in %s was not copied: spans that were never flushed there are not in the destination.\n", from.DataDir)
+	}
+}
+
+// printComplete advises deleting the source only if it cannot hold anything else.
+func printComplete(w io.Writer, res *stores.CopyResult, to *stores.Place) {
+	advice := "; you can delete the source afterwards"
+	if s := res.Source; s.Foreign > 0 {
+		fmt.Fprintf(w, "Not copied: %s outside this store's layout, such as %q. Keep them when you delete the source.\n", status.Plural(s.Foreign, "object"), s.FirstForeign)
+		advice = ""
 	}
 	if res.HadRoster && (!to.Shared() || res.Merged) {
-		fmt.Fprintln(w, "The source belongs to a cluster: spans that its other ingesters never flushed are not in the destination.")
+		fmt.Fprintln(w, "The source belongs to a cluster: spans that its other ingesters never flushed are not in the destination. Keep the source unless you have flushed them all.")
+		advice = ""
 	}
-	fmt.Fprintf(w, "The copy is complete, and belongs to cluster %q. Start Clew with the destination's settings; you can delete the source afterwards.\n", res.Identity.Cluster)
+	fmt.Fprintf(w, "The copy is complete, and belongs to cluster %q. Start Clew with the destination's settings%s.\n", res.Identity.Cluster, advice)
 }

@@ -42,6 +42,8 @@ type Origin struct {
 	Copy uint64 `json:"copy,omitempty"`
 	// Digest is Contents.Digest of the source; empty while the copy is unfinished.
 	Digest string `json:"digest,omitempty"`
+	// Partial means that a merge has left out some of the source's data.
+	Partial bool `json:"partial,omitempty"`
 }
 
 // NewIdentity returns the identity for a new store of a cluster.

@@ -55,5 +55,5 @@ func TestArchivesAreCopiedAndMerged(t *testing.T) {
 	deleted := store("deleted", 1)
 	deleted.Tombstone(manifest.AddTombstone{StoredBefore: int64(3500 * time.Millisecond)})
 	must(t, run(t, deleted.Store, dst.Store, storecopy.Options{Merge: true}))
-	check(dst, "5 destination 1", "4 destination 2")
+	check(dst, "5 destination 1", "4 destination 2", "3 source 1", "1 destination 1")
 }

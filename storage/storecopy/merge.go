@@ -2,150 +2,152 @@ package storecopy
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"slices"
-	"strings"
-	"time"
-
-	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// merge adds the source's data to a destination that keeps its own. Spans that both have are
-// duplicates, which queries count once. Indexes are left out: the compactor builds them again.
-func (j *job) merge(ctx context.Context) error {
+// A merge adds the source's data to a destination that keeps its own. It follows three rules:
+//
+//   - The destination loses only traces and blocks that a deletion in the source names by their IDs.
+//   - No span counts twice, and none that the destination has deleted comes back.
+//   - Whatever the first two rules keep out of the destination is an Omission.
+//
+// Indexes are left out: the compactor builds them again.
+
+// Omission is data of the source that a merge has not copied.
+type Omission struct {
+	Tenant tenant.ID
+	Cause  Cause
+	Text   string // what and why, for people
+}
+
+// Cause is the reason for an Omission.
+type Cause int
+
+// The causes.
+const (
+	TenantDeleted Cause = iota + 1 // a deletion of the whole tenant covers it
+	Thinned                        // it may count spans that the destination counts already
+	Expired                        // the destination had it, until its retention ended
+	Unlisted                       // the source's manifest does not list it
+	Redacted                       // a deletion in the destination removes a part of it
+	Differs                        // the destination has another version
+)
+
+// tenantMerge is the merge of one tenant.
+type tenantMerge struct {
+	*job
+	id       tenant.ID
+	lists    *manifest.Manifests // of the destination
+	from, to *manifest.State     // before the merge
+	// The archived traces before the merge.
+	fromArchive, toArchive []archive.Entry
+}
+
+// eachTenant calls do for each tenant of the source. It holds the manifests of one tenant at a time.
+func (j *job) eachTenant(ctx context.Context, do func(*tenantMerge, context.Context) error) error {
 	tenants, err := tenantsOf(ctx, j.src)
 	if err != nil {
 		return err
 	}
 	for _, id := range tenants {
-		// The state goes first, because tombstones refer to objects in it.
-		if err := j.each(ctx, j.src, string(id)+"/", j.mergeState); err != nil {
-			return err
+		m, err := j.readTenant(ctx, id)
+		if err == nil {
+			err = do(m, ctx)
 		}
-		if err := j.mergeBlocks(ctx, id); err != nil {
-			return err
+		if err != nil {
+			return fmt.Errorf("tenant %s: %w", id, err)
 		}
-		if err := archiveIn(j.dst).Merge(ctx, id, archiveIn(j.src)); err != nil {
+	}
+	return nil
+}
+
+func (j *job) readTenant(ctx context.Context, id tenant.ID) (m *tenantMerge, err error) {
+	m = &tenantMerge{job: j, id: id}
+	if m.lists, err = j.destinationManifests(); err != nil {
+		return nil, err
+	}
+	if m.to, err = m.lists.Read(ctx, id, 0); err != nil {
+		return nil, fmt.Errorf("destination: %w", err)
+	}
+	if m.from, err = readManifest(ctx, j.src, id); err != nil {
+		return nil, fmt.Errorf("source: %w", err)
+	}
+	if m.toArchive, err = archiveIn(j.dst).List(ctx, id); err != nil {
+		return nil, fmt.Errorf("destination: %w", err)
+	}
+	if m.fromArchive, err = archiveIn(j.src).List(ctx, id); err != nil {
+		return nil, fmt.Errorf("source: %w", err)
+	}
+	return m, nil
+}
+
+// run merges a tenant. Every step leaves a destination that works.
+func (m *tenantMerge) run(ctx context.Context) error {
+	for _, step := range []func(context.Context) error{
+		m.mergeReceipts, // before mergeState, which would copy them unchanged
+		m.mergeState,    // before the tombstones, which refer to objects in it
+		m.mergeTombstones,
+		m.mergeBlocks,
+		m.mergeArchive,
+	} {
+		if err := step(ctx); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// omit records an Omission. It is safe for concurrent use.
+func (m *tenantMerge) omit(cause Cause, format string, args ...any) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.omitted = append(m.omitted, Omission{m.id, cause, fmt.Sprintf(format, args...)})
 }
 
 func archiveIn(s backend.Store) *archive.Store {
 	return archive.New(s, archive.DefaultConfig(), func(ctx context.Context, id tenant.ID) (*manifest.State, error) { return readManifest(ctx, s, id) })
 }
 
-// refuseUnmatchedDeletions returns an error if a deletion in the source has not found all of its traces yet.
-// In the destination it would go on, and match data that it was not meant for.
-func (j *job) refuseUnmatchedDeletions(ctx context.Context) error {
-	tenants, err := tenantsOf(ctx, j.src)
-	if err != nil {
-		return err
+// mergeArchive adds the source's archived traces.
+func (m *tenantMerge) mergeArchive(ctx context.Context) error {
+	reasons := map[string]string{}
+	for _, e := range m.toArchive {
+		reasons[e.TraceID] = e.Reason
 	}
-	for _, id := range tenants {
-		requests, err := deletion.Unmatched(ctx, j.src, id)
-		if err != nil {
-			return err
+	var wanted []archive.Entry
+	var deleted, otherReason []string
+	deletedAt := m.deletedAt()
+	for _, e := range m.fromArchive {
+		// The entry cannot have seen a deletion in the other store, so the times decide.
+		if deletedAt != 0 && e.At <= deletedAt/nanosPerMilli {
+			deleted = append(deleted, e.TraceID)
+			continue
 		}
-		for _, request := range requests {
-			r, err := deletion.Get(ctx, j.src, id, request)
-			if err != nil && !errors.Is(err, backend.ErrNotFound) {
-				return err
-			}
-			if err == nil && r.State == deletion.Matching && !r.DryRun {
-				return fmt.Errorf("deletion %s of tenant %s is still matching in the source: run Clew with that store until clew delete list shows another state", request, id)
-			}
+		wanted = append(wanted, e)
+		if own, both := reasons[e.TraceID]; both && e.Reason != "" && e.Reason != own {
+			otherReason = append(otherReason, e.TraceID)
 		}
 	}
-	return nil
+	if len(deleted) > 0 {
+		m.omit(TenantDeleted, "%s, archived before the tenant was deleted in the destination", some("trace", deleted))
+	}
+	if len(otherReason) > 0 {
+		m.omit(Differs, "the reason for archiving %s: the destination keeps its own", some("trace", otherReason))
+	}
+	return archiveIn(m.dst).Merge(ctx, m.id, archiveIn(m.src), wanted)
 }
 
-// mergeBlocks copies a tenant's live blocks, and adds them to its manifest in one step.
-func (j *job) mergeBlocks(ctx context.Context, id tenant.ID) error {
-	from, err := readManifest(ctx, j.src, id)
-	if err != nil || from.Version == 0 {
-		return err
-	}
-	lists, err := j.destinationManifests()
-	if err != nil {
-		return err
-	}
-	to, err := lists.Commit(ctx, id) // a manifest must exist before the first block
-	if err != nil {
-		return err
-	}
-	if from, err = j.mergeTombstones(ctx, lists, id, from, to); err != nil {
-		return err
-	}
-	prefix := string(id) + "/blocks/"
-	err = j.each(ctx, j.src, prefix, func(ctx context.Context, o backend.Object) error {
-		folder, _, _ := strings.Cut(o.Key[len(prefix):], "/")
-		if b, err := ulid.ParseStrict(folder); err != nil || from.Block(b) == nil || to.WasRemoved(b) {
-			return nil
-		}
-		return j.ensure(ctx, o)
-	})
-	if err != nil {
-		return err
-	}
-	var ops []manifest.Op
-	for _, e := range from.Blocks {
-		added := *e
-		added.AppliedTombstones = 0 // tombstones have other numbers in the destination
-		ops = append(ops, manifest.Add{Block: &added, BegunAt: to.Version})
-	}
-	var coverage []block.Coverage // keeps the WAL from adding these spans again
-	for _, s := range from.Coverage {
-		coverage = append(coverage, s.Coverage)
-	}
-	ops = append(ops, manifest.Cover{Coverage: coverage})
-	for _, p := range from.Pins {
-		ops = append(ops, manifest.AddPin{Name: p.Name})
-	}
-	_, err = lists.Commit(ctx, id, ops...)
-	return err
-}
+const nanosPerMilli = 1e6
 
-// mergeTombstones makes the deletions of each store apply to the data of both. It adds the source's
-// tombstones to the destination. It returns the source's manifest without the blocks that were stored before
-// the tenant was deleted in the destination.
-func (j *job) mergeTombstones(ctx context.Context, lists *manifest.Manifests, id tenant.ID, from, to *manifest.State) (*manifest.State, error) {
-	for i := range from.Tombstones {
-		if _, err := lists.AddTombstone(ctx, id, from.Tombstones[i].Op()); err != nil {
-			return nil, err
-		}
+// some counts a list that is not empty, and names its first element.
+func some[T any](noun string, list []T) string {
+	if len(list) == 1 {
+		return fmt.Sprintf("%s %v", noun, list[0])
 	}
-	own := slices.DeleteFunc(slices.Clone(to.Tombstones), func(t manifest.Tombstone) bool { return from.Tombstone(t.ID) != nil })
-	deletedAt, kept := deletion.StoredBefore(own), *from
-	kept.Blocks = slices.DeleteFunc(slices.Clone(from.Blocks), func(e *manifest.Entry) bool { return deletedAt != 0 && e.Committed <= deletedAt })
-	if n := len(from.Blocks) - len(kept.Blocks); n > 0 {
-		j.Logger.Warn("blocks are not copied: they were stored before the tenant was deleted in the destination", "tenant", id, "blocks", n, "deleted_at", time.Unix(0, deletedAt).UTC())
-	}
-	return &kept, nil
-}
-
-// mergeState copies limits and state that the destination does not have.
-func (j *job) mergeState(ctx context.Context, o backend.Object) error {
-	if class, _ := backend.Classify(o.Key); class != backend.State {
-		return nil
-	}
-	if _, err := j.dst.Stat(ctx, o.Key); errors.Is(err, backend.ErrNotFound) {
-		return j.ensure(ctx, o)
-	} else if err != nil {
-		return err
-	}
-	same, err := j.equal(ctx, o)
-	if err == nil && !same {
-		j.Logger.Warn("both stores have this object: the destination keeps its own", "key", o.Key)
-	}
-	return err
+	return fmt.Sprintf("%d %ss, such as %v", len(list), noun, list[0])
 }

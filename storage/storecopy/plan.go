@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // plan reads both stores. It returns the identity that the destination will have, and whether the
@@ -42,12 +43,18 @@ func (j *job) plan(ctx context.Context) (id *backend.Identity, merge bool, err e
 	if !replace && !j.Merge {
 		return nil, false, fmt.Errorf("the destination, %s, holds other data (%d objects): choose an empty store or prefix, or add --merge to keep the data of both", j.dst, j.target.Objects)
 	}
-	if !replace {
-		if err := j.refuseUnmatchedDeletions(ctx); err != nil {
-			return nil, false, err
-		}
-	}
 	cluster, err := j.cluster()
+	if err != nil {
+		return nil, false, err
+	}
+	switch {
+	case replace:
+		err = j.refuseEmptiedSource(ctx)
+	case j.Distinct && j.to != nil && (twin || isWholeCopy(j.to, j.from) || isWholeCopy(j.from, j.to)):
+		err = fmt.Errorf("one of %s and %s is a copy of the other, so they have held the same spans: omit --distinct", j.src, j.dst)
+	default:
+		err = j.eachTenant(ctx, (*tenantMerge).checkDeletions)
+	}
 	if err != nil {
 		return nil, false, err
 	}
@@ -68,9 +75,11 @@ func (j *job) mayReplace(ctx context.Context) (bool, error) {
 		if j.to.Copying() && earlier == nil {
 			return false, fmt.Errorf("the destination, %s, holds an unfinished copy of another store: finish that copy, or delete everything there", j.dst)
 		}
-		// An earlier copy, or the store that the source was copied from; neither was written to since.
-		ancestor := j.from.Origin(j.to.StoreID())
-		if j.to.Copying() || earlier != nil && earlier.Digest == j.target.Digest || ancestor != nil && ancestor.Digest == j.target.Digest {
+		// An earlier copy, or the store that the source was copied from; neither was written to since. The source
+		// may have removed data meanwhile, which a merge must keep.
+		outdated := isWholeCopy(j.to, j.from) && earlier.Digest == j.target.Digest ||
+			isWholeCopy(j.from, j.to) && j.from.Origin(j.to.StoreID()).Digest == j.target.Digest
+		if j.to.Copying() || outdated && !j.Merge {
 			return true, nil
 		}
 	}
@@ -82,6 +91,48 @@ func (j *job) mayReplace(ctx context.Context) (bool, error) {
 		return true, nil
 	}
 	return false, err
+}
+
+// isWholeCopy reports whether a store once got all data of another.
+func isWholeCopy(s, of *backend.Identity) bool {
+	o := s.Origin(of.StoreID())
+	return o != nil && !o.Partial
+}
+
+// refuseEmptiedSource returns an error if the destination would lose data that the source has lost by mistake.
+// Neither retention nor a deletion removes a tenant's manifest.
+func (j *job) refuseEmptiedSource(ctx context.Context) error {
+	const remedy = "check its name and prefix, or add --merge to keep the destination's data"
+	if j.target.Objects == 0 {
+		return nil
+	}
+	if j.source.Objects == 0 {
+		return fmt.Errorf("the source, %s, is empty, and would replace %d objects: %s", j.src, j.target.Objects, remedy)
+	}
+	tenants, err := tenantsOf(ctx, j.dst)
+	if err != nil {
+		return err
+	}
+	for _, id := range tenants {
+		lost, err := j.sourceLacks(ctx, id)
+		if err != nil {
+			return err
+		}
+		if lost {
+			return fmt.Errorf("the source, %s, has lost tenant %s, whose blocks the copy would delete from the destination: %s", j.src, id, remedy)
+		}
+	}
+	return nil
+}
+
+// sourceLacks reports whether the destination has blocks of a tenant, and the source neither blocks nor a manifest.
+func (j *job) sourceLacks(ctx context.Context, id tenant.ID) (bool, error) {
+	for _, folder := range []string{"/manifest/", "/blocks/"} {
+		if has, err := hasKeys(ctx, j.src, string(id)+folder); has || err != nil {
+			return false, err
+		}
+	}
+	return hasKeys(ctx, j.dst, string(id)+"/blocks/")
 }
 
 // cluster returns the cluster ID of the destination, or an error if another cluster owns it.

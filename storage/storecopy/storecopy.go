@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 
 	"github.com/clewtrace/clew/storage/backend"
 )
@@ -33,6 +34,9 @@ type Options struct {
 	OwnClusters []string
 	// Merge allows a destination with other data, and adds the source's data to it.
 	Merge bool
+	// Distinct promises that the two stores of a merge never held the same spans. Their counts can then be
+	// added up, and a deletion in one cannot have been meant for the data of the other.
+	Distinct bool
 	// ListMode says that the destination ignores the conditions of writes.
 	ListMode bool
 	// Concurrency is the number of objects in flight, at least 1.
@@ -48,6 +52,10 @@ type Result struct {
 	Merged   bool // the destination had other data, and has kept it
 	// HadRoster is true if the source belongs to a cluster with a ring.
 	HadRoster bool
+	// Omitted is what a merge has not copied, by tenant. The source is its only copy.
+	Omitted []Omission
+	// Deletions counts the deletions of the source that a merge has added to the destination.
+	Deletions int
 }
 
 // maxOrigins bounds the sources that an identity remembers.
@@ -60,10 +68,15 @@ type job struct {
 	from, to       *backend.Identity // to is nil if the destination has none
 	toTag          backend.Tag
 	source, target backend.Contents // at the beginning
+
+	deletions int
+	mu        sync.Mutex
+	omitted   []Omission
 }
 
 // Copy makes dst hold the data of src. It changes no data of src; in a bucket it counts the copy in
-// the identity. After an error other than ErrRefused, calling it again resumes the copy.
+// the identity. After an error other than ErrRefused, calling it again resumes the copy. A merge
+// that has left data out returns no error, but Result.Omitted.
 func Copy(ctx context.Context, src, dst backend.Store, o Options) (*Result, error) {
 	o.Progress, o.Logger = cmp.Or(o.Progress, new(Progress)), cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	j := &job{Options: o, mover: mover{src, dst, o.Concurrency, o.Progress}}
@@ -80,7 +93,7 @@ func Copy(ctx context.Context, src, dst backend.Store, o Options) (*Result, erro
 		}
 	}
 	if merge {
-		err = j.merge(ctx) // every step of it leaves a destination that works
+		err = j.eachTenant(ctx, (*tenantMerge).run)
 	} else {
 		id.SetCopying(true)
 		id.CopiedFrom = withOrigins(nil, origin)
@@ -99,7 +112,11 @@ func Copy(ctx context.Context, src, dst backend.Store, o Options) (*Result, erro
 	}
 	origin.Digest = j.source.Digest
 	id.SetCopying(false)
-	id.CopiedFrom = withOrigins(id.CopiedFrom, append(j.from.CopiedFrom, origin)...)
+	origins := append(j.from.CopiedFrom, origin)
+	for i := range origins {
+		origins[i].Partial = origins[i].Partial || len(j.omitted) > 0
+	}
+	id.CopiedFrom = withOrigins(id.CopiedFrom, origins...)
 	_, tag, err := backend.ReadIdentity(ctx, dst)
 	if err == nil {
 		err = backend.WriteIdentity(ctx, dst, id, tag)
@@ -108,7 +125,10 @@ func Copy(ctx context.Context, src, dst backend.Store, o Options) (*Result, erro
 		return nil, err
 	}
 	_, noRoster := src.Stat(ctx, backend.RosterKey)
-	return &Result{Identity: id, Source: j.source, Merged: merge, HadRoster: noRoster == nil}, nil
+	slices.SortFunc(j.omitted, func(a, b Omission) int {
+		return cmp.Or(cmp.Compare(a.Tenant, b.Tenant), cmp.Compare(a.Cause, b.Cause), cmp.Compare(a.Text, b.Text))
+	})
+	return &Result{Identity: id, Source: j.source, Merged: merge, HadRoster: noRoster == nil, Omitted: j.omitted, Deletions: j.deletions}, nil
 }
 
 // withOrigins appends origins to a list, in place of older records of the same stores.
@@ -142,5 +162,6 @@ func (j *job) checkSourceUnchanged(ctx context.Context) error {
 	if err == nil && now.Digest != j.source.Digest || errors.Is(err, backend.ErrNotFound) {
 		return fmt.Errorf("%w: stop every Clew process that uses %s", ErrSourceChanged, j.src)
 	}
+	j.source.Foreign, j.source.FirstForeign = now.Foreign, now.FirstForeign // the destination may lie within the source's prefix
 	return err
 }

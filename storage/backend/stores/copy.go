@@ -54,7 +54,8 @@ type CopyResult struct {
 // the WAL keeps their spans until they are in a manifest.
 func Copy(ctx context.Context, from, to *Place, o storecopy.Options) (_ *CopyResult, err error) {
 	sameDir := sameFolder(from.DataDir, to.DataDir)
-	if from.location().sameAddress(to.location()) && (from.Shared() || sameDir) {
+	sameStore := sameDir || sameFolder(folderIn(from.DataDir, storeFolder), folderIn(to.DataDir, storeFolder)) // through a link or a mount
+	if from.location().sameAddress(to.location()) && (from.Shared() || sameStore) {
 		return nil, fmt.Errorf("%w: source and destination are both %s. Name the source with --from-config, --from-set or --from-data-dir", storecopy.ErrRefused, to)
 	}
 	moveWAL := !sameDir && exists(filepath.Join(from.DataDir, walFolder))

@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/ingester/flushed"
 	"github.com/clewtrace/clew/ingester/portionlog"
 	"github.com/clewtrace/clew/ingester/wal"
+	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -33,7 +34,11 @@ Nothing is changed. A torn tail stays until the next start truncates it.`,
 		Example: `  clew inspect wal --data-dir /var/lib/clew
   clew inspect wal --config clew.yaml --verify && echo sound`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			r, err := o.readWAL(cmd)
+			c, err := o.load()
+			if err != nil {
+				return err
+			}
+			r, err := ReadWAL(cmd.Context(), c, o.verify)
 			if err != nil {
 				return err
 			}
@@ -99,18 +104,14 @@ type segmentStatus struct {
 	Damaged bool   `json:"damaged"`
 }
 
-// readWAL reads the WAL in the configured data directory.
-func (o *flags) readWAL(cmd *cobra.Command) (*WALReport, error) {
-	c, err := o.load()
-	if err != nil {
-		return nil, err
-	}
-	r := &WALReport{Dir: path.Join(c.IngesterDir, "log"), verify: o.verify}
+// ReadWAL reads the WAL in the configured data directory. With verify, it also decompresses the portions.
+func ReadWAL(ctx context.Context, c *Config, verify bool) (_ *WALReport, err error) {
+	r := &WALReport{Dir: path.Join(c.IngesterDir, "log"), verify: verify}
 	if r.flushed, err = flushed.OpenOffline(vfs.ReadOnly{}, c.IngesterDir); err != nil {
 		return nil, err
 	}
 	var manifests *manifest.Manifests
-	store, err := o.store()
+	store, err := stores.OpenReadOnly(&c.Storage, c.DataDir)
 	if err == nil {
 		defer store.Close()
 		manifests, err = OpenManifests(store)
@@ -118,10 +119,10 @@ func (o *flags) readWAL(cmd *cobra.Command) (*WALReport, error) {
 	if err != nil {
 		r.Unknown = err.Error()
 	}
-	look, err := wal.Inspect(cmd.Context(), vfs.ReadOnly{}, r.Dir, func() {
+	look, err := wal.Inspect(ctx, vfs.ReadOnly{}, r.Dir, func() {
 		r.Tenants, r.Unreadable, r.byTenant = []*walTenant{}, []string{}, map[tenant.ID]*walTenant{}
 	}, func(rec wal.Record) error {
-		r.add(cmd.Context(), manifests, rec)
+		r.add(ctx, manifests, rec)
 		return nil
 	})
 	if err != nil {

@@ -1,0 +1,77 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/backend/local"
+	"github.com/clewtrace/clew/storage/vfs"
+)
+
+// dataDirWith returns a data directory whose store has some objects, each with the directory's name.
+func dataDirWith(t *testing.T, keys ...string) string {
+	t.Helper()
+	dir := t.TempDir()
+	s, err := local.Open(vfs.OS{}, filepath.Join(dir, "store"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if _, err := backend.Claim(t.Context(), s, backend.NewIdentity("one")); err != nil {
+		t.Fatal(err)
+	}
+	for _, key := range keys {
+		if err := s.Put(t.Context(), key, []byte(dir)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+func TestStoreCopyRefusesSlips(t *testing.T) {
+	const key = "acme/state/queries"
+	from, to, link := dataDirWith(t, key), dataDirWith(t, key), t.TempDir()
+	if err := os.Symlink(filepath.Join(to, "store"), filepath.Join(link, "store")); err != nil {
+		t.Skip(err)
+	}
+	for says, lists := range map[string][][]string{
+		"is empty: give a path": {{"--from-data-dir", ""}, {"--from-config", ""}, {"--config", " "}, {"--data-dir", ""}},
+		"--from-set":            {{"--from-set", ""}, {"--from-set", "storage.backend"}},
+		"storage.backend":       {{"--from-set", "storage.backend=0"}},
+		"--concurrency":         {{"--concurrency", "0"}, {"--concurrency", ""}, {"--concurrency", "-1"}},
+		"--progress":            {{"--progress", "5"}, {"--progress", ""}},
+		"--merge":               {{"--merge="}, {"--distinct"}, {"--progress", "0"}, {"--from-data-dir", dataDirWith(t)}},
+		"are both":              {{"--from-data-dir", to}, {"--from-data-dir", to + "/.", "--merge"}, {"--from-data-dir", link, "--from-set", "storage.backend=local"}},
+		"does not record":       {{"--from-data-dir", t.TempDir(), "--merge"}, {"--from-data-dir", filepath.Join(from, "store"), "--merge"}},
+	} {
+		for _, more := range lists {
+			out, err := clew(t, append([]string{"store", "copy", "--data-dir", to, "--from-data-dir", from}, more...)...)
+			kept, _ := os.ReadFile(filepath.Join(to, "store", key))
+			if err == nil || !strings.Contains(err.Error(), says) || strings.Contains(out, "complete") || string(kept) != to {
+				t.Errorf("%q: %v, want %q\n%s", more, err, says, out)
+			}
+		}
+	}
+}
+
+func TestStoreCopyAdvisesDeletingOnlyWhatItCopied(t *testing.T) {
+	for _, c := range []struct {
+		key, says     string
+		fails, advice bool
+	}{
+		{"acme/overrides.json", "The copy is complete", false, true},
+		{"acme/state/queries", "tenant acme: the saved queries (acme/state/queries)", true, false},
+		{"photos/cat.jpg", `"photos/cat.jpg"`, false, false},
+	} {
+		out, err := clew(t, "store", "copy", "--merge", "--data-dir", dataDirWith(t, "acme/state/queries"), "--from-data-dir", dataDirWith(t, c.key))
+		if err != nil {
+			out += err.Error()
+		}
+		if (err != nil) != c.fails || !strings.Contains(out, c.says) || strings.Contains(out, "you can delete the source") != c.advice {
+			t.Errorf("%s: %v\n%s", c.key, err, out)
+		}
+	}
+}
