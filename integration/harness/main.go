@@ -10,6 +10,8 @@ import (
 	"runtime"
 	"strconv"
 	"testing"
+
+	"github.com/clewtrace/clew/storage/storagetest/nometadata"
 )
 
 // Main is the TestMain of a package that uses the harness. It runs twice as many tests in parallel as there
@@ -21,6 +23,7 @@ func Main(m *testing.M) {
 	if f := flag.Lookup("test.parallel"); f.Value.String() == strconv.Itoa(runtime.GOMAXPROCS(0)) {
 		_ = f.Value.Set(strconv.Itoa(2 * runtime.GOMAXPROCS(0))) // a number is always valid
 	}
+	nometadata.Install()
 	code := m.Run()
 	if dir, err := BinDir(); err == nil {
 		os.RemoveAll(dir)

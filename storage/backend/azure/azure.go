@@ -26,6 +26,21 @@ import (
 	"github.com/clewtrace/clew/storage/backend/bucket"
 )
 
+// apiVersion is the version of the REST API that Clew asks for. The SDK's default is its newest, which reaches
+// regions and clouds only over months. Clew needs nothing that was added after 2021.
+const apiVersion = "2023-11-03"
+
+// PinVersion is a policy that makes a client of the SDK ask for that version. The SDK's option APIVersion does
+// not work for Blob Storage.
+var PinVersion policy.Policy = policyFunc(func(r *policy.Request) (*http.Response, error) {
+	r.Raw().Header["x-ms-version"] = []string{apiVersion} // as the SDK spells it
+	return r.Next()
+})
+
+type policyFunc func(*policy.Request) (*http.Response, error)
+
+func (f policyFunc) Do(r *policy.Request) (*http.Response, error) { return f(r) }
+
 type driver struct {
 	cfg       Config
 	endpoint  string
@@ -51,6 +66,8 @@ func Open(cfg Config, prefix string, reg prometheus.Registerer) (*bucket.Store, 
 		Transport: &http.Client{Transport: client.Observe(client.Transport, bucket.Protocol{Operation: operation, Inspect: inspect})},
 		Retry:     policy.RetryOptions{MaxRetries: -1}, // a conditional write must not be sent twice
 		Telemetry: policy.TelemetryOptions{ApplicationID: "clew"},
+
+		PerCallPolicies: []policy.Policy{PinVersion},
 	}}
 	d := &driver{cfg: cfg, endpoint: a.endpoint}
 	switch {

@@ -23,6 +23,8 @@ type identity struct {
 
 func newIdentity(clientID string, transport http.RoundTripper) identity {
 	opts := azcore.ClientOptions{Transport: &http.Client{Transport: transport}, Retry: policy.RetryOptions{MaxRetries: -1}}
+	// This is a policy because the SDK must see the plain transport to pin Service Fabric's certificate.
+	opts.PerRetryPolicies = []policy.Policy{policyFunc(func(r *policy.Request) (*http.Response, error) { return bucket.AfterHold(r.Raw(), r.Next) })}
 	ownAuthority := os.Getenv("AZURE_AUTHORITY_HOST") != "" // it may be a private cloud, which the public one does not know
 	return identity{sync.OnceValues(func() (azcore.TokenCredential, error) {
 		switch {
@@ -49,11 +51,21 @@ func (i identity) GetToken(ctx context.Context, opts policy.TokenRequestOptions)
 	if err == nil || ctx.Err() != nil {
 		return token, cmp.Or(ctx.Err(), err)
 	}
+	return token, bucket.WithKind(bucket.OneLine(err), kindOfTokenError(source, err))
+}
+
+func kindOfTokenError(source azcore.TokenCredential, err error) *bucket.Kind {
 	var refused *azidentity.AuthenticationFailedError
-	if errors.As(err, &refused) && refused.RawResponse != nil {
-		if k := bucket.KindOfStatus(refused.RawResponse.StatusCode); k == nil || !k.Temporary {
-			return token, bucket.WithKind(bucket.OneLine(err), kindCredentials)
-		}
+	if !errors.As(err, &refused) || refused.RawResponse == nil {
+		return kindNoToken
 	}
-	return token, bucket.WithKind(bucket.OneLine(err), kindNoToken)
+	status := refused.RawResponse.StatusCode
+	_, managed := source.(*azidentity.ManagedIdentityCredential)
+	if managed && (status == http.StatusNotFound || status == http.StatusGone) {
+		return kindUpdating
+	}
+	if k := bucket.KindOfStatus(status); k != nil && k.Temporary {
+		return kindNoToken
+	}
+	return kindCredentials
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 
@@ -20,6 +21,8 @@ var (
 	kindContainer   = &bucket.Kind{Name: "bucket", Remedy: "create the container, or correct storage.azure.container"}
 	kindFirewall    = &bucket.Kind{Name: "denied", Remedy: "allow this machine in the storage account's network settings"}
 	kindForeign     = &bucket.Kind{Name: "endpoint", Remedy: "the response is not from Azure Blob Storage: check storage.azure.endpoint and the proxy"}
+	// The metadata service answers 404 or 410 while it is updated, which Azure says takes up to 70 seconds.
+	kindUpdating = &bucket.Kind{Name: kindNoToken.Name, Remedy: kindNoToken.Remedy, Temporary: true, Lasts: 70 * time.Second}
 
 	errConnectionString = errors.New("want AccountName=…;AccountKey=…, or BlobEndpoint=…;SharedAccessSignature=…, as the Azure portal shows them")
 )
@@ -60,6 +63,9 @@ func classified(err error) error {
 	text := fmt.Sprintf("status %d", answer.StatusCode)
 	if answer.ErrorCode != "" {
 		text = fmt.Sprintf("%s (%s)", text, answer.ErrorCode)
+	}
+	if message := messageOf(answer.RawResponse); message != "" {
+		text += ": " + message
 	}
 	k := kindOfResponse(answer.RawResponse)
 	if k == nil { // a success that the SDK did not expect for this request

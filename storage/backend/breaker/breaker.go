@@ -76,6 +76,7 @@ type Breaker struct {
 	examining bool
 	lastRead  time.Time // when a whole object or a range last arrived
 	lastRange time.Time // when a range last arrived
+	checkErr  error     // of the last health check that has ended by itself; nil if it was answered
 	// How long the latest health checks took that were answered.
 	storeLatency, objectLatency latency
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -267,4 +268,18 @@ func TestConformance(t *testing.T) {
 	b := New(store, DefaultConfig(), Options{Checker: store, Temporary: func(error) bool { return false }, Logger: slog.New(slog.DiscardHandler)})
 	t.Cleanup(func() { b.Close() })
 	backendtest.Test(t, b)
+}
+
+func TestLogNamesTheCause(t *testing.T) {
+	inLab(t, "refused", func(l *lab) {
+		var log strings.Builder
+		l.opts.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		l.set(func(context.Context, string) error { return errDown })
+		l.expect("0", errDown, 0)
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		if !strings.Contains(log.String(), `cause="connection refused"`) {
+			l.Errorf("the log has %q", log.String())
+		}
+	})
 }

@@ -50,7 +50,11 @@ func (b *Breaker) trip(s scope, check read) {
 	}
 	b.openCircuits.WithLabelValues(s.kind).Inc()
 	b.trips.WithLabelValues(s.kind).Inc()
-	b.opts.Logger.Warn("circuit breaker opened: queries do not wait for the store, and their answers are incomplete", "scope", s.kind, "err", c.err)
+	log := b.opts.Logger
+	if b.checkErr != nil {
+		log = log.With("cause", b.checkErr)
+	}
+	log.Warn("circuit breaker opened: queries do not wait for the store, and their answers are incomplete", "scope", s.kind, "err", c.err)
 	b.tasks.Go(func() { b.closeOnRecovery(s, c) })
 }
 

@@ -55,11 +55,16 @@ func (b *Breaker) check(ctx context.Context, r read) bool {
 	} else {
 		_, _, err = b.opts.Checker.Read(ctx, r.key, "")
 	}
-	if err != nil && (ctx.Err() != nil || b.opts.Temporary(err)) {
+	if err != nil && ctx.Err() != nil {
 		return false
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if err != nil && b.opts.Temporary(err) {
+		b.checkErr = err
+		return false
+	}
+	b.checkErr = nil
 	*b.latencyOf(r) = latency{time.Since(began), time.Now()}
 	return true
 }

@@ -69,7 +69,7 @@ type Client struct {
 	// Transport has the connections. Requests for credentials use RoleTransport instead.
 	Transport *http.Transport
 	Metrics   *Metrics
-	// Pacer spaces out the conditional writes to one key.
+	// Pacer spaces out the changes of one object.
 	Pacer Pacer
 
 	cfg    Config

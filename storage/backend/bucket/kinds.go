@@ -13,8 +13,10 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/base/retryafter"
 )
 
 // Kind is a class of request errors.
@@ -24,6 +26,8 @@ type Kind struct {
 	Remedy    string
 	Temporary bool // trying again may help
 	Expected  bool // not a fault of the server or its configuration
+	// Lasts is how long such errors are known to go on. Try does not give up sooner.
+	Lasts time.Duration
 }
 
 // The kinds that all providers have.
@@ -113,6 +117,8 @@ func KindOf(err error) *Kind {
 	switch {
 	case errors.As(err, &known):
 		return known.kind
+	case errors.As(err, new(*retryafter.HeldError)):
+		return TooSoon
 	case errors.Is(err, backend.ErrNotFound):
 		return NotFound
 	case errors.Is(err, context.Canceled):
@@ -185,6 +191,7 @@ func WithoutURL(err error) error {
 // data, to another server.
 func RefuseRedirect(res *http.Response) error {
 	if to := res.Header.Get("Location"); res.StatusCode/100 == 3 && to != "" {
+		to, _, _ = strings.Cut(to, "?") // the query may repeat the request's signature
 		return Redirect(to)
 	}
 	return nil

@@ -23,10 +23,10 @@ type Protocol struct {
 	Inspect func(op string, r *http.Request, res *http.Response) (*Kind, error)
 }
 
-// Observe returns an http.RoundTripper that passes requests to next. It counts and times every request, and
-// cancels transfers that stall.
+// Observe returns an http.RoundTripper that passes requests to next. It counts and times every request, cancels
+// transfers that stall, and honours Retry-After.
 func (c *Client) Observe(next http.RoundTripper, p Protocol) http.RoundTripper {
-	return &observer{c, p, next}
+	return Holding{&observer{c, p, next}}
 }
 
 type observer struct {

@@ -2,56 +2,72 @@ package bucket
 
 import (
 	"context"
+	"maps"
 	"sync"
 	"time"
 )
 
-// minWriteInterval is an interval between writes to one key that every server accepts. Cloudflare R2 and
-// Google allow one write per second.
-const minWriteInterval = 1100 * time.Millisecond
+// minChangeInterval is an interval between changes of one object that every server accepts. Cloudflare R2 and
+// Google allow one a second, and Google counts deletes as well as writes.
+const minChangeInterval = 1100 * time.Millisecond
 
-// Pacer spaces out writes to the same key, once the server has throttled a write. It never delays
-// writes to servers without such a limit.
+// Pacer spaces out the changes of each object, once the server has throttled a change. It never delays
+// requests to servers without such a limit.
 type Pacer struct {
-	mu   sync.Mutex
-	last map[string]time.Time // time of each key's recent write; nil until a write is throttled
+	mu    sync.Mutex
+	last  map[string]time.Time // time of each object's recent change; nil until a change is throttled
+	swept time.Time
 }
 
-// Wait waits until a key may be written again.
-func (p *Pacer) Wait(ctx context.Context, name string) error {
-	p.mu.Lock()
-	if p.last == nil {
-		p.mu.Unlock()
-		return nil
-	}
-	now := time.Now()
-	for key, at := range p.last {
-		if now.Sub(at) > minWriteInterval {
-			delete(p.last, key)
+// Change calls send, which writes or deletes some objects, as soon as they may change again. tooSoon recognizes
+// the error with which the server throttles.
+func (p *Pacer) Change(ctx context.Context, send func() error, tooSoon func(error) bool, names ...string) error {
+	if wait := p.reserve(names); wait > 0 {
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return context.Cause(ctx)
 		}
 	}
-	at := now
-	if last, ok := p.last[name]; ok {
-		at = last.Add(minWriteInterval)
+	err := send()
+	if err != nil && tooSoon(err) {
+		p.refused(names)
 	}
-	p.last[name] = at // reserve the slot, so that the next writer waits behind this one
-	p.mu.Unlock()
-	select {
-	case <-time.After(at.Sub(now)):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	return err
 }
 
-// Refused records that the server throttled a write.
-func (p *Pacer) Refused(name string) {
+// reserve takes the next slot of the objects, so that further changes wait behind it, and returns how far off it is.
+func (p *Pacer) reserve(names []string) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.last == nil {
+		return 0
+	}
+	now := time.Now()
+	if now.Sub(p.swept) > minChangeInterval {
+		maps.DeleteFunc(p.last, func(_ string, at time.Time) bool { return now.Sub(at) > minChangeInterval })
+		p.swept = now
+	}
+	var wait time.Duration
+	for _, name := range names {
+		wait = max(wait, p.last[name].Add(minChangeInterval).Sub(now))
+	}
+	for _, name := range names {
+		p.last[name] = now.Add(wait)
+	}
+	return wait
+}
+
+func (p *Pacer) refused(names []string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.last == nil {
 		p.last = map[string]time.Time{}
 	}
-	if now := time.Now(); p.last[name].Before(now) {
-		p.last[name] = now
+	now := time.Now()
+	for _, name := range names {
+		if p.last[name].Before(now) {
+			p.last[name] = now
+		}
 	}
 }

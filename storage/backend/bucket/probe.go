@@ -18,8 +18,12 @@ import (
 // and once to replace it.
 const probes = 3
 
-// Probe tests that the bucket allows writes, reads and deletes, and that only one of two conditional
-// writes with the same condition succeeds. If both succeed, it returns backend.ErrNoConditions.
+// cleanupTimeout is how long a probe tries to delete its object.
+const cleanupTimeout = 3 * time.Second
+
+// Probe tests that the bucket allows writes and reads, and that only one of two conditional writes with the
+// same condition succeeds. If both succeed, it returns backend.ErrNoConditions. An object that it cannot delete
+// is no reason to stop storing spans, and is left to SweepProbes.
 func (c *Client) Probe(ctx context.Context, s backend.Store) error {
 	var errs [probes]error
 	var wg sync.WaitGroup
@@ -48,25 +52,30 @@ func (c *Client) probe(ctx context.Context, s backend.Store) error {
 			err = fmt.Errorf("read %s in %s: it differs from the last write: Clew needs a store with read-after-write consistency", key, s)
 		}
 	}
-	if ctx.Err() != nil { // the process may be stopping: one short attempt, else SweepProbes deletes it
-		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
-		defer cancel()
-		_ = s.Delete(last, key)
-		return cmp.Or(err, ctx.Err())
+	timeout := cleanupTimeout
+	if ctx.Err() != nil { // the process may be stopping
+		err = cmp.Or(err, ctx.Err())
+		ctx, timeout = context.WithoutCancel(ctx), time.Second
 	}
-	return errors.Join(err, s.Delete(ctx, key))
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	_ = s.Delete(ctx, key)
+	return err
 }
 
-// SweepProbes deletes the objects that interrupted probes have left, of any process. It keeps and
+// ErrProbesLeft reports that SweepProbes has found objects and could not delete them.
+var ErrProbesLeft = errors.New("probe objects are left")
+
+// SweepProbes deletes the objects that probes have left, of any process. It keeps and
 // counts those that are younger than minAge by the clock of the server: they may be in use.
 func (c *Client) SweepProbes(ctx context.Context, s backend.Store, minAge time.Duration) (deleted, young int, err error) {
 	var old []string
 	flush := func() error {
-		err := s.Delete(ctx, old...)
-		if err == nil {
-			deleted, old = deleted+len(old), nil
+		if err := s.Delete(ctx, old...); err != nil {
+			return fmt.Errorf("%w: %w", ErrProbesLeft, err)
 		}
-		return err
+		deleted, old = deleted+len(old), nil
+		return nil
 	}
 	err = s.List(ctx, backend.ProbePrefix, func(o backend.Object) error {
 		id := strings.TrimPrefix(o.Key, backend.ProbePrefix)

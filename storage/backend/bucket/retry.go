@@ -2,8 +2,11 @@ package bucket
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"time"
+
+	"github.com/clewtrace/clew/storage/base/retryafter"
 )
 
 // Retries use exponential backoff with full jitter, so that clients do not retry in step. The upper bound
@@ -15,7 +18,7 @@ const (
 
 // Try calls do until it succeeds, fails permanently or reaches MaxAttempts. It returns do's last error.
 func (c *Client) Try(ctx context.Context, do func() error) error {
-	pause := firstPause
+	pause, began := firstPause, time.Now()
 	for attempt := 1; ; attempt++ {
 		err := do()
 		if err == nil {
@@ -24,12 +27,19 @@ func (c *Client) Try(ctx context.Context, do func() error) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if !c.kindOf(err).Temporary || attempt >= c.cfg.MaxAttempts {
+		k := c.kindOf(err)
+		mayPass := c.cfg.MaxAttempts > 1 && time.Since(began) < k.Lasts
+		if !k.Temporary || attempt >= c.cfg.MaxAttempts && !mayPass {
 			return err
+		}
+		wait := rand.N(pause)
+		var held *retryafter.HeldError
+		if errors.As(err, &held) { // the request's own timeout was too short to wait in AfterHold
+			wait += held.Left
 		}
 		c.Metrics.Retries.Inc()
 		select {
-		case <-time.After(rand.N(pause)):
+		case <-time.After(wait):
 		case <-ctx.Done():
 			return err
 		}

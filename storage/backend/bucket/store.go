@@ -245,7 +245,8 @@ func (s *Store) Delete(ctx context.Context, keys ...string) error {
 	for _, key := range keys {
 		all.Go(func() error {
 			err := s.on(ctx, "delete", key, func(ctx context.Context, name string) error {
-				return s.client.Try(ctx, func() error { return s.driver.Delete(ctx, name) })
+				remove := func() error { return s.driver.Delete(ctx, name) }
+				return s.client.Try(ctx, func() error { return s.client.Pacer.Change(ctx, remove, tooSoon, name) })
 			})
 			if errors.Is(err, backend.ErrNotFound) {
 				return nil

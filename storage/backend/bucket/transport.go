@@ -60,7 +60,9 @@ func (c *Client) RoleTransport() *http.Transport {
 	t := c.Transport.Clone()
 	proxy := t.Proxy
 	t.Proxy = func(r *http.Request) (*url.URL, error) {
-		if ip := net.ParseIP(r.URL.Hostname()); ip != nil && (ip.IsLinkLocalUnicast() || ip.IsLoopback()) {
+		ip := net.ParseIP(r.URL.Hostname())
+		toGoogle := r.Header.Get("Metadata-Flavor") != "" // its metadata service also has a host name
+		if toGoogle || ip.IsLinkLocalUnicast() || ip.IsLoopback() {
 			return nil, nil
 		}
 		return proxy(r)

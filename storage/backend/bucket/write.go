@@ -24,15 +24,15 @@ func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 	})
 }
 
-// putPaced writes an object as soon as the provider allows another write to its name.
-func (s *Store) putPaced(ctx context.Context, name string, data []byte, old *backend.Tag) (backend.Tag, error) {
-	if err := s.client.Pacer.Wait(ctx, name); err != nil {
-		return "", err
+func tooSoon(err error) bool { return KindOf(err) == TooSoon }
+
+// putPaced writes an object as soon as the provider allows another change of it.
+func (s *Store) putPaced(ctx context.Context, name string, data []byte, old *backend.Tag) (tag backend.Tag, err error) {
+	put := func() (err error) {
+		tag, err = s.driver.Put(ctx, name, data, old)
+		return err
 	}
-	tag, err := s.driver.Put(ctx, name, data, old)
-	if err != nil && KindOf(err) == TooSoon {
-		s.client.Pacer.Refused(name)
-	}
+	err = s.client.Pacer.Change(ctx, put, tooSoon, name)
 	return tag, err
 }
 

@@ -19,6 +19,7 @@ import (
 
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob"
 
+	"github.com/clewtrace/clew/storage/backend/azure"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
@@ -57,12 +58,13 @@ func (b Bucket) Flags() (flags []string) {
 func startAzurite(t testing.TB) *Server {
 	const account = "clewtest"
 	key, port := base64.StdEncoding.EncodeToString([]byte("a key that only the tests use")), freePort(t)
-	// The SDK names a newer version of the API than Azurite knows.
 	run(t, port, []string{"AZURITE_ACCOUNTS=" + account + ":" + key}, "node_modules/.bin/azurite-blob",
-		"--blobHost", "127.0.0.1", "--blobPort", port, "--inMemoryPersistence", "--silent", "--disableTelemetry", "--skipApiVersionCheck")
+		"--blobHost", "127.0.0.1", "--blobPort", port, "--inMemoryPersistence", "--silent", "--disableTelemetry")
 	connection := fmt.Sprintf("DefaultEndpointsProtocol=http;AccountName=%s;AccountKey=%s;BlobEndpoint=http://127.0.0.1:%s/%[1]s;", account, key, port)
 	return &Server{func(t testing.TB, name string) Bucket {
-		client, err := azblob.NewClientFromConnectionString(connection, nil)
+		var opts azblob.ClientOptions
+		opts.PerCallPolicies = append(opts.PerCallPolicies, azure.PinVersion)
+		client, err := azblob.NewClientFromConnectionString(connection, &opts)
 		if err == nil {
 			_, err = client.CreateContainer(t.Context(), name, nil)
 		}

@@ -7,10 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"os"
 	"sync"
 	"time"
 
+	"cloud.google.com/go/compute/metadata"
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/google"
 	"google.golang.org/api/storage/v1"
@@ -52,7 +54,7 @@ type fetch struct {
 }
 
 func newAuthorizer(next http.RoundTripper, file string, tokens http.RoundTripper, timeout time.Duration) *authorizer {
-	return &authorizer{next: next, file: file, tokens: &http.Client{Transport: tokens, Timeout: timeout}}
+	return &authorizer{next: next, file: file, tokens: &http.Client{Transport: bucket.Holding{Next: tokens}, Timeout: timeout}}
 }
 
 // RoundTrip implements http.RoundTripper.
@@ -107,6 +109,9 @@ func (a *authorizer) newToken() (*oauth2.Token, error) {
 			return nil, bucket.WithKind(err, kindCredentials)
 		}
 		a.source = found.TokenSource
+		if found.JSON == nil { // no file was found
+			a.source = oauth2.ReuseTokenSourceWithExpiry(nil, machine{metadata.NewClient(a.tokens)}, renewBefore)
+		}
 	}
 	token, err := a.source.Token()
 	var refused *oauth2.RetrieveError
@@ -128,4 +133,26 @@ func (a *authorizer) find(ctx context.Context) (*google.Credentials, error) {
 		return nil, err
 	}
 	return google.CredentialsFromJSONWithType(ctx, raw, kind, storage.DevstorageReadWriteScope)
+}
+
+// renewBefore is how long before its end a machine's token is renewed. The metadata service returns the old one
+// until about four minutes are left.
+const renewBefore = 3 * time.Minute
+
+// machine gets the tokens of the pod or machine from the metadata service. google.ComputeTokenSource takes no
+// HTTP client, and so would ignore Retry-After.
+type machine struct{ service *metadata.Client }
+
+// Token implements oauth2.TokenSource.
+func (m machine) Token() (*oauth2.Token, error) {
+	answer, err := m.service.GetWithContext(context.Background(), "instance/service-accounts/default/token?scopes="+url.QueryEscape(storage.DevstorageReadWriteScope))
+	if err != nil {
+		return nil, err
+	}
+	var token oauth2.Token
+	if json.Unmarshal([]byte(answer), &token) != nil || token.AccessToken == "" || token.ExpiresIn <= 0 {
+		return nil, errors.New("the response of the metadata service has no token")
+	}
+	token.Expiry = time.Now().Add(time.Duration(token.ExpiresIn) * time.Second)
+	return &token, nil
 }

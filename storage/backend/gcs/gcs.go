@@ -45,7 +45,8 @@ func Open(cfg Config, prefix string, reg prometheus.Registerer) (*bucket.Store, 
 	}
 	transport := client.Observe(client.Transport, bucket.Protocol{Operation: operation, Inspect: inspect})
 	if !cfg.Anonymous {
-		transport = newAuthorizer(transport, cfg.CredentialsFile, client.RoleTransport(), cfg.Client.ResponseTimeout)
+		// A request waits before it takes its token, which could expire meanwhile.
+		transport = bucket.Holding{Next: newAuthorizer(transport, cfg.CredentialsFile, client.RoleTransport(), cfg.Client.ResponseTimeout)}
 	}
 	service, err := storage.NewService(context.Background(), option.WithHTTPClient(&http.Client{Transport: transport}), option.WithEndpoint(cfg.Location()+apiPath+"/"))
 	if err != nil {

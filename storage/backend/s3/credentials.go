@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/clewtrace/clew/storage/backend/bucket"
+	"github.com/clewtrace/clew/storage/base/retryafter"
 )
 
 var errNoCredentials = errors.New("there are no credentials")
@@ -18,8 +21,28 @@ func newCredentials(cfg *Config, transport http.RoundTripper) *credentials.Crede
 		return credentials.NewStaticV4(cfg.AccessKeyID, string(cfg.SecretAccessKey), string(cfg.SessionToken))
 	}
 	return credentials.New(&ambientCredentials{
-		role: credentials.IAM{Region: cfg.Region, Endpoint: roleEndpoint(), Client: &http.Client{Transport: transport, Timeout: 10 * time.Second}},
+		role: credentials.IAM{Region: cfg.Region, Endpoint: roleEndpoint(), Client: &http.Client{Transport: roleTransport{bucket.Holding{Next: transport}}, Timeout: 10 * time.Second}},
 	})
+}
+
+// roleTransport returns the temporary failures of a role's endpoint as errors of a kind, because minio-go
+// reports only the text of a status.
+type roleTransport struct{ next http.RoundTripper }
+
+// RoundTrip implements http.RoundTripper.
+func (t roleTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	res, err := t.next.RoundTrip(r)
+	if errors.As(err, new(*retryafter.HeldError)) {
+		return nil, bucket.WithKind(err, kindNoToken)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if k := bucket.KindOfStatus(res.StatusCode); k != nil && k.Temporary {
+		res.Body.Close()
+		return nil, bucket.WithKind(fmt.Errorf("status %d", res.StatusCode), kindNoToken)
+	}
+	return res, nil
 }
 
 // roleEndpoint returns the endpoint that issues role credentials, if the environment overrides Amazon's

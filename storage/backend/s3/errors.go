@@ -16,6 +16,7 @@ import (
 var (
 	kindExpired     = &bucket.Kind{Name: "expired", Remedy: "the credentials have expired: renew storage.s3.session_token, or use an IAM role, which is renewed automatically", Temporary: true}
 	kindCredentials = &bucket.Kind{Name: "credentials", Remedy: "set storage.s3.access_key_id and secret_access_key, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give this machine or pod a role"}
+	kindNoToken     = &bucket.Kind{Name: "credentials", Remedy: "the service that issues the role's credentials is busy or down", Temporary: true}
 	kindClock       = &bucket.Kind{Name: "clock", Remedy: "the clock of this machine is wrong: synchronize it with NTP", Temporary: true}
 	kindBucket      = &bucket.Kind{Name: "bucket", Remedy: "create the bucket, or correct storage.s3.bucket"}
 	kindRegion      = &bucket.Kind{Name: "region", Remedy: "set storage.s3.region to the region of the bucket"}
@@ -66,7 +67,7 @@ func kindOf(err error) *bucket.Kind {
 		}
 		return bucket.Refused
 	}
-	if errors.Is(err, errNoCredentials) && !errors.Is(err, context.Canceled) {
+	if errors.Is(err, errNoCredentials) && !errors.Is(err, context.Canceled) && !bucket.IsTemporary(err) {
 		return kindCredentials
 	}
 	return bucket.KindOf(err)

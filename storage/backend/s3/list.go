@@ -86,11 +86,12 @@ func (s *Store) Delete(ctx context.Context, keys ...string) error {
 		}
 		names = append(names, name)
 	}
+	remove := func() (err error) {
+		names, err = s.deleteOnce(ctx, names)
+		return err
+	}
 	for len(names) > 0 {
-		err := s.try(ctx, func() (err error) {
-			names, err = s.deleteOnce(ctx, names)
-			return err
-		})
+		err := s.try(ctx, func() error { return s.client.Pacer.Change(ctx, remove, tooSoon, names...) })
 		if err != nil {
 			return s.failed("delete", strings.TrimPrefix(names[0], s.prefix), err)
 		}

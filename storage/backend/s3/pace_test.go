@@ -2,8 +2,10 @@ package s3_test
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -11,14 +13,17 @@ import (
 	"github.com/clewtrace/clew/storage/backend/s3test"
 )
 
-// TestOneWriteASecond uses a server that accepts one write per second per key and answers others with 429,
+// TestOneWriteASecond uses a server that accepts one change per second per key and answers others with 429,
 // as Cloudflare R2 and Google document.
 func TestOneWriteASecond(t *testing.T) {
 	p := s3test.Start(t).Proxy(t)
 	var mu sync.Mutex
+	var probed atomic.Bool
 	last, refused := map[string]time.Time{}, 0
 	p.Hook(func(op, key string) s3test.Fault {
-		if op != "put" {
+		if op == "delete" && probed.Load() { // its keys are in the body
+			key = "manifest"
+		} else if op != "put" {
 			return s3test.Fault{}
 		}
 		mu.Lock()
@@ -34,6 +39,7 @@ func TestOneWriteASecond(t *testing.T) {
 	if err := s.Probe(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+	probed.Store(true)
 	mu.Lock()
 	if refused == 0 {
 		t.Error("the probe never wrote too soon: this test shows nothing")
@@ -50,9 +56,12 @@ func TestOneWriteASecond(t *testing.T) {
 	if got, _, err := s.Read(t.Context(), "manifest", ""); err != nil || !bytes.Equal(got, []byte("2")) {
 		t.Errorf("%q, %v", got, err)
 	}
+	if err := errors.Join(s.Delete(t.Context(), "manifest"), s.Put(t.Context(), "manifest", nil)); err != nil {
+		t.Error(err)
+	}
 	mu.Lock()
 	defer mu.Unlock()
 	if refused > 0 {
-		t.Errorf("%d writes came too soon although the server had said so", refused)
+		t.Errorf("%d changes came too soon although the server had said so", refused)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clewtrace/clew/storage/backend/s3"
 	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/storagetest/nometadata"
 )
 
 // surroundings are the variables that TestMain takes away.
@@ -24,6 +25,7 @@ func TestMain(m *testing.M) {
 	}
 	os.Setenv("AWS_SHARED_CREDENTIALS_FILE", os.DevNull)
 	os.Setenv("AWS_CONFIG_FILE", os.DevNull)
+	nometadata.Install()
 	os.Exit(m.Run())
 }
 

@@ -21,9 +21,14 @@ func (s *Store) putOptions() minio.PutObjectOptions {
 	return minio.PutObjectOptions{ServerSideEncryption: s.encryption, DisableContentSha256: true}
 }
 
-// putOnce writes an object in one request, and returns its tag.
+// putOnce writes an object in one request, as soon as the server allows another change of it, and returns its tag.
 func (s *Store) putOnce(ctx context.Context, name string, data []byte, opts minio.PutObjectOptions) (backend.Tag, error) {
-	info, err := s.core.PutObject(ctx, s.cfg.Bucket, name, bytes.NewReader(data), int64(len(data)), "", hash(data), opts)
+	var info minio.UploadInfo
+	put := func() (err error) {
+		info, err = s.core.PutObject(ctx, s.cfg.Bucket, name, bytes.NewReader(data), int64(len(data)), "", hash(data), opts)
+		return err
+	}
+	err := s.client.Pacer.Change(ctx, put, tooSoon, name)
 	return tagOf(info.ETag), err
 }
 
@@ -72,9 +77,6 @@ func (s *Store) Swap(ctx context.Context, key string, data []byte, old backend.T
 			opts.SetMatchETag(string(old))
 		}
 		for attempt := 1; ; attempt++ {
-			if err = s.client.Pacer.Wait(ctx, name); err != nil {
-				break
-			}
 			tag, err = s.putOnce(ctx, name, data, opts)
 			again := attempt < s.cfg.MaxAttempts && err != nil
 			if again && kindOf(err) == kindClock && attempt == 1 {
@@ -83,7 +85,6 @@ func (s *Store) Swap(ctx context.Context, key string, data []byte, old backend.T
 			if !again || !tooSoon(err) {
 				break
 			}
-			s.client.Pacer.Refused(name)
 			s.client.Metrics.Retries.Inc()
 		}
 	}
@@ -96,7 +97,7 @@ func (s *Store) Swap(ctx context.Context, key string, data []byte, old backend.T
 	return tag, nil
 }
 
-// tooSoon reports whether the server throttled a write with status 429, which it sends before it processes
+// tooSoon reports whether the server throttled a change with status 429, which it sends before it processes
 // the request.
 func tooSoon(err error) bool {
 	var answer minio.ErrorResponse

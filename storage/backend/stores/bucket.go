@@ -12,6 +12,7 @@ import (
 
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/breaker"
+	"github.com/clewtrace/clew/storage/backend/bucket"
 )
 
 // owner decides whether a process may use a bucket, and keeps track of that use.
@@ -229,7 +230,7 @@ const (
 	sweepInterval = 6 * time.Hour
 )
 
-// sweepProbes deletes the objects that interrupted probes have left, until ctx ends.
+// sweepProbes deletes the objects that probes have left, until ctx ends.
 func (b *checkedBucket) sweepProbes(ctx context.Context, log *slog.Logger) {
 	for ctx.Err() == nil {
 		var deleted, young int
@@ -238,10 +239,12 @@ func (b *checkedBucket) sweepProbes(ctx context.Context, log *slog.Logger) {
 			return err
 		})
 		if deleted > 0 {
-			log.Info("deleted probe objects that an interrupted start left in the bucket", "objects", deleted)
+			log.Info("deleted probe objects that a start left in the bucket", "objects", deleted)
 		}
 		pause := sweepInterval
-		if young > 0 || err != nil {
+		if errors.Is(err, bucket.ErrProbesLeft) && !bucket.IsTemporary(err) && ctx.Err() == nil {
+			log.Warn("the bucket refuses deletes: compaction, retention and deletion requests cannot remove data", "err", err)
+		} else if young > 0 || err != nil {
 			pause = probeLifetime + 2*time.Second // the server's times have whole seconds
 		}
 		select {

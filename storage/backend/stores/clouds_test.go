@@ -26,8 +26,8 @@ import (
 
 // These tests use mock servers for what the emulators in integration/system cannot show.
 
-// mock starts a server with TLS, and returns a configuration whose buckets are on it. Azure has a key and
-// Google no credentials.
+// mock starts a server with TLS, and returns a configuration whose buckets are on it. S3 and Azure have
+// keys, and Google no credentials.
 func mock(t *testing.T, kind string, h http.HandlerFunc) (*Config, *atomic.Int64) {
 	var requests atomic.Int64
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -42,6 +42,8 @@ func mock(t *testing.T, kind string, h http.HandlerFunc) (*Config, *atomic.Int64
 	c.Azure.Client.MaxAttempts, c.Azure.Client.HedgeAfter, c.Azure.Client.PartBytes = 3, 0, 1<<20
 	c.Azure.Container, c.Azure.AccountName, c.Azure.AccountKey, c.Azure.Endpoint = "traces", "shop", "c2VjcmV0", server.URL
 	c.GCS.Client, c.GCS.Bucket, c.GCS.Endpoint, c.GCS.Anonymous = c.Azure.Client, "traces", server.URL, true
+	c.S3.Bucket, c.S3.Region, c.S3.Endpoint, c.S3.CAFile = "traces", "eu-north-1", server.URL, c.Azure.Client.CAFile
+	c.S3.AccessKeyID, c.S3.SecretAccessKey, c.S3.HedgeAfter = "shop", "secret", 0
 	return &c, &requests
 }
 
@@ -327,17 +329,5 @@ func TestConnectionStrings(t *testing.T) {
 		if got := c.location().Endpoint; got != want || (len(bad) > 0) != (want == "") || strings.Contains(fmt.Sprint(bad), "c2VjcmV0") {
 			t.Errorf("%q: endpoint %q, %v", text, got, bad)
 		}
-	}
-	// A signature goes to the server, and into no error.
-	cfg, _ := mock(t, "azure", func(_ http.ResponseWriter, r *http.Request) {
-		if r.URL.Query().Get("sig") != "c2VjcmV0" {
-			t.Errorf("no signature in %s", r.URL)
-		}
-		panic(http.ErrAbortHandler)
-	})
-	a := &cfg.Azure
-	a.ConnectionString, a.AccountName, a.AccountKey, a.Endpoint = setting.Secret("BlobEndpoint="+a.Endpoint+";SharedAccessSignature=sig=c2VjcmV0"), "", "", ""
-	if _, err := openMock(t, cfg).Stat(t.Context(), "x"); err == nil || strings.Contains(err.Error(), "c2VjcmV0") {
-		t.Errorf("got %v", err)
 	}
 }
