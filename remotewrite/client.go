@@ -15,6 +15,7 @@ import (
 
 	"github.com/klauspost/compress/s2"
 
+	"github.com/clewtrace/clew/storage/base/retryafter"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -49,6 +50,9 @@ func newClient(t Target, o *Options) (*client, error) {
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}, nil
 }
+
+// maxRetryAfter is the longest Retry-After that a sender waits for.
+const maxRetryAfter = 10 * time.Minute
 
 // responseError is a response that says that not everything was written.
 type responseError struct {
@@ -136,7 +140,7 @@ func (c *client) post(ctx context.Context, version int, id tenant.ID, samples []
 	}
 	defer resp.Body.Close()
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, 512)) // the status is enough without a body
-	answer := &responseError{status: resp.StatusCode, text: string(text), written: -1, retryAfter: retryAfter(resp.Header.Get("Retry-After"))}
+	answer := &responseError{status: resp.StatusCode, text: string(text), written: -1, retryAfter: retryafter.Delay(resp.Header, maxRetryAfter)}
 	for _, name := range [...]string{writtenHeader, histogramsHeader} {
 		if n, err := strconv.Atoi(resp.Header.Get(name)); err == nil && version == 2 {
 			answer.written = min(max(answer.written, 0)+min(max(n, 0), len(samples)), len(samples))
@@ -158,16 +162,4 @@ func (c *client) post(ctx context.Context, version int, id tenant.ID, samples []
 		answer.text = fmt.Sprintf("redirects are not followed; the location is %.200q", resp.Header.Get("Location"))
 	}
 	return answer
-}
-
-// retryAfter parses the header, which has seconds or a date. It returns 0 if there is none.
-func retryAfter(value string) time.Duration {
-	const longest = 10 * time.Minute
-	if n, err := strconv.ParseUint(value, 10, 31); err == nil {
-		return min(time.Duration(n)*time.Second, longest)
-	}
-	if at, err := http.ParseTime(value); err == nil {
-		return min(max(time.Until(at), 0), longest)
-	}
-	return 0
 }

@@ -2,8 +2,10 @@ package forward
 
 import (
 	"io"
+	"math"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/keepalive"
 
+	"github.com/clewtrace/clew/storage/base/retryafter"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -22,6 +25,8 @@ const (
 	maxElapsedTime = 5 * time.Minute
 	// firstRetry and lastRetry are the minimum and maximum backoff between retries.
 	firstRetry, lastRetry = time.Second, 30 * time.Second
+	// maxRetryAfter is the longest Retry-After that a request waits for.
+	maxRetryAfter = 2 * time.Minute
 )
 
 // client returns an OTLP client that sends a tenant's spans to t.
@@ -59,16 +64,30 @@ func (t *Target) client(of tenant.ID, multitenancy bool) (otlptrace.Client, erro
 	return otlptracehttp.NewClient(
 		otlptracehttp.WithEndpointURL(t.Endpoint), otlptracehttp.WithHeaders(headers), otlptracehttp.WithTimeout(maxElapsedTime), otlptracehttp.WithCompression(otlptracehttp.GzipCompression),
 		otlptracehttp.WithRetry(otlptracehttp.RetryConfig{Enabled: true, InitialInterval: firstRetry, MaxInterval: lastRetry, MaxElapsedTime: maxElapsedTime}),
-		otlptracehttp.WithHTTPClient(&http.Client{Transport: unreachableAs503{transport}}),
+		otlptracehttp.WithHTTPClient(&http.Client{Transport: unreachableAs503{boundedRetryAfter{transport}}}),
 	), nil
+}
+
+// boundedRetryAfter rewrites Retry-After as a bounded number of seconds. The OTLP client compares a date with
+// this machine's clock, and drops the spans at once if the delay exceeds maxElapsedTime.
+type boundedRetryAfter struct{ next http.RoundTripper }
+
+func (b boundedRetryAfter) RoundTrip(r *http.Request) (*http.Response, error) {
+	resp, err := b.next.RoundTrip(r)
+	if err != nil {
+		return nil, err
+	}
+	seconds := math.Ceil(retryafter.Delay(resp.Header, maxRetryAfter).Seconds())
+	resp.Header.Set(retryafter.Header, strconv.Itoa(int(seconds)))
+	return resp, nil
 }
 
 // unreachableAs503 turns network errors into 503 responses. The OTLP client retries a 503, but not every
 // network error.
-type unreachableAs503 struct{ *http.Transport }
+type unreachableAs503 struct{ next http.RoundTripper }
 
 func (a unreachableAs503) RoundTrip(r *http.Request) (*http.Response, error) {
-	resp, err := a.Transport.RoundTrip(r)
+	resp, err := a.next.RoundTrip(r)
 	if err == nil || r.Context().Err() != nil {
 		return resp, err
 	}

@@ -18,6 +18,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/storage/base/retryafter"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -82,6 +83,8 @@ const (
 	batchSize = 256
 	// maxResponseBytes leaves room for one reason for each alert of a batch.
 	maxResponseBytes = 64 << 10
+	// maxRetryAfter is the longest Retry-After that alerts wait for. A longer one could let them expire.
+	maxRetryAfter = time.Minute
 )
 
 // validationError matches the reasons that Alertmanager gives for rejecting a single alert.
@@ -92,8 +95,9 @@ var ErrInvalid = errors.New("some alerts are invalid")
 
 // Client is safe for concurrent use.
 type Client struct {
-	cfg  Config
-	http *http.Client
+	cfg   Config
+	http  *http.Client
+	holds retryafter.Holds // by URL and tenant, because Mimir and Cortex limit each tenant
 }
 
 // New returns a client, or an error about the files that cfg names. cfg must pass Check.
@@ -159,7 +163,7 @@ func (e responseError) StatusCode() int { return e.status }
 
 // Post sends alerts to the Alertmanager at a base URL. A tenant that is not empty goes into the header that
 // Mimir and Cortex use. Sending an alert again is harmless. The error is ErrInvalid only if all valid alerts
-// were delivered.
+// were delivered. Post first waits for the Retry-After of an earlier response.
 func (c *Client) Post(ctx context.Context, base string, id tenant.ID, alerts []Alert) error {
 	u, err := url.Parse(base)
 	if err != nil {
@@ -196,6 +200,10 @@ func (c *Client) Post(ctx context.Context, base string, id tenant.ID, alerts []A
 
 // post sends one batch. If Alertmanager rejects some alerts as invalid, it returns the reasons.
 func (c *Client) post(ctx context.Context, to string, id tenant.ID, alerts []Alert) (invalid []string, err error) {
+	key := to + " " + string(id)
+	if err := c.holds.Wait(ctx, key); err != nil {
+		return nil, err
+	}
 	body, err := json.Marshal(alerts)
 	if err != nil {
 		return nil, err
@@ -222,6 +230,7 @@ func (c *Client) post(ctx context.Context, to string, id tenant.ID, alerts []Ale
 		return nil, err
 	}
 	defer resp.Body.Close()
+	c.holds.Note(key, resp, maxRetryAfter)
 	raw, _ := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes)) // the status is enough without a body
 	text := strings.TrimSpace(string(raw))
 	_ = json.Unmarshal(raw, &text) // Alertmanager answers with a JSON string; a proxy does not

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cmd/internal/importer"
+	"github.com/clewtrace/clew/storage/base/retryafter"
 )
 
 const (
@@ -60,9 +61,7 @@ func (s *Source) get(ctx context.Context, path string, query url.Values) ([]byte
 			if retry, err = explain(resp, body); !retry {
 				return nil, err
 			}
-			if seconds, err := strconv.Atoi(resp.Header.Get("Retry-After")); err == nil {
-				pause = max(pause, time.Duration(min(seconds, int(maxPause.Seconds())))*time.Second)
-			}
+			pause = max(pause, retryafter.Delay(resp.Header, maxPause))
 		}
 		if attempt == attempts {
 			return nil, err

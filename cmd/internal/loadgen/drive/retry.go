@@ -6,12 +6,13 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"strconv"
 	"time"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/clewtrace/clew/storage/base/retryafter"
 )
 
 // The backoff between attempts, unless the server requests a delay.
@@ -88,11 +89,6 @@ func refusedHTTP(code int, h http.Header, body string) *refusal {
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		no.retryable = true
 	}
-	after := h.Get("Retry-After")
-	if s, err := strconv.Atoi(after); err == nil {
-		no.after = time.Duration(max(s, 0)) * time.Second
-	} else if at, err := http.ParseTime(after); err == nil {
-		no.after = max(time.Until(at), 0)
-	}
+	no.after = retryafter.Delay(h, 24*time.Hour) // RetryFor is the bound that matters
 	return no
 }
