@@ -108,14 +108,16 @@ func (o *importFlags) prepare(cmd *cobra.Command) (r *importRun, err error) {
 	if r.times.Empty() {
 		return nil, errors.New("--end must be after --start")
 	}
+	if r.c, err = o.config.load(cmd.Flags()); err != nil {
+		return nil, err
+	}
 	// An empty value usually comes from a shell variable that is not set.
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		if text := f.Value.String(); text == "" || text == "[]" && f.Value.Type() == "stringSlice" {
 			r.warn("--%s is empty, so it has no effect", f.Name)
 		}
 	})
-	r.c, err = o.config.load(cmd.Flags())
-	return r, err
+	return r, nil
 }
 
 func (r *importRun) warn(format string, args ...any) {

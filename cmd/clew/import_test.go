@@ -78,6 +78,8 @@ func TestImportFilesAndJaeger(t *testing.T) {
 		args := []string{"jaeger", addr["ports.jaeger"], "--data-dir", second.DataDir, "--rate", "1000", "--search-depth", "2", "--start", "now-50h"}
 		mustImport(t, "Imported   12 spans", args...)
 		mustImport(t, "Imported   0 spans", args...)
+		// Another token may stand for another tenant. If it does not, the spans still count once.
+		mustImport(t, "Imported   12 spans", append(args, "--header", "Authorization=Bearer rotated")...)
 	})
 	runFor(t, second, func(addr map[string]string) {
 		if n := spansOfLastDays(t, addr); n != 12 {
@@ -163,6 +165,9 @@ func TestImportJaegerTenants(t *testing.T) {
 	mustImport(t, "Imported   3 spans", append(args, "--header", "X-Scope-OrgID=1", "--header", "Authorization=Bearer old")...)
 	mustImport(t, "Imported   3 spans", append(args, "--header", "X-Scope-OrgID=2")...)
 	mustImport(t, "3 spans: imported before", append(args, "--header", "X-Scope-OrgID=1", "--header", "Authorization=Bearer new")...)
+	for _, flag := range []string{"--ca", "--cert", "--key"} {
+		mustImport(t, "warning: "+flag+" is empty", append(args, "--dry-run", flag, "")...)
+	}
 }
 
 func TestImportFromStandardInput(t *testing.T) {
@@ -185,6 +190,7 @@ func TestImportWarnings(t *testing.T) {
 	it.Must(0, errors.Join(os.MkdirAll(block, 0o700), os.WriteFile(filepath.Join(block, "data.parquet"), []byte("PAR1"), 0o600)))
 	args := []string{"tempo", tempo, "--data-dir", t.TempDir(), "--dry-run", "--progress", "0"}
 	mustImport(t, "warning: skipping 1 block without meta.json", args...)
+	mustImport(t, "--end is 2001-09-09T01:46:40Z, so all spans", append(args, "--end", "1000000000")...)
 	for _, flag := range []string{"--start", "--end", "--tenant", "--from-tenant", "--from-config"} {
 		mustImport(t, "warning: "+flag+" is empty", append(args, flag, "")...)
 	}

@@ -52,6 +52,9 @@ func (p *Printer) Plan(j *Job) {
 	if plan.RetainedFrom > j.o.Range.From {
 		p.Line("Leaves out", "spans that started before %s: they are past retention", timeText(plan.RetainedFrom))
 	}
+	if plan.RetainedFrom >= j.o.Range.To {
+		p.Line("Warning", "--end is %s, so all spans before it are past retention", timeText(j.o.Range.To))
+	}
 	if plan.DeletedBefore > plan.Wanted.From {
 		p.Line("Leaves out", "spans that started before %s, when the tenant was deleted", timeText(plan.DeletedBefore))
 	}

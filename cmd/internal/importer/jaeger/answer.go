@@ -35,9 +35,8 @@ func (s *Source) pass(body []byte, service string, asked importer.Range, out imp
 	var ofService bool
 	importer.EachSpan(a.otlp, func(r, span []byte) {
 		if len(resource) == 0 || &r[0] != &resource[0] {
-			name := trace.ServiceNameFromResource(r)
-			resource, ofService = r, name == service
-			s.meet(name, out)
+			resource, ofService = r, trace.ServiceNameFromResource(r) == service
+			s.meet(trace.ResourceText(r, "service.name"), out)
 		}
 		if start := importer.StartOf(span); ofService && asked.From <= start && start < asked.To {
 			a.spans++

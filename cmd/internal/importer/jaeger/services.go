@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/cmd/internal/importer"
-	"github.com/clewtrace/clew/storage/trace"
 )
 
 // service is one that is searched. Jaeger may list only the services of the last days, although it has older traces.
@@ -31,7 +30,7 @@ func (s *Source) choose() {
 
 // meet notes a service that has a span in an answer.
 func (s *Source) meet(name string, out importer.Output) {
-	if s.services[name] != nil || len(s.o.Services) > 0 || name == trace.UnknownService {
+	if s.services[name] != nil || len(s.o.Services) > 0 || name == "" {
 		return
 	}
 	s.services[name], s.met = &service{}, append(s.met, name)
