@@ -17,14 +17,7 @@ type intendedDifference struct {
 }
 
 // unreleasedRoutes are the read routes that no recorded release has.
-var unreleasedRoutes = []string{"GET /api/clew/incidents", "MCP get-past-findings", "GET /api/clew/alerts", "GET /api/clew/rules", "GET /api/clew/rules/export",
-	"GET /api/clew/usage", "GET /usage_metrics", "GET /api/clew/archive", "GET /api/clew/archive/{id}", "gRPC jaeger.api_v2.QueryService/ArchiveTrace",
-	"GET /api/clew/deletions", "GET /api/clew/deletions/{id}",
-	"GET /api/v3/spans", "GET /api/v3/dependencies", "GET /api/v3/capabilities", "gRPC jaeger.api_v3.QueryService/FindSpans", "gRPC jaeger.api_v3.Capabilities/GetCapabilities",
-	"gRPC jaeger.storage.v2.Capabilities/GetCapabilities", "gRPC jaeger.storage.v2.DependencyReader/GetDependencies",
-	"gRPC jaeger.storage.v2.TraceReader/GetTraces", "gRPC jaeger.storage.v2.TraceReader/GetServices", "gRPC jaeger.storage.v2.TraceReader/GetOperations",
-	"gRPC jaeger.storage.v2.TraceReader/FindTraces", "gRPC jaeger.storage.v2.TraceReader/FindTraceIDs", "gRPC jaeger.storage.v2.TraceReader/FindTraceSummaries", "gRPC jaeger.storage.v2.TraceReader/FindSpans",
-	"GET /api/clew/operations", "GET /api/clew/totals", "GET /api/clew/llm", "GET /api/clew/statements", "GET /api/clew/breakdown"}
+var unreleasedRoutes []string
 
 const (
 	dependencyRoutes = `/dependencies |/GetDependencies`

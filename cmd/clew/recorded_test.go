@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -48,15 +49,16 @@ func TestRecordedAnswers(t *testing.T) {
 	c := testConfig(t)
 	c.Multitenancy, c.Frontend.MCP, c.SelfTracing.Enabled, c.Compactor.Retention = true, true, false, 0
 	c.Ruler.Path, c.Ruler.EvaluationInterval = writeRecordedRules(t), time.Second
+	c.Deletion.Enabled = true
 	recordings := readRecordings(t)
 	runFor(t, c, func(addr map[string]string) {
 		loadRecordedData(t, addr)
-		used := map[*intendedDifference]bool{}
+		used, routes := map[*intendedDifference]bool{}, recordedRoutes(recordings)
 		for _, r := range recordedRequests() {
 			is := r.answer(t, addr)
 			for release, recorded := range recordings {
 				was := recorded[r.name()]
-				if was == nil && slices.Contains(unreleasedRoutes, r.route) { // there is nothing to compare with
+				if !routes[release][r.route] { // the route is newer than the release
 					continue
 				} else if was == nil {
 					t.Errorf("%s has no answer to %s: record the release again (docs/components/releases.md)", release, r.name())
@@ -81,6 +83,20 @@ func TestRecordedAnswers(t *testing.T) {
 			}
 		}
 	})
+}
+
+// recordedRoutes returns the routes for which each release has an answer.
+func recordedRoutes(recordings map[string]recording) map[string]map[string]bool {
+	routes := map[string]map[string]bool{}
+	for release, answers := range recordings {
+		routes[release] = map[string]bool{}
+		for _, r := range recordedRequests() {
+			if answers[r.name()] != nil {
+				routes[release][r.route] = true
+			}
+		}
+	}
+	return routes
 }
 
 // checkLinksOfRelease checks that the parameter links still gives the dependencies of a release exactly,
@@ -196,6 +212,9 @@ func startRelease(t *testing.T, binary string) map[string]string {
 	if strings.Contains(string(keys), "\nruler:") {
 		settings = append(settings, "ruler.path="+writeRecordedRules(t), "ruler.evaluation_interval=1s")
 	}
+	if strings.Contains(string(keys), "\ndeletion:") {
+		settings = append(settings, "deletion.enabled=true")
+	}
 	for _, unused := range []string{"otlp_grpc", "jaeger_http", "jaeger_grpc", "jaeger_compact", "jaeger_binary"} {
 		settings = append(settings, "ports."+unused+"=0")
 	}
@@ -297,6 +316,9 @@ func (r *recordedRequest) answer(t *testing.T, addr map[string]string) map[strin
 	for i := 0; i < len(r.header); i += 2 {
 		header.Set(r.header[i], r.header[i+1])
 	}
+	if strings.Contains(r.path, "$PREVIEW") {
+		r.path = strings.Replace(r.path, "$PREVIEW", previewDeletion(t, addr[r.port]), 1)
+	}
 	roundTrip := r.overHTTP
 	if strings.HasPrefix(r.route, "gRPC ") {
 		roundTrip = r.overGRPC
@@ -314,6 +336,28 @@ func (r *recordedRequest) answer(t *testing.T, addr map[string]string) map[strin
 		}
 	}
 	return map[string]any{"status": code, "header": kept, "body": r.stableBody(body, code == "200" || code == "OK")}
+}
+
+// previewDeletion returns the ID of a finished dry run, or "none" if the release cannot delete.
+func previewDeletion(t *testing.T, addr string) string {
+	t.Helper()
+	url := "http://" + addr + "/api/clew/deletions"
+	code, answer := send(t, "POST", url, fmt.Sprintf(`{"traceIds":[%q],"dryRun":true}`, orderTrace(330)), tenant.Header, "shop", "Content-Type", "application/json")
+	if code == http.StatusNotFound {
+		return "none"
+	}
+	var receipt struct {
+		ID       string
+		Finished int64
+	}
+	testwait.Until(t, "the dry run has finished", func() bool {
+		if err := json.Unmarshal([]byte(answer), &receipt); err != nil || receipt.ID == "" {
+			t.Fatalf("dry run: %d %s", code, answer)
+		}
+		code, answer = send(t, "GET", url+"/"+receipt.ID, "", tenant.Header, "shop")
+		return receipt.Finished != 0
+	})
+	return receipt.ID
 }
 
 // stableBody masks what differs from run to run, and the texts for people, which may change.
@@ -343,6 +387,12 @@ func (r *recordedRequest) stableBody(body any, succeeded bool) any {
 	switch {
 	case strings.Contains(r.route, "/prometheus/"):
 		maskMembers(body, "lastEvaluation", "evaluationTime", "activeAt", "file", "traces", "failedTraces", "from", "until")
+	case r.route == "GET /api/clew/rules":
+		maskMembers(body, "since", "search", "traces", "failedTraces", "from", "until")
+	case r.route == "GET /api/clew/deletions/{id}":
+		maskMembers(body, "id", "created", "finished", "bytes", "notes")
+	case r.route == "GET /api/clew/usage":
+		maskMembers(body, "start")
 	case r.route == "GET /api/clew/queries":
 		maskMembers(body, "at")
 	case r.port == "ports.tempo" || r.port == "ports.tempo_grpc": // the cost of the query

@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -26,7 +27,7 @@ import (
 func TestReleasedCluster(t *testing.T) {
 	old, present := bothReleases(t)
 	c := planFleet(t)
-	c.released, c.blockFormat = old, 3
+	c.released, c.blockFormat = old, releasedFormat
 	for _, m := range c.members {
 		m.bin = old
 	}
@@ -43,13 +44,13 @@ func TestReleasedCluster(t *testing.T) {
 		r.roll(bin, ingesters[1], ingesters[2], others[1], others[3])
 		r.compare(bin)
 		if bin == present {
-			c.awaitWrites(versions.Set{RPC: 1, Log: 1, Block: 3})
+			c.awaitWrites(versions.Set{RPC: 1, Log: 1, Block: cmp.Or(releasedFormat, versions.Newest().Block)})
 		}
 	}
 	c.blockFormat = 0
 	r.roll(present, slices.Concat(readers, ingesters, others[:3])...)
 	newest := versions.Newest().Block
-	if blocks := c.blocks(); blocks[newest] > 0 {
+	if blocks := c.blocks(); blocks[newest] > 0 && releasedFormat != 0 {
 		t.Errorf("while a compactor runs the earlier release, the blocks have these formats: %v", blocks)
 	}
 	r.roll(present, others[3])
@@ -107,7 +108,7 @@ func (r *rollingUpdate) compare(bin string) {
 			t.Fatalf("clew load: %v\n%s", err, out)
 		}
 	}
-	for _, path := range shopQuestions(end.Add(-shopWindow-time.Minute), end.Add(shopWindow/2), bin == r.present) {
+	for _, path := range shopQuestions(end.Add(-shopWindow-time.Minute), end.Add(shopWindow/2), bin == r.present || releasedCommit == "1f598f6c") {
 		port, own := ":3200", alone.Tempo
 		if strings.HasPrefix(path, "/api/dependencies") {
 			port, own = ":16686", alone.Jaeger

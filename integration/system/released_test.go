@@ -22,6 +22,10 @@ var releasedCommit = func() string {
 	return "f494173"
 }()
 
+// releasedFormat is the storage.block_format that keeps the way back to that release open. It is 0 if the
+// release reads the newest format.
+var releasedFormat = map[string]int{"f494173": 3, "bf2859b0": 3}[releasedCommit]
+
 // errNoHistory means that the released program cannot be built, because the git history is missing.
 var errNoHistory = fmt.Errorf("git does not have %s here", releasedCommit)
 
@@ -88,7 +92,7 @@ func TestReleased(t *testing.T) {
 		{present, 18, true, "0", true}, {present, 0, false, "3", true}, {old, 1, false, "", false},
 	} {
 		args := []string{"--set", "compactor.interval=1s", "--set", "self_tracing.enabled=false"}
-		if of.format != "" {
+		if of.format != "" && releasedFormat != 0 {
 			args = append(args, "--set", "storage.block_format="+of.format)
 		}
 		p, err := harness.Launch(t, of.bin, nil, dir, args...)
@@ -105,7 +109,7 @@ func TestReleased(t *testing.T) {
 			}
 		}
 		check()
-		if of.rewrites {
+		if of.rewrites && releasedFormat != 0 {
 			testwait.Until(t, "the outdated blocks are rewritten", func() bool {
 				return p.Metric(t, "clew_compactor_upgraded_blocks_total") > 0 && p.Metric(t, "clew_compactor_outdated_blocks") == 0
 			})

@@ -23,7 +23,7 @@ func TestReleasedRemoteWrite(t *testing.T) {
 	target := harness.RemoteWriteTo(t, "{name: main, endpoint: '"+prometheus.URL+"/api/v1/write', max_series: 1200}", 2*time.Second)
 	launch := func(bin string, flags ...string) *harness.Process {
 		if bin == present {
-			flags = slices.Concat(flags, []string{"--set", "storage.block_format=3"})
+			flags = slices.Concat(flags, []string{"--set", fmt.Sprint("storage.block_format=", releasedFormat)})
 		}
 		p, err := harness.Launch(t, bin, nil, dir, append(flags, "--set", "self_tracing.enabled=false")...)
 		if err != nil {
