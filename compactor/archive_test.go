@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
+	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -44,7 +45,7 @@ func TestArchiveOutlivesRetention(t *testing.T) {
 		for _, down = range []bool{true, false} {
 			var err error
 			for range 3 { // the compactor trusts the store's clock after several readings
-				l.now = l.now.Add(resyncInterval)
+				l.now = l.now.Add(storeclock.Interval)
 				err = c.retireAll(t.Context())
 			}
 			if left := len(at.Must(l.manifests.Read(t.Context(), at.Tenant, 0)).Blocks); (err != nil) != down || (left == 2) != down || (left == 0) == down {

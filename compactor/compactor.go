@@ -21,6 +21,7 @@ import (
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/versions"
 )
@@ -33,6 +34,8 @@ type Options struct {
 	Scratch string
 	// Disk describes the disk of a local store. It is nil for a bucket.
 	Disk func() (Disk, error)
+	// Clock decides what is due. If it is nil, the compactor has its own, which doubts no jumps.
+	Clock *storeclock.Clock
 	// Owns reports whether this compactor owns the named work, when several compactors share a store. The
 	// result may change at any time. If Owns is nil, the compactor owns everything.
 	Owns func(name string) bool
@@ -73,10 +76,10 @@ type Compactor struct {
 	log           *slog.Logger
 	logLimit      loglimit.Limiter
 	m             *metrics
-	clock         storeClock
+	clock         *storeclock.Clock
 	lastDiscovery time.Time        // of new tenants; used only by the merge loop
 	upgradeFrom   time.Time        // when the next upgrade may start; used only by the merge loop
-	now           func() time.Time // the local monotonic clock; tests replace it
+	now           func() time.Time // the machine's clock; tests replace it
 	// started is when the compactor was created. No other process was writing to a local store then.
 	started time.Time
 	// A tenant is large from largeBytes on, and its trace index is segmented above segmentedTraces. Tests lower them.
@@ -179,7 +182,13 @@ func New(manifests *manifest.Manifests, store backend.Store, cfg Config, o Optio
 	if c.reads = store; o.Busy != nil {
 		c.reads = &yieldingStore{Store: store, busy: o.Busy}
 	}
-	c.clock = storeClock{mu: make(lock, 1), store: store, monotonic: func() time.Time { return c.now() }}
+	c.clock = o.Clock
+	if c.clock == nil {
+		c.clock = storeclock.New(store, storeclock.Options{Now: func() time.Time { return c.now() }, Logger: o.Logger})
+	}
+	for _, v := range cfg.IgnoredLimits() {
+		c.log.Warn("a size limit is ignored", "key", "compactor."+v.Key, "problem", v.Problem)
+	}
 	c.m = newMetrics(o.Registerer, c)
 	return c, nil
 }

@@ -29,13 +29,14 @@ type Config struct {
 	// TenantRollupRetention overrides RollupRetention for individual tenants, by tenant name.
 	TenantRollupRetention map[string]time.Duration `yaml:"tenant_rollup_retention"`
 	// RetentionBytes limits the size of each tenant's blocks. The oldest blocks of a tenant that exceeds it
-	// are deleted before their retention ends. 0 means unlimited.
-	RetentionBytes setting.Bytes `yaml:"retention_bytes" min:"0"`
+	// are deleted before their retention ends. 0 means unlimited. A limit below 1MiB needs a unit, or it is ignored.
+	RetentionBytes setting.SizeLimit `yaml:"retention_bytes"`
 	// TenantRetentionBytes overrides RetentionBytes for individual tenants, by tenant name.
-	TenantRetentionBytes map[string]setting.Bytes `yaml:"tenant_retention_bytes"`
+	TenantRetentionBytes map[string]setting.SizeLimit `yaml:"tenant_retention_bytes"`
 	// RetentionDiskPercent is how full the disk of a local store may get, as df shows it. Above that, the
-	// oldest blocks of all tenants are deleted before their retention ends. 0 means that nothing is
-	// deleted, and that pushes are refused when the disk is full. It has no effect on a bucket.
+	// oldest blocks of all tenants are deleted before their retention ends. If other files alone exceed the
+	// limit, the blocks keep their present size. 0 means that nothing is deleted, and that pushes are refused
+	// when the disk is full. It has no effect on a bucket.
 	RetentionDiskPercent int `yaml:"retention_disk_percent" min:"0" max:"95"`
 	// MinRetention is the age below which no data is deleted for RetentionBytes or RetentionDiskPercent.
 	MinRetention time.Duration `yaml:"min_retention" min:"0"`
@@ -78,9 +79,22 @@ func (c *Config) Check() (out []*setting.Violation) {
 		if _, err := tenant.Parse(name); err != nil {
 			out = append(out, &setting.Violation{Key: "tenant_retention_bytes", Problem: err.Error()})
 		}
-		if n := c.TenantRetentionBytes[name]; n < 0 {
-			out = append(out, &setting.Violation{Key: "tenant_retention_bytes", Problem: fmt.Sprintf("%d of tenant %s is below 0", n, name)})
+	}
+	return out
+}
+
+// IgnoredLimits reports the byte limits that lack their unit. They do not keep a server from starting, because
+// that would stop writes. A tenant with such a limit has none, not even the general one.
+func (c *Config) IgnoredLimits() (out []*setting.Violation) {
+	check := func(key, whose string, l setting.SizeLimit) {
+		if l.LacksUnit() {
+			problem := fmt.Sprintf("%s%s has no unit, and so few bytes would delete nearly all data: write a unit, such as %[1]sGiB", l, whose)
+			out = append(out, &setting.Violation{Key: key, Problem: problem})
 		}
+	}
+	check("retention_bytes", "", c.RetentionBytes)
+	for _, name := range slices.Sorted(maps.Keys(c.TenantRetentionBytes)) {
+		check("tenant_retention_bytes", " of tenant "+name, c.TenantRetentionBytes[name])
 	}
 	return out
 }
@@ -133,7 +147,7 @@ func (c *Config) RetentionOf(id tenant.ID) time.Duration {
 // retentionBytes returns the byte limit of a tenant. 0 means unlimited.
 func (c *Config) retentionBytes(id tenant.ID) int64 {
 	if n, ok := c.TenantRetentionBytes[string(id)]; ok {
-		return int64(n)
+		return n.Bytes()
 	}
-	return int64(c.RetentionBytes)
+	return c.RetentionBytes.Bytes()
 }

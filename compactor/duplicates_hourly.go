@@ -35,11 +35,11 @@ func (c *Compactor) compareLargeTenants(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			now, _, err := c.clock.now(ctx)
+			clock, err := c.clock.Read(ctx)
 			if err != nil {
 				return err
 			}
-			worked, err := c.compareNextHour(ctx, id, s, now, func(h *inventory.Hour) bool { return awaitsMerge(h, now) })
+			worked, err := c.compareNextHour(ctx, id, s, clock.Latest, func(h *inventory.Hour) bool { return awaitsMerge(h, clock.Latest) })
 			more = more || worked
 			return err
 		})

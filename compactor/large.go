@@ -182,7 +182,7 @@ func (c *Compactor) policyInEffect(ctx context.Context, p *pass) (*retention.Pol
 // traces therefore wait. Once all blocks of the hour have had that first thinning, one compactor takes those
 // that are due again, together with the other blocks of their traces.
 func (c *Compactor) ownThinning(in *pass, due []*manifest.Entry, p *retention.Policy) (own []*manifest.Entry, alone bool) {
-	id, now := in.tenant, in.Now
+	id, now := in.tenant, in.clock.Due
 	index, ownsFirst, ownsAgain := c.segmentsOf(id), c.ownerOf(id, "thin"), c.ownerOf(id, "waiting")
 	var first, again []*manifest.Entry
 	firstPending, checksum := now, p.Checksum()

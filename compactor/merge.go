@@ -15,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/storage/crossblock/duplicates"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
+	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -58,7 +59,7 @@ type pass struct {
 	manifest *manifest.State
 	blocks   *inventory.Inventory
 	policy   *retention.Policy
-	settled  bool // the store's clock can be trusted
+	clock    storeclock.Reading // merges remove nothing, so Limits.Now is its Latest
 	planned  []Job
 	outdated []*manifest.Entry // set only for the owner
 }
@@ -76,17 +77,17 @@ func (c *Compactor) mergeNext(ctx context.Context, id tenant.ID) (bool, error) {
 	if changed, err := c.restoreThinning(ctx, id, blocks); changed || err != nil {
 		return changed, err
 	}
-	now, settled, err := c.clock.now(ctx)
+	clock, err := c.clock.Read(ctx)
 	if err != nil {
 		return false, err
 	}
-	policy, err := c.policy(ctx, id, s, now, settled)
+	policy, err := c.policy(ctx, id, s, clock)
 	if err != nil {
 		return false, err
 	}
 	excluded, damaged := c.excludedBlocks(id, s)
-	p := &pass{tenant: id, manifest: s, blocks: blocks, policy: policy, settled: settled,
-		Limits: Limits{Now: now, Retention: orZero(policy.Shortest()), BlockBytes: c.blockBytes(id), Exclude: excluded, Shared: c.checkLarge(id, s), MedianStart: c.medianStarts(ctx, id, s)}}
+	p := &pass{tenant: id, manifest: s, blocks: blocks, policy: policy, clock: clock,
+		Limits: Limits{Now: clock.Latest, Retention: orZero(policy.Shortest()), BlockBytes: c.blockBytes(id), Exclude: excluded, Shared: c.checkLarge(id, s), MedianStart: c.medianStarts(ctx, id, s)}}
 	mergeable := &manifest.State{Blocks: blocks.Select(p.mayMerge)}
 	p.planned = Plan(mergeable, p.Limits)
 	var debt []Job // only the owner reports it
@@ -97,7 +98,7 @@ func (c *Compactor) mergeNext(ctx context.Context, id tenant.ID) (bool, error) {
 			debt = Plan(mergeable, limits)
 		}
 		p.outdated = c.outdatedBlocks(id, blocks)
-		c.m.setDue(id, policy, len(dueBlocks(blocks, policy, Limits{Now: now})))
+		c.m.setDue(id, policy, len(dueBlocks(blocks, policy, Limits{Now: clock.Due})))
 	}
 	c.setDebt(id, debt)
 	c.setOutdated(id, len(p.outdated))
@@ -117,7 +118,7 @@ func (c *Compactor) mergeNext(ctx context.Context, id tenant.ID) (bool, error) {
 		c.chargeUpgrade(j)
 	}
 	c.mergeStarted(id, j)
-	m, err := c.merge(ctx, id, s, j, newJob(now))
+	m, err := c.merge(ctx, id, s, j, newJob(clock.Latest))
 	c.mergeEnded(m, err)
 	switch {
 	case err == nil:

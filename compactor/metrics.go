@@ -17,6 +17,7 @@ type metrics struct {
 	oldestSpan, blockBytes, blockSpans               *prometheus.GaugeVec
 	expiredForSize                                   prometheus.Counter
 	retention, configuredRetention, excess, diskFull *prometheus.GaugeVec
+	othersExcess                                     *prometheus.GaugeVec
 	unlisted, openDeletions, overdueDeletions        prometheus.Gauge
 	purgeRounds                                      prometheus.Counter
 	thinnedSpans, thinningRewrote, thinningRebases   prometheus.Counter
@@ -59,6 +60,7 @@ func newMetrics(reg prometheus.Registerer, c *Compactor) *metrics {
 	m.configuredRetention = vector("configured_retention_seconds", "A tenant's retention by age, or +Inf. It is reported only if a size limit applies.", "tenant")
 	m.excess = vector("excess_bytes", "Bytes by which a tenant exceeds its byte limit, because its data is younger than compactor.min_retention.", "tenant")
 	m.diskFull = vector("disk_full_seconds", "Estimated time until the disk of a local store is full, at the rate of the last day, or +Inf.")
+	m.othersExcess = vector("other_files_excess_bytes", "Bytes by which files other than blocks exceed compactor.retention_disk_percent on their own. While it is above 0, the blocks keep their size.")
 	m.purgeRounds = counter("purge_rounds_total", "Completed rounds of removing the bytes of deleted data. Late spans of deleted traces cause further rounds.")
 	m.openDeletions = f.NewGauge(prometheus.GaugeOpts{Name: "clew_compactor_open_deletions", Help: "Deletions whose data is hidden, but not yet removed from all disks and objects."})
 	m.overdueDeletions = f.NewGauge(prometheus.GaugeOpts{Name: "clew_compactor_overdue_deletions", Help: "Open deletions whose deadline has passed. Their receipts say what they wait for."})
@@ -80,6 +82,9 @@ func newMetrics(reg prometheus.Registerer, c *Compactor) *metrics {
 		}
 		return 0
 	})
+	gauge("ignored_size_limits", "Byte limits that are ignored, because they are below 1 MiB and have no unit.", func() float64 { return float64(len(c.cfg.IgnoredLimits())) })
+	gauge("clock_offset_seconds", "How far the store's clock is ahead of this machine's. Data expires only when it is due by both.", func() float64 { return c.clock.Offset().Seconds() })
+	gauge("clock_jump_seconds", "Time by which the clock of a local store has jumped ahead, or for which Clew was not running, while it does not count toward retention yet.", func() float64 { return c.clock.Jump().Seconds() })
 	gauge("damaged_blocks", "Blocks that are excluded from merges because they cannot be read.", func() float64 { return float64(c.damaged()) })
 	return m
 }

@@ -27,7 +27,7 @@ type Job struct {
 // consecutively, regardless of the clients' clocks. Span times are used only to keep apart groups of
 // blocks that are large enough on their own.
 type Limits struct {
-	Now        time.Time          // on the store's clock, or earlier
+	Now        time.Time          // by the clock that stamps the blocks
 	Retention  time.Duration      // 0 means forever
 	BlockBytes uint64             // size of a full output block
 	Exclude    map[ulid.ULID]bool // blocks that must not be merged

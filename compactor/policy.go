@@ -7,6 +7,7 @@ import (
 
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
+	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -53,9 +54,8 @@ func orZero(d time.Duration) time.Duration {
 	return d
 }
 
-// policy returns what applies to a tenant now, and records a change of its rules. now and settled come from
-// the store's clock.
-func (c *Compactor) policy(ctx context.Context, id tenant.ID, s *manifest.State, now time.Time, settled bool) (*retention.Policy, error) {
+// policy returns what applies to a tenant now, and records a change of its rules.
+func (c *Compactor) policy(ctx context.Context, id tenant.ID, s *manifest.State, clock storeclock.Reading) (*retention.Policy, error) {
 	c.mu.Lock()
 	w := &c.state(id).policy
 	c.mu.Unlock()
@@ -63,7 +63,7 @@ func (c *Compactor) policy(ctx context.Context, id tenant.ID, s *manifest.State,
 	var h *retention.History
 	var err error
 	if c.owns(id) && len(s.Blocks) > 0 {
-		h, err = c.updateHistory(ctx, id, w, now, settled)
+		h, err = c.updateHistory(ctx, id, w, clock)
 	}
 	c.mu.Lock()
 	w.history = h
@@ -78,9 +78,14 @@ func (c *Compactor) policy(ctx context.Context, id tenant.ID, s *manifest.State,
 	return c.knownPolicy(id), nil
 }
 
-func (c *Compactor) updateHistory(ctx context.Context, id tenant.ID, w *policyState, now time.Time, settled bool) (*retention.History, error) {
+func (c *Compactor) updateHistory(ctx context.Context, id tenant.ID, w *policyState, clock storeclock.Reading) (*retention.History, error) {
 	rules, byDefault, delay := c.configuredRules(id), retention.OrForever(c.cfg.RetentionOf(id)), c.cfg.RetentionRulesDelay
-	if !settled && delay > 0 { // a wrong clock must not end the delay
+	now := clock.Latest // when a delay begins
+	switch {
+	case delay == 0:
+	case clock.Settled: // it ends by clock.Due
+		delay += min(now.Sub(clock.Due), retention.Forever-delay)
+	default:
 		delay = retention.Forever
 	}
 	if h := w.history; h != nil {

@@ -22,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
+	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -268,8 +269,8 @@ func TestThinningDuringMatching(t *testing.T) {
 		l.push(namedTrace(1, time.Now()))
 		time.Sleep(4 * time.Hour)
 		for range 2 { // the compactor must trust the store's clock, so that it thins at once
-			_, _, _ = l.c.clock.now(t.Context())
-			time.Sleep(resyncInterval)
+			_, _ = l.c.clock.Read(t.Context())
+			time.Sleep(storeclock.Interval)
 		}
 		var once sync.Once
 		r := l.match(deletion.Record{Kind: deletion.ByQuery, Query: `{ name = "Name1" }`}, deleter.Options{Store: storeWithHook{l.store, func(record []byte) {

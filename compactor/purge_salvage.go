@@ -35,11 +35,11 @@ func (r *round) salvage(ctx context.Context, e *manifest.Entry) error {
 	if err != nil || s.Block(e.ID) == nil {
 		return err
 	}
-	now, _, err := c.clock.now(ctx)
+	clock, err := c.clock.Read(ctx)
 	if err != nil {
 		return err
 	}
-	replace := manifest.Replace{Job: newJob(now), Inputs: []ulid.ULID{e.ID}, Why: manifest.Merged, BegunAt: s.Version}
+	replace := manifest.Replace{Job: newJob(clock.Latest), Inputs: []ulid.ULID{e.ID}, Why: manifest.Merged, BegunAt: s.Version}
 	o := block.WriteOptions{Tenant: id, ClusterID: c.opts.ClusterID, Level: int(e.Level), Lineage: replace.Inputs,
 		Format: c.opts.Writes().Block, Rules: c.opts.Rules(id), Thinning: e.Thinning}
 	if e.Thinning != nil {

@@ -70,28 +70,28 @@ func (c *Compactor) retire(ctx context.Context, id tenant.ID) error {
 	if err := c.deleteRemoved(ctx, id, removed); err != nil {
 		return err
 	}
-	now, settled, err := c.clock.now(ctx)
+	clock, err := c.clock.Read(ctx)
 	if err != nil {
 		return err
 	}
-	policy, err := c.policy(ctx, id, s, now, settled)
+	policy, err := c.policy(ctx, id, s, clock)
 	if err != nil {
 		return err
 	}
 	longest := orZero(policy.Longest()) // until then, thinning removes what ends earlier
-	ops := c.expiredTombstones(ctx, id, s, longest, now)
-	if forget := c.expiredRemovals(id, s, now); len(forget) > len(s.Removed)/forgetShare {
+	ops := c.expiredTombstones(ctx, id, s, longest, clock.Due)
+	if forget := c.expiredRemovals(id, s, clock.Due); len(forget) > len(s.Removed)/forgetShare {
 		ops = append(ops, manifest.Forget{Blocks: forget})
 	}
 	var old []ulid.ULID
-	if settled {
-		old = expired(c.inventoryOf(id, s), longest, now)
+	if clock.Settled {
+		old = expired(c.inventoryOf(id, s), longest, clock.Due)
 	}
 	if len(old) > 0 {
 		if err := c.keepArchivedOfExpired(ctx, id, s, old); err != nil {
 			return err
 		}
-		ops = append(ops, manifest.Expire{Job: newJob(now), Blocks: old})
+		ops = append(ops, manifest.Expire{Job: newJob(clock.Latest), Blocks: old})
 	}
 	if len(ops) > 0 {
 		if s, err = c.manifests.Commit(ctx, id, ops...); err != nil {
@@ -104,6 +104,11 @@ func (c *Compactor) retire(ctx context.Context, id tenant.ID) error {
 	}
 	c.m.stored(id, c.inventoryOf(id, s).Totals())
 	return nil
+}
+
+// newJob returns an ID that records the time of a manifest change.
+func newJob(now time.Time) ulid.ULID {
+	return ulid.MustNew(ulid.Timestamp(now), ulid.DefaultEntropy())
 }
 
 // expired returns the blocks whose data was all stored longer ago than the retention. Blocks expire on the

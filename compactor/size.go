@@ -75,11 +75,13 @@ func (c *Compactor) retireBySize(ctx context.Context, ids []tenant.ID) error {
 	if len(ids) == 0 || c.opts.Disk == nil && c.cfg.RetentionBytes == 0 && len(c.cfg.TenantRetentionBytes) == 0 {
 		return nil
 	}
-	// Unlike retention by age, this need not wait until the clock has settled: the excess is real.
-	now, _, err := c.clock.now(ctx)
+	// Unlike retention by age, this waits neither for the clock to settle nor for a jump to count: the excess is
+	// real, and may fill the disk.
+	clock, err := c.clock.Read(ctx)
 	if err != nil {
 		return err
 	}
+	now, youngest := clock.Latest, clock.Earliest.Add(-c.cfg.MinRetention)
 	states, lacking := map[tenant.ID]*manifest.State{}, map[tenant.ID]int64{}
 	failed := eachTenant(ctx, ids, func(id tenant.ID) error {
 		s, err := c.readManifest(ctx, id)
@@ -87,7 +89,7 @@ func (c *Compactor) retireBySize(ctx context.Context, ids []tenant.ID) error {
 			blocks := c.inventoryOf(id, s)
 			excess := int64(blocks.Totals().Bytes) - limit
 			var old []cohort
-			old, lacking[id] = oldest(cohortsOf(id, &manifest.State{Blocks: blocks.Oldest(excess)}), excess, now.Add(-c.cfg.MinRetention))
+			old, lacking[id] = oldest(cohortsOf(id, &manifest.State{Blocks: blocks.Oldest(excess)}), excess, youngest)
 			s, err = c.expireForSize(ctx, id, s, old, now, "compactor.retention_bytes")
 		}
 		if err == nil {
@@ -97,7 +99,7 @@ func (c *Compactor) retireBySize(ctx context.Context, ids []tenant.ID) error {
 	})
 	diskIsFull := false
 	if c.opts.Disk != nil {
-		diskIsFull, err = c.retireForDisk(ctx, states, now)
+		diskIsFull, err = c.retireForDisk(ctx, states, now, youngest)
 	}
 	for _, id := range slices.Sorted(maps.Keys(states)) {
 		c.reportSize(id, states[id], lacking[id], diskIsFull, now)

@@ -3,6 +3,7 @@ package compactor
 import (
 	"cmp"
 	"context"
+	"maps"
 	"math"
 	"slices"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
+	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -28,6 +30,9 @@ type diskState struct {
 	limit   atomic.Int64        // how many bytes may be in use; 0 if there is no limit
 	removed map[ulid.ULID]int64 // the sizes of the blocks that wait for their grace period
 	warned  time.Time
+	// held has the bytes that each tenant had when other files were first seen to exceed the limit. It is nil
+	// while they do not.
+	held map[tenant.ID]int64
 }
 
 const (
@@ -36,13 +41,14 @@ const (
 )
 
 // retireForDisk removes the oldest blocks of all tenants while the disk exceeds its share, and warns of a
-// disk that will be full soon. It updates states. full reports whether the disk is near its limit.
-func (c *Compactor) retireForDisk(ctx context.Context, states map[tenant.ID]*manifest.State, now time.Time) (full bool, err error) {
+// disk that will be full soon. It removes none that was stored after youngest, and updates states. full reports
+// whether the disk is near its limit.
+func (c *Compactor) retireForDisk(ctx context.Context, states map[tenant.ID]*manifest.State, now, youngest time.Time) (full bool, err error) {
 	d, err := c.opts.Disk()
 	if err != nil {
 		return false, err
 	}
-	soon, err := c.freedSoon(ctx, states)
+	removed, err := c.removedBytes(ctx, states)
 	if err != nil {
 		return false, err
 	}
@@ -53,7 +59,7 @@ func (c *Compactor) retireForDisk(ctx context.Context, states map[tenant.ID]*man
 			unpinned = append(unpinned, own...)
 		}
 	}
-	used, total := d.Used-soon, d.Used+d.Free
+	used, total := d.Used-removed-c.mergingBytes(), d.Used+d.Free
 	if c.cfg.RetentionDiskPercent == 0 {
 		c.forecast(total-d.Reserved-used, c.netGrowth(all, now), "set compactor.retention_disk_percent to delete the oldest data instead, shorten compactor.retention, or enlarge the disk")
 		return false, nil
@@ -61,11 +67,16 @@ func (c *Compactor) retireForDisk(ctx context.Context, states map[tenant.ID]*man
 	limit := max(min(total/100*int64(c.cfg.RetentionDiskPercent), total-d.Reserved), 1)
 	c.disk.limit.Store(limit)
 	// Removed blocks are deleted only after the grace period, and spans keep arriving meanwhile.
-	used += int64(growth(all, now, time.Hour) * (c.cfg.Grace + 2*c.cfg.Interval).Seconds())
+	excess := used - limit + int64(growth(all, now, time.Hour)*(c.cfg.Grace+2*c.cfg.Interval).Seconds())
 	slices.SortFunc(unpinned, func(a, b cohort) int { return cmp.Compare(a.committed, b.committed) })
-	old, lacking := oldest(unpinned, used-limit, now.Add(-c.cfg.MinRetention))
-	if lacking > 0 {
-		c.forecast(total-d.Reserved-(d.Used-soon-bytesOf(old)), growth(all, now, forecastTime),
+	old, lacking := oldest(unpinned, excess, youngest)
+	mayFill := lacking > 0
+	if c.holdSize(all, d.Used-removed-bytesOf(all)-limit) {
+		mayFill = len(old) == 0
+		old = within(old, bytesOf(all)-c.disk.heldBytes(states))
+	}
+	if mayFill {
+		c.forecast(total-d.Reserved-(used-bytesOf(old)), growth(all, now, forecastTime),
 			"what is left is younger than compactor.min_retention, is pinned, or is not Clew's: lower that key, release pins, or enlarge the disk")
 	} else {
 		c.forecast(0, 0, "")
@@ -77,12 +88,53 @@ func (c *Compactor) retireForDisk(ctx context.Context, states map[tenant.ID]*man
 		}
 		states[id] = s
 	}
-	return used >= limit-bytesOf(all)/100*(100-nearlyFull), nil
+	return excess >= -bytesOf(all)/100*(100-nearlyFull), nil
 }
 
-// freedSoon returns the bytes that will be freed without removing more: those of the blocks that wait for
-// their grace period, and of the inputs of the running merge.
-func (c *Compactor) freedSoon(ctx context.Context, states map[tenant.ID]*manifest.State) (bytes int64, err error) {
+// holdSize reports whether other files alone exceed the limit, given by how much. Deleting cannot reach the limit
+// then, so the blocks keep the size that they have.
+func (c *Compactor) holdSize(all []cohort, othersExcess int64) bool {
+	c.m.othersExcess.WithLabelValues().Set(float64(max(othersExcess, 0)))
+	if othersExcess <= 0 {
+		if c.disk.held != nil {
+			c.log.Info("compactor.retention_disk_percent can be reached again")
+		}
+		c.disk.held = nil
+		return false
+	}
+	if c.disk.held == nil {
+		c.disk.held = map[tenant.ID]int64{}
+		c.log.Warn("other files alone exceed compactor.retention_disk_percent, so the blocks keep their present size: free some space, or raise the limit",
+			"excess_bytes", othersExcess, "block_bytes", bytesOf(all))
+	}
+	sizes := map[tenant.ID]int64{}
+	for i := range all {
+		sizes[all[i].tenant] += all[i].bytes
+	}
+	maps.Copy(sizes, c.disk.held) // only the tenants that were not seen before are added
+	c.disk.held = sizes
+	return true
+}
+
+// heldBytes returns the size that the blocks of some tenants keep together.
+func (d *diskState) heldBytes(of map[tenant.ID]*manifest.State) (bytes int64) {
+	for id := range of {
+		bytes += d.held[id]
+	}
+	return bytes
+}
+
+// within returns as many of the first cohorts as have at most some bytes together.
+func within(list []cohort, bytes int64) []cohort {
+	n := 0
+	for ; n < len(list) && list[n].bytes <= bytes; n++ {
+		bytes -= list[n].bytes
+	}
+	return list[:n]
+}
+
+// removedBytes returns the bytes of the blocks that wait for their grace period.
+func (c *Compactor) removedBytes(ctx context.Context, states map[tenant.ID]*manifest.State) (bytes int64, err error) {
 	sizes := map[ulid.ULID]int64{}
 	for id, s := range states {
 		for i := range s.Removed {
@@ -101,12 +153,17 @@ func (c *Compactor) freedSoon(ctx context.Context, states map[tenant.ID]*manifes
 		}
 	}
 	c.disk.removed = sizes
+	return bytes, nil
+}
+
+// mergingBytes returns the bytes of the inputs of the running merge, which will be freed.
+func (c *Compactor) mergingBytes() int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.running != nil {
-		bytes += int64(c.running.Bytes)
+	if c.running == nil {
+		return 0
 	}
-	return bytes, nil
+	return int64(c.running.Bytes)
 }
 
 // isDeleted reports whether this process has deleted the objects of a removed block.
@@ -118,12 +175,12 @@ func (c *Compactor) isDeleted(id tenant.ID, b ulid.ULID) bool {
 }
 
 // growth returns the bytes a second that were stored during the last period. For a young store it takes
-// the time since its first block, but at least an hour.
+// the time since its first block, but at least an hour. Blocks from the future say nothing about it.
 func growth(all []cohort, now time.Time, period time.Duration) float64 {
 	bytes, age := int64(0), time.Hour
 	for i := range all {
 		own := now.Sub(time.Unix(0, all[i].committed))
-		if age = max(age, own); own < period {
+		if age = max(age, own); own < period && own >= -storeclock.MaxSkew {
 			bytes += all[i].bytes
 		}
 	}

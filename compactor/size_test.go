@@ -24,6 +24,7 @@ type sizeLab struct {
 	ids   []tenant.ID
 	block int64 // the size of a typical block
 	disk  int64
+	other int64 // the size of other files on it
 }
 
 func newSizeLab(t *testing.T, ids []tenant.ID, change func(*sizeLab, *Config)) *sizeLab {
@@ -41,7 +42,8 @@ func newSizeLab(t *testing.T, ids []tenant.ID, change func(*sizeLab, *Config)) *
 	return l
 }
 
-func (l *sizeLab) used() (n int64) {
+func (l *sizeLab) used() int64 {
+	n := l.other
 	if err := l.store.List(l.t.Context(), "", func(o backend.Object) error { n += o.Size; return nil }); err != nil {
 		l.t.Fatal(err)
 	}
@@ -82,7 +84,7 @@ func TestRetentionByBytes(t *testing.T) {
 	var limit int64
 	l := newSizeLab(t, []tenant.ID{"limited", "exempt", "tiny"}, func(l *sizeLab, cfg *Config) {
 		limit, cfg.MinRetention = 12*l.block, 2*time.Hour
-		cfg.RetentionBytes, cfg.TenantRetentionBytes = setting.Bytes(limit), map[string]setting.Bytes{"exempt": 0, "tiny": 1}
+		cfg.RetentionBytes, cfg.TenantRetentionBytes = setting.SizeLimit(limit), map[string]setting.SizeLimit{"exempt": 0, "tiny": 1}
 	})
 	l.run(20, func() {
 		if bytes, _ := l.kept("limited"); bytes > limit {
@@ -135,6 +137,63 @@ func TestRetentionByDisk(t *testing.T) {
 	l.run(3, func() {})
 	if _, age := l.kept("a"); age != a+3*time.Hour {
 		t.Errorf("the pinned tenant keeps %v, after %v three hours ago", age, a)
+	}
+}
+
+// TestOtherFilesExceedDiskLimit fills the disk with other files, so that no deletion can reach the limit.
+func TestOtherFilesExceedDiskLimit(t *testing.T) {
+	l := newSizeLab(t, []tenant.ID{"a", "b"}, func(l *sizeLab, cfg *Config) { l.disk, cfg.RetentionDiskPercent = 1000*l.block, 70 })
+	size := func() int64 {
+		a, _ := l.kept("a")
+		b, _ := l.kept("b")
+		return a + b
+	}
+	excess := func() int64 { return int64(testutil.ToFloat64(l.c.m.othersExcess.WithLabelValues())) }
+	l.run(5, func() {})
+	before := size()
+	l.other = l.disk * 80 / 100
+	l.run(12, func() {
+		if now := size(); now < before || now > before+6*l.block {
+			t.Fatalf("the blocks have %d bytes, and had %d", now, before)
+		}
+	})
+	if n := strings.Count(l.log.String(), "level=WARN"); n != 1 || excess() < l.disk/10 || excess() > l.disk/9 {
+		t.Errorf("%d warnings, and an excess of %d of %d bytes:\n%s", n, excess(), l.disk, &l.log)
+	}
+
+	l.other = 0
+	if l.run(5, func() {}); size() < before*3/2 || excess() != 0 {
+		t.Errorf("without the other files, the blocks grow from %d to %d bytes, and the excess is %d", before, size(), excess())
+	}
+	l.other = l.disk*70/100 - 15*l.block
+	if l.run(2, func() {}); size() > 15*l.block {
+		t.Errorf("%d bytes are kept, although deleting can reach the limit", size())
+	}
+}
+
+// TestLimitWithoutUnit checks that such a limit deletes nothing, and that the general one does not replace it.
+func TestLimitWithoutUnit(t *testing.T) {
+	slip, _ := setting.ParseSizeLimit("500")
+	for general, ignored := range map[setting.SizeLimit]int{slip: 2, 1: 1} {
+		l := newSizeLab(t, []tenant.ID{"own", "other"}, func(_ *sizeLab, cfg *Config) {
+			cfg.RetentionBytes, cfg.TenantRetentionBytes = general, map[string]setting.SizeLimit{"own": slip}
+		})
+		l.run(3, func() {})
+		_, own := l.kept("own")
+		_, other := l.kept("other")
+		if own != 3*time.Hour || (other == 3*time.Hour) != general.LacksUnit() || len(l.c.cfg.IgnoredLimits()) != ignored {
+			t.Errorf("a general limit of %s: the tenants keep %v and %v; ignored: %v", general, own, other, l.c.cfg.IgnoredLimits())
+		}
+	}
+}
+
+// TestFutureBlocksAreNoGrowth has blocks that were stored while a clock was ahead. As growth, they would make the
+// disk limit delete more than it must.
+func TestFutureBlocksAreNoGrowth(t *testing.T) {
+	now := time.Now()
+	all := []cohort{{committed: now.UnixNano(), bytes: 3600}, {committed: now.Add(wrongBy).UnixNano(), bytes: 1 << 30}}
+	if got := growth(all, now, time.Hour); got != 1 {
+		t.Errorf("%v bytes a second", got)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -38,7 +39,7 @@ func (c *Compactor) sweep(ctx context.Context) error {
 	}
 	ids = slices.DeleteFunc(ids, func(id tenant.ID) bool { return !c.owns(id) || !c.recentlyActive(id) })
 	err = eachTenant(ctx, ids, func(id tenant.ID) error { return c.sweepOne(ctx, id) })
-	c.dropUploads(ctx, orphanAge)
+	c.dropUploadsBefore(ctx, func(r storeclock.Reading) time.Time { return r.Due.Add(-orphanAge) })
 	return err
 }
 
@@ -68,17 +69,22 @@ func (c *Compactor) sweepOne(ctx context.Context, id tenant.ID) error {
 	return err
 }
 
-// dropUploads aborts the incomplete uploads of at least some age. If the credentials do not allow that, the
-// bucket's own lifecycle rule may still do it.
+// dropUploads aborts all incomplete uploads of at least some age, whatever the machine's clock says.
 func (c *Compactor) dropUploads(ctx context.Context, age time.Duration) {
+	c.dropUploadsBefore(ctx, func(r storeclock.Reading) time.Time { return r.Store.Add(-age) })
+}
+
+// dropUploadsBefore aborts the incomplete uploads that began before a time. If the credentials do not allow that,
+// the bucket's own lifecycle rule may still do it.
+func (c *Compactor) dropUploadsBefore(ctx context.Context, before func(storeclock.Reading) time.Time) {
 	u, ok := c.store.(backend.Uploads)
 	if !ok {
 		return
 	}
-	now, _, err := c.clock.now(ctx)
+	clock, err := c.clock.Read(ctx)
 	var n int
 	if err == nil {
-		n, err = u.DropUploads(ctx, now.Add(-age))
+		n, err = u.DropUploads(ctx, before(clock))
 	}
 	if err != nil {
 		c.log.Warn("cannot abort incomplete uploads", "err", err)
@@ -97,15 +103,19 @@ type folder struct {
 // sweepTenant aborts the blocks that are not in the manifest and that no writer is working on. It returns
 // the number of such blocks that it keeps because they may hold the only copy of their spans.
 func (c *Compactor) sweepTenant(ctx context.Context, id tenant.ID) (kept int, err error) {
-	now, _, err := c.clock.now(ctx)
+	clock, err := c.clock.Read(ctx)
 	if err != nil {
 		return 0, err
 	}
-	before := now.Add(-orphanAge)
-	if started := c.startByStoreClock(now); c.store.Local() && started.After(before) {
-		before = started // only this process writes to a local store, so earlier writers are gone
+	before := clock.Due.Add(-orphanAge)
+	abandoned := func(f *folder) bool { return storeclock.Stamp(f.newest, f.block.Timestamp()).Before(before) }
+	if c.store.Local() { // only this process writes to it, so earlier writers are gone
+		if started := c.startByStoreClock(clock.Store); started.After(before) {
+			before = started
+		}
+		abandoned = func(f *folder) bool { return f.newest.Before(before) }
 	}
-	if kept, err = c.sweepBlocks(ctx, id, func(f *folder) bool { return f.newest.Before(before) }); err != nil {
+	if kept, err = c.sweepBlocks(ctx, id, abandoned); err != nil {
 		return kept, err
 	}
 	s, err := c.readManifest(ctx, id)
@@ -115,12 +125,12 @@ func (c *Compactor) sweepTenant(ctx context.Context, id tenant.ID) (kept int, er
 	if err := traceindex.DeleteOrphans(ctx, c.store, id, before, usedByLargeIndexes(id, s)); err != nil {
 		return kept, err
 	}
-	return kept, c.sweepTombstones(ctx, id, s, orZero(c.knownPolicy(id).Longest()), now)
+	return kept, c.sweepTombstones(ctx, id, s, orZero(c.knownPolicy(id).Longest()), clock.Due)
 }
 
 // sweepBlocks is sweepTenant for the blocks. abandoned reports whether no writer is working on a block.
 func (c *Compactor) sweepBlocks(ctx context.Context, id tenant.ID, abandoned func(*folder) bool) (kept int, err error) {
-	now, _, err := c.clock.now(ctx)
+	clock, err := c.clock.Read(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -138,7 +148,7 @@ func (c *Compactor) sweepBlocks(ctx context.Context, id tenant.ID, abandoned fun
 	if err != nil {
 		return 0, err
 	}
-	a, job, tenantDeleted := manifest.Abort{}, newJob(now), deletion.StoredBefore(s.Tombstones)
+	a, job, tenantDeleted := manifest.Abort{}, newJob(clock.Latest), deletion.StoredBefore(s.Tombstones)
 	for _, f := range folders {
 		if s.Block(f.block) != nil || s.WasRemoved(f.block) {
 			continue
@@ -153,9 +163,11 @@ func (c *Compactor) sweepBlocks(ctx context.Context, id tenant.ID, abandoned fun
 			c.deleteAgain(id, f.block)
 			continue
 		}
-		if f.whole && f.newest.UnixNano() > tenantDeleted {
+		// If the clocks disagree on whether the block belongs to a deleted tenant, it is neither deleted nor added.
+		deleted := f.newest.UnixNano() <= tenantDeleted
+		if f.whole && (!deleted || begunAfterDeletion(s, f.block)) {
 			if m := c.meta(ctx, id, f.block); m == nil || !redundant(s, m) {
-				if m == nil || !c.adopt(ctx, s, m, f.newest) {
+				if m == nil || deleted || !c.adopt(ctx, s, m, storeclock.Stamp(f.newest, m.Created)) {
 					kept++
 				}
 				continue
@@ -179,11 +191,19 @@ func (c *Compactor) sweepBlocks(ctx context.Context, id tenant.ID, abandoned fun
 	return kept, nil
 }
 
+// begunAfterDeletion reports whether, by the machines' clocks, a block was begun well after the last request to
+// delete its whole tenant.
+func begunAfterDeletion(s *manifest.State, b ulid.ULID) bool {
+	return !slices.ContainsFunc(s.Tombstones, func(t manifest.Tombstone) bool {
+		return t.StoredBefore != 0 && b.Timestamp().Sub(t.ID.Timestamp()) < orphanAge
+	})
+}
+
 // startByStoreClock returns this process's start time, adjusted to the store's current time. Without the
 // adjustment, a store clock that is behind (for example, after it was set back) would make every new
 // object look older than the process, and no long merge would ever finish.
 func (c *Compactor) startByStoreClock(now time.Time) time.Time {
-	if byStore := now.Add(maxSkew - time.Since(c.started)).Round(0); byStore.Before(c.started) {
+	if byStore := now.Add(storeclock.MaxSkew - time.Since(c.started)).Round(0); byStore.Before(c.started) {
 		return byStore
 	}
 	return c.started

@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storeclock"
 )
 
 // sweep looks for orphans, and deletes what it has found.
@@ -161,7 +162,7 @@ func TestOrphansOnDisk(t *testing.T) {
 				t.Error("what a crash has left stays")
 			}
 			ahead = c.later
-			time.Sleep(resyncInterval)
+			time.Sleep(storeclock.Interval)
 			running := unfinished()
 			time.Sleep(quietSweepInterval)
 			compactor.ManifestChanged("a")

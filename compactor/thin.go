@@ -50,6 +50,7 @@ func (c *Compactor) nextForRules(ctx context.Context, in *pass) (jobs []Job, thi
 		return nil, false, err
 	}
 	id, s, l := in.tenant, in.manifest, in.Limits
+	l.Now = in.clock.Due
 	due, alone := dueBlocks(in.blocks, p, l), false
 	if l.Shared {
 		due, alone = c.ownThinning(in, due, p)
@@ -67,7 +68,7 @@ func (c *Compactor) nextForRules(ctx context.Context, in *pass) (jobs []Job, thi
 			jobs = c.ownThinnedMerges(id, jobs)
 		}
 		return jobs[:min(len(jobs), 1)], false, nil
-	case !in.settled || c.opts.Judge == nil:
+	case !in.clock.Settled || c.opts.Judge == nil:
 		return nil, false, nil
 	}
 	job := retention.Job{Policy: p, Now: l.Now, Blocks: oldestHour(due), Alone: alone, LinkBytes: int64(memory.Fit(linkBytes)), Links: c.knownLinks(id, s)}

@@ -24,6 +24,7 @@ import (
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
+	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/vfs"
@@ -101,12 +102,12 @@ func (l *rulesLab) push(spans ...[]byte) {
 func (l *rulesLab) work() error {
 	ctx := l.t.Context()
 	for range 2 {
-		_, settled, err := l.c.clock.now(ctx)
+		clock, err := l.c.clock.Read(ctx)
 		if err != nil {
 			return err
 		}
-		if !settled {
-			time.Sleep(resyncInterval)
+		if !clock.Settled {
+			time.Sleep(storeclock.Interval)
 		}
 	}
 	steps := []func(context.Context) error{l.c.mergeAndCompare, l.c.indexAllTraces, l.c.retireAll}

@@ -24,6 +24,7 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
+	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
@@ -304,10 +305,8 @@ func TestThinningCrashes(t *testing.T) {
 			if err == nil {
 				l.restart(store)
 				l.start()
-				if now, _, err := l.c.clock.now(t.Context()); err == nil {
-					l.c.clock.agreedSince = now.Add(-time.Hour)
-					_ = l.c.mergeAll(t.Context()) // the power cut makes it fail
-				}
+				l.c.clock = storeclock.New(store, storeclock.Options{Trusted: true})
+				_ = l.c.mergeAll(t.Context()) // the power cut makes it fail
 			}
 			l.restart(openStore(t, l.mem.Crash(l.rng)))
 			if cut/stride%2 == 0 {
@@ -322,9 +321,7 @@ func TestThinningCrashes(t *testing.T) {
 			if n := l.rows(); n != 81 && n != thinnedRows || left > 0 && n != thinnedRows {
 				t.Fatalf("cut %d: %d spans, want 81 or %d", cut, n, thinnedRows)
 			}
-			if now, _, err := l.c.clock.now(t.Context()); err == nil {
-				l.c.clock.agreedSince = now.Add(-time.Hour)
-			}
+			l.c.clock = storeclock.New(l.store, storeclock.Options{Trusted: true})
 			if err := errors.Join(l.c.sweep(t.Context()), l.work()); err != nil || l.rows() != thinnedRows {
 				t.Fatalf("cut %d: %d spans after the restart: %v", cut, l.rows(), err)
 			}
@@ -408,7 +405,7 @@ func TestThinningWithSizeLimit(t *testing.T) {
 		l.pushMany(101, 100)
 		l.at(6 * day)
 		all := cohortsOf(thinned, &manifest.State{Blocks: l.blocks(thinned)})
-		l.cfg.RetentionBytes = setting.Bytes(bytesOf(all) - 1)
+		l.cfg.RetentionBytes = setting.SizeLimit(bytesOf(all) - 1)
 		l.start()
 		l.at(7 * day)
 		// The first day has gone with its rollups, and the other is whole.

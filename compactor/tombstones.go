@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -341,6 +342,11 @@ func (c *Compactor) expiredTombstones(ctx context.Context, id tenant.ID, s *mani
 		if needed {
 			continue
 		}
+		// The ID has the time of a machine, whose clock may have been behind.
+		backup, err := c.store.Stat(ctx, manifest.TombstoneBackupKey(id, m.ID))
+		if !errors.Is(err, backend.ErrNotFound) && (err != nil || now.Sub(backup.Modified) < retention+tombstoneGrace) {
+			continue
+		}
 		r, err := deletion.Get(ctx, c.store, id, m.ID)
 		if err == nil && !r.State.Open() && !r.NeedsPurge() || isLostRecord(err) {
 			out = append(out, manifest.DropTombstone{Seq: m.Seq})
@@ -359,7 +365,7 @@ func (c *Compactor) sweepTombstones(ctx context.Context, id tenant.ID, s *manife
 	prefix := strings.TrimSuffix(manifest.TombstoneBackupKey(id, ulid.ULID{}), ulid.ULID{}.String())
 	err := c.store.List(ctx, prefix, func(o backend.Object) error {
 		t, err := ulid.ParseStrict(strings.TrimPrefix(o.Key, prefix))
-		if err == nil && s.Tombstone(t) == nil && now.Sub(t.Timestamp()) > retention+tombstoneGrace+time.Hour {
+		if err == nil && s.Tombstone(t) == nil && now.Sub(storeclock.Stamp(o.Modified, t.Timestamp())) > retention+tombstoneGrace+time.Hour {
 			expired = append(expired, t)
 		}
 		return nil

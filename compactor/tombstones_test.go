@@ -111,30 +111,6 @@ func TestPins(t *testing.T) {
 	}
 }
 
-// TestClockJump sets the store's clock a year ahead and back again: nothing expires.
-func TestClockJump(t *testing.T) {
-	l, store := newMemoryLab(t, 10)
-	c := l.compactor(DefaultConfig())
-	l.anHour("a", 2)
-	l.pass(c)
-	for _, wrong := range []time.Duration{365 * 24 * time.Hour, 0} {
-		store.Now = func() time.Time { return l.now.Add(wrong) }
-		for range 9 {
-			l.now = l.now.Add(time.Minute)
-			l.pass(c)
-		}
-	}
-	l.check(nil)
-	store.Now = func() time.Time { return l.now.Add(365 * 24 * time.Hour) } // a year has passed while nothing ran
-	for range 30 {
-		l.now = l.now.Add(time.Minute)
-		l.pass(c)
-	}
-	if n := len(l.blocks("a")); n > 0 {
-		t.Errorf("%d blocks are left after a year", n)
-	}
-}
-
 // TestUnreadableBlock deletes a trace while a block is unreadable. The block must not be recorded as free
 // of the trace.
 func TestUnreadableBlock(t *testing.T) {

@@ -1,6 +1,7 @@
 package ruler
 
 import (
+	"context"
 	"slices"
 	"strconv"
 	"strings"
@@ -56,10 +57,10 @@ func searchOfLink(link string) string {
 	return parameters
 }
 
-// addToHistory adds resolved alerts of a rule to the history, and enforces its limits. stateMu is held.
+// addToHistory adds resolved alerts of a rule to the history, and enforces its size limits. stateMu is held.
 func (w *worker) addToHistory(key string, resolved []alert) {
 	limits, history := &w.cfg.History, w.state.History
-	if len(resolved) == 0 && (len(history) == 0 || !limits.expired(&history[0])) {
+	if len(resolved) == 0 {
 		return
 	}
 	history = slices.Clone(history)
@@ -79,13 +80,31 @@ func (w *worker) addToHistory(key string, resolved []alert) {
 	var kept []pastAlert
 	size, perOwner := 0, map[string]int{}
 	for _, p := range slices.Backward(history) {
-		if len(kept) < limits.MaxAlerts && perOwner[p.Owner] < max(1, limits.MaxAlerts/historyShare) && size+p.bytes() <= maxHistoryBytes && !limits.expired(&p) {
+		if len(kept) < limits.MaxAlerts && perOwner[p.Owner] < max(1, limits.MaxAlerts/historyShare) && size+p.bytes() <= maxHistoryBytes {
 			kept, size = append(kept, p), size+p.bytes()
 			perOwner[p.Owner]++
 		}
 	}
 	slices.Reverse(kept)
 	w.state.History = kept
+}
+
+// expireHistory removes the alerts whose retention has ended by both the machine's and the store's clock.
+func (w *worker) expireHistory(ctx context.Context) {
+	w.stateMu.Lock()
+	history := w.state.History
+	w.stateMu.Unlock()
+	if len(history) == 0 || !w.cfg.History.expired(&history[0]) {
+		return
+	}
+	before := time.Now().Add(-w.cfg.History.Retention).Add(-w.o.Clock.Lag(ctx))
+	if !history[0].ResolvedAt.Before(before) {
+		return
+	}
+	w.stateMu.Lock()
+	defer w.stateMu.Unlock()
+	w.state.History = slices.DeleteFunc(slices.Clone(w.state.History), func(p pastAlert) bool { return p.ResolvedAt.Before(before) })
+	signal(w.changed)
 }
 
 func (c *HistoryConfig) expired(p *pastAlert) bool { return time.Since(p.ResolvedAt) > c.Retention }

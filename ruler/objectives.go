@@ -30,6 +30,19 @@ func byIndicator(list []*rulefile.Objective) map[string][]*rulefile.Objective {
 	return out
 }
 
+// keptWindow returns how much of a ledger is kept: its window, and what the store's clock still has within it.
+// Those counts may be all that is left of their spans.
+func (w *worker) keptWindow(ctx context.Context, l *objective.Ledger, at time.Time, window time.Duration) time.Duration {
+	if len(l.Slots) == 0 {
+		return window
+	}
+	whole := at.Sub(l.Slots[0].Start.Time()) - objective.History
+	if whole <= window {
+		return window
+	}
+	return min(whole, window+w.o.Clock.Lag(ctx))
+}
+
 // runObjectives updates a ledger and the alerts of the objectives that share it, until ctx ends.
 func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, backlog time.Duration) {
 	indicator, window := &list[0].Indicator, time.Duration(0)
@@ -43,9 +56,10 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 	loggedNoCalls := false
 	w.every(ctx, time.Minute, w.cfg.QueryOffset, func(at time.Time, _ bool) (good bool) {
 		next, src := ledger.Clone(), spansOf{w.own.querier, w.id}
+		kept := w.keptWindow(ctx, ledger, at, window)
 		var unread error
 		took, ok := w.withSlot(ctx, func(ctx context.Context) {
-			next.Update(ctx, src, indicator, window, rollups.Of(at), w.o.Limits.Of(w.id).Metrics.Weighted, backlog)
+			next.Update(ctx, src, indicator, kept, rollups.Of(at), w.o.Limits.Of(w.id).Metrics.Weighted, backlog)
 			began := time.Now()
 			unread = next.Decide(ctx, src, indicator, func() bool { return time.Since(began) < backlog })
 		})

@@ -28,6 +28,7 @@ import (
 	"github.com/clewtrace/clew/storage/base/loglimit"
 	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -45,7 +46,9 @@ type Options struct {
 	Memory  *memory.Budget // for PromQL; may be nil
 	Limits  *limits.Source // may be nil
 	// Store must be the store of the duty.Runner that is passed to Run.
-	Store        backend.Store
+	Store backend.Store
+	// Clock is the clock of Store. If it is nil, the Ruler has its own.
+	Clock        *storeclock.Clock
 	Multitenancy bool
 	// MaxMetricsRange is querier.max_metrics_range, for tenants without their own limit; 0: none.
 	MaxMetricsRange time.Duration
@@ -103,6 +106,9 @@ type Ruler struct {
 func New(cfg Config, o Options) (*Ruler, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	if o.Clock == nil {
+		o.Clock = storeclock.New(o.Store, storeclock.Options{})
 	}
 	r := &Ruler{cfg: cfg, o: o, m: newMetrics(o.Registerer), workers: map[tenant.ID]*worker{}, states: map[tenant.ID]*loaded{}, orphans: map[tenant.ID]time.Time{},
 		turns: fairqueue.New(func() int { return cfg.Concurrency }, func(tenant.ID) int { return 0 })}

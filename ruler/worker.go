@@ -14,7 +14,6 @@ import (
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/ruler/stored"
 	"github.com/clewtrace/clew/storage/base/loglimit"
-	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -106,6 +105,7 @@ func (r *Ruler) work(ctx context.Context, id tenant.ID, saved *duty.State) error
 func (w *worker) evaluateAll(ctx context.Context, rules *tenantRules) {
 	w.applyDeletions(rules)
 	w.keepOnly(rules)
+	w.expireLedgers(ctx, rules)
 	w.recorder.setSources(ctx, sourceNames(rules))
 	ctx, stop := context.WithCancel(ctx)
 	var wg sync.WaitGroup
@@ -215,13 +215,20 @@ func (w *worker) keepOnly(rules *tenantRules) {
 		w.resolve(key, resolved)
 		delete(w.state.Rules, key)
 	}
+	signal(w.urgent)
+}
+
+// expireLedgers removes the ledgers that no objective has used for ledgerGrace.
+func (w *worker) expireLedgers(ctx context.Context, rules *tenantRules) {
 	needed := byIndicator(rules.Objectives)
-	for key, l := range w.state.Ledgers {
-		if needed[key] == nil && l.To < rollups.Of(time.Now().Add(-ledgerGrace)) {
+	for key, l := range w.snapshot().Ledgers {
+		if needed[key] == nil && w.o.Clock.Passed(ctx, l.To.Time().Add(ledgerGrace)) {
+			w.stateMu.Lock()
 			delete(w.state.Ledgers, key)
+			w.stateMu.Unlock()
+			signal(w.urgent)
 		}
 	}
-	signal(w.urgent)
 }
 
 func signal(c chan struct{}) {
@@ -273,6 +280,7 @@ func (w *worker) keepSaved(ctx context.Context, saved *duty.State, senders []*se
 				signal(to.wake)
 			}
 		}
+		w.expireHistory(ctx)
 	}
 }
 

@@ -7,15 +7,18 @@ import (
 
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
+	"github.com/clewtrace/clew/storage/storeclock"
 )
 
 // TestAbsent lets an ingester disappear in each way. Only a timeout may leave it absent.
 func TestAbsent(t *testing.T) {
 	ctx, b := t.Context(), id("b", 1)
 	steps := map[string]func(*Roster) (*List, error){
-		"timeout":  func(r *Roster) (*List, error) { return r.MarkLost(ctx, b) },
-		"clear":    func(r *Roster) (*List, error) { return r.Clear(ctx, id("a", 1), 100, 2) },
-		"expire":   func(r *Roster) (*List, error) { return r.Expire(ctx, time.Now().Add(time.Hour)) },
+		"timeout": func(r *Roster) (*List, error) { return r.MarkLost(ctx, b) },
+		"clear":   func(r *Roster) (*List, error) { return r.Clear(ctx, id("a", 1), 100, 2) },
+		"expire": func(r *Roster) (*List, error) {
+			return r.Expire(ctx, storeclock.New(r.store, storeclock.Options{}), -time.Hour)
+		},
 		"leave":    func(r *Roster) (*List, error) { return r.Remove(ctx, b) },
 		"return":   func(r *Roster) (*List, error) { return r.Join(ctx, b, "") },
 		"new disk": func(r *Roster) (*List, error) { return r.Join(ctx, id("b", 2), "") },

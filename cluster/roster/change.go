@@ -10,6 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/versions"
 )
 
@@ -69,10 +70,20 @@ func (r *Roster) GiveUp(ctx context.Context, name string, alive func(portion.Ide
 	return gone, err
 }
 
-// Expire removes the ingesters that were lost before the given time, because their spans are past
+// Expire removes the ingesters that have been lost for some time by both clocks, because their spans are past
 // retention.
-func (r *Roster) Expire(ctx context.Context, before time.Time) (*List, error) {
-	return r.change(ctx, "take those out that were lost before "+before.UTC().Format(time.RFC3339)+" of", withoutExpired(before))
+func (r *Roster) Expire(ctx context.Context, clock *storeclock.Clock, age time.Duration) (*List, error) {
+	expired := func(lostAt time.Time) bool { return clock.Passed(ctx, lostAt.Add(age)) }
+	return r.change(ctx, "take those out that were lost "+age.String()+" ago of", withoutExpired(expired))
+}
+
+// now returns the machine's time, unless the roster's last write shows that its clock is behind the store's.
+func (r *Roster) now(ctx context.Context) time.Time {
+	o, err := r.store.Stat(ctx, Key)
+	if err != nil || time.Until(o.Modified) <= storeclock.MaxSkew {
+		return time.Now()
+	}
+	return o.Modified
 }
 
 // lastWritten returns the newer of the roster's backup copy and the version that this process knows.
@@ -144,7 +155,7 @@ func (r *Roster) changeWithout(ctx context.Context, what string, fn func([]Entry
 				e.Since = next.Version
 			}
 			if e.State == Lost && e.LostAt == 0 {
-				e.LostAt = time.Now().Unix()
+				e.LostAt = r.now(ctx).Unix()
 			}
 		}
 		next.Gone, next.Absent = old.goneAfter(next.Entries), old.absentAfter(next.Entries, drop)

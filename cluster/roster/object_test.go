@@ -15,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
+	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/versions"
 )
 
@@ -215,10 +216,10 @@ func TestBefore(t *testing.T) {
 	if err != nil || len(l.Entries) != 2 || l.Entries[0].State != Lost || l.Entries[0].Since != 2 || len(l.Gone) != 0 {
 		t.Fatalf("%+v, %v", l, err)
 	}
-	if l, err = r.Expire(t.Context(), time.Now().Add(time.Hour)); err != nil || len(l.Entries) != 2 || l.Entries[0].LostAt == 0 {
+	if l, err = r.Expire(t.Context(), storeclock.New(r.store, storeclock.Options{}), -time.Hour); err != nil || len(l.Entries) != 2 || l.Entries[0].LostAt == 0 {
 		t.Errorf("it expired, and nobody knows when it was lost: %+v, %v", l, err)
 	}
-	if l, err = r.Expire(t.Context(), time.Now().Add(time.Hour)); err != nil || len(l.Entries) != 1 {
+	if l, err = r.Expire(t.Context(), storeclock.New(r.store, storeclock.Options{}), -time.Hour); err != nil || len(l.Entries) != 1 {
 		t.Errorf("%+v, %v", l, err)
 	}
 }
@@ -236,4 +237,33 @@ func FuzzParse(f *testing.F) {
 			t.Errorf("%+v became %+v, %v", l, again, err)
 		}
 	})
+}
+
+// TestExpireWithWrongClock has one clock wrong when an ingester is lost, or afterwards.
+func TestExpireWithWrongClock(t *testing.T) {
+	const retention, wrong = 14 * 24 * time.Hour, 30 * 24 * time.Hour
+	for name, c := range map[string]struct {
+		ahead, passes, thenAhead time.Duration // the store's clock is ahead of the machine's
+		left                     int
+	}{
+		"right clocks":            {0, wrong, 0, 0},
+		"store ahead later":       {0, 0, wrong, 1},
+		"machine ahead later":     {0, wrong, -wrong, 1},
+		"store behind at first":   {-wrong, 0, 0, 1},
+		"machine behind at first": {wrong, wrong, 0, 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ahead := c.ahead
+			store := &backendtest.Memory{Now: func() time.Time { return time.Now().Add(ahead) }}
+			r := open(store)
+			_, joined := r.Join(t.Context(), id("a", 1), "")
+			_, lost := r.MarkLost(t.Context(), id("a", 1))
+			time.Sleep(c.passes)
+			ahead = c.thenAhead
+			l, err := r.Expire(t.Context(), storeclock.New(store, storeclock.Options{}), retention)
+			if err = errors.Join(joined, lost, err); err != nil || len(l.Entries) != c.left {
+				t.Errorf("%s: %+v, %v", name, l, err)
+			}
+		})
+	}
 }

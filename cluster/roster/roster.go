@@ -270,10 +270,10 @@ func (l *List) PermanentlyLost(quorum int) []portion.Identity {
 	return out
 }
 
-// withoutExpired removes the ingesters that were lost before the given time.
-func withoutExpired(before time.Time) func([]Entry) []Entry {
+// withoutExpired removes the ingesters that were lost at a time that has expired.
+func withoutExpired(expired func(lostAt time.Time) bool) func([]Entry) []Entry {
 	return func(list []Entry) []Entry {
-		return slices.DeleteFunc(list, func(e Entry) bool { return e.State == Lost && e.LostAt > 0 && e.LostAt < before.Unix() })
+		return slices.DeleteFunc(list, func(e Entry) bool { return e.State == Lost && e.LostAt > 0 && expired(time.Unix(e.LostAt, 0)) })
 	}
 }
 

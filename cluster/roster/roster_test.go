@@ -22,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
+	"github.com/clewtrace/clew/storage/storeclock"
 )
 
 func id(name string, incarnation byte) portion.Identity {
@@ -112,7 +113,10 @@ func TestLost(t *testing.T) {
 		}
 	}
 	expire := func(after time.Duration) step {
-		return func(r *Roster) error { _, err := r.Expire(t.Context(), time.Now().Add(after)); return err }
+		return func(r *Roster) error {
+			_, err := r.Expire(t.Context(), storeclock.New(r.store, storeclock.Options{}), -after)
+			return err
+		}
 	}
 	three := []step{serve("a", 1, "z1"), serve("b", 1, "z2"), serve("c", 1, "z3")}
 	for name, c := range map[string]struct {

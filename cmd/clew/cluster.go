@@ -81,7 +81,10 @@ func (p *process) joinCluster(context.Context) error {
 		c.roster = roster.New(p.stores.Store, c.log)
 	}
 	if c.roster != nil && p.hasRole(ring.Compactor) {
-		p.background(func(ctx context.Context) error { c.expireLost(ctx, p.c.Compactor.LongestRetention()); return nil })
+		p.background(func(ctx context.Context) error {
+			c.expireLost(ctx, p.clock, p.c.Compactor.LongestRetention())
+			return nil
+		})
 	}
 	c.server = grpc.NewServer(c.net.ServerOptions()...)
 	healthpb.RegisterHealthServer(c.server, health.NewServer())

@@ -62,6 +62,15 @@ func (c *config) validateFiles() error {
 	return errors.Join(errs...)
 }
 
+// checkSizeLimits is for --verify-config only. A server ignores these limits, and raises an alert.
+func (c *config) checkSizeLimits() error {
+	var errs []error
+	for _, v := range c.Compactor.IgnoredLimits() {
+		errs = append(errs, c.keyError("compactor."+v.Key, "%s", v.Problem))
+	}
+	return errors.Join(errs...)
+}
+
 func inSection(prefix string, err error) error {
 	if err == nil {
 		return nil

@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
+	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -30,6 +31,9 @@ func (p *process) openLimits(context.Context) error {
 			return err
 		}
 		p.atEnd(p.store.Close)
+	}
+	if p.store != nil {
+		p.clock = storeclock.New(p.store, storeclock.Options{DoubtJumps: p.store.Local(), Logger: p.component("store")})
 	}
 	var err error
 	p.limits, err = limits.New(p.c.Limits, limits.Options{Store: p.store, AllPeersNotify: p.allPeersNotify(ring.LimitsChanged), Notify: p.notifier(ring.LimitsChanged), Logger: p.component("limits"), Registerer: p.reg})

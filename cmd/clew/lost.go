@@ -9,6 +9,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/peer"
 	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/storage/storeclock"
 )
 
 // giveUp removes the lost or dead incarnations of an ingester from the roster. A live incarnation stays,
@@ -41,12 +42,12 @@ const expireEvery = time.Hour
 
 // expireLost removes ingesters from the roster once they have been lost for longer than the retention,
 // because their spans would have been deleted by then. It returns when ctx ends.
-func (c *cluster) expireLost(ctx context.Context, retention time.Duration) {
+func (c *cluster) expireLost(ctx context.Context, clock *storeclock.Clock, retention time.Duration) {
 	if retention == 0 {
 		return
 	}
 	for {
-		if _, err := c.roster.Expire(ctx, time.Now().Add(-retention-expireEvery)); err != nil && ctx.Err() == nil {
+		if _, err := c.roster.Expire(ctx, clock, retention+expireEvery); err != nil && ctx.Err() == nil {
 			c.log.Warn("cannot remove lost ingesters from the roster, so queries may still report them; will retry", "again_in", expireEvery, "err", err)
 		}
 		select {

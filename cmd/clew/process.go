@@ -36,6 +36,7 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
@@ -54,7 +55,8 @@ type process struct {
 	certs     *certs.Reloader // for TLS between components; nil without TLS
 	limits    *limits.Source
 	stores    *stores.Stores
-	store     backend.Store // stores.Store, or just the bucket if the process reads no blocks; may be nil
+	store     backend.Store     // stores.Store, or just the bucket if the process reads no blocks; may be nil
+	clock     *storeclock.Clock // of store; nil without one
 	cache     *block.Cache
 	manifests *manifest.Manifests
 	blocks    *blocklist.List

@@ -39,6 +39,9 @@ ring and share a bucket: see docs/cluster.md.
 				return err
 			}
 			if verify {
+				if err := c.checkSizeLimits(); err != nil {
+					return err
+				}
 				return c.report(cmd.OutOrStdout(), processMemoryLimit(c))
 			}
 			return run(cmd.Context(), c, cmd.ErrOrStderr(), nil)

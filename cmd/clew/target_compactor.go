@@ -37,6 +37,7 @@ func (p *process) buildCompactor(context.Context) error {
 		Correct: func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Sink) (bool, error) {
 			return querier.StoreCorrections(ctx, blocks, budget, id, notes)
 		},
+		Clock:   p.clock,
 		Judge:   thin.New,
 		Archive: p.archive,
 		Writes:  p.writes.Writes, PinnedFormat: p.c.Storage.BlockFormat,

@@ -21,7 +21,7 @@ import (
 // evaluates stored rules, and sends stale markers to remote write for rules that were removed.
 func (p *process) buildRuler(context.Context) (err error) {
 	cfg := p.c.rulerConfig()
-	o := ruler.Options{Querier: p.duties.querier, PromQL: p.c.Frontend.PromQL, Memory: p.queryMemory(), Limits: p.limits, Store: p.store, Multitenancy: p.c.Multitenancy,
+	o := ruler.Options{Querier: p.duties.querier, PromQL: p.c.Frontend.PromQL, Memory: p.queryMemory(), Limits: p.limits, Store: p.store, Clock: p.clock, Multitenancy: p.c.Multitenancy,
 		MaxMetricsRange: p.c.Querier.MaxMetricsRange, JaegerUI: p.c.UI.Path != "", Logger: p.component("ruler"), Registerer: p.reg,
 		// Stored rules share the topic of limits, which frontends of every release can receive.
 		Notify: p.notifier(ring.LimitsChanged), StoreProblem: func() error { return p.storeProblem("rules") }, ClusterProblem: p.olderFrontend}

@@ -33,6 +33,10 @@ tests:
       - {series: 'clew_storage_s3_clock_offset_seconds{instance="a"}', values: -30x60}
       - {series: 'clew_storage_breaker_open{instance="a",scope="store"}', values: 0x20 1 0x40}
       - {series: 'clew_compactor_debt_seconds{instance="a"}', values: 20000x60}
+      - {series: 'clew_compactor_clock_offset_seconds{instance="a"}', values: 30x60}
+      - {series: 'clew_compactor_clock_jump_seconds{instance="a"}', values: 7200x60}
+      - {series: 'clew_compactor_other_files_excess_bytes{instance="a"}', values: 0x60}
+      - {series: 'clew_compactor_ignored_size_limits{instance="a"}', values: 0x60}
       - {series: 'clew_compactor_damaged_blocks{instance="a"}', values: 0x60}
       - {series: 'clew_compactor_overdue_deletions{instance="a"}', values: 0x60}
       - {series: 'clew_compactor_disk_full_seconds{instance="a"}', values: 90000x60}
@@ -98,6 +102,11 @@ tests:
       - {series: 'clew_storage_s3_clock_offset_seconds{instance="a"}', values: -90x60}
       - {series: 'clew_storage_breaker_open{instance="a",scope="store"}', values: 1x60}
       - {series: 'clew_compactor_debt_seconds{instance="a"}', values: 21601x60}
+      - {series: 'clew_compactor_clock_offset_seconds{instance="a"}', values: -90x60}
+      - {series: 'clew_compactor_clock_offset_seconds{instance="b"}', values: 90x60}
+      - {series: 'clew_compactor_clock_jump_seconds{instance="a"}', values: 90000x60}
+      - {series: 'clew_compactor_other_files_excess_bytes{instance="a"}', values: 1x60}
+      - {series: 'clew_compactor_ignored_size_limits{instance="a"}', values: 1x60}
       - {series: 'clew_compactor_damaged_blocks{instance="a"}', values: 1x60}
       - {series: 'clew_compactor_overdue_deletions{instance="a"}', values: 1x60}
       - {series: 'clew_compactor_disk_full_seconds{instance="a"}', values: 80000x60}
@@ -135,11 +144,13 @@ tests:
           - {labels: '{alertname="ClewBlocksNotBuilt"}', value: 1}
           - {labels: '{alertname="ClewBlocksNotStored"}', value: 1}
           - {labels: '{alertname="ClewBug"}', value: 1}
-          - {labels: '{alertname="ClewClockOff"}', value: 1}
+          - {labels: '{alertname="ClewClockJumped"}', value: 1}
+          - {labels: '{alertname="ClewClockOff"}', value: 2}
           - {labels: '{alertname="ClewCompactionBehind"}', value: 1}
           - {labels: '{alertname="ClewCopiesDropped"}', value: 1}
           - {labels: '{alertname="ClewDeletionOverdue"}', value: 1}
           - {labels: '{alertname="ClewDiskFullWithinADay"}', value: 1}
+          - {labels: '{alertname="ClewDiskLimitUnreachable"}', value: 1}
           - {labels: '{alertname="ClewDiskNearlyFull"}', value: 1}
           - {labels: '{alertname="ClewGatewayFilesStale"}', value: 1}
           - {labels: '{alertname="ClewIngesterDead"}', value: 1}
@@ -157,6 +168,7 @@ tests:
           - {labels: '{alertname="ClewRetentionShortened"}', value: 2}
           - {labels: '{alertname="ClewRoleMissing"}', value: 1}
           - {labels: '{alertname="ClewRulesFailing"}', value: 2}
+          - {labels: '{alertname="ClewSizeLimitIgnored"}', value: 1}
           - {labels: '{alertname="ClewSpansDiscarded"}', value: 1}
           - {labels: '{alertname="ClewStoreFailing"}', value: 1}
           - {labels: '{alertname="ClewStoreUnavailable"}', value: 1}

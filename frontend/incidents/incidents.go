@@ -23,6 +23,7 @@ import (
 	"github.com/clewtrace/clew/frontend/findings"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -57,6 +58,8 @@ type Options struct {
 	Querier frontend.Counter
 	// Store must be the store of the duty.Runner that is passed to Run.
 	Store backend.Store
+	// Clock is the clock of Store. If it is nil, the Keeper has its own.
+	Clock *storeclock.Clock
 	// Tombstones returns the tombstones of the newest version of a tenant's manifest.
 	Tombstones   func(context.Context, tenant.ID) ([]Tombstone, error)
 	Limits       func(tenant.ID) *limits.Limits
@@ -126,6 +129,9 @@ type Keeper struct {
 func New(cfg Config, o Options) *Keeper {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	if o.Clock == nil {
+		o.Clock = storeclock.New(o.Store, storeclock.Options{})
 	}
 	f := promauto.With(o.Registerer)
 	k := &Keeper{

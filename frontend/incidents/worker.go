@@ -15,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/frontend/findings"
 	"github.com/clewtrace/clew/storage/base/loglimit"
+	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -149,7 +150,7 @@ func (w *worker) round(ctx context.Context, l limits.Findings) error {
 				s.track(o, w.cfg.ResolveAfter)
 			}
 			s.notify(time.Now(), l)
-			s.expire(time.Now(), l.Retention)
+			w.expire(ctx, s, l.Retention)
 		})
 	}
 	if err == nil {
@@ -157,6 +158,15 @@ func (w *worker) round(ctx context.Context, l limits.Findings) error {
 		w.publish(s)
 	}
 	return cmp.Or(err, findErr)
+}
+
+// expire removes the incidents whose retention has ended by both the machine's and the store's clock.
+func (w *worker) expire(ctx context.Context, s *state, retention time.Duration) {
+	now := time.Now()
+	if first := s.nextExpiry(retention); !first.IsZero() && first.Sub(now) < storeclock.MaxSkew {
+		now = now.Add(-w.o.Clock.Lag(ctx))
+	}
+	s.expire(now, retention)
 }
 
 func (w *worker) load(ctx context.Context) (*state, error) {

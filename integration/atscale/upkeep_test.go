@@ -27,7 +27,7 @@ func TestUpkeep(t *testing.T) {
 	simulate(t, s, func(w *world) {
 		p, before := w.start("compactor", ring.Compactor), w.manifest()
 		cfg := compactor.DefaultConfig()
-		cfg.Retention, cfg.RetentionBytes = 0, setting.Bytes(totalBytes(before)-1)
+		cfg.Retention, cfg.RetentionBytes = 0, setting.SizeLimit(totalBytes(before)-1)
 		c := must(compactor.New(p.manifests, listedBlocks{p.store, w}, cfg, compactor.Options{Logger: slog.New(failOnError{t, p}),
 			Owns: func(work string) bool { return work == string(big) }, AllPeersNotify: func() bool { return true }}))
 		c.ManifestChanged(big)

@@ -24,12 +24,14 @@ import (
 	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
+	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // diskInTrouble runs one process whose local store exceeds its size limits. It must keep spans that are
-// younger than the minimum retention, and delete them without one.
+// younger than the minimum retention, and delete them without one. One limit lacks its unit, and the clock
+// seems to jump by a month at the restart.
 func diskInTrouble(t *testing.T, all *harness.Prometheus) {
 	dir := t.TempDir()
 	free, err := vfs.OS{}.Free(dir)
@@ -37,16 +39,21 @@ func diskInTrouble(t *testing.T, all *harness.Prometheus) {
 		t.Fatal(err)
 	}
 	args := []string{"--set", "compactor.interval=1s", "--set", "self_tracing.enabled=false", "--set", fmt.Sprint("ingester.log.min_free_bytes=", free/3),
-		"--set", "compactor.retention_bytes=1", "--set", "compactor.retention_disk_percent=1"}
+		"--set", "compactor.retention_bytes=1B", "--set", "compactor.tenant_retention_bytes={acme: 500}", "--set", "compactor.retention_disk_percent=1"}
 	c, tr := harness.Start(t, dir, args...), harness.NewTraffic()
 	c.MustSend(t, tr.Request(0))
 	c.Flush(t)
-	all.Watch(t, "disk", c.Tempo).Await(t, "ClewDiskFullWithinADay", "ClewRetentionShortened")
+	all.Watch(t, "disk", c.Tempo).Await(t, "ClewDiskFullWithinADay", "ClewRetentionShortened", "ClewDiskLimitUnreachable", "ClewSizeLimitIgnored")
 	if len(c.SpansOf(t, tr.ID(0))) == 0 {
 		t.Error("spans that are younger than the minimum retention are gone")
 	}
 	c.Stop(t, syscall.SIGTERM)
+	lastSeen := time.Now().AddDate(0, -1, 0)
+	if err := os.Chtimes(filepath.Join(dir, "store", storeclock.Key), lastSeen, lastSeen); err != nil {
+		t.Fatal(err)
+	}
 	c = harness.Start(t, dir, append(args, "--set", "compactor.min_retention=0s")...)
+	all.Watch(t, "disk", c.Tempo).Await(t, "ClewClockJumped")
 	testwait.Until(t, "the block has expired", func() bool { return c.Metric(t, "clew_compactor_size_expired_blocks_total") > 0 })
 	if spans := c.SpansOf(t, tr.ID(0)); len(spans) > 0 {
 		t.Errorf("%d spans are left", len(spans))

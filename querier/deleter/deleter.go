@@ -13,6 +13,7 @@ package deleter
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -26,6 +27,7 @@ import (
 	"github.com/clewtrace/clew/storage/base/loglimit"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -56,6 +58,8 @@ type Options struct {
 	Store     backend.Store
 	Manifests *manifest.Manifests
 	Querier   Querier
+	// Clock is the clock of Store. If it is nil, the Deleter has its own.
+	Clock *storeclock.Clock
 	// Owns reports whether this process matches a tenant's requests. nil means all tenants. It is safe if two
 	// processes believe so for a while.
 	Owns func(tenant.ID) bool
@@ -109,6 +113,9 @@ func New(cfg deletion.Config, o Options) *Deleter {
 	}
 	if o.Owns == nil {
 		o.Owns = func(tenant.ID) bool { return true }
+	}
+	if o.Clock == nil {
+		o.Clock = storeclock.New(o.Store, storeclock.Options{})
 	}
 	f := promauto.With(o.Registerer)
 	d := &Deleter{cfg: cfg, o: o, wake: make(chan struct{}, 1), roundTime: 3 * time.Second, turnTime: 30 * time.Second, recentTraces: 1 << 20,
@@ -243,7 +250,7 @@ func (d *Deleter) scanRegularly(ctx context.Context) {
 func (d *Deleter) scan(ctx context.Context) error {
 	tenants, err := d.o.Manifests.Tenants(ctx)
 	for i := 0; i < len(tenants) && err == nil; i++ {
-		_, err = d.scanTenant(ctx, tenants[i], time.Now().Add(-dryRunLifetime))
+		_, err = d.scanTenant(ctx, tenants[i])
 	}
 	return err
 }
@@ -254,10 +261,11 @@ func (d *Deleter) scanRecent(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	expired := time.Now().Add(-dryRunLifetime)
 	for id, requests := range recent {
-		cleaned, err := d.scanTenant(ctx, id, expired)
-		for i := 0; cleaned && err == nil && i < len(requests) && requests[i].Timestamp().Before(expired); i++ {
+		// A mark must outlive its dry run, so the marks are chosen first.
+		requests = slices.DeleteFunc(requests, func(r ulid.ULID) bool { return !d.isOld(ctx, r) })
+		cleaned, err := d.scanTenant(ctx, id)
+		for i := 0; cleaned && err == nil && i < len(requests); i++ {
 			err = deletion.UnmarkRecent(ctx, d.o.Store, id, requests[i])
 		}
 		if err != nil {
@@ -267,16 +275,21 @@ func (d *Deleter) scanRecent(ctx context.Context) error {
 	return nil
 }
 
-// scanTenant schedules a tenant's unmatched requests. If there are none, its owner deletes the dry runs from before
-// a time, and cleaned is true.
-func (d *Deleter) scanTenant(ctx context.Context, id tenant.ID, expired time.Time) (cleaned bool, err error) {
+// scanTenant schedules a tenant's unmatched requests. If there are none, its owner deletes the old dry runs,
+// and cleaned is true.
+func (d *Deleter) scanTenant(ctx context.Context, id tenant.ID) (cleaned bool, err error) {
 	ids, err := deletion.Unmatched(ctx, d.o.Store, id)
 	if len(ids) > 0 {
 		d.Notify(id)
 	} else if err == nil && d.o.Owns(id) {
-		return true, deletion.DeleteDryRuns(ctx, d.o.Store, id, expired)
+		return true, deletion.DeleteDryRuns(ctx, d.o.Store, id, func(r ulid.ULID) bool { return d.isOld(ctx, r) })
 	}
 	return false, err
+}
+
+// isOld reports whether a request has outlived dryRunLifetime.
+func (d *Deleter) isOld(ctx context.Context, request ulid.ULID) bool {
+	return d.o.Clock.Passed(ctx, request.Timestamp().Add(dryRunLifetime))
 }
 
 // sleep reports whether the time has passed before ctx ended.

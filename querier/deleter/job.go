@@ -89,7 +89,7 @@ func (j *job) masked(messages []string) (out incomplete) {
 func (j *job) attempt(ctx context.Context) error {
 	r, err := deletion.Get(ctx, j.o.Store, j.tenant, j.id)
 	switch {
-	case errors.Is(err, backend.ErrNotFound) && time.Since(j.id.Timestamp()) < abandonedAfter:
+	case errors.Is(err, backend.ErrNotFound) && !j.o.Clock.Passed(ctx, j.id.Timestamp().Add(abandonedAfter)):
 		return nil // it is being created, and the next poll looks again
 	case errors.Is(err, backend.ErrNotFound):
 		return deletion.MarkMatched(ctx, j.o.Store, j.tenant, j.id)

@@ -1,11 +1,13 @@
 package deleter
 
 import (
+	"errors"
 	"testing"
 	"time"
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/deletion"
 )
 
@@ -27,5 +29,37 @@ func TestScanRecent(t *testing.T) {
 	l.check(p.scanRecent(ctx))
 	if marks := must(deletion.Recent(ctx, l.store))[acme]; len(marks) != 1 || marks[0] != request {
 		t.Errorf("the marks %v are left, want only that of the last day", marks)
+	}
+}
+
+// TestScanWithWrongClock has a dry run and a request without a record, which are old by one clock, or by both.
+func TestScanWithWrongClock(t *testing.T) {
+	const old = 30 * 24 * time.Hour
+	for _, c := range []struct{ byMachine, byStore time.Duration }{{old, 0}, {0, old}, {old, old}} {
+		l := labOn(t, &backendtest.Memory{Now: func() time.Time { return time.Now().Add(c.byStore - c.byMachine) }})
+		p, ctx := l.start(nil), t.Context()
+		kept := min(c.byMachine, c.byStore) < old
+		r := &deletion.Record{ID: ulid.MustNewDefault(time.Now().Add(-c.byMachine)), Tenant: acme, Kind: deletion.ByQuery, Query: aliceQuery, DryRun: true}
+		l.check(deletion.MarkRecent(ctx, l.store, acme, r.ID))
+		l.check(deletion.Create(ctx, l.store, r))
+		l.check(deletion.MarkMatched(ctx, l.store, acme, r.ID))
+		l.check(p.scanRecent(ctx))
+		_, err := deletion.Get(ctx, l.store, acme, r.ID)
+		if marks := must(deletion.Recent(ctx, l.store)); (err == nil) != kept || (len(marks) > 0) != kept {
+			t.Errorf("%+v: the marks are %v, and the dry run gives %v", c, marks, err)
+		}
+
+		r.ID, r.DryRun = ulid.MustNewDefault(r.ID.Timestamp()), false
+		writes := 0
+		_ = deletion.Create(ctx, l.store.Client(func(_, _ string, do func() error) error {
+			if writes++; writes > 1 {
+				return errors.New("not written yet")
+			}
+			return do()
+		}), r)
+		l.check(p.job(r.ID).attempt(ctx))
+		if waiting := must(deletion.Unmatched(ctx, l.store, acme)); (len(waiting) > 0) != kept {
+			t.Errorf("%+v: %v wait for their records", c, waiting)
+		}
 	}
 }

@@ -22,13 +22,14 @@ import (
 	"github.com/clewtrace/clew/storage/crossblock/duplicates"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // Options configure a List.
 type Options struct {
 	Cache      *block.Cache     // for decoded parts of blocks; nil disables caching
-	Now        func() time.Time // timestamps new blocks, but retention does not use it; nil means time.Now
+	Now        func() time.Time // timestamps new blocks; nil means time.Now
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer // may be nil
 }
@@ -177,12 +178,12 @@ func (l *List) BeginBlock(ctx context.Context, id tenant.ID) (uint64, error) {
 // After manifest.ErrAborted, the block must be built again under a new ID. After any other error the
 // outcome is unknown, and Add may be called again.
 func (l *List) Add(ctx context.Context, m *block.Meta, begunAt uint64) (uint64, error) {
-	// Retention uses the store's clock.
 	o, err := l.store.Stat(ctx, backend.BlockPrefix(m.Tenant, m.Block)+block.MetaObject)
 	if err != nil {
 		return 0, err
 	}
-	s, err := l.manifests.Commit(ctx, m.Tenant, manifest.Add{Block: manifest.NewEntry(m, o.Modified), Coverage: block.MergeCoverage(m.Coverage, m.Quarantined), BegunAt: begunAt})
+	stored := storeclock.Stamp(o.Modified, m.Created)
+	s, err := l.manifests.Commit(ctx, m.Tenant, manifest.Add{Block: manifest.NewEntry(m, stored), Coverage: block.MergeCoverage(m.Coverage, m.Quarantined), BegunAt: begunAt})
 	if errors.Is(err, manifest.ErrCovered) {
 		l.opts.Logger.Info("block is not needed: others cover its portions", "tenant", m.Tenant, "block", m.Block)
 		return s.Version, nil

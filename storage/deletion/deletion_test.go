@@ -210,7 +210,7 @@ func TestRecords(t *testing.T) {
 		}
 
 		must(Get(ctx, store, "a", ids[3]))
-		if err := DeleteDryRuns(ctx, store, "a", time.Now().Add(time.Hour)); err != nil {
+		if err := DeleteDryRuns(ctx, store, "a", func(ulid.ULID) bool { return true }); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := Get(ctx, store, "a", ids[3]); !errors.Is(err, backend.ErrNotFound) {

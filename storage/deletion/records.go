@@ -233,10 +233,10 @@ func MarkMatched(ctx context.Context, store backend.Store, id tenant.ID, deletio
 	return store.Delete(ctx, keyOf(id, matchingFolder, deletion))
 }
 
-// DeleteDryRuns deletes the dry runs that were created before a time.
-func DeleteDryRuns(ctx context.Context, store backend.Store, id tenant.ID, before time.Time) error {
+// DeleteDryRuns deletes the oldest dry runs, as long as isOld is true of them.
+func DeleteDryRuns(ctx context.Context, store backend.Store, id tenant.ID, isOld func(ulid.ULID) bool) error {
 	names, err := namesIn(ctx, store, id, dryRunsFolder)
-	for i := 0; i < len(names) && err == nil && names[i].Timestamp().Before(before); i++ {
+	for i := 0; i < len(names) && err == nil && isOld(names[i]); i++ {
 		if err = DeleteIDs(ctx, store, id, names[i]); err == nil {
 			err = store.Delete(ctx, keyOf(id, dryRunsFolder, names[i]))
 		}

@@ -16,8 +16,8 @@ import (
 // open the block without a read. Times are in Unix nanoseconds.
 type Entry struct {
 	ID ulid.ULID
-	// Committed is when the block's newest data was stored, by the store's clock. For a merged block it is
-	// the latest time among the inputs. Retention counts from this time.
+	// Committed is when the block's newest data was stored, by the store's clock, or by the writer's if that
+	// was ahead. For a merged block it is the latest time among the inputs. Retention counts from this time.
 	Committed int64
 	// AppliedTombstones is the sequence number of the last tombstone whose traces are known not to be in
 	// the block.

@@ -20,6 +20,8 @@ const (
 	// coverage of its portions. If one of those portions is still in a WAL, its spans are written to a
 	// second block, and queries count the duplicates once.
 	idleAfter = 7 * 24 * int64(time.Hour)
+	// idleTimes is how many later times must have been recorded as well. A clock that jumps adds only one.
+	idleTimes = 24
 )
 
 // expireIdleStreams records the commit time of a block, at most once per hour, and drops the streams of
@@ -30,10 +32,10 @@ func (s *State) expireIdleStreams(now int64) {
 	}
 	s.versionTimes = append(slices.Clip(s.versionTimes), versionTime{s.Version + 1, now})
 	old := 0
-	for old+1 < len(s.versionTimes) && s.versionTimes[old+1].at <= now-idleAfter {
+	for old+1+idleTimes < len(s.versionTimes) && s.versionTimes[old+1].at <= now-idleAfter {
 		old++
 	}
-	if s.versionTimes = s.versionTimes[old:]; s.versionTimes[0].at > now-idleAfter {
+	if s.versionTimes = s.versionTimes[old:]; len(s.versionTimes) <= idleTimes || s.versionTimes[0].at > now-idleAfter {
 		return
 	}
 	alive := map[uuid.UUID]bool{}

@@ -41,3 +41,24 @@ func TestIdleStreams(t *testing.T) {
 		t.Errorf("%d times are kept", len(s.versionTimes))
 	}
 }
+
+// TestIdleStreamsWithWrongClock adds a block while a clock is far ahead, or after one was far behind.
+func TestIdleStreamsWithWrongClock(t *testing.T) {
+	for _, days := range [][]int{{0, 1, 30}, {-30, -29, 0}, {0, 30, 60}} {
+		s := new(State)
+		for i, day := range days {
+			id := byte(i + 1)
+			at := time.Date(2026, 1, 1+day, 0, 0, 0, 0, time.UTC)
+			next, err := Add{Block: &Entry{ID: [16]byte{id}, Committed: at.UnixNano()},
+				Coverage: []block.Coverage{{Boot: uuid.UUID{id}, Builder: "a", Intervals: block.Intervals{{From: 1, To: 1}}}}}.Apply(s)
+			if err != nil {
+				t.Fatal(err)
+			}
+			s = next
+			s.Version++
+		}
+		if len(s.Coverage) != len(days) {
+			t.Errorf("days %v: %d streams are left", days, len(s.Coverage))
+		}
+	}
+}

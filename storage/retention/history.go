@@ -33,7 +33,7 @@ type History struct {
 // Replaced is a list of rules that is no longer configured.
 type Replaced struct {
 	Rules
-	At time.Time `json:"replaced_at"` // by the store's clock
+	At time.Time `json:"replaced_at"` // by the later of the store's and the machine's clock
 }
 
 // KeepAll returns the History to use in place of a damaged one: nothing is removed until the delay is over.

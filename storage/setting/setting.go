@@ -25,6 +25,7 @@ import (
 var (
 	typeDuration = reflect.TypeFor[time.Duration]()
 	typeBytes    = reflect.TypeFor[Bytes]()
+	typeLimit    = reflect.TypeFor[SizeLimit]()
 	typeSecret   = reflect.TypeFor[Secret]()
 )
 
@@ -84,7 +85,7 @@ func TypeOf(t reflect.Type) string {
 	switch t {
 	case typeDuration:
 		return "duration"
-	case typeBytes:
+	case typeBytes, typeLimit:
 		return "bytes"
 	case typeSecret:
 		return "secret"
@@ -159,6 +160,13 @@ func SetText(v reflect.Value, text string) error {
 		}
 		v.SetInt(int64(b))
 		return nil
+	case typeLimit:
+		l, err := ParseSizeLimit(text)
+		if err != nil {
+			return err
+		}
+		v.SetInt(int64(l))
+		return nil
 	case typeSecret:
 		if text == hidden {
 			return fmt.Errorf("%s is the placeholder that Clew prints instead of a secret: set the real secret", hidden)
@@ -201,6 +209,8 @@ func Text(v reflect.Value) string {
 		return durationText(time.Duration(v.Int()))
 	case typeBytes:
 		return Bytes(v.Int()).String()
+	case typeLimit:
+		return SizeLimit(v.Int()).String()
 	case typeSecret:
 		return Secret(v.String()).String()
 	}

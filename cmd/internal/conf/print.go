@@ -153,8 +153,11 @@ func plain(v reflect.Value) any {
 		}
 		return out
 	case reflect.Int64:
-		if _, isBytes := v.Interface().(setting.Bytes); isBytes {
-			return v.Int()
+		switch size := v.Interface().(type) {
+		case setting.Bytes:
+			return int64(size)
+		case setting.SizeLimit:
+			return size.Bytes()
 		}
 		if v.Type().PkgPath() != "" { // a duration
 			return setting.Text(v)

@@ -168,12 +168,19 @@ groups:
           summary: The circuit breaker of the bucket is open (scope {{ $labels.scope }}), so query results are incomplete.
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewstoreunavailable
       - alert: ClewClockOff
-        expr: abs(clew_storage_s3_clock_offset_seconds) > 60
+        expr: abs(clew_storage_s3_clock_offset_seconds) > 60 or abs(clew_compactor_clock_offset_seconds) > 60
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: The clock of {{ $labels.instance }} differs from the object store's by {{ $value | humanizeDuration }}.
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewclockoff
+      - alert: ClewClockJumped
+        expr: clew_compactor_clock_jump_seconds > 24 * 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The clock of {{ $labels.instance }} has jumped ahead by {{ $value | humanizeDuration }}, or Clew was down for that long. Within a day, data expires by the new time.
+          runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewclockjumped
       - alert: ClewCompactionBehind
         expr: max by (namespace) (clew_compactor_debt_seconds) > 6 * 3600
         for: 15m
@@ -188,6 +195,20 @@ groups:
         annotations:
           summary: The disk of {{ $labels.instance }} will be full in {{ $value | humanizeDuration }}. compactor.retention_disk_percent deletes the oldest data instead of refusing pushes.
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewdiskfullwithinaday
+      - alert: ClewDiskLimitUnreachable
+        expr: clew_compactor_other_files_excess_bytes > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Other files on the disk of {{ $labels.instance }} exceed compactor.retention_disk_percent by {{ $value | humanize1024 }}B, so the blocks cannot grow.
+          runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewdisklimitunreachable
+      - alert: ClewSizeLimitIgnored
+        expr: clew_compactor_ignored_size_limits > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A limit on the size of blocks has no unit, so {{ $labels.instance }} ignores it.
+          runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewsizelimitignored
       - alert: ClewRetentionShortened
         expr: clew_compactor_retention_seconds < (clew_compactor_configured_retention_seconds < +Inf) / 2 or (clew_compactor_retention_seconds and clew_compactor_excess_bytes > 0)
         for: 15m

@@ -1,0 +1,52 @@
+package ruler
+
+import (
+	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/ruler/objective"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// TestStateWithWrongClock starts with a state that is old by one clock, or by both. Only then may the history, an
+// unused ledger and the old counts of an objective be removed.
+func TestStateWithWrongClock(t *testing.T) {
+	const old = 40 * 24 * time.Hour
+	for _, c := range []struct{ byMachine, byStore time.Duration }{{old, 2 * time.Hour}, {2 * time.Hour, old}, {old, old}} {
+		testwait.Bubble(t, func(t *testing.T) {
+			l := newLab(t)
+			l.cfg.Path = ""
+			l.store.Now = func() time.Time { return time.Now().Add(c.byStore - c.byMachine) }
+			l.calls(tenant.Single, 0, 1, 3, good)
+			r, stop := l.start(nil)
+			l.save(r, tenant.Single, "", `{"name": "Budget", "objective": {"service": "shop", "target": 0.99, "window": "30d"}}`)
+			l.until(2)
+			r.mu.Lock()
+			w := r.workers[tenant.Single]
+			r.mu.Unlock()
+			w.stateMu.Lock()
+			w.state.History = []pastAlert{{Owner: "any", ResolvedAt: time.Now()}}
+			w.state.Ledgers["unused"] = &objective.Ledger{To: rollups.Of(time.Now())}
+			w.stateMu.Unlock()
+			signal(w.urgent)
+			l.until(3)
+			stop()
+
+			time.Sleep(c.byMachine)
+			l.spans.do(func() { clear(l.spans.of) })
+			r, _ = l.start(nil)
+			l.until(int(c.byMachine/time.Minute) + 8)
+			s, err := r.stateOf(t.Context(), tenant.Single)
+			must(t, err)
+			slots := 0
+			for _, ledger := range s.Ledgers {
+				slots += len(ledger.Slots)
+			}
+			if kept := min(c.byMachine, c.byStore) < old; (len(s.History) > 0) != kept || (s.Ledgers["unused"] != nil) != kept || (slots > 0) != kept {
+				t.Errorf("%+v: %d past alerts, %d ledgers and %d slots are left", c, len(s.History), len(s.Ledgers), slots)
+			}
+		})
+	}
+}
