@@ -1110,8 +1110,19 @@ spec:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewclockoff
         summary: The clock of {{ $labels.instance }} differs from the object store's
           by {{ $value | humanizeDuration }}.
-      expr: abs(clew_storage_s3_clock_offset_seconds) > 60
+      expr: abs(clew_storage_s3_clock_offset_seconds) > 60 or abs(clew_compactor_clock_offset_seconds)
+        > 60
       for: 10m
+      labels:
+        severity: warning
+    - alert: ClewClockJumped
+      annotations:
+        runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewclockjumped
+        summary: The clock of {{ $labels.instance }} has jumped ahead by {{ $value |
+          humanizeDuration }}, or Clew was down for that long. Within a day, data expires
+          by the new time.
+      expr: clew_compactor_clock_jump_seconds > 24 * 3600
+      for: 5m
       labels:
         severity: warning
     - alert: ClewCompactionBehind
@@ -1130,6 +1141,24 @@ spec:
           pushes.
       expr: clew_compactor_disk_full_seconds < 24 * 3600
       for: 15m
+      labels:
+        severity: warning
+    - alert: ClewDiskLimitUnreachable
+      annotations:
+        runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewdisklimitunreachable
+        summary: Other files on the disk of {{ $labels.instance }} exceed compactor.retention_disk_percent
+          by {{ $value | humanize1024 }}B, so the blocks cannot grow.
+      expr: clew_compactor_other_files_excess_bytes > 0
+      for: 15m
+      labels:
+        severity: warning
+    - alert: ClewSizeLimitIgnored
+      annotations:
+        runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewsizelimitignored
+        summary: A limit on the size of blocks has no unit, so {{ $labels.instance }}
+          ignores it.
+      expr: clew_compactor_ignored_size_limits > 0
+      for: 5m
       labels:
         severity: warning
     - alert: ClewRetentionShortened
