@@ -55,6 +55,15 @@ type State struct {
 // Chunks returns the chunks that this version references. Callers must not modify them.
 func (s *State) Chunks() []Chunk { return s.chunks }
 
+// MinReader returns the oldest manifest format whose readers can read this version as it is stored.
+func (s *State) MinReader() int {
+	oldest := max(s.format.minReader, headerFor(s.Tombstones).minReader)
+	for i := range s.chunks {
+		oldest = max(oldest, s.chunks[i].minReader())
+	}
+	return int(oldest)
+}
+
 // Stream is the coverage of one stream of portions.
 type Stream struct {
 	block.Coverage
