@@ -124,6 +124,7 @@ type tenantState struct {
 	outdated     int                         // number of blocks that need an upgrade
 	excluded     map[ulid.ULID]*exclusion    // blocks that are excluded from merges
 	removed      map[ulid.ULID]*removedBlock // blocks that were removed from the manifest
+	inputsOfLost map[ulid.ULID]bool          // see noteLostBlocks
 	traceIndex   traceIndexState
 	segments     segmentsState
 	hourly       hourlyState       // guarded by comparing

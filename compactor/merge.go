@@ -197,13 +197,13 @@ func (c *Compactor) clearDiskWait(since time.Time) {
 
 // merge writes the outputs of a job, and swaps them for the inputs in the manifest.
 func (c *Compactor) merge(ctx context.Context, id tenant.ID, s *manifest.State, j *Job, job ulid.ULID) (*block.Merged, error) {
-	r, committed := &rewrite{c: c, tenant: id, before: s, job: job, inputs: idsOf(j.Inputs)}, slices.MaxFunc(j.Inputs, byAge).Committed
-	o := block.MergeOptions{Level: j.Level, Format: c.opts.Writes().Block, MaxRows: j.MaxSpans}
-	if err := keepThinning(&o, j.Inputs, committed, job); err != nil {
+	r := &rewrite{c: c, tenant: id, before: s, job: job, inputs: idsOf(j.Inputs)}
+	o := block.MergeOptions{Level: j.Level, Format: c.opts.Writes().Block, MaxRows: j.MaxSpans, Origin: originOf(j.Inputs...)}
+	if err := keepThinning(&o, j.Inputs, job); err != nil {
 		return nil, err
 	}
 	defer r.end()
-	m, err := r.write(ctx, j.Inputs, committed, o)
+	m, err := r.write(ctx, j.Inputs, o)
 	if err != nil {
 		return nil, r.abandon(ctx, err)
 	}

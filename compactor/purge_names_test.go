@@ -299,7 +299,7 @@ func TestPurgeOfKeyInSiblingBlock(t *testing.T) {
 				t.Fatal(err)
 			}
 			split := &rewrite{c: l.c, tenant: thinned, before: s, job: newJob(time.Now()), inputs: idsOf(s.Blocks)}
-			_, err = split.write(t.Context(), s.Blocks, s.Blocks[0].Committed, block.MergeOptions{Level: int(hour.level), MaxRows: 1})
+			_, err = split.write(t.Context(), s.Blocks, block.MergeOptions{Level: int(hour.level), MaxRows: 1, Origin: originOf(s.Blocks...)})
 			if err = errors.Join(err, split.commit(t.Context(), split.replace())); err != nil || len(split.outputs) != 2 {
 				t.Fatal(err, split.outputs)
 			}

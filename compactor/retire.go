@@ -137,7 +137,7 @@ func (c *Compactor) deletable(id tenant.ID, s *manifest.State) (removed []manife
 	}
 	for i := range s.Removed {
 		r := &s.Removed[i]
-		if g := see(r.ID); !g.deleted && now.Sub(g.seen) >= c.cfg.Grace && !s.IsPinned(r) {
+		if g := see(r.ID); !g.deleted && now.Sub(g.seen) >= c.cfg.Grace && !s.IsPinned(r) && !c.state(id).inputsOfLost[r.ID] {
 			removed = append(removed, *r)
 		}
 	}
@@ -161,7 +161,7 @@ func (c *Compactor) skipDeleted(id tenant.ID, s *manifest.State, listed []folder
 	known, now := c.state(id).removed, c.now()
 	for i := range s.Removed {
 		b := s.Removed[i].ID
-		if _, found := slices.BinarySearchFunc(listed, b, func(f folder, b ulid.ULID) int { return f.block.Compare(b) }); found {
+		if _, found := findFolder(listed, b); found {
 			continue
 		}
 		if known[b] == nil {

@@ -3,6 +3,7 @@ package compactor
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/oklog/ulid/v2"
@@ -36,8 +37,14 @@ func (r *rewrite) end() {
 	}
 }
 
-// write merges some of the inputs. It applies the tombstones of the manifest, in addition to o.Hidden.
-func (r *rewrite) write(ctx context.Context, from []*manifest.Entry, committed int64, o block.MergeOptions) (*block.Merged, error) {
+// originOf returns the Origin of a block that replaces some others. It is as old as the newest of them.
+func originOf(inputs ...*manifest.Entry) *block.Origin {
+	return &block.Origin{Stored: slices.MaxFunc(inputs, byAge).Committed}
+}
+
+// write merges some of the inputs. It applies the tombstones of the manifest, in addition to o.Hidden. o must
+// have an Origin.
+func (r *rewrite) write(ctx context.Context, from []*manifest.Entry, o block.MergeOptions) (*block.Merged, error) {
 	c, id, s := r.c, r.tenant, r.before
 	inputs := make([]*block.Block, len(from))
 	for i, e := range from {
@@ -67,7 +74,7 @@ func (r *rewrite) write(ctx context.Context, from []*manifest.Entry, committed i
 	if c.opts.Model != nil {
 		m, err := c.opts.Model.Merge(ctx, from, o)
 		if err == nil {
-			r.addOutputs(m, committed)
+			r.addOutputs(m, o.Origin.Stored)
 		}
 		return m, err
 	}
@@ -85,7 +92,7 @@ func (r *rewrite) write(ctx context.Context, from []*manifest.Entry, committed i
 	if err != nil {
 		return nil, err
 	}
-	r.addOutputs(m, committed)
+	r.addOutputs(m, o.Origin.Stored)
 	return m, nil
 }
 

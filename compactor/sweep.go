@@ -148,6 +148,8 @@ func (c *Compactor) sweepBlocks(ctx context.Context, id tenant.ID, abandoned fun
 	if err != nil {
 		return 0, err
 	}
+	c.backUpTimes(ctx, id, s, folders)
+	hasLost := c.noteLostBlocks(id, earlier, s, folders)
 	a, job, tenantDeleted := manifest.Abort{}, newJob(clock.Latest), deletion.StoredBefore(s.Tombstones)
 	for _, f := range folders {
 		if s.Block(f.block) != nil || s.WasRemoved(f.block) {
@@ -170,6 +172,10 @@ func (c *Compactor) sweepBlocks(ctx context.Context, id tenant.ID, abandoned fun
 				if m == nil || deleted || !c.adopt(ctx, s, m, storeclock.Stamp(f.newest, m.Created)) {
 					kept++
 				}
+				continue
+			}
+			if hasLost {
+				kept++
 				continue
 			}
 		}

@@ -267,9 +267,9 @@ func (t *thinning) writeRollups(ctx context.Context) error {
 
 // add writes outputs that are as old as the newest of some blocks.
 func (t *thinning) add(ctx context.Context, inputs, asOldAs []*manifest.Entry, o block.MergeOptions) error {
-	committed := slices.MaxFunc(asOldAs, byAge).Committed
-	o.Format, o.Origin = max(t.c.opts.Writes().Block, firstFormatWithThinning), &block.Origin{Stored: committed, Job: t.job}
-	m, err := t.write(ctx, inputs, committed, o)
+	o.Format, o.Origin = max(t.c.opts.Writes().Block, firstFormatWithThinning), originOf(asOldAs...)
+	o.Origin.Job = t.job
+	m, err := t.write(ctx, inputs, o)
 	if err == nil {
 		t.sum.Blocks, t.sum.Spans, t.sum.Removed = append(t.sum.Blocks, m.Blocks...), t.sum.Spans+m.Spans, t.sum.Removed+m.Removed
 	}

@@ -55,18 +55,15 @@ func planThinned(blocks *inventory.Inventory, p *retention.Policy, l Limits) (jo
 	return jobs
 }
 
-// needsThinningFormat reports whether a block would give wrong answers in an earlier format.
-func needsThinningFormat(e *manifest.Entry) bool { return e.RollupsOnly() || e.Share() < retention.All }
-
-// keepThinning has a merge pass on what retention rules have decided for its inputs.
-func keepThinning(o *block.MergeOptions, inputs []*manifest.Entry, committed int64, job ulid.ULID) error {
+// keepThinning has a merge pass on what retention rules have decided for its inputs. o must have an Origin.
+func keepThinning(o *block.MergeOptions, inputs []*manifest.Entry, job ulid.ULID) error {
 	first := inputs[0]
 	for _, e := range inputs {
 		if e.Share() != first.Share() || e.Weight() != first.Weight() || e.RollupsOnly() != first.RollupsOnly() {
 			return fmt.Errorf("blocks %s and %s cannot be merged: retention rules have thinned them differently", first.ID, e.ID)
 		}
 	}
-	if needsThinningFormat(first) {
+	if first.NeedsThinningFormat() {
 		o.Format = max(o.Format, firstFormatWithThinning)
 	}
 	if first.Thinning == nil || o.Format < firstFormatWithThinning {
@@ -79,7 +76,7 @@ func keepThinning(o *block.MergeOptions, inputs []*manifest.Entry, committed int
 			t.Kept = retention.AddKept(t.Kept, k)
 		}
 	}
-	o.Thinning, o.Origin = &t, &block.Origin{Stored: committed}
+	o.Thinning = &t
 	if first.RollupsOnly() {
 		o.Origin.Job = job
 	}

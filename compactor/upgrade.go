@@ -27,12 +27,16 @@ func (c *Compactor) outdatedBlocks(id tenant.ID, blocks *inventory.Inventory) []
 		case has > block.FormatVersion():
 			return false
 		case has > reader: // a process of an earlier release may also hold the format back, but only for a while
-			return c.opts.PinnedFormat == format && !needsThinningFormat(e)
+			return c.opts.PinnedFormat == format && !e.NeedsThinningFormat()
 		default:
 			return format >= firstFormatWithRules && (has < reader || e.Rules != rules)
 		}
 	})
 }
+
+// TombstoneLifetime returns how long the tombstone of a tenant with some retention is kept at least. Unlike a
+// block, a tombstone cannot be converted for an earlier release.
+func TombstoneLifetime(retention time.Duration) time.Duration { return retention + tombstoneGrace }
 
 // nextUpgrade returns the job that rewrites the newest of some outdated blocks, because the newest are
 // queried most. It returns nil if there is none, or if the rate does not allow one yet.

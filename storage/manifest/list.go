@@ -166,8 +166,9 @@ func (l *tenantManifest) readRoot(ctx context.Context, known backend.Tag) ([]byt
 const toRebuild = "restore it, or rebuild it with clew inspect manifest --rebuild"
 
 // rootMissing handles a tenant that has no root. A tenant without blocks has version 0. A manifest that
-// was written in LIST mode is converted. If a local store has blocks from a release without manifests,
-// rootMissing builds a manifest for them.
+// was written in LIST mode is converted. If a local store has blocks from a backup or from a release without
+// manifests, rootMissing builds a manifest for them. In any store, it builds one for the tombstones of a
+// tenant without blocks.
 func (l *tenantManifest) rootMissing(ctx context.Context, old snapshot) (*State, backend.Tag, error) {
 	if old.state.Version > 0 {
 		return nil, "", fmt.Errorf("version %d existed, but %s is now missing: %s", old.state.Version, l.key(rootName), toRebuild)
@@ -190,8 +191,8 @@ func (l *tenantManifest) rootMissing(ctx context.Context, old snapshot) (*State,
 		}
 		return l.save(ctx, s, "")
 	}
-	blocks, err := l.hasKeys(ctx, string(l.id)+"/blocks/")
-	if err != nil || !blocks {
+	blocks, tombstones, err := l.findRemains(ctx)
+	if err != nil || !blocks && !tombstones {
 		return old.state, "", err
 	}
 	// The root is created before the first block, so it may exist by now.
@@ -205,11 +206,26 @@ func (l *tenantManifest) rootMissing(ctx context.Context, old snapshot) (*State,
 	if err != nil {
 		return nil, "", err
 	}
-	if chunks || !l.store.Local() {
+	if blocks && (chunks || !l.store.Local()) {
 		return nil, "", fmt.Errorf("blocks exist, but %s is missing: %s", l.key(rootName), toRebuild)
 	}
-	l.log.Info("building a manifest for the blocks of a release without manifests", "tenant", l.id)
-	return l.rebuild(ctx, "")
+	l.log.Info("building a manifest, because the tenant has none", "tenant", l.id)
+	return l.rebuild(ctx, l.store, "")
+}
+
+// findRemains reports whether a tenant has blocks, and otherwise whether it has backups of tombstones. A new
+// tenant costs one request.
+func (l *tenantManifest) findRemains(ctx context.Context) (blocks, tombstones bool, err error) {
+	exists, err := l.hasKeys(ctx, string(l.id)+"/")
+	if err != nil || !exists {
+		return false, false, err
+	}
+	blocks, err = l.hasKeys(ctx, string(l.id)+"/blocks/")
+	if err != nil || blocks {
+		return blocks, false, err
+	}
+	tombstones, err = l.hasKeys(ctx, backupPrefix(l.id))
+	return false, tombstones, err
 }
 
 var errStop = errors.New("stop")

@@ -92,7 +92,7 @@ func TestManyWriters(t *testing.T) {
 func TestFirstBlock(t *testing.T) {
 	store, begun := &backendtest.Memory{}, false
 	store.Around = func(op, key string, do func() error) error {
-		if op == "List" && key == "x/blocks/" && !begun {
+		if op == "List" && key == "x/" && !begun {
 			begun = true
 			if _, err := open(t, store).Commit(t.Context(), "x"); err != nil {
 				t.Error(err)

@@ -23,6 +23,16 @@ import (
 // replaces an existing manifest only if replace is set. No other process may write to the store while it
 // runs.
 func (m *Manifests) Rebuild(ctx context.Context, id tenant.ID, replace bool) (*State, error) {
+	return m.rebuildFrom(ctx, id, m.store, replace)
+}
+
+// RebuildCopy is Rebuild for a store that has just become a copy of another one. The blocks are as old as in
+// the original.
+func (m *Manifests) RebuildCopy(ctx context.Context, id tenant.ID, original backend.Store) (*State, error) {
+	return m.rebuildFrom(ctx, id, original, false)
+}
+
+func (m *Manifests) rebuildFrom(ctx context.Context, id tenant.ID, original backend.Store, replace bool) (*State, error) {
 	l := m.forTenant(id)
 	var tag backend.Tag
 	var err error
@@ -34,9 +44,14 @@ func (m *Manifests) Rebuild(ctx context.Context, id tenant.ID, replace bool) (*S
 	if err == nil && tag != "" && !replace {
 		err = errors.New("a manifest already exists: confirm with --replace to overwrite it")
 	}
+	if err == nil && tag != "" {
+		if old, unreadable := l.read(ctx, time.Now()); unreadable == nil {
+			err = l.backUpTimes(ctx, old.state, nil)
+		}
+	}
 	k := snapshot{at: time.Now()}
 	if err == nil {
-		k.state, k.tag, err = l.rebuild(ctx, tag)
+		k.state, k.tag, err = l.rebuild(ctx, original, tag)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("rebuild manifest of tenant %s: %w", id, err)
@@ -44,8 +59,8 @@ func (m *Manifests) Rebuild(ctx context.Context, id tenant.ID, replace bool) (*S
 	return l.update(k).state, nil
 }
 
-func (l *tenantManifest) rebuild(ctx context.Context, old backend.Tag) (*State, backend.Tag, error) {
-	s, err := l.scanBlocks(ctx)
+func (l *tenantManifest) rebuild(ctx context.Context, original backend.Store, old backend.Tag) (*State, backend.Tag, error) {
+	s, err := l.scanBlocks(ctx, original)
 	if err != nil {
 		return nil, "", err
 	}
@@ -80,11 +95,15 @@ func (f *scannedBlock) whole() bool {
 // scanBlocks builds a manifest from all blocks in the store. It includes an unreadable block with an
 // unlimited time range, so that query results report the block as missing.
 //
-// Tombstones are restored from their backups. Pins are lost. So is the coverage of a merged block whose
+// Tombstones and times are restored from their backups. Pins are lost. So is the coverage of a merged block whose
 // inputs were deleted. If one of those portions is still in a WAL, its spans are written to a second block,
 // and queries count the duplicates once.
-func (l *tenantManifest) scanBlocks(ctx context.Context) (*State, error) {
-	blocks, err := l.findBlocks(ctx)
+func (l *tenantManifest) scanBlocks(ctx context.Context, original backend.Store) (*State, error) {
+	blocks, err := l.findBlocks(ctx, original)
+	if err != nil {
+		return nil, err
+	}
+	times, _, err := l.readTimes(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -96,12 +115,13 @@ func (l *tenantManifest) scanBlocks(ctx context.Context) (*State, error) {
 	maps.Copy(old, supersededByThinning(blocks))
 	var coverage []block.Coverage
 	for id, f := range blocks {
+		stored := times.of(id, f.modified)
 		if !f.whole() {
 			if f.err == nil {
 				f.err = errors.New("objects are missing")
 			}
 			l.log.Error("cannot read a block; query results will report it as missing", "tenant", l.id, "block", id, "err", f.err)
-			s.Blocks = append(s.Blocks, &Entry{ID: id, Committed: f.modified.UnixNano(), Normal: Part{Rows: 1, Traces: 1, MaxStart: 1<<64 - 1, MaxEnd: 1<<64 - 1, MaxTraceStart: 1<<64 - 1}})
+			s.Blocks = append(s.Blocks, &Entry{ID: id, Committed: stored.UnixNano(), Normal: Part{Rows: 1, Traces: 1, MaxStart: 1<<64 - 1, MaxEnd: 1<<64 - 1, MaxTraceStart: 1<<64 - 1}})
 			continue
 		}
 		coverage = append(append(coverage, f.meta.Coverage...), f.meta.Quarantined...)
@@ -109,7 +129,7 @@ func (l *tenantManifest) scanBlocks(ctx context.Context) (*State, error) {
 			s.Removed = append(s.Removed, Removed{ID: id, Version: s.Version, Blooms: uint32(len(f.meta.Blooms)), Why: Merged, Job: job})
 			continue
 		}
-		s.Blocks = append(s.Blocks, NewEntry(f.meta, f.modified))
+		s.Blocks = append(s.Blocks, NewEntry(f.meta, stored))
 	}
 	slices.SortFunc(s.Blocks, compareEntries)
 	s.Removed = sorted(s.Removed)
@@ -117,11 +137,12 @@ func (l *tenantManifest) scanBlocks(ctx context.Context) (*State, error) {
 	return l.restoreTombstones(ctx, s, blocks)
 }
 
-// findBlocks lists the tenant's blocks and reads their meta.json files.
-func (l *tenantManifest) findBlocks(ctx context.Context) (map[ulid.ULID]*scannedBlock, error) {
+// findBlocks lists the tenant's blocks in original, which is the store or has the same blocks, and reads their
+// meta.json files.
+func (l *tenantManifest) findBlocks(ctx context.Context, original backend.Store) (map[ulid.ULID]*scannedBlock, error) {
 	out := map[ulid.ULID]*scannedBlock{}
 	prefix := string(l.id) + "/blocks/"
-	err := l.store.List(ctx, prefix, func(o backend.Object) error {
+	err := original.List(ctx, prefix, func(o backend.Object) error {
 		folder, name, _ := strings.Cut(o.Key[len(prefix):], "/")
 		id, err := ulid.ParseStrict(folder)
 		if err != nil {

@@ -80,7 +80,7 @@ func (j *job) checkManifest(ctx context.Context, id tenant.ID) error {
 	}
 	lists, err := j.destinationManifests()
 	if err == nil {
-		_, err = lists.Rebuild(ctx, id, false)
+		_, err = lists.RebuildCopy(ctx, id, j.src)
 	}
 	return err
 }

@@ -65,7 +65,8 @@ type Meta struct {
 	Rules string `json:"rules,omitempty"`
 	// Removed is the number of spans that retention has removed, and that the block's rollups still count.
 	Removed uint64 `json:"removed,omitempty"`
-	// Thinning and Origin are nil unless retention rules have judged the block's traces.
+	// Thinning is nil unless retention rules have judged the block's traces. Origin is nil if an ingester wrote
+	// the block, and may be nil if an earlier release did.
 	Thinning *Thinning     `json:"thinning,omitempty"`
 	Origin   *Origin       `json:"origin,omitempty"`
 	Objects  []object.Info `json:"objects"` // all objects except meta.json

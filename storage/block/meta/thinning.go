@@ -35,7 +35,7 @@ type Kept struct {
 	Spans  uint64 `json:"spans"`
 }
 
-// Origin is what a rebuild of the manifest must know of a block that has a Thinning.
+// Origin is what a rebuild of the manifest must know of a block that was rewritten or imported.
 type Origin struct {
 	// Stored is when the block's newest data was stored, in Unix nanoseconds.
 	Stored int64 `json:"stored"`

@@ -53,7 +53,7 @@ type Options struct {
 	// Removed has the rollups of spans that retention has removed, or is nil. The block keeps them, and may
 	// then have no rows. They need format 4.
 	Removed *rollups.Built
-	// Thinning and Origin are recorded in meta.json. They need format 4 too.
+	// Thinning and Origin are recorded in meta.json. Thinning needs format 4 too.
 	Thinning *meta.Thinning
 	Origin   *meta.Origin
 
@@ -301,10 +301,10 @@ func (w *Writer) meta(duplicates int) *meta.Meta {
 		Format: o.Format, MinReader: meta.MinReaderOf(o.Format), Block: o.ID, Tenant: o.Tenant, Cluster: o.ClusterID, Level: o.Level,
 		Created: o.Created, Rows: uint64(w.index.Index.Rows), Traces: normal.Traces + outOfWindow.Traces, Duplicates: uint64(duplicates),
 		Normal: normal, Wild: outOfWindow, Codec: page.Codec, Promotion: o.Promotion.String(), Objects: w.objects, Blooms: w.blooms,
-		Coverage: meta.MergeCoverage(o.Coverage), Quarantined: meta.MergeCoverage(o.Quarantined), Lineage: o.Lineage,
+		Coverage: meta.MergeCoverage(o.Coverage), Quarantined: meta.MergeCoverage(o.Quarantined), Lineage: o.Lineage, Origin: o.Origin,
 	}
 	if o.Format >= 4 {
-		m.Rules, m.Removed, m.Thinning, m.Origin = o.Rules.ID(), o.Removed.Spans(), o.Thinning, o.Origin
+		m.Rules, m.Removed, m.Thinning = o.Rules.ID(), o.Removed.Spans(), o.Thinning
 	}
 	first := true
 	for _, p := range []*meta.Part{&m.Normal, &m.Wild} {

@@ -123,6 +123,9 @@ func (o *flags) writableStore(cmd *cobra.Command) (store backend.Store, uncondit
 func Pin(ctx context.Context, w io.Writer, manifests *manifest.Manifests, ids []tenant.ID, ops ...manifest.Op) error {
 	for _, id := range ids {
 		s, err := manifests.Commit(ctx, id, ops...)
+		if err == nil && len(s.Pins) > 0 { // a backup omits the manifest, and may lose the times of the files
+			err = manifests.BackUpTimes(ctx, id, s, nil)
+		}
 		if err != nil {
 			return err
 		}
