@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -29,6 +30,9 @@ func main() {
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "clew:", strings.ReplaceAll(err.Error(), "\n", "\nclew: "))
+		if errors.Is(err, errNoRollback) {
+			os.Exit(2)
+		}
 		os.Exit(1)
 	}
 }
@@ -55,7 +59,7 @@ process, stores its data in ./clew-data and listens on localhost only.`,
 	root.Version = readBuildInfo().String()
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.Flags().AddFlagSet(run.Flags())
-	root.AddCommand(run, traffic.NewLoadCommand(), traffic.NewVerifyCommand(), inspect.NewCommand(inspectConfig), newStoreCommand(), newImportCommand(), requests.NewArchiveCommand(), requests.NewDeleteCommand(), newRetentionCommand(), newSQLCommand(), newExportCommand(), newConfigCommand(), newHashCommand(), newLeaveCommand(), newVersionCommand(), newManCommand())
+	root.AddCommand(run, traffic.NewLoadCommand(), traffic.NewVerifyCommand(), inspect.NewCommand(inspectConfig), newStoreCommand(), newCheckRollbackCommand(), newImportCommand(), requests.NewArchiveCommand(), requests.NewDeleteCommand(), newRetentionCommand(), newSQLCommand(), newExportCommand(), newConfigCommand(), newHashCommand(), newLeaveCommand(), newVersionCommand(), newManCommand())
 	completeValues(root)
 	return root
 }

@@ -48,6 +48,7 @@ func (p *process) buildCompactor(context.Context) error {
 	if err != nil {
 		return err
 	}
+	p.warnOfRollback(owns)
 	p.background(func(ctx context.Context) error {
 		select {
 		case <-p.bucketIsOwn:

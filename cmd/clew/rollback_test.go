@@ -1,0 +1,40 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/clewtrace/clew/cmd/internal/rollback"
+)
+
+func TestCheckRollback(t *testing.T) {
+	dir := t.TempDir()
+	thinnedStore(t, dir)
+	text, err := clew(t, "check-rollback", "0.3.0", "--data-dir", dir)
+	if err != nil || !strings.Contains(text, "can be rolled back to 0.3.0 (1f598f6c)") {
+		t.Error(err, text)
+	}
+	text, err = clew(t, "check-rollback", "bf2859b0", "--data-dir", dir)
+	if !errors.Is(err, errNoRollback) || !strings.Contains(text, "Obstacle, tenant thinned:") || strings.Contains(text, "can be rolled back") {
+		t.Error(err, text)
+	}
+	text, err = clew(t, "check-rollback", "0.2.0", "--data-dir", dir, "--output", "json")
+	var report rollback.Report
+	if !errors.Is(err, errNoRollback) || json.Unmarshal([]byte(text), &report) != nil || report.Possible || len(report.Findings) == 0 {
+		t.Error(err, text)
+	}
+
+	absent := filepath.Join(dir, "absent")
+	for _, args := range [][]string{{"0.2.0", "--data-dir", absent}, {"0.9.0", "--data-dir", dir}, {"--data-dir", dir}, {"0.2.0", "--data-dir", dir, "--output", "xml"}} {
+		if _, err := clew(t, append([]string{"check-rollback"}, args...)...); err == nil || errors.Is(err, errNoRollback) {
+			t.Errorf("%v: %v", args, err)
+		}
+	}
+	if _, err := os.Stat(absent); err == nil {
+		t.Error("the check has created a data directory")
+	}
+}

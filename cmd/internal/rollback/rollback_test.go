@@ -1,0 +1,270 @@
+package rollback
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/ruler/stored"
+	"github.com/clewtrace/clew/storage/archive"
+	at "github.com/clewtrace/clew/storage/archive/archivetest"
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/backend/backendtest"
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/crossblock/segments"
+	"github.com/clewtrace/clew/storage/deletion"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/retention"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/trace"
+	"github.com/clewtrace/clew/storage/versions"
+)
+
+const day = 24 * time.Hour
+
+// lab is a store whose tenant a has a block of format 3.
+type lab struct {
+	*Checker
+	t *testing.T
+}
+
+func newLab(t *testing.T) *lab {
+	store := &backendtest.Memory{}
+	at.Must(backend.Claim(t.Context(), store, backend.NewIdentity("lab")))
+	l := &lab{t: t, Checker: &Checker{Release: releases[1], Store: store, Backend: "s3", Manifests: at.Must(manifest.Open(store, manifest.Options{})),
+		Retention: func(tenant.ID) time.Duration { return 14 * day }}}
+	l.addBlock(manifest.Entry{MinReader: 2})
+	return l
+}
+
+func (l *lab) must(err error) {
+	l.t.Helper()
+	if err != nil {
+		l.t.Fatal(err)
+	}
+}
+
+func (l *lab) addBlock(e manifest.Entry) {
+	e.ID, e.Committed = ulid.Make(), time.Now().UnixNano()
+	at.Must(l.Manifests.Commit(l.t.Context(), "a", manifest.Add{Block: &e}))
+}
+
+func (l *lab) delete(state deletion.State, add manifest.AddTombstone) {
+	ctx := l.t.Context()
+	add.ID = ulid.Make()
+	l.must(deletion.Create(ctx, l.Store, &deletion.Record{ID: add.ID, Tenant: "a"}))
+	if state != deletion.Matching {
+		at.Must(l.Manifests.AddTombstone(ctx, "a", add))
+		at.Must(deletion.Update(ctx, l.Store, "a", add.ID, func(r *deletion.Record) error { r.State = state; return nil }))
+		l.must(deletion.MarkMatched(ctx, l.Store, "a", add.ID))
+	}
+}
+
+func (l *lab) put(key, data string) { l.must(l.Store.Put(l.t.Context(), key, []byte(data))) }
+
+func (l *lab) setRules(rules retention.Rules) {
+	l.must(retention.Write(l.t.Context(), l.Store, "a", &retention.History{Current: rules}))
+}
+
+func (l *lab) saveCounters(version uint32) {
+	l.must(duty.NewState(l.Store, "a", "remote_write.mimir").Save(l.t.Context(), version, nil))
+}
+
+// verdict names the kinds of the findings. A warning is in parentheses.
+func (l *lab) verdict() string {
+	report := l.Report(at.Must(l.Check(l.t.Context())))
+	var kinds []string
+	for _, f := range report.Findings {
+		if f.Prevents {
+			kinds = append(kinds, string(f.Kind))
+		} else {
+			kinds = append(kinds, "("+string(f.Kind)+")")
+		}
+	}
+	text := strings.Join(kinds, " ")
+	if report.Possible != (text == "" || text[0] == '(') {
+		l.t.Errorf("possible is %t with %s", report.Possible, text)
+	}
+	return text
+}
+
+func TestFindings(t *testing.T) {
+	finished := func(add manifest.AddTombstone) func(*lab) { return func(l *lab) { l.delete(deletion.Finished, add) } }
+	few := manifest.AddTombstone{Traces: []trace.ID{{1}}}
+	before030 := func(kinds string) [3]string { return [3]string{kinds, kinds, ""} }
+	for name, c := range map[string]struct {
+		change func(*lab)
+		want   [3]string // by release
+	}{
+		"nothing":  {func(*lab) {}, before030("")},
+		"format 4": {func(l *lab) { l.addBlock(manifest.Entry{MinReader: 4}) }, before030("block_format")},
+		"sampled": {func(l *lab) {
+			l.addBlock(manifest.Entry{MinReader: 4, Thinning: &block.Thinning{Share: 1000, Weight: 1000}})
+		}, before030("thinned_blocks")},
+		"only rollups":      {func(l *lab) { l.addBlock(manifest.Entry{MinReader: 4, Normal: manifest.Part{MaxEnd: 1}}) }, before030("thinned_blocks")},
+		"small deletion":    {finished(few), before030("")},
+		"redaction":         {finished(manifest.AddTombstone{Attribute: "span.token", StartedBefore: 1}), before030("manifest_format")},
+		"large deletion":    {finished(manifest.AddTombstone{Runs: []manifest.Run{{Name: ulid.Make(), Count: 2000}}}), before030("manifest_format")},
+		"deleted tenant":    {finished(manifest.AddTombstone{StoredBefore: 1}), before030("manifest_format")},
+		"deleted rollups":   {finished(manifest.AddTombstone{Rollups: deletion.NewRollupSelection(0, 0, 1, 1)}), before030("manifest_format")},
+		"matching deletion": {func(l *lab) { l.delete(deletion.Matching, few) }, before030("open_deletion")},
+		"purging deletion":  {func(l *lab) { l.delete(deletion.Purging, few) }, before030("open_deletion")},
+		"longer rule": {func(l *lab) {
+			l.setRules(retention.Rules{List: []retention.Rule{{Query: "{}", Retention: 15 * day, Share: retention.All}}})
+		}, before030("retention_rules")},
+		"shorter rule": {func(l *lab) {
+			l.setRules(retention.Rules{List: []retention.Rule{{Query: "{}", Retention: day, Share: retention.All}}})
+		}, before030("(retention_rules)")},
+		"longer rollups":     {func(l *lab) { l.setRules(retention.Rules{Rollups: 99 * day}) }, before030("retention_rules")},
+		"removed rules":      {func(l *lab) { l.setRules(retention.Rules{}) }, before030("")},
+		"old overrides":      {func(l *lab) { l.put("a/overrides.json", `{"ingest":{"rate_bytes":1},"query":{}} `+"\n") }, before030("")},
+		"overrides of 0.2.0": {func(l *lab) { l.put("a/overrides.json", `{"links":{"span":[]}}`) }, [3]string{"overrides", "", ""}},
+		"overrides of 0.3.0": {func(l *lab) { l.put("a/overrides.json", `{"metrics":{"weighted":true}}`) }, before030("overrides")},
+		"old counters":       {func(l *lab) { l.saveCounters(1) }, [3]string{"(remote_write)", "", ""}},
+		"new counters":       {func(l *lab) { l.saveCounters(2) }, [3]string{"(remote_write)", "remote_write", ""}},
+		"azure":              {func(l *lab) { l.Backend = "azure" }, before030("backend")},
+		"segments":           {func(l *lab) { l.put(segments.RootKey("a"), "") }, before030("(trace_index)")},
+		"archive": {func(l *lab) {
+			current := func(ctx context.Context, id tenant.ID) (*manifest.State, error) { return l.Manifests.Read(ctx, id, 0) }
+			fetch := func(context.Context) (*trace.Trace, error) {
+				return trace.Assemble(at.OTLP(at.Span{Trace: 1, N: 1, Start: time.Now()}))
+			}
+			at.Must(archive.New(l.Store, archive.DefaultConfig(), current).Add(t.Context(), "a", at.ID(1), archive.Note{}, fetch))
+		}, before030("(archive)")},
+		"stored rules, in a tenant without blocks": {func(l *lab) {
+			rule := &stored.Rule{Name: "slow", Alert: &stored.Alert{Query: "up", Op: ">", Threshold: new(1.0)}}
+			at.Must(stored.Change(t.Context(), l.Store, "b", func([]*stored.Rule) ([]*stored.Rule, error) { return []*stored.Rule{rule}, nil }))
+		}, before030("(stored_rules)")},
+		"unfinished copy": {func(l *lab) {
+			id, tag, err := backend.ReadIdentity(t.Context(), l.Store)
+			l.must(err)
+			id.SetCopying(true)
+			l.must(backend.WriteIdentity(t.Context(), l.Store, id, tag))
+		}, [3]string{"unfinished_copy", "unfinished_copy", "unfinished_copy"}},
+	} {
+		l := newLab(t)
+		c.change(l)
+		for i, want := range c.want {
+			l.Release = releases[i]
+			if got := l.verdict(); got != want {
+				t.Errorf("%s, %s: found %q, want %q", name, l.Release, got, want)
+			}
+		}
+	}
+}
+
+func TestRedactionEndsWithItsTombstone(t *testing.T) {
+	l := newLab(t)
+	l.delete(deletion.Finished, manifest.AddTombstone{Attribute: "span.token", StartedBefore: 1})
+	id := at.Must(l.Manifests.Read(t.Context(), "a", 0)).Tombstones[0].ID
+	f := at.Must(l.Check(t.Context()))[0]
+	if !f.Until.Equal(id.Timestamp().Add(21*day).Truncate(time.Second)) || !strings.Contains(f.Problem, id.String()+", a redaction") {
+		t.Errorf("with a retention of 14 days: %+v", f)
+	}
+	l.Retention = func(tenant.ID) time.Duration { return 0 }
+	if f = at.Must(l.Check(t.Context()))[0]; !f.Until.IsZero() || !strings.Contains(f.Remedy, "never ends") {
+		t.Errorf("without a retention: %+v", f)
+	}
+	at.Must(l.Manifests.Commit(t.Context(), "a", manifest.DropTombstone{Seq: 1}))
+	if got := l.verdict(); got != "" {
+		t.Errorf("after the tombstone: %s", got)
+	}
+}
+
+// TestNoVerdictWithoutReading fails each request in turn.
+func TestNoVerdictWithoutReading(t *testing.T) {
+	l, errDown := newLab(t), errors.New("down")
+	l.delete(deletion.Finished, manifest.AddTombstone{Traces: []trace.ID{{1}}})
+	l.saveCounters(1)
+	store := l.Store.(*backendtest.Memory)
+	for failing, requests := 1, 1; failing <= requests; failing++ {
+		requests = 0
+		l.Store = store.Client(func(_, _ string, do func() error) error {
+			if requests++; requests == failing {
+				return errDown
+			}
+			return do()
+		})
+		l.Manifests = at.Must(manifest.Open(l.Store, manifest.Options{}))
+		_, err := l.Check(t.Context())
+		if err == nil && requests >= failing {
+			t.Errorf("the failure of request %d is not reported", failing)
+		}
+		if err != nil {
+			requests++ // there may be more
+		}
+	}
+	l.Store = &backendtest.Memory{}
+	if _, err := l.Check(t.Context()); err == nil {
+		t.Error("an empty prefix passes")
+	}
+}
+
+func TestWarn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
+		l.addBlock(manifest.Entry{MinReader: 4})
+		var log bytes.Buffer
+		go l.Warn(t.Context(), slog.New(slog.NewTextHandler(&log, nil)))
+		synctest.Wait()
+		if log.Len() > 0 {
+			t.Errorf("a block that is being converted causes\n%s", &log)
+		}
+		l.delete(deletion.Finished, manifest.AddTombstone{Attribute: "span.token", StartedBefore: 1})
+		time.Sleep(firstPause)
+		synctest.Wait()
+		if !strings.Contains(log.String(), "level=WARN") || !strings.Contains(log.String(), "kind=manifest_format") {
+			t.Errorf("a redaction causes\n%s", &log)
+		}
+	})
+}
+
+func TestFind(t *testing.T) {
+	for name, want := range map[string]string{
+		"0.1.0": "f494173", "v0.2.0": "bf2859b0", " V0.3 ": "1f598f6c", "f494173": "f494173", "BF2859B": "bf2859b0", "1f598f6c0123456789": "1f598f6c",
+		"": "", "0": "", "0.2.1": "", "bf": "", "3": "",
+	} {
+		r, err := Find(name)
+		if want == "" && (err == nil || !strings.Contains(err.Error(), "0.2.0 (bf2859b0)")) || want != "" && (err != nil || r.Commit != want) {
+			t.Errorf("%q: %v, %v, want %q", name, r, err, want)
+		}
+	}
+	for format, want := range []*Release{nil, releases[0], releases[0], releases[1], nil} {
+		if got := ForBlockFormat(format); got != want {
+			t.Errorf("format %d leads to %v, want %v", format, got, want)
+		}
+	}
+}
+
+// TestReleasesAgreeWithTheirRecords compares with the names that each release has recorded of itself.
+func TestReleasesAgreeWithTheirRecords(t *testing.T) {
+	for _, r := range releases {
+		if newest := versions.Newest(); r.reads.Log < newest.Log || r.reads.RPC < newest.RPC {
+			t.Errorf("%s cannot read the newest WAL or messages, and nothing checks that", r)
+		}
+		names := string(at.Must(os.ReadFile("../../clew/testdata/" + r.Commit + ".txt")))
+		var limits []string
+		for _, m := range regexp.MustCompile(`(?m)^key limits\.(\w+\.\w+)\t`).FindAllStringSubmatch(names, -1) {
+			limits = append(limits, m[1])
+		}
+		slices.Sort(limits)
+		if got := slices.Sorted(slices.Values(r.limits)); !slices.Equal(got, limits) {
+			t.Errorf("%s has the limits %v, want %v", r, got, limits)
+		}
+		backends := regexp.MustCompile(`(?m)^key storage\.backend\t.*; (.*)$`).FindStringSubmatch(names)[1]
+		if want := regexp.MustCompile(`, | or `).Split(backends, -1); !slices.Equal(r.backends, want) {
+			t.Errorf("%s has the backends %v, want %v", r, r.backends, want)
+		}
+	}
+}

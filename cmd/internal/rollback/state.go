@@ -1,0 +1,126 @@
+package rollback
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/ruler/stored"
+	"github.com/clewtrace/clew/storage/archive"
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/crossblock/segments"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
+)
+
+// These checks concern a tenant's objects outside its blocks and its manifest.
+
+func (t *tenantCheck) checkOverrides(ctx context.Context) error {
+	raw, _, err := t.Store.Read(ctx, path.Join(string(t.id), limits.Object), "")
+	if errors.Is(err, backend.ErrNotFound) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	var overrides map[string]any
+	if err := json.Unmarshal(raw, &overrides); err != nil {
+		return fmt.Errorf("%s: %w", limits.Object, err)
+	}
+	unknown := unknownKeys("", overrides, t.Release.limits)
+	if len(unknown) > 0 {
+		slices.Sort(unknown)
+		t.add(Finding{Kind: Overrides, Prevents: true,
+			Problem: "The release applies none of the limits that were set through the API, because it does not know " + strings.Join(unknown, ", ") + ".",
+			Remedy:  "Remove those keys from the tenant's overrides."})
+	}
+	return nil
+}
+
+// unknownKeys returns the keys of a section that are neither known nor the section of a known key.
+func unknownKeys(prefix string, section map[string]any, known []string) (unknown []string) {
+	for name, value := range section {
+		key := prefix + name
+		inner, _ := value.(map[string]any)
+		switch {
+		case len(inner) > 0:
+			unknown = append(unknown, unknownKeys(key+".", inner, known)...)
+		case !slices.ContainsFunc(known, func(k string) bool { return k == key || strings.HasPrefix(k, key+".") }):
+			unknown = append(unknown, key)
+		}
+	}
+	return unknown
+}
+
+func (t *tenantCheck) checkRemoteWrite(ctx context.Context) error {
+	const prefix = "remote_write."
+	return t.Store.List(ctx, path.Join(string(t.id), duty.Folder, prefix), func(o backend.Object) error {
+		name := path.Base(o.Key)
+		target := strings.TrimPrefix(name, prefix)
+		if t.Release.remoteWrite == 0 {
+			t.add(Finding{Kind: RemoteWrite, Problem: "The release has no remote write, and sends nothing to target " + target + ".",
+				Remedy: "Silence the alerts that need these metrics."})
+			return nil
+		}
+		_, version, err := duty.NewState(t.Store, t.id, name).Load(ctx, math.MaxUint32)
+		if errors.Is(err, duty.ErrDamaged) {
+			return nil // every release replaces it
+		}
+		if int(version) > t.Release.remoteWrite {
+			t.add(Finding{Kind: RemoteWrite, Prevents: true,
+				Problem: "The release cannot read the counters of remote write target " + target + ", and would send nothing to it.",
+				Remedy:  "Remove the keys for native histograms, weights and labels while this version runs, or delete " + o.Key + " to reset the counters."})
+		}
+		return err
+	})
+}
+
+func (t *tenantCheck) checkArchive(ctx context.Context) error {
+	if t.Release.has(archivedTraces) {
+		return nil
+	}
+	current := func(context.Context, tenant.ID) (*manifest.State, error) { return t.manifest, nil }
+	entries, err := archive.New(t.Store, archive.DefaultConfig(), current).List(ctx, t.id)
+	if len(entries) > 0 {
+		t.add(Finding{Kind: Archive,
+			Problem: fmt.Sprintf("The release ignores the archive, and does not find its %s after their blocks have expired.", status.Plural(len(entries), "trace")),
+			Remedy:  "Download those that you need. The archive stays in the store for the next upgrade."})
+	}
+	return err
+}
+
+func (t *tenantCheck) checkStoredRules(ctx context.Context) error {
+	if t.Release.has(storedRules) {
+		return nil
+	}
+	list, err := stored.Load(ctx, t.Store, t.id)
+	if len(list.Rules) > 0 {
+		t.add(Finding{Kind: StoredRules,
+			Problem: fmt.Sprintf("The release does not evaluate the alerts and objectives that were created in the UI (%d).", len(list.Rules)),
+			Remedy:  "Export them to a rule file."})
+	}
+	return err
+}
+
+func (t *tenantCheck) checkTraceIndex(ctx context.Context) error {
+	if t.Release.has(segmentedIndex) {
+		return nil
+	}
+	_, err := t.Store.Stat(ctx, segments.RootKey(t.id))
+	if errors.Is(err, backend.ErrNotFound) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	t.add(Finding{Kind: TraceIndex,
+		Problem: "The release deletes the segmented trace index, so this tenant's queries become slower.",
+		Remedy:  "None is needed. The next upgrade builds the index again."})
+	return nil
+}

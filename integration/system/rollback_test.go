@@ -1,0 +1,75 @@
+package system
+
+import (
+	"errors"
+	"os/exec"
+	"syscall"
+	"testing"
+
+	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
+)
+
+// TestReleasedAgreesWithCheckRollback compares the verdict of clew check-rollback with what the released program
+// finds in the data directory.
+func TestReleasedAgreesWithCheckRollback(t *testing.T) {
+	old, present := bothReleases(t)
+	tr := harness.NewTraffic()
+	const traces = 6
+	kept := tr.ID(1)
+	for _, c := range []struct {
+		name     string
+		deletion map[string]any
+		convert  bool
+	}{
+		{"not converted", nil, false},
+		{"converted", nil, true},
+		{"small deletion", map[string]any{"traceIds": []string{tr.ID(0).String()}, "now": true}, true},
+		{"redaction", map[string]any{"all": true, "attribute": "span.token", "now": true}, true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			start := func(bin string, args ...string) *harness.Process {
+				p, err := harness.Launch(t, bin, nil, dir, append(args, "--set", "compactor.interval=1s", "--set", "self_tracing.enabled=false", "--set", "frontend.query_timeout=5s")...)
+				if err != nil {
+					t.Fatal(err)
+				}
+				p.AwaitReady(t)
+				return p
+			}
+			p := start(present, "--set", "deletion.enabled=true")
+			harness.SendRange(t, p, tr, 0, traces)
+			p.Flush(t)
+			want := len(p.SpansOf(t, kept))
+			if c.deletion != nil {
+				api := harness.API{Address: p.Tempo}
+				receipt, err := api.Submit(c.deletion)
+				if err != nil {
+					t.Fatal(err)
+				}
+				api.AwaitFinished(t, receipt.ID)
+			}
+			p.Stop(t, syscall.SIGTERM)
+			if c.convert {
+				p = start(present, "--set", "storage.block_format=3")
+				testwait.Until(t, "the blocks are converted", func() bool {
+					return p.Metric(t, "clew_compactor_upgraded_blocks_total") > 0 && p.Metric(t, "clew_compactor_outdated_blocks") == 0
+				})
+				p.Stop(t, syscall.SIGTERM)
+			}
+
+			report, err := exec.CommandContext(t.Context(), present, "check-rollback", releasedCommit, "--data-dir", dir).CombinedOutput()
+			possible := err == nil
+			if exit := new(exec.ExitError); err != nil && (!errors.As(err, &exit) || exit.ExitCode() != 2) {
+				t.Fatalf("%v\n%s", err, report)
+			}
+			p = start(old)
+			spans, said, err := p.Ask(t.Context(), kept)
+			works := err == nil && said == "" && len(spans) == want
+			if want == 0 || works != possible {
+				t.Errorf("the release finds %d of %d spans (%q, %v), and the verdict is\n%s", len(spans), want, said, err, report)
+			}
+		})
+	}
+}
