@@ -182,7 +182,7 @@ func TestSizeLimitAfterRestore(t *testing.T) {
 	afterEachRestore(t, func(t *testing.T, how restoreFunc) {
 		for _, earlier := range []bool{false, true} {
 			l := upgradedLab(t, earlier)
-			l.cfg.RetentionBytes = setting.Bytes(l.blocks(thinned)[0].Bytes() * 5 / 2)
+			l.cfg.RetentionBytes = setting.SizeLimit(l.blocks(thinned)[0].Bytes() * 5 / 2)
 			l.restore(l.backup(), how)
 			l.at(4*day + 90*time.Minute)
 			l.expect(map[int]int{1: 0, 2: 0, 3: 1, 4: 1})
