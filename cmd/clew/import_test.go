@@ -165,6 +165,9 @@ func TestImportJaegerTenants(t *testing.T) {
 	mustImport(t, "Imported   3 spans", append(args, "--header", "X-Scope-OrgID=1", "--header", "Authorization=Bearer old")...)
 	mustImport(t, "Imported   3 spans", append(args, "--header", "X-Scope-OrgID=2")...)
 	mustImport(t, "3 spans: imported before", append(args, "--header", "X-Scope-OrgID=1", "--header", "Authorization=Bearer new")...)
+	// An import of one service must not hide the unlisted one from a later import of all.
+	mustImport(t, "Imported   2 spans", append(args, "--header", "X-Scope-OrgID=3", "--service", "shop")...)
+	mustImport(t, "Imported   1 span", append(args, "--header", "X-Scope-OrgID=3")...)
 	for _, flag := range []string{"--ca", "--cert", "--key"} {
 		mustImport(t, "warning: "+flag+" is empty", append(args, "--dry-run", flag, "")...)
 	}

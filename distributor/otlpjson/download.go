@@ -59,8 +59,11 @@ func repairAnyValue(value map[string]any) {
 	}
 	switch inner := value["stringValue"].(type) {
 	case map[string]any, []any:
-		text, _ := json.Marshal(inner) // it was decoded from JSON
-		value["stringValue"] = string(text)
+		var text strings.Builder
+		encoder := json.NewEncoder(&text)
+		encoder.SetEscapeHTML(false)
+		_ = encoder.Encode(inner) // it was decoded from JSON
+		value["stringValue"] = strings.TrimSuffix(text.String(), "\n")
 	}
 }
 

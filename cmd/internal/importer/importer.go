@@ -39,8 +39,9 @@ type Unit struct {
 	// Read passes the spans to out. They may lie outside wanted. After an error the import goes on with the
 	// next unit, unless the error is ErrSourceDown.
 	Read func(ctx context.Context, wanted Range, out Output) error
-	// More returns the units that Read has found out about. It may be nil.
-	More func() ([]Unit, error)
+	// More returns the units that Read has found out about. isLead is set if there are any, even if only a run
+	// with other options wants them. More may be nil.
+	More func() (units []Unit, isLead bool, err error)
 }
 
 // ErrSourceDown marks an error that the remaining units would run into as well.

@@ -231,8 +231,8 @@ func TestUnitsThatAreFoundLater(t *testing.T) {
 	f := newFixture(t)
 	outage := ErrSourceDown
 	lead := f.unit("lead", ago(1, 2*day))
-	lead.More = func() ([]Unit, error) {
-		return []Unit{then(f.unit("older", ago(2, 4*day)), func() error { return outage }), f.unit("newer", ago(3, day))}, nil
+	lead.More = func() ([]Unit, bool, error) {
+		return []Unit{then(f.unit("older", ago(2, 4*day)), func() error { return outage }), f.unit("newer", ago(3, day))}, true, nil
 	}
 	units := []Unit{lead, f.unit("other", ago(4, 3*day))}
 	if _, err := f.try(units...); !errors.Is(err, ErrSourceDown) || !slices.Equal(f.reads, []string{"lead", "newer", "other", "older"}) {

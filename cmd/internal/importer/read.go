@@ -104,11 +104,11 @@ func (r *unitReader) followLeads() {
 	if r.unit.More == nil {
 		return
 	}
-	units, err := r.unit.More()
+	units, isLead, err := r.unit.More()
 	if err != nil {
 		r.Problem(err)
 	}
-	if len(units) > 0 {
+	if isLead {
 		r.j.journal.add(leadKey(r.unit.Key), progress{ranges: ranges{Always}, newest: r.tasks[0].newest})
 		r.j.Progress.MoreUnits.Add(int64(r.j.enqueue(units)))
 	}

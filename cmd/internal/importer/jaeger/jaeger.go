@@ -52,9 +52,10 @@ type Source struct {
 	legacy  bool // Jaeger has only the API of its UI
 
 	identity string
-	listed   []string // by Jaeger
-	services map[string]*service
-	met      []string // services without units yet
+	listed   []string            // by Jaeger
+	known    map[string]bool     // the services that are listed, searched or met
+	services map[string]*service // that are searched
+	met      []string            // since the last unit
 	times    importer.Range
 
 	largest  int // the most traces that any answer had
@@ -64,7 +65,7 @@ type Source struct {
 
 // Open asks Jaeger for its services.
 func Open(ctx context.Context, o Options) (s *Source, err error) {
-	s = &Source{o: o, limiter: rate.NewLimiter(rate.Limit(o.Rate), 1), services: map[string]*service{}}
+	s = &Source{o: o, limiter: rate.NewLimiter(rate.Limit(o.Rate), 1), known: map[string]bool{}, services: map[string]*service{}}
 	if s.identity, err = identity(&o); err != nil {
 		return nil, err
 	}

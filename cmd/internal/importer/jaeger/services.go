@@ -26,14 +26,21 @@ func (s *Source) choose() {
 	for _, name := range s.Services {
 		s.services[name] = &service{}
 	}
+	for _, name := range slices.Concat(s.listed, s.Services) {
+		s.known[name] = true
+	}
 }
 
 // meet notes a service that has a span in an answer.
 func (s *Source) meet(name string, out importer.Output) {
-	if s.services[name] != nil || len(s.o.Services) > 0 || name == "" {
+	if s.known[name] || name == "" {
 		return
 	}
-	s.services[name], s.met = &service{}, append(s.met, name)
+	s.known[name], s.met = true, append(s.met, name)
+	if len(s.o.Services) > 0 {
+		return
+	}
+	s.services[name] = &service{}
 	out.Warning(fmt.Sprintf("its traces have the service %.200q, which Jaeger does not list: that is searched too", name))
 }
 
@@ -73,10 +80,13 @@ func (s *Source) unitsOf(names []string) (units []importer.Unit, err error) {
 }
 
 // unitsOfMet implements importer.Unit.More.
-func (s *Source) unitsOfMet() ([]importer.Unit, error) {
+func (s *Source) unitsOfMet() (units []importer.Unit, isLead bool, err error) {
 	met := s.met
 	s.met = nil
-	return s.unitsOf(met)
+	if len(s.o.Services) == 0 { // otherwise they are left to a later import of all services
+		units, err = s.unitsOf(met)
+	}
+	return units, len(met) > 0, err
 }
 
 // CheckServices returns an error if Options.Services has a name that is probably mistyped: Jaeger does not list it,

@@ -22,7 +22,9 @@ func TestUnlistedServices(t *testing.T) {
 			units := it.Must(s.Units(importer.Range{From: importer.Nanos(noon), To: importer.Nanos(noon.Add(2 * time.Hour))}))
 			for ; len(units) > 0; units = units[1:] {
 				it.Must(0, units[0].Read(t.Context(), units[0].Times, out))
-				searched, units = append(searched, strings.Split(units[0].Name, `"`)[1]), append(units, it.Must(units[0].More())...)
+				more, _, err := units[0].More()
+				it.Must(0, err)
+				searched, units = append(searched, strings.Split(units[0].Name, `"`)[1]), append(units, more...)
 			}
 			return searched, out, s.CheckServices()
 		}

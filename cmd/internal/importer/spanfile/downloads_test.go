@@ -39,7 +39,7 @@ func TestDownloads(t *testing.T) {
 		{value(`{"doubleValue":2.5e19}`), strings.Replace(value(`{"intValue":25000000000000000000}`), "instrumentationLibrary", "scope", 1)},
 		{value(`{"doubleValue":9223372036854775808}`), value(`{"intValue":9223372036854776000}`)},
 		{value(`{"intValue":"-9223372036854775807"}`), value(`{"intValue":-9223372036854775807}`)},
-		{value(`{"stringValue":"{\"a\":1}"}`), value(`{"stringValue":{"a":1}}`)},
+		{value(`{"stringValue":"{\"a\":\"<b&c>\"}"}`), value(`{"stringValue":{"a":"<b&c>"}}`)},
 	} {
 		want := read(forms[0]).OTLP
 		for _, form := range forms {

@@ -83,7 +83,7 @@ func frameAt(in *window, at int) []byte {
 }
 
 func startsMessage(b []byte) bool {
-	return len(b) > 0 && (b[0] == resourceSpansTag || b[0] == '{' || bytes.HasPrefix(b, []byte(zstdMagic)))
+	return len(b) > 0 && (isRequestTag(b[0]) || b[0] == '{' || bytes.HasPrefix(b, []byte(zstdMagic)))
 }
 
 // isFrame reports whether the bytes at an offset are a frame, and hardly so by chance.
@@ -94,7 +94,7 @@ func isFrame(in *window, at int) bool {
 		return false
 	case message[0] == '{':
 		return json.Valid(message)
-	case message[0] == resourceSpansTag:
+	case isRequestTag(message[0]):
 		return isRequest(message)
 	}
 	return true
@@ -154,7 +154,7 @@ func (r *reader) delimited(in *window, layer int) error {
 }
 
 func (r *reader) readMessage(message []byte, layer int) {
-	if message[0] == resourceSpansTag {
+	if isRequestTag(message[0]) {
 		r.request(message)
 		return
 	}

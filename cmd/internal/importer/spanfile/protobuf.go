@@ -8,9 +8,6 @@ import (
 	"io"
 )
 
-// resourceSpansTag starts each ResourceSpans of TracesData and of ExportTraceServiceRequest.
-const resourceSpansTag = 1<<3 | 2
-
 var errUnknownFormat = errors.New("it is not OTLP, nor the JSON of Jaeger or Zipkin")
 
 // protobuf reads one request, or several that were appended to each other. The request may be of any size.
@@ -41,7 +38,7 @@ func copyResourceSpans(to *bytes.Buffer, in *window) error {
 	tag, err := in.ReadByte()
 	if err != nil {
 		return err
-	} else if tag != resourceSpansTag {
+	} else if !isRequestTag(tag) {
 		return fmt.Errorf("unexpected byte %#02x", tag)
 	}
 	size, err := binary.ReadUvarint(in)

@@ -14,14 +14,21 @@ import (
 // Only the items in the scopes tell them apart.
 const (
 	resourcesField = 1
-	// dictionaryField is in the requests of profiles.
+	// dictionaryField is in the requests of profiles. The Collector writes it first.
 	dictionaryField = 2
 	scopesField     = 2
 	itemsField      = 2
 )
 
-// isRequest reports whether some bytes consist of the fields of a request.
+// isRequestTag reports whether a byte starts a field of a request.
+func isRequestTag(c byte) bool {
+	number, wire := protowire.DecodeTag(uint64(c))
+	return wire == protowire.BytesType && (number == resourcesField || number == dictionaryField)
+}
+
+// isRequest reports whether some bytes are a request with a resource.
 func isRequest(b []byte) bool {
+	hasResource := false
 	for i := 0; i < len(b); {
 		var f trace.Field
 		f, i = trace.NextField(b, i)
@@ -32,13 +39,14 @@ func isRequest(b []byte) bool {
 		if f.Num == resourcesField && len(f.Data) > 0 && bytes.IndexByte([]byte("\x0a\x12\x1a"), f.Data[0]) < 0 {
 			return false
 		}
+		hasResource = hasResource || f.Num == resourcesField
 	}
-	return true
+	return hasResource
 }
 
 func isBytes(f trace.Field) bool { return protowire.Type(f.Wire) == protowire.BytesType }
 
-// request passes on a request in protobuf, without the resources of other signals.
+// request passes on a request in protobuf, without the fields of other signals.
 func (r *reader) request(b []byte) {
 	kept := 0 // where the fields start that have not been passed on
 	for i := 0; i < len(b); {
@@ -46,7 +54,7 @@ func (r *reader) request(b []byte) {
 		if next < 0 {
 			break
 		}
-		if f.Num == resourcesField && isOtherSignal(f.Data) {
+		if f.Num == dictionaryField || f.Num == resourcesField && isOtherSignal(f.Data) {
 			r.emit(b[kept:i])
 			r.hasOtherSignals, kept = true, next
 		}

@@ -6,6 +6,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/plog"
 	"go.opentelemetry.io/collector/pdata/pmetric"
+	"google.golang.org/protobuf/encoding/protowire"
 
 	it "github.com/clewtrace/clew/cmd/internal/importer/importertest"
 )
@@ -39,11 +40,22 @@ func someLogs() plog.Logs {
 	return data
 }
 
+// someProfiles returns the two fields of a request of profiles.
+func someProfiles() (resource, dictionary string) {
+	field := func(number protowire.Number, data string) string {
+		return string(protowire.AppendString(protowire.AppendTag(nil, number, protowire.BytesType), data))
+	}
+	time := protowire.AppendFixed64(protowire.AppendTag(nil, 3, protowire.Fixed64Type), 1_900_000_000e9)
+	profile := field(7, "0123456789abcdef") + string(time) + field(2, "\x08\x01") + field(1, "\x10\x02\x08\x01")
+	return field(1, field(2, field(2, profile))), field(2, field(5, "")+field(5, "samples")+field(5, "count"))
+}
+
 func TestOtherSignalsAreSkipped(t *testing.T) {
 	inJSON := []string{string(it.Must(new(pmetric.JSONMarshaler).MarshalMetrics(someMetrics()))), jsonOf(1),
 		string(it.Must(new(plog.JSONMarshaler).MarshalLogs(someLogs()))), `{"resourceProfiles":[{}],"dictionary":{}}`, jsonOf(2)}
-	inProtobuf := []string{string(it.Must(new(pmetric.ProtoMarshaler).MarshalMetrics(someMetrics()))), protoOf(1),
-		string(it.Must(new(plog.ProtoMarshaler).MarshalLogs(someLogs()))), protoOf(2)}
+	profiles, dictionary := someProfiles()
+	inProtobuf := []string{dictionary + profiles, string(it.Must(new(pmetric.ProtoMarshaler).MarshalMetrics(someMetrics()))), protoOf(1),
+		string(it.Must(new(plog.ProtoMarshaler).MarshalLogs(someLogs()))), profiles + dictionary, dictionary + profiles, protoOf(2)}
 	file := func(messages []string, write func(string) string) (text string) {
 		for _, m := range messages {
 			text += write(m)

@@ -110,7 +110,7 @@ func (r *reader) stream(raw io.Reader, layer int) error {
 		return r.frames(in, layer)
 	case has(0, utf8BOM), isText(head):
 		return r.json(in)
-	case head[0] == resourceSpansTag:
+	case isRequestTag(head[0]):
 		return r.protobuf(in)
 	case isDelimited(head):
 		return r.delimited(in, layer)
