@@ -113,7 +113,7 @@ func (c *Control) Authorize(ctx context.Context, a *Request) (*Grant, error) {
 	}
 	if !g.Allowed {
 		c.Audit("denied", a, caller)
-		return nil, refuse(&Refusal{Code: http.StatusForbidden, Reason: reasons.GatewayDenied, Msg: t.denied(caller, a.Permission), Denied: g})
+		return nil, refuse(&Refusal{Code: http.StatusForbidden, Reason: reasons.GatewayDenied, Msg: t.denied(caller, a.Permission, g.Decision), Denied: g})
 	}
 	c.metrics.requests.WithLabelValues(t.Name, a.Route, caller.By).Inc()
 	return g, nil

@@ -27,7 +27,7 @@ type Role struct {
 	Tenants     []string `yaml:"tenants"`
 	Permissions []string `yaml:"permissions"` // see permissions
 	// Namespaces, if not empty, restricts readers to these namespaces. Spans of other namespaces are
-	// redacted.
+	// redacted. A restricted role allows no change of what a tenant shares, but write still pushes any span.
 	Namespaces []string `yaml:"namespaces"`
 }
 
