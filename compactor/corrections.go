@@ -118,9 +118,12 @@ func (c *Compactor) correct(ctx context.Context, id tenant.ID, s *manifest.State
 	if err != nil || more {
 		return err
 	}
+	if err := c.keepCorrections(ctx, id, known, func(n corrections.Name) bool { return notes.current[n] }); err != nil {
+		return err // a purge takes done to mean that no outdated deltas are left
+	}
 	known.due, known.done = due, c.now()
 	c.log.Debug("updated the cross-block edge deltas", "tenant", id, "blocks", len(due), "took", time.Since(began))
-	return c.keepCorrections(ctx, id, known, func(n corrections.Name) bool { return notes.current[n] })
+	return nil
 }
 
 func (c *Compactor) runCorrector(ctx context.Context, id tenant.ID, notes corrections.Sink, most time.Duration) (more bool, err error) {

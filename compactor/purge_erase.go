@@ -23,6 +23,10 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
+// correctPatience is how long a round retries edge deltas that it cannot compute. The old ones count the deleted
+// spans, so they cannot stay for ever.
+const correctPatience = 10 * time.Minute
+
 // leftovers are the objects that may hold the data once the blocks are rewritten.
 type leftovers struct {
 	// blocks have objects, but are not live. Queries or their writers get the grace period to finish.
@@ -33,6 +37,7 @@ type leftovers struct {
 
 	indexBuilt, compared bool
 	corrected            *correctedBlocks
+	failingSince         time.Time       // when computing the edge deltas first failed
 	cleanQuarantine      map[string]bool // keys
 }
 
@@ -145,7 +150,11 @@ func (r *round) updateCorrections(ctx context.Context, s *manifest.State) (done 
 	}
 	known, made := l.corrected, len(l.corrected.made)
 	if c.opts.Correct != nil && known.done.IsZero() {
-		if err := c.correct(ctx, id, s, known); err == nil && known.done.IsZero() && len(known.made) > made {
+		if err := c.correct(ctx, id, s, known); err != nil {
+			if err := r.giveUpCorrections(ctx, err); err != nil {
+				return false, err
+			}
+		} else if known.done.IsZero() && len(known.made) > made {
 			return false, nil
 		}
 	}
@@ -155,6 +164,20 @@ func (r *round) updateCorrections(ctx context.Context, s *manifest.State) (done 
 		}
 	}
 	return err == nil, err
+}
+
+// giveUpCorrections returns the error of computing the edge deltas, until they have failed for correctPatience.
+// Then it reports in the log and the receipts that the old ones go without a replacement.
+func (r *round) giveUpCorrections(ctx context.Context, cause error) error {
+	l := &r.leftovers
+	if l.failingSince.IsZero() {
+		l.failingSince = r.c.now()
+	}
+	if ctx.Err() != nil || r.c.now().Sub(l.failingSince) < correctPatience {
+		return fmt.Errorf("compute the edge deltas again: %w", cause)
+	}
+	r.c.log.Warn("cannot compute the edge deltas after a deletion, so the old ones are deleted without a replacement", "tenant", r.tenant, "err", cause)
+	return r.note(ctx, "The edge deltas could not be computed again, and were deleted. The service graph is slower until the compactor has new ones.")
 }
 
 // erase is the step Erasing. No place waits for another, so that one which is stuck delays only the receipt.
@@ -235,7 +258,11 @@ func (r *round) eraseBlocks(ctx context.Context) (waitingFor []string, err error
 		case s.IsAborted(b):
 			due = append(due, b)
 		case !s.WasRemoved(b):
-			if keys, err := c.objectsOf(ctx, id, b); err == nil && len(keys) == 0 {
+			keys, err := c.objectsOf(ctx, id, b)
+			if err != nil {
+				return waitingFor, err
+			}
+			if len(keys) == 0 {
 				delete(left, b) // its writer has discarded it
 			} else {
 				waitingFor = append(waitingFor, fmt.Sprintf("block %s is in no manifest and may hold the data: add it with clew inspect manifest --rebuild, or delete its objects", b))

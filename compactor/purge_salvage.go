@@ -171,9 +171,11 @@ func (r *round) eachReadable(ctx context.Context, e *manifest.Entry, objects blo
 // stored one is what is damaged.
 func (r *round) withIndex(ctx context.Context, e *manifest.Entry) (block.Objects, error) {
 	objects := backend.BlockObjects(r.c.reads, r.tenant, e.ID)
-	m := r.c.meta(ctx, r.tenant, e.ID)
-	if m == nil {
+	m, err := r.c.readMeta(ctx, r.tenant, e.ID)
+	if isDamage(err) {
 		m = e.Meta(r.tenant)
+	} else if err != nil {
+		return nil, err
 	}
 	index, err := block.RebuildIndex(ctx, objects, m)
 	switch {
