@@ -63,6 +63,16 @@ func (p Program) WithRange(within storage.TimeRange) *Program {
 // Columns returns the columns that the pipeline names. The caller may append to the result.
 func (p *Program) Columns() []storage.Field { return slices.Clip(p.reads) }
 
+// Sought returns the values of has(), which reads all attributes. Columns does not list those.
+func (p *Program) Sought() (values []string) {
+	for _, c := range p.has {
+		if c.sought != nil {
+			values = append(values, c.text)
+		}
+	}
+	return values
+}
+
 // EachField calls yield for every field that the pipeline names. The span ID stands for has() and tag().
 func (p *Program) EachField(yield func(*traceql.Field)) { eachField(p.parsed, yield) }
 

@@ -1,9 +1,7 @@
 package ruler
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -14,6 +12,7 @@ import (
 
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/ruler/stored"
+	"github.com/clewtrace/clew/storage/base/strict"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -63,12 +62,7 @@ var errManyTenants = stored.Errorf(http.StatusBadRequest, "rules and objectives 
 // decode reads and checks a rule from the body of a request. unnamed, if not empty, replaces a missing name.
 func (a *WebAPI) decode(body []byte, unnamed string) (storedRule, error) {
 	rule := &stored.Rule{}
-	d := json.NewDecoder(bytes.NewReader(bytes.TrimPrefix(body, []byte("\ufeff"))))
-	d.DisallowUnknownFields()
-	err := d.Decode(rule)
-	if err == nil && d.More() {
-		err = errors.New("there is more than one value")
-	}
+	err := strict.JSON(body, rule, strict.AnyKey)
 	if err != nil {
 		return storedRule{}, stored.Errorf(http.StatusBadRequest, `want JSON such as {"name": "checkout", "objective": {"service": "checkout", "target": 0.999}}: %.200v`, err)
 	}
@@ -104,6 +98,11 @@ func (a *WebAPI) Save(ctx context.Context, id tenant.ID, ruleID, user string, bo
 	if err != nil {
 		return nil, err
 	}
+	if ruleID != "" {
+		if err := checkReplacement(body, ruleID); err != nil {
+			return nil, stored.Errorf(http.StatusBadRequest, "%v", err)
+		}
+	}
 	if rule.rule != nil {
 		if err := failsWithoutSpans(ctx, rule.rule, id, &a.o); err != nil {
 			return nil, stored.Errorf(http.StatusBadRequest, "query: every evaluation would fail: %v", err)
@@ -138,6 +137,25 @@ func (a *WebAPI) Save(ctx context.Context, id tenant.ID, ruleID, user string, bo
 	}
 	a.o.Logger.Info("rule saved", "tenant", id, "id", rule.ID, "revision", rule.Revision, "by", rule.By)
 	return rule.Rule, nil
+}
+
+// checkReplacement refuses a rule that would drop a setting of the stored one by a null, skip the check of its
+// revision by a zero, or replace another rule than the one that it was read from.
+func checkReplacement(body []byte, ruleID string) error {
+	var sent struct {
+		stored.Rule
+		Revision *int `json:"revision"`
+	}
+	if err := strict.JSON(body, &sent, "id", "by", "at", "erased", "alert", "objective"); err != nil {
+		return err
+	}
+	if sent.Revision != nil && *sent.Revision < 1 {
+		return errors.New("revision: want the revision of the stored rule, or leave it out to replace any")
+	}
+	if sent.ID != "" && sent.ID != ruleID {
+		return errors.New("id: the body and the URL name different rules")
+	}
+	return nil
 }
 
 var errNoSuchRule = stored.Errorf(http.StatusNotFound, "there is no stored rule with this ID: it was deleted, or it comes from a file, which only the operator can change")

@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/ruler/stored"
+	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -98,6 +99,22 @@ func EraseStoredRules(ctx context.Context, o Options, id tenant.ID, d *deletion.
 		o.Logger.Warn("a deletion has removed stored rules, or values that they name; these rules are no longer evaluated", "tenant", id, "deletion", d.ID, "rules", changed)
 	}
 	return err
+}
+
+// PreviewDeletion says what a deletion would remove from the stored rules, the alerts and the objectives.
+func PreviewDeletion(ctx context.Context, store backend.Store, d *deletion.Record) ([]string, error) {
+	rules, rulesErr := stored.Preview(ctx, store, d)
+	s, stateErr := loadState(ctx, duty.NewState(store, d.Tenant, dutyName))
+	err := errors.Join(rulesErr, stateErr)
+	if d.DeletesTenant() {
+		return slices.Concat(
+			deletion.CountNote("Stored rules (alerts and objectives) that would be deleted", len(rules)),
+			deletion.CountNote("Past alerts that would be deleted", len(s.History)),
+			deletion.CountNote("Objectives whose counts would be deleted", len(s.Ledgers))), err
+	}
+	return slices.Concat(
+		deletion.CountNote("Stored rules that would lose a deleted value, and stop alerting until they are edited", len(rules)),
+		deletion.CountNote("Past alerts that would lose their labels from spans, or be deleted if their rule is gone", len(s.History))), err
 }
 
 func isUnconfirmed(a alert) bool { return a.Unconfirmed }

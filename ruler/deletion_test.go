@@ -109,6 +109,11 @@ func TestDeletedTenantLosesRulesAndHistory(t *testing.T) {
 			if !strings.Contains(l.objects(), "/cart") {
 				t.Fatal("the state has no labels")
 			}
+			notes, err := PreviewDeletion(t.Context(), l.store, &deletion.Record{Tenant: tenant.Single, Kind: deletion.All})
+			said := strings.Join(notes, " ")
+			if err != nil || !strings.Contains(said, "Past alerts") || strings.Contains(said, "objectives) that would be deleted: 2.") != rulesRemain || rulesRemain && !strings.Contains(said, "Objectives whose counts") {
+				t.Errorf("the preview: %s, %v", said, err)
+			}
 			l.purge(&deletion.Record{Kind: deletion.All}, func(span) bool { return true }, r)
 			if all := strings.ToLower(l.objects()); strings.Contains(all, "shop") || strings.Contains(all, "routes") || strings.Contains(all, "cart") {
 				t.Errorf("the store has %q", all)

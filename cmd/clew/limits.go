@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
+	"github.com/clewtrace/clew/storage/base/strict"
 	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
@@ -66,6 +67,9 @@ func (o *ops) overrides(w http.ResponseWriter, r *http.Request) {
 }
 
 func (o *ops) serveOverrides(w http.ResponseWriter, r *http.Request, id tenant.ID) error {
+	if err := checkOverridesRequest(r); err != nil {
+		return &limits.InvalidError{Err: err}
+	}
 	var doc []byte
 	var tag backend.Tag
 	var err error
@@ -106,6 +110,18 @@ func (o *ops) serveOverrides(w http.ResponseWriter, r *http.Request, id tenant.I
 		w.Header().Set("ETag", etagOf(tag))
 		w.Header().Set("Content-Type", "application/json")
 		_, _ = w.Write(append(doc, '\n')) // the client may be gone
+	}
+	return nil
+}
+
+// checkOverridesRequest refuses a change with parts that would be ignored, such as the keys to delete.
+func checkOverridesRequest(r *http.Request) error {
+	ofTempo := []string{"scope", "skip-conflicting-overrides-check"}
+	switch r.Method {
+	case http.MethodDelete:
+		return strict.OnlyParams(r, ofTempo...)
+	case http.MethodPost, http.MethodPatch:
+		return strict.Params(r, ofTempo...)
 	}
 	return nil
 }

@@ -5,12 +5,17 @@ import (
 	"net/http"
 
 	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
+	"github.com/clewtrace/clew/storage/base/strict"
 	"github.com/clewtrace/clew/storage/manifest"
 )
 
 // pins returns a handler that adds or drops the pin named in the request path.
 func (o *ops) pins(change func(name string) manifest.Op) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := strict.OnlyParams(r); err != nil && r.Method == http.MethodDelete {
+			http.Error(w, err.Error()+": it removes the pin of all tenants", http.StatusBadRequest)
+			return
+		}
 		var out bytes.Buffer
 		ids, err := o.manifests.Tenants(r.Context())
 		if err == nil {

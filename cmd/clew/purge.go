@@ -45,7 +45,8 @@ func (c *cluster) purge() *purge.Cluster {
 
 // unreachable names the copies of deleted data that Clew cannot remove. The compactor does not know the
 // settings of other processes, so in a cluster it names all that may apply.
-func (p *process) unreachable(tenant.ID) (copies []string) {
+func (p *process) unreachable(id tenant.ID) []string {
+	copies := p.leftByCopies(context.Background(), id)
 	if !p.stores.Store.Local() {
 		copies = append(copies, "Earlier versions of objects, if the bucket has versioning, soft delete or replication.")
 	}
@@ -59,6 +60,14 @@ func (p *process) unreachable(tenant.ID) (copies []string) {
 		copies = append(copies, "Labels and exemplars that remote write has sent (remote_write.file).")
 	}
 	return append(copies, "Backups, disk snapshots, and the free space of file systems.", "Notifications that were sent, and queries that users have saved.")
+}
+
+// leftByCopies names the stores that clew store copy has left behind with a tenant's data.
+func (p *process) leftByCopies(ctx context.Context, id tenant.ID) []string {
+	if p.stores == nil {
+		return nil
+	}
+	return p.stores.LeftBehind(ctx, id)
 }
 
 // buildPurge adds the places of the distributor, the ingester, the compactor and the disk cache, and serves all

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/storage/base/strict"
 )
 
 var errNoRing = errors.New("this process is not in a ring: ring.enabled is false")
@@ -35,6 +36,10 @@ func (o *ops) prepareShutdown(w http.ResponseWriter, r *http.Request) {
 // With spans=lost it also removes it from the roster, so that queries stop reporting its spans as missing.
 func (o *ops) forget(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, 1<<10)
+	if err := strict.Form(r, "name", "spans"); err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
 	name, spans := r.FormValue("name"), r.FormValue("spans")
 	if name == "" {
 		http.Error(w, "parameter name: want the name of an ingester, as listed at GET /status/ring", http.StatusBadRequest)

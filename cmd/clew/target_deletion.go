@@ -4,18 +4,24 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"strings"
 
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/compactor/retentionfile"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/archived"
 	"github.com/clewtrace/clew/frontend/deletions"
+	"github.com/clewtrace/clew/frontend/incidents"
+	"github.com/clewtrace/clew/frontend/savedqueries"
 	"github.com/clewtrace/clew/ingester/upgrade"
 	"github.com/clewtrace/clew/querier/deleter"
+	"github.com/clewtrace/clew/ruler"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/deletion"
+	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -29,7 +35,16 @@ func (p *process) buildDeleter(context.Context) error {
 	o.Announce = func(ctx context.Context, r *deletion.Record) []string {
 		return p.askPlaces(ctx, deletion.Hiding, r.Tenant, []*deletion.Record{r})
 	}
-	o.Also = archived.New(p.querier, archived.Options{Store: p.archive}).Match
+	kept, queries := archived.New(p.querier, archived.Options{Store: p.archive}), savedqueries.New(p.store)
+	o.Also, o.Archived, o.Retention = kept.Match, kept.IDs, p.retentionPolicy
+	o.DeleteDocuments = func(ctx context.Context, r *deletion.Record) error {
+		return errors.Join(queries.DeleteAll(ctx, r.Tenant), p.eraseStoredRules(ctx, r))
+	}
+	inStore := func(place string, notes func(context.Context, backend.Store, *deletion.Record) ([]string, error)) deletion.Preview {
+		return deletion.Preview{Place: place, Notes: func(ctx context.Context, r *deletion.Record) ([]string, error) { return notes(ctx, p.store, r) }}
+	}
+	o.Previews = []deletion.Preview{inStore("the archive", kept.Preview), {Place: "saved queries", Notes: queries.Preview},
+		inStore("rules and alerts", ruler.PreviewDeletion), inStore("findings", incidents.PreviewDeletion)}
 	if p.cluster != nil {
 		name, err := p.c.Ring.MemberName()
 		if err != nil {
@@ -42,10 +57,29 @@ func (p *process) buildDeleter(context.Context) error {
 	return p.runDuty("deletion.enabled", p.deleter.Run)
 }
 
+// retentionPolicy returns the rules that the compactor has recorded for a tenant, and those in the file of this
+// process. The compactor records none before the tenant has a block.
+func (p *process) retentionPolicy(ctx context.Context, id tenant.ID) (*retention.Policy, error) {
+	recorded, err := retention.Read(ctx, p.store, id)
+	if err != nil {
+		return nil, err
+	}
+	policy := recorded.Policy(retention.OrForever(p.c.Compactor.RetentionOf(id)))
+	if p.c.Compactor.RetentionRulesFile == "" {
+		return policy, nil
+	}
+	file, err := retentionfile.Read(p.c.Compactor.RetentionRulesFile)
+	if errors.Is(err, fs.ErrNotExist) { // only compactors need the file
+		err = nil
+	}
+	policy.Lists = append(policy.Lists, retention.Rules{List: file.Of(id)})
+	return policy, err
+}
+
 // deletionAPI returns the API that accepts deletion requests.
 func (p *process) deletionAPI() *deletions.API {
 	notifyOthers := p.notifier(ring.DeletionRequested)
-	return deletions.New(p.c.Deletion, deletions.Options{Store: p.deletionStore, Ready: p.canDelete, Multitenancy: p.c.Multitenancy, Logger: p.component("deletion"), Registerer: p.reg,
+	return deletions.New(p.c.Deletion, deletions.Options{Store: p.deletionStore, Ready: p.canDelete, Unreachable: p.leftByCopies, Multitenancy: p.c.Multitenancy, Logger: p.component("deletion"), Registerer: p.reg,
 		Notify: func(id tenant.ID) {
 			if p.deleter != nil {
 				p.deleter.Notify(id)

@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/archived"
 	"github.com/clewtrace/clew/storage/archive"
+	"github.com/clewtrace/clew/storage/base/strict"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -116,6 +117,9 @@ func (a archiveRoutes) release(r *http.Request, t tenant.ID) (any, error) {
 	id, err := archivedID(r)
 	if err = cmp.Or(frontend.CheckSameOrigin(r), err); err != nil {
 		return nil, err
+	}
+	if err := strict.OnlyParams(r, "by"); err != nil {
+		return nil, badRequest(err)
 	}
 	if err := a.s.Release(r.Context(), t, id, cmp.Or(accountOf(r).User, r.URL.Query().Get("by"))); err != nil {
 		return nil, err

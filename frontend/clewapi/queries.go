@@ -2,6 +2,7 @@ package clewapi
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/savedqueries"
+	"github.com/clewtrace/clew/storage/base/strict"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
@@ -97,9 +99,13 @@ func (q teamQueries) save(r *http.Request, t tenant.ID) (any, error) {
 	var sent struct {
 		Name, Query string
 		Replace     bool
+		ID, By, At  json.RawMessage // a client may send back a query of the list
 	}
 	if err == nil {
 		err = json.Unmarshal(bytes.TrimPrefix(body, []byte("\ufeff")), &sent)
+	}
+	if err == nil && sent.Replace {
+		err = cmp.Or(strict.Params(r), strict.JSON(body, &sent, "ID", "By", "At"))
 	}
 	if err != nil {
 		return nil, &frontend.Error{Code: http.StatusBadRequest, Msg: `want JSON such as {"name": "errors", "query": "{ status = error }"}: ` + err.Error()}
@@ -120,9 +126,16 @@ func (q teamQueries) remove(r *http.Request, t tenant.ID) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := strict.OnlyParams(r); err != nil {
+		return nil, badRequest(err)
+	}
 	all, err := s.Delete(r.Context(), t, r.PathValue("id"))
 	if err == nil {
 		q.log.Info("saved query deleted", "tenant", t, "id", r.PathValue("id"), "by", authorOf(r).User)
 	}
 	return queriesAnswer{Queries: all, MaySave: true}, err
+}
+
+func badRequest(err error) error {
+	return &frontend.Error{Code: http.StatusBadRequest, Msg: err.Error()}
 }

@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/storage/base/strict"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -65,20 +66,26 @@ func (a rulesAPI) save(r *http.Request, t tenant.ID) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := strict.Params(r); err != nil && r.Method == http.MethodPut {
+		return nil, badRequest(err)
+	}
 	return a.rules.Save(r.Context(), t, r.PathValue("id"), authorOf(r).User, body)
 }
 
 func (a rulesAPI) remove(r *http.Request, t tenant.ID) (any, error) {
-	if _, err := ruleBody(r); err != nil {
+	if err := frontend.CheckSameOrigin(r); err != nil {
 		return nil, err
+	}
+	if err := strict.OnlyParams(r); err != nil {
+		return nil, badRequest(err)
 	}
 	return a.rules.Delete(r.Context(), t, r.PathValue("id"), authorOf(r).User)
 }
 
 // ruleBody returns the body of a request, unless another site has sent it.
 func ruleBody(r *http.Request) ([]byte, error) {
-	if err := http.NewCrossOriginProtection().Check(r); err != nil {
-		return nil, &frontend.Error{Code: http.StatusForbidden, Msg: "this request was not sent by a page of this server; a proxy in front of it must forward the Host header"}
+	if err := frontend.CheckSameOrigin(r); err != nil {
+		return nil, err
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxRuleBody))
 	if errors.As(err, new(*http.MaxBytesError)) {

@@ -44,7 +44,10 @@ type Options struct {
 	// Ready returns an error that tells users why the cluster cannot delete now. It may be nil.
 	Ready func() error
 	// Notify tells the queriers that a tenant has a request. It must not block.
-	Notify       func(tenant.ID)
+	Notify func(tenant.ID)
+	// Unreachable names the copies of a tenant's data that this process knows of and Clew cannot delete. The
+	// compactor replaces them with its own list when the deletion is finished. It may be nil.
+	Unreachable  func(context.Context, tenant.ID) []string
 	Multitenancy bool
 	Logger       *slog.Logger          // may be nil
 	Registerer   prometheus.Registerer // may be nil
@@ -146,9 +149,9 @@ func (a *API) submit(ctx context.Context, c *caller, read func() (*Request, erro
 	if err != nil {
 		return nil, err
 	}
-	// Other requests ignore the header without multitenancy. Here that would delete everybody's traces.
-	if r.Kind == deletion.All && !a.o.Multitenancy && c.org != "" && c.org != string(tenant.Single) {
-		return nil, badRequest("multitenancy is off, so there is no tenant %.150q: all spans belong to %s, whatever header they were sent with; leave out the tenant to delete them all", c.org, tenant.Single)
+	// Other requests ignore the header without multitenancy. Here that would select everybody's traces.
+	if r.Kind != deletion.ByIDs && !a.o.Multitenancy && c.org != "" && c.org != string(tenant.Single) {
+		return nil, badRequest("multitenancy is off, so there is no tenant %.150q: all spans belong to %s, whatever header they were sent with; leave out the tenant to select among them all", c.org, tenant.Single)
 	}
 	if a.o.Ready != nil {
 		if err := a.o.Ready(); err != nil {
@@ -161,6 +164,9 @@ func (a *API) submit(ctx context.Context, c *caller, read func() (*Request, erro
 	}
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
+	if a.o.Unreachable != nil {
+		r.Unreachable = a.o.Unreachable(ctx, r.Tenant)
+	}
 	if err := create(ctx, c.store, r, ids); err != nil {
 		return nil, err
 	}

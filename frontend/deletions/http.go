@@ -1,7 +1,6 @@
 package deletions
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,6 +14,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/storage/base/strict"
 	"github.com/clewtrace/clew/storage/deletion"
 )
 
@@ -95,10 +95,10 @@ func userOf(account []string) string {
 // waitOf returns the parameter wait, and refuses all others. One that was meant for the body, such as
 // dryRun, must not be ignored.
 func waitOf(r *http.Request, otherwise time.Duration) (time.Duration, error) {
-	v := r.URL.Query()
-	if r.URL.RawQuery != "" && (len(v) != 1 || !v.Has("wait") || strings.ContainsAny(r.URL.RawQuery, "&;")) {
-		return 0, badRequest("the URL may have only the parameter wait: put the request into a JSON body, because URLs end up in logs")
+	if err := strict.Params(r, "wait"); err != nil {
+		return 0, badRequest("%v: put the request into a JSON body, because URLs end up in logs", err)
 	}
+	v := r.URL.Query()
 	if !v.Has("wait") {
 		return otherwise, nil
 	}
@@ -123,7 +123,7 @@ func (a *API) post(r *http.Request, c *caller) (any, error) {
 	return ReceiptOf(a.await(r.Context(), c, record, wait), time.Now()), nil
 }
 
-// readRequest refuses unknown fields, because a misspelled dryRun or end would delete more than was meant.
+// readRequest accepts null only for the fields that do not say what is deleted.
 func readRequest(r *http.Request) (*Request, error) {
 	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxBodyBytes))
 	if errors.As(err, new(*http.MaxBytesError)) {
@@ -131,13 +131,7 @@ func readRequest(r *http.Request) (*Request, error) {
 	}
 	q := new(Request)
 	if err == nil {
-		d := json.NewDecoder(bytes.NewReader(bytes.TrimPrefix(body, []byte("\ufeff"))))
-		d.DisallowUnknownFields()
-		if err = d.Decode(q); err == nil {
-			if _, end := d.Token(); !errors.Is(end, io.EOF) {
-				err = errors.New("there is more after the first value")
-			}
-		}
+		err = strict.JSON(body, q, "reason", "user", "now")
 	}
 	if err != nil {
 		return nil, badRequest(`%v; want JSON such as {"traceIds": ["4bf92f35"]}, {"query": "{ span.user = \"alice\" }", "start": "now-1d", "dryRun": true} or {"all": true}`, err)
@@ -179,6 +173,9 @@ func (a *API) changeWith(change func(context.Context, *caller, ulid.ULID) (*dele
 		id, err := idOf(r.PathValue("id"))
 		if err != nil {
 			return nil, err
+		}
+		if err := strict.OnlyParams(r, "wait"); err != nil {
+			return nil, badRequest("%v", err)
 		}
 		ctx, cancel := context.WithTimeout(r.Context(), storeTimeout)
 		defer cancel()

@@ -1,6 +1,7 @@
 package deletions
 
 import (
+	"slices"
 	"time"
 
 	"github.com/clewtrace/clew/storage/deletion"
@@ -93,7 +94,7 @@ func ReceiptOf(r *deletion.Record, now time.Time) *Receipt {
 		Matched: Matched{Traces: m.Traces, Estimated: m.Estimated, Sample: m.Sample, Progress: 1, Spans: m.Spans, Blocks: m.Blocks, Bytes: m.Bytes,
 			Rollups: m.Rollups.Changed, RollupSpans: m.Rollups.Spans},
 		Removed:    Removed{Spans: r.Purge.Spans, LateSpans: r.Purge.LateSpans, Blocks: r.Purge.Blocks},
-		WaitingFor: m.WaitingFor, Notes: r.Purge.Notes, Unreachable: r.Unreachable,
+		WaitingFor: m.WaitingFor, Notes: slices.Concat(m.Notes, r.Purge.Notes), Unreachable: r.Unreachable,
 	}
 	if r.NeedsPurge() {
 		out.Step, out.WaitingFor = string(r.Purge.Step), r.Purge.WaitingFor

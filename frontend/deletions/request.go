@@ -1,10 +1,9 @@
 package deletions
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/url"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -16,7 +15,6 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/redaction"
-	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -27,10 +25,11 @@ const (
 	maxTextBytes  = 1024 // of the reason and the user
 )
 
-// Request is the body of POST /api/clew/deletions. It has exactly one of TraceIDs, Query and All.
+// Request is the body of POST /api/clew/deletions. It has exactly one of TraceIDs, Query and All. An
+// empty list or query counts as given, so that it cannot leave the selection to All.
 type Request struct {
 	TraceIDs []string `json:"traceIds,omitempty"`
-	Query    string   `json:"query,omitempty"`
+	Query    *string  `json:"query,omitempty"`
 	All      bool     `json:"all,omitempty"`
 	// Query selects the spans that start in [Start, End).
 	Start Time `json:"start,omitempty"`
@@ -47,59 +46,6 @@ type Request struct {
 	overlap bool // see deletion.Record.Overlap
 }
 
-// Time is a JSON string or number that ParseTime reads. It is empty if the field is absent.
-type Time string
-
-// UnmarshalJSON implements json.Unmarshaler.
-func (t *Time) UnmarshalJSON(b []byte) error {
-	text := string(b)
-	if text == "null" {
-		return nil
-	}
-	if b[0] == '"' {
-		if err := json.Unmarshal(b, &text); err != nil {
-			return err
-		}
-	}
-	if text == "" { // an unset variable in a script must not widen the range
-		return fmt.Errorf("start or end is empty: %s, or leave the field out", timeForms)
-	}
-	*t = Time(text)
-	return nil
-}
-
-const timeForms = "use a time such as 2026-01-02T15:04:05Z, a date in UTC such as 2026-01-02, now, now-2h, or seconds since 1970"
-
-// ParseTime returns a time in Unix nanoseconds.
-func ParseTime(text string, now time.Time) (uint64, error) {
-	text = strings.TrimSpace(text)
-	bad := fmt.Errorf("%.40q: %s", text, timeForms)
-	if rest, relative := strings.CutPrefix(strings.ToLower(text), "now"); relative {
-		ago, err := time.Duration(0), error(nil)
-		if rest != "" {
-			ago, err = setting.ParseDuration(strings.TrimPrefix(rest, "-"))
-		}
-		if err != nil || ago < 0 || rest != "" && rest[0] != '-' {
-			return 0, bad
-		}
-		return uint64(max(now.Add(-ago).UnixNano(), 0)), nil
-	}
-	if day, err := time.Parse(time.DateOnly, text); err == nil {
-		text = day.Format(time.RFC3339)
-	} else if len(text) > len(time.DateOnly) && text[len(time.DateOnly)] == ' ' {
-		text = strings.Replace(text, " ", "T", 1)
-	}
-	// As seconds, a year or a date without hyphens would be a time in 1970.
-	if _, err := time.Parse("20060102"[:min(len(text), 8)], text); err == nil && len(text) >= 4 {
-		return 0, bad
-	}
-	n, set, err := frontend.TimeParam(url.Values{"t": {text}}, "t")
-	if err != nil || !set {
-		return 0, bad
-	}
-	return n, nil
-}
-
 func badRequest(format string, args ...any) error {
 	return &frontend.Error{Code: http.StatusBadRequest, Msg: fmt.Sprintf(format, args...)}
 }
@@ -108,7 +54,7 @@ func badRequest(format string, args ...any) error {
 func (q *Request) check(now time.Time) (r *deletion.Record, ids []trace.ID, err error) {
 	r = &deletion.Record{DryRun: q.DryRun, Now: q.Now, Overlap: q.overlap}
 	selectors := 0
-	for kind, given := range map[deletion.Kind]bool{deletion.ByIDs: len(q.TraceIDs) > 0, deletion.ByQuery: q.Query != "", deletion.All: q.All} {
+	for kind, given := range map[deletion.Kind]bool{deletion.ByIDs: q.TraceIDs != nil, deletion.ByQuery: q.Query != nil, deletion.All: q.All} {
 		if given {
 			r.Kind, selectors = kind, selectors+1
 		}
@@ -122,7 +68,7 @@ func (q *Request) check(now time.Time) (r *deletion.Record, ids []trace.ID, err 
 		ids, err = parseIDs(q.TraceIDs)
 	case r.Kind == deletion.ByQuery:
 		if r.Start, r.End, err = q.timeRange(now); err == nil {
-			r.Query, err = checkQuery(q.Query, r.Start > 0 || r.End > 0 || q.Attribute != nil)
+			r.Query, err = checkQuery(*q.Query, r.Start > 0 || r.End > 0 || q.Attribute != nil)
 		}
 	}
 	if err != nil {
@@ -156,12 +102,15 @@ func oneLine(text string) string {
 
 func (q *Request) timeRange(now time.Time) (start, end uint64, err error) {
 	if q.Start != "" {
-		if start, err = ParseTime(string(q.Start), now); err != nil {
+		if start, err = ParseBound(string(q.Start), now); err != nil {
 			return 0, 0, badRequest("start: %v", err)
+		}
+		if time.Unix(0, int64(start)).UTC().Year() == 1970 { // such as a date that was made from seconds instead of milliseconds
+			return 0, 0, badRequest("start: %s is in 1970, as a time from a number in the wrong unit is: give a later time, or leave it out", timeText(start))
 		}
 	}
 	if q.End != "" {
-		if end, err = ParseTime(string(q.End), now); err != nil {
+		if end, err = ParseBound(string(q.End), now); err != nil {
 			return 0, 0, badRequest("end: %v", err)
 		} else if end <= start {
 			return 0, 0, badRequest("end must be after start")
@@ -171,6 +120,9 @@ func (q *Request) timeRange(now time.Time) (start, end uint64, err error) {
 }
 
 func parseIDs(texts []string) ([]trace.ID, error) {
+	if len(texts) == 0 {
+		return nil, badRequest("the list of trace IDs is empty")
+	}
 	if len(texts) > MaxTraceIDs {
 		return nil, badRequest("%d trace IDs: at most %d are accepted in one request", len(texts), MaxTraceIDs)
 	}
@@ -214,8 +166,12 @@ func checkQuery(text string, maySelectAll bool) (string, error) {
 	case !maySelectAll && selectsAll(query.Pipeline):
 		return "", badRequest("query: it selects every trace: add a condition or a time range, or delete the whole tenant with all")
 	}
-	if _, err := engine.New(query.Pipeline, storage.TimeRange{}); err != nil {
+	program, err := engine.New(query.Pipeline, storage.TimeRange{})
+	if err != nil {
 		return "", badRequest("query: %v", err)
+	}
+	if slices.Contains(program.Sought(), "") {
+		return "", badRequest(`query: has("") selects every trace with any empty value: give it the value to delete`)
 	}
 	return query.String(), nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"net/http"
+	"strconv"
 	"time"
 
 	"google.golang.org/grpc"
@@ -80,6 +81,9 @@ func (a *API) submitRedaction(ctx context.Context, request []byte) ([]byte, erro
 		if err == nil && named != "" && named != string(c.tenant) && a.o.Multitenancy && c.user == "" {
 			err = badRequest("tenant_id is %.150q, but %s names the tenant %q", named, tenant.Header, c.tenant)
 		}
+		if !a.o.Multitenancy && (c.org == "" || c.org == string(tenant.Single)) {
+			c.org = named
+		}
 		return q, err
 	})
 	if err != nil {
@@ -100,7 +104,12 @@ func (a *API) submitRedaction(ctx context.Context, request []byte) ([]byte, erro
 // sends could narrow what is to be deleted.
 func decodeRedaction(b []byte) (q *Request, tenantID string, err error) {
 	q = &Request{overlap: true}
-	err = eachField(b, func(num protowire.Number, n uint64, data []byte) error {
+	seen := map[protowire.Number]bool{}
+	err = eachField(b, func(num protowire.Number, n uint64, data []byte) (err error) {
+		if seen[num] && num != fieldTraceIDs {
+			return badRequest("field %d of the request is given twice", num)
+		}
+		seen[num] = true
 		switch isBytes := data != nil; {
 		case num == fieldTenant && isBytes:
 			tenantID = string(data)
@@ -112,14 +121,7 @@ func decodeRedaction(b []byte) (q *Request, tenantID string, err error) {
 			copy(id[len(id)-len(data):], data)
 			q.TraceIDs = append(q.TraceIDs, id.String())
 		case num == fieldSelector && isBytes:
-			q.Query = " " // an empty selector is an empty query, not an absent one
-			return eachField(data, func(num protowire.Number, _ uint64, text []byte) error {
-				if num != 1 || text == nil {
-					return badRequest("query: field %d of the selector is not supported", num)
-				}
-				q.Query += string(text)
-				return nil
-			})
+			q.Query, err = decodeSelector(data)
 		case num == fieldMode && !isBytes:
 			if q.DryRun = n == modeDryRun; n > modeDryRun {
 				return badRequest("mode %d is not supported: want 0 (apply) or 1 (dry run)", n)
@@ -127,24 +129,45 @@ func decodeRedaction(b []byte) (q *Request, tenantID string, err error) {
 		case (num == fieldStart || num == fieldEnd) && !isBytes && n > math.MaxInt64:
 			return badRequest("start_time_unix_nano and end_time_unix_nano must not be negative")
 		case num == fieldStart && !isBytes:
-			q.Start = timeOf(n, 0)
+			q.Start, err = timeOf("start_time_unix_nano", n, 0)
 		case num == fieldEnd && !isBytes:
-			q.End = timeOf(n, 1) // Tempo includes the end
+			q.End, err = timeOf("end_time_unix_nano", n, 1) // Tempo includes the end
 		default:
 			return badRequest("field %d of the request is not supported", num)
 		}
-		return nil
+		return err
 	})
 	return q, tenantID, err
 }
 
-// timeOf returns the Time for Unix nanoseconds, of which 0 means none.
-func timeOf(nanos, plus uint64) Time {
+// decodeSelector returns the query of a selector. An empty selector is an empty query, not an absent one.
+func decodeSelector(b []byte) (*string, error) {
+	var query []byte
+	err := eachField(b, func(num protowire.Number, _ uint64, text []byte) error {
+		if num != 1 || text == nil || query != nil {
+			return badRequest("query: field %d of the selector is not supported, or is given twice", num)
+		}
+		query = text
+		return nil
+	})
+	return new(string(query)), err
+}
+
+// timeOf returns the Time for a field with Unix nanoseconds, of which 0 means none.
+func timeOf(field string, nanos, plus uint64) (Time, error) {
 	if nanos == 0 {
-		return ""
+		return "", nil
+	}
+	// Smaller numbers are times in another unit, which readTime recognizes by their size.
+	if byMagnitude, ok := readTime(strconv.FormatUint(nanos, 10), time.Time{}); !ok || byMagnitude != nanos {
+		other := "a number in another unit"
+		if ok {
+			other = timeText(byMagnitude) + " in a larger unit"
+		}
+		return "", badRequest("%s: %d is ambiguous: it can mean %s in nanoseconds or %s; send a time after 1973 in nanoseconds", field, nanos, timeText(nanos), other)
 	}
 	latest := time.Date(2261, time.January, 1, 0, 0, 0, 0, time.UTC)
-	return Time(time.Unix(0, int64(min(nanos+plus, uint64(latest.UnixNano())))).UTC().Format(time.RFC3339Nano))
+	return Time(time.Unix(0, int64(min(nanos+plus, uint64(latest.UnixNano())))).UTC().Format(time.RFC3339Nano)), nil
 }
 
 // eachField calls f with the value of each field: n for a number, and otherwise data, which is not nil.

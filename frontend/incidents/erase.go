@@ -15,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/frontend/findings"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -230,4 +231,13 @@ func (k *Keeper) Purge(ctx context.Context, id tenant.ID, _ *deletion.Record) (d
 		return false, "another process is changing them", nil
 	}
 	return err == nil, "", err
+}
+
+// PreviewDeletion says what a deletion would remove from the stored findings.
+func PreviewDeletion(ctx context.Context, store backend.Store, r *deletion.Record) ([]string, error) {
+	s, err := load(ctx, duty.NewState(store, r.Tenant, dutyName))
+	if r.DeletesTenant() {
+		return deletion.CountNote("Past findings that would be deleted", len(s.Incidents)), err
+	}
+	return deletion.CountNote("Past findings that would lose their details", len(s.Incidents)), err
 }

@@ -425,6 +425,12 @@ func TestDeletion(t *testing.T) {
 		l.after(time.Minute, "fired pay", "fired cart")
 		stop()
 
+		for kind, want := range map[deletion.Kind]string{deletion.ByIDs: "lose their details: 2.", deletion.All: "be deleted: 2."} {
+			notes, err := PreviewDeletion(t.Context(), l.keeper().o.Store, &deletion.Record{Tenant: acme, Kind: kind})
+			if err != nil || len(notes) != 1 || !strings.HasSuffix(notes[0], want) {
+				t.Errorf("the preview of the kind %s: %q, %v", kind, notes, err)
+			}
+		}
 		l.delete(Tombstone{}, "cart")
 		h := l.list(t.Context(), Query{})
 		answer, _ := json.Marshal(h)

@@ -2,18 +2,45 @@ package savedqueries
 
 import (
 	"context"
+	"errors"
 	"slices"
 
+	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Purge is a deletion.Place. The deletion of a tenant removes the queries that were saved before it.
+// DeleteAll removes the queries of a tenant, even if they are damaged.
+func (s *Store) DeleteAll(ctx context.Context, t tenant.ID) error {
+	return s.deleteFunc(ctx, t, func(Query) bool { return true })
+}
+
+// Purge is a deletion.Place. It removes the queries of a tenant that an earlier release has begun to delete.
 func (s *Store) Purge(ctx context.Context, t tenant.ID, r *deletion.Record) (done bool, waitingFor string, err error) {
-	if r.DeletesTenant() {
-		_, err = s.change(ctx, t, func(all []Query) ([]Query, error) {
-			return slices.DeleteFunc(all, func(q Query) bool { return q.At <= r.Hidden.UnixMilli() }), nil
-		})
+	if r.DeletesTenant() && !r.Match.DocumentsDeleted {
+		err = s.deleteFunc(ctx, t, func(q Query) bool { return q.At <= r.Hidden.UnixMilli() })
 	}
 	return err == nil, "", err
+}
+
+// deleteFunc removes some queries. It empties a damaged object, which may hold any of them.
+func (s *Store) deleteFunc(ctx context.Context, t tenant.ID, del func(Query) bool) error {
+	_, err := s.change(ctx, t, func(all []Query) ([]Query, error) { return slices.DeleteFunc(all, del), nil })
+	if !errors.Is(err, duty.ErrDamaged) {
+		return err
+	}
+	state := duty.NewState(s.store, t, object)
+	if _, err := load(ctx, state); !errors.Is(err, duty.ErrDamaged) {
+		return errors.Join(errors.New("the team's queries have changed meanwhile"), err)
+	}
+	return state.Save(ctx, version, []byte(`{"queries":[]}`))
+}
+
+// Preview is the function of a deletion.Preview.
+func (s *Store) Preview(ctx context.Context, r *deletion.Record) ([]string, error) {
+	if !r.DeletesTenant() {
+		return nil, nil
+	}
+	all, err := s.List(ctx, r.Tenant)
+	return deletion.CountNote("Saved queries that would be deleted", len(all)), err
 }

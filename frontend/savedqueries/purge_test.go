@@ -1,6 +1,7 @@
 package savedqueries
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -24,5 +25,21 @@ func TestPurge(t *testing.T) {
 		if left, _ := s.List(t.Context(), "a"); !done || err != nil || len(left) != 2-n || left[len(left)-1].Name != "later" {
 			t.Errorf("after a deletion of the kind %s: %v, %v", kind, left, err)
 		}
+	}
+}
+
+// TestDeleteAll deletes a tenant's damaged queries. The purge must then keep a new one, whatever its time.
+func TestDeleteAll(t *testing.T) {
+	ctx, s := t.Context(), New(&backendtest.Memory{})
+	err := errors.Join(s.store.Put(ctx, "a/state/queries", []byte("damaged")), s.DeleteAll(ctx, "a"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.Save(ctx, "a", Query{Name: "by a clock that is behind", At: 1}, false); err != nil {
+		t.Fatal(err)
+	}
+	_, _, err = s.Purge(ctx, "a", &deletion.Record{Kind: deletion.All, Hidden: time.Now(), Match: deletion.Match{DocumentsDeleted: true}})
+	if left, _ := s.List(ctx, "a"); err != nil || len(left) != 1 {
+		t.Errorf("%v, %v", left, err)
 	}
 }

@@ -6,6 +6,7 @@
 //	job.go           takes one request from the state Matching to the next
 //	match.go         finds its traces, and saves the progress
 //	tenant.go        deletes all blocks of a tenant
+//	preview.go       tells a dry run what else would go
 //	rollups.go       finds its rows in the rollups of spans that retention rules have removed
 //	rollup_query.go  evaluates a query on those rows
 package deleter
@@ -27,6 +28,7 @@ import (
 	"github.com/clewtrace/clew/storage/base/loglimit"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -67,6 +69,15 @@ type Options struct {
 	Propagation time.Duration
 	// Also, if not nil, returns further traces that a query matches, from places that queriers do not search.
 	Also func(ctx context.Context, id tenant.ID, query string, start, end uint64) ([]trace.ID, error)
+	// Archived, if not nil, lists the traces of those places.
+	Archived func(context.Context, tenant.ID) ([]trace.ID, error)
+	// Previews describe, for a dry run, the places that other components keep.
+	Previews []deletion.Preview
+	// Retention, if not nil, returns the retention rules of a tenant, for the dry run of a redaction.
+	Retention func(context.Context, tenant.ID) (*retention.Policy, error)
+	// DeleteDocuments, if not nil, deletes the saved queries and the stored rules of a tenant, as soon as its
+	// blocks are gone. It is called again after an error or a crash.
+	DeleteDocuments func(context.Context, *deletion.Record) error
 	// BeforeHide, if not nil, is called after the tombstone of a deletion by query was added, and before the
 	// query is erased from the record. It is called again after an error or a crash.
 	BeforeHide func(context.Context, *deletion.Record) error

@@ -277,10 +277,12 @@ func (j *job) announce(ctx context.Context) {
 func (j *job) finishDryRun(ctx context.Context, searchErr error) error {
 	var missing incomplete
 	errors.As(searchErr, &missing)
-	missing = j.masked(missing)
+	notes, unread := j.preview(ctx, len(missing) > 0)
+	notSearched := slices.Concat(j.masked(missing), j.masked(unread))
 	err := j.update(ctx, func(r *deletion.Record) {
 		r.Finish(time.Now())
-		r.Traces.Runs, r.Match.WaitingFor, r.Match.Estimated = nil, missing, r.Match.Estimated || len(missing) > 0
+		r.Traces.Runs, r.Match.WaitingFor, r.Match.Estimated = nil, notSearched, r.Match.Estimated || len(missing) > 0
+		r.Match.Notes = notes
 		if r.Kind != deletion.ByIDs {
 			r.Traces = deletion.IDs{}
 		}

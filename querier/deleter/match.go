@@ -68,6 +68,9 @@ func (j *job) countIDs(ctx context.Context) error {
 			sample = withSample(sample, ids)
 			return nil
 		}}
+	if err := e.Found(ctx, j.archivedAmong(ctx, ids)); err != nil {
+		return err
+	}
 	save := func(round *search.Round, exact bool) error {
 		return j.update(ctx, func(r *deletion.Record) {
 			setProgress(&r.Match, round)
@@ -103,6 +106,22 @@ func (j *job) countIDs(ctx context.Context) error {
 		return missing
 	}
 	return nil
+}
+
+// archivedAmong returns those of some traces that are archived. An error only lowers a count, and a dry run
+// reports it with the preview of the archive.
+func (j *job) archivedAmong(ctx context.Context, ids []trace.ID) []trace.ID {
+	if j.o.Archived == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, countTime)
+	defer cancel()
+	list, _ := j.o.Archived(ctx, j.tenant)
+	archived := make(map[trace.ID]bool, len(list))
+	for _, id := range list {
+		archived[id] = true
+	}
+	return slices.DeleteFunc(slices.Clone(ids), func(id trace.ID) bool { return !archived[id] })
 }
 
 func setProgress(m *deletion.Match, round *search.Round) {

@@ -32,6 +32,9 @@ func (j *job) matchAll(ctx context.Context) error {
 		return err
 	}
 	if s.Tombstone(j.id) != nil {
+		if err := j.deleteDocuments(ctx); err != nil {
+			return err
+		}
 		if !j.record.Match.Complete { // an ingester was missing; its later spans must stay
 			err = j.matchQuery(ctx, everyTrace, 0, uint64(j.record.Created.UnixNano()))
 		}
@@ -49,11 +52,25 @@ func (j *job) matchAll(ctx context.Context) error {
 	}
 	for attempt := 1; ; attempt++ {
 		if err := j.dropBlocks(ctx); err == nil {
+			if err := j.deleteDocuments(ctx); err != nil {
+				return err
+			}
 			return searchErr
 		} else if !errors.Is(err, manifest.ErrRefused) || attempt == dropAttempts {
 			return err
 		}
 	}
+}
+
+// deleteDocuments calls Options.DeleteDocuments until it has succeeded once, so that later documents stay.
+func (j *job) deleteDocuments(ctx context.Context) error {
+	if j.o.DeleteDocuments == nil || !j.record.DeletesTenant() || j.record.Match.DocumentsDeleted {
+		return nil
+	}
+	if err := j.o.DeleteDocuments(ctx, j.record); err != nil {
+		return err
+	}
+	return j.update(ctx, func(r *deletion.Record) { r.Match.DocumentsDeleted = true })
 }
 
 // listRecent finds the traces of the ingesters and of the newest blocks, and counts the tenant's data. s is

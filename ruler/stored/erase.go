@@ -26,26 +26,13 @@ import (
 // Any other deletion leaves spans with the same values, so the rules stay as they are. So do rules that were
 // saved after the deletion took effect.
 func Erase(ctx context.Context, store backend.Store, id tenant.ID, r *deletion.Record) (changed []string, err error) {
-	deleted := deletedValues(r)
-	if len(deleted) == 0 && !r.DeletesTenant() {
+	if !affectsRules(r) {
 		return nil, nil
 	}
-	_, err = Change(ctx, store, id, func(all []*Rule) (kept []*Rule, _ error) {
-		for _, rule := range all {
-			next := rule
-			switch {
-			case !r.Hidden.IsZero() && rule.At > r.Hidden.UnixMilli():
-			case r.DeletesTenant():
-				next = nil
-			default:
-				next = rule.without(deleted)
-			}
-			if next != rule && !slices.Contains(changed, rule.ID) {
-				changed = append(changed, rule.ID)
-			}
-			if next != nil {
-				kept = append(kept, next)
-			}
+	_, err = Change(ctx, store, id, func(all []*Rule) ([]*Rule, error) {
+		kept, ids := afterDeletion(all, r)
+		if len(ids) > 0 { // a retry may see its own result
+			changed = ids
 		}
 		return kept, nil
 	})
@@ -53,6 +40,45 @@ func Erase(ctx context.Context, store backend.Store, id tenant.ID, r *deletion.R
 		err = overwrite(ctx, store, id)
 	}
 	return changed, err
+}
+
+// Preview returns the IDs of the rules that Erase would change.
+func Preview(ctx context.Context, store backend.Store, r *deletion.Record) (changed []string, err error) {
+	if !affectsRules(r) {
+		return nil, nil
+	}
+	list, err := Load(ctx, store, r.Tenant)
+	_, changed = afterDeletion(list.Rules, r)
+	return changed, err
+}
+
+func affectsRules(r *deletion.Record) bool {
+	if r.DeletesTenant() {
+		return !r.Match.DocumentsDeleted
+	}
+	return len(deletedValues(r)) > 0
+}
+
+// afterDeletion returns the rules as a deletion leaves them, and the IDs of those that it changes or removes.
+func afterDeletion(all []*Rule, r *deletion.Record) (kept []*Rule, changed []string) {
+	deleted := deletedValues(r)
+	for _, rule := range all {
+		next := rule
+		switch {
+		case !r.Hidden.IsZero() && rule.At > r.Hidden.UnixMilli():
+		case r.DeletesTenant():
+			next = nil
+		default:
+			next = rule.without(deleted)
+		}
+		if next != rule {
+			changed = append(changed, rule.ID)
+		}
+		if next != nil {
+			kept = append(kept, next)
+		}
+	}
+	return kept, changed
 }
 
 // deletedValue is a value of an attribute. An empty key stands for every attribute, and an empty value for every value.

@@ -11,6 +11,7 @@
 //
 //	record.go   the record
 //	records.go  reads and writes records
+//	preview.go  lets a dry run say what else the deletion would change
 //	secret.go   keeps the values of a query out of receipts and logs
 //	run.go      the object that holds up to a million trace IDs
 //	builder.go  writes a set of trace IDs of any size
@@ -108,6 +109,8 @@ type Match struct {
 	Bytes  uint64 `json:"bytes,omitempty"`
 	// Rollups is the result for the spans that retention rules had already removed.
 	Rollups RollupMatch `json:"rollups,omitzero"`
+	// Notes are the results of the previews of a dry run.
+	Notes []string `json:"notes,omitempty"`
 	// SpansSearched of SpansToSearch is the progress.
 	SpansSearched int64 `json:"spans_searched"`
 	SpansToSearch int64 `json:"spans_to_search"`
@@ -122,6 +125,9 @@ type Match struct {
 	Complete bool `json:"complete,omitempty"`
 	// Committing is set before a tombstone is first added. After that, the deletion cannot be canceled.
 	Committing bool `json:"committing,omitempty"`
+	// DocumentsDeleted means that the saved queries and stored rules of a deleted tenant are gone, so any that
+	// exist were saved afterwards. Earlier releases do not set it, and leave that work to the purge.
+	DocumentsDeleted bool `json:"documents_deleted,omitempty"`
 }
 
 // RollupMatch is what matching has found in the rollups of spans that retention rules had already removed.

@@ -9,8 +9,10 @@ import (
 	"io"
 	"reflect"
 	"strings"
+	"time"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/base/strict"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -111,9 +113,14 @@ func (s *Source) reloadIfChanged(id tenant.ID, tag backend.Tag) {
 // them. old must be the current version tag, or the zero Tag if there are no overrides. Otherwise Replace
 // returns ErrChanged.
 func (s *Source) Replace(ctx context.Context, id tenant.ID, doc []byte, old backend.Tag) (backend.Tag, error) {
-	doc, err := s.normal(doc)
+	checked, err := s.normal(doc)
 	if err != nil {
 		return "", err
+	}
+	if doc != nil { // null would remove overrides
+		if err := strict.JSON(doc, new(map[string]any)); err != nil {
+			return "", &InvalidError{err}
+		}
 	}
 	_, tag, err := s.Stored(ctx, id)
 	none := errors.Is(err, ErrNone)
@@ -123,15 +130,15 @@ func (s *Source) Replace(ctx context.Context, id tenant.ID, doc []byte, old back
 	case none && old != "", !none && old != tag:
 		return "", ErrChanged
 	}
-	return s.swap(ctx, id, doc, tag)
+	return s.swap(ctx, id, checked, tag)
 }
 
 // Patch applies a JSON merge patch to a tenant's overrides, in which null removes a key. It returns the
 // resulting overrides.
 func (s *Source) Patch(ctx context.Context, id tenant.ID, patch []byte) ([]byte, backend.Tag, error) {
-	var change any
-	if err := decodeJSON(patch, &change); err != nil {
-		return nil, "", err
+	var change map[string]any
+	if err := strict.JSON(patch, &change, strict.AnyKey); err != nil {
+		return nil, "", &InvalidError{err}
 	}
 	for {
 		doc, tag, err := s.Stored(ctx, id)
@@ -201,7 +208,7 @@ func (s *Source) normal(doc []byte) ([]byte, error) {
 	if len(doc) > maxObject {
 		return nil, &InvalidError{fmt.Errorf("%d bytes, but at most %d can be stored", len(doc), maxObject)}
 	}
-	if _, err := s.parse(doc); err != nil {
+	if err := s.checkNew(doc); err != nil {
 		return nil, &InvalidError{err}
 	}
 	if len(v) == 0 {
@@ -210,6 +217,23 @@ func (s *Source) normal(doc []byte) ([]byte, error) {
 	var out bytes.Buffer
 	err := json.Compact(&out, doc)
 	return out.Bytes(), err
+}
+
+// checkNew validates overrides that are about to be stored. Unlike parse, it also refuses a retention in minutes,
+// which would remove the stored findings of somebody who meant months.
+func (s *Source) checkNew(doc []byte) error {
+	d, err := parse(doc)
+	if err != nil {
+		return err
+	}
+	l, err := s.merged(d)
+	if err != nil {
+		return err
+	}
+	if keep := l.Findings.Retention; keep > 0 && keep < time.Hour && keep != s.cfg.Findings.Retention {
+		return fmt.Errorf("findings.retention: %s is below an hour, and m means minutes, not months: use days, such as 90d, or 0 to keep none", keep)
+	}
+	return nil
 }
 
 // swap writes the object, applies it in this process and notifies the other processes.

@@ -2,12 +2,15 @@ package inspect
 
 import (
 	"github.com/spf13/cobra"
+
+	"github.com/clewtrace/clew/cmd/internal/commands/strictflags"
 )
 
 func newManifestCommand(config ConfigFlags) *cobra.Command {
 	o := flags{config: config}
 	var of string
 	var w manifestChange
+	var checkFlags func() error
 	cmd := &cobra.Command{
 		Use: "manifest", Short: "Show, pin or rebuild the manifest, which lists a tenant's blocks", Args: cobra.NoArgs,
 		Long: `Read the manifests of the configured store and show the blocks by level and time,
@@ -25,7 +28,10 @@ that uses the store. Deletions stay in effect, and pins are lost.`,
   clew inspect manifest --config clew.yaml --pin nightly
   clew inspect manifest --config clew.yaml --tenant acme --rebuild`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if w.any() {
+			if w.any() || cmd.Flags().Changed("pin") || cmd.Flags().Changed("unpin") {
+				if err := checkFlags(); err != nil {
+					return err
+				}
 				return o.changeManifests(cmd, of, &w)
 			}
 			store, err := o.store()
@@ -53,5 +59,6 @@ that uses the store. Deletions stay in effect, and pins are lost.`,
 	f.BoolVar(&w.rebuild, "rebuild", false, "recreate the manifest of --tenant from its blocks")
 	f.BoolVar(&w.replace, "replace", false, "with --rebuild: replace an existing manifest")
 	o.register(cmd, "compare the manifest with each block's meta.json")
+	checkFlags = strictflags.Watch(f, "tenant", "pin", "unpin", "config", "data-dir")
 	return cmd
 }

@@ -87,11 +87,19 @@ func (o *flags) recordFlushed(cmd *cobra.Command, store backend.Store, id tenant
 	if err != nil {
 		return err
 	}
-	old, _ := manifests.Read(cmd.Context(), id, 0) // a damaged manifest reads as empty
+	old, err := manifests.Read(cmd.Context(), id, 0) // a damaged manifest reads as empty
+	if err != nil && !isDamage(store, err) {
+		return fmt.Errorf("nothing was replaced: %w", err)
+	}
 	if err := ingester.RecordFlushed(cmd.Context(), vfs.OS{}, c.IngesterDir, id, old); err != nil {
 		return fmt.Errorf("record what is flushed in %s: %w", c.IngesterDir, err)
 	}
 	return nil
+}
+
+// isDamage reports whether reading a manifest again would fail in the same way.
+func isDamage(store backend.Store, err error) bool {
+	return store.Local() || errors.Is(err, manifest.ErrCorrupt) || errors.Is(err, manifest.ErrNewer) || errors.Is(err, backend.ErrNotFound)
 }
 
 func (w *manifestChange) ops() (ops []manifest.Op) {

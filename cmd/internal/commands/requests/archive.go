@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clewtrace/clew/cmd/internal/commands/strictflags"
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/trace"
@@ -67,11 +68,15 @@ Archiving a trace again replaces its reason, if one is given.`,
 	cmd.Flags().StringVar(&reason, "reason", "", "why the traces are kept, in up to 500 characters")
 	const byHelp = "who is asking (default: your login name); a gateway replaces it with the authenticated user"
 	cmd.Flags().StringVar(&by, "by", "", byHelp)
+	checkFlags := strictflags.Watch(cmd.PersistentFlags(), "tenant")
 	release := &cobra.Command{
 		Use: "release TRACE-ID...", Short: "Remove traces from the archive",
 		Long:    "Remove traces from the archive. A trace whose retention has ended is then gone for\ngood. Any other stays until its retention ends.",
 		Example: "  clew archive release 4bf92f3577b34da6a3ce929d0e0e4736",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := checkFlags(); err != nil {
+				return err
+			}
 			return eachTraceID(args, func(id string) error {
 				err := api.call(cmd.Context(), http.MethodDelete, archivePath+"/"+id+"?by="+url.QueryEscape(orLoginName(by)), nil, new(archiveAnswer))
 				if err == nil {

@@ -107,6 +107,9 @@ func (o *apiFlags) request(ctx context.Context, method, path string, body any) (
 		}
 		req.Header.Set(strings.TrimSpace(h[:at]), strings.TrimSpace(h[at+1:]))
 	}
+	if named := req.Header.Get(tenant.Header); o.tenant != "" && named != "" && named != o.tenant {
+		return nil, errors.New("--tenant and --header name different tenants")
+	}
 	if o.tenant != "" {
 		req.Header.Set(tenant.Header, o.tenant)
 	}

@@ -20,6 +20,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clewtrace/clew/cmd/internal/commands/strictflags"
 	"github.com/clewtrace/clew/frontend/deletions"
 	"github.com/clewtrace/clew/storage/deletion"
 )
@@ -41,6 +42,7 @@ type deleteFlags struct {
 	reason, output                    string
 	all, yes, dryRun, now, awaitPurge bool
 
+	checkFlags  func() error
 	in          io.Reader
 	out, notice io.Writer // for the result, and for progress and questions
 }
@@ -90,6 +92,7 @@ finds. Clew keeps only a keyed hash of the query, which may name a secret. Use
 	f.BoolVar(&o.awaitPurge, "wait", false, "wait until the bytes are removed")
 	f.StringVar(&o.reason, "reason", "", "text for the receipt, such as a ticket number")
 	o.registerCommon(cmd)
+	o.checkFlags = strictflags.Watch(f, "trace-id-file", "query", "query-file", "start", "end", "attribute", "dry-run", "tenant")
 	cmd.AddCommand(o.listCommand(), o.receiptCommand(), o.cancelCommand())
 	return cmd
 }
@@ -175,7 +178,7 @@ func (o *deleteFlags) printReceipt(r *deletions.Receipt) error {
 
 func (o *deleteFlags) run(cmd *cobra.Command) error {
 	ctx := cmd.Context()
-	q, err := o.request(cmd)
+	q, err := o.request()
 	if err != nil {
 		return err
 	}
@@ -184,7 +187,7 @@ func (o *deleteFlags) run(cmd *cobra.Command) error {
 		if err != nil {
 			return err
 		}
-		if o.dryRun || q.Query != "" && preview.Matched.Traces == 0 && !preview.Matched.Estimated && !preview.Matched.Rollups {
+		if o.dryRun || q.Query != nil && preview.Matched.Traces == 0 && !preview.Matched.Estimated && !preview.Matched.Rollups {
 			return o.print(preview, func() { fmt.Fprintln(o.out, "Nothing was deleted.") })
 		}
 		if err := o.confirm(ctx, preview); err != nil {
@@ -202,12 +205,9 @@ func (o *deleteFlags) run(cmd *cobra.Command) error {
 }
 
 // request turns the flags into a request. The server checks the rest.
-func (o *deleteFlags) request(cmd *cobra.Command) (q *deletions.Request, err error) {
-	// An unset variable in a script must not widen the deletion.
-	for _, name := range []string{"trace-id-file", "query", "query-file", "start", "end", "attribute", "tenant"} {
-		if f := cmd.Flags().Lookup(name); f.Changed && strings.TrimSpace(f.Value.String()) == "" {
-			return nil, fmt.Errorf("--%s is empty: give it a value, or leave it out", name)
-		}
+func (o *deleteFlags) request() (q *deletions.Request, err error) {
+	if err := o.checkFlags(); err != nil {
+		return nil, err
 	}
 	byID, byQuery := len(o.traceIDs) > 0 || o.traceIDFile != "", o.query+o.queryFile != ""
 	switch {
@@ -218,7 +218,7 @@ func (o *deleteFlags) request(cmd *cobra.Command) (q *deletions.Request, err err
 	case (o.traceIDFile == "-" || o.queryFile == "-") && !o.yes && !o.dryRun:
 		return nil, errors.New("standard input cannot also answer the question: check with --dry-run, and then add --yes")
 	}
-	q = &deletions.Request{Query: o.query, All: o.all, Now: o.now, Reason: o.reason}
+	q = &deletions.Request{All: o.all, Now: o.now, Reason: o.reason}
 	if o.attribute != "" {
 		q.Attribute = &o.attribute
 	}
@@ -226,9 +226,12 @@ func (o *deleteFlags) request(cmd *cobra.Command) (q *deletions.Request, err err
 		q.User = u.Username
 	}
 	if o.queryFile != "" {
-		if q.Query, err = o.readFile(o.queryFile); err != nil {
+		if o.query, err = o.readFile(o.queryFile); err != nil {
 			return nil, fmt.Errorf("--query-file: %w", err)
 		}
+	}
+	if byQuery {
+		q.Query = &o.query
 	}
 	if byID {
 		if q.TraceIDs, err = o.readTraceIDs(); err != nil {
@@ -247,7 +250,7 @@ func fixedTime(flag, text string, now time.Time) (deletions.Time, error) {
 	if text == "" {
 		return "", nil
 	}
-	nanos, err := deletions.ParseTime(text, now)
+	nanos, err := deletions.ParseBound(text, now)
 	if err != nil {
 		return "", fmt.Errorf("%s %w", flag, err)
 	}
