@@ -125,12 +125,12 @@ func TestSkipRowGroups(t *testing.T) {
 		t.Fatalf("the first row group can still be read: %s", out)
 	}
 	for condition, want := range map[string]int{
-		"duration_ns > 150": 100,
-		"start_unix_nano >= TIMESTAMPTZ '2023-11-14 22:13:20.190Z'": 20,
-		fmt.Sprintf("trace_id = unhex('%s')", traceID(170)):         2,
-		"service = 'warehouse'":                                     0,
-		"weight > 4":                                                0,
-		"status_message IS NOT NULL":                                0,
+		"duration_ns > 150":                                 100,
+		"start_unix_nano >= '2023-11-14 22:13:20.190Z'":     20,
+		fmt.Sprintf("trace_id = unhex('%s')", traceID(170)): 2,
+		"service = 'warehouse'":                             0,
+		"weight > 4":                                        0,
+		"status_message IS NOT NULL":                        0,
 	} {
 		expect(t, dir, "SELECT count(*) FROM spans WHERE "+condition, "%d", want)
 	}

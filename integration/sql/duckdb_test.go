@@ -2,6 +2,7 @@ package sql
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -36,7 +37,8 @@ func installed(folder, name string) (string, error) {
 	return program, err
 }
 
-func duckDBProgram(t *testing.T) string {
+// duckDBShell returns the path of DuckDB's shell, which can read buckets.
+func duckDBShell(t *testing.T) string {
 	t.Helper()
 	program, err := installed("sql", "duckdb")
 	if err != nil {
@@ -45,21 +47,47 @@ func duckDBProgram(t *testing.T) string {
 	return program
 }
 
-// runDuckDB runs statements in a directory. DuckDB downloads nothing, and has no credentials but those in env.
-func runDuckDB(t *testing.T, dir string, env []string, statements string) (string, error) {
+var duckDBVersions = []string{"1.5", "2.0"}
+
+// npmDuckDB returns the command that runs statements in a version of DuckDB.
+func npmDuckDB(t *testing.T, version string) []string {
 	t.Helper()
-	// conda-forge's extensions are not signed.
-	cmd := exec.CommandContext(t.Context(), duckDBProgram(t), "-unsigned", "-init", os.DevNull, "-batch", "-bail", "-list", "-noheader")
+	cache, noCache := os.UserCacheDir()
+	module := filepath.Join(cache, "clew-tests", "sql", "node_modules", "duckdb-"+version)
+	_, noModule := os.Stat(module)
+	node, noNode := exec.LookPath("node")
+	if err := errors.Join(noCache, noModule, noNode); err != nil {
+		missing(t, "%v: integration/duckdb.sh installs DuckDB for Node", err)
+	}
+	return []string{node, must(filepath.Abs("testdata/duckdb.js")), module}
+}
+
+// runIn runs statements in a directory. DuckDB downloads nothing, and has no credentials but those in env.
+func runIn(t *testing.T, command []string, dir string, env []string, statements string) (string, error) {
+	cmd := exec.CommandContext(t.Context(), command[0], command[1:]...)
 	cmd.Dir, cmd.Env = dir, append([]string{"HOME=" + dir, "TZ=UTC"}, env...)
 	cmd.Stdin = strings.NewReader("SET threads = 1; SET autoinstall_known_extensions = false;\n" + statements + ";\n")
 	out, err := cmd.CombinedOutput()
 	return strings.TrimSpace(string(out)), err
 }
 
+// runDuckDB runs statements in every version of DuckDB. All must give the same rows, or all an error.
+func runDuckDB(t *testing.T, dir, statements string) (string, error) {
+	t.Helper()
+	first, firstErr := runIn(t, npmDuckDB(t, duckDBVersions[0]), dir, nil, statements)
+	for _, version := range duckDBVersions[1:] {
+		out, err := runIn(t, npmDuckDB(t, version), dir, nil, statements)
+		if (err == nil) != (firstErr == nil) || err == nil && out != first {
+			t.Errorf("DuckDB %s gives\n%.2000s\nand DuckDB %s\n%.2000s", duckDBVersions[0], first, version, out)
+		}
+	}
+	return first, firstErr
+}
+
 // duckDB runs statements in a directory of blocks. The view `spans` has their rows.
 func duckDB(t *testing.T, dir, statements string) (string, error) {
 	t.Helper()
-	return runDuckDB(t, dir, nil, "CREATE VIEW spans AS FROM read_parquet('*/data.parquet', union_by_name = true, filename = true, file_row_number = true);\n"+statements)
+	return runDuckDB(t, dir, "CREATE VIEW spans AS FROM read_parquet('*/data.parquet', union_by_name = true, filename = true, file_row_number = true);\n"+statements)
 }
 
 // expect compares the result of a query with lines of values that are separated by "|".

@@ -40,14 +40,15 @@ type site struct {
 	dataDir string
 	flags   []string // of every command
 	prelude string   // statements that DuckDB runs first
-	env     []string // of DuckDB
+	// run runs statements in a directory.
+	run func(t *testing.T, dir, statements string) (string, error)
 }
 
 func newSite(t *testing.T) *site {
 	harness.InOtherProcesses(t)
 	t.Parallel()
-	duckDBProgram(t)
-	return &site{T: t, dataDir: t.TempDir()}
+	npmDuckDB(t, duckDBVersions[0])
+	return &site{T: t, dataDir: t.TempDir(), run: runDuckDB}
 }
 
 func (s *site) command(args ...string) *exec.Cmd {
@@ -99,7 +100,7 @@ func exported(dir, prefix string) (statements string) {
 
 func (s *site) sql(statements string) string {
 	s.Helper()
-	out, err := runDuckDB(s.T, s.dataDir, s.env, statements)
+	out, err := s.run(s.T, s.dataDir, statements)
 	if err != nil {
 		s.Fatalf("%v: %s", err, out)
 	}

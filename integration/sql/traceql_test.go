@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -125,17 +126,21 @@ func TestCountsEqualTraceQL(t *testing.T) {
 
 func TestCountsEqualTraceQLOnABucket(t *testing.T) {
 	s := newSite(t)
-	program := must(filepath.EvalSymlinks(duckDBProgram(t)))
+	program := must(filepath.EvalSymlinks(duckDBShell(t)))
 	extensions := must(filepath.Glob(filepath.Join(program, "../../duckdb/extensions/*/*/httpfs.duckdb_extension")))
 	if s.prelude = "LOAD httpfs;\n"; len(extensions) > 0 {
 		s.prelude = "LOAD '" + extensions[0] + "';\n"
 	}
-	if out, err := runDuckDB(t, s.dataDir, nil, s.prelude); err != nil {
+	shell := []string{duckDBShell(t), "-unsigned", "-init", os.DevNull, "-batch", "-bail", "-list", "-noheader"} // conda-forge's extensions are not signed
+	if out, err := runIn(t, shell, s.dataDir, nil, s.prelude); err != nil {
 		missing(t, "%s: integration/duckdb.sh installs DuckDB with this extension", out)
 	}
 	server := s3test.Start(t)
 	s.flags = append(harness.OnS3(server), "--set", "storage.prefix=some/folder")
-	s.env = []string{"AWS_ACCESS_KEY_ID=" + server.AccessKey, "AWS_SECRET_ACCESS_KEY=" + server.SecretKey}
+	env := []string{"AWS_ACCESS_KEY_ID=" + server.AccessKey, "AWS_SECRET_ACCESS_KEY=" + server.SecretKey}
+	s.run = func(t *testing.T, dir, statements string) (string, error) {
+		return runIn(t, shell, dir, env, statements)
+	}
 	r := s.start()
 	r.history(func(when string, spans int) {
 		if when == "after deletions" { // the store makes no difference to the earlier steps

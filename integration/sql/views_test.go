@@ -232,7 +232,7 @@ func TestNeverLess(t *testing.T) {
 	if err := os.RemoveAll(filepath.Dir(l.dataFile(last))); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := runDuckDB(t, l.dataDir, nil, views); err == nil || !strings.Contains(out, last.Block.String()) {
+	if out, err := runDuckDB(t, l.dataDir, views); err == nil || !strings.Contains(out, last.Block.String()) {
 		t.Errorf("without a block, DuckDB says: %s", out)
 	}
 	out := t.TempDir()

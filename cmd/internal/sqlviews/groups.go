@@ -16,10 +16,11 @@ import (
 // converts different types to one. So blocks share a group only if their attribute columns agree.
 type group struct {
 	Files []string // as literals
-	// attributes has the columns by their names in lower case. For a block that is read by position, it has
-	// them by their references.
+	// attributes has the columns by their names in lower case, or by their aliases.
 	attributes map[string]block.Column
-	byPosition bool
+	// Aliases names all columns by position. It is empty unless SQL cannot tell some of their own names apart,
+	// or cannot spell one.
+	Aliases string
 }
 
 // maxGroupColumns limits the attribute columns of a group, each of which costs time for every row.
@@ -28,19 +29,15 @@ const maxGroupColumns = 256
 // addToGroup adds a block's file to the first group that fits, or to a new one.
 func addToGroup(groups []*group, file string, all []block.Column) []*group {
 	own := &group{Files: []string{file}, attributes: map[string]block.Column{}}
+	byPosition := false
 	for _, c := range all {
 		if name := strings.ToLower(c.Name); c.Attr {
 			_, ambiguous := own.attributes[name]
-			own.attributes[name], own.byPosition = c, own.byPosition || ambiguous || strings.ContainsFunc(name, unicode.IsControl)
+			own.attributes[name], byPosition = c, byPosition || ambiguous || strings.ContainsFunc(name, unicode.IsControl)
 		}
 	}
-	if own.byPosition {
-		clear(own.attributes)
-		for i, c := range all {
-			if c.Attr {
-				own.attributes["#"+strconv.Itoa(i+1)] = c
-			}
-		}
+	if byPosition {
+		own.useAliases(all)
 	}
 	for _, g := range groups {
 		if g.fits(own) {
@@ -52,9 +49,22 @@ func addToGroup(groups []*group, file string, all []block.Column) []*group {
 	return append(groups, own)
 }
 
+func (g *group) useAliases(all []block.Column) {
+	clear(g.attributes)
+	names := make([]string, len(all))
+	for i, c := range all {
+		names[i] = c.Name
+		if c.Attr {
+			names[i] = "attribute_" + strconv.Itoa(i+1)
+			g.attributes[names[i]] = c
+		}
+	}
+	g.Aliases = strings.Join(names, ", ")
+}
+
 func (g *group) fits(o *group) bool {
-	if g.byPosition || o.byPosition {
-		return maps.Equal(g.attributes, o.attributes)
+	if !g.ByName() || !o.ByName() {
+		return g.Aliases == o.Aliases && maps.Equal(g.attributes, o.attributes)
 	}
 	added := 0
 	for name, c := range o.attributes {
@@ -68,13 +78,13 @@ func (g *group) fits(o *group) bool {
 }
 
 // ByName reports whether the files may have different columns.
-func (g *group) ByName() bool { return !g.byPosition }
+func (g *group) ByName() bool { return g.Aliases == "" }
 
 // Members returns an expression for each attribute column: a member of a JSON object, or null.
 func (g *group) Members() (list []string) {
 	for _, name := range slices.Sorted(maps.Keys(g.attributes)) {
 		c, value := g.attributes[name], name
-		if !g.byPosition {
+		if g.ByName() {
 			value = `"` + strings.ReplaceAll(c.Name, `"`, `""`) + `"`
 		}
 		switch c.Type {

@@ -27,6 +27,10 @@ FROM (SELECT mark, block, string_split(unnest(string_split(runs, ' ')), ':') AS 
 
 CREATE OR REPLACE MACRO clew_double(x) AS
   CASE WHEN isnan(x) THEN '"NaN"' WHEN NOT isinf(x) THEN x::VARCHAR WHEN x > 0 THEN '"Infinity"' WHEN x < 0 THEN '"-Infinity"' END;
+-- DuckDB 1.5 cuts a time to microseconds when it reads it. DuckDB 2.0 keeps the nanoseconds, and its cast rounds.
+-- It takes the last nanosecond in the year 2262 for infinity, which has no epoch.
+CREATE OR REPLACE MACRO clew_time(t) AS
+  CASE WHEN typeof(t) = 'TIMESTAMPTZ_NS' THEN make_timestamptz(coalesce(epoch_ns(t), 9223372036854775807) // 1000) ELSE t::TIMESTAMPTZ END;
 CREATE OR REPLACE MACRO clew_attributes(j) AS coalesce(json_extract(j, '$.attributes'), '{}'::JSON);
 
 -- All rows of the blocks, as they are stored.
@@ -35,7 +39,7 @@ SELECT block, retention_weight, files.* FROM (
 {{- range $i, $g := .Groups}}{{if $i}}
   UNION ALL{{end}}
   SELECT filename[-39:-14] AS id, file_row_number AS row_number, trace_id, span_id, parent_span_id, parent_delta, subtree,
-    start_unix_nano AS start_time, duration_ns, service, name, kind, status_code, status_message, weight,
+    clew_time(start_unix_nano) AS start_time, duration_ns, service, name, kind, status_code, status_message, weight,
     resource_id, resource_json, scope_id, scope_json, events_json, links_json,
     '{' || concat_ws(',',
 {{- range $g.Members}}
@@ -47,6 +51,7 @@ SELECT block, retention_weight, files.* FROM (
     {{$file}}
 {{- end}}
   ], union_by_name = {{$g.ByName}}, hive_partitioning = false, filename = true, file_row_number = true)
+{{- with $g.Aliases}} file({{.}}){{end}}
 {{- else}}
   SELECT '' AS id, 0::BIGINT AS row_number, ''::BLOB AS trace_id, ''::BLOB AS span_id, ''::BLOB AS parent_span_id, 0 AS parent_delta, 0 AS subtree,
     now() AS start_time, 0::BIGINT AS duration_ns, '' AS service, '' AS name, 0 AS kind, 0 AS status_code, '' AS status_message, 1::DOUBLE AS weight,
