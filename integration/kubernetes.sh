@@ -1,14 +1,14 @@
 #!/bin/sh
-# Installs a Kubernetes API server, etcd and Open Policy Agent (140 MB to download, 170 MB on disk).
-# Tests use them to validate the Helm chart and to authenticate and authorize the gateway's callers.
+# Installs a Kubernetes control plane, kubectl, Helm and Open Policy Agent (360 MB on disk).
+# Tests use them to install and upgrade the Helm chart, and to authenticate and authorize the gateway's callers.
 #
-# With the argument "node", it also installs what TestNode needs to run pods (170 MB more).
+# With the argument "node", it also installs what TestNode needs to run pods.
 # containerd comes from Debian, and is installed only when this script runs as root.
 set -eu
 server=kubernetes-server
-set -- "${1:-}" kube-apiserver:$server etcd:etcd opa:opa
+set -- "${1:-}" kube-apiserver:$server kube-controller-manager:$server etcd:etcd kubectl:kubernetes-client helm:kubernetes-helm opa:opa
 if [ "$1" = node ]; then
-  set -- "$@" kubelet:$server kube-controller-manager:$server kube-scheduler:$server kube-proxy:$server kubectl:$server helm:kubernetes-helm coredns:coredns
+  set -- "$@" kubelet:$server kube-scheduler:$server kube-proxy:$server coredns:coredns
   if ! command -v containerd >/dev/null || ! command -v runc >/dev/null || [ ! -x /usr/lib/cni/ptp ]; then
     if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
       echo "please install containerd, runc and the CNI plugins; without them TestNode is skipped" >&2

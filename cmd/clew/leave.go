@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,9 +34,9 @@ blocks: you can stop it and delete its data directory.
 
 With --stateful-set, the command is a Kubernetes preStop hook. An ingester that
 will be restarted keeps its place in the ring and its WAL. It only waits until the
-ingesters of all other zones are active, so that the StatefulSets of several zones
-can be updated at the same time. An ingester that will not be restarted leaves
-permanently.`,
+ingesters of all other zones are active, in case pods of several zones are deleted
+at the same time. INGESTER_SETS may list the StatefulSets of all zones, separated
+by spaces. An ingester that will not be restarted leaves permanently.`,
 		Example: `  clew leave --config /etc/clew/clew.yaml`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := o.load(cmd.Flags())
@@ -47,9 +48,9 @@ permanently.`,
 				return err
 			}
 			if set != "" {
-				back, err := podRestarts(cmd.Context(), c, set)
-				if back {
-					return l.awaitOtherZones(cmd.Context())
+				peers, err := peersOfRestart(cmd.Context(), c, set)
+				if peers != nil {
+					return l.awaitOtherZones(cmd.Context(), peers)
 				}
 				if err != nil { // leaving permanently takes longer, but is always safe
 					fmt.Fprintln(cmd.ErrOrStderr(), "clew: cannot tell whether the pod will be restarted, so the ingester leaves permanently:", err)
@@ -63,21 +64,70 @@ permanently.`,
 	return cmd
 }
 
-// podRestarts asks Kubernetes whether this pod will be restarted.
-func podRestarts(ctx context.Context, c *config, set string) (bool, error) {
+// peersOfRestart asks Kubernetes whether this pod will be restarted. It returns nil if not.
+func peersOfRestart(ctx context.Context, c *config, set string) (*zonePeers, error) {
 	server, err := kube.Open("")
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	namespace, err := kube.Namespace()
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	pod, err := c.Ring.MemberName()
 	if err != nil {
-		return false, err
+		return nil, err
 	}
-	return server.PodReturns(ctx, namespace, set, pod)
+	back, err := server.PodReturns(ctx, namespace, set, pod)
+	if !back {
+		return nil, err
+	}
+	read := func(name string) (*kube.StatefulSet, error) { return server.StatefulSet(ctx, namespace, name) }
+	return newZonePeers(read, strings.Fields(os.Getenv("INGESTER_SETS"))), nil
+}
+
+// zonePeers knows which ingesters should run. The ring cannot tell, because it forgets those that stay down.
+type zonePeers struct {
+	read func(set string) (*kube.StatefulSet, error)
+	pods map[string][]string // by StatefulSet, as last read
+}
+
+func newZonePeers(read func(string) (*kube.StatefulSet, error), sets []string) *zonePeers {
+	z := &zonePeers{read: read, pods: map[string][]string{}}
+	for _, set := range sets {
+		z.pods[set] = nil
+	}
+	return z
+}
+
+// active reports whether every pod of the other zones' StatefulSets is an active member of the ring.
+func (z *zonePeers) active(st *ring.Status) bool {
+	for i := range st.Members {
+		m := &st.Members[i]
+		set := kube.SetOf(m.Name)
+		if set != "" && slices.Contains(m.Roles, "ingester") && !slices.Contains(z.pods[set], m.Name) {
+			z.pods[set] = append(z.pods[set], m.Name)
+		}
+	}
+	delete(z.pods, kube.SetOf(st.Name))
+	all := true
+	for name := range z.pods {
+		set, err := z.read(name)
+		switch {
+		case err == nil:
+			z.pods[name] = set.PodNames()
+		case kube.HasCode(err, http.StatusNotFound), kube.HasCode(err, http.StatusForbidden): // a removed zone also leaves the Role
+			z.pods[name] = nil
+		}
+		for _, pod := range z.pods[name] {
+			all = all && isActive(st, pod)
+		}
+	}
+	return all
+}
+
+func isActive(st *ring.Status, name string) bool {
+	return slices.ContainsFunc(st.Members, func(m ring.MemberStatus) bool { return m.Name == name && m.Condition == "ACTIVE" })
 }
 
 // leaver is an HTTP client for the ingester on this machine.
@@ -128,8 +178,8 @@ func (l *leaver) leave(ctx context.Context, out io.Writer) error {
 
 // awaitOtherZones returns when this ingester can restart safely: the ingesters of all other zones are
 // active, and have had time to announce that they are stopping too. Zones take turns in the order of their
-// names.
-func (l *leaver) awaitOtherZones(ctx context.Context) error {
+// names. An ingester that takes no spans does not wait.
+func (l *leaver) awaitOtherZones(ctx context.Context, peers *zonePeers) error {
 	var allThereSince time.Time // zero while another zone has an inactive ingester
 	for {
 		text, code, err := l.ask(ctx, http.MethodGet, "/status/ring")
@@ -146,7 +196,11 @@ func (l *leaver) awaitOtherZones(ctx context.Context) error {
 		if st.Status == nil {
 			return errNoRing
 		}
+		if !isActive(st.Status, st.Name) {
+			return nil
+		}
 		place, there := zoneOrder(st.Status)
+		there = peers.active(st.Status) && there
 		switch {
 		case !there:
 			allThereSince = time.Time{}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/gateway/kube"
 )
 
 func ringOf(own string, members ...string) *ring.Status {
@@ -56,8 +57,51 @@ func TestAwaitTurn(t *testing.T) {
 	defer s.Close()
 	l := &leaver{client: s.Client(), base: s.URL, pause: time.Millisecond, notice: 50 * time.Millisecond}
 	began := time.Now()
-	if err := l.awaitOtherZones(t.Context()); err != nil || asked.Load() < 5 || time.Since(began) < l.notice {
+	if err := l.awaitOtherZones(t.Context(), newZonePeers(nil, nil)); err != nil || asked.Load() < 5 || time.Since(began) < l.notice {
 		t.Errorf("%v after %d questions", err, asked.Load())
+	}
+}
+
+// TestHookWaitsForForgottenZone checks that an ingester keeps running while a pod of another zone is down,
+// whether or not the ring remembers that pod.
+func TestHookWaitsForForgottenZone(t *testing.T) {
+	const a, b, c = "in-a-0 a ACTIVE ingester", "in-b-0 b ACTIVE ingester", "in-c-0 c ACTIVE ingester"
+	whole, withoutA := ringOf("in-b-0", a, b, c), ringOf("in-b-0", b, c)
+	dead := ringOf("in-b-0", "in-a-0 a dead ingester", b, c)
+	for _, tt := range []struct {
+		name  string
+		sets  []string
+		codeA int            // of the answer about zone a, if it is an error
+		rings []*ring.Status // the hook must end at the last one
+	}{
+		{"forgotten while the hook waits", nil, 0, []*ring.Status{dead, withoutA, withoutA, whole}},
+		{"forgotten before", []string{"in-a", "in-b", "in-c"}, 0, []*ring.Status{withoutA, withoutA, whole}},
+		{"Kubernetes fails", nil, http.StatusInternalServerError, []*ring.Status{dead, withoutA, withoutA, whole}},
+		{"the zone was removed", []string{"in-a"}, http.StatusNotFound, []*ring.Status{dead, withoutA}},
+		{"the zone left the Role", []string{"in-a"}, http.StatusForbidden, []*ring.Status{dead, withoutA}},
+		{"this ingester takes no spans", nil, 0, []*ring.Status{ringOf("in-b-0", "in-a-0 a dead ingester", "in-b-0 b JOINING ingester")}},
+	} {
+		var asked atomic.Int32
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			i := int(asked.Add(1)) - 1
+			if i >= len(tt.rings) {
+				http.NotFound(w, r)
+				return
+			}
+			_ = json.NewEncoder(w).Encode(ringStatus{Enabled: true, Status: tt.rings[i]})
+		}))
+		read := func(name string) (*kube.StatefulSet, error) {
+			if name == "in-a" && tt.codeA != 0 {
+				return nil, &kube.Status{Code: tt.codeA}
+			}
+			return &kube.StatefulSet{Metadata: kube.Metadata{Name: name}}, nil
+		}
+		l := &leaver{client: s.Client(), base: s.URL, pause: time.Millisecond}
+		err := l.awaitOtherZones(t.Context(), newZonePeers(read, tt.sets))
+		if err != nil || int(asked.Load()) != len(tt.rings) {
+			t.Errorf("%s: %v after %d of %d rings", tt.name, err, asked.Load(), len(tt.rings))
+		}
+		s.Close()
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
 	"github.com/clewtrace/clew/cmd/internal/commands/requests"
+	"github.com/clewtrace/clew/cmd/internal/commands/rollout"
 	"github.com/clewtrace/clew/cmd/internal/commands/traffic"
 )
 
@@ -59,7 +60,7 @@ process, stores its data in ./clew-data and listens on localhost only.`,
 	root.Version = readBuildInfo().String()
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.Flags().AddFlagSet(run.Flags())
-	root.AddCommand(run, traffic.NewLoadCommand(), traffic.NewVerifyCommand(), inspect.NewCommand(inspectConfig), newStoreCommand(), newCheckRollbackCommand(), newImportCommand(), requests.NewArchiveCommand(), requests.NewDeleteCommand(), newRetentionCommand(), newSQLCommand(), newExportCommand(), newConfigCommand(), newHashCommand(), newLeaveCommand(), newVersionCommand(), newManCommand())
+	root.AddCommand(run, traffic.NewLoadCommand(), traffic.NewVerifyCommand(), inspect.NewCommand(inspectConfig), newStoreCommand(), newCheckRollbackCommand(), newImportCommand(), requests.NewArchiveCommand(), requests.NewDeleteCommand(), newRetentionCommand(), newSQLCommand(), newExportCommand(), newConfigCommand(), newHashCommand(), newLeaveCommand(), rollout.NewCommand(), newVersionCommand(), newManCommand())
 	completeValues(root)
 	return root
 }

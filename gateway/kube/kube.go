@@ -1,5 +1,5 @@
 // Package kube is a small client for the Kubernetes API server. Packages authn and authz use it for token
-// and access reviews. A process that is shutting down uses it to learn whether its pod will be restarted.
+// and access reviews. The commands clew leave and clew rollout use it for the ingesters' pods.
 package kube
 
 import (
@@ -115,12 +115,31 @@ func (s *Server) Get(ctx context.Context, path, token string, answer any) error 
 	return s.do(ctx, http.MethodGet, path, token, nil, answer)
 }
 
+// asSelf sends a request with the process's own token. The body may be nil.
+func (s *Server) asSelf(ctx context.Context, method, path string, body, answer any) error {
+	token, err := s.ownToken()
+	if err != nil {
+		return err
+	}
+	if body == nil {
+		return s.do(ctx, method, path, token, nil, answer)
+	}
+	b, err := json.Marshal(body)
+	if err != nil {
+		return err
+	}
+	return s.do(ctx, method, path, token, bytes.NewReader(b), answer)
+}
+
 func (s *Server) do(ctx context.Context, method, path, token string, body io.Reader, answer any) error {
 	r, err := http.NewRequestWithContext(ctx, method, s.Address+path, body)
 	if err != nil {
 		return err
 	}
 	r.Header.Set("Content-Type", "application/json")
+	if method == http.MethodPatch {
+		r.Header.Set("Content-Type", "application/merge-patch+json")
+	}
 	r.Header.Set("Accept", "application/json")
 	if token != "" {
 		r.Header.Set("Authorization", "Bearer "+token)

@@ -32,6 +32,9 @@ func TestBranches(t *testing.T) {
 		if strings.HasSuffix(f.Name, "_check.tpl") {
 			continue // TestRefused has these
 		}
+		if strings.HasSuffix(f.Name, "_live.tpl") {
+			continue // live_test.go has these
+		}
 		at := 0
 		f.Data = []byte(branch.ReplaceAllStringFunc(text, func(m string) string {
 			at += strings.Index(text[at:], m)

@@ -37,10 +37,11 @@ func secrets(t *testing.T) map[string]map[string]string {
 	return map[string]map[string]string{
 		"bucket": bucket, "clew-bucket": bucket, "tempo-bucket": bucket, "gossip": gossip, "clew-gossip": gossip, "tenants": tenants, "clew-tenants": tenants,
 		"certificate": certs, "certificates": certs, "traces-tls": certs, "traces-clew-tls": certs, "traces-gateway-tls": certs, "traces-clew-gateway-tls": certs,
-		"authorities":    certs,
-		"clew-container": {"container": "traces", "account_name": "shop", "account_key": "c2VjcmV0"},
-		"container":      {"container": "traces", "connection_string": "AccountName=shop;AccountKey=c2VjcmV0"},
-		"clew-targets":   {"remote-write.yaml": "targets: [{name: mimir, endpoint: 'https://mimir/api/v1/push', tenants: [shop], bearer_token_file: token}]", "token": "secret"},
+		"tempo-traces-clew-gateway-tls": certs,
+		"authorities":                   certs,
+		"clew-container":                {"container": "traces", "account_name": "shop", "account_key": "c2VjcmV0"},
+		"container":                     {"container": "traces", "connection_string": "AccountName=shop;AccountKey=c2VjcmV0"},
+		"clew-targets":                  {"remote-write.yaml": "targets: [{name: mimir, endpoint: 'https://mimir/api/v1/push', tenants: [shop], bearer_token_file: token}]", "token": "secret"},
 	}
 }
 

@@ -38,8 +38,11 @@ var decoder = func() runtime.Decoder {
 }()
 
 // decode reads an object as strictly as an API server. What it returns is nil for those of
-// KEDA.
+// KEDA and Tempo.
 func decode(text string) (runtime.Object, error) {
+	if strings.HasPrefix(text, "apiVersion: tempo.grafana.com/v1alpha1\nkind: TempoMonolithic\n") {
+		return nil, nil // integration/kubernetes checks it against its definition
+	}
 	if strings.HasPrefix(text, "apiVersion: keda.sh/v1alpha1\nkind: ScaledObject\n") {
 		var o scaledObject
 		err := yaml.UnmarshalStrict([]byte(text), &o)

@@ -34,7 +34,7 @@ querier:
 			t.Fatal(err)
 		}
 		d, ok := o.(*appsv1.Deployment)
-		if !ok {
+		if !ok || d.Name == "traces-clew-rollout" {
 			continue
 		}
 		found++

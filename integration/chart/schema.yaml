@@ -13,7 +13,7 @@ properties:
     additionalProperties: false
     properties:
       repository: {type: string, minLength: 1}
-      tag: {type: string}
+      tag: {$ref: "#/definitions/text"}
       digest: {type: string, pattern: "^(sha256:[0-9a-f]{64})?$"}
       pullPolicy: {enum: [Always, IfNotPresent, Never]}
       pullSecrets: {$ref: "#/definitions/objects"}
@@ -52,16 +52,16 @@ properties:
     type: object
     additionalProperties: false
     properties:
-      clusterID: {type: string}
-      prefix: {type: string}
+      clusterID: {$ref: "#/definitions/text"}
+      prefix: {$ref: "#/definitions/text"}
       s3:
         type: object
         additionalProperties: false
         properties:
           secretName: {type: string}
-          bucket: {type: string}
+          bucket: {$ref: "#/definitions/text"}
           endpoint: {type: string, pattern: "^(https?://.+)?$"}
-          region: {type: string}
+          region: {$ref: "#/definitions/text"}
           caConfigMap: {type: string}
           webIdentity:
             type: object
@@ -75,8 +75,8 @@ properties:
         additionalProperties: false
         properties:
           secretName: {type: string}
-          container: {type: string}
-          accountName: {type: string}
+          container: {$ref: "#/definitions/text"}
+          accountName: {$ref: "#/definitions/text"}
           endpoint: {type: string, pattern: "^(https?://.+)?$"}
           workloadIdentity:
             type: object
@@ -89,7 +89,7 @@ properties:
         additionalProperties: false
         properties:
           secretName: {type: string}
-          bucket: {type: string}
+          bucket: {$ref: "#/definitions/text"}
   multitenancy: {type: boolean}
   tls:
     type: object
@@ -168,8 +168,12 @@ properties:
           required: [name]
           additionalProperties: false
           properties:
-            name: {type: string, pattern: "^[a-z0-9]([a-z0-9-]{0,10}[a-z0-9])?$"}
+            name: {type: [string, number], minimum: 0, pattern: "^[a-zA-Z0-9]([a-zA-Z0-9_.-]{0,61}[a-zA-Z0-9])?$"}   # a label's value
             nodeSelector: {$ref: "#/definitions/texts"}
+  rollout:
+    type: object
+    additionalProperties: false
+    properties: {enabled: {type: boolean}, image: {type: string}, resources: {$ref: "#/definitions/component/properties/resources"}}
   single:
     allOf: [{$ref: "#/definitions/component"}]
     additionalProperties: false
@@ -236,6 +240,10 @@ properties:
     type: object
     additionalProperties: false
     properties: {enabled: {type: boolean}, host: {type: string}, annotations: {$ref: "#/definitions/texts"}}
+  openshiftConsole:
+    type: object
+    additionalProperties: false
+    properties: {enabled: {type: boolean}, tenants: {type: array, items: {type: string}}}
   networkPolicy:
     type: object
     additionalProperties: false
@@ -259,12 +267,13 @@ properties:
       datasource:
         type: object
         additionalProperties: false
-        properties: {enabled: {type: boolean}, labels: {$ref: "#/definitions/texts"}, tenant: {type: string}}
+        properties: {enabled: {type: boolean}, labels: {$ref: "#/definitions/texts"}, tenant: {$ref: "#/definitions/text"}}
   extraObjects:
     type: array
     items: {type: [object, string]}
 definitions:
-  texts: {type: object, additionalProperties: {type: string}}
+  text: {type: [string, number]}   # _values.tpl turns a number into text
+  texts: {type: object, additionalProperties: {$ref: "#/definitions/text"}}
   lines: {type: array, items: {type: string}}
   objects: {type: array, items: {type: object}}
   quantity: {type: [string, number], pattern: "^[0-9.]+(m|k|M|G|T|P|Ki|Mi|Gi|Ti|Pi)?$"}

@@ -22,6 +22,7 @@ const (
 // nothing, in a namespace with the restricted Pod Security Standard.
 func (c *cluster) testChart(t *testing.T) {
 	c.define(t)
+	c.defineTempo(t)
 	files, err := filepath.Glob("../chart/testdata/*.values.yaml")
 	if err != nil || len(files) == 0 {
 		t.Fatal("no manifests", err)
@@ -59,6 +60,7 @@ func (c *cluster) testChart(t *testing.T) {
 			}
 		})
 	}
+	t.Run("console lists Clew", c.testConsole)
 	for want, doc := range map[string]string{
 		"violates PodSecurity":        `{apiVersion: v1, kind: Pod, metadata: {name: p}, spec: {containers: [{name: c, image: i}]}}`,
 		`unknown field "data2"`:       `{apiVersion: v1, kind: ConfigMap, metadata: {name: c}, data2: {}}`,

@@ -25,8 +25,9 @@ import (
 // cluster is an API server with its store, and nothing else.
 type cluster struct {
 	*kube.Server
-	ca  string          // a file
-	key *rsa.PrivateKey // signs the tokens of service accounts
+	ca   string          // a file
+	key  *rsa.PrivateKey // signs the tokens of service accounts
+	home string          // a folder for the caches of helm and kubectl
 }
 
 // admin is the token of somebody who may do everything.
@@ -53,13 +54,13 @@ func newCluster(t *testing.T, asks, ca string) *cluster {
 	// These are the names of sockets in the folder.
 	run(t, dir, exec.Command(store, "--data-dir=data", "--unsafe-no-fsync", "--listen-client-urls=unix://client:1", "--advertise-client-urls=unix://client:1",
 		"--listen-peer-urls=unix://peer:1", "--initial-advertise-peer-urls=http://localhost:1", "--initial-cluster=default=http://localhost:1"))
-	c := &cluster{ca: filepath.Join(dir, "certs", "apiserver.crt"), key: key}
+	c := &cluster{ca: filepath.Join(dir, "certs", "apiserver.crt"), key: key, home: t.TempDir()}
 	onPort(t, func(address string) error {
 		host, port, err := net.SplitHostPort(address)
 		if err != nil {
 			return err
 		}
-		p := run(t, dir, exec.Command(server, "--etcd-servers=unix://client:1", "--cert-dir=certs", "--bind-address="+host, "--advertise-address="+host, "--secure-port="+port,
+		p := run(t, dir, exec.Command(server, "--etcd-servers=unix://client:1", "--cert-dir=certs", "--bind-address="+host, "--advertise-address="+host, "--secure-port="+port, "--endpoint-reconciler-type=none",
 			"--authorization-mode=RBAC", "--token-auth-file=tokens.csv", "--authentication-token-webhook-config-file=asks.yaml", "--authentication-token-webhook-version=v1",
 			"--service-account-issuer=https://kubernetes.default.svc", "--service-account-key-file=key.pem", "--service-account-signing-key-file=key.pem", "--service-cluster-ip-range=10.0.0.0/24"))
 		return p.await(t, func() error {

@@ -1,6 +1,12 @@
 package kubernetes
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/clewtrace/clew/integration/harness"
+)
+
+func TestMain(m *testing.M) { harness.Main(m) }
 
 // TestKubernetes starts one API server for all that is asked of it.
 func TestKubernetes(t *testing.T) {
@@ -22,4 +28,5 @@ func TestKubernetes(t *testing.T) {
 	t.Run("tokens", c.testTokens)
 	t.Run("roles", c.testRoles)
 	t.Run("login", func(t *testing.T) { o.testLogin(t, r) })
+	t.Run("upgrades", c.testUpgrades)
 }

@@ -127,5 +127,10 @@ metadata:
 		if resp, body := program.Ask(http.MethodGet, services(tenant), nil, "Authorization", "Bearer "+grafana); resp.StatusCode != want {
 			t.Errorf("grafana reads %s: %s %.300s", tenant, resp.Status, body)
 		}
+		// The OpenShift console forwards its user's token to this path.
+		search := r.URL + "/api/traces/v1/" + tenant + "/tempo/api/search?q=%7B%7D&limit=20"
+		if resp, body := program.Ask(http.MethodGet, search, nil, "Authorization", "Bearer "+grafana); resp.StatusCode != want {
+			t.Errorf("the console searches %s: %s %.300s", tenant, resp.Status, body)
+		}
 	}
 }

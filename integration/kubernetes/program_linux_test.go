@@ -1,5 +1,6 @@
 // Package kubernetes tests the chart and the gateway against those who decide in a real
-// cluster: an API server of Kubernetes, and an Open Policy Agent. No pod runs there.
+// cluster: an API server and a controller manager of Kubernetes, and an Open Policy Agent. The tests
+// play the kubelet.
 package kubernetes
 
 import (

@@ -37,7 +37,7 @@ func TestChartTLS(t *testing.T) {
 		secretOf(t, "gossip", map[string]string{"key": "5v0bsCcMPnYDSVyBbDfJXZMIYi/VIcIA0GXyqVTTUQE="}),
 		secretOf(t, "bucket", map[string]string{"bucket": bucket.Bucket, "endpoint": bucket.Endpoint, "access_key_id": bucket.AccessKey, "access_key_secret": bucket.SecretKey}))...)
 	for _, o := range k.objects {
-		if o.Kind == "Deployment" || o.Kind == "StatefulSet" {
+		if o.hasPods() {
 			for i := range o.Spec.Replicas {
 				k.add(fmt.Sprintf("%s-%d", o.Metadata.Name, i), o.Spec.Template.Metadata.Labels, &o.Spec.Template.Spec)
 			}

@@ -135,6 +135,12 @@ func newKube(t *testing.T, network *network, manifests ...[]byte) *kube {
 	return k
 }
 
+// hasPods reports whether an object is a workload that can run here. The rollout controller needs an API
+// server, so integration/kubernetes runs it.
+func (o *object) hasPods() bool {
+	return (o.Kind == "Deployment" || o.Kind == "StatefulSet") && o.Metadata.Labels["app.kubernetes.io/component"] != "rollout"
+}
+
 func (k *kube) object(kind, name string) *object {
 	for _, o := range k.objects {
 		if o.Kind == kind && o.Metadata.Name == name {
@@ -150,7 +156,7 @@ func (k *kube) object(kind, name string) *object {
 func (k *kube) start() {
 	k.t.Helper()
 	for _, o := range k.objects {
-		if o.Kind != "Deployment" && o.Kind != "StatefulSet" {
+		if !o.hasPods() {
 			continue
 		}
 		for i := range o.Spec.Replicas {

@@ -11,7 +11,7 @@ size: small
 
 image:
   repository: clewtrace/clew
-  tag: ""       # empty: the appVersion of the chart
+  tag: ""       # empty: the appVersion of the chart. Quote tags such as "1.0" and "007"
   digest: ""    # overrides the tag
   pullPolicy: IfNotPresent
   pullSecrets: []
@@ -159,6 +159,11 @@ ingester:
   # Accepts size, storageClassName, annotations and the PersistentVolumeClaim retention policy:
   # retention: {whenDeleted: Retain, whenScaled: Delete}
   persistence: {}
+# The controller that updates ingesters one zone at a time. Without it, a failed upgrade stops all zones.
+rollout:
+  enabled: true
+  image: ""              # REPOSITORY:TAG; empty: the image above
+  resources: {}
 # The pod of mode: single.
 single:
   persistence: {}
@@ -192,6 +197,12 @@ route:                   # OpenShift
   enabled: false
   host: ""
   annotations: {}
+
+# Lists Clew in the OpenShift console. It needs gateway.tls.openshift and the Tempo operator's resource
+# definitions. The gateway's certificate then names the Service tempo-NAME-gateway.
+openshiftConsole:
+  enabled: false
+  tenants: []            # empty: those of gateway.tenants that have the key openshift
 
 # Restricts ingress to this release's pods, which can always reach each other. Both lists use the
 # format of a NetworkPolicy's "from". Egress is not restricted.

@@ -15,7 +15,7 @@ storage:
 serviceAccount: {annotations: {eks.amazonaws.com/role-arn: "arn:aws:iam::123456789012:role/clew"}}
 pods:
   annotations: {example.com/team: observability}
-  labels: {team: observability}
+  labels: {team: observability, cost-center: 20261230}
   env: [{name: HTTPS_PROXY, value: http://proxy.example.com:3128}]
   envFrom: [{configMapRef: {name: environment}}]
   args: [--set=log_level=debug]
@@ -29,9 +29,10 @@ ingester:
   zones:
     - {name: a, nodeSelector: {topology.kubernetes.io/zone: eu-central-1a}}
     - {name: b, nodeSelector: {topology.kubernetes.io/zone: eu-central-1b}}
-    - {name: c, nodeSelector: {topology.kubernetes.io/zone: eu-central-1c}}
+    - {name: eu-central-1c-with-a-name-that-is-too-long, nodeSelector: {topology.kubernetes.io/zone: eu-central-1c}}
   persistence: {size: 200Gi, storageClassName: local-ssd, annotations: {example.com/backup: "no"}, retention: {whenScaled: Delete}}
   terminationGracePeriodSeconds: 3600
+rollout: {image: "registry.example.com/clew:1.2.3", resources: {limits: {cpu: 100m}}}
 distributor:
   autoscaling:
     enabled: true

@@ -3,8 +3,8 @@ kind: ServiceAccount
 metadata:
   name: clew
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -17,8 +17,8 @@ kind: Role
 metadata:
   name: clew-ingester
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -29,29 +29,29 @@ rules:
     resourceNames:
       - clew-ingester-a
       - clew-ingester-b
-      - clew-ingester-c
+      - clew-ingester-eu-central-1c-with-a-name-tha-0093d469
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: clew-ingester
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: clew-ingester}
 subjects:
-  - {kind: ServiceAccount, name: clew, namespace: observability}
+  - {kind: ServiceAccount, name: clew, namespace: "observability"}
 ---
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:
   name: clew-distributor
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -76,8 +76,8 @@ kind: HorizontalPodAutoscaler
 metadata:
   name: clew-frontend
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -95,8 +95,8 @@ kind: ConfigMap
 metadata:
   name: clew
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -239,8 +239,8 @@ kind: Secret
 metadata:
   name: clew-gateway
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -259,19 +259,21 @@ kind: Deployment
 metadata:
   name: clew-distributor
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: distributor
+  annotations:
+    clew.autoscaling/replicas-kept: ""
 spec:
   strategy:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: distributor
   template:
     metadata:
@@ -279,9 +281,10 @@ spec:
         checksum/config: 3d44ba845d9373ba22e5f780311110145e73f905b9dc9f2400be38ea64848eeb
         example.com/team: observability
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: distributor
+        cost-center: "20261230"
         team: observability
     spec:
       serviceAccountName: clew
@@ -310,16 +313,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: distributor
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: distributor
       containers:
         - name: clew
@@ -401,19 +404,21 @@ kind: Deployment
 metadata:
   name: clew-frontend
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: frontend
+  annotations:
+    clew.autoscaling/replicas-kept: ""
 spec:
   strategy:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: frontend
   template:
     metadata:
@@ -421,9 +426,10 @@ spec:
         checksum/config: 4e4b5d2031ca6b78f208f88823e60aea84e5fe3f1494d7684c16bdb818a6ef88
         example.com/team: observability
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: frontend
+        cost-center: "20261230"
         team: observability
     spec:
       serviceAccountName: clew
@@ -459,16 +465,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: frontend
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: frontend
       containers:
         - name: clew
@@ -557,8 +563,8 @@ kind: Deployment
 metadata:
   name: clew-querier
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -569,8 +575,8 @@ spec:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: querier
   template:
     metadata:
@@ -578,9 +584,10 @@ spec:
         checksum/config: 7a9fd9bb9c0447dd114665c1d734ded6149c44e77a602ba75ba16b8ec32e1350
         example.com/team: observability
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: querier
+        cost-center: "20261230"
         team: observability
     spec:
       serviceAccountName: clew
@@ -710,8 +717,8 @@ kind: Deployment
 metadata:
   name: clew-compactor
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -722,8 +729,8 @@ spec:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 1}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: compactor
   template:
     metadata:
@@ -731,9 +738,10 @@ spec:
         checksum/config: d42eb4c23432340aa24011fa17494b5dcd220e74332298c0307ee45ad5eb5a7d
         example.com/team: observability
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: compactor
+        cost-center: "20261230"
         team: observability
     spec:
       serviceAccountName: clew
@@ -762,16 +770,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: compactor
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: compactor
       containers:
         - name: clew
@@ -856,8 +864,8 @@ kind: Deployment
 metadata:
   name: clew-gateway
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -868,8 +876,8 @@ spec:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: gateway
   template:
     metadata:
@@ -877,9 +885,10 @@ spec:
         checksum/config: 2f80fca99104a610be4a0e75b418bd66b208f9a28fb8ad6426fd916b42493014
         example.com/team: observability
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: gateway
+        cost-center: "20261230"
         team: observability
     spec:
       serviceAccountName: clew
@@ -908,16 +917,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: gateway
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: gateway
       containers:
         - name: clew
@@ -994,8 +1003,8 @@ kind: PodDisruptionBudget
 metadata:
   name: clew-distributor
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -1004,8 +1013,8 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: distributor
 ---
 apiVersion: policy/v1
@@ -1013,8 +1022,8 @@ kind: PodDisruptionBudget
 metadata:
   name: clew-ingester
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -1023,8 +1032,8 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: ingester
 ---
 apiVersion: policy/v1
@@ -1032,8 +1041,8 @@ kind: PodDisruptionBudget
 metadata:
   name: clew-frontend
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -1042,8 +1051,8 @@ spec:
   minAvailable: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: frontend
 ---
 apiVersion: policy/v1
@@ -1051,8 +1060,8 @@ kind: PodDisruptionBudget
 metadata:
   name: clew-querier
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -1061,8 +1070,8 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: querier
 ---
 apiVersion: policy/v1
@@ -1070,8 +1079,8 @@ kind: PodDisruptionBudget
 metadata:
   name: clew-compactor
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -1080,8 +1089,8 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: compactor
 ---
 apiVersion: policy/v1
@@ -1089,8 +1098,8 @@ kind: PodDisruptionBudget
 metadata:
   name: clew-gateway
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -1099,8 +1108,8 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: gateway
 ---
 apiVersion: v1
@@ -1116,12 +1125,134 @@ metadata: {name: "traces-note"}
 data: {cluster: "production"}
 ---
 apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: clew-rollout
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.1.0
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: clew-rollout
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.1.0
+rules:
+  - {apiGroups: [apps], resources: [statefulsets], verbs: [get], resourceNames: ["clew-ingester-a","clew-ingester-b","clew-ingester-eu-central-1c-with-a-name-tha-0093d469"]}
+  - {apiGroups: [apps], resources: [statefulsets/status], verbs: [patch], resourceNames: ["clew-ingester-a","clew-ingester-b","clew-ingester-eu-central-1c-with-a-name-tha-0093d469"]}
+  - {apiGroups: [""], resources: [pods], verbs: [list, delete]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: clew-rollout
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.1.0
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: clew-rollout}
+subjects:
+  - {kind: ServiceAccount, name: clew-rollout, namespace: "observability"}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: clew-rollout
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.1.0
+    app.kubernetes.io/component: rollout
+spec:
+  replicas: 1
+  # Two controllers never run at once. The new one is ready when the rollout is complete.
+  strategy: {type: Recreate}
+  progressDeadlineSeconds: 7200
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+      app.kubernetes.io/component: rollout
+  template:
+    metadata:
+      annotations:
+        example.com/team: observability
+      labels:
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
+        app.kubernetes.io/component: rollout
+        cost-center: "20261230"
+        team: observability
+    spec:
+      serviceAccountName: clew-rollout
+      enableServiceLinks: false
+      imagePullSecrets:
+      - name: registry
+      nodeSelector:
+        kubernetes.io/arch: arm64
+      priorityClassName: observability
+      tolerations:
+      - key: dedicated
+        operator: Exists
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: rollout
+          image: registry.example.com/clew:1.2.3
+          imagePullPolicy: IfNotPresent
+          command: [clew, rollout]
+          args:
+            - --namespace=observability
+            - --selector=app.kubernetes.io/instance=traces,app.kubernetes.io/component=ingester
+            - --checksum=a95b535434b40e59
+            - --listen=:8081
+            - clew-ingester-a
+            - clew-ingester-b
+            - clew-ingester-eu-central-1c-with-a-name-tha-0093d469
+          ports:
+            - {name: ready, containerPort: 8081, protocol: TCP}
+          readinessProbe:
+            httpGet: {path: /ready, port: ready}
+            periodSeconds: 2
+          resources:
+            limits:
+              cpu: 100m
+              memory: 256Mi
+            requests:
+              cpu: 10m
+              memory: 64Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+---
+apiVersion: v1
 kind: Service
 metadata:
   name: clew-distributor
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -1129,8 +1260,8 @@ metadata:
 spec:
   type: LoadBalancer
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/component: distributor
   ports:
     - {name: otlp-grpc, port: 4317, targetPort: otlp-grpc, protocol: TCP, appProtocol: kubernetes.io/h2c}
@@ -1146,8 +1277,8 @@ kind: Service
 metadata:
   name: clew-frontend
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -1155,8 +1286,8 @@ metadata:
 spec:
   type: ClusterIP
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/component: frontend
   ports:
     - {name: tempo, port: 3200, targetPort: admin}
@@ -1170,8 +1301,8 @@ kind: Service
 metadata:
   name: clew-gateway
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -1179,8 +1310,8 @@ metadata:
 spec:
   type: ClusterIP
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/component: gateway
   ports:
     - {name: gateway, port: 8080, targetPort: gateway, protocol: TCP}
@@ -1192,8 +1323,8 @@ kind: Service
 metadata:
   name: clew-members
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -1202,8 +1333,8 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
   ports:
     - {name: admin, port: 3200, targetPort: admin}
 ---
@@ -1213,8 +1344,8 @@ kind: Service
 metadata:
   name: clew-gateway-peers
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -1222,8 +1353,8 @@ metadata:
 spec:
   clusterIP: None
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/component: gateway
   ports:
     - {name: admin, port: 8081, targetPort: admin}
@@ -1234,8 +1365,8 @@ kind: Service
 metadata:
   name: clew-ingester
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -1244,8 +1375,8 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/component: ingester
   ports:
     - {name: gossip, port: 7946, targetPort: gossip}
@@ -1256,34 +1387,39 @@ kind: StatefulSet
 metadata:
   name: clew-ingester-a
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
+  annotations:
+    clew.rollout/checksum: "a95b535434b40e59"
 spec:
   replicas: 4
   serviceName: clew-ingester
   # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
+  # Kubernetes updates no pod below the partition. The rollout controller does, one zone at a time.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 10000}}
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Delete}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: ingester
-      clew.zone: a
+      clew.zone: "a"
   template:
     metadata:
       annotations:
         checksum/config: fc906f635409cc1ceac6f31550f16aa56155073ca8f2ee736267103d4d7f085c
         example.com/team: observability
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: ingester
-        clew.zone: a
+        clew.zone: "a"
+        cost-center: "20261230"
         team: observability
     spec:
       serviceAccountName: clew
@@ -1313,16 +1449,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: ingester
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: ingester
       containers:
         - name: clew
@@ -1338,6 +1474,8 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: INGESTER_SETS
+              value: clew-ingester-a clew-ingester-b clew-ingester-eu-central-1c-with-a-name-tha-0093d469
             - name: AWS_WEB_IDENTITY_TOKEN_FILE
               value: /var/run/secrets/clew/identity/token
             - name: AWS_ROLE_ARN
@@ -1417,34 +1555,39 @@ kind: StatefulSet
 metadata:
   name: clew-ingester-b
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
+  annotations:
+    clew.rollout/checksum: "a95b535434b40e59"
 spec:
   replicas: 3
   serviceName: clew-ingester
   # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
+  # Kubernetes updates no pod below the partition. The rollout controller does, one zone at a time.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 10000}}
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Delete}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: ingester
-      clew.zone: b
+      clew.zone: "b"
   template:
     metadata:
       annotations:
         checksum/config: fc906f635409cc1ceac6f31550f16aa56155073ca8f2ee736267103d4d7f085c
         example.com/team: observability
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: ingester
-        clew.zone: b
+        clew.zone: "b"
+        cost-center: "20261230"
         team: observability
     spec:
       serviceAccountName: clew
@@ -1474,16 +1617,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: ingester
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: ingester
       containers:
         - name: clew
@@ -1499,6 +1642,8 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: INGESTER_SETS
+              value: clew-ingester-a clew-ingester-b clew-ingester-eu-central-1c-with-a-name-tha-0093d469
             - name: AWS_WEB_IDENTITY_TOKEN_FILE
               value: /var/run/secrets/clew/identity/token
             - name: AWS_ROLE_ARN
@@ -1576,36 +1721,41 @@ spec:
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: clew-ingester-c
+  name: clew-ingester-eu-central-1c-with-a-name-tha-0093d469
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
+  annotations:
+    clew.rollout/checksum: "a95b535434b40e59"
 spec:
   replicas: 3
   serviceName: clew-ingester
   # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
+  # Kubernetes updates no pod below the partition. The rollout controller does, one zone at a time.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 10000}}
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Delete}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: ingester
-      clew.zone: c
+      clew.zone: "eu-central-1c-with-a-name-that-is-too-long"
   template:
     metadata:
       annotations:
         checksum/config: fc906f635409cc1ceac6f31550f16aa56155073ca8f2ee736267103d4d7f085c
         example.com/team: observability
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: ingester
-        clew.zone: c
+        clew.zone: "eu-central-1c-with-a-name-that-is-too-long"
+        cost-center: "20261230"
         team: observability
     spec:
       serviceAccountName: clew
@@ -1635,16 +1785,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: ingester
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: ingester
       containers:
         - name: clew
@@ -1653,13 +1803,15 @@ spec:
           command: [clew]
           args:
             - --config=/etc/clew/config/clew.yaml
-            - --set=ring.zone=c
+            - --set=ring.zone=eu-central-1c-with-a-name-that-is-too-long
             - "--set=log_level=debug"
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: INGESTER_SETS
+              value: clew-ingester-a clew-ingester-b clew-ingester-eu-central-1c-with-a-name-tha-0093d469
             - name: AWS_WEB_IDENTITY_TOKEN_FILE
               value: /var/run/secrets/clew/identity/token
             - name: AWS_ROLE_ARN
@@ -1688,7 +1840,7 @@ spec:
           lifecycle:
             preStop:
               exec:
-                command: [clew, leave, --config=/etc/clew/config/clew.yaml, --set=ring.zone=c, --stateful-set=clew-ingester-c]
+                command: [clew, leave, --config=/etc/clew/config/clew.yaml, --set=ring.zone=eu-central-1c-with-a-name-that-is-too-long, --stateful-set=clew-ingester-eu-central-1c-with-a-name-tha-0093d469]
           resources:
             limits:
               memory: 4Gi
@@ -1739,8 +1891,8 @@ kind: Pod
 metadata:
   name: clew-verify
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0

@@ -3,8 +3,8 @@ kind: ServiceAccount
 metadata:
   name: traces-clew
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -14,8 +14,8 @@ kind: ConfigMap
 metadata:
   name: traces-clew
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -42,8 +42,8 @@ kind: Service
 metadata:
   name: traces-clew-distributor
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -51,8 +51,8 @@ metadata:
 spec:
   type: ClusterIP
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/component: single
   ports:
     - {name: otlp-grpc, port: 4317, targetPort: otlp-grpc, protocol: TCP, appProtocol: kubernetes.io/h2c}
@@ -70,8 +70,8 @@ kind: Service
 metadata:
   name: traces-clew-frontend
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -79,8 +79,8 @@ metadata:
 spec:
   type: ClusterIP
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/component: single
   ports:
     - {name: tempo, port: 3200, targetPort: admin}
@@ -94,8 +94,8 @@ kind: Service
 metadata:
   name: traces-clew-members
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -104,8 +104,8 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
   ports:
     - {name: admin, port: 3200, targetPort: admin}
 ---
@@ -114,8 +114,8 @@ kind: StatefulSet
 metadata:
   name: traces-clew
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -128,16 +128,16 @@ spec:
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: single
   template:
     metadata:
       annotations:
         checksum/config: 669c60a0c32b41e832442fde8dded44bf6f467a593a35c90175aec6eb668e5f8
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: single
     spec:
       serviceAccountName: traces-clew
@@ -158,16 +158,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: single
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: single
       containers:
         - name: clew
@@ -250,8 +250,8 @@ kind: Pod
 metadata:
   name: traces-clew-verify
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0

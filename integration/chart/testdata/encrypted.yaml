@@ -3,8 +3,8 @@ kind: ServiceAccount
 metadata:
   name: traces
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -15,8 +15,8 @@ kind: Role
 metadata:
   name: traces-ingester
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -34,22 +34,22 @@ kind: RoleBinding
 metadata:
   name: traces-ingester
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: traces-ingester}
 subjects:
-  - {kind: ServiceAccount, name: traces, namespace: observability}
+  - {kind: ServiceAccount, name: traces, namespace: "observability"}
 ---
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: traces
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -202,8 +202,8 @@ kind: Deployment
 metadata:
   name: traces-distributor
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -214,16 +214,16 @@ spec:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: distributor
   template:
     metadata:
       annotations:
         checksum/config: a738b9ff75d55b8fadaded8ceab2bae94920c1b4352ec817d6ea9364d93dc62e
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: distributor
     spec:
       serviceAccountName: traces
@@ -244,16 +244,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: distributor
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: distributor
       containers:
         - name: clew
@@ -325,8 +325,8 @@ kind: Deployment
 metadata:
   name: traces-frontend
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -337,16 +337,16 @@ spec:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: frontend
   template:
     metadata:
       annotations:
         checksum/config: fd2e8c11f18ae38e349295ab074381b2ad5e2f603e8e064c30bec6c2183f5924
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: frontend
     spec:
       serviceAccountName: traces
@@ -367,16 +367,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: frontend
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: frontend
       containers:
         - name: clew
@@ -455,8 +455,8 @@ kind: Deployment
 metadata:
   name: traces-querier
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -467,16 +467,16 @@ spec:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: querier
   template:
     metadata:
       annotations:
         checksum/config: adec51fc34ad3d3b710f1f72925e63dbe70da9ce8f66d9966399e7d0a421bba6
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: querier
     spec:
       serviceAccountName: traces
@@ -497,16 +497,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: querier
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: querier
       containers:
         - name: clew
@@ -581,8 +581,8 @@ kind: Deployment
 metadata:
   name: traces-compactor
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -593,16 +593,16 @@ spec:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 1}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: compactor
   template:
     metadata:
       annotations:
         checksum/config: e17cd33cbfce65add06e29f39c64c3ecbedf12d1c7524c4418f48b40879f239e
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: compactor
     spec:
       serviceAccountName: traces
@@ -623,16 +623,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: compactor
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: compactor
       containers:
         - name: clew
@@ -707,8 +707,8 @@ kind: PodDisruptionBudget
 metadata:
   name: traces-distributor
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -717,8 +717,8 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: distributor
 ---
 apiVersion: policy/v1
@@ -726,8 +726,8 @@ kind: PodDisruptionBudget
 metadata:
   name: traces-ingester
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -736,8 +736,8 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: ingester
 ---
 apiVersion: policy/v1
@@ -745,8 +745,8 @@ kind: PodDisruptionBudget
 metadata:
   name: traces-frontend
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -755,8 +755,8 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: frontend
 ---
 apiVersion: policy/v1
@@ -764,8 +764,8 @@ kind: PodDisruptionBudget
 metadata:
   name: traces-querier
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -774,8 +774,8 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: querier
 ---
 apiVersion: policy/v1
@@ -783,8 +783,8 @@ kind: PodDisruptionBudget
 metadata:
   name: traces-compactor
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -793,8 +793,8 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: compactor
 ---
 apiVersion: monitoring.coreos.com/v1
@@ -802,16 +802,16 @@ kind: ServiceMonitor
 metadata:
   name: traces
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
 spec:
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: members
   endpoints:
     - port: admin
@@ -822,12 +822,121 @@ spec:
         serverName: traces-frontend
 ---
 apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: traces-rollout
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.1.0
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: traces-rollout
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.1.0
+rules:
+  - {apiGroups: [apps], resources: [statefulsets], verbs: [get], resourceNames: ["traces-ingester-a","traces-ingester-b","traces-ingester-c"]}
+  - {apiGroups: [apps], resources: [statefulsets/status], verbs: [patch], resourceNames: ["traces-ingester-a","traces-ingester-b","traces-ingester-c"]}
+  - {apiGroups: [""], resources: [pods], verbs: [list, delete]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: traces-rollout
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.1.0
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: traces-rollout}
+subjects:
+  - {kind: ServiceAccount, name: traces-rollout, namespace: "observability"}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: traces-rollout
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.1.0
+    app.kubernetes.io/component: rollout
+spec:
+  replicas: 1
+  # Two controllers never run at once. The new one is ready when the rollout is complete.
+  strategy: {type: Recreate}
+  progressDeadlineSeconds: 7200
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+      app.kubernetes.io/component: rollout
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
+        app.kubernetes.io/component: rollout
+    spec:
+      serviceAccountName: traces-rollout
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: rollout
+          image: clewtrace/clew:dev
+          imagePullPolicy: IfNotPresent
+          command: [clew, rollout]
+          args:
+            - --namespace=observability
+            - --selector=app.kubernetes.io/instance=traces,app.kubernetes.io/component=ingester
+            - --checksum=3bb56d52c3a50b44
+            - --listen=:8081
+            - traces-ingester-a
+            - traces-ingester-b
+            - traces-ingester-c
+          ports:
+            - {name: ready, containerPort: 8081, protocol: TCP}
+          readinessProbe:
+            httpGet: {path: /ready, port: ready}
+            periodSeconds: 2
+          resources:
+            limits:
+              memory: 256Mi
+            requests:
+              cpu: 10m
+              memory: 64Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+---
+apiVersion: v1
 kind: Service
 metadata:
   name: traces-distributor
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -835,8 +944,8 @@ metadata:
 spec:
   type: ClusterIP
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/component: distributor
   ports:
     - {name: otlp-grpc, port: 4317, targetPort: otlp-grpc, protocol: TCP}
@@ -852,8 +961,8 @@ kind: Service
 metadata:
   name: traces-frontend
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -861,8 +970,8 @@ metadata:
 spec:
   type: ClusterIP
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/component: frontend
   ports:
     - {name: tempo, port: 3200, targetPort: admin}
@@ -877,8 +986,8 @@ kind: Service
 metadata:
   name: traces-members
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -887,8 +996,8 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
   ports:
     - {name: admin, port: 3200, targetPort: admin}
 ---
@@ -898,8 +1007,8 @@ kind: Service
 metadata:
   name: traces-ingester
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -908,8 +1017,8 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/component: ingester
   ports:
     - {name: gossip, port: 7946, targetPort: gossip}
@@ -920,33 +1029,37 @@ kind: StatefulSet
 metadata:
   name: traces-ingester-a
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
+  annotations:
+    clew.rollout/checksum: "3bb56d52c3a50b44"
 spec:
   replicas: 1
   serviceName: traces-ingester
   # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
+  # Kubernetes updates no pod below the partition. The rollout controller does, one zone at a time.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 10000}}
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: ingester
-      clew.zone: a
+      clew.zone: "a"
   template:
     metadata:
       annotations:
         checksum/config: 7d18aa6c329c092dae54ad662c830c893fcd2037b5c6908cd95f43ae7f5a5437
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: ingester
-        clew.zone: a
+        clew.zone: "a"
     spec:
       serviceAccountName: traces
       automountServiceAccountToken: true
@@ -966,16 +1079,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: ingester
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: ingester
       containers:
         - name: clew
@@ -990,6 +1103,8 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: INGESTER_SETS
+              value: traces-ingester-a traces-ingester-b traces-ingester-c
             - name: RING_KEY
               valueFrom: {secretKeyRef: {name: gossip, key: first}}
             - name: S3_ACCESS_KEY_ID
@@ -1057,33 +1172,37 @@ kind: StatefulSet
 metadata:
   name: traces-ingester-b
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
+  annotations:
+    clew.rollout/checksum: "3bb56d52c3a50b44"
 spec:
   replicas: 1
   serviceName: traces-ingester
   # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
+  # Kubernetes updates no pod below the partition. The rollout controller does, one zone at a time.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 10000}}
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: ingester
-      clew.zone: b
+      clew.zone: "b"
   template:
     metadata:
       annotations:
         checksum/config: 7d18aa6c329c092dae54ad662c830c893fcd2037b5c6908cd95f43ae7f5a5437
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: ingester
-        clew.zone: b
+        clew.zone: "b"
     spec:
       serviceAccountName: traces
       automountServiceAccountToken: true
@@ -1103,16 +1222,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: ingester
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: ingester
       containers:
         - name: clew
@@ -1127,6 +1246,8 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: INGESTER_SETS
+              value: traces-ingester-a traces-ingester-b traces-ingester-c
             - name: RING_KEY
               valueFrom: {secretKeyRef: {name: gossip, key: first}}
             - name: S3_ACCESS_KEY_ID
@@ -1194,33 +1315,37 @@ kind: StatefulSet
 metadata:
   name: traces-ingester-c
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
+  annotations:
+    clew.rollout/checksum: "3bb56d52c3a50b44"
 spec:
   replicas: 1
   serviceName: traces-ingester
   # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
+  # Kubernetes updates no pod below the partition. The rollout controller does, one zone at a time.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 10000}}
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: ingester
-      clew.zone: c
+      clew.zone: "c"
   template:
     metadata:
       annotations:
         checksum/config: 7d18aa6c329c092dae54ad662c830c893fcd2037b5c6908cd95f43ae7f5a5437
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: ingester
-        clew.zone: c
+        clew.zone: "c"
     spec:
       serviceAccountName: traces
       automountServiceAccountToken: true
@@ -1240,16 +1365,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: ingester
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: ingester
       containers:
         - name: clew
@@ -1264,6 +1389,8 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: INGESTER_SETS
+              value: traces-ingester-a traces-ingester-b traces-ingester-c
             - name: RING_KEY
               valueFrom: {secretKeyRef: {name: gossip, key: first}}
             - name: S3_ACCESS_KEY_ID
@@ -1331,8 +1458,8 @@ kind: Pod
 metadata:
   name: traces-verify
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0

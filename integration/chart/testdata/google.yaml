@@ -3,8 +3,8 @@ kind: ServiceAccount
 metadata:
   name: traces-clew
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -14,8 +14,8 @@ kind: ConfigMap
 metadata:
   name: traces-clew
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -40,8 +40,8 @@ kind: Service
 metadata:
   name: traces-clew-distributor
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -49,8 +49,8 @@ metadata:
 spec:
   type: ClusterIP
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/component: single
   ports:
     - {name: otlp-grpc, port: 4317, targetPort: otlp-grpc, protocol: TCP, appProtocol: kubernetes.io/h2c}
@@ -68,8 +68,8 @@ kind: Service
 metadata:
   name: traces-clew-frontend
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -77,8 +77,8 @@ metadata:
 spec:
   type: ClusterIP
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/component: single
   ports:
     - {name: tempo, port: 3200, targetPort: admin}
@@ -92,8 +92,8 @@ kind: Service
 metadata:
   name: traces-clew-members
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -102,8 +102,8 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
   ports:
     - {name: admin, port: 3200, targetPort: admin}
 ---
@@ -112,8 +112,8 @@ kind: StatefulSet
 metadata:
   name: traces-clew
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -126,16 +126,16 @@ spec:
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: single
   template:
     metadata:
       annotations:
         checksum/config: d8691bbd75e0f525ba3c45113b3956ddfd47454d58e90905638b9480a76ee602
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: single
     spec:
       serviceAccountName: traces-clew
@@ -156,16 +156,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: single
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: single
       containers:
         - name: clew
@@ -245,8 +245,8 @@ kind: Pod
 metadata:
   name: traces-clew-verify
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0

@@ -3,8 +3,8 @@ kind: ConfigMap
 metadata:
   name: traces
   labels:
-    app.kubernetes.io/name: traces
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "traces"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -30,8 +30,8 @@ kind: Ingress
 metadata:
   name: traces
   labels:
-    app.kubernetes.io/name: traces
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "traces"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -49,8 +49,8 @@ kind: Route
 metadata:
   name: traces
   labels:
-    app.kubernetes.io/name: traces
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "traces"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -67,31 +67,31 @@ kind: NetworkPolicy
 metadata:
   name: traces
   labels:
-    app.kubernetes.io/name: traces
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "traces"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
 spec:
   podSelector:
     matchLabels:
-      app.kubernetes.io/name: traces
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "traces"
+      app.kubernetes.io/instance: "traces"
   policyTypes: [Ingress]
   ingress:
     - from:
         - podSelector:
             matchLabels:
-              app.kubernetes.io/name: traces
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "traces"
+              app.kubernetes.io/instance: "traces"
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: traces-distributor
   labels:
-    app.kubernetes.io/name: traces
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "traces"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -99,8 +99,8 @@ metadata:
 spec:
   podSelector:
     matchLabels:
-      app.kubernetes.io/name: traces
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "traces"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: single
   policyTypes: [Ingress]
   ingress:
@@ -120,8 +120,8 @@ kind: NetworkPolicy
 metadata:
   name: traces-frontend
   labels:
-    app.kubernetes.io/name: traces
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "traces"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -129,8 +129,8 @@ metadata:
 spec:
   podSelector:
     matchLabels:
-      app.kubernetes.io/name: traces
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "traces"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: single
   policyTypes: [Ingress]
   ingress:
@@ -145,8 +145,8 @@ kind: Service
 metadata:
   name: traces-distributor
   labels:
-    app.kubernetes.io/name: traces
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "traces"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -154,8 +154,8 @@ metadata:
 spec:
   type: ClusterIP
   selector:
-    app.kubernetes.io/name: traces
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "traces"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/component: single
   ports:
     - {name: otlp-grpc, port: 4317, targetPort: otlp-grpc, protocol: TCP, appProtocol: kubernetes.io/h2c}
@@ -173,8 +173,8 @@ kind: Service
 metadata:
   name: traces-frontend
   labels:
-    app.kubernetes.io/name: traces
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "traces"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -182,8 +182,8 @@ metadata:
 spec:
   type: ClusterIP
   selector:
-    app.kubernetes.io/name: traces
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "traces"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/component: single
   ports:
     - {name: tempo, port: 3200, targetPort: admin}
@@ -197,8 +197,8 @@ kind: Service
 metadata:
   name: traces-members
   labels:
-    app.kubernetes.io/name: traces
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "traces"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -207,8 +207,8 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector:
-    app.kubernetes.io/name: traces
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "traces"
+    app.kubernetes.io/instance: "traces"
   ports:
     - {name: admin, port: 3200, targetPort: admin}
 ---
@@ -217,8 +217,8 @@ kind: StatefulSet
 metadata:
   name: traces
   labels:
-    app.kubernetes.io/name: traces
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "traces"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -231,16 +231,16 @@ spec:
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
     matchLabels:
-      app.kubernetes.io/name: traces
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "traces"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: single
   template:
     metadata:
       annotations:
         checksum/config: ba30a289f8c072a8b21385516e017af8c79b97e6072b310f5693445ba00cd7b3
       labels:
-        app.kubernetes.io/name: traces
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "traces"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: single
     spec:
       serviceAccountName: default
@@ -261,16 +261,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: traces
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "traces"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: single
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: traces
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "traces"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: single
       containers:
         - name: clew
@@ -360,8 +360,8 @@ kind: Pod
 metadata:
   name: traces-verify
   labels:
-    app.kubernetes.io/name: traces
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "traces"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0

@@ -3,8 +3,8 @@ kind: ServiceAccount
 metadata:
   name: traces-clew
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -15,8 +15,8 @@ kind: Role
 metadata:
   name: traces-clew-ingester
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -34,36 +34,36 @@ kind: RoleBinding
 metadata:
   name: traces-clew-ingester
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: traces-clew-ingester}
 subjects:
-  - {kind: ServiceAccount, name: traces-clew, namespace: observability}
+  - {kind: ServiceAccount, name: traces-clew, namespace: "observability"}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
   name: observability-traces-clew-token-reviews
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "system:auth-delegator"}
 subjects:
-  - {kind: ServiceAccount, name: traces-clew, namespace: observability}
+  - {kind: ServiceAccount, name: traces-clew, namespace: "observability"}
 ---
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: traces-clew
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -208,8 +208,8 @@ kind: Deployment
 metadata:
   name: traces-clew-distributor
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -220,16 +220,16 @@ spec:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: distributor
   template:
     metadata:
       annotations:
         checksum/config: 40608ed7e3b78261d60c6d0aea9d097cd96d834487bae8c0e86d6da2d8d6f975
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: distributor
     spec:
       serviceAccountName: traces-clew
@@ -247,16 +247,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: distributor
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: distributor
       containers:
         - name: clew
@@ -323,8 +323,8 @@ kind: Deployment
 metadata:
   name: traces-clew-frontend
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -335,16 +335,16 @@ spec:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: frontend
   template:
     metadata:
       annotations:
         checksum/config: ee611fdadeec045a9a916c43ecbc5605c9c4c7389e11ebc9eca36dcd83627942
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: frontend
     spec:
       serviceAccountName: traces-clew
@@ -362,16 +362,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: frontend
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: frontend
       containers:
         - name: clew
@@ -445,8 +445,8 @@ kind: Deployment
 metadata:
   name: traces-clew-querier
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -457,16 +457,16 @@ spec:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: querier
   template:
     metadata:
       annotations:
         checksum/config: 74889783b564e1fa828bca92a495d70474e07de283f37df696355e12cc24327e
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: querier
     spec:
       serviceAccountName: traces-clew
@@ -484,16 +484,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: querier
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: querier
       containers:
         - name: clew
@@ -563,8 +563,8 @@ kind: Deployment
 metadata:
   name: traces-clew-compactor
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -575,16 +575,16 @@ spec:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 1}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: compactor
   template:
     metadata:
       annotations:
         checksum/config: 9c0f7a6ee3f6fef911d042485845f357451b614c637852c96b930e945f5ae26b
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: compactor
     spec:
       serviceAccountName: traces-clew
@@ -602,16 +602,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: compactor
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: compactor
       containers:
         - name: clew
@@ -681,8 +681,8 @@ kind: Deployment
 metadata:
   name: traces-clew-gateway
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -693,16 +693,16 @@ spec:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: gateway
   template:
     metadata:
       annotations:
         checksum/config: 48d2e08c43fc62c5512d9d379408fb0e765511920e3fab1d8f8e0d24a975c5c7
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: gateway
     spec:
       serviceAccountName: traces-clew
@@ -720,16 +720,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: gateway
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: gateway
       containers:
         - name: clew
@@ -794,8 +794,8 @@ kind: PodDisruptionBudget
 metadata:
   name: traces-clew-distributor
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -804,8 +804,8 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: distributor
 ---
 apiVersion: policy/v1
@@ -813,8 +813,8 @@ kind: PodDisruptionBudget
 metadata:
   name: traces-clew-ingester
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -823,8 +823,8 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: ingester
 ---
 apiVersion: policy/v1
@@ -832,8 +832,8 @@ kind: PodDisruptionBudget
 metadata:
   name: traces-clew-frontend
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -842,8 +842,8 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: frontend
 ---
 apiVersion: policy/v1
@@ -851,8 +851,8 @@ kind: PodDisruptionBudget
 metadata:
   name: traces-clew-querier
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -861,8 +861,8 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: querier
 ---
 apiVersion: policy/v1
@@ -870,8 +870,8 @@ kind: PodDisruptionBudget
 metadata:
   name: traces-clew-compactor
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -880,8 +880,8 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: compactor
 ---
 apiVersion: policy/v1
@@ -889,8 +889,8 @@ kind: PodDisruptionBudget
 metadata:
   name: traces-clew-gateway
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -899,8 +899,8 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: gateway
 ---
 apiVersion: route.openshift.io/v1
@@ -908,8 +908,8 @@ kind: Route
 metadata:
   name: traces-clew
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -929,31 +929,31 @@ kind: NetworkPolicy
 metadata:
   name: traces-clew
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
 spec:
   podSelector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
   policyTypes: [Ingress]
   ingress:
     - from:
         - podSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: traces-clew-gateway
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -961,8 +961,8 @@ metadata:
 spec:
   podSelector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: gateway
   policyTypes: [Ingress]
   ingress:
@@ -971,12 +971,118 @@ spec:
         - {port: gateway-grpc, protocol: TCP}
 ---
 apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: traces-clew-rollout
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.1.0
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: traces-clew-rollout
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.1.0
+rules:
+  - {apiGroups: [apps], resources: [statefulsets], verbs: [get], resourceNames: ["traces-clew-ingester-a","traces-clew-ingester-b","traces-clew-ingester-c"]}
+  - {apiGroups: [apps], resources: [statefulsets/status], verbs: [patch], resourceNames: ["traces-clew-ingester-a","traces-clew-ingester-b","traces-clew-ingester-c"]}
+  - {apiGroups: [""], resources: [pods], verbs: [list, delete]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: traces-clew-rollout
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.1.0
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: traces-clew-rollout}
+subjects:
+  - {kind: ServiceAccount, name: traces-clew-rollout, namespace: "observability"}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: traces-clew-rollout
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.1.0
+    app.kubernetes.io/component: rollout
+spec:
+  replicas: 1
+  # Two controllers never run at once. The new one is ready when the rollout is complete.
+  strategy: {type: Recreate}
+  progressDeadlineSeconds: 7200
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
+      app.kubernetes.io/component: rollout
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
+        app.kubernetes.io/component: rollout
+    spec:
+      serviceAccountName: traces-clew-rollout
+      enableServiceLinks: false
+      securityContext:
+        fsGroupChangePolicy: OnRootMismatch
+        runAsNonRoot: true
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: rollout
+          image: clewtrace/clew:dev
+          imagePullPolicy: IfNotPresent
+          command: [clew, rollout]
+          args:
+            - --namespace=observability
+            - --selector=app.kubernetes.io/instance=traces,app.kubernetes.io/component=ingester
+            - --checksum=ed51fb6880667941
+            - --listen=:8081
+            - traces-clew-ingester-a
+            - traces-clew-ingester-b
+            - traces-clew-ingester-c
+          ports:
+            - {name: ready, containerPort: 8081, protocol: TCP}
+          readinessProbe:
+            httpGet: {path: /ready, port: ready}
+            periodSeconds: 2
+          resources:
+            limits:
+              memory: 256Mi
+            requests:
+              cpu: 10m
+              memory: 64Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+---
+apiVersion: v1
 kind: Service
 metadata:
   name: traces-clew-distributor
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -984,8 +1090,8 @@ metadata:
 spec:
   type: ClusterIP
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/component: distributor
   ports:
     - {name: otlp-grpc, port: 4317, targetPort: otlp-grpc, protocol: TCP, appProtocol: kubernetes.io/h2c}
@@ -1001,8 +1107,8 @@ kind: Service
 metadata:
   name: traces-clew-frontend
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -1010,8 +1116,8 @@ metadata:
 spec:
   type: ClusterIP
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/component: frontend
   ports:
     - {name: tempo, port: 3200, targetPort: admin}
@@ -1025,8 +1131,8 @@ kind: Service
 metadata:
   name: traces-clew-gateway
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -1037,8 +1143,8 @@ metadata:
 spec:
   type: ClusterIP
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/component: gateway
   ports:
     - {name: gateway, port: 8080, targetPort: gateway, protocol: TCP}
@@ -1050,8 +1156,8 @@ kind: Service
 metadata:
   name: traces-clew-members
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -1060,8 +1166,8 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
   ports:
     - {name: admin, port: 3200, targetPort: admin}
 ---
@@ -1071,8 +1177,8 @@ kind: Service
 metadata:
   name: traces-clew-gateway-peers
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -1080,8 +1186,8 @@ metadata:
 spec:
   clusterIP: None
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/component: gateway
   ports:
     - {name: admin, port: 8081, targetPort: admin}
@@ -1092,8 +1198,8 @@ kind: Service
 metadata:
   name: traces-clew-ingester
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -1102,8 +1208,8 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/component: ingester
   ports:
     - {name: gossip, port: 7946, targetPort: gossip}
@@ -1114,33 +1220,37 @@ kind: StatefulSet
 metadata:
   name: traces-clew-ingester-a
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
+  annotations:
+    clew.rollout/checksum: "ed51fb6880667941"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
   # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
+  # Kubernetes updates no pod below the partition. The rollout controller does, one zone at a time.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 10000}}
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: ingester
-      clew.zone: a
+      clew.zone: "a"
   template:
     metadata:
       annotations:
         checksum/config: d89aa3956c468d5a5e978253c1794a9f9ce5c3a2fe86ac12fe4a132f7615b929
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: ingester
-        clew.zone: a
+        clew.zone: "a"
     spec:
       serviceAccountName: traces-clew
       automountServiceAccountToken: true
@@ -1157,16 +1267,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: ingester
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: ingester
       containers:
         - name: clew
@@ -1181,6 +1291,8 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: INGESTER_SETS
+              value: traces-clew-ingester-a traces-clew-ingester-b traces-clew-ingester-c
             - name: S3_ACCESS_KEY_ID
               valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
@@ -1243,33 +1355,37 @@ kind: StatefulSet
 metadata:
   name: traces-clew-ingester-b
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
+  annotations:
+    clew.rollout/checksum: "ed51fb6880667941"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
   # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
+  # Kubernetes updates no pod below the partition. The rollout controller does, one zone at a time.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 10000}}
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: ingester
-      clew.zone: b
+      clew.zone: "b"
   template:
     metadata:
       annotations:
         checksum/config: d89aa3956c468d5a5e978253c1794a9f9ce5c3a2fe86ac12fe4a132f7615b929
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: ingester
-        clew.zone: b
+        clew.zone: "b"
     spec:
       serviceAccountName: traces-clew
       automountServiceAccountToken: true
@@ -1286,16 +1402,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: ingester
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: ingester
       containers:
         - name: clew
@@ -1310,6 +1426,8 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: INGESTER_SETS
+              value: traces-clew-ingester-a traces-clew-ingester-b traces-clew-ingester-c
             - name: S3_ACCESS_KEY_ID
               valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
@@ -1372,33 +1490,37 @@ kind: StatefulSet
 metadata:
   name: traces-clew-ingester-c
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
+  annotations:
+    clew.rollout/checksum: "ed51fb6880667941"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
   # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
+  # Kubernetes updates no pod below the partition. The rollout controller does, one zone at a time.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 10000}}
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: ingester
-      clew.zone: c
+      clew.zone: "c"
   template:
     metadata:
       annotations:
         checksum/config: d89aa3956c468d5a5e978253c1794a9f9ce5c3a2fe86ac12fe4a132f7615b929
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: ingester
-        clew.zone: c
+        clew.zone: "c"
     spec:
       serviceAccountName: traces-clew
       automountServiceAccountToken: true
@@ -1415,16 +1537,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: ingester
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: ingester
       containers:
         - name: clew
@@ -1439,6 +1561,8 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: INGESTER_SETS
+              value: traces-clew-ingester-a traces-clew-ingester-b traces-clew-ingester-c
             - name: S3_ACCESS_KEY_ID
               valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
@@ -1501,8 +1625,8 @@ kind: Pod
 metadata:
   name: traces-clew-verify
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0

@@ -3,8 +3,8 @@ kind: ServiceAccount
 metadata:
   name: traces-clew
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -14,8 +14,8 @@ kind: ConfigMap
 metadata:
   name: traces-clew
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -35,8 +35,8 @@ kind: Service
 metadata:
   name: traces-clew-distributor
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -44,8 +44,8 @@ metadata:
 spec:
   type: ClusterIP
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/component: single
   ports:
     - {name: otlp-grpc, port: 4317, targetPort: otlp-grpc, protocol: TCP, appProtocol: kubernetes.io/h2c}
@@ -63,8 +63,8 @@ kind: Service
 metadata:
   name: traces-clew-frontend
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -72,8 +72,8 @@ metadata:
 spec:
   type: ClusterIP
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/component: single
   ports:
     - {name: tempo, port: 3200, targetPort: admin}
@@ -87,8 +87,8 @@ kind: Service
 metadata:
   name: traces-clew-members
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -97,8 +97,8 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
   ports:
     - {name: admin, port: 3200, targetPort: admin}
 ---
@@ -107,8 +107,8 @@ kind: StatefulSet
 metadata:
   name: traces-clew
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
@@ -121,16 +121,16 @@ spec:
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
     matchLabels:
-      app.kubernetes.io/name: clew
-      app.kubernetes.io/instance: traces
+      app.kubernetes.io/name: "clew"
+      app.kubernetes.io/instance: "traces"
       app.kubernetes.io/component: single
   template:
     metadata:
       annotations:
         checksum/config: 48dca4c9b063db006d5dad5bed4e40c7e03e4e473b1c0f2c3ae6916d9985218e
       labels:
-        app.kubernetes.io/name: clew
-        app.kubernetes.io/instance: traces
+        app.kubernetes.io/name: "clew"
+        app.kubernetes.io/instance: "traces"
         app.kubernetes.io/component: single
     spec:
       serviceAccountName: traces-clew
@@ -151,16 +151,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: single
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: clew
-              app.kubernetes.io/instance: traces
+              app.kubernetes.io/name: "clew"
+              app.kubernetes.io/instance: "traces"
               app.kubernetes.io/component: single
       containers:
         - name: clew
@@ -235,8 +235,8 @@ kind: Pod
 metadata:
   name: traces-clew-verify
   labels:
-    app.kubernetes.io/name: clew
-    app.kubernetes.io/instance: traces
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
     app.kubernetes.io/version: "dev"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0

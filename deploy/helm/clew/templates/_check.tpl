@@ -58,12 +58,31 @@
 {{- if and ($v.remoteWrite).targets ($v.remoteWrite).secretName -}}
 {{- fail "remoteWrite: set either targets or secretName, not both" -}}
 {{- end -}}
+{{- if ($v.openshiftConsole).enabled -}}
+{{- if not (and $v.gateway.enabled $v.gateway.tls.openshift) -}}
+{{- fail "openshiftConsole: the console calls the gateway, and trusts the OpenShift service CA: set gateway.enabled=true and gateway.tls.openshift=true" -}}
+{{- end -}}
+{{- if not (include "clew.consoleTenants" . | fromYamlArray) -}}
+{{- fail "openshiftConsole.tenants: list the tenants that log in with OpenShift, or give a tenant in gateway.tenants the key openshift" -}}
+{{- end -}}
+{{- end -}}
 {{- if $cluster -}}
+{{- $sets := include "clew.ingesterSets" . | splitList " " -}}
+{{- if ne (len $sets) (len (uniq $sets)) -}}
+{{- fail "ingester.zones: the names must differ in more than case and punctuation" -}}
+{{- end -}}
 {{- $config := include "clew.config" (dict "root" . "name" "distributor") | fromYaml -}}
 {{- $replicas := dig "ring" "replication_factor" 3 $config | int -}}
 {{- $zones := min (len $v.ingester.zones) (include "clew.settings" (dict "root" . "name" "ingester") | fromYaml).replicas | int -}}
 {{- if lt $zones (add (div $replicas 2) 1 | int) -}}
 {{- fail (printf "ingester: the replicas of a span must be in different zones, so with config.ring.replication_factor=%d ingesters in %d zones cannot form a quorum: add zones and replicas, or lower the factor" $replicas $zones) -}}
 {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Rejects a number whose spelling is lost: YAML reads 1.10 as 1.1, and rounds beyond 2^53. */}}
+{{- define "clew.checkWhole" -}}
+{{- if and (kindIs "float64" .value) (or (ne .value (floor .value)) (ge (maxf .value (subf 0 .value)) 9007199254740992.0)) -}}
+{{- fail (printf "put the value of %s in quotes, because YAML reads it as the number %v" .path .value) -}}
 {{- end -}}
 {{- end -}}

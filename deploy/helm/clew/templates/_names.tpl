@@ -15,8 +15,8 @@
 
 {{/* The selector labels, which never change. */}}
 {{- define "clew.selector" -}}
-app.kubernetes.io/name: {{ include "clew.name" . }}
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/name: {{ include "clew.name" . | quote }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end -}}
 
 {{- define "clew.labels" -}}
@@ -53,7 +53,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- define "clew.gatewayTLS" -}}
 {{- $t := .Values.gateway.tls -}}
 {{- if $t.secretName -}}{{ $t.secretName }}
-{{- else if or $t.certManager.issuerRef $t.openshift -}}{{ include "clew.fullname" . }}-gateway-tls
+{{- else if or $t.certManager.issuerRef $t.openshift -}}{{ include "clew.gatewayService" . }}-tls
 {{- end -}}
 {{- end -}}
 
@@ -71,4 +71,38 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- $names = concat $names (list $name (printf "%s.%s" $name $.root.Release.Namespace) (printf "%s.%s.svc" $name $.root.Release.Namespace)) -}}
 {{- end -}}
 {{- toYaml $names -}}
+{{- end -}}
+
+{{/* The StatefulSet of a zone. The arguments are root and zone. Kubernetes creates no pods for a set whose
+     name is longer than 52 characters. */}}
+{{- define "clew.ingesterSet" -}}
+{{- $name := printf "%s-ingester-%s" (include "clew.fullname" .root) (regexReplaceAll "[_.]" (lower .zone) "-") -}}
+{{- if gt (len $name) 52 -}}
+{{- $name = printf "%s-%s" (trunc 43 $name | trimSuffix "-") (sha256sum $name | trunc 8) -}}
+{{- end -}}
+{{- $name -}}
+{{- end -}}
+
+{{/* The StatefulSets of all zones, separated by spaces. */}}
+{{- define "clew.ingesterSets" -}}
+{{- $sets := list -}}
+{{- range .Values.ingester.zones -}}
+{{- $sets = append $sets (include "clew.ingesterSet" (dict "root" $ "zone" .name)) -}}
+{{- end -}}
+{{- join " " $sets -}}
+{{- end -}}
+
+{{/* The Service that the gateway's certificate names. OpenShift issues a certificate for one Service only,
+     and its console calls a fixed name. */}}
+{{- define "clew.gatewayService" -}}
+{{- if (.Values.openshiftConsole).enabled }}tempo-{{ end }}{{ include "clew.fullname" . }}-gateway
+{{- end -}}
+
+{{/* The tenants that the OpenShift console offers. */}}
+{{- define "clew.consoleTenants" -}}
+{{- $names := list -}}
+{{- range .Values.gateway.tenants -}}
+{{- if hasKey . "openshift" -}}{{- $names = append $names .name -}}{{- end -}}
+{{- end -}}
+{{- .Values.openshiftConsole.tenants | default $names | toYaml -}}
 {{- end -}}

@@ -23,7 +23,7 @@ metadata:
     {{- include "clew.selector" $root | nindent 4 }}
     app.kubernetes.io/component: {{ .name }}
     {{- with .zone }}
-    clew.zone: {{ . }}
+    clew.zone: {{ quote . }}
     {{- end }}
     {{- if and $azure $azure.workloadIdentity.enabled }}
     azure.workload.identity/use: "true"
@@ -93,6 +93,10 @@ spec:
           valueFrom: {fieldRef: {fieldPath: metadata.name}}
         - name: POD_IP
           valueFrom: {fieldRef: {fieldPath: status.podIP}}
+        {{- if $ingests }}
+        - name: INGESTER_SETS
+          value: {{ include "clew.ingesterSets" $root }}
+        {{- end }}
         {{- if and $v.ring.keySecret.name (not (has .name (list "single" "gateway"))) }}
         - name: RING_KEY
           valueFrom: {secretKeyRef: {name: {{ $v.ring.keySecret.name }}, key: {{ $v.ring.keySecret.key }}}}
@@ -152,7 +156,7 @@ spec:
         preStop:
           {{- if $ingests }}
           exec:
-            command: [clew, leave, --config=/etc/clew/config/clew.yaml, --set=ring.zone={{ .zone }}, --stateful-set={{ $name }}-ingester-{{ .zone }}]
+            command: [clew, leave, --config=/etc/clew/config/clew.yaml, --set=ring.zone={{ .zone }}, --stateful-set={{ include "clew.ingesterSet" . }}]
           {{- else }}
           # Wait until clients have stopped sending requests to this pod.
           sleep: {seconds: 10}
@@ -284,4 +288,12 @@ spec:
 - {name: gateway, port: 8080, serve: gateway}
 - {name: gateway-grpc, port: 8090, serve: gateway{{ if not (include "clew.gatewayTLS" .root) }}, app: kubernetes.io/h2c{{ end }}}
 {{- end }}
+{{- end -}}
+
+{{/* A value that changes with the ingesters' pod templates, or nothing if no controller rolls them out. */}}
+{{- define "clew.rolloutChecksum" -}}
+{{- if and (eq .Values.mode "cluster") (dig "enabled" true (.Values.rollout | default dict)) -}}
+{{- $s := include "clew.settings" (dict "root" . "name" "ingester") | fromYaml -}}
+{{- list (include "clew.pod" (dict "root" . "name" "ingester" "settings" $s "zone" "all")) .Values.ingester.zones | toJson | sha256sum | trunc 16 -}}
+{{- end -}}
 {{- end -}}

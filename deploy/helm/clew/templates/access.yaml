@@ -1,3 +1,4 @@
+{{- include "clew.normalize" . }}
 {{- $name := include "clew.fullname" . }}
 {{- if .Values.serviceAccount.create }}
 apiVersion: v1
@@ -25,9 +26,7 @@ rules:
     resources: [statefulsets]
     verbs: [get]
     resourceNames:
-      {{- range .Values.ingester.zones }}
-      - {{ $name }}-ingester-{{ .name }}
-      {{- end }}
+      {{- include "clew.ingesterSets" . | splitList " " | toYaml | nindent 6 }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -37,7 +36,7 @@ metadata:
     {{- include "clew.labels" . | nindent 4 }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-ingester}
 subjects:
-  - {kind: ServiceAccount, name: {{ include "clew.serviceAccount" . }}, namespace: {{ .Release.Namespace }}}
+  - {kind: ServiceAccount, name: {{ include "clew.serviceAccount" . }}, namespace: {{ .Release.Namespace | quote }}}
 {{- end }}
 {{- if and .Values.gateway.enabled .Values.gateway.authDelegator }}
 ---
@@ -49,5 +48,5 @@ metadata:
     {{- include "clew.labels" . | nindent 4 }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "system:auth-delegator"}
 subjects:
-  - {kind: ServiceAccount, name: {{ include "clew.serviceAccount" . }}, namespace: {{ .Release.Namespace }}}
+  - {kind: ServiceAccount, name: {{ include "clew.serviceAccount" . }}, namespace: {{ .Release.Namespace | quote }}}
 {{- end }}

@@ -1,4 +1,5 @@
 {{- /* Autoscaling of the stateless components, with a HorizontalPodAutoscaler or KEDA. */}}
+{{- include "clew.normalize" . }}
 {{- $in := printf "{namespace=%q}" .Release.Namespace }}
 {{- range $name := include "clew.components" . | fromYamlArray }}
 {{- $s := include "clew.settings" (dict "root" $ "name" $name) | fromYaml }}

@@ -1,4 +1,5 @@
 {{- /* cert-manager Certificates, for the gateway's clients and for traffic between components. */}}
+{{- include "clew.normalize" . }}
 {{- $name := include "clew.fullname" . }}
 {{- $t := .Values.gateway.tls }}
 {{- if and .Values.gateway.enabled $t.certManager.issuerRef (not $t.secretName) }}

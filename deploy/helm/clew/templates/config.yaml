@@ -1,3 +1,4 @@
+{{- include "clew.normalize" . }}
 {{- include "clew.check" . }}
 apiVersion: v1
 kind: ConfigMap

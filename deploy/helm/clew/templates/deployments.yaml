@@ -1,18 +1,29 @@
 {{- /* The stateless components. */}}
+{{- include "clew.normalize" . }}
 {{- range $name := include "clew.components" . | fromYamlArray }}
 {{- if not (has $name (list "single" "ingester")) }}
 {{- $s := include "clew.settings" (dict "root" $ "name" $name) | fromYaml }}
+{{- $deployment := printf "%s-%s" (include "clew.fullname" $) $name }}
+{{- $replicas := toString $s.replicas }}
+{{- $scales := dig "autoscaling" "enabled" false $s }}
+{{- if $scales }}
+{{- $replicas = include "clew.keptReplicas" (dict "root" $ "name" $deployment "least" ($s.autoscaling.minReplicas | default $s.replicas)) }}
+{{- end }}
 ---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: {{ include "clew.fullname" $ }}-{{ $name }}
+  name: {{ $deployment }}
   labels:
     {{- include "clew.labels" $ | nindent 4 }}
     app.kubernetes.io/component: {{ $name }}
+  {{- if $scales }}
+  annotations:
+    clew.autoscaling/replicas-kept: {{ quote $replicas }}
+  {{- end }}
 spec:
-  {{- if not (dig "autoscaling" "enabled" false $s) }}
-  replicas: {{ $s.replicas }}
+  {{- if $replicas }}
+  replicas: {{ $replicas }}
   {{- end }}
   strategy:
     rollingUpdate: {maxSurge: 1, maxUnavailable: {{ ternary 1 0 (eq $name "compactor") }}}

@@ -1,4 +1,5 @@
 {{- /* Allows one disrupted pod per component. The pod of mode: single can always be evicted. */}}
+{{- include "clew.normalize" . }}
 {{- range $name := include "clew.components" . | fromYamlArray }}
 {{- if ne $name "single" }}
 {{- $s := include "clew.settings" (dict "root" $ "name" $name) | fromYaml }}

@@ -1,3 +1,4 @@
+{{- include "clew.normalize" . }}
 {{- range .Values.extraObjects }}
 ---
 {{ tpl (kindIs "string" . | ternary . (toYaml .)) $ }}

@@ -1,7 +1,8 @@
 {{- /* External access: Ingress, HTTPRoute and OpenShift Route. */}}
+{{- include "clew.normalize" . }}
 {{- $v := .Values }}
 {{- $name := include "clew.fullname" . }}
-{{- $to := ternary "gateway" "frontend" $v.gateway.enabled }}
+{{- $to := ternary (include "clew.gatewayService" .) (printf "%s-frontend" $name) $v.gateway.enabled }}
 {{- $port := ternary "gateway" "ui" $v.gateway.enabled }}
 {{- $tls := and $v.gateway.enabled (include "clew.gatewayTLS" .) }}
 {{- if $v.ingress.enabled }}
@@ -30,7 +31,7 @@ spec:
         paths:
           - path: /
             pathType: Prefix
-            backend: {service: {name: {{ $name }}-{{ $to }}, port: {name: {{ $port }}}}}
+            backend: {service: {name: {{ $to }}, port: {name: {{ $port }}}}}
 {{- end }}
 {{- if $v.httpRoute.enabled }}
 ---
@@ -53,7 +54,7 @@ spec:
   {{- end }}
   rules:
     - backendRefs:
-        - {name: {{ $name }}-{{ $to }}, port: {{ ternary 8080 16686 $v.gateway.enabled }}}
+        - {name: {{ $to }}, port: {{ ternary 8080 16686 $v.gateway.enabled }}}
 {{- if $tls }}
 ---
 apiVersion: gateway.networking.k8s.io/v1
@@ -64,11 +65,11 @@ metadata:
     {{- include "clew.labels" . | nindent 4 }}
 spec:
   targetRefs:
-    - {group: "", kind: Service, name: {{ $name }}-gateway, sectionName: gateway}
+    - {group: "", kind: Service, name: {{ $to }}, sectionName: gateway}
   validation:
     # A DNS name in the certificate.
     {{- $names := ternary $v.httpRoute.hostnames $v.gateway.tls.certManager.dnsNames (not (not $v.gateway.tls.secretName)) }}
-    hostname: {{ first $names | default (printf "%s-gateway.%s.svc" $name .Release.Namespace) }}
+    hostname: {{ first $names | default (printf "%s.%s.svc" $to .Release.Namespace) }}
     {{- if $v.httpRoute.caConfigMap }}
     caCertificateRefs:
       - {group: "", kind: ConfigMap, name: {{ $v.httpRoute.caConfigMap }}}
@@ -93,7 +94,7 @@ spec:
   {{- with $v.route.host }}
   host: {{ . }}
   {{- end }}
-  to: {kind: Service, name: {{ $name }}-{{ $to }}, weight: 100}
+  to: {kind: Service, name: {{ $to }}, weight: 100}
   port: {targetPort: {{ $port }}}
   # The router trusts certificates from the service CA. Other certificates are presented to clients.
   tls:

@@ -1,3 +1,4 @@
+{{- include "clew.normalize" . }}
 {{- $m := .Values.monitoring }}
 {{- $name := include "clew.fullname" . }}
 {{- $tls := and (eq .Values.mode "cluster") (include "clew.tls" .) }}

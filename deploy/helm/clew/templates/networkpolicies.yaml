@@ -1,4 +1,5 @@
 {{- /* The release's pods can reach each other. Other pods can reach only the ports that they need. */}}
+{{- include "clew.normalize" . }}
 {{- $v := .Values }}
 {{- if $v.networkPolicy.enabled }}
 {{- $name := include "clew.fullname" . }}

@@ -1,22 +1,26 @@
 {{- /* The addresses are the same in both modes. */}}
+{{- include "clew.normalize" . }}
 {{- $name := include "clew.fullname" . }}
-{{- $services := list "distributor" "frontend" }}
+{{- $services := dict (printf "%s-distributor" $name) "distributor" (printf "%s-frontend" $name) "frontend" }}
+{{- $certified := include "clew.gatewayService" . }}
 {{- if .Values.gateway.enabled }}
-{{- $services = append $services "gateway" }}
+{{- $services = merge $services (dict (printf "%s-gateway" $name) "gateway" $certified "gateway") }}
 {{- end }}
-{{- range $serves := $services }}
+{{- range $service, $serves := $services }}
 {{- $doer := include "clew.doer" (dict "root" $ "name" $serves) }}
 {{- $s := get (get $.Values $serves) "service" | default dict }}
+{{- /* The OpenShift console's Service needs no load balancer of its own. */}}
+{{- $s = ternary $s dict (eq $service (printf "%s-%s" $name $serves)) }}
 ---
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ $name }}-{{ $serves }}
+  name: {{ $service }}
   labels:
     {{- include "clew.labels" $ | nindent 4 }}
     app.kubernetes.io/component: {{ $serves }}
   {{- $annotations := $s.annotations | default dict }}
-  {{- if and (eq $serves "gateway") $.Values.gateway.tls.openshift }}
+  {{- if and (eq $service $certified) $.Values.gateway.tls.openshift }}
   {{- $annotations = merge (dict "service.beta.openshift.io/serving-cert-secret-name" (include "clew.gatewayTLS" $)) $annotations }}
   {{- end }}
   {{- with $annotations }}

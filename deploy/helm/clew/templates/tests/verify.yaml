@@ -1,4 +1,5 @@
 {{- /* helm test writes traces and reads them back with each kind of query. */}}
+{{- include "clew.normalize" . }}
 {{- $name := include "clew.fullname" . }}
 {{- $tls := and (include "clew.tls" .) (eq .Values.mode "cluster") }}
 apiVersion: v1
