@@ -20,6 +20,9 @@ func TestNumbersAsNames(t *testing.T) {
 		"image.tag=N,storage.s3.bucket=N,storage.s3.region=N,storage.prefix=N,storage.clusterID=N",
 		"storage.gcs.bucket=N,ingester.zones[0].name=N,ingester.zones[0].nodeSelector.rack=N,ingester.zones[1].name=b",
 		"storage.azure.container=N,storage.azure.accountName=N,pods.labels.build=N,querier.annotations.build=N,serviceAccount.annotations.account=N",
+		"storage.s3.secretName=N,storage.s3.caConfigMap=N,ring.keySecret.name=N,ring.keySecret.key=N,tls.secretName=N,monitoring.serviceMonitor.enabled=true",
+		"storage.azure.secretName=N,nameOverride=N,pods.env[0].name=BUILD,pods.env[0].value=N,pods.tolerations[0].key=rack,pods.tolerations[0].value=N",
+		"storage.gcs.secretName=N,pods.priorityClassName=N,ingester.persistence.storageClassName=N,ingress.enabled=true,ingress.host=a,ingress.className=N,ingress.tlsSecretName=N",
 		"mode=single,multitenancy=true,gateway.enabled=true,gateway.tenants[0].name=N,gateway.tenants[0].id=N,monitoring.datasource.enabled=true,monitoring.datasource.tenant=N",
 	} {
 		settings = strings.ReplaceAll(settings, "=N", "=20261230")

@@ -17,7 +17,7 @@ properties:
       digest: {type: string, pattern: "^(sha256:[0-9a-f]{64})?$"}
       pullPolicy: {enum: [Always, IfNotPresent, Never]}
       pullSecrets: {$ref: "#/definitions/objects"}
-  nameOverride: {type: string}
+  nameOverride: {$ref: "#/definitions/text"}
   fullnameOverride: {type: string}
   config: {$ref: "#/definitions/config"}
   tenantLimits:
@@ -47,7 +47,7 @@ properties:
     additionalProperties: false
     properties:
       targets: {$ref: "#/definitions/objects"}
-      secretName: {type: string}
+      secretName: {$ref: "#/definitions/text"}
   storage:
     type: object
     additionalProperties: false
@@ -58,11 +58,11 @@ properties:
         type: object
         additionalProperties: false
         properties:
-          secretName: {type: string}
+          secretName: {$ref: "#/definitions/text"}
           bucket: {$ref: "#/definitions/text"}
           endpoint: {type: string, pattern: "^(https?://.+)?$"}
           region: {$ref: "#/definitions/text"}
-          caConfigMap: {type: string}
+          caConfigMap: {$ref: "#/definitions/text"}
           webIdentity:
             type: object
             additionalProperties: false
@@ -74,7 +74,7 @@ properties:
         type: object
         additionalProperties: false
         properties:
-          secretName: {type: string}
+          secretName: {$ref: "#/definitions/text"}
           container: {$ref: "#/definitions/text"}
           accountName: {$ref: "#/definitions/text"}
           endpoint: {type: string, pattern: "^(https?://.+)?$"}
@@ -88,14 +88,14 @@ properties:
         type: object
         additionalProperties: false
         properties:
-          secretName: {type: string}
+          secretName: {$ref: "#/definitions/text"}
           bucket: {$ref: "#/definitions/text"}
   multitenancy: {type: boolean}
   tls:
     type: object
     additionalProperties: false
     properties:
-      secretName: {type: string}
+      secretName: {$ref: "#/definitions/text"}
       certManager:
         type: object
         additionalProperties: false
@@ -107,7 +107,7 @@ properties:
       keySecret:
         type: object
         additionalProperties: false
-        properties: {name: {type: string}, key: {type: string, minLength: 1}}
+        properties: {name: {$ref: "#/definitions/text"}, key: {type: [string, number], minLength: 1}}
   pods:
     allOf: [{$ref: "#/definitions/pods"}]
     additionalProperties: false
@@ -189,7 +189,7 @@ properties:
     properties:
       <<: *door
       enabled: {type: boolean}
-      secretName: {type: string}
+      secretName: {$ref: "#/definitions/text"}
       authDelegator: {type: boolean}
       tenants:
         type: array
@@ -204,7 +204,7 @@ properties:
         type: object
         additionalProperties: false
         properties:
-          secretName: {type: string}
+          secretName: {$ref: "#/definitions/text"}
           openshift: {type: boolean}
           certManager:
             type: object
@@ -223,10 +223,10 @@ properties:
     additionalProperties: false
     properties:
       enabled: {type: boolean}
-      className: {type: string}
+      className: {$ref: "#/definitions/text"}
       annotations: {$ref: "#/definitions/texts"}
       host: {type: string}
-      tlsSecretName: {type: string}
+      tlsSecretName: {$ref: "#/definitions/text"}
   httpRoute:
     type: object
     additionalProperties: false
@@ -235,7 +235,7 @@ properties:
       annotations: {$ref: "#/definitions/texts"}
       parentRefs: {$ref: "#/definitions/objects"}
       hostnames: {$ref: "#/definitions/lines"}
-      caConfigMap: {type: string}
+      caConfigMap: {$ref: "#/definitions/text"}
   route:
     type: object
     additionalProperties: false
@@ -296,7 +296,7 @@ definitions:
       nodeSelector: {$ref: "#/definitions/texts"}
       tolerations: {$ref: "#/definitions/objects"}
       affinity: {type: object}
-      priorityClassName: {type: string}
+      priorityClassName: {$ref: "#/definitions/text"}
       topologySpreadConstraints: {$ref: "#/definitions/objects"}
       podSecurityContext: {type: object}
       securityContext: {type: object}
@@ -341,7 +341,7 @@ definitions:
     additionalProperties: false
     properties:
       size: {$ref: "#/definitions/quantity"}
-      storageClassName: {type: string}
+      storageClassName: {$ref: "#/definitions/text"}
       annotations: {$ref: "#/definitions/texts"}
       retention:
         type: object

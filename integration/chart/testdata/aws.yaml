@@ -301,7 +301,7 @@ spec:
         runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
-      priorityClassName: observability
+      priorityClassName: "observability"
       nodeSelector:
         kubernetes.io/arch: arm64
       tolerations:
@@ -446,7 +446,7 @@ spec:
         runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
-      priorityClassName: observability
+      priorityClassName: "observability"
       nodeSelector:
         kubernetes.io/arch: arm64
       tolerations:
@@ -549,7 +549,7 @@ spec:
         - name: data
           emptyDir: {}
         - name: s3-ca
-          configMap: {name: authorities}
+          configMap: {name: "authorities"}
         - name: identity
           projected: {sources: [{serviceAccountToken: {path: token, audience: sts.amazonaws.com}}]}
         - emptyDir: {}
@@ -604,7 +604,7 @@ spec:
         runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
-      priorityClassName: observability
+      priorityClassName: "observability"
       nodeSelector:
         kubernetes.io/arch: arm64
       tolerations:
@@ -703,7 +703,7 @@ spec:
         - name: data
           emptyDir: {}
         - name: s3-ca
-          configMap: {name: authorities}
+          configMap: {name: "authorities"}
         - name: identity
           projected: {sources: [{serviceAccountToken: {path: token, audience: sts.amazonaws.com}}]}
         - emptyDir: {}
@@ -758,7 +758,7 @@ spec:
         runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
-      priorityClassName: observability
+      priorityClassName: "observability"
       nodeSelector:
         kubernetes.io/arch: arm64
       tolerations:
@@ -850,7 +850,7 @@ spec:
         - name: data
           emptyDir: {}
         - name: s3-ca
-          configMap: {name: authorities}
+          configMap: {name: "authorities"}
         - name: identity
           projected: {sources: [{serviceAccountToken: {path: token, audience: sts.amazonaws.com}}]}
         - emptyDir: {}
@@ -905,7 +905,7 @@ spec:
         runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
-      priorityClassName: observability
+      priorityClassName: "observability"
       nodeSelector:
         kubernetes.io/arch: arm64
       tolerations:
@@ -991,7 +991,7 @@ spec:
         - name: data
           emptyDir: {}
         - name: gateway
-          secret: {secretName: clew-gateway}
+          secret: {secretName: "clew-gateway"}
         - emptyDir: {}
           name: scratch
         - name: clients
@@ -1222,7 +1222,7 @@ spec:
           args:
             - --namespace=observability
             - --selector=app.kubernetes.io/instance=traces,app.kubernetes.io/component=ingester
-            - --checksum=a95b535434b40e59
+            - --checksum=ef3f50655540fbdc
             - --listen=:8081
             - clew-ingester-a
             - clew-ingester-b
@@ -1394,7 +1394,7 @@ metadata:
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "a95b535434b40e59"
+    clew.rollout/checksum: "ef3f50655540fbdc"
 spec:
   replicas: 4
   serviceName: clew-ingester
@@ -1436,7 +1436,7 @@ spec:
         runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
-      priorityClassName: observability
+      priorityClassName: "observability"
       nodeSelector:
         kubernetes.io/arch: arm64
         topology.kubernetes.io/zone: eu-central-1a
@@ -1530,7 +1530,7 @@ spec:
         - name: config
           configMap: {name: clew, items: [{key: ingester.yaml, path: clew.yaml}]}
         - name: s3-ca
-          configMap: {name: authorities}
+          configMap: {name: "authorities"}
         - name: identity
           projected: {sources: [{serviceAccountToken: {path: token, audience: sts.amazonaws.com}}]}
         - emptyDir: {}
@@ -1547,7 +1547,7 @@ spec:
           example.com/backup: "no"
       spec:
         accessModes: [ReadWriteOnce]
-        storageClassName: local-ssd
+        storageClassName: "local-ssd"
         resources: {requests: {storage: 200Gi}}
 ---
 apiVersion: apps/v1
@@ -1562,7 +1562,7 @@ metadata:
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "a95b535434b40e59"
+    clew.rollout/checksum: "ef3f50655540fbdc"
 spec:
   replicas: 3
   serviceName: clew-ingester
@@ -1604,7 +1604,7 @@ spec:
         runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
-      priorityClassName: observability
+      priorityClassName: "observability"
       nodeSelector:
         kubernetes.io/arch: arm64
         topology.kubernetes.io/zone: eu-central-1b
@@ -1698,7 +1698,7 @@ spec:
         - name: config
           configMap: {name: clew, items: [{key: ingester.yaml, path: clew.yaml}]}
         - name: s3-ca
-          configMap: {name: authorities}
+          configMap: {name: "authorities"}
         - name: identity
           projected: {sources: [{serviceAccountToken: {path: token, audience: sts.amazonaws.com}}]}
         - emptyDir: {}
@@ -1715,7 +1715,7 @@ spec:
           example.com/backup: "no"
       spec:
         accessModes: [ReadWriteOnce]
-        storageClassName: local-ssd
+        storageClassName: "local-ssd"
         resources: {requests: {storage: 200Gi}}
 ---
 apiVersion: apps/v1
@@ -1730,7 +1730,7 @@ metadata:
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "a95b535434b40e59"
+    clew.rollout/checksum: "ef3f50655540fbdc"
 spec:
   replicas: 3
   serviceName: clew-ingester
@@ -1772,7 +1772,7 @@ spec:
         runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
-      priorityClassName: observability
+      priorityClassName: "observability"
       nodeSelector:
         kubernetes.io/arch: arm64
         topology.kubernetes.io/zone: eu-central-1c
@@ -1866,7 +1866,7 @@ spec:
         - name: config
           configMap: {name: clew, items: [{key: ingester.yaml, path: clew.yaml}]}
         - name: s3-ca
-          configMap: {name: authorities}
+          configMap: {name: "authorities"}
         - name: identity
           projected: {sources: [{serviceAccountToken: {path: token, audience: sts.amazonaws.com}}]}
         - emptyDir: {}
@@ -1883,7 +1883,7 @@ spec:
           example.com/backup: "no"
       spec:
         accessModes: [ReadWriteOnce]
-        storageClassName: local-ssd
+        storageClassName: "local-ssd"
         resources: {requests: {storage: 200Gi}}
 ---
 apiVersion: v1

@@ -182,13 +182,13 @@ spec:
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: AZURE_CONTAINER
-              valueFrom: {secretKeyRef: {name: container, key: container, optional: false}}
+              valueFrom: {secretKeyRef: {name: "container", key: container, optional: false}}
             - name: AZURE_ACCOUNT_NAME
-              valueFrom: {secretKeyRef: {name: container, key: account_name, optional: true}}
+              valueFrom: {secretKeyRef: {name: "container", key: account_name, optional: true}}
             - name: AZURE_ACCOUNT_KEY
-              valueFrom: {secretKeyRef: {name: container, key: account_key, optional: true}}
+              valueFrom: {secretKeyRef: {name: "container", key: account_key, optional: true}}
             - name: AZURE_CONNECTION_STRING
-              valueFrom: {secretKeyRef: {name: container, key: connection_string, optional: true}}
+              valueFrom: {secretKeyRef: {name: "container", key: connection_string, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: otlp-grpc, containerPort: 4317, protocol: TCP}

@@ -358,15 +358,15 @@ spec:
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -483,15 +483,15 @@ spec:
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -604,15 +604,15 @@ spec:
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -835,7 +835,7 @@ spec:
           args:
             - --namespace=observability
             - --selector=app.kubernetes.io/instance=traces,app.kubernetes.io/component=ingester
-            - --checksum=55c437b5a07d6166
+            - --checksum=1a4b16605801027f
             - --listen=:8081
             - traces-clew-ingester-a
             - traces-clew-ingester-b
@@ -966,7 +966,7 @@ metadata:
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "55c437b5a07d6166"
+    clew.rollout/checksum: "1a4b16605801027f"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1036,15 +1036,15 @@ spec:
             - name: INGESTER_SETS
               value: traces-clew-ingester-a traces-clew-ingester-b traces-clew-ingester-c
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -1104,7 +1104,7 @@ metadata:
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "55c437b5a07d6166"
+    clew.rollout/checksum: "1a4b16605801027f"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1174,15 +1174,15 @@ spec:
             - name: INGESTER_SETS
               value: traces-clew-ingester-a traces-clew-ingester-b traces-clew-ingester-c
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -1242,7 +1242,7 @@ metadata:
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "55c437b5a07d6166"
+    clew.rollout/checksum: "1a4b16605801027f"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1312,15 +1312,15 @@ spec:
             - name: INGESTER_SETS
               value: traces-clew-ingester-a traces-clew-ingester-b traces-clew-ingester-c
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}

@@ -347,9 +347,9 @@ spec:
         - name: config
           configMap: {name: traces-clew, items: [{key: single.yaml, path: clew.yaml}]}
         - name: gateway
-          secret: {secretName: traces-clew-gateway}
+          secret: {secretName: "traces-clew-gateway"}
         - name: gateway-tls
-          secret: {secretName: tempo-traces-clew-gateway-tls}
+          secret: {secretName: "tempo-traces-clew-gateway-tls"}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

@@ -268,7 +268,7 @@ spec:
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: RING_KEY
-              valueFrom: {secretKeyRef: {name: gossip, key: first}}
+              valueFrom: {secretKeyRef: {name: "gossip", key: "first"}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -318,7 +318,7 @@ spec:
         - name: data
           emptyDir: {}
         - name: tls
-          secret: {secretName: certificates}
+          secret: {secretName: "certificates"}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -391,17 +391,17 @@ spec:
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: RING_KEY
-              valueFrom: {secretKeyRef: {name: gossip, key: first}}
+              valueFrom: {secretKeyRef: {name: "gossip", key: "first"}}
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -448,7 +448,7 @@ spec:
         - name: data
           emptyDir: {}
         - name: tls
-          secret: {secretName: certificates}
+          secret: {secretName: "certificates"}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -521,17 +521,17 @@ spec:
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: RING_KEY
-              valueFrom: {secretKeyRef: {name: gossip, key: first}}
+              valueFrom: {secretKeyRef: {name: "gossip", key: "first"}}
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -574,7 +574,7 @@ spec:
         - name: data
           emptyDir: {}
         - name: tls
-          secret: {secretName: certificates}
+          secret: {secretName: "certificates"}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -647,17 +647,17 @@ spec:
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: RING_KEY
-              valueFrom: {secretKeyRef: {name: gossip, key: first}}
+              valueFrom: {secretKeyRef: {name: "gossip", key: "first"}}
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -700,7 +700,7 @@ spec:
         - name: data
           emptyDir: {}
         - name: tls
-          secret: {secretName: certificates}
+          secret: {secretName: "certificates"}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -818,7 +818,7 @@ spec:
       interval: 30s
       scheme: https
       tlsConfig:
-        ca: {secret: {name: certificates, key: ca.crt}}
+        ca: {secret: {name: "certificates", key: ca.crt}}
         serverName: traces-frontend
 ---
 apiVersion: v1
@@ -907,7 +907,7 @@ spec:
           args:
             - --namespace=observability
             - --selector=app.kubernetes.io/instance=traces,app.kubernetes.io/component=ingester
-            - --checksum=3bb56d52c3a50b44
+            - --checksum=7d6b86a435d1146c
             - --listen=:8081
             - traces-ingester-a
             - traces-ingester-b
@@ -1036,7 +1036,7 @@ metadata:
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "3bb56d52c3a50b44"
+    clew.rollout/checksum: "7d6b86a435d1146c"
 spec:
   replicas: 1
   serviceName: traces-ingester
@@ -1106,17 +1106,17 @@ spec:
             - name: INGESTER_SETS
               value: traces-ingester-a traces-ingester-b traces-ingester-c
             - name: RING_KEY
-              valueFrom: {secretKeyRef: {name: gossip, key: first}}
+              valueFrom: {secretKeyRef: {name: "gossip", key: "first"}}
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -1157,7 +1157,7 @@ spec:
         - name: config
           configMap: {name: traces, items: [{key: ingester.yaml, path: clew.yaml}]}
         - name: tls
-          secret: {secretName: certificates}
+          secret: {secretName: "certificates"}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim
@@ -1179,7 +1179,7 @@ metadata:
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "3bb56d52c3a50b44"
+    clew.rollout/checksum: "7d6b86a435d1146c"
 spec:
   replicas: 1
   serviceName: traces-ingester
@@ -1249,17 +1249,17 @@ spec:
             - name: INGESTER_SETS
               value: traces-ingester-a traces-ingester-b traces-ingester-c
             - name: RING_KEY
-              valueFrom: {secretKeyRef: {name: gossip, key: first}}
+              valueFrom: {secretKeyRef: {name: "gossip", key: "first"}}
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -1300,7 +1300,7 @@ spec:
         - name: config
           configMap: {name: traces, items: [{key: ingester.yaml, path: clew.yaml}]}
         - name: tls
-          secret: {secretName: certificates}
+          secret: {secretName: "certificates"}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim
@@ -1322,7 +1322,7 @@ metadata:
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "3bb56d52c3a50b44"
+    clew.rollout/checksum: "7d6b86a435d1146c"
 spec:
   replicas: 1
   serviceName: traces-ingester
@@ -1392,17 +1392,17 @@ spec:
             - name: INGESTER_SETS
               value: traces-ingester-a traces-ingester-b traces-ingester-c
             - name: RING_KEY
-              valueFrom: {secretKeyRef: {name: gossip, key: first}}
+              valueFrom: {secretKeyRef: {name: "gossip", key: "first"}}
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -1443,7 +1443,7 @@ spec:
         - name: config
           configMap: {name: traces, items: [{key: ingester.yaml, path: clew.yaml}]}
         - name: tls
-          secret: {secretName: certificates}
+          secret: {secretName: "certificates"}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim
@@ -1500,4 +1500,4 @@ spec:
         - {name: tls, mountPath: /etc/clew/tls, readOnly: true}
   volumes:
     - name: tls
-      secret: {secretName: certificates}
+      secret: {secretName: "certificates"}

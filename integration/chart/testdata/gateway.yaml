@@ -54,7 +54,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
 spec:
-  secretName: traces-clew-gateway-tls
+  secretName: "traces-clew-gateway-tls"
   issuerRef:
     kind: ClusterIssuer
     name: letsencrypt
@@ -74,7 +74,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
 spec:
-  secretName: traces-clew-tls
+  secretName: "traces-clew-tls"
   issuerRef:
     name: clew-internal
   privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}
@@ -435,7 +435,7 @@ spec:
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: RING_KEY
-              valueFrom: {secretKeyRef: {name: gossip, key: key}}
+              valueFrom: {secretKeyRef: {name: "gossip", key: "key"}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -485,7 +485,7 @@ spec:
         - name: data
           emptyDir: {}
         - name: tls
-          secret: {secretName: traces-clew-tls}
+          secret: {secretName: "traces-clew-tls"}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -558,17 +558,17 @@ spec:
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: RING_KEY
-              valueFrom: {secretKeyRef: {name: gossip, key: key}}
+              valueFrom: {secretKeyRef: {name: "gossip", key: "key"}}
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -621,7 +621,7 @@ spec:
             items:
               - {key: shop.yaml, path: shop/rules.yaml}
         - name: tls
-          secret: {secretName: traces-clew-tls}
+          secret: {secretName: "traces-clew-tls"}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -694,17 +694,17 @@ spec:
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: RING_KEY
-              valueFrom: {secretKeyRef: {name: gossip, key: key}}
+              valueFrom: {secretKeyRef: {name: "gossip", key: "key"}}
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -747,7 +747,7 @@ spec:
         - name: data
           emptyDir: {}
         - name: tls
-          secret: {secretName: traces-clew-tls}
+          secret: {secretName: "traces-clew-tls"}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -820,17 +820,17 @@ spec:
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: RING_KEY
-              valueFrom: {secretKeyRef: {name: gossip, key: key}}
+              valueFrom: {secretKeyRef: {name: "gossip", key: "key"}}
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -873,7 +873,7 @@ spec:
         - name: data
           emptyDir: {}
         - name: tls
-          secret: {secretName: traces-clew-tls}
+          secret: {secretName: "traces-clew-tls"}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -988,11 +988,11 @@ spec:
         - name: data
           emptyDir: {}
         - name: gateway
-          secret: {secretName: traces-clew-gateway}
+          secret: {secretName: "traces-clew-gateway"}
         - name: gateway-tls
-          secret: {secretName: traces-clew-gateway-tls}
+          secret: {secretName: "traces-clew-gateway-tls"}
         - name: tls
-          secret: {secretName: traces-clew-tls}
+          secret: {secretName: "traces-clew-tls"}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -1121,9 +1121,9 @@ metadata:
   annotations:
     nginx.ingress.kubernetes.io/backend-protocol: HTTPS
 spec:
-  ingressClassName: nginx
+  ingressClassName: "nginx"
   tls:
-    - {secretName: clew-example-com, hosts: [clew.example.com]}
+    - {secretName: "clew-example-com", hosts: [clew.example.com]}
   rules:
     - host: clew.example.com
       http:
@@ -1194,7 +1194,7 @@ spec:
       interval: 30s
       scheme: https
       tlsConfig:
-        ca: {secret: {name: traces-clew-tls, key: ca.crt}}
+        ca: {secret: {name: "traces-clew-tls", key: ca.crt}}
         serverName: traces-clew-frontend
 ---
 apiVersion: networking.k8s.io/v1
@@ -1336,7 +1336,7 @@ spec:
           args:
             - --namespace=observability
             - --selector=app.kubernetes.io/instance=traces,app.kubernetes.io/component=ingester
-            - --checksum=7c2e1c56d8bd2b1e
+            - --checksum=84b304864ed36fc0
             - --listen=:8081
             - traces-clew-ingester-a
             - traces-clew-ingester-b
@@ -1512,7 +1512,7 @@ metadata:
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "7c2e1c56d8bd2b1e"
+    clew.rollout/checksum: "84b304864ed36fc0"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1582,17 +1582,17 @@ spec:
             - name: INGESTER_SETS
               value: traces-clew-ingester-a traces-clew-ingester-b traces-clew-ingester-c
             - name: RING_KEY
-              valueFrom: {secretKeyRef: {name: gossip, key: key}}
+              valueFrom: {secretKeyRef: {name: "gossip", key: "key"}}
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -1633,7 +1633,7 @@ spec:
         - name: config
           configMap: {name: traces-clew, items: [{key: ingester.yaml, path: clew.yaml}, {key: limits.yaml, path: limits.yaml}, {key: retention.yaml, path: retention.yaml}]}
         - name: tls
-          secret: {secretName: traces-clew-tls}
+          secret: {secretName: "traces-clew-tls"}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim
@@ -1655,7 +1655,7 @@ metadata:
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "7c2e1c56d8bd2b1e"
+    clew.rollout/checksum: "84b304864ed36fc0"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1725,17 +1725,17 @@ spec:
             - name: INGESTER_SETS
               value: traces-clew-ingester-a traces-clew-ingester-b traces-clew-ingester-c
             - name: RING_KEY
-              valueFrom: {secretKeyRef: {name: gossip, key: key}}
+              valueFrom: {secretKeyRef: {name: "gossip", key: "key"}}
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -1776,7 +1776,7 @@ spec:
         - name: config
           configMap: {name: traces-clew, items: [{key: ingester.yaml, path: clew.yaml}, {key: limits.yaml, path: limits.yaml}, {key: retention.yaml, path: retention.yaml}]}
         - name: tls
-          secret: {secretName: traces-clew-tls}
+          secret: {secretName: "traces-clew-tls"}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim
@@ -1798,7 +1798,7 @@ metadata:
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "7c2e1c56d8bd2b1e"
+    clew.rollout/checksum: "84b304864ed36fc0"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1868,17 +1868,17 @@ spec:
             - name: INGESTER_SETS
               value: traces-clew-ingester-a traces-clew-ingester-b traces-clew-ingester-c
             - name: RING_KEY
-              valueFrom: {secretKeyRef: {name: gossip, key: key}}
+              valueFrom: {secretKeyRef: {name: "gossip", key: "key"}}
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -1919,7 +1919,7 @@ spec:
         - name: config
           configMap: {name: traces-clew, items: [{key: ingester.yaml, path: clew.yaml}, {key: limits.yaml, path: limits.yaml}, {key: retention.yaml, path: retention.yaml}]}
         - name: tls
-          secret: {secretName: traces-clew-tls}
+          secret: {secretName: "traces-clew-tls"}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim
@@ -1977,4 +1977,4 @@ spec:
         - {name: tls, mountPath: /etc/clew/tls, readOnly: true}
   volumes:
     - name: tls
-      secret: {secretName: traces-clew-tls}
+      secret: {secretName: "traces-clew-tls"}

@@ -180,7 +180,7 @@ spec:
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: GCS_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucketname}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucketname}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: otlp-grpc, containerPort: 4317, protocol: TCP}
@@ -230,7 +230,7 @@ spec:
         - name: config
           configMap: {name: traces-clew, items: [{key: single.yaml, path: clew.yaml}]}
         - name: gcs
-          secret: {secretName: bucket, items: [{key: key.json, path: key.json}]}
+          secret: {secretName: "bucket", items: [{key: key.json, path: key.json}]}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

@@ -285,17 +285,17 @@ spec:
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
             - name: AWS_WEB_IDENTITY_TOKEN_FILE
               value: /var/run/secrets/clew/identity/token
             - name: AWS_ROLE_ARN
-              valueFrom: {secretKeyRef: {name: bucket, key: role_arn}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: role_arn}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: otlp-grpc, containerPort: 4317, protocol: TCP}

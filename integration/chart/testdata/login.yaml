@@ -124,7 +124,7 @@ spec:
     # A DNS name in the certificate.
     hostname: clew.example.com
     caCertificateRefs:
-      - {group: "", kind: ConfigMap, name: authorities}
+      - {group: "", kind: ConfigMap, name: "authorities"}
 ---
 apiVersion: route.openshift.io/v1
 kind: Route
@@ -448,9 +448,9 @@ spec:
         - name: config
           configMap: {name: traces-clew, items: [{key: single.yaml, path: clew.yaml}]}
         - name: gateway
-          secret: {secretName: traces-clew-gateway}
+          secret: {secretName: "traces-clew-gateway"}
         - name: gateway-tls
-          secret: {secretName: certificate}
+          secret: {secretName: "certificate"}
         - name: rules
           configMap:
             name: traces-clew-rules

@@ -566,7 +566,7 @@ spec:
           configMap:
             name: traces-clew-rules
         - name: remote-write
-          secret: {secretName: traces-clew-remote-write}
+          secret: {secretName: "traces-clew-remote-write"}
 ---
 apiVersion: apps/v1
 kind: Deployment

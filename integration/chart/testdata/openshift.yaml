@@ -386,15 +386,15 @@ spec:
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -508,15 +508,15 @@ spec:
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -626,15 +626,15 @@ spec:
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -785,9 +785,9 @@ spec:
         - name: data
           emptyDir: {}
         - name: gateway
-          secret: {secretName: tenants}
+          secret: {secretName: "tenants"}
         - name: gateway-tls
-          secret: {secretName: traces-clew-gateway-tls}
+          secret: {secretName: "traces-clew-gateway-tls"}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -1053,7 +1053,7 @@ spec:
           args:
             - --namespace=observability
             - --selector=app.kubernetes.io/instance=traces,app.kubernetes.io/component=ingester
-            - --checksum=ed51fb6880667941
+            - --checksum=cae7adeeacdb14a6
             - --listen=:8081
             - traces-clew-ingester-a
             - traces-clew-ingester-b
@@ -1227,7 +1227,7 @@ metadata:
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "ed51fb6880667941"
+    clew.rollout/checksum: "cae7adeeacdb14a6"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1294,15 +1294,15 @@ spec:
             - name: INGESTER_SETS
               value: traces-clew-ingester-a traces-clew-ingester-b traces-clew-ingester-c
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -1362,7 +1362,7 @@ metadata:
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "ed51fb6880667941"
+    clew.rollout/checksum: "cae7adeeacdb14a6"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1429,15 +1429,15 @@ spec:
             - name: INGESTER_SETS
               value: traces-clew-ingester-a traces-clew-ingester-b traces-clew-ingester-c
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -1497,7 +1497,7 @@ metadata:
     helm.sh/chart: clew-0.1.0
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "ed51fb6880667941"
+    clew.rollout/checksum: "cae7adeeacdb14a6"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1564,15 +1564,15 @@ spec:
             - name: INGESTER_SETS
               value: traces-clew-ingester-a traces-clew-ingester-b traces-clew-ingester-c
             - name: S3_ACCESS_KEY_ID
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_id, optional: true}}
             - name: S3_ACCESS_KEY_SECRET
-              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: access_key_secret, optional: true}}
             - name: S3_BUCKET
-              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: bucket, optional: false}}
             - name: S3_ENDPOINT
-              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: endpoint, optional: true}}
             - name: S3_REGION
-              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
+              valueFrom: {secretKeyRef: {name: "bucket", key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}

@@ -34,7 +34,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
 spec:
-  secretName: traces-clew-gateway-tls
+  secretName: "traces-clew-gateway-tls"
   issuerRef:
     name: internal
   privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}
@@ -306,11 +306,11 @@ spec:
         - name: config
           configMap: {name: traces-clew, items: [{key: single.yaml, path: clew.yaml}]}
         - name: gateway
-          secret: {secretName: traces-clew-gateway}
+          secret: {secretName: "traces-clew-gateway"}
         - name: gateway-tls
-          secret: {secretName: traces-clew-gateway-tls}
+          secret: {secretName: "traces-clew-gateway-tls"}
         - name: remote-write
-          secret: {secretName: clew-targets}
+          secret: {secretName: "clew-targets"}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

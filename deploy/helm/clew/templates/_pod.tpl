@@ -43,7 +43,7 @@ spec:
   securityContext:
     {{- toYaml $s.podSecurityContext | nindent 4 }}
   {{- with $s.priorityClassName }}
-  priorityClassName: {{ . }}
+  priorityClassName: {{ . | quote }}
   {{- end }}
   {{- with $s.nodeSelector }}
   nodeSelector:
@@ -99,25 +99,25 @@ spec:
         {{- end }}
         {{- if and $v.ring.keySecret.name (not (has .name (list "single" "gateway"))) }}
         - name: RING_KEY
-          valueFrom: {secretKeyRef: {name: {{ $v.ring.keySecret.name }}, key: {{ $v.ring.keySecret.key }}}}
+          valueFrom: {secretKeyRef: {name: {{ $v.ring.keySecret.name | quote }}, key: {{ $v.ring.keySecret.key | quote }}}}
         {{- end }}
         {{- if and $s3 $v.storage.s3.secretName }}
         {{- range $env, $key := dict "S3_BUCKET" "bucket" "S3_ENDPOINT" "endpoint" "S3_REGION" "region" "S3_ACCESS_KEY_ID" "access_key_id" "S3_ACCESS_KEY_SECRET" "access_key_secret" }}
         {{- if not (get $v.storage.s3 $key) }}
         - name: {{ $env }}
-          valueFrom: {secretKeyRef: {name: {{ $v.storage.s3.secretName }}, key: {{ $key }}, optional: {{ ne $key "bucket" }}}}
+          valueFrom: {secretKeyRef: {name: {{ $v.storage.s3.secretName | quote }}, key: {{ $key }}, optional: {{ ne $key "bucket" }}}}
         {{- end }}
         {{- end }}
         {{- end }}
         {{- if and $azure $azure.secretName }}
         {{- range $key := list "container" "account_name" "account_key" "connection_string" }}
         - name: AZURE_{{ upper $key }}
-          valueFrom: {secretKeyRef: {name: {{ $azure.secretName }}, key: {{ $key }}, optional: {{ or (ne $key "container") (not (empty $azure.container)) }}}}
+          valueFrom: {secretKeyRef: {name: {{ $azure.secretName | quote }}, key: {{ $key }}, optional: {{ or (ne $key "container") (not (empty $azure.container)) }}}}
         {{- end }}
         {{- end }}
         {{- if and $gcsSecret (not $v.storage.gcs.bucket) }}
         - name: GCS_BUCKET
-          valueFrom: {secretKeyRef: {name: {{ $gcsSecret }}, key: bucketname}}
+          valueFrom: {secretKeyRef: {name: {{ $gcsSecret | quote }}, key: bucketname}}
         {{- end }}
         {{- if $identity }}
         - name: AWS_WEB_IDENTITY_TOKEN_FILE
@@ -126,7 +126,7 @@ spec:
           {{- if $v.storage.s3.webIdentity.roleARN }}
           value: {{ $v.storage.s3.webIdentity.roleARN }}
           {{- else }}
-          valueFrom: {secretKeyRef: {name: {{ $v.storage.s3.secretName }}, key: role_arn}}
+          valueFrom: {secretKeyRef: {name: {{ $v.storage.s3.secretName | quote }}, key: role_arn}}
           {{- end }}
         {{- end }}
         {{- with $s.env }}
@@ -207,10 +207,10 @@ spec:
     {{- end }}
     {{- if $lets }}
     - name: gateway
-      secret: {secretName: {{ $v.gateway.secretName | default (printf "%s-gateway" $name) }}}
+      secret: {secretName: {{ $v.gateway.secretName | default (printf "%s-gateway" $name) | quote }}}
     {{- with include "clew.gatewayTLS" $root }}
     - name: gateway-tls
-      secret: {secretName: {{ . }}}
+      secret: {secretName: {{ . | quote }}}
     {{- end }}
     {{- end }}
     {{- if include "clew.rules" . }}
@@ -226,19 +226,19 @@ spec:
     {{- end }}
     {{- with include "clew.remoteWrite" . }}
     - name: remote-write
-      secret: {secretName: {{ . }}}
+      secret: {secretName: {{ . | quote }}}
     {{- end }}
     {{- if $tls }}
     - name: tls
-      secret: {secretName: {{ include "clew.tls" $root }}}
+      secret: {secretName: {{ include "clew.tls" $root | quote }}}
     {{- end }}
     {{- if and $s3 $v.storage.s3.caConfigMap }}
     - name: s3-ca
-      configMap: {name: {{ $v.storage.s3.caConfigMap }}}
+      configMap: {name: {{ $v.storage.s3.caConfigMap | quote }}}
     {{- end }}
     {{- if $gcsSecret }}
     - name: gcs
-      secret: {secretName: {{ $gcsSecret }}, items: [{key: key.json, path: key.json}]}
+      secret: {secretName: {{ $gcsSecret | quote }}, items: [{key: key.json, path: key.json}]}
     {{- end }}
     {{- if $identity }}
     - name: identity

@@ -5,12 +5,13 @@
 {{- end -}}
 
 {{- define "clew.normalizeMap" -}}
-{{- $names := list "tag" "name" "id" "tenant" "clusterID" "prefix" "bucket" "region" "container" "accountName" -}}
+{{- $names := list "tag" "name" "id" "tenant" "clusterID" "prefix" "bucket" "region" "container" "accountName" "value" "key"
+  "nameOverride" "secretName" "tlsSecretName" "caConfigMap" "className" "storageClassName" "priorityClassName" -}}
 {{- range $key, $value := .map -}}
 {{- $path := printf "%s%s" $.path $key -}}
 {{- if and (kindIs "map" $value) (not (has $key (list "config" "global"))) -}}
 {{- include "clew.normalizeMap" (dict "map" $value "path" (printf "%s." $path) "texts" (has $key (list "labels" "annotations" "nodeSelector"))) -}}
-{{- else if and (kindIs "slice" $value) (has $path (list "ingester.zones" "gateway.tenants")) -}}
+{{- else if and (kindIs "slice" $value) (or (has $key (list "zones" "env" "tolerations")) (eq $path "gateway.tenants")) -}}
 {{- range $i, $item := $value -}}
 {{- include "clew.normalizeMap" (dict "map" $item "path" (printf "%s[%d]." $path $i) "texts" false) -}}
 {{- end -}}

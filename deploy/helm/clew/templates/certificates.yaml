@@ -11,7 +11,7 @@ metadata:
   labels:
     {{- include "clew.labels" . | nindent 4 }}
 spec:
-  secretName: {{ include "clew.gatewayTLS" . }}
+  secretName: {{ include "clew.gatewayTLS" . | quote }}
   issuerRef:
     {{- toYaml $t.certManager.issuerRef | nindent 4 }}
   privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}
@@ -32,7 +32,7 @@ metadata:
   labels:
     {{- include "clew.labels" . | nindent 4 }}
 spec:
-  secretName: {{ include "clew.tls" . }}
+  secretName: {{ include "clew.tls" . | quote }}
   issuerRef:
     {{- toYaml .Values.tls.certManager.issuerRef | nindent 4 }}
   privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}

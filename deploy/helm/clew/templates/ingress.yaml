@@ -19,11 +19,11 @@ metadata:
   {{- end }}
 spec:
   {{- with $v.ingress.className }}
-  ingressClassName: {{ . }}
+  ingressClassName: {{ . | quote }}
   {{- end }}
   {{- with $v.ingress.tlsSecretName }}
   tls:
-    - {secretName: {{ . }}, hosts: [{{ $v.ingress.host }}]}
+    - {secretName: {{ . | quote }}, hosts: [{{ $v.ingress.host }}]}
   {{- end }}
   rules:
     - host: {{ $v.ingress.host }}
@@ -72,7 +72,7 @@ spec:
     hostname: {{ first $names | default (printf "%s.%s.svc" $to .Release.Namespace) }}
     {{- if $v.httpRoute.caConfigMap }}
     caCertificateRefs:
-      - {group: "", kind: ConfigMap, name: {{ $v.httpRoute.caConfigMap }}}
+      - {group: "", kind: ConfigMap, name: {{ $v.httpRoute.caConfigMap | quote }}}
     {{- else }}
     wellKnownCACertificates: System
     {{- end }}

@@ -24,7 +24,7 @@ spec:
       {{- if $tls }}
       scheme: https
       tlsConfig:
-        ca: {secret: {name: {{ $tls }}, key: ca.crt}}
+        ca: {secret: {name: {{ $tls | quote }}, key: ca.crt}}
         serverName: {{ $name }}-frontend
       {{- end }}
 {{- end }}

@@ -60,7 +60,7 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         {{- with $s.persistence.storageClassName }}
-        storageClassName: {{ . }}
+        storageClassName: {{ . | quote }}
         {{- end }}
         resources: {requests: {storage: {{ $s.persistence.size }}}}
 {{- end }}

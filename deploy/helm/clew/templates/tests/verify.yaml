@@ -55,5 +55,5 @@ spec:
   {{- if $tls }}
   volumes:
     - name: tls
-      secret: {secretName: {{ include "clew.tls" . }}}
+      secret: {secretName: {{ include "clew.tls" . | quote }}}
   {{- end }}
