@@ -65,7 +65,7 @@ type Clock struct {
 	turn                  chan struct{} // held while the fields below are used
 	syncedAt, steadySince time.Time     // by the machine: the last sync, and since when the store's clock has not jumped
 	storeTime             time.Time     // at the last sync, which may have been that of an earlier process
-	jump                  jump
+	jumps                 jumps
 }
 
 // New returns the clock of a store. It sends no request.
@@ -85,7 +85,7 @@ type Reading struct {
 	Store time.Time
 	// Earliest and Latest are the earlier and the later of the two clocks. Record Latest as the start of a delay.
 	Earliest, Latest time.Time
-	// Due is the time by which ages are judged. It is Earliest, without a jump that is still in doubt.
+	// Due is the time by which ages are judged. It is Earliest, without the jumps that are still in doubt.
 	Due time.Time
 	// Settled reports whether the store's clock has run steadily for an Interval. A clock that is wrong after a
 	// boot is usually corrected by then.
@@ -109,9 +109,9 @@ func (c *Clock) Read(ctx context.Context) (Reading, error) {
 	store, machine := c.storeTimeAt(now), now.Round(0)
 	r := Reading{Store: store, Earliest: earlier(store, machine), Latest: Stamp(store, machine)}
 	r.Settled = c.o.Trusted || c.syncedAt.Sub(c.steadySince) >= Interval
-	doubted := c.jump.inDoubt(store)
+	doubted, longest := c.jumps.inDoubt(store)
 	r.Due = earlier(store.Add(-doubted), machine)
-	c.jumped.Store(int64(doubted))
+	c.jumped.Store(int64(longest))
 	return r, nil
 }
 
@@ -140,7 +140,7 @@ func (c *Clock) Passed(ctx context.Context, t time.Time) bool {
 // Offset returns how far the store's clock was ahead of the machine's when it was last read.
 func (c *Clock) Offset() time.Duration { return time.Duration(c.offset.Load()) }
 
-// Jump returns the length of the jump that was in doubt at the last call of Read, or 0.
+// Jump returns the longest jump that was in doubt at the last call of Read, or 0.
 func (c *Clock) Jump() time.Duration { return time.Duration(c.jumped.Load()) }
 
 // storeTimeAt estimates the store's time. Before the first sync, it is the last time that an earlier process saw.

@@ -132,3 +132,29 @@ func TestJumps(t *testing.T) {
 		}
 	}
 }
+
+// TestDailySleep has a laptop that sleeps for a weekend, and then twice a day. Each sleep must count in the end,
+// and only the weekend may look like a jump of more than a day.
+func TestDailySleep(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		o := Options{DoubtJumps: true, Now: l.store.Now}
+		l.read(l.start(o))
+		l.ahead = 64 * time.Hour
+		monday := l.read(l.start(o)).Store
+		for range 7 {
+			for _, asleep := range []time.Duration{2 * time.Hour, 14 * time.Hour} {
+				c := l.start(o)
+				l.read(c)
+				time.Sleep(4 * time.Hour)
+				l.read(c)
+				l.ahead += asleep
+				c = l.start(o)
+				r := l.read(c)
+				doubted := r.Store.Sub(r.Due)
+				if doubted < asleep || r.Store.Sub(monday) >= day && (doubted > day || c.Jump() > day) {
+					t.Fatalf("%v after the weekend, %v are in doubt, and the jump is %v", r.Store.Sub(monday), doubted, c.Jump())
+				}
+			}
+		}
+	})
+}

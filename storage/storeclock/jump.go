@@ -5,12 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/clewtrace/clew/storage/backend"
 )
 
-// JumpKey is the object that keeps the last jump, so that a restart does not end the doubt.
+// JumpKey is the object that keeps the jumps in doubt, so that a restart does not end the doubt.
 const JumpKey = "~clock-jump"
 
 const (
@@ -28,12 +29,22 @@ type jump struct {
 	Until  time.Time     `json:"doubted_until"`
 }
 
-// inDoubt returns the length of the jump if it is still doubted, and otherwise 0.
-func (j jump) inDoubt(now time.Time) time.Duration {
-	if now.Before(j.Until) {
-		return max(j.Length, 0)
+func newJump(now time.Time, length time.Duration) jump {
+	return jump{Length: length, Until: now.Add(min(length, maxDoubt)).UTC()}
+}
+
+// jumps each end at their own time. Otherwise the doubt would never end on a machine that sleeps every day.
+type jumps []jump
+
+// inDoubt returns the total length of the jumps that are still doubted, and the longest of them.
+func (list jumps) inDoubt(now time.Time) (total, longest time.Duration) {
+	for _, j := range list {
+		if now.Before(j.Until) && j.Length > 0 {
+			total += j.Length
+			longest = max(longest, j.Length)
+		}
 	}
-	return 0
+	return total, longest
 }
 
 // recall reads what earlier processes have seen.
@@ -48,8 +59,8 @@ func (c *Clock) recall(ctx context.Context) error {
 	if err != nil && !errors.Is(err, backend.ErrNotFound) {
 		return err
 	}
-	if json.Unmarshal(raw, &c.jump) != nil {
-		c.jump = jump{}
+	if json.Unmarshal(raw, &c.jumps) != nil {
+		c.jumps = nil
 	}
 	c.storeTime = last.Modified.Round(0)
 	return nil
@@ -60,19 +71,22 @@ func (c *Clock) noteJump(ctx context.Context, now time.Time, ahead time.Duration
 	if ahead.Abs() < minJump {
 		return
 	}
-	length := max(c.jump.inDoubt(now)+ahead, 0)
-	c.jump = jump{Length: length, Until: now.Add(min(length, maxDoubt)).UTC()}
 	level := slog.LevelInfo
 	if ahead.Abs() > maxDoubt {
 		level = slog.LevelWarn
 	}
 	if ahead > 0 {
+		added := newJump(now, ahead)
+		c.jumps = slices.DeleteFunc(c.jumps, func(j jump) bool { return !now.Before(j.Until) })
+		c.jumps = append(c.jumps, added)
 		c.o.Logger.Log(ctx, level, "the clock has jumped ahead, or Clew was not running; that time does not count toward any retention yet, so correct the clock now if it is wrong",
-			"by", ahead.Round(time.Minute), "counts_from", c.jump.Until.Format(time.RFC3339))
+			"by", ahead.Round(time.Minute), "counts_from", added.Until.Format(time.RFC3339))
 	} else {
+		doubted, _ := c.jumps.inDoubt(now)
+		c.jumps = jumps{newJump(now, max(doubted+ahead, 0))}
 		c.o.Logger.Log(ctx, level, "the clock was set back; if it is wrong now, correct it, because new data would expire early", "by", -ahead.Round(time.Minute))
 	}
-	raw, err := json.Marshal(c.jump)
+	raw, err := json.Marshal(c.jumps)
 	if err == nil {
 		err = c.store.Put(ctx, JumpKey, raw)
 	}
