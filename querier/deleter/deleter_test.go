@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/oklog/ulid/v2"
+
 	"github.com/clewtrace/clew/querier/search"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -317,6 +319,19 @@ func TestDeleteTenant(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	l.expect("afterwards", p, answersFor(t, fresh))
+}
+
+// TestDeleteTenantAfterWrongClock deletes a tenant again, after a deletion that has a time in the future. The
+// archive follows only the deletion with the latest time.
+func TestDeleteTenantAfterWrongClock(t *testing.T) {
+	l := newLab(t)
+	l.fill(6)
+	future := time.Now().AddDate(0, 1, 0).UnixNano()
+	must(l.manifests().Commit(t.Context(), acme, manifest.AddTombstone{ID: ulid.Make(), StoredBefore: future}))
+	r := l.delete(l.start(nil), deletion.Record{Kind: deletion.All})
+	if got := l.manifest().Tombstone(r.ID).StoredBefore; got <= future {
+		t.Errorf("the second deletion is %v before the first", time.Duration(future-got))
+	}
 }
 
 // TestDashboardReadsNoMore compares the bytes that a new process reads for a dashboard and its refresh.

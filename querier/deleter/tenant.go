@@ -132,7 +132,8 @@ func (j *job) dropBlocks(ctx context.Context) error {
 		return err
 	}
 	add := j.tombstone()
-	add.StoredBefore = now.UnixNano()
+	// An earlier deletion may have the time of a clock that was ahead. What was archived since must go too.
+	add.StoredBefore = max(now.UnixNano(), deletion.StoredBefore(s.Tombstones)+1)
 	for _, e := range s.Blocks {
 		add.Expect, add.StoredBefore = append(add.Expect, e.ID), max(add.StoredBefore, e.Committed)
 	}
