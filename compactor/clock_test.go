@@ -299,3 +299,27 @@ func TestOrphanAfterTenantWasDeleted(t *testing.T) {
 		t.Error("the block was deleted, or added")
 	}
 }
+
+// TestOldTombstonesInCopiedStore has old tombstones with new backups, as after a copy of the store. They stay for
+// weeks, so a pass must not send a request for each.
+func TestOldTombstonesInCopiedStore(t *testing.T) {
+	const tombstones = 20
+	l, store := newMemoryLab(t, 1)
+	c := l.compactor(DefaultConfig())
+	s := new(manifest.State)
+	for i := range uint64(tombstones) {
+		id := newJob(l.now.Add(-wrongBy))
+		s.Tombstones = append(s.Tombstones, manifest.Tombstone{Seq: i + 1, ID: id})
+		if err := store.Put(t.Context(), manifest.TombstoneBackupKey("a", id), nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	requests := 0
+	store.Around = func(_, _ string, do func() error) error {
+		requests++
+		return do()
+	}
+	if ops := c.expiredTombstones(t.Context(), "a", s, day, l.now); len(ops) > 0 || requests != 1 {
+		t.Errorf("%d tombstones are dropped, after %d requests", len(ops), requests)
+	}
+}

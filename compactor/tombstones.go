@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/oklog/ulid/v2"
@@ -333,6 +335,7 @@ func (c *Compactor) expiredTombstones(ctx context.Context, id tenant.ID, s *mani
 	if retention == 0 {
 		return nil
 	}
+	backups := sync.OnceValues(func() (map[ulid.ULID]time.Time, error) { return c.tombstoneBackups(ctx, id) })
 	for _, m := range s.Tombstones {
 		end := m.ID.Timestamp().Add(retention + tombstoneGrace)
 		needed := now.Before(end)
@@ -343,8 +346,8 @@ func (c *Compactor) expiredTombstones(ctx context.Context, id tenant.ID, s *mani
 			continue
 		}
 		// The ID has the time of a machine, whose clock may have been behind.
-		backup, err := c.store.Stat(ctx, manifest.TombstoneBackupKey(id, m.ID))
-		if !errors.Is(err, backend.ErrNotFound) && (err != nil || now.Sub(backup.Modified) < retention+tombstoneGrace) {
+		written, err := backups()
+		if err != nil || now.Sub(written[m.ID]) < retention+tombstoneGrace {
 			continue
 		}
 		r, err := deletion.Get(ctx, c.store, id, m.ID)
@@ -361,17 +364,30 @@ func (c *Compactor) sweepTombstones(ctx context.Context, id tenant.ID, s *manife
 	if s.LastTombstone == 0 || retention == 0 {
 		return nil
 	}
-	var expired []ulid.ULID
+	written, err := c.tombstoneBackups(ctx, id)
+	if err != nil {
+		return err
+	}
+	for _, t := range slices.SortedFunc(maps.Keys(written), ulid.ULID.Compare) {
+		if s.Tombstone(t) != nil || now.Sub(storeclock.Stamp(written[t], t.Timestamp())) <= retention+tombstoneGrace+time.Hour {
+			continue
+		}
+		if err := deletion.DeleteIDs(ctx, c.store, id, t); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// tombstoneBackups returns when the backup of each tombstone was written, by the store's clock.
+func (c *Compactor) tombstoneBackups(ctx context.Context, id tenant.ID) (map[ulid.ULID]time.Time, error) {
+	written := map[ulid.ULID]time.Time{}
 	prefix := strings.TrimSuffix(manifest.TombstoneBackupKey(id, ulid.ULID{}), ulid.ULID{}.String())
 	err := c.store.List(ctx, prefix, func(o backend.Object) error {
-		t, err := ulid.ParseStrict(strings.TrimPrefix(o.Key, prefix))
-		if err == nil && s.Tombstone(t) == nil && now.Sub(storeclock.Stamp(o.Modified, t.Timestamp())) > retention+tombstoneGrace+time.Hour {
-			expired = append(expired, t)
+		if t, err := ulid.ParseStrict(strings.TrimPrefix(o.Key, prefix)); err == nil {
+			written[t] = o.Modified
 		}
 		return nil
 	})
-	for i := 0; i < len(expired) && err == nil; i++ {
-		err = deletion.DeleteIDs(ctx, c.store, id, expired[i])
-	}
-	return err
+	return written, err
 }
