@@ -26,7 +26,7 @@ import (
 
 // validateFiles is the second half of the checks, after validate: the files that the configuration names, and
 // what each role of the target needs. A start and --verify-config both run it, so they refuse the same
-// configurations. A part that can fail on its configuration alone needs a row here.
+// configurations, except for checkSizeLimits. A part that can fail on its configuration alone needs a row here.
 //
 // It changes nothing and uses no network. It does not check the machine or the stored data, because
 // configurations are often verified elsewhere.
