@@ -41,10 +41,6 @@ func (p *process) openBlocks(ctx context.Context) error {
 	return p.refuseClusterBucket(ctx)
 }
 
-// claimStores is the last step of startup, so that a failure in an earlier step leaves the store and the
-// data directory unchanged.
-func (p *process) claimStores(ctx context.Context) error { return p.stores.Claim(ctx) }
-
 // storeDisk returns a function that describes the disk of a local store, or nil for a bucket. Merges leave
 // four times the WAL's minimum free space.
 func storeDisk(c *config, store backend.Store) func() (compactor.Disk, error) {

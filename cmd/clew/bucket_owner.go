@@ -1,61 +1,80 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"strings"
-	"time"
+	"os"
+	"path/filepath"
+	"sync"
+	"syscall"
 
-	"github.com/clewtrace/clew/cluster/roster"
-	"github.com/clewtrace/clew/storage/backend/stores"
+	"github.com/clewtrace/clew/cluster/owner"
 )
 
-// rosterRetry is the delay before a failed read of the roster is retried.
-const rosterRetry = 5 * time.Second
-
-// refuseClusterBucket stops a standalone process whose bucket belongs to a cluster. Its queries would miss
-// the cluster's live spans, and the cluster would miss its live spans. If the bucket is unreachable at
-// startup, the check is retried in the background.
+// refuseClusterBucket stops a process without a ring whose bucket belongs to a cluster, before it opens its
+// WAL. If the bucket is unreachable, the claim checks that later.
 func (p *process) refuseClusterBucket(ctx context.Context) error {
+	p.atEnd(func() error { // after the ingester has stopped
+		if p.claim != nil {
+			p.claim.Release()
+		}
+		return nil
+	})
 	if p.c.Ring.Enabled || !p.c.Storage.Shared() {
 		close(p.bucketIsOwn)
 		return nil
 	}
-	r := roster.New(p.stores.Store, p.component("roster"))
-	look := func(ctx context.Context) (known bool, err error) {
-		ctx, cancel := context.WithTimeout(ctx, stores.StartTimeout)
-		defer cancel()
-		list, err := r.Read(ctx, 0)
-		if err != nil {
-			return false, nil
-		}
-		var there []string
-		for _, e := range list.Entries {
-			if e.State != roster.Lost {
-				there = append(there, e.Name)
-			}
-		}
-		if len(there) == 0 {
-			close(p.bucketIsOwn)
-			return true, nil
-		}
-		return true, fmt.Errorf("ring.enabled: the bucket belongs to a cluster with the ingesters %s, but this process has no ring, so neither could query the other's live spans. Set ring.enabled=true and ring.join, or another storage.prefix. If that cluster no longer exists, delete %s from the bucket",
-			strings.Join(there, ", "), roster.Key)
-	}
-	if known, err := look(ctx); known {
+	return refusalIn(owner.RefuseCluster(ctx, p.stores.Store, p.component("roster")))
+}
+
+// refusalIn drops the errors of a bucket that is down, which must not keep a process from accepting spans.
+func refusalIn(err error) error {
+	if errors.Is(err, owner.ErrInUse) {
 		return err
 	}
-	p.background(func(ctx context.Context) error {
-		for {
-			select {
-			case <-ctx.Done():
-				return nil
-			case <-time.After(rosterRetry):
-			}
-			if known, err := look(ctx); known {
-				return err
-			}
+	return nil
+}
+
+// claimStores is the last step of startup, so that a failure in an earlier step leaves the store and the
+// data directory unchanged.
+func (p *process) claimStores(ctx context.Context) error {
+	if !p.c.Storage.Shared() {
+		return p.stores.Claim(ctx)
+	}
+	claim := owner.New(p.stores.Store, owner.Options{Directory: p.directoryID(), Process: p.describe(), InRing: p.c.Ring.Enabled, Logger: p.component("owner")})
+	p.claim = claim
+	owned := sync.OnceFunc(func() {
+		if !p.c.Ring.Enabled {
+			close(p.bucketIsOwn)
 		}
 	})
-	return nil
+	admit := func(ctx context.Context) error {
+		err := claim.Acquire(ctx)
+		if err == nil {
+			owned()
+		}
+		return cmp.Or(refusalIn(err), ctx.Err())
+	}
+	p.stores.Fence(admit, claim.Verify)
+	p.background(func(ctx context.Context) error { return claim.Run(ctx, owned) })
+	return p.stores.Claim(ctx)
+}
+
+// directoryID identifies the data directory. A copy of its files has another inode. A clone of the whole disk
+// has the same, and is detected by the original.
+func (p *process) directoryID() string {
+	info, err := os.Stat(p.c.ingesterDir())
+	if p.ingester == nil || err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%s/%d", p.ingester.Identity().Incarnation, info.Sys().(*syscall.Stat_t).Ino)
+}
+
+// describe tells an operator where to find this process.
+func (p *process) describe() string {
+	host, _ := os.Hostname() // the rest still helps
+	dir, _ := filepath.Abs(p.c.DataDir)
+	return fmt.Sprintf("host %s, data directory %s", host, dir)
 }

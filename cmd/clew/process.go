@@ -17,6 +17,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/certs"
 	"github.com/clewtrace/clew/cluster/committer"
+	"github.com/clewtrace/clew/cluster/owner"
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/distributor"
@@ -64,10 +65,10 @@ type process struct {
 	// archive and newestManifest are set in compactors, queriers and frontends that have a store.
 	archive        *archive.Store
 	newestManifest archive.ManifestFunc
-	// bucketIsOwn is closed once the bucket is known not to belong to a cluster that this process is not
-	// in.
+	// bucketIsOwn is closed once a process without a ring is known to be alone on its store.
 	bucketIsOwn chan struct{}
-	cluster     *cluster // nil without a ring
+	claim       *owner.Claim // nil without a bucket
+	cluster     *cluster     // nil without a ring
 	writes      *upgrade.Choice
 	places      places
 	compactor   *compactor.Compactor

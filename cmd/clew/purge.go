@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/clewtrace/clew/cluster/purge"
 	"github.com/clewtrace/clew/compactor"
@@ -49,6 +50,9 @@ func (p *process) unreachable(id tenant.ID) []string {
 	copies := p.leftByCopies(context.Background(), id)
 	if !p.stores.Store.Local() {
 		copies = append(copies, "Earlier versions of objects, if the bucket has versioning, soft delete or replication.")
+	}
+	if p.claim != nil && p.claim.Replaced() != "" {
+		copies = append(copies, fmt.Sprintf("The WAL and the caches of the process that had the bucket before (%s).", p.claim.Replaced()))
 	}
 	if p.cluster != nil {
 		copies = append(copies, p.cluster.purge().Departed())

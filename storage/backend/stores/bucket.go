@@ -35,7 +35,8 @@ type checkedBucket struct {
 	client                    Bucket
 	owner                     owner
 	verified, probed, claimed *backend.Gate
-	noConditions              atomic.Bool // the probe found that conditional writes do not work
+	noConditions              atomic.Bool                 // the probe found that conditional writes do not work
+	fence                     func(context.Context) error // see Stores.Fence; may be nil
 }
 
 // openChecked opens the configured bucket, and sends nothing.
@@ -130,8 +131,14 @@ func (b *checkedBucket) beforeWrite(ctx context.Context, key string) error {
 		return err
 	}
 	class, _ := backend.Classify(key)
-	if class == backend.Manifest && strings.Contains(key, "/manifest/root") {
+	commit := class == backend.Manifest && strings.Contains(key, "/manifest/root")
+	if commit {
 		if err := b.owner.beforeCommit(ctx, b.Breaker); err != nil {
+			return err
+		}
+	}
+	if b.fence != nil && (commit || class == backend.Roster || class == backend.State && strings.Contains(key, "/deletions/")) {
+		if err := b.fence(ctx); err != nil {
 			return err
 		}
 	}

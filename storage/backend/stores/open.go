@@ -35,6 +35,7 @@ type Stores struct {
 	bucket  *checkedBucket // nil: the store is a folder
 	down    bool           // the bucket did not answer in Open
 	claimed bool
+	admit   func(context.Context) error // see Fence; may be nil
 	log     *slog.Logger
 }
 
@@ -126,6 +127,12 @@ func (s *Stores) passUnlessDown(ctx context.Context, g *backend.Gate) error {
 	return nil
 }
 
+// Fence adds two checks to a bucket; call it before Claim. admit is the last step of Claim, unless the bucket
+// is down. verify precedes every change of a manifest, a deletion or the roster, and fails it with its error.
+func (s *Stores) Fence(admit, verify func(context.Context) error) {
+	s.admit, s.bucket.fence = admit, verify
+}
+
 // Claim makes the data directory and the store this cluster's. Without it, and after an error, Close
 // removes everything that the start has created in the data directory.
 func (s *Stores) Claim(ctx context.Context) error {
@@ -169,6 +176,11 @@ func (s *Stores) claimBucket(ctx context.Context) error {
 	b := s.binding
 	if !s.down {
 		if err := s.passUnlessDown(ctx, s.bucket.claimed); err != nil {
+			return err
+		}
+	}
+	if !s.down && s.admit != nil {
+		if err := s.admit(ctx); err != nil {
 			return err
 		}
 	}
