@@ -14,20 +14,20 @@ import (
 // Config configures the compactor.
 type Config struct {
 	// Retention is how long spans are kept, counted from when they were stored. 0 keeps them forever.
-	Retention time.Duration `yaml:"retention" min:"0"`
+	Retention time.Duration `yaml:"retention" min:"0" months:"true"`
 	// TenantRetention overrides the retention for individual tenants, by tenant name.
-	TenantRetention map[string]time.Duration `yaml:"tenant_retention"`
+	TenantRetention map[string]time.Duration `yaml:"tenant_retention" months:"true"`
 	// RetentionRulesFile is the path of a file with retention rules, which keep the traces that match a
 	// TraceQL query for a longer or shorter time. It is reloaded when it changes. Empty means no rules.
 	RetentionRulesFile string `yaml:"retention_rules_file" path:"file"`
 	// RetentionRulesDelay is how long the previous retention rules still apply if new ones may delete
 	// something earlier. The log warns meanwhile.
-	RetentionRulesDelay time.Duration `yaml:"retention_rules_delay" min:"0" max:"720h"`
+	RetentionRulesDelay time.Duration `yaml:"retention_rules_delay" min:"0" max:"720h" months:"24h"`
 	// RollupRetention is how long rates, errors, percentiles and the service graph are kept, if that is longer
 	// than the retention of all spans. 0 keeps them as long as the longest retention.
-	RollupRetention time.Duration `yaml:"rollup_retention" min:"0"`
+	RollupRetention time.Duration `yaml:"rollup_retention" min:"0" months:"true"`
 	// TenantRollupRetention overrides RollupRetention for individual tenants, by tenant name.
-	TenantRollupRetention map[string]time.Duration `yaml:"tenant_rollup_retention"`
+	TenantRollupRetention map[string]time.Duration `yaml:"tenant_rollup_retention" months:"true"`
 	// RetentionBytes limits the size of each tenant's blocks. The oldest blocks of a tenant that exceeds it
 	// are deleted before their retention ends. 0 means unlimited. A limit below 1MiB needs a unit, or it is ignored.
 	RetentionBytes setting.SizeLimit `yaml:"retention_bytes"`
@@ -39,7 +39,7 @@ type Config struct {
 	// when the disk is full. It has no effect on a bucket.
 	RetentionDiskPercent int `yaml:"retention_disk_percent" min:"0" max:"95"`
 	// MinRetention is the age below which no data is deleted for RetentionBytes or RetentionDiskPercent.
-	MinRetention time.Duration `yaml:"min_retention" min:"0"`
+	MinRetention time.Duration `yaml:"min_retention" min:"0" months:"1h"`
 	// BlockBytes is the target size of a compacted block. A merge writes as many blocks as its inputs
 	// fill.
 	BlockBytes setting.Bytes `yaml:"block_bytes" min:"1MiB" max:"4GiB"`

@@ -68,7 +68,7 @@ type StoredConfig struct {
 // HistoryConfig configures the alert history.
 type HistoryConfig struct {
 	// Retention is how long a resolved alert stays in the history.
-	Retention time.Duration `yaml:"retention" min:"1m" max:"8784h"`
+	Retention time.Duration `yaml:"retention" min:"1m" max:"8784h" months:"true"`
 	// MaxAlerts is how many resolved alerts are kept for a tenant. One rule may use a fifth of them. 0 turns the
 	// history off.
 	MaxAlerts int `yaml:"max_alerts" min:"0" max:"5000"`
@@ -89,7 +89,7 @@ func (c *Config) defaults() rulefile.Defaults {
 // Check reports invalid values that struct tags cannot express, by key.
 func (c *Config) Check() (out []*setting.Violation) {
 	if u, err := url.Parse(c.UIOf(tenant.Single)); c.ExternalURL != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery+u.Fragment != "") {
-		out = append(out, &setting.Violation{Key: "external_url", Problem: fmt.Sprintf("%q: want a URL such as https://clew.example.com, without parameters", c.ExternalURL)})
+		out = append(out, &setting.Violation{Key: "external_url", Problem: fmt.Sprintf("%q: want a URL such as https://clew.example.com, without parameters", setting.HideURL(c.ExternalURL))})
 	}
 	if c.EvaluationInterval%time.Second != 0 {
 		out = append(out, &setting.Violation{Key: "evaluation_interval", Problem: fmt.Sprintf("%s: want whole seconds", c.EvaluationInterval)})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clewtrace/clew/ruler/alertmanager"
 	"github.com/clewtrace/clew/storage/base/loglimit"
+	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -60,11 +61,11 @@ func (s *sender) run(ctx context.Context) {
 		errors.As(err, &errs)
 		outcome.Note(errs...)
 		if err == nil {
-			w.m.posts.WithLabelValues(s.url, "ok").Inc()
+			w.m.posts.WithLabelValues(setting.HideURL(s.url), "ok").Inc()
 			retry = firstRetry
 			continue
 		}
-		w.m.posts.WithLabelValues(s.url, "failed").Inc()
+		w.m.posts.WithLabelValues(setting.HideURL(s.url), "failed").Inc()
 		if !errors.Is(err, alertmanager.ErrInvalid) {
 			pause, retry = retry, min(2*retry, resendDelay/4)
 		}

@@ -91,7 +91,8 @@ type config struct {
 	// UI is the web app on the Jaeger port.
 	UI uiConfig `yaml:"ui"`
 
-	origins conf.Origins // the sources of the values that are not defaults
+	origins conf.Origins        // the sources of the values that are not defaults
+	doubts  map[string][]string // by key: why its value was replaced by a safe one
 }
 
 // portsConfig are the ports that a process opens.

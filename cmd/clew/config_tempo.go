@@ -118,7 +118,7 @@ func tenantsFromTempo(doc []byte) ([]byte, []fromtempo.Note, error) {
 			}
 		}
 		if limited {
-			fmt.Fprintf(&out, "%s:\n", conf.Text(reflect.ValueOf(name)))
+			fmt.Fprintf(&out, "%s:\n", conf.Literal(reflect.ValueOf(name)))
 			c.print(&out, "limits.", "  ")
 		}
 	}
@@ -198,6 +198,9 @@ func try(c *config, key string, s fromtempo.Setting) error {
 		}
 		return err
 	}
+	if problems := c.doubts[key]; len(problems) > 0 {
+		return fmt.Errorf("%s: %s", key, problems[0])
+	}
 	return c.validate()
 }
 
@@ -251,11 +254,13 @@ func (c *converted) value(f *setting.Field) string {
 	s := c.Settings[f.Key]
 	switch {
 	case s.List != nil:
-		return variables(conf.Text(reflect.ValueOf(s.List)))
+		return variables(conf.Literal(reflect.ValueOf(s.List)))
 	case f.Type() == "secret" || strings.Contains(s.Text, "${"):
-		return variables(conf.Text(reflect.ValueOf(s.Text)))
+		return variables(conf.Literal(reflect.ValueOf(s.Text)))
+	case f.MayBeDoubted():
+		return f.Text(f.Value)
 	}
-	return conf.Text(f.Value)
+	return conf.Literal(f.Value)
 }
 
 // variables undoes the escaping of ${ that package conf applies to strings.

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"os"
+	"slices"
 	"text/tabwriter"
 
 	"github.com/spf13/pflag"
@@ -72,6 +74,9 @@ func (o *configFlags) load(f *pflag.FlagSet) (*config, error) {
 			c.origins[dedicated.key] = "--" + dedicated.flag
 		}
 	}
+	if f.Changed("config") && o.file == "" {
+		c.doubtEmptyFileName()
+	}
 	c.fitSizes()
 	if err := c.validate(); err != nil {
 		return nil, err
@@ -92,8 +97,11 @@ func (c *config) fromEnvironment(lookup conf.Lookup) {
 }
 
 // report prints the result of --verify-config: the source of each non-default value, and warnings about
-// values that are valid but risky.
+// values that are valid but risky. It fails for the doubtful values that a server would replace.
 func (c *config) report(w io.Writer, m memoryLimit) error {
+	if err := errors.Join(slices.Concat(c.doubtful(), c.doubtfulFiles())...); err != nil {
+		return err
+	}
 	fmt.Fprintln(w, "configuration is valid")
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	defaults := 0
@@ -119,7 +127,7 @@ func (c *config) report(w io.Writer, m memoryLimit) error {
 	for _, line := range rules {
 		fmt.Fprintln(w, line)
 	}
-	for _, warning := range []string{m.check(c), c.checkReplicas()} {
+	for _, warning := range append(c.checkRollupRetention(), m.check(c), c.checkReplicas()) {
 		if warning != "" {
 			fmt.Fprintf(w, "warning: %s\n", warning)
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/commands/requests"
 	"github.com/clewtrace/clew/cmd/internal/commands/rollout"
 	"github.com/clewtrace/clew/cmd/internal/commands/traffic"
+	"github.com/clewtrace/clew/storage/setting"
 )
 
 func main() {
@@ -30,7 +31,7 @@ func main() {
 	err := newRootCommand().ExecuteContext(ctx)
 	stop()
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "clew:", strings.ReplaceAll(err.Error(), "\n", "\nclew: "))
+		fmt.Fprintln(os.Stderr, "clew:", strings.ReplaceAll(setting.HideURLs(err.Error()), "\n", "\nclew: "))
 		if errors.Is(err, errNoRollback) {
 			os.Exit(2)
 		}

@@ -80,7 +80,7 @@ func newOpsHandler(o *ops) http.Handler {
 	for _, e := range o.endpoints() {
 		mux.Handle(e.method+" "+e.path, e.handler)
 	}
-	mux.HandleFunc("GET /debug/pprof/cmdline", pprof.Cmdline)
+	mux.HandleFunc("GET /debug/pprof/cmdline", o.commandLine)
 	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)

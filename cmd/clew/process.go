@@ -106,7 +106,7 @@ func newProcess(c *config, out io.Writer) (*process, error) {
 		return nil, err
 	}
 	p := &process{c: c, roles: c.roles(), out: out, level: level, memory: processMemoryLimit(c), reg: newRegistry(), bucketIsOwn: make(chan struct{})}
-	p.logs = slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: level}))
+	p.logs = slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: level, ReplaceAttr: hideURLsInLog}))
 	p.log = p.component("clew")
 	p.writes = upgrade.New(!c.Ring.Enabled, c.Storage.BlockFormat, p.component("upgrade"), p.reg)
 	slog.SetDefault(p.component("library")) // for the logs of net/http and OpenTelemetry
@@ -117,6 +117,7 @@ func newProcess(c *config, out io.Writer) (*process, error) {
 		}
 	}
 	p.memory.use(c, p.log)
+	p.warnOfDoubts()
 	return p, nil
 }
 

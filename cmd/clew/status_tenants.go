@@ -156,7 +156,7 @@ func limitsText(l *limits.Limits) string {
 	var parts []string
 	for _, f := range setting.Fields(l) {
 		if !f.Section && !f.Value.IsZero() && f.Name() != "rate_strategy" {
-			text := fmt.Sprint(f.Value.Interface())
+			text := setting.HideInValue(fmt.Sprint(f.Value.Interface()))
 			if f.Value.Kind().String() != "slice" {
 				text = setting.Text(f.Value)
 			}

@@ -36,6 +36,9 @@ const (
 type File struct {
 	byDefault []retention.Rule
 	tenants   map[tenant.ID][]retention.Rule
+	// doubts are mistakes that earlier releases accepted, so a server must still start with them. The traces
+	// that they concern are kept until the file is corrected.
+	doubts []error
 }
 
 // Of returns the rules of a tenant. The caller must not modify them.
@@ -61,12 +64,14 @@ type written struct {
 }
 
 // Read reads and checks a file.
-func Read(path string) (*File, error) {
+func Read(path string) (*File, error) { return read(path, Parse) }
+
+func read(path string, parse func([]byte) (*File, error)) (*File, error) {
 	text, err := readFile(path)
 	if err != nil {
 		return nil, err
 	}
-	f, err := Parse(text)
+	f, err := parse(text)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
@@ -88,79 +93,114 @@ func readFile(path string) ([]byte, error) {
 
 // Parse checks the text of a file. The error names each mistake.
 func Parse(text []byte) (*File, error) {
-	var in struct {
-		Rules   []written            `yaml:"rules"`
-		Tenants map[string][]written `yaml:"tenants"`
+	f, err := parseDoubtful(text)
+	if err == nil && len(f.doubts) > 0 {
+		return nil, join(f.doubts)
 	}
-	if err := configfile.Decode(text, &in); err != nil && !errors.Is(err, configfile.ErrEmpty) {
-		return nil, err
+	return f, err
+}
+
+func join(errs []error) error { return errors.Join(errs[:min(len(errs), maxErrors)]...) }
+
+// document is the content of a file.
+type document[Rule any] struct {
+	Rules   []Rule            `yaml:"rules"`
+	Tenants map[string][]Rule `yaml:"tenants"`
+}
+
+// parseDoubtful is like Parse, but accepts a file whose only mistakes are doubts.
+func parseDoubtful(text []byte) (*File, error) {
+	var in document[written]
+	var keys document[map[string]any] // tells a key without a value from a missing one
+	for _, dst := range []any{&in, &keys} {
+		if err := configfile.Decode(text, dst); err != nil && !errors.Is(err, configfile.ErrEmpty) {
+			return nil, err
+		}
 	}
 	f := &File{tenants: map[tenant.ID][]retention.Rule{}}
 	var errs []error
-	f.byDefault, errs = parseList("", in.Rules)
+	f.byDefault, errs = f.parseList("", in.Rules, keys.Rules)
 	for _, name := range slices.Sorted(maps.Keys(in.Tenants)) {
 		id, err := tenant.Parse(name)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("tenants: %w", err))
 			continue
 		}
-		list, more := parseList("tenant "+name+", ", in.Tenants[name])
+		list, more := f.parseList("tenant "+name+", ", in.Tenants[name], keys.Tenants[name])
+		if in.Tenants[name] == nil && len(f.byDefault) > 0 {
+			f.doubts = append(f.doubts, fmt.Errorf("tenant %s has no value, and would get no rules: write [] for that, or remove the tenant", name))
+			list = retention.KeepAll().Current.List
+		}
 		f.tenants[id], errs = list, append(errs, more...)
 	}
 	if len(errs) > 0 {
-		return nil, errors.Join(errs[:min(len(errs), maxErrors)]...)
+		return nil, join(append(errs, f.doubts...))
 	}
 	return f, nil
 }
 
-func parseList(where string, list []written) (rules []retention.Rule, errs []error) {
+// parseList adds the doubts of a list to f, and returns its other mistakes.
+func (f *File) parseList(where string, list []written, keys []map[string]any) (rules []retention.Rule, errs []error) {
 	if len(list) > MaxRules {
 		return nil, []error{fmt.Errorf("%s%d rules: at most %d are allowed; join queries with ||", where, len(list), MaxRules)}
 	}
+	keys = slices.DeleteFunc(keys, func(rule map[string]any) bool { return rule == nil }) // list has no null items either
 	for i, w := range list {
-		r, err := w.parse()
+		r, problem, err := w.parse()
 		if err == nil {
 			err = checkReachable(&r, rules)
 		}
-		if rules = append(rules, r); err != nil {
-			errs, rules[i].Share = append(errs, fmt.Errorf("%srule %d: %w", where, i+1, err)), 0
+		if _, hasShare := keys[i]["share"]; hasShare && strings.TrimSpace(w.Share) == "" {
+			problem = "share: has no value, and would mean all traces: write a share such as 5%, or remove the key"
 		}
+		switch {
+		case err != nil:
+			errs, r.Share = append(errs, fmt.Errorf("%srule %d: %w", where, i+1, err)), 0
+		case problem != "":
+			f.doubts, r.Retention = append(f.doubts, fmt.Errorf("%srule %d: %s", where, i+1, problem)), retention.Forever
+		}
+		rules = append(rules, r)
 	}
 	return rules, errs
 }
 
-func (w *written) parse() (r retention.Rule, err error) {
+func (w *written) parse() (r retention.Rule, doubt string, err error) {
 	if r.Name = strings.TrimSpace(w.Name); len(r.Name) > maxNameBytes {
-		return r, fmt.Errorf("name: is longer than %d bytes", maxNameBytes)
+		return r, "", fmt.Errorf("name: is longer than %d bytes", maxNameBytes)
 	}
-	if r.Query, err = parseQuery(w.Query); err != nil {
-		return r, fmt.Errorf("query: %w", err)
+	if r.Query, doubt, err = parseQuery(w.Query); err != nil {
+		return r, "", fmt.Errorf("query: %w", err)
 	}
 	if r.Retention, err = parseRetention(strings.TrimSpace(w.Retention)); err != nil {
-		return r, fmt.Errorf("retention: %w", err)
+		return r, "", fmt.Errorf("retention: %w", err)
 	}
 	if r.Share, err = parseShare(strings.TrimSpace(w.Share)); err != nil {
-		return r, fmt.Errorf("share: %w", err)
+		return r, "", fmt.Errorf("share: %w", err)
 	}
-	return r, nil
+	return r, doubt, nil
 }
 
 // parseQuery returns a query in its canonical form, so that reformatting the file changes no rule.
-func parseQuery(text string) (string, error) {
+func parseQuery(text string) (query, doubt string, err error) {
 	if strings.TrimSpace(text) == "" {
-		return "", errors.New("is missing; write '{}' for all traces")
+		return "", "", errors.New("is missing; write '{}' for all traces")
 	}
 	q, err := traceql.Parse(text)
 	switch {
 	case err != nil:
-		return "", err
+		return "", "", err
 	case q.Metrics != nil:
-		return "", errors.New("is a metrics query; a rule needs a search, such as '{ status = error }'")
+		return "", "", errors.New("is a metrics query; a rule needs a search, such as '{ status = error }'")
 	case len(q.Hints) > 0:
-		return "", errors.New("has hints, which a rule ignores; remove with(...)")
+		return "", "", errors.New("has hints, which a rule ignores; remove with(...)")
 	}
-	_, err = engine.New(q.Pipeline, storage.TimeRange{})
-	return q.String(), err
+	if _, err := engine.New(q.Pipeline, storage.TimeRange{}); err != nil {
+		return "", "", err
+	}
+	if order := q.Pipeline.Order(); order != nil && order.Limit > 0 {
+		doubt = fmt.Sprintf("query: has limit %d, but a rule judges each trace by itself, and would match all of them: remove order by and limit, and use a condition or a share", order.Limit)
+	}
+	return q.String(), doubt, nil
 }
 
 func parseRetention(text string) (time.Duration, error) {

@@ -26,12 +26,13 @@ type Reloader struct {
 	err     error // why the file is not in use
 }
 
-// Open reads a file, which must be valid. It returns nil if the path is empty.
+// Open reads a file, which must be valid except for doubtful rules. Those keep their traces forever, and Err
+// names them. Open returns nil if the path is empty.
 func Open(path string, log *slog.Logger) (*Reloader, error) {
 	if path == "" {
 		return nil, nil
 	}
-	f, err := Read(path)
+	f, err := read(path, parseDoubtful)
 	if err != nil {
 		return nil, err
 	}
@@ -59,11 +60,19 @@ func (r *Reloader) current() (*File, error) {
 	if time.Since(r.checked) >= maxAge {
 		err := r.reload()
 		if err != nil && (r.err == nil || r.err.Error() != err.Error()) {
-			r.log.Error("the file of retention rules is invalid; the previous rules still apply", "file", r.path, "err", err)
+			r.logInvalid(err)
 		}
 		r.checked, r.err = time.Now(), err
 	}
 	return r.file, r.err
+}
+
+func (r *Reloader) logInvalid(err error) {
+	effect := "the previous rules still apply"
+	if len(r.file.doubts) > 0 {
+		effect = "the traces that its mistakes concern are kept until it is corrected"
+	}
+	r.log.Error("the file of retention rules is invalid; "+effect, "file", r.path, "err", err)
 }
 
 func (r *Reloader) reload() error {

@@ -37,6 +37,7 @@ tests:
       - {series: 'clew_compactor_clock_jump_seconds{instance="a"}', values: 7200x60}
       - {series: 'clew_compactor_other_files_excess_bytes{instance="a"}', values: 0x60}
       - {series: 'clew_compactor_ignored_size_limits{instance="a"}', values: 0x60}
+      - {series: 'clew_config_doubtful_settings{instance="a"}', values: 0x60}
       - {series: 'clew_compactor_damaged_blocks{instance="a"}', values: 0x60}
       - {series: 'clew_compactor_overdue_deletions{instance="a"}', values: 0x60}
       - {series: 'clew_compactor_disk_full_seconds{instance="a"}', values: 90000x60}
@@ -107,6 +108,7 @@ tests:
       - {series: 'clew_compactor_clock_jump_seconds{instance="a"}', values: 90000x60}
       - {series: 'clew_compactor_other_files_excess_bytes{instance="a"}', values: 1x60}
       - {series: 'clew_compactor_ignored_size_limits{instance="a"}', values: 1x60}
+      - {series: 'clew_config_doubtful_settings{instance="a"}', values: 1x60}
       - {series: 'clew_compactor_damaged_blocks{instance="a"}', values: 1x60}
       - {series: 'clew_compactor_overdue_deletions{instance="a"}', values: 1x60}
       - {series: 'clew_compactor_disk_full_seconds{instance="a"}', values: 80000x60}
@@ -168,6 +170,7 @@ tests:
           - {labels: '{alertname="ClewRetentionShortened"}', value: 2}
           - {labels: '{alertname="ClewRoleMissing"}', value: 1}
           - {labels: '{alertname="ClewRulesFailing"}', value: 2}
+          - {labels: '{alertname="ClewSettingDoubtful"}', value: 1}
           - {labels: '{alertname="ClewSizeLimitIgnored"}', value: 1}
           - {labels: '{alertname="ClewSpansDiscarded"}', value: 1}
           - {labels: '{alertname="ClewStoreFailing"}', value: 1}

@@ -95,21 +95,22 @@ func (t *Target) check() error {
 	if t.Name == "" {
 		return errors.New("has no name")
 	}
+	shown := setting.HideURL(t.Endpoint)
 	u, err := url.Parse(t.Endpoint)
-	if err != nil {
-		return fmt.Errorf("endpoint: %w", err)
+	if err != nil { // its text may quote a part of a password
+		return fmt.Errorf("endpoint %q is not a valid URL", shown)
 	}
 	switch u.Scheme {
 	case "http", "https":
 	case "grpc", "grpcs":
 		if u.Port() == "" || u.Path != "" {
-			return fmt.Errorf("endpoint %q: want %s://host:port", t.Endpoint, u.Scheme)
+			return fmt.Errorf("endpoint %q: want %s://host:port", shown, u.Scheme)
 		}
 	default:
-		return fmt.Errorf("endpoint %q: want a URL that begins with grpc://, grpcs://, http:// or https://", t.Endpoint)
+		return fmt.Errorf("endpoint %q: want a URL that begins with grpc://, grpcs://, http:// or https://", shown)
 	}
 	if u.Host == "" {
-		return fmt.Errorf("endpoint %q has no host", t.Endpoint)
+		return fmt.Errorf("endpoint %q has no host", shown)
 	}
 	if len(t.Tenants) == 0 {
 		return errors.New("has no tenants: list the tenants whose spans it receives")

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"github.com/clewtrace/clew/gateway/tenants"
+	"github.com/clewtrace/clew/storage/setting"
 )
 
 // OIDC authenticates through an OpenID Connect issuer. Programs send a bearer token, and users log in with
@@ -59,7 +60,7 @@ func NewOIDC(tenant string, cfg tenants.OIDC, with LoginOptions) (*OIDC, error) 
 		return nil, errors.New("oidc.audiences: one is empty: tokens with an empty audience would be accepted")
 	}
 	if u, err := url.Parse(cfg.IssuerURL); err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" {
-		return nil, fmt.Errorf("oidc.issuerURL: %q is not an http or https URL", cfg.IssuerURL)
+		return nil, fmt.Errorf("oidc.issuerURL: %q is not an http or https URL", setting.HideURL(cfg.IssuerURL))
 	}
 	client, err := newHTTPClient(cfg.IssuerCA, cfg.IssuerCAPath)
 	if err != nil {
@@ -174,7 +175,7 @@ func (o *OIDC) Authenticate(ctx context.Context, c *Credentials) (*Caller, error
 		return nil, err
 	case err != nil: // details are for operators only
 		o.log.Debug("token refused", "tenant", o.tenant, "err", err)
-		return nil, refuse("oidc", "the token is not valid here: it wants issuer %s and audience %s", o.cfg.IssuerURL, strings.Join(audiences, " or "))
+		return nil, refuse("oidc", "the token is not valid here: it wants issuer %s and audience %s", setting.HideURL(o.cfg.IssuerURL), strings.Join(audiences, " or "))
 	}
 	s := &session{Subject: t.Subject}
 	if err := o.readUser(claims, s); err != nil {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/clewtrace/clew/gateway/kube"
 	"github.com/clewtrace/clew/gateway/tenants"
+	"github.com/clewtrace/clew/storage/setting"
 )
 
 // opaHook queries an Open Policy Agent, or a server with the same data API. It sends the same input as
@@ -39,7 +40,7 @@ func OPA(cfg tenants.OPA, namespaces bool) (Authorizer, error) {
 	}
 	u, err := url.Parse(cfg.URL)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return nil, fmt.Errorf("opa.url: %q is not an http or https URL", cfg.URL)
+		return nil, fmt.Errorf("opa.url: %q is not an http or https URL", setting.HideURL(cfg.URL))
 	}
 	c := &http.Client{Timeout: hookTimeout, CheckRedirect: kube.NoRedirect}
 	return newCached(&opaHook{cfg.URL, cfg.WithAccessToken, namespaces, c}), nil

@@ -39,11 +39,12 @@ func diskInTrouble(t *testing.T, all *harness.Prometheus) {
 		t.Fatal(err)
 	}
 	args := []string{"--set", "compactor.interval=1s", "--set", "self_tracing.enabled=false", "--set", fmt.Sprint("ingester.log.min_free_bytes=", free/3),
-		"--set", "compactor.retention_bytes=1B", "--set", "compactor.tenant_retention_bytes={acme: 500}", "--set", "compactor.retention_disk_percent=1"}
+		"--set", "compactor.retention_bytes=1B", "--set", "compactor.tenant_retention_bytes={acme: 500}", "--set", "compactor.retention_disk_percent=1",
+		"--set", "ruler.history.retention=6m"}
 	c, tr := harness.Start(t, dir, args...), harness.NewTraffic()
 	c.MustSend(t, tr.Request(0))
 	c.Flush(t)
-	all.Watch(t, "disk", c.Tempo).Await(t, "ClewDiskFullWithinADay", "ClewRetentionShortened", "ClewDiskLimitUnreachable", "ClewSizeLimitIgnored")
+	all.Watch(t, "disk", c.Tempo).Await(t, "ClewDiskFullWithinADay", "ClewRetentionShortened", "ClewDiskLimitUnreachable", "ClewSizeLimitIgnored", "ClewSettingDoubtful")
 	if len(c.SpansOf(t, tr.ID(0))) == 0 {
 		t.Error("spans that are younger than the minimum retention are gone")
 	}

@@ -54,7 +54,7 @@ func (c *Config) Check() (out []*setting.Violation) {
 		case u.User != nil:
 			refuse("urls", fmt.Sprintf("the URL of %s has a login, which logs would show: set username and password", u.Host))
 		case slices.Contains(c.URLs[:i], text):
-			refuse("urls", text+" is listed twice")
+			refuse("urls", setting.HideURL(text)+" is listed twice")
 		}
 	}
 	if c.Username != "" && c.BearerTokenFile != "" {

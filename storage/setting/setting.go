@@ -7,6 +7,9 @@
 //	notempty:"true"        a string that must be there
 //	path:"file"            the name of a file or a folder that must be there;
 //	path:"made"            of one that is made if it is not
+//	months:"true"          a duration whose 6m is doubted, and read as months;
+//	months:"1h"            or replaced by this value
+//	needsunit:"32"         bytes whose plain numbers below this are doubted, and read as 0
 //
 // A limit that is a key, such as max:"max_live_bytes" or min:"2*segment_bytes",
 // is looked for beside the field, then in the sections around it. Package
@@ -167,10 +170,6 @@ func SetText(v reflect.Value, text string) error {
 		}
 		v.SetInt(int64(l))
 		return nil
-	case typeSecret:
-		if text == hidden {
-			return fmt.Errorf("%s is the placeholder that Clew prints instead of a secret: set the real secret", hidden)
-		}
 	}
 	switch v.Kind() {
 	case reflect.Bool:
@@ -194,6 +193,9 @@ func SetText(v reflect.Value, text string) error {
 	case reflect.String:
 		if !utf8.ValidString(text) {
 			return fmt.Errorf("want text in UTF-8")
+		}
+		if strings.Contains(text, hidden) {
+			return fmt.Errorf("%s is the placeholder that Clew prints instead of a secret: set the real secret", hidden)
 		}
 		v.SetString(text)
 	default:

@@ -26,6 +26,13 @@ type Lookup func(name string) (value string, ok bool)
 // Origins maps each key to the location that set it. Keys with default values are absent.
 type Origins map[string]string
 
+// Doubter is a configuration that wants to know which of its values were replaced by safe ones, as
+// setting.Field.Doubt describes.
+type Doubter interface {
+	// Doubt is called for each key that is set. problems is empty if the value was taken as it was written.
+	Doubt(key string, problems []string)
+}
+
 // Load reads a file and decodes it with Decode.
 func Load(dst any, file string, env Lookup) (Origins, error) {
 	f, err := os.Open(file)
@@ -64,7 +71,7 @@ func Decode(dst any, name string, doc []byte, env Lookup) (Origins, error) {
 func Set(dst any, assignment string) (key string, err error) {
 	key, value, ok := cutAssignment(assignment)
 	if !ok {
-		return "", fmt.Errorf("--set %.80s: want path.to.key=value", assignment)
+		return "", fmt.Errorf("--set %.80s: want path.to.key=value", setting.HideInValue(assignment))
 	}
 	d := newDecoder(dst, "")
 	f, ok := d.keys[key]

@@ -18,10 +18,13 @@ type decoder struct {
 	env     Lookup // nil: variables are not expanded
 	origins Origins
 	errs    []error
+	doubter Doubter  // may be nil
+	doubts  []string // about the key that is being read
 }
 
 func newDecoder(dst any, file string) *decoder {
 	d := &decoder{fields: setting.Fields(dst), keys: map[string]*setting.Field{}, file: file, origins: Origins{}}
+	d.doubter, _ = dst.(Doubter)
 	for i := range d.fields {
 		d.keys[d.fields[i].Key] = &d.fields[i]
 	}
@@ -139,6 +142,7 @@ func (d *decoder) value(f *setting.Field, n *yaml.Node) {
 		return
 	}
 	before := len(d.errs)
+	d.doubts = nil
 	switch v := f.Value; {
 	case f.Section:
 		d.section(f.Key+".", n)
@@ -148,10 +152,15 @@ func (d *decoder) value(f *setting.Field, n *yaml.Node) {
 	case v.Kind() == reflect.Map:
 		d.dict(f, n)
 	default:
-		d.scalar(f, v, n)
+		if doubt := d.scalar(f, v, n); doubt != "" {
+			d.doubts = append(d.doubts, doubt)
+		}
 	}
 	if len(d.errs) == before {
 		d.origins[f.Key] = d.place(place)
+	}
+	if d.doubter != nil {
+		d.doubter.Doubt(f.Key, d.doubts)
 	}
 }
 
@@ -168,10 +177,14 @@ func (d *decoder) list(f *setting.Field, n *yaml.Node) {
 	f.Value.Set(out)
 }
 
-// dict decodes a map. Null is an empty map.
+// dict decodes a map. Null is an empty map, unless it would drop entries that protect data.
 func (d *decoder) dict(f *setting.Field, n *yaml.Node) {
 	if n.Kind != yaml.MappingNode && !null(n) {
 		d.fail(f.Key, n, "want %s such as {name: value}, not %s", article(f.Type()), describe(n))
+		return
+	}
+	if null(n) && f.MayBeDoubted() && f.Value.Len() > 0 {
+		d.doubts = append(d.doubts, "has no value, and would drop the earlier entries: write {} for that. Until then, a server keeps them")
 		return
 	}
 	out := reflect.MakeMap(f.Value.Type())
@@ -187,38 +200,42 @@ func (d *decoder) dict(f *setting.Field, n *yaml.Node) {
 			continue
 		}
 		e := reflect.New(out.Type().Elem()).Elem()
-		d.scalar(f, e, resolve(n.Content[i+1]))
+		if doubt := d.scalar(f, e, resolve(n.Content[i+1])); doubt != "" {
+			d.doubts = append(d.doubts, k.Value+": "+doubt)
+		}
 		out.SetMapIndex(name, e)
 	}
 	f.Value.Set(out)
 }
 
 // scalar decodes one value. Only the target type determines how the text is parsed, never YAML's own
-// typing, so "no" stays a string in a string field.
-func (d *decoder) scalar(f *setting.Field, v reflect.Value, n *yaml.Node) {
+// typing, so "no" stays a string in a string field. It returns the result of setting.Field.Doubt.
+func (d *decoder) scalar(f *setting.Field, v reflect.Value, n *yaml.Node) (doubt string) {
 	if n.Kind != yaml.ScalarNode {
 		d.fail(f.Key, n, "want %s, not %s", article(setting.TypeOf(v.Type())), describe(n))
-		return
+		return ""
 	}
 	if null(n) {
 		d.fail(f.Key, n, "has no value; want %s", article(setting.TypeOf(v.Type())))
-		return
+		return ""
 	}
 	text := n.Value
 	if d.env != nil {
 		var err error
 		if text, err = expand(text, d.env); err != nil {
 			d.fail(f.Key, n, "%v", err)
-			return
+			return ""
 		}
 	}
 	if err := f.Set(v, text, d.file); err != nil {
 		if v.Type() == reflect.TypeFor[setting.Secret]() {
 			d.fail(f.Key, n, "%v", err)
-			return
+			return ""
 		}
-		d.fail(f.Key, n, "%.80q: %v", text, err)
+		d.fail(f.Key, n, "%.80q: %v", setting.HideInValue(text), err)
+		return ""
 	}
+	return f.Doubt(v, text)
 }
 
 // describe says in words what a node is.
@@ -231,7 +248,7 @@ func describe(n *yaml.Node) string {
 	case yaml.AliasNode:
 		return "*" + n.Value
 	}
-	return fmt.Sprintf("%.80q", n.Value)
+	return fmt.Sprintf("%.80q", setting.HideInValue(n.Value))
 }
 
 // article prefixes a type name with "a" or "an", except for "bytes".

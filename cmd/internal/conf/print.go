@@ -34,7 +34,7 @@ func YAML(cfg any, comments map[string]string) []byte {
 			fmt.Fprintf(&out, "%s%s:\n", indent, f.Name())
 			continue
 		}
-		fmt.Fprintf(&out, "%s%s: %s\n", indent, f.Name(), Text(f.Value))
+		fmt.Fprintf(&out, "%s%s: %s\n", indent, f.Name(), oneLine(f.Value, func(v reflect.Value) string { return shown(f, v) }))
 	}
 	return out.Bytes()
 }
@@ -56,21 +56,31 @@ func wrap(text string, width int) (lines []string) {
 	return lines
 }
 
-// Text is the YAML of a value, in one line. Secrets are hidden.
+// Text is the YAML of a value, in one line. Secrets are hidden, also inside URLs.
 func Text(v reflect.Value) string {
-	b, err := yaml.Marshal(node(v))
+	return oneLine(v, func(v reflect.Value) string { return setting.HideInValue(setting.Text(v)) })
+}
+
+// Literal is like Text, but hides nothing inside strings.
+func Literal(v reflect.Value) string { return oneLine(v, setting.Text) }
+
+// shown formats a field's value, or one of its elements, without secrets.
+func shown(f *setting.Field, v reflect.Value) string { return setting.HideInValue(f.Text(v)) }
+
+func oneLine(v reflect.Value, format func(reflect.Value) string) string {
+	b, err := yaml.Marshal(node(v, format))
 	if err != nil {
 		panic(fmt.Sprintf("conf: print %s: %v", v.Type(), err)) // cannot happen: the nodes hold only strings
 	}
 	return strings.TrimSuffix(string(b), "\n")
 }
 
-func node(v reflect.Value) *yaml.Node {
+func node(v reflect.Value, format func(reflect.Value) string) *yaml.Node {
 	switch v.Kind() {
 	case reflect.Slice:
 		n := &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle}
 		for i := range v.Len() {
-			n.Content = append(n.Content, node(v.Index(i)))
+			n.Content = append(n.Content, node(v.Index(i), format))
 		}
 		return n
 	case reflect.Map:
@@ -78,13 +88,13 @@ func node(v reflect.Value) *yaml.Node {
 		keys := v.MapKeys()
 		slices.SortFunc(keys, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
 		for _, k := range keys {
-			n.Content = append(n.Content, text(k.String()), node(v.MapIndex(k)))
+			n.Content = append(n.Content, text(k.String()), node(v.MapIndex(k), format))
 		}
 		return n
 	case reflect.String:
-		return text(escape(setting.Text(v)))
+		return text(escape(format(v)))
 	}
-	return &yaml.Node{Kind: yaml.ScalarNode, Value: setting.Text(v)}
+	return &yaml.Node{Kind: yaml.ScalarNode, Value: format(v)}
 }
 
 // text returns a single-line node that YAML always parses as a string.
@@ -130,7 +140,7 @@ func object(out *bytes.Buffer, v reflect.Value) {
 		}
 		enc := json.NewEncoder(out)
 		enc.SetEscapeHTML(false)
-		if err := enc.Encode(plain(f.Value)); err != nil {
+		if err := enc.Encode(plain(f, f.Value)); err != nil {
 			panic(fmt.Sprintf("conf: print %s: %v", f.Key, err))
 		}
 	}
@@ -138,31 +148,35 @@ func object(out *bytes.Buffer, v reflect.Value) {
 }
 
 // plain converts v to a value that encoding/json prints in the format that JSON documents.
-func plain(v reflect.Value) any {
+func plain(f *setting.Field, v reflect.Value) any {
 	switch v.Kind() {
 	case reflect.Slice:
 		out := make([]any, v.Len())
 		for i := range out {
-			out[i] = plain(v.Index(i))
+			out[i] = plain(f, v.Index(i))
 		}
 		return out
 	case reflect.Map:
 		out := map[string]any{}
 		for _, k := range v.MapKeys() {
-			out[k.String()] = plain(v.MapIndex(k))
+			out[k.String()] = plain(f, v.MapIndex(k))
 		}
 		return out
 	case reflect.Int64:
 		switch size := v.Interface().(type) {
 		case setting.Bytes:
-			return int64(size)
+			if f.Text(v) == size.String() {
+				return int64(size)
+			}
 		case setting.SizeLimit:
 			return size.Bytes()
 		}
-		if v.Type().PkgPath() != "" { // a duration
-			return setting.Text(v)
+		if v.Type().PkgPath() != "" { // a duration, or bytes that need their unit
+			return f.Text(v)
 		}
 		return v.Int()
+	case reflect.String:
+		return shown(f, v)
 	}
 	return v.Interface()
 }

@@ -264,7 +264,23 @@ func retentionOfAll(c *converter, key string, v any) {
 		c.errs = append(c.errs, fmt.Errorf("%s: %.40q is not a duration: Clew would delete blocks after 14 days instead", key, s))
 		return
 	}
+	if problem := retentionSlip(s); problem != "" {
+		c.errs = append(c.errs, fmt.Errorf("%s: %s", key, problem))
+		return
+	}
 	duration("compactor.retention")(c, key, v)
+}
+
+// retentionSlip explains a valid retention that is probably not meant as Tempo reads it, or returns "".
+func retentionSlip(s string) string {
+	d, _ := parseDuration(s)
+	if _, err := strconv.Atoi(s); err == nil && d > 0 && d < time.Hour {
+		return fmt.Sprintf("%s has no unit, and would mean nanoseconds: write a unit, as in %[1]sd or %[1]sh", s)
+	}
+	if days, ambiguous := setting.MonthsInDays(s); ambiguous {
+		return fmt.Sprintf("%s is ambiguous, because m means minutes: for months write %dd, and for minutes write %[1]s0s", s, days)
+	}
+	return ""
 }
 
 // duration returns a rule that converts a duration. It skips 0, which means that another setting applies.
@@ -300,7 +316,7 @@ func parseDuration(s string) (time.Duration, bool) {
 // short formats a duration without trailing zero units.
 func short(d time.Duration) string {
 	s := d.String()
-	if strings.HasSuffix(s, "m0s") {
+	if d >= time.Hour && strings.HasSuffix(s, "m0s") { // minutes alone could be taken for months
 		s = strings.TrimSuffix(s, "0s")
 	}
 	if strings.HasSuffix(s, "h0m") {

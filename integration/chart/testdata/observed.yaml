@@ -1160,6 +1160,15 @@ spec:
       for: 15m
       labels:
         severity: warning
+    - alert: ClewSettingDoubtful
+      annotations:
+        runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewsettingdoubtful
+        summary: A setting of {{ $labels.instance }} is probably a slip, and is not
+          used.
+      expr: clew_config_doubtful_settings > 0
+      for: 5m
+      labels:
+        severity: warning
     - alert: ClewSizeLimitIgnored
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewsizelimitignored

@@ -51,7 +51,7 @@ func (c *Config) Check() (out []*setting.Violation) {
 	}
 	u, err := url.Parse(c.Location())
 	check(err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.Path != "" || u.RawQuery != "" || u.User != nil, "endpoint",
-		fmt.Sprintf("%.80q: want https:// or http://, a host, and an optional port", c.Endpoint))
+		fmt.Sprintf("%.80q: want https:// or http://, a host, and an optional port", setting.HideURL(c.Endpoint)))
 	check(c.Anonymous && c.CredentialsFile != "", "credentials_file", "has no effect with anonymous")
 	check(c.KMSKeyName != "" && !strings.HasPrefix(c.KMSKeyName, "projects/"), "kms_key_name", "want projects/P/locations/L/keyRings/R/cryptoKeys/K")
 	return append(out, c.Client.Check("client.")...)

@@ -139,7 +139,7 @@ func (c *Config) endpoint() (*url.URL, error) {
 	}
 	u, err := url.Parse(c.Endpoint)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.User != nil {
-		return nil, fmt.Errorf("%q: want https:// or http://, a host, and an optional port", c.Endpoint)
+		return nil, fmt.Errorf("%q: want https:// or http://, a host, and an optional port", setting.HideURL(c.Endpoint))
 	}
 	return &url.URL{Scheme: u.Scheme, Host: u.Host}, nil
 }

@@ -54,6 +54,7 @@ func apply(l *Limits, n document) error {
 	}
 	a := applying{fields: setting.Fields(l), seen: map[string]bool{}}
 	a.section("", n)
+	l.doubts = append(l.doubts, a.doubts...)
 	for _, v := range setting.CheckAll(l) {
 		if a.seen[v.Key] {
 			a.errs = append(a.errs, v)
@@ -66,6 +67,7 @@ type applying struct {
 	fields []setting.Field
 	seen   map[string]bool
 	errs   []error
+	doubts []error
 }
 
 func (a *applying) fail(key string, n *yaml.Node, format string, args ...any) {
@@ -100,10 +102,19 @@ func (a *applying) section(prefix string, n *yaml.Node) {
 			a.section(key+".", value)
 		default:
 			a.seen[key] = true
-			if err := set(f.Value, value); err != nil {
-				a.fail(key, value, "%v", err)
-			}
+			a.value(f, value)
 		}
+	}
+}
+
+func (a *applying) value(f *setting.Field, n *yaml.Node) {
+	if n.Kind == yaml.AliasNode {
+		n = n.Alias
+	}
+	if err := set(f.Value, n); err != nil {
+		a.fail(f.Key, n, "%v", err)
+	} else if doubt := f.Doubt(f.Value, n.Value); doubt != "" {
+		a.doubts = append(a.doubts, fmt.Errorf("line %d: %s: %s", n.Line, f.Key, doubt))
 	}
 }
 
@@ -128,9 +139,6 @@ func (a *applying) names(prefix string) (out []string) {
 
 // set reads one value: a scalar, or a list of texts.
 func set(v reflect.Value, n *yaml.Node) error {
-	if n.Kind == yaml.AliasNode {
-		n = n.Alias
-	}
 	if v.Kind() != reflect.Slice {
 		if n.Kind != yaml.ScalarNode || null(n) {
 			return fmt.Errorf("want a value: %s", setting.TypeOf(v.Type()))

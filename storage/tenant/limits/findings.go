@@ -6,7 +6,7 @@ import "time"
 type Findings struct {
 	// Retention is how long a finding is kept after it has ended. 0 keeps none, and without notify none are
 	// computed in the background.
-	Retention time.Duration `yaml:"retention" min:"0s" max:"9600h"`
+	Retention time.Duration `yaml:"retention" min:"0s" max:"9600h" months:"true"`
 	// Notify sends findings to the Alertmanagers in ruler.alertmanager.urls.
 	Notify bool `yaml:"notify"`
 	// MinSeverity is the lowest severity that is sent.

@@ -29,6 +29,7 @@ type Limits struct {
 	rules   *Rules           // compiled from Ingest; nil if there are no rules
 	derived *derived.Rules   // compiled from Metrics; nil for the defaults
 	usage   []UsageDimension // parsed from Ingest
+	doubts  []error          // about the overrides that were replaced by safe values
 }
 
 // Ingest are limits for the spans that a tenant sends.
@@ -51,7 +52,7 @@ type Ingest struct {
 	MaxTraceBytes setting.Bytes `yaml:"max_trace_bytes" min:"0"`
 	// MaxAttributeBytes is the maximum length of an attribute value. Longer values are truncated, and the
 	// span lists the attribute in clew.truncated. 0 means unlimited.
-	MaxAttributeBytes setting.Bytes `yaml:"max_attribute_bytes" min:"0"`
+	MaxAttributeBytes setting.Bytes `yaml:"max_attribute_bytes" min:"0" needsunit:"32"`
 	// MaxSpanAge rejects spans that ended longer ago than this. 0 means unlimited.
 	MaxSpanAge time.Duration `yaml:"max_span_age" min:"0s"`
 	// MaxSpanAhead rejects spans that start further in the future than this. 0 means unlimited.

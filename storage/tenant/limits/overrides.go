@@ -9,7 +9,6 @@ import (
 	"io"
 	"reflect"
 	"strings"
-	"time"
 
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/base/strict"
@@ -81,6 +80,19 @@ func (s *Source) parse(doc []byte) (document, error) {
 		_, err = s.merged(d)
 	}
 	return d, err
+}
+
+// checkNew is like parse, and also refuses doubtful values, which the client can correct.
+func (s *Source) checkNew(doc []byte) error {
+	d, err := parse(doc)
+	if err != nil {
+		return err
+	}
+	l, err := s.merged(d)
+	if err != nil {
+		return err
+	}
+	return errors.Join(l.doubts...)
 }
 
 // Stored returns a tenant's stored overrides as JSON, with their version tag. It returns ErrNone if there
@@ -219,23 +231,6 @@ func (s *Source) normal(doc []byte) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// checkNew validates overrides that are about to be stored. Unlike parse, it also refuses a retention in minutes,
-// which would remove the stored findings of somebody who meant months.
-func (s *Source) checkNew(doc []byte) error {
-	d, err := parse(doc)
-	if err != nil {
-		return err
-	}
-	l, err := s.merged(d)
-	if err != nil {
-		return err
-	}
-	if keep := l.Findings.Retention; keep > 0 && keep < time.Hour && keep != s.cfg.Findings.Retention {
-		return fmt.Errorf("findings.retention: %s is below an hour, and m means minutes, not months: use days, such as 90d, or 0 to keep none", keep)
-	}
-	return nil
-}
-
 // swap writes the object, applies it in this process and notifies the other processes.
 func (s *Source) swap(ctx context.Context, id tenant.ID, doc []byte, old backend.Tag) (backend.Tag, error) {
 	tag, err := s.opts.Store.Swap(ctx, objectKey(id), seal(doc), old)
@@ -285,7 +280,7 @@ func (l *Limits) JSON() []byte {
 		case f.Type() == "integer":
 			v = f.Value.Int()
 		default:
-			v = setting.Text(f.Value)
+			v = f.Text(f.Value)
 		}
 		out[section].(map[string]any)[key] = v
 	}

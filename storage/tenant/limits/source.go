@@ -1,7 +1,9 @@
 package limits
 
 import (
+	"bytes"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -47,6 +49,7 @@ type Source struct {
 	mu         sync.Mutex // held while limits change
 	file       map[tenant.ID]document
 	sum        [sha256.Size]byte // of the file
+	fileDoubts []error           // about the values in the file that were replaced by safe ones
 	lastErrors map[string]string // the last logged error, by file or object key
 }
 
@@ -195,19 +198,40 @@ func (s *Source) readFile() (changed bool, err error) {
 	if sum == s.sum {
 		return false, nil
 	}
+	if len(s.file) > 0 && len(bytes.TrimSpace(b)) == 0 { // as while it is being written
+		return false, fmt.Errorf("limits.file: %s is empty: to remove the overrides of all tenants, write {}", s.cfg.File)
+	}
 	file, err := parseFile(b)
 	if err != nil {
 		return false, fmt.Errorf("limits.file: %s: %w", s.cfg.File, err)
 	}
+	var doubts []error
 	for id, d := range file {
-		if _, err := s.merged(d); err != nil {
+		l, err := s.merged(d)
+		if err != nil {
 			return false, fmt.Errorf("limits.file: %s: tenant %s: %w", s.cfg.File, id, err)
 		}
+		for _, doubt := range l.doubts {
+			doubts = append(doubts, fmt.Errorf("limits.file: %s: tenant %s: %w", s.cfg.File, id, doubt))
+		}
 	}
-	s.file, s.sum = file, sum
+	s.file, s.sum, s.fileDoubts = file, sum, doubts
+	if len(doubts) > 0 {
+		s.opts.Logger.Warn("some limits are probably slips, and are not used as they are written", "err", errors.Join(doubts...))
+	}
 	s.tenants.Range(func(_, e any) bool { s.compute(e.(*entry)); return true })
 	s.opts.Logger.Info("limits read", "file", s.cfg.File, "tenants", len(file))
 	return true, nil
+}
+
+// Doubts describes the values in the overrides file that were replaced by safe ones: see setting.Field.Doubt.
+func (s *Source) Doubts() []error {
+	if s == nil {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.fileDoubts
 }
 
 // report counts and logs the result of reading a file or an object. It reports a repeated error only once.

@@ -202,6 +202,13 @@ groups:
         annotations:
           summary: Other files on the disk of {{ $labels.instance }} exceed compactor.retention_disk_percent by {{ $value | humanize1024 }}B, so the blocks cannot grow.
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewdisklimitunreachable
+      - alert: ClewSettingDoubtful
+        expr: clew_config_doubtful_settings > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A setting of {{ $labels.instance }} is probably a slip, and is not used.
+          runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewsettingdoubtful
       - alert: ClewSizeLimitIgnored
         expr: clew_compactor_ignored_size_limits > 0
         for: 5m
