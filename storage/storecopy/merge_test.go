@@ -31,9 +31,13 @@ type world struct {
 	t      *testing.T
 	minute int
 	traces map[ulid.ULID]int // the trace in each block
+	// redacted has the blocks whose span has no token.
+	redacted map[ulid.ULID]bool
 }
 
-func newWorld(t *testing.T) *world { return &world{t: t, traces: map[ulid.ULID]int{}} }
+func newWorld(t *testing.T) *world {
+	return &world{t: t, traces: map[ulid.ULID]int{}, redacted: map[ulid.ULID]bool{}}
+}
 
 func minute(n int) time.Time { return time.Date(2026, 1, 1, 0, n, 0, 0, time.UTC) }
 
@@ -106,16 +110,25 @@ func (s side) clear(state deletion.State) ulid.ULID {
 
 func (s side) redact(state deletion.State) {
 	s.delete(deletion.All, manifest.AddTombstone{Attribute: "span.token", StartedBefore: uint64(s.tick().UnixNano())}, state)
-	if now := s.state(); state == deletion.Finished {
-		s.Commit(manifest.ApplyTombstones{Blocks: slices.Collect(maps.Keys(s.traces)), Seq: now.LastTombstone})
+	for _, e := range s.state().Blocks {
+		if state != deletion.Finished || e.RollupsOnly() {
+			continue
+		}
+		rewritten := *e
+		rewritten.ID, rewritten.AppliedTombstones = ulid.Make(), s.state().LastTombstone
+		s.redacted[rewritten.ID] = true
+		s.replace(e, &rewritten)
 	}
+}
+
+func (s side) replace(old, e *manifest.Entry) {
+	s.traces[e.ID] = s.traces[old.ID]
+	s.Commit(manifest.Replace{Job: ulid.Make(), Inputs: []ulid.ULID{old.ID}, Outputs: []*manifest.Entry{e}, Why: manifest.Merged, BegunAt: s.state().Version})
 }
 
 // thin replaces a block with one that has only the rollups of its span.
 func (s side) thin(e *manifest.Entry) {
-	rollups := &manifest.Entry{ID: ulid.Make(), Committed: e.Committed, Normal: manifest.Part{MinStart: e.Normal.MinStart, MaxStart: e.Normal.MaxStart, MaxEnd: e.Normal.MaxEnd}}
-	s.traces[rollups.ID] = s.traces[e.ID]
-	s.Commit(manifest.Replace{Job: ulid.Make(), Inputs: []ulid.ULID{e.ID}, Outputs: []*manifest.Entry{rollups}, Why: manifest.Merged, BegunAt: s.state().Version})
+	s.replace(e, &manifest.Entry{ID: ulid.Make(), Committed: e.Committed, Normal: manifest.Part{MinStart: e.Normal.MinStart, MaxStart: e.Normal.MaxStart, MaxEnd: e.Normal.MaxEnd}})
 }
 
 // fact is something that a user can see in a store.
@@ -136,9 +149,9 @@ func (s side) facts() map[fact]int {
 		if s.names(n) {
 			continue
 		}
-		facts[fact{"counted", n}]++
+		facts[fact{"counted", n}] += 1 - facts[fact{"span", n}] // queries recognize duplicate rows
 		facts[fact{"span", n}] = 1
-		if !slices.ContainsFunc(state.Tombstones, func(t manifest.Tombstone) bool { return t.StartedBefore > e.Normal.MinStart }) {
+		if !s.redacted[e.ID] && !slices.ContainsFunc(state.Tombstones, func(t manifest.Tombstone) bool { return t.StartedBefore > e.Normal.MinStart }) {
 			facts[fact{"token", n}] = 1
 		}
 	}
