@@ -42,6 +42,9 @@ func (r *round) salvage(ctx context.Context, e *manifest.Entry) error {
 	replace := manifest.Replace{Job: newJob(clock.Latest), Inputs: []ulid.ULID{e.ID}, Why: manifest.Merged, BegunAt: s.Version}
 	o := block.WriteOptions{Tenant: id, ClusterID: c.opts.ClusterID, Level: int(e.Level), Lineage: replace.Inputs,
 		Format: c.opts.Writes().Block, Rules: c.opts.Rules(id), Thinning: e.Thinning, Origin: originOf(e)}
+	if o.Origin.Ancestors, err = c.ancestorsOf(ctx, id, replace.Inputs); err != nil {
+		return err
+	}
 	var made []ulid.ULID
 	next := func() (ulid.ULID, block.Output, error) {
 		made = append(made, ulid.Make())

@@ -61,6 +61,9 @@ func (r *rewrite) write(ctx context.Context, from []*manifest.Entry, o block.Mer
 	}
 	o.Tenant, o.ClusterID, o.Lineage, o.Rules, o.Scratch = id, c.opts.ClusterID, r.inputs, c.opts.Rules(id), c.opts.Scratch
 	var err error
+	if o.Origin.Ancestors, err = c.ancestorsOf(ctx, id, r.inputs); err != nil {
+		return nil, err
+	}
 	if o.Redactions, err = c.redactionsFor(id, s, from); err != nil {
 		return nil, err
 	}

@@ -57,6 +57,28 @@ func TestStoreCopyRefusesSlips(t *testing.T) {
 	}
 }
 
+func TestMergeNamesUnflushedSpans(t *testing.T) {
+	from, to := testConfig(t), testConfig(t)
+	runFor(t, to, func(map[string]string) {})
+	runFor(t, from, func(addr map[string]string) {
+		body, err := marked("late").MarshalProto()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if code, answer := send(t, "POST", "http://"+addr["ports.otlp_http"]+"/v1/traces", string(body), "Content-Type", "application/x-protobuf"); code != 200 {
+			t.Fatalf("push: %d %s", code, answer)
+		}
+	})
+	merge := []string{"store", "copy", "--merge", "--data-dir", to.DataDir, "--from-data-dir", from.DataDir}
+	if out, err := clew(t, merge...); err == nil || !strings.Contains(err.Error(), "in the WAL in "+from.DataDir) {
+		t.Errorf("before a flush: %v\n%s", err, out)
+	}
+	runFor(t, from, func(addr map[string]string) { send(t, "POST", "http://"+addr["ports.tempo"]+"/flush", "") })
+	if out, err := clew(t, merge...); err != nil {
+		t.Errorf("after a flush: %v\n%s", err, out)
+	}
+}
+
 func TestStoreCopyAdvisesDeletingOnlyWhatItCopied(t *testing.T) {
 	for _, c := range []struct {
 		key, says     string

@@ -77,6 +77,8 @@ type scannedBlock struct {
 	modified time.Time        // of meta.json
 	meta     *block.Meta
 	err      error // why meta is nil
+	// ancestors are those blocks in the store that the inputs of a thinning have replaced.
+	ancestors []ulid.ULID
 }
 
 // whole reports whether the listing shows every object of the block with its expected size.
@@ -113,6 +115,7 @@ func (l *tenantManifest) scanBlocks(ctx context.Context, original backend.Store)
 	s.ForgottenUpTo = s.Version
 	old := mergedInputs(blocks)
 	maps.Copy(old, supersededByThinning(blocks))
+	maps.Copy(old, ancestorsOfThinned(blocks))
 	var coverage []block.Coverage
 	for id, f := range blocks {
 		stored := times.of(id, f.modified)
@@ -159,6 +162,7 @@ func (l *tenantManifest) findBlocks(ctx context.Context, original backend.Store)
 	if err != nil {
 		return nil, err
 	}
+	stored := byFingerprint(out)
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(readsAtOnce)
 	for id, f := range out {
@@ -178,6 +182,7 @@ func (l *tenantManifest) findBlocks(ctx context.Context, original backend.Store)
 				f.err = fmt.Errorf("%s belongs to block %s of tenant %s: the objects were moved", block.MetaObject, f.meta.Block, f.meta.Tenant)
 				f.meta = nil
 			}
+			f.findAncestors(stored)
 			return nil
 		})
 	}

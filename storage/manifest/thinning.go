@@ -79,6 +79,7 @@ func supersededByThinning(blocks map[ulid.ULID]*scannedBlock) map[ulid.ULID]ulid
 			jobs[f.meta.Origin.Job] = append(jobs[f.meta.Origin.Job], f.meta)
 		}
 	}
+	replaced := replacedByMissingBlocks(blocks, isInput)
 	out, taken := map[ulid.ULID]ulid.ULID{}, map[ulid.ULID]bool{}
 	// Newest first: a job is repeated only if the earlier attempt was not committed.
 	for _, job := range slices.Backward(slices.SortedFunc(maps.Keys(jobs), ulid.ULID.Compare)) {
@@ -86,7 +87,7 @@ func supersededByThinning(blocks map[ulid.ULID]*scannedBlock) map[ulid.ULID]ulid
 		inputs := outputs[0].Lineage
 		// The block without rows is written last. Outputs are merged, and inputs deleted, only after the commit.
 		finished := slices.ContainsFunc(outputs, func(m *block.Meta) bool { return m.Rows == 0 || isInput[m.Block] }) ||
-			slices.ContainsFunc(inputs, func(id ulid.ULID) bool { return blocks[id] == nil })
+			slices.ContainsFunc(inputs, func(id ulid.ULID) bool { return blocks[id] == nil || !replaced[id].IsZero() })
 		if finished && !slices.ContainsFunc(inputs, func(id ulid.ULID) bool { return taken[id] }) {
 			for _, id := range inputs {
 				out[id], taken[id] = job, true

@@ -1,0 +1,63 @@
+package manifest
+
+import (
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/storage/block/meta"
+)
+
+// When the files of two backups are combined, the older one may have spans that are thinned in the newer one, while
+// the merged blocks between the two are in neither. So a block names its ancestors beyond its lineage.
+
+// byFingerprint indexes the IDs of some blocks.
+func byFingerprint(blocks map[ulid.ULID]*scannedBlock) map[meta.Fingerprint]ulid.ULID {
+	index := make(map[meta.Fingerprint]ulid.ULID, len(blocks))
+	for id := range blocks {
+		index[meta.FingerprintOf(id)] = id
+	}
+	return index
+}
+
+// findAncestors replaces the block's list of ancestors, which may be long, with those that are in the store. Only
+// the ancestors of a thinning matter: queries recognize other copies as duplicates.
+func (f *scannedBlock) findAncestors(stored map[meta.Fingerprint]ulid.ULID) {
+	if f.meta == nil || f.meta.Origin == nil {
+		return
+	}
+	if f.ofThinning() {
+		for ancestor := range f.meta.Origin.Ancestors.All() {
+			if id, ok := stored[ancestor]; ok {
+				f.ancestors = append(f.ancestors, id)
+			}
+		}
+	}
+	f.meta.Origin.Ancestors = ""
+}
+
+// ancestorsOfThinned returns the blocks that a rebuilt manifest must omit, each with the job that is the reason.
+// Even if that job was never committed, its inputs had replaced them.
+func ancestorsOfThinned(blocks map[ulid.ULID]*scannedBlock) map[ulid.ULID]ulid.ULID {
+	out := map[ulid.ULID]ulid.ULID{}
+	for _, f := range blocks {
+		if f.whole() {
+			for _, id := range f.ancestors {
+				out[id] = f.meta.Origin.Job
+			}
+		}
+	}
+	return out
+}
+
+// replacedByMissingBlocks returns the ancestors whose path to a thinning is not in the store. A job that has one as
+// its input must count as finished: its other outputs may be the only copy of the traces that it kept.
+func replacedByMissingBlocks(blocks map[ulid.ULID]*scannedBlock, isInput map[ulid.ULID]bool) map[ulid.ULID]ulid.ULID {
+	out := ancestorsOfThinned(blocks)
+	for id, f := range blocks {
+		if f.whole() && isInput[id] {
+			for _, input := range f.meta.Lineage {
+				delete(out, input)
+			}
+		}
+	}
+	return out
+}
