@@ -139,7 +139,8 @@ func (o *copyFlags) run(cmd *cobra.Command) error {
 
 // leftInWAL describes the spans that are only in the WAL of a data directory.
 func leftInWAL(ctx context.Context, c *config) (left []string) {
-	const remedy = "start Clew on that data directory, flush it, and merge again"
+	// Clew traces the flush itself, which would leave another span.
+	const remedy = "start Clew there with --set self_tracing.enabled=false, send POST /flush, stop it, and merge again"
 	r, err := inspect.ReadWAL(ctx, &inspect.Config{Storage: c.Storage, DataDir: c.DataDir, IngesterDir: c.ingesterDir()}, false)
 	if err != nil {
 		return []string{fmt.Sprintf("the WAL in %s, which cannot be read: %v", c.DataDir, err)}

@@ -59,6 +59,7 @@ func TestStoreCopyRefusesSlips(t *testing.T) {
 
 func TestMergeNamesUnflushedSpans(t *testing.T) {
 	from, to := testConfig(t), testConfig(t)
+	from.SelfTracing.Enabled = false
 	runFor(t, to, func(map[string]string) {})
 	runFor(t, from, func(addr map[string]string) {
 		body, err := marked("late").MarshalProto()
