@@ -101,6 +101,7 @@ func TestThinning(t *testing.T) {
 			if l.rows() != step.spans || totalOf(a) != float64(step.count) || a.Estimated != (step.at > 3*day) {
 				t.Errorf("after %v: %d spans that count %v, want %d and %d: %+v", step.at, l.rows(), totalOf(a), step.spans, step.count, a.Completeness)
 			}
+			checkCountsAtAnyTimes(l, 2*hours*each, step.at > 3*day)
 			if step.at == 5*day {
 				checkEstimates(l, errs, others)
 			}
@@ -116,6 +117,23 @@ func TestThinning(t *testing.T) {
 			t.Error("the rollups have not expired")
 		}
 	})
+}
+
+// checkCountsAtAnyTimes counts the spans of the first hours in a range whose ends are not whole minutes. Only steps
+// that divide a minute of removed spans make that an estimate.
+func checkCountsAtAnyTimes(l *rulesLab, spans float64, removed bool) {
+	query, _ := traceql.Parse("{} | count_over_time()")
+	start := uint64(l.began.Add(10 * time.Second).UnixNano())
+	for _, step := range []time.Duration{0, 45 * time.Second} {
+		req := &traceql.MetricsRequest{Query: query, Start: start, End: start + uint64(7*time.Hour), Step: uint64(step), Instant: step == 0}
+		a, err := l.q.QueryMetrics(l.t.Context(), thinned, req)
+		if err != nil {
+			l.t.Fatal(err)
+		}
+		if totalOf(a) != spans || a.Estimated != (removed && !req.Instant) {
+			l.t.Errorf("after %v, in steps of %v: %v spans, want %v: %+v", time.Since(l.began), step, totalOf(a), spans, a.Completeness)
+		}
+	}
 }
 
 // checkEstimates checks each kind of answer on traces that the example rules have thinned once.

@@ -32,8 +32,8 @@ func grant(w http.ResponseWriter, _ *http.Request) {
 func managedIdentity(t *testing.T, c *Config, h http.HandlerFunc) {
 	server := httptest.NewServer(h)
 	t.Cleanup(server.Close)
-	for _, name := range []string{"AZURE_STORAGE_KEY", "AZURE_FEDERATED_TOKEN_FILE", "AZURE_CLIENT_SECRET", "AZURE_CLIENT_CERTIFICATE_PATH", "GOOGLE_APPLICATION_CREDENTIALS",
-		"AWS_ACCESS_KEY_ID", "AWS_ACCESS_KEY", "AWS_SHARED_CREDENTIALS_FILE", "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"} {
+	for _, name := range []string{"AZURE_STORAGE_KEY", "AZURE_CLIENT_SECRET", "AZURE_CLIENT_CERTIFICATE_PATH", "GOOGLE_APPLICATION_CREDENTIALS",
+		"AWS_ACCESS_KEY_ID", "AWS_ACCESS_KEY", "AWS_SHARED_CREDENTIALS_FILE"} {
 		t.Setenv(name, "")
 	}
 	t.Setenv("HOME", t.TempDir()) // without a login of gcloud or aws

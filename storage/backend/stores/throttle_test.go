@@ -60,6 +60,7 @@ func (h *throttle) expectPatience(t *testing.T) {
 }
 
 func TestStoresHonourRetryAfter(t *testing.T) {
+	t.Parallel()
 	var all sync.WaitGroup // they only wait, so -parallel need not limit them
 	defer all.Wait()
 	for _, kind := range []string{"s3", "azure", "gcs"} {

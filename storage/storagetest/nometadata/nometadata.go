@@ -24,4 +24,10 @@ func Install() {
 			panic(err)
 		}
 	}
+	// These name the identity of a pod or container, which the libraries prefer to that of the machine.
+	for _, name := range []string{"AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_CREDENTIALS_FULL_URI", "AWS_WEB_IDENTITY_TOKEN_FILE", "AZURE_FEDERATED_TOKEN_FILE"} {
+		if err := os.Unsetenv(name); err != nil {
+			panic(err)
+		}
+	}
 }
