@@ -2,6 +2,7 @@ package ruler
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -98,10 +99,8 @@ func (a *WebAPI) Save(ctx context.Context, id tenant.ID, ruleID, user string, bo
 	if err != nil {
 		return nil, err
 	}
-	if ruleID != "" {
-		if err := checkReplacement(body, ruleID); err != nil {
-			return nil, stored.Errorf(http.StatusBadRequest, "%v", err)
-		}
+	if ruleID != "" && rule.ID != "" && rule.ID != ruleID {
+		return nil, stored.Errorf(http.StatusBadRequest, "id: the body and the URL name different rules")
 	}
 	if rule.rule != nil {
 		if err := failsWithoutSpans(ctx, rule.rule, id, &a.o); err != nil {
@@ -126,6 +125,9 @@ func (a *WebAPI) Save(ctx context.Context, id tenant.ID, ruleID, user string, bo
 		case based != 0 && based != all[at].Revision:
 			return nil, stored.Errorf(http.StatusConflict, "somebody has changed this rule since you opened it: open it again, and repeat your change")
 		default:
+			if err := checkNulls(body, all[at], rule.Rule); err != nil {
+				return nil, err
+			}
 			rule.Revision = all[at].Revision + 1
 			all = slices.Delete(all, at, at+1)
 		}
@@ -139,21 +141,20 @@ func (a *WebAPI) Save(ctx context.Context, id tenant.ID, ruleID, user string, bo
 	return rule.Rule, nil
 }
 
-// checkReplacement refuses a rule that would drop a setting of the stored one by a null, skip the check of its
-// revision by a zero, or replace another rule than the one that it was read from.
-func checkReplacement(body []byte, ruleID string) error {
-	var sent struct {
-		stored.Rule
-		Revision *int `json:"revision"`
+// checkNulls refuses a body with null in place of a setting of old. next is the rule in body.
+func checkNulls(body []byte, old, next *stored.Rule) error {
+	settings := stored.Rule{Labels: old.Labels, Annotations: old.Annotations}
+	if next.Alert != nil {
+		settings.Alert = old.Alert
+	} else {
+		settings.Objective = old.Objective
 	}
-	if err := strict.JSON(body, &sent, "id", "by", "at", "erased", "alert", "objective"); err != nil {
+	replaced, err := json.Marshal(settings)
+	if err != nil {
 		return err
 	}
-	if sent.Revision != nil && *sent.Revision < 1 {
-		return errors.New("revision: want the revision of the stored rule, or leave it out to replace any")
-	}
-	if sent.ID != "" && sent.ID != ruleID {
-		return errors.New("id: the body and the URL name different rules")
+	if err := strict.JSONFunc(body, new(stored.Rule), strict.AbsentFrom(replaced)); err != nil {
+		return stored.Errorf(http.StatusBadRequest, "%v", err)
 	}
 	return nil
 }

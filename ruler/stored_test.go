@@ -111,6 +111,26 @@ func TestStoredRulesReachTheOwner(t *testing.T) {
 	}
 }
 
+// TestReplaceWithZeroValues sends all fields, as a client with a struct does.
+func TestReplaceWithZeroValues(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		l.cfg.Path = ""
+		r, _ := l.start(nil)
+		const zeros = `{"id": "", "revision": 0, "name": "Shop", "Labels": null, "annotations": null, "alert": null, "objective": {"service": "shop", "target": 0.9, "kinds": null}}`
+		for _, old := range []string{shopIsGood, alwaysFires} {
+			id := l.save(r, tenant.Single, "", old).ID
+			if saved := l.save(r, tenant.Single, id, zeros); saved.Revision != 2 || saved.Objective.Target != 0.9 {
+				t.Errorf("in place of %s: %+v", old, saved)
+			}
+			_, err := r.WebAPI(l.spans).Delete(t.Context(), tenant.Single, id, "ann")
+			must(t, err)
+		}
+		labeled := l.save(r, tenant.Single, "", byRoute)
+		wantRefusal(t, 400, `"labels" is null`)(r.WebAPI(l.spans).Save(t.Context(), tenant.Single, labeled.ID, "ann", []byte(zeros)))
+	})
+}
+
 // TestStoredRulesSurviveRestarts restarts on a copy of the store, which lacks the index.
 func TestStoredRulesSurviveRestarts(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {

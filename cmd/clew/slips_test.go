@@ -141,7 +141,6 @@ func slipInRequests(f *furnished) {
 		expect(400, "PUT", rule, strings.Replace("{"+savedAlert+"}", `"Ann"`, slip, 1))
 		expect(400, "PUT", rule, strings.Replace("{"+savedAlert+"}", `{"team": "web"}`, slip, 1))
 		expect(400, "PUT", rule, `{"name": "Ann", "alert": `+slip+`}`)
-		expect(400, "PUT", rule, `{"revision": `+slip+`, `+savedAlert+`}`)
 		expect(400, "PUT", rule, slip)
 		expect(400, "POST", overrides, slip)
 		expect(400, "PATCH", overrides, slip)
@@ -154,6 +153,7 @@ func slipInRequests(f *furnished) {
 	for _, change := range [][2]string{{`"5m"`, `null`}, {`"5m"`, `"5"`}, {`"5m"`, `5`}, {`9`, `null`}, {`9`, `9, "Threshold": 0`}, {`"name"`, `"id": "other", "name"`}} {
 		expect(400, "PUT", rule, "{"+strings.Replace(savedAlert, change[0], change[1], 1)+"}")
 	}
+	expect(400, "PUT", rule, `{"revision": "", `+savedAlert+`}`)
 	expect(400, "PUT", rule, "{"+savedAlert+"}}")
 	expect(400, "PUT", rule+"?dryRun=true", "{"+savedAlert+"}")
 	for _, method := range []string{"POST", "PATCH"} {

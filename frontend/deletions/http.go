@@ -37,8 +37,8 @@ func (a *API) Mount(other http.Handler) http.Handler {
 		"POST /api/clew/deletions":             a.post,
 		"GET /api/clew/deletions":              a.list,
 		"GET /api/clew/deletions/{id}":         a.get,
-		"POST /api/clew/deletions/{id}/cancel": a.changeWith(a.cancel),
-		"POST /api/clew/deletions/{id}/now":    a.changeWith(a.expedite),
+		"POST /api/clew/deletions/{id}/cancel": a.changeWith(a.cancel), // not strict: a refusal would let the deletion go on
+		"POST /api/clew/deletions/{id}/now":    strictly(a.changeWith(a.expedite)),
 	} {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { a.serve(w, r, e) })
 	}
@@ -123,7 +123,6 @@ func (a *API) post(r *http.Request, c *caller) (any, error) {
 	return ReceiptOf(a.await(r.Context(), c, record, wait), time.Now()), nil
 }
 
-// readRequest accepts null only for the fields that do not say what is deleted.
 func readRequest(r *http.Request) (*Request, error) {
 	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxBodyBytes))
 	if errors.As(err, new(*http.MaxBytesError)) {
@@ -131,11 +130,12 @@ func readRequest(r *http.Request) (*Request, error) {
 	}
 	q := new(Request)
 	if err == nil {
-		err = strict.JSON(body, q, "reason", "user", "now")
+		err = strict.JSONFunc(body, q, q.mayBeNull)
 	}
 	if err != nil {
 		return nil, badRequest(`%v; want JSON such as {"traceIds": ["4bf92f35"]}, {"query": "{ span.user = \"alice\" }", "start": "now-1d", "dryRun": true} or {"all": true}`, err)
 	}
+	q.dropUnusedSelector()
 	return q, nil
 }
 
@@ -168,14 +168,21 @@ func (a *API) get(r *http.Request, c *caller) (any, error) {
 	return ReceiptOf(a.await(r.Context(), c, record, wait), time.Now()), nil
 }
 
+// strictly refuses a body, and any parameter but wait.
+func strictly(e endpoint) endpoint {
+	return func(r *http.Request, c *caller) (any, error) {
+		if err := strict.OnlyParams(r, "wait"); err != nil {
+			return nil, badRequest("%v", err)
+		}
+		return e(r, c)
+	}
+}
+
 func (a *API) changeWith(change func(context.Context, *caller, ulid.ULID) (*deletion.Record, error)) endpoint {
 	return func(r *http.Request, c *caller) (any, error) {
 		id, err := idOf(r.PathValue("id"))
 		if err != nil {
 			return nil, err
-		}
-		if err := strict.OnlyParams(r, "wait"); err != nil {
-			return nil, badRequest("%v", err)
 		}
 		ctx, cancel := context.WithTimeout(r.Context(), storeTimeout)
 		defer cancel()

@@ -46,6 +46,33 @@ type Request struct {
 	overlap bool // see deletion.Record.Overlap
 }
 
+// mayBeNull reports whether a field, if it were set, could not make the request delete less. Many clients send
+// all fields, with null or an empty value in those that they do not use.
+func (q *Request) mayBeNull(path []string) bool {
+	switch path[0] {
+	case "reason", "user", "now", "all":
+		return true
+	case "query", "start", "end":
+		return q.hasIDs()
+	case "traceIds":
+		return q.hasQuery()
+	}
+	return false
+}
+
+func (q *Request) hasIDs() bool   { return len(q.TraceIDs) > 0 }
+func (q *Request) hasQuery() bool { return q.Query != nil && *q.Query != "" }
+
+// dropUnusedSelector forgets an empty query beside trace IDs, and an empty list beside a query.
+func (q *Request) dropUnusedSelector() {
+	switch {
+	case q.hasIDs() && !q.hasQuery():
+		q.Query = nil
+	case q.hasQuery() && !q.hasIDs():
+		q.TraceIDs = nil
+	}
+}
+
 func badRequest(format string, args ...any) error {
 	return &frontend.Error{Code: http.StatusBadRequest, Msg: fmt.Sprintf(format, args...)}
 }

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -24,6 +26,9 @@ func TestEachFieldNullEmptyOrZero(t *testing.T) {
 			for _, slip := range []string{`null`, `""`, `" "`, `0`, `[]`, `[null]`, `[""]`, `{}`} {
 				request := maps.Clone(valid)
 				request[field] = json.RawMessage(slip)
+				if isUnused(valid, field, slip) {
+					continue // see TestUnusedFieldsAreAccepted
+				}
 				body, _ := json.Marshal(request)
 				if code, text := l.send("POST", "?wait=0s", string(body)); code != http.StatusBadRequest {
 					t.Errorf("%s: %d %s", body, code, text)
@@ -68,9 +73,40 @@ func TestEachFieldNullEmptyOrZero(t *testing.T) {
 	if !stored.DryRun || stored.Query != "{ .a = 1 }" {
 		t.Errorf("harmless nulls and other cases: %+v", stored)
 	}
-	for _, action := range []string{"/cancel?dryRun=true", "/now?now=false"} {
-		if code, text := l.send("POST", "/"+r.ID+action, ""); code != http.StatusBadRequest {
-			t.Errorf("%s: %d %s", action, code, text)
+	if code, text := l.send("POST", "/"+r.ID+"/now?now=false", ""); code != http.StatusBadRequest {
+		t.Errorf("now: %d %s", code, text)
+	}
+	if code, text := l.send("POST", "/"+r.ID+"/cancel?by=ann", `{"reason": "wrong query"}`); code != http.StatusOK || !strings.Contains(text, "canceled") {
+		t.Errorf("cancel: %d %s", code, text)
+	}
+}
+
+// unusedFields has, for each way to select some traces, the values that say that another field is not used.
+var unusedFields = map[string][][2]string{
+	"traceIds": {{"query", `null`}, {"query", `""`}, {"all", `null`}, {"start", `null`}, {"end", `null`}},
+	"query":    {{"traceIds", `null`}, {"traceIds", `[]`}, {"all", `null`}},
+}
+
+func isUnused(request map[string]any, field, value string) bool {
+	for selector, unused := range unusedFields {
+		if request[selector] != nil && slices.Contains(unused, [2]string{field, value}) {
+			return true
+		}
+	}
+	return false
+}
+
+func TestUnusedFieldsAreAccepted(t *testing.T) {
+	l := newLab(t)
+	for _, c := range []struct {
+		selector, value string
+		want            deletion.Kind
+	}{{"traceIds", `["1"]`, deletion.ByIDs}, {"query", `"{ .a = 1 }"`, deletion.ByQuery}} {
+		for _, unused := range unusedFields[c.selector] {
+			body := fmt.Sprintf(`{%q: %s, %q: %s}`, unused[0], unused[1], c.selector, c.value)
+			if _, stored := l.submit(body, tenant.Header, "a"); stored.Kind != c.want {
+				t.Errorf("%s: %+v", body, stored)
+			}
 		}
 	}
 }
@@ -117,6 +153,15 @@ func TestRedactionOfTempoIsReadStrictly(t *testing.T) {
 			if err == nil || !strings.Contains(err.Error(), "1970-01-") || !strings.Contains(err.Error(), "2026-01-02T00:00:00Z") {
 				t.Errorf("field %d is %d: %v", field, n, err)
 			}
+		}
+	}
+	for _, beginning := range []int{1, int(time.Second)} {
+		q, _, err := decodeRedaction(message(fieldSelector, query, fieldStart, beginning, fieldEnd, int(at.UnixNano())))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r, _, err := q.check(at); err != nil || r.Start != 0 || r.End != uint64(at.UnixNano())+1 {
+			t.Errorf("from %d: %+v, %v", beginning, r, err)
 		}
 	}
 	for name, request := range map[string][]byte{

@@ -128,6 +128,8 @@ func decodeRedaction(b []byte) (q *Request, tenantID string, err error) {
 			}
 		case (num == fieldStart || num == fieldEnd) && !isBytes && n > math.MaxInt64:
 			return badRequest("start_time_unix_nano and end_time_unix_nano must not be negative")
+		case num == fieldStart && !isBytes && (n == 1 || n == uint64(time.Second)):
+			// tempo-cli needs both bounds, so the first nanosecond or second stands for the beginning.
 		case num == fieldStart && !isBytes:
 			q.Start, err = timeOf("start_time_unix_nano", n, 0)
 		case num == fieldEnd && !isBytes:

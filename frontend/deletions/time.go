@@ -23,6 +23,9 @@ type Time string
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Time) UnmarshalJSON(b []byte) error {
 	text := string(b)
+	if text == "null" { // Request.mayBeNull decides
+		return nil
+	}
 	if b[0] == '"' {
 		if err := json.Unmarshal(b, &text); err != nil {
 			return err

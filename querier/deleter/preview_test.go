@@ -4,10 +4,15 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/deletion"
+	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -64,6 +69,40 @@ func TestPreviewSaysWhatItCannotRead(t *testing.T) {
 	const want = "Of ***.|Quarantined portions that would be deleted whole, because they cannot be searched: 1."
 	if m.Traces != 2 || m.Estimated || strings.Join(m.Notes, "|") != want || strings.Join(m.WaitingFor, "|") != "the archive: no answer" {
 		t.Errorf("%+v", m)
+	}
+}
+
+func TestPreviewNamesRollupsOfTenant(t *testing.T) {
+	l := newLab(t)
+	l.pushBlock(callsOf(0, 6))
+	notes := func() string {
+		return strings.Join(l.delete(l.start(nil), deletion.Record{Kind: deletion.All, DryRun: true}).Match.Notes, "|")
+	}
+	if got := notes(); got != "" {
+		t.Errorf("before thinning: %q", got)
+	}
+	s := l.manifest()
+	e := s.Blocks[0]
+	thinned := &manifest.Entry{ID: ulid.Make(), Committed: e.Committed, Normal: manifest.Part{MinStart: e.Normal.MinStart, MaxStart: e.Normal.MaxStart, MaxEnd: e.Normal.MaxEnd}}
+	must(l.manifests().Commit(t.Context(), acme, manifest.Replace{Job: ulid.Make(), Inputs: []ulid.ULID{e.ID}, Outputs: []*manifest.Entry{thinned}, Why: manifest.Merged, BegunAt: s.Version}))
+	if got := notes(); !strings.HasPrefix(got, "The rollups of spans that retention rules have removed would be deleted") {
+		t.Errorf("after thinning: %q", got)
+	}
+}
+
+func TestPreviewWarnsOfDamagedBlocks(t *testing.T) {
+	l := newLab(t)
+	l.pushBlock(callsOf(0, 6))
+	dry := byQuery(aliceQuery)
+	dry.DryRun = true
+	if m := l.delete(l.start(nil), dry).Match; len(m.Notes) > 0 {
+		t.Errorf("with an intact block: %q", m.Notes)
+	}
+	broken := new(atomic.Bool)
+	broken.Store(true)
+	p := l.start(failing(backend.BlockPrefix(acme, l.manifest().Blocks[0].ID), broken))
+	if m := l.delete(p, dry).Match; len(m.Notes) != 1 || !strings.Contains(m.Notes[0], "unreadable traces would be deleted too") {
+		t.Errorf("with an unreadable block: %q", m.Notes)
 	}
 }
 

@@ -24,6 +24,13 @@ const AnyKey = "*"
 // null, except for the keys of the outer object that mayBeNull names. As in package json, the case of a struct's
 // keys does not matter. Numbers in interfaces become json.Number.
 func JSON(body []byte, into any, mayBeNull ...string) error {
+	return JSONFunc(body, into, func(path []string) bool {
+		return slices.Contains(mayBeNull, AnyKey) || len(path) == 1 && slices.Contains(mayBeNull, path[0])
+	})
+}
+
+// JSONFunc is like JSON, but asks mayBeNull about the keys that lead to each null. into is filled by then.
+func JSONFunc(body []byte, into any, mayBeNull func(path []string) bool) error {
 	body = bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\ufeff")))
 	if !utf8.Valid(body) {
 		return errors.New("the body is not valid UTF-8")
@@ -43,6 +50,21 @@ func JSON(body []byte, into any, mayBeNull ...string) error {
 	return c.value(reflect.TypeOf(into))
 }
 
+// AbsentFrom lets JSONFunc accept the nulls that remove nothing from old, the JSON object that is replaced. Many
+// clients write null for what they have never set. old may be empty.
+func AbsentFrom(old []byte) func(path []string) bool {
+	var root any
+	readable := len(old) == 0 || json.Unmarshal(old, &root) == nil
+	return func(path []string) bool {
+		value := root
+		for _, key := range path {
+			members, _ := value.(map[string]any)
+			value = members[key]
+		}
+		return readable && value == nil
+	}
+}
+
 func decoderOf(body []byte) *json.Decoder {
 	d := json.NewDecoder(bytes.NewReader(body))
 	d.UseNumber()
@@ -52,7 +74,7 @@ func decoderOf(body []byte) *json.Decoder {
 // checker looks for nulls and repeated keys in JSON that was decoded, which has also limited its depth.
 type checker struct {
 	tokens    *json.Decoder
-	mayBeNull []string
+	mayBeNull func(path []string) bool
 	path      []string // the keys that lead to the current value
 }
 
@@ -77,7 +99,7 @@ func (c *checker) value(t reflect.Type) error {
 }
 
 func (c *checker) null() error {
-	if slices.Contains(c.mayBeNull, AnyKey) || len(c.path) == 1 && slices.Contains(c.mayBeNull, c.path[0]) {
+	if c.mayBeNull(c.path) {
 		return nil
 	}
 	return fmt.Errorf("%.100q is null: give it a value, or leave it out", strings.Join(c.path, "."))

@@ -169,6 +169,26 @@ func TestPatch(t *testing.T) {
 	}
 }
 
+// TestOnlyLossesAreRefused starts with a doubtful retention that an earlier release has stored.
+func TestOnlyLossesAreRefused(t *testing.T) {
+	ctx, s := t.Context(), open(t, quick(), newStore(t))
+	if _, err := s.swap(ctx, "acme", []byte(`{"findings":{"retention":"6m"}}`), ""); err != nil {
+		t.Fatal(err)
+	}
+	_, tag, err := s.Patch(ctx, "acme", []byte(`{"query":{"max_results":5}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for doc, want := range map[string]string{`{"query":null}`: `"query" is null`, `{"findings":{"retention":"3m"}}`: "m means minutes"} {
+		if _, err := s.Replace(ctx, "acme", []byte(doc), tag); !errors.As(err, new(*InvalidError)) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v; want %q", doc, err, want)
+		}
+	}
+	if _, err := s.Replace(ctx, "acme", []byte(`{"query":{"max_results":6},"ingest":null}`), tag); err != nil {
+		t.Error(err)
+	}
+}
+
 // TestRefused has what cannot be set, and the words for it.
 func TestRefused(t *testing.T) {
 	s := open(t, quick(), newStore(t))

@@ -82,17 +82,19 @@ func (s *Source) parse(doc []byte) (document, error) {
 	return d, err
 }
 
-// checkNew is like parse, and also refuses doubtful values, which the client can correct.
-func (s *Source) checkNew(doc []byte) error {
+// checkSent refuses the doubtful values that a client has sent, and can correct. It is not for stored ones, which
+// would block every other change.
+func checkSent(doc []byte) error {
 	d, err := parse(doc)
 	if err != nil {
-		return err
+		return &InvalidError{err}
 	}
-	l, err := s.merged(d)
-	if err != nil {
-		return err
+	var l Limits
+	_ = apply(&l, d) // whether a value is valid may depend on others, so normal checks the whole result
+	if len(l.doubts) > 0 {
+		return &InvalidError{errors.Join(l.doubts...)}
 	}
-	return errors.Join(l.doubts...)
+	return nil
 }
 
 // Stored returns a tenant's stored overrides as JSON, with their version tag. It returns ErrNone if there
@@ -129,18 +131,21 @@ func (s *Source) Replace(ctx context.Context, id tenant.ID, doc []byte, old back
 	if err != nil {
 		return "", err
 	}
-	if doc != nil { // null would remove overrides
-		if err := strict.JSON(doc, new(map[string]any)); err != nil {
-			return "", &InvalidError{err}
-		}
+	if err := checkSent(checked); err != nil {
+		return "", err
 	}
-	_, tag, err := s.Stored(ctx, id)
+	have, tag, err := s.Stored(ctx, id)
 	none := errors.Is(err, ErrNone)
 	switch {
 	case err != nil && !none:
 		return "", err
 	case none && old != "", !none && old != tag:
 		return "", ErrChanged
+	}
+	if doc != nil {
+		if err := strict.JSONFunc(doc, new(map[string]any), strict.AbsentFrom(have)); err != nil {
+			return "", &InvalidError{err}
+		}
 	}
 	return s.swap(ctx, id, checked, tag)
 }
@@ -151,6 +156,13 @@ func (s *Source) Patch(ctx context.Context, id tenant.ID, patch []byte) ([]byte,
 	var change map[string]any
 	if err := strict.JSON(patch, &change, strict.AnyKey); err != nil {
 		return nil, "", &InvalidError{err}
+	}
+	sent, err := json.Marshal(merge(nil, change)) // without the nulls
+	if err != nil {
+		return nil, "", err
+	}
+	if err := checkSent(sent); err != nil {
+		return nil, "", err
 	}
 	for {
 		doc, tag, err := s.Stored(ctx, id)
@@ -220,7 +232,7 @@ func (s *Source) normal(doc []byte) ([]byte, error) {
 	if len(doc) > maxObject {
 		return nil, &InvalidError{fmt.Errorf("%d bytes, but at most %d can be stored", len(doc), maxObject)}
 	}
-	if err := s.checkNew(doc); err != nil {
+	if _, err := s.parse(doc); err != nil {
 		return nil, &InvalidError{err}
 	}
 	if len(v) == 0 {
