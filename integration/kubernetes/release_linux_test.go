@@ -121,7 +121,7 @@ func (r *release) apply(chart string, values []string) {
 
 func (r *release) render(chart string, values []string, flags ...string) string {
 	r.t.Helper()
-	args := slices.Concat([]string{"template", "clew", chart, "--skip-tests", "--namespace", r.namespace}, values, flags)
+	args := slices.Concat([]string{"template", "clew", chart, "--skip-tests", "--kube-version=1.30.0", "--namespace", r.namespace}, values, flags)
 	return mustRun(r.t, r.api.command(r.t, "helm", args...))
 }
 
