@@ -66,7 +66,7 @@ func (c *cluster) testWrites(t *testing.T) {
 	defer sender.Wait()
 	defer stop()
 	sender.Go(func() {
-		for traffic.Push(ctx, 500*time.Millisecond, door.Send) != nil { // clients retry
+		for traffic.Push(ctx, 2*time.Second, door.Send) != nil { // clients retry
 			time.Sleep(500 * time.Millisecond)
 		}
 	})
