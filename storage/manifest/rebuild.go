@@ -132,7 +132,9 @@ func (l *tenantManifest) scanBlocks(ctx context.Context, original backend.Store)
 			s.Removed = append(s.Removed, Removed{ID: id, Version: s.Version, Blooms: uint32(len(f.meta.Blooms)), Why: Merged, Job: job})
 			continue
 		}
-		s.Blocks = append(s.Blocks, NewEntry(f.meta, stored))
+		e := NewEntry(f.meta, stored)
+		e.Committed = max(e.Committed, times[id]) // the manifest may have had a later time than the Origin
+		s.Blocks = append(s.Blocks, e)
 	}
 	slices.SortFunc(s.Blocks, compareEntries)
 	s.Removed = sorted(s.Removed)

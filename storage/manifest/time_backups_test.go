@@ -10,6 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
+	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
 )
 
@@ -136,14 +137,32 @@ func TestSavedTimesLastAsLongAsTheirBlocks(t *testing.T) {
 
 // An earlier release may have rebuilt the manifest from the files.
 func TestSavedTimeIsNeverBeforeTheManifests(t *testing.T) {
-	l := newTimesLab(t)
-	e := l.add(100 * time.Hour)
-	s := l.commit()
-	l.backUp()
-	younger := *e
-	younger.Committed += int64(50 * time.Hour)
-	l.must(open(t, l.store).BackUpTimes(t.Context(), "x", &manifest.State{Version: s.Version, Blocks: []*manifest.Entry{&younger}}, nil))
-	wantTimes(t, restored(time.Now(), l), &younger)
+	for _, hasOrigin := range []bool{false, true} {
+		l := newTimesLab(t)
+		e := l.add(100 * time.Hour)
+		if hasOrigin {
+			l.recordOrigin(e)
+		}
+		s := l.commit()
+		l.backUp()
+		younger := *e
+		younger.Committed += int64(50 * time.Hour)
+		l.must(open(t, l.store).BackUpTimes(t.Context(), "x", &manifest.State{Version: s.Version, Blocks: []*manifest.Entry{&younger}}, nil))
+		wantTimes(t, restored(time.Now(), l), &younger)
+	}
+}
+
+// recordOrigin writes the time of a block into its meta.json.
+func (l *timesLab) recordOrigin(e *manifest.Entry) {
+	key := backend.BlockPrefix("x", e.ID) + block.MetaObject
+	raw, _, err := l.store.Read(l.t.Context(), key, "")
+	l.must(err)
+	m, err := block.ParseMeta(raw)
+	l.must(err)
+	m.Origin = &block.Origin{Stored: e.Committed}
+	raw, err = m.Encode()
+	l.must(err)
+	l.must(l.store.Put(l.t.Context(), key, raw))
 }
 
 func TestDamagedTimesAreSavedAgain(t *testing.T) {
