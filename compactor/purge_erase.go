@@ -283,6 +283,9 @@ func (r *round) eraseBlocks(ctx context.Context) (waitingFor []string, err error
 	if len(waitingFor) == 0 {
 		oldest := slices.MinFunc(r.deletions, func(a, b *trackedDeletion) int { return a.record.Created.Compare(b.record.Created) })
 		c.dropUploads(ctx, max(c.now().Sub(oldest.record.Created), time.Second))
+		if r.any((*deletion.Record).DeletesTenant) {
+			c.backUpTimes(ctx, id, s, nil) // only live blocks have objects now
+		}
 	}
 	return waitingFor, nil
 }

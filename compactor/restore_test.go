@@ -326,6 +326,23 @@ func TestDeletionAfterRestore(t *testing.T) {
 	}
 }
 
+func TestPurgeOfTenantForgetsTheAges(t *testing.T) {
+	l := newPurgeLab(t)
+	hasTimes := func() bool {
+		return slices.ContainsFunc(slices.Collect(maps.Keys(l.backup())), func(key string) bool { return strings.Contains(key, "/block_times/") })
+	}
+	l.must(l.manifests.BackUpTimes(t.Context(), "a", &manifest.State{Blocks: l.blocks("a"), Pins: make([]manifest.Pin, 1)}, nil))
+	if !hasTimes() {
+		t.Fatal("no times were saved")
+	}
+	l.deleteWith(deletion.All, true, manifest.AddTombstone{ID: newJob(l.now), StoredBefore: l.now.UnixNano(), Blocks: idsOf(l.blocks("a"))})
+	l.must(l.run(10 * time.Minute))
+	l.wantFinished()
+	if hasTimes() {
+		t.Error("the times of the blocks outlive the tenant")
+	}
+}
+
 // TestRewritesRecordTheAge checks meta.json, which is all that is left of a block's age in any copy.
 func TestRewritesRecordTheAge(t *testing.T) {
 	damage := func(l *purgeLab) {
