@@ -47,8 +47,9 @@ func (r *Report) Print(w io.Writer) error {
 }
 
 const (
-	// The pauses between checks start short, because a new compactor may not know its tenants yet.
-	firstPause, longestPause = time.Minute, time.Hour
+	// The pauses between checks start short, because a new compactor may not know its tenants yet. They end
+	// long, because a check sends several requests for each tenant, and storage.block_format may be set for months.
+	firstPause, longestPause = time.Minute, 24 * time.Hour
 	// maxWarnings limits the lines of one check.
 	maxWarnings = 20
 )

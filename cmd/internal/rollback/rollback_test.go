@@ -230,6 +230,27 @@ func TestWarn(t *testing.T) {
 	})
 }
 
+func TestWarnChecksOnceADay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, requests := newLab(t), 0
+		l.Store = l.Store.(*backendtest.Memory).Client(func(_, _ string, do func() error) error {
+			requests++
+			return do()
+		})
+		go l.Warn(t.Context(), slog.New(slog.DiscardHandler))
+		synctest.Wait()
+		perCheck := requests
+		time.Sleep(2 * day)
+		synctest.Wait()
+		requests = 0
+		time.Sleep(day)
+		synctest.Wait()
+		if perCheck == 0 || requests != perCheck {
+			t.Errorf("%d requests in a day, and %d in one check", requests, perCheck)
+		}
+	})
+}
+
 func TestFind(t *testing.T) {
 	for name, want := range map[string]string{
 		"0.1.0": "f494173", "v0.2.0": "bf2859b0", " V0.3 ": "1f598f6c", "f494173": "f494173", "BF2859B": "bf2859b0", "1f598f6c0123456789": "1f598f6c",
