@@ -169,6 +169,9 @@ func (f *fleet) differs(ctx context.Context, req *rollups.Request, got *rollups.
 		}
 		return out
 	}
+	if redact.FromContext(ctx) != nil && sampledCalls(got.Series) > sampledCalls(want.Series) {
+		return fmt.Sprintf("%+v tells reader %v that hidden spans are sampled", req, redact.FromContext(ctx))
+	}
 	a, b := lines(rollupstest.Comparable(req, got.Series, want.Series)), lines(want.Series)
 	if slices.Equal(a, b) {
 		return ""
@@ -177,6 +180,13 @@ func (f *fleet) differs(ctx context.Context, req *rollups.Request, got *rollups.
 		return strings.Join(slices.DeleteFunc(slices.Clone(a), func(s string) bool { return slices.Contains(b, s) }), "\n")
 	}
 	return fmt.Sprintf("%+v, reader %v: has\n%s\nand lacks\n%s", req, redact.FromContext(ctx), only(a, b), only(b, a))
+}
+
+func sampledCalls(list []rollups.Series) (n float64) {
+	for _, s := range list {
+		n += s.Total().Sampled
+	}
+	return n
 }
 
 func minutesRounds() int {

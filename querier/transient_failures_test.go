@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -21,8 +22,17 @@ import (
 // question runs a query and returns the answer without its statistics.
 type question struct {
 	name      string
-	exemplars bool // unreadable exemplars are left out, even from a complete answer
+	exemplars bool             // unreadable exemplars are left out, even from a complete answer
+	rollups   *rollups.Request // nil for other kinds of queries
 	ask       func(context.Context, *querier.Querier) (answer any, c storage.Completeness, err error)
+}
+
+// agrees compares two answers, except for what rollups.Point allows to depend on the plan.
+func (q question) agrees(got, want any) bool {
+	if q.rollups != nil {
+		got = rollupstest.Comparable(q.rollups, got.([]rollups.Series), want.([]rollups.Series))
+	}
+	return printed(got) == printed(want)
 }
 
 // randomQuestion returns a query of any kind about the spans of a fleet.
@@ -36,7 +46,7 @@ func randomQuestion(f *fleet) question {
 	case 0, 1, 2:
 		text := selection + pick(rng, ` | rate() by (name)`, ` | count_over_time() by (trace:rootService)`, ` | histogram_over_time(duration)`, ` | compare({ status = error })`)
 		req := &traceql.MetricsRequest{Query: parse(f.t, text), Start: start, End: end, Step: uint64(pick(rng, time.Minute, 100*time.Second)), Instant: rng.IntN(3) == 0, Exemplars: pick(rng, 0, 20)}
-		return question{fmt.Sprintf("%s %+v", text, req), req.Exemplars > 0, func(ctx context.Context, q *querier.Querier) (any, storage.Completeness, error) {
+		return question{fmt.Sprintf("%s %+v", text, req), req.Exemplars > 0, nil, func(ctx context.Context, q *querier.Querier) (any, storage.Completeness, error) {
 			a, err := q.QueryMetrics(ctx, tenant.Single, req)
 			if err != nil {
 				return nil, storage.Completeness{}, err
@@ -45,7 +55,7 @@ func randomQuestion(f *fleet) question {
 		}}
 	case 3, 4:
 		req := rollupstest.RandomRequest(rng, minutesBegin)
-		return question{fmt.Sprintf("minutes %+v", req), false, func(ctx context.Context, q *querier.Querier) (any, storage.Completeness, error) {
+		return question{fmt.Sprintf("minutes %+v", req), false, req, func(ctx context.Context, q *querier.Querier) (any, storage.Completeness, error) {
 			a, err := q.Rollups(ctx, tenant.Single, req)
 			if err != nil {
 				return nil, storage.Completeness{}, err
@@ -55,7 +65,7 @@ func randomQuestion(f *fleet) question {
 	case 5, 6:
 		text := selection + pick(rng, ``, ``, ` | order by duration desc`)
 		req := &traceql.SearchRequest{Query: parse(f.t, text), Start: start, End: end, Limit: pick(rng, 3, 100)}
-		return question{fmt.Sprintf("%s %+v", text, req), false, func(ctx context.Context, q *querier.Querier) (any, storage.Completeness, error) {
+		return question{fmt.Sprintf("%s %+v", text, req), false, nil, func(ctx context.Context, q *querier.Querier) (any, storage.Completeness, error) {
 			a, err := q.SearchTraceQL(ctx, tenant.Single, req)
 			if err != nil {
 				return nil, storage.Completeness{}, err
@@ -64,12 +74,12 @@ func randomQuestion(f *fleet) question {
 		}}
 	case 7:
 		query := &storage.Query{Start: start, End: end, Service: pick(rng, "", "a")}
-		return question{fmt.Sprintf("search %+v", query), false, func(ctx context.Context, q *querier.Querier) (any, storage.Completeness, error) {
+		return question{fmt.Sprintf("search %+v", query), false, nil, func(ctx context.Context, q *querier.Querier) (any, storage.Completeness, error) {
 			return q.Search(ctx, tenant.Single, query, 10)
 		}}
 	case 8:
 		req := &traceql.TagNamesRequest{Start: start, End: end, Filter: filter}
-		return question{fmt.Sprintf("names %+v", req), false, func(ctx context.Context, q *querier.Querier) (any, storage.Completeness, error) {
+		return question{fmt.Sprintf("names %+v", req), false, nil, func(ctx context.Context, q *querier.Querier) (any, storage.Completeness, error) {
 			a, err := q.TagNames(ctx, tenant.Single, req)
 			if err != nil {
 				return nil, storage.Completeness{}, err
@@ -77,7 +87,7 @@ func randomQuestion(f *fleet) question {
 			return a.Scopes, a.Completeness.Completeness, nil
 		}}
 	}
-	return question{"operations", false, func(ctx context.Context, q *querier.Querier) (any, storage.Completeness, error) {
+	return question{"operations", false, nil, func(ctx context.Context, q *querier.Querier) (any, storage.Completeness, error) {
 		return q.Operations(ctx, tenant.Single, "a")
 	}}
 }
@@ -151,10 +161,10 @@ func TestTransientFailures(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if n == 0 && sure && !q.exemplars && printed(first) != printed(want) {
+				if n == 0 && sure && !q.exemplars && !q.agrees(first, want) {
 					t.Fatalf("round %d, change %d: %s; %s says that it is complete, and is\n%s\nwant\n%s", round, change, how, q.name, printed(first), printed(want))
 				}
-				if got, c, err := q.ask(ctx, f.querier); err != nil || !c.Complete() || printed(got) != printed(want) {
+				if got, c, err := q.ask(ctx, f.querier); err != nil || !c.Complete() || !q.agrees(got, want) {
 					t.Fatalf("round %d, change %d: %s for %s; then %s is %v, %v:\n%s\nwant\n%s", round, change, how, usual[0].name, q.name, err, c.Failed, printed(got), printed(want))
 				}
 			}

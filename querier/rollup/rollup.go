@@ -30,6 +30,7 @@ import (
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 // Needs describes a request to the planner.
@@ -80,13 +81,28 @@ func Answer(ctx context.Context, s *view.Set, req *rollups.Request) (*rollups.An
 	q, out := newQuery(s, req), &rollups.Answer{Rules: s.Derived.ID()}
 	if req.Exemplars > 0 {
 		out.Exemplars, err = q.exemplars(ctx, sources)
-	} else if err = q.count(ctx, sources); err == nil && s.SendsTotals() {
-		out.Total = q.total.PackTotal()
-	} else if err == nil {
-		out.Series = q.total.Series()
+	} else {
+		err = q.countInto(ctx, sources, out)
 	}
 	out.Plan = s.Steps()
 	return out, err
+}
+
+// countInto sets the series of an answer, or the total if it is that of a shard.
+func (q *query) countInto(ctx context.Context, sources []int32, out *rollups.Answer) error {
+	if err := q.count(ctx, sources); err != nil {
+		return err
+	}
+	// Restricted users share the plain rollups, which also count the sampled spans of other namespaces.
+	if redact.FromContext(ctx) != nil && Needs(q.req).Rollups == plan.Operations {
+		q.total.HideSampling()
+	}
+	if q.set.SendsTotals() {
+		out.Total = q.total.PackTotal()
+	} else {
+		out.Series = q.total.Series()
+	}
+	return nil
 }
 
 // query is a request while it is answered.

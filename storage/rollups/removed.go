@@ -30,10 +30,16 @@ func (p Packed) BetweenServices() Packed {
 			t.row(k).addEntry(e, &one, 1, nil)
 		}
 	}
+	t.HideSampling()
+	return t.Pack()
+}
+
+// HideSampling sets Point.Sampled to 0 in a table that is not weighted.
+func (t *Table) HideSampling() {
+	t.flush()
 	for _, r := range t.rows {
 		for point := range r.each {
 			point.Sampled = 0
 		}
 	}
-	return t.Pack()
 }

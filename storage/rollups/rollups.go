@@ -117,6 +117,7 @@ type Point struct {
 	Extrapolated, ExtrapolatedErrors float64
 	// Sampled counts the stored spans or calls whose weight is above 1, even if the request is not weighted.
 	// It may then lack those of blocks that were written before format 4, or under other rules for weights.
+	// It is 0 for a namespace-restricted user if the request needs no attributes of operations.
 	Sampled float64
 	// httpErrors counts the calls that are errors only by Request.HTTPErrors. A total moves them to Errors.
 	httpErrors float64
