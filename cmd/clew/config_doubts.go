@@ -88,7 +88,7 @@ func (p *process) warnOfDoubts() {
 		p.log.Warn(warning)
 	}
 	promauto.With(p.reg).NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "clew_config_doubtful_settings",
+		Name: "clew_storage_doubtful_settings",
 		Help: "Values in the configuration and in limits.file that are probably slips, such as 6m for months, and that were replaced by safe ones.",
 	}, func() float64 { return float64(len(doubts) + len(p.limits.Doubts())) })
 }

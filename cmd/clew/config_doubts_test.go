@@ -197,7 +197,7 @@ func TestServerStartsWithDoubtfulSettings(t *testing.T) {
 	c.DataDir, c.Ports, c.Ingester.Log.MinFreeBytes = t.TempDir(), portsConfig{}, 0
 	log := runFor(t, c, func(addr map[string]string) {
 		_, metrics := fetch(t, "http://"+addr["ports.tempo"]+"/metrics")
-		for _, want := range []string{"clew_config_doubtful_settings 2\n", "clew_compactor_retention_rules_invalid 1\n"} {
+		for _, want := range []string{"clew_storage_doubtful_settings 2\n", "clew_compactor_retention_rules_invalid 1\n"} {
 			if !strings.Contains(metrics, want) {
 				t.Errorf("no %s", want)
 			}

@@ -392,7 +392,7 @@ func (r *recordedRequest) stableBody(body any, succeeded bool) any {
 	case r.route == "GET /api/clew/deletions/{id}":
 		maskMembers(body, "id", "created", "finished", "bytes", "notes")
 	case r.route == "GET /api/clew/usage":
-		maskMembers(body, "start")
+		maskMembers(body, "start", "step", "points") // by the time at which spans were stored
 	case r.route == "GET /api/clew/queries":
 		maskMembers(body, "at")
 	case r.port == "ports.tempo" || r.port == "ports.tempo_grpc": // the cost of the query

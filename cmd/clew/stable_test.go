@@ -393,9 +393,12 @@ func chartValues(out map[string]string, path string, v any) {
 // chartKeys lists the keys that the chart takes, but for those of Clew's configuration.
 func chartKeys(out map[string]string, path string, schema, of map[string]any, depth int) {
 	if ref, ok := of["$ref"].(string); ok {
-		name := strings.TrimPrefix(ref, "#/definitions/")
-		if name != "config" && depth < 12 {
-			chartKeys(out, path, schema, schema["definitions"].(map[string]any)[name].(map[string]any), depth+1)
+		target := schema
+		for name := range strings.SplitSeq(strings.TrimPrefix(ref, "#/"), "/") {
+			target = target[name].(map[string]any)
+		}
+		if !strings.HasPrefix(ref, "#/definitions/config") && depth < 12 {
+			chartKeys(out, path, schema, target, depth+1)
 		}
 	}
 	for _, all := range []string{"allOf", "anyOf", "oneOf"} {

@@ -37,7 +37,7 @@ tests:
       - {series: 'clew_compactor_clock_jump_seconds{instance="a"}', values: 7200x60}
       - {series: 'clew_compactor_other_files_excess_bytes{instance="a"}', values: 0x60}
       - {series: 'clew_compactor_ignored_size_limits{instance="a"}', values: 0x60}
-      - {series: 'clew_config_doubtful_settings{instance="a"}', values: 0x60}
+      - {series: 'clew_storage_doubtful_settings{instance="a"}', values: 0x60}
       - {series: 'clew_compactor_damaged_blocks{instance="a"}', values: 0x60}
       - {series: 'clew_compactor_overdue_deletions{instance="a"}', values: 0x60}
       - {series: 'clew_compactor_disk_full_seconds{instance="a"}', values: 90000x60}
@@ -108,7 +108,7 @@ tests:
       - {series: 'clew_compactor_clock_jump_seconds{instance="a"}', values: 90000x60}
       - {series: 'clew_compactor_other_files_excess_bytes{instance="a"}', values: 1x60}
       - {series: 'clew_compactor_ignored_size_limits{instance="a"}', values: 1x60}
-      - {series: 'clew_config_doubtful_settings{instance="a"}', values: 1x60}
+      - {series: 'clew_storage_doubtful_settings{instance="a"}', values: 1x60}
       - {series: 'clew_compactor_damaged_blocks{instance="a"}', values: 1x60}
       - {series: 'clew_compactor_overdue_deletions{instance="a"}', values: 1x60}
       - {series: 'clew_compactor_disk_full_seconds{instance="a"}', values: 80000x60}

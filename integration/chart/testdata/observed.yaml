@@ -1165,7 +1165,7 @@ spec:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewsettingdoubtful
         summary: A setting of {{ $labels.instance }} is probably a slip, and is not
           used.
-      expr: clew_config_doubtful_settings > 0
+      expr: clew_storage_doubtful_settings > 0
       for: 5m
       labels:
         severity: warning

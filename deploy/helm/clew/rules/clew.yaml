@@ -203,7 +203,7 @@ groups:
           summary: Other files on the disk of {{ $labels.instance }} exceed compactor.retention_disk_percent by {{ $value | humanize1024 }}B, so the blocks cannot grow.
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewdisklimitunreachable
       - alert: ClewSettingDoubtful
-        expr: clew_config_doubtful_settings > 0
+        expr: clew_storage_doubtful_settings > 0
         for: 5m
         labels: {severity: warning}
         annotations:
