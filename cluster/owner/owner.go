@@ -33,7 +33,9 @@ const (
 	retryInterval = time.Second
 	// rosterInterval is how often the owner looks for a cluster that did not ask, as earlier releases do not.
 	rosterInterval = 2 * time.Minute
-	requestTimeout = 5 * time.Second
+	// stepTimeout is how long a start waits for the store at a time. Later requests have only the limits of the
+	// store's client, because a slow store must not stop commits.
+	stepTimeout    = 5 * time.Second
 	releaseTimeout = 2 * time.Second
 )
 
@@ -60,6 +62,8 @@ type Claim struct {
 
 	acquired *backend.Gate
 	taken    atomic.Pointer[record] // as this process wrote it
+	// startTimeout is set during Start, and is put off as long as the store answers.
+	startTimeout atomic.Pointer[time.Timer]
 	// refused ends, with the reason as its cause, when the process is refused or replaced.
 	refused context.Context
 	refuse  context.CancelCauseFunc
@@ -79,6 +83,17 @@ func (c *Claim) remember(err error) error {
 		c.refuse(err)
 	}
 	return err
+}
+
+// Start is like Acquire, but gives up if the store is slow, so that the process can accept spans meanwhile.
+func (c *Claim) Start(ctx context.Context) error {
+	limited, cancel := context.WithCancel(ctx)
+	defer cancel()
+	timeout := time.AfterFunc(stepTimeout, cancel)
+	defer timeout.Stop()
+	c.startTimeout.Store(timeout)
+	defer c.startTimeout.Store(nil)
+	return c.Acquire(limited)
 }
 
 // Acquire takes the bucket, unless it has done so before. If another directory has it, that takes up to
@@ -125,6 +140,9 @@ func (c *Claim) acquire(ctx context.Context) error {
 		}
 		if err != nil && !errors.Is(err, backend.ErrConflict) {
 			return err
+		}
+		if timeout := c.startTimeout.Load(); timeout != nil {
+			timeout.Reset(retryInterval + stepTimeout)
 		}
 		if err := sleep(ctx, retryInterval); err != nil {
 			return err
@@ -282,8 +300,6 @@ func (c *Claim) release(ctx context.Context) error {
 
 // RefuseCluster returns ErrInUse if ingesters of a cluster may hold spans of the bucket.
 func RefuseCluster(ctx context.Context, store backend.Store, log *slog.Logger) error {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
 	list, err := roster.New(store, log).Read(ctx, 0)
 	if err != nil {
 		return err

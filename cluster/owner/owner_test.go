@@ -75,7 +75,7 @@ func (w *world) run(p *process) {
 func (w *world) start(p *process, least, most time.Duration) *process {
 	w.Helper()
 	began := time.Now()
-	if err := p.Acquire(w.Context()); err != nil || time.Since(began) < least || time.Since(began) > most {
+	if err := p.Start(w.Context()); err != nil || time.Since(began) < least || time.Since(began) > most {
 		w.Fatalf("%s: %v after %v, want the bucket after %v to %v", p.o.Process, err, time.Since(began), least, most)
 	}
 	w.run(p)
@@ -86,7 +86,7 @@ func (w *world) first() *process { return w.start(w.process("first"), 0, 2*time.
 
 func (w *world) wantRefused(p *process, by string) {
 	w.Helper()
-	if err := p.Acquire(w.Context()); !errors.Is(err, ErrInUse) || !strings.Contains(err.Error(), by) {
+	if err := p.Start(w.Context()); !errors.Is(err, ErrInUse) || !strings.Contains(err.Error(), by) {
 		w.Fatalf("%s: %v, want a refusal that names %q", p.o.Process, err, by)
 	}
 }
@@ -219,6 +219,32 @@ func TestBucketDownAtStart(t *testing.T) {
 			time.Sleep(5 * time.Second)
 		}
 		w.wantOwner(first, second)
+	})
+}
+
+// slowStore answers reads after some time, unless the caller gives up.
+type slowStore struct {
+	backend.Store
+	latency time.Duration
+}
+
+func (s slowStore) Read(ctx context.Context, key string, known backend.Tag) ([]byte, backend.Tag, error) {
+	if err := sleep(ctx, s.latency); err != nil {
+		return nil, "", err
+	}
+	return s.Store.Read(ctx, key, known)
+}
+
+func TestSlowBucketStopsNeitherStartNorCommits(t *testing.T) {
+	inWorlds(t, func(w *world) {
+		p, began := w.process("first"), time.Now()
+		p.store = slowStore{p.store, 8 * time.Second}
+		if err := p.Start(w.Context()); err == nil || errors.Is(err, ErrInUse) || time.Since(began) > stepTimeout {
+			w.Fatalf("the start has waited for %v: %v", time.Since(began), err)
+		}
+		w.run(p)
+		w.wantOwner(p)
+		w.wantRefused(w.process("second"), "at first")
 	})
 }
 

@@ -38,8 +38,6 @@ type record struct {
 func (r *record) vacant() bool { return r.tag == "" || r.Released }
 
 func read(ctx context.Context, store backend.Store) (record, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
 	raw, tag, err := store.Read(ctx, Key, "")
 	if errors.Is(err, backend.ErrNotFound) {
 		return record{}, nil
@@ -58,8 +56,6 @@ func read(ctx context.Context, store backend.Store) (record, error) {
 // write replaces the object that has the tag of r. raced reports that the store has no conditional writes, so
 // that another process may have done the same.
 func write(ctx context.Context, store backend.Store, r record) (raced bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
 	r.Format = format
 	raw, err := json.Marshal(r)
 	if err != nil {

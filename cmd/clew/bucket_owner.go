@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/clewtrace/clew/cluster/owner"
+	"github.com/clewtrace/clew/storage/backend/stores"
 )
 
 // refuseClusterBucket stops a process without a ring whose bucket belongs to a cluster, before it opens its
@@ -26,6 +27,8 @@ func (p *process) refuseClusterBucket(ctx context.Context) error {
 		close(p.bucketIsOwn)
 		return nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, stores.StartTimeout)
+	defer cancel()
 	return refusalIn(owner.RefuseCluster(ctx, p.stores.Store, p.component("roster")))
 }
 
@@ -51,7 +54,7 @@ func (p *process) claimStores(ctx context.Context) error {
 		}
 	})
 	admit := func(ctx context.Context) error {
-		err := claim.Acquire(ctx)
+		err := claim.Start(ctx)
 		if err == nil {
 			owned()
 		}
