@@ -25,9 +25,9 @@ type Config struct {
 	RetentionRulesDelay time.Duration `yaml:"retention_rules_delay" min:"0" max:"720h" months:"24h"`
 	// RollupRetention is how long rates, errors, percentiles and the service graph are kept, if that is longer
 	// than the retention of all spans. 0 keeps them as long as the longest retention.
-	RollupRetention time.Duration `yaml:"rollup_retention" min:"0" months:"true"`
+	RollupRetention time.Duration `yaml:"rollup_retention" min:"0" months:"always"`
 	// TenantRollupRetention overrides RollupRetention for individual tenants, by tenant name.
-	TenantRollupRetention map[string]time.Duration `yaml:"tenant_rollup_retention" months:"true"`
+	TenantRollupRetention map[string]time.Duration `yaml:"tenant_rollup_retention" months:"always"`
 	// RetentionBytes limits the size of each tenant's blocks. The oldest blocks of a tenant that exceeds it
 	// are deleted before their retention ends. 0 means unlimited. A limit below 1MiB needs a unit, or it is ignored.
 	RetentionBytes setting.SizeLimit `yaml:"retention_bytes"`

@@ -122,6 +122,22 @@ func TestSlipsInSettingsThatRemoveData(t *testing.T) {
 	}
 }
 
+func TestMultiplesOfFiveAreMinutes(t *testing.T) {
+	for _, s := range removingSettings {
+		if !strings.Contains(s.key, "retention") {
+			continue
+		}
+		for _, value := range []string{"5m", "10m", "15m", "30m", "35m", "1m", "3m", "12m", "13m", "36m", "2.5m"} {
+			round := slices.Contains([]string{"5m", "10m", "15m", "30m", "35m"}, value)
+			wantMinutes := round && !strings.Contains(s.key, "rollup")
+			got := outcome(t, s.key, "--set", s.key+"="+asElement(fieldOf(new(config), s.key), value))
+			if wantMinutes && got != value || !wantMinutes && !strings.HasPrefix(got, "doubted") {
+				t.Errorf("%s: %s is %s", s.key, value, got)
+			}
+		}
+	}
+}
+
 func TestEveryRetentionSettingIsTested(t *testing.T) {
 	// The limits by size have their own tests, and package retentionfile tests the rules.
 	elsewhere := regexp.MustCompile(`retention_(bytes|disk_percent|rules_file)$`)
@@ -158,12 +174,12 @@ func TestSlipsInFlags(t *testing.T) {
 
 func TestPrintedConfigurationIsNotDoubted(t *testing.T) {
 	for _, format := range []string{"yaml", "json"} {
-		text, err := clew(t, "config", "--output", format, "--set", "compactor.retention=300s", "--set", "compactor.tenant_retention={a: 60s}", "--set", "limits.ingest.max_attribute_bytes=8B")
+		text, err := clew(t, "config", "--output", format, "--set", "compactor.retention=360s", "--set", "compactor.rollup_retention=1800s", "--set", "compactor.tenant_retention={a: 60s}", "--set", "limits.ingest.max_attribute_bytes=8B")
 		if err != nil {
 			t.Fatal(err)
 		}
 		c, err := loadWith("--config", file(t, text))
-		if err != nil || c.doubtful() != nil || c.Compactor.Retention != 5*time.Minute || c.Limits.Ingest.MaxAttributeBytes != 8 {
+		if err != nil || c.doubtful() != nil || c.Compactor.Retention != 6*time.Minute || c.Limits.Ingest.MaxAttributeBytes != 8 {
 			t.Errorf("%s: %v, %v", format, err, c)
 		}
 	}
@@ -212,7 +228,7 @@ func TestServerStartsWithDoubtfulSettings(t *testing.T) {
 
 func TestSlipsInTempoRetention(t *testing.T) {
 	for value, want := range map[string]string{"14": "has no unit", `"1209600"`: "has no unit", "6m": "for months write 183d", "-1h": "is not a duration",
-		"0": "", "null": "", `""`: "", "6m0s": ": 6m0s", "1y": ": 8760h"} {
+		"0": "", "null": "", `""`: "", "6m0s": ": 6m0s", "30m": ": 30m", "1y": ": 8760h"} {
 		for in, args := range map[string][]string{"compactor: {compaction: {block_retention: %}}": {"-"}, "overrides: {acme: {block_retention: %}}": {"-", "--tenants"}} {
 			out, _, err := runFromTempo(t, strings.Replace(in, "%", value, 1), args...)
 			if err != nil {

@@ -15,19 +15,23 @@ const (
 	maxMonths = 36
 	// daysInMonth is the average, rounded up.
 	daysInMonth = 30.44
+	// roundMinutes divides the numbers that people use for minutes, and hardly for months.
+	roundMinutes = 5
 )
 
 var onlyMinutes = regexp.MustCompile(`^\+?([0-9.]+)m$`)
 
 // MonthsInDays reports whether a duration such as 6m may have been meant as months, and how many days those
-// are. Other spellings of the same minutes, such as 360s and 6m0s, are not ambiguous.
-func MonthsInDays(text string) (days int, ambiguous bool) {
+// are. Multiples of five, such as 30m, are minutes. So are other spellings, such as 360s and 6m0s.
+func MonthsInDays(text string) (days int, ambiguous bool) { return monthsInDays(text, false) }
+
+func monthsInDays(text string, evenIfRound bool) (days int, ambiguous bool) {
 	match := onlyMinutes.FindStringSubmatch(text)
 	if match == nil {
 		return 0, false
 	}
 	months, err := strconv.ParseFloat(match[1], 64)
-	if err != nil || months == 0 || months > maxMonths {
+	if err != nil || months == 0 || months > maxMonths || !evenIfRound && math.Mod(months, roundMinutes) == 0 {
 		return 0, false
 	}
 	return int(math.Ceil(months * daysInMonth)), true
@@ -60,12 +64,12 @@ func (f *Field) doubt(text string) (problem, safe string) {
 }
 
 func (f *Field) doubtMonths(text, instead string) (problem, safe string) {
-	days, ambiguous := MonthsInDays(text)
+	days, ambiguous := monthsInDays(text, instead == "always")
 	if !ambiguous {
 		return "", ""
 	}
 	problem = fmt.Sprintf("%s is ambiguous, because m means minutes: for months write %dd, and for minutes write %[1]s0s", text, days)
-	if instead != "true" {
+	if instead != "true" && instead != "always" {
 		return problem, instead
 	}
 	longest, err := ParseDuration(f.tag.Get("max"))

@@ -7,8 +7,9 @@
 //	notempty:"true"        a string that must be there
 //	path:"file"            the name of a file or a folder that must be there;
 //	path:"made"            of one that is made if it is not
-//	months:"true"          a duration whose 6m is doubted, and read as months;
-//	months:"1h"            or replaced by this value
+//	months:"true"          a duration whose 6m is doubted and read as months, but whose 5m, 10m, ... are minutes;
+//	months:"always"        those are doubted too;
+//	months:"1h"            like true, but 6m is replaced by this value
 //	needsunit:"32"         bytes whose plain numbers below this are doubted, and read as 0
 //
 // A limit that is a key, such as max:"max_live_bytes" or min:"2*segment_bytes",
