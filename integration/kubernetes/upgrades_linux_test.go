@@ -35,6 +35,7 @@ func (c *cluster) testUpgrades(t *testing.T) {
 		"from f494173":       func(t *testing.T) { c.testFromRelease(t, "f494173", clientSide) },
 		"from bf2859b0":      func(t *testing.T) { c.testFromRelease(t, "bf2859b0", nil) },
 		"from 1f598f6c":      func(t *testing.T) { c.testFromRelease(t, "1f598f6c", nil) },
+		"permissions":        c.testPermissions,
 		"volumes":            c.testVolumes,
 		"autoscaling":        func(t *testing.T) { c.testAutoscaling(t, "scale", nil) },
 		"client autoscaling": func(t *testing.T) { c.testAutoscaling(t, "scale-client", clientSide) },
@@ -155,6 +156,33 @@ func (c *cluster) testFromRelease(t *testing.T, commit string, installFlags []st
 	r.upgrade(chart, []string{"--set", "image.tag=2"}, "--reuse-values")
 	r.expect("a-0 b-0 c-0", "")
 	r.expectImage("2")
+}
+
+// testPermissions installs as the administrator of a namespace, and rolls back from pods that the namespace
+// does not admit.
+func (c *cluster) testPermissions(t *testing.T) {
+	r := c.newRelease(t, "permissions", 1)
+	for _, part := range []string{"admin", "edit", "view"} { // a controller would unite them in the role admin
+		r.kubectl("create", "rolebinding", part, "--clusterrole=system:aggregate-to-"+part, "--user=owner")
+	}
+	out, err := r.try("", "helm", append([]string{"install", "clew", chart, "--kube-as-user=owner"}, r.values()...)...)
+	if err == nil || !strings.Contains(out, "statefulsets/status") {
+		t.Fatalf("without the steps of docs/kubernetes.md: %v\n%s", err, out)
+	}
+	r.kubectl("create", "role", "clew-installer", "--verb=patch", "--resource=statefulsets/status")
+	r.kubectl("create", "rolebinding", "clew-installer", "--role=clew-installer", "--user=owner")
+	r.upgrade(chart, r.values(), "--kube-as-user=owner")
+	r.expect("", "")
+
+	out, _ = r.try("", "kubectl", "auth", "can-i", "delete", "pod/database-0", "--as=system:serviceaccount:permissions:clew-rollout") // no is an error
+	if strings.TrimSpace(out) != "no" {
+		t.Errorf("may the controller delete other pods: %s", out)
+	}
+
+	r.upgrade(chart, r.values("ingester.securityContext.allowPrivilegeEscalation=true"))
+	r.expect("a-0", "a")
+	r.helm("rollback", "clew", "2")
+	r.expect("", "")
 }
 
 // testVolumes changes the size of a release, first in vain and then as docs/kubernetes.md says.

@@ -1148,7 +1148,8 @@ metadata:
 rules:
   - {apiGroups: [apps], resources: [statefulsets], verbs: [get], resourceNames: ["clew-ingester-a","clew-ingester-b","clew-ingester-eu-central-1c-with-a-name-tha-0093d469"]}
   - {apiGroups: [apps], resources: [statefulsets/status], verbs: [patch], resourceNames: ["clew-ingester-a","clew-ingester-b","clew-ingester-eu-central-1c-with-a-name-tha-0093d469"]}
-  - {apiGroups: [""], resources: [pods], verbs: [list, delete]}
+  - {apiGroups: [""], resources: [pods], verbs: [list]}
+  - {apiGroups: [""], resources: [pods], verbs: [delete], resourceNames: ["clew-ingester-a-0","clew-ingester-a-1","clew-ingester-a-2","clew-ingester-a-3","clew-ingester-a-4","clew-ingester-a-5","clew-ingester-a-6","clew-ingester-a-7","clew-ingester-a-8","clew-ingester-a-9","clew-ingester-b-0","clew-ingester-b-1","clew-ingester-b-2","clew-ingester-b-3","clew-ingester-b-4","clew-ingester-b-5","clew-ingester-b-6","clew-ingester-b-7","clew-ingester-b-8","clew-ingester-b-9","clew-ingester-eu-central-1c-with-a-name-tha-0093d469-0","clew-ingester-eu-central-1c-with-a-name-tha-0093d469-1","clew-ingester-eu-central-1c-with-a-name-tha-0093d469-2","clew-ingester-eu-central-1c-with-a-name-tha-0093d469-3","clew-ingester-eu-central-1c-with-a-name-tha-0093d469-4","clew-ingester-eu-central-1c-with-a-name-tha-0093d469-5","clew-ingester-eu-central-1c-with-a-name-tha-0093d469-6","clew-ingester-eu-central-1c-with-a-name-tha-0093d469-7","clew-ingester-eu-central-1c-with-a-name-tha-0093d469-8","clew-ingester-eu-central-1c-with-a-name-tha-0093d469-9"]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -1177,7 +1178,7 @@ metadata:
     app.kubernetes.io/component: rollout
 spec:
   replicas: 1
-  # Two controllers never run at once. The new one is ready when the rollout is complete.
+  # The new controller is ready when the rollout is complete. The old one must not count as available meanwhile.
   strategy: {type: Recreate}
   progressDeadlineSeconds: 7200
   selector:
@@ -1221,7 +1222,7 @@ spec:
           command: [clew, rollout]
           args:
             - --namespace=observability
-            - --selector=app.kubernetes.io/instance=traces,app.kubernetes.io/component=ingester
+            - --selector=app.kubernetes.io/name=clew,app.kubernetes.io/instance=traces,app.kubernetes.io/component=ingester
             - --checksum=ef3f50655540fbdc
             - --listen=:8081
             - clew-ingester-a

@@ -773,7 +773,8 @@ metadata:
 rules:
   - {apiGroups: [apps], resources: [statefulsets], verbs: [get], resourceNames: ["traces-clew-ingester-a","traces-clew-ingester-b","traces-clew-ingester-c"]}
   - {apiGroups: [apps], resources: [statefulsets/status], verbs: [patch], resourceNames: ["traces-clew-ingester-a","traces-clew-ingester-b","traces-clew-ingester-c"]}
-  - {apiGroups: [""], resources: [pods], verbs: [list, delete]}
+  - {apiGroups: [""], resources: [pods], verbs: [list]}
+  - {apiGroups: [""], resources: [pods], verbs: [delete], resourceNames: ["traces-clew-ingester-a-0","traces-clew-ingester-a-1","traces-clew-ingester-a-2","traces-clew-ingester-b-0","traces-clew-ingester-b-1","traces-clew-ingester-b-2","traces-clew-ingester-c-0","traces-clew-ingester-c-1","traces-clew-ingester-c-2"]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -802,7 +803,7 @@ metadata:
     app.kubernetes.io/component: rollout
 spec:
   replicas: 1
-  # Two controllers never run at once. The new one is ready when the rollout is complete.
+  # The new controller is ready when the rollout is complete. The old one must not count as available meanwhile.
   strategy: {type: Recreate}
   progressDeadlineSeconds: 7200
   selector:
@@ -834,7 +835,7 @@ spec:
           command: [clew, rollout]
           args:
             - --namespace=observability
-            - --selector=app.kubernetes.io/instance=traces,app.kubernetes.io/component=ingester
+            - --selector=app.kubernetes.io/name=clew,app.kubernetes.io/instance=traces,app.kubernetes.io/component=ingester
             - --checksum=1a4b16605801027f
             - --listen=:8081
             - traces-clew-ingester-a

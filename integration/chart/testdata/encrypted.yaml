@@ -845,7 +845,8 @@ metadata:
 rules:
   - {apiGroups: [apps], resources: [statefulsets], verbs: [get], resourceNames: ["traces-ingester-a","traces-ingester-b","traces-ingester-c"]}
   - {apiGroups: [apps], resources: [statefulsets/status], verbs: [patch], resourceNames: ["traces-ingester-a","traces-ingester-b","traces-ingester-c"]}
-  - {apiGroups: [""], resources: [pods], verbs: [list, delete]}
+  - {apiGroups: [""], resources: [pods], verbs: [list]}
+  - {apiGroups: [""], resources: [pods], verbs: [delete], resourceNames: ["traces-ingester-a-0","traces-ingester-a-1","traces-ingester-a-2","traces-ingester-b-0","traces-ingester-b-1","traces-ingester-b-2","traces-ingester-c-0","traces-ingester-c-1","traces-ingester-c-2"]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -874,7 +875,7 @@ metadata:
     app.kubernetes.io/component: rollout
 spec:
   replicas: 1
-  # Two controllers never run at once. The new one is ready when the rollout is complete.
+  # The new controller is ready when the rollout is complete. The old one must not count as available meanwhile.
   strategy: {type: Recreate}
   progressDeadlineSeconds: 7200
   selector:
@@ -906,7 +907,7 @@ spec:
           command: [clew, rollout]
           args:
             - --namespace=observability
-            - --selector=app.kubernetes.io/instance=traces,app.kubernetes.io/component=ingester
+            - --selector=app.kubernetes.io/name=clew,app.kubernetes.io/instance=traces,app.kubernetes.io/component=ingester
             - --checksum=7d6b86a435d1146c
             - --listen=:8081
             - traces-ingester-a

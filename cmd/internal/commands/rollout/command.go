@@ -43,14 +43,14 @@ rollback or a fix, it replaces the failed pod first.
 			if err != nil {
 				return err
 			}
-			c.api, c.sets = server, sets
+			c.api, c.sets, c.started = server, sets, time.Now()
 			c.log = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
 			return c.serve(cmd.Context(), listen)
 		},
 	}
 	f := cmd.Flags()
 	f.StringVar(&c.namespace, "namespace", "default", "the namespace of the StatefulSets")
-	f.StringVar(&c.selector, "selector", "", "a label selector that matches the pods of the StatefulSets")
+	f.StringVar(&c.selector, "selector", "", "a label selector that matches the ingesters' pods")
 	f.StringVar(&c.checksum, "checksum", "", "act only while every StatefulSet has this value in the annotation "+checksumAnnotation)
 	f.DurationVar(&c.minReady, "min-ready", 15*time.Second, "how long all ingesters must stay ready before the next pod is deleted")
 	f.StringVar(&listen, "listen", "127.0.0.1:8081", "the address that serves /ready")

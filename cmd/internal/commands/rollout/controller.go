@@ -35,6 +35,7 @@ type controller struct {
 	namespace, selector, checksum string
 	sets                          []string
 	minReady                      time.Duration
+	started                       time.Time // each change of the checksum starts a new controller
 
 	readySince time.Time // zero unless all ingesters were ready in the last step
 	complete   bool
@@ -96,7 +97,7 @@ func (c *controller) step(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	all := newFleet(sets, pods)
+	all := newFleet(sets, pods, c.started)
 	down, next := all.firstDown(), all.nextOutdated()
 	switch {
 	case down != "":
@@ -104,9 +105,9 @@ func (c *controller) step(ctx context.Context) (string, error) {
 	case c.readySince.IsZero():
 		c.readySince = time.Now()
 	}
-	// An ingester that fails after the rollout does not reopen it.
-	c.complete = next == nil && (c.complete || down == "")
 	failed := all.nextFailed()
+	// An ingester that fails after the rollout does not reopen it.
+	c.complete = next == nil && failed == nil && (c.complete || down == "")
 	switch {
 	case c.complete:
 		return "all ingesters are up to date", nil
@@ -122,7 +123,7 @@ func (c *controller) step(ctx context.Context) (string, error) {
 
 // replace deletes a pod, but first makes sure in a step of its own that its successor will be up to date.
 func (c *controller) replace(ctx context.Context, m *member) (string, error) {
-	if m.set.Status.CurrentRevision != m.set.Status.UpdateRevision {
+	if !m.promoted() {
 		return "updating " + m.set.Metadata.Name, c.api.Promote(ctx, c.namespace, m.set)
 	}
 	c.readySince = time.Time{}

@@ -23,10 +23,10 @@ type frozen struct {
 
 // freeze reads zones such as "new old! | old old", whose sets are named a, b and c. A pod is "old", "new",
 // or "-" if it is missing. Suffixes mark it as not ready (!), terminating (x), younger than the others (y),
-// or scaled away (s).
+// younger than the controller (z), or scaled away (s).
 func freeze(zones string) (*frozen, *controller) {
 	f := &frozen{sets: map[string]*kube.StatefulSet{}}
-	c := &controller{api: f, log: slog.New(slog.DiscardHandler), minReady: 15 * time.Second}
+	c := &controller{api: f, log: slog.New(slog.DiscardHandler), minReady: 15 * time.Second, started: time.Now()}
 	for i, zone := range strings.Split(zones, "|") {
 		name := string(rune('a' + i))
 		set := &kube.StatefulSet{Metadata: kube.Metadata{Name: name}}
@@ -47,6 +47,9 @@ func freeze(zones string) (*frozen, *controller) {
 			}
 			if strings.Contains(word, "y") {
 				p.Metadata.CreationTimestamp = time.Now()
+			}
+			if strings.Contains(word, "z") {
+				p.Metadata.CreationTimestamp = time.Now().Add(time.Second)
 			}
 			f.pods = append(f.pods, p)
 		}
@@ -89,12 +92,14 @@ func TestNextPod(t *testing.T) {
 		{"the new pod fails", "new!y | old | old", ""},
 		{"a later pod fails", "new new | old new!y | old old", ""},
 		{"the old pod still stops", "oldx | old | old", ""},
-		{"the new pod is not created yet", "- | old | old", ""},
+		{"another zone loses a pod during a halt", "new!y | - | old", ""},
+		{"another zone loses a pod during a later halt", "new | new!y | -", ""},
 		{"a later zone is down", "old | old | new!", ""},
 		{"a pod is leaving", "old oldxs | old | old", ""},
 		{"another zone fails during a halt", "new!y | old! | old", ""},
 		{"another zone fails during a later halt", "new | new!y | old!", ""},
 		{"another pod is recreated during a halt", "new! | old!y | old", ""},
+		{"another pod is recreated during a later halt", "new | new! | old!z", ""},
 		{"the same zone fails during a halt", "old! new!y | old old | old old", ""},
 		{"another zone fails while a pod stops", "oldx | old! | old", ""},
 		{"a rollback", "old!y | new | new", "a-0"},
@@ -116,6 +121,58 @@ func TestNextPod(t *testing.T) {
 			}
 			if complete := c.state.Load().complete; complete != (tt.zones == "new | new | new") {
 				t.Errorf("%s: complete: %v", tt.name, complete)
+			}
+		})
+	}
+}
+
+// TestAbsentPods has pods that Kubernetes refuses to create. Only one zone at a time may try the newest
+// revision, but one must, or a rollback would never take effect.
+func TestAbsentPods(t *testing.T) {
+	for zones, want := range map[string]string{
+		"- | old | old":             "a",
+		"- | - | -":                 "a",
+		"new | - | new":             "b",
+		"old - | old - | old old":   "a",
+		"new new | new - | old old": "b",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f, c := freeze(zones)
+			runFor(t, c, 15*time.Minute)
+			promoted := ""
+			for _, name := range c.sets {
+				if f.sets[name].Status.CurrentRevision == "new" {
+					promoted += name
+				}
+			}
+			if promoted != want || f.deleted != "" || c.state.Load().complete {
+				t.Errorf("%s: promoted %q, want %q; deleted %q; %+v", zones, promoted, want, f.deleted, c.state.Load())
+			}
+		})
+	}
+}
+
+// TestRestart finds a zone that an earlier controller promoted. Any other would be a second zone at risk.
+func TestRestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, c := freeze("old | old | old")
+		f.sets["b"].Status.CurrentRevision = "new"
+		runFor(t, c, time.Minute)
+		if f.deleted != "b-0" {
+			t.Errorf("deleted %q", f.deleted)
+		}
+	})
+}
+
+// TestRemovedZone waits for the pods of a removed zone while they stop, but not if they were left running.
+func TestRemovedZone(t *testing.T) {
+	for zones, want := range map[string]string{"old | old | oldx": "", "old | old | old": "a-0"} {
+		synctest.Test(t, func(t *testing.T) {
+			f, c := freeze(zones)
+			c.sets = c.sets[:2]
+			runFor(t, c, time.Minute)
+			if f.deleted != want {
+				t.Errorf("%s: deleted %q, want %q", zones, f.deleted, want)
 			}
 		})
 	}

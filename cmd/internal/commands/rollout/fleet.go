@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"slices"
+	"time"
 
 	"github.com/clewtrace/clew/gateway/kube"
 )
@@ -19,20 +20,28 @@ func (m *member) updated() bool {
 }
 func (m *member) outdated() bool { return m.pod != nil && !m.updated() }
 
-// failed reports whether the pod is outdated and not ready, and nobody has deleted it yet.
+// promoted reports whether Kubernetes would create the pod from the newest revision.
+func (m *member) promoted() bool { return m.set.Status.CurrentRevision == m.set.Status.UpdateRevision }
+
+// failed reports whether the pod is outdated and not ready, and nobody has deleted it yet. A pod of an
+// outdated revision also fails by being absent, because a quota or an admission rule may refuse it.
 func (m *member) failed() bool {
+	if m.pod == nil {
+		return !m.promoted()
+	}
 	return m.outdated() && !m.ready() && !m.pod.Metadata.Terminating()
 }
 
 // fleet is a snapshot of the ingesters.
 type fleet struct {
+	began   time.Time   // of this rollout, or later
 	zones   [][]*member // each with its highest ordinal first, the order in which Kubernetes updates
 	members []*member   // of all zones
-	leaving []string    // pods that were scaled away and still run
+	leaving []string    // pods that were scaled away, or whose zone was removed, and still run
 }
 
-func newFleet(sets []*kube.StatefulSet, pods []*kube.Pod) *fleet {
-	f := &fleet{}
+func newFleet(sets []*kube.StatefulSet, pods []*kube.Pod, began time.Time) *fleet {
+	f := &fleet{began: began}
 	unclaimed := map[string]*kube.Pod{}
 	for _, p := range pods {
 		unclaimed[p.Metadata.Name] = p
@@ -45,10 +54,11 @@ func newFleet(sets []*kube.StatefulSet, pods []*kube.Pod) *fleet {
 		}
 		f.zones = append(f.zones, zone)
 		f.members = append(f.members, zone...)
-		for name := range unclaimed {
-			if kube.SetOf(name) == set.Metadata.Name {
-				f.leaving = append(f.leaving, name)
-			}
+	}
+	for name, p := range unclaimed {
+		scaledAway := slices.ContainsFunc(sets, func(set *kube.StatefulSet) bool { return set.Metadata.Name == kube.SetOf(name) })
+		if scaledAway || p.Metadata.Terminating() {
+			f.leaving = append(f.leaving, name)
 		}
 	}
 	slices.Sort(f.leaving)
@@ -76,7 +86,7 @@ func (f *fleet) nextOutdated() *member {
 		if i < 0 {
 			continue
 		}
-		if slices.ContainsFunc(zone, (*member).updated) {
+		if zone[i].promoted() || slices.ContainsFunc(zone, (*member).updated) {
 			return zone[i]
 		}
 		if first == nil {
@@ -86,8 +96,7 @@ func (f *fleet) nextOutdated() *member {
 	return first
 }
 
-// nextFailed returns an outdated pod that is not ready and may be replaced out of turn, or nil. This is how
-// a rollback recovers.
+// nextFailed returns a failed pod that may be replaced out of turn, or nil. This is how a rollback recovers.
 func (f *fleet) nextFailed() *member {
 	for _, m := range f.members {
 		if m.failed() && !slices.ContainsFunc(f.members, func(other *member) bool { return f.holdsBack(other, m) }) {
@@ -102,6 +111,10 @@ func (f *fleet) nextFailed() *member {
 func (f *fleet) holdsBack(other, failed *member) bool {
 	if other.ready() || other.failed() {
 		return false
+	}
+	// A pod that was lost during a halt is not the one that a rollback is for. It only needs time to start.
+	if failed.pod == nil || failed.pod.Metadata.CreationTimestamp.After(f.began) {
+		return true
 	}
 	// A pod that predates the failed one is down for a reason of its own, if its revision works in a whole
 	// zone. It must not block a rollback.

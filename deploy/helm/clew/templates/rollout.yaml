@@ -5,6 +5,14 @@
 {{- $own := $v.rollout | default dict }}
 {{- $name := printf "%s-rollout" (include "clew.fullname" $) }}
 {{- $sets := include "clew.ingesterSets" $ | splitList " " }}
+{{- /* Each zone has names for all replicas, which leaves room for kubectl scale. */}}
+{{- $replicas := (include "clew.settings" (dict "root" $ "name" "ingester") | fromYaml).replicas }}
+{{- $pods := list }}
+{{- range $set := $sets }}
+{{- range until (int $replicas) }}
+{{- $pods = append $pods (printf "%s-%d" $set .) }}
+{{- end }}
+{{- end }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -21,7 +29,8 @@ metadata:
 rules:
   - {apiGroups: [apps], resources: [statefulsets], verbs: [get], resourceNames: {{ toJson $sets }}}
   - {apiGroups: [apps], resources: [statefulsets/status], verbs: [patch], resourceNames: {{ toJson $sets }}}
-  - {apiGroups: [""], resources: [pods], verbs: [list, delete]}
+  - {apiGroups: [""], resources: [pods], verbs: [list]}
+  - {apiGroups: [""], resources: [pods], verbs: [delete], resourceNames: {{ toJson $pods }}}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -42,7 +51,7 @@ metadata:
     app.kubernetes.io/component: rollout
 spec:
   replicas: 1
-  # Two controllers never run at once. The new one is ready when the rollout is complete.
+  # The new controller is ready when the rollout is complete. The old one must not count as available meanwhile.
   strategy: {type: Recreate}
   progressDeadlineSeconds: 7200
   selector:
@@ -79,7 +88,7 @@ spec:
           command: [clew, rollout]
           args:
             - --namespace={{ $.Release.Namespace }}
-            - --selector=app.kubernetes.io/instance={{ $.Release.Name }},app.kubernetes.io/component=ingester
+            - --selector=app.kubernetes.io/name={{ include "clew.name" $ }},app.kubernetes.io/instance={{ $.Release.Name }},app.kubernetes.io/component=ingester
             - --checksum={{ . }}
             - --listen=:8081
             {{- toYaml $sets | nindent 12 }}
