@@ -23,7 +23,15 @@ roles:
 - {name: shop-logs, resources: [logs], tenants: [shop], permissions: [write]}
 - {name: shop-a, resources: [traces], tenants: [shop], permissions: [read], namespaces: [a, b]}
 - {name: shop-c, resources: [traces], tenants: [shop], permissions: [read], namespaces: [c]}
+- {name: empty, resources: [traces], tenants: [shop], permissions: [read], namespaces: []}
+- name: emptied
+  resources: [traces]
+  tenants: [shop]
+  permissions: [read]
+  namespaces:
 roleBindings:
+- {name: empty, roles: [empty], subjects: [{kind: group, name: empty}]}
+- {name: emptied, roles: [emptied], subjects: [{kind: group, name: emptied}]}
 - {name: admins, roles: [shop-all], subjects: [{kind: group, name: admins}]}
 - {name: ann, roles: [shop-read], subjects: [{kind: user, name: ann}]}
 - {name: logs, roles: [shop-logs], subjects: [{kind: user, name: logger}]}
@@ -46,6 +54,9 @@ roleBindings:
 		{"logger", "", Write, "shop", Decision{}}, {"", "", Read, "shop", Decision{}},
 		{"bob", "", Read, "shop", Decision{true, []string{"a", "b"}}},
 		{"bob", "c", Read, "shop", Decision{true, []string{"a", "b", "c"}}},
+		{"eve", "empty", Read, "shop", Decision{true, []string{}}},
+		{"eve", "emptied", Read, "shop", Decision{true, []string{}}},
+		{"bob", "empty emptied", Read, "shop", Decision{true, []string{"a", "b"}}},
 		{"bob", "c admins", Read, "shop", all}, // one role without a limit lifts those of others
 	} {
 		got, err := a.Authorize(t.Context(), &Request{Caller: &authn.Caller{Subject: c.user, Groups: strings.Fields(c.groups)}, Permission: c.permission, Tenant: c.tenant})

@@ -49,10 +49,10 @@ func RBAC(f *tenants.RBAC) Authorizer {
 func (r rbac) add(g rule, namespaces []string) {
 	have, ok := r[g]
 	switch {
-	case len(namespaces) == 0 || ok && have == nil:
+	case namespaces == nil || ok && have == nil:
 		r[g] = nil
 	default:
-		r[g] = slices.Concat(have, namespaces)
+		r[g] = union(have, namespaces)
 	}
 }
 
@@ -71,9 +71,15 @@ func (r rbac) Authorize(_ context.Context, q *Request) (d Decision, _ error) {
 		if namespaces == nil {
 			return Decision{Allowed: true}, nil
 		}
-		d.Namespaces = append(d.Namespaces, namespaces...)
+		d.Namespaces = union(d.Namespaces, namespaces)
 	}
-	slices.Sort(d.Namespaces)
-	d.Namespaces = slices.Compact(d.Namespaces)
 	return d, nil
+}
+
+// union returns the sorted namespaces of two restrictions. It is never nil, which would be no restriction.
+func union(a, b []string) []string {
+	all := append([]string{}, a...)
+	all = append(all, b...)
+	slices.Sort(all)
+	return slices.Compact(all)
 }

@@ -26,7 +26,7 @@ type Role struct {
 	// Tenants lists tenant names.
 	Tenants     []string `yaml:"tenants"`
 	Permissions []string `yaml:"permissions"` // see permissions
-	// Namespaces, if not empty, restricts readers to these namespaces. Spans of other namespaces are
+	// Namespaces, if not nil, restricts readers to these namespaces. Spans of other namespaces are
 	// redacted. A restricted role allows no change of what a tenant shares, but write still pushes any span.
 	Namespaces []string `yaml:"namespaces"`
 }
@@ -48,6 +48,9 @@ type Subject struct {
 func ParseRBAC(doc []byte) (*RBAC, error) {
 	var f RBAC
 	if err := configfile.Decode(doc, &f); err != nil {
+		return nil, err
+	}
+	if err := f.restrictToNone(doc); err != nil {
 		return nil, err
 	}
 	var errs []error
@@ -82,4 +85,22 @@ func ParseRBAC(doc []byte) (*RBAC, error) {
 		}
 	}
 	return &f, errors.Join(errs...)
+}
+
+// restrictToNone reads a null list of namespaces as an empty one. Otherwise a role would gain all namespaces
+// when its last one is removed from the file.
+func (f *RBAC) restrictToNone(doc []byte) error {
+	var keys struct {
+		Roles []map[string]any `yaml:"roles"`
+	}
+	if err := configfile.DecodeForeign(doc, &keys); err != nil {
+		return err
+	}
+	for i := range min(len(keys.Roles), len(f.Roles)) {
+		_, written := keys.Roles[i]["namespaces"]
+		if written && f.Roles[i].Namespaces == nil {
+			f.Roles[i].Namespaces = []string{}
+		}
+	}
+	return nil
 }
