@@ -95,3 +95,17 @@ func TestAutoscalingKeepsReplicas(t *testing.T) {
 		}
 	}
 }
+
+func TestAutoscalingDefaultsFitTheOtherBound(t *testing.T) {
+	t.Parallel()
+	for values, want := range map[string]string{
+		"size: large\ncompactor: {autoscaling: {enabled: true, maxReplicas: 6}}": "minReplicas: 6\n  maxReplicas: 6\n",
+		"querier: {replicas: 2, autoscaling: {enabled: true, minReplicas: 12}}":  "minReplicas: 12\n  maxReplicas: 12\n",
+		"querier: {replicas: 2, autoscaling: {enabled: true}}":                   "minReplicas: 2\n  maxReplicas: 10\n",
+	} {
+		files, err := live{}.upgrade(t, values)
+		if got := files["clew/templates/autoscaling.yaml"]; err != nil || !strings.Contains(got, want) {
+			t.Errorf("%s: want %q in\n%s\n%v", values, want, got, err)
+		}
+	}
+}

@@ -86,3 +86,10 @@
 {{- fail (printf "put the value of %s in quotes, because YAML reads it as the number %v" .path .value) -}}
 {{- end -}}
 {{- end -}}
+
+{{/* Rejects the bounds of an autoscaler that Kubernetes would refuse in the middle of an upgrade. */}}
+{{- define "clew.checkReplicas" -}}
+{{- if gt .least .most -}}
+{{- fail (printf "minReplicas of %s.autoscaling is %d, which is more than maxReplicas, %d" .name .least .most) -}}
+{{- end -}}
+{{- end -}}

@@ -20,6 +20,10 @@
 {{- if ne $annotations ($want.annotations | default dict | toJson) -}}
 {{- fail (printf "%s %s.persistence.annotations=%s, %s" $advice $.key $annotations $guide) -}}
 {{- end -}}
+{{- else -}}
+{{- if lt (include "clew.bytes" .persistence.size | int64) 1048576 -}}
+{{- fail (printf "%s.persistence.size: %v is less than a MiB: add a unit, as in 60Gi" .key .persistence.size) -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 

@@ -8,3 +8,8 @@
 {{- $size := include "clew.size" .root | fromYaml -}}
 {{- mergeOverwrite (dict "replicas" 1) (deepCopy .root.Values.pods) (get $size .name) (deepCopy (get .root.Values .name)) | toYaml -}}
 {{- end -}}
+
+{{/* The fewest pods of an autoscaled component. By default these are its replicas, up to maxReplicas. */}}
+{{- define "clew.minReplicas" -}}
+{{- .autoscaling.minReplicas | default (min .replicas (.autoscaling.maxReplicas | default .replicas)) -}}
+{{- end -}}

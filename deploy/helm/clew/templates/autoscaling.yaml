@@ -6,8 +6,9 @@
 {{- $a := $s.autoscaling | default dict }}
 {{- if and $a.enabled (ne $name "ingester") }}
 {{- $target := printf "%s-%s" (include "clew.fullname" $) $name }}
-{{- $least := $a.minReplicas | default $s.replicas }}
-{{- $most := $a.maxReplicas | default (mul 5 $s.replicas) }}
+{{- $least := include "clew.minReplicas" $s | int }}
+{{- $most := $a.maxReplicas | default (max $least (mul 5 $s.replicas)) | int }}
+{{- include "clew.checkReplicas" (dict "name" $name "least" $least "most" $most) }}
 ---
 {{- if $.Values.keda.enabled }}
 apiVersion: keda.sh/v1alpha1

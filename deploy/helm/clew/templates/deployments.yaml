@@ -7,7 +7,7 @@
 {{- $replicas := toString $s.replicas }}
 {{- $scales := dig "autoscaling" "enabled" false $s }}
 {{- if $scales }}
-{{- $replicas = include "clew.keptReplicas" (dict "root" $ "name" $deployment "least" ($s.autoscaling.minReplicas | default $s.replicas)) }}
+{{- $replicas = include "clew.keptReplicas" (dict "root" $ "name" $deployment "least" (include "clew.minReplicas" $s)) }}
 {{- end }}
 ---
 apiVersion: apps/v1
