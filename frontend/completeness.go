@@ -20,7 +20,7 @@ const ReadsHeader = "Clew-Reads"
 const maxSourcesNamed = 5
 
 // estimatedMessage describes storage.Completeness.Estimated.
-const estimatedMessage = "estimated answer: retention rules have removed traces in this time range, so it is based on the traces that were kept"
+const estimatedMessage = "estimated answer: retention rules have removed traces in this time range, so it is based on the traces that were kept, or on counts by the minute"
 
 // Advice says what to narrow so that a result is complete. It returns "" if a narrower query would not help, as
 // with a damaged block. The text has no semicolon, because it is a field of CompletenessHeader.
