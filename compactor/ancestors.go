@@ -8,7 +8,7 @@ import (
 	"github.com/oklog/ulid/v2"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/clewtrace/clew/storage/block/meta"
+	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -20,14 +20,14 @@ const (
 
 // ancestorsOf returns the Origin.Ancestors of a block that replaces some others. If there are too many, it prefers
 // the nearest: an old backup has mostly merged blocks.
-func (c *Compactor) ancestorsOf(ctx context.Context, id tenant.ID, inputs []ulid.ULID) (meta.Ancestors, error) {
+func (c *Compactor) ancestorsOf(ctx context.Context, id tenant.ID, inputs []ulid.ULID) (block.Ancestors, error) {
 	if c.opts.Model != nil {
 		return "", nil
 	}
 	var mu sync.Mutex
-	var near, far []meta.Fingerprint
-	seen := map[meta.Fingerprint]bool{}
-	add := func(to *[]meta.Fingerprint, f meta.Fingerprint) {
+	var near, far []block.Fingerprint
+	seen := map[block.Fingerprint]bool{}
+	add := func(to *[]block.Fingerprint, f block.Fingerprint) {
 		if len(*to) < maxAncestors && !seen[f] {
 			seen[f], *to = true, append(*to, f)
 		}
@@ -45,7 +45,7 @@ func (c *Compactor) ancestorsOf(ctx context.Context, id tenant.ID, inputs []ulid
 			mu.Lock()
 			defer mu.Unlock()
 			for _, b := range m.Lineage {
-				add(&near, meta.FingerprintOf(b))
+				add(&near, block.FingerprintOf(b))
 			}
 			if m.Origin != nil {
 				for f := range m.Origin.Ancestors.All() {
@@ -57,5 +57,5 @@ func (c *Compactor) ancestorsOf(ctx context.Context, id tenant.ID, inputs []ulid
 	}
 	err := g.Wait()
 	all := slices.Concat(near, far)
-	return meta.AncestorsOf(all[:min(len(all), maxAncestors)]), err
+	return block.AncestorsOf(all[:min(len(all), maxAncestors)]), err
 }

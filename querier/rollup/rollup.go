@@ -30,7 +30,6 @@ import (
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/rollups"
-	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 // Needs describes a request to the planner.
@@ -93,8 +92,7 @@ func (q *query) countInto(ctx context.Context, sources []int32, out *rollups.Ans
 	if err := q.count(ctx, sources); err != nil {
 		return err
 	}
-	// Restricted users share the plain rollups, which also count the sampled spans of other namespaces.
-	if redact.FromContext(ctx) != nil && Needs(q.req).Rollups == plan.Operations {
+	if q.set.HidesSampling(Needs(q.req).Rollups) {
 		q.total.HideSampling()
 	}
 	if q.set.SendsTotals() {

@@ -31,6 +31,12 @@ func (v View) Rollups() (r plan.Rollups) {
 	return s.redactions.usable(v.Source, r)
 }
 
+// HidesSampling reports whether a query that needs these rollups must not say which spans were sampled.
+// Restricted users share the plain rollups, which also count the sampled spans of other namespaces.
+func (s *Set) HidesSampling(needs plan.Rollups) bool {
+	return s.reader != nil && needs == plan.Operations
+}
+
 // Rollup returns the rollups of a block for which Rollups has them.
 func (v View) Rollup() rollups.Block { return rollup{v.source().Handle.(rollups.Block), v} }
 

@@ -66,6 +66,9 @@ type (
 	Thinning  = meta.Thinning
 	Kept      = meta.Kept
 	Origin    = meta.Origin
+
+	Ancestors   = meta.Ancestors
+	Fingerprint = meta.Fingerprint
 )
 
 // WholeShare is the Thinning.Share of a block whose traces were all kept.
@@ -80,6 +83,12 @@ func MinReaderOf(format int) int { return meta.MinReaderOf(format) }
 
 // ParseMeta parses meta.json and verifies its checksum.
 func ParseMeta(b []byte) (*Meta, error) { return meta.Parse(b) }
+
+// FingerprintOf returns the fingerprint by which Ancestors names a block.
+func FingerprintOf(id ulid.ULID) Fingerprint { return meta.FingerprintOf(id) }
+
+// AncestorsOf encodes a list of blocks for Origin.
+func AncestorsOf(list []Fingerprint) Ancestors { return meta.AncestorsOf(list) }
 
 // CompareStreams orders coverage by stream: (boot, builder, incarnation).
 func CompareStreams(a, b *Coverage) int { return meta.CompareStreams(a, b) }

@@ -3,24 +3,24 @@ package manifest
 import (
 	"github.com/oklog/ulid/v2"
 
-	"github.com/clewtrace/clew/storage/block/meta"
+	"github.com/clewtrace/clew/storage/block"
 )
 
 // When the files of two backups are combined, the older one may have spans that are thinned in the newer one, while
 // the merged blocks between the two are in neither. So a block names its ancestors beyond its lineage.
 
 // byFingerprint indexes the IDs of some blocks.
-func byFingerprint(blocks map[ulid.ULID]*scannedBlock) map[meta.Fingerprint]ulid.ULID {
-	index := make(map[meta.Fingerprint]ulid.ULID, len(blocks))
+func byFingerprint(blocks map[ulid.ULID]*scannedBlock) map[block.Fingerprint]ulid.ULID {
+	index := make(map[block.Fingerprint]ulid.ULID, len(blocks))
 	for id := range blocks {
-		index[meta.FingerprintOf(id)] = id
+		index[block.FingerprintOf(id)] = id
 	}
 	return index
 }
 
 // findAncestors replaces the block's list of ancestors, which may be long, with those that are in the store. Only
 // the ancestors of a thinning matter: queries recognize other copies as duplicates.
-func (f *scannedBlock) findAncestors(stored map[meta.Fingerprint]ulid.ULID) {
+func (f *scannedBlock) findAncestors(stored map[block.Fingerprint]ulid.ULID) {
 	if f.meta == nil || f.meta.Origin == nil {
 		return
 	}
