@@ -24,6 +24,16 @@ func StoredName(disk vfs.FS, dir string) (string, error) {
 	return h.Name, err
 }
 
+// StoredIncarnation returns the incarnation of the ingester whose data is in dir, or uuid.Nil if there is none.
+func StoredIncarnation(disk vfs.FS, dir string) (uuid.UUID, error) {
+	renewed, err := readIncarnation(disk, dir)
+	if err != nil || renewed.Incarnation != uuid.Nil {
+		return renewed.Incarnation, err
+	}
+	h, err := wal.ReadHeader(disk, path.Join(dir, logFolder))
+	return h.Incarnation, err
+}
+
 // rosterTimeout bounds how long Open waits for the roster.
 const rosterTimeout = 2 * time.Second
 

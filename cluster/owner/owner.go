@@ -170,6 +170,7 @@ func (c *Claim) take(ctx context.Context, old record) error {
 	if old.Directory != c.o.Directory && old.Process != "" {
 		r.Replaced = old.Process
 	}
+	r.Silent = old.silentAfter(c.o.Directory)
 	if c.isOwnDirectory(&old) && !old.Released {
 		r.Restarts = old.Run
 	}
@@ -262,14 +263,6 @@ func (c *Claim) answer(ctx context.Context, settled bool) error {
 	}
 	_, err = write(ctx, c.store, r)
 	return err
-}
-
-// Replaced names the last process with another data directory that had the bucket, or returns "".
-func (c *Claim) Replaced() string {
-	if r := c.taken.Load(); r != nil {
-		return r.Replaced
-	}
-	return ""
 }
 
 // Release lets the next process take the bucket without waiting. Call it after the last commit.

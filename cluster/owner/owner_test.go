@@ -127,10 +127,34 @@ func TestRestartAndMoveNeverWait(t *testing.T) {
 		w.wantOwner(p)
 		p.kill()
 		p.Release()
-		moved := w.start(w.process("moved"), 0, 2*time.Second)
+		w.start(w.process("moved"), 0, 2*time.Second)
 		w.wantRefused(w.process("first"), "at moved")
-		if got := moved.Replaced(); got != "at first" {
-			w.Errorf("replaced %q", got)
+		if h, err := ReadHolders(w.Context(), w.bucket); err != nil || h.Replaced != "at first" || len(h.Silent) > 0 {
+			w.Errorf("%+v, %v", h, err)
+		}
+	})
+}
+
+func TestSilentOwnerIsRememberedUntilItReturns(t *testing.T) {
+	inWorlds(t, func(w *world) {
+		for _, step := range []struct {
+			directory string
+			clean     bool
+			silent    string
+		}{{"a", false, ""}, {"a", false, ""}, {"b", false, "at a"}, {"c", true, "at aat b"}, {"d", true, "at aat b"}, {"a", true, "at b"}, {"b", true, ""}} {
+			p := w.start(w.process(step.directory), 0, 2*Patience)
+			p.kill()
+			if step.clean {
+				p.Release()
+			}
+			h, err := ReadHolders(w.Context(), w.bucket)
+			silent := ""
+			for _, s := range h.Silent {
+				silent += s.Process
+			}
+			if err != nil || silent != step.silent || h.Active == step.clean || h.Last.Directory != step.directory {
+				w.Fatalf("%+v: %+v, %v", step, h, err)
+			}
 		}
 	})
 }

@@ -31,6 +31,8 @@ type record struct {
 	Cloned bool `json:"cloned,omitempty"`
 	// Replaced is the last process with another directory that had the bucket.
 	Replaced string `json:"replaced,omitempty"`
+	// Silent lists the owners that were replaced without a clean stop, and have not had the bucket since.
+	Silent []Holder `json:"silent,omitempty"`
 
 	tag backend.Tag // empty if there is no object
 }

@@ -7,8 +7,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"syscall"
+
+	"github.com/google/uuid"
 
 	"github.com/clewtrace/clew/cluster/owner"
 	"github.com/clewtrace/clew/storage/backend/stores"
@@ -65,14 +68,41 @@ func (p *process) claimStores(ctx context.Context) error {
 	return p.stores.Claim(ctx)
 }
 
-// directoryID identifies the data directory. A copy of its files has another inode. A clone of the whole disk
-// has the same, and is detected by the original.
 func (p *process) directoryID() string {
-	info, err := os.Stat(p.c.ingesterDir())
-	if p.ingester == nil || err != nil {
+	if p.ingester == nil {
 		return ""
 	}
-	return fmt.Sprintf("%s/%d", p.ingester.Identity().Incarnation, info.Sys().(*syscall.Stat_t).Ino)
+	return p.c.directoryID(p.ingester.Identity().Incarnation)
+}
+
+// directoryID identifies the data directory. A copy of its files has another inode. A clone of the whole disk
+// has the same, and is detected by the original.
+func (c *config) directoryID(incarnation uuid.UUID) string {
+	info, err := os.Stat(c.ingesterDir())
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%s/%d", incarnation, info.Sys().(*syscall.Stat_t).Ino)
+}
+
+// earlierOwners names the processes that had the bucket, and whose data directories no deletion reaches.
+func (p *process) earlierOwners(ctx context.Context) (places []string) {
+	if p.store == nil || p.store.Local() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, stores.StartTimeout)
+	defer cancel()
+	h, err := owner.ReadHolders(ctx, p.store)
+	if err != nil {
+		return []string{"The WAL and the caches of any process that had the bucket before."}
+	}
+	for _, s := range h.Silent {
+		places = append(places, fmt.Sprintf("The WAL and the caches of a process that lost the bucket without a clean stop (%s). Its unflushed spans come back if it starts again: then repeat the deletion.", s.Process))
+	}
+	if h.Replaced != "" && !slices.ContainsFunc(h.Silent, func(s owner.Holder) bool { return s.Process == h.Replaced }) {
+		places = append(places, fmt.Sprintf("The WAL and the caches of the process that had the bucket before (%s).", h.Replaced))
+	}
+	return places
 }
 
 // describe tells an operator where to find this process.

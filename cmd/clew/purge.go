@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/clewtrace/clew/cluster/purge"
 	"github.com/clewtrace/clew/compactor"
@@ -47,12 +46,9 @@ func (c *cluster) purge() *purge.Cluster {
 // unreachable names the copies of deleted data that Clew cannot remove. The compactor does not know the
 // settings of other processes, so in a cluster it names all that may apply.
 func (p *process) unreachable(id tenant.ID) []string {
-	copies := p.leftByCopies(context.Background(), id)
+	copies := p.leftBehind(context.Background(), id)
 	if !p.stores.Store.Local() {
 		copies = append(copies, "Earlier versions of objects, if the bucket has versioning, soft delete or replication.")
-	}
-	if p.claim != nil && p.claim.Replaced() != "" {
-		copies = append(copies, fmt.Sprintf("The WAL and the caches of the process that had the bucket before (%s).", p.claim.Replaced()))
 	}
 	if p.cluster != nil {
 		copies = append(copies, p.cluster.purge().Departed())
@@ -66,12 +62,14 @@ func (p *process) unreachable(id tenant.ID) []string {
 	return append(copies, "Backups, disk snapshots, and the free space of file systems.", "Notifications that were sent, and queries that users have saved.")
 }
 
-// leftByCopies names the stores that clew store copy has left behind with a tenant's data.
-func (p *process) leftByCopies(ctx context.Context, id tenant.ID) []string {
+// leftBehind names the data directories of the bucket's earlier owners, and the stores that clew store copy has
+// left behind with a tenant's data.
+func (p *process) leftBehind(ctx context.Context, id tenant.ID) []string {
+	places := p.earlierOwners(ctx)
 	if p.stores == nil {
-		return nil
+		return places
 	}
-	return p.stores.LeftBehind(ctx, id)
+	return append(places, p.stores.LeftBehind(ctx, id)...)
 }
 
 // buildPurge adds the places of the distributor, the ingester, the compactor and the disk cache, and serves all

@@ -205,6 +205,7 @@ func slipInCommands(f *furnished) {
 		{"--query", "{}", "--end", "now-9d", "--end", "now"},
 		{"--query", "{}", "--end", "now-7"},
 		{"--query", "{}", "--end", "now-3M"},
+		{"--query", "{}", "--end", "now-6m"},
 		{"--query", "{}", "--end", "2026123005"},
 		{"--query", "{}", "--start", "202612300730"},
 	} {
@@ -212,7 +213,7 @@ func slipInCommands(f *furnished) {
 			f.Errorf("clew delete %q: %s", args, out)
 		}
 	}
-	for _, args := range [][]string{{}, {""}, {"0"}, {"null"}, {trace, "--tenant", ""}, {trace, "--tenant", "a", "--tenant", "b"}} {
+	for _, args := range [][]string{{}, {""}, {"0"}, {"null"}, {trace, "--tenant", ""}, {trace, "--tenant", "other"}, {trace, "--tenant", "a", "--tenant", "b"}} {
 		if out, err := clew(f.T, append([]string{"archive", "release", "--url", f.ui}, args...)...); err == nil {
 			f.Errorf("clew archive release %q: %s", args, out)
 		}

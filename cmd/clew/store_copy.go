@@ -58,7 +58,9 @@ interrupted, run the same command again: it writes only what is missing or
 differs. Clew does not start with an unfinished copy. No data is deleted from the
 source. Spans that are only in the WAL reach the destination after the next start.
 
-If --merge has to leave data out, the command lists it and exits with status 1.
+The command lists what is missing and exits with status 1 if --merge has to
+leave data out, a block of the source is incomplete, or a process with another
+data directory is running on the source.
 
 ` + configHelp,
 		Example: `  clew store copy --config s3.yaml
@@ -108,7 +110,13 @@ func (o *copyFlags) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	if err := refuseRunningCluster(ctx, src); err != nil {
+	if err := refuseRunningCluster(ctx, src, "source"); err != nil {
+		return err
+	}
+	if err := refuseRunningCluster(ctx, dst, "destination"); err != nil {
+		return err
+	}
+	if err := refuseOwnedDestination(ctx, dst, src); err != nil {
 		return err
 	}
 	from, to := &stores.Place{Config: src.Storage, DataDir: src.DataDir}, &stores.Place{Config: dst.Storage, DataDir: dst.DataDir}
@@ -123,7 +131,10 @@ func (o *copyFlags) run(cmd *cobra.Command) error {
 		return fmt.Errorf("the copy is not finished: %w. Run the same command again to resume it", err)
 	}
 	printCopied(cmd.OutOrStdout(), res, progress, from, to)
-	var omitted []string
+	omitted, stopped := unflushedElsewhere(ctx, src, dst, res.HadRoster)
+	for _, process := range stopped {
+		fmt.Fprintf(cmd.OutOrStdout(), "Another data directory has used the source (%s): spans that it never flushed reach the destination only if Clew starts there with the destination's settings.\n", process)
+	}
 	for _, left := range res.Omitted {
 		omitted = append(omitted, fmt.Sprintf("tenant %s: %s", left.Tenant, left.Text))
 	}
@@ -133,7 +144,7 @@ func (o *copyFlags) run(cmd *cobra.Command) error {
 	if len(omitted) > 0 {
 		return fmt.Errorf("the copy is incomplete, so keep the source. Not copied:\n  %s%s", strings.Join(omitted, "\n  "), o.distinctHint(res.Omitted))
 	}
-	printComplete(cmd.OutOrStdout(), res, to)
+	printComplete(cmd.OutOrStdout(), res, to, len(stopped) > 0)
 	return nil
 }
 
@@ -210,16 +221,16 @@ func (o *copyFlags) source(ctx context.Context, dst *config) (*config, error) {
 	return c, errors.Join(errs...)
 }
 
-// refuseRunningCluster fails if a member of the source's ring answers. The lock of a data
+// refuseRunningCluster fails if a member of a store's ring answers. The lock of a data
 // directory shows only the processes on this machine.
-func refuseRunningCluster(ctx context.Context, c *config) error {
+func refuseRunningCluster(ctx context.Context, c *config, side string) error {
 	if !c.Ring.Enabled || !c.Storage.Shared() {
 		return nil
 	}
 	for _, addr := range c.Ring.Join {
 		if conn, err := (&net.Dialer{Timeout: 2 * time.Second}).DialContext(ctx, "tcp", addr); err == nil {
 			conn.Close()
-			return fmt.Errorf("%w: a process answers at %s (ring.join), so the source is in use: stop the whole cluster first", storecopy.ErrRefused, addr)
+			return fmt.Errorf("%w: a process answers at %s (ring.join), so the %s is in use: stop the whole cluster first", storecopy.ErrRefused, addr, side)
 		}
 	}
 	return nil
@@ -266,8 +277,11 @@ func printCopied(w io.Writer, res *stores.CopyResult, p *storecopy.Progress, fro
 }
 
 // printComplete advises deleting the source only if it cannot hold anything else.
-func printComplete(w io.Writer, res *stores.CopyResult, to *stores.Place) {
+func printComplete(w io.Writer, res *stores.CopyResult, to *stores.Place, otherWALs bool) {
 	advice := "; you can delete the source afterwards"
+	if otherWALs {
+		advice = ""
+	}
 	if s := res.Source; s.Foreign > 0 {
 		fmt.Fprintf(w, "Not copied: %s outside this store's layout, such as %q. Keep them when you delete the source.\n", status.Plural(s.Foreign, "object"), s.FirstForeign)
 		advice = ""

@@ -1,13 +1,21 @@
 package main
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/clewtrace/clew/cluster/owner"
+	at "github.com/clewtrace/clew/storage/archive/archivetest"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
+	"github.com/clewtrace/clew/storage/backend/s3"
+	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
@@ -96,5 +104,58 @@ func TestStoreCopyAdvisesDeletingOnlyWhatItCopied(t *testing.T) {
 		if (err != nil) != c.fails || !strings.Contains(out, c.says) || strings.Contains(out, "you can delete the source") != c.advice {
 			t.Errorf("%s: %v\n%s", c.key, err, out)
 		}
+	}
+}
+
+func TestStoreCopyBesideTheOwnerOfABucket(t *testing.T) {
+	server := s3test.Start(t)
+	c, toBucket := bucketConfig(t, server), bucketFlags(server)
+	c.SelfTracing.Enabled = false
+	var fromBucket []string
+	for _, arg := range toBucket {
+		fromBucket = append(fromBucket, strings.Replace(arg, "--set", "--from-set", 1))
+	}
+	want := func(fails bool, says string, flags []string, more ...string) {
+		t.Helper()
+		out, err := clew(t, slices.Concat([]string{"store", "copy"}, flags, more)...)
+		out += fmt.Sprint(err)
+		if (err != nil) != fails || !strings.Contains(out, says) || !strings.Contains(out, c.DataDir) || strings.Contains(out, "you can delete") {
+			t.Errorf("%q, want %q:\n%s", more, says, out)
+		}
+	}
+	first := t.TempDir()
+	var running []byte
+	bucket, err := s3.Open(server.Config(), "", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer bucket.Close()
+	runFor(t, c, func(addr map[string]string) {
+		pushOTLP(t, addr, at.Span{Trace: 1, N: 1, Service: "cart", Start: time.Now()})
+		want(true, "the spans in another WAL", fromBucket, "--data-dir", first)
+		want(true, "the spans in another WAL", fromBucket, "--data-dir", dataDirWith(t, "acme/state/queries"), "--merge")
+		want(true, "nothing was copied: a process", toBucket, "--data-dir", t.TempDir(), "--from-data-dir", dataDirWith(t), "--merge")
+		running, _, err = bucket.Read(t.Context(), owner.Key, "")
+	})
+	want(false, "spans that it never flushed", fromBucket, "--data-dir", t.TempDir())
+
+	next := bucketConfig(t, server)
+	next.Deletion.Enabled, next.SelfTracing.Enabled = true, false
+	identity, _, _ := backend.ReadIdentity(t.Context(), bucket)
+	next.Storage.ClusterID = identity.Cluster
+	runFor(t, next, func(addr map[string]string) {
+		out, _, err := clewDelete(t, "", "--all", "--dry-run", "--url", addr["ports.jaeger"])
+		if err != nil || !strings.Contains(out, "data directory "+c.DataDir) {
+			t.Errorf("the preview does not name the earlier owner: %v\n%s", err, out)
+		}
+	})
+
+	// After a crash, the copy takes the owner's WAL along.
+	if err := errors.Join(err, bucket.Put(t.Context(), owner.Key, running)); err != nil {
+		t.Fatal(err)
+	}
+	out, err := clew(t, append([]string{"store", "copy", "--data-dir", t.TempDir(), "--from-data-dir", c.DataDir}, fromBucket...)...)
+	if err != nil || !strings.Contains(out, "you can delete the source") {
+		t.Errorf("with the owner's data directory: %v\n%s", err, out)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 
@@ -120,6 +121,10 @@ func (a archiveRoutes) release(r *http.Request, t tenant.ID) (any, error) {
 	}
 	if err := strict.OnlyParams(r, "by"); err != nil {
 		return nil, badRequest(err)
+	}
+	// Without multitenancy the header is ignored, so the request would release a trace of another tenant than it names.
+	if org := r.Header.Get(tenant.Header); t == tenant.Single && org != "" && org != string(t) {
+		return nil, badRequest(fmt.Errorf("multitenancy is off, so there is no tenant %.150q: all archived traces belong to %s; leave out the tenant to release one", org, t))
 	}
 	if err := a.s.Release(r.Context(), t, id, cmp.Or(accountOf(r).User, r.URL.Query().Get("by"))); err != nil {
 		return nil, err

@@ -137,7 +137,7 @@ func (q *Request) timeRange(now time.Time) (start, end uint64, err error) {
 		}
 	}
 	if q.End != "" {
-		if end, err = ParseBound(string(q.End), now); err != nil {
+		if end, err = ParseEnd(string(q.End), start, now); err != nil {
 			return 0, 0, badRequest("end: %v", err)
 		} else if end <= start {
 			return 0, 0, badRequest("end must be after start")

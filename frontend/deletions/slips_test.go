@@ -111,6 +111,20 @@ func TestUnusedFieldsAreAccepted(t *testing.T) {
 	}
 }
 
+func TestEndInMinutesThatMayBeMonths(t *testing.T) {
+	const both = "minutes (now-6m0s) or months (now-183d)"
+	for _, c := range []struct{ start, end, says string }{
+		{"", "now-6m", both}, {"", " Now-6m ", both}, {"", "now-6M", both}, {"now-365d", "now-6m", both},
+		{"now-180d", "now-6m", ""}, {"now-12m", "now-6m", ""}, {"now-6m", "", ""},
+		{"", "now-6m0s", ""}, {"", "now-183d", ""}, {"", "now-30m", ""}, {"", "now-47m", ""}, {"", "now-1h6m", ""},
+	} {
+		_, _, err := (&Request{Start: Time(c.start), End: Time(c.end)}).timeRange(time.Now())
+		if (err != nil) != (c.says != "") || !strings.Contains(fmt.Sprint(err), c.says) {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
 func TestAmbiguousTimesNameBothReadings(t *testing.T) {
 	now := time.Date(2026, 12, 30, 9, 0, 0, 0, time.UTC)
 	for text, readings := range map[string][2]string{
@@ -122,7 +136,7 @@ func TestAmbiguousTimesNameBothReadings(t *testing.T) {
 		"202612300730":        {"2026-12-30T07:30:00Z", "1976-06-03"},
 		"20261230073015":      {"2026-12-30T07:30:15Z", "after the year 2262"},
 		"20261230073015123":   {"2026-12-30T07:30:15Z", "after the year 2262"},
-		"now-3M":              {"minutes (now-3m)", "months"},
+		"now-3M":              {"minutes (now-3m0s)", "months (now-92d)"},
 		"2026-12-30 07:30:00": {"2026-12-30T07:30:00Z", "local time"},
 		"01/02/2026":          {"2026-02-01", "2026-01-02"},
 	} {

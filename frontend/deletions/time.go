@@ -55,12 +55,50 @@ func ParseBound(text string, now time.Time) (uint64, error) {
 	return nanos, nil
 }
 
+// ParseEnd is ParseBound for the end of a deletion, whose start is 0 if it has none. It also refuses a time such as
+// now-6m if months would give a range too, because minutes then delete far more.
+func ParseEnd(text string, start uint64, now time.Time) (uint64, error) {
+	nanos, err := ParseBound(text, now)
+	if err != nil {
+		return 0, err
+	}
+	text = strings.TrimSpace(text)
+	days, doubted := monthsAgo(text)
+	if doubted && start < uint64(now.AddDate(0, 0, -days).UnixNano()) {
+		minutes, months := minutesOrMonths(text)
+		return 0, ambiguous(text, minutes, months)
+	}
+	return nanos, nil
+}
+
+// monthsAgo is setting.MonthsInDays for a time such as now-6m.
+func monthsAgo(text string) (days int, doubted bool) {
+	return setting.MonthsInDays(strings.TrimPrefix(strings.ToLower(text), "now-"))
+}
+
+// minutesOrMonths returns both readings of a relative time with the unit m, in spellings that are never refused.
+func minutesOrMonths(text string) (minutes, months string) {
+	months = "months (use days, as in now-90d)"
+	if days, doubted := monthsAgo(text); doubted {
+		months = fmt.Sprintf("months (now-%dd)", days)
+	}
+	text = strings.ToLower(text)
+	if strings.HasSuffix(text, "m") {
+		text += "0s"
+	}
+	return "minutes (" + text + ")", months
+}
+
+func ambiguous(text, one, other string) error {
+	return fmt.Errorf("%.40q is ambiguous: it can mean %s or %s; write the one that you mean", text, one, other)
+}
+
 // ParseTime returns a time in Unix nanoseconds. If a text can be read in two ways, the error names both.
 func ParseTime(text string, now time.Time) (uint64, error) {
 	text = strings.TrimSpace(text)
 	nanos, ok := readTime(text, now)
 	if one, other := twoReadings(text, now); one != "" {
-		return 0, fmt.Errorf("%.40q is ambiguous: it can mean %s or %s; write the one that you mean", text, one, other)
+		return 0, ambiguous(text, one, other)
 	}
 	if !ok {
 		return 0, fmt.Errorf("%.40q: %s", text, timeForms)
@@ -105,7 +143,7 @@ func twoReadings(text string, now time.Time) (one, other string) {
 		return date.Format(time.RFC3339) + " (a date without separators)", counted + " (a number counted from 1970)"
 	}
 	if readable && strings.Contains(text, "M") && !strings.Contains(strings.ToLower(text), "ms") { // Grafana's unit for months
-		return "minutes (" + strings.ToLower(text) + ")", "months (use days, as in now-90d)"
+		return minutesOrMonths(text)
 	}
 	if at, err := time.Parse("2006-01-02T15:04:05", withT(text)); err == nil {
 		return at.Format(time.RFC3339Nano) + " (UTC)", "local time (add its offset, such as +01:00)"

@@ -18,7 +18,7 @@ import (
 //
 // Indexes are left out: the compactor builds them again.
 
-// Omission is data of the source that a merge has not copied.
+// Omission is data of the source that the destination has not got.
 type Omission struct {
 	Tenant tenant.ID
 	Cause  Cause
@@ -36,6 +36,7 @@ const (
 	Unlisted                       // the source's manifest does not list it
 	Redacted                       // a deletion in the destination removes a part of it
 	Differs                        // the destination has another version
+	Incomplete                     // the source lacks objects of the block
 )
 
 // tenantMerge is the merge of one tenant.

@@ -23,7 +23,19 @@ func (m *tenantMerge) mergeBlocks(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	chosen := &manifest.State{Blocks: m.chooseBlocks()}
+	incomplete, err := incompleteBlocks(ctx, m.src, m.id, m.from)
+	if err != nil {
+		return err
+	}
+	chosen := new(manifest.State)
+	for _, e := range m.chooseBlocks() {
+		switch {
+		case !incomplete[e.ID]:
+			chosen.Blocks = append(chosen.Blocks, e)
+		case m.to.Block(e.ID) == nil: // otherwise the destination keeps its own objects
+			m.omitIncomplete(m.id, e.ID)
+		}
+	}
 	m.reportRedacted(chosen.Blocks)
 	var unlisted []ulid.ULID
 	prefix := string(m.id) + "/blocks/"

@@ -117,6 +117,11 @@ func (s side) redact(state deletion.State) {
 		rewritten := *e
 		rewritten.ID, rewritten.AppliedTombstones = ulid.Make(), s.state().LastTombstone
 		s.redacted[rewritten.ID] = true
+		for _, name := range e.Objects() {
+			data, _, err := s.Store.Read(s.t.Context(), backend.BlockPrefix(at.Tenant, e.ID)+name, "")
+			must(s.t, err)
+			must(s.t, s.Store.Put(s.t.Context(), backend.BlockPrefix(at.Tenant, rewritten.ID)+name, data))
+		}
 		s.replace(e, &rewritten)
 	}
 }
@@ -438,5 +443,43 @@ func TestCopyReplacesOnlyWhatIsOutdated(t *testing.T) {
 	must(t, run(t, first.Store, second.Store, storecopy.Options{Merge: true}))
 	if err := run(t, second.Store, first.Store, storecopy.Options{}); !errors.Is(err, storecopy.ErrRefused) {
 		t.Errorf("an incomplete merge replaces its source: %v", err)
+	}
+}
+
+func TestIncompleteBlocksAreNamed(t *testing.T) {
+	for _, c := range []struct {
+		lost []string
+		cut  string
+	}{{lost: []string{"data.parquet"}}, {lost: []string{"meta.json"}}, {lost: []string{"bloom-0"}}, {lost: []string{"meta.json", "index", "data.parquet", "bloom-0"}}, {cut: "index"}, {cut: "data.parquet"}} {
+		w, ctx := newWorld(t), t.Context()
+		src, other := w.newSide(), w.newSide()
+		other.push()
+		whole, damaged := src.push().ID, src.push().ID
+		earlier, prefix := src.copy(), backend.BlockPrefix(at.Tenant, damaged)
+		for _, name := range c.lost {
+			must(t, src.Store.Delete(ctx, prefix+name))
+		}
+		if c.cut != "" {
+			must(t, src.Store.Put(ctx, prefix+c.cut, []byte("cut")))
+		}
+		for merge, dst := range map[bool]side{true: other, false: {w, at.New(t)}} {
+			for range 2 {
+				left := at.Must(storecopy.Copy(ctx, src.Store, dst.Store, storecopy.Options{Merge: merge})).Omitted
+				if len(left) != 1 || left[0].Cause != storecopy.Incomplete || !strings.Contains(left[0].Text, damaged.String()) {
+					t.Errorf("%v, merge %t: %v", c, merge, left)
+				}
+			}
+		}
+		if s := other.state(); s.Block(damaged) != nil || s.Block(whole) == nil {
+			t.Errorf("%v: the merge has added the wrong blocks", c)
+		}
+		if err := run(t, src.Store, earlier.Store, storecopy.Options{}); !errors.Is(err, storecopy.ErrRefused) || !strings.Contains(err.Error(), damaged.String()) {
+			t.Errorf("%v: over a whole copy: %v", c, err)
+		}
+		before := objects(t, earlier.Store)
+		must(t, run(t, src.Store, earlier.Store, storecopy.Options{Merge: true}))
+		if after := objects(t, earlier.Store); after[prefix+c.cut] != before[prefix+c.cut] || earlier.state().Block(damaged) == nil {
+			t.Errorf("%v: a merge has damaged a whole copy", c)
+		}
 	}
 }

@@ -55,10 +55,19 @@ func (j *job) checkMirror(ctx context.Context) error {
 		return err
 	}
 	for _, id := range tenants {
-		if err := j.checkManifest(ctx, id); ctx.Err() != nil {
+		state, err := j.checkManifest(ctx, id)
+		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		} else if err != nil {
 			j.Logger.Warn("a manifest was copied exactly, and cannot be read: check it with clew inspect manifest --verify", "tenant", id, "err", err)
+			continue
+		}
+		incomplete, err := incompleteBlocks(ctx, j.dst, id, state)
+		if err != nil {
+			return err
+		}
+		for b := range incomplete {
+			j.omitIncomplete(id, b)
 		}
 	}
 	return nil
@@ -66,23 +75,25 @@ func (j *job) checkMirror(ctx context.Context) error {
 
 // checkManifest reads a tenant's manifest in the destination. A restored backup has none: a process
 // would build it in a folder, but not in a bucket, so it is built here.
-func (j *job) checkManifest(ctx context.Context, id tenant.ID) error {
+func (j *job) checkManifest(ctx context.Context, id tenant.ID) (*manifest.State, error) {
 	hasManifest, err := hasKeys(ctx, j.dst, string(id)+"/manifest/")
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if hasManifest {
-		_, err := readManifest(ctx, j.dst, id)
-		return err
+		return readManifest(ctx, j.dst, id)
 	}
 	if hasBlocks, err := hasKeys(ctx, j.dst, string(id)+"/blocks/"); !hasBlocks {
-		return err
+		return new(manifest.State), err
 	}
 	lists, err := j.destinationManifests()
 	if err == nil {
 		_, err = lists.RebuildCopy(ctx, id, j.src)
 	}
-	return err
+	if err != nil {
+		return nil, err
+	}
+	return readManifest(ctx, j.dst, id)
 }
 
 func (j *job) destinationManifests() (*manifest.Manifests, error) {

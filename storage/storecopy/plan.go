@@ -121,6 +121,9 @@ func (j *job) refuseEmptiedSource(ctx context.Context) error {
 		if lost {
 			return fmt.Errorf("the source, %s, has lost tenant %s, whose blocks the copy would delete from the destination: %s", j.src, id, remedy)
 		}
+		if err := j.refuseLostObjects(ctx, id); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ type Result struct {
 	Merged   bool // the destination had other data, and has kept it
 	// HadRoster is true if the source belongs to a cluster with a ring.
 	HadRoster bool
-	// Omitted is what a merge has not copied, by tenant. The source is its only copy.
+	// Omitted is what the destination has not got, by tenant. Without a merge, the only cause is Incomplete.
 	Omitted []Omission
 	// Deletions counts the deletions of the source that a merge has added to the destination.
 	Deletions int
@@ -75,7 +75,7 @@ type job struct {
 }
 
 // Copy makes dst hold the data of src. It changes no data of src; in a bucket it counts the copy in
-// the identity. After an error other than ErrRefused, calling it again resumes the copy. A merge
+// the identity. After an error other than ErrRefused, calling it again resumes the copy. A copy
 // that has left data out returns no error, but Result.Omitted.
 func Copy(ctx context.Context, src, dst backend.Store, o Options) (*Result, error) {
 	o.Progress, o.Logger = cmp.Or(o.Progress, new(Progress)), cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
@@ -114,7 +114,7 @@ func Copy(ctx context.Context, src, dst backend.Store, o Options) (*Result, erro
 	id.SetCopying(false)
 	origins := append(j.from.CopiedFrom, origin)
 	for i := range origins {
-		origins[i].Partial = origins[i].Partial || len(j.omitted) > 0
+		origins[i].Partial = origins[i].Partial || merge && len(j.omitted) > 0
 	}
 	id.CopiedFrom = withOrigins(id.CopiedFrom, origins...)
 	_, tag, err := backend.ReadIdentity(ctx, dst)

@@ -240,21 +240,24 @@ func (o *deleteFlags) request() (q *deletions.Request, err error) {
 	}
 	// Relative times are fixed here, so that the preview and the deletion have the same range.
 	now := time.Now()
-	if q.Start, err = fixedTime("--start", o.start, now); err == nil {
-		q.End, err = fixedTime("--end", o.end, now)
+	var start, end uint64
+	if o.start != "" {
+		if start, err = deletions.ParseBound(o.start, now); err != nil {
+			return nil, fmt.Errorf("--start %w", err)
+		}
+		q.Start = fixedTime(start)
 	}
-	return q, err
+	if o.end != "" {
+		if end, err = deletions.ParseEnd(o.end, start, now); err != nil {
+			return nil, fmt.Errorf("--end %w", err)
+		}
+		q.End = fixedTime(end)
+	}
+	return q, nil
 }
 
-func fixedTime(flag, text string, now time.Time) (deletions.Time, error) {
-	if text == "" {
-		return "", nil
-	}
-	nanos, err := deletions.ParseBound(text, now)
-	if err != nil {
-		return "", fmt.Errorf("%s %w", flag, err)
-	}
-	return deletions.Time(time.Unix(0, int64(nanos)).UTC().Format(time.RFC3339Nano)), nil
+func fixedTime(nanos uint64) deletions.Time {
+	return deletions.Time(time.Unix(0, int64(nanos)).UTC().Format(time.RFC3339Nano))
 }
 
 func (o *deleteFlags) readTraceIDs() (ids []string, err error) {
