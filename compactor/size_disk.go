@@ -25,6 +25,12 @@ type Disk struct {
 	Reserved int64
 }
 
+// Limit returns how many bytes may be in use with a value of Config.RetentionDiskPercent.
+func (d Disk) Limit(percent int) int64 {
+	total := d.Used + d.Free
+	return max(min(total/100*int64(percent), total-d.Reserved), 1)
+}
+
 // diskState is what the compactor knows of that disk. Only the retention loop uses it, except for limit.
 type diskState struct {
 	limit   atomic.Int64        // how many bytes may be in use; 0 if there is no limit
@@ -64,7 +70,7 @@ func (c *Compactor) retireForDisk(ctx context.Context, states map[tenant.ID]*man
 		c.forecast(total-d.Reserved-used, c.netGrowth(all, now), "set compactor.retention_disk_percent to delete the oldest data instead, shorten compactor.retention, or enlarge the disk")
 		return false, nil
 	}
-	limit := max(min(total/100*int64(c.cfg.RetentionDiskPercent), total-d.Reserved), 1)
+	limit := d.Limit(c.cfg.RetentionDiskPercent)
 	c.disk.limit.Store(limit)
 	// Removed blocks are deleted only after the grace period, and spans keep arriving meanwhile.
 	excess := used - limit + int64(growth(all, now, time.Hour)*(c.cfg.Grace+2*c.cfg.Interval).Seconds())

@@ -62,7 +62,7 @@ func (c *config) validateFiles() error {
 	return errors.Join(errs...)
 }
 
-// checkSizeLimits is for --verify-config only. A server ignores these limits, and raises an alert.
+// checkSizeLimits is not for a start. A server ignores these limits, and raises an alert.
 func (c *config) checkSizeLimits() error {
 	var errs []error
 	for _, v := range c.Compactor.IgnoredLimits() {

@@ -44,17 +44,26 @@ func (c *config) doubtful() (errs []error) {
 }
 
 // doubtfulFiles describes the doubtful values in the files that the target reads.
-func (c *config) doubtfulFiles() (errs []error) {
+func (c *config) doubtfulFiles() []error { return append(c.doubtfulRules(), c.doubtfulLimits()...) }
+
+func (c *config) doubtfulRules() (errs []error) {
 	if path := c.Compactor.RetentionRulesFile; path != "" && c.roles()&(ring.Compactor|ring.Frontend) != 0 {
 		if _, err := retentionfile.Read(path); err != nil {
 			errs = append(errs, c.keyError("compactor.retention_rules_file", "%w", err))
 		}
 	}
-	if c.roles()&limited != 0 {
-		source, _ := limits.New(c.Limits, limits.Options{}) // validateFiles has reported errors
-		errs = append(errs, source.Doubts()...)
-	}
 	return errs
+}
+
+func (c *config) doubtfulLimits() []error {
+	if c.roles()&limited == 0 {
+		return nil
+	}
+	source, err := limits.New(c.Limits, limits.Options{})
+	if err != nil {
+		return []error{err}
+	}
+	return source.Doubts()
 }
 
 // checkRollupRetention returns a warning for each rollup retention that changes nothing.

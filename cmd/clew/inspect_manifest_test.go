@@ -59,6 +59,12 @@ func TestInspectManifest(t *testing.T) {
 	if _, err := change(append(acme, "--rebuild")...); err == nil || !strings.Contains(err.Error(), "--replace") {
 		t.Errorf("a manifest that is there was replaced: %v", err)
 	}
+	if _, err := change(append(args, "--tenant", "typo", "--rebuild", "--replace")...); err == nil || !strings.Contains(err.Error(), "nothing in the store") {
+		t.Errorf("an unknown tenant: %v", err)
+	}
+	if _, err := os.Stat(filepath.Join(c.DataDir, "store", "typo")); err == nil {
+		t.Error("a rebuild has created a tenant")
+	}
 	blocks, err := filepath.Glob(filepath.Join(c.DataDir, "store", "acme", "blocks", "*", "meta.json"))
 	if err != nil || len(blocks) != 1 {
 		t.Fatal(blocks, err)

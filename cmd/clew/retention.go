@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/compactor/retentionfile"
 	"github.com/clewtrace/clew/querier/thin"
@@ -19,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -105,7 +105,7 @@ func (o *retentionTrial) run(cmd *cobra.Command, path string) error {
 		return err
 	}
 	defer store.Close()
-	manifests, err := inspect.OpenManifests(store)
+	manifests, err := manifest.OpenReadOnly(store)
 	if err != nil {
 		return err
 	}

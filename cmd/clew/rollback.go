@@ -13,7 +13,9 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
 	"github.com/clewtrace/clew/cmd/internal/rollback"
 	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
+	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -31,8 +33,9 @@ func newCheckRollbackCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "check-rollback RELEASE", Short: "Say whether the store can be rolled back to a release, and what prevents it",
 		Long: `Check whether an earlier release can use the store. An obstacle is data that the
-release cannot read, would lose, or would fail to delete. A warning names
-something that it ignores. Each comes with what to do about it.
+release cannot read, would lose, or would fail to delete, or a slip in the
+settings that it would obey. A warning names something that it ignores.
+Each comes with what to do about it.
 
 RELEASE is a number or a commit:
 ` + rollback.Known() + `.
@@ -89,11 +92,11 @@ func checkRollback(ctx context.Context, c *config, release *rollback.Release) (*
 		return nil, err
 	}
 	defer store.Close()
-	manifests, err := inspect.OpenManifests(store)
+	manifests, err := manifest.OpenReadOnly(store)
 	if err != nil {
 		return nil, err
 	}
-	checker := &rollback.Checker{Release: release, Store: store, Backend: c.Storage.Backend, Manifests: manifests, Retention: c.Compactor.RetentionOf}
+	checker := c.rollbackChecker(release, store, manifests)
 	found, err := checker.Check(ctx)
 	if err != nil {
 		return nil, err
@@ -103,6 +106,21 @@ func checkRollback(ctx context.Context, c *config, release *rollback.Release) (*
 		return nil, err
 	}
 	return checker.Report(append(found, inWAL...)), nil
+}
+
+func (c *config) rollbackChecker(release *rollback.Release, store backend.Store, manifests *manifest.Manifests) *rollback.Checker {
+	settings := rollback.Settings{Slips: append(c.doubtful(), c.doubtfulLimits()...), RuleSlips: c.doubtfulRules()}
+	if err := c.checkSizeLimits(); err != nil {
+		settings.SizeSlips = []error{err}
+	}
+	disk, percent := storeDisk(c, store), c.Compactor.RetentionDiskPercent
+	if disk != nil && percent > 0 {
+		settings.DiskExcess = func() (int64, error) {
+			d, err := disk()
+			return d.Used - d.Limit(percent), err
+		}
+	}
+	return &rollback.Checker{Release: release, Store: store, Backend: c.Storage.Backend, Manifests: manifests, Retention: c.Compactor.RetentionOf, Settings: settings}
 }
 
 // checkRollbackOfWAL checks the WAL, if this machine has one. All releases read its format.
@@ -129,8 +147,8 @@ func (p *process) warnOfRollback(owns func(string) bool) {
 	if release == nil {
 		return
 	}
-	checker := &rollback.Checker{Release: release, Store: p.stores.Store, Backend: p.c.Storage.Backend, Manifests: p.manifests, Retention: p.c.Compactor.RetentionOf,
-		Includes: func(id tenant.ID) bool { return owns == nil || owns(string(id)) }}
+	checker := p.c.rollbackChecker(release, p.stores.Store, p.manifests)
+	checker.Includes = func(id tenant.ID) bool { return owns == nil || owns(string(id)) }
 	p.background(func(ctx context.Context) error {
 		select {
 		case <-p.bucketIsOwn:

@@ -28,6 +28,19 @@ func TestCheckRollback(t *testing.T) {
 		t.Error(err, text)
 	}
 
+	for key, value := range map[string]string{
+		"compactor.retention_bytes":        "500",
+		"compactor.tenant_retention_bytes": "{whole: 500}",
+		"compactor.retention":              "6m",
+		"compactor.retention_rules_file":   file(t, `rules: [{query: '{}', retention: 6m}]`),
+		"limits.file":                      file(t, `whole: {ingest: {max_attribute_bytes: 4}}`),
+	} {
+		text, err := clew(t, "check-rollback", "0.3.0", "--data-dir", dir, "--set", key+"="+value)
+		if !errors.Is(err, errNoRollback) || !strings.Contains(text, key) || !strings.Contains(text, " write ") {
+			t.Errorf("%s: %v\n%s", key, err, text)
+		}
+	}
+
 	absent := filepath.Join(dir, "absent")
 	for _, args := range [][]string{{"0.2.0", "--data-dir", absent}, {"0.9.0", "--data-dir", dir}, {"--data-dir", dir}, {"0.2.0", "--data-dir", dir, "--output", "xml"}} {
 		if _, err := clew(t, append([]string{"check-rollback"}, args...)...); err == nil || errors.Is(err, errNoRollback) {
@@ -36,5 +49,23 @@ func TestCheckRollback(t *testing.T) {
 	}
 	if _, err := os.Stat(absent); err == nil {
 		t.Error("the check has created a data directory")
+	}
+}
+
+func TestOfflineCommandsOnUnpackedBackup(t *testing.T) {
+	dir := t.TempDir()
+	thinnedStore(t, dir)
+	if err := os.RemoveAll(filepath.Join(dir, "store", "whole", "manifest")); err != nil {
+		t.Fatal(err)
+	}
+	for _, args := range [][]string{
+		{"check-rollback", "0.3.0"},
+		{"export", "--tenant", "whole", "--out", t.TempDir()},
+		{"retention", "try", file(t, `rules: [{query: '{}', retention: 1h}]`), "--tenant", "whole"},
+	} {
+		_, err := clew(t, append(args, "--data-dir", dir)...)
+		if err == nil || !strings.Contains(err.Error(), "start Clew with this store once") {
+			t.Errorf("%v: %v", args, err)
+		}
 	}
 }

@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -70,6 +71,14 @@ func Open(store backend.Store, o Options) (*Manifests, error) {
 	}
 	return &Manifests{store: store, cluster: o.Cluster, listMode: o.ListMode, shared: o.Shared && !o.ListMode, changed: o.Changed,
 		forward: o.Forward, decoded: o.Decoded, limits: defaultLimits, log: o.Logger, m: newMetrics(o.Registerer, o.ListMode), tenants: map[tenant.ID]*tenantManifest{}}, nil
+}
+
+var errNotBuilt = errors.New("the manifest must be rebuilt first: start Clew with this store once")
+
+// OpenReadOnly is Open for commands that must not change the store. It finds manifests that were written in
+// either mode. Reading fails, with the remedy, where it would have to build a manifest, as after a restore.
+func OpenReadOnly(store backend.Store) (*Manifests, error) {
+	return Open(backend.Guard(store, func(context.Context) error { return errNotBuilt }), Options{ListMode: true})
 }
 
 func (m *Manifests) forTenant(id tenant.ID) *tenantManifest {

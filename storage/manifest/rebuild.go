@@ -46,7 +46,7 @@ func (m *Manifests) rebuildFrom(ctx context.Context, id tenant.ID, original back
 	}
 	if err == nil && tag != "" {
 		if old, unreadable := l.read(ctx, time.Now()); unreadable == nil {
-			err = l.backUpTimes(ctx, old.state, nil)
+			err = l.backUpReplaced(ctx, old.state)
 		}
 	}
 	k := snapshot{at: time.Now()}
@@ -118,7 +118,7 @@ func (l *tenantManifest) scanBlocks(ctx context.Context, original backend.Store)
 	maps.Copy(old, ancestorsOfThinned(blocks))
 	var coverage []block.Coverage
 	for id, f := range blocks {
-		stored := times.of(id, f.modified)
+		stored := times.of(id, f.modified, original.Local())
 		if !f.whole() {
 			if f.err == nil {
 				f.err = errors.New("objects are missing")

@@ -39,13 +39,19 @@ type blockTimes map[ulid.ULID]int64
 //
 // It forgets the blocks for which hasObjects returns false, unless they are in s. hasObjects may be nil.
 func (m *Manifests) BackUpTimes(ctx context.Context, id tenant.ID, s *State, hasObjects func(ulid.ULID) bool) error {
-	if err := m.forTenant(id).backUpTimes(ctx, s, hasObjects); err != nil {
+	if err := m.forTenant(id).backUpTimes(ctx, s, len(s.Pins) > 0, hasObjects); err != nil {
 		return fmt.Errorf("back up the times of the blocks of tenant %s: %w", id, err)
 	}
 	return nil
 }
 
-func (l *tenantManifest) backUpTimes(ctx context.Context, s *State, hasObjects func(ulid.ULID) bool) error {
+// backUpReplaced saves the times of a manifest that a rebuild replaces. In a bucket that includes the fresh
+// blocks, because the times of their objects come from another clock.
+func (l *tenantManifest) backUpReplaced(ctx context.Context, s *State) error {
+	return l.backUpTimes(ctx, s, len(s.Pins) > 0 || !l.store.Local(), nil)
+}
+
+func (l *tenantManifest) backUpTimes(ctx context.Context, s *State, freshToo bool, hasObjects func(ulid.ULID) bool) error {
 	saved, keys, err := l.readTimes(ctx)
 	if err != nil {
 		return err
@@ -53,7 +59,7 @@ func (l *tenantManifest) backUpTimes(ctx context.Context, s *State, hasObjects f
 	pinned, now := len(s.Pins) > 0, time.Now()
 	missing := blockTimes{}
 	for _, e := range s.Blocks {
-		if saved[e.ID] < e.Committed && (pinned || !isFresh(e, now)) {
+		if saved[e.ID] < e.Committed && (freshToo || !isFresh(e, now)) {
 			missing[e.ID] = e.Committed
 		}
 	}
@@ -140,13 +146,17 @@ func (t blockTimes) decode(object []byte) error {
 	return nil
 }
 
-// of returns when a block without an Origin was stored. modified is the time of its meta.json.
-func (t blockTimes) of(id ulid.ULID, modified time.Time) time.Time {
+// of returns when a block without an Origin was stored. modified is the time of its meta.json. A bucket's
+// clock may have been behind, so there the writer's clock counts too, which is in the block's ID.
+func (t blockTimes) of(id ulid.ULID, modified time.Time, local bool) time.Time {
 	if saved, ok := t[id]; ok {
 		return time.Unix(0, saved)
 	}
 	if modified.Year() <= 1980 { // archives without file times give 1970 or 1980
 		return time.Now()
+	}
+	if !local && id.Timestamp().After(modified) {
+		return id.Timestamp()
 	}
 	return modified
 }

@@ -192,3 +192,15 @@ func TestReplacedManifestPassesOnItsTimes(t *testing.T) {
 	l.must(err)
 	wantTimes(t, s, e)
 }
+
+func TestRebuildOfBucketThatWasBehind(t *testing.T) {
+	l := newTimesLab(t)
+	l.store.Now = func() time.Time { return time.Now().AddDate(0, 0, -30) }
+	e := l.add(0)
+	if got := restored(l.store.Now(), l).Block(e.ID).Committed; got != e.ID.Timestamp().UnixNano() {
+		t.Errorf("without the manifest, the block was stored at %v, want %v", time.Unix(0, got), e.ID.Timestamp())
+	}
+	s, err := open(t, l.store).Rebuild(t.Context(), "x", true)
+	l.must(err)
+	wantTimes(t, s, e)
+}

@@ -15,7 +15,8 @@ import (
 
 // An unpacked backup has no manifest, and only the times of its files may say how old its blocks are.
 func TestCopyOfABackupKeepsAges(t *testing.T) {
-	stored, id := time.Now().Add(-100*time.Hour), ulid.Make()
+	stored := time.Now().Add(-100 * time.Hour)
+	id := ulid.MustNewDefault(stored)
 	src, dst := &backendtest.Memory{Now: func() time.Time { return stored }}, &backendtest.Memory{}
 	_, err := backend.Claim(t.Context(), src, backend.NewIdentity("a"))
 	must(t, err)

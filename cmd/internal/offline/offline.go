@@ -61,7 +61,7 @@ const concurrency = 8
 // Open reads the newest manifest of a tenant. It writes nothing to the store.
 func Open(ctx context.Context, store backend.Store, o Options) (_ *Reader, err error) {
 	r := &Reader{store: store}
-	manifests, err := manifest.Open(store, manifest.Options{ListMode: true})
+	manifests, err := manifest.OpenReadOnly(store)
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +91,7 @@ func (r *Reader) Close() { r.cache.Close() }
 
 // DeletedSince reports whether a deletion has been added since Open.
 func (r *Reader) DeletedSince(ctx context.Context) (bool, error) {
-	manifests, err := manifest.Open(r.store, manifest.Options{ListMode: true})
+	manifests, err := manifest.OpenReadOnly(r.store)
 	if err != nil {
 		return false, err
 	}

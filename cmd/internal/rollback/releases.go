@@ -22,7 +22,7 @@ type Release struct {
 	limits                []string // keys of a tenant's overrides
 }
 
-// feature is a set of the features that store something, which a release without them ignores.
+// feature is a set of the features that store or remove something, which a release without them ignores.
 type feature uint
 
 const (
@@ -32,6 +32,7 @@ const (
 	storedRules
 	segmentedIndex
 	flushJournal
+	sizeLimits
 )
 
 var (
@@ -60,7 +61,7 @@ var releases = []*Release{
 	},
 	{
 		Number: "0.3.0", Commit: "1f598f6c", reads: versions.Set{RPC: 1, Log: 1, Block: 4}, manifest: 2, remoteWrite: 2,
-		features: deletions | retentionRules | archivedTraces | storedRules | segmentedIndex | flushJournal,
+		features: deletions | retentionRules | archivedTraces | storedRules | segmentedIndex | flushJournal | sizeLimits,
 		backends: []string{"local", "s3", "azure", "gcs"}, limits: limitsOf030,
 	},
 }

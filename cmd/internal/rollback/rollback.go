@@ -33,6 +33,8 @@ const (
 	StoredRules    Kind = "stored_rules"
 	TraceIndex     Kind = "trace_index"
 	RemovedSpans   Kind = "removed_spans"
+	Slip           Kind = "slip"
+	DiskLimit      Kind = "disk_limit"
 )
 
 // Finding is something that the release would not handle as this version does.
@@ -56,6 +58,7 @@ type Checker struct {
 	Manifests *manifest.Manifests
 	// Retention returns the retention of a tenant's traces that match no rule. 0 means forever.
 	Retention func(tenant.ID) time.Duration
+	Settings  Settings
 	// Includes selects the tenants to check. If it is nil, all are checked.
 	Includes func(tenant.ID) bool
 }
@@ -63,7 +66,7 @@ type Checker struct {
 // tenantsAtOnce limits the concurrent requests to the store.
 const tenantsAtOnce = 8
 
-// Check returns the findings for the store, and then those of each tenant. It fails if it cannot read something.
+// Check returns the findings for the store and the settings, and then those of each tenant. It fails if it cannot read something.
 func (c *Checker) Check(ctx context.Context) ([]Finding, error) {
 	found, err := c.checkStore(ctx)
 	if err != nil {
@@ -74,14 +77,14 @@ func (c *Checker) Check(ctx context.Context) ([]Finding, error) {
 		return nil, err
 	}
 	byTenant := make([][]Finding, len(ids))
-	g, ctx := errgroup.WithContext(ctx)
+	g, groupCtx := errgroup.WithContext(ctx)
 	g.SetLimit(tenantsAtOnce)
 	for i, id := range ids {
 		if c.Includes != nil && !c.Includes(id) {
 			continue
 		}
 		g.Go(func() (err error) {
-			byTenant[i], err = c.checkTenant(ctx, id)
+			byTenant[i], err = c.checkTenant(groupCtx, id)
 			if err != nil {
 				return fmt.Errorf("tenant %s: %w", id, err)
 			}
@@ -91,7 +94,11 @@ func (c *Checker) Check(ctx context.Context) ([]Finding, error) {
 	if err := g.Wait(); err != nil {
 		return nil, err
 	}
-	return append(found, slices.Concat(byTenant...)...), nil
+	ofDisk, err := c.checkDiskLimit(ctx, ids)
+	if err != nil {
+		return nil, err
+	}
+	return slices.Concat(found, c.checkSlips(), ofDisk, slices.Concat(byTenant...)), nil
 }
 
 func (c *Checker) checkStore(ctx context.Context) (found []Finding, err error) {

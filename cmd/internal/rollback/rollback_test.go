@@ -102,6 +102,13 @@ func (l *lab) verdict() string {
 func TestFindings(t *testing.T) {
 	finished := func(add manifest.AddTombstone) func(*lab) { return func(l *lab) { l.delete(deletion.Finished, add) } }
 	few := manifest.AddTombstone{Traces: []trace.ID{{1}}}
+	slips := []error{errors.New("a slip")}
+	diskExceededBy := func(bytes int64) func(*lab) {
+		return func(l *lab) {
+			l.addBlock(manifest.Entry{MinReader: 2, DataBytes: 1000})
+			l.Settings.DiskExcess = func() (int64, error) { return bytes, nil }
+		}
+	}
 	before030 := func(kinds string) [3]string { return [3]string{kinds, kinds, ""} }
 	for name, c := range map[string]struct {
 		change func(*lab)
@@ -126,15 +133,21 @@ func TestFindings(t *testing.T) {
 		"shorter rule": {func(l *lab) {
 			l.setRules(retention.Rules{List: []retention.Rule{{Query: "{}", Retention: day, Share: retention.All}}})
 		}, before030("(retention_rules)")},
-		"longer rollups":     {func(l *lab) { l.setRules(retention.Rules{Rollups: 99 * day}) }, before030("retention_rules")},
-		"removed rules":      {func(l *lab) { l.setRules(retention.Rules{}) }, before030("")},
-		"old overrides":      {func(l *lab) { l.put("a/overrides.json", `{"ingest":{"rate_bytes":1},"query":{}} `+"\n") }, before030("")},
-		"overrides of 0.2.0": {func(l *lab) { l.put("a/overrides.json", `{"links":{"span":[]}}`) }, [3]string{"overrides", "", ""}},
-		"overrides of 0.3.0": {func(l *lab) { l.put("a/overrides.json", `{"metrics":{"weighted":true}}`) }, before030("overrides")},
-		"old counters":       {func(l *lab) { l.saveCounters(1) }, [3]string{"(remote_write)", "", ""}},
-		"new counters":       {func(l *lab) { l.saveCounters(2) }, [3]string{"(remote_write)", "remote_write", ""}},
-		"azure":              {func(l *lab) { l.Backend = "azure" }, before030("backend")},
-		"segments":           {func(l *lab) { l.put(segments.RootKey("a"), "") }, before030("(trace_index)")},
+		"longer rollups":       {func(l *lab) { l.setRules(retention.Rules{Rollups: 99 * day}) }, before030("retention_rules")},
+		"removed rules":        {func(l *lab) { l.setRules(retention.Rules{}) }, before030("")},
+		"old overrides":        {func(l *lab) { l.put("a/overrides.json", `{"ingest":{"rate_bytes":1},"query":{}} `+"\n") }, before030("")},
+		"overrides of 0.2.0":   {func(l *lab) { l.put("a/overrides.json", `{"links":{"span":[]}}`) }, [3]string{"overrides", "", ""}},
+		"overrides of 0.3.0":   {func(l *lab) { l.put("a/overrides.json", `{"metrics":{"weighted":true}}`) }, before030("overrides")},
+		"doubtful overrides":   {func(l *lab) { l.put("a/overrides.json", `{"ingest":{"max_attribute_bytes":4}}`+" \t\n") }, [3]string{"slip", "slip", "slip"}},
+		"doubtful setting":     {func(l *lab) { l.Settings.Slips = slips }, [3]string{"slip", "slip", "slip"}},
+		"doubtful rule":        {func(l *lab) { l.Settings.RuleSlips = slips }, [3]string{"", "", "slip"}},
+		"limit without unit":   {func(l *lab) { l.Settings.SizeSlips = slips }, [3]string{"", "", "slip"}},
+		"blocks fill the disk": {diskExceededBy(1000), before030("")},
+		"others fill the disk": {diskExceededBy(1001), [3]string{"", "", "disk_limit"}},
+		"old counters":         {func(l *lab) { l.saveCounters(1) }, [3]string{"(remote_write)", "", ""}},
+		"new counters":         {func(l *lab) { l.saveCounters(2) }, [3]string{"(remote_write)", "remote_write", ""}},
+		"azure":                {func(l *lab) { l.Backend = "azure" }, before030("backend")},
+		"segments":             {func(l *lab) { l.put(segments.RootKey("a"), "") }, before030("(trace_index)")},
 		"archive": {func(l *lab) {
 			current := func(ctx context.Context, id tenant.ID) (*manifest.State, error) { return l.Manifests.Read(ctx, id, 0) }
 			fetch := func(context.Context) (*trace.Trace, error) {

@@ -1,6 +1,7 @@
 package rollback
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -41,7 +42,11 @@ func (t *tenantCheck) checkOverrides(ctx context.Context) error {
 			Problem: "The release applies none of the limits that were set through the API, because it does not know " + strings.Join(unknown, ", ") + ".",
 			Remedy:  "Remove those keys from the tenant's overrides."})
 	}
-	return nil
+	doubts, err := limits.DoubtsIn(bytes.TrimSpace(raw))
+	for _, doubt := range doubts {
+		t.add(slip(fmt.Errorf("%s: %w", limits.Object, doubt)))
+	}
+	return err
 }
 
 // unknownKeys returns the keys of a section that are neither known nor the section of a known key.

@@ -85,16 +85,22 @@ func (s *Source) parse(doc []byte) (document, error) {
 // checkSent refuses the doubtful values that a client has sent, and can correct. It is not for stored ones, which
 // would block every other change.
 func checkSent(doc []byte) error {
+	doubts, err := DoubtsIn(doc)
+	if err := errors.Join(append(doubts, err)...); err != nil {
+		return &InvalidError{err}
+	}
+	return nil
+}
+
+// DoubtsIn describes the values in a tenant's overrides that are replaced by safe ones. doc is JSON.
+func DoubtsIn(doc []byte) ([]error, error) {
 	d, err := parse(doc)
 	if err != nil {
-		return &InvalidError{err}
+		return nil, err
 	}
 	var l Limits
 	_ = apply(&l, d) // whether a value is valid may depend on others, so normal checks the whole result
-	if len(l.doubts) > 0 {
-		return &InvalidError{errors.Join(l.doubts...)}
-	}
-	return nil
+	return l.doubts, nil
 }
 
 // Stored returns a tenant's stored overrides as JSON, with their version tag. It returns ErrNone if there

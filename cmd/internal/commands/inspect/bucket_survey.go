@@ -90,7 +90,7 @@ func surveyStore(ctx context.Context, store backend.Store, of string) (*StoreRep
 	if r.Cluster, err = backend.Cluster(ctx, store); err != nil {
 		r.Damage = append(r.Damage, err.Error())
 	}
-	manifests, err := OpenManifests(store)
+	manifests, err := manifest.OpenReadOnly(store)
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
-	"github.com/clewtrace/clew/storage/manifest"
 )
 
 // Config is the part of Clew's configuration that the commands need.
@@ -61,12 +60,6 @@ func (o *flags) store() (backend.Store, error) {
 		return nil, err
 	}
 	return stores.OpenReadOnly(&c.Storage, c.DataDir)
-}
-
-// OpenManifests opens the manifests of a read-only store. It uses list mode, which finds manifests written in
-// either mode.
-func OpenManifests(store backend.Store) (*manifest.Manifests, error) {
-	return manifest.Open(store, manifest.Options{ListMode: true})
 }
 
 // damageTable returns a table with one row for each problem.

@@ -1,12 +1,14 @@
 package inspect
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
-	"context"
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/storage/backend"
@@ -14,7 +16,6 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/vfs"
-	"io"
 )
 
 // manifestChange holds the flags of clew inspect manifest that modify a manifest.
@@ -63,6 +64,9 @@ func (o *flags) changeManifests(cmd *cobra.Command, of string, w *manifestChange
 	if !w.rebuild {
 		return Pin(cmd.Context(), cmd.OutOrStdout(), manifests, ids, w.ops()...)
 	}
+	if err := requireTenant(cmd.Context(), manifests, ids[0]); err != nil {
+		return err
+	}
 	if w.replace {
 		if err := o.recordFlushed(cmd, store, ids[0], unconditional); err != nil {
 			return err
@@ -74,6 +78,15 @@ func (o *flags) changeManifests(cmd *cobra.Command, of string, w *manifestChange
 	}
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: version %d, %s\n", ids[0], s.Version, status.Plural(len(s.Blocks), "block"))
 	return err
+}
+
+// requireTenant keeps a rebuild from creating a tenant whose name was mistyped.
+func requireTenant(ctx context.Context, manifests *manifest.Manifests, id tenant.ID) error {
+	ids, err := manifests.Tenants(ctx)
+	if err != nil || slices.Contains(ids, id) {
+		return err
+	}
+	return fmt.Errorf("--tenant: %q has nothing in the store: check the name, --config and --data-dir. clew inspect manifest lists the tenants", id)
 }
 
 // recordFlushed saves in the data directory what a manifest covers, before it is replaced. The

@@ -81,7 +81,7 @@ type pinReport struct {
 // readManifests reads the manifest of one tenant, or of all tenants. It reports an unreadable manifest as
 // damage.
 func readManifests(ctx context.Context, store backend.Store, of string, verify bool) (ManifestsReport, error) {
-	manifests, err := OpenManifests(store)
+	manifests, err := manifest.OpenReadOnly(store)
 	if err != nil {
 		return nil, err
 	}

@@ -114,7 +114,7 @@ func ReadWAL(ctx context.Context, c *Config, verify bool) (_ *WALReport, err err
 	store, err := stores.OpenReadOnly(&c.Storage, c.DataDir)
 	if err == nil {
 		defer store.Close()
-		manifests, err = OpenManifests(store)
+		manifests, err = manifest.OpenReadOnly(store)
 	}
 	if err != nil {
 		r.Unknown = err.Error()

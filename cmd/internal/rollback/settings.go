@@ -1,0 +1,67 @@
+package rollback
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Settings describes the configuration that this version does not obey, because that would destroy data.
+type Settings struct {
+	// Slips, RuleSlips and SizeSlips describe the values that are ignored or replaced: in general, in the
+	// retention rules, and in the byte limits.
+	Slips, RuleSlips, SizeSlips []error
+	// DiskExcess returns by how many bytes the disk exceeds compactor.retention_disk_percent. It is nil if there
+	// is no such limit.
+	DiskExcess func() (int64, error)
+}
+
+func (c *Checker) checkSlips() (found []Finding) {
+	add := func(slips []error) {
+		for _, s := range slips {
+			found = append(found, slip(s))
+		}
+	}
+	add(c.Settings.Slips)
+	if c.Release.has(retentionRules) {
+		add(c.Settings.RuleSlips)
+	}
+	if c.Release.has(sizeLimits) {
+		add(c.Settings.SizeSlips)
+	}
+	return found
+}
+
+func slip(problem error) Finding {
+	return Finding{Kind: Slip, Prevents: true, Problem: problem.Error(),
+		Remedy: "Correct it first. The release does not guard against this slip, and may delete data."}
+}
+
+// checkDiskLimit finds a limit that other files alone exceed. ids are all tenants.
+func (c *Checker) checkDiskLimit(ctx context.Context, ids []tenant.ID) ([]Finding, error) {
+	if c.Settings.DiskExcess == nil || !c.Release.has(sizeLimits) {
+		return nil, nil
+	}
+	excess, err := c.Settings.DiskExcess()
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range ids {
+		s, err := c.Manifests.Read(ctx, id, time.Minute)
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range s.Blocks {
+			excess -= int64(e.Bytes())
+		}
+	}
+	if excess <= 0 {
+		return nil, nil
+	}
+	return []Finding{{Kind: DiskLimit, Prevents: true,
+		Problem: fmt.Sprintf("Other files alone exceed compactor.retention_disk_percent, by %s. The release would delete all blocks older than compactor.min_retention.", setting.Bytes(excess>>20+1)<<20),
+		Remedy:  "Free some space, or raise the limit."}}, nil
+}
