@@ -104,11 +104,9 @@ func (j *job) destinationManifests() (*manifest.Manifests, error) {
 	return manifest.Open(j.dst, manifest.Options{Cluster: cluster, ListMode: j.ListMode, Shared: !j.dst.Local()})
 }
 
-var errReadOnly = errors.New("the manifest must be rebuilt first: start Clew with this store once")
-
-// readManifest reads a manifest without changing the store. LIST mode finds it in either form.
+// readManifest reads a manifest without changing the store.
 func readManifest(ctx context.Context, s backend.Store, id tenant.ID) (*manifest.State, error) {
-	lists, err := manifest.Open(backend.Guard(s, func(context.Context) error { return errReadOnly }), manifest.Options{ListMode: true})
+	lists, err := manifest.OpenReadOnly(s)
 	if err != nil {
 		return nil, err
 	}
