@@ -316,8 +316,8 @@ func (r *recordedRequest) answer(t *testing.T, addr map[string]string) map[strin
 	for i := 0; i < len(r.header); i += 2 {
 		header.Set(r.header[i], r.header[i+1])
 	}
-	if strings.Contains(r.path, "$PREVIEW") {
-		r.path = strings.Replace(r.path, "$PREVIEW", previewDeletion(t, addr[r.port]), 1)
+	if before, after, found := strings.Cut(r.path, "$PREVIEW"); found {
+		r.path = before + previewDeletion(t, addr[r.port]) + after
 	}
 	roundTrip := r.overHTTP
 	if strings.HasPrefix(r.route, "gRPC ") {
