@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -245,21 +246,22 @@ func TestWarn(t *testing.T) {
 
 func TestWarnChecksOnceADay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, requests := newLab(t), 0
+		l := newLab(t)
+		var requests atomic.Int64
 		l.Store = l.Store.(*backendtest.Memory).Client(func(_, _ string, do func() error) error {
-			requests++
+			requests.Add(1)
 			return do()
 		})
 		go l.Warn(t.Context(), slog.New(slog.DiscardHandler))
 		synctest.Wait()
-		perCheck := requests
+		perCheck := requests.Load()
 		time.Sleep(2 * day)
 		synctest.Wait()
-		requests = 0
+		requests.Store(0)
 		time.Sleep(day)
 		synctest.Wait()
-		if perCheck == 0 || requests != perCheck {
-			t.Errorf("%d requests in a day, and %d in one check", requests, perCheck)
+		if perCheck == 0 || requests.Load() != perCheck {
+			t.Errorf("%d requests in a day, and %d in one check", requests.Load(), perCheck)
 		}
 	})
 }
