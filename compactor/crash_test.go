@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"sync"
 	"testing"
 	"time"
 
@@ -44,18 +45,8 @@ func TestPowerCuts(t *testing.T) {
 				l.add("a", 1)
 			}
 			l.store.Close()
-			left, reached := 1+rng.IntN(80), "the end"
-			fs := &vfs.Faulty{FS: mem, Hook: func(op, name string) (int, error) {
-				if left > 0 && !slices.Contains([]string{"Open", "ReadAt", "ReadDir", "Stat", "Close", "Free"}, op) {
-					if left--; left == 0 {
-						reached = op
-					}
-				}
-				if left > 0 {
-					return 0, nil
-				}
-				return 0, errors.New("power cut")
-			}}
+			reached := "the end"
+			fs := cutAtChange(mem, 1+rng.IntN(80), func(op string) { reached = op })
 			store, err := local.Open(fs, "store")
 			if err == nil {
 				l.restart(store)
@@ -79,6 +70,27 @@ func TestPowerCuts(t *testing.T) {
 	if !everywhere() {
 		t.Error("no cut fell into a merge or a deletion")
 	}
+}
+
+// cutAtChange returns a disk on which the nth change and all later operations fail. It calls onCut with
+// that change. The compactor reads from several goroutines, so the count is locked.
+func cutAtChange(fs vfs.FS, n int, onCut func(op string)) vfs.FS {
+	reads := []string{"Open", "ReadAt", "ReadDir", "Stat", "Close", "Free"}
+	var mu sync.Mutex
+	return &vfs.Faulty{FS: fs, Hook: func(op, _ string) (int, error) {
+		mu.Lock()
+		defer mu.Unlock()
+		if n > 0 && !slices.Contains(reads, op) {
+			n--
+			if n == 0 {
+				onCut(op)
+			}
+		}
+		if n > 0 {
+			return 0, nil
+		}
+		return 0, errors.New("power cut")
+	}}
 }
 
 // live runs a compactor for a while, ignoring failures, and returns the number of merges that it

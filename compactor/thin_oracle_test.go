@@ -1,7 +1,6 @@
 package compactor
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -25,7 +24,6 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // oracleTrace is what the oracle knows of a trace.
@@ -236,18 +234,8 @@ func (o *oracle) verify(idle bool) {
 // manifest is sometimes lost too.
 func (o *oracle) powerCut() {
 	o.store.Close()
-	left, before := 1+o.rng.IntN(80), o.blocks(thinned)
-	fs := &vfs.Faulty{FS: o.mem, Hook: func(op, name string) (int, error) {
-		if left > 0 && !slices.Contains([]string{"Open", "ReadAt", "ReadDir", "Stat", "Close", "Free"}, op) {
-			if left--; left == 0 {
-				o.counts["power cuts"]++
-			}
-		}
-		if left > 0 {
-			return 0, nil
-		}
-		return 0, errors.New("power cut")
-	}}
+	before := o.blocks(thinned)
+	fs := cutAtChange(o.mem, 1+o.rng.IntN(80), func(string) { o.counts["power cuts"]++ })
 	if store, err := local.Open(fs, "store"); err == nil {
 		o.restart(store)
 		o.start()

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -311,7 +312,10 @@ func TestThinningCrashes(t *testing.T) {
 		errs, others := sampled(1, 40)
 		for cut, left := 1, 0; left <= 0; cut += stride {
 			l.mem, left = start.Crash(l.rng), cut
+			var mu sync.Mutex
 			store, err := local.Open(&vfs.Faulty{FS: l.mem, Hook: func(op, _ string) (int, error) {
+				mu.Lock()
+				defer mu.Unlock()
 				if !slices.Contains([]string{"Open", "ReadAt", "ReadDir", "Stat", "Close", "Free", "Write"}, op) {
 					left--
 				}
