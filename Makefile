@@ -124,7 +124,7 @@ test-beside:
 # campaign race runs everything. The slowest packages start first.
 CONCURRENT = $(sort $(patsubst %/,%,$(dir $(shell grep -rlE --include='*.go' --exclude-dir=node_modules '(^|[[:space:]])go [[:alpha:].]+[()]|[.]Go[()]|"sync' .))))
 RACED_FIRST = ./cmd/clew ./querier ./integration
-NOT_RACED = ./cmd/internal/bench ./integration/realdata ./storage/block ./storage/crossblock/traceindex
+NOT_RACED = ./integration/bench ./integration/realdata ./storage/block ./storage/crossblock/traceindex
 NOT_RACED_TESTS = ^Test(Pushdown|(Rollups|StoredCorrections|Restricted|ValueFilter|RedactedAttributes|Combined)Oracle|RollupsSkipNewerTraces|Refresh(JoinsNewTraces|edWholeTraces)|NamesThatDefeatPatterns)$$
 test-race-build:
 	@CGO_ENABLED=1 $(GO) list -race -export -deps -test -f '{{/* only compiles */}}' $(filter-out $(NOT_RACED),$(filter $(CONCURRENT),$(PACKAGES)))
@@ -161,7 +161,7 @@ chaos: ## inject random faults into a cluster of real processes for the duration
 	$(NEW_SEED) CI=1 CLEW_CHAOS_TIME=$(CHAOS) CLEW_CLOCKS=1h CLEW_UPDATE=1 $(GO) test -count 1 -timeout 0 -v -run Chaos ./integration/system
 
 bench: ## measure a real process with a million spans per run (about 10 minutes, longer the first time; BENCH="--help")
-	$(GO) run ./cmd/internal/bench $(BENCH)
+	$(GO) run ./integration/bench $(BENCH)
 
 # Running this many tests in parallel overloads the machine, which exposes tests that depend on
 # timing. The test binaries are kept, so that only the first run links them.

@@ -14,10 +14,10 @@ import (
 
 	"github.com/clewtrace/clew/compactor/inventory"
 	"github.com/clewtrace/clew/compactor/retentionfile"
+	"github.com/clewtrace/clew/internal/loglimit"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/base/loglimit"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

@@ -13,10 +13,10 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/compactor/inventory"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // TestPowerCuts repeatedly cuts the power at a random disk operation: while outputs are written and

@@ -6,12 +6,12 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/crossblock/duplicates"
 	"github.com/clewtrace/clew/storage/manifest"
-	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -85,7 +85,7 @@ func (c *Compactor) compareBlocks(ctx context.Context, id tenant.ID, key string,
 		return done, err
 	}
 	defer cache.Close()
-	ctx, leave, err := budget.Enter(ctx, id)
+	ctx, leave, err := budget.Enter(ctx, string(id))
 	if err != nil {
 		return done, err
 	}

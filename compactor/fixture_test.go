@@ -10,6 +10,7 @@ import (
 	"github.com/oklog/ulid/v2"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
@@ -19,7 +20,6 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // lab is a store with blocks of real spans, and the ground truth about them.

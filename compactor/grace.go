@@ -3,7 +3,7 @@ package compactor
 import (
 	"time"
 
-	"github.com/clewtrace/clew/storage/base/failpoint"
+	"github.com/clewtrace/clew/internal/failpoint"
 )
 
 // MinGrace is the minimum margin by which Config.Grace must exceed the longest query.

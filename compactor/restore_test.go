@@ -12,6 +12,8 @@ import (
 	"github.com/oklog/ulid/v2"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/archive"
 	at "github.com/clewtrace/clew/storage/archive/archivetest"
 	"github.com/clewtrace/clew/storage/backend"
@@ -19,13 +21,11 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
-	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/storecopy"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/versions"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // backup has the objects of a store, without their modification times.

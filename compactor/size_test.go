@@ -10,9 +10,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/manifest"
-	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

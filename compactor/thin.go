@@ -10,14 +10,14 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/compactor/inventory"
-	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/rollups"
-	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

@@ -13,7 +13,9 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/internal/vfs"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/ruler/objective"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
@@ -23,14 +25,12 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/rollups"
-	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/versions"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 const (

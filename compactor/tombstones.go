@@ -13,9 +13,9 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/internal/failpoint"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/base/failpoint"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"

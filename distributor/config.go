@@ -5,7 +5,7 @@ import (
 
 	"github.com/clewtrace/clew/distributor/replicate"
 	"github.com/clewtrace/clew/distributor/usagetracker"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // Config configures the receivers.

@@ -29,7 +29,7 @@ import (
 	"github.com/clewtrace/clew/distributor/forward"
 	"github.com/clewtrace/clew/distributor/replicate"
 	"github.com/clewtrace/clew/distributor/usagetracker"
-	"github.com/clewtrace/clew/storage/base/loglimit"
+	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )

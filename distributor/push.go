@@ -13,7 +13,7 @@ import (
 	"github.com/clewtrace/clew/distributor/otlpjson"
 	"github.com/clewtrace/clew/distributor/otlpwire"
 	"github.com/clewtrace/clew/distributor/replicate"
-	"github.com/clewtrace/clew/storage/base/exemplar"
+	"github.com/clewtrace/clew/internal/exemplar"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/storage/tenant/reasons"

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/engine/enginetest"
-	"github.com/clewtrace/clew/querier/traceqltest"
+	"github.com/clewtrace/clew/query/traceqltest"
 	"github.com/clewtrace/clew/storage"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/clewtrace/clew/engine/datum"
 	"github.com/clewtrace/clew/engine/enginetest"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 )
 
 // TestLists uses event fields, link fields and array attributes in every position where a value is

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/clewtrace/clew/engine/wire"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/engine/scan"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/clewtrace/clew/engine/promeval"
 	"github.com/clewtrace/clew/frontend/dispatch"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // Config configures the query APIs.

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 

@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )

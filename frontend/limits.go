@@ -9,9 +9,9 @@ import (
 
 	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/engine/plan"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 	"github.com/clewtrace/clew/storage/trace"
@@ -125,7 +125,7 @@ func (o *Options) countRefusal(id tenant.ID, reason, key string) {
 func (f *Frontend) waitForSlot(ctx context.Context, id tenant.ID, q *query) *Error {
 	wait, cancel := context.WithTimeout(ctx, f.cfg.QueryTimeout/2)
 	defer cancel()
-	leave, err := f.opts.Queries.slots.Enter(wait, id)
+	leave, err := f.opts.Queries.slots.Enter(wait, string(id))
 	if err == nil {
 		q.releaseSlot = leave
 		return nil

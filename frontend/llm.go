@@ -1,7 +1,7 @@
 package frontend
 
 import (
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/tenant/prices"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"github.com/clewtrace/clew/storage/base/exemplar"
-	"github.com/clewtrace/clew/storage/base/loglimit"
+	"github.com/clewtrace/clew/internal/exemplar"
+	"github.com/clewtrace/clew/internal/loglimit"
 )
 
 // Metrics are the Prometheus metrics of the query APIs of a process.

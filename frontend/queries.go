@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/clewtrace/clew/internal/fairqueue"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/fairqueue"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -26,7 +26,7 @@ type Queries struct {
 
 // NewQueries returns an empty Queries. of provides the per-tenant limits, and may be nil.
 func NewQueries(of *limits.Source) *Queries {
-	each := func(id tenant.ID) int { return of.Of(id).Query.Concurrency }
+	each := func(id string) int { return of.Of(tenant.ID(id)).Query.Concurrency }
 	return &Queries{running: map[uint64]*query{}, slots: fairqueue.New(func() int { return math.MaxInt }, each)}
 }
 

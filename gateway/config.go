@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/gateway/access"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // Config of the gateway.

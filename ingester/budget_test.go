@@ -13,9 +13,9 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/ingester/ingestertest"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // TestManySmallTenants fills the budget with heads that are each too small to be cut. They must be cut

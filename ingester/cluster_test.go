@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/roster"
-	"github.com/clewtrace/clew/storage/vfs"
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 // TestFollowersForget checks that blocks are built once, and that this empties every replica's WAL.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/ingester/ingestertest"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // TestTrickle sends occasional spans for hours, while the ingester is killed and restarted. There must be

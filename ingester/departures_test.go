@@ -8,7 +8,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/roster"
-	"github.com/clewtrace/clew/storage/vfs"
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 // departures are the ways in which ingesters go. Five of them are in three zones, and have

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // TestPowerCutInTakeover cuts a follower's power before each disk operation of a takeover. A role that was

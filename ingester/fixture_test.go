@@ -16,10 +16,10 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/ingester/ingestertest"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // The folder testdata/v1 is a data directory as version 1 of the formats wrote

@@ -12,9 +12,9 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/ingester/flushed"
 	"github.com/clewtrace/clew/ingester/wal"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // Flush cuts all heads. It returns when all earlier pushes are in blocks of the manifest, and both this

@@ -14,12 +14,12 @@ import (
 
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/ingester/ingestertest"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 func must(t *testing.T, err error) {

@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/roster"
 	"github.com/clewtrace/clew/ingester/wal"
-	"github.com/clewtrace/clew/storage/vfs"
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 // logFolder is the WAL's subdirectory in the ingester's directory.

@@ -9,8 +9,8 @@ import (
 	"github.com/clewtrace/clew/cluster/roster"
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/ingester/ingestertest"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 func TestStoredName(t *testing.T) {

@@ -14,9 +14,9 @@ import (
 	"github.com/clewtrace/clew/ingester/live"
 	"github.com/clewtrace/clew/ingester/statefile"
 	"github.com/clewtrace/clew/ingester/wal"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // newIncarnation gives an ingester a new incarnation although it still has its WAL. This is needed when

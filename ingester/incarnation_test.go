@@ -9,7 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/clewtrace/clew/ingester/wal"
-	"github.com/clewtrace/clew/storage/vfs"
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 // TestIncarnationFlips flips each bit of the file. An ingester that fell back to its previous incarnation

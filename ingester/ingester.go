@@ -37,13 +37,13 @@ import (
 	"github.com/clewtrace/clew/ingester/portionlog"
 	"github.com/clewtrace/clew/ingester/standby"
 	"github.com/clewtrace/clew/ingester/wal"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/storage/versions"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // Options holds the dependencies and settings of an Ingester that are not in its Config.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/ingester/ingestertest"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant/limits"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 func openLimited(t *testing.T, in limits.Ingest) (*ingestertest.Instance, *prometheus.Registry) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/ingester/wal"
-	"github.com/clewtrace/clew/storage/base/failpoint"
+	"github.com/clewtrace/clew/internal/failpoint"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )

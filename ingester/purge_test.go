@@ -10,9 +10,9 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // filesWithTrace returns the files below a directory that contain the ID of trace k. Random IDs do not

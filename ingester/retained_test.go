@@ -10,8 +10,8 @@ import (
 	"github.com/clewtrace/clew/cluster/peer"
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/ingester/ingestertest"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // TestQueriesRetainLiveColumnsWithinTheBudget starts two queries before each block is built, and never

@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/cluster/roster"
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/ingester/ingestertest"
-	"github.com/clewtrace/clew/storage/vfs"
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 // TestTakenForLost lets processes with the same names, from a separate ring, mark the ingesters as lost.

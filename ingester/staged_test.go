@@ -11,12 +11,12 @@ import (
 
 	"github.com/clewtrace/clew/ingester/ingestertest"
 	"github.com/clewtrace/clew/ingester/live"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 var errStoreDown = errors.New("the store is down")

@@ -13,15 +13,15 @@ import (
 // and lower layers. Folders in the same layer must not import each other.
 var floors = [][]string{
 	{"cmd", "integration"},
+	{"transfer", "loadgen"},
 	{"gateway", "distributor", "ingester", "querier", "frontend", "compactor", "remotewrite", "ruler"},
+	{"analysis"},
 	{"cluster"},
 	{"engine"},
+	{"query"},
 	{"storage", "docs"},
+	{"internal"},
 }
-
-// language is the only package of a component that every layer except storage may import. It imports only
-// storage, and other programs may use it under this path.
-const language = "querier/traceql"
 
 // TestImportDirection checks that imports follow the layers.
 func TestImportDirection(t *testing.T) {
@@ -39,7 +39,7 @@ func TestImportDirection(t *testing.T) {
 		pkg = strings.TrimPrefix(pkg, harness.Module)
 		for _, imp := range strings.Fields(imports) {
 			if imp, ours := strings.CutPrefix(imp, harness.Module); ours && !mayImport(pkg, imp) {
-				t.Errorf("%s imports %s: imports go %v, and %s is for all but storage", pkg, imp, floors, language)
+				t.Errorf("%s imports %s: imports go %v", pkg, imp, floors)
 			}
 		}
 	}
@@ -47,17 +47,7 @@ func TestImportDirection(t *testing.T) {
 
 func mayImport(pkg, imp string) bool {
 	from, to := topFolder(pkg), topFolder(imp)
-	switch {
-	case pkg == language:
-		return to == "storage"
-	case imp == language:
-		return from != "storage"
-	case imp == language+"test" && strings.HasSuffix(pkg, "test"): // test helpers may use the language's oracle
-		return from != "storage"
-	case from == to:
-		return true
-	}
-	return floor(from) < floor(to)
+	return from == to || floor(from) < floor(to)
 }
 
 func topFolder(pkg string) string {
@@ -83,11 +73,11 @@ func TestMayImport(t *testing.T) {
 		{"cluster/querygrpc", "engine", true},
 		{"cluster/ring", "ingester", false},
 		{"engine", "cluster/ring", false},
-		{"engine", "querier/traceql", true},
-		{"engine/enginetest", "querier/traceqltest", true},
-		{"engine", "querier/traceqltest", false},
-		{"querier/traceql", "engine", false},
-		{"storage/block", "querier/traceql", false},
+		{"engine", "query/traceql", true},
+		{"engine", "querier/traceql", false},
+		{"internal/memory", "storage/tenant", false},
+		{"query/traceql", "engine", false},
+		{"storage/block", "query/traceql", false},
 	} {
 		if may := mayImport(c.pkg, c.imp); may != c.may {
 			t.Errorf("%s imports %s: allowed %v, want %v", c.pkg, c.imp, may, c.may)

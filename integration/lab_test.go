@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/distributor"
 	"github.com/clewtrace/clew/distributor/replicate"
 	"github.com/clewtrace/clew/ingester"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/recent"
 	"github.com/clewtrace/clew/storage/backend"
@@ -27,7 +28,6 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // lab holds the components of a process, for tests that need internal APIs or settings that the

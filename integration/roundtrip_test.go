@@ -14,13 +14,13 @@ import (
 	"github.com/clewtrace/clew/distributor/replicate"
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/ingester/ingestertest"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/recent"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // roundTrip sends random OTLP through the distributor, WAL, live columns and blocks, with restarts in

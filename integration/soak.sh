@@ -33,9 +33,9 @@ campaigns() {
   $1 promql 'PromQL against a real Prometheus' \
     'CLEW_PROMQL_ROUNDS=3000 go test -count 5 -timeout 60m -v -run PromQLAgainstPrometheus ./integration'
   $1 findings 'findings in a day of healthy traffic' \
-    'CLEW_FINDINGS_HOURS=24 go test -count 1 -timeout 120m -v -run CalmDay ./cmd/internal/bench'
+    'CLEW_FINDINGS_HOURS=24 go test -count 1 -timeout 120m -v -run CalmDay ./integration/bench'
   $1 fault-kinds 'findings for each kind of fault, and their cost in a large fleet' \
-    'CLEW_FINDINGS_FAULTS=110 CLEW_FINDINGS_SERVICES=2000 go test -count 1 -timeout 60m -v -run "AllKinds|ManyServices" ./cmd/internal/bench'
+    'CLEW_FINDINGS_FAULTS=110 CLEW_FINDINGS_SERVICES=2000 go test -count 1 -timeout 60m -v -run "AllKinds|ManyServices" ./integration/bench'
   $1 remote-write 'remote write counts every span once' \
     'go test -count 50 -timeout 60m -run "EverySpan|Overflow|EvictionsKeepTotals|NativeHistograms" ./remotewrite'
   $1 requests 'invalid parameters, and data leaks through the gateway' \

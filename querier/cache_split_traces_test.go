@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
-	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/engine/metrics"
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/querier/exec"
-	"github.com/clewtrace/clew/storage/setting"
 )
 
 // Config is the configuration of a Querier.

@@ -8,8 +8,8 @@ import (
 	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/querier/search"
 	"github.com/clewtrace/clew/querier/snapshot"
-	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 )

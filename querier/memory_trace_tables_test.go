@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"

@@ -11,8 +11,8 @@ import (
 	"github.com/clewtrace/clew/engine/tags"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/snapshot"
-	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 )

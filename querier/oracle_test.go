@@ -12,13 +12,13 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/querier/recent"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // The oracle holds spans as plain values and answers by looping over all of them. It shares no code with

@@ -22,12 +22,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/idlecache"
 	"github.com/clewtrace/clew/querier/rollup"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )

@@ -16,8 +16,8 @@ import (
 
 	"github.com/clewtrace/clew/cluster/remote/remotetest"
 	"github.com/clewtrace/clew/engine/pushdown"
-	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/querier/traceqltest"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/query/traceqltest"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/redaction"

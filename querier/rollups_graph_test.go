@@ -12,8 +12,8 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/querier/traceqltest"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/query/traceqltest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"

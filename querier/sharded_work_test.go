@@ -16,7 +16,7 @@ import (
 	"github.com/clewtrace/clew/engine/pushdown"
 	"github.com/clewtrace/clew/frontend/dispatch"
 	"github.com/clewtrace/clew/querier"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/engine/pushdown"
-	"github.com/clewtrace/clew/querier/traceqltest"
+	"github.com/clewtrace/clew/query/traceqltest"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )

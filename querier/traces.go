@@ -5,12 +5,12 @@ import (
 
 	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/engine/scan"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/search"
 	"github.com/clewtrace/clew/querier/snapshot"
-	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -33,7 +33,7 @@ func (q *Querier) Traces(ctx context.Context, id tenant.ID, ids []trace.ID, with
 		ctx, leave = q.env.Memory.Request(ctx)
 		defer leave()
 	}
-	err = q.turns.Do(ctx, id, func(ctx context.Context) (err error) {
+	err = q.turns.Do(ctx, string(id), func(ctx context.Context) (err error) {
 		caller := memory.Of(ctx)
 		out, c, err = run(ctx, q, snapshot.Request{Tenant: id, Kind: "trace"}, func(ctx context.Context, s *view.Set) ([]*trace.Trace, error) {
 			return s.LookUp(ctx, ids, within, caller)

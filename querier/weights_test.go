@@ -15,7 +15,7 @@ import (
 	"github.com/clewtrace/clew/engine/enginetest"
 	"github.com/clewtrace/clew/engine/pushdown"
 	"github.com/clewtrace/clew/engine/wire"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"

@@ -15,7 +15,7 @@ import (
 
 	"github.com/klauspost/compress/s2"
 
-	"github.com/clewtrace/clew/storage/base/retryafter"
+	"github.com/clewtrace/clew/internal/retryafter"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

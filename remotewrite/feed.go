@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/duty"
-	"github.com/clewtrace/clew/storage/base/failpoint"
-	"github.com/clewtrace/clew/storage/base/loglimit"
+	"github.com/clewtrace/clew/internal/failpoint"
+	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )

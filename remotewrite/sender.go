@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/clewtrace/clew/storage/base/loglimit"
+	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

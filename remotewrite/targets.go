@@ -18,9 +18,9 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
-	"github.com/clewtrace/clew/storage/base/configfile"
+	"github.com/clewtrace/clew/internal/configfile"
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/rollups"
-	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

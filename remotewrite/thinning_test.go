@@ -14,6 +14,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/compactor"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/thin"
 	"github.com/clewtrace/clew/storage"
@@ -25,7 +26,6 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 type onlyBlocks struct{}

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/internal/strict"
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/ruler/stored"
-	"github.com/clewtrace/clew/storage/base/strict"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/ruler/alertmanager"
 	"github.com/clewtrace/clew/ruler/rulefile"
-	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/prometheus/promql"
 
 	"github.com/clewtrace/clew/engine/promeval"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"

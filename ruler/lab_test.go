@@ -27,7 +27,7 @@ import (
 	"github.com/clewtrace/clew/cluster/duty"
 	enginemetrics "github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/engine/promeval"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/ruler/alertmanager"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend/backendtest"

@@ -16,10 +16,10 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/clewtrace/clew/engine/promeval"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/ruler/objective"
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/ruler/stored"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )

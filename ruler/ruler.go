@@ -20,13 +20,13 @@ import (
 
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/engine/promeval"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/internal/fairqueue"
+	"github.com/clewtrace/clew/internal/loglimit"
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/ruler/alertmanager"
 	"github.com/clewtrace/clew/ruler/stored"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/base/fairqueue"
-	"github.com/clewtrace/clew/storage/base/loglimit"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -111,7 +111,7 @@ func New(cfg Config, o Options) (*Ruler, error) {
 		o.Clock = storeclock.New(o.Store, storeclock.Options{})
 	}
 	r := &Ruler{cfg: cfg, o: o, m: newMetrics(o.Registerer), workers: map[tenant.ID]*worker{}, states: map[tenant.ID]*loaded{}, orphans: map[tenant.ID]time.Time{},
-		turns: fairqueue.New(func() int { return cfg.Concurrency }, func(tenant.ID) int { return 0 })}
+		turns: fairqueue.New(func() int { return cfg.Concurrency }, func(string) int { return 0 })}
 	r.fromStore, r.index, r.noticed, r.notice = map[tenant.ID]storedVersion{}, stored.NewIndex(o.Store), map[tenant.ID]bool{}, make(chan struct{}, 1)
 	r.deletions = map[tenant.ID]map[string]bool{}
 	for i := range r.storedLocks {

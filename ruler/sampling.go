@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 )
 
 // PromQL applies limits.metrics.weighted itself, and objectives keep a weighted ledger. TraceQL rules get a hint.

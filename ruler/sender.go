@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/clewtrace/clew/internal/loglimit"
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/ruler/alertmanager"
-	"github.com/clewtrace/clew/storage/base/loglimit"
-	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

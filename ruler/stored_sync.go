@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/ruler/stored"
-	"github.com/clewtrace/clew/storage/base/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

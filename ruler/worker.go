@@ -12,8 +12,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/ruler/stored"
-	"github.com/clewtrace/clew/storage/base/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -171,7 +171,7 @@ func (w *worker) withSlot(ctx context.Context, evaluate func(context.Context)) (
 // withLimits runs queries when ruler.concurrency allows, with the timeout and the memory budget. It does
 // nothing if ctx ends first.
 func (w *worker) withLimits(ctx context.Context, query func(context.Context)) {
-	leave, err := w.turns.Enter(ctx, w.id)
+	leave, err := w.turns.Enter(ctx, string(w.id))
 	if err != nil {
 		return
 	}

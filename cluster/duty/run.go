@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/storage/base/loglimit"
+	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

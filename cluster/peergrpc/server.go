@@ -17,7 +17,7 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/remote"
 	"github.com/clewtrace/clew/engine/pushdown"
-	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/internal/memory"
 )
 
 // maxReceived limits the total bytes of messages that are processed concurrently. At the limit the server

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/clewtrace/clew/engine/wire"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant/redact"

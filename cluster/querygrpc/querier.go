@@ -1,7 +1,7 @@
 // Package querygrpc carries queries to a querier in another process over gRPC. Register serves a querier,
 // and Client calls it.
 //
-// Requests and answers are the structs of the packages storage, querier/traceql and engine, encoded in
+// Requests and answers are the structs of the packages storage, query/traceql and engine, encoded in
 // CBOR by field name. A receiver ignores unknown fields and leaves missing fields empty, so versions can
 // be mixed as long as fields keep their meaning. An answer that is too large for one gRPC message is split
 // into several.
@@ -11,7 +11,7 @@ import (
 	"context"
 
 	"github.com/clewtrace/clew/engine/wire"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"

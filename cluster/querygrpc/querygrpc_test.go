@@ -16,7 +16,7 @@ import (
 	"github.com/clewtrace/clew/cluster/querygrpc/querygrpctest"
 	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/engine/wire"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"

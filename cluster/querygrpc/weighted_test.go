@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/cluster/querygrpc"
 	"github.com/clewtrace/clew/cluster/querygrpc/querygrpctest"
 	"github.com/clewtrace/clew/engine/wire"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/clewtrace/clew/cluster/remote/remotepb"
 	"github.com/clewtrace/clew/cluster/rpc"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/trace"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/clewtrace/clew/cluster/remote/remotepb"
 	"github.com/clewtrace/clew/cluster/rpc"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 )
 
 // fetcher fetches the columns and the tree of a batch or an excerpt. Fetched data is charged to the query

@@ -15,8 +15,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/clewtrace/clew/cluster/remote/remotetest"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/storagetest/rowstest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"

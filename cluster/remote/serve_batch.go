@@ -9,8 +9,8 @@ import (
 
 	"github.com/clewtrace/clew/cluster/remote/remotepb"
 	"github.com/clewtrace/clew/cluster/rpc"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 )
 
 // Traces implements remotepb.SourcesServer.

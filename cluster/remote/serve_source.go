@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/clewtrace/clew/cluster/remote/remotepb"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -40,7 +40,7 @@ func (s *Server) sendFragment(stream grpc.ServerStreamingServer[remotepb.Fragmen
 	ctx, leave := s.budget.Request(stream.Context())
 	defer leave()
 	var spans []byte
-	err := s.turns.Do(ctx, tenant.Single, func(ctx context.Context) (err error) { // the queriers have already enforced fairness between tenants
+	err := s.turns.Do(ctx, string(tenant.Single), func(ctx context.Context) (err error) { // the queriers have already enforced fairness between tenants
 		if spans, _, err = src.Fragment(ctx, nil, id); err == nil {
 			err = memory.Of(ctx).Charge(int64(cap(spans) + min(len(spans), 2*fragmentChunkBytes)))
 		}

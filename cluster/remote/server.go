@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/clewtrace/clew/cluster/remote/remotepb"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/columns"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // Config configures the ring.

@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/memberlist"
 	"go.uber.org/goleak"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // A probe of memberlist may outlive its member for some seconds.

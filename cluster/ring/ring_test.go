@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/rpc/porttest"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // TestLife covers the life of a ring: members join, and one each is killed, restarts, leaves permanently

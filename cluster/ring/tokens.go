@@ -12,9 +12,9 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // Token returns the position of a trace on the ring. If members disagree on it, the spans of a trace go to

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/storage/vfs"
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 // TestPlaceOutlivesPowerCuts cuts the power while tokens are written, and after.

@@ -20,7 +20,7 @@ import (
 	"github.com/clewtrace/clew/cluster/roster"
 	"github.com/clewtrace/clew/cluster/rpc"
 	"github.com/clewtrace/clew/ingester"
-	"github.com/clewtrace/clew/storage/vfs"
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 // cluster connects a process to the other members of its ring.

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/clewtrace/clew/cmd/internal/conf"
-	"github.com/clewtrace/clew/cmd/internal/loadgen/drive"
+	"github.com/clewtrace/clew/loadgen/drive"
 )
 
 // completed is what a shell offers after some words, and what else it may offer.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend/s3test"
-	"github.com/clewtrace/clew/storage/setting"
 )
 
 // agreement compares --verify-config with a start that has none of its checks before it, so that each part

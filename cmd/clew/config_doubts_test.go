@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/clewtrace/clew/cmd/internal/conf"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // removingSetting governs the removal or replacement of data. The other fields say what a server makes of

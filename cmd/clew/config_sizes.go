@@ -1,6 +1,6 @@
 package main
 
-import "github.com/clewtrace/clew/storage/setting"
+import "github.com/clewtrace/clew/internal/setting"
 
 // fitSizes keeps the size limits consistent, so that an operator needs to set only one. The default
 // request limit shrinks to fit the related limits that are set, and the related defaults grow to fit the

@@ -18,7 +18,7 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/conf"
 	"github.com/clewtrace/clew/cmd/internal/fromtempo"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
 	"github.com/clewtrace/clew/cmd/internal/conf"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // configFlags are the flags of the commands that read a configuration.

@@ -21,14 +21,14 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/compactor/retentionfile"
 	"github.com/clewtrace/clew/frontend/deletions"
+	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/ruler/stored"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
-	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 func newImportCommand() *cobra.Command {

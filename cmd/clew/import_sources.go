@@ -19,14 +19,14 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/importer/jaeger"
 	"github.com/clewtrace/clew/cmd/internal/importer/spanfile"
 	"github.com/clewtrace/clew/cmd/internal/importer/tempo"
-	"github.com/clewtrace/clew/cmd/internal/loadgen/drive"
 	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/internal/vfs"
+	"github.com/clewtrace/clew/loadgen/drive"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/backend/stores"
-	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // tempoImport holds the flags of clew import tempo.

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/clewtrace/clew/ingester"
-	"github.com/clewtrace/clew/storage/vfs"
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 // soleIngester is the default name of the ingester of a process without a ring.

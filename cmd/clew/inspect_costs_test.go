@@ -14,11 +14,11 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // costly are attributes of spans whose costs are not what their values look like: the

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/internal/strict"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
-	"github.com/clewtrace/clew/storage/base/strict"
 	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"

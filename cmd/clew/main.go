@@ -20,7 +20,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/commands/requests"
 	"github.com/clewtrace/clew/cmd/internal/commands/rollout"
 	"github.com/clewtrace/clew/cmd/internal/commands/traffic"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 func main() {

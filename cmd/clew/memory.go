@@ -13,8 +13,8 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
 	"github.com/clewtrace/clew/cluster/ring"
-	"github.com/clewtrace/clew/storage/base/memory"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // cgroupPercent is the share of the cgroup's memory limit that the Go heap may use. The rest is for memory

@@ -2,8 +2,8 @@ package main
 
 import (
 	"github.com/clewtrace/clew/cluster/ring"
-	"github.com/clewtrace/clew/storage/base/memory"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 const (

@@ -12,9 +12,9 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/offline"
 	"github.com/clewtrace/clew/frontend/deletions"
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend/stores"
-	"github.com/clewtrace/clew/storage/setting"
 )
 
 // offlineFlags are the flags of the commands that read one tenant's spans straight from the store.

@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
-	"github.com/clewtrace/clew/storage/base/strict"
+	"github.com/clewtrace/clew/internal/strict"
 	"github.com/clewtrace/clew/storage/manifest"
 )
 

@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/cmd/internal/conf"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 

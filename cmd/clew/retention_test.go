@@ -19,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/querier/thin"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
@@ -29,7 +30,6 @@ import (
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // thinnedStore fills a data directory with the same spans for three tenants. Retention rules have thinned those

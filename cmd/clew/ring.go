@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/ring"
-	"github.com/clewtrace/clew/storage/base/strict"
+	"github.com/clewtrace/clew/internal/strict"
 )
 
 var errNoRing = errors.New("this process is not in a ring: ring.enabled is false")

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/cmd/internal/conf"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // urlAttributes are the attributes of log lines that can have a configured URL. Libraries put it into their

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/cmd/internal/conf"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // secretURLs have the secret "hush" in each place where a URL can have one. Some are invalid.

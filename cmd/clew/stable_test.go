@@ -29,7 +29,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/conf"
 	"github.com/clewtrace/clew/distributor/forward"
 	files "github.com/clewtrace/clew/gateway/tenants"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/versions"
 )
 
@@ -246,7 +246,7 @@ func eachSource(t *testing.T, dir string, fn func(*ast.File)) {
 			return err
 		}
 		if d.IsDir() {
-			if slices.Contains([]string{"build", "node_modules", "integration", "testdata", "deploy", "docs", ".git", "cmd/internal", "storage/base/failpoint"}, rel) || strings.HasSuffix(rel, "test") || d.Name() == "node_modules" || d.Name() == "testseed" {
+			if slices.Contains([]string{"build", "node_modules", "integration", "testdata", "deploy", "docs", ".git", "cmd/internal", "loadgen", "transfer", "internal/failpoint"}, rel) || strings.HasSuffix(rel, "test") || d.Name() == "node_modules" || d.Name() == "testseed" {
 				return fs.SkipDir
 			}
 			return nil

@@ -6,8 +6,8 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
 	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

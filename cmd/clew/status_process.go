@@ -10,7 +10,7 @@ import (
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/cmd/internal/conf"
 	"github.com/clewtrace/clew/cmd/internal/status"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // pages are the pages of /status, the index first.

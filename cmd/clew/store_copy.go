@@ -18,8 +18,8 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
 	"github.com/clewtrace/clew/cmd/internal/conf"
 	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend/stores"
-	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/storecopy"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"github.com/clewtrace/clew/cluster/owner"
 	"github.com/clewtrace/clew/ingester"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/storecopy"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // holdersElsewhere returns the processes that have had the bucket of c, except those of the data directories of

@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/owner"
+	"github.com/clewtrace/clew/internal/vfs"
 	at "github.com/clewtrace/clew/storage/archive/archivetest"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/backend/s3"
 	"github.com/clewtrace/clew/storage/backend/s3test"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // dataDirWith returns a data directory whose store has some objects, each with the directory's name.

@@ -5,10 +5,10 @@ import (
 
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/compactor"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/thin"
 	"github.com/clewtrace/clew/storage/backend/breaker"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/derived"

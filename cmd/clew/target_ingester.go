@@ -5,7 +5,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/roster"
 	"github.com/clewtrace/clew/ingester"
-	"github.com/clewtrace/clew/storage/vfs"
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 // buildIngester opens the ingester and its WAL.

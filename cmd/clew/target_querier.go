@@ -5,10 +5,10 @@ import (
 
 	"github.com/clewtrace/clew/cluster/querygrpc"
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/idlecache"
 	"github.com/clewtrace/clew/querier/recent"
-	"github.com/clewtrace/clew/storage/base/memory"
 )
 
 // buildQuerier builds the querier, which reads blocks and the live spans of ingesters.

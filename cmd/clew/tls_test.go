@@ -13,8 +13,8 @@ import (
 
 	"github.com/clewtrace/clew/cluster/certs/certstest"
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend/s3test"
-	"github.com/clewtrace/clew/storage/setting"
 )
 
 // componentCerts writes the certificate of a component, and of its authority.

@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/keepalive"
 
-	"github.com/clewtrace/clew/storage/base/retryafter"
+	"github.com/clewtrace/clew/internal/retryafter"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

@@ -14,8 +14,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/storage/base/configfile"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/configfile"
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

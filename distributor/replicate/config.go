@@ -3,7 +3,7 @@ package replicate
 import (
 	"time"
 
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // Config configures how spans are replicated to ingesters.

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/clewtrace/clew/storage/base/configfile"
+	"github.com/clewtrace/clew/internal/configfile"
 )
 
 // Strategy is the sampling strategy for one service. Its JSON matches Jaeger's API.

@@ -9,7 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/clewtrace/clew/engine/exemplars"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 )
 
 const (

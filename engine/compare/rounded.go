@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 )
 
 // With the hint round_numbers=true, compare() counts only numbers, and rounds each down to two significant

@@ -5,7 +5,7 @@ import (
 
 	"github.com/clewtrace/clew/engine/datum"
 	"github.com/clewtrace/clew/engine/scan"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 )
 

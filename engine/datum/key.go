@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 )
 
 // AppendKey appends a map key for a value, made of its type and content. Equal values have equal keys. An

@@ -1,6 +1,6 @@
 package datum
 
-import "github.com/clewtrace/clew/querier/traceql"
+import "github.com/clewtrace/clew/query/traceql"
 
 // Event fields, link fields and array attributes have several values per span. An event field is a list
 // with one element per event, which is nil if the event lacks the field. Link fields work the same way. An

@@ -12,7 +12,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/engine/datum"
 	"github.com/clewtrace/clew/engine/errorkind"
 	"github.com/clewtrace/clew/engine/scan"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/trace"

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 )
 
 // Class is a Kind with its IDs. It is immutable.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 )
 
 // Span has the fields of a span that the kinds of its errors depend on.

@@ -19,8 +19,8 @@ import (
 	"github.com/clewtrace/clew/engine/exactsum"
 	"github.com/clewtrace/clew/engine/tags"
 	"github.com/clewtrace/clew/engine/wire"
-	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/querier/traceqltest"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/query/traceqltest"
 	"github.com/clewtrace/clew/storage"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/clewtrace/clew/engine/enginetest"
 	"github.com/clewtrace/clew/engine/tags"
-	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/querier/traceqltest"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/query/traceqltest"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"

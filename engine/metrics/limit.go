@@ -10,10 +10,10 @@ import (
 	"github.com/clewtrace/clew/engine/exemplars"
 	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/engine/timeseries"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/internal/ctxsort"
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/ctxsort"
-	"github.com/clewtrace/clew/storage/base/memory"
 )
 
 // A counter that exceeds its memory limit keeps as many groups as fit, in label order, and drops the rest

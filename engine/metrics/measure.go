@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"github.com/clewtrace/clew/engine/scan"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 )
 

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/engine/enginetest"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
-	"github.com/clewtrace/clew/storage/setting"
 )
 
 func withBudget(t *testing.T, bytes setting.Bytes) context.Context {

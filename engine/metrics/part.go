@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/engine/exemplars"
 	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/engine/wire"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 )
 

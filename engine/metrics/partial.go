@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/engine/exemplars"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/clewtrace/clew/engine/timeseries"
 	"github.com/clewtrace/clew/engine/wire"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/engine/enginetest"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/rollups"

@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"github.com/clewtrace/clew/engine/timeseries"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 )

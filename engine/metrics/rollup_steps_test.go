@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/engine/enginetest"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )

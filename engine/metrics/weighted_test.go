@@ -11,7 +11,7 @@ import (
 
 	"github.com/clewtrace/clew/engine/enginetest"
 	"github.com/clewtrace/clew/engine/plan"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/engine/tags"
 	"github.com/clewtrace/clew/engine/wire"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/derived"

@@ -10,7 +10,7 @@ import (
 	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/engine/tags"
 	"github.com/clewtrace/clew/engine/wire"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )

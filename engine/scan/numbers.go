@@ -4,7 +4,7 @@ import (
 	"math/bits"
 
 	"github.com/clewtrace/clew/engine/datum"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 )
 

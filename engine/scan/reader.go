@@ -2,7 +2,7 @@ package scan
 
 import (
 	"github.com/clewtrace/clew/engine/datum"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/clewtrace/clew/storage/base/ctxsort"
+	"github.com/clewtrace/clew/internal/ctxsort"
 )
 
 // textSet is a set of strings. It appends them, and periodically sorts them and removes duplicates, which

@@ -11,9 +11,9 @@ import (
 	"github.com/clewtrace/clew/engine/datum"
 	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/engine/wire"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/internal/ctxsort"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/ctxsort"
 )
 
 // Values collects the distinct values of a field. It is not safe for concurrent use; other goroutines work

@@ -7,7 +7,7 @@ import (
 
 	"github.com/clewtrace/clew/engine/datum"
 	"github.com/clewtrace/clew/engine/exemplars"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 )
 

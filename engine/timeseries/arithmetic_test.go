@@ -4,7 +4,7 @@ import (
 	"math"
 	"testing"
 
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 )
 
 func TestCalculate(t *testing.T) {

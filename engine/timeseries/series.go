@@ -12,9 +12,9 @@ import (
 	"github.com/clewtrace/clew/engine/datum"
 	"github.com/clewtrace/clew/engine/exemplars"
 	"github.com/clewtrace/clew/engine/scan"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/internal/ctxsort"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/ctxsort"
 )
 
 // Series is a series during evaluation, with a value for every point. Answer converts it to a

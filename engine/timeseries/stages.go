@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/engine/datum"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/internal/ctxsort"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/ctxsort"
 )
 
 // applyStages applies stages such as topk() and `> 5`. It modifies the series.

@@ -5,7 +5,7 @@ import (
 	"unsafe"
 
 	"github.com/clewtrace/clew/engine/exemplars"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/trace/weight"

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/trace"
 )
 

@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/query/traceql"
 )
 
 // searchPage runs one search, passes its answer to use, and returns the cursor of the next page. If the

@@ -10,8 +10,8 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/archived"
+	"github.com/clewtrace/clew/internal/strict"
 	"github.com/clewtrace/clew/storage/archive"
-	"github.com/clewtrace/clew/storage/base/strict"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/breakdown"
 	"github.com/clewtrace/clew/frontend/traffic"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/savedqueries"
-	"github.com/clewtrace/clew/storage/base/strict"
+	"github.com/clewtrace/clew/internal/strict"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )

@@ -7,7 +7,7 @@ import (
 	"net/http"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/storage/base/strict"
+	"github.com/clewtrace/clew/internal/strict"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

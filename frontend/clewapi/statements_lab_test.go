@@ -30,10 +30,10 @@ import (
 	"github.com/clewtrace/clew/frontend/statements"
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/ingester/ingestertest"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/recent"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // dependencyLab is a real ingester with a querier. Requests ask for the ten minutes from start.

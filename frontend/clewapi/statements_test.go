@@ -15,7 +15,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/servicemap"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )

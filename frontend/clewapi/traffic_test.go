@@ -23,7 +23,7 @@ import (
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
 	"github.com/clewtrace/clew/frontend/servicemap"
 	"github.com/clewtrace/clew/querier"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"

@@ -14,7 +14,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/storage/base/strict"
+	"github.com/clewtrace/clew/internal/strict"
 	"github.com/clewtrace/clew/storage/deletion"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 const timeForms = "use a time such as 2026-01-02T15:04:05Z, a date in UTC such as 2026-01-02, now, now-2h, or seconds since 1970"

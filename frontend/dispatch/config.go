@@ -3,7 +3,7 @@ package dispatch
 import (
 	"time"
 
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // Config says how queries are divided among queriers.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/querygrpc"
 	"github.com/clewtrace/clew/engine/errorcount"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

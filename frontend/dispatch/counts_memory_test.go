@@ -9,9 +9,9 @@ import (
 
 	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/frontend/dispatch"
-	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage/base/memory"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

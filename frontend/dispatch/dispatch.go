@@ -17,10 +17,9 @@ import (
 
 	"github.com/clewtrace/clew/cluster/querygrpc"
 	enginemetrics "github.com/clewtrace/clew/engine/metrics"
-	"github.com/clewtrace/clew/storage/base/fairqueue"
-	"github.com/clewtrace/clew/storage/base/memory"
-	"github.com/clewtrace/clew/storage/setting"
-	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/internal/fairqueue"
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // Worker is a querier with a stable name.
@@ -58,7 +57,7 @@ type Dispatcher struct {
 // New returns a Dispatcher. workers returns the currently available queriers.
 func New(cfg Config, workers func() []Worker, o Options) *Dispatcher {
 	d := &Dispatcher{cfg: cfg, opts: o, workers: workers, turns: memory.NewTurns(), running: map[string]int{}, metrics: newMetrics(o.Registerer)}
-	d.queue = fairqueue.New(func() int { return cfg.Concurrency * len(workers()) }, func(tenant.ID) int { return cfg.TenantConcurrency })
+	d.queue = fairqueue.New(func() int { return cfg.Concurrency * len(workers()) }, func(string) int { return cfg.TenantConcurrency })
 	return d
 }
 

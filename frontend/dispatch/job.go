@@ -14,7 +14,7 @@ import (
 // too.
 func runJob[A any](ctx context.Context, d *Dispatcher, id tenant.ID, to route, do func(ctx context.Context, q querygrpc.Querier, first bool) (A, error)) (out A, err error) {
 	began := time.Now()
-	leave, err := d.queue.Enter(ctx, id)
+	leave, err := d.queue.Enter(ctx, string(id))
 	if err != nil {
 		return out, err
 	}

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/internal/ctxsort"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/ctxsort"
 )
 
 // join merges the completeness of several shards' results.

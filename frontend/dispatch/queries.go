@@ -6,7 +6,7 @@ import (
 	"github.com/clewtrace/clew/cluster/querygrpc"
 	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/engine/plan"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -47,7 +47,7 @@ func (d *Dispatcher) Traces(ctx context.Context, id tenant.ID, ids []trace.ID, w
 	for len(ids) > 0 && !part.Has(&ids[0]) {
 		part.N++
 	}
-	err = d.turns.Do(ctx, id, func(ctx context.Context) (err error) {
+	err = d.turns.Do(ctx, string(id), func(ctx context.Context) (err error) {
 		out, c, err = runUnsharded(ctx, d, id, lookupRoute(id, part), func(ctx context.Context, q querygrpc.Querier) ([]*trace.Trace, storage.Completeness, error) {
 			return q.Traces(ctx, id, ids, within)
 		})

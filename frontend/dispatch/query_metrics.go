@@ -7,9 +7,9 @@ import (
 	enginemetrics "github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/engine/wire"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

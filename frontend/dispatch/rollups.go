@@ -7,8 +7,8 @@ import (
 	"fmt"
 
 	"github.com/clewtrace/clew/cluster/querygrpc"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )

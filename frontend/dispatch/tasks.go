@@ -9,8 +9,8 @@ import (
 
 	"github.com/clewtrace/clew/cluster/querygrpc"
 	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/engine/errorcount"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
 )

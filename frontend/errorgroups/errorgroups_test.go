@@ -14,7 +14,7 @@ import (
 
 	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/engine/errorkind"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"

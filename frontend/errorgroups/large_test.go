@@ -16,11 +16,11 @@ import (
 
 	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/recent"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
-	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )

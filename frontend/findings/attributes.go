@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 )
 
 // broadest lists attributes that are often correlated, in the order in which they are preferred as an

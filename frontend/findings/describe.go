@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/frontend/traffic"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 )

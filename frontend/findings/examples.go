@@ -7,7 +7,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 )
 
 // examples finds an affected call, and a typical call from before the finding. The affected call matches the

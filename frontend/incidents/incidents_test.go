@@ -18,7 +18,7 @@ import (
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/findings"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/deletion"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend/findings"
-	"github.com/clewtrace/clew/storage/base/loglimit"
+	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )

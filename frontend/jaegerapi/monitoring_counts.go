@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/trace"
 )
 

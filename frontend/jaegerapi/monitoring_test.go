@@ -19,7 +19,7 @@ import (
 	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/frontend"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/storage/base/configfile"
+	"github.com/clewtrace/clew/internal/configfile"
 )
 
 // The placeholders that Jaeger's server replaces in the page.

@@ -28,11 +28,11 @@ import (
 	"github.com/clewtrace/clew/frontend/promapi"
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/ingester/ingestertest"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/recent"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // The prices are per million tokens, so these are 1, 0.5, 2, 10 and 20 per token.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/engine/genai"
-	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/trace"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/clewtrace/clew/engine/promeval"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/jsonenc"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 )
 
 const (

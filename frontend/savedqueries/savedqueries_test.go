@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 func openStore(t *testing.T) backend.Store {

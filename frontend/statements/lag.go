@@ -15,8 +15,8 @@ import (
 
 	"github.com/clewtrace/clew/frontend/servicemap"
 	"github.com/clewtrace/clew/frontend/traffic"
-	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/trace"
 )

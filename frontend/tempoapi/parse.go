@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 )
 
 // parse parses the TraceQL query in a parameter.

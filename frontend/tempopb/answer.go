@@ -6,7 +6,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 )
 
 // Extra has the fields that Clew adds to answers. Protobuf always has them, since clients skip unknown fields.

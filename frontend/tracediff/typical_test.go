@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/querier/traceqltest"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/query/traceqltest"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"

@@ -25,7 +25,7 @@ import (
 
 	"github.com/clewtrace/clew/gateway/authn"
 	"github.com/clewtrace/clew/gateway/authz"
-	"github.com/clewtrace/clew/storage/base/loglimit"
+	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 

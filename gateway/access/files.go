@@ -10,7 +10,7 @@ import (
 	"github.com/clewtrace/clew/gateway/authn"
 	"github.com/clewtrace/clew/gateway/kube"
 	"github.com/clewtrace/clew/gateway/tenants"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // Config names the access control files and sets how they apply.

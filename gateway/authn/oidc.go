@@ -17,7 +17,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"github.com/clewtrace/clew/gateway/tenants"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // OIDC authenticates through an OpenID Connect issuer. Programs send a bearer token, and users log in with

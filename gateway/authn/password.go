@@ -14,7 +14,7 @@ import (
 
 	"github.com/clewtrace/clew/gateway/loginpage"
 	"github.com/clewtrace/clew/gateway/tenants"
-	"github.com/clewtrace/clew/storage/base/loglimit"
+	"github.com/clewtrace/clew/internal/loglimit"
 )
 
 // Passwords authenticates a static list of users. Programs use Basic authentication, and browsers use a

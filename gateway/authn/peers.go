@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/gateway/kube"
-	"github.com/clewtrace/clew/storage/base/loglimit"
+	"github.com/clewtrace/clew/internal/loglimit"
 )
 
 // Peers are the gateways behind one load balancer, this one included. Requests of one browser reach

@@ -15,7 +15,7 @@ import (
 
 	"github.com/clewtrace/clew/gateway/kube"
 	"github.com/clewtrace/clew/gateway/tenants"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // opaHook queries an Open Policy Agent, or a server with the same data API. It sends the same input as

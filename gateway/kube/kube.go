@@ -18,7 +18,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // Server is a Kubernetes API server. It is safe for concurrent use.

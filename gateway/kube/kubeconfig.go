@@ -7,8 +7,8 @@ import (
 	"os"
 	"strings"
 
-	"github.com/clewtrace/clew/storage/base/configfile"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/configfile"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // kubeconfig has the fields that are used.

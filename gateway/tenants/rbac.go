@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/storage/base/configfile"
+	"github.com/clewtrace/clew/internal/configfile"
 )
 
 // permissions lists what a role can grant.

@@ -16,11 +16,11 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/ingester/statefile"
 	"github.com/clewtrace/clew/ingester/wal"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // positions is a WAL that has the records from oldest to below next.

@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"github.com/clewtrace/clew/ingester/wal"
-	"github.com/clewtrace/clew/storage/vfs"
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 // OpenOffline is Open for tools that do not have the WAL open. No entry expires by position.

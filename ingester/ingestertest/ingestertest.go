@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/cluster/peer"
 	"github.com/clewtrace/clew/cluster/roster"
 	"github.com/clewtrace/clew/ingester"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/block"
@@ -21,7 +22,6 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // Instance is a running ingester. Stop ends it and keeps its data.

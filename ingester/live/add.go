@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/ingester/wal"
-	"github.com/clewtrace/clew/storage/base/failpoint"
+	"github.com/clewtrace/clew/internal/failpoint"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
 )

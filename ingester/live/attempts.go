@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"github.com/clewtrace/clew/ingester/wal"
-	"github.com/clewtrace/clew/storage/vfs"
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 // maxAttempts is how many times a portion may crash the process before it is no longer decoded.

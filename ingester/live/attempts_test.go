@@ -3,7 +3,7 @@ package live
 import (
 	"testing"
 
-	"github.com/clewtrace/clew/storage/vfs"
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 // TestAttempts repeatedly crashes the process while it decodes a portion. After the second crash that

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/clewtrace/clew/storage/base/failpoint"
+	"github.com/clewtrace/clew/internal/failpoint"
 	"github.com/clewtrace/clew/storage/block"
 )
 

@@ -3,7 +3,7 @@ package live
 import (
 	"time"
 
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // BlockConfig sets when live spans are cut into a block.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/storage/base/failpoint"
+	"github.com/clewtrace/clew/internal/failpoint"
 )
 
 // sealedHead is a head that waits to become a block.

@@ -33,13 +33,13 @@ import (
 	"github.com/clewtrace/clew/ingester/flushed"
 	"github.com/clewtrace/clew/ingester/ledger"
 	"github.com/clewtrace/clew/ingester/portionlog"
+	"github.com/clewtrace/clew/internal/loglimit"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/base/loglimit"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/storage/versions"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // Options configures Spans. All fields except Limits, Active and Registerer are required.

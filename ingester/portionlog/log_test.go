@@ -11,9 +11,9 @@ import (
 
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/ingester/wal"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 func openLog(t *testing.T, disk vfs.FS) *Log {

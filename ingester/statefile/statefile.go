@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"path"
 
-	"github.com/clewtrace/clew/storage/vfs"
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 // Read returns the content of a file. The error is fs.ErrNotExist if there is none.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/clewtrace/clew/storage/vfs"
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 var portion = bytes.Repeat([]byte("0123456789abcdef"), 45<<10/16)

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/storage/vfs"
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 const (

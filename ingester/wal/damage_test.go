@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clewtrace/clew/storage/vfs"
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 // filled is a log of six segments with four records in each, closed.

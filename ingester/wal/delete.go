@@ -8,7 +8,7 @@ import (
 	"path"
 	"slices"
 
-	"github.com/clewtrace/clew/storage/base/failpoint"
+	"github.com/clewtrace/clew/internal/failpoint"
 )
 
 // deleteSegments deletes the segments that have no needed records. It first records the deletion in the

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/clewtrace/clew/storage/vfs"
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 // A record may be dropped before it is durable, or before replay has come to it.

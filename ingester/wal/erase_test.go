@@ -12,9 +12,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // filesWith returns the files of the WAL that contain a text.

@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // failing fails one operation, and counts them all.

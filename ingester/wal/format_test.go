@@ -11,8 +11,8 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/versions"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 var someHead = segmentHead{

@@ -6,7 +6,7 @@ import (
 	"path"
 	"slices"
 
-	"github.com/clewtrace/clew/storage/vfs"
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 // Inspection describes the contents of a WAL that was opened read-only.

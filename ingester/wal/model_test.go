@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // model is what a log must hold.

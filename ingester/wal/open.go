@@ -10,7 +10,7 @@ import (
 	"path"
 	"slices"
 
-	"github.com/clewtrace/clew/storage/vfs"
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 // Open opens or creates the WAL in dir, and locks it against other processes. It reads all segment headers

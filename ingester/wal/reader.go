@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/clewtrace/clew/storage/vfs"
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"context"
 	"hash/crc32"
 
-	"github.com/clewtrace/clew/storage/vfs"
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 // scanner walks the records of segments. It reuses one buffer for all of them.

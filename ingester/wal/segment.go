@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/clewtrace/clew/storage/vfs"
+	"github.com/clewtrace/clew/internal/vfs"
 )
 
 // segment is one file of the WAL. Log.mu guards the fields that change after Open.

@@ -7,8 +7,8 @@ import (
 	"path"
 	"slices"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // A new segment is prepared under one of these names and then renamed, so that a file with a segment's

@@ -8,9 +8,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/clewtrace/clew/storage/base/failpoint"
+	"github.com/clewtrace/clew/internal/failpoint"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // maxIdleBuffer is the largest buffer that is kept for another batch.

@@ -17,7 +17,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/compactor"
-	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/crossblock/duplicates"
 	"github.com/clewtrace/clew/storage/crossblock/segments"

@@ -7,8 +7,8 @@ import (
 
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/compactor"
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/manifest"
-	"github.com/clewtrace/clew/storage/setting"
 )
 
 func totalBytes(s *manifest.State) (bytes uint64) {

@@ -15,7 +15,7 @@ const Module = "github.com/clewtrace/clew/"
 var (
 	BinDir      = sync.OnceValues(func() (string, error) { return os.MkdirTemp("", "clew-integration") })
 	Clew        = sync.OnceValues(func() (string, error) { return Build("clew") })
-	ClewToCrash = sync.OnceValues(func() (string, error) { return BuildWith("clew-to-crash", "storage/base/failpoint.armed=yes") })
+	ClewToCrash = sync.OnceValues(func() (string, error) { return BuildWith("clew-to-crash", "internal/failpoint.armed=yes") })
 	Up          = sync.OnceValues(func() (string, error) { return buildCommand("up", "cmd/internal/up") })
 )
 

@@ -13,9 +13,9 @@ import (
 	"github.com/clewtrace/clew/distributor/replicate"
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/ingester/ingestertest"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // capture returns the requests of capture-1, and their number of spans.

@@ -20,10 +20,10 @@ import (
 	"github.com/clewtrace/clew/distributor/replicate"
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/ingester/ingestertest"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // realData finds the recorded traces: CLEW_REAL_DATA, or shared/data/real in a

@@ -11,10 +11,10 @@ import (
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/cluster/roster"
 	"github.com/clewtrace/clew/ingester"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/manifest"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // node is a machine with a disk, on which an ingester runs.

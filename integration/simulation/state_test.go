@@ -16,12 +16,12 @@ import (
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/ingester/portionlog"
 	"github.com/clewtrace/clew/ingester/wal"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // state is what a cluster has at a moment when nothing moves.

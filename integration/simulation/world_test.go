@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/distributor"
 	"github.com/clewtrace/clew/distributor/replicate"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/recent"
 	"github.com/clewtrace/clew/storage"
@@ -24,7 +25,6 @@ import (
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 const replicas = 3

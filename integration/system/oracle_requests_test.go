@@ -19,7 +19,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/integration/harness"
-	"github.com/clewtrace/clew/querier/traceqltest"
+	"github.com/clewtrace/clew/query/traceqltest"
 )
 
 // question is a GET request.

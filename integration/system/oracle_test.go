@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/integration/harness"
-	"github.com/clewtrace/clew/querier/traceqltest"
+	"github.com/clewtrace/clew/query/traceqltest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 

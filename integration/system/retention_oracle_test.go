@@ -17,8 +17,9 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/integration/harness"
-	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/querier/traceqltest"
+	"github.com/clewtrace/clew/internal/vfs"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/query/traceqltest"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -27,7 +28,6 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // ageOfBlocks is how old the oracle makes the blocks. Rules keep traces for a day or a month, and the default

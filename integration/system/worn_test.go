@@ -20,13 +20,13 @@ import (
 	"github.com/clewtrace/clew/ingester/portionlog"
 	"github.com/clewtrace/clew/ingester/wal"
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // diskInTrouble runs one process whose local store exceeds its size limits. It must keep spans that are

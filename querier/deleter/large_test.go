@@ -12,6 +12,7 @@ import (
 	"github.com/oklog/ulid/v2"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/search"
 	"github.com/clewtrace/clew/storage/backend/local"
@@ -20,7 +21,6 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // oneSpanTraces returns OTLP with the traces [from, to). Every eleventh is named keep, and the others drop.

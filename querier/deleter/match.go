@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/internal/failpoint"
 	"github.com/clewtrace/clew/querier/search"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/failpoint"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/trace"

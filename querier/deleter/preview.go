@@ -9,14 +9,14 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/engine"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/redaction"
 	"github.com/clewtrace/clew/storage/retention"
-	"github.com/clewtrace/clew/storage/setting"
 )
 
 // previewTimeout limits the preview of one place.

@@ -6,7 +6,7 @@ import (
 	"regexp"
 
 	"github.com/clewtrace/clew/engine"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/deletion"

@@ -8,10 +8,10 @@ import (
 	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/cache"
 )
 

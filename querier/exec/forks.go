@@ -4,8 +4,8 @@ import (
 	"context"
 	"sync"
 
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/view"
-	"github.com/clewtrace/clew/storage/base/memory"
 )
 
 // fork is an aggregator that one goroutine at a time uses.

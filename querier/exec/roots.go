@@ -6,11 +6,11 @@ import (
 	"sync/atomic"
 
 	"github.com/clewtrace/clew/engine/compare"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/split"
-	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/trace"

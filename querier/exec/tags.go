@@ -7,8 +7,8 @@ import (
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/engine/tags"
 	"github.com/clewtrace/clew/querier/snapshot"
-	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
 )

@@ -21,12 +21,12 @@ import (
 	"sync"
 
 	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/rollups"

@@ -8,9 +8,9 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/clewtrace/clew/internal/ctxsort"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/ctxsort"
 )
 
 // newestTraces keeps the newest of the candidates that it is offered, up to a limit.

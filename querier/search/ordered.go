@@ -5,10 +5,10 @@ import (
 	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/internal/ctxsort"
 	"github.com/clewtrace/clew/querier/split"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/ctxsort"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 )
 

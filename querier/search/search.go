@@ -17,12 +17,12 @@ import (
 	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/internal/ctxsort"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/ctxsort"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/trace"
 )
 

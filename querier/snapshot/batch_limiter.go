@@ -4,8 +4,8 @@ import (
 	"context"
 	"sync"
 
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 )
 
 // EnterBatch waits until there is memory to read a batch. leave releases what was charged to the

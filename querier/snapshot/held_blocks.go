@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/block"
 )
 

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage/base/memory"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
@@ -72,7 +72,7 @@ func (e *Env) admit(ctx context.Context, req Request) (_ context.Context, leave 
 		ctx, leave = e.Memory.Request(ctx)
 		return ctx, leave, nil
 	}
-	ctx, leave, err = e.Memory.Enter(ctx, req.Tenant)
+	ctx, leave, err = e.Memory.Enter(ctx, string(req.Tenant))
 	if errors.As(err, new(*memory.FullError)) {
 		e.Report.OverLimit(req.Tenant, reasons.QueryTotalMemory, totalMemoryKey)
 	}

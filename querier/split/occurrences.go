@@ -5,8 +5,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/clewtrace/clew/internal/ctxsort"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/ctxsort"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/trace"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/crossblock/segments"
 )
 

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/crossblock/segments"
 	"github.com/clewtrace/clew/storage/manifest"

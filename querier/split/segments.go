@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/crossblock/segments"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"

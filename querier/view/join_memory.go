@@ -6,10 +6,10 @@ import (
 	"errors"
 	"iter"
 
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/join"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 )
 
 const (

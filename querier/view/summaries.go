@@ -5,10 +5,10 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/trace"
 )

@@ -18,8 +18,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/storage/base/retryafter"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/retryafter"
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

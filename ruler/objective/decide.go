@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 

@@ -13,7 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/clewtrace/clew/engine/promeval"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 )
 
 // readGroup reads one group. first is the index, in the Set, of the file's first group.

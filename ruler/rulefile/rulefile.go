@@ -11,9 +11,9 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/internal/configfile"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/ruler/objective"
-	"github.com/clewtrace/clew/storage/base/configfile"
 )
 
 // Limits per tenant.

@@ -14,10 +14,10 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/clewtrace/clew/internal/failpoint"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/base/failpoint"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )

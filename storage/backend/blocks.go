@@ -5,7 +5,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/clewtrace/clew/storage/base/failpoint"
+	"github.com/clewtrace/clew/internal/failpoint"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/tenant"
 )

@@ -14,8 +14,8 @@ import (
 	"github.com/oklog/ulid/v2"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/base/loglimit"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"

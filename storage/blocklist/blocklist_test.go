@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/block"
@@ -17,7 +18,6 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 var stream = block.Coverage{Boot: uuid.UUID{1}, Builder: "i", Incarnation: uuid.UUID{2}}

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"hash/crc32"
 
+	"github.com/clewtrace/clew/internal/failpoint"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/base/failpoint"
 	"github.com/clewtrace/clew/storage/block"
 )
 

@@ -1,6 +1,6 @@
 package columns
 
-import "github.com/clewtrace/clew/storage/base/prefetch"
+import "github.com/clewtrace/clew/internal/prefetch"
 
 // Ref refers to a byte string in an arena. The zero Ref is the empty string.
 type Ref struct{ chunk, off, len uint32 }

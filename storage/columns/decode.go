@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/clewtrace/clew/storage/base/prefetch"
+	"github.com/clewtrace/clew/internal/prefetch"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 	"github.com/clewtrace/clew/storage/trace"
 )

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/clewtrace/clew/storage/base/ctxsort"
+	"github.com/clewtrace/clew/internal/ctxsort"
 	"github.com/clewtrace/clew/storage/trace"
 )
 

@@ -5,7 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 
-	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/trace"
 )
 

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"hash/maphash"
 
-	"github.com/clewtrace/clew/storage/base/prefetch"
+	"github.com/clewtrace/clew/internal/prefetch"
 )
 
 // internTable gives equal byte strings equal numbers, counted from 0.

@@ -1,7 +1,7 @@
 package columns
 
 import (
-	"github.com/clewtrace/clew/storage/base/prefetch"
+	"github.com/clewtrace/clew/internal/prefetch"
 	"github.com/clewtrace/clew/storage/trace"
 )
 

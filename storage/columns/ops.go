@@ -3,8 +3,8 @@ package columns
 import (
 	"unsafe"
 
+	"github.com/clewtrace/clew/internal/prefetch"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/prefetch"
 )
 
 // If span names contain IDs, a Set has as many operations as spans. So an operation takes no allocation and

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/clewtrace/clew/storage/base/prefetch"
+	"github.com/clewtrace/clew/internal/prefetch"
 )
 
 // Order is the order in which a block stores the spans of a sealed Set. Normal traces come first and

@@ -7,7 +7,7 @@ import (
 	"math/bits"
 	"slices"
 
-	"github.com/clewtrace/clew/storage/base/ctxsort"
+	"github.com/clewtrace/clew/internal/ctxsort"
 	"github.com/clewtrace/clew/storage/trace"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/clewtrace/clew/storage/base/prefetch"
+	"github.com/clewtrace/clew/internal/prefetch"
 )
 
 // template holds the attributes of an operation's previous span, both as wire bytes and decoded. The

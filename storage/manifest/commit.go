@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/internal/failpoint"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/base/failpoint"
 )
 
 // change is a pending call of Commit.

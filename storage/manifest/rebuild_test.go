@@ -9,13 +9,13 @@ import (
 	"github.com/google/uuid"
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/manifest"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // writeBlock makes a block of traces that have one span each, and the number of the

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/internal/memory"
 )
 
 // Assemble makes one whole trace of fragments, each the OTLP TracesData wire

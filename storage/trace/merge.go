@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/clewtrace/clew/storage/base/ctxsort"
+	"github.com/clewtrace/clew/internal/ctxsort"
 )
 
 // assemble builds a Trace from the spans of one trace. It reorders the slice.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/derived"

@@ -16,7 +16,7 @@ import (
 
 	"github.com/clewtrace/clew/compactor/retentionfile"
 	"github.com/clewtrace/clew/engine"
-	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	at "github.com/clewtrace/clew/storage/archive/archivetest"
 	"github.com/clewtrace/clew/storage/block"

@@ -15,8 +15,8 @@ import (
 
 	"github.com/clewtrace/clew/cluster/remote"
 	"github.com/clewtrace/clew/cluster/rpc"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 )
 
 // Ingester is a server of sources with a connection to it. At the end of the test all that

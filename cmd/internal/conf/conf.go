@@ -13,8 +13,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/clewtrace/clew/storage/base/configfile"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/configfile"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // maxFile is the largest configuration that is read.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // sample has a key of every type, in the shape of a configuration.

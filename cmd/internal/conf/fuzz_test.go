@@ -5,7 +5,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // FuzzDecode reads any document with any variable: it never panics, and what it

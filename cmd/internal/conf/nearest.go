@@ -3,7 +3,7 @@ package conf
 import (
 	"strings"
 
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // nearest suggests a key for an unknown one. It prefers a similar name in the same section, then the same

@@ -10,7 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // YAML formats cfg, a pointer to a struct, as a document that Decode reads back unchanged. The exception

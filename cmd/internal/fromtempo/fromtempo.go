@@ -12,8 +12,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/clewtrace/clew/storage/base/configfile"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/configfile"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // maxFile is the largest configuration that is read.

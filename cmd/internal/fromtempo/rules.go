@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // rule converts the value of one Tempo key.

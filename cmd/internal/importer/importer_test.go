@@ -14,6 +14,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	it "github.com/clewtrace/clew/cmd/internal/importer/importertest"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/block"
@@ -25,7 +26,6 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 const (

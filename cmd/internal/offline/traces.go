@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"sort"
 
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/redaction"

@@ -10,8 +10,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/clewtrace/clew/cmd/internal/loadgen"
-	"github.com/clewtrace/clew/cmd/internal/loadgen/drive"
+	"github.com/clewtrace/clew/loadgen"
+	"github.com/clewtrace/clew/loadgen/drive"
 )
 
 // Config configures a Verifier.

@@ -9,8 +9,8 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend/bucket"
-	"github.com/clewtrace/clew/storage/setting"
 )
 
 // Config configures the connection to a container of Azure Blob Storage.

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/clewtrace/clew/storage/base/retryafter"
+	"github.com/clewtrace/clew/internal/retryafter"
 )
 
 // maxHold is the longest Retry-After that a request waits for.

@@ -15,8 +15,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/clewtrace/clew/internal/retryafter"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/base/retryafter"
 )
 
 // Kind is a class of request errors.

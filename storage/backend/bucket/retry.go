@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/clewtrace/clew/storage/base/retryafter"
+	"github.com/clewtrace/clew/internal/retryafter"
 )
 
 // Retries use exponential backoff with full jitter, so that clients do not retry in step. The upper bound

@@ -19,9 +19,9 @@ import (
 
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob"
 
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend/azure"
 	"github.com/clewtrace/clew/storage/backend/stores"
-	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 

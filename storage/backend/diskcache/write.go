@@ -3,7 +3,7 @@ package diskcache
 import (
 	"time"
 
-	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/internal/memory"
 )
 
 // write is a part that is queued for the disk. Its data is shared with the reader that fetched it.

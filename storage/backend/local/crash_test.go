@@ -12,9 +12,9 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 var errDead = errors.New("the process is dead")

@@ -18,8 +18,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 const (

@@ -5,10 +5,10 @@ import (
 	"io"
 	"testing"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 func open(t *testing.T, fs vfs.FS, root string) *Store {

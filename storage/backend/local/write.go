@@ -7,8 +7,8 @@ import (
 	"path"
 	"strconv"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 var errReadOnly = errors.New("the store is open read-only")

@@ -11,8 +11,8 @@ import (
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend/bucket"
-	"github.com/clewtrace/clew/storage/setting"
 )
 
 // Config configures the connection to an S3 bucket.

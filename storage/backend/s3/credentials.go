@@ -9,8 +9,8 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"github.com/clewtrace/clew/internal/retryafter"
 	"github.com/clewtrace/clew/storage/backend/bucket"
-	"github.com/clewtrace/clew/storage/base/retryafter"
 )
 
 var errNoCredentials = errors.New("there are no credentials")

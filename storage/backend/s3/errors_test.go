@@ -9,7 +9,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // TestErrorsInside covers the per-key errors that DeleteObjects returns in a response with status 200.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend/s3"
-	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/storagetest/nometadata"
 )
 

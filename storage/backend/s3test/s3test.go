@@ -18,8 +18,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend/s3"
-	"github.com/clewtrace/clew/storage/setting"
 )
 
 // Server describes a test's own bucket on an S3 server. The tests of a process share one server.

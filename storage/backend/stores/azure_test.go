@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/setting"
 )
 
 // operations sends each kind of request.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend/diskcache"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // openDiskCache puts the disk cache in front of the bucket, if the cache is enabled.

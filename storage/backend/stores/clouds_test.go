@@ -20,8 +20,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/setting"
 )
 
 // These tests use mock servers for what the emulators in integration/system cannot show.

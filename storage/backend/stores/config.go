@@ -14,6 +14,7 @@ package stores
 import (
 	"fmt"
 
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/azure"
 	"github.com/clewtrace/clew/storage/backend/breaker"
@@ -21,7 +22,6 @@ import (
 	"github.com/clewtrace/clew/storage/backend/gcs"
 	"github.com/clewtrace/clew/storage/backend/s3"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/setting"
 )
 
 // Config configures where blocks are stored and how they are cached.

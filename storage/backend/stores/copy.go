@@ -7,10 +7,10 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/storecopy"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // Place is a configured store with the data directory of the process that uses it.

@@ -9,12 +9,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/azure"
 	"github.com/clewtrace/clew/storage/backend/bucket"
 	"github.com/clewtrace/clew/storage/backend/gcs"
 	"github.com/clewtrace/clew/storage/backend/s3"
-	"github.com/clewtrace/clew/storage/setting"
 )
 
 // Bucket is a store that several processes can use at a time.

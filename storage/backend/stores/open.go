@@ -10,10 +10,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/diskcache"
 	"github.com/clewtrace/clew/storage/backend/local"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // StartTimeout bounds how long a step of the start waits for a bucket.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/object"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/internal/memory"
 )
 
 // TestLoadOfQueryWithoutMemory makes a query wait for a load by another query that runs out of memory.

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"weak"
 
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/block/vector"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/block/page"
 	"github.com/clewtrace/clew/storage/block/vector"
 )

@@ -12,8 +12,8 @@ import (
 	"math"
 	"math/bits"
 
+	"github.com/clewtrace/clew/internal/prefetch"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/prefetch"
 	"github.com/clewtrace/clew/storage/block/page"
 )
 

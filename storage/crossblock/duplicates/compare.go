@@ -7,8 +7,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/trace"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend/local"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // TestRuns sorts 20 times as many keys as fit into memory. With CLEW_INDEX_TRACES=80000000, the runs have their

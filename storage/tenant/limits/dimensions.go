@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
-	"github.com/clewtrace/clew/storage/setting"
 )
 
 // Metrics configures a tenant's span metrics.

@@ -9,8 +9,8 @@ package limits
 import (
 	"time"
 
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/derived"
-	"github.com/clewtrace/clew/storage/setting"
 )
 
 // Limits are those of one tenant. Do not write to what a Source returns.

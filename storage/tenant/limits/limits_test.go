@@ -12,12 +12,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
-	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 func open(t *testing.T, cfg Config, store backend.Store) *Source {

@@ -10,9 +10,9 @@ import (
 	"reflect"
 	"strings"
 
+	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/internal/strict"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/base/strict"
-	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

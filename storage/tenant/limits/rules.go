@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // Scope is what an attribute belongs to.

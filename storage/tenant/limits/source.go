@@ -13,8 +13,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

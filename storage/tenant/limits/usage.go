@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // maxUsageDimensions limits the attributes that are looked up for each span.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/storage/base/configfile"
+	"github.com/clewtrace/clew/internal/configfile"
 )
 
 // DefaultCurrency is the currency of a list that names none, and of the costs that spans report.

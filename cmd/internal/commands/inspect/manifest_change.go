@@ -11,11 +11,11 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/ingester"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // manifestChange holds the flags of clew inspect manifest that modify a manifest.

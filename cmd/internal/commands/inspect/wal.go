@@ -16,11 +16,11 @@ import (
 	"github.com/clewtrace/clew/ingester/flushed"
 	"github.com/clewtrace/clew/ingester/portionlog"
 	"github.com/clewtrace/clew/ingester/wal"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 func newWALCommand(config ConfigFlags) *cobra.Command {

@@ -16,8 +16,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/clewtrace/clew/cmd/internal/loadgen/drive"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/loadgen/drive"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

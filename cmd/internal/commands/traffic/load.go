@@ -15,9 +15,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clewtrace/clew/cmd/internal/loadgen"
-	"github.com/clewtrace/clew/cmd/internal/loadgen/drive"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/loadgen"
+	"github.com/clewtrace/clew/loadgen/drive"
 )
 
 // loadFlags is the command line of clew load.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/clewtrace/clew/cmd/internal/loadgen"
+	"github.com/clewtrace/clew/loadgen"
 )
 
 // loadSampleFlags are the flags of clew load that configure sampling.

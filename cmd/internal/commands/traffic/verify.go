@@ -16,9 +16,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/spf13/cobra"
 
-	"github.com/clewtrace/clew/cmd/internal/loadgen/drive"
 	"github.com/clewtrace/clew/cmd/internal/verify"
-	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/loadgen/drive"
 )
 
 // verifyFlags is the command line of clew verify.

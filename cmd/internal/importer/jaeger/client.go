@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cmd/internal/importer"
-	"github.com/clewtrace/clew/storage/base/retryafter"
+	"github.com/clewtrace/clew/internal/retryafter"
 )
 
 const (

@@ -16,11 +16,11 @@ import (
 	it "github.com/clewtrace/clew/cmd/internal/importer/importertest"
 	"github.com/clewtrace/clew/cmd/internal/importer/tempo/tempotest"
 	"github.com/clewtrace/clew/distributor/otlpjson"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant/limits"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // recordedFolder returns the folder with blocks that a real Tempo has written, and with the spans that it was

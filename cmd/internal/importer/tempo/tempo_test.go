@@ -15,11 +15,11 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/importer"
 	it "github.com/clewtrace/clew/cmd/internal/importer/importertest"
 	"github.com/clewtrace/clew/cmd/internal/importer/tempo/tempotest"
+	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/backend/s3"
 	"github.com/clewtrace/clew/storage/backend/s3test"
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 const v4, v5 = tempotest.V4, tempotest.V5
