@@ -33,6 +33,7 @@ var elsewhere = map[string]string{
 	"npm":     "a program for Node",
 
 	"docs/archive.md":         "a trace with that ID: TestArchive has one",
+	"docs/buckets.md":         "an empty bucket",
 	"docs/delete.md":          "deletion turned on, and traces to lose: TestDeleteCommand and TestRedactCommand have both",
 	"docs/import.md":          "another backend's data: TestImportFilesAndJaeger and TestImportIntoRunningBucket have some",
 	"docs/cluster.md":         "a cluster, and hosts by name: TestUp has one",
@@ -41,7 +42,6 @@ var elsewhere = map[string]string{
 	"docs/inspect.md":         "a store that no process runs on: the tests of cmd/clew inspect some",
 	"docs/http-api.md":        "a query that takes long",
 	"docs/performance.md":     "a million spans and another host",
-	"docs/storage.md":         "an empty bucket",
 }
 
 // brought holds the files that readers are assumed to have before they begin.

@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/integration/harness"
 )
 
-// TestRemovedData removes flushed spans from the store as docs/operate.md says, after a kill -9.
+// TestRemovedData removes flushed spans from the store as docs/delete.md says, after a kill -9.
 // They stay removed until the operator asks for them, and unflushed spans are never lost.
 func TestRemovedData(t *testing.T) {
 	t.Parallel()

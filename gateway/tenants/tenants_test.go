@@ -90,12 +90,16 @@ func TestParseRBAC(t *testing.T) {
 
 // TestDocs reads the examples of the documentation.
 func TestDocs(t *testing.T) {
-	page, err := os.ReadFile("../../docs/gateway.md")
+	setup, err := os.ReadFile("../../docs/gateway.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	reference, err := os.ReadFile("../../docs/access.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	found := 0
-	for _, part := range strings.Split(string(page), "```yaml\n")[1:] {
+	for _, part := range strings.Split(string(setup)+string(reference), "```yaml\n")[1:] {
 		doc, _, _ := strings.Cut(part, "```")
 		if strings.HasPrefix(doc, "multitenancy:") || strings.HasPrefix(doc, "gateway:") {
 			continue // that is Clew's configuration
