@@ -38,7 +38,6 @@ var elsewhere = map[string]string{
 	"docs/import.md":          "another backend's data: TestImportFilesAndJaeger and TestImportIntoRunningBucket have some",
 	"docs/cluster.md":         "a cluster, and hosts by name: TestUp has one",
 	"docs/components/ring.md": "a cluster: TestDepartures has one",
-	"docs/findings.md":        "a campaign of minutes: make soak runs it",
 	"docs/inspect.md":         "a store that no process runs on: the tests of cmd/clew inspect some",
 	"docs/http-api.md":        "a query that takes long",
 	"docs/performance.md":     "a million spans and another host",

@@ -44,7 +44,7 @@ const (
 )
 
 // conventions maps each field to its attributes, in order of preference. A list of messages may also be
-// flattened into numbered keys below its name, such as gen_ai.prompt.0.role. docs/language-models.md has
+// flattened into numbered keys below its name, such as gen_ai.prompt.0.role. docs/analyses.md has
 // the same table.
 var conventions = [fields]struct{ current, earlier, openInference string }{
 	Operation:        {"gen_ai.operation.name", "", "openinference.span.kind"},

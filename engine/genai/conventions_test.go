@@ -7,7 +7,7 @@ import (
 )
 
 func TestManualHasTheTable(t *testing.T) {
-	page, err := os.ReadFile("../../docs/language-models.md")
+	page, err := os.ReadFile("../../docs/analyses.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,7 @@
 // A subject is a set of calls: an operation, the calls to a dependency, or the part of an operation that runs in
 // one version, region or pod. An episode is a period in which a subject differs from before. A sample of its
 // traces shows where it arises, and an episode that another explains is folded into the finding of that one. The
-// package keeps no state between requests. docs/findings.md lists the thresholds.
+// package keeps no state between requests. docs/analyses.md lists the thresholds.
 package findings
 
 import (

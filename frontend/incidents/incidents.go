@@ -7,7 +7,7 @@
 //
 // An incident is a finding followed over time. Its ID and the labels of its alert are saved before anything is
 // sent, and never change. So whichever process owns the tenant sends the same alert, which Alertmanager opens and
-// resolves once. docs/notifications.md describes the behaviour.
+// resolves once. docs/alerts.md describes the behaviour.
 package incidents
 
 import (

@@ -15,7 +15,7 @@ import (
 	"github.com/clewtrace/clew/loadgen"
 )
 
-// The campaigns of docs/findings.md.
+// The campaigns of docs/performance.md.
 //
 //	CLEW_FINDINGS_FAULTS  how many random faults TestFindingsOfRandomFaults puts in
 //	CLEW_FINDINGS_HOURS   how long TestFindingsOfCalmDay is

@@ -43,7 +43,7 @@ func randomKey(r *rand.Rand, family []string) string {
 
 const valueTypes = 8
 
-// randomValue returns a value of a type, and what docs/sql.md says that its JSON decodes to.
+// randomValue returns a value of a type, and what docs/analyses.md says that its JSON decodes to.
 func randomValue(r *rand.Rand, typ int) (sent, shown any) {
 	switch typ {
 	case 0:

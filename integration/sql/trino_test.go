@@ -123,7 +123,7 @@ func TestTrino(t *testing.T) {
 	declare := func(query string) string {
 		tables++
 		name, dir := fmt.Sprint("spans_", tables), r.export("--query", query, "--end", r.end())
-		tr.query(strings.NewReplacer("TABLE spans", "TABLE "+name, "'spans'", "'"+name+"'", "s3://BUCKET/last-day", "file://"+dir).Replace(documented(t, "Export")[0]))
+		tr.query(strings.NewReplacer("TABLE spans", "TABLE "+name, "'spans'", "'"+name+"'", "s3://BUCKET/last-day", "file://"+dir).Replace(documented(t, "export.md", "Query the tables")[0]))
 		return name
 	}
 	const counts = "SELECT count(*), coalesce(sum(weight), 0) FROM "

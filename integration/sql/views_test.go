@@ -22,15 +22,15 @@ import (
 	"github.com/clewtrace/clew/storage/trace/tracetest"
 )
 
-// documented returns the SQL blocks of a section of docs/sql.md.
-func documented(t *testing.T, heading string) (queries []string) {
-	_, section, _ := strings.Cut(string(must(os.ReadFile("../../docs/sql.md"))), "\n## "+heading+"\n")
+// documented returns the SQL blocks of a section of a page in docs.
+func documented(t *testing.T, page, heading string) (queries []string) {
+	_, section, _ := strings.Cut(string(must(os.ReadFile("../../docs/"+page))), "\n## "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	for _, m := range regexp.MustCompile("(?s)```sql\n(.*?)```").FindAllStringSubmatch(section, -1) {
 		queries = append(queries, m[1])
 	}
 	if len(queries) == 0 {
-		t.Fatalf("docs/sql.md has no SQL under %q", heading)
+		t.Fatalf("docs/%s has no SQL under %q", page, heading)
 	}
 	return queries
 }
@@ -59,7 +59,7 @@ func TestTenQueries(t *testing.T) {
 		"acme|55.0|90.9\nglobex|55.0|90.9\ninitech|55.0|90.9",
 		"session.id|105|60\norder.id|15|15\ncustomer.id|105|3",
 	}
-	l.expect(strings.Join(documented(t, "Ten queries"), "SELECT '--';\n"), strings.Join(want, "\n--\n"))
+	l.expect(strings.Join(documented(t, "sql.md", "Ten queries"), "SELECT '--';\n"), strings.Join(want, "\n--\n"))
 	l.expect(`SELECT span_id, parent_span_id, epoch_us(start_time) % 1000000, duration_ns, service, name, kind, status, status_message,
 		attributes, resource->>'service.version', scope_name, scope_version, scope_attributes, weight, retention_weight
 		FROM spans WHERE status_message IS NOT NULL ORDER BY start_time LIMIT 1;

@@ -8,7 +8,7 @@ import (
 
 // TestDocumentedExamples runs the first table and the patterns of the manual's page.
 func TestDocumentedExamples(t *testing.T) {
-	page, err := os.ReadFile("../../docs/operations.md")
+	page, err := os.ReadFile("../../docs/span-names.md")
 	if err != nil {
 		t.Fatal(err)
 	}

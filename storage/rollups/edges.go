@@ -11,7 +11,7 @@ import (
 
 // A span calls its child if the child belongs to another service, or if a CLIENT or PRODUCER span has a
 // SERVER or CONSUMER child. A call is one edge, or two if it goes through a queue. A span whose peer sends
-// no spans makes an edge to that peer. docs/service-graph.md has all rules.
+// no spans makes an edge to that peer. docs/analyses.md has all rules.
 //
 //	peers.go           the node that a span names, and what it does with messages
 //	edges.go           calls within a trace

@@ -1,5 +1,5 @@
 // Package export writes selected spans into a folder, as flat Parquet or as OTLP, for clew export.
-// docs/sql.md describes the files.
+// docs/export.md describes the files.
 //
 //	tables.go       the Parquet tables spans, events and links
 //	partitions.go   divides their rows by hour, within a memory limit

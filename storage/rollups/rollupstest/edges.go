@@ -10,7 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// This file follows the words of docs/service-graph.md.
+// This file follows the words of docs/analyses.md.
 
 const (
 	server   = ptrace.SpanKindServer

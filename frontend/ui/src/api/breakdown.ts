@@ -1,6 +1,6 @@
 import { getJSON, type Answer } from './http';
 
-// Durations are seconds. docs/breakdown.md describes the fields.
+// Durations are seconds. docs/http-api.md describes the fields.
 
 export interface Side {
   query: string;
