@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/usage"
 	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/usage"
 )
 
 // suggestion returns a saving of the Usage page, or nil if it has none of that kind.

@@ -3,7 +3,6 @@ package frontend
 import (
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/clewtrace/clew/storage"
@@ -112,23 +111,9 @@ func SetCompleteness(h http.Header, c *storage.Completeness) {
 	h.Set(CompletenessHeader, v)
 }
 
-// MergeCompleteness returns the Completeness of a result that took two queries.
+// MergeCompleteness is storage.MergeCompleteness.
 func MergeCompleteness(a, b *storage.Completeness) storage.Completeness {
-	c := storage.Completeness{
-		SourcesPlanned: max(a.SourcesPlanned, b.SourcesPlanned),
-		SourcesRead:    max(a.SourcesRead, b.SourcesRead),
-		SourcesPruned:  min(a.SourcesPruned, b.SourcesPruned),
-		BlockBytes:     max(a.BlockBytes, b.BlockBytes),
-		Failed:         slices.Clone(a.Failed),
-		Replaying:      a.Replaying || b.Replaying,
-		Estimated:      a.Estimated || b.Estimated,
-		Horizon:        max(a.Horizon, b.Horizon),
-		Ahead:          max(a.Ahead, b.Ahead),
-		Gets:           a.Gets + b.Gets,
-		Bytes:          a.Bytes + b.Bytes,
-	}
-	c.AddFailed(b.Failed)
-	return c
+	return storage.MergeCompleteness(a, b)
 }
 
 // NotFoundError returns the error for a trace that was not found. Its status is 404, or 503 if the result

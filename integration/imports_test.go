@@ -70,6 +70,8 @@ func TestMayImport(t *testing.T) {
 		{"ingester", "querier/recent", false},
 		{"frontend/dispatch", "querier", false},
 		{"frontend/dispatch", "cluster/querygrpc", true},
+		{"analysis/findings", "frontend", false},
+		{"engine/promeval", "analysis/genai", false},
 		{"cluster/querygrpc", "engine", true},
 		{"cluster/ring", "ingester", false},
 		{"engine", "cluster/ring", false},

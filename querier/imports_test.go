@@ -26,8 +26,8 @@ var redactionExceptions = map[string]string{
 	"engine/promeval/query.go":            "refuses a feature: the series of rules, which are computed from all namespaces",
 	"ruler/api.go":                        "refuses a feature: the results of rules",
 	"ruler/series.go":                     "refuses a feature: the series of rules",
-	"frontend/findings/causes.go":         "refuses a feature: the claim that no attribute is a cause, if some were hidden",
-	"frontend/findings/candidates.go":     "refuses a feature: the same claim",
+	"analysis/findings/causes.go":         "refuses a feature: the claim that no attribute is a cause, if some were hidden",
+	"analysis/findings/candidates.go":     "refuses a feature: the same claim",
 	"frontend/incidents/list.go":          "refuses a feature: the details of stored findings, which were computed from all namespaces",
 	"cluster/querygrpc/older_queriers.go": "hides the statistics that the queriers of earlier releases send",
 }
@@ -38,7 +38,7 @@ func TestImportsAboveTheView(t *testing.T) {
 	imports := []string{"/manifest", "/dedup", "/join", "/duplicates", "/redact", "/storage/block"}
 	selectors := []string{"Tombstones", "AppliedTombstones", "Manifests", "Entries", "Entry", "Opened", "Open", "OpenAsStep"}
 	withSnapshot := []string{"querier", "querier/exec", "querier/rollup", "querier/search", "engine/plan"}
-	trees := []string{"frontend", "engine", "ruler", "remotewrite", "cluster/querygrpc"}
+	trees := []string{"frontend", "analysis", "engine", "ruler", "remotewrite", "cluster/querygrpc"}
 
 	var files []string
 	for _, dir := range withSnapshot {
@@ -47,6 +47,8 @@ func TestImportsAboveTheView(t *testing.T) {
 	for _, dir := range trees {
 		files = append(files, sourceFiles(t, dir, true)...)
 	}
+	// The usage report describes what is stored, so it reads manifests and blocks.
+	files = slices.DeleteFunc(files, func(name string) bool { return path.Dir(name) == "analysis/usage" })
 	slices.Sort(files)
 
 	unused := maps.Clone(redactionExceptions)

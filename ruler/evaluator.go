@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
 
+	"github.com/clewtrace/clew/analysis/genai"
 	"github.com/clewtrace/clew/engine/promeval"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/ruler/rulefile"
@@ -31,7 +32,8 @@ type evaluator struct {
 
 func (r *Ruler) newEvaluator(q Querier) *evaluator {
 	e := &evaluator{ruler: r, querier: q}
-	e.engine = promeval.New(r.o.PromQL, promeval.Options{Source: q, Limits: r.o.Limits, MaxMetricsRange: r.o.MaxMetricsRange, Extra: e.series, SkipCheck: true, Logger: r.o.Logger})
+	e.engine = promeval.New(r.o.PromQL, promeval.Options{Source: q, Limits: r.o.Limits, MaxMetricsRange: r.o.MaxMetricsRange,
+		Models: genai.Series(q, r.o.Limits), Extra: e.series, SkipCheck: true, Logger: r.o.Logger})
 	return e
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/usage"
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/cmd/internal/conf"
 	"github.com/clewtrace/clew/compactor"
@@ -23,7 +24,6 @@ import (
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
-	"github.com/clewtrace/clew/storage/usage"
 )
 
 //go:generate go test -count=1 -run "^(TestReference|TestReasons|TestMetrics)$" . -update

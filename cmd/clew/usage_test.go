@@ -10,8 +10,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/clewtrace/clew/analysis/usage"
 	at "github.com/clewtrace/clew/storage/archive/archivetest"
-	"github.com/clewtrace/clew/storage/usage"
 )
 
 // TestUsage follows the page's first suggestion, and checks that the attribute is no longer stored.

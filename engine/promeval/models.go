@@ -3,15 +3,12 @@ package promeval
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/engine/genai"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -21,10 +18,45 @@ import (
 // them only if it spells out their names. Their series are presented to the tables as rollups: a Key has the
 // model in Name, the provider in Namespace and the measure in Operation, and a Point has the value in Calls.
 
-// measure is one number of a genai.Usage. Its name is the labels type and detail, with a slash between them.
+// Models supplies the usage of language models.
+type Models interface {
+	// Exists reports whether a span of a language model starts in a time range.
+	Exists(ctx context.Context, id tenant.ID, start, end time.Time) (bool, error)
+	// Usage sums the spans of a request. The result is sorted by minute, service, model and provider. sampled
+	// reports whether a span has a weight above 1.
+	Usage(ctx context.Context, id tenant.ID, r *ModelRequest) (usage []ModelUsage, sampled bool, err error)
+}
+
+// ModelRequest asks for the usage in some time ranges, which do not overlap.
+type ModelRequest struct {
+	Ranges []storage.TimeRange
+	// Weighted counts sampled spans by their weights.
+	Weighted bool
+	// MaxSpans is Config.MaxLLMSpans. SpansRead counts against it, over all requests of a query.
+	MaxSpans  int
+	SpansRead *int
+	// Charge accounts for the memory of the result.
+	Charge func(bytes int64) error
+	// OnRead gets the completeness of each query.
+	OnRead func(*storage.Completeness)
+}
+
+// ModelUsage is the usage of one model by one service in one minute. Each token is in one field.
+type ModelUsage struct {
+	Service, Model, Provider string
+	Minute                   rollups.Minute
+
+	Calls, Errors                                   float64
+	Input, CacheRead, CacheWrite, Output, Reasoning float64
+	Cost                                            float64
+	// SomeUnpriced and AllUnpriced say how many of the tokens Cost leaves out.
+	SomeUnpriced, AllUnpriced bool
+}
+
+// measure is one number of a ModelUsage. Its name is the labels type and detail, with a slash between them.
 type measure struct {
 	name string
-	of   func(*genai.Usage) float64
+	of   func(*ModelUsage) float64
 }
 
 var modelLabels = []rollups.Label{
@@ -51,58 +83,36 @@ func modelMetric(family int, fields []rollups.Label, measures ...measure) *metri
 }
 
 var modelMetrics = []*metric{
-	modelMetric(0, modelLabels, measure{"", func(u *genai.Usage) float64 { return u.Calls }}),
-	modelMetric(1, modelLabels, measure{"", func(u *genai.Usage) float64 { return u.Errors }}),
+	modelMetric(0, modelLabels, measure{"", func(u *ModelUsage) float64 { return u.Calls }}),
+	modelMetric(1, modelLabels, measure{"", func(u *ModelUsage) float64 { return u.Errors }}),
 	modelMetric(2, tokenLabels,
-		measure{"input", func(u *genai.Usage) float64 { return u.Tokens.UncachedInput() }},
-		measure{"input/cache_read", func(u *genai.Usage) float64 { return u.Tokens.CacheRead }},
-		measure{"input/cache_write", func(u *genai.Usage) float64 { return u.Tokens.CacheWrite }},
-		measure{"output", func(u *genai.Usage) float64 { return u.Tokens.Output - u.Tokens.Reasoning }},
-		measure{"output/reasoning", func(u *genai.Usage) float64 { return u.Tokens.Reasoning }}),
-	modelMetric(3, modelLabels, measure{"", func(u *genai.Usage) float64 { return u.Cost }}),
+		measure{"input", func(u *ModelUsage) float64 { return u.Input }},
+		measure{"input/cache_read", func(u *ModelUsage) float64 { return u.CacheRead }},
+		measure{"input/cache_write", func(u *ModelUsage) float64 { return u.CacheWrite }},
+		measure{"output", func(u *ModelUsage) float64 { return u.Output }},
+		measure{"output/reasoning", func(u *ModelUsage) float64 { return u.Reasoning }}),
+	modelMetric(3, modelLabels, measure{"", func(u *ModelUsage) float64 { return u.Cost }}),
 }
 
 func (m *metric) isOfModels() bool { return m.measures != nil }
 
-// modelReader returns nil if the Source cannot search spans.
-func (e *Engine) modelReader(id tenant.ID) *genai.Reader {
-	spans, ok := e.opts.Source.(genai.Querier)
-	if !ok {
-		return nil
-	}
-	return &genai.Reader{Querier: spans, Tenant: id, MaxTraces: e.opts.Limits.Of(id).Query.MaxResults, MaxSpans: e.cfg.MaxLLMSpans}
-}
-
 // ModelFamilies returns the metrics of language models if the tenant has such spans in the day before a time.
 // They are an addition to lists of names, so a failed search only leaves them out.
 func (e *Engine) ModelFamilies(ctx context.Context, id tenant.ID, end time.Time) []Family {
-	r := e.modelReader(id)
-	if r == nil {
+	if e.opts.Models == nil {
 		return nil
 	}
 	back := min(24*time.Hour, cmp.Or(e.opts.Limits.Of(id).Query.MaxRange, math.MaxInt64))
-	if found, _ := r.Exists(ctx, end.Add(-back), end); !found {
+	if found, _ := e.opts.Models.Exists(ctx, id, end.Add(-back), end); !found {
 		return nil
 	}
 	return modelFamilies
 }
 
-// modelMinute identifies the usage of one model by one service in one minute.
-type modelMinute struct {
-	service, model, provider string
-	minute                   rollups.Minute
-}
-
-// bytesPerModelMinute estimates the memory of a modelMinute, its usage and its points, without its strings.
-const bytesPerModelMinute = 1024
-
 // fillModels reads the spans of language models once, and adds them to the tables of all parts.
 func (q *query) fillModels(ctx context.Context, parts []*part) error {
 	runs := parts[0].runs(0)
-	if q.models == nil {
-		q.models = q.modelReader(q.id)
-	}
-	if q.models == nil || len(runs) == 0 {
+	if q.opts.Models == nil || len(runs) == 0 {
 		return nil
 	}
 	usage, sampled, err := q.readModels(ctx, parts, runs)
@@ -122,51 +132,20 @@ func (q *query) fillModels(ctx context.Context, parts []*part) error {
 	return nil
 }
 
-type modelUsage struct {
-	modelMinute
-	genai.Usage
-}
-
 // readModels returns the usage in the minutes of some runs, in time order.
-func (q *query) readModels(ctx context.Context, parts []*part, runs []run) (usage []modelUsage, sampled bool, err error) {
-	index, prices := map[modelMinute]int{}, q.opts.Limits.Prices()
-	add := func(s *genai.Span) error {
-		key := modelMinute{s.Service, s.Model(), s.Provider, rollups.OfNanos(s.Start)}
-		i, ok := index[key]
-		if !ok {
-			if err := q.charge(bytesPerModelMinute + int64(len(key.service)+len(key.model)+len(key.provider))); err != nil {
-				return err
-			}
-			i, index[key], usage = len(usage), len(usage), append(usage, modelUsage{modelMinute: key})
-		}
-		one, weight := s.Usage(prices), 1.0
-		if sampled = sampled || s.Weight > 1; q.weighted {
-			weight = s.Weight
-		}
-		usage[i].Add(&one, weight)
-		return nil
-	}
-	q.models.OnRead = q.addCompleteness
+func (q *query) readModels(ctx context.Context, parts []*part, runs []run) (usage []ModelUsage, sampled bool, err error) {
+	req := ModelRequest{Weighted: q.weighted, MaxSpans: q.cfg.MaxLLMSpans, SpansRead: &q.modelSpans, Charge: q.charge, OnRead: q.addCompleteness}
 	for _, whole := range merged(runs) {
 		// A counter reaches back to 1970, and a search may cover only limits.query.max_range.
 		pieces, err := q.split(ctx, parts, whole, uint32(q.maxRange/time.Minute))
-		for _, r := range pieces {
-			if err == nil {
-				err = q.models.Scan(ctx, storage.TimeRange{Start: nanosOf(r.from), End: nanosOf(r.to)}, false, add)
-			}
-		}
-		if errors.Is(err, genai.ErrTooManySpans) {
-			return nil, false, errorf(http.StatusUnprocessableEntity, "the query reads more than %d spans of language models (frontend.promql.max_llm_spans): use a shorter time range, and rate or increase instead of the counter itself", q.cfg.MaxLLMSpans)
-		} else if errors.As(err, new(*genai.TruncatedError)) {
-			return nil, false, &Error{http.StatusUnprocessableEntity, fmt.Errorf("the query cannot read all spans of language models: %w", err)}
-		} else if err != nil {
+		if err != nil {
 			return nil, false, err
 		}
+		for _, r := range pieces {
+			req.Ranges = append(req.Ranges, storage.TimeRange{Start: nanosOf(r.from), End: nanosOf(r.to)})
+		}
 	}
-	slices.SortFunc(usage, func(a, b modelUsage) int { // fully, so that sums of costs are the same each time
-		return cmp.Or(cmp.Compare(a.minute, b.minute), strings.Compare(a.service, b.service), strings.Compare(a.model, b.model), strings.Compare(a.provider, b.provider))
-	})
-	return usage, sampled, nil
+	return q.opts.Models.Usage(ctx, q.id, &req)
 }
 
 func nanosOf(m rollups.Minute) uint64 { return min(uint64(m), math.MaxInt64/60_000_000_000) * 60e9 }
@@ -185,24 +164,24 @@ func merged(runs []run) (all []run) {
 
 // modelSeries returns the series of a part's metric. A model has a series for a detail of its tokens only if
 // it has such tokens, and one for its cost only if it has a cost.
-func (q *query) modelSeries(p *part, usage []modelUsage) (all []rollups.Series) {
+func (q *query) modelSeries(p *part, usage []ModelUsage) (all []rollups.Series) {
 	index := map[rollups.Key]int{}
 	for i := range usage {
 		u := &usage[i]
-		if p.name == metricModelCost && u.UnpricedTokens > 0 && accepts(p.matchers, "service", u.service) && accepts(p.matchers, "model", u.model) {
-			q.caveats.add(fmt.Sprintf("the cost leaves out the model %.80q, which has no price: add it to limits.prices_file", u.model))
+		if p.name == metricModelCost && u.SomeUnpriced && accepts(p.matchers, "service", u.Service) && accepts(p.matchers, "model", u.Model) {
+			q.caveats.add(fmt.Sprintf("the cost leaves out the model %.80q, which has no price: add it to limits.prices_file", u.Model))
 		}
 		for _, m := range p.measures {
-			v := m.of(&u.Usage)
-			if v == 0 && (strings.Contains(m.name, "/") || p.name == metricModelCost && u.UnpricedTokens == u.Tokens.Total()) {
+			v := m.of(u)
+			if v == 0 && (strings.Contains(m.name, "/") || p.name == metricModelCost && u.AllUnpriced) {
 				continue
 			}
-			key := rollups.Key{Service: u.service, Name: u.model, Namespace: u.provider, Operation: m.name}
+			key := rollups.Key{Service: u.Service, Name: u.Model, Namespace: u.Provider, Operation: m.name}
 			at, ok := index[key]
 			if !ok {
 				at, index[key], all = len(all), len(all), append(all, rollups.Series{Key: key})
 			}
-			all[at].Points = append(all[at].Points, rollups.Point{Minute: u.minute, Calls: v})
+			all[at].Points = append(all[at].Points, rollups.Point{Minute: u.Minute, Calls: v})
 		}
 	}
 	return all

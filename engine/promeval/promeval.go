@@ -7,7 +7,7 @@
 //	fetch    queries the Source, once for all selectors that need the same minutes
 //	table    adds up the responses and presents them to the engine as series
 //	sweep    does the same for quantiles and native histograms, one part of the time range after another
-//	models   reads spans instead of rollups, for the metrics of language models
+//	models   makes the series of language models, from Options.Models instead of rollups
 //
 // The engine's rate and increase extrapolate from samples. Clew has the exact counts, so plan replaces
 // these calls with their values. docs/prometheus.md describes the effect for users.
@@ -53,8 +53,9 @@ func DefaultConfig() Config {
 
 // Options are the dependencies of an Engine. Only Source is required.
 type Options struct {
-	// Source must also be a genai.Querier for the metrics of language models to have series.
 	Source rollups.Source
+	// Models supplies the series of the metrics of language models.
+	Models Models
 	// Limits supplies limits.metrics and limits.query.max_range.
 	Limits *limits.Source
 	// MaxMetricsRange is querier.max_metrics_range, the default for tenants without their own limit. 0

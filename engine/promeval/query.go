@@ -13,7 +13,6 @@ import (
 	promstorage "github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
 
-	"github.com/clewtrace/clew/engine/genai"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -46,7 +45,7 @@ type query struct {
 	// does that. See Engine.evaluate.
 	sumsOverNames, mergesNames bool
 
-	models *genai.Reader // set when the query first reads spans of language models
+	modelSpans int // the spans of language models read so far
 
 	account         *memory.Account
 	charged         int64 // to account

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/breakdown"
+	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/breakdown"
-	"github.com/clewtrace/clew/frontend/traffic"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -39,7 +39,7 @@ func (a *api) breakdown(r *http.Request, t tenant.ID) (answerer, error) {
 }
 
 func (a *api) breakdownRequest(v url.Values) (req breakdown.Request, err error) {
-	req.BreakdownConfig = a.cfg.Breakdown
+	req.Limits = breakdown.Limits(a.cfg.Breakdown)
 	if req.Selection.Start, req.Selection.End, err = a.timeRange(v); err != nil {
 		return req, err
 	}

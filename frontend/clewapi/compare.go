@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/tracediff"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/pasted"
-	"github.com/clewtrace/clew/frontend/tracediff"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/findings"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
 )

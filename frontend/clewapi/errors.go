@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/errorgroups"
 	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/errorgroups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/findings"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

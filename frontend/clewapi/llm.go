@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/engine/genai"
+	"github.com/clewtrace/clew/analysis/genai"
+	"github.com/clewtrace/clew/analysis/llm"
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/llm"
 	"github.com/clewtrace/clew/frontend/pasted"
 	"github.com/clewtrace/clew/storage/tenant"
 )

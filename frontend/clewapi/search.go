@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/traffic"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -41,7 +41,7 @@ func (a *api) search(r *http.Request, t tenant.ID) (answerer, error) {
 // searchConditions returns the TraceQL conditions that a single span must satisfy.
 func searchConditions(v url.Values) (all []string, err error) {
 	if s := v.Get("service"); s != "" {
-		all = append(all, "("+frontend.OfService(s)+")")
+		all = append(all, "("+traffic.OfService(s)+")")
 	}
 	if s := v.Get("operation"); s != "" {
 		all = append(all, "(name = "+strconv.Quote(s)+" || span:operation = "+strconv.Quote(s)+")")

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/usage"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/usage"
 )
 
 // The default and the maximum number of rows for each dimension of usage.

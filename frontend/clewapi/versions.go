@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/servicemap"
+	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/frontend/servicemap"
-	"github.com/clewtrace/clew/frontend/traffic"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"

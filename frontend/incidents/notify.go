@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/findings"
+	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"

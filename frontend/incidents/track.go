@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/findings"
+	"github.com/clewtrace/clew/analysis/findings"
 )
 
 const (

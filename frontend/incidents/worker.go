@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/cluster/duty"
-	"github.com/clewtrace/clew/frontend/findings"
 	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/jsonenc"
 	"github.com/clewtrace/clew/query/traceql"
@@ -77,7 +78,7 @@ func (a *api) askServices(ctx context.Context, id tenant.ID, what *monitored, q 
 	}
 	var conditions []string
 	for _, s := range services {
-		conditions = append(conditions, frontend.OfService(s))
+		conditions = append(conditions, traffic.OfService(s))
 	}
 	text := fmt.Sprintf("{ (%s) && (%s) } | %s", strings.Join(conditions, " || "), q.kinds, function)
 	if len(by) > 0 {

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -138,7 +139,7 @@ func (a *api) candidates(ctx context.Context, id tenant.ID, ask *traceql.SearchR
 func conditionsAsTraceQL(q *storage.Query) (*traceql.Query, error) {
 	var all []string
 	if q.Service != "" {
-		all = append(all, "("+frontend.OfService(q.Service)+")")
+		all = append(all, "("+traffic.OfService(q.Service)+")")
 	}
 	if q.Operation != "" {
 		all = append(all, "name = "+strconv.Quote(q.Operation))

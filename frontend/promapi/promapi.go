@@ -16,6 +16,7 @@ import (
 
 	promstorage "github.com/prometheus/prometheus/storage"
 
+	"github.com/clewtrace/clew/analysis/genai"
 	"github.com/clewtrace/clew/engine/promeval"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -67,7 +68,7 @@ func New(cfg frontend.Config, q Querier, shared frontend.Options, o Options) htt
 		}{frontend.Instrument(traces), frontend.InstrumentCounter(q)}
 	}
 	engine := promeval.New(cfg.PromQL, promeval.Options{Source: source, Limits: shared.Limits, MaxMetricsRange: shared.MaxMetricsRange,
-		Extra: o.Extra, Logger: shared.Logger, Now: o.Now})
+		Models: genai.Series(source, shared.Limits), Extra: o.Extra, Logger: shared.Logger, Now: o.Now})
 	a := &api{frontend.New(cfg, shared), cfg, o, engine, frontend.InstrumentTraceQL(q), shared.Limits}
 	return a.handler()
 }

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/tempopb"
 	"github.com/clewtrace/clew/query/traceql"
@@ -16,7 +17,7 @@ func (a *api) remoteServices(w http.ResponseWriter, r *http.Request) error {
 	if service == "" {
 		return frontend.BadParam("serviceName", "is required")
 	}
-	q, err := traceql.Parse("{ " + frontend.OfService(service) + " }")
+	q, err := traceql.Parse("{ " + traffic.OfService(service) + " }")
 	if err != nil {
 		return frontend.BadParam("serviceName", "%s", err)
 	}

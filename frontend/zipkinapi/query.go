@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/jaegerapi/filter"
 	"github.com/clewtrace/clew/query/traceql"
@@ -46,7 +47,7 @@ func (a *api) searchRequest(v url.Values) (req *traceql.SearchRequest, lists []*
 	}
 	of := ""
 	if service := v.Get("serviceName"); service != "" {
-		of = "(" + frontend.OfService(service) + ") && "
+		of = "(" + traffic.OfService(service) + ") && "
 	}
 	for i, c := range conditions {
 		conditions[i] = "{ " + of + "(" + c + ") }"

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/frontend/findings"
+	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/loadgen"
 )
 

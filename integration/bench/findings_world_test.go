@@ -11,7 +11,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/clewtrace/clew/frontend/findings"
+	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/loadgen"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/storage"

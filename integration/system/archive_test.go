@@ -12,12 +12,12 @@ import (
 	collectortrace "go.opentelemetry.io/proto/otlp/collector/trace/v1"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/clewtrace/clew/analysis/usage"
 	"github.com/clewtrace/clew/integration/harness"
 	at "github.com/clewtrace/clew/storage/archive/archivetest"
 	"github.com/clewtrace/clew/storage/backend/s3"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
-	"github.com/clewtrace/clew/storage/usage"
 )
 
 // TestArchiveAndUsageInACluster uses a frontend that has neither a querier nor a compactor. It archives traces,

@@ -11,7 +11,7 @@ export interface ErrorShare {
   last: number;
 }
 
-/** An error group (Group in frontend/errorgroups). In its texts, <*> replaces the variable parts. */
+/** An error group (Group in analysis/errorgroups). In its texts, <*> replaces the variable parts. */
 export interface ErrorGroup {
   id: string;
   exception: boolean;

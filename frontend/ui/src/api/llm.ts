@@ -1,7 +1,7 @@
 import { rangeParams, type TimeRange } from '../model/time-range';
 import { getJSON, type Answer } from './http';
 
-// These types mirror packages frontend/llm and engine/genai. Times are Unix milliseconds, and durations are seconds.
+// These types mirror packages analysis/llm and analysis/genai. Times are Unix milliseconds, and durations are seconds.
 
 /** input includes cacheRead and cacheWrite, and output includes reasoning. */
 export interface Tokens {

@@ -1,6 +1,6 @@
 import { getJSON, type Answer } from './http';
 
-// These types mirror package storage/usage. Times are Unix milliseconds, and durations are seconds.
+// These types mirror package analysis/usage. Times are Unix milliseconds, and durations are seconds.
 
 export interface Size {
   spans: number;

@@ -1,0 +1,126 @@
+// Package breakdown merges many traces into one call tree, which shows where their time goes.
+//
+// A request is a selected span with all spans below it. Compute takes these steps:
+//
+//	sample.go    lists the requests, or a uniform sample of their traces
+//	read.go      reads the spans of those traces, a page at a time
+//	critical.go  computes the critical path and the own times of a request
+//	tree.go      adds each span to the node of its call path
+//	patterns.go  finds loops, retries, sequential calls and gaps
+//	report.go    keeps the most important nodes, and turns sums into means
+//
+// All data comes from TraceQL searches, so limits, tombstones and redaction apply as they do there.
+package breakdown
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Selection selects the spans that start in a time range and match a pipeline.
+type Selection struct {
+	// Spans must not have an `order by` stage.
+	Spans      *traceql.Pipeline
+	Start, End time.Time
+}
+
+// Limits bound the traces that are read for one selection, the spans in them, and the call paths of the answer.
+type Limits struct{ MaxTraces, MaxSpans, MaxPaths int }
+
+// Request says what to break down. At most one of Baseline and Slowest may be set.
+type Request struct {
+	Selection Selection
+	// Baseline is a second selection to compare with.
+	Baseline *Selection
+	// Slowest, if above 0, is the share of the slowest requests that are compared with the others.
+	Slowest float64
+	// WholeTraces makes the whole trace of a selected span the request.
+	WholeTraces bool
+	// Paths, if above 0, lowers the number of call paths in the answer.
+	Paths int
+	Limits
+	// MaxRange and MaxResults are the tenant's limits on one search. 0 means no limit.
+	MaxRange   time.Duration
+	MaxResults int
+}
+
+// Searcher runs TraceQL searches.
+type Searcher interface {
+	SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error)
+}
+
+// The two sides of a comparison.
+const (
+	selection = iota
+	baseline
+	sides
+)
+
+// maxSearches is about how many searches a side may need because of Request.MaxResults.
+const maxSearches = 10
+
+// job is one call of Compute.
+type job struct {
+	Request
+	searcher     Searcher
+	tenant       tenant.ID
+	tree         *tree
+	completeness storage.Completeness
+}
+
+// Compute returns the merged call tree of the selected requests.
+func Compute(ctx context.Context, s Searcher, id tenant.ID, req Request) (*Answer, error) {
+	ctx, done := memory.Step(ctx)
+	defer done()
+	if req.MaxResults > 0 {
+		req.MaxTraces = min(req.MaxTraces, maxSearches*req.MaxResults)
+	}
+	j := &job{Request: req, searcher: s, tenant: id, tree: newTree(req.MaxPaths)}
+	samples, threshold, err := j.samples(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for side, s := range samples {
+		if err := j.read(ctx, side, s, 1/float64(len(samples)-side)); err != nil {
+			return nil, err
+		}
+	}
+	out := j.tree.report(min(cmp.Or(req.Paths, req.MaxPaths), req.MaxPaths), samples)
+	out.MaxTraces, out.MaxSpans, out.Completeness = req.MaxTraces, req.MaxSpans, j.completeness
+	if req.Slowest > 0 {
+		out.Threshold = new(time.Duration(threshold).Seconds())
+	}
+	return out, nil
+}
+
+// samples lists the requests of each side. threshold is the duration that the slowest requests exceed.
+func (j *job) samples(ctx context.Context) (_ []*sample, threshold int64, err error) {
+	all, err := j.list(ctx, j.Selection, "", probeShare)
+	switch {
+	case err != nil:
+		return nil, 0, err
+	case j.Baseline != nil:
+		other, err := j.list(ctx, *j.Baseline, "", probeShare)
+		return []*sample{all, other}, 0, err
+	case j.Slowest == 0:
+		return []*sample{all}, 0, nil
+	}
+	threshold = all.threshold(j.Slowest)
+	slow := all.filter(func(r *request) bool { return r.duration > threshold })
+	rest := all.filter(func(r *request) bool { return r.duration <= threshold })
+	if all.isSampled() { // it has only a few of the slowest requests, so they get a sample of their own
+		field := "duration"
+		if j.WholeTraces {
+			field = "trace:duration"
+		}
+		slow, err = j.list(ctx, j.Selection, fmt.Sprintf(" | { %s > %dns }", field, threshold), j.shareToFill(slow))
+	}
+	return []*sample{slow, rest}, threshold, err
+}

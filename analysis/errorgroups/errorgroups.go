@@ -1,0 +1,185 @@
+// Package errorgroups groups exceptions and failed spans by type, message (without numbers and IDs), root
+// cause and code location.
+//
+// A querier counts the errors of the time range (package errorcount). This package then asks for the lookback
+// period before the range, to tell new groups from known ones.
+package errorgroups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/engine/errorcount"
+	"github.com/clewtrace/clew/engine/errorkind"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// Querier is the source of the spans to group. It should also be an errorcount.Source. Otherwise the spans
+// are fetched with searches, which is much slower.
+type Querier interface {
+	SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error)
+	Trace(context.Context, tenant.ID, trace.ID, storage.TimeRange) (*trace.Trace, storage.Completeness, error)
+}
+
+// Group holds the errors of one kind.
+type Group = errorcount.Group
+
+// Request asks for the errors of spans that start in [Start, End).
+type Request struct {
+	Start, End time.Time
+	// Before is the length of the lookback period before Start. A group that does not occur in it is New.
+	// 0 disables the lookback.
+	Before time.Duration
+	// Service and Group (a group ID) filter the result if they are not empty.
+	Service, Group string
+	// Namespace, if not nil, filters by service.namespace.
+	Namespace *string
+	// Stacks asks for the stack traces of examples.
+	Stacks bool
+	// MaxTraces limits the traces that one search returns. 0 means unlimited.
+	MaxTraces int
+}
+
+// Answer lists the groups: new and returned groups first, and by descending frequency within each class.
+// Times are Unix milliseconds.
+type Answer struct {
+	Groups []*Group `json:"groups"`
+	// Spans is the number of spans with errors that were read.
+	Spans int `json:"spans"`
+	// EstimatedSpans is the number of spans that those stand for. It is set only if some were sampled.
+	EstimatedSpans int `json:"estimatedSpans,omitempty"`
+	// Point i of a group starts at Start + i·Step. Step is in seconds.
+	Start int64   `json:"start"`
+	End   int64   `json:"end"`
+	Step  float64 `json:"step"`
+	// BeforeStart is the start of the lookback period, which ends at Start.
+	BeforeStart int64 `json:"beforeStart"`
+	// CountedFrom is set if counting stopped early. Few or no errors before this time were counted.
+	CountedFrom int64 `json:"countedFrom,omitempty"`
+	// NothingBefore is set if the lookback period has no spans at all.
+	NothingBefore bool `json:"nothingBefore,omitempty"`
+	// Cut has one sentence for each limit that was reached. If it is empty, counts and states are exact.
+	Cut []string `json:"cut,omitempty"`
+
+	Completeness storage.Completeness `json:"-"`
+}
+
+// bounds limit the work and the memory of a request.
+type bounds struct {
+	groups   int // groups held in memory
+	messages int // groups that differ only in their messages
+	listed   int // groups in the result
+
+	// The rest applies to searches.
+	firstPage    int // traces in the first search
+	largestPage  int // traces in each later search
+	spansOfTrace int
+	wholeTraces  int // full traces read to resolve span.unpaired
+}
+
+var defaultBounds = bounds{groups: errorcount.MaxGroups, messages: 200, listed: 300, firstPage: 5000, largestPage: 20_000, spansOfTrace: 2000, wholeTraces: 200}
+
+// anyError is the TraceQL condition for the spans to group.
+const anyError = traffic.Failed + " || " + errorkind.HasException
+
+// finder is the state of a running request.
+type finder struct {
+	Request
+	bounds
+	q      Querier
+	tenant tenant.ID
+	out    Answer
+}
+
+// Find groups the errors for a request. If the deadline of ctx is too close, it returns a partial result
+// and says so in Answer.Cut.
+func Find(ctx context.Context, q Querier, t tenant.ID, r Request) (*Answer, error) {
+	return (&finder{Request: r, bounds: defaultBounds, q: q, tenant: t}).find(ctx)
+}
+
+func (f *finder) find(ctx context.Context) (*Answer, error) {
+	f.Before = max(min(f.Before, time.Duration(f.Start.UnixNano()-1)), 0) // a querier treats a start of 0 as unbounded
+	f.out = Answer{Start: f.Start.UnixMilli(), End: f.End.UnixMilli(), Step: f.step().Seconds(), BeforeStart: f.Start.Add(-f.Before).UnixMilli()}
+	counted, cut, err := f.count(ctx, &errorcount.Request{Where: f.narrowed("(" + anyError + ")"), Start: uint64(f.Start.UnixNano()), End: uint64(f.End.UnixNano()),
+		Step: f.step(), Stacks: f.Stacks, Groups: f.groups, Messages: f.messages, Listed: f.listed, Group: f.Group})
+	if err != nil {
+		return nil, err
+	}
+	f.report(counted, cut)
+	groups := append([]*Group{}, counted.Groups...)
+	if err := f.classify(ctx, groups, counted); err != nil {
+		return nil, err
+	}
+	for _, g := range groups {
+		g.Query = "{ " + f.narrowed(g.Where) + " }"
+		g.Finish()
+	}
+	slices.SortStableFunc(groups, func(a, b *Group) int { return rank(a.State) - rank(b.State) })
+	f.out.Groups = groups
+	return &f.out, nil
+}
+
+// count has a querier count errors. If it runs an earlier release, count searches for them, and cut has a
+// sentence for each limit of that.
+func (f *finder) count(ctx context.Context, req *errorcount.Request) (_ *errorcount.Answer, cut []string, err error) {
+	a, err := errorcount.Ask(ctx, f.q, f.tenant, req)
+	if errors.Is(err, errorcount.ErrUnsupported) {
+		return f.countBySearching(ctx, req)
+	}
+	if err == nil {
+		f.addCompleteness(&a.Completeness.Completeness)
+	}
+	return a, nil, err
+}
+
+// report sets the totals of the result, and says which limits were reached.
+func (f *finder) report(a *errorcount.Answer, cut []string) {
+	if f.out.Spans = a.Spans; a.Extra > 0 {
+		f.out.EstimatedSpans = errorcount.Weighted(a.Spans, a.Extra)
+	}
+	if a.Stopped != "" {
+		f.out.CountedFrom = a.CountedFrom
+		f.out.Cut = append(f.out.Cut, fmt.Sprintf("Only the newest %d spans with errors were counted: %s. Ask for less time, or for one service.", a.Spans, a.Stopped))
+	}
+	f.out.Cut = append(f.out.Cut, cut...)
+	f.out.Cut = appendLimit(f.out.Cut, a.Ungrouped, "%d errors are in no group: one answer tells %d kinds apart. Ask for less time, or for one service.", f.groups)
+	f.out.Cut = appendLimit(f.out.Cut, a.Unlisted, "%d groups are left out: one answer has the %d most frequent. Ask for less time, or for one service.", f.listed)
+}
+
+// step returns the interval between points, in whole milliseconds.
+func (f *finder) step() time.Duration {
+	return ((f.End.Sub(f.Start)-1)/errorcount.MaxPoints/time.Millisecond + 1) * time.Millisecond
+}
+
+// narrowed adds the service of the request to a condition.
+func (f *finder) narrowed(where string) string {
+	if f.Namespace != nil {
+		where = errorkind.And(where, traffic.InNamespace(*f.Namespace))
+	}
+	own := "resource.service.name = " + strconv.Quote(f.Service)
+	if f.Service == "" || strings.HasPrefix(where, "status = error && "+own) {
+		return where
+	}
+	return errorkind.And(own, where)
+}
+
+func (f *finder) addCompleteness(c *storage.Completeness) {
+	f.out.Completeness = storage.MergeCompleteness(&f.out.Completeness, c)
+}
+
+// appendLimit appends a sentence if some is positive. The first verb of format receives some.
+func appendLimit(cut []string, some int, format string, args ...any) []string {
+	if some > 0 {
+		return append(cut, fmt.Sprintf(format, append([]any{some}, args...)...))
+	}
+	return cut
+}

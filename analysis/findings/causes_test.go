@@ -1,0 +1,402 @@
+package findings
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/block/blocktest"
+	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/redact"
+)
+
+// storedSpans gives a querier one block and some live spans.
+type storedSpans struct {
+	live  *columns.Set
+	list  manifest.State
+	block *block.Block
+}
+
+func (s *storedSpans) Recent(context.Context, tenant.ID, uint64) (storage.Recent, uint64) {
+	parts := s.live.Parts()
+	return storage.Recent{Sources: parts[:]}, 0
+}
+
+func (s *storedSpans) View(context.Context, tenant.ID, uint64) (*manifest.State, error) {
+	return &s.list, nil
+}
+
+func (s *storedSpans) Open(tenant.ID, *manifest.Entry) (*block.Block, error) { return s.block, nil }
+
+// blockFolder receives the objects of a block.
+type blockFolder string
+
+func (dir blockFolder) Create(name string) (block.OutputObject, error) {
+	return os.Create(filepath.Join(string(dir), name))
+}
+
+func querierOver(t *testing.T, flushed, live *columns.Set) *querier.Querier {
+	t.Helper()
+	flushed.Seal()
+	dir := t.TempDir()
+	m, err := block.Write(t.Context(), blockFolder(dir), flushed, flushed.Order(), block.WriteOptions{ID: ulid.ULID{15: 1}, Tenant: tenant.Single, ClusterID: "test"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	cache, err := block.NewCache(block.DefaultCacheBytes, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(cache.Close)
+	s := &storedSpans{live: live, list: manifest.State{Version: 1, Blocks: []*manifest.Entry{manifest.NewEntry(m, time.Time{})}}}
+	if s.block, err = block.Open(t.Context(), blocktest.ReadFolder(t, dir), m, cache); err != nil {
+		t.Fatal(err)
+	}
+	cfg := querier.DefaultConfig()
+	cfg.MaxMetricsRange = math.MaxInt64 // recordings are of any time
+	return querier.New(cfg, s, s, querier.Options{})
+}
+
+// testCall is a call to the service "pay". Its time counts from the start of a fault.
+type testCall struct {
+	at            time.Duration
+	n             int
+	rng           *rand.Rand
+	attributes    map[string]any
+	name, version string
+	ms            float64
+	failed        bool
+}
+
+func (c *testCall) during() bool { return c.at >= 0 }
+
+// The calls of these tests cover ten minutes before the fault and four minutes of it.
+var faultStart = time.Unix(1_700_000_400, 0)
+
+const beforeFault, ofFault = 10 * time.Minute, 4 * time.Minute
+
+// callsWith stores perMinute calls a minute, every other one in a block. shape decides about each.
+func callsWith(t *testing.T, perMinute int, shape func(c *testCall)) *querier.Querier {
+	rng, halves := rand.New(rand.NewPCG(7, 7)), [2]ptrace.Traces{ptrace.NewTraces(), ptrace.NewTraces()}
+	for n, at := 0, -beforeFault+time.Millisecond; at < ofFault; n, at = n+1, at+time.Minute/time.Duration(perMinute) {
+		c := testCall{at: at, n: n, rng: rng, name: "charge", version: "1", ms: 10 * math.Exp(rng.NormFloat64()/5), attributes: map[string]any{
+			"request.id": fmt.Sprint(rng.Uint64()), "plan": []string{"free", "team", "plus"}[rng.IntN(3)], "noise": rng.Float64(), "dice": rng.IntN(6),
+		}}
+		shape(&c)
+		rs := halves[c.n%2].ResourceSpans().AppendEmpty()
+		rs.Resource().Attributes().PutStr("service.name", "pay")
+		rs.Resource().Attributes().PutStr("k8s.namespace.name", "money")
+		rs.Resource().Attributes().PutStr("service.version", c.version)
+		s := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
+		s.SetTraceID([16]byte{1, byte(c.n >> 16), byte(c.n >> 8), byte(c.n)})
+		s.SetSpanID([8]byte{1})
+		s.SetName(c.name)
+		s.SetKind(ptrace.SpanKindServer)
+		s.SetStartTimestamp(pcommon.NewTimestampFromTime(faultStart.Add(at)))
+		s.SetEndTimestamp(s.StartTimestamp() + pcommon.Timestamp(c.ms*1e6))
+		if err := s.Attributes().FromRaw(c.attributes); err != nil {
+			t.Fatal(err)
+		}
+		if c.failed {
+			s.Status().SetCode(ptrace.StatusCodeError)
+		}
+	}
+	var sets [2]*columns.Set
+	for i, td := range halves {
+		sets[i] = columns.New(fmt.Sprint("set ", i), columns.DefaultOptions())
+		wire, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)
+		if err == nil {
+			_, err = sets[i].Append(wire, uint64(faultStart.UnixNano()))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return querierOver(t, sets[0], sets[1])
+}
+
+// spansMatching counts the spans that match a TraceQL query.
+func spansMatching(t *testing.T, q *querier.Querier, spans string, p period) float64 {
+	t.Helper()
+	query, err := traceql.Parse(spans + " | count_over_time()")
+	if err != nil {
+		t.Fatalf("%s: %v", spans, err)
+	}
+	a, err := q.QueryMetrics(t.Context(), tenant.Single, &traceql.MetricsRequest{Query: query, Start: p.from, End: p.to, Instant: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(a.Series) == 0 || len(a.Series[0].Points) == 0 {
+		return 0
+	}
+	return a.Series[0].Points[0].Value
+}
+
+func TestCauses(t *testing.T) {
+	const failed, slow, none, unknown = "status = error", "duration > 33ms", "no attribute explains it", "not compared"
+	sometimes := func(c *testCall, share float64) bool { return c.during() && c.rng.Float64() < share }
+	size := func(c *testCall) int {
+		n := int(math.Exp(c.rng.Float64() * 14))
+		c.attributes["body.size"] = n
+		return n
+	}
+	for _, c := range []struct {
+		name, bad, want string
+		perMinute       int
+		part            part
+		shape           func(c *testCall)
+	}{
+		{name: "all calls alike", bad: failed, want: none, shape: func(c *testCall) { size(c); c.failed = sometimes(c, 0.3) }},
+		{name: "too few to tell", bad: failed, want: unknown, shape: func(c *testCall) { c.failed = c.during() && c.n%400 == 0 }},
+		{name: "all fail, and nothing has changed", bad: failed, want: none, shape: func(c *testCall) { c.failed = c.during() }},
+		{name: "the only version", bad: failed, want: none, part: part{"service.version", "1"}, shape: func(c *testCall) { c.failed = sometimes(c, 0.1) }},
+		{name: "one customer", bad: failed, want: `span.customer.id = "c7"`, shape: func(c *testCall) {
+			id := c.rng.IntN(20)
+			c.attributes["customer.id"], c.failed = fmt.Sprint("c", id), id == 7 && c.during()
+		}},
+		{name: "three partitions", bad: slow, want: `(span.partition.id = 11 || span.partition.id = 3 || span.partition.id = 4)`, shape: func(c *testCall) {
+			id := c.n % 24
+			if c.attributes["partition.id"] = id; c.during() && (id == 3 || id == 4 || id == 11) {
+				c.ms *= 10
+			}
+		}},
+		{name: "one of too many users", bad: failed, want: `span.userId = "whale"`, perMinute: 2800, shape: func(c *testCall) {
+			if c.attributes = map[string]any{"userId": fmt.Sprint(c.n)}; c.n%50 == 0 {
+				c.attributes["userId"], c.failed = "whale", c.during()
+			}
+		}},
+		{name: "IDs of retried requests", bad: failed, want: none, shape: func(c *testCall) {
+			c.attributes["order.id"], c.failed = c.n/4, c.during() && c.n/4%5 == 0
+		}},
+		{name: "large requests", bad: failed, want: "span.body.size >= 64000", shape: func(c *testCall) { c.failed = size(c) >= 64_000 && c.during() }},
+		{name: "more large requests", bad: slow, want: "span.items >= 40", shape: func(c *testCall) {
+			items := c.rng.IntN(30)
+			if sometimes(c, 0.3) || c.n%100 == 0 {
+				items, c.ms = 40+c.rng.IntN(60), 100
+			}
+			c.attributes["items"] = items
+		}},
+		{name: "negative amounts", bad: failed, want: "span.amount < 0", shape: func(c *testCall) {
+			amount := c.rng.NormFloat64()*50 + 50
+			c.attributes["amount"], c.failed = amount, amount < 0 && c.during()
+		}},
+		{name: "a band", bad: failed, want: "(span.ratio >= 0.3 && span.ratio < 0.5)", shape: func(c *testCall) {
+			ratio := c.rng.Float64()
+			c.attributes["ratio"], c.failed = ratio, ratio >= 0.3 && ratio < 0.5 && c.during()
+		}},
+		{name: "a plan and a range", bad: failed, want: `span.plan = "team"; span.dice >= 3`, shape: func(c *testCall) {
+			c.failed = c.during() && c.attributes["plan"] == "team" && c.attributes["dice"].(int) >= 3
+		}},
+		{name: "large requests were always slower", bad: slow, want: none, shape: func(c *testCall) {
+			if c.ms *= 0.2 + math.Log(float64(size(c)))/10; c.during() {
+				c.ms *= 3
+			}
+		}},
+		{name: "one statement was always slower", bad: slow, want: none, shape: func(c *testCall) {
+			if c.n%3 == 0 {
+				c.name, c.ms = "refund", c.ms*2
+			}
+			if c.during() {
+				c.ms *= 2.2
+			}
+		}},
+		{name: "one statement has become slow", bad: slow, want: `name = "refund"`, shape: func(c *testCall) {
+			if c.n%3 == 0 {
+				c.name = "refund"
+			}
+			if c.n%3 == 0 && c.during() {
+				c.ms *= 8
+			}
+		}},
+		{name: "an attribute that repeats the duration", bad: slow, want: none, shape: func(c *testCall) {
+			if sometimes(c, 0.3) {
+				c.ms *= 10
+			}
+			c.attributes["upstreamTimeMs"] = c.ms
+		}},
+		{name: "the size of an error page", bad: failed, want: none, shape: func(c *testCall) {
+			if c.attributes["http.response.body.size"], c.failed = 500+c.rng.IntN(9000), sometimes(c, 0.3); c.failed {
+				c.attributes["http.response.body.size"] = 20 + c.rng.IntN(40)
+			}
+		}},
+		{name: "a counter and a batch", bad: failed, want: none, shape: func(c *testCall) {
+			c.attributes["processed"], c.attributes["batch.id"], c.attributes["slot"] = c.n, c.n/400, fmt.Sprint("s", (c.at+beforeFault)/(5*time.Minute))
+			c.failed = c.at > 50*time.Second
+		}},
+		{name: "a flag that changed everywhere", bad: failed, want: `span.flag.checkout = "new" before`, shape: func(c *testCall) {
+			c.attributes["flag.checkout"], c.failed = map[bool]string{false: "old", true: "new"}[c.during()], sometimes(c, 0.3)
+		}},
+		{name: "a size that changed everywhere", want: "span.page.size >= 1000 before", shape: func(c *testCall) {
+			if c.attributes["page.size"] = 10 + c.rng.IntN(500); c.during() {
+				c.attributes["page.size"] = 1000 + c.rng.IntN(5000)
+			}
+		}},
+		{name: "a release with a new attribute", bad: slow, want: `resource.service.version = "2" before`, shape: func(c *testCall) {
+			if c.at > -30*time.Second {
+				c.version, c.attributes["cache"], c.ms = "2", false, 200
+			}
+		}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			source := callsWith(t, max(c.perMinute, 200), c.shape)
+			q := &causeQuery{service: traffic.Service{Name: "pay"}, calls: "kind = server", bad: c.bad, part: c.part,
+				since: faultStart, until: faultStart.Add(ofFault), during: periodOf(faultStart, faultStart.Add(ofFault))}
+			found := &Finding{Operation: "charge"}
+			if _, err := (&finder{source: source, tenant: tenant.Single, Answer: &Answer{}}).findCauses(t.Context(), found, q); err != nil {
+				t.Fatal(err)
+			}
+			var got []string
+			for _, cause := range found.Causes {
+				// The fractions are what a user gets by running the condition.
+				share := func(calls string, p period) float64 {
+					return spansMatching(t, source, "{ "+calls+" && "+cause.Condition+" }", p) / spansMatching(t, source, "{ "+calls+" }", p)
+				}
+				affected, others, text := share(q.selection(), q.during), share("!("+q.selection()+")", q.during), cause.Condition
+				if cause.Changed {
+					others, text = share("true", q.earlier()), text+" before"
+				}
+				if got = append(got, text); math.Abs(affected-cause.Affected) > 1e-9 || math.Abs(others-cause.Others) > 1e-9 {
+					t.Errorf("%+v, but the fractions are %v and %v", cause, affected, others)
+				}
+			}
+			if got == nil {
+				got = []string{map[bool]string{true: none, false: unknown}[found.AttributesCompared]}
+			}
+			if text := strings.Join(got, "; "); text != c.want {
+				t.Errorf("got %s, want %s.%s", text, c.want, causeSentences(found, "affected"))
+			}
+		})
+	}
+}
+
+// The only version fails for some minutes, and a new one then fixes it.
+func TestTheOnlyVersionIsNotBlamed(t *testing.T) {
+	source := callsWith(t, 300, func(c *testCall) {
+		if c.failed = c.at > -4*time.Minute && c.at < 2*time.Minute && c.rng.Float64() < 0.06; c.at >= 2*time.Minute {
+			c.version = "2"
+		}
+	})
+	for _, end := range []time.Duration{2 * time.Minute, 150 * time.Second, 3 * time.Minute, ofFault} {
+		a, err := Find(t.Context(), source, tenant.Single, Request{Start: faultStart.Add(-time.Hour), End: faultStart.Add(end), Causes: true})
+		if err != nil || len(a.Findings) != 1 {
+			t.Fatal(a, err)
+		}
+		if f := a.Findings[0]; strings.Contains(f.Title+f.Only, "version") || len(f.Causes) > 0 || !f.AttributesCompared {
+			t.Errorf("after %s: %s", end, f.Summary)
+		}
+	}
+}
+
+func TestNoClaimAboutAttributesThatWereNotCompared(t *testing.T) {
+	source := callsWith(t, 200, func(c *testCall) { c.failed = c.during() && c.rng.Float64() < 0.3 })
+	for _, c := range []struct {
+		user         *redact.Reader
+		causes, want bool
+	}{{nil, true, true}, {nil, false, false}, {redact.Parse("front,money"), true, true}, {redact.Parse("front"), true, false}} {
+		a, err := Find(redact.NewContext(t.Context(), c.user), source, tenant.Single, Request{Start: faultStart.Add(-time.Hour), End: faultStart.Add(ofFault), Causes: c.causes})
+		if err != nil || len(a.Findings) != 1 || a.Findings[0].AttributesCompared != c.want {
+			t.Errorf("%+v: %+v, %v", c, a.Findings, err)
+		}
+	}
+}
+
+func TestCauseSentencesNameTheirCalls(t *testing.T) {
+	f := &Finding{Causes: []Cause{
+		{Condition: "span.a >= 5", Affected: 0.9, Others: 0.1, Operation: "GET /", Minutes: 30},
+		{Condition: `span.b = "x"`, Affected: 1, Changed: true},
+	}}
+	want := ` 90 % of the slow calls to GET / have span.a >= 5, and 10 % of the others, in a sample of 30 minutes.` +
+		` 100 % of the slow calls have span.b = "x", and 0 % of the calls before.`
+	if got := causeSentences(f, "slow"); got != want {
+		t.Error(got)
+	}
+}
+
+// checkDifferences compares the spans that match a condition with the others, and checks every reported fraction
+// against a query for its condition.
+func checkDifferences(t *testing.T, source *querier.Querier, selection string, p period, weighted bool) *Differences {
+	t.Helper()
+	q, err := traceql.Parse("{ true } | { " + selection + " }")
+	if err != nil {
+		t.Fatal(err)
+	}
+	d, err := Compare(t.Context(), source, tenant.Single, &Comparison{Spans: &traceql.Pipeline{Stages: q.Pipeline.Stages[:1]},
+		Selection: q.Pipeline.Stages[1].(*traceql.Filter), Start: p.from, End: p.to, Weighted: weighted})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, a := range d.Attributes {
+		for _, v := range a.Values {
+			if !a.Ranges {
+				break
+			}
+			with := spansMatching(t, source, "{ "+selection+" && "+v.Condition+" }", p)
+			if others := spansMatching(t, source, "{ "+v.Condition+" }", p) - with; math.Abs(with-v.Selected*float64(d.Selected)) > 0.01 || math.Abs(others-v.Rest*float64(d.Rest)) > 0.01 {
+				t.Errorf("%+v of %d and %d, but the condition selects %v and %v", v, d.Selected, d.Rest, with, others)
+			}
+		}
+	}
+	return d
+}
+
+func TestRangesInDifferences(t *testing.T) {
+	source := callsWith(t, 900, func(c *testCall) {
+		bytes := c.rng.Float64() * 1e6 // more values than compare() keeps
+		c.failed = bytes >= 750_000
+		c.attributes["bytes"], c.attributes["rows"], c.attributes["debt"], c.attributes["net.peer.port"] = bytes, int(bytes/1e4), -bytes/1e9, int(bytes/100)
+		if c.attributes["mixed"] = int(bytes); c.n%10 == 0 {
+			c.attributes["mixed"] = "unknown"
+		}
+	})
+	for _, weighted := range []bool{false, true} {
+		d := checkDifferences(t, source, "status = error", periodOf(faultStart.Add(-beforeFault), faultStart.Add(ofFault)), weighted)
+		var got []string
+		for _, a := range d.Attributes {
+			if a.Ranges {
+				got = append(got, a.Values[0].Condition+" | "+a.Values[1].Value)
+			}
+		}
+		want := []string{"span.bytes >= 750000 | < 750000", "span.debt < -0.00075 | >= -0.00075", "span.rows >= 75 | < 75", "span.mixed >= 750000 | < 750000"}
+		if !slices.Equal(got, want) || !slices.Equal(d.Skipped, []string{"span.request.id"}) {
+			t.Errorf("got %q, and skipped %q", got, d.Skipped)
+		}
+	}
+}
+
+func TestRangesInRecordedSpans(t *testing.T) {
+	source := querierOver(t, blocktest.RealSet(t, "capture-1.otlp.zst", "capture-2.otlp.zst"), columns.New("live", columns.DefaultOptions()))
+	for _, selection := range []string{"status = error", "duration > 20ms"} {
+		for _, a := range checkDifferences(t, source, selection, periodOf(time.Unix(1, 0), time.Unix(4e9, 0)), false).Attributes {
+			if a.Ranges {
+				t.Logf("%s: %v %+v", selection, a.Restates, a.Values[0])
+			}
+		}
+	}
+}
+
+func TestRoundDown(t *testing.T) {
+	for x, want := range map[float64]float64{0: 0, 0.3: 0.3, 0.29999: 0.29, 99.9: 99, 1234: 1200, -1234: -1300, -99.5: -100, -12: -12, 1.99e300: 1.9e300} {
+		if got := roundDown(x, 2); got != want {
+			t.Errorf("%v: got %v, want %v", x, got, want)
+		}
+	}
+}

@@ -1,0 +1,231 @@
+package findings
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+// maxOperations limits the operations that a finding's statistics and queries cover.
+const maxOperations = 20
+
+// finding builds the finding of a group without its statistics.
+func (g *group) finding() *Finding {
+	lead := g.lead()
+	f := &Finding{Kind: lead.reported(), Severity: g.severity, Service: lead.service.Name, ServiceNamespace: lead.service.Qualifier(), Dependency: lead.blamed().Name,
+		Since: g.line.time(g.since()).UnixMilli(), Origin: g.origin(), StatusCode: lead.code.value, Harm: g.reportedHarm(), Causes: []Cause{}, Suffering: []string{}, group: g}
+	if !g.ongoing {
+		f.Until = g.line.time(g.to).UnixMilli()
+	}
+	f.Down = g.silence() != nil && !lead.everything
+	own := g.own()
+	if len(own) == 1 && f.Dependency == "" && lead.what() != Calls {
+		f.Operation = own[0].operation
+	}
+	if lead.isCount() {
+		f.Peer = dependencyLabel(lead.dependency)
+	}
+	blamed, dependency := lead.service, dependencyLabel(lead.blamed())
+	if f.Wait = lead.wait; f.Wait == nil && lead.callee.Name != "" {
+		f.Wait = lead.verdict.wait
+	}
+	if f.Origin == Wait && f.Kind != Errors && len(g.callers()) > 1 { // it is the callee's fault
+		blamed, dependency = g.fleet.serviceOf(lead.node()), ""
+		f.Service, f.ServiceNamespace, f.Dependency = blamed.Name, blamed.Qualifier(), ""
+	}
+	f.ID = hashOf(string(f.Kind), blamed.String(), f.Operation, dependency)
+	switch {
+	case lead.everything:
+		f.Incident = hashOf()
+	case isLocal(lead.node()):
+		f.Incident = hashOf(dependency, blamed.String())
+	default:
+		f.Incident = hashOf(dependencyLabel(lead.node()))
+	}
+	for _, e := range slices.Concat(g.members, g.symptoms) {
+		if e.service != blamed && nodeOf(e.service) != lead.node() && !e.isCount() && !slices.Contains(f.Suffering, e.service.Name) {
+			f.Suffering = append(f.Suffering, e.service.Name)
+		}
+	}
+	var all, affected []string
+	for _, e := range own {
+		all, affected = append(all, e.calls()), append(affected, e.calls()+" && "+e.badCalls())
+	}
+	f.Query, f.Selection = spansOf(lead.spanService(), all...), spansOf(lead.spanService(), affected...)
+	if lead.role == whole || lead.what() == Calls {
+		f.Query = g.fleet.countedSpans(lead)
+	}
+	if lead.isCount() {
+		f.Selection = f.Query
+	}
+	if lead.part != (part{}) {
+		f.Only = lead.part.condition()
+	}
+	return f
+}
+
+// countedSpans returns the TraceQL for the spans that an episode counts.
+func (fl *fleet) countedSpans(e *episode) string {
+	switch {
+	case e.role == answered: // the caller's spans need not name the callee
+		return spansOf(traffic.Service{Name: e.address}, "parent.resource.service.name = "+strconv.Quote(e.spanService().Name))
+	case e.role == whole && fl.service(e.service).hasIncoming:
+		return spansOf(e.service, "(kind = server || kind = consumer)")
+	}
+	return spansOf(e.spanService(), e.calls())
+}
+
+func hashOf(texts ...string) string {
+	quoted := make([]string, len(texts))
+	for i, text := range texts {
+		quoted[i] = strconv.Quote(text)
+	}
+	sum := sha256.Sum256([]byte(strings.Join(quoted, " ")))
+	return hex.EncodeToString(sum[:8])
+}
+
+// origin returns "" if it is not known, or if the group is about counts.
+func (g *group) origin() Origin {
+	switch lead := g.lead(); {
+	case lead.blamed().Name != "" && lead.blamed().Kind == rollups.Service:
+		return Wait
+	case lead.blamed().Name != "":
+		return Dependency
+	case lead.verdict != nil && lead.verdict.Origin == Own:
+		return Own
+	}
+	return ""
+}
+
+// callers returns the services of the members, which for a wait or a dependency are its callers.
+func (g *group) callers() (names []string) {
+	for _, e := range g.members {
+		if !slices.Contains(names, e.service.String()) {
+			names = append(names, e.service.String())
+		}
+	}
+	return names
+}
+
+// hostOf returns the name of a peer without its port.
+func hostOf(n rollups.Node) string {
+	if host, _, err := net.SplitHostPort(n.Name); err == nil {
+		return host
+	}
+	return n.Name
+}
+
+// isLocal reports whether the name of a peer means the host of its caller.
+func isLocal(n rollups.Node) bool {
+	return n.Kind != rollups.Service && (hostOf(n) == "localhost" || net.ParseIP(hostOf(n)).IsLoopback())
+}
+
+// isUnnamed reports whether a peer is known only by an address, which tells a reader nothing.
+func isUnnamed(n rollups.Node) bool {
+	return isLocal(n) || n.Kind != rollups.Service && net.ParseIP(hostOf(n)) != nil
+}
+
+// own returns the members that belong to the lead's service, one per operation.
+func (g *group) own() (own []*episode) {
+	for _, e := range g.members {
+		same := func(o *episode) bool { return o.operation == e.operation && o.kind == e.kind }
+		if e.service == g.lead().service && (e.role != whole || len(g.members) == 1) && !slices.ContainsFunc(own, same) && len(own) < maxOperations {
+			own = append(own, e)
+		}
+	}
+	if len(own) == 0 {
+		return g.members[:1:1]
+	}
+	return own
+}
+
+// spansOf returns a TraceQL filter for the spans of a service that match any of the conditions.
+func spansOf(service traffic.Service, conditions ...string) string {
+	either := conditions[0]
+	if either == "true" {
+		return "{ " + service.Condition() + " }"
+	}
+	if len(conditions) > 1 { // && and || have the same precedence
+		either = "((" + strings.Join(conditions, ") || (") + "))"
+	}
+	return "{ " + service.Condition() + " && " + either + " }"
+}
+
+func bracketed(condition string, needed bool) string {
+	if needed {
+		return "(" + condition + ")"
+	}
+	return condition
+}
+
+// badCalls returns the TraceQL condition for the calls that fail the episode's test.
+func (e *episode) badCalls() string {
+	if e.test == failed {
+		return e.failedCalls()
+	}
+	return "duration > " + durationText(float64(e.test.bound())/1e9)
+}
+
+// failedCalls returns the shortest TraceQL condition for the subject's failed calls.
+func (s *subject) failedCalls() string {
+	if s.code.value != "" {
+		return hasCode(s.code)
+	}
+	if s.httpErrors {
+		return traffic.Failed
+	}
+	return "status = error"
+}
+
+// calls returns the TraceQL condition that selects the subject's calls among the spans of its service. It
+// ignores s.part.
+func (s *subject) calls() string {
+	switch {
+	case s.role == whole:
+		return "true"
+	case s.role == consuming:
+		return "kind = consumer"
+	case s.dependency.Name == "":
+		return traffic.OfOperation(s.operation) + " && kind = " + traceql.Value{Type: traceql.Kind, N: int64(s.kind)}.String()
+	case s.peerFilter != "":
+		return s.peerFilter
+	}
+	return s.callsByKeys(s.peerKeys()...)
+}
+
+// callsByKeys returns the TraceQL condition for the calls that have the dependency's address in one of some
+// attributes.
+func (s *subject) callsByKeys(keys ...string) string {
+	var names []string
+	for _, key := range keys {
+		names = append(names, "span."+key+" = "+strconv.Quote(s.address))
+	}
+	kind := "kind = client"
+	if s.dependency.Kind == rollups.Queue {
+		kind = "(kind = producer || kind = client)"
+	}
+	return kind + " && " + bracketed(strings.Join(names, " || "), len(names) > 1)
+}
+
+// peerKeys returns the attributes that may hold the address of the dependency.
+func (s *subject) peerKeys() []string {
+	names := &storage.PeerAttributes
+	keys := slices.Concat(names[storage.PeerAddress], names[storage.PeerService])
+	switch s.dependency.Kind {
+	case rollups.Database:
+		return slices.Concat(keys, names[storage.PeerDatabase], names[storage.PeerSystem])
+	case rollups.Queue:
+		return slices.Concat(keys, names[storage.PeerDestination], names[storage.PeerSystem])
+	case rollups.Cache:
+		return slices.Concat(keys, names[storage.PeerSystem])
+	}
+	return keys
+}

@@ -1,0 +1,344 @@
+// Package findings detects what has gone wrong in a fleet, where it arises, when it started, and whom it harms.
+//
+//	rollups ─► subjects ─► episodes ─► not usual ─► origins ─► incidents ─► findings ─► causes and examples
+//	          subjects.go  episodes.go  history.go  traces.go   fold.go     describe.go  explain.go
+//	          parts.go     creep.go                 origins.go  effects.go  measure.go   causes.go
+//	          status.go    counts.go                anchors.go  harm.go     words.go     examples.go
+//	                       silence.go, lag.go, bursts.go
+//
+// A subject is a set of calls: an operation, the calls to a dependency, or the part of an operation that runs in
+// one version, region or pod. An episode is a period in which a subject differs from before. A sample of its
+// traces shows where it arises, and an episode that another explains is folded into the finding of that one. The
+// package keeps no state between requests. docs/analyses.md lists the thresholds.
+package findings
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Kind is the type of a change.
+type Kind string
+
+// The kinds of findings.
+const (
+	Slow    Kind = "slow"
+	Errors  Kind = "errors"
+	Creep   Kind = "creep"   // slower and slower
+	Status  Kind = "status"  // a status code that counts as no error has become frequent
+	Silent  Kind = "silent"  // no calls, or a job has not run
+	Traffic Kind = "traffic" // far more or far fewer calls
+	Lag     Kind = "lag"     // a consumer is behind its queue
+	Calls   Kind = "calls"   // more calls for each request
+)
+
+// Origin says where time is lost or failures arise.
+type Origin string
+
+// The origins.
+const (
+	Own        Origin = "own"        // in the service itself
+	Wait       Origin = "wait"       // between a caller's span and that of its callee, or the callee is gone
+	Dependency Origin = "dependency" // in a database, cache, queue or external service
+)
+
+// Change is a figure before a finding and during it.
+type Change struct {
+	Before float64 `json:"before"`
+	Now    float64 `json:"now"`
+}
+
+// Finding is one incident. Times are milliseconds since the Unix epoch, and durations are seconds.
+type Finding struct {
+	// ID is the same for the same kind, service, operation and dependency.
+	ID string `json:"id"`
+	// Incident is the same for the same blamed service or dependency. It stays when an incident spreads to
+	// more operations or callers, or changes its kind.
+	Incident string   `json:"incident"`
+	Severity Severity `json:"severity"`
+	Kind     Kind     `json:"kind"`
+	Service  string   `json:"service"`
+	// ServiceNamespace is set if there are services of this name in several service.namespaces.
+	ServiceNamespace *string `json:"serviceNamespace,omitempty"`
+	// Operation is empty if several operations are affected, or if the finding is about the service's
+	// calls to Dependency.
+	Operation  string `json:"operation"`
+	Dependency string `json:"dependency"`
+	Since      int64  `json:"since"`
+	Until      int64  `json:"until,omitempty"` // 0 while the finding is ongoing
+	Title      string `json:"title"`
+	Summary    string `json:"summary"`
+	// Origin is set for slow and failed calls, if it is known. For Wait, Wait may have the mean time between the two
+	// spans of a call.
+	Origin Origin  `json:"origin,omitempty"`
+	Wait   *Change `json:"wait,omitempty"`
+	// Down is set if the blamed service sends no spans at all.
+	Down bool `json:"down,omitempty"`
+	// Peer is the queue of a Lag, or what a service calls more often.
+	Peer string `json:"peer,omitempty"`
+	// StatusCode is the code of a Status.
+	StatusCode string `json:"statusCode,omitempty"`
+	Harm       *Harm  `json:"harm,omitempty"`
+	// Details are the sentences of Summary about the origin, the harm, and the other effects of the incident.
+	Details []string `json:"details,omitempty"`
+	// Measure says what Before, Now and Series measure: the p50, p95 or p99 duration, the share of "errors" or of a
+	// "status", the "rate" of calls a second, the "lag", or the calls "perRequest".
+	Measure string  `json:"measure"`
+	Before  float64 `json:"before"`
+	Now     float64 `json:"now"`
+	// Only is set if the change is too small to show in the whole operation. It is the condition for the
+	// version, region or pod that Now and Calls cover.
+	Only  string `json:"only,omitempty"`
+	Calls int64  `json:"calls"` // since the finding began
+	// EstimatedFrom is set if the numbers are estimates from sampled spans. It counts the stored ones of Calls.
+	EstimatedFrom int64   `json:"estimatedFrom,omitempty"`
+	Series        Series  `json:"series"`
+	Causes        []Cause `json:"causes"`
+	// AttributesCompared is set if the attributes of the affected calls were compared with those of other
+	// calls. Only then does an empty Causes mean that no attribute distinguishes them.
+	AttributesCompared bool `json:"attributesCompared"`
+	// Message is the most common error message of the failed calls.
+	Message string `json:"message,omitempty"`
+	// Suffering lists the services that are slower or fail only because of this finding, most affected
+	// first.
+	Suffering []string `json:"suffering"`
+	// Query is the TraceQL for all calls that the finding covers. Selection is the TraceQL for the
+	// affected calls among them.
+	Query     string   `json:"query"`
+	Selection string   `json:"selection"`
+	Example   *Example `json:"example,omitempty"`
+	Normal    *Example `json:"normal,omitempty"`
+
+	group *group
+}
+
+// Services returns the names of all services that the text of a finding may name.
+func (f *Finding) Services() []string {
+	names := append([]string{f.Service}, f.Suffering...)
+	if f.group != nil {
+		for _, e := range slices.Concat(f.group.members, f.group.symptoms) {
+			for _, n := range []rollups.Node{nodeOf(e.service), e.callee, e.dependency} {
+				if n.Kind == rollups.Service && n.Name != "" {
+					names = append(names, n.Name)
+				}
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Series has one value per step. The value is nil for a step without calls.
+type Series struct {
+	Start  int64      `json:"start"`
+	Step   int64      `json:"step"`
+	Values []*float64 `json:"values"`
+}
+
+// Example identifies the span of one call.
+type Example struct {
+	TraceID string `json:"traceId"`
+	SpanID  string `json:"spanId"`
+}
+
+// Request asks for the findings that overlap the time from Start to End.
+type Request struct {
+	Start, End time.Time
+	// Service, if set, keeps only the findings that are about this service or affect it.
+	Service string
+	// Causes enables reading spans, which is needed for causes, examples, harm, status codes, the origin of a
+	// change without span kinds, and changes that show only in one version, region or pod.
+	Causes bool
+}
+
+// Answer lists the most harmful findings first; see group.rank.
+type Answer struct {
+	Findings     []*Finding
+	Completeness storage.Completeness
+	// Lacks describes what is missing because of a limit or an error.
+	Lacks []string
+}
+
+const (
+	// analyzedSteps is how many steps of a request are analyzed. The last analyzedSteps minutes are analyzed
+	// minute by minute. A longer range is analyzed a second time, in analyzedSteps longer steps.
+	analyzedSteps = 120
+	// An answer has at most maxFindings findings. The first maxExplained get causes and examples.
+	maxFindings  = 20
+	maxExplained = 5
+)
+
+// finder answers one request.
+type finder struct {
+	source spans.Counter
+	tenant tenant.ID
+	*Answer
+}
+
+// Find answers a request. It fails only if the rollups cannot be read. Other failures are reported in
+// Answer.Lacks.
+func Find(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*Answer, error) {
+	f := &finder{source, id, &Answer{Findings: []*Finding{}}}
+	from, to := rollups.Of(r.Start), rollups.Of(r.End.Add(-1))+1
+	recent := max(from, to-min(to, analyzedSteps))
+	fleet, groups, err := f.detect(ctx, timelineOf(recent, r.End, 1), r.Causes, r.Causes)
+	if err != nil {
+		return nil, err
+	}
+	// The long view goes first, because a long range may use up most of the time.
+	lasting, err := f.longView(ctx, fleet, r.Causes)
+	if err != nil {
+		f.reportMissing("creep and silence that last for hours were not looked for: %s", reason(ctx, err))
+	}
+	if from < recent {
+		step := (uint32(to-from) + analyzedSteps - 1) / analyzedSteps
+		if fleet.size > largeFleet && to-from >= minutesPerDay { // its rollups by the minute take ten times as long
+			step = max(step, 60)
+		}
+		earlier, err := f.detectEarlier(ctx, timelineOf(from, r.End, step), recent, r.Causes)
+		if err != nil {
+			return nil, err
+		}
+		groups = append(groups, slices.DeleteFunc(earlier, func(g *group) bool { return slices.ContainsFunc(groups, g.isSame) })...)
+	}
+	groups = append(groups, slices.DeleteFunc(lasting, func(g *group) bool {
+		return slices.ContainsFunc(groups, func(o *group) bool { return o.ongoing && o.includes(g.lead()) })
+	})...)
+	slices.SortStableFunc(groups, func(a, b *group) int { return a.compare(b.standing) })
+	for _, g := range groups {
+		if r.Service != "" && !g.concerns(r.Service) {
+			continue
+		}
+		if len(f.Findings) == maxFindings {
+			f.reportMissing("there are more than these %d findings: ask for one service", maxFindings)
+			break
+		}
+		// Report a recurring fault once: the ongoing occurrence, or else the one with the strongest
+		// evidence.
+		if found := g.finding(); !slices.ContainsFunc(f.Findings, func(o *Finding) bool { return o.ID == found.ID }) {
+			f.Findings = append(f.Findings, found)
+		}
+	}
+	f.measure(ctx)
+	for i, found := range f.Findings {
+		switch {
+		case !r.Causes:
+		case i >= maxExplained:
+			f.reportMissing("only the first %d findings have causes and examples: ask for one service", maxExplained)
+		default:
+			if err := f.explain(ctx, found); err != nil {
+				f.reportMissing("causes or examples are missing: %s", reason(ctx, err))
+			}
+		}
+		found.Details = details(found)
+		found.Summary = summary(found, r.End)
+	}
+	return f.Answer, nil
+}
+
+// detect returns the incidents in a timeline. withTraces lets it read a sample of traces, and withAttributes all
+// spans of the last steps.
+func (f *finder) detect(ctx context.Context, line *timeline, withTraces, withAttributes bool) (*fleet, []*group, error) {
+	fleet, err := f.readScreened(ctx, line, withAttributes)
+	if err != nil {
+		return nil, nil, err
+	}
+	episodes, err := fleet.episodes(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	if withAttributes && len(fleet.subjects) > 0 {
+		more, err := f.partEpisodes(ctx, fleet, episodes)
+		if err != nil {
+			f.reportMissing("versions, regions and pods were not judged one by one: %s", reason(ctx, err))
+		}
+		codes, err := f.statusEpisodes(ctx, fleet)
+		if err != nil {
+			f.reportMissing("status codes were not checked: %s", reason(ctx, err))
+		}
+		episodes = slices.Concat(episodes, more, codes)
+	}
+	return fleet, f.groupsOf(ctx, fleet, episodes, withTraces), nil
+}
+
+// detectEarlier returns the incidents of a long range that began before the minute recent, in long steps. For a
+// large fleet that may exceed the time or the memory of a query, and the later findings are then still returned.
+func (f *finder) detectEarlier(ctx context.Context, line *timeline, recent rollups.Minute, withTraces bool) ([]*group, error) {
+	limited := ctx
+	if deadline, ok := ctx.Deadline(); ok {
+		var cancel context.CancelFunc
+		limited, cancel = context.WithTimeout(ctx, time.Until(deadline)*3/4)
+		defer cancel()
+	}
+	var episodes []*episode
+	fleet, err := f.readScreened(limited, line, false)
+	if err == nil {
+		episodes, err = fleet.episodes(limited)
+	}
+	if err != nil && ctx.Err() == nil && (limited.Err() != nil || errors.As(err, new(*traceql.RequestError))) {
+		why := "the query ran out of time (frontend.query_timeout)"
+		if limited.Err() == nil {
+			why = reason(limited, err)
+		}
+		f.reportMissing("only the last %d minutes were analyzed, so choose a shorter time range for earlier findings: %s", analyzedSteps, why)
+		return nil, nil
+	}
+	// Comparing episodes with earlier days reads the whole range twice more, which is not worth it for recent ones.
+	isEarlier := func(step int) bool { return line.minute(step+1) <= recent }
+	if err != nil || !slices.ContainsFunc(episodes, func(e *episode) bool { return isEarlier(min(e.from, e.start())) }) {
+		return nil, err
+	}
+	return slices.DeleteFunc(f.groupsOf(limited, fleet, episodes, withTraces), func(g *group) bool { return !isEarlier(g.since()) }), nil
+}
+
+// groupsOf folds episodes into incidents.
+func (f *finder) groupsOf(ctx context.Context, fl *fleet, episodes []*episode, withTraces bool) []*group {
+	suspects := 0
+	if withTraces {
+		suspects = maxSuspects
+	}
+	episodes, cut := fl.relevant(withFewSuspects(episodes, suspects))
+	if cut {
+		f.reportMissing("so much is wrong that only the %d clearest changes were looked at", maxEpisodes)
+	}
+	if episodes = f.withoutBursts(ctx, fl, f.withoutUsual(ctx, fl, episodes), withTraces); withTraces {
+		if err := f.trace(ctx, fl, episodes); err != nil {
+			f.reportMissing("no traces show where the findings arise: %s", reason(ctx, err))
+		}
+	}
+	return fl.fold(withFewSuspects(episodes, 0))
+}
+
+func (f *finder) addCompleteness(c *storage.Completeness) {
+	f.Completeness = storage.MergeCompleteness(&f.Completeness, c)
+}
+
+func (f *finder) reportMissing(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(f.Lacks, text) {
+		f.Lacks = append(f.Lacks, text)
+	}
+}
+
+// reason returns an error text that is safe to show to any user. Only errors that reject the request are
+// certain not to reveal hidden data.
+func reason(ctx context.Context, err error) string {
+	var refused *traceql.RequestError
+	var own interface{ HTTPStatus() int }
+	switch {
+	case ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded): // a step may have a deadline of its own
+		return "the query ran out of time, so use a shorter time range, or raise frontend.query_timeout"
+	case errors.As(err, &refused) || errors.As(err, &own) && own.HTTPStatus() < http.StatusInternalServerError:
+		return err.Error()
+	}
+	return "spans could not be read"
+}

@@ -1,0 +1,249 @@
+package findings
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+const (
+	// shownBefore is the minimum number of steps that a finding's series shows before the finding starts.
+	shownBefore = 15
+	// minCallsForTail is the minimum number of stored calls for a meaningful 95th percentile.
+	minCallsForTail = 40
+)
+
+// measure fills in the statistics and titles of the findings.
+//
+// Detection reads coarse histograms, because it reads those of all operations. Fine histograms are read
+// here, and only for the services that are slow.
+func (f *finder) measure(ctx context.Context) {
+	fine, err := f.readLatencies(ctx)
+	if err != nil {
+		f.reportMissing("percentiles may be off by a factor of 2: %s", reason(ctx, err))
+	}
+	for _, found := range f.Findings {
+		found.group.measure(found, fine[found])
+		found.Title = title(found)
+	}
+}
+
+// measured returns the episodes that a finding's statistics cover: those that are affected in the same way
+// as the lead.
+func (g *group) measured() []*episode {
+	// Mixing inner and entry operations would count the same requests twice.
+	return slices.DeleteFunc(slices.Clone(g.own()), func(e *episode) bool {
+		return e.part != g.lead().part || e.isEntry() != g.lead().isEntry() || e.as != g.lead().as
+	})
+}
+
+// firstShown returns the first step of a finding's series.
+func (g *group) firstShown() int { return max(min(g.line.asked, g.since()-shownBefore), 0) }
+
+// measure fills in the statistics of a finding. fine may be nil.
+func (g *group) measure(f *Finding, fine *latency) {
+	if g.lead().isCount() {
+		g.measureCount(f)
+		return
+	}
+	var points []rollups.Point
+	var usual tally
+	for _, e := range g.measured() {
+		points = append(points, e.points...)
+		usual.add(&e.usual, 1)
+	}
+	steps := g.line.tallies(nil, points)
+	during := sum(steps[g.from:g.to])
+	if f.Calls = wholeCalls(during.Calls); during.Estimated() || usual.Estimated() {
+		f.EstimatedFrom = int64(during.StoredCalls)
+	}
+	f.Measure, f.Before, f.Now = string(f.Kind), usual.share(failed), during.share(failed)
+	valueAt := func(step int) float64 { return steps[step].share(failed) }
+	if g.lead().what() == Slow {
+		before, now := usual.corrected, during.corrected
+		at := func(step int, q float64) float64 { return steps[step].corrected(q) }
+		if all := fine.sum(g.from, g.to); all.Count() > 0 && fine.usual.Count() > 0 {
+			before, now, at = fine.usual.Quantile, all.Quantile, func(step int, q float64) float64 { return fine.steps[step].Quantile(q) }
+		}
+		q := quantileToReport(before, now, during.StoredCalls)
+		f.Measure, f.Before, f.Now = fmt.Sprintf("p%.0f", 100*q), before(q), now(q)
+		valueAt = func(step int) float64 { return at(step, q) }
+	}
+	g.setSeries(f, func(step int) float64 {
+		if steps[step].Calls == 0 {
+			return math.NaN()
+		}
+		return valueAt(step)
+	})
+}
+
+var countMeasures = map[Kind]string{Silent: "rate", Traffic: "rate", Lag: "lag", Calls: "perRequest"}
+
+// measureCount fills in the statistics of a finding about counts. They are those of its operation, if it has one.
+func (g *group) measureCount(f *Finding) {
+	e := g.lead()
+	if f.Operation != "" {
+		e = g.own()[0]
+	}
+	f.Measure, f.Before, f.Now, f.Calls = countMeasures[f.Kind], e.before, e.now, wholeCalls(e.during.Calls)
+	if e.during.Estimated() {
+		f.EstimatedFrom = int64(e.during.StoredCalls)
+	}
+	g.setSeries(f, func(step int) float64 { return e.values[step] })
+}
+
+// setSeries sets the series of a finding. valueAt returns NaN for a step without a value.
+func (g *group) setSeries(f *Finding, valueAt func(step int) float64) {
+	f.Series = Series{Start: g.line.time(g.firstShown()).UnixMilli(), Step: int64(g.line.step) * time.Minute.Milliseconds()}
+	for step := g.firstShown(); step < g.line.steps; step++ {
+		var value *float64
+		if v := valueAt(step); !math.IsNaN(v) {
+			value = &v
+		}
+		f.Series.Values = append(f.Series.Values, value)
+	}
+}
+
+// wholeCalls rounds a weighted number of calls.
+func wholeCalls(n float64) int64 { return int64(min(math.Round(n), 1<<62)) }
+
+// quantileToReport returns the quantile to report: the 95th percentile if it shows the change, otherwise
+// one that does.
+func quantileToReport(before, now func(q float64) float64, storedCalls float64) float64 {
+	factor := func(q float64) float64 { return now(q) / before(q) }
+	quantiles := []float64{0.95, 0.5, 0.99}
+	if storedCalls < minCallsForTail {
+		quantiles = []float64{0.5, 0.95, 0.99}
+	}
+	best := quantiles[0]
+	for _, q := range quantiles[1:] {
+		if factor(best) < minFactor && factor(q) > factor(best) {
+			best = q
+		}
+	}
+	return best
+}
+
+// latency holds the fine histograms of a finding: of its baseline, and of each step.
+type latency struct {
+	usual rollups.Histogram
+	steps []rollups.Histogram
+}
+
+// sum adds up the steps [from, to). l may be nil.
+func (l *latency) sum(from, to int) *rollups.Histogram {
+	all := new(rollups.Histogram)
+	for step := from; l != nil && step < to; step++ {
+		all.Add(&l.steps[step])
+	}
+	return all
+}
+
+// fineSource is a kind of request for fine histograms. Findings that need the same kind share a request.
+type fineSource struct {
+	fleet        *fleet
+	edges, parts bool
+}
+
+// fineRequest says who wants the histograms of which calls.
+type fineRequest struct {
+	from    int // the first step
+	readers map[identity][]func(step int, h *rollups.Histogram)
+}
+
+// readLatencies returns the fine histograms of all Slow findings.
+func (f *finder) readLatencies(ctx context.Context) (map[*Finding]*latency, error) {
+	latencies, requests := map[*Finding]*latency{}, map[fineSource]*fineRequest{}
+	want := func(fl *fleet, id identity, from int, read func(int, *rollups.Histogram)) {
+		source := fineSource{fl, id.dependency.Name != "", id.part != part{}}
+		if requests[source] == nil {
+			requests[source] = &fineRequest{from, map[identity][]func(int, *rollups.Histogram){}}
+		}
+		r := requests[source]
+		r.from, r.readers[id] = min(r.from, from), append(r.readers[id], read)
+	}
+	for _, found := range f.Findings {
+		if found.group.lead().what() != Slow {
+			continue
+		}
+		g := found.group
+		l := &latency{steps: make([]rollups.Histogram, g.line.steps)}
+		latencies[found] = l
+		for _, e := range g.measured() {
+			want(g.fleet, e.identity, max(g.firstShown(), e.firstRead), func(step int, h *rollups.Histogram) { l.steps[step].Add(h) })
+			whole := e.identity
+			whole.part = part{}
+			want(g.fleet, whole, e.baselineSteps[0], func(step int, h *rollups.Histogram) {
+				if _, usual := slices.BinarySearch(e.baselineSteps, step); usual {
+					l.usual.Add(h)
+				}
+			})
+		}
+	}
+	for source, r := range requests {
+		if err := f.readFine(ctx, source, r); err != nil {
+			return nil, err
+		}
+	}
+	return latencies, nil
+}
+
+// seriesPerService is a guess at the number of series that one service has in a request.
+const seriesPerService = 30
+
+func (f *finder) readFine(ctx context.Context, source fineSource, wanted *fineRequest) error {
+	line := source.fleet.line
+	r := line.request(rollups.Operations, traffic.ByOperation, wanted.from)
+	if source.edges {
+		r = line.request(rollups.Edges, byEdge, wanted.from)
+	} else if source.parts {
+		r = line.partsRequest(wanted.from)
+	}
+	r.Services = nil
+	for id := range wanted.readers {
+		r.Services = append(r.Services, id.service.Name)
+		if s := cmp.Or(source.fleet.find(id, answered), source.fleet.find(id, plain)); s != nil {
+			r.Services = append(r.Services, s.spanService().Name)
+		}
+	}
+	slices.Sort(r.Services)
+	r.Services, r.Percentiles = slices.Compact(r.Services), true
+	return traffic.EachSlice(ctx, f.source, f.tenant, r, seriesPerService*len(r.Services), func(a *rollups.Answer) {
+		f.addCompleteness(&a.Completeness)
+		for i := range a.Series {
+			s := &a.Series[i]
+			for _, id := range source.identitiesOf(&s.Key) {
+				for _, read := range wanted.readers[id] {
+					for j := range s.Points {
+						read(line.stepOf(s.Points[j].Minute), atCaller(&s.Points[j]))
+					}
+				}
+			}
+		}
+	})
+}
+
+// identitiesOf returns the subjects that a series belongs to.
+func (s fineSource) identitiesOf(k *rollups.Key) (all []identity) {
+	switch {
+	case s.edges && k.Client.Kind == rollups.Service && !s.fleet.isWithinService(k):
+		all = append(all, s.fleet.edgeOf(k))
+	case s.parts:
+		for place := range partKeys {
+			if p, ok := partOf(k, place); ok {
+				id := s.fleet.operationOf(k)
+				id.part = p
+				all = append(all, id)
+			}
+		}
+	case !s.edges:
+		all = append(all, s.fleet.operationOf(k))
+	}
+	return all
+}

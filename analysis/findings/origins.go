@@ -1,0 +1,440 @@
+package findings
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+
+	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// Rollups show which operations changed, but a caller changes with its callee. A sample of the traces of an
+// episode shows where its time or its failures arise: each affected call votes for the places below it that
+// differ from the baseline.
+const (
+	// maxReads is the number of episodes for which traces are read. Other episodes are judged by the same
+	// traces, if those have minJudgedCalls of their affected calls.
+	maxReads                       = 8
+	minJudgedCalls, maxJudgedCalls = 4, 60
+	// minVotes is the share of the votes that makes a place the origin.
+	minVotes = 0.35
+	// A place has slowed down if minSlowed of its spans took twice as long as 90 % did before. It matters to a
+	// wait if it lost at least the share comparable of what that wait did.
+	minSlowed, comparable = 0.3, 0.15
+)
+
+// verdict says where an episode arises.
+type verdict struct {
+	place
+	// what is Errors for slow calls that are slow because something fails, and Slow for failures that are
+	// timeouts.
+	what Kind
+	// at is a span in the place that has the change, and call is the affected call that it belongs to.
+	at, call *span
+	// unanswered is set if the callee has no spans for the calls.
+	unanswered bool
+	wait       *Change
+}
+
+// trace sets the verdict and the harm of as many episodes as the limits allow. Episodes must be sorted by
+// evidence.
+func (f *finder) trace(ctx context.Context, fl *fleet, episodes []*episode) error {
+	sm := &sample{fleet: fl, traces: map[trace.ID][]span{}, ofCalls: map[identity][]*span{}, ofPlace: map[place][]*span{}}
+	todo := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return e.isCount() })
+	// An operation's traces also show its dependencies. What is still going on matters most.
+	slices.SortStableFunc(todo, func(a, b *episode) int {
+		return cmp.Or(falseFirst(!a.ongoing, !b.ongoing), falseFirst(!a.suspect, !b.suspect), falseFirst(a.dependency.Name != "", b.dependency.Name != ""))
+	})
+	affected, reads := map[*episode][]*span{}, 0
+	for _, e := range todo {
+		if reads == maxReads || len(sm.affected(e)) >= 2*minJudgedCalls && len(sm.usualCalls(e)) >= 2*minJudgedCalls {
+			continue
+		}
+		if !e.suspect { // those have their own limit
+			reads++
+		}
+		var err error
+		if affected[e], err = f.readEpisode(ctx, sm, e); err != nil {
+			return err
+		}
+	}
+	for _, e := range todo {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		calls := affected[e]
+		if len(calls) == 0 {
+			if calls = sm.affected(e); len(calls) < minJudgedCalls {
+				continue
+			}
+		}
+		calls = calls[:min(len(calls), maxJudgedCalls)]
+		j := &judge{sample: sm, episode: e, usualTimes: map[visit]float64{}, usualFailures: map[identity]bool{}, shifts: map[place]shift{}}
+		if e.dependency.Name == "" || e.role == answered {
+			e.verdict = j.verdictOn(calls)
+		}
+		e.harm = harmOf(e, calls)
+		e.outer = 2*countOf(calls, (*span).isOuter) > len(calls)
+		e.calling = 2*countOf(calls, func(s *span) bool { return s.place.Origin == Wait }) > len(calls)
+	}
+	return f.confirm(ctx, sm, todo)
+}
+
+func countOf[T any](list []T, is func(T) bool) (n int) {
+	for _, x := range list {
+		if is(x) {
+			n++
+		}
+	}
+	return n
+}
+
+// readEpisode reads traces of an episode and of its baseline, and returns the affected calls.
+func (f *finder) readEpisode(ctx context.Context, sm *sample, e *episode) ([]*span, error) {
+	calls := e.calls()
+	if e.part != (part{}) {
+		calls += " && " + e.part.condition()
+	}
+	all, bad := spansOf(e.spanService(), e.calls()), spansOf(e.spanService(), calls+" && "+e.badCalls())
+	if e.role == answered { // nothing in the caller's span needs to name the callee
+		callee := spansOf(sm.fleet.serviceOf(e.dependency), "true")
+		all, bad = callee+" << "+spansOf(e.spanService(), "kind = client"), callee+" << "+spansOf(e.spanService(), "kind = client && "+e.badCalls())
+	}
+	line := sm.fleet.line
+	from, to := sm.fleet.readable(e.from, e.to, e.ongoing)
+	stored := e.during.storedBad(e.test) * to.Sub(from).Minutes() / line.time(e.to).Sub(line.time(e.from)).Minutes()
+	affected, err := f.read(ctx, sm, bad, periodOf(from, to), stored)
+	if err != nil || len(affected) == 0 || len(sm.usualCalls(e)) >= sampledTraces/2 {
+		return affected, err
+	}
+	steps := e.cleanBaseline()
+	from, to = sm.fleet.readable(steps[0], steps[len(steps)-1]+1, true)
+	stored = e.usual.StoredCalls * to.Sub(from).Minutes() / float64(len(e.baselineSteps)*int(line.step))
+	_, err = f.read(ctx, sm, all, periodOf(from, to), stored)
+	return affected, err
+}
+
+// cleanBaseline leaves out the last step of the baseline, in which the change may have begun.
+func (e *episode) cleanBaseline() []int {
+	return e.baselineSteps[:max(len(e.baselineSteps)-1, 1)]
+}
+
+func (e *episode) isDuring(s *span) bool { return s.step >= e.from && s.step < e.to }
+
+func (e *episode) isBefore(s *span) bool {
+	_, ok := slices.BinarySearch(e.cleanBaseline(), s.step)
+	return ok
+}
+
+func those(spans []*span, is func(*span) bool) []*span {
+	return slices.DeleteFunc(slices.Clone(spans), func(s *span) bool { return !is(s) })
+}
+
+// callsOf returns the sampled calls of an episode's subject. The calls to a peer cannot be recognized.
+func (sm *sample) callsOf(e *episode) []*span {
+	if e.role == answered {
+		return sm.ofPlace[place{Wait, e.service, sm.fleet.serviceOf(e.dependency)}]
+	}
+	return sm.ofCalls[e.identity]
+}
+
+func (sm *sample) usualCalls(e *episode) []*span { return those(sm.callsOf(e), e.isBefore) }
+
+func (sm *sample) affected(e *episode) []*span {
+	return those(sm.callsOf(e), func(s *span) bool {
+		switch {
+		case !e.isDuring(s):
+			return false
+		case e.code.value != "":
+			return s.code == e.code.value
+		case e.test == failed:
+			return s.failed
+		}
+		return s.duration > e.test.bound()
+	})
+}
+
+// judge compares the sampled spans of an episode with those of its baseline.
+type judge struct {
+	*sample
+	*episode
+	usualTimes    map[visit]float64
+	usualFailures map[identity]bool
+	shifts        map[place]shift
+}
+
+// visit identifies spans whose own times are alike.
+type visit struct {
+	identity
+	place
+}
+
+// ballot counts votes. It records the span with the largest vote for each place.
+type ballot struct {
+	options []*option
+}
+
+type option struct {
+	verdict
+	votes, largest float64
+}
+
+func (b *ballot) vote(v verdict, weight float64) {
+	i := slices.IndexFunc(b.options, func(o *option) bool { return o.place == v.place && o.what == v.what })
+	if i < 0 {
+		i, b.options = len(b.options), append(b.options, new(option))
+	}
+	o := b.options[i]
+	if o.votes += weight; weight > o.largest {
+		o.verdict, o.largest = v, weight
+	}
+}
+
+// winner returns nil if no place has enough of the votes of some calls.
+func (b *ballot) winner(calls int) *verdict {
+	if len(b.options) == 0 {
+		return nil
+	}
+	best := slices.MaxFunc(b.options, func(x, y *option) int { return cmp.Compare(x.votes, y.votes) })
+	if best.votes < minVotes*float64(calls) {
+		return nil
+	}
+	return &best.verdict
+}
+
+func (j *judge) verdictOn(calls []*span) *verdict {
+	var failures ballot
+	for _, call := range calls {
+		if v, ok := j.failureIn(call); ok {
+			failures.vote(v, 1)
+		}
+	}
+	// Calls may be slow because they retry, and may fail because they time out.
+	v := failures.winner(len(calls))
+	if v == nil && j.what() == Errors || v != nil && v.what == Errors && (j.what() == Errors || v.at != v.call) {
+		return v
+	}
+	if slow := j.delayIn(calls); slow != nil || j.what() == Slow {
+		return slow
+	}
+	return v
+}
+
+// failureIn returns where the failure of a call arises: in the deepest span below it that does not usually
+// fail.
+func (j *judge) failureIn(call *span) (v verdict, ok bool) {
+	var deepest *span
+	for s := range call.below {
+		if s.wentWrong() && (s == call || !j.usuallyFails(s)) {
+			deepest = s
+		}
+	}
+	if deepest == nil {
+		return v, false
+	}
+	v = verdict{place: deepest.place, what: Errors, at: deepest, call: call}
+	if callee := deepest.callee(); callee != nil && callee.duration >= deepest.duration-deepest.duration/10 {
+		v.place, v.what, v.at = place{Origin: Own, service: callee.owner}, Slow, callee
+	}
+	return j.withMissingCallee(v), true
+}
+
+// usuallyFails reports whether the operation of a span fails about as often as before, as a cache miss may.
+func (j *judge) usuallyFails(s *span) bool {
+	usual, known := j.usualFailures[s.identity]
+	if !known {
+		share := func(when func(*span) bool) float64 {
+			spans := those(j.ofCalls[s.identity], when)
+			return float64(countOf(spans, (*span).wentWrong)) / float64(max(len(spans), 1))
+		}
+		before := share(j.isBefore)
+		usual = before >= 0.05 && share(j.isDuring) < min(2*before, before+largeErrorShare)
+		j.usualFailures[s.identity] = usual
+	}
+	return usual
+}
+
+// withMissingCallee turns a verdict on a span without children into one on the service that used to answer
+// such spans. If several did, it is the one whose calls have decreased most.
+func (j *judge) withMissingCallee(v verdict) verdict {
+	if len(v.at.children) > 0 {
+		return v
+	}
+	alike := those(j.ofCalls[v.at.identity], func(s *span) bool { return s.address == v.at.address && j.isBefore(s) })
+	answered := those(alike, func(s *span) bool { return s.place.Origin == Wait })
+	if 2*len(answered) <= len(alike) {
+		return v
+	}
+	left := map[traffic.Service]float64{}
+	for _, s := range answered {
+		if _, known := left[s.place.callee]; !known {
+			left[s.place.callee] = j.fleet.trafficLeft(nodeOf(s.place.callee), j.episode)
+		}
+	}
+	gone := slices.MinFunc(answered, func(a, b *span) int { return cmp.Compare(left[a.place.callee], left[b.place.callee]) })
+	if len(left) == 1 || left[gone.place.callee] < 0.7 {
+		v.place, v.unanswered = gone.place, true
+		for v.at.awaited && v.at.service != v.service {
+			v.at = v.at.parent
+		}
+	}
+	return v
+}
+
+// delayIn returns where slow calls lose their time. Each call has one vote, so that one very slow call does
+// not decide. It returns nil if the spans below the calls are as fast as ever, and only more numerous.
+func (j *judge) delayIn(calls []*span) *verdict {
+	var b ballot
+	usual := j.usual.seconds / max(j.usual.Calls, 1) * 1e9
+	for _, call := range calls {
+		var own ballot
+		if len(call.children) == 0 && call.own < call.duration/2 { // it encloses its siblings
+			call = call.parent
+		}
+		for s := range call.below {
+			own.vote(verdict{place: s.place, what: Slow, at: s, call: call}, float64(s.own)-j.usualTime(s))
+		}
+		all := 0.0
+		for _, o := range own.options {
+			all += max(o.votes, 0)
+		}
+		all = max(all, 0.7*(float64(call.duration)-usual))
+		for _, o := range own.options {
+			if o.votes > 0 {
+				v := j.withCulpritOfWait(o.verdict)
+				b.vote(v, o.votes/all)
+			}
+		}
+	}
+	var votes float64
+	for _, o := range b.options {
+		votes += o.votes
+	}
+	j.sameSpeed = votes < minVotes*float64(len(calls))
+	v := b.winner(len(calls))
+	if v != nil {
+		*v = j.withMissingCallee(*v)
+	}
+	return v
+}
+
+// usualTime returns the mean own time that spans like s had before, without the slowest 5 %.
+func (j *judge) usualTime(s *span) float64 {
+	key := visit{s.identity, s.place}
+	mean, known := j.usualTimes[key]
+	if !known {
+		times := ownTimes(j.ofCalls[s.identity], func(o *span) bool { return o.place == s.place && j.isBefore(o) })
+		mean = meanOf(times[:len(times)-len(times)/20])
+		j.usualTimes[key] = mean
+	}
+	return mean
+}
+
+// ownTimes returns the sorted own times of some spans.
+func ownTimes(spans []*span, is func(*span) bool) (times []float64) {
+	for _, s := range spans {
+		if is(s) {
+			times = append(times, float64(s.own))
+		}
+	}
+	slices.Sort(times)
+	return times
+}
+
+func meanOf(values []float64) float64 { return total(values) / float64(max(len(values), 1)) }
+
+func total(values []float64) (sum float64) {
+	for _, v := range values {
+		sum += v
+	}
+	return sum
+}
+
+// shift is the change of the time that a call spends in a place.
+type shift struct {
+	// known is false if there are too few spans to tell, and clear is set if the place has clearly slowed down.
+	known, clear bool
+	added        float64
+}
+
+func (j *judge) shift(p place) shift {
+	c, ok := j.shifts[p]
+	if ok {
+		return c
+	}
+	if before, during := j.timesIn(p, j.isBefore), j.timesIn(p, j.isDuring); len(before) >= 2 && len(during) >= 2 {
+		slowed := countOf(during, func(t float64) bool { return t > slowedBeyond(before) })
+		c = shift{true, slowed >= 2 && float64(slowed) >= minSlowed*float64(len(during)), meanOf(during) - meanOf(before)}
+	}
+	j.shifts[p] = c
+	return c
+}
+
+// timesIn returns the sorted times that calls spent in a place. A call to a service, or through proxies, has
+// several spans there.
+func (sm *sample) timesIn(p place, when func(*span) bool) (times []float64) {
+	byCall := map[*span]float64{}
+	for _, s := range sm.ofPlace[p] {
+		call := s
+		for call.awaited && call.parent.place == p {
+			call = call.parent
+		}
+		if when(call) {
+			byCall[call] += float64(s.own)
+		}
+	}
+	for _, t := range byCall {
+		times = append(times, t)
+	}
+	slices.Sort(times)
+	return times
+}
+
+// withCulpritOfWait decides whose fault a longer wait between two services is. It is the callee's, unless the
+// caller is short of CPU or has a bad network: then its other calls, or its own work, are slower too.
+func (j *judge) withCulpritOfWait(v verdict) verdict {
+	if v.Origin != Wait {
+		return v
+	}
+	added := j.shift(v.place).added
+	if added <= 0 {
+		added = float64(v.at.own)
+	}
+	slowed := func(p place) bool { return j.shift(p).clear && j.shift(p).added >= comparable*added }
+	var callees, slowedCallees int
+	othersWait, callerIsSlow := false, slowed(place{Origin: Own, service: v.service})
+	for _, p := range j.waits {
+		switch {
+		case p == v.place:
+		case p.callee == v.callee:
+			othersWait = othersWait || slowed(p)
+		case p.callee == v.service:
+			callerIsSlow = callerIsSlow || slowed(p)
+		case p.service != v.service || !j.shift(p).known:
+		case slowed(p):
+			callees, slowedCallees = callees+1, slowedCallees+1
+		default:
+			callees++
+		}
+	}
+	switch {
+	case slowed(place{Origin: Own, service: v.callee}):
+		v.place, v.at = place{Origin: Own, service: v.callee}, cmp.Or(v.at.callee(), v.at)
+	case !othersWait && (callerIsSlow || 2*slowedCallees > callees):
+		for v.at.parent != nil && (v.at.service != v.service || !v.at.isOuter()) {
+			v.at = v.at.parent
+		}
+		v.place = place{Origin: Own, service: v.service}
+	}
+	return v
+}
+
+// filter returns the TraceQL condition for spans like s among those of its service.
+func (s *span) filter() string {
+	if s.address.value != "" {
+		return "kind = client && span." + s.address.key + " = " + strconv.Quote(s.address.value)
+	}
+	return (&subject{identity: s.identity}).calls()
+}

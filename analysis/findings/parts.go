@@ -1,0 +1,245 @@
+package findings
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+
+	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+// If one pod in ten is four times slower, that hardly shows in the whole operation but is obvious in the
+// pod's own calls. Versions, regions and pods are therefore analyzed separately too. Rollups do not have
+// these attributes, so the analysis reads spans, up to the following limits.
+const (
+	// Screening reads the last screeningSteps of all services, or as many steps as fit in screeningSpans.
+	// The services that stand out are then examined over a longer time, to find when the change began or
+	// whether they were always different.
+	screeningSteps, screeningSpans = 10, 1e6
+	examinedSteps, examinedSpans   = 90, 3e6
+	maxExamined                    = 10
+	minPartSteps                   = 3
+)
+
+// part selects the calls whose resource attribute key has the given value. The zero value selects all
+// calls.
+type part struct{ key, value string }
+
+func (p part) attribute() string { return "resource." + p.key }
+func (p part) condition() string { return p.attribute() + " = " + strconv.Quote(p.value) }
+
+// partKeys are the attributes that define parts, broadest first. The host name is used only if there is no
+// pod name.
+var partKeys = []string{"service.version", "cloud.region", "k8s.pod.name", "host.name"}
+
+// partEpisodes returns the episodes of parts whose whole operation has no matching episode.
+func (f *finder) partEpisodes(ctx context.Context, fl *fleet, whole []*episode) ([]*episode, error) {
+	last := fl.line.steps
+	if fl.stepsWith(last, minPartSteps, examinedSpans) < minPartSteps {
+		f.reportMissing("versions, regions and pods were not judged one by one: %d minutes have more than %d spans", minPartSteps, int(examinedSpans))
+		return nil, nil
+	}
+	parts, err := f.readParts(ctx, fl, last-max(fl.stepsWith(last, screeningSteps, screeningSpans), minPartSteps), nil)
+	if err != nil {
+		return nil, err
+	}
+	least := thresholdFor(parts.count)
+	suspects, err := parts.episodes(ctx, fl, whole, least, false)
+	if len(suspects) == 0 || err != nil {
+		return nil, err
+	}
+	var services []string
+	for _, e := range suspects {
+		if slices.Contains(services, e.service.Name) {
+			continue
+		}
+		if len(services) == maxExamined {
+			f.reportMissing("versions, regions or pods stand out in more than %d services, and only so many were looked at", maxExamined)
+			break
+		}
+		services = append(services, e.service.Name)
+	}
+	slices.Sort(services)
+	if parts, err = f.readParts(ctx, fl, last-fl.stepsWith(last, examinedSteps, examinedSpans), services); err != nil {
+		return nil, err
+	}
+	return parts.episodes(ctx, fl, whole, least, true)
+}
+
+// stepsWith returns how many steps before end hold no more than the given number of spans in total, up to
+// a limit.
+func (fl *fleet) stepsWith(end, most int, spans float64) (n int) {
+	for ; n < min(most, end); n++ {
+		if spans -= fl.spans[end-1-n]; spans < 0 {
+			break
+		}
+	}
+	return n
+}
+
+// parts holds the parts of each operation, with data from step from on.
+type parts struct {
+	from  int
+	of    map[identity][]*subject // broadest first
+	count int
+}
+
+// partsRequest returns a request for the parts of all operations, from a step on.
+func (l *timeline) partsRequest(from int) *rollups.Request {
+	r := l.request(rollups.Operations, traffic.ByOperation, from)
+	for _, key := range partKeys {
+		r.Attributes = append(r.Attributes, storage.Field{Of: storage.OfResource, Key: key})
+	}
+	return r
+}
+
+// partOf returns the part of a series for partKeys[place]. ok is false if it has none.
+func partOf(k *rollups.Key, place int) (p part, ok bool) {
+	values := k.AttributeValues()
+	if len(values) != len(partKeys) || values[place] == "" || partKeys[place] == "host.name" && values[place-1] != "" {
+		return p, false
+	}
+	return part{partKeys[place], values[place]}, true
+}
+
+func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []string) (*parts, error) {
+	r := fl.line.partsRequest(from)
+	if services != nil {
+		r.Services = services
+	}
+	series, err := f.minutes(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	all, known := &parts{from: from, of: map[identity][]*subject{}}, map[identity]*subject{}
+	for place := range partKeys {
+		for i := range series {
+			s := &series[i]
+			p, ok := partOf(&s.Key, place)
+			if !ok || !isAnalyzed(s.Kind) {
+				continue
+			}
+			operation := fl.operationOf(&s.Key)
+			id := operation
+			if id.part = p; known[id] == nil {
+				known[id] = &subject{identity: id, firstRead: from}
+				all.of[operation] = append(all.of[operation], known[id])
+			}
+			known[id].addSpans(s)
+		}
+	}
+	all.count = len(known)
+	return all, nil
+}
+
+// hint is the threshold for a weak episode. Weak episodes of the same part in several operations of a
+// service are combined: each further one adds its evidence minus hintCost.
+var hint = threshold{evidence: 6, bad: 2}
+
+const hintCost = 4
+
+// episodes returns the strongest episode of any part for each operation and kind. If changed is set, the
+// part must have been better before the episode.
+func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least threshold, changed bool) ([]*episode, error) {
+	ofWhole := map[*subject][]*episode{}
+	for _, e := range whole {
+		if !e.suspect {
+			ofWhole[e.subject] = append(ofWhole[e.subject], e)
+		}
+	}
+	var sure, hints []*episode
+	var steps, partSteps []tally
+	detectors := []*detector{{kind: Slow}, {kind: Errors}}
+	for _, s := range fl.subjects {
+		parts := p.of[s.identity]
+		if len(parts) == 0 || s.role != plain {
+			continue
+		}
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		steps = fl.line.tallies(steps, s.points)
+		for _, d := range detectors {
+			d.whole(s, d.kind, steps, thresholdFor(fl.size))
+		}
+		for _, one := range parts {
+			partSteps = fl.line.tallies(partSteps, one.points)
+			known := func(e *episode) bool {
+				for _, w := range ofWhole[s] {
+					if w.what() == e.what() && w.overlaps(e) && (w.ongoing || !e.ongoing) {
+						if e.evidence >= least.evidence {
+							w.partFactor = max(w.partFactor, e.factor())
+						}
+						return true
+					}
+				}
+				return changed && !e.isNew(partSteps, p.from)
+			}
+			for _, d := range detectors {
+				if found := d.part(one, partSteps, p.from, least); len(found) > 0 {
+					sure = append(sure, slices.DeleteFunc(found, known)...)
+				} else if s.isEntry() { // inner operations are not independent evidence
+					hints = append(hints, slices.DeleteFunc(d.part(one, partSteps, p.from, hint), known)...)
+				}
+			}
+		}
+	}
+	return strongestOfEach(append(sure, corroborated(hints, least)...)), nil
+}
+
+// corroborated returns the hints that reach a threshold when they are combined with other hints of the
+// same service, part and time.
+func corroborated(hints []*episode, least threshold) (sure []*episode) {
+	type key struct {
+		service traffic.Service
+		part    part
+		kind    Kind
+	}
+	alike := map[key][]*episode{}
+	for _, e := range hints {
+		k := key{e.service, e.part, e.what()}
+		alike[k] = append(alike[k], e)
+	}
+	for _, e := range hints {
+		all := threshold{evidence: hintCost}
+		for _, o := range alike[key{e.service, e.part, e.what()}] {
+			if o.from < e.to && e.from < o.to {
+				all.evidence, all.bad = all.evidence+o.evidence-hintCost, all.bad+o.during.storedBad(o.test)
+			}
+		}
+		if all.evidence >= least.evidence && all.bad >= least.bad {
+			sure = append(sure, e)
+		}
+	}
+	return sure
+}
+
+// strongestOfEach keeps the episode with the strongest evidence for each operation and kind. Ties go to the
+// first.
+func strongestOfEach(episodes []*episode) []*episode {
+	type key struct {
+		identity
+		what Kind
+	}
+	slices.SortStableFunc(episodes, func(a, b *episode) int { return cmp.Compare(b.evidence, a.evidence) })
+	seen := map[key]bool{}
+	return slices.DeleteFunc(episodes, func(e *episode) bool {
+		k := key{identity{service: e.service, operation: e.operation, kind: e.kind}, e.what()}
+		was := seen[k]
+		seen[k] = true
+		return was
+	})
+}
+
+// isNew reports whether a part was better, or absent, before its episode. The check is needed because one
+// region may always be slower than the others. known is the first step that has data.
+func (e *episode) isNew(steps []tally, known int) bool {
+	if e.from-known <= maxGapSteps {
+		return false
+	}
+	past := sum(steps[known : e.from-maxGapSteps])
+	return past.share(e.test) < (e.usual.share(e.test)+e.during.share(e.test))/2
+}

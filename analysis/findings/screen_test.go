@@ -1,0 +1,59 @@
+package findings
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// pointCounter counts the points of all answers.
+type pointCounter struct {
+	spans.Counter
+	points int
+}
+
+func (c *pointCounter) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+	a, err := c.Counter.Rollups(ctx, id, r)
+	for i := 0; err == nil && i < len(a.Series); i++ {
+		c.points += len(a.Series[i].Points)
+	}
+	return a, err
+}
+
+func TestLargeFleetIsScreened(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds under the race detector")
+	}
+	const minutes = 40
+	faults := func(m, i int) *step {
+		broken := m >= -4
+		switch i / 20 {
+		case 0:
+			return pick(broken, nil, server("dead", 5))
+		case 1:
+			return server("web", 5, client(pick(broken, 2000.0, 1), server("far", 5)))
+		case 2:
+			return server("failing", 5).failing(broken && i%4 == 0, "no key")
+		case 3:
+			return server("denying", 5).with("http.response.status_code", pick(broken && i%2 == 0, 403, 200))
+		case 4:
+			return server("shop", 5, publish("orders", consumer("late", pick(broken, time.Minute, 0))))
+		}
+		return server("looping", 5, repeated(pick(broken, 9, 1), func() *step { return query(4) })...)
+	}
+	w := newWorld(t).run(minutes, 120, faults)
+	want := outline(w.find(true))
+	w.run(minutes, minScreenedServices, func(_, i int) *step { return server(fmt.Sprint("calm-", i), 5) })
+	if found := w.expect(true, want); len(found) != 6 {
+		t.Error(want)
+	}
+	source := &pointCounter{Counter: w.querier}
+	if _, err := Find(t.Context(), source, tenant.Single, Request{Start: now.Add(-time.Hour), End: now}); err != nil || source.points > minutes*minScreenedServices/3 {
+		t.Errorf("%d points were read: %v", source.points, err)
+	}
+}

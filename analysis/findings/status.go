@@ -1,0 +1,122 @@
+package findings
+
+import (
+	"context"
+	"slices"
+	"strconv"
+
+	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+// A server that answers 401 or 404 has not failed, by OpenTelemetry's conventions, but its users have. Rollups do
+// not have status codes, so they are read from spans, within the limits for parts.
+
+// statusKeys are the attributes that hold a status code. The first that a span has counts.
+var statusKeys = slices.Concat(traffic.HTTPStatusKeys[:], []string{"rpc.response.status_code", "rpc.grpc.status_code"})
+
+// minStatusShare is how much the share of a status code must rise.
+const minStatusShare = 0.05
+
+// isNotable reports whether a status code of HTTP or gRPC means anything but success.
+func isNotable(code string) bool {
+	if n, err := strconv.Atoi(code); err == nil {
+		return n > 0 && n < 100 || n >= 300 && n < 600 && n != 304
+	}
+	return code != "" && code != "OK"
+}
+
+func isRedirect(code string) bool { return len(code) == 3 && code[0] == '3' }
+
+// hasCode returns the TraceQL condition for a status code, which may have been sent as a number or as a string.
+func hasCode(code part) string {
+	is := "span." + code.key + " = "
+	if n, err := strconv.Atoi(code.value); err == nil {
+		return "(" + is + strconv.Itoa(n) + " || " + is + strconv.Quote(code.value) + ")"
+	}
+	return is + strconv.Quote(code.value)
+}
+
+// statusRequest returns a request for the status codes of spans, from a step on.
+func (l *timeline) statusRequest(by rollups.Fields, from int) *rollups.Request {
+	r := l.request(rollups.Operations, by, from)
+	r.Durations, r.Narrow = false, true
+	for _, key := range statusKeys {
+		r.Attributes = append(r.Attributes, storage.Field{Of: storage.OfSpan, Key: key})
+	}
+	return r
+}
+
+// statusEpisodes returns the episodes in which an operation answers with a status code more often than before,
+// in calls that do not count as failed.
+func (f *finder) statusEpisodes(ctx context.Context, fl *fleet) (found []*episode, err error) {
+	from := fl.line.steps - fl.stepsWith(fl.line.steps, examinedSteps, examinedSpans)
+	if fl.line.steps-from <= minBaselineSteps {
+		f.reportMissing("status codes were not checked: %d minutes have more than %d spans", minBaselineSteps+1, int(examinedSpans))
+		return nil, nil
+	}
+	series, err := f.minutes(ctx, fl.line.statusRequest(traffic.ByOperation, from))
+	if err != nil {
+		return nil, err
+	}
+	subjects := fl.statusSubjects(series, from)
+	var d detector
+	var steps []tally
+	for _, s := range subjects {
+		steps = fl.line.tallies(steps, s.points)
+		for _, e := range d.whole(s, Errors, steps, thresholdFor(fl.size)) {
+			rise := e.during.share(failed) - e.usual.share(failed)
+			if e.as = Status; rise >= largeErrorShare || rise >= minStatusShare && !isRedirect(s.code.value) {
+				found = append(found, e)
+			}
+		}
+	}
+	return found, ctx.Err()
+}
+
+// statusSubjects returns a subject for each operation and notable code. Its errors are the calls with that code.
+func (fl *fleet) statusSubjects(series []rollups.Series, from int) (subjects []*subject) {
+	type key struct {
+		identity
+		code part
+	}
+	known := map[key]*subject{}
+	for i := range series {
+		s := &series[i]
+		values := s.AttributeValues()
+		at := slices.IndexFunc(values, func(v string) bool { return v != "" })
+		if at < 0 || !isNotable(values[at]) || !isAnalyzed(s.Kind) {
+			continue
+		}
+		k := key{fl.operationOf(&s.Key), part{statusKeys[at], values[at]}}
+		operation := fl.operation(k.identity)
+		for _, p := range s.Points {
+			if p.Errors >= p.Calls || operation == nil {
+				continue
+			}
+			if known[k] == nil {
+				known[k] = &subject{identity: k.identity, code: k.code, firstRead: from, points: fl.withoutErrors(operation.points, from)}
+				subjects = append(subjects, known[k])
+			}
+			if at := slices.IndexFunc(known[k].points, func(o rollups.Point) bool { return o.Minute == p.Minute }); at >= 0 {
+				known[k].points[at].Errors += p.Calls - p.Errors
+				known[k].points[at].ExtrapolatedErrors += p.Extrapolated - p.ExtrapolatedErrors
+			}
+		}
+	}
+	return subjects
+}
+
+// withoutErrors returns one point for each step from a step on that has calls, in which none has failed.
+func (fl *fleet) withoutErrors(points []rollups.Point, from int) []rollups.Point {
+	steps := make([]rollups.Point, fl.line.steps-from)
+	for i := range points {
+		if step := fl.line.stepOf(points[i].Minute); step >= from {
+			p := &steps[step-from]
+			p.Add(&points[i])
+			p.Minute, p.Errors, p.ExtrapolatedErrors = points[i].Minute, 0, 0
+		}
+	}
+	return slices.DeleteFunc(steps, func(p rollups.Point) bool { return p.Calls == 0 })
+}

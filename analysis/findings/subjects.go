@@ -1,0 +1,527 @@
+package findings
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+// timeline covers the steps to analyze, preceded by up to maxBaselineSteps baseline steps.
+type timeline struct {
+	first rollups.Minute
+	step  uint32 // minutes
+	asked int    // the first step of the request
+	steps int
+	end   time.Time // of the request; later spans may not exist yet
+	// services, if not empty, are the only ones whose rollups are read.
+	services []string
+}
+
+// timelineOf aligns steps to multiples of their length, so that successive requests hit the querier's
+// cache.
+func timelineOf(from rollups.Minute, end time.Time, step uint32) *timeline {
+	to := rollups.Of(end.Add(-1)) + 1
+	if step > 30 { // blocks have a small rollup by the hour
+		step = (step + 59) / 60 * 60
+	}
+	first, last := uint32(from)/step, (uint32(to)+step-1)/step
+	before := min(first, maxBaselineSteps)
+	return &timeline{first: rollups.Minute((first - before) * step), step: step, asked: int(before), steps: int(last - first + before), end: end}
+}
+
+func (l *timeline) minute(step int) rollups.Minute {
+	return l.first + rollups.Minute(uint32(step)*l.step)
+}
+func (l *timeline) time(step int) time.Time     { return l.minute(step).Time() }
+func (l *timeline) stepOf(m rollups.Minute) int { return int(uint32(m-l.first) / l.step) }
+
+// stepAt returns the step of a time in nanoseconds, or -1 if it is before the first.
+func (l *timeline) stepAt(nanos uint64) int {
+	if m := rollups.OfNanos(nanos); m >= l.first {
+		return l.stepOf(m)
+	}
+	return -1
+}
+
+// seconds returns the length of a step.
+func (l *timeline) seconds() float64 { return 60 * float64(l.step) }
+
+// request returns a rollup request for step from and all later steps.
+func (l *timeline) request(subject rollups.Subject, by rollups.Fields, from int) *rollups.Request {
+	return traffic.Request(rollups.Request{Subject: subject, From: l.minute(from), To: l.minute(l.steps), Step: l.step, By: by, Durations: true, Services: l.services})
+}
+
+// tallies adds up points by step. It reuses buf.
+func (l *timeline) tallies(buf []tally, points []rollups.Point) []tally {
+	buf = slices.Grow(buf[:0], l.steps)[:l.steps]
+	clear(buf)
+	sampled := false
+	for i := range points {
+		buf[l.stepOf(points[i].Minute)].addPoint(&points[i])
+		sampled = sampled || points[i].Sampled > 0
+	}
+	if sampled {
+		traffic.Prepare(len(buf), func(i int) *traffic.Sample { return &buf[i].Sample })
+	}
+	return buf
+}
+
+// Kinds and statuses of spans, as OTLP numbers them.
+const (
+	kindInternal = 1
+	kindServer   = 2
+	kindClient   = 3
+	kindProducer = 4
+	kindConsumer = 5
+
+	statusError = 2
+)
+
+// role says what a subject is for.
+type role uint8
+
+const (
+	plain     role = iota // an operation or a dependency, which is tested for latency and errors
+	calling               // a client or producer operation
+	answered              // the calls from one service to another that have spans at both ends
+	consuming             // the messages that a service takes from a queue
+	whole                 // all calls of a service
+)
+
+// identity names a set of calls that are analyzed together: the calls of an operation, or from a service to
+// a dependency.
+type identity struct {
+	service   traffic.Service
+	operation string
+	kind      int32
+	// dependency is a database, cache, queue or external service. It can also be an instrumented service.
+	// Then only calls that fail without a server span count as failed.
+	dependency rollups.Node
+	part       part
+}
+
+// subject holds the calls of an identity.
+type subject struct {
+	identity
+	role    role
+	sidecar traffic.Service // set if the calls to a dependency are those of the service's sidecar
+	code    part            // if set, the calls with this status code count as the errors
+	// served has the seconds by step that the callee spent on answered calls. It is nil if the caller has no client
+	// spans.
+	served     []float64
+	address    string // the name that callers use for the dependency
+	peerFilter string // the TraceQL condition for the calls to the dependency, once spans have been read
+	httpErrors bool   // some calls have failed only by their HTTP status
+	// points are unordered, and a step may have several. They have been read from step firstRead on.
+	points    []rollups.Point
+	firstRead int
+}
+
+// addSpans adds a series of the subject's operation.
+func (s *subject) addSpans(series *rollups.Series) {
+	for i := range series.Points {
+		s.httpErrors = s.httpErrors || traffic.HTTPErrors(&series.Key, &series.Points[i]) > 0
+	}
+	if s.points == nil {
+		s.points = slices.Clip(series.Points)
+	} else {
+		s.points = append(s.points, series.Points...)
+	}
+}
+
+// isEntry reports whether the subject is an operation that other services call.
+func (s *subject) isEntry() bool { return traffic.IsIncoming(s.kind) }
+
+// service holds the subjects of one service.
+type service struct {
+	whole      *subject
+	operations []*subject
+	peers      []*subject     // what it calls
+	callers    []rollups.Node // services and queues
+	// requests counts its incoming spans. If it has none, it counts the spans of its own work.
+	requests    counts
+	hasIncoming bool
+	called      []float64 // the calls from other services, by step
+	byUsers     bool      // it has server spans without a parent
+}
+
+// isEntryPoint reports whether requests or messages enter the fleet at the service.
+func (sv *service) isEntryPoint() bool {
+	return sv.byUsers || len(sv.callers) == 0 || slices.ContainsFunc(sv.callers, func(n rollups.Node) bool { return n.Kind == rollups.Queue })
+}
+
+// received returns the number of requests by step, or nil if the spans do not tell which of them are requests.
+func (sv *service) received() []float64 {
+	if sv.hasIncoming || sv.called == nil && slices.ContainsFunc(sv.operations, func(s *subject) bool { return s.role == calling }) {
+		return sv.requests.calls
+	}
+	return sv.called
+}
+
+func (sv *service) hasOwnWork() bool {
+	return slices.ContainsFunc(sv.operations, func(s *subject) bool { return s.role == plain })
+}
+
+// call is an edge of the service graph on which the caller waits. Durations are measured at the caller.
+type call struct {
+	to       rollups.Node
+	answered bool // the callee is a service and has spans for these calls
+	points   []rollups.Point
+}
+
+// fleet holds the rollups of all services for a timeline. Its nodes have a namespace only if their name is
+// ambiguous.
+type fleet struct {
+	line       *timeline
+	namespaces traffic.Namespaces
+	sidecars   map[traffic.Service]traffic.Service // the service of each
+	subjects   []*subject                          // those that are tested for latency or errors
+	size       int                                 // the number of those, including any that were screened out
+	consumers  []*subject
+	producers  map[rollups.Node][]*subject // by queue
+	services   map[traffic.Service]*service
+	ordered    []*service
+	byRole     map[subjectKey]*subject
+	calls      map[rollups.Node][]call // by caller
+	spans      []float64               // stored spans by step
+	// covered is 1 for the steps in which spans arrived at all, so that the lack of a call means something.
+	covered []float64
+}
+
+type subjectKey struct {
+	identity
+	role
+}
+
+// find returns a subject, or nil.
+func (fl *fleet) find(id identity, r role) *subject { return fl.byRole[subjectKey{id, r}] }
+
+// operation returns the subject of an operation of any kind, or nil.
+func (fl *fleet) operation(id identity) *subject {
+	return cmp.Or(fl.find(id, plain), fl.find(id, calling))
+}
+
+func (fl *fleet) serviceOf(n rollups.Node) traffic.Service {
+	return fl.namespaces.Service(n.Name, n.Namespace)
+}
+
+// service returns the subjects of a service. An edge may name one that has no operation in the timeline.
+func (fl *fleet) service(name traffic.Service) *service {
+	if fl.services[name] == nil {
+		sv := &service{whole: &subject{identity: identity{service: name}, role: whole}, requests: fl.line.countsOf()}
+		fl.services[name], fl.ordered, fl.byRole[subjectKey{sv.whole.identity, whole}] = sv, append(fl.ordered, sv), sv.whole
+	}
+	return fl.services[name]
+}
+
+const byEdge = rollups.ByClient | rollups.ByServer | rollups.ByNamespace
+
+func nodeOf(s traffic.Service) rollups.Node {
+	return rollups.Node{Name: s.Name, Namespace: s.Namespace}
+}
+
+// operationOf returns the identity of a series of operations.
+func (fl *fleet) operationOf(k *rollups.Key) identity {
+	return identity{service: fl.namespaces.Service(k.Service, k.Namespace), operation: k.Operation, kind: k.Kind}
+}
+
+// edgeOf returns the identity of a series of edges whose client is a service.
+func (fl *fleet) edgeOf(k *rollups.Key) identity {
+	id := identity{service: fl.ownerOf(fl.serviceOf(k.Client)), dependency: k.Server}
+	if k.Server.Kind == rollups.Service {
+		id.dependency = nodeOf(fl.ownerOf(fl.serviceOf(k.Server)))
+	}
+	return id
+}
+
+// atCaller returns the durations of an edge as its caller has measured them.
+func atCaller(p *rollups.Point) *rollups.Histogram {
+	if len(p.ClientDurations.Counts) > 0 {
+		return &p.ClientDurations
+	}
+	return &p.Durations
+}
+
+// isAnalyzed reports whether spans of a kind are analyzed as operations. Client and producer spans are
+// analyzed as edges instead.
+func isAnalyzed(kind int32) bool { return kind != kindClient && kind != kindProducer }
+
+func (f *finder) minutes(ctx context.Context, r *rollups.Request) ([]rollups.Series, error) {
+	a, err := f.source.Rollups(ctx, f.tenant, r)
+	if err != nil {
+		return nil, err
+	}
+	f.addCompleteness(&a.Completeness)
+	return a.Series, nil
+}
+
+// readFleet reads the rollups of a timeline. If like is not nil, services are named as in it.
+func (f *finder) readFleet(ctx context.Context, line *timeline, like *fleet) (*fleet, error) {
+	operations, err := f.minutes(ctx, line.request(rollups.Operations, traffic.ByOperation, 0))
+	if err != nil {
+		return nil, err
+	}
+	var edges []rollups.Series
+	if len(operations) > 0 {
+		if edges, err = f.minutes(ctx, line.request(rollups.Edges, byEdge, 0)); err != nil {
+			return nil, err
+		}
+	}
+	fl := &fleet{line: line, producers: map[rollups.Node][]*subject{}, services: map[traffic.Service]*service{},
+		byRole: make(map[subjectKey]*subject, len(operations)+len(edges)), calls: map[rollups.Node][]call{}, spans: make([]float64, line.steps), covered: make([]float64, line.steps)}
+	if like != nil {
+		fl.namespaces, fl.sidecars = like.namespaces, like.sidecars
+	} else {
+		fl.namespaces = traffic.Namespaces{}
+		for i := range operations {
+			fl.namespaces.Add(operations[i].Service, operations[i].Namespace)
+		}
+		fl.findSidecars(operations, edges)
+	}
+	fl.addOperations(operations)
+	fl.addEdges(edges)
+	fl.size = len(fl.subjects)
+	for _, sv := range fl.ordered {
+		works := sv.hasOwnWork()
+		counted := slices.DeleteFunc(slices.Clone(sv.operations), func(s *subject) bool { return s.role == calling && works || sv.hasIncoming && !s.isEntry() })
+		sv.requests = line.countsOf(counted...)
+	}
+	// A few very long spans may have begun before Clew got any data.
+	busy := meanOf(fl.spans[firstPositive(fl.spans):]) / 20
+	for step := slices.IndexFunc(fl.spans, func(n float64) bool { return n > busy }); step >= 0 && step < line.steps; step++ {
+		fl.covered[step] = 1
+	}
+	return fl, nil
+}
+
+func (fl *fleet) addOperations(operations []rollups.Series) {
+	var last *subject
+	for i := range operations {
+		s := &operations[i]
+		for j := range s.Points {
+			stored, _ := s.Points[j].Stored()
+			fl.spans[fl.line.stepOf(s.Points[j].Minute)] += stored
+		}
+		id := fl.operationOf(&s.Key)
+		if fl.ownerOf(id.service) != id.service {
+			continue
+		}
+		if last == nil || last.identity != id { // the statuses of an operation are adjacent
+			if last = (&subject{identity: id, role: calling}); isAnalyzed(s.Kind) {
+				last.role, fl.subjects = plain, append(fl.subjects, last)
+			}
+			sv := fl.service(id.service)
+			sv.operations, sv.hasIncoming, fl.byRole[subjectKey{id, last.role}] = append(sv.operations, last), sv.hasIncoming || last.isEntry(), last
+		}
+		last.addSpans(s)
+	}
+}
+
+// addIncoming records an edge at the service that it leads to.
+func (fl *fleet) addIncoming(e *rollups.Series) {
+	sv := fl.service(fl.ownerOf(fl.serviceOf(e.Server)))
+	switch e.Client.Kind {
+	case rollups.Service:
+		if sv.callers = append(sv.callers, nodeOf(fl.ownerOf(fl.serviceOf(e.Client)))); sv.called == nil {
+			sv.called = make([]float64, fl.line.steps)
+		}
+		for i := range e.Points {
+			sv.called[fl.line.stepOf(e.Points[i].Minute)] += e.Points[i].Calls
+		}
+	case rollups.Queue:
+		s := &subject{identity: identity{service: sv.whole.service, dependency: e.Client}, role: consuming, address: e.Client.Name, points: e.Points}
+		sv.callers, fl.consumers, fl.byRole[subjectKey{s.identity, consuming}] = append(sv.callers, e.Client), append(fl.consumers, s), s
+	default:
+		sv.byUsers = true
+	}
+}
+
+func (fl *fleet) addPeer(s *subject) {
+	sv := fl.service(s.service)
+	sv.peers, fl.byRole[subjectKey{s.identity, s.role}] = append(sv.peers, s), s
+	if s.role == plain || s.served != nil {
+		fl.subjects = append(fl.subjects, s)
+	}
+	if s.dependency.Kind == rollups.Queue {
+		fl.producers[s.dependency] = append(fl.producers[s.dependency], s)
+	}
+}
+
+func (fl *fleet) addEdges(edges []rollups.Series) {
+	var unanswered []*subject
+	for i := range edges {
+		e := &edges[i]
+		if fl.isWithinService(&e.Key) {
+			continue
+		}
+		if e.Server.Kind == rollups.Service {
+			fl.addIncoming(e)
+		}
+		if e.Client.Kind != rollups.Service {
+			continue
+		}
+		s := &subject{identity: fl.edgeOf(&e.Key), address: e.Server.Name, points: e.Points}
+		if client := fl.serviceOf(e.Client); client != s.service {
+			s.sidecar = client
+		}
+		for j := range e.Points {
+			p := &e.Points[j]
+			if e.Server.Kind == rollups.Service && len(p.ClientDurations.Counts) > 0 {
+				if s.served == nil {
+					s.served = make([]float64, fl.line.steps)
+				}
+				s.served[fl.line.stepOf(p.Minute)] += p.Durations.Seconds()
+			}
+			p.Durations = *atCaller(p)
+		}
+		if callee, ok := fl.serviceAt(e.Server, e.Client.Namespace); ok {
+			s.dependency = callee
+			unanswered = append(unanswered, s)
+		} else if e.Server.Kind == rollups.Service {
+			s.role = answered
+			fl.addPeer(s)
+		} else if e.Server.Name != rollups.OtherPeers { // those are not one dependency
+			fl.addPeer(s)
+		}
+		caller := nodeOf(s.service)
+		fl.calls[caller] = append(fl.calls[caller], call{s.dependency, e.Server.Kind == rollups.Service, e.Points})
+	}
+	for _, s := range unanswered {
+		s.points = slices.Clone(s.points)
+		for i := range s.points {
+			// If most calls succeeded, the server spans are merely late, and will bring their own errors.
+			if p := &s.points[i]; 2*p.Errors <= p.Calls {
+				p.Errors, p.ExtrapolatedErrors = 0, 0
+			}
+		}
+		for _, c := range fl.calls[nodeOf(s.service)] {
+			if c.to == s.dependency && c.answered {
+				for _, p := range c.points {
+					p.Errors, p.ExtrapolatedErrors = 0, 0
+					s.points = append(s.points, p)
+				}
+			}
+		}
+		fl.addPeer(s)
+	}
+}
+
+// serviceAt returns the instrumented service that an external node really is, if any. Calls are attributed
+// to their address while the server span has not arrived yet, and when there is no server span because the
+// service is down.
+func (fl *fleet) serviceAt(n rollups.Node, callerNamespace string) (rollups.Node, bool) {
+	if n.Kind != rollups.External {
+		return n, false
+	}
+	name, namespace := n.Name, callerNamespace
+	if fl.namespaces[name] == nil && (strings.Contains(name, ".svc") || strings.Count(name, ".") == 1) { // a Kubernetes DNS name
+		labels := strings.Split(name, ".")
+		if name = labels[0]; slices.Contains(fl.namespaces[name], labels[1]) {
+			namespace = labels[1]
+		}
+	}
+	callee, ok := fl.namespaces.Callee(name, namespace)
+	return nodeOf(fl.ownerOf(callee)), ok
+}
+
+// episodes returns the episodes of all subjects.
+func (fl *fleet) episodes(ctx context.Context) (all []*episode, err error) {
+	least := thresholdFor(fl.size)
+	var steps []tally
+	var d detector
+	for _, s := range fl.subjects {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		if s.role == answered && !fl.waitVaries(s) {
+			continue
+		}
+		steps = fl.line.tallies(steps, s.points)
+		if s.role == plain {
+			all = append(all, d.whole(s, Errors, steps, least)...)
+		}
+		if s.role == answered || s.dependency.Name == "" || s.dependency.Kind != rollups.Service {
+			slow := withCreep(d.whole(s, Slow, steps, least), fl.creep(s, steps, least))
+			if s.dependency.Name == "" && fl.line.step == 1 && (len(slow) == 0 || !slow[len(slow)-1].ongoing) {
+				slow = append(slow, d.suspects(s, steps)...)
+			}
+			all = append(all, slices.DeleteFunc(slow, func(e *episode) bool { return s.role == answered && !e.setWait() })...)
+		}
+	}
+	all = append(all, fl.allSilent()...)
+	for _, sv := range fl.ordered {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		if len(sv.operations) > 0 { // or else only some of its edges may have been read
+			all = append(all, fl.countEpisodes(sv, least.evidence)...)
+		}
+	}
+	for _, s := range fl.consumers {
+		all = append(all, fl.lagEpisodes(s)...)
+	}
+	return all, nil
+}
+
+// countEpisodes returns the episodes in the numbers of calls that a service gets and makes.
+func (fl *fleet) countEpisodes(sv *service, least float64) []*episode {
+	silences := fl.silences(sv.whole, sv.requests, false, least)
+	for _, e := range silences {
+		e.stillCalled = fl.isStillCalled(e)
+	}
+	found := slices.Concat(silences, fl.trafficEpisodes(sv.whole, sv.requests, silences, least), fl.repeatEpisodes(sv, least))
+	for _, s := range sv.operations {
+		if s.role != plain || s.operation == rollups.OtherOperations {
+			continue
+		}
+		// An inner operation runs or not as the requests need it, unless it is a job.
+		c := fl.line.countsOf(s)
+		own := fl.silences(s, c, sv.hasIncoming && !s.isEntry(), least)
+		if s.isEntry() {
+			own = append(own, fl.trafficEpisodes(s, c, own, least)...)
+		}
+		found = append(found, slices.DeleteFunc(own, func(e *episode) bool { return e.isFall() && fl.wasRenamed(sv, e) })...)
+	}
+	return found
+}
+
+// wasRenamed reports whether new operations have taken over the calls that an operation has lost.
+func (fl *fleet) wasRenamed(sv *service, e *episode) bool {
+	var taken float64
+	for _, s := range sv.operations {
+		if calls := fl.line.countsOf(s).calls; s.kind == e.kind && firstPositive(calls) >= e.from-maxOnsetSteps && firstPositive(calls) > firstPositive(fl.covered)+maxGapSteps {
+			taken += total(calls[e.from:e.to])
+		}
+	}
+	return taken >= e.harm.Lost/2
+}
+
+// waitVaries reports whether the mean wait of the answered calls of a subject differs between steps by enough
+// for an episode.
+func (fl *fleet) waitVaries(s *subject) bool {
+	least, most := math.Inf(1), math.Inf(-1)
+	for i := range s.points {
+		p := &s.points[i]
+		wait := (p.Durations.Seconds() - s.served[fl.line.stepOf(p.Minute)]) / p.Calls
+		least, most = min(least, wait), max(most, wait)
+	}
+	return most-least >= minDelay
+}
+
+// setWait computes how long the answered calls of an episode were on their way. It reports whether they lost
+// more time there than in the callee.
+func (e *episode) setWait() bool {
+	var before float64
+	for _, step := range e.baselineSteps {
+		before += e.served[step]
+	}
+	e.wait = &Change{max(e.usual.seconds-before, 0) / e.usual.Calls, max(e.during.seconds-total(e.served[e.from:e.to]), 0) / e.during.Calls}
+	excess := e.during.excess(&e.usual, Slow)
+	return excess > 0 && (e.wait.Now-e.wait.Before)*e.during.Calls > excess/2
+}

@@ -1,0 +1,345 @@
+package findings
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"unsafe"
+
+	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+const (
+	// One read takes up to sampledTraces traces with sampledSpans spans in all. A trace with more than
+	// maxTraceSpans spans is skipped.
+	sampledTraces, sampledSpans, maxTraceSpans = 40, 12_000, 4000
+	// traceMargin is how far, in nanoseconds, a trace is read beyond the time in which it was selected.
+	traceMargin = 10 * 60e9
+)
+
+// addressKeys are the span attributes that tell the callees of one client operation apart. The last is
+// Envoy's.
+var addressKeys = []string{"peer.service", "server.address", "net.peer.name", "upstream_cluster"}
+
+// spanFields are the fields that are read of each span. Search results name attributes without their scope.
+var spanFields = "nestedSetLeft, nestedSetParent, resource.service.name, resource.service.namespace, span:operation, kind, status, span.component, span." +
+	strings.Join(slices.Concat(addressKeys, statusKeys), ", span.")
+
+// span is a span of a sampled trace. Times are nanoseconds.
+type span struct {
+	identity // service, operation and kind
+	trace    trace.ID
+	id       trace.SpanID
+	step     int
+	start    int64
+	duration int64
+	address  part   // the first of addressKeys that it has
+	code     string // its HTTP or gRPC status, unless that means success
+	failed   bool   // as the pages count it
+	proxy    bool
+	owner    traffic.Service // its service, or that of its sidecar
+
+	parent   *span
+	children []*span
+	// awaited is set if the parent waited for this span.
+	awaited bool
+	// own is the time that no child accounts for, and place is where that time was spent.
+	own   int64
+	place place
+}
+
+func (s *span) end() int64 { return s.start + s.duration }
+
+// wentWrong also includes the statuses that do not count as errors, such as a 401, and a 503 in the client
+// span of a proxy.
+func (s *span) wentWrong() bool { return s.failed || s.code != "" && !isRedirect(s.code) }
+
+// isOuter reports whether a span is the first of a request in its service.
+func (s *span) isOuter() bool {
+	return s.parent == nil || s.parent.service != s.service || traffic.IsIncoming(s.kind)
+}
+
+// entry returns the span whose caller, a user or a queue, feels what happens to s.
+func (s *span) entry() *span {
+	for s.awaited {
+		s = s.parent
+	}
+	return s
+}
+
+// below yields s and the spans that it waited for, parents first.
+func (s *span) below(yield func(*span) bool) {
+	for next := []*span{s}; len(next) > 0 && yield(next[0]); next = next[1:] {
+		for _, c := range next[0].children {
+			if c.awaited {
+				next = append(next, c)
+			}
+		}
+	}
+}
+
+// place is where time is spent or a failure arises.
+type place struct {
+	Origin
+	// service is the service that works, or that calls. callee is set for Wait.
+	service, callee traffic.Service
+}
+
+// sample holds the traces that were read for one timeline.
+type sample struct {
+	fleet   *fleet
+	traces  map[trace.ID][]span
+	ofCalls map[identity][]*span
+	ofPlace map[place][]*span
+	waits   []place // the keys of ofPlace between two services
+}
+
+// read adds traces with spans that match a query, and returns the matching spans. expected is about how many
+// spans match. The traces are chosen by a hash of their IDs, because the newest ones are often incomplete.
+func (f *finder) read(ctx context.Context, into *sample, query string, p period, expected float64) ([]*span, error) {
+	ctx, done := memory.Step(ctx)
+	defer done()
+	q, err := traceql.Parse(query)
+	if err != nil {
+		return nil, err
+	}
+	var listed []traceql.TraceMatch
+	for _, share := range []float64{2 * sampledTraces / expected, 1} {
+		r := &traceql.SearchRequest{Query: q, Start: p.from, End: p.to, Limit: sampledTraces, SpansPerSpanset: maxJudgedCalls}
+		if share < 1 {
+			r.Only = &traceql.TraceFilter{MaxHash: uint64(share * (1 << 64))}
+		}
+		a, err := f.source.SearchTraceQL(ctx, f.tenant, r)
+		if err != nil {
+			return nil, err
+		}
+		f.addCompleteness(&a.Completeness.Completeness)
+		if listed = a.Traces; r.Only == nil || len(listed) >= sampledTraces/4 {
+			break
+		}
+	}
+	if err := f.readWhole(ctx, into, listed, p); err != nil {
+		return nil, err
+	}
+	var matching []*span
+	for i := range listed {
+		spans := into.traces[listed[i].ID]
+		for _, set := range listed[i].Spansets {
+			for _, m := range set.Spans {
+				// Zipkin's client and server spans share an ID.
+				if at := slices.IndexFunc(spans, func(s span) bool { return s.id == m.ID && s.start == int64(m.Start) }); at >= 0 {
+					matching = append(matching, &spans[at])
+				}
+			}
+		}
+	}
+	return matching, nil
+}
+
+// readWhole adds those of the listed traces that fit the limits.
+func (f *finder) readWhole(ctx context.Context, into *sample, listed []traceql.TraceMatch, p period) error {
+	r := &traceql.SearchRequest{Start: math.MaxUint64, Only: &traceql.TraceFilter{MaxHash: math.MaxUint64}}
+	spans := 0
+	for i := range listed {
+		if t := &listed[i]; into.traces[t.ID] == nil && t.Spans <= min(maxTraceSpans, sampledSpans-spans) {
+			spans, r.Only.IDs = spans+t.Spans, append(r.Only.IDs, t.ID)
+			r.Start, r.End = min(r.Start, t.Start), max(r.End, min(t.End, p.to+traceMargin)+1)
+		}
+	}
+	if spans == 0 {
+		return nil
+	}
+	if err := memory.Of(ctx).Query().Charge(int64(spans) * int64(unsafe.Sizeof(span{})+64)); err != nil {
+		return err
+	}
+	slices.SortFunc(r.Only.IDs, func(a, b trace.ID) int { return bytes.Compare(a[:], b[:]) })
+	r.Start, r.Limit = max(r.Start, p.from-min(p.from, traceMargin)), len(r.Only.IDs)
+	var err error
+	if r.Query, err = traceql.Parse("{ } | select(" + spanFields + ")"); err != nil {
+		return err
+	}
+	wanted := r.Only.IDs
+	a, err := f.source.SearchTraceQL(ctx, f.tenant, r)
+	if err != nil {
+		return err
+	}
+	f.addCompleteness(&a.Completeness.Completeness)
+	for i := range a.Traces {
+		if slices.Contains(wanted, a.Traces[i].ID) { // a querier of an earlier release ignores the filter
+			into.add(&a.Traces[i])
+		}
+	}
+	return nil
+}
+
+func (sm *sample) add(t *traceql.TraceMatch) {
+	if len(t.Spansets) == 0 {
+		return
+	}
+	matches := t.Spansets[0].Spans
+	spans, parents, byLeft := make([]span, len(matches)), make([]int64, len(matches)), map[int64]*span{}
+	for i := range matches {
+		var left int64
+		spans[i], left, parents[i] = sm.fleet.spanOf(&matches[i])
+		spans[i].trace, byLeft[left] = t.ID, &spans[i]
+	}
+	for i := range spans { // in the order of their starts
+		if parent := byLeft[parents[i]]; parents[i] > 0 && parent != nil {
+			spans[i].parent, parent.children = parent, append(parent.children, &spans[i])
+		}
+	}
+	for i := range spans {
+		spans[i].awaited = spans[i].isAwaited()
+	}
+	for i := range spans {
+		s := &spans[i]
+		s.own, s.place = s.ownTime(), s.placeOfOwnTime()
+		if s.place.Origin == Wait && sm.ofPlace[s.place] == nil {
+			sm.waits = append(sm.waits, s.place)
+		}
+		sm.ofCalls[s.identity], sm.ofPlace[s.place] = append(sm.ofCalls[s.identity], s), append(sm.ofPlace[s.place], s)
+	}
+	sm.traces[t.ID] = spans
+}
+
+// spanOf also returns the nested set numbers of the span and of its parent.
+func (fl *fleet) spanOf(m *traceql.SpanMatch) (s span, left, parent int64) {
+	const maxTime = 1 << 61 // so that sums of absurd timestamps do not overflow
+	s = span{id: m.ID, start: int64(min(m.Start, 2*maxTime)), duration: min(trace.Duration(m.Start, m.End), maxTime), step: fl.line.stepAt(m.Start)}
+	s.operation = m.Name // a querier of an earlier release does not know operations
+	var service, namespace string
+	var status int64
+	for i := range m.Attributes {
+		switch name, v := m.Attributes[i].Name, &m.Attributes[i].Value; name {
+		case "nestedSetLeft":
+			left = v.N
+		case "nestedSetParent":
+			parent = v.N
+		case "service.name":
+			service = v.S
+		case "service.namespace":
+			namespace = v.S
+		case "span:operation":
+			s.operation = v.S
+		case "kind":
+			s.kind = int32(v.N)
+		case "status":
+			status = v.N
+		case "component":
+			s.proxy = v.S == "proxy"
+		default:
+			text := v.S
+			if v.Type == traceql.Int {
+				text = strconv.FormatInt(v.N, 10)
+			}
+			if slices.Contains(statusKeys, name) && isNotable(text) {
+				s.code = text
+			} else if slices.Contains(addressKeys, name) && s.address.value == "" && v.S != "" {
+				s.address = part{name, v.S}
+			}
+		}
+	}
+	s.service = fl.namespaces.Service(cmp.Or(service, trace.UnknownService), namespace)
+	s.owner = fl.ownerOf(s.service)
+	s.proxy = s.proxy || s.owner != s.service
+	s.failed = status == statusError || status == 0 && s.kind == kindServer && len(s.code) == 3 && s.code[0] == '5'
+	return s, left, parent
+}
+
+// isAwaited reports whether the parent of a span waited for it. Between services only durations are compared,
+// because their clocks may differ.
+func (s *span) isAwaited() bool {
+	switch p := s.parent; {
+	case p == nil || p.kind == kindProducer && p.service != s.service || s.kind == kindConsumer:
+		return false
+	case p.kind == kindClient || p.failed: // a parent that gave up has waited too
+		return true
+	case p.service != s.service:
+		return s.duration-s.duration/4 <= p.duration
+	default:
+		return s.start <= p.end() && s.end()-p.end() <= s.duration/4+1e6
+	}
+}
+
+// ownTime returns the time of a span in which it waited for no other span.
+func (s *span) ownTime() int64 {
+	if len(s.children) == 1 && s.children[0].awaited {
+		return max(s.duration-s.children[0].duration, 0)
+	}
+	others, counts := s.children, func(o *span) bool { return o.awaited }
+	if len(s.children) == 0 && !s.isOuter() && s.kind != kindClient && len(s.parent.children) <= maxSiblings {
+		// The span of a filter or a middleware often encloses the work that is recorded as its sibling.
+		others, counts = s.parent.children, func(o *span) bool { return len(o.children) > 0 || o.kind == kindClient }
+	}
+	own, now := s.duration, s.start
+	for _, o := range others {
+		if from, to := max(o.start, now), min(o.end(), s.end()); to > from && counts(o) {
+			own, now = own-(to-from), to
+		}
+	}
+	return own
+}
+
+// maxSiblings keeps the time for a span with very many children linear.
+const maxSiblings = 64
+
+// placeOfOwnTime says whether the own time of a span is work, the wait for another service, or a call to a
+// peer that sends no spans.
+func (s *span) placeOfOwnTime() place {
+	if callee := s.callee(); callee != nil {
+		caller := s
+		for caller.awaited && caller.forwards() {
+			caller = caller.parent
+		}
+		if caller.owner != callee.owner {
+			return place{Wait, caller.owner, callee.owner}
+		}
+	}
+	if s.kind == kindClient || s.kind == kindProducer {
+		return place{Origin: Dependency, service: s.owner}
+	}
+	return place{Origin: Own, service: s.owner}
+}
+
+// forwards reports whether a span is that of a proxy which only passes a call on. The server span of a sidecar
+// does not, if the application behind it sends no spans: it then stands for the application.
+func (s *span) forwards() bool {
+	if len(s.children) != 1 || !s.children[0].awaited {
+		return false
+	}
+	child := s.children[0]
+	if s.proxy {
+		return s.kind != kindServer || !child.proxy || s.parent != nil && !s.parent.proxy
+	}
+	return s.kind == kindServer && child.kind == kindServer && child.service != s.service
+}
+
+// maxHops limits the spans of clients and proxies between a caller and its callee.
+const maxHops = 8
+
+// callee returns the span that answers s, behind any proxies. It returns nil unless s does nothing but call.
+// Without span kinds, that is a span inside a service whose only child is in another service.
+func (s *span) callee() *span {
+	for range maxHops {
+		if len(s.children) == 0 {
+			return nil
+		}
+		last := s.children[len(s.children)-1] // the others were retried
+		calls := s.kind == kindClient || s.forwards() || len(s.children) == 1 && !s.isOuter() && last.service != s.service
+		if !calls || !last.awaited {
+			return nil
+		}
+		if last.kind != kindClient && !last.forwards() && (last.isOuter() || s.proxy) {
+			return last
+		}
+		s = last
+	}
+	return nil
+}

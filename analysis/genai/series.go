@@ -1,0 +1,109 @@
+package genai
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clewtrace/clew/engine/promeval"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
+)
+
+// Series returns the value for promeval.Options.Models. It is nil unless source is also a Querier.
+func Series(source rollups.Source, l *limits.Source) promeval.Models {
+	q, ok := source.(Querier)
+	if !ok {
+		return nil
+	}
+	return series{q, l}
+}
+
+type series struct {
+	querier Querier
+	limits  *limits.Source
+}
+
+func (s series) reader(id tenant.ID) *Reader {
+	return &Reader{Querier: s.querier, Tenant: id, MaxTraces: s.limits.Of(id).Query.MaxResults}
+}
+
+func (s series) Exists(ctx context.Context, id tenant.ID, start, end time.Time) (bool, error) {
+	return s.reader(id).Exists(ctx, start, end)
+}
+
+// modelMinute identifies the usage of one model by one service in one minute.
+type modelMinute struct {
+	service, model, provider string
+	minute                   rollups.Minute
+}
+
+// bytesPerModelMinute estimates the memory of a modelMinute, its usage and its points, without its strings.
+const bytesPerModelMinute = 1024
+
+func (s series) Usage(ctx context.Context, id tenant.ID, req *promeval.ModelRequest) (usage []promeval.ModelUsage, sampled bool, err error) {
+	sums, prices := map[modelMinute]*Usage{}, s.limits.Prices()
+	add := func(span *Span) error {
+		key := modelMinute{span.Service, span.Model(), span.Provider, rollups.OfNanos(span.Start)}
+		sum := sums[key]
+		if sum == nil {
+			if err := req.Charge(bytesPerModelMinute + int64(len(key.service)+len(key.model)+len(key.provider))); err != nil {
+				return err
+			}
+			sum = &Usage{}
+			sums[key] = sum
+		}
+		sampled = sampled || span.Weight > 1
+		one, weight := span.Usage(prices), 1.0
+		if req.Weighted {
+			weight = span.Weight
+		}
+		sum.Add(&one, weight)
+		return nil
+	}
+	r := s.reader(id)
+	r.MaxSpans, r.spans, r.OnRead = req.MaxSpans, *req.SpansRead, req.OnRead
+	for _, within := range req.Ranges {
+		if err := r.Scan(ctx, within, false, add); err != nil {
+			return nil, false, refusal(err, req.MaxSpans)
+		}
+	}
+	*req.SpansRead = r.spans
+	return byMinute(sums), sampled, nil
+}
+
+// refusal makes a scan that a limit has ended the query's fault, because a series cannot show a partial count.
+func refusal(err error, maxSpans int) error {
+	switch {
+	case errors.Is(err, ErrTooManySpans):
+		err = fmt.Errorf("the query reads more than %d spans of language models (frontend.promql.max_llm_spans): use a shorter time range, and rate or increase instead of the counter itself", maxSpans)
+	case errors.As(err, new(*TruncatedError)):
+		err = fmt.Errorf("the query cannot read all spans of language models: %w", err)
+	default:
+		return err
+	}
+	return &promeval.Error{Status: http.StatusUnprocessableEntity, Err: err}
+}
+
+// byMinute sorts fully, so that sums of costs are the same each time.
+func byMinute(sums map[modelMinute]*Usage) (all []promeval.ModelUsage) {
+	for k, u := range sums {
+		t := u.Tokens
+		all = append(all, promeval.ModelUsage{
+			Service: k.service, Model: k.model, Provider: k.provider, Minute: k.minute,
+			Calls: u.Calls, Errors: u.Errors,
+			Input: t.UncachedInput(), CacheRead: t.CacheRead, CacheWrite: t.CacheWrite, Output: t.Output - t.Reasoning, Reasoning: t.Reasoning,
+			Cost: u.Cost, SomeUnpriced: u.UnpricedTokens > 0, AllUnpriced: u.UnpricedTokens == t.Total(),
+		})
+	}
+	slices.SortFunc(all, func(a, b promeval.ModelUsage) int {
+		return cmp.Or(cmp.Compare(a.Minute, b.Minute), strings.Compare(a.Service, b.Service), strings.Compare(a.Model, b.Model), strings.Compare(a.Provider, b.Provider))
+	})
+	return all
+}

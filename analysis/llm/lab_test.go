@@ -1,0 +1,221 @@
+package llm_test
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"math"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/klauspost/compress/s2"
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/analysis/llm"
+	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/clewapi"
+	"github.com/clewtrace/clew/frontend/promapi"
+	"github.com/clewtrace/clew/ingester"
+	"github.com/clewtrace/clew/ingester/ingestertest"
+	"github.com/clewtrace/clew/internal/vfs"
+	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/querier/recent"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
+)
+
+// The prices are per million tokens, so these are 1, 0.5, 2, 10 and 20 per token.
+const priceList = `
+models:
+  - {model: gpt-4o-mini, input: 1e6, cache_read: 5e5, cache_write: 2e6, output: 1e7, reasoning: 2e7}
+`
+
+// lab is the APIs over a real ingester and querier. Requests ask for the hour from start.
+type lab struct {
+	*testing.T
+	in     *ingestertest.Instance
+	q      *querier.Querier
+	cfg    frontend.Config
+	limits limits.Config
+	header http.Header
+	start  time.Time
+	next   ptrace.Traces
+	spans  uint64
+}
+
+func newLab(t *testing.T) *lab {
+	in := ingestertest.Open(t, vfs.NewMemory(), "data", ingester.DefaultConfig())
+	t.Cleanup(in.Stop)
+	l := &lab{T: t, in: in, q: querier.New(querier.DefaultConfig(), recent.Alone(in.Identity(), in), in.Blocks, querier.Options{}),
+		cfg: frontend.DefaultConfig(), limits: limits.DefaultConfig(), header: http.Header{tenant.Header: {"a"}}, start: time.Now().Add(-2 * time.Hour).Truncate(time.Minute), next: ptrace.NewTraces()}
+	l.limits.PricesFile = filepath.Join(t.TempDir(), "prices.yaml")
+	l.must(os.WriteFile(l.limits.PricesFile, []byte(priceList), 0o600))
+	return l
+}
+
+func (l *lab) must(err error) {
+	l.Helper()
+	if err != nil {
+		l.Fatal(err)
+	}
+}
+
+type attributes = map[string]any
+
+// root adds the first span of a new trace to the next push.
+func (l *lab) root(at time.Duration, a attributes) ptrace.Span {
+	s := l.span("app", at, a)
+	s.SetTraceID(pcommon.TraceID(binary.BigEndian.AppendUint64(make([]byte, 8), l.spans)))
+	return s
+}
+
+// child adds a span that starts after its parent. The service is its namespace too.
+func (l *lab) child(parent ptrace.Span, service string, after time.Duration, a attributes) ptrace.Span {
+	s := l.span(service, parent.StartTimestamp().AsTime().Sub(l.start)+after, a)
+	s.SetTraceID(parent.TraceID())
+	s.SetParentSpanID(parent.SpanID())
+	return s
+}
+
+func (l *lab) span(service string, at time.Duration, a attributes) ptrace.Span {
+	rs := l.next.ResourceSpans().AppendEmpty()
+	l.must(rs.Resource().Attributes().FromRaw(attributes{"service.name": service, "k8s.namespace.name": service}))
+	s := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
+	l.spans++
+	s.SetSpanID(pcommon.SpanID(binary.BigEndian.AppendUint64(nil, l.spans)))
+	s.SetName("span")
+	s.SetStartTimestamp(pcommon.NewTimestampFromTime(l.start.Add(at)))
+	s.SetEndTimestamp(s.StartTimestamp() + 1e9)
+	l.must(s.Attributes().FromRaw(a))
+	return s
+}
+
+// push sends the spans that were added. With flush, all spans go into a block.
+func (l *lab) push(flush bool) {
+	l.Helper()
+	b, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(l.next)
+	l.must(err)
+	l.next = ptrace.NewTraces()
+	stream := portion.Stream{Tenant: "a", Boot: uuid.New(), Builder: l.in.Identity()}
+	_, err = l.in.Push(l.Context(), &portion.Portion{Stream: stream, Seq: 1, Payload: s2.Encode(nil, b), RawSize: len(b), ReceivedUnixNano: uint64(time.Now().UnixNano())})
+	if l.must(err); flush {
+		l.must(l.in.Flush(l.Context()))
+	}
+}
+
+func (l *lab) get(path string, v url.Values) (int, string) {
+	source, err := limits.New(l.limits, limits.Options{})
+	l.must(err)
+	o := frontend.Options{Multitenancy: true, Limits: source}
+	q := frontend.WithLimits(l.q, o)
+	h := clewapi.New(l.cfg, q, o)
+	if strings.HasPrefix(path, promapi.Prefix) {
+		h = promapi.New(l.cfg, q, o, promapi.Options{})
+	}
+	r, w := httptest.NewRequest(http.MethodGet, path+"?"+v.Encode(), http.NoBody), httptest.NewRecorder()
+	for name, values := range l.header {
+		r.Header.Set(name, values[0])
+	}
+	h.ServeHTTP(w, r)
+	return w.Code, w.Body.String()
+}
+
+func (l *lab) at(d time.Duration) string { return l.start.Add(d).Format(time.RFC3339Nano) }
+
+// ask calls /api/clew/llm with alternating names and values of parameters.
+func (l *lab) ask(parameters ...string) (int, string) {
+	v := url.Values{"start": {l.at(0)}, "end": {l.at(time.Hour)}}
+	for pair := range slices.Chunk(parameters, 2) {
+		v.Set(pair[0], pair[1])
+	}
+	return l.get("/api/clew/llm", v)
+}
+
+func decode[T any](l *lab, code int, body string) *T {
+	l.Helper()
+	if code != http.StatusOK {
+		l.Fatalf("status %d: %s", code, body)
+	}
+	out := new(T)
+	l.must(json.Unmarshal([]byte(body), out))
+	return out
+}
+
+func (l *lab) overview(parameters ...string) *llm.Overview {
+	l.Helper()
+	code, body := l.ask(parameters...)
+	return decode[llm.Overview](l, code, body)
+}
+
+func (l *lab) transcript(parameters ...string) *llm.Transcript {
+	l.Helper()
+	code, body := l.ask(parameters...)
+	return decode[llm.Transcript](l, code, body)
+}
+
+// promQL evaluates a query at the end of the hour, and returns the values by their labels' values.
+func (l *lab) promQL(query string) (values map[string]float64, notes string) {
+	l.Helper()
+	code, body := l.get("/prometheus/api/v1/query", url.Values{"query": {query}, "time": {l.at(time.Hour)}})
+	a := decode[struct {
+		Warnings, Infos []string
+		Data            struct {
+			Result []struct {
+				Metric map[string]string
+				Value  [2]any
+			}
+		}
+	}](l, code, body)
+	values = map[string]float64{}
+	for _, r := range a.Data.Result {
+		m := r.Metric
+		v, err := strconv.ParseFloat(r.Value[1].(string), 64)
+		l.must(err)
+		values[strings.Join(strings.Fields(strings.Join([]string{m["service"], m["model"], m["provider"], m["type"], m["detail"]}, " ")), " ")] = v
+	}
+	return values, strings.Join(append(a.Warnings, a.Infos...), "\n")
+}
+
+func near(a, b float64) bool { return math.Abs(a-b) <= 1e-9*max(1, a, b) }
+
+// script returns the messages of a transcript, one line for each, and one for each folded history.
+func script(t *llm.Transcript) string {
+	var lines []string
+	part := func(p *llm.Part) string {
+		if p.Type == "text" {
+			return p.Text
+		}
+		words := strings.Fields(strings.Join([]string{p.Type, p.Name, p.Text, p.Arguments, p.Result}, " "))
+		if p.Span != "" {
+			words = append(words, "linked")
+		}
+		return "<" + strings.Join(words, " ") + ">"
+	}
+	for _, s := range t.Steps {
+		if s.History != nil {
+			lines = append(lines, fmt.Sprint(s.History))
+		}
+		for _, m := range slices.Concat(s.Input, s.Output) {
+			line := m.Role + ":"
+			for _, p := range m.Parts {
+				line += " " + part(p)
+			}
+			lines = append(lines, line)
+		}
+		if s.Tool != nil {
+			lines = append(lines, part(s.Tool))
+		}
+	}
+	return strings.Join(lines, "\n")
+}

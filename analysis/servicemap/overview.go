@@ -1,0 +1,262 @@
+package servicemap
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+// Row describes the health of a service or of one of its operations.
+type Row struct {
+	Name string `json:"name"`
+	// ServiceNamespace is set if the list has services of this name in several service.namespaces.
+	ServiceNamespace *string `json:"serviceNamespace,omitempty"`
+	// Kind is the span kind of an operation, in TraceQL syntax.
+	Kind string `json:"kind,omitempty"`
+	// Incoming is set if the calls are SERVER and CONSUMER spans. For a service without such spans, all
+	// spans count as calls.
+	Incoming bool `json:"incoming"`
+	Health
+	// Change is the largest change from the previous period, or nil if there is no significant change.
+	Change *Change `json:"change,omitempty"`
+	Lines  Lines   `json:"lines"`
+	// LinesBefore is set if the previous period had calls.
+	LinesBefore *Lines `json:"linesBefore,omitempty"`
+}
+
+// Lines are chart series with one value for each point of a Window. Errors are fractions of the calls.
+type Lines struct {
+	Rate   []Value `json:"rate"`
+	Errors []Value `json:"errors"`
+	P50    []Value `json:"p50"`
+	P95    []Value `json:"p95"`
+}
+
+// Value is one point of a line. NaN means no value.
+type Value float64
+
+// MarshalJSON writes the four digits that a chart can show, or null.
+func (v Value) MarshalJSON() ([]byte, error) {
+	if math.IsNaN(float64(v)) {
+		return []byte("null"), nil
+	}
+	return strconv.AppendFloat(nil, float64(v), 'g', 4, 64), nil
+}
+
+// Overview builds rows from the operation rollups of a window and the previous window. It keeps one
+// histogram for each row and window, and only the percentiles of each point.
+type Overview struct {
+	window     Window
+	first      rollups.Minute // of the first point of any series
+	services   map[rollups.Key]*traffic.Spans[track]
+	operations map[rollups.Key]*track // nil if they are not wanted
+}
+
+// track holds the calls of one row.
+type track struct {
+	counts counts
+	points []linePoint // in no order
+}
+
+type linePoint struct {
+	minute                  rollups.Minute
+	calls, errors, p50, p95 float64
+}
+
+// NewOverview returns an empty overview. withOperations must be set to get Operations.
+func NewOverview(w Window, withOperations bool) *Overview {
+	o := &Overview{window: w, first: w.To, services: map[rollups.Key]*traffic.Spans[track]{}}
+	if withOperations {
+		o.operations = map[rollups.Key]*track{}
+	}
+	return o
+}
+
+// Add adds all series of some steps between w.Before().From and w.To. They must be sorted by service, and
+// grouped by traffic.ByService, or for Operations by traffic.ByOperation.
+func (o *Overview) Add(series []rollups.Series) {
+	for _, part := range byService(series) {
+		rows := map[*track][]*rollups.Series{}
+		for i := range part {
+			s := &part[i]
+			o.first = min(o.first, s.Points[0].Minute)
+			if t := entry(o.services, s.Only(rollups.ByService|rollups.ByNamespace)).Of(s.Kind); t != nil {
+				rows[t] = append(rows[t], s)
+			}
+			if o.operations != nil {
+				t := entry(o.operations, s.Only(rollups.ByOperation|rollups.ByKind))
+				rows[t] = append(rows[t], s)
+			}
+		}
+		for t, series := range rows {
+			t.add(series, o.window.From)
+		}
+	}
+}
+
+// First returns the minute of the earliest point so far, or the end of the window. Rates are over the time
+// since then.
+func (o *Overview) First() rollups.Minute { return o.first }
+
+// AddTraffic records that the tenant had spans at minute m, which belong to no row.
+func (o *Overview) AddTraffic(m rollups.Minute) { o.first = min(o.first, m) }
+
+// add adds all series of some steps. The current period begins at minute now.
+func (t *track) add(series []*rollups.Series, now rollups.Minute) {
+	steps := map[rollups.Minute]*rollups.Point{}
+	for _, s := range series {
+		for i := range s.Points {
+			p, period := &s.Points[i], 0
+			if p.Minute < now {
+				period = 1
+			}
+			t.counts[period].addSpans(&s.Key, p)
+			entry(steps, p.Minute).Add(p)
+		}
+	}
+	for at, p := range steps {
+		t.points = append(t.points, linePoint{at, p.Calls, p.Errors, p.Durations.Quantile(.5), p.Durations.Quantile(.95)})
+	}
+}
+
+// byService splits sorted series into one slice per service.
+func byService(series []rollups.Series) (parts [][]rollups.Series) {
+	for len(series) > 0 {
+		n := 1
+		for n < len(series) && series[n].Service == series[0].Service {
+			n++
+		}
+		parts, series = append(parts, series[:n]), series[n:]
+	}
+	return parts
+}
+
+// Services returns a limited number of service rows, and the number that it omits. The rows that have
+// got worse come first; see Row.urgency.
+func (o *Overview) Services(most int) (rows []Row, omitted int) {
+	namespaces := traffic.Namespaces{}
+	for k := range o.services {
+		namespaces.Add(k.Service, k.Namespace)
+	}
+	var all []draft
+	for _, k := range sortedKeys(o.services) {
+		calls, incoming := o.services[k].Calls()
+		all = append(all, o.draft(Row{Name: k.Service, ServiceNamespace: namespaces.Service(k.Service, k.Namespace).Qualifier(), Incoming: incoming}, calls))
+	}
+	return o.finish(all, most)
+}
+
+func sortedKeys[V any](m map[rollups.Key]V) []rollups.Key {
+	return slices.SortedFunc(maps.Keys(m), func(a, b rollups.Key) int { return a.Compare(&b) })
+}
+
+var kindNames = [...]string{"unspecified", "internal", "server", "client", "producer", "consumer"}
+
+// KindName returns a span kind in TraceQL syntax.
+func KindName(kind int32) string {
+	if kind < 0 || int(kind) >= len(kindNames) {
+		kind = 0
+	}
+	return kindNames[kind]
+}
+
+// Operations is like Services, but for the operations of one service.
+func (o *Overview) Operations(most int) (rows []Row, omitted int) {
+	var all []draft
+	for _, k := range sortedKeys(o.operations) {
+		all = append(all, o.draft(Row{Name: k.Operation, Kind: KindName(k.Kind), Incoming: traffic.IsIncoming(k.Kind)}, o.operations[k]))
+	}
+	return o.finish(all, most)
+}
+
+// draft is a row without its lines, which are computed only for the rows that are returned.
+type draft struct {
+	Row
+	points []linePoint
+}
+
+func (o *Overview) draft(r Row, t *track) draft {
+	periods := extentsOf(o.window, o.window.Before(), o.first)
+	r.Health = healthOf(&t.counts, periods)
+	r.Change = changeOf(&t.counts, &r.Health)
+	// A service that has lost most of its calls often has fewer errors and shorter durations too.
+	if rate := changeOfRate(&t.counts, &r.Health, periods); r.Change == nil || !r.Change.Worse && rate != nil && rate.Now < rate.Before {
+		r.Change = rate
+	}
+	return draft{r, t.points}
+}
+
+// extentsOf returns the parts of two windows since the first span. Otherwise every service would seem to
+// have had fewer calls before Clew was installed.
+func extentsOf(now, before Window, first rollups.Minute) (periods [2]extent) {
+	periods[0].length = now.since(first)
+	if first < now.From {
+		periods[1] = extent{before.since(first), true}
+	}
+	return periods
+}
+
+// largestFactor is the factor beyond which changes rank equally, so that the number of calls decides. A larger one
+// says more about how small one of the figures is than about the harm.
+const largestFactor = 10
+
+// urgency ranks rows: those without calls any more, regressions, other trouble, and then changes of the call rate.
+// An improvement counts as no change.
+func (r *Row) urgency() []float64 {
+	switch c := r.Change; {
+	case slices.Contains(r.Trouble, Gone):
+		return []float64{4}
+	case c != nil && c.Worse:
+		return []float64{3, min(c.times, largestFactor)}
+	case len(r.Trouble) > 0:
+		return []float64{2}
+	case c != nil && c.Of == "rate":
+		return []float64{1, min(c.times, largestFactor)}
+	}
+	return nil
+}
+
+func (o *Overview) finish(all []draft, most int) (rows []Row, omitted int) {
+	slices.SortStableFunc(all, func(a, b draft) int {
+		return cmp.Or(slices.Compare(b.urgency(), a.urgency()), cmp.Compare(len(b.Trouble), len(a.Trouble)), cmp.Compare(b.Now.Calls, a.Now.Calls))
+	})
+	rows = []Row{}
+	for _, d := range all[:min(len(all), most)] {
+		d.Lines = o.lines(o.window, d.points)
+		if d.Before != nil {
+			d.LinesBefore = new(o.lines(o.window.Before(), d.points))
+		}
+		rows = append(rows, d.Row)
+	}
+	return rows, len(all) - len(rows)
+}
+
+func (o *Overview) lines(w Window, known []linePoint) (l Lines) {
+	points := make([]linePoint, w.Points())
+	for _, p := range known {
+		if p.minute >= w.From && p.minute < w.To {
+			points[uint32(p.minute-w.From)/w.Step] = p
+		}
+	}
+	none := Value(math.NaN())
+	for i, p := range points {
+		at := w.From + rollups.Minute(uint32(i)*w.Step)
+		length := time.Duration(w.Step) * time.Minute
+		rate, errors, p50, p95 := Value(p.calls/length.Seconds()), none, none, none
+		// An unfinished point would look like a drop in the rate.
+		if at < o.first || at.Time().Add(length).After(w.Now) {
+			rate = none
+		}
+		if p.calls > 0 {
+			errors, p50, p95 = Value(p.errors/p.calls), Value(p.p50), Value(p.p95)
+		}
+		l.Rate, l.Errors, l.P50, l.P95 = append(l.Rate, rate), append(l.Errors, errors), append(l.P50, p50), append(l.P95, p95)
+	}
+	return l
+}

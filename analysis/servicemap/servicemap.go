@@ -1,0 +1,195 @@
+// Package servicemap builds the service graph and the lists of services, operations and versions from
+// rollups. Each has call statistics and a health assessment against the previous period. Package traffic
+// defines what is counted.
+package servicemap
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+// Map is a service graph.
+type Map struct {
+	Nodes []Node `json:"nodes"` // sorted by name
+	Edges []Edge `json:"edges"` // sorted by From, then To
+	// OmittedEdges is the number of edges that Limit removed.
+	OmittedEdges int `json:"omittedEdges,omitempty"`
+}
+
+// Node is a service, or an uninstrumented system that services talk to. The figures of a service are those
+// of its own spans, as in its Row. Any other node has the sum of the edges that lead to it.
+type Node struct {
+	// Name is unique within the map.
+	Name string `json:"name"`
+	Kind string `json:"kind"`
+	// Peer is the node's name in spans. It is set only if Name needed the kind or the service.namespace to
+	// be unique.
+	Peer string `json:"peer,omitempty"`
+	// ServiceNamespace is set if there are services of this name in several service.namespaces.
+	ServiceNamespace *string `json:"serviceNamespace,omitempty"`
+	// Namespace is where the service runs; see FindNamespaces.
+	Namespace string `json:"namespace,omitempty"`
+	Health
+
+	service traffic.Service // zero for the other kinds
+}
+
+// Edge represents the calls from one node to another, with durations measured at the caller. No caller
+// waits for a message, so an edge from a queue has the consumer's durations. A call has failed if the span
+// at either end has.
+type Edge struct {
+	From string `json:"from"`
+	To   string `json:"to"`
+	Health
+}
+
+// Rollups holds what a map is built from. Each series has a point for the current period, or for one half
+// of the previous period.
+type Rollups struct {
+	// Edges are grouped by client, server, connection and namespace, and Services by traffic.ByService.
+	Edges, Services []rollups.Series
+	Now, Before     Window
+	// First is the minute of the first span in either period. Rates are over the time since then.
+	First rollups.Minute
+}
+
+// tracked holds the calls of a node or an edge.
+type tracked struct {
+	counts counts
+	// halves has the first minutes of the halves of the previous period that have calls.
+	halves []rollups.Minute
+}
+
+// period returns the total to which a point is added.
+func (r *Rollups) period(t *tracked, p *rollups.Point) *total {
+	if p.Minute >= r.Now.From {
+		return &t.counts[0]
+	}
+	if !slices.Contains(t.halves, p.Minute) {
+		t.halves = append(t.halves, p.Minute)
+	}
+	return &t.counts[1]
+}
+
+func (r *Rollups) health(t *tracked) Health {
+	h := healthOf(&t.counts, extentsOf(r.Now, r.Before, r.First))
+	// An occasional job must not be reported as Gone, so Gone requires calls in both halves of the
+	// previous period.
+	if r.Before.To-r.Before.From > 1 && len(t.halves) < 2 && slices.Contains(h.Trouble, Gone) {
+		h.Trouble = nil
+	}
+	return h
+}
+
+// New returns the map of a period. It includes nodes and edges that had calls only in the previous period.
+func New(r *Rollups) *Map {
+	names := nameNodes(r)
+	services := map[traffic.Service]*traffic.Spans[tracked]{}
+	for i := range r.Services {
+		s := &r.Services[i]
+		t := entry(services, names.namespaces.Service(s.Service, s.Namespace)).Of(s.Kind)
+		for j := 0; t != nil && j < len(s.Points); j++ {
+			r.period(t, &s.Points[j]).addSpans(&s.Key, &s.Points[j])
+		}
+	}
+	toNode, overEdge := map[*Node]*tracked{}, map[[2]string]*tracked{}
+	for i := range r.Edges {
+		s := &r.Edges[i]
+		from, to := names.ends(&s.Key)
+		for j := range s.Points {
+			p := &s.Points[j]
+			waited := &p.Durations
+			if s.Connection != rollups.MessagingSystem && math.Abs(p.ClientDurations.Count()-p.Calls) < 0.5 {
+				waited = &p.ClientDurations
+			}
+			r.period(entry(overEdge, [2]string{from.Name, to.Name}), p).add(p, waited)
+			if !to.isService() {
+				r.period(entry(toNode, to), p).add(p, &p.Durations)
+			}
+		}
+	}
+	m := &Map{Nodes: make([]Node, 0, len(names.nodes)), Edges: make([]Edge, 0, len(overEdge))}
+	for _, n := range names.nodes {
+		calls := entry(toNode, n)
+		if spans := services[n.service]; spans != nil && n.isService() {
+			calls, _ = spans.Calls()
+		}
+		n.Health = r.health(calls)
+		m.Nodes = append(m.Nodes, *n)
+	}
+	slices.SortFunc(m.Nodes, func(a, b Node) int { return cmp.Compare(a.Name, b.Name) })
+	for ends, t := range overEdge {
+		m.Edges = append(m.Edges, Edge{ends[0], ends[1], r.health(t)})
+	}
+	slices.SortFunc(m.Edges, byEnds)
+	return m
+}
+
+func (n *Node) isService() bool { return n.Kind == rollups.Service.String() }
+
+func byEnds(a, b Edge) int { return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To)) }
+
+// entry returns the value for a key, which it creates if necessary.
+func entry[K comparable, V any](m map[K]*V, k K) *V {
+	if m[k] == nil {
+		m[k] = new(V)
+	}
+	return m[k]
+}
+
+// Around keeps only the edges within depth hops upstream or downstream of a node. Other callers of the
+// same database are therefore not kept. The bare name of a service stands for its nodes in all namespaces.
+func (m *Map) Around(name string, depth int) {
+	near := map[[2]string]bool{}
+	for _, ends := range []func(*Edge) (string, string){
+		func(e *Edge) (string, string) { return e.From, e.To },
+		func(e *Edge) (string, string) { return e.To, e.From },
+	} {
+		steps := map[string]int{name: 0}
+		for i := range m.Nodes {
+			if n := &m.Nodes[i]; n.isService() && n.service.Name == name {
+				steps[n.Name] = 0
+			}
+		}
+		for step := 0; step < depth && step < len(steps); step++ {
+			for i := range m.Edges {
+				e := &m.Edges[i]
+				from, to := ends(e)
+				if at, reached := steps[from]; !reached || at != step {
+					continue
+				}
+				near[[2]string{e.From, e.To}] = true
+				if _, reached := steps[to]; !reached {
+					steps[to] = step + 1
+				}
+			}
+		}
+	}
+	m.Edges = slices.DeleteFunc(m.Edges, func(e Edge) bool { return !near[[2]string{e.From, e.To}] })
+	m.dropLoneNodes()
+}
+
+// Limit keeps at most the given number of edges. It prefers edges in trouble, and then the busiest.
+func (m *Map) Limit(edges int) {
+	if len(m.Edges) <= edges {
+		return
+	}
+	slices.SortStableFunc(m.Edges, func(a, b Edge) int {
+		return cmp.Or(cmp.Compare(len(b.Trouble), len(a.Trouble)), cmp.Compare(b.Now.Calls, a.Now.Calls))
+	})
+	m.Edges, m.OmittedEdges = m.Edges[:edges], len(m.Edges)-edges
+	slices.SortFunc(m.Edges, byEnds)
+	m.dropLoneNodes()
+}
+
+func (m *Map) dropLoneNodes() {
+	joined := map[string]bool{}
+	for i := range m.Edges {
+		joined[m.Edges[i].From], joined[m.Edges[i].To] = true, true
+	}
+	m.Nodes = slices.DeleteFunc(m.Nodes, func(n Node) bool { return !joined[n.Name] })
+}

@@ -1,0 +1,144 @@
+package servicemap
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+// VersionField is the attribute that identifies a version. The series that Marks and Versions.Add take must be
+// requested with it as the only element of Request.Attributes.
+var VersionField = storage.Field{Of: storage.OfResource, Key: "service.version"}
+
+// Mark is a deployment marker: the first span of a version in a service that had other versions before.
+type Mark struct {
+	Service string `json:"service"`
+	Version string `json:"version"`
+	At      int64  `json:"at"` // start of the point that has the span, in milliseconds since the Unix epoch
+}
+
+// Marks returns the versions that first appeared at minute from or later, oldest first. series must be
+// sorted by service and should start before from, so that a version with only occasional calls is not
+// mistaken for a new one.
+func Marks(series []rollups.Series, from rollups.Minute) []Mark {
+	marks := []Mark{}
+	for _, part := range byService(series) {
+		known, ok := minuteOfManyCalls(part)
+		for _, s := range part {
+			at, version := s.Points[0].Minute, cmp.Or(s.AttributeValues()...)
+			if version != "" && at >= from && ok && at > known {
+				marks = append(marks, Mark{s.Service, version, at.Time().UnixMilli()})
+			}
+		}
+	}
+	slices.SortStableFunc(marks, func(a, b Mark) int { return cmp.Compare(a.At, b.At) })
+	return marks
+}
+
+// minuteOfManyCalls returns the first point at which the series have accumulated manyCalls calls in total.
+func minuteOfManyCalls(series []rollups.Series) (at rollups.Minute, ok bool) {
+	calls := map[rollups.Minute]float64{}
+	for i := range series {
+		for _, p := range series[i].Points {
+			calls[p.Minute] += p.Calls
+		}
+	}
+	var sum float64
+	for _, at := range slices.Sorted(maps.Keys(calls)) {
+		if sum += calls[at]; sum >= manyCalls {
+			return at, true
+		}
+	}
+	return 0, false
+}
+
+// Version describes the health of one version of a service.
+type Version struct {
+	Name string `json:"name"` // empty for spans without a version
+	// First and Last are the starts of the version's first and last points, in milliseconds since the Unix
+	// epoch.
+	First int64 `json:"first"`
+	Last  int64 `json:"last"`
+	Figures
+	// Against names the baseline version: the oldest version, or the busiest of several equally old ones.
+	// Differences lists the operations in which this version differs from the baseline. The baseline
+	// itself has neither.
+	Against     *string      `json:"against,omitempty"`
+	Differences []Difference `json:"differences"`
+}
+
+// Difference is a Change in one operation. Before is the figure of the baseline version.
+type Difference struct {
+	Name string `json:"name"`
+	Kind string `json:"kind"`
+	*Change
+}
+
+// maxDifferences is the maximum number of differences per version.
+const maxDifferences = 5
+
+// Versions collects the calls of each version of one service.
+type Versions map[string]*versionCalls
+
+type versionCalls struct {
+	first, last rollups.Minute
+	spans       traffic.Spans[total]
+	operations  map[rollups.Key]*total
+}
+
+// Add adds series that are grouped by traffic.ByOperation.
+func (vs Versions) Add(series []rollups.Series) {
+	for i := range series {
+		s := &series[i]
+		name := cmp.Or(s.AttributeValues()...)
+		if vs[name] == nil {
+			vs[name] = &versionCalls{first: s.Points[0].Minute, operations: map[rollups.Key]*total{}}
+		}
+		v := vs[name]
+		v.first, v.last = min(v.first, s.Points[0].Minute), max(v.last, s.Points[len(s.Points)-1].Minute)
+		calls, operation := v.spans.Of(s.Kind), entry(v.operations, rollups.Key{Operation: s.Operation, Kind: s.Kind})
+		for j := range s.Points {
+			if operation.addSpans(&s.Key, &s.Points[j]); calls != nil {
+				calls.addSpans(&s.Key, &s.Points[j])
+			}
+		}
+	}
+}
+
+// List returns a limited number of versions, oldest first: the baseline version and the newest ones. The
+// series must have covered w.
+func (vs Versions) List(w Window, most int) (list []Version, omitted int) {
+	list = []Version{}
+	for _, name := range slices.Sorted(maps.Keys(vs)) {
+		v := vs[name]
+		calls, _ := v.spans.Calls()
+		seen := Window{v.first, v.last + rollups.Minute(w.Step), w.Step, w.Now}
+		list = append(list, Version{Name: name, First: v.first.Time().UnixMilli(), Last: v.last.Time().UnixMilli(), Figures: figuresOf(calls, seen.since(v.first)), Differences: []Difference{}})
+	}
+	slices.SortStableFunc(list, func(a, b Version) int { return cmp.Or(cmp.Compare(a.First, b.First), cmp.Compare(b.Calls, a.Calls)) })
+	if omitted = max(len(list)-most, 0); omitted > 0 {
+		list = slices.Delete(list, 1, 1+omitted)
+	}
+	for i := 1; i < len(list); i++ {
+		list[i].Against, list[i].Differences = &list[0].Name, differences(vs[list[i].Name], vs[list[0].Name])
+	}
+	return list, omitted
+}
+
+func differences(version, other *versionCalls) []Difference {
+	found := []Difference{}
+	for _, k := range sortedKeys(version.operations) {
+		if o := other.operations[k]; o != nil {
+			c := counts{*version.operations[k], *o}
+			if change := changeOf(&c, new(healthOf(&c, [2]extent{}))); change != nil {
+				found = append(found, Difference{k.Operation, KindName(k.Kind), change})
+			}
+		}
+	}
+	slices.SortStableFunc(found, func(a, b Difference) int { return cmp.Compare(b.weight(), a.weight()) })
+	return found[:min(len(found), maxDifferences)]
+}

@@ -1,0 +1,180 @@
+package statements
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// call is a span that calls the node, or that consumes its messages.
+type call struct {
+	trace           trace.ID
+	span            trace.SpanID
+	start, duration uint64
+	weight          float64
+	statement       *text
+	endpoint        *endpoint // nil in the previous period
+	failed          bool
+}
+
+// endpoint is the operation during which a service makes a call. Only the service is set if there is none.
+type endpoint struct {
+	service   traffic.Service
+	operation string
+	kind      int32
+	known     bool
+}
+
+// calls holds the sample of both periods.
+type calls struct {
+	sample
+	list      []call
+	texts     *texts
+	endpoints map[endpoint]*endpoint
+}
+
+const (
+	// entrySpans are the spans with which a service begins to work on a request. They exclude the kinds of
+	// calls, so the kind tells the two apart in a search result.
+	entrySpans = `kind = server || kind = consumer || (kind != client && kind != producer && (nestedSetParent <= 0 || resource.service.name != parent.resource.service.name))`
+	// endpointLookback limits how long before the period an endpoint may have started.
+	endpointLookback = 10 * time.Minute
+	// heldBytes estimates the memory for each of Request.MaxSpans, without texts.
+	heldBytes = 300
+)
+
+// callQuery returns the query for the calls in a sample, and optionally for the entry spans above them.
+func (f *finder) callQuery(where string, s sample, withEntries bool) string {
+	selected := "{ " + s.narrow(where) + " }"
+	if f.Node.Kind == rollups.External { // a call that a service has answered is an edge to that service
+		selected = "({ kind = server } !<< " + selected + ")"
+	}
+	list := "kind, status, span:weight, span:operation, " + textFields(f.Node.Kind)
+	if withEntries {
+		selected = fmt.Sprintf("%[1]s || (%[1]s << { %[2]s })", selected, entrySpans)
+		list += ", nestedSetLeft, nestedSetRight"
+	}
+	return fmt.Sprintf("%s | select(%s, %s)", selected, list, serviceFields)
+}
+
+// readCalls reads the current period, and then the previous one.
+func (f *finder) readCalls(ctx context.Context) (*calls, error) {
+	c := &calls{sample: f.planSample(), texts: newTexts(f.Node.Kind, f.Rules), endpoints: map[endpoint]*endpoint{}}
+	conditions := []string{f.Node.Calls()}
+	if f.Node.Kind == rollups.Queue {
+		conditions = append(conditions, f.Node.Consumers())
+	}
+	for _, period := range []Period{f.Current, f.Before} {
+		if period.isEmpty() {
+			return c, nil
+		}
+		for i, where := range conditions {
+			stopped, err := f.readPeriod(ctx, c, where, period, i > 0)
+			switch {
+			case err != nil:
+				return nil, err
+			case stopped == "":
+				continue
+			case period == f.Current:
+				f.report("Only the newest calls were counted: %s. Choose a shorter time range.", stopped)
+			default:
+				f.report("The statements are not compared with the previous period: %s. Choose a shorter time range.", stopped)
+			}
+			return c, nil
+		}
+	}
+	f.out.Compared = true
+	return c, nil
+}
+
+func (f *finder) readPeriod(ctx context.Context, c *calls, where string, period Period, consumers bool) (stopped string, err error) {
+	withEntries := period == f.Current && !consumers
+	s := search{within: period, only: f.rowGroups.filter, query: func() string { return f.callQuery(where, c.sample, withEntries) }}
+	if withEntries {
+		s.within = f.earlier(period, min(max(period.To.Sub(period.From)/4, time.Minute), endpointLookback))
+	}
+	var full error
+	held := c.bytes()
+	s.visit = func(page []traceql.TraceMatch) bool {
+		for i := range page {
+			for _, set := range page[i].Spansets {
+				f.addCalls(c, &page[i], set.Spans, period, consumers)
+			}
+			for len(c.list) > f.MaxSpans && c.level < maxLevel {
+				c.sample = c.shrink(c.list)
+				c.list = slices.DeleteFunc(c.list, func(o call) bool { return !c.has(&o) })
+			}
+		}
+		c.texts.endPage()
+		if more := c.bytes() - held; more > 0 {
+			full, held = memory.Of(ctx).Keep(more), held+more
+		}
+		return full == nil && len(c.list) <= f.MaxSpans
+	}
+	if stopped, err = f.run(ctx, s); len(c.list) > f.MaxSpans {
+		stopped = "the span IDs are not random, so they cannot be sampled (frontend.max_statement_spans)"
+	}
+	return stopped, cmp.Or(err, full)
+}
+
+func (c *calls) bytes() int64 {
+	return int64((len(c.list)+len(c.endpoints))*heldBytes + c.texts.bytes)
+}
+
+// addCalls adds the calls among the spans of one trace.
+func (f *finder) addCalls(c *calls, t *traceql.TraceMatch, spans []traceql.SpanMatch, period Period, consumers bool) {
+	type placed struct {
+		*traceql.SpanMatch
+		fields
+		left, right int64
+	}
+	ordered := make([]placed, len(spans))
+	for i := range spans {
+		of := fields(spans[i].Attributes)
+		if of.value("span:operation").Type == traceql.Nil { // from a querier of an earlier release
+			of = append(slices.Clip(of), traceql.Attribute{Name: "span:operation", Value: traceql.Value{Type: traceql.String, S: spans[i].Name}})
+		}
+		ordered[i] = placed{&spans[i], of, of.value("nestedSetLeft").N, of.value("nestedSetRight").N}
+	}
+	slices.SortStableFunc(ordered, func(a, b placed) int { return cmp.Compare(a.left, b.left) })
+	var above []placed // the entry spans that enclose the current span
+	for _, s := range ordered {
+		for len(above) > 0 && above[len(above)-1].right < s.left {
+			above = above[:len(above)-1]
+		}
+		if kind := ptrace.SpanKind(s.value("kind").N); !consumers && kind != ptrace.SpanKindClient && kind != ptrace.SpanKindProducer {
+			above = append(above, s)
+			continue
+		}
+		o := call{trace: t.ID, span: s.ID, start: s.Start, duration: max(s.End, s.Start) - s.Start, weight: s.weight() * max(t.OneIn, 1), failed: s.value("status").N == int64(ptrace.StatusCodeError)}
+		if !period.has(o.start) || !c.has(&o) {
+			continue
+		}
+		if o.statement = c.texts.of(s.fields); period == f.Current {
+			e, entry := endpoint{service: f.serviceOf(s.fields)}, fields(nil)
+			if consumers {
+				entry = s.fields
+			} else if n := len(above); n > 0 && f.serviceOf(above[n-1].fields) == e.service {
+				entry = above[n-1].fields
+			}
+			if entry != nil {
+				e.operation, e.kind, e.known = entry.text("span:operation"), int32(entry.value("kind").N), true
+			}
+			if c.endpoints[e] == nil {
+				c.endpoints[e] = new(e)
+			}
+			o.endpoint = c.endpoints[e]
+		}
+		c.list = append(c.list, o)
+	}
+}

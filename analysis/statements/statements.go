@@ -1,0 +1,156 @@
+// Package statements says what the services ask of a database, a cache, a queue or an external service: the
+// normalised statements ranked by total time, the endpoints that cause them, and the lag of a queue.
+//
+// It needs no index. It reads the dependency's spans with TraceQL searches, one page at a time, and
+// normalises each text. The cost therefore grows with the number of spans, and not with the number of
+// distinct texts. Beyond Request.MaxSpans it reads a sample; see sample.
+package statements
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Querier is the source of spans.
+type Querier interface {
+	SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error)
+}
+
+// Period is the time in which spans start: [From, To).
+type Period struct {
+	From, To time.Time
+}
+
+// Request asks for the statements of one node of the service graph.
+type Request struct {
+	Node rollups.Node
+	// Current is compared with Before, which is empty if the tenant had no spans then.
+	Current, Before Period
+	// Now shortens a period that has not ended.
+	Now time.Time
+	// Edges has the rollups of the service graph in both periods, with percentiles. They tell how many spans
+	// to expect, and which services consume a queue.
+	Edges []rollups.Series
+	// Spans is the number of stored spans of all services in both periods, or 0 if it is not known.
+	Spans float64
+	// Namespaces tells which service names are ambiguous.
+	Namespaces traffic.Namespaces
+	Rules      *derived.Rules
+	// Limit is the number of statements to list. Lines asks for the values of charts.
+	Limit int
+	Lines bool
+	// MaxSpans limits the spans that are held for the statements, and the messages that are held for the lag.
+	MaxSpans int
+	// MaxTraces and MaxRange are the tenant's limits for one search. 0 means unlimited.
+	MaxTraces int
+	MaxRange  time.Duration
+
+	searchedSpans int64 // replaces the constant of that name in tests
+}
+
+// Answer lists statements by descending total time. Durations are in seconds.
+type Answer struct {
+	Statements []*Statement `json:"statements"`
+	// Omitted sums the statements of the current period that are beyond Request.Limit.
+	Omitted *Omitted `json:"omitted,omitempty"`
+	// Spans is the number of stored spans of the current period that the statements were counted from.
+	Spans int `json:"spans"`
+	// OneIn is set if Clew read only one in so many of the ordinary spans.
+	OneIn float64 `json:"oneIn,omitempty"`
+	// Compared is set if the previous period had spans and was read completely.
+	Compared bool `json:"compared"`
+	Lag      *Lag `json:"lag,omitempty"`
+	// Cut has one sentence for each limit that was reached.
+	Cut []string `json:"cut,omitempty"`
+
+	Completeness storage.Completeness `json:"-"`
+}
+
+// finder is the state of a running request.
+type finder struct {
+	Request
+	q      Querier
+	tenant tenant.ID
+	out    Answer
+	// rowGroups has a filter if the searches for calls look at only one in so many spans. A querier of an
+	// earlier release does not apply it.
+	rowGroups struct {
+		filter  *traceql.TraceFilter
+		oneIn   float64
+		applied bool
+	}
+}
+
+// Find answers a request. If the deadline of ctx is too close, it returns a partial result and says so in
+// Answer.Cut.
+func Find(ctx context.Context, q Querier, t tenant.ID, r Request) (*Answer, error) {
+	f := &finder{Request: r, q: q, tenant: t, out: Answer{Statements: []*Statement{}}}
+	if r.Node.Name == rollups.OtherPeers {
+		f.report("This node sums the rarely called peers of services that have too many, so it has no statements.")
+		return &f.out, nil
+	}
+	for _, p := range []*Period{&f.Current, &f.Before} {
+		if f.MaxRange > 0 && p.To.Sub(p.From) > f.MaxRange {
+			p.From = p.To.Add(-f.MaxRange)
+			f.report("The statements cover only the last %v of each period (limits.query.max_range).", f.MaxRange)
+		}
+	}
+	c, err := f.readCalls(ctx)
+	if err != nil {
+		return nil, err
+	}
+	f.rank(c)
+	if r.Node.Kind == rollups.Queue {
+		if err := f.measureLag(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return &f.out, nil
+}
+
+func (f *finder) report(format string, args ...any) {
+	if sentence := fmt.Sprintf(format, args...); !slices.Contains(f.out.Cut, sentence) {
+		f.out.Cut = append(f.out.Cut, sentence)
+	}
+}
+
+func (p Period) isEmpty() bool { return !p.From.Before(p.To) }
+
+func (p Period) has(start uint64) bool {
+	return start >= uint64(p.From.UnixNano()) && start < uint64(p.To.UnixNano())
+}
+
+// elapsed returns the seconds of a period that have passed.
+func (f *finder) elapsed(p Period) float64 {
+	if f.Now.After(p.From) && f.Now.Before(p.To) {
+		p.To = f.Now
+	}
+	return p.To.Sub(p.From).Seconds()
+}
+
+// earlier extends a period into the past, as far as one search may reach.
+func (f *finder) earlier(p Period, by time.Duration) Period {
+	if p.From = p.From.Add(-by); f.MaxRange > 0 && p.To.Sub(p.From) > f.MaxRange {
+		p.From = p.To.Add(-f.MaxRange)
+	}
+	return p
+}
+
+// maxPoints is the number of values in a line.
+const maxPoints = 30
+
+// step returns the interval between the values of a line, in whole minutes, and their number.
+func (f *finder) step() (step time.Duration, points int) {
+	length := f.Current.To.Sub(f.Current.From)
+	step = ((length-1)/maxPoints/time.Minute + 1) * time.Minute
+	return step, int((length-1)/step) + 1
+}

@@ -1,0 +1,86 @@
+package traffic
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// Service identifies a service. Namespace is its service.namespace, and matters only if Ambiguous is set.
+type Service struct {
+	Name, Namespace string
+	// Ambiguous is set if there are services of this name in several namespaces.
+	Ambiguous bool
+}
+
+// String returns "namespace/name" if the name alone is ambiguous, as the label job of Prometheus does.
+func (s Service) String() string {
+	if s.Namespace == "" {
+		return s.Name
+	}
+	return s.Namespace + "/" + s.Name
+}
+
+// Qualifier returns the value of the JSON field serviceNamespace, which is absent for an unambiguous name.
+func (s Service) Qualifier() *string {
+	if !s.Ambiguous {
+		return nil
+	}
+	return &s.Namespace
+}
+
+// Condition returns the TraceQL condition for the service's spans. It can be an operand of &&.
+func (s Service) Condition() string {
+	is := OfService(s.Name)
+	if s.Name == trace.UnknownService {
+		is = "(" + is + ")"
+	}
+	if s.Ambiguous {
+		is += " && " + InNamespace(s.Namespace)
+	}
+	return is
+}
+
+// OfService returns a TraceQL condition that selects the spans of a service. For trace.UnknownService it
+// also selects spans without a service name.
+func OfService(name string) string {
+	is := "resource.service.name = " + strconv.Quote(name)
+	if name == trace.UnknownService {
+		return is + ` || !(resource.service.name != "")`
+	}
+	return is
+}
+
+// InNamespace returns the TraceQL condition for the spans in a service.namespace, or for "" in none.
+func InNamespace(namespace string) string {
+	if namespace == "" {
+		return `!(resource.service.namespace != "")`
+	}
+	return "resource.service.namespace = " + strconv.Quote(namespace)
+}
+
+// Namespaces has the sorted namespaces of each service name. The lack of a namespace counts as one.
+type Namespaces map[string][]string
+
+// Add records that a service exists.
+func (n Namespaces) Add(name, namespace string) {
+	if at, known := slices.BinarySearch(n[name], namespace); !known {
+		n[name] = slices.Insert(n[name], at, namespace)
+	}
+}
+
+// Service returns the identity of a service. Call it after the last Add.
+func (n Namespaces) Service(name, namespace string) Service {
+	if len(n[name]) < 2 {
+		return Service{Name: name}
+	}
+	return Service{name, namespace, true}
+}
+
+// Callee returns the service that a caller in some namespace means by a name: the only one with that name,
+// or else the one in the caller's namespace.
+func (n Namespaces) Callee(name, callerNamespace string) (s Service, ok bool) {
+	_, near := slices.BinarySearch(n[name], callerNamespace)
+	return n.Service(name, callerNamespace), near || len(n[name]) == 1
+}
