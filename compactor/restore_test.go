@@ -22,10 +22,10 @@ import (
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
-	"github.com/clewtrace/clew/storage/storecopy"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/versions"
+	"github.com/clewtrace/clew/transfer/storecopy"
 )
 
 // backup has the objects of a store, without their modification times.

@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
-	"github.com/clewtrace/clew/storage/storecopy"
+	"github.com/clewtrace/clew/transfer/storecopy"
 )
 
 // on returns a lab with the same rules on another store.

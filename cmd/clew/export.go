@@ -10,9 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clewtrace/clew/cmd/internal/export"
-	"github.com/clewtrace/clew/cmd/internal/offline"
 	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/internal/plural"
+	"github.com/clewtrace/clew/querier/offline"
+	"github.com/clewtrace/clew/transfer/export"
 )
 
 // exportFlags are the flags of clew export.
@@ -65,9 +66,9 @@ func (o *exportFlags) run(cmd *cobra.Command) error {
 			return err
 		}
 		fmt.Fprintf(cmd.OutOrStdout(), "Exported %s of tenant %s to %s: %s, %s. Spans that are not in a block yet were left out.\n",
-			status.Plural(res.Spans, "span"), r.Tenant, o.out, status.Plural(res.Files, "file"), status.Bytes(res.Bytes).Text)
+			plural.Of(res.Spans, "span"), r.Tenant, o.out, plural.Of(res.Files, "file"), status.Bytes(res.Bytes).Text)
 		if res.Thinned > 0 && format != export.Parquet {
-			fmt.Fprintf(cmd.ErrOrStderr(), "warning: OTLP cannot hold the weights that retention rules have given %s\n", status.Plural(res.Thinned, "span"))
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: OTLP cannot hold the weights that retention rules have given %s\n", plural.Of(res.Thinned, "span"))
 		}
 		if deleted, err := r.DeletedSince(cmd.Context()); err != nil {
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: cannot tell whether data was deleted during the export: %v\n", err)
@@ -104,7 +105,7 @@ func exportProgress(w io.Writer) func(done, total int64) {
 	return func(done, total int64) {
 		if time.Since(last) >= 10*time.Second {
 			last = time.Now()
-			fmt.Fprintf(w, "Searched %s of %s\n", status.Count(int(done)).Text, status.Plural(int(total), "stored span"))
+			fmt.Fprintf(w, "Searched %s of %s\n", status.Count(int(done)).Text, plural.Of(int(total), "stored span"))
 		}
 	}
 }

@@ -17,10 +17,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/clewtrace/clew/cmd/internal/importer"
-	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/compactor/retentionfile"
 	"github.com/clewtrace/clew/frontend/deletions"
+	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/ruler/stored"
@@ -29,6 +28,7 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/transfer/importer"
 )
 
 func newImportCommand() *cobra.Command {
@@ -162,7 +162,7 @@ func (r *importRun) run(ctx context.Context, imports func() error) error {
 	}
 	err := errors.Join(imports(), r.closeAll())
 	if err == nil && r.problems > 0 {
-		return fmt.Errorf("parts of the source could not be read (%s, named above); the rest is not affected", status.Plural(r.problems, "problem"))
+		return fmt.Errorf("parts of the source could not be read (%s, named above); the rest is not affected", plural.Of(r.problems, "problem"))
 	}
 	return err
 }

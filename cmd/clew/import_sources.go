@@ -15,11 +15,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/clewtrace/clew/cmd/internal/conf"
-	"github.com/clewtrace/clew/cmd/internal/importer"
-	"github.com/clewtrace/clew/cmd/internal/importer/jaeger"
-	"github.com/clewtrace/clew/cmd/internal/importer/spanfile"
-	"github.com/clewtrace/clew/cmd/internal/importer/tempo"
 	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/loadgen/drive"
@@ -27,6 +24,10 @@ import (
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/transfer/importer"
+	"github.com/clewtrace/clew/transfer/importer/jaeger"
+	"github.com/clewtrace/clew/transfer/importer/spanfile"
+	"github.com/clewtrace/clew/transfer/importer/tempo"
 )
 
 // tempoImport holds the flags of clew import tempo.
@@ -91,12 +92,12 @@ func (o *tempoImport) run(cmd *cobra.Command, where string) error {
 					if err != nil {
 						return nil, "", err
 					}
-					summary := fmt.Sprintf("%s, %s, %s", status.Plural(len(t.Units), "block"), status.Plural(t.Traces, "trace"), status.Bytes(t.Bytes).Text)
+					summary := fmt.Sprintf("%s, %s, %s", plural.Of(len(t.Units), "block"), plural.Of(t.Traces, "trace"), status.Bytes(t.Bytes).Text)
 					if t.Compacted > 0 {
-						summary += fmt.Sprintf(", and %s that Tempo has replaced", status.Plural(t.Compacted, "block"))
+						summary += fmt.Sprintf(", and %s that Tempo has replaced", plural.Of(t.Compacted, "block"))
 					}
 					if n := len(t.Unfinished); n > 0 {
-						r.warn("skipping %s without meta.json, which Tempo is still writing or has abandoned: %.1000s", status.Plural(n, "block"), strings.Join(t.Unfinished, ", "))
+						r.warn("skipping %s without meta.json, which Tempo is still writing or has abandoned: %.1000s", plural.Of(n, "block"), strings.Join(t.Unfinished, ", "))
 					}
 					return t.Units, summary, nil
 				}})
@@ -240,7 +241,7 @@ func (o *jaegerImport) run(cmd *cobra.Command, address string) error {
 					return nil, "", errors.New("this tenant keeps spans forever, so give the time of Jaeger's oldest trace with --start")
 				}
 				units, err := source.Units(wanted)
-				return units, status.Plural(len(source.Services), "service") + ". Jaeger cannot count its spans, so times that are left out have no counts", err
+				return units, plural.Of(len(source.Services), "service") + ". Jaeger cannot count its spans, so times that are left out have no counts", err
 			}})
 		if err != nil {
 			return err
@@ -329,10 +330,10 @@ be a pipe, and - is standard input.
 func filesSummary(files *spanfile.Files) string {
 	var parts []string
 	if n := len(files.Units) - files.Pipes; n > 0 {
-		parts = append(parts, status.Plural(n, "file"), status.Bytes(files.Bytes).Text)
+		parts = append(parts, plural.Of(n, "file"), status.Bytes(files.Bytes).Text)
 	}
 	if files.Pipes > 0 {
-		parts = append(parts, status.Plural(files.Pipes, "pipe"))
+		parts = append(parts, plural.Of(files.Pipes, "pipe"))
 	}
 	return strings.Join(parts, ", ")
 }

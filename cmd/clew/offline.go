@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/clewtrace/clew/cmd/internal/offline"
 	"github.com/clewtrace/clew/frontend/deletions"
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/querier/offline"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend/stores"
 )

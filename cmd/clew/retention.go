@@ -13,6 +13,7 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/compactor/retentionfile"
+	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/querier/thin"
 	"github.com/clewtrace/clew/storage/backend/stores"
@@ -213,7 +214,7 @@ func (t *triedTenant) section() status.Section {
 		return status.Cell{Text: strconv.FormatFloat(100*share, 'g', 3, 64) + " %", Number: true}
 	}
 	amount := func(a thin.Amount) string {
-		return fmt.Sprintf("%s, %s, %s", status.Plural(a.Traces, "trace"), status.Plural(a.Spans, "span"), size(&a.Bytes).Text)
+		return fmt.Sprintf("%s, %s, %s", plural.Of(a.Traces, "trace"), plural.Of(a.Spans, "span"), size(&a.Bytes).Text)
 	}
 	table := &status.Table{Columns: []string{"Rule", "Query", "Share", "Retention", "Traces", "Spans", "Of all spans", "Size", "Removed now", "In the long run"}}
 	for _, r := range t.Rules {
@@ -232,7 +233,7 @@ func (t *triedTenant) section() status.Section {
 		result += fmt.Sprintf(": they add %.0f %%", 100*(*t.LongRun / *t.Without - 1))
 	}
 	return status.Section{Title: "Tenant " + string(t.Tenant), Note: "Sizes are estimated from the numbers of spans. The rollups of removed spans come on top.", Table: table, Facts: []status.Fact{
-		{Name: "Read", Value: status.Text(status.Plural(t.Blocks, "block") + ": " + amount(t.Stored))},
+		{Name: "Read", Value: status.Text(plural.Of(t.Blocks, "block") + ": " + amount(t.Stored))},
 		{Name: "Removed now", Value: status.Text(amount(t.Ended))},
 		{Name: "Traffic", Value: status.Text(size(&t.BytesPerDay).Text + " a day")},
 		{Name: "In the long run", Value: status.Text(result)},

@@ -5,9 +5,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clewtrace/clew/cmd/internal/offline"
-	"github.com/clewtrace/clew/cmd/internal/sqlviews"
-	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/internal/plural"
+	"github.com/clewtrace/clew/querier/offline"
+	"github.com/clewtrace/clew/transfer/sqlviews"
 )
 
 func newSQLCommand() *cobra.Command {
@@ -50,7 +50,7 @@ func printViews(cmd *cobra.Command, o *offlineFlags, location string) error {
 			return err
 		}
 		fmt.Fprintf(cmd.ErrOrStderr(), "The views read %s of tenant %s and hide %s. Spans that are not in a block yet are missing.\n",
-			status.Plural(sum.Blocks, "block"), r.Tenant, status.Plural(sum.Hidden, "row"))
+			plural.Of(sum.Blocks, "block"), r.Tenant, plural.Of(sum.Hidden, "row"))
 		return nil
 	})
 }

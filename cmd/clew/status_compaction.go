@@ -8,6 +8,7 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/compactor"
+	"github.com/clewtrace/clew/internal/plural"
 )
 
 func (o *ops) compactionPage(*http.Request) (*status.View, error) {
@@ -51,7 +52,7 @@ func retentionCell(t *compactor.Tenant) status.Cell {
 		text = seconds(t.Retention).String()
 	}
 	if t.Rules > 0 {
-		text += " at most, by " + status.Plural(t.Rules, "rule")
+		text += " at most, by " + plural.Of(t.Rules, "rule")
 	}
 	pending := !t.RulesPendingUntil.IsZero()
 	if pending {

@@ -18,9 +18,10 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
 	"github.com/clewtrace/clew/cmd/internal/conf"
 	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend/stores"
-	"github.com/clewtrace/clew/storage/storecopy"
+	"github.com/clewtrace/clew/transfer/storecopy"
 )
 
 func newStoreCommand() *cobra.Command {
@@ -123,7 +124,7 @@ func (o *copyFlags) run(cmd *cobra.Command) error {
 	fmt.Fprintf(cmd.OutOrStdout(), "source:      %s\ndestination: %s\n", from, to)
 	progress := new(storecopy.Progress)
 	stop := printCopyProgress(cmd.ErrOrStderr(), progress, o.progress)
-	res, err := stores.Copy(ctx, from, to, storecopy.Options{Merge: o.merge, Distinct: o.distinct, Concurrency: o.concurrency, Progress: progress, Logger: slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))})
+	res, err := storecopy.CopyPlaces(ctx, from, to, storecopy.Options{Merge: o.merge, Distinct: o.distinct, Concurrency: o.concurrency, Progress: progress, Logger: slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))})
 	stop()
 	if errors.Is(err, storecopy.ErrRefused) {
 		return err
@@ -158,7 +159,7 @@ func leftInWAL(ctx context.Context, c *config) (left []string) {
 	}
 	for _, t := range r.Tenants {
 		if spans := t.WaitingSpans + t.RecoverableSpans; spans > 0 {
-			left = append(left, fmt.Sprintf("tenant %s: %s in the WAL in %s: %s", t.Tenant, status.Plural(spans, "span"), c.DataDir, remedy))
+			left = append(left, fmt.Sprintf("tenant %s: %s in the WAL in %s: %s", t.Tenant, plural.Of(spans, "span"), c.DataDir, remedy))
 		}
 	}
 	return left
@@ -262,14 +263,14 @@ func printCopyProgress(w io.Writer, p *storecopy.Progress, interval time.Duratio
 	return func() { close(done); wg.Wait() }
 }
 
-func printCopied(w io.Writer, res *stores.CopyResult, p *storecopy.Progress, from, to *stores.Place) {
+func printCopied(w io.Writer, res *storecopy.PlacesResult, p *storecopy.Progress, from, to *stores.Place) {
 	objects, written := p.Objects.Load(), p.Written.Load()
-	fmt.Fprintf(w, "verified %s, %s: %s written, %s already there\n", status.Plural(int(objects), "object"), status.Bytes(p.Bytes.Load()).Text, status.Count(int(written)).Text, status.Count(int(objects-written)).Text)
+	fmt.Fprintf(w, "verified %s, %s: %s written, %s already there\n", plural.Of(int(objects), "object"), status.Bytes(p.Bytes.Load()).Text, status.Count(int(written)).Text, status.Count(int(objects-written)).Text)
 	if res.Merged {
 		fmt.Fprintln(w, "The destination has kept its own data. Spans that both stores had are counted once.")
 	}
 	if res.Deletions > 0 {
-		fmt.Fprintf(w, "The traces that the source has deleted or redacted, in %s, are so in the destination too.\n", status.Plural(res.Deletions, "request"))
+		fmt.Fprintf(w, "The traces that the source has deleted or redacted, in %s, are so in the destination too.\n", plural.Of(res.Deletions, "request"))
 	}
 	if res.WALCopied {
 		fmt.Fprintf(w, "The WAL was copied to %s. Do not start Clew on %s again.\n", to.DataDir, from.DataDir)
@@ -277,13 +278,13 @@ func printCopied(w io.Writer, res *stores.CopyResult, p *storecopy.Progress, fro
 }
 
 // printComplete advises deleting the source only if it cannot hold anything else.
-func printComplete(w io.Writer, res *stores.CopyResult, to *stores.Place, otherWALs bool) {
+func printComplete(w io.Writer, res *storecopy.PlacesResult, to *stores.Place, otherWALs bool) {
 	advice := "; you can delete the source afterwards"
 	if otherWALs {
 		advice = ""
 	}
 	if s := res.Source; s.Foreign > 0 {
-		fmt.Fprintf(w, "Not copied: %s outside this store's layout, such as %q. Keep them when you delete the source.\n", status.Plural(s.Foreign, "object"), s.FirstForeign)
+		fmt.Fprintf(w, "Not copied: %s outside this store's layout, such as %q. Keep them when you delete the source.\n", plural.Of(s.Foreign, "object"), s.FirstForeign)
 		advice = ""
 	}
 	if res.HadRoster && (!to.Shared() || res.Merged) {

@@ -10,7 +10,7 @@ import (
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend/stores"
-	"github.com/clewtrace/clew/storage/storecopy"
+	"github.com/clewtrace/clew/transfer/storecopy"
 )
 
 // holdersElsewhere returns the processes that have had the bucket of c, except those of the data directories of

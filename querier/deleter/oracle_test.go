@@ -15,7 +15,7 @@ import (
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
-	"github.com/clewtrace/clew/storage/storecopy"
+	"github.com/clewtrace/clew/transfer/storecopy"
 )
 
 // world is the brute-force model of a tenant.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/compactor"
+	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -80,7 +80,7 @@ func (t *tenantCheck) checkManifest() {
 	last := slices.MaxFunc(unreadable, func(a, b manifest.Tombstone) int { return a.ID.Compare(b.ID) })
 	problem := fmt.Sprintf("%sof deletion %s, %s", effect, last.ID, describe(&last))
 	if len(unreadable) > 1 {
-		problem += ", and of " + status.Plural(len(unreadable)-1, "earlier deletion")
+		problem += ", and of " + plural.Of(len(unreadable)-1, "earlier deletion")
 	}
 	t.addUntilExpiry(ManifestFormat, last.ID.Timestamp().Add(compactor.TombstoneLifetime(t.longest)), problem+".")
 }
@@ -111,12 +111,12 @@ func (t *tenantCheck) checkBlocks() {
 	}
 	if convertible > 0 {
 		t.add(Finding{Kind: BlockFormat, Prevents: true,
-			Problem: fmt.Sprintf("The release cannot read %s of a later format.", status.Plural(convertible, "block")),
+			Problem: fmt.Sprintf("The release cannot read %s of a later format.", plural.Of(convertible, "block")),
 			Remedy:  "Run this version with storage.block_format=3 on all processes, until the compactor has converted them."})
 	}
 	if thinned > 0 {
 		t.addUntilExpiry(ThinnedBlocks, time.Unix(0, newestThinned).Add(t.longest),
-			fmt.Sprintf("The release cannot read %s with sampled traces or with the rollups of removed spans. They cannot be converted.", status.Plural(thinned, "block")))
+			fmt.Sprintf("The release cannot read %s with sampled traces or with the rollups of removed spans. They cannot be converted.", plural.Of(thinned, "block")))
 	}
 }
 
@@ -160,7 +160,7 @@ func (t *tenantCheck) checkDeletions(ctx context.Context) error {
 	}
 	if len(open) > 0 {
 		t.add(Finding{Kind: OpenDeletion, Prevents: true,
-			Problem: fmt.Sprintf("The release would not finish %s. The oldest is %s.", status.Plural(len(open), "deletion"), open[0]),
+			Problem: fmt.Sprintf("The release would not finish %s. The oldest is %s.", plural.Of(len(open), "deletion"), open[0]),
 			Remedy:  "Run this version until clew delete list shows that all are finished."})
 	}
 	return nil

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/cluster/duty"
-	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/ruler/stored"
 	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/backend"
@@ -95,7 +95,7 @@ func (t *tenantCheck) checkArchive(ctx context.Context) error {
 	entries, err := archive.New(t.Store, archive.DefaultConfig(), current).List(ctx, t.id)
 	if len(entries) > 0 {
 		t.add(Finding{Kind: Archive,
-			Problem: fmt.Sprintf("The release ignores the archive, and does not find its %s after their blocks have expired.", status.Plural(len(entries), "trace")),
+			Problem: fmt.Sprintf("The release ignores the archive, and does not find its %s after their blocks have expired.", plural.Of(len(entries), "trace")),
 			Remedy:  "Download those that you need. The archive stays in the store for the next upgrade."})
 	}
 	return err

@@ -48,11 +48,3 @@ func Key(s string) Cell {
 	}
 	return Code(s)
 }
-
-// Plural formats a count with its noun, such as "3 blocks".
-func Plural[T ~int | ~int64 | ~uint64](n T, thing string) string {
-	if n != 1 {
-		thing += "s"
-	}
-	return Count(n).Text + " " + thing
-}

@@ -20,10 +20,16 @@ import (
 	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
-	"github.com/clewtrace/clew/storage/storecopy"
 )
 
 var quiet = slog.New(slog.DiscardHandler)
+
+// Copier is the package storecopy, which imports this one. copier_test.go sets it.
+var Copier struct {
+	Places     func(ctx context.Context, from, to *Place, merge bool) error
+	Tree       func(ctx context.Context, src, dst backend.Store) error
+	ErrRefused error
+}
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -126,8 +132,7 @@ func (p *place) refused(t *testing.T, want error) string {
 }
 
 func (p *place) copyTo(t *testing.T, to *place, merge bool) error {
-	_, err := Copy(t.Context(), &Place{p.Config, p.dir}, &Place{to.Config, to.dir}, storecopy.Options{Merge: merge, Concurrency: 2})
-	return err
+	return Copier.Places(t.Context(), &Place{p.Config, p.dir}, &Place{to.Config, to.dir}, merge)
 }
 
 // writeAsRelease does to the directory and the store what a start of the releases without store.json
@@ -261,7 +266,7 @@ func TestHarmlessChanges(t *testing.T) {
 		must(t, err)
 		dst, _, err := OpenToEdit(t.Context(), &to.Config, "")
 		must(t, err)
-		must(t, storecopy.Tree(t.Context(), src, dst))
+		must(t, Copier.Tree(t.Context(), src, dst))
 		to.finds(t, 1)
 	})
 	t.Run("backup of the folder", func(t *testing.T) {
@@ -316,7 +321,7 @@ func TestReleaseWroteToBothStores(t *testing.T) {
 		if !toBucket {
 			from, to = to, from
 		}
-		if err := from.copyTo(t, to, false); !errors.Is(err, storecopy.ErrRefused) || !strings.Contains(err.Error(), "--merge") {
+		if err := from.copyTo(t, to, false); !errors.Is(err, Copier.ErrRefused) || !strings.Contains(err.Error(), "--merge") {
 			t.Fatalf("copy into a store with data: %v", err)
 		}
 		from.refused(t, ErrOtherStore)
@@ -347,7 +352,7 @@ func TestCopyOfStoreInUse(t *testing.T) {
 	s, err := from.start(t)
 	must(t, err)
 	addBlock(t, s.Store)
-	if err := from.copyTo(t, to, false); !errors.Is(err, storecopy.ErrRefused) || len(keys(t, to)) > 0 {
+	if err := from.copyTo(t, to, false); !errors.Is(err, Copier.ErrRefused) || len(keys(t, to)) > 0 {
 		t.Fatalf("copy beside a running process: %v, wrote %v", err, keys(t, to))
 	}
 	elsewhere := filepath.Join(t.TempDir(), "none")
@@ -370,7 +375,7 @@ func TestCopyToAnotherDataDirectory(t *testing.T) {
 		}
 		to.finds(t, 1)
 		must(t, os.WriteFile(segment, []byte("other"), 0o644))
-		if err := from.copyTo(t, to, false); !errors.Is(err, storecopy.ErrRefused) {
+		if err := from.copyTo(t, to, false); !errors.Is(err, Copier.ErrRefused) {
 			t.Errorf("copy over another WAL: %v", err)
 		}
 	}

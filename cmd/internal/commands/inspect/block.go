@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
@@ -141,7 +142,7 @@ func (o *flags) verifyBlock(cmd *cobra.Command, b *storedBlock) error {
 	err := o.Print(cmd.OutOrStdout(), &status.View{Data: data, Sections: []status.Section{
 		{Facts: []status.Fact{
 			{Name: "Block", Value: status.Text(fmt.Sprintf("%s of %s", data.Block, data.Tenant))},
-			{Name: "Read", Value: status.Text(fmt.Sprintf("%s in %s, %s", status.Bytes(data.Bytes).Text, status.Plural(len(b.meta.Objects), "object"), status.Plural(data.Spans, "span")))},
+			{Name: "Read", Value: status.Text(fmt.Sprintf("%s in %s, %s", status.Bytes(data.Bytes).Text, plural.Of(len(b.meta.Objects), "object"), plural.Of(data.Spans, "span")))},
 		}},
 		{Table: damageTable(data.Damaged)},
 	}})
@@ -167,7 +168,7 @@ func (b *storedBlock) rebuildIndex(cmd *cobra.Command, name string) error {
 		return fmt.Errorf("write %s: %w", name, err)
 	}
 	if lost != nil {
-		return fmt.Errorf("%w; %s has everything else, but metrics would lack %s; restore the index from a backup if you have one", lost, name, status.Plural(b.meta.Removed, "removed span"))
+		return fmt.Errorf("%w; %s has everything else, but metrics would lack %s; restore the index from a backup if you have one", lost, name, plural.Of(b.meta.Removed, "removed span"))
 	}
 	was, _ := b.meta.Object(block.IndexObject)
 	if crc := crc32.Checksum(index, crc32.MakeTable(crc32.Castagnoli)); crc != was.CRC || uint64(len(index)) != was.Size {
@@ -190,21 +191,21 @@ func blockSections(r *block.Report) []status.Section {
 	}
 	facts := []status.Fact{
 		{Name: "Block", Value: status.Text(fmt.Sprintf("%s of %s", m.Block, m.Tenant))},
-		{Name: "Spans", Value: status.Text(status.Plural(m.Rows, "span") + " in " + status.Plural(m.Traces, "trace"))},
+		{Name: "Spans", Value: status.Text(plural.Of(m.Rows, "span") + " in " + plural.Of(m.Traces, "trace"))},
 		{Name: "Size", Value: status.Text(fmt.Sprintf("%s, %s bytes a span", status.Bytes(total).Text, perSpan(total).Text))},
 	}
 	if m.Removed > 0 {
-		facts = append(facts, status.Fact{Name: "Removed", Value: status.Text(status.Plural(m.Removed, "span") + ", which the rollups still count")})
+		facts = append(facts, status.Fact{Name: "Removed", Value: status.Text(plural.Of(m.Removed, "span") + ", which the rollups still count")})
 	}
 	if m.Normal.Rows > 0 {
 		facts = append(facts, status.Fact{Name: "Times", Value: status.Text(nanoTime(m.Normal.MinStart).Text + " to " + nanoTime(m.Normal.MaxEnd).Text)})
 	}
 	if m.Wild.Traces > 0 {
-		facts = append(facts, status.Fact{Name: "Out of window", Value: status.Text(status.Plural(m.Wild.Traces, "trace"))})
+		facts = append(facts, status.Fact{Name: "Out of window", Value: status.Text(plural.Of(m.Wild.Traces, "trace"))})
 	}
 	made := fmt.Sprintf("%s, level %d", status.Time(m.Created).Text, m.Level)
 	if len(m.Lineage) > 0 {
-		made += ", of " + status.Plural(len(m.Lineage), "block")
+		made += ", of " + plural.Of(len(m.Lineage), "block")
 	}
 	facts = append(facts, status.Fact{Name: "Written", Value: status.Text(made)})
 
@@ -239,7 +240,7 @@ func blockObjects(r *block.Report, share func(uint64) status.Cell) *status.Table
 		tables = append(tables, fmt.Sprintf("%s %s", status.Count(e.Entries).Text, e.Name))
 	}
 	holds := map[string]string{
-		block.DataObject:  status.Plural(len(r.Columns), "column") + ", " + status.Plural(len(r.RowGroups), "row group"),
+		block.DataObject:  plural.Of(len(r.Columns), "column") + ", " + plural.Of(len(r.RowGroups), "row group"),
 		block.IndexObject: strings.Join(tables, ", "),
 	}
 	if r.SQLBytes > 0 {
@@ -254,7 +255,7 @@ func blockObjects(r *block.Report, share func(uint64) status.Cell) *status.Table
 	for _, b := range r.Blooms {
 		blooms, traces = blooms+b.Bytes, traces+b.Traces
 	}
-	t.Rows = append(t.Rows, []status.Cell{status.Code(fmt.Sprintf("%d × bloom", len(r.Blooms))), status.Bytes(blooms), share(blooms), status.Text(status.Plural(traces, "trace"))})
+	t.Rows = append(t.Rows, []status.Cell{status.Code(fmt.Sprintf("%d × bloom", len(r.Blooms))), status.Bytes(blooms), share(blooms), status.Text(plural.Of(traces, "trace"))})
 	return t
 }
 

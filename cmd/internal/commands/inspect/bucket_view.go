@@ -4,13 +4,14 @@ import (
 	"fmt"
 
 	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/internal/plural"
 )
 
 func (r *StoreReport) sections() []status.Section {
 	facts := []status.Fact{
 		{Name: "Store", Value: status.Text(r.Store)},
 		{Name: "Cluster", Value: status.Text(r.Cluster)},
-		{Name: "Size", Value: status.Text(fmt.Sprintf("%s in %s", status.Bytes(r.Bytes).Text, status.Plural(r.Objects, "object")))},
+		{Name: "Size", Value: status.Text(fmt.Sprintf("%s in %s", status.Bytes(r.Bytes).Text, plural.Of(r.Objects, "object")))},
 	}
 	tenants := &status.Table{Columns: []string{"Tenant", "Blocks", "Spans", "Size", "Removed", "Not in manifest", "Oldest span"}, Empty: "No tenants."}
 	for _, t := range r.Tenants {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/ingester"
+	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
@@ -76,7 +76,7 @@ func (o *flags) changeManifests(cmd *cobra.Command, of string, w *manifestChange
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: version %d, %s\n", ids[0], s.Version, status.Plural(len(s.Blocks), "block"))
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: version %d, %s\n", ids[0], s.Version, plural.Of(len(s.Blocks), "block"))
 	return err
 }
 
@@ -150,7 +150,7 @@ func Pin(ctx context.Context, w io.Writer, manifests *manifest.Manifests, ids []
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(w, "%s: version %d, %s, %s\n", id, s.Version, status.Plural(len(s.Blocks), "block"), status.Plural(len(s.Pins), "pin"))
+		fmt.Fprintf(w, "%s: version %d, %s, %s\n", id, s.Version, plural.Of(len(s.Blocks), "block"), plural.Of(len(s.Pins), "pin"))
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/internal/plural"
 )
 
 // view shows one row for each tenant, or the details of the tenant that of names.
@@ -26,14 +27,14 @@ func (r ManifestsReport) view(of string) *status.View {
 func (m *manifestReport) sections() []status.Section {
 	facts := []status.Fact{
 		{Name: "Tenant", Value: status.Text(fmt.Sprintf("%s, version %s", m.Tenant, status.Count(m.Version).Text))},
-		{Name: "Blocks", Value: status.Text(fmt.Sprintf("%s of %s, %s", status.Count(len(m.Blocks)).Text, status.Plural(m.Spans, "span"), status.Bytes(m.Bytes).Text))},
-		{Name: "Manifest", Value: status.Text(fmt.Sprintf("root of %s, %s of %s", status.Bytes(m.RootBytes).Text, status.Plural(m.Chunks, "chunk"), status.Bytes(m.ChunkBytes).Text))},
+		{Name: "Blocks", Value: status.Text(fmt.Sprintf("%s of %s, %s", status.Count(len(m.Blocks)).Text, plural.Of(m.Spans, "span"), status.Bytes(m.Bytes).Text))},
+		{Name: "Manifest", Value: status.Text(fmt.Sprintf("root of %s, %s of %s", status.Bytes(m.RootBytes).Text, plural.Of(m.Chunks, "chunk"), status.Bytes(m.ChunkBytes).Text))},
 	}
 	for _, p := range m.Pins {
 		facts = append(facts, status.Fact{Name: "Pin", Value: status.Text(fmt.Sprintf("%s, since version %s", p.Name, status.Count(p.Version).Text))})
 	}
 	for _, k := range m.Marks {
-		facts = append(facts, status.Fact{Name: "Hidden", Value: status.Text(fmt.Sprintf("%s, by tombstone %d", status.Plural(k.Traces, "trace"), k.Seq))})
+		facts = append(facts, status.Fact{Name: "Hidden", Value: status.Text(fmt.Sprintf("%s, by tombstone %d", plural.Of(k.Traces, "trace"), k.Seq))})
 	}
 	levels := &status.Table{Columns: []string{"Level", "Blocks", "Spans", "Size", "From", "To"}, Empty: "No blocks."}
 	for _, l := range m.Levels {

@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/ingester/flushed"
 	"github.com/clewtrace/clew/ingester/portionlog"
 	"github.com/clewtrace/clew/ingester/wal"
+	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/block"
@@ -221,7 +222,7 @@ func (r *WALReport) sections() []status.Section {
 	facts := []status.Fact{
 		{Name: "WAL", Value: status.Text(r.Dir)},
 		{Name: "Ingester", Value: status.Text(fmt.Sprintf("%s, incarnation %s", r.Ingester, r.Incarnation))},
-		{Name: "Size", Value: status.Text(fmt.Sprintf("%s in %s", status.Bytes(r.Bytes).Text, status.Plural(len(r.Segments), "segment")))},
+		{Name: "Size", Value: status.Text(fmt.Sprintf("%s in %s", status.Bytes(r.Bytes).Text, plural.Of(len(r.Segments), "segment")))},
 		{Name: "Needed", Value: status.Text(fmt.Sprintf("%s: %s of %s portions are not in a block yet", status.Bytes(bytes).Text, status.Count(waiting).Text, status.Count(portions).Text))},
 	}
 	if r.Unknown != "" {

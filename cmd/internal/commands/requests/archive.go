@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clewtrace/clew/cmd/internal/commands/strictflags"
-	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -55,7 +55,7 @@ Archiving a trace again replaces its reason, if one is given.`,
 					return err
 				}
 				for _, e := range a.Traces {
-					fmt.Fprintf(cmd.OutOrStdout(), "archived %s: %s\n", e.TraceID, status.Plural(e.Spans, "span"))
+					fmt.Fprintf(cmd.OutOrStdout(), "archived %s: %s\n", e.TraceID, plural.Of(e.Spans, "span"))
 				}
 				if a.Incomplete != "" {
 					fmt.Fprintf(cmd.ErrOrStderr(), "clew: %s: %s; spans that can be read later are added to the archive\n", id, a.Incomplete)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/frontend/deletions"
+	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/redaction"
 )
@@ -39,11 +40,11 @@ func receiptTime(millis int64) string { return status.Time(time.UnixMilli(millis
 func matchedTraces(r *deletions.Receipt) string {
 	switch {
 	case !r.Matched.Estimated:
-		return status.Plural(r.Matched.Traces, "trace")
+		return plural.Of(r.Matched.Traces, "trace")
 	case r.Kind == deletion.All:
-		return "about " + status.Plural(r.Matched.Traces, "trace")
+		return "about " + plural.Of(r.Matched.Traces, "trace")
 	}
-	return "at least " + status.Plural(r.Matched.Traces, "trace")
+	return "at least " + plural.Of(r.Matched.Traces, "trace")
 }
 
 func timeRangeOf(r *deletions.Receipt) string {
@@ -64,7 +65,7 @@ func foundOf(r *deletions.Receipt) string {
 	case deletion.ByIDs:
 		return fmt.Sprintf("%s of %s requested", matchedTraces(r), status.Count(r.Requested).Text)
 	case deletion.All:
-		return fmt.Sprintf("%s with %s; %s with %s", matchedTraces(r), status.Plural(m.Spans, "span"), status.Plural(m.Blocks, "block"), status.Bytes(m.Bytes).Text)
+		return fmt.Sprintf("%s with %s; %s with %s", matchedTraces(r), plural.Of(m.Spans, "span"), plural.Of(m.Blocks, "block"), status.Bytes(m.Bytes).Text)
 	}
 	return matchedTraces(r) + rollupsOf(r)
 }
@@ -73,7 +74,7 @@ func foundOf(r *deletions.Receipt) string {
 func rollupsOf(r *deletions.Receipt) string {
 	switch m := &r.Matched; {
 	case m.RollupSpans > 0:
-		return " and the rollups of " + status.Plural(m.RollupSpans, "removed span")
+		return " and the rollups of " + plural.Of(m.RollupSpans, "removed span")
 	case m.Rollups:
 		return " and some rollups of removed spans"
 	}
@@ -118,7 +119,7 @@ func questionOf(preview *deletions.Receipt) string {
 	what := "all traces of tenant " + preview.Tenant
 	switch preview.Kind {
 	case deletion.ByIDs:
-		what = status.Plural(preview.Requested, "trace")
+		what = plural.Of(preview.Requested, "trace")
 	case deletion.ByQuery:
 		what = matchedTraces(preview) + rollupsOf(preview) + ", and any that match by then"
 	}
@@ -132,7 +133,7 @@ func questionOf(preview *deletions.Receipt) string {
 
 // progressOf describes an open deletion in one line.
 func progressOf(r *deletions.Receipt) string {
-	line := fmt.Sprintf("Matching: %.0f %% searched, %s found", 100*r.Matched.Progress, status.Plural(r.Matched.Traces, "trace"))
+	line := fmt.Sprintf("Matching: %.0f %% searched, %s found", 100*r.Matched.Progress, plural.Of(r.Matched.Traces, "trace"))
 	if r.State == deletion.Purging {
 		line = "Removing the bytes"
 	} else if r.Matched.Progress == 1 && len(r.WaitingFor) == 0 && !r.DryRun {
@@ -166,7 +167,7 @@ func selectionOf(r *deletions.Receipt) string {
 	what := "all traces"
 	switch r.Kind {
 	case deletion.ByIDs:
-		what = status.Plural(r.Requested, "trace") + " by ID"
+		what = plural.Of(r.Requested, "trace") + " by ID"
 	case deletion.ByQuery:
 		what = "traces by query, " + timeRangeOf(r)
 	case "": // the record is damaged
@@ -181,7 +182,7 @@ func selectionOf(r *deletions.Receipt) string {
 // removedOf describes what the compactor has removed from blocks, or returns "".
 func removedOf(r *deletions.Receipt) string {
 	m := &r.Removed
-	what := status.Plural(m.Spans, "span")
+	what := plural.Of(m.Spans, "span")
 	switch {
 	case m.Blocks == 0:
 		return ""
@@ -192,7 +193,7 @@ func removedOf(r *deletions.Receipt) string {
 	case m.LateSpans > 0:
 		what += fmt.Sprintf(" (%s of them late)", status.Count(m.LateSpans).Text)
 	}
-	return what + " from " + status.Plural(m.Blocks, "rewritten block")
+	return what + " from " + plural.Of(m.Blocks, "rewritten block")
 }
 
 func printReceipt(w io.Writer, r *deletions.Receipt) {
