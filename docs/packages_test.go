@@ -59,3 +59,34 @@ func TestPackageComments(t *testing.T) {
 		}
 	}
 }
+
+// maxSources is the most files that a package may have, without its tests.
+const maxSources = 40
+
+// tooLarge lists the packages that have more than maxSources files. A count may only shrink.
+var tooLarge = map[string]int{
+	"compactor":          43,
+	"integration/bench":  61,
+	"storage/block/read": 62,
+	"storage/columns":    46,
+	"storage/rollups":    45,
+}
+
+// TestPackageSizes keeps each package small enough to survey.
+func TestPackageSizes(t *testing.T) {
+	sources := sourcesByPackage(t)
+	for dir, names := range sources {
+		if len(names) > max(maxSources, tooLarge[dir]) {
+			t.Errorf("%s has %d source files: give one of its jobs a package", dir, len(names))
+		}
+	}
+	for dir, listed := range tooLarge {
+		n := len(sources[dir])
+		switch {
+		case n <= maxSources:
+			t.Errorf("%s has only %d source files: remove it from tooLarge", dir, n)
+		case n < listed:
+			t.Errorf("%s has only %d source files: lower its count in tooLarge", dir, n)
+		}
+	}
+}

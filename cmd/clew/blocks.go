@@ -2,12 +2,8 @@ package main
 
 import (
 	"context"
-	"path/filepath"
 
 	"github.com/clewtrace/clew/cluster/ring"
-	"github.com/clewtrace/clew/compactor"
-	"github.com/clewtrace/clew/internal/vfs"
-	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/blocklist"
@@ -39,16 +35,4 @@ func (p *process) openBlocks(ctx context.Context) error {
 		p.background(func(ctx context.Context) error { p.blocks.ForgetRemoved(ctx, diskCache); return nil })
 	}
 	return p.refuseClusterBucket(ctx)
-}
-
-// storeDisk returns a function that describes the disk of a local store, or nil for a bucket. Merges leave
-// four times the WAL's minimum free space.
-func storeDisk(c *config, store backend.Store) func() (compactor.Disk, error) {
-	if !store.Local() {
-		return nil
-	}
-	return func() (compactor.Disk, error) {
-		used, free, err := vfs.OS{}.Usage(filepath.ToSlash(c.DataDir))
-		return compactor.Disk{Used: used, Free: free, Reserved: 4 * int64(c.Ingester.Log.MinFreeBytes)}, err
-	}
 }

@@ -9,9 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
-	"syscall"
-
-	"github.com/google/uuid"
 
 	"github.com/clewtrace/clew/cluster/owner"
 	"github.com/clewtrace/clew/storage/backend/stores"
@@ -72,17 +69,7 @@ func (p *process) directoryID() string {
 	if p.ingester == nil {
 		return ""
 	}
-	return p.c.directoryID(p.ingester.Identity().Incarnation)
-}
-
-// directoryID identifies the data directory. A copy of its files has another inode. A clone of the whole disk
-// has the same, and is detected by the original.
-func (c *config) directoryID(incarnation uuid.UUID) string {
-	info, err := os.Stat(c.ingesterDir())
-	if err != nil {
-		return ""
-	}
-	return fmt.Sprintf("%s/%d", incarnation, info.Sys().(*syscall.Stat_t).Ino)
+	return p.c.DirectoryID(p.ingester.Identity().Incarnation)
 }
 
 // earlierOwners names the processes that had the bucket, and whose data directories no deletion reaches.

@@ -19,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/cluster/roster"
 	"github.com/clewtrace/clew/cluster/rpc"
+	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/internal/vfs"
 )
@@ -45,14 +46,14 @@ const lastReportTimeout = 500 * time.Millisecond
 
 // maxMessage returns the size limit of messages between processes. An encoded query is longer than the URL
 // that it came from.
-func (c *config) maxMessage() int {
+func maxMessage(c *config.Config) int {
 	return int(max(c.Ingester.MaxPortionBytes, min(4*c.Frontend.MaxURLBytes, 1<<30), minMaxMessage)) + messageOverhead
 }
 
 // joinCluster joins the ring, if it is enabled, and opens the internal port.
 func (p *process) joinCluster(context.Context) error {
 	if !p.c.Ring.Enabled {
-		if warning := p.c.checkReplicas(); warning != "" {
+		if warning := p.c.CheckReplicas(); warning != "" {
 			p.log.Warn(warning)
 		}
 		return nil
@@ -74,7 +75,7 @@ func (p *process) joinCluster(context.Context) error {
 	if p.certs != nil {
 		secure = p.certs.Member(p.c.TLS.ServerName)
 	}
-	c := &cluster{ring: r, log: p.component("roster"), net: rpc.New(rpc.Options{Credentials: secure, MaxMessage: p.c.maxMessage(), Version: func() int { return p.writes.Writes().RPC }, Registerer: p.reg})}
+	c := &cluster{ring: r, log: p.component("roster"), net: rpc.New(rpc.Options{Credentials: secure, MaxMessage: maxMessage(p.c), Version: func() int { return p.writes.Writes().RPC }, Registerer: p.reg})}
 	c.peers = peergrpc.NewDirectory(c.net, r.View, self, own)
 	p.atEnd(c.peers.Close)
 	if p.stores != nil {

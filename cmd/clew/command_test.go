@@ -10,7 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clewtrace/clew/cmd/internal/buildinfo"
 	"github.com/clewtrace/clew/cmd/internal/conf"
+	"github.com/clewtrace/clew/cmd/internal/config"
 )
 
 // clew runs the command line and returns what it printed.
@@ -149,11 +151,11 @@ func TestConfigCommand(t *testing.T) {
 			t.Errorf("%q is not in\n%s", want, out)
 		}
 	}
-	c := config{}
+	c := config.Config{}
 	if _, err := conf.Decode(&c, "printed", []byte(out), os.LookupEnv); err != nil {
 		t.Errorf("what is printed is refused: %v", err)
 	}
-	d := defaultConfig()
+	d := config.Default()
 	if got, want := string(conf.JSON(&c)), string(conf.JSON(&d)); got != want {
 		t.Errorf("read back as\n%s\nwant\n%s", got, want)
 	}
@@ -172,7 +174,7 @@ func TestVersionCommand(t *testing.T) {
 		t.Errorf("%q, %v", out, err)
 	}
 	out, err = clew(t, "version", "--output", "json")
-	var b buildInfo
+	var b buildinfo.Info
 	if err := json.Unmarshal([]byte(out), &b); err != nil || b.Version != version || b.GoVersion == "" {
 		t.Errorf("%q, %v", out, err)
 	}

@@ -8,7 +8,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/clewtrace/clew/cmd/internal/commands/help"
 	"github.com/clewtrace/clew/cmd/internal/conf"
+	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/loadgen/drive"
 )
 
@@ -63,26 +65,26 @@ func TestCompletedValues(t *testing.T) {
 		t.Errorf("only %d keys", len(keys))
 	}
 	for _, key := range keys {
-		c := defaultConfig()
+		c := config.Default()
 		if _, err := conf.Set(&c, key); err != nil && strings.Contains(err.Error(), "unknown key") {
 			t.Error(err)
 		}
 	}
 	targets, _ := completed(t, "run", "--target", "")
 	for _, target := range targets {
-		if _, err := parseTarget(target); err != nil {
+		if _, err := config.ParseTarget(target); err != nil {
 			t.Error(err)
 		}
 	}
-	for _, protocol := range choices["protocol"] {
-		for _, compression := range choices["compression"] {
+	for _, protocol := range help.Choices["protocol"] {
+		for _, compression := range help.Choices["compression"] {
 			target := drive.Target{Protocol: protocol, Compression: compression}
 			if err := target.Validate(); err != nil {
 				t.Error(err)
 			}
 		}
 	}
-	eachCommand(newRootCommand(), func(c *cobra.Command) {
+	help.EachCommand(newRootCommand(), func(c *cobra.Command) {
 		if f := c.Flags().Lookup("output"); f != nil {
 			_, forms, _ := strings.Cut(f.Usage, ": ")
 			forms, _, _ = strings.Cut(forms, ",")
@@ -104,7 +106,7 @@ func TestManualPage(t *testing.T) {
 	}
 	plain := strings.ReplaceAll(out, `\-`, "-")
 	sections := strings.Split(plain, "\n.SS ")
-	eachCommand(newRootCommand(), func(c *cobra.Command) {
+	help.EachCommand(newRootCommand(), func(c *cobra.Command) {
 		if !c.Runnable() || !c.HasParent() {
 			return
 		}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clewtrace/clew/cmd/internal/commands/configure"
+	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 )
@@ -28,13 +30,13 @@ func newAgreement(t *testing.T) *agreement {
 }
 
 // config returns a configuration of a target that works, with some keys changed.
-func (a *agreement) config(t *testing.T, target string, sets ...string) (*config, error) {
+func (a *agreement) config(t *testing.T, target string, sets ...string) (*config.Config, error) {
 	a.starts++
 	all := []string{"target=" + target, "data_dir=" + t.TempDir(), "shutdown_delay=0s", "ingester.log.min_free_bytes=0", "multitenancy=true"}
-	for _, f := range setting.Fields(new(portsConfig)) {
+	for _, f := range setting.Fields(new(config.Ports)) {
 		all = append(all, "ports."+f.Key+"=0")
 	}
-	roles, err := parseTarget(target)
+	roles, err := config.ParseTarget(target)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,14 +48,14 @@ func (a *agreement) config(t *testing.T, target string, sets ...string) (*config
 		all = append(all, "gateway.tenants_file="+a.tenants, "gateway.rbac_file="+file(t, "roles: []"))
 	default:
 		all = append(all, "ring.enabled=true", "ring.port=0", "storage.cluster_id=test")
-		if roles&blockRoles != 0 {
+		if roles&config.BlockRoles != 0 {
 			all = append(all, a.bucket()...)
 		}
 	}
-	var o configFlags
-	cmd := newConfigCommand()
-	o.sets = append(all, sets...)
-	return o.load(cmd.Flags())
+	var o config.Flags
+	cmd := configure.NewCommand()
+	o.Sets = append(all, sets...)
+	return o.Load(cmd.Flags())
 }
 
 func (a *agreement) bucket() []string {
@@ -69,7 +71,7 @@ func (a *agreement) check(t *testing.T, target string, sets ...string) error {
 	if err != nil {
 		return err // neither gets further
 	}
-	verified := c.validateFiles()
+	verified := c.ValidateFiles()
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	up := false
@@ -134,7 +136,7 @@ func TestVerifyConfigAgreesOnEveryKey(t *testing.T) {
 	if targets == "" {
 		t.Skip("set CLEW_CONFIG_SWEEP=" + strings.Join(everyTarget, ","))
 	}
-	a, defaults := newAgreement(t), defaultConfig()
+	a, defaults := newAgreement(t), config.Default()
 	t.Chdir(t.TempDir())
 	texts := []string{"%zz {", "/{a b}", "\x00", "\xff", strings.Repeat("x", 70_000)}
 	for target := range strings.SplitSeq(targets, ",") {

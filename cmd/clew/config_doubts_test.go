@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/clewtrace/clew/cmd/internal/conf"
+	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/internal/setting"
 )
 
@@ -48,17 +49,17 @@ var removingSettings = []removingSetting{
 	{"limits.ingest.keep_attributes", refused, refused, refused},
 }
 
-func loadWith(args ...string) (*config, error) {
-	var o configFlags
+func loadWith(args ...string) (*config.Config, error) {
+	var o config.Flags
 	f := pflag.NewFlagSet("", pflag.ContinueOnError)
-	o.register(f)
+	o.Register(f)
 	if err := f.Parse(args); err != nil {
 		return nil, err
 	}
-	return o.load(f)
+	return o.Load(f)
 }
 
-func fieldOf(c *config, key string) setting.Field {
+func fieldOf(c *config.Config, key string) setting.Field {
 	fields := setting.Fields(c)
 	return fields[slices.IndexFunc(fields, func(f setting.Field) bool { return f.Key == key })]
 }
@@ -90,7 +91,7 @@ func outcome(t *testing.T, key string, args ...string) string {
 		return refused
 	}
 	value := strings.Trim(strings.TrimPrefix(conf.Text(fieldOf(c, key).Value), "{acme: "), "{}")
-	if err = errors.Join(c.doubtful()...); err == nil {
+	if err = errors.Join(c.Doubtful()...); err == nil {
 		return value
 	}
 	if text := err.Error(); !strings.Contains(text, key) || !strings.Contains(text, "Until then, a server") {
@@ -102,7 +103,7 @@ func outcome(t *testing.T, key string, args ...string) string {
 func TestSlipsInSettingsThatRemoveData(t *testing.T) {
 	t.Setenv("EMPTY", "")
 	for _, s := range removingSettings {
-		field := fieldOf(new(config), s.key)
+		field := fieldOf(new(config.Config), s.key)
 		for value, want := range map[string]string{"0": s.zero, "6": s.noUnit, "6m": s.months, `"${UNSET_IN_THIS_TEST:-6m}"`: s.months, "-6m": refused,
 			"null": refused, `""`: refused, `"${EMPTY}"`: refused, `"${UNSET_IN_THIS_TEST}"`: refused} {
 			element := asElement(field, value)
@@ -130,7 +131,7 @@ func TestMultiplesOfFiveAreMinutes(t *testing.T) {
 		for _, value := range []string{"5m", "10m", "15m", "30m", "35m", "1m", "3m", "12m", "13m", "36m", "2.5m"} {
 			round := slices.Contains([]string{"5m", "10m", "15m", "30m", "35m"}, value)
 			wantMinutes := round && !strings.Contains(s.key, "rollup")
-			got := outcome(t, s.key, "--set", s.key+"="+asElement(fieldOf(new(config), s.key), value))
+			got := outcome(t, s.key, "--set", s.key+"="+asElement(fieldOf(new(config.Config), s.key), value))
 			if wantMinutes && got != value || !wantMinutes && !strings.HasPrefix(got, "doubted") {
 				t.Errorf("%s: %s is %s", s.key, value, got)
 			}
@@ -142,7 +143,7 @@ func TestEveryRetentionSettingIsTested(t *testing.T) {
 	// The limits by size have their own tests, and package retentionfile tests the rules.
 	elsewhere := regexp.MustCompile(`retention_(bytes|disk_percent|rules_file)$`)
 	removes := regexp.MustCompile(`retention|grace|history\.|expir|ttl|(drop|keep)_`)
-	for _, f := range setting.Fields(new(config)) {
+	for _, f := range setting.Fields(new(config.Config)) {
 		listed := slices.ContainsFunc(removingSettings, func(s removingSetting) bool { return s.key == f.Key })
 		if (removes.MatchString(f.Key) || f.MayBeDoubted()) && !listed && !elsewhere.MatchString(f.Key) {
 			t.Errorf("add %s to removingSettings", f.Key)
@@ -179,7 +180,7 @@ func TestPrintedConfigurationIsNotDoubted(t *testing.T) {
 			t.Fatal(err)
 		}
 		c, err := loadWith("--config", file(t, text))
-		if err != nil || c.doubtful() != nil || c.Compactor.Retention != 6*time.Minute || c.Limits.Ingest.MaxAttributeBytes != 8 {
+		if err != nil || c.Doubtful() != nil || c.Compactor.Retention != 6*time.Minute || c.Limits.Ingest.MaxAttributeBytes != 8 {
 			t.Errorf("%s: %v, %v", format, err, c)
 		}
 	}
@@ -205,12 +206,12 @@ func TestServerStartsWithDoubtfulSettings(t *testing.T) {
 	_, refusal := clew(t, append([]string{"run", "--verify-config"}, args...)...)
 	c, err := loadWith(args...)
 	if err == nil {
-		err = c.validateFiles()
+		err = c.ValidateFiles()
 	}
 	if err != nil || refusal == nil {
 		t.Fatalf("start: %v; --verify-config: %v", err, refusal)
 	}
-	c.DataDir, c.Ports, c.Ingester.Log.MinFreeBytes = t.TempDir(), portsConfig{}, 0
+	c.DataDir, c.Ports, c.Ingester.Log.MinFreeBytes = t.TempDir(), config.Ports{}, 0
 	log := runFor(t, c, func(addr map[string]string) {
 		_, metrics := fetch(t, "http://"+addr["ports.tempo"]+"/metrics")
 		for _, want := range []string{"clew_storage_doubtful_settings 2\n", "clew_compactor_retention_rules_invalid 1\n"} {

@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/clewtrace/clew/cmd/internal/conf"
+	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/cmd/internal/fromtempo"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -150,18 +151,18 @@ func TestOddTempo(t *testing.T) {
 		if doc, err = yaml.Marshal(oddValues(r, tree)); err != nil {
 			t.Fatal(err)
 		}
-		out, notes, err := fromTempo(doc)
+		out, _, err := runFromTempo(t, string(doc), "-")
 		if err != nil {
 			continue // nothing of Tempo is left
 		}
-		valid := defaultConfig()
-		if _, err = conf.Decode(&valid, "converted", append(notesAsComments(notes), out...), func(string) (string, bool) { return "7", true }); err == nil {
-			err = valid.validate()
+		valid := config.Default()
+		if _, err = conf.Decode(&valid, "converted", []byte(out), func(string) (string, bool) { return "7", true }); err == nil {
+			err = valid.Validate()
 		}
 		if err != nil {
 			t.Fatalf("%s\nbecomes\n%s\n%v", doc, out, err)
 		}
-		if _, err := yamlToJSON(out); err != nil {
+		if _, _, err := runFromTempo(t, string(doc), "-", "--output", "json"); err != nil {
 			t.Fatalf("%s\n%v", out, err)
 		}
 	}
@@ -188,7 +189,7 @@ func oddValues(r *rand.Rand, v any) any {
 
 // TestConvertedKeys checks the converted keys against Clew's configuration keys.
 func TestConvertedKeys(t *testing.T) {
-	d := defaultConfig()
+	d := config.Default()
 	keys := map[string]bool{}
 	for _, f := range setting.Fields(&d) {
 		keys[f.Key] = true

@@ -23,6 +23,8 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/cluster/roster"
+	"github.com/clewtrace/clew/cmd/internal/config"
+	"github.com/clewtrace/clew/cmd/internal/pages"
 	"github.com/clewtrace/clew/frontend/deletions"
 	"github.com/clewtrace/clew/ingester/upgrade"
 	"github.com/clewtrace/clew/integration/harness"
@@ -215,9 +217,9 @@ roleBindings:
 }
 
 func TestDeletionIsRefused(t *testing.T) {
-	for want, change := range map[string]func(*config){
-		"set deletion.enabled":      func(*config) {},
-		"storage.block_format is 3": func(c *config) { c.Deletion.Enabled, c.Storage.BlockFormat = true, 3 },
+	for want, change := range map[string]func(*config.Config){
+		"set deletion.enabled":      func(*config.Config) {},
+		"storage.block_format is 3": func(c *config.Config) { c.Deletion.Enabled, c.Storage.BlockFormat = true, 3 },
 	} {
 		c := testConfig(t)
 		change(c)
@@ -272,7 +274,7 @@ func TestDeleteInCluster(t *testing.T) {
 			urls[name], otlp = "http://"+addr["ports.tempo"], "http://"+addr["ports.otlp_http"]
 			if gossip == nil {
 				awaitReady(t, urls[name])
-				gossip = []string{jsonAt[ringStatus](t, urls[name]+"/status/ring").Address}
+				gossip = []string{jsonAt[pages.RingStatus](t, urls[name]+"/status/ring").Address}
 			}
 			start(members[1:]...)
 		})
@@ -282,7 +284,7 @@ func TestDeleteInCluster(t *testing.T) {
 
 func testDeleteInCluster(t *testing.T, urls map[string]string, otlp string) {
 	for _, at := range urls {
-		testwait.Until(t, "all know each other", func() bool { return len(jsonAt[ringStatus](t, at+"/status/ring").Members) == len(urls) })
+		testwait.Until(t, "all know each other", func() bool { return len(jsonAt[pages.RingStatus](t, at+"/status/ring").Members) == len(urls) })
 		awaitReady(t, at)
 	}
 	for _, marker := range []string{"Quagga7b", "Okapi3a", "Quagga7c"} {

@@ -5,6 +5,8 @@ import (
 
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/cmd/internal/buildinfo"
+	"github.com/clewtrace/clew/cmd/internal/registry"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -39,8 +41,8 @@ func (p *process) buildDuties(context.Context) error {
 // dutyQuerier returns a second querier. In a cluster it has its own queue, so that duties do not wait
 // behind dashboards, and its jobs do not appear in the query metrics.
 func (p *process) dutyQuerier() frontend.FullQuerier {
-	defer func(reg *registry) { p.reg = reg }(p.reg)
-	p.reg = newRegistry()
+	defer func(reg *registry.Registry) { p.reg = reg }(p.reg)
+	p.reg = registry.New(buildinfo.Read(version))
 	return p.fullQuerier()
 }
 
@@ -48,7 +50,7 @@ func (p *process) dutyQuerier() frontend.FullQuerier {
 // configuration key that enables the duty.
 func (p *process) runDuty(key string, run func(context.Context)) error {
 	if p.store == nil {
-		return p.c.needsBucket(key)
+		return p.c.NeedsBucket(key)
 	}
 	p.background(func(ctx context.Context) error {
 		if p.stores != nil {

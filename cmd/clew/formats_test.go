@@ -16,6 +16,7 @@ import (
 	"github.com/jaegertracing/jaeger-idl/thrift-gen/agent"
 	"github.com/jaegertracing/jaeger-idl/thrift-gen/jaeger"
 
+	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
@@ -144,7 +145,7 @@ func TestZipkinForPages(t *testing.T) {
 		{[]string{"https://other.example"}, "GET", "", ""},
 		{nil, "GET", "", ""},
 	} {
-		p := &process{c: &config{}}
+		p := &process{c: &config.Config{}}
 		p.c.Frontend.ZipkinCORSAllowedOrigins = c.origins
 		r := httptest.NewRequest(c.method, "/api/v2/services", nil)
 		r.Header.Set("Origin", page)
@@ -159,7 +160,7 @@ func TestZipkinForPages(t *testing.T) {
 			t.Errorf("%v, %s with %q: allowed is %q, want %q", c.origins, c.method, c.headers, got, c.want)
 		}
 	}
-	if got := defaultConfig().Frontend.ZipkinCORSAllowedOrigins; !slices.Equal(got, []string{"*"}) {
+	if got := config.Default().Frontend.ZipkinCORSAllowedOrigins; !slices.Equal(got, []string{"*"}) {
 		t.Errorf("by default %q, Zipkin allows all", got)
 	}
 }

@@ -17,11 +17,13 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"github.com/clewtrace/clew/cmd/internal/config"
 )
 
 // gatewayConfig is a process with two tenants, whose users have the tokens reader-a,
 // writer-a and so on.
-func gatewayConfig(t *testing.T) *config {
+func gatewayConfig(t *testing.T) *config.Config {
 	t.Helper()
 	c := testConfig(t)
 	c.Multitenancy = true
@@ -53,7 +55,7 @@ func gatewayConfig(t *testing.T) *config {
 			t.Fatal(err)
 		}
 	}
-	if err := c.validate(); err != nil {
+	if err := c.Validate(); err != nil {
 		t.Fatal(err)
 	}
 	return c

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/tempoapi"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -32,7 +33,7 @@ func TestHidden(t *testing.T) {
 	const portions = 24
 	at := time.Now().Add(-10 * time.Minute).Truncate(time.Second)
 	spans := twoTellings(t, testseed.New(t), at, 30, portions)
-	var configs [2]*config
+	var configs [2]*config.Config
 	for i := range configs {
 		c := gatewayConfig(t)
 		c.SelfTracing.Enabled, c.Compactor.Interval = false, time.Second

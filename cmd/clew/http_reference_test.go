@@ -8,6 +8,10 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/clewtrace/clew/cmd/internal/buildinfo"
+	"github.com/clewtrace/clew/cmd/internal/config"
+	"github.com/clewtrace/clew/cmd/internal/registry"
 )
 
 var (
@@ -27,8 +31,8 @@ func TestHTTPReference(t *testing.T) {
 		documented[m[1]] = true
 	}
 
-	c := defaultConfig()
-	o := &ops{process: &process{c: &c, roles: everything, reg: newRegistry()}}
+	c := config.Default()
+	o := &ops{process: &process{c: &c, roles: config.AllRoles, reg: registry.New(buildinfo.Read(version))}}
 	there := map[string]bool{}
 	for _, e := range o.endpoints() {
 		there[e.method+" "+e.path] = true

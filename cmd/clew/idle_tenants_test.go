@@ -23,6 +23,7 @@ import (
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/frontend/deletions"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
@@ -38,7 +39,7 @@ import (
 type virtualClew struct {
 	*process
 	t      *testing.T
-	c      *config
+	c      *config.Config
 	bucket *backendtest.Memory
 	stop   func()
 	traces uint64

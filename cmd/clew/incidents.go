@@ -15,7 +15,7 @@ func (p *process) buildIncidents(context.Context) error {
 	if p.store == nil {
 		return nil
 	}
-	cfg := p.c.rulerConfig()
+	cfg := p.c.RulerConfig()
 	client, err := alertmanager.New(cfg.Alertmanager)
 	if err != nil {
 		return fmt.Errorf("ruler.alertmanager.%w", err)

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/cmd/internal/config"
+	"github.com/clewtrace/clew/cmd/internal/pages"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/trace"
@@ -19,7 +21,7 @@ import (
 // start stores a name that is not the host's, as an earlier host name would be.
 func TestIngesterName(t *testing.T) {
 	store, dir := s3test.Start(t), t.TempDir()
-	configure := func(inRing bool, name string) *config {
+	configure := func(inRing bool, name string) *config.Config {
 		c := ringConfig(t, store, name, "")
 		c.DataDir, c.Ring.Enabled, c.Ring.ReplicationFactor, c.ShutdownDelay = dir, inRing, 1, 0
 		return c
@@ -46,7 +48,7 @@ func TestIngesterName(t *testing.T) {
 				t.Errorf("trace %d after push %d: %d %s", n+1, pushed, code, body)
 			}
 		}
-		if st := jsonAt[ringStatus](t, api+"/status/ring"); st.Enabled && !slices.ContainsFunc(st.Members, func(m ring.MemberStatus) bool { return m.Name == soleIngester }) {
+		if st := jsonAt[pages.RingStatus](t, api+"/status/ring"); st.Enabled && !slices.ContainsFunc(st.Members, func(m ring.MemberStatus) bool { return m.Name == soleIngester }) {
 			t.Errorf("the ring has %+v", st.Members)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
+	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 )
 
@@ -111,7 +112,7 @@ func TestInspectBucket(t *testing.T) {
 }
 
 // bucketConfig is that of a process of its own with a bucket.
-func bucketConfig(t *testing.T, s *s3test.Server) *config {
+func bucketConfig(t *testing.T, s *s3test.Server) *config.Config {
 	c := testConfig(t)
 	c.Storage.Backend, c.Storage.S3 = "s3", s.Config()
 	return c

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/internal/strict"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
@@ -16,9 +17,6 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
-
-// limited are the roles that enforce per-tenant limits.
-const limited = ring.Distributor | ring.Ingester | ring.Querier | ring.Frontend
 
 // openLimits loads the per-tenant limits. A process that reads no blocks still opens the bucket for the
 // overrides, if one is configured.
@@ -38,7 +36,7 @@ func (p *process) openLimits(context.Context) error {
 	}
 	var err error
 	p.limits, err = limits.New(p.c.Limits, limits.Options{Store: p.store, AllPeersNotify: p.allPeersNotify(ring.LimitsChanged), Notify: p.notifier(ring.LimitsChanged), Logger: p.component("limits"), Registerer: p.reg})
-	if err != nil && !p.hasRole(limited) { // compactors of earlier releases ran without the file
+	if err != nil && !p.hasRole(config.LimitedRoles) { // compactors of earlier releases ran without the file
 		p.log.Warn("cannot load the tenants' limits, so merged blocks get the default operations and weights, and queries may have to scan them", "err", err)
 		p.limits = nil
 		return nil

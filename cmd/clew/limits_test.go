@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/cmd/internal/pages"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
@@ -125,7 +126,7 @@ func TestLimitsChangeLive(t *testing.T) {
 		if code, answer, second := ask(t, "PATCH", api, "acme", "", `{"query":{"concurrency":9}}`); code != 200 || second == first || strings.TrimSpace(answer) != `{"query":{"concurrency":9,"max_results":5}}` {
 			t.Errorf("patched: %d %s", code, answer)
 		}
-		of := jsonAt[[]tenantStatus](t, "http://"+addr["ports.tempo"]+"/status/tenants")
+		of := jsonAt[[]pages.TenantStatus](t, "http://"+addr["ports.tempo"]+"/status/tenants")
 		if len(of) != 2 || of[0].Refused["pushes rate_bytes"] == 0 || of[0].Refused["spans too_old"] == 0 || of[0].Refused["queries results"] == 0 || of[0].ReceivedSpans == 0 || !strings.Contains(string(of[0].Limits), `"concurrency": 9`) {
 			t.Errorf("status: %+v", of)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/cmd/internal/httphead"
 )
 
@@ -58,7 +59,7 @@ func (p *process) openHTTP(name, key string, port int, h http.Handler) error {
 		if secure != nil {
 			h = requireClientCert(h)
 		}
-		p.listeners = append(p.listeners, newHTTPListener(l, name, key, h, secure, p.c.headLimit()))
+		p.listeners = append(p.listeners, newHTTPListener(l, name, key, h, secure, headLimit(p.c)))
 	}
 	return err
 }
@@ -136,6 +137,6 @@ func newGRPCListener(l net.Listener, name, key string, s *grpc.Server) *listener
 	}
 }
 
-func (c *config) headLimit() httphead.Limit {
+func headLimit(c *config.Config) httphead.Limit {
 	return httphead.Limit(min(c.Frontend.MaxURLBytes, 1<<30))
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 	"google.golang.org/grpc/codes"
 
+	"github.com/clewtrace/clew/cmd/internal/config"
+	"github.com/clewtrace/clew/cmd/internal/pages"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
@@ -98,7 +100,7 @@ func TestLongQueries(t *testing.T) {
 func TestLongQueriesBetweenProcesses(t *testing.T) {
 	size := large(16 << 20)
 	store := s3test.Start(t)
-	member := func(name string, join ...string) *config {
+	member := func(name string, join ...string) *config.Config {
 		c := ringConfig(t, store, name, "1", join...)
 		c.Ring.ReplicationFactor = 1
 		c.Frontend.MaxURLBytes, c.Distributor.MaxRequestBytes, c.Ingester.MaxPortionBytes = setting.Bytes(size), 1<<10, 1<<10
@@ -107,7 +109,7 @@ func TestLongQueriesBetweenProcesses(t *testing.T) {
 	runFor(t, member("a"), func(addr map[string]string) {
 		a := "http://" + addr["ports.tempo"]
 		testwait.Until(t, "a is ready", func() bool { code, _ := fetch(t, a+"/ready"); return code == 200 })
-		c := member("b", jsonAt[ringStatus](t, a+"/status/ring").Address)
+		c := member("b", jsonAt[pages.RingStatus](t, a+"/status/ring").Address)
 		c.Target = "frontend"
 		runFor(t, c, func(addr map[string]string) {
 			b := "http://" + addr["ports.tempo"]

@@ -20,13 +20,14 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/cmd/internal/httphead"
 	"github.com/clewtrace/clew/frontend/jaegerapi"
 	"github.com/clewtrace/clew/frontend/tempoapi"
 )
 
 // withGateways runs a process with a gateway, and before it a gateway of its own that has TLS, at "remote".
-func withGateways(t *testing.T, c *config, fn func(addr map[string]string)) {
+func withGateways(t *testing.T, c *config.Config, fn func(addr map[string]string)) {
 	t.Helper()
 	c.SelfTracing.Enabled = false
 	runFor(t, c, func(addr map[string]string) {

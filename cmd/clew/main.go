@@ -16,12 +16,22 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/grpclog"
 
+	"github.com/clewtrace/clew/cmd/internal/buildinfo"
+	"github.com/clewtrace/clew/cmd/internal/commands/checkrollback"
+	"github.com/clewtrace/clew/cmd/internal/commands/configure"
+	"github.com/clewtrace/clew/cmd/internal/commands/hash"
+	"github.com/clewtrace/clew/cmd/internal/commands/help"
 	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
+	"github.com/clewtrace/clew/cmd/internal/commands/leave"
 	"github.com/clewtrace/clew/cmd/internal/commands/requests"
 	"github.com/clewtrace/clew/cmd/internal/commands/rollout"
+	"github.com/clewtrace/clew/cmd/internal/commands/spans"
 	"github.com/clewtrace/clew/cmd/internal/commands/traffic"
+	"github.com/clewtrace/clew/cmd/internal/commands/trial"
 	"github.com/clewtrace/clew/internal/setting"
 )
+
+//go:generate go test -count=1 -run "^(TestReference|TestReasons|TestMetrics)$" . -update
 
 func main() {
 	if os.Getenv("GRPC_GO_LOG_SEVERITY_LEVEL") == "" { // otherwise the user wants gRPC's own log
@@ -32,7 +42,7 @@ func main() {
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "clew:", strings.ReplaceAll(setting.HideURLs(err.Error()), "\n", "\nclew: "))
-		if errors.Is(err, errNoRollback) {
+		if errors.Is(err, checkrollback.ErrObstacle) {
 			os.Exit(2)
 		}
 		os.Exit(1)
@@ -58,10 +68,17 @@ process, stores its data in ./clew-data and listens on localhost only.`,
 		SilenceUsage: true, SilenceErrors: true,
 		Args: cobra.NoArgs, RunE: run.RunE,
 	}
-	root.Version = readBuildInfo().String()
+	build := buildinfo.Read(version)
+	root.Version = build.String()
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.Flags().AddFlagSet(run.Flags())
-	root.AddCommand(run, traffic.NewLoadCommand(), traffic.NewVerifyCommand(), inspect.NewCommand(inspectConfig), newStoreCommand(), newCheckRollbackCommand(), newImportCommand(), requests.NewArchiveCommand(), requests.NewDeleteCommand(), newRetentionCommand(), newSQLCommand(), newExportCommand(), newConfigCommand(), newHashCommand(), newLeaveCommand(), rollout.NewCommand(), newVersionCommand(), newManCommand())
-	completeValues(root)
+	root.AddCommand(
+		run, configure.NewCommand(), hash.NewCommand(), leave.NewCommand(), rollout.NewCommand(),
+		traffic.NewLoadCommand(), traffic.NewVerifyCommand(), requests.NewArchiveCommand(), requests.NewDeleteCommand(),
+		inspect.NewCommand(), checkrollback.NewCommand(), trial.NewCommand(),
+		spans.NewImportCommand(), spans.NewExportCommand(), spans.NewSQLCommand(), spans.NewStoreCommand(),
+		newVersionCommand(), help.NewManCommand(build),
+	)
+	help.CompleteValues(root)
 	return root
 }

@@ -16,6 +16,8 @@ import (
 
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/cluster/rpc"
+	"github.com/clewtrace/clew/cmd/internal/buildinfo"
+	"github.com/clewtrace/clew/cmd/internal/registry"
 	"github.com/clewtrace/clew/frontend/dispatch"
 	"github.com/clewtrace/clew/gateway/relay"
 	"github.com/clewtrace/clew/storage/backend/breaker"
@@ -34,13 +36,13 @@ var wrongUnits = regexp.MustCompile(`_(ms|us|ns|milliseconds|microseconds|nanose
 // TestMetrics checks all metrics of a running process against the naming rules, and docs/metrics.md
 // against their descriptions.
 func TestMetrics(t *testing.T) {
-	var all []metricInfo
+	var all []registry.Metric
 	c := gatewayConfig(t)
 	runFor(t, c, func(addr map[string]string) {
-		all = jsonAt[[]metricInfo](t, "http://"+addr["ports.tempo"]+"/status/metrics")
+		all = jsonAt[[]registry.Metric](t, "http://"+addr["ports.tempo"]+"/status/metrics")
 		if _, body := fetch(t, "http://"+addr["ports.tempo"]+"/metrics"); true {
 			for _, name := range regexp.MustCompile(`(?m)^# TYPE (clew_\w+) (\w+)$`).FindAllStringSubmatch(body, -1) {
-				i := slices.IndexFunc(all, func(m metricInfo) bool { return m.Name == name[1] })
+				i := slices.IndexFunc(all, func(m registry.Metric) bool { return m.Name == name[1] })
 				if i < 0 || all[i].Type != name[2] {
 					t.Errorf("/metrics has %s, a %s; /status/metrics has not", name[1], name[2])
 				}
@@ -50,7 +52,7 @@ func TestMetrics(t *testing.T) {
 			}
 		}
 	})
-	bucket := newRegistry() // what a process with a bucket and a ring has besides
+	bucket := registry.New(buildinfo.Read(version)) // what a process with a bucket and a ring has besides
 	c.Storage.S3.Bucket = "any"
 	if _, err := s3.Open(c.Storage.S3, "", bucket); err != nil {
 		t.Fatal(err)
@@ -66,12 +68,12 @@ func TestMetrics(t *testing.T) {
 	rpc.New(rpc.Options{Registerer: bucket})
 	dispatch.New(dispatch.DefaultConfig(), nil, dispatch.Options{Registerer: bucket})
 	relay.New(relay.Options{Registerer: bucket}).Stop(t.Context())
-	for _, m := range bucket.metrics() {
+	for _, m := range bucket.Metrics() {
 		if strings.HasPrefix(m.Name, "clew_storage_s3_") || strings.HasPrefix(m.Name, "clew_storage_breaker_") || strings.HasPrefix(m.Name, "clew_storage_disk_cache_") || strings.HasPrefix(m.Name, "clew_storage_rpc_") || strings.HasPrefix(m.Name, "clew_ingester_ring_") || strings.HasPrefix(m.Name, "clew_frontend_") || strings.HasPrefix(m.Name, "clew_gateway_") {
 			all = append(all, m)
 		}
 	}
-	slices.SortFunc(all, func(a, b metricInfo) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(all, func(a, b registry.Metric) int { return strings.Compare(a.Name, b.Name) })
 	if len(all) < 30 {
 		t.Fatalf("only %d metrics", len(all))
 	}
@@ -87,7 +89,7 @@ func TestMetrics(t *testing.T) {
 	}
 	for _, g := range reasons.Groups() {
 		for _, name := range g.Metrics {
-			if i := slices.IndexFunc(all, func(m metricInfo) bool { return m.Name == name }); i < 0 || !slices.Contains(all[i].Labels, "reason") {
+			if i := slices.IndexFunc(all, func(m registry.Metric) bool { return m.Name == name }); i < 0 || !slices.Contains(all[i].Labels, "reason") {
 				t.Errorf("storage/tenant/reasons: %s is no metric with the label reason", name)
 			}
 		}
@@ -114,7 +116,7 @@ func TestMetricsAreRegistered(t *testing.T) {
 }
 
 // problems are the rules that a metric breaks.
-func problems(m metricInfo) (out []string) {
+func problems(m registry.Metric) (out []string) {
 	rule := func(ok bool, format string, args ...any) {
 		if !ok {
 			out = append(out, fmt.Sprintf(format, args...))
@@ -147,24 +149,24 @@ func problems(m metricInfo) (out []string) {
 
 // TestProblems checks that the naming rules detect violations.
 func TestProblems(t *testing.T) {
-	good := metricInfo{"clew_ingester_log_written_bytes_total", "counter", nil, "Bytes written to the log."}
+	good := registry.Metric{"clew_ingester_log_written_bytes_total", "counter", nil, "Bytes written to the log."}
 	if p := problems(good); p != nil {
 		t.Errorf("a good one: %v", p)
 	}
-	for name, spoil := range map[string]func(*metricInfo){
-		"no prefix":       func(m *metricInfo) { m.Name = "ingester_things_total" },
-		"no component":    func(m *metricInfo) { m.Name = "clew_things_total" },
-		"no thing":        func(m *metricInfo) { m.Name, m.Type = "clew_ingester", "gauge" },
-		"no total":        func(m *metricInfo) { m.Name = "clew_ingester_things" },
-		"a gauge's total": func(m *metricInfo) { m.Type = "gauge" },
-		"milliseconds":    func(m *metricInfo) { m.Name = "clew_ingester_wait_ms_total" },
-		"unit inside":     func(m *metricInfo) { m.Name = "clew_ingester_bytes_written_total" },
-		"no help":         func(m *metricInfo) { m.Help = "" },
-		"no sentence":     func(m *metricInfo) { m.Help = "bytes written" },
-		"no type":         func(m *metricInfo) { m.Type = "unknown" },
-		"no unit":         func(m *metricInfo) { m.Name, m.Type = "clew_ingester_wait", "histogram" },
-		"reason":          func(m *metricInfo) { m.Labels = []string{"reason"} },
-		"camel case":      func(m *metricInfo) { m.Name = "clew_ingester_badThings_total" },
+	for name, spoil := range map[string]func(*registry.Metric){
+		"no prefix":       func(m *registry.Metric) { m.Name = "ingester_things_total" },
+		"no component":    func(m *registry.Metric) { m.Name = "clew_things_total" },
+		"no thing":        func(m *registry.Metric) { m.Name, m.Type = "clew_ingester", "gauge" },
+		"no total":        func(m *registry.Metric) { m.Name = "clew_ingester_things" },
+		"a gauge's total": func(m *registry.Metric) { m.Type = "gauge" },
+		"milliseconds":    func(m *registry.Metric) { m.Name = "clew_ingester_wait_ms_total" },
+		"unit inside":     func(m *registry.Metric) { m.Name = "clew_ingester_bytes_written_total" },
+		"no help":         func(m *registry.Metric) { m.Help = "" },
+		"no sentence":     func(m *registry.Metric) { m.Help = "bytes written" },
+		"no type":         func(m *registry.Metric) { m.Type = "unknown" },
+		"no unit":         func(m *registry.Metric) { m.Name, m.Type = "clew_ingester_wait", "histogram" },
+		"reason":          func(m *registry.Metric) { m.Labels = []string{"reason"} },
+		"camel case":      func(m *registry.Metric) { m.Name = "clew_ingester_badThings_total" },
 	} {
 		m := good
 		spoil(&m)
@@ -174,7 +176,7 @@ func TestProblems(t *testing.T) {
 	}
 }
 
-func metricsReference(all []metricInfo) string {
+func metricsReference(all []registry.Metric) string {
 	var out strings.Builder
 	out.WriteString("| metric | type | labels | meaning |\n|---|---|---|---|\n")
 	for _, m := range all {
@@ -185,7 +187,7 @@ func metricsReference(all []metricInfo) string {
 
 // TestRegistry reads what client_golang says of collectors of every kind.
 func TestRegistry(t *testing.T) {
-	r := newRegistry()
+	r := registry.New(buildinfo.Read(version))
 	r.MustRegister(
 		prometheus.NewCounter(prometheus.CounterOpts{Name: "a_total", Help: `With "quotes", a \ and a
 line.`}),
@@ -199,8 +201,8 @@ line.`}),
 	if err := r.Register(prometheus.NewGauge(prometheus.GaugeOpts{Name: "g", Help: "G."})); err == nil {
 		t.Error("the same name twice is accepted")
 	}
-	got := fmt.Sprintf("%q", r.metrics())
-	want := fmt.Sprintf("%q", []metricInfo{
+	got := fmt.Sprintf("%q", r.Metrics())
+	want := fmt.Sprintf("%q", []registry.Metric{
 		{"a_total", "counter", nil, "With \"quotes\", a \\ and a\nline."}, {"b", "gauge", []string{"x", "y"}, "B, {braces: {}}."}, {"c_seconds", "histogram", nil, "C."},
 		{"clew_build_info", "gauge", []string{"version", "revision", "go_version"}, "Always 1. The labels give the version, revision and Go version of this build."},
 		{"d_seconds", "histogram", []string{"x"}, "D."}, {"e", "gauge", nil, "E."}, {"f_total", "counter", []string{"x"}, "F."}, {"g", "gauge", nil, "G."}})

@@ -6,11 +6,16 @@ import (
 	"net/http"
 	"net/http/pprof"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/cmd/internal/buildinfo"
+	"github.com/clewtrace/clew/cmd/internal/config"
+	"github.com/clewtrace/clew/cmd/internal/loglevel"
+	"github.com/clewtrace/clew/cmd/internal/pages"
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/frontend/deletions"
 	"github.com/clewtrace/clew/frontend/tempoapi"
@@ -42,25 +47,25 @@ func (p *process) openOps(context.Context) error {
 // endpoints returns the operational routes of this process, in the order that /status lists them.
 func (o *ops) endpoints() []endpoint {
 	sameOrigin := http.NewCrossOriginProtection() // protects against cross-site request forgery
-	level := newLogLevelHandler(o.level, o.log)
+	level := loglevel.Handler(o.level, o.log)
 	all := []endpoint{
-		{everything, "GET", "/ready", "Readiness. A standalone process is ready once its ports are open. In a ring it may report not ready, so that clients use another process. The text names any problem, and says whether the WAL is being replayed.", http.HandlerFunc(o.ready)},
-		{everything, "GET", "/metrics", "Metrics for Prometheus.", promhttp.HandlerFor(o.reg, promhttp.HandlerOpts{Registry: o.reg.Registry, EnableOpenMetrics: true})},
+		{config.AllRoles, "GET", "/ready", "Readiness. A standalone process is ready once its ports are open. In a ring it may report not ready, so that clients use another process. The text names any problem, and says whether the WAL is being replayed.", http.HandlerFunc(o.ready)},
+		{config.AllRoles, "GET", "/metrics", "Metrics for Prometheus.", promhttp.HandlerFor(o.reg, promhttp.HandlerOpts{Registry: o.reg.Registry, EnableOpenMetrics: true})},
 		{ring.Distributor, "GET", "/usage_metrics", "Received bytes by the attributes in limits.ingest.usage_dimensions, for Prometheus.", http.HandlerFunc(o.usageMetrics)},
 		{ring.Ingester, "POST", "/flush", "Writes all live spans to blocks, and responds when that is done.", sameOrigin.Handler(http.HandlerFunc(o.flush))},
-		{blockRoles, "PUT", "/pins/{name}", "Keeps the objects of all blocks that are merged or expire from now on, so that the store can be copied.", sameOrigin.Handler(o.pins(addPin))},
-		{blockRoles, "DELETE", "/pins/{name}", "Removes the pin, so that those objects can be deleted.", sameOrigin.Handler(o.pins(dropPin))},
+		{config.BlockRoles, "PUT", "/pins/{name}", "Keeps the objects of all blocks that are merged or expire from now on, so that the store can be copied.", sameOrigin.Handler(o.pins(addPin))},
+		{config.BlockRoles, "DELETE", "/pins/{name}", "Removes the pin, so that those objects can be deleted.", sameOrigin.Handler(o.pins(dropPin))},
 		{ring.Frontend, "POST", "/status/queries", "Cancels a query: curl -X POST -d id=7. Its client gets an error that says so.", sameOrigin.Handler(http.HandlerFunc(o.cancelQuery))},
 		{ring.Frontend, "GET", "/api/overrides", "The overrides of the tenant in X-Scope-OrgID, as JSON with an ETag. With ?scope=merged: all effective limits.", http.HandlerFunc(o.overrides)},
 		{ring.Frontend, "POST", "/api/overrides", "Replaces the overrides. If-Match must have their current ETag.", sameOrigin.Handler(http.HandlerFunc(o.overrides))},
 		{ring.Frontend, "PATCH", "/api/overrides", "Changes some overrides, and removes those that are set to null.", sameOrigin.Handler(http.HandlerFunc(o.overrides))},
 		{ring.Frontend, "DELETE", "/api/overrides", "Removes all overrides of the tenant.", sameOrigin.Handler(http.HandlerFunc(o.overrides))},
 		{ring.Ingester, "POST", "/ring/prepare-shutdown", "Permanently removes this ingester from the cluster, so that it gets no new spans. Responds when all of its spans are in blocks and it can be stopped.", sameOrigin.Handler(http.HandlerFunc(o.prepareShutdown))},
-		{everything, "POST", "/ring/forget", "Removes a dead ingester from the ring: curl -X POST -d name=ingester-2. With spans=lost, queries also stop reporting its spans as missing.", sameOrigin.Handler(http.HandlerFunc(o.forget))},
-		{everything, "GET", "/log_level", "The least severe level that is logged.", level},
-		{everything, "PUT", "/log_level", "Changes the log level until the process exits: curl -X PUT -d debug.", sameOrigin.Handler(level)},
-		{everything, "POST", "/log_level", "The same, with the parameter log_level=debug.", sameOrigin.Handler(level)},
-		{everything, "GET", "/debug/pprof/", "Profiles for go tool pprof.", http.HandlerFunc(pprof.Index)},
+		{config.AllRoles, "POST", "/ring/forget", "Removes a dead ingester from the ring: curl -X POST -d name=ingester-2. With spans=lost, queries also stop reporting its spans as missing.", sameOrigin.Handler(http.HandlerFunc(o.forget))},
+		{config.AllRoles, "GET", "/log_level", "The least severe level that is logged.", level},
+		{config.AllRoles, "PUT", "/log_level", "Changes the log level until the process exits: curl -X PUT -d debug.", sameOrigin.Handler(level)},
+		{config.AllRoles, "POST", "/log_level", "The same, with the parameter log_level=debug.", sameOrigin.Handler(level)},
+		{config.AllRoles, "GET", "/debug/pprof/", "Profiles for go tool pprof.", http.HandlerFunc(pprof.Index)},
 	}
 	return slices.DeleteFunc(all, func(e endpoint) bool { return !o.hasRole(e.of) })
 }
@@ -86,6 +91,31 @@ func newOpsHandler(o *ops) http.Handler {
 	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
 	status.New(version, o.pages(time.Now())).Register(mux)
 	return mux
+}
+
+// pages returns the pages of /status. The components that they show must have been built.
+func (o *ops) pages(started time.Time) []status.Page {
+	shown := &pages.Process{
+		Config: o.c, Roles: o.roles, Build: buildinfo.Read(version), Memory: o.memory, Level: o.level, Registry: o.reg, Ports: o.openPorts, Readiness: o.readiness,
+		Writes: o.writes, Limits: o.limits, Cache: o.cache, Blocks: o.blocks, Ingester: o.ingester, Compactor: o.compactor, Queries: o.queries,
+	}
+	if o.cluster != nil {
+		shown.Ring = o.cluster.ring
+	}
+	for _, e := range o.endpoints() {
+		shown.Endpoints = append(shown.Endpoints, pages.Endpoint{Method: e.method, Path: e.path, About: e.about})
+	}
+	return shown.Pages(started)
+}
+
+func (o *ops) openPorts() (open []pages.Port) {
+	for _, d := range o.listeners {
+		open = append(open, pages.Port{Name: d.name, Key: d.key, Address: d.socket.Addr().String()})
+	}
+	if o.cluster != nil {
+		open = append(open, pages.Port{Name: "Gossip of the ring", Key: "ring.port", Address: o.cluster.ring.Address()})
+	}
+	return open
 }
 
 func (o *ops) ready(w http.ResponseWriter, _ *http.Request) {
@@ -149,4 +179,20 @@ func (o *ops) flush(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	fmt.Fprintln(w, "all that was pushed before is in blocks")
+}
+
+// cancelQuery cancels the query named by the parameter id.
+func (o *ops) cancelQuery(w http.ResponseWriter, r *http.Request) {
+	r.Body = http.MaxBytesReader(w, r.Body, 1<<10)
+	id, err := strconv.ParseUint(r.FormValue("id"), 10, 64)
+	if err != nil {
+		http.Error(w, "parameter id: want the number of a query, as listed at GET /status/queries", http.StatusBadRequest)
+		return
+	}
+	if !o.queries.Cancel(id) {
+		http.Error(w, fmt.Sprintf("no query %d runs", id), http.StatusNotFound)
+		return
+	}
+	o.log.Info("query canceled", "id", id, "client", r.RemoteAddr)
+	fmt.Fprintf(w, "query %d is canceled\n", id)
 }

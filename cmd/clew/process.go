@@ -13,12 +13,19 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 	oteltrace "go.opentelemetry.io/otel/trace"
 
 	"github.com/clewtrace/clew/cluster/certs"
 	"github.com/clewtrace/clew/cluster/committer"
 	"github.com/clewtrace/clew/cluster/owner"
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/cmd/internal/buildinfo"
+	"github.com/clewtrace/clew/cmd/internal/config"
+	"github.com/clewtrace/clew/cmd/internal/heap"
+	"github.com/clewtrace/clew/cmd/internal/loglevel"
+	"github.com/clewtrace/clew/cmd/internal/registry"
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/distributor"
 	"github.com/clewtrace/clew/frontend"
@@ -44,14 +51,14 @@ import (
 // process holds the components of one process and their shared state. Components that are not in the
 // target are nil.
 type process struct {
-	c      *config
+	c      *config.Config
 	roles  ring.Roles
 	out    io.Writer
 	logs   *slog.Logger // the parent of all component loggers
 	log    *slog.Logger // the logger of this package
 	level  *slog.LevelVar
-	memory memoryLimit // the limit in effect
-	reg    *registry
+	memory config.MemoryLimit // the limit in effect
+	reg    *registry.Registry
 
 	certs     *certs.Reloader // for TLS between components; nil without TLS
 	limits    *limits.Source
@@ -100,23 +107,23 @@ type process struct {
 }
 
 // newProcess sets up what every process needs: logging, metrics and the memory limit.
-func newProcess(c *config, out io.Writer) (*process, error) {
-	level, err := newLogLevel(c.LogLevel)
+func newProcess(c *config.Config, out io.Writer) (*process, error) {
+	level, err := loglevel.New(c.LogLevel)
 	if err != nil {
 		return nil, err
 	}
-	p := &process{c: c, roles: c.roles(), out: out, level: level, memory: processMemoryLimit(c), reg: newRegistry(), bucketIsOwn: make(chan struct{})}
+	p := &process{c: c, roles: c.Roles(), out: out, level: level, memory: config.ProcessMemoryLimit(c), reg: registry.New(buildinfo.Read(version)), bucketIsOwn: make(chan struct{})}
 	p.logs = slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: level, ReplaceAttr: hideURLsInLog}))
 	p.log = p.component("clew")
 	p.writes = upgrade.New(!c.Ring.Enabled, c.Storage.BlockFormat, p.component("upgrade"), p.reg)
 	slog.SetDefault(p.component("library")) // for the logs of net/http and OpenTelemetry
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(gcPercent)
+		debug.SetGCPercent(heap.GCPercent)
 		if p.hasRole(ring.Ingester) {
-			p.background(p.memory.keepHeap)
+			p.background(func(ctx context.Context) error { return heap.Keep(ctx, int64(p.memory.Bytes)) })
 		}
 	}
-	p.memory.use(c, p.log)
+	p.memory.Use(c, p.log)
 	p.warnOfDoubts()
 	return p, nil
 }
@@ -155,7 +162,7 @@ func (p *process) serve(ctx context.Context, ready func(*process)) error {
 	if p.cluster != nil {
 		fmt.Fprintf(p.out, "%-30s %s\n", "Gossip of the ring", p.cluster.ring.Address())
 	}
-	if host := p.c.ListenHost; p.certs == nil && !loopback(host) {
+	if host := p.c.ListenHost; p.certs == nil && !config.Loopback(host) {
 		p.log.Warn("listening on a non-loopback address without authentication: anyone who can reach these ports can read and write", "listen_host", host)
 	}
 	runCtx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
@@ -191,4 +198,19 @@ func (p *process) serve(ctx context.Context, ready func(*process)) error {
 	err := p.close()
 	p.log.Info("stopped")
 	return errors.Join(cause, err)
+}
+
+// warnOfDoubts logs the doubtful values, and counts them for an alert.
+func (p *process) warnOfDoubts() {
+	doubts := p.c.Doubtful()
+	for _, doubt := range doubts {
+		p.log.Warn("a setting is probably a slip, and is not used as it is written", "err", doubt)
+	}
+	for _, warning := range p.c.CheckRollupRetention() {
+		p.log.Warn(warning)
+	}
+	promauto.With(p.reg).NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "clew_storage_doubtful_settings",
+		Help: "Values in the configuration and in limits.file that are probably slips, such as 6m for months, and that were replaced by safe ones.",
+	}, func() float64 { return float64(len(doubts) + len(p.limits.Doubts())) })
 }

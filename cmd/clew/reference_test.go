@@ -16,11 +16,12 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/cmd/internal/conf"
+	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
-var update = flag.Bool("update", false, "write the references in docs and config_docs.txt instead of comparing them")
+var update = flag.Bool("update", false, "write the references in docs and cmd/internal/config/docs.txt instead of comparing them")
 
 // root is the folder of the module, from here.
 const root = "../.."
@@ -28,7 +29,7 @@ const root = "../.."
 // TestReference checks the configuration reference and clew config against the structs. Every key must
 // have a comment.
 func TestReference(t *testing.T) {
-	c := defaultConfig()
+	c := config.Default()
 	comments := fieldComments(t, &c)
 	table := new(strings.Builder)
 	for _, f := range setting.Fields(&c) {
@@ -37,7 +38,7 @@ func TestReference(t *testing.T) {
 		}
 		fmt.Fprintf(table, "%s: %s\n", f.Key, comments[f.Key])
 	}
-	same(t, "config_docs.txt", table.String())
+	same(t, filepath.Join(root, "cmd/internal/config/docs.txt"), table.String())
 	doc := filepath.Join(root, "docs/configuration.md")
 	same(t, doc, splice(t, doc, "reference", keysReference(&c, comments)))
 }
@@ -76,7 +77,7 @@ func splice(t *testing.T, file, name, reference string) string {
 
 // fieldComments reads the comments of the fields of c out of the source, by key,
 // with the names of fields replaced by those of keys.
-func fieldComments(t *testing.T, c *config) map[string]string {
+func fieldComments(t *testing.T, c *config.Config) map[string]string {
 	t.Helper()
 	out, types := map[string]string{}, map[reflect.Type]map[string]string{}
 	fields := setting.Fields(c)
@@ -132,7 +133,7 @@ func structComments(t *testing.T, of reflect.Type) map[string]string {
 }
 
 // keysReference is one table for each section.
-func keysReference(c *config, comments map[string]string) string {
+func keysReference(c *config.Config, comments map[string]string) string {
 	fields := setting.Fields(c)
 	sections := map[string][]setting.Field{} // by prefix
 	order := []string{""}
@@ -194,7 +195,7 @@ func code(s string) string {
 // is not a secret.
 func TestSecretKeys(t *testing.T) {
 	telling := regexp.MustCompile(`(?i)(password|secret|token|credential|authorization|private_key|api_key|headers)`)
-	c := defaultConfig()
+	c := config.Default()
 	for _, f := range setting.Fields(&c) {
 		if telling.MatchString(f.Key) && !f.Section && !strings.HasSuffix(f.Key, "_file") && !strings.Contains(f.Type(), "secret") {
 			t.Errorf("%s is a %s; want a setting.Secret", f.Key, f.Type())
@@ -205,11 +206,11 @@ func TestSecretKeys(t *testing.T) {
 // TestDefaultConfig checks that the defaults are valid, and that clew config
 // comments on every key.
 func TestDefaultConfig(t *testing.T) {
-	c := defaultConfig()
-	if err := c.validate(); err != nil {
+	c := config.Default()
+	if err := c.Validate(); err != nil {
 		t.Error(err)
 	}
-	comments := configComments(&c)
+	comments := config.Comments(&c)
 	for _, key := range slices.Sorted(maps.Keys(comments)) {
 		if comments[key] == "" || strings.Contains(comments[key], "Default:") {
 			t.Errorf("%s: comment %q", key, comments[key])

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
+	"github.com/clewtrace/clew/cmd/internal/commands/trial"
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/vfs"
@@ -157,7 +158,7 @@ func TestRetentionTry(t *testing.T) {
 	thinnedStore(t, dir)
 	rules := file(t, "rules: [{name: errors, query: '{ status = error }', retention: forever}, {query: '{}', share: 50%, retention: 1d}]")
 	text, err := clew(t, "retention", "try", rules, "--data-dir", dir, "--tenant", "whole", "--output", "json")
-	var got []triedTenant
+	var got []trial.Tenant
 	if err != nil || json.Unmarshal([]byte(text), &got) != nil || len(got) != 1 || len(got[0].Rules) != 3 {
 		t.Fatal(err, text)
 	}

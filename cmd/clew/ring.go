@@ -8,15 +8,14 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/cmd/internal/pages"
 	"github.com/clewtrace/clew/internal/strict"
 )
-
-var errNoRing = errors.New("this process is not in a ring: ring.enabled is false")
 
 // prepareShutdown removes the ingester from the ring permanently, and responds when all of its spans are
 // in blocks. A client that disconnects earlier can repeat the request.
 func (o *ops) prepareShutdown(w http.ResponseWriter, r *http.Request) {
-	err := errNoRing
+	err := pages.ErrNoRing
 	if o.cluster != nil {
 		err = o.cluster.ring.PrepareShutdown()
 	}
@@ -49,7 +48,7 @@ func (o *ops) forget(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, fmt.Sprintf("parameter spans: %.80q is not valid: want lost, which gives up the spans that only this ingester held", spans), http.StatusBadRequest)
 		return
 	}
-	err := errNoRing
+	err := pages.ErrNoRing
 	if o.cluster != nil {
 		err = o.cluster.ring.Forget(name)
 	}

@@ -10,12 +10,13 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/clewtrace/clew/cmd/internal/conf"
+	"github.com/clewtrace/clew/cmd/internal/config"
+	"github.com/clewtrace/clew/cmd/internal/pages"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
-func ringConfig(t *testing.T, store *s3test.Server, name, zone string, join ...string) *config {
+func ringConfig(t *testing.T, store *s3test.Server, name, zone string, join ...string) *config.Config {
 	c := testConfig(t)
 	c.Storage.Backend, c.Storage.S3 = "s3", store.Config()
 	c.Storage.ClusterID, c.SelfTracing.Enabled = "lab", false
@@ -34,7 +35,7 @@ func TestRing(t *testing.T) {
 			code, body := fetch(t, a+"/ready")
 			return code == 200 && strings.Contains(body, "2 ingesters in different zones must take a span") && strings.Contains(body, "zone 1: 1 ACTIVE")
 		})
-		gossip := jsonAt[ringStatus](t, a+"/status/ring").Address
+		gossip := jsonAt[pages.RingStatus](t, a+"/status/ring").Address
 		out := runFor(t, ringConfig(t, store, "b", "2", gossip), func(addr map[string]string) {
 			b := "http://" + addr["ports.tempo"]
 			testwait.Until(t, "two are enough", func() bool {
@@ -47,7 +48,7 @@ func TestRing(t *testing.T) {
 			if err := run(t.Context(), lone, io.Discard, nil); err == nil || !strings.Contains(err.Error(), "cluster with the ingesters a, b") {
 				t.Errorf("a process without a ring on the bucket of a cluster: %v", err)
 			}
-			if st := jsonAt[ringStatus](t, a+"/status/ring"); !st.Enabled || len(st.Members) != 2 || st.Members[0].Share+st.Members[1].Share != 1 || st.Members[1].Address != addr["ports.internal"] {
+			if st := jsonAt[pages.RingStatus](t, a+"/status/ring"); !st.Enabled || len(st.Members) != 2 || st.Members[0].Share+st.Members[1].Share != 1 || st.Members[1].Address != addr["ports.internal"] {
 				t.Errorf("status: %+v", st.Status)
 			}
 			if code, body := send(t, "GET", a+"/status/ring", "", "Accept", "text/html"); code != 200 || !strings.Contains(body, "Last heard") {
@@ -89,14 +90,14 @@ func TestRing(t *testing.T) {
 		if !strings.Contains(out, "Gossip of the ring") {
 			t.Errorf("the port of gossip is not printed:\n%s", out)
 		}
-		testwait.Until(t, "b has left", func() bool { return len(jsonAt[ringStatus](t, a+"/status/ring").Members) == 1 })
+		testwait.Until(t, "b has left", func() bool { return len(jsonAt[pages.RingStatus](t, a+"/status/ring").Members) == 1 })
 	})
 }
 
 func TestNoRing(t *testing.T) {
 	runFor(t, testConfig(t), func(addr map[string]string) {
 		tempo := "http://" + addr["ports.tempo"]
-		if st := jsonAt[ringStatus](t, tempo+"/status/ring"); st.Enabled || st.Status != nil {
+		if st := jsonAt[pages.RingStatus](t, tempo+"/status/ring"); st.Enabled || st.Status != nil {
 			t.Errorf("%+v", st)
 		}
 		for _, path := range []string{"/ring/prepare-shutdown", "/ring/forget?name=a"} {
@@ -109,10 +110,10 @@ func TestNoRing(t *testing.T) {
 
 func TestRingConfig(t *testing.T) {
 	c := ringConfig(t, &s3test.Server{}, "a\n", "")
-	c.origins = conf.Origins{"ring.join": "clew.yaml"}
+	c.SetOrigin("ring.join", "clew.yaml")
 	c.Storage.ClusterID, c.Ring.Join = "", []string{"host"}
 	c.Ring.Keys = append(c.Ring.Keys, "hunter2")
-	err := c.validate()
+	err := c.Validate()
 	if err == nil {
 		t.Fatal("accepted")
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clewtrace/clew/cmd/internal/commands/checkrollback"
 	"github.com/clewtrace/clew/cmd/internal/rollback"
 )
 
@@ -19,12 +20,12 @@ func TestCheckRollback(t *testing.T) {
 		t.Error(err, text)
 	}
 	text, err = clew(t, "check-rollback", "bf2859b0", "--data-dir", dir)
-	if !errors.Is(err, errNoRollback) || !strings.Contains(text, "Obstacle, tenant thinned:") || strings.Contains(text, "can be rolled back") {
+	if !errors.Is(err, checkrollback.ErrObstacle) || !strings.Contains(text, "Obstacle, tenant thinned:") || strings.Contains(text, "can be rolled back") {
 		t.Error(err, text)
 	}
 	text, err = clew(t, "check-rollback", "0.2.0", "--data-dir", dir, "--output", "json")
 	var report rollback.Report
-	if !errors.Is(err, errNoRollback) || json.Unmarshal([]byte(text), &report) != nil || report.Possible || len(report.Findings) == 0 {
+	if !errors.Is(err, checkrollback.ErrObstacle) || json.Unmarshal([]byte(text), &report) != nil || report.Possible || len(report.Findings) == 0 {
 		t.Error(err, text)
 	}
 
@@ -36,14 +37,14 @@ func TestCheckRollback(t *testing.T) {
 		"limits.file":                      file(t, `whole: {ingest: {max_attribute_bytes: 4}}`),
 	} {
 		text, err := clew(t, "check-rollback", "0.3.0", "--data-dir", dir, "--set", key+"="+value)
-		if !errors.Is(err, errNoRollback) || !strings.Contains(text, key) || !strings.Contains(text, " write ") {
+		if !errors.Is(err, checkrollback.ErrObstacle) || !strings.Contains(text, key) || !strings.Contains(text, " write ") {
 			t.Errorf("%s: %v\n%s", key, err, text)
 		}
 	}
 
 	absent := filepath.Join(dir, "absent")
 	for _, args := range [][]string{{"0.2.0", "--data-dir", absent}, {"0.9.0", "--data-dir", dir}, {"--data-dir", dir}, {"0.2.0", "--data-dir", dir, "--output", "xml"}} {
-		if _, err := clew(t, append([]string{"check-rollback"}, args...)...); err == nil || errors.Is(err, errNoRollback) {
+		if _, err := clew(t, append([]string{"check-rollback"}, args...)...); err == nil || errors.Is(err, checkrollback.ErrObstacle) {
 			t.Errorf("%v: %v", args, err)
 		}
 	}

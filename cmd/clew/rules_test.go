@@ -8,11 +8,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // withRules gives tenant b of gatewayConfig a file of rules, in a folder with its name.
-func withRules(t *testing.T, c *config, text string) (file string) {
+func withRules(t *testing.T, c *config.Config, text string) (file string) {
 	t.Helper()
 	c.Ruler.Path, c.Ruler.EvaluationInterval, c.Ruler.QueryOffset = t.TempDir(), time.Second, 0
 	file = filepath.Join(c.Ruler.Path, "b", "rules.yaml")
@@ -77,11 +78,11 @@ func TestRuleFilesAreVerified(t *testing.T) {
 	c := gatewayConfig(t)
 	file := withRules(t, c, "groups:\n- name: g\n  rules:\n  - {alert: A, expr: up}\n")
 	var report strings.Builder
-	if err := errors.Join(c.validateFiles(), c.report(&report, memoryLimit{})); err != nil || !strings.Contains(report.String(), "rules of id-of-b: files 1, rules 1, objectives 0\nwarning: "+file+":4: ") {
+	if err := errors.Join(c.ValidateFiles(), c.Report(&report, config.MemoryLimit{})); err != nil || !strings.Contains(report.String(), "rules of id-of-b: files 1, rules 1, objectives 0\nwarning: "+file+":4: ") {
 		t.Errorf("%v\n%s", err, report.String())
 	}
 	file = withRules(t, c, "groups:\n- name: g\n  rules:\n  - {alert: A, expr: sum(}\n")
-	if err := c.validateFiles(); err == nil || !strings.HasPrefix(err.Error(), file+":4: expr: PromQL: ") {
+	if err := c.ValidateFiles(); err == nil || !strings.HasPrefix(err.Error(), file+":4: expr: PromQL: ") {
 		t.Errorf("got %v", err)
 	}
 }

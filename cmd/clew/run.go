@@ -9,10 +9,11 @@ import (
 	oteltrace "go.opentelemetry.io/otel/trace"
 
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/cmd/internal/config"
 )
 
 func newRunCommand() *cobra.Command {
-	var o configFlags
+	var o config.Flags
 	var verify bool
 	cmd := &cobra.Command{
 		Use: "run", Short: "Run all components in this process, or some as part of a cluster (default command)", Args: cobra.NoArgs,
@@ -25,29 +26,29 @@ ingester (stores them and builds blocks), frontend (UI and query APIs), querier,
 compactor and gateway (authentication). The processes find each other through the
 ring and share a bucket: see docs/cluster.md.
 
-` + configHelp,
+` + config.Help,
 		Example: `  clew run --data-dir /var/lib/clew
   clew run --config clew.yaml --set ingester.max_live_bytes=2GiB
   clew run --config clew.yaml --verify-config
   clew run --config cluster.yaml --target ingester --set ring.zone=a`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := o.load(cmd.Flags())
+			c, err := o.Load(cmd.Flags())
 			if err != nil {
 				return err
 			}
-			if err := c.validateFiles(); err != nil {
+			if err := c.ValidateFiles(); err != nil {
 				return err
 			}
 			if verify {
-				if err := c.checkSizeLimits(); err != nil {
+				if err := c.CheckSizeLimits(); err != nil {
 					return err
 				}
-				return c.report(cmd.OutOrStdout(), processMemoryLimit(c))
+				return c.Report(cmd.OutOrStdout(), config.ProcessMemoryLimit(c))
 			}
 			return run(cmd.Context(), c, cmd.ErrOrStderr(), nil)
 		},
 	}
-	o.register(cmd.Flags())
+	o.Register(cmd.Flags())
 	cmd.Flags().BoolVar(&verify, "verify-config", false, "validate the configuration, print the source of each value and exit; the status is 0 if it is valid, else 1")
 	return cmd
 }
@@ -60,7 +61,7 @@ ring and share a bucket: see docs/cluster.md.
 //	Tempo API  ┴► querier ◄────────────────────┴───────────────────┘
 //
 // ready, if not nil, is called when the ports are open.
-func run(ctx context.Context, c *config, out io.Writer, ready func(*process)) error {
+func run(ctx context.Context, c *config.Config, out io.Writer, ready func(*process)) error {
 	p, err := newProcess(c, out)
 	if err != nil {
 		return err
@@ -73,7 +74,7 @@ func run(ctx context.Context, c *config, out io.Writer, ready func(*process)) er
 	if err := p.build(ctx); err != nil {
 		return err
 	}
-	if p.hasRole(blockRoles) {
+	if p.hasRole(config.BlockRoles) {
 		if err := p.claimStores(ctx); err != nil {
 			return err
 		}
@@ -90,14 +91,14 @@ func (p *process) build(ctx context.Context) error {
 		build func(context.Context) error
 	}{
 		{ring.Ingester, p.resolveIngesterName},
-		{blockRoles, p.openBlocks},
-		{limited | ring.Compactor, p.openLimits},
+		{config.BlockRoles, p.openBlocks},
+		{config.LimitedRoles | ring.Compactor, p.openLimits},
 		{ring.Compactor | ring.Querier | ring.Frontend, p.openArchive},
 		{ring.Compactor, p.buildCompactor},
 		{ring.Ingester, p.buildIngester},
-		{everything, p.joinCluster},
-		{blockRoles, p.buildCommitter},
-		{everything, p.setUpSelfTracing},
+		{config.AllRoles, p.joinCluster},
+		{config.BlockRoles, p.buildCommitter},
+		{config.AllRoles, p.setUpSelfTracing},
 		{ring.Distributor, p.buildDistributor},
 		{ring.Querier, p.buildQuerier},
 		{ring.Querier, p.buildDeleter},
@@ -107,8 +108,8 @@ func (p *process) build(ctx context.Context) error {
 		{ring.Frontend, p.buildIncidents},
 		{ring.Frontend, p.buildFrontend},
 		{ring.Gateway, p.buildGateway},
-		{everything, p.buildPurge},
-		{everything, p.openOps},
+		{config.AllRoles, p.buildPurge},
+		{config.AllRoles, p.openOps},
 	} {
 		if !p.hasRole(part.of) {
 			continue
@@ -117,6 +118,6 @@ func (p *process) build(ctx context.Context) error {
 			return err
 		}
 	}
-	p.background(p.reg.expireIdleSeries)
+	p.background(p.reg.ExpireIdleSeries)
 	return nil
 }

@@ -12,12 +12,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
-func testConfig(t *testing.T) *config {
-	c := defaultConfig()
-	c.DataDir, c.Ports = t.TempDir(), portsConfig{}
+func testConfig(t *testing.T) *config.Config {
+	c := config.Default()
+	c.DataDir, c.Ports = t.TempDir(), config.Ports{}
 	c.Ingester.Log.MinFreeBytes = 0
 	return &c
 }
@@ -41,7 +42,7 @@ func (l *lockedBuffer) String() string {
 }
 
 // runFor runs c, calls fn with the ports' addresses by key, and stops it.
-func runFor(t *testing.T, c *config, fn func(addr map[string]string)) string {
+func runFor(t *testing.T, c *config.Config, fn func(addr map[string]string)) string {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

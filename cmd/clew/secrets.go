@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/cmd/internal/conf"
 	"github.com/clewtrace/clew/internal/setting"
 )
 
@@ -28,19 +27,5 @@ func hideURLsInLog(_ []string, a slog.Attr) slog.Attr {
 func (o *ops) commandLine(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	fmt.Fprint(w, strings.Join(o.c.hideSecrets(os.Args), "\x00"))
-}
-
-// hideSecrets returns command-line arguments with each assigned value as clew config prints it.
-func (c *config) hideSecrets(args []string) []string {
-	fields := setting.Fields(c)
-	out := slices.Clone(args)
-	for i, arg := range args {
-		key, value, _ := strings.Cut(strings.TrimPrefix(arg, "--set="), "=")
-		at := slices.IndexFunc(fields, func(f setting.Field) bool { return f.Key == strings.TrimSpace(key) })
-		if at >= 0 && value != "" {
-			out[i] = strings.TrimSuffix(arg, value) + conf.Text(fields[at].Value)
-		}
-	}
-	return out
+	fmt.Fprint(w, strings.Join(o.c.HideSecrets(os.Args), "\x00"))
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/cmd/internal/conf"
+	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/internal/setting"
 )
 
@@ -27,7 +28,7 @@ var secretURLs = []string{
 
 // TestNoSettingPrintsSecretOfURL puts URLs into every key that takes text, so it covers future settings too.
 func TestNoSettingPrintsSecretOfURL(t *testing.T) {
-	c, meanings := new(config), configMeanings()
+	c, meanings := new(config.Config), config.Meanings()
 	for _, f := range setting.Fields(c) {
 		if !strings.Contains(f.Type(), "string") && !strings.Contains(f.Type(), "secret") {
 			continue
@@ -35,7 +36,7 @@ func TestNoSettingPrintsSecretOfURL(t *testing.T) {
 		// Other keys are not meant for URLs, and their checks may quote them.
 		holdsURL := strings.Contains(f.Key, "url") || strings.HasSuffix(f.Key, "endpoint") || strings.Contains(meanings[f.Key], "URL of")
 		for _, address := range secretURLs {
-			*c = defaultConfig()
+			*c = config.Default()
 			c.Storage.Backend = backendOf(f.Key)
 			value := address
 			if k := f.Value.Kind(); k == reflect.Slice || k == reflect.Map {
@@ -44,7 +45,7 @@ func TestNoSettingPrintsSecretOfURL(t *testing.T) {
 			_, err := conf.Set(c, f.Key+"="+value)
 			printed := fmt.Sprint(err, conf.Text(f.Value))
 			if holdsURL {
-				printed += fmt.Sprint(string(conf.YAML(c, nil)), string(conf.JSON(c)), c.validate(), c.hideSecrets([]string{f.Key + "=" + value}))
+				printed += fmt.Sprint(string(conf.YAML(c, nil)), string(conf.JSON(c)), c.Validate(), c.HideSecrets([]string{f.Key + "=" + value}))
 			}
 			if at := strings.Index(printed, "hush"); at >= 0 {
 				t.Errorf("%s=%s: …%s", f.Key, address, printed[max(0, at-100):at+4])
@@ -87,7 +88,7 @@ func TestCommandsAndPagesHideSecretsOfURLs(t *testing.T) {
 	}
 	defer func(own []string) { os.Args = own }(os.Args)
 	os.Args = append([]string{"clew"}, args...)
-	c.DataDir, c.Ports, c.Ingester.Log.MinFreeBytes = t.TempDir(), portsConfig{}, 0
+	c.DataDir, c.Ports, c.Ingester.Log.MinFreeBytes = t.TempDir(), config.Ports{}, 0
 	runFor(t, c, func(addr map[string]string) {
 		for _, page := range []string{"/status/config", "/status/config?format=yaml", "/status/config?format=json", "/debug/pprof/cmdline"} {
 			_, body := fetch(t, "http://"+addr["ports.tempo"]+page)

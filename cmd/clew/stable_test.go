@@ -27,6 +27,7 @@ import (
 	"github.com/clewtrace/clew/cluster/peergrpc/peerpb"
 	"github.com/clewtrace/clew/cluster/remote/remotepb"
 	"github.com/clewtrace/clew/cmd/internal/conf"
+	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/distributor/forward"
 	files "github.com/clewtrace/clew/gateway/tenants"
 	"github.com/clewtrace/clew/internal/setting"
@@ -78,7 +79,7 @@ func checkStable(t *testing.T, release string, now map[string]string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := defaultConfig()
+	c := config.Default()
 	seen := map[string]int{}
 	for line := range strings.Lines(string(list)) {
 		thing, was, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
@@ -140,7 +141,7 @@ func whatIsThere(t *testing.T) map[string]string {
 	t.Helper()
 	out := map[string]string{}
 	commands(out, newRootCommand())
-	c := defaultConfig()
+	c := config.Default()
 	fields := setting.Fields(&c)
 	for _, f := range fields {
 		if !f.Section {
@@ -164,7 +165,7 @@ func whatIsThere(t *testing.T) map[string]string {
 	for _, m := range regexp.MustCompile("(?m)^\\| `(clew_\\w+)` \\| (\\w+) \\| ([^|]*) \\|").FindAllStringSubmatch(read(t, "docs/metrics.md"), -1) {
 		out["metric "+m[1]] = m[2] + "; " + m[3]
 	}
-	for api, dirs := range map[string][]string{"jaeger": {"frontend/jaegerapi"}, "prometheus": {"frontend/promapi"}, "tempo": {"frontend/tempoapi"}, "zipkin": {"frontend/zipkinapi"}, "sampling": {"distributor/sampling"}, "operate": {"cmd/clew"}} {
+	for api, dirs := range map[string][]string{"jaeger": {"frontend/jaegerapi"}, "prometheus": {"frontend/promapi"}, "tempo": {"frontend/tempoapi"}, "zipkin": {"frontend/zipkinapi"}, "sampling": {"distributor/sampling"}, "operate": {"cmd/clew", "cmd/internal/pages"}} {
 		for _, dir := range dirs {
 			parameters(t, out, "parameter "+api+" ", dir)
 		}
@@ -277,14 +278,16 @@ func text(e ast.Node) (string, bool) {
 func environment(t *testing.T, out map[string]string) {
 	t.Helper()
 	own := regexp.MustCompile(`^(CLEW|AWS|KUBERNETES)_[A-Z_]+$|^GOMEMLIMIT$`)
-	eachSource(t, ".", func(f *ast.File) {
-		ast.Inspect(f, func(n ast.Node) bool {
-			if s, ok := text(n); ok && own.MatchString(s) {
-				out["env "+s] = ""
-			}
-			return true
+	for _, dir := range []string{".", "cmd/internal/config"} {
+		eachSource(t, dir, func(f *ast.File) {
+			ast.Inspect(f, func(n ast.Node) bool {
+				if s, ok := text(n); ok && own.MatchString(s) {
+					out["env "+s] = ""
+				}
+				return true
+			})
 		})
-	})
+	}
 }
 
 // parameters lists the names of parameters that an API reads: those that calls on the values
@@ -450,7 +453,7 @@ func messages(out map[string]string, file protoreflect.FileDescriptor) {
 }
 
 // keyChange says what a key no longer does. A limit may widen.
-func keyChange(c *config, key, was, is string) string {
+func keyChange(c *config.Config, key, was, is string) string {
 	if was == is {
 		return ""
 	}
@@ -470,7 +473,7 @@ func keyChange(c *config, key, was, is string) string {
 }
 
 // firstRefused tries the values at the ends of what a key took.
-func firstRefused(c *config, f *setting.Field, was, is string) string {
+func firstRefused(c *config.Config, f *setting.Field, was, is string) string {
 	var ends []string
 	for _, limit := range strings.Split(strings.ReplaceAll(was, " or ", ", "), ", ") {
 		limit = strings.TrimPrefix(strings.TrimPrefix(limit, "at least "), "at most ")
@@ -516,7 +519,7 @@ func metricChange(was, is string) string {
 
 // TestChanges checks that breaking changes are told apart from additions.
 func TestChanges(t *testing.T) {
-	c := defaultConfig()
+	c := config.Default()
 	const is = "integer; 3200; at least 0, at most 65535" // ports.tempo
 	for was, gone := range map[string]bool{
 		is: false, "integer; 3200; at least 5, at most 100": false, // wider
@@ -527,7 +530,7 @@ func TestChanges(t *testing.T) {
 			t.Errorf("from %q to %q: %q", was, is, got)
 		}
 	}
-	if c.Ports != defaultConfig().Ports {
+	if c.Ports != config.Default().Ports {
 		t.Error("a value that was tried has stayed")
 	}
 	for was, gone := range map[string]bool{"counter; tenant": false, "counter; ": false, "gauge; tenant": true, "counter; zone": true} {

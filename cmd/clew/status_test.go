@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"regexp"
-	"runtime/debug"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +16,7 @@ import (
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/clewtrace/clew/cmd/internal/pages"
 	"github.com/clewtrace/clew/compactor"
 )
 
@@ -90,7 +90,7 @@ func jsonAt[T any](t *testing.T, url string) (out T) {
 func TestStatusPages(t *testing.T) {
 	c := testConfig(t)
 	c.Multitenancy, c.SelfTracing.Enabled = true, false
-	c.origins["multitenancy"] = "--set"
+	c.SetOrigin("multitenancy", "--set")
 	runFor(t, c, func(addr map[string]string) {
 		status := "http://" + addr["ports.tempo"] + "/status"
 		for range 3 {
@@ -104,7 +104,7 @@ func TestStatusPages(t *testing.T) {
 		type object = map[string]any
 		index := jsonAt[struct {
 			Version, Data_dir string
-			Doors             []portStatus
+			Doors             []pages.Port
 			Ingester          struct{ Log struct{ Synced int } }
 			Blocks            []object
 			Pages             []string
@@ -134,7 +134,7 @@ func TestStatusPages(t *testing.T) {
 		if len(got) != len(addr) {
 			t.Errorf("doors: %v, want %v", got, addr)
 		}
-		if got := jsonAt[logStatus](t, status+"/log"); got.Segments == 0 || got.LiveBytes == 0 || got.Bytes < got.LiveBytes || got.MaxBytes != c.Ingester.Log.MaxBytes || got.Synced == 0 ||
+		if got := jsonAt[pages.LogStatus](t, status+"/log"); got.Segments == 0 || got.LiveBytes == 0 || got.Bytes < got.LiveBytes || got.MaxBytes != c.Ingester.Log.MaxBytes || got.Synced == 0 ||
 			got.Synced != got.Next || got.Fsyncs < 4 || got.FsyncP50 <= 0 || got.FsyncP99 < got.FsyncP50 || got.Damage == nil || got.Refusing || got.Replaying {
 			t.Errorf("log: %+v", got)
 		}
@@ -156,7 +156,7 @@ func TestStatusPages(t *testing.T) {
 		if got := jsonAt[compactor.Status](t, status+"/compaction"); len(got.Tenants) != 1 || got.Tenants[0].Levels != [5]int{3} || got.Tenants[0].Retention != 14*24*3600 || time.Since(got.Tenants[0].OldestSpan) > time.Minute {
 			t.Errorf("compaction: %+v", got)
 		}
-		if got := jsonAt[[]tenantStatus](t, status+"/tenants"); len(got) != 2 || time.Since(got[0].OldestSpan) > time.Minute || !got[1].OldestSpan.IsZero() || got[0].Tenant != "acme" || got[0].Blocks != 3 || got[0].BlockSpans != 30 || got[1].Tenant != "umbrella" || got[1].LiveSpans != 7 || got[1].Blocks != 0 {
+		if got := jsonAt[[]pages.TenantStatus](t, status+"/tenants"); len(got) != 2 || time.Since(got[0].OldestSpan) > time.Minute || !got[1].OldestSpan.IsZero() || got[0].Tenant != "acme" || got[0].Blocks != 3 || got[0].BlockSpans != 30 || got[1].Tenant != "umbrella" || got[1].LiveSpans != 7 || got[1].Blocks != 0 {
 			t.Errorf("tenants: %+v", got)
 		}
 		if got := jsonAt[map[string]struct {
@@ -177,7 +177,7 @@ func TestStatusPages(t *testing.T) {
 func listing(t *testing.T, status string) {
 	type list struct {
 		Total       int
-		Blocks      []blockStatus
+		Blocks      []pages.BlockStatus
 		Next_before string
 	}
 	all := jsonAt[list](t, status+"/blocks?tenant=acme")
@@ -259,12 +259,4 @@ func TestDoorRoot(t *testing.T) {
 			t.Errorf("/nothing: %d", code)
 		}
 	})
-}
-
-func TestVCS(t *testing.T) {
-	var b buildInfo
-	b.addVCS([]debug.BuildSetting{{Key: "vcs.revision", Value: "0123456789abcdef"}, {Key: "vcs.time", Value: "2026-01-02T03:04:05Z"}, {Key: "vcs.modified", Value: "true"}, {Key: "other", Value: "x"}})
-	if b.Revision != "0123456789abcdef" || b.Time != "2026-01-02T03:04:05Z" || !b.Modified || !strings.Contains(b.String(), "revision 0123456789ab of 2026-01-02T03:04:05Z with changes") {
-		t.Errorf("%+v: %s", b, b)
-	}
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/cmd/internal/commands/checkrollback"
+	"github.com/clewtrace/clew/cmd/internal/rollback"
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier"
@@ -32,7 +34,7 @@ func (p *process) buildCompactor(context.Context) error {
 	}
 	var err error
 	p.compactor, err = compactor.New(p.manifests, p.stores.Store, p.c.Compactor, compactor.Options{
-		Owns: owns, AllPeersNotify: informed, ClusterID: p.stores.Cluster, Scratch: p.stores.MergeDir, Disk: storeDisk(p.c, p.stores.Store),
+		Owns: owns, AllPeersNotify: informed, ClusterID: p.stores.Cluster, Scratch: p.stores.MergeDir, Disk: p.c.StoreDisk(p.stores.Store),
 		Busy: func() bool { return p.ingester != nil && p.ingester.Behind() },
 		Correct: func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Sink) (bool, error) {
 			return querier.StoreCorrections(ctx, blocks, budget, id, notes)
@@ -58,4 +60,22 @@ func (p *process) buildCompactor(context.Context) error {
 		return nil
 	})
 	return nil
+}
+
+// warnOfRollback logs what stands in the way of the rollback for which storage.block_format is set. owns may be nil.
+func (p *process) warnOfRollback(owns func(string) bool) {
+	release := rollback.ForBlockFormat(p.c.Storage.BlockFormat)
+	if release == nil {
+		return
+	}
+	checker := checkrollback.NewChecker(p.c, release, p.stores.Store, p.manifests)
+	checker.Includes = func(id tenant.ID) bool { return owns == nil || owns(string(id)) }
+	p.background(func(ctx context.Context) error {
+		select {
+		case <-p.bucketIsOwn:
+			checker.Warn(ctx, p.component("compactor"))
+		case <-ctx.Done():
+		}
+		return nil
+	})
 }

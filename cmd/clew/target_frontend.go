@@ -9,6 +9,7 @@ import (
 	"github.com/rs/cors"
 
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/cmd/internal/buildinfo"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/clewapi"
 	"github.com/clewtrace/clew/frontend/dispatch"
@@ -31,7 +32,7 @@ func (p *process) fullQuerier() frontend.FullQuerier {
 // buildFrontend builds the UI and the Jaeger, Zipkin, Tempo and Prometheus APIs, and opens their ports.
 func (p *process) buildFrontend(context.Context) error {
 	p.queries = frontend.NewQueries(p.limits)
-	build := readBuildInfo()
+	build := buildinfo.Read(version)
 	o := frontend.Options{Logger: p.component("frontend"), Metrics: frontend.NewMetrics(p.reg), Queries: p.queries, Multitenancy: p.c.Multitenancy, Limits: p.limits, Memory: p.queryMemory(), MaxMetricsRange: p.c.Querier.MaxMetricsRange,
 		Ready: (&ops{process: p}).readiness, Version: build.Version, Revision: build.Revision, Time: build.Time}
 	kept := p.withArchive(p.fullQuerier())
@@ -42,7 +43,7 @@ func (p *process) buildFrontend(context.Context) error {
 	jaeger := jaegerapi.New(p.c.Frontend, q, o)
 	tempo := tempoapi.New(p.c.Frontend, q, q, o)
 	tempoHTTP := traceQueries(p.tracing, "tempo", tempo)
-	app, err := newWebApp(p.c, traceQueries(p.tracing, "jaeger", jaeger), build.Version, p.component("ui"))
+	app, err := p.c.WebApp(traceQueries(p.tracing, "jaeger", jaeger), build.Version, p.component("ui"))
 	if err != nil {
 		return err
 	}

@@ -1,10 +1,8 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -12,35 +10,10 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
-	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/gateway"
 	"github.com/clewtrace/clew/gateway/authn"
 	"github.com/clewtrace/clew/gateway/relay"
 )
-
-// checkGateway reports invalid or missing gateway settings.
-func (c *config) checkGateway(roles ring.Roles) (errs []error) {
-	g := &c.Gateway
-	for _, v := range g.Check() {
-		v.Key = "gateway." + v.Key
-		errs = append(errs, c.named(v.Key, v))
-	}
-	switch {
-	case roles&ring.Gateway == 0:
-	case !g.Enabled():
-		if roles == ring.Gateway {
-			errs = append(errs, c.named("gateway.tenants_file", errors.New("gateway.tenants_file: a gateway needs this file, which defines the tenants and how their users log in")))
-		}
-	case roles != ring.Gateway && !c.Multitenancy:
-		errs = append(errs, c.named("multitenancy", errors.New("multitenancy: a gateway passes on the tenant of each request: set multitenancy=true")))
-	case roles == ring.Gateway && g.Upstreams == gateway.UpstreamsConfig{}:
-		errs = append(errs, c.named("gateway.upstreams", errors.New("gateway.upstreams: set the addresses of the distributors and frontends")))
-	}
-	return errs
-}
-
-// gatewayHost is the address on which the gateway's ports are open.
-func (c *config) gatewayHost() string { return cmp.Or(c.Gateway.ListenHost, c.ListenHost) }
 
 // buildGateway builds the gateway. It passes authorized requests to the components of this process, or
 // else to the configured upstreams.
@@ -66,7 +39,7 @@ func (p *process) buildGateway(context.Context) error {
 	if err != nil {
 		return err
 	}
-	host := p.c.gatewayHost()
+	host := p.c.GatewayHost()
 	if err := p.openGatewayGRPC(host, secure, g); err != nil {
 		return err
 	}
@@ -74,7 +47,7 @@ func (p *process) buildGateway(context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.listeners = append(p.listeners, newHTTPListener(l, "Gateway", "ports.gateway", p.closeOnShutdown(g), secure, p.c.headLimit()))
+	p.listeners = append(p.listeners, newHTTPListener(l, "Gateway", "ports.gateway", p.closeOnShutdown(g), secure, headLimit(p.c)))
 	inside := http.NewServeMux()
 	inside.Handle("/", newOpsHandler(&ops{process: p}))
 	inside.Handle(authn.RenewalPath, g.RenewalHandler())

@@ -10,7 +10,7 @@ import (
 
 // buildIngester opens the ingester and its WAL.
 func (p *process) buildIngester(context.Context) error {
-	name, err := p.c.ingesterName()
+	name, err := ingesterName(p.c)
 	if err != nil {
 		return err
 	}
@@ -18,13 +18,13 @@ func (p *process) buildIngester(context.Context) error {
 	if p.c.Ring.Enabled {
 		o.Roster = roster.New(p.stores.Store, p.component("roster"))
 	}
-	if p.ingester, err = ingester.Open(vfs.OS{}, p.c.ingesterDir(), p.c.Ingester, p.blocks, o); err != nil {
+	if p.ingester, err = ingester.Open(vfs.OS{}, p.c.IngesterDir(), p.c.Ingester, p.blocks, o); err != nil {
 		return err
 	}
 	p.atEnd(p.ingester.Close)
 	p.background(p.ingester.Run)
 	if p.c.Ring.Enabled { // resolveIngesterName read the name before the WAL was locked
-		return p.c.checkIngesterName(p.ingester.Identity().Name)
+		return checkIngesterName(p.c, p.ingester.Identity().Name)
 	}
 	return nil
 }

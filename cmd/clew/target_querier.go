@@ -39,7 +39,7 @@ func (p *process) buildQuerier(context.Context) error {
 func (p *process) queryMemory() *memory.Budget {
 	if p.held == nil {
 		newBudget := memory.New
-		if p.c.roles()&ring.Querier == 0 {
+		if p.c.Roles()&ring.Querier == 0 {
 			newBudget = memory.NewForRequests
 		}
 		p.held = newBudget(p.c.Querier.MaxTotalMemoryBytes, "querier.max_total_memory_bytes", p.unusedMemory, p.reg)

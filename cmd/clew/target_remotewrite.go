@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/clewtrace/clew/compactor/retentionfile"
@@ -37,18 +36,4 @@ func (p *process) buildRemoteWrite(context.Context) error {
 	}
 	p.remoteWrite = w
 	return p.runDuty("remote_write.file", w.Run)
-}
-
-// checkRemoteWriteFiles checks the settings of remote write and reads the targets file.
-func (c *config) checkRemoteWriteFiles() error {
-	if err := c.RemoteWrite.Check(); err != nil {
-		return c.named("remote_write.interval", err)
-	}
-	if c.RemoteWrite.File == "" {
-		return nil
-	}
-	if _, err := remotewrite.Read(c.RemoteWrite.File, c.Multitenancy); err != nil {
-		return c.named("remote_write.file", fmt.Errorf("remote_write.file: %w", err))
-	}
-	return nil
 }

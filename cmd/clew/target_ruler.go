@@ -3,24 +3,18 @@ package main
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/http"
-	"os"
-	"path"
-	"strconv"
 
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/frontend/promapi"
-	tenantsfile "github.com/clewtrace/clew/gateway/tenants"
 	"github.com/clewtrace/clew/ruler"
 	"github.com/clewtrace/clew/storage/deletion"
-	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // buildRuler evaluates the rules and objectives of tenants. Without rule files it still serves its API,
 // evaluates stored rules, and sends stale markers to remote write for rules that were removed.
 func (p *process) buildRuler(context.Context) (err error) {
-	cfg := p.c.rulerConfig()
+	cfg := p.c.RulerConfig()
 	o := ruler.Options{Querier: p.duties.querier, PromQL: p.c.Frontend.PromQL, Memory: p.queryMemory(), Limits: p.limits, Store: p.store, Clock: p.clock, Multitenancy: p.c.Multitenancy,
 		MaxMetricsRange: p.c.Querier.MaxMetricsRange, JaegerUI: p.c.UI.Path != "", Logger: p.component("ruler"), Registerer: p.reg,
 		// Stored rules share the topic of limits, which frontends of every release can receive.
@@ -65,49 +59,4 @@ func (p *process) rulerRoutes() map[string]http.HandlerFunc {
 		routes["GET "+promapi.Prefix+path] = h
 	}
 	return routes
-}
-
-// hasGateway reports whether this process runs a gateway.
-func (c *config) hasGateway() bool { return c.roles()&ring.Gateway != 0 && c.Gateway.Enabled() }
-
-// rulerConfig returns the ruler's configuration, with defaults derived from other sections.
-func (c *config) rulerConfig() ruler.Config {
-	cfg := c.Ruler
-	if cfg.ExternalURL == "" {
-		cfg.ExternalURL = c.ownUI()
-	}
-	if len(cfg.TenantNames) == 0 && c.hasGateway() {
-		cfg.TenantNames = map[string]string{}
-		doc, _ := os.ReadFile(c.Gateway.TenantsFile) // the gateway reports errors in this file
-		if file, err := tenantsfile.Parse(doc); err == nil {
-			for _, t := range file.Tenants {
-				cfg.TenantNames[string(t.ID)] = t.Name
-			}
-		}
-	}
-	return cfg
-}
-
-// ownUI returns the most likely URL of the UI, as the default of ruler.external_url.
-func (c *config) ownUI() string {
-	scheme, host, port, base := "http://", c.ListenHost, c.Ports.Jaeger, path.Clean(c.UI.BasePath)
-	if c.hasGateway() {
-		if host, port, base = c.gatewayHost(), c.Ports.Gateway, "/api/traces/v1/{tenant}"; c.Gateway.TLS.CertFile != "" {
-			scheme = "https://"
-		}
-	}
-	if name, err := os.Hostname(); err == nil && net.ParseIP(host).IsUnspecified() {
-		host = name
-	}
-	return scheme + net.JoinHostPort(host, strconv.Itoa(port)) + base
-}
-
-// checkRuleFiles validates the rule files and returns a summary for --verify-config.
-func (c *config) checkRuleFiles() (report []string, err error) {
-	if c.roles()&ring.Frontend == 0 {
-		return nil, nil
-	}
-	cfg := c.rulerConfig()
-	l, _ := limits.New(c.Limits, limits.Options{}) // validateFiles reports errors in the limits
-	return cfg.CheckFiles(ruler.Options{Multitenancy: c.Multitenancy, Limits: l, PromQL: c.Frontend.PromQL, MaxMetricsRange: c.Querier.MaxMetricsRange})
 }

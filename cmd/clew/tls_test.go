@@ -7,22 +7,21 @@ import (
 	"net"
 	"net/http"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/clewtrace/clew/cluster/certs/certstest"
-	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 )
 
 // componentCerts writes the certificate of a component, and of its authority.
-func componentCerts(t *testing.T) tlsConfig {
+func componentCerts(t *testing.T) config.TLS {
 	t.Helper()
 	by := certstest.New(t)
 	cert, key, ca := by.Write(t, t.TempDir(), by.Issue(t, x509.Certificate{DNSNames: []string{"clew.internal"}, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}))
-	return tlsConfig{CertFile: cert, KeyFile: key, CAFile: ca, ServerName: "clew.internal"}
+	return config.TLS{CertFile: cert, KeyFile: key, CAFile: ca, ServerName: "clew.internal"}
 }
 
 // greeted reports whether a server answers HTTP/2, which all ports speak, on a connection. One
@@ -78,7 +77,7 @@ func nothingPlain(t *testing.T, addr map[string]string) map[string]string {
 func TestNothingWithoutTLSInRing(t *testing.T) {
 	c := ringConfig(t, s3test.Start(t), "a", "1")
 	c.ListenHost, c.TLS, c.Ring.Keys = "0.0.0.0", componentCerts(t), []setting.Secret{"AAECAwQFBgcICQoLDA0ODw=="}
-	if err := c.validate(); err != nil {
+	if err := c.Validate(); err != nil {
 		t.Fatal(err)
 	}
 	runFor(t, c, func(addr map[string]string) {
@@ -95,7 +94,7 @@ func TestNothingWithoutTLS(t *testing.T) {
 	c.ListenHost, c.TLS, c.Multitenancy, c.Frontend.MultiTenantQueries = "0.0.0.0", componentCerts(t), true, true
 	c.Frontend.MCP = true
 	c.Distributor.PacketTenant = "a"
-	if err := c.validate(); err != nil {
+	if err := c.Validate(); err != nil {
 		t.Fatal(err)
 	}
 	runFor(t, c, func(addr map[string]string) {
@@ -116,7 +115,7 @@ func TestNothingWithoutTLS(t *testing.T) {
 		g.Target, g.TLS = "gateway", c.TLS
 		g.Gateway.Upstreams.Jaeger, g.Gateway.Upstreams.Tempo = local["ports.jaeger"], local["ports.tempo"]
 		g.Gateway.Upstreams.OTLPHTTP, g.Gateway.Upstreams.OTLPGRPC = local["ports.otlp_http"], local["ports.otlp_grpc"]
-		if err := g.validate(); err != nil {
+		if err := g.Validate(); err != nil {
 			t.Fatal(err)
 		}
 		runFor(t, g, func(addr map[string]string) {
@@ -126,23 +125,4 @@ func TestNothingWithoutTLS(t *testing.T) {
 			throughGateway(t, addr)
 		})
 	})
-}
-
-// TestTLSIsWhole covers configurations that would leave a connection unencrypted.
-func TestTLSIsWhole(t *testing.T) {
-	for says, change := range map[string]func(*config){
-		"tls.ca_file":           func(c *config) { c.TLS.CAFile = "" },
-		"ring.keys":             func(c *config) { c.Ring.Enabled = true },
-		"gateway.tls.cert_file": func(c *config) { c.Gateway.TenantsFile = "x" },
-	} {
-		c := testConfig(t)
-		c.ListenHost, c.TLS = "0.0.0.0", tlsConfig{CertFile: "c", KeyFile: "k", CAFile: "a"}
-		change(c)
-		if err := c.validate(); err == nil || !strings.Contains(err.Error(), says) {
-			t.Errorf("%v, want %s in it", err, says)
-		}
-		if errs := c.checkTLS(ring.Distributor); says == "gateway.tls.cert_file" && len(errs) > 0 {
-			t.Errorf("a process without a gateway: %v", errs)
-		}
-	}
 }

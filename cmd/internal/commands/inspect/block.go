@@ -22,8 +22,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-func newBlockCommand(config ConfigFlags) *cobra.Command {
-	o := flags{config: config}
+func newBlockCommand() *cobra.Command {
+	var o flags
 	var of, index string
 	cmd := &cobra.Command{
 		Use: "block ULID|FOLDER", Short: "Show a block's contents and what takes up its space", Args: cobra.ExactArgs(1),

@@ -6,8 +6,8 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/status"
 )
 
-func newBucketCommand(config ConfigFlags) *cobra.Command {
-	o := flags{config: config}
+func newBucketCommand() *cobra.Command {
+	var o flags
 	var of string
 	cmd := &cobra.Command{
 		Use: "bucket", Short: "Compare the objects in the store with the manifests", Args: cobra.NoArgs,

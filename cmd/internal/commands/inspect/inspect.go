@@ -5,32 +5,22 @@ import (
 	"errors"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
+	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
 )
 
-// Config is the part of Clew's configuration that the commands need.
-type Config struct {
-	Storage              stores.Config
-	DataDir, IngesterDir string
-	TempoPort            int
-}
-
-// ConfigFlags adds the flags that choose a configuration to a command. It returns the function that loads it.
-type ConfigFlags func(*pflag.FlagSet) (load func() (*Config, error))
-
 // NewCommand returns clew inspect.
-func NewCommand(config ConfigFlags) *cobra.Command {
+func NewCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "inspect", Short: "Inspect and verify stored data", Args: cobra.NoArgs,
 		Long: `Inspect the data that Clew has stored. Clew may be running.
 With --verify, all data is read and checked. If there is damage, it is listed
 and the exit status is 1.`,
 	}
-	cmd.AddCommand(newBlockCommand(config), newWALCommand(config), newManifestCommand(config), newBucketCommand(config))
+	cmd.AddCommand(newBlockCommand(), newWALCommand(), newManifestCommand(), newBucketCommand())
 	return cmd
 }
 
@@ -40,8 +30,7 @@ var ErrDamage = errors.New("damage was found")
 // flags are the flags that all inspect commands share.
 type flags struct {
 	status.Output
-	config ConfigFlags
-	load   func() (*Config, error)
+	load   func() (*config.Config, error)
 	verify bool
 }
 
@@ -50,7 +39,9 @@ func (o *flags) register(cmd *cobra.Command, verify string) {
 	f.StringVar(&o.Format, "output", "text", "output format: text or json")
 	f.BoolVar(&o.verify, "verify", false, verify)
 	f.IntVar(&o.Limit, "limit", 20, "maximum rows per table; 0 means all. JSON output is never truncated")
-	o.load = o.config(f)
+	var source config.Flags
+	source.Register(f)
+	o.load = func() (*config.Config, error) { return source.Load(f) }
 }
 
 // store opens the configured store for reading.

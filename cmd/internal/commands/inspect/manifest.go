@@ -6,8 +6,8 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/commands/strictflags"
 )
 
-func newManifestCommand(config ConfigFlags) *cobra.Command {
-	o := flags{config: config}
+func newManifestCommand() *cobra.Command {
+	var o flags
 	var of string
 	var w manifestChange
 	var checkFlags func() error

@@ -104,8 +104,8 @@ func (o *flags) recordFlushed(cmd *cobra.Command, store backend.Store, id tenant
 	if err != nil && !isDamage(store, err) {
 		return fmt.Errorf("nothing was replaced: %w", err)
 	}
-	if err := ingester.RecordFlushed(cmd.Context(), vfs.OS{}, c.IngesterDir, id, old); err != nil {
-		return fmt.Errorf("record what is flushed in %s: %w", c.IngesterDir, err)
+	if err := ingester.RecordFlushed(cmd.Context(), vfs.OS{}, c.IngesterDir(), id, old); err != nil {
+		return fmt.Errorf("record what is flushed in %s: %w", c.IngesterDir(), err)
 	}
 	return nil
 }
@@ -134,7 +134,7 @@ func (o *flags) writableStore(cmd *cobra.Command) (store backend.Store, uncondit
 	}
 	store, unconditional, err = stores.OpenToEdit(cmd.Context(), &c.Storage, c.DataDir)
 	if errors.Is(err, vfs.ErrLocked) {
-		err = fmt.Errorf("%w; stop it, or let it set the pin: curl -X PUT localhost:%d/pins/NAME", err, c.TempoPort)
+		err = fmt.Errorf("%w; stop it, or let it set the pin: curl -X PUT localhost:%d/pins/NAME", err, c.Ports.Tempo)
 	}
 	return store, unconditional, err
 }

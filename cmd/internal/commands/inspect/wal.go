@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/ingester/flushed"
 	"github.com/clewtrace/clew/ingester/portionlog"
@@ -24,8 +25,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-func newWALCommand(config ConfigFlags) *cobra.Command {
-	o := flags{config: config}
+func newWALCommand() *cobra.Command {
+	var o flags
 	cmd := &cobra.Command{
 		Use: "wal", Short: "Show the WAL's contents by tenant, and any damage", Args: cobra.NoArgs,
 		Long: `Read the write-ahead log in the data directory: its segments, the portions of
@@ -106,9 +107,9 @@ type segmentStatus struct {
 }
 
 // ReadWAL reads the WAL in the configured data directory. With verify, it also decompresses the portions.
-func ReadWAL(ctx context.Context, c *Config, verify bool) (_ *WALReport, err error) {
-	r := &WALReport{Dir: path.Join(c.IngesterDir, "log"), verify: verify}
-	if r.flushed, err = flushed.OpenOffline(vfs.ReadOnly{}, c.IngesterDir); err != nil {
+func ReadWAL(ctx context.Context, c *config.Config, verify bool) (_ *WALReport, err error) {
+	r := &WALReport{Dir: path.Join(c.IngesterDir(), "log"), verify: verify}
+	if r.flushed, err = flushed.OpenOffline(vfs.ReadOnly{}, c.IngesterDir()); err != nil {
 		return nil, err
 	}
 	var manifests *manifest.Manifests

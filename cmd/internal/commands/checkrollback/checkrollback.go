@@ -1,0 +1,145 @@
+// Package checkrollback is clew check-rollback. Package rollback has its checks.
+package checkrollback
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
+	"github.com/clewtrace/clew/cmd/internal/config"
+	"github.com/clewtrace/clew/cmd/internal/rollback"
+	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/backend/stores"
+	"github.com/clewtrace/clew/storage/manifest"
+)
+
+// ErrObstacle makes the program exit with status 2.
+var ErrObstacle = errors.New("cannot be rolled back")
+
+// rollbackFlags are the flags of clew check-rollback.
+type rollbackFlags struct {
+	config config.Flags
+	output status.Output
+}
+
+// NewCommand returns clew check-rollback.
+func NewCommand() *cobra.Command {
+	var o rollbackFlags
+	cmd := &cobra.Command{
+		Use: "check-rollback RELEASE", Short: "Say whether the store can be rolled back to a release, and what prevents it",
+		Long: `Check whether an earlier release can use the store. An obstacle is data that the
+release cannot read, would lose, or would fail to delete, or a slip in the
+settings that it would obey. A warning names something that it ignores.
+Each comes with what to do about it.
+
+RELEASE is a number or a commit:
+` + rollback.Known() + `.
+
+Give the flags with which Clew runs. Nothing is changed, and Clew may be running.
+If the data directory has a WAL, that is checked too.
+
+The exit status is 0 if a rollback is possible, 2 if there is an obstacle, and
+1 if the check failed.
+
+` + config.Help,
+		Example: `  clew check-rollback 0.2.0 --config clew.yaml
+  clew check-rollback bf2859b0 --data-dir /var/lib/clew --output json`,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) != 1 {
+				return fmt.Errorf("name one release: %s", rollback.Known())
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd, args[0]) },
+	}
+	o.config.Register(cmd.Flags())
+	cmd.Flags().StringVar(&o.output.Format, "output", "text", "output format: text or json")
+	return cmd
+}
+
+func (o *rollbackFlags) run(cmd *cobra.Command, name string) error {
+	release, err := rollback.Find(name)
+	if err := errors.Join(err, o.output.Check()); err != nil {
+		return err
+	}
+	c, err := o.config.Load(cmd.Flags())
+	if err != nil {
+		return err
+	}
+	report, err := checkRollback(cmd.Context(), c, release)
+	if err != nil {
+		return fmt.Errorf("check a rollback to %s: %w", release, err)
+	}
+	if o.output.Format == "json" {
+		err = o.output.Print(cmd.OutOrStdout(), &status.View{Data: report})
+	} else {
+		err = report.Print(cmd.OutOrStdout())
+	}
+	if err == nil && !report.Possible {
+		return fmt.Errorf("%s %w to %s", report.Store, ErrObstacle, release)
+	}
+	return err
+}
+
+func checkRollback(ctx context.Context, c *config.Config, release *rollback.Release) (*rollback.Report, error) {
+	store, err := stores.OpenReadOnly(&c.Storage, c.DataDir)
+	if err != nil {
+		return nil, err
+	}
+	defer store.Close()
+	manifests, err := manifest.OpenReadOnly(store)
+	if err != nil {
+		return nil, err
+	}
+	checker := NewChecker(c, release, store, manifests)
+	found, err := checker.Check(ctx)
+	if err != nil {
+		return nil, err
+	}
+	inWAL, err := checkRollbackOfWAL(ctx, c, release)
+	if err != nil {
+		return nil, err
+	}
+	return checker.Report(append(found, inWAL...)), nil
+}
+
+// NewChecker returns the checker of a store that is used with the configuration c.
+func NewChecker(c *config.Config, release *rollback.Release, store backend.Store, manifests *manifest.Manifests) *rollback.Checker {
+	settings := rollback.Settings{Slips: append(c.Doubtful(), c.DoubtfulLimits()...), RuleSlips: c.DoubtfulRules()}
+	if err := c.CheckSizeLimits(); err != nil {
+		settings.SizeSlips = []error{err}
+	}
+	disk, percent := c.StoreDisk(store), c.Compactor.RetentionDiskPercent
+	if disk != nil && percent > 0 {
+		settings.DiskExcess = func() (int64, error) {
+			d, err := disk()
+			return d.Used - d.Limit(percent), err
+		}
+	}
+	return &rollback.Checker{Release: release, Store: store, Backend: c.Storage.Backend, Manifests: manifests, Retention: c.Compactor.RetentionOf, Settings: settings}
+}
+
+// checkRollbackOfWAL checks the WAL, if this machine has one. All releases read its format.
+func checkRollbackOfWAL(ctx context.Context, c *config.Config, release *rollback.Release) (found []rollback.Finding, err error) {
+	_, err = os.Stat(filepath.Join(c.IngesterDir(), "log"))
+	if release.HasFlushJournal() || errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	wal, err := inspect.ReadWAL(ctx, c, false)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range wal.Tenants {
+		if t.RecoverableSpans > 0 {
+			found = append(found, rollback.Unjournaled(t.Tenant, t.RecoverableSpans))
+		}
+	}
+	return found, nil
+}

@@ -1,0 +1,340 @@
+package spans
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/clewtrace/clew/cmd/internal/conf"
+	"github.com/clewtrace/clew/cmd/internal/config"
+	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/internal/plural"
+	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/internal/vfs"
+	"github.com/clewtrace/clew/loadgen/drive"
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/backend/local"
+	"github.com/clewtrace/clew/storage/backend/stores"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/transfer/importer"
+	"github.com/clewtrace/clew/transfer/importer/jaeger"
+	"github.com/clewtrace/clew/transfer/importer/spanfile"
+	"github.com/clewtrace/clew/transfer/importer/tempo"
+)
+
+// tempoImport holds the flags of clew import tempo.
+type tempoImport struct {
+	importFlags
+	from    config.Flags
+	tenants []string
+}
+
+func newImportTempoCommand() *cobra.Command {
+	var o tempoImport
+	cmd := &cobra.Command{
+		Use: "tempo SOURCE", Short: "Import Tempo's blocks from a folder or a bucket", Args: cobra.ExactArgs(1),
+		Long: `Import the blocks of Grafana Tempo, newest first. They must have the encoding
+vParquet4 or vParquet5. Nothing in the source is changed, and Tempo may keep running.
+
+SOURCE holds a folder for each of Tempo's tenants. It is a folder, or
+s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or azure://CONTAINER/PREFIX. A bucket is read
+with the endpoint and the credentials in Clew's own storage settings, unless the
+--from flags give others.
+
+` + importHelp,
+		Example: `  clew import tempo /var/tempo/blocks
+  clew import tempo s3://tempo-traces --config clew.yaml --end 2026-01-02T15:00:00Z
+  clew import tempo s3://tempo-traces --config clew.yaml --from-set storage.s3.region=eu-west-1 --from-tenant acme`,
+		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd, args[0]) },
+	}
+	f := cmd.Flags()
+	o.register(f)
+	f.StringSliceVar(&o.tenants, "from-tenant", nil, "read only this tenant of Tempo; repeatable. Each tenant keeps its name unless --tenant is set")
+	f.StringVar(&o.from.File, "from-config", "", "YAML file in Clew's format with the storage settings for Tempo's bucket")
+	f.StringArrayVar(&o.from.Sets, "from-set", nil, "set one key for Tempo's bucket: storage.path.to.key=value; repeatable")
+	return cmd
+}
+
+func (o *tempoImport) run(cmd *cobra.Command, where string) error {
+	ctx := cmd.Context()
+	r, err := o.prepare(cmd)
+	if err != nil {
+		return err
+	}
+	source, err := o.openSource(r.c, where)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	names, err := o.chooseTenants(ctx, r, source)
+	if err != nil {
+		return err
+	}
+	ids := make([]tenant.ID, len(names))
+	for i, name := range names {
+		if ids[i], err = r.tenantFor(name); err != nil {
+			return err
+		}
+	}
+	return r.run(ctx, func() error {
+		for i, name := range names {
+			err := r.into(ctx, ids[i], importSource{name: "Tempo's tenant " + name, unit: "block", altersSpans: true,
+				list: func(importer.Range) ([]importer.Unit, string, error) {
+					t, err := tempo.List(ctx, source, name)
+					if err != nil {
+						return nil, "", err
+					}
+					summary := fmt.Sprintf("%s, %s, %s", plural.Of(len(t.Units), "block"), plural.Of(t.Traces, "trace"), status.Bytes(t.Bytes).Text)
+					if t.Compacted > 0 {
+						summary += fmt.Sprintf(", and %s that Tempo has replaced", plural.Of(t.Compacted, "block"))
+					}
+					if n := len(t.Unfinished); n > 0 {
+						r.warn("skipping %s without meta.json, which Tempo is still writing or has abandoned: %.1000s", plural.Of(n, "block"), strings.Join(t.Unfinished, ", "))
+					}
+					return t.Units, summary, nil
+				}})
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// chooseTenants returns the tenants to read. It never mixes several into one.
+func (o *tempoImport) chooseTenants(ctx context.Context, r *importRun, source backend.Store) ([]string, error) {
+	names, err := tempo.Tenants(ctx, source)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range o.tenants {
+		if !slices.Contains(names, name) {
+			return nil, fmt.Errorf("--from-tenant %s: the source has only %.500q", name, strings.Join(names, ", "))
+		}
+	}
+	if len(o.tenants) > 0 {
+		names = slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(o.tenants, name) })
+	}
+	if len(names) > 1 && (!r.c.Multitenancy || o.tenant != "") {
+		return nil, fmt.Errorf("the tenants %.500q would become one tenant: choose one with --from-tenant, or turn on multitenancy and omit --tenant", strings.Join(names, ", "))
+	}
+	return names, nil
+}
+
+func readFolder(path string) (backend.Store, error) {
+	folder, err := local.OpenReadOnly(vfs.ReadOnly{}, filepath.ToSlash(path))
+	if err != nil {
+		return nil, err // avoids returning a nil *local.Store in the interface
+	}
+	return folder, nil
+}
+
+// openSource opens Tempo's folder or bucket read-only.
+func (o *tempoImport) openSource(own *config.Config, where string) (backend.Store, error) {
+	if where == "" {
+		return nil, errors.New("SOURCE is empty: name Tempo's folder or bucket")
+	}
+	scheme, rest, isBucket := strings.Cut(where, "://")
+	if !isBucket {
+		return readFolder(where)
+	}
+	c := new(*own)
+	if o.from.File != "" {
+		var err error
+		if c, err = (&config.Flags{File: o.from.File}).Load(pflag.NewFlagSet("", pflag.ContinueOnError)); err != nil {
+			return nil, fmt.Errorf("--from-config: %w", err)
+		}
+	}
+	for _, s := range o.from.Sets {
+		if _, err := conf.Set(c, s); err != nil {
+			return nil, fmt.Errorf("--from-set: %w", err)
+		}
+	}
+	s := &c.Storage
+	if !s.UseBucket(scheme, rest) {
+		return nil, errors.New("the source must be a folder, s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or azure://CONTAINER/PREFIX")
+	}
+	var errs []error
+	for _, v := range append(setting.CheckAll(s), s.Check()...) {
+		errs = append(errs, fmt.Errorf("source: storage.%w (set it with --from-set)", v))
+	}
+	if len(errs) > 0 {
+		return nil, errors.Join(errs...)
+	}
+	return stores.OpenReadOnly(s, "")
+}
+
+// jaegerImport holds the flags of clew import jaeger.
+type jaegerImport struct {
+	importFlags
+	services, headers []string
+	rate              float64
+	depth             int
+	ca, cert, key     string
+	insecure          bool
+	timeout           time.Duration
+}
+
+const maxJaegerRate, maxJaegerDepth = 1000, 10_000
+
+func newImportJaegerCommand() *cobra.Command {
+	o := jaegerImport{timeout: 2 * time.Minute}
+	cmd := &cobra.Command{
+		Use: "jaeger URL", Short: "Import the traces of a running Jaeger, through its query API", Args: cobra.ExactArgs(1),
+		Long: `Import the traces of a running Jaeger, newest first, whatever its database is. URL
+is that of Jaeger's UI. Clew sends one search at a time, and at most --rate a second.
+
+` + importHelp,
+		Example: `  clew import jaeger http://jaeger:16686 --start now-7d
+  clew import jaeger http://jaeger:16686 --config clew.yaml --end 2026-01-02T15:00:00Z --rate 2`,
+		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd, args[0]) },
+	}
+	f := cmd.Flags()
+	o.register(f)
+	f.StringArrayVar(&o.services, "service", nil, "import only the traces that have a span of this service, which Jaeger need not list; repeatable")
+	f.Float64Var(&o.rate, "rate", 10, fmt.Sprintf("requests a second to Jaeger, above 0 and up to %d", maxJaegerRate))
+	f.IntVar(&o.depth, "search-depth", 200, fmt.Sprintf("traces to ask for in one search, 2 to %d", maxJaegerDepth))
+	f.StringArrayVar(&o.headers, "header", nil, "key=value to send with each request, such as 'Authorization=Bearer TOKEN' or x-tenant=acme; repeatable")
+	f.StringVar(&o.ca, "ca", "", "file with the certificate of the CA to trust")
+	f.StringVar(&o.cert, "cert", "", "file with the client's certificate")
+	f.StringVar(&o.key, "key", "", "file with the client's private key")
+	f.BoolVar(&o.insecure, "insecure-skip-verify", false, "trust any certificate")
+	f.Var(setting.Duration{To: &o.timeout}, "timeout", "timeout of one request; 0 sets none")
+	return cmd
+}
+
+func (o *jaegerImport) run(cmd *cobra.Command, address string) error {
+	ctx := cmd.Context()
+	r, err := o.prepare(cmd)
+	if err != nil {
+		return err
+	}
+	id, err := r.tenantFor("")
+	if err != nil {
+		return err
+	}
+	options, err := o.options(address)
+	if err != nil {
+		return err
+	}
+	defer options.Client.CloseIdleConnections()
+	source, err := jaeger.Open(ctx, options)
+	if err != nil {
+		return err
+	}
+	note := ""
+	if len(o.services) == 0 {
+		note = "Jaeger may not list services that ended days ago. Those that share no trace with another service are imported only with --service"
+	}
+	return r.run(ctx, func() error {
+		err := r.into(ctx, id, importSource{name: "Jaeger at " + options.URL.Redacted(), unit: "service hour", altersSpans: true, note: note,
+			list: func(wanted importer.Range) ([]importer.Unit, string, error) {
+				if wanted.From == 0 {
+					return nil, "", errors.New("this tenant keeps spans forever, so give the time of Jaeger's oldest trace with --start")
+				}
+				units, err := source.Units(wanted)
+				return units, plural.Of(len(source.Services), "service") + ". Jaeger cannot count its spans, so times that are left out have no counts", err
+			}})
+		if err != nil {
+			return err
+		}
+		return source.CheckServices()
+	})
+}
+
+func (o *jaegerImport) options(address string) (out jaeger.Options, err error) {
+	out = jaeger.Options{Rate: o.rate, Depth: o.depth, Services: o.services, Header: http.Header{}}
+	if inRange := o.rate > 0 && o.rate <= maxJaegerRate; !inRange {
+		return out, fmt.Errorf("--rate %g: want above 0 and up to %d", o.rate, maxJaegerRate)
+	}
+	if o.depth < 2 || o.depth > maxJaegerDepth {
+		return out, fmt.Errorf("--search-depth %d: want 2 to %d", o.depth, maxJaegerDepth)
+	}
+	if slices.Contains(o.services, "") {
+		return out, errors.New("--service is empty: want the name of a service")
+	}
+	for _, h := range o.headers {
+		at := strings.IndexAny(h, "=:")
+		if at <= 0 {
+			return out, errors.New("--header: want key=value") // the text may be a secret
+		}
+		out.Header.Set(strings.TrimSpace(h[:at]), strings.TrimSpace(h[at+1:]))
+	}
+	if address = strings.TrimRight(strings.TrimSpace(address), "/"); !strings.Contains(address, "://") {
+		address = "http://" + address
+	}
+	u, err := url.Parse(address)
+	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.RawQuery != "" {
+		return out, errors.New("want the URL of Jaeger's UI, such as http://jaeger:16686")
+	}
+	transport := http.DefaultTransport.(*http.Transport).Clone()
+	transport.TLSClientConfig, err = drive.TLSFiles(o.ca, o.cert, o.key, o.insecure)
+	if err != nil {
+		return out, err
+	}
+	for _, c := range transport.TLSClientConfig.Certificates {
+		if c.Leaf != nil {
+			out.Subject = fmt.Sprint(c.Leaf.Subject, c.Leaf.DNSNames, c.Leaf.URIs)
+		}
+	}
+	// A redirect leads to a login page.
+	out.URL, out.Client = u, &http.Client{Transport: transport, Timeout: o.timeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	return out, nil
+}
+
+func newImportFilesCommand() *cobra.Command {
+	var o importFlags
+	cmd := &cobra.Command{
+		Use: "files PATH...", Short: "Import files of OTLP, or of Jaeger's or Zipkin's JSON", Args: cobra.MinimumNArgs(1),
+		Long: `Import files, or all files below folders. The format is recognized by the content:
+OTLP in protobuf or JSON, what the Collector's file exporter writes, and the JSON of
+Jaeger and Zipkin. A file may be compressed with gzip, zstd or bzip2. A PATH may
+be a pipe, and - is standard input.
+
+` + importHelp,
+		Example: `  clew import files traces.json
+  xz -dc traces.jsonl.xz | clew import files -
+  clew import files /var/lib/otelcol/traces --config clew.yaml --tenant acme`,
+		RunE: func(cmd *cobra.Command, paths []string) error {
+			r, err := o.prepare(cmd)
+			if err != nil {
+				return err
+			}
+			id, err := r.tenantFor("")
+			if err != nil {
+				return err
+			}
+			files := spanfile.List(paths, cmd.InOrStdin())
+			if len(files.Units) == 0 {
+				return fmt.Errorf("there are no files in %s", strings.Join(paths, ", "))
+			}
+			return r.run(cmd.Context(), func() error {
+				return r.into(cmd.Context(), id, importSource{name: "files", unit: "file", list: func(importer.Range) ([]importer.Unit, string, error) {
+					return files.Units, filesSummary(files), nil
+				}})
+			})
+		},
+	}
+	o.register(cmd.Flags())
+	return cmd
+}
+
+func filesSummary(files *spanfile.Files) string {
+	var parts []string
+	if n := len(files.Units) - files.Pipes; n > 0 {
+		parts = append(parts, plural.Of(n, "file"), status.Bytes(files.Bytes).Text)
+	}
+	if files.Pipes > 0 {
+		parts = append(parts, plural.Of(files.Pipes, "pipe"))
+	}
+	return strings.Join(parts, ", ")
+}
