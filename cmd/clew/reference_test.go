@@ -176,7 +176,7 @@ func TestReasons(t *testing.T) {
 		fmt.Fprintf(&out, "- %s: `%s`\n", g.What, strings.Join(g.Metrics, "`, `"))
 	}
 	out.WriteString("\n")
-	doc := filepath.Join(root, "docs/send-data.md")
+	doc := filepath.Join(root, "docs/ingest.md")
 	same(t, doc, splice(t, doc, "reasons", out.String()))
 }
 

@@ -126,7 +126,7 @@ func TestRoundTrip(t *testing.T) {
 	if err := json.Unmarshal([]byte(sent), &want); err != nil {
 		t.Fatal(err)
 	}
-	want[0]["tags"].(map[string]any)["http.response.status_code"] = "500" // as docs/send-data.md says
+	want[0]["tags"].(map[string]any)["http.response.status_code"] = "500" // as docs/ingest.md says
 	for _, list := range [][]map[string]any{got, want} {
 		slices.SortFunc(list, func(a, b map[string]any) int { return int(a["timestamp"].(float64) - b["timestamp"].(float64)) })
 		for _, s := range list {

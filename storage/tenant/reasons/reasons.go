@@ -2,7 +2,7 @@
 // refused, or spans are dropped. Each is the label "reason" of a metric, and stands in the
 // error that the client gets.
 //
-// A new reason is one line of this file. make docs writes Groups into docs/send-data.md, and a
+// A new reason is one line of this file. make docs writes Groups into docs/ingest.md, and a
 // test fails where a reason is given as a text in place of its name here.
 package reasons
 
