@@ -1,0 +1,113 @@
+package docs
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// releasedLinks are the places that the errors, help texts and deployment files of releases 0.1.0 to 0.3.0
+// name. Installed copies cannot be changed, so never remove an entry.
+var releasedLinks = []string{
+	"cluster.md", "configuration.md", "connect.md", "delete.md", "gateway.md", "import.md", "install.md",
+	"kubernetes.md", "limits.md", "operate.md#a-damaged-segment-of-the-log", "remote-write.md", "retention.md",
+	"rules.md", "runbooks.md", "scaling.md", "sql.md", "storage.md",
+}
+
+// releasedRunbooks are the anchors in runbooks.md that the alerts of those releases link to.
+var releasedRunbooks = []string{
+	"clewabsent", "clewalertsnotsent", "clewanswersincomplete", "clewblocksdamaged", "clewblocksnotbuilt",
+	"clewblocksnotstored", "clewbug", "clewclockoff", "clewcompactionbehind", "clewcopiesdropped",
+	"clewdeletionoverdue", "clewdiskfullwithinaday", "clewdisknearlyfull", "clewgatewayfilesstale",
+	"clewingesterdead", "clewlogdamaged", "clewlognearlyfull", "clewmemorynearlyfull", "clewnowrites",
+	"clewqueriesfailing", "clewqueriesslow", "clewremotewritebehind", "clewremotewriterefused", "clewrestarts",
+	"clewretentionrulesnotapplied", "clewretentionrulespending", "clewretentionshortened", "clewrolemissing",
+	"clewrulesfailing", "clewspansdiscarded", "clewstorefailing", "clewstoreunavailable", "clewwritesfailing",
+	"clewwritesrefused", "clewwritesslow",
+}
+
+// placesOfManual returns the paths of the pages, and of their sections as PATH#ANCHOR.
+func placesOfManual(t *testing.T) map[string]bool {
+	t.Helper()
+	found := map[string]bool{}
+	for _, p := range pages(t) {
+		found[p.name] = true
+		for anchor := range p.anchors() {
+			found[p.name+"#"+anchor] = true
+		}
+	}
+	return found
+}
+
+// TestReleasedLinks follows the links that released versions show to their users.
+func TestReleasedLinks(t *testing.T) {
+	links := slices.Clone(releasedLinks)
+	for _, anchor := range releasedRunbooks {
+		links = append(links, "runbooks.md#"+anchor)
+	}
+	exists := placesOfManual(t)
+	for _, link := range links {
+		if !exists["docs/"+link] {
+			t.Errorf("a release links to docs/%s, which is gone", link)
+		}
+	}
+}
+
+var (
+	sourceTypes = []string{"", ".go", ".proto", ".ts", ".tsx", ".mjs", ".sh", ".yaml", ".yml", ".json", ".tpl", ".txt", ".service"}
+	// manualPath matches a relative path or a URL of this repository, but no path in another project.
+	manualPath = regexp.MustCompile(`(?:^|[^\w/.-]|\.\./|clewtrace/clew/blob/main/)(docs/[\w/-]+\.md(?:#[\w-]+)?)`)
+)
+
+// TestLinksInSource follows the paths into the manual that the code, the chart and the scripts name.
+func TestLinksInSource(t *testing.T) {
+	exists, seen := placesOfManual(t), 0
+	for _, name := range files(t, "") {
+		if !slices.Contains(sourceTypes, path.Ext(name)) {
+			continue
+		}
+		for i, text := range strings.Split(read(t, name), "\n") {
+			if !strings.Contains(text, "docs/") {
+				continue // much faster than the regular expression
+			}
+			for _, m := range manualPath.FindAllStringSubmatch(text, -1) {
+				seen++
+				if !exists[m[1]] {
+					t.Errorf("%s:%d: there is no %s", name, i+1, m[1])
+				}
+			}
+		}
+	}
+	if seen < 100 {
+		t.Errorf("only %d paths found", seen)
+	}
+}
+
+// releaseCommits are abbreviated to the shortest form that git prints.
+var releaseCommits = []string{"f494173", "bf2859b", "1f598f6"}
+
+// TestReleasesHaveNumbers checks that users meet the commits of the releases only on the page on upgrading.
+func TestReleasesHaveNumbers(t *testing.T) {
+	const upgrade, forContributors = "docs/upgrade.md", "docs/components/releases.md"
+	for _, p := range pages(t) {
+		forUsers := p.inManual() && p.name != forContributors || p.name == "README.md"
+		if !forUsers || p.name == upgrade {
+			continue
+		}
+		for _, l := range p.lines {
+			for _, commit := range releaseCommits {
+				if strings.Contains(l.text, commit) {
+					t.Errorf("%s:%d: commit %s: name the release by its version", p.name, l.no, commit)
+				}
+			}
+		}
+	}
+	text := read(t, upgrade)
+	for _, commit := range releaseCommits {
+		if !strings.Contains(text, commit) {
+			t.Errorf("%s does not say which release is commit %s", upgrade, commit)
+		}
+	}
+}
