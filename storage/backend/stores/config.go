@@ -46,14 +46,15 @@ type Config struct {
 	GCS gcs.Config `yaml:"gcs"`
 	// Breaker keeps queries from waiting for a bucket that hangs.
 	Breaker breaker.Config `yaml:"breaker"`
-	// CacheBytes limits the in-memory cache of decoded parts of blocks.
+	// CacheBytes limits the in-memory cache of decoded parts of blocks. If it is not set, it is an eighth
+	// of the memory limit, and at most 2 GiB.
 	CacheBytes setting.Bytes `yaml:"cache_bytes" min:"1MiB"`
 	// DiskCacheBytes limits the disk cache in data_dir, which keeps the parts of blocks that queries
 	// read from a bucket and survives restarts. The cache never uses more space than the disk has free. 0
 	// disables it.
 	DiskCacheBytes setting.Bytes `yaml:"disk_cache_bytes" min:"0"`
 	// BlockFormat is the newest block format to write. 0 means the newest that all processes can read. Set
-	// it to 3 on all ingesters and compactors while a rollback to f494173 or bf2859b0 must stay possible.
+	// it to 3 on all ingesters and compactors while a rollback to 0.1.0 or 0.2.0 must stay possible.
 	// The compactor then also rewrites blocks of later formats.
 	BlockFormat int `yaml:"block_format" min:"0" max:"4"`
 }
