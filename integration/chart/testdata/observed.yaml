@@ -5,9 +5,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
 ---
 # A stopping ingester asks the Kubernetes API whether it will be restarted.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -17,9 +17,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
 rules:
   - apiGroups: [apps]
     resources: [statefulsets]
@@ -36,9 +36,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: traces-clew-ingester}
 subjects:
   - {kind: ServiceAccount, name: traces-clew, namespace: "observability"}
@@ -50,9 +50,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: distributor
 spec:
   scaleTargetRef: {name: traces-clew-distributor}
@@ -70,9 +70,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: frontend
 spec:
   scaleTargetRef: {name: traces-clew-frontend}
@@ -95,9 +95,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: querier
 spec:
   scaleTargetRef: {name: traces-clew-querier}
@@ -122,9 +122,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: compactor
 spec:
   scaleTargetRef: {name: traces-clew-compactor}
@@ -149,9 +149,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
 data:
   distributor.yaml: |
     data_dir: /var/lib/clew
@@ -293,9 +293,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
 data:
   slo.yaml: |-
     objectives:
@@ -315,9 +315,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
 stringData:
   remote-write.yaml: |
     targets:
@@ -331,9 +331,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: distributor
   annotations:
     clew.autoscaling/replicas-kept: ""
@@ -385,7 +385,7 @@ spec:
               app.kubernetes.io/component: distributor
       containers:
         - name: clew
-          image: clewtrace/clew:dev
+          image: clewtrace/clew:0.4.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -452,9 +452,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: frontend
   annotations:
     clew.autoscaling/replicas-kept: ""
@@ -506,7 +506,7 @@ spec:
               app.kubernetes.io/component: frontend
       containers:
         - name: clew
-          image: clewtrace/clew:dev
+          image: clewtrace/clew:0.4.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -575,9 +575,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: querier
   annotations:
     clew.autoscaling/replicas-kept: ""
@@ -629,7 +629,7 @@ spec:
               app.kubernetes.io/component: querier
       containers:
         - name: clew
-          image: clewtrace/clew:dev
+          image: clewtrace/clew:0.4.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -687,9 +687,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: compactor
   annotations:
     clew.autoscaling/replicas-kept: ""
@@ -741,7 +741,7 @@ spec:
               app.kubernetes.io/component: compactor
       containers:
         - name: clew
-          image: clewtrace/clew:dev
+          image: clewtrace/clew:0.4.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -799,9 +799,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: distributor
 spec:
   maxUnavailable: 1
@@ -818,9 +818,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: ingester
 spec:
   maxUnavailable: 1
@@ -837,9 +837,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: frontend
 spec:
   maxUnavailable: 1
@@ -856,9 +856,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: querier
 spec:
   maxUnavailable: 1
@@ -875,9 +875,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: compactor
 spec:
   maxUnavailable: 1
@@ -894,9 +894,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
 spec:
   selector:
     matchLabels:
@@ -914,9 +914,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     release: prometheus
 spec:
   groups:
@@ -1314,9 +1314,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     grafana_datasource: "1"
 data:
   traces-clew.yaml: |
@@ -1348,9 +1348,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
 spec:
   podSelector:
     matchLabels:
@@ -1374,9 +1374,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: distributor
 spec:
   podSelector:
@@ -1404,9 +1404,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: frontend
 spec:
   podSelector:
@@ -1430,9 +1430,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -1441,9 +1441,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
 rules:
   - {apiGroups: [apps], resources: [statefulsets], verbs: [get], resourceNames: ["traces-clew-ingester-a","traces-clew-ingester-b","traces-clew-ingester-c"]}
   - {apiGroups: [apps], resources: [statefulsets/status], verbs: [patch], resourceNames: ["traces-clew-ingester-a","traces-clew-ingester-b","traces-clew-ingester-c"]}
@@ -1457,9 +1457,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: traces-clew-rollout}
 subjects:
   - {kind: ServiceAccount, name: traces-clew-rollout, namespace: "observability"}
@@ -1471,9 +1471,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: rollout
 spec:
   replicas: 1
@@ -1504,13 +1504,13 @@ spec:
           type: RuntimeDefault
       containers:
         - name: rollout
-          image: clewtrace/clew:dev
+          image: clewtrace/clew:0.4.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew, rollout]
           args:
             - --namespace=observability
             - --selector=app.kubernetes.io/name=clew,app.kubernetes.io/instance=traces,app.kubernetes.io/component=ingester
-            - --checksum=17f60d62711f32b1
+            - --checksum=794e2a81c267f2a0
             - --listen=:8081
             - traces-clew-ingester-a
             - traces-clew-ingester-b
@@ -1540,9 +1540,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: distributor
 spec:
   type: ClusterIP
@@ -1568,9 +1568,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: frontend
 spec:
   type: ClusterIP
@@ -1593,9 +1593,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: members
 spec:
   clusterIP: None
@@ -1614,9 +1614,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: ingester
 spec:
   clusterIP: None
@@ -1636,12 +1636,12 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "17f60d62711f32b1"
+    clew.rollout/checksum: "794e2a81c267f2a0"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1697,7 +1697,7 @@ spec:
               app.kubernetes.io/component: ingester
       containers:
         - name: clew
-          image: clewtrace/clew:dev
+          image: clewtrace/clew:0.4.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -1764,12 +1764,12 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "17f60d62711f32b1"
+    clew.rollout/checksum: "794e2a81c267f2a0"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1825,7 +1825,7 @@ spec:
               app.kubernetes.io/component: ingester
       containers:
         - name: clew
-          image: clewtrace/clew:dev
+          image: clewtrace/clew:0.4.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -1892,12 +1892,12 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: ingester
   annotations:
-    clew.rollout/checksum: "17f60d62711f32b1"
+    clew.rollout/checksum: "794e2a81c267f2a0"
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
@@ -1953,7 +1953,7 @@ spec:
               app.kubernetes.io/component: ingester
       containers:
         - name: clew
-          image: clewtrace/clew:dev
+          image: clewtrace/clew:0.4.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -2020,9 +2020,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -2039,7 +2039,7 @@ spec:
       type: RuntimeDefault
   containers:
     - name: verify
-      image: clewtrace/clew:dev
+      image: clewtrace/clew:0.4.0-dev
       imagePullPolicy: IfNotPresent
       command: [clew, verify]
       args:

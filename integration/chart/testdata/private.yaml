@@ -5,9 +5,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -16,9 +16,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "system:auth-delegator"}
 subjects:
   - {kind: ServiceAccount, name: traces-clew, namespace: "observability"}
@@ -30,9 +30,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
 spec:
   secretName: "traces-clew-gateway-tls"
   issuerRef:
@@ -51,9 +51,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
 data:
   single.yaml: |
     data_dir: /var/lib/clew
@@ -80,9 +80,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
 stringData:
   tenants.yaml: |
     tenants:
@@ -99,9 +99,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: distributor
 spec:
   type: ClusterIP
@@ -125,9 +125,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: frontend
 spec:
   type: ClusterIP
@@ -148,9 +148,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: gateway
 spec:
   type: ClusterIP
@@ -170,9 +170,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: members
 spec:
   clusterIP: None
@@ -190,9 +190,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
     app.kubernetes.io/component: single
 spec:
   replicas: 1
@@ -245,7 +245,7 @@ spec:
               app.kubernetes.io/component: single
       containers:
         - name: clew
-          image: clewtrace/clew:dev
+          image: clewtrace/clew:0.4.0-dev
           imagePullPolicy: IfNotPresent
           command: [clew]
           args:
@@ -327,9 +327,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "clew"
     app.kubernetes.io/instance: "traces"
-    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/version: "0.4.0-dev"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: clew-0.1.0
+    helm.sh/chart: clew-0.4.0-dev
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -346,7 +346,7 @@ spec:
       type: RuntimeDefault
   containers:
     - name: verify
-      image: clewtrace/clew:dev
+      image: clewtrace/clew:0.4.0-dev
       imagePullPolicy: IfNotPresent
       command: [clew, verify]
       args:
