@@ -4,12 +4,16 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
 )
 
-// TestMessages looks in the source for the messages that the page about trouble quotes:
+// command matches a code span that the reader types.
+var command = regexp.MustCompile(`^(?:-|(?:build/)?clew |make )`)
+
+// TestMessages looks in the source for the messages that the pages about trouble quote:
 // code spans of several words that are no commands. … stands for what differs.
 func TestMessages(t *testing.T) {
 	var said strings.Builder // every text in the program
@@ -32,7 +36,7 @@ func TestMessages(t *testing.T) {
 	}
 	all, seen := said.String(), 0
 	for _, p := range pages(t) {
-		if p.name != "docs/troubleshoot.md" {
+		if p.name != "docs/troubleshoot.md" && p.name != "docs/process.md" {
 			continue
 		}
 		for _, l := range p.lines {
@@ -41,7 +45,7 @@ func TestMessages(t *testing.T) {
 			}
 			for _, code := range inlineCode.FindAllString(l.text, -1) {
 				code = strings.Trim(code, "`")
-				if !strings.Contains(code, " ") || strings.HasPrefix(code, "clew ") || strings.HasPrefix(code, "-") {
+				if !strings.Contains(code, " ") || command.MatchString(code) {
 					continue
 				}
 				seen++

@@ -12,19 +12,19 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
-// TestBackup runs the commands of docs/operate.md while blocks are merged, and
+// TestBackup runs the commands of docs/backup.md while blocks are merged, and
 // restores the copy.
 func TestBackup(t *testing.T) {
 	t.Parallel()
-	doc, err := os.ReadFile("../docs/operate.md")
+	doc, err := os.ReadFile("../docs/backup.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(doc), "## Backup")
+	_, section, _ := strings.Cut(string(doc), "## Back up one machine")
 	_, script, _ := strings.Cut(section, "```sh\n")
 	script, _, found := strings.Cut(script, "```")
 	if !found || !strings.Contains(script, "tar ") {
-		t.Fatal("docs/operate.md has no commands for a backup")
+		t.Fatal("docs/backup.md has no commands for a backup")
 	}
 
 	work := t.TempDir()

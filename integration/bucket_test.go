@@ -72,7 +72,7 @@ func TestReadsAreReported(t *testing.T) {
 	}
 }
 
-// TestCopiedBucket turns a copy of a bucket into the store of another cluster, as docs/operate.md
+// TestCopiedBucket turns a copy of a bucket into the store of another cluster, as docs/backup.md
 // describes.
 func TestCopiedBucket(t *testing.T) {
 	t.Parallel()

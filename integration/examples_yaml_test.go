@@ -45,7 +45,7 @@ func TestYAMLExamples(t *testing.T) {
 		t.Fatalf("clew config:\n%s", out)
 	}
 	for _, page := range pages {
-		if filepath.Base(page) == "kubernetes.md" {
+		if slices.Contains([]string{"kubernetes.md", "chart.md"}, filepath.Base(page)) {
 			continue // values of the chart: TestDocs of integration/chart
 		}
 		text, err := os.ReadFile(page)

@@ -14,7 +14,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// The sizes of the traffic of clew load, from docs/scaling.md.
+// The sizes of the traffic of clew load, in blocks of format 3.
 const (
 	spansPerTrace = 20
 	bytesPerSpan  = 43     // in a block, with its index and Bloom filters

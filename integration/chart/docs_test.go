@@ -15,13 +15,17 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// TestDocs renders every example of docs/kubernetes.md, and what its commands set. Those that
-// name no bucket are meant besides the first one.
+// TestDocs renders every example of docs/kubernetes.md and docs/chart.md, and what their commands set.
+// Those that name no bucket are meant besides the first one.
 func TestDocs(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../docs/kubernetes.md")
-	if err != nil {
-		t.Fatal(err)
+	var text []byte
+	for _, name := range []string{"kubernetes.md", "chart.md"} {
+		page, err := os.ReadFile("../../docs/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text = append(text, page...)
 	}
 	examples := strings.Split(string(text), "\n```yaml\n")[1:]
 	if len(examples) < 8 {

@@ -35,8 +35,8 @@ func TestSizes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, table, _ := strings.Cut(string(text), "## In short")
-	table, _, _ = strings.Cut(table, "\n## ")
+	_, table, _ := strings.Cut(string(text), "## A cluster")
+	table, _, _ = strings.Cut(table, "\n#")
 	row := regexp.MustCompile(`(?m)^\| (distributor|ingester|compactor|querier|frontend)s.*?\| (\d.*) \|$`)
 	cell := regexp.MustCompile(`^(\d+) × (\d+) cores?, ([\d.]+) GiB$`)
 	rows := row.FindAllStringSubmatch(table, -1)
@@ -82,9 +82,9 @@ func TestSizes(t *testing.T) {
 		if zones[replicas["ingester"]/3] != 3 {
 			t.Errorf("size %s has no three zones with equally many ingesters: %v", size, zones)
 		}
-		// Of the bytes that an ingester writes, 300 of 343 are the WAL's.
+		// Of the bytes that an ingester writes, 300 of 349 are the WAL's.
 		gb, err := strconv.ParseFloat(strings.TrimSuffix(strings.Split(disks[1], " | ")[i], " GB"), 64)
-		if need := int64(gb * 1e9); err != nil || disk < need || wal < need*300/343 || wal > disk*9/10 {
+		if need := int64(gb * 1e9); err != nil || disk < need || wal < need*300/349 || wal > disk*9/10 {
 			t.Errorf("size %s has disks of %d bytes and a WAL limit of %d, and the table asks for %v GB (%v)", size, disk, wal, gb, err)
 		}
 		for _, r := range rows {

@@ -126,7 +126,7 @@ func (c *cluster) testManifests(t *testing.T) {
 	r.expect("a-1", "")
 	r.expectImage("2")
 
-	// The steps of docs/kubernetes.md for a change of size, and for turning autoscaling on.
+	// The steps of docs/chart.md for a change of size, and for turning autoscaling on.
 	out, err := r.try(r.render(chart, r.values("size=medium")), "kubectl", "apply", "--dry-run=server", "-f", "-")
 	if err == nil {
 		t.Errorf("the dry run accepts other volumes:\n%s", out)
@@ -167,7 +167,7 @@ func (c *cluster) testPermissions(t *testing.T) {
 	}
 	out, err := r.try("", "helm", append([]string{"install", "clew", chart, "--kube-as-user=owner"}, r.values()...)...)
 	if err == nil || !strings.Contains(out, "statefulsets/status") {
-		t.Fatalf("without the steps of docs/kubernetes.md: %v\n%s", err, out)
+		t.Fatalf("without the steps of docs/chart.md: %v\n%s", err, out)
 	}
 	r.kubectl("create", "role", "clew-installer", "--verb=patch", "--resource=statefulsets/status")
 	r.kubectl("create", "rolebinding", "clew-installer", "--role=clew-installer", "--user=owner")

@@ -1,4 +1,4 @@
-# The chart's default values. See docs/kubernetes.md for examples. Unknown keys are an error.
+# The chart's default values. See docs/kubernetes.md and docs/chart.md for examples. Unknown keys are an error.
 
 # cluster: each component runs in its own pods. This mode requires a bucket.
 # single: one pod runs all components, and stores blocks on its disk or in a bucket.
