@@ -3,15 +3,14 @@ package compactor
 import (
 	"errors"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend/local"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -19,17 +18,7 @@ import (
 // verified, while the manifest changes, while objects are deleted, and during startup. No span may be
 // lost, no live block may lack an object, and nothing may be left over in the end.
 func TestPowerCuts(t *testing.T) {
-	histories := 12
-	if testing.Short() {
-		histories = 5
-	}
-	if s := os.Getenv("CLEW_CRASH_ROUNDS"); s != "" {
-		n, err := strconv.Atoi(s)
-		if err != nil {
-			t.Fatalf("CLEW_CRASH_ROUNDS: %v", err)
-		}
-		histories = 10 * n
-	}
+	histories := effort.Rounds(t, 5, 12, 3000)
 	seed := testseed.New(t)
 	cuts, merges := map[string]int{}, 0
 	everywhere := func() bool {

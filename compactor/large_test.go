@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -24,6 +23,7 @@ import (
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -76,7 +76,7 @@ func TestRetentionOracleOfLargeTenant(t *testing.T) {
 			if o.arrive(hour); hour < 30 || due() {
 				o.at(0)
 			}
-			if hour == 12 || hour == 54 && !testing.Short() {
+			if hour == 12 || hour == 54 && effort.AtLeast(t, effort.Full) {
 				o.verify(false)
 			}
 		}
@@ -121,9 +121,7 @@ func TestRulesReadOnlyTheirBlocks(t *testing.T) {
 // TestRulesWithMillionsOfSplitTraces stores more split fragments than the root of the trace index takes. The
 // compactor must change to a segmented index by itself, and rules must judge whole traces with it.
 func TestRulesWithMillionsOfSplitTraces(t *testing.T) {
-	if os.Getenv("CLEW_RETENTION_ROUNDS") == "" {
-		t.Skip("stores 4.3 million spans; set CLEW_RETENTION_ROUNDS")
-	}
+	effort.Require(t, effort.Soak)
 	testwait.Bubble(t, func(t *testing.T) {
 		const hours, each = 22, 98_000 // the traces of an hour continue 22 hours later
 		l := newRulesLab(t, 1, "rules: [{query: '{ status = error }', retention: 9d}, {query: '{}', retention: 3d}]", nil)

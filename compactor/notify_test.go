@@ -10,6 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -18,10 +19,7 @@ import (
 // notifications, the compactor must read that tenant's manifest, and only rarely those of the others.
 func TestQuietTenants(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
-		tenants := 300
-		if testing.Short() {
-			tenants = 30
-		}
+		tenants := effort.Size(t, 30, 300)
 		store := &backendtest.Memory{}
 		l := newLab(t, store, 31)
 		var requests atomic.Int64

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -28,6 +27,8 @@ import (
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -209,13 +210,11 @@ func TestPurgeCanBeHurried(t *testing.T) {
 }
 
 // TestPurgeSurvivesCrashes ends the compactor at its writes, before and after the write takes effect. The
-// long campaign tries every write. The receipt must never be finished early.
+// quick tier tries a fifth of these points, which the seed selects. The receipt must never be finished early.
 func TestPurgeSurvivesCrashes(t *testing.T) {
-	step := 5
-	if os.Getenv("CLEW_CRASH_ROUNDS") != "" {
-		step = 1
-	}
-	for n, crashed := 0, true; crashed; n += step {
+	step := effort.Size(t, 5, 1)
+	first := int(testseed.New(t) % uint64(step))
+	for n, crashed := first, true; crashed; n += step {
 		l := newPurgeLab(t)
 		l.orphan(false)
 		l.orphan(true)
@@ -441,10 +440,7 @@ func TestPurgeOfTenant(t *testing.T) {
 // TestPurgeOfManyTraces deletes a set that is stored beside the manifest. While the set cannot be read, no block
 // may count as clean. Once it is cached, checking a new block must not read its filters again.
 func TestPurgeOfManyTraces(t *testing.T) {
-	l, traces := newPurgeLab(t), 100_000
-	if os.Getenv("CLEW_CRASH_ROUNDS") != "" {
-		traces = 10_000_000
-	}
+	l, traces := newPurgeLab(t), effort.Rounds(t, 100_000, 100_000, 10_000_000)
 	id := newJob(l.now)
 	b, err := deletion.NewBuilder(t.Context(), l.store, "a", id, deletion.IDs{})
 	l.must(err)

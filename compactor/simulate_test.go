@@ -2,15 +2,14 @@ package compactor
 
 import (
 	"encoding/binary"
-	"os"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // bytesPerSpan is about what blocks take (docs/performance.md).
@@ -86,13 +85,7 @@ func (w *world) run(days int, every time.Duration, spans, spansPerSecond uint64)
 
 // TestDaysOfTraffic prints the result of steady traffic, and checks the guarantees in Plan's comment.
 func TestDaysOfTraffic(t *testing.T) {
-	days := 3
-	if s := os.Getenv("CLEW_SIMULATED_DAYS"); s != "" {
-		var err error
-		if days, err = strconv.Atoi(s); err != nil {
-			t.Fatalf("CLEW_SIMULATED_DAYS: %v", err)
-		}
-	}
+	days := effort.Rounds(t, 3, 3, 14)
 	for _, tr := range []struct {
 		name     string
 		every    time.Duration

@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -20,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -132,13 +131,11 @@ func TestConcurrentThinnings(t *testing.T) {
 
 // TestConcurrentThinningsOracle stores random traces with links and messages in a few blocks, some of them split
 // or twice. The thinnings of the blocks interrupt each other at random, and so do merges. None may be
-// repeated, and the rollups must be exact after each commit.
+// repeated, and the rollups must be exact after each commit. The rounds continue until one thinning has changed
+// the lost edges of another.
 func TestConcurrentThinningsOracle(t *testing.T) {
-	rounds, seed, recounts := map[bool]int{false: 4, true: 1}[testing.Short()], testseed.New(t), 0
-	if n, err := strconv.Atoi(os.Getenv("CLEW_RETENTION_ROUNDS")); err == nil {
-		rounds = n
-	}
-	for round := range rounds {
+	rounds, seed, recounts := effort.Rounds(t, 1, 4, 500), testseed.New(t), 0
+	for round := 0; round < rounds || recounts == 0 && round < 100 && !t.Failed(); round++ {
 		testwait.Bubble(t, func(t *testing.T) {
 			l := newRulesLab(t, seed+uint64(round)<<32, "rules: [{query: '{}', share: 30%, retention: 9d}, {query: '{}', retention: 1d}]", nil)
 			l.makeLarge()
@@ -205,7 +202,8 @@ func TestConcurrentThinningsOracle(t *testing.T) {
 			l.checkAllRollups(all)
 		})
 	}
-	if t.Log(recounts, "recounts have changed the lost edges"); rounds >= 10 && recounts == 0 {
+	t.Log(recounts, "recounts have changed the lost edges")
+	if recounts == 0 {
 		t.Error("no thinning depended on another")
 	}
 }

@@ -4,10 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -21,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/trace"
@@ -262,11 +261,8 @@ func (o *oracle) powerCut() {
 // random rules it merges and thins them, and cuts the power at random disk operations. Rollups must never
 // change, each trace must be whole or gone as its rule says, and estimates must be the sums of the weights.
 func TestRetentionOracle(t *testing.T) {
-	rounds, seed, counts := 1, testseed.New(t), map[string]int{}
-	if n, err := strconv.Atoi(os.Getenv("CLEW_RETENTION_ROUNDS")); err == nil {
-		rounds = n
-	}
-	every := map[bool]int{false: 2, true: 8}[testing.Short()] // changes between two comparisons
+	rounds, seed, counts := effort.Rounds(t, 1, 1, 500), testseed.New(t), map[string]int{}
+	every := effort.Size(t, 8, 2) // changes between two comparisons
 	for round := range rounds {
 		t.Run(fmt.Sprint(round), func(t *testing.T) {
 			testwait.Bubble(t, func(t *testing.T) {

@@ -25,6 +25,7 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -308,7 +309,7 @@ func TestThinningCrashes(t *testing.T) {
 		l.at(3*day + time.Hour/2)
 		l.store.Close()
 		time.Sleep(time.Hour)
-		start, all, stride := l.mem, l.all(), map[bool]int{false: 1, true: 5}[testing.Short()]
+		start, all, stride := l.mem, l.all(), effort.Size(t, 5, 1)
 		errs, others := sampled(1, 40)
 		for cut, left := 1, 0; left <= 0; cut += stride {
 			l.mem, left = start.Crash(l.rng), cut

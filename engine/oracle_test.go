@@ -20,7 +20,7 @@ import (
 // TestOracle compares the answers for assembled traces and for a block with those of brute force.
 func TestOracle(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range enginetest.Rounds() {
+	for round := range enginetest.Rounds(t) {
 		testseed.Part(t, func(t testing.TB) {
 			rng := rand.New(rand.NewPCG(seed, uint64(round)))
 			set := traceqltest.RandomSet(rng).OTLP()
@@ -59,7 +59,7 @@ func TestOracle(t *testing.T) {
 // return it for some fragment. If the query is PerSpan, Match must too.
 func TestTouchOracle(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range enginetest.Rounds() {
+	for round := range enginetest.Rounds(t) {
 		testseed.Part(t, func(t testing.TB) {
 			rng := rand.New(rand.NewPCG(seed, uint64(round)))
 			set := traceqltest.RandomSet(rng).OTLP()

@@ -16,7 +16,7 @@ import (
 func TestSpansOracle(t *testing.T) {
 	seed := testseed.New(t)
 	some := 0
-	for round := range enginetest.Rounds() {
+	for round := range enginetest.Rounds(t) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		set := traceqltest.RandomSet(rng).OTLP()
 		truth, err := traceqltest.Read(set...)
@@ -46,7 +46,7 @@ func TestSpansOracle(t *testing.T) {
 			}
 		}
 	}
-	if some < enginetest.Rounds() {
+	if some < enginetest.Rounds(t) {
 		t.Errorf("seed %d: only %d queries select some spans, and not all", seed, some)
 	}
 }

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"os"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -21,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/ingester/ingestertest"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -85,17 +84,7 @@ var errPower = errors.New("power cut")
 // are staged, uploaded and added, and a request in flight at the power cut may still take effect. Every
 // acknowledged span must be present exactly once, and no block may be partial.
 func TestPowerCuts(t *testing.T) {
-	histories := 60
-	if testing.Short() {
-		histories = 15
-	}
-	if s := os.Getenv("CLEW_CRASH_ROUNDS"); s != "" {
-		n, err := strconv.Atoi(s)
-		if err != nil {
-			t.Fatalf("CLEW_CRASH_ROUNDS: %v", err)
-		}
-		histories = 10 * n
-	}
+	histories := effort.Rounds(t, 15, 60, 3000)
 	seed := testseed.New(t)
 	inBubble(t, func(t *testing.T) { cutPower(t, seed, histories) })
 }

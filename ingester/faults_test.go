@@ -3,24 +3,20 @@ package ingester_test
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/clewtrace/clew/internal/vfs"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // TestPowerCutInTakeover cuts a follower's power before each disk operation of a takeover. A role that was
 // durable must survive, and every portion must be built.
 func TestPowerCutInTakeover(t *testing.T) {
-	cuts, step := map[string]int{}, 1
-	if testing.Short() {
-		step = 4
-	}
+	cuts, step := map[string]int{}, effort.Size(t, 4, 1)
 	for at := 1; ; at += step {
 		through := false
 		withCluster(t, func(c *cluster) {
@@ -85,17 +81,7 @@ func TestPowerCutInTakeover(t *testing.T) {
 // acknowledged spans or report that some are missing. After recovery all spans must be in blocks, and the
 // WALs must be empty.
 func TestFaults(t *testing.T) {
-	rounds := 10
-	if testing.Short() {
-		rounds = 3
-	}
-	if s := os.Getenv("CLEW_CRASH_ROUNDS"); s != "" {
-		n, err := strconv.Atoi(s)
-		if err != nil {
-			t.Fatalf("CLEW_CRASH_ROUNDS: %v", err)
-		}
-		rounds = 10 * n
-	}
+	rounds := effort.Rounds(t, 3, 10, 300)
 	seed := testseed.New(t)
 	whole, asked, acked, rows := 0, 0, 0, uint64(0)
 	for round := range rounds {

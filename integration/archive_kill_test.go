@@ -8,12 +8,13 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // TestArchiveKills kills the process at each step of archiving and releasing a trace.
 func TestArchiveKills(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	bin, err := harness.ClewToCrash()
 	if err != nil {

@@ -2,7 +2,6 @@ package integration
 
 import (
 	"context"
-	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
@@ -19,15 +19,9 @@ import (
 // refused connections, once with no responses at all. Pushes continue, recent spans are found, and results
 // say what could not be read. Blocks wait on the disk and are uploaded when the server is back.
 func TestS3Away(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
-	long := 3 * time.Second
-	if s := os.Getenv("CLEW_AWAY_TIME"); s != "" {
-		var err error
-		if long, err = time.ParseDuration(s); err != nil {
-			t.Fatalf("CLEW_AWAY_TIME: %v", err)
-		}
-	}
+	long := effort.Rounds(t, 3*time.Second, 3*time.Second, 3*time.Minute)
 	for _, how := range []string{"refuses", "hangs"} {
 		t.Run(how, func(t *testing.T) {
 			t.Parallel()

@@ -9,12 +9,14 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // TestBackup runs the commands of docs/backup.md while blocks are merged, and
 // restores the copy.
 func TestBackup(t *testing.T) {
+	effort.Require(t, effort.Full) // needs curl and tar
 	t.Parallel()
 	doc, err := os.ReadFile("../docs/backup.md")
 	if err != nil {

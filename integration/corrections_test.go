@@ -9,13 +9,14 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // TestCorrectionsReachQueriers checks that the edge deltas from one process's compactor save the next
 // process from reading spans. The graph stays the same if the deltas are damaged or lost.
 func TestCorrectionsReachQueriers(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	dir, hour := t.TempDir(), harness.NewSplitHour()
 	idle := func() *harness.Process { return harness.Start(t, dir, hour.Flags("24h")...) }

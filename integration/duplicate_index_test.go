@@ -13,6 +13,7 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/crossblock/duplicates"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -20,7 +21,7 @@ import (
 // TestDuplicateIndexReachesQueriers checks that the duplicate index from one process's compactor saves the next
 // process from comparing blocks. The count stays the same if the index is damaged or lost.
 func TestDuplicateIndexReachesQueriers(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	const blocks, pushes, retried = 10, 20, 10
 	dir, tr, sent := t.TempDir(), harness.NewTraffic(), 0

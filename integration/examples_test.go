@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // elsewhere lists the documented commands that TestPages does not run, by program or page, with what they
@@ -114,7 +115,7 @@ func readPage(name, text string) page {
 // TestPages follows each page as a reader would: from the first line, in a new folder, with an empty Clew.
 // The page is wrong if a command fails, or if a response is an error or lacks what the page shows.
 func TestPages(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	if _, err := harness.Clew(); err != nil {
 		t.Fatal(err)
@@ -234,7 +235,7 @@ func examplePorts(t *testing.T, p *harness.Process) (replace []string) {
 // TestDocumentedCommands checks that clew parses every clew command in the documentation, whether or not
 // TestPages can run it.
 func TestDocumentedCommands(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	bin, err := harness.Clew()
 	if err != nil {

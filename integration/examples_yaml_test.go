@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/distributor/forward"
 	"github.com/clewtrace/clew/gateway/tenants"
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/tenant/prices"
 )
 
@@ -156,6 +157,9 @@ func (e *examples) try(example string) error {
 		rules, err := os.ReadFile(harness.RuleFile)
 		if err := errors.Join(err, file("clew.yaml", string(rules)), file("prometheus.yaml", example)); err != nil {
 			return err
+		}
+		if !effort.AtLeast(e.t, effort.Full) {
+			return nil
 		}
 		if out, err := exec.CommandContext(e.t.Context(), harness.Tool(e.t, "promtool"), "check", "config", filepath.Join(e.dir, "prometheus.yaml")).CombinedOutput(); err != nil {
 			return fmt.Errorf("promtool: %w\n%s", err, out)

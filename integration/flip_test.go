@@ -11,7 +11,6 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -32,6 +31,7 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -51,16 +51,7 @@ type damaged struct {
 }
 
 // flips is how many bits of an object are flipped, one after the other.
-func flips(t *testing.T) int {
-	if s := os.Getenv("CLEW_FLIPS"); s != "" {
-		n, err := strconv.Atoi(s)
-		if err != nil {
-			t.Fatalf("CLEW_FLIPS: %v", err)
-		}
-		return n
-	}
-	return 10
-}
+func flips(t *testing.T) int { return effort.Rounds(t, 10, 10, 200) }
 
 // flip calls try for several damaged versions of a file. It flips bits in the first and last byte, near
 // the start (the part of data.parquet that all lookups read), and at random positions.

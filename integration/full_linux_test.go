@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // fill writes a file that leaves the given number of bytes free.
@@ -32,7 +33,7 @@ func fill(t *testing.T, dir string, leave int64) (file string) {
 // TestDiskFull fills the disk under load, both completely and down to the free space reserve. Pushes are
 // refused with the reason, queries still work, and pushes resume when there is space again.
 func TestDiskFull(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	for _, c := range []struct {
 		name   string

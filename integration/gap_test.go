@@ -4,9 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -20,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -28,13 +27,7 @@ import (
 // process that does this and outside it. Every result must be complete and contain each previously
 // acknowledged span once.
 func TestNoGapNoDouble(t *testing.T) {
-	deletions := 16.0 // the inputs of a merge
-	if s := os.Getenv("CLEW_GAP_DELETIONS"); s != "" {
-		var err error
-		if deletions, err = strconv.ParseFloat(s, 64); err != nil {
-			t.Fatalf("CLEW_GAP_DELETIONS: %v", err)
-		}
-	}
+	deletions := effort.Rounds(t, 16.0, 16, 500) // the inputs of a merge
 	seed := testseed.New(t)
 	for _, where := range []string{"folder", "S3"} {
 		t.Run(where, func(t *testing.T) {

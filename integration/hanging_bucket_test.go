@@ -6,11 +6,12 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // TestHangingBucket asks a process that has seen the bucket work, and one that has never read it.
 func TestHangingBucket(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	for name, fault := range map[string]s3test.Fault{"no answer": {Hang: true}, "stalls in the body": {Stall: true}} {
 		t.Run(name, func(t *testing.T) {

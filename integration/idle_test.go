@@ -15,6 +15,7 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -145,7 +146,7 @@ func (o *idleCluster) everywhere(at *harness.Process, of string, hours int) {
 // TestIdleCostsNothing checks that processes with many idle tenants send almost no store requests, and
 // still learn of new limits.
 func TestIdleCostsNothing(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel() // it waits most of the time
 	bin, err := harness.Clew()
 	if err != nil {
@@ -156,12 +157,7 @@ func TestIdleCostsNothing(t *testing.T) {
 	o.start(bin)
 	harness.AwaitRing(t, "p0 ACTIVE, p1 ACTIVE", o.all...)
 	o.spans()
-	watch := 15 * time.Second
-	if s := os.Getenv("CLEW_IDLE"); s != "" {
-		if watch, err = time.ParseDuration(s); err != nil {
-			t.Fatal(err)
-		}
-	}
+	watch := effort.Rounds(t, 15*time.Second, 15*time.Second, 5*time.Minute)
 	most := max(idleRequests, int(idleRequests*watch/time.Minute))
 	before := o.byOperation()
 	n := o.in(watch)
@@ -226,11 +222,9 @@ var clewReleased = sync.OnceValues(func() (string, error) {
 })
 
 // TestUpdateLimits runs this release and f494173 in one ring. Each process must learn of limits that are
-// set at another. The test needs CLEW_UPDATE and the git history.
+// set at another. The test needs the git history.
 func TestUpdateLimits(t *testing.T) {
-	if os.Getenv("CLEW_UPDATE") == "" {
-		t.Skip("it builds an earlier release: set CLEW_UPDATE")
-	}
+	effort.Require(t, effort.Soak)
 	bin, err := harness.Clew()
 	if err != nil {
 		t.Fatal(err)

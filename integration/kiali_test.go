@@ -16,12 +16,13 @@ import (
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // TestKiali sends the queries of Kiali's pages about the services of a mesh, with each of Kiali's
 // providers, and reads the fields that Kiali reads.
 func TestKiali(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	p := harness.Start(t, t.TempDir())
 	m := &mesh{began: time.Now().Add(-time.Minute), spans: map[string][]*tracepb.Span{}, traces: map[string]int{}, failed: map[string]int{}}

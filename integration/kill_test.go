@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -20,6 +19,7 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
@@ -68,15 +68,11 @@ type tally struct {
 // TestKills repeatedly kills clew with SIGKILL at every failpoint, under load and on the same data. Every
 // acknowledged span must be found exactly once, both while the next process runs and at the end.
 func TestKills(t *testing.T) {
-	harness.InOtherProcesses(t)
 	t.Parallel()
 	histories, patience := 1, 5*time.Second
-	if s := os.Getenv("CLEW_CRASH_ROUNDS"); s != "" {
-		n, err := strconv.Atoi(s)
-		if err != nil {
-			t.Fatalf("CLEW_CRASH_ROUNDS: %v", err)
-		}
-		histories, patience = (n+2*len(steps)-1)/(2*len(steps)), time.Hour
+	if effort.AtLeast(t, effort.Soak) {
+		const kills = 350
+		histories, patience = (kills+2*len(steps)-1)/(2*len(steps)), time.Hour
 	}
 	bin, err := harness.ClewToCrash()
 	if err != nil {
@@ -247,7 +243,7 @@ func TestNotArmed(t *testing.T) {
 // TestTermUnderLoad stops clew with SIGTERM while clients push: it must be gone
 // within 10 s, and nothing acknowledged may be missing afterwards.
 func TestTermUnderLoad(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	dir, tr := t.TempDir(), harness.NewTraffic()
 	p := harness.Start(t, dir)

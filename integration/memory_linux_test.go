@@ -19,13 +19,15 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
-// memoryGroup creates a cgroup whose processes are killed above a memory limit. It skips the test if it
-// cannot create one.
+// memoryGroup creates a cgroup whose processes are killed above a memory limit. That needs root, so it
+// leaves the test to the full tier.
 func memoryGroup(t *testing.T, limit int64) (dir string) {
 	t.Helper()
+	effort.Require(t, effort.Full)
 	for mount, file := range map[string]string{"/sys/fs/cgroup/memory": "memory.limit_in_bytes", "/sys/fs/cgroup": "memory.max"} { // versions 1 and 2
 		d := filepath.Join(mount, "clew-test-"+strconv.Itoa(os.Getpid())+"-"+t.Name())
 		if _, err := os.Stat(filepath.Join(mount, "cgroup.procs")); err != nil || os.Mkdir(d, 0o755) != nil {
@@ -36,10 +38,7 @@ func memoryGroup(t *testing.T, limit int64) (dir string) {
 			return d
 		}
 	}
-	if os.Getenv("CI") != "" {
-		t.Fatal("no cgroup with a limit of memory can be made here")
-	}
-	t.Skip("no cgroup with a limit of memory can be made here")
+	t.Fatal("no cgroup with a limit of memory can be made here")
 	return ""
 }
 
@@ -75,16 +74,10 @@ var heavyQueries = []string{
 }
 
 // TestHeavyQueriesInLittleMemory sends 50 heavy queries at once to a process whose memory is limited to a
-// sixth of the wire size of its spans, or to a twentieth with CLEW_HEAVY_SPANS=6300000.
+// sixth of the wire size of its spans, or to a twentieth in the soak tier.
 func TestHeavyQueriesInLittleMemory(t *testing.T) {
-	harness.InOtherProcesses(t)
-	spans := int64(2_000_000)
-	if s := os.Getenv("CLEW_HEAVY_SPANS"); s != "" {
-		var err error
-		if spans, err = strconv.ParseInt(s, 10, 64); err != nil {
-			t.Fatalf("CLEW_HEAVY_SPANS: %v", err)
-		}
-	}
+	effort.Require(t, effort.Full)
+	spans := effort.Rounds(t, int64(2_000_000), 2_000_000, 6_300_000)
 	group, dir := memoryGroup(t, 128<<20), t.TempDir()
 	within := loadAnHour(t, dir, spans)
 	p := startInGroup(t, group, "--data-dir", dir, "--set", "ingester.log.min_free_bytes=0", "--set", "compactor.interval=1h")
@@ -94,7 +87,7 @@ func TestHeavyQueriesInLittleMemory(t *testing.T) {
 // TestQuerierOfABucketInLittleMemory does the same for a querier. Most of its memory is available for
 // queries, so many run concurrently. They prefetch, and count many series.
 func TestQuerierOfABucketInLittleMemory(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	group, bucket := memoryGroup(t, 256<<20), harness.OnS3(s3test.Start(t))
 	within := loadAnHour(t, t.TempDir(), 1_200_000, append(bucket[:len(bucket):len(bucket)], "--set", "ingester.block.max_bytes=16MiB", "--set", "compactor.interval=1h")...)
 	p := startInGroup(t, group, append(bucket, "--data-dir", t.TempDir(), "--target=frontend,querier", "--set", "ring.enabled=true", "--set", "ring.port=0")...)

@@ -18,6 +18,7 @@ import (
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -47,7 +48,7 @@ func pushLargeTrace(t *testing.T, p *harness.Process, id trace.ID, spans int) {
 // it buffers the trace for all of them. The clients first request it all at once, and then without reading
 // the responses.
 func TestLargeTracesInLittleMemory(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	const limit, spans, clients = 256 << 20, 25_000, 30
 	group := memoryGroup(t, limit)
 	bin, err := harness.Clew()

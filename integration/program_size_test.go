@@ -5,12 +5,13 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // TestProgramStaysSmall keeps the first make run fast, because its duration depends on how much code is
 // compiled. TestOnlyInTests keeps the largest libraries out of the program.
 func TestProgramStaysSmall(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	bin, err := harness.ClewToCrash() // without symbols, as make run and releases have it
 	if err != nil {

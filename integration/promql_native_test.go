@@ -21,6 +21,7 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
@@ -29,7 +30,7 @@ import (
 // native histogram of Prometheus's client library. Both must return the same buckets, for live spans and for a
 // block.
 func TestNativeHistogramsAgainstPrometheus(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	r := rand.New(rand.NewPCG(testseed.New(t), 0))
 	observed := prometheus.NewHistogram(prometheus.HistogramOpts{Name: rollups.MetricLatency, NativeHistogramBucketFactor: 1.03,

@@ -12,7 +12,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -29,6 +28,7 @@ import (
 	"github.com/clewtrace/clew/remotewrite"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -41,18 +41,10 @@ const trafficMinutes = 240
 // Prometheus, and asks both the same random expressions. They must have the same series at the same times,
 // with the same values, whatever range is asked. It leaves out what docs/prometheus.md lists as different:
 // absent, and the extrapolation of rate and increase.
-//
-// CLEW_PROMQL_ROUNDS is the number of expressions.
 func TestPromQLAgainstPrometheus(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
-	rounds := 120
-	if s := os.Getenv("CLEW_PROMQL_ROUNDS"); s != "" {
-		var err error
-		if rounds, err = strconv.Atoi(s); err != nil {
-			t.Fatalf("CLEW_PROMQL_ROUNDS: %v", err)
-		}
-	}
+	rounds := effort.Rounds(t, 120, 120, 3000)
 	r := rand.New(rand.NewPCG(testseed.New(t), 0))
 	prometheus, dir := harness.StartReceiver(t), t.TempDir()
 	end := time.Now().Truncate(time.Minute).Add(-2 * time.Minute)

@@ -26,6 +26,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/s3"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/trace"
@@ -170,7 +171,6 @@ func (s *purgeSite) wantNowhere(r harness.Receipt, markers ...string) {
 // TestPurgeLeavesNoByte plants markers in every place that stores data, deletes them in each possible way, and
 // searches all decoded files and objects at the moment when each receipt is finished.
 func TestPurgeLeavesNoByte(t *testing.T) {
-	harness.InOtherProcesses(t)
 	t.Parallel()
 	for where, onS3 := range map[string]bool{"folder": false, "S3": true} {
 		t.Run(where, func(t *testing.T) {
@@ -273,12 +273,12 @@ var purgeSteps = []string{"deletion-created", "deletion-matched", "tombstone-bac
 	"truncate", "remove-segment", "purge-processes", "delete-metas", "delete-objects", "deleted", "purge-blocks", "purge-erased", "purge-finish", "purge-finished"}
 
 // TestPurgeSurvivesKills kills the process at a step of a deletion. The next process must finish the deletion
-// without being asked again. It tries all steps if CLEW_CRASH_ROUNDS is set, and otherwise a few.
+// without being asked again. The soak tier tries all steps, and the full tier a few.
 func TestPurgeSurvivesKills(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	order := rand.New(rand.NewPCG(testseed.New(t), 0)).Perm(2 * len(purgeSteps))
-	if os.Getenv("CLEW_CRASH_ROUNDS") == "" {
+	if !effort.AtLeast(t, effort.Soak) {
 		order = order[:3]
 	}
 	for _, n := range order {

@@ -47,7 +47,6 @@ func (m markedTrace) withTokens(part byte) *collectortrace.ExportTraceServiceReq
 // values in the answers of all APIs when the command ends, and in all decoded files when the receipt is finished.
 // Then it sends every span again.
 func TestRedactCommand(t *testing.T) {
-	harness.InOtherProcesses(t)
 	t.Parallel()
 	s := newPurgeSite(t, false)
 	s.start()

@@ -3,8 +3,6 @@ package integration
 import (
 	"maps"
 	"math/rand/v2"
-	"os"
-	"strconv"
 	"testing"
 	"time"
 
@@ -18,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/recent"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
@@ -106,19 +105,10 @@ func roundTrip(t *testing.T, seed uint64) {
 	in.Stop()
 }
 
-// TestLossless runs many random round trips: CLEW_ROUNDTRIPS of them, or a slice.
+// TestLossless runs many random round trips.
 func TestLossless(t *testing.T) {
 	t.Parallel()
-	rounds := 300
-	if testing.Short() {
-		rounds = 30
-	}
-	if s := os.Getenv("CLEW_ROUNDTRIPS"); s != "" {
-		var err error
-		if rounds, err = strconv.Atoi(s); err != nil {
-			t.Fatalf("CLEW_ROUNDTRIPS: %v", err)
-		}
-	}
+	rounds := effort.Rounds(t, 30, 300, 10_000)
 	seed := testseed.New(t)
 	t.Logf("seed %d, %d round trips", seed, rounds)
 	for n := range uint64(rounds) {

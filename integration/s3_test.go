@@ -8,6 +8,7 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
@@ -72,7 +73,7 @@ func TestOnS3WithoutConditions(t *testing.T) {
 // TestNoListsInSteadyState writes, merges and queries blocks in a bucket, and checks that there are no
 // LIST requests after startup.
 func TestNoListsInSteadyState(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	proxy := s3test.Start(t).Proxy(t)
 	p := harness.Start(t, t.TempDir(), append(harness.OnS3(&proxy.Server), "--set", "compactor.interval=1s")...)

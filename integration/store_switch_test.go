@@ -18,13 +18,14 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/s3"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // TestSwitchOfStore follows the remedy of the refusal from a folder to a bucket, to a prefix, and
 // back to the folder. At each step some spans are in blocks, and some only in the WAL or staged.
 func TestSwitchOfStore(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	proxy := s3test.Start(t).Proxy(t)
 	dir, tr, sent := t.TempDir(), harness.NewTraffic(), 0
@@ -109,7 +110,7 @@ func TestSwitchOfStore(t *testing.T) {
 // TestFailedStartClaimsNothing fails the start at its first, a middle and its last steps. The data
 // directory and the bucket stay as they were, so a start with other IDs and names works afterwards.
 func TestFailedStartClaimsNothing(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -167,7 +168,7 @@ func TestFailedStartClaimsNothing(t *testing.T) {
 
 // TestAbandonedStore starts without the old data, and merges it in later.
 func TestAbandonedStore(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	dir, tr, args := t.TempDir(), harness.NewTraffic(), harness.OnS3(s3test.Start(t))
 	p := harness.Start(t, dir)

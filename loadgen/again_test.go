@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"testing"
 	"time"
+
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // TestRetriedRequests generates the same traffic with and without retries. Each retry must repeat a
@@ -46,9 +48,7 @@ func TestRetriedRequests(t *testing.T) {
 // TestPausedTraces checks a day of traffic. Traces must resume after an hour or more as one tree, and
 // their largest gap must be the pause.
 func TestPausedTraces(t *testing.T) {
-	if testing.Short() {
-		t.Skip("shares need many spans, of which the race detector learns nothing")
-	}
+	effort.Require(t, effort.Full)
 	cfg := DefaultConfig()
 	cfg.Spans, cfg.PausedTraces, cfg.LateTraces = 100_000, 0.02, 0
 	cfg.SpansPerSecond = float64(cfg.Spans) / (24 * time.Hour).Seconds()

@@ -9,6 +9,8 @@ import (
 	coltracepb "go.opentelemetry.io/proto/otlp/collector/trace/v1"
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // each calls f with every request of a generator.
@@ -68,9 +70,7 @@ func TestSameConfigSameBytes(t *testing.T) {
 
 // TestLikeness checks the traffic against its documented properties.
 func TestLikeness(t *testing.T) {
-	if testing.Short() {
-		t.Skip("shares need many spans, of which the race detector learns nothing")
-	}
+	effort.Require(t, effort.Full)
 	cfg := DefaultConfig()
 	cfg.Spans = 400_000
 	attributes, smallest, keys := 0, math.MaxInt, map[string]bool{}
@@ -201,10 +201,7 @@ func TestCounts(t *testing.T) {
 // their callers, and that nearly all spans end before they are sent.
 func TestTrees(t *testing.T) {
 	cfg := DefaultConfig()
-	cfg.Spans = 60_000
-	if testing.Short() {
-		cfg.Spans = 15_000
-	}
+	cfg.Spans = effort.Size[int64](t, 15_000, 60_000)
 	type node struct {
 		span   Span
 		parent uint64

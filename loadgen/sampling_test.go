@@ -15,6 +15,8 @@ import (
 	resourcepb "go.opentelemetry.io/proto/otlp/resource/v1"
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // sentSpan is a span as a server receives it.
@@ -111,7 +113,7 @@ func TestSamplingOracle(t *testing.T) {
 		{Sampling{Share: 0.2, ErrorShare: 0.333, As: AsOneInN, Attribute: "n"}, class{"cccd", 0.2}, class{"aaab", 1.0 / 3}},
 	}
 	for name, cfg := range variants() {
-		if testing.Short() && name != "fleet" {
+		if !effort.AtLeast(t, effort.Full) && name != "fleet" {
 			continue
 		}
 		if name != "plain" {

@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -71,7 +72,7 @@ func newCache(t testing.TB, rng *rand.Rand) *block.Cache {
 // trace in it must be correct and appear once.
 func TestFailingBlocks(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range shorter(60, 15) {
+	for round := range effort.Size(t, 15, 60) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		spans := randomSpans(rng)
 		live, blocks := mix(t, rng, pushesOf(t, rng, spans), newCache(t, rng))
@@ -137,7 +138,7 @@ func (s growingSource) Search(ctx context.Context, q *storage.Query) ([]storage.
 // appear twice.
 func TestGrowingSet(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range shorter(60, 15) {
+	for round := range effort.Size(t, 15, 60) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		spans := randomSpans(rng)
 		pushes := pushesOf(t, rng, spans)

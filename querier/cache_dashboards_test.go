@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -169,7 +170,7 @@ func (d *dashboard) change(spans []*oSpan) {
 // scans. Series, exemplars and inspected counts must be equal.
 func TestRefreshedDashboards(t *testing.T) {
 	seed, recalled := testseed.New(t), 0
-	for round := range shorter(10, 5) {
+	for round := range effort.Size(t, 5, 10) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		d := &dashboard{t: t, rng: rng, live: new(changingSets), blocks: newMemoryBlocks(newCache(t, rng))}
 		room := pick[setting.Bytes](rng, 64<<20, 64<<20, 100<<10, 10<<10)

@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -90,7 +91,7 @@ func (f *pausingFleet) retried() []*oSpan {
 // cache.
 func TestRefreshedWholeTraces(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range shorter(18, 5) {
+	for round := range effort.Size(t, 5, 18) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		d := &dashboard{t: t, rng: rng, live: new(changingSets), blocks: newMemoryBlocks(newCache(t, rng))}
 		d.remembers, d.uncached = newWithin(anyBudget(rng), d.live, d.blocks, pick[setting.Bytes](rng, 64<<20, 64<<20, 64<<20, 30<<10)), newUncached(d.live, d.blocks)

@@ -15,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -34,7 +35,7 @@ func TestClientLeaves(t *testing.T) {
 	blocks := newMemoryBlocks(cache)
 	var large *columns.Set
 	for n := range 3 {
-		spans := make([]*oSpan, shorter(20_000, 4000))
+		spans := make([]*oSpan, effort.Size(t, 4000, 20_000))
 		for i := range spans {
 			s := &oSpan{id: [8]byte{1, 2: byte(n), 5: byte(i >> 16), 6: byte(i >> 8), 7: byte(i)}, service: pick(rng, "a", "b"), name: pick(rng, "get", "put"), scope: "lib",
 				start: base + uint64(rng.Int64N(int64(time.Minute))), attrs: []oAttr{{"user", fmt.Sprint("user ", rng.IntN(5000))}}}
@@ -74,7 +75,7 @@ func TestClientLeaves(t *testing.T) {
 			t.Fatalf("%s: %v", kind, err)
 		}
 		took := time.Since(began)
-		for range shorter(12, 4) {
+		for range effort.Size(t, 4, 12) {
 			ctx, leave := context.WithCancel(t.Context())
 			moment := time.AfterFunc(time.Duration(rng.Int64N(int64(took)+1)), leave)
 			err := run(ctx)

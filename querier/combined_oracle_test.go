@@ -22,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -34,6 +35,23 @@ type truth struct {
 	restricted bool
 	traces     rollupstest.Traces // not redacted
 	data       *traceqltest.Data  // redacted
+	unthinned  *truth             // before retention rules removed traces, or nil if they have not
+}
+
+// diffCounts compares an answer that counts spans. After a thinning, an exact answer also counts the removed
+// spans. An estimate counts either them or only the traces that are kept, whose weight is 1.
+func (w *truth) diffCounts(estimated bool, diff func(*truth) string) string {
+	switch {
+	case w.unthinned == nil && estimated:
+		return "the answer is an estimate, although nothing is thinned"
+	case w.unthinned == nil:
+		return diff(w)
+	}
+	how := diff(w.unthinned)
+	if how != "" && estimated {
+		return diff(w)
+	}
+	return how
 }
 
 func truthOf(f *fleet, namespaces []string) *truth {
@@ -89,7 +107,10 @@ func randomProbes(f *fleet) []probe {
 					}
 				}
 			}
-			return traceqltest.DiffMetrics(a, w.data.Metrics(req)), a.Plan
+			if w.unthinned != nil && a.Estimated && req.Step%uint64(time.Minute) != 0 {
+				return "", a.Plan // the rollups of removed spans cannot say in which step a span started
+			}
+			return w.diffCounts(a.Estimated, func(w *truth) string { return traceqltest.DiffMetrics(a, w.data.Metrics(req)) }), a.Plan
 		}}
 	}
 	var weighted []probe // each differs from another probe only in the hint, so they must not share cached counts
@@ -111,7 +132,7 @@ func randomProbes(f *fleet) []probe {
 			if err != nil || !a.Completeness.Complete() {
 				return fmt.Sprintf("%v, %+v", err, a), nil
 			}
-			return f.differs(w.ctx, req, a, w.traces), a.Plan
+			return w.diffCounts(a.Completeness.Estimated, func(w *truth) string { return f.differs(w.ctx, req, a, w.traces) }), a.Plan
 		}}
 	}
 	search := &traceql.SearchRequest{Query: parse(f.t, selection()+pick(rng, ``, ``, ` | order by duration desc`)), Start: start, End: end, Limit: pick(rng, 3, 100)}
@@ -135,7 +156,9 @@ func randomProbes(f *fleet) []probe {
 				return r
 			}
 			got := evaluate(q)
-			return differ(got.Value.String(), evaluate(w.traces).Value.String(), got.Completeness, nil), nil
+			return w.diffCounts(got.Completeness.Estimated, func(w *truth) string {
+				return differ(got.Value.String(), evaluate(w.traces).Value.String(), got.Completeness, nil)
+			}), nil
 		}},
 		{fmt.Sprintf("%v %+v", search.Query, search), func(w *truth, q anyQuerier) (string, []traceql.PlanStep) {
 			a, err := q.SearchTraceQL(w.ctx, tenant.Single, search)
@@ -256,13 +279,13 @@ func withRestartsAndRareNames(f *fleet) {
 }
 
 // TestCombinedOracle compares every kind of query with brute force, while spans arrive late and
-// twice, pods restart, traces are deleted, and blocks are cut, merged and expire. It asks as
-// namespace-restricted users too. One querier has all rules of the planner, and each of the
-// others lacks one, so no rule may change an answer.
+// twice, pods restart, traces are deleted, and blocks are cut, merged, expire and at last are
+// thinned. It asks as namespace-restricted users too. One querier has all rules of the planner, and
+// each of the others lacks one, so no rule may change an exact answer.
 func TestCombinedOracle(t *testing.T) {
 	seed, steps := testseed.New(t), map[string]int{}
 	rules := plan.DefaultRules()
-	for round := range shorter(minutesRounds(), 2) {
+	for round := range effort.Size(t, 2, minutesRounds(t)) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		f := newFleet(t, rng)
 		withRestartsAndRareNames(f)
@@ -273,6 +296,21 @@ func TestCombinedOracle(t *testing.T) {
 			queriers["without "+r.Name] = f.querierWithout(r.Name)
 		}
 		probes := randomProbes(f)
+		check := func(when string, w *truth) {
+			for name, q := range queriers {
+				for _, p := range probes {
+					diff, taken := p.ask(w, q)
+					if diff != "" {
+						t.Fatalf("round %d, %s, %s, user of %v, deleted %v: %s: %s", round, when, name, redact.FromContext(w.ctx), f.deleted, p.name, diff)
+					}
+					for _, s := range taken {
+						if len(f.deleted) > 0 {
+							steps[name+": "+s.Step]++
+						}
+					}
+				}
+			}
+		}
 		for change := range 8 {
 			for range 1 + rng.IntN(4) {
 				f.change()
@@ -284,24 +322,25 @@ func TestCombinedOracle(t *testing.T) {
 			if rng.IntN(3) == 0 {
 				f.note()
 			}
-			w := truthOf(f, pick(rng, nil, nil, []string{"n1"}, []string{"n1", "n2"}))
-			for name, q := range queriers {
-				for _, p := range probes {
-					diff, taken := p.ask(w, q)
-					if diff != "" {
-						t.Fatalf("round %d, change %d, %s, user of %v, deleted %v: %s: %s", round, change, name, redact.FromContext(w.ctx), f.deleted, p.name, diff)
-					}
-					for _, s := range taken {
-						if len(f.deleted) > 0 {
-							steps[name+": "+s.Step]++
-						}
-					}
-				}
-			}
+			check(fmt.Sprint("change ", change), truthOf(f, pick(rng, nil, nil, []string{"n1"}, []string{"n1", "n2"})))
 		}
+
+		unthinned := truthOf(f, nil)
+		if f.thin() == 0 {
+			continue
+		}
+		w := truthOf(f, nil)
+		w.unthinned = unthinned
+		check("thinned", w)
+		f.blocks.buildTraceTable(t)
+		f.note()
+		check("thinned and indexed", w)
 	}
-	if testing.Short() {
+	if !effort.AtLeast(t, effort.Full) {
 		return
+	}
+	if steps["all rules: count removed spans"] == 0 {
+		t.Error("no query has counted the spans that a thinning removed")
 	}
 	for rule, step := range map[string]string{plan.RollupRule: "count from the index", plan.CacheRule: "count from memory", plan.CorrectionsRule: "read corrections"} {
 		if with, without := steps["all rules: "+step], steps["without "+rule+": "+step]; with == 0 || without > 0 {

@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -114,7 +115,7 @@ func (p *placement) ask(q *querier.Querier, name string) (n int, complete bool) 
 // for as long as it exists anywhere, also when a block fails during a read.
 func TestDuplicates(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range shorter(12, 2) {
+	for round := range effort.Size(t, 2, 12) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		p := &placement{t: t, rng: rng, blocks: newMemoryBlocks(newCache(t, rng))}
 		for n := range 60 {

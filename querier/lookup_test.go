@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -24,7 +25,7 @@ func TestLookupCost(t *testing.T) {
 	shared := trace.ID{0: 0x80}
 	blocks := newMemoryBlocks(nil)
 	has := map[int]bool{}
-	for n := range shorter(60, 20) {
+	for n := range effort.Size(t, 20, 60) {
 		var own []*oSpan
 		traces := 200
 		if n%10 == 0 {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -17,7 +18,7 @@ import (
 // number of blocks, except for one bloom filter per block while there is no trace index. TestResumedTrace
 // covers searches with a trace index.
 func TestManyBlocks(t *testing.T) {
-	count := shorter(1000, 300)
+	count := effort.Size(t, 300, 1000)
 	seed := testseed.New(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	cache, err := block.NewCache(64<<20, nil)

@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
@@ -53,7 +54,7 @@ func (s blocksOfMany) Open(id tenant.ID, e *manifest.Entry) (*block.Block, error
 // spans.
 func TestManyTenants(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range uint64(shorter(20, 5)) {
+	for round := range uint64(effort.Size(t, 5, 20)) {
 		rng := rand.New(rand.NewPCG(seed, round))
 		g := tracetest.New(rng, tracetest.Config{})
 		var pushes [][]byte

@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -96,9 +97,7 @@ func wholeAnswers(t *testing.T, q *querier.Querier) map[string]string {
 // TestTraceTablesOutgrowTheBudget uses blocks whose trace tables are several times the memory budget. The
 // answers must be complete, and cached results must not keep a block in memory.
 func TestTraceTablesOutgrowTheBudget(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it needs 200,000 spans")
-	}
+	effort.Require(t, effort.Full)
 	blocks := chainOfBlocks(t, 40, 5000)
 	want := wholeAnswers(t, newQuerier(sets{}, blocks))
 	inUse := func() int64 {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -18,7 +19,7 @@ import (
 func TestMergedMeanwhile(t *testing.T) {
 	seed := testseed.New(t)
 	merges := 0
-	for round := range shorter(40, 10) {
+	for round := range effort.Size(t, 10, 40) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		spans := randomSpans(rng)
 		var reads atomic.Int64 // left before the next merge
@@ -48,17 +49,9 @@ func TestMergedMeanwhile(t *testing.T) {
 			}
 		}
 	}
-	if merges < shorter(40, 10) {
+	if merges < effort.Size(t, 10, 40) {
 		t.Errorf("only %d merges happened during queries", merges)
 	}
-}
-
-// shorter returns full, or short with -short.
-func shorter(full, short int) int {
-	if testing.Short() {
-		return short
-	}
-	return full
 }
 
 func countSpans(spans []*oSpan, id trace.ID) (n int) {

@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
@@ -73,9 +74,7 @@ func countOf(t *testing.T, q *querier.Querier, query string) (int, error) {
 // is in a block, a third is live, and a third is in both.
 func TestOddShapesAreNotQuadratic(t *testing.T) {
 	const few, times = 1000, 16
-	if testing.Short() {
-		t.Skip("it measures CPU")
-	}
+	effort.Require(t, effort.Full)
 	for shape, change := range oddShapes {
 		small, large := newOddSpans(t, few, change), newOddSpans(t, times*few, change)
 		for name, ask := range oddQueries {

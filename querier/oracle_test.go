@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"reflect"
 	"slices"
 	"strconv"
@@ -16,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/querier/recent"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -170,16 +170,7 @@ func oracleSearch(spans []*oSpan, q *storage.Query, limit int) []storage.Summary
 // several, partly flushed, after a restart, and with traces split over many sources.
 func TestOracle(t *testing.T) {
 	seed := testseed.New(t)
-	rounds, cases := 16, 0
-	if testing.Short() {
-		rounds = 4
-	}
-	if s := os.Getenv("CLEW_ORACLE_ROUNDS"); s != "" {
-		var err error
-		if rounds, err = strconv.Atoi(s); err != nil {
-			t.Fatalf("CLEW_ORACLE_ROUNDS: %v", err)
-		}
-	}
+	rounds, cases := effort.Rounds(t, 4, 16, 5000), 0
 	for round := range rounds {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		spans := randomSpans(rng)

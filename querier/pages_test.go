@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -16,7 +17,7 @@ import (
 func TestPagesWhileMerging(t *testing.T) {
 	seed := testseed.New(t)
 	var merges, pages int
-	for round := range shorter(20, 5) {
+	for round := range effort.Size(t, 5, 20) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		spans := randomSpans(rng)
 		var reads atomic.Int64 // left before the next merge
@@ -86,7 +87,7 @@ func TestPagesWhileMerging(t *testing.T) {
 		}
 	}
 	t.Logf("%d merges, %d pages", merges, pages)
-	if merges < shorter(20, 5) {
+	if merges < effort.Size(t, 5, 20) {
 		t.Errorf("only %d merges happened", merges)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -32,7 +33,7 @@ func longTraces(rng *rand.Rand) (spans []*oSpan) {
 // must cover the whole trace, however long its pauses.
 func TestPauses(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range shorter(60, 8) {
+	for round := range effort.Size(t, 8, 60) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		spans := longTraces(rng)
 		blocks := newMemoryBlocks(nil)

@@ -23,6 +23,7 @@ import (
 	"github.com/clewtrace/clew/storage/redaction"
 	"github.com/clewtrace/clew/storage/redaction/redactiontest"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -178,7 +179,7 @@ func TestRedactedAttributesOracle(t *testing.T) {
 	keys := []string{"secret", "secret", "secret", "secret", "secret", "http.route", "peer.service", "server.address", "messaging.destination.name",
 		"http.response.status_code", "k8s.namespace.name", "service.namespace", "service.version", "pod"}
 	times := []uint64{uint64(minutesBegin.Add(2 * time.Minute).UnixNano()), uint64(minutesBegin.Add(time.Hour).UnixNano()), math.MaxInt64}
-	for round := range shorter(minutesRounds()/6, 2) {
+	for round := range effort.Size(t, 2, minutesRounds(t)/6) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		f := newFleet(t, rng)
 		if round%2 == 1 {

@@ -18,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -69,7 +70,7 @@ func readsSpans(plan []traceql.PlanStep) bool {
 // queriers. Right after storing, a querier must not compute any corrections unless there are live spans.
 func TestStoredCorrectionsOracle(t *testing.T) {
 	seed, spared := testseed.New(t), 0
-	for round := range minutesRounds() {
+	for round := range minutesRounds(t) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		f := newFleet(t, rng)
 		for change := range 25 {
@@ -104,7 +105,7 @@ func TestStoredCorrectionsOracle(t *testing.T) {
 			}
 		}
 	}
-	if spared == 0 && !testing.Short() {
+	if spared == 0 && effort.AtLeast(t, effort.Full) {
 		t.Error("corrections were never all noted")
 	}
 }

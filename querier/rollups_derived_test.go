@@ -23,6 +23,7 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
@@ -72,7 +73,7 @@ func (f *fleet) cutWith(from int, rules *derived.Rules, groupRows int) *manifest
 // weight attribute. Every answer must follow the current rules, whatever its blocks were counted by.
 func TestRollupsWhileRulesChange(t *testing.T) {
 	seed, fromIndex := testseed.New(t), 0
-	for round := range (minutesRounds() + 2) / 3 {
+	for round := range (minutesRounds(t) + 2) / 3 {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		f := newFleet(t, rng)
 		source := f.withLimits(querier.DefaultConfig())
@@ -115,7 +116,7 @@ func TestRollupsWhileRulesChange(t *testing.T) {
 			}
 		}
 	}
-	if fromIndex == 0 && !testing.Short() {
+	if fromIndex == 0 && effort.AtLeast(t, effort.Full) {
 		t.Error("no query with a tenant's rules has used the rollups of a block")
 	}
 }

@@ -190,7 +190,7 @@ func TestGraphRules(t *testing.T) {
 // TestGraphOracle is TestRollupsOracle for many more combinations of spans, in fewer layouts.
 func TestGraphOracle(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range minutesRounds() * 2 {
+	for round := range minutesRounds(t) * 2 {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		spans := rollupstest.RandomSpans(rng, minutesBegin, 40)
 		all, err := trace.AssembleAll(spans...)

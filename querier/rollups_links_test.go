@@ -12,6 +12,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -122,7 +123,7 @@ func TestCostOfLinks(t *testing.T) {
 // TestLinksToOneID simulates a client that always generates the same IDs, in linking spans and in their
 // targets. The query must not hang.
 func TestLinksToOneID(t *testing.T) {
-	n := shorter(150_000, 2000)
+	n := effort.Size(t, 2000, 150_000)
 	td := ptrace.NewTraces()
 	for k, service := range []string{"shop", "mail"} {
 		rs := td.ResourceSpans().AppendEmpty()

@@ -4,9 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -20,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -189,21 +188,13 @@ func sampledCalls(list []rollups.Series) (n float64) {
 	return n
 }
 
-func minutesRounds() int {
-	if n, err := strconv.Atoi(os.Getenv("CLEW_MINUTES_ROUNDS")); err == nil {
-		return n
-	}
-	if testing.Short() {
-		return 6
-	}
-	return 20
-}
+func minutesRounds(t *testing.T) int { return oracleRounds(t, 6, 20, 1000) }
 
 // TestRollupsOracle queries one querier repeatedly while spans arrive late and twice, are flushed in every
 // block format, merged, expired and deleted. The cache must never serve an outdated result.
 func TestRollupsOracle(t *testing.T) {
 	seed, steps := testseed.New(t), map[string]int{}
-	for round := range minutesRounds() {
+	for round := range minutesRounds(t) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		f := newFleet(t, rng)
 		var usual []*rollups.Request
@@ -233,7 +224,7 @@ func TestRollupsOracle(t *testing.T) {
 		}
 	}
 	for _, step := range []string{"count", "count from the index", "count from memory", "count copies", "count traces of several sources", "read links"} {
-		if steps[step] == 0 && !testing.Short() {
+		if steps[step] == 0 && effort.AtLeast(t, effort.Full) {
 			t.Errorf("no query has taken the step %q: %v", step, steps)
 		}
 	}
@@ -243,7 +234,7 @@ func TestRollupsOracle(t *testing.T) {
 // block and be exact without it. Once the block is readable, no partial result may come from the cache.
 func TestRollupsOfFailingBlocks(t *testing.T) {
 	seed, named := testseed.New(t), 0
-	for round := 0; round < minutesRounds()*2 || named == 0 && round < 200; round++ {
+	for round := 0; round < minutesRounds(t)*2 || named == 0 && round < 200; round++ {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		f := newFleet(t, rng)
 		for range 6 {

@@ -15,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
@@ -22,9 +23,7 @@ import (
 // TestRoundTripsOfLargeBlocks checks that no kind of query waits for object storage once per row group,
 // for any user. A compacted block has about a hundred row groups.
 func TestRoundTripsOfLargeBlocks(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it needs large blocks; TestRoundTrips covers small ones")
-	}
+	effort.Require(t, effort.Full)
 	const few, many = 2, 60
 	inSimulatedTime(t, func(t *testing.T) {
 		small, large, questions := remoteTraces(t, few), remoteTraces(t, many), farQuestions(t)

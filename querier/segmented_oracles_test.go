@@ -3,9 +3,7 @@ package querier_test
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
@@ -18,34 +16,33 @@ import (
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// segmentRounds returns the rounds of the tests with a segmented index, and whether they were set.
-func segmentRounds(usual, short int) (n int, set bool) {
-	if n, err := strconv.Atoi(os.Getenv("CLEW_SEGMENTS_ROUNDS")); err == nil {
-		return n, true
+// oracleRounds is effort.Rounds for an oracle that TestOraclesWithSegments runs again, with fewer rounds.
+func oracleRounds(t *testing.T, quick, full, soak int) int {
+	if segmentEvery > 0 {
+		return effort.Rounds(t, 1, 1, 100)
 	}
-	return shorter(usual, short), false
+	return effort.Rounds(t, quick, full, soak)
 }
 
 // TestOraclesWithSegments runs the other oracles for a tenant with a segmented trace index. It lacks the newest
-// blocks, and scopes are so small that queries need several. With CLEW_SEGMENTS_ROUNDS, other sizes run too.
+// blocks, and scopes are so small that queries need several. The soak tier runs other sizes too.
 func TestOraclesWithSegments(t *testing.T) {
 	all := []struct{ every, fragments int }{{3, 4}, {1, 1}, {1, 1 << 20}, {2, 1 << 20}, {7, 16}}
-	rounds, soak := segmentRounds(1, 1)
+	soak := effort.AtLeast(t, effort.Soak)
 	if !soak {
 		all = all[:1]
 	}
-	t.Setenv("CLEW_MINUTES_ROUNDS", fmt.Sprint(rounds))
-	t.Setenv("CLEW_TRACEQL_ROUNDS", fmt.Sprint(rounds))
 	for _, s := range all {
 		t.Run(fmt.Sprintf("every %d, %d fragments", s.every, s.fragments), func(t *testing.T) {
 			useSegments(t, uint64(s.every), s.fragments)
 			t.Run("failing block", TestBlockFailsInOneShard)
 			t.Run("tenants", TestManyTenants)
-			if testing.Short() {
+			if !effort.AtLeast(t, effort.Full) {
 				return
 			}
 			t.Run("TraceQL", TestTraceQLOracle)
@@ -137,7 +134,7 @@ func pausingCalls(t *testing.T, rng *rand.Rand, hours, traces int, late bool) []
 func TestScopesOracle(t *testing.T) {
 	const hours = 10
 	seed := testseed.New(t)
-	rounds, _ := segmentRounds(4, 1)
+	rounds := effort.Rounds(t, 1, 4, 100)
 	for round := range rounds {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		t.Run(fmt.Sprint(round), func(t *testing.T) {

@@ -24,6 +24,7 @@ import (
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/crossblock/segments"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -117,7 +118,7 @@ func TestHourOfWholeTracesDoesNotGrowWithDays(t *testing.T) {
 	useSegments(t, 1<<62, 1<<20)
 	const calls, day = 300, 24
 	type work struct{ blocks, blockBytes, indexBytes, allocated int64 }
-	blocks, hours := newMemoryBlocks(nil), shorter(8, 3)*day
+	blocks, hours := newMemoryBlocks(nil), effort.Size(t, 3, 8)*day
 	addHours(t, blocks, 0, hours, calls)
 	all := blocks.list()
 	measure := func(kept int) map[string]work {

@@ -19,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/query/traceqltest"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -26,7 +27,7 @@ import (
 // TestShardedSearchOracle is TestOracle for Jaeger's and Zipkin's searches on several queriers.
 func TestShardedSearchOracle(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range shorter(8, 2) {
+	for round := range effort.Size(t, 2, 8) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		spans := randomSpans(rng)
 		live, blocks := mix(t, rng, pushesOf(t, rng, spans), nil)

@@ -30,6 +30,7 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -164,7 +165,7 @@ func printedErrors(t *testing.T, a *errorcount.Answer) string {
 // their caches hold the results of other shards. One of them fails at random.
 func TestShardedOracle(t *testing.T) {
 	seed, shards := testseed.New(t), 0.0
-	for round := range max(minutesRounds()/10, 1) {
+	for round := range max(minutesRounds(t)/10, 1) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		f := newFleet(t, rng)
 		withRestartsAndRareNames(f)
@@ -248,7 +249,7 @@ func (w withStaged) Recent(ctx context.Context, id tenant.ID, version uint64) (s
 // each view.
 func TestShardsSeeOtherLiveSpans(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range minutesRounds() / 2 {
+	for round := range minutesRounds(t) / 2 {
 		f := newFleet(t, rand.New(rand.NewPCG(seed, uint64(round))))
 		for range 4 {
 			f.push()
@@ -307,7 +308,7 @@ func (m *lateManifest) Recent(ctx context.Context, id tenant.ID, version uint64)
 // again with the same manifest, or else one querier must answer alone.
 func TestShardsWithOtherManifests(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range shorter(6, 2) {
+	for round := range effort.Size(t, 2, 6) {
 		f := newFleet(t, rand.New(rand.NewPCG(seed, uint64(round))))
 		f.push()
 		f.cut()
@@ -364,7 +365,7 @@ func (b withoutBlock) Open(id tenant.ID, e *manifest.Entry) (*block.Block, error
 // other queriers can read the block.
 func TestBlockFailsInOneShard(t *testing.T) {
 	seed, repeated := testseed.New(t), 0.0
-	for round := 0; round < shorter(minutesRounds(), 4) || repeated == 0 && round < 100; round++ {
+	for round := 0; round < effort.Size(t, 4, minutesRounds(t)) || repeated == 0 && round < 100; round++ {
 		f := newFleet(t, rand.New(rand.NewPCG(seed, uint64(round))))
 		for range 6 {
 			f.push()

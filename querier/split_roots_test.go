@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -36,7 +37,7 @@ func rootedSpans(rng *rand.Rand, shared bool) (spans []*oSpan) {
 // from a single set of live columns, where no trace is split.
 func TestRootsOfSplitTraces(t *testing.T) {
 	seed, remembered := testseed.New(t), 0
-	for round := range shorter(150, 30) {
+	for round := range effort.Size(t, 30, 150) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		shared := round%2 == 0
 		pushes := pushesOf(t, rng, rootedSpans(rng, shared))

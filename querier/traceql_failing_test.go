@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/query/traceqltest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -13,7 +14,7 @@ import (
 func TestTraceQLFailingBlocks(t *testing.T) {
 	seed := testseed.New(t)
 	whole, partial := 0, 0
-	for round := range shorter(60, 15) {
+	for round := range effort.Size(t, 15, 60) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		pushes := traceqltest.RandomSet(rng).OTLP()
 		d, err := traceqltest.Read(pushes...)

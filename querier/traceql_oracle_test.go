@@ -2,45 +2,26 @@ package querier_test
 
 import (
 	"math/rand/v2"
-	"os"
-	"strconv"
 	"testing"
 
 	"github.com/clewtrace/clew/engine/pushdown"
 	"github.com/clewtrace/clew/query/traceqltest"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // TestTraceQLOracle compares TraceQL answers with a brute-force evaluator for every placement of the
 // spans: live, in one block, split over live columns and blocks, and after merges.
 func TestTraceQLOracle(t *testing.T) {
-	rounds := 12
-	if testing.Short() {
-		rounds = 3
-	}
-	if s := os.Getenv("CLEW_TRACEQL_ROUNDS"); s != "" {
-		var err error
-		if rounds, err = strconv.Atoi(s); err != nil {
-			t.Fatalf("CLEW_TRACEQL_ROUNDS: %v", err)
-		}
-	}
+	rounds := oracleRounds(t, 3, 12, 2000)
 	traceqltest.Run(t, testseed.New(t), rounds, everywhere()...)
 }
 
 // TestRestrictedOracle is TestTraceQLOracle for namespace-restricted users. The answers must equal those
 // for spans that were stored already redacted.
 func TestRestrictedOracle(t *testing.T) {
-	rounds := 5
-	if testing.Short() {
-		rounds = 2
-	}
-	if s := os.Getenv("CLEW_TRACEQL_ROUNDS"); s != "" {
-		var err error
-		if rounds, err = strconv.Atoi(s); err != nil {
-			t.Fatalf("CLEW_TRACEQL_ROUNDS: %v", err)
-		}
-	}
+	rounds := effort.Rounds(t, 2, 5, 2000)
 	traceqltest.RunRestricted(t, testseed.New(t), rounds, everywhere()...)
 }
 

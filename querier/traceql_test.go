@@ -9,6 +9,7 @@ import (
 
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -16,7 +17,7 @@ import (
 // TestSearchTraceQL runs the same search as TraceQL and as conditions, for every placement of the spans.
 func TestSearchTraceQL(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range shorter(20, 6) {
+	for round := range effort.Size(t, 6, 20) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		spans := randomSpans(rng)
 		live, blocks := mix(t, rng, pushesOf(t, rng, spans), newCache(t, rng))
@@ -56,7 +57,7 @@ func TestSearchTraceQL(t *testing.T) {
 // TestTags compares the names and values of attributes with those that spans have.
 func TestTags(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range shorter(20, 6) {
+	for round := range effort.Size(t, 6, 20) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		spans := randomSpans(rng)
 		live, blocks := mix(t, rng, pushesOf(t, rng, spans), newCache(t, rng))

@@ -131,7 +131,7 @@ func disturb(ctx context.Context, f *fleet) (_ context.Context, how string, calm
 // and every later answer, must equal that of a new, undisturbed querier. So no wrong result is cached.
 func TestTransientFailures(t *testing.T) {
 	seed, disturbed := testseed.New(t), 0
-	for round := range minutesRounds() {
+	for round := range minutesRounds(t) {
 		f := newFleet(t, rand.New(rand.NewPCG(seed, uint64(round))))
 		ctx := t.Context()
 		if f.rng.IntN(5) == 0 {

@@ -24,6 +24,7 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -136,7 +137,7 @@ func (r *rareValues) pipeline(condition string) string {
 // and tag(), so these and Jaeger's search are compared with a scan of live spans, which have no filter.
 func TestValueFilterOracle(t *testing.T) {
 	seed, skipped, found := testseed.New(t), 0, 0
-	for round := range shorter(4, 2) {
+	for round := range effort.Size(t, 2, 4) {
 		r := &rareValues{rng: rand.New(rand.NewPCG(seed, uint64(round)))}
 		blocks, live := newMemoryBlocks(newCache(t, r.rng)), sets{}
 		var pushes [][]byte

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -115,7 +116,7 @@ func wideFleet(t *testing.T, rng *rand.Rand, blocks *memoryBlocks, count int, st
 func TestRefreshedWideBlocks(t *testing.T) {
 	seed := testseed.New(t)
 	queries := append([]string{`{ } | count_over_time()`, `{ duration > 1ns } | rate() by (name)`, `{ } | compare({ name = "get" })`}, wholeTracePanels...)
-	for round := range shorter(2*len(queries), 4) {
+	for round := range effort.Size(t, 4, 2*len(queries)) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		d := &dashboard{t: t, rng: rng, live: new(changingSets), blocks: newMemoryBlocks(newCache(t, rng))}
 		d.remembers, d.uncached = newQuerier(d.live, d.blocks), newUncached(d.live, d.blocks)

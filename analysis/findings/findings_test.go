@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -268,9 +269,7 @@ func TestFind(t *testing.T) {
 }
 
 func TestMuchIsWrong(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds under the race detector")
-	}
+	effort.Require(t, effort.Full)
 	var all flows
 	for i := range maxEpisodes + 1 {
 		all.list = append(all.list, flow{Key: operation(fmt.Sprint("s", i), "x"), at: func(m int) (int, float64, float64) {

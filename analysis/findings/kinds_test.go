@@ -9,6 +9,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -133,9 +134,7 @@ func TestEarlierDays(t *testing.T) {
 			return pick(m%period == -period/2 && m < -missed*period, 1, 0), 0, 40
 		}
 	}
-	if testing.Short() {
-		t.Skip("takes seconds under the race detector")
-	}
+	effort.Require(t, effort.Full)
 	daily, weekly, today := []int{0, 1, 2, 3, 4, 5, 6, 7}, []int{0, 7}, []int{0}
 	for name, c := range map[string]struct {
 		at   shape

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // losses are the milliseconds that a fault adds in each place of shop.
@@ -35,7 +37,7 @@ func TestBlameForTime(t *testing.T) {
 		"a callee without CPU":   {losses{own: 100, webToStock: 100, cartToStock: 100}, "slow stock own -4..", ""},
 	} {
 		for _, setup := range []string{"plain", "without kinds", "istio", "a shared proxy"} {
-			if testing.Short() && name != "several callers wait" {
+			if !effort.AtLeast(t, effort.Full) && name != "several callers wait" {
 				continue
 			}
 			t.Run(name+", "+setup, func(t *testing.T) {

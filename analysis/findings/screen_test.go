@@ -8,6 +8,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -26,9 +27,7 @@ func (c *pointCounter) Rollups(ctx context.Context, id tenant.ID, r *rollups.Req
 }
 
 func TestLargeFleetIsScreened(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds under the race detector")
-	}
+	effort.Require(t, effort.Full)
 	const minutes = 40
 	faults := func(m, i int) *step {
 		broken := m >= -4

@@ -13,6 +13,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -231,10 +232,7 @@ func TestOracle(t *testing.T) {
 
 // One slow span is found among 100,000, however they are arranged, and the answer stays small.
 func TestLargeTraces(t *testing.T) {
-	n := 100_000
-	if testing.Short() {
-		n = 5000
-	}
+	n := effort.Size(t, 5000, 100_000)
 	for name, parent := range map[string]func(i int) int{"deep": func(i int) int { return i }, "wide": func(int) int { return 1 }} {
 		of := func(extra int) *Tree {
 			spans := []span{{0, "s", "root", 0, 100 + extra, ""}}

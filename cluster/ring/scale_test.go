@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -17,6 +16,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/clewtrace/clew/internal/vfs"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // memoryPort is a memberlist.Transport within one process. It opens no socket.
@@ -66,10 +66,10 @@ func (c countedConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// Many ingesters start at once, with the real timing, on a virtual clock. CLEW_ATSCALE=full makes them a hundred.
+// Many ingesters start at once, with the real timing, on a virtual clock. The soak tier has a hundred.
 func TestManyMembers(t *testing.T) {
 	members, report := 12, t.Logf
-	if os.Getenv("CLEW_ATSCALE") == "full" {
+	if effort.AtLeast(t, effort.Soak) {
 		members, report = 100, func(format string, args ...any) { fmt.Printf("| TestManyMembers | "+format+" |\n", args...) }
 	}
 	synctest.Test(t, func(t *testing.T) {

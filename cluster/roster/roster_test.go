@@ -6,10 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"os"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -21,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storeclock"
 )
@@ -205,10 +204,7 @@ func TestGone(t *testing.T) {
 // TestLostReplies lets ingesters join, lose their disks and leave concurrently, on a store that drops
 // requests and responses. Each must find exactly the changes that it made.
 func TestLostReplies(t *testing.T) {
-	rounds := 200
-	if n, err := strconv.Atoi(os.Getenv("CLEW_ROSTER_ROUNDS")); err == nil {
-		rounds = n
-	}
+	rounds := effort.Rounds(t, 200, 200, 5000)
 	seed := testseed.New(t)
 	t.Logf("seed %d, %d rounds", seed, rounds)
 	for round := range rounds {

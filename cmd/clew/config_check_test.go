@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // agreement compares --verify-config with a start that has none of its checks before it, so that each part
@@ -129,17 +129,14 @@ func TestVerifyConfigAgreesWithStart(t *testing.T) {
 	}
 }
 
-// TestVerifyConfigAgreesOnEveryKey gives each key odd values, for the targets in CLEW_CONFIG_SWEEP: names with
-// commas between them. It takes minutes. No value is a valid address, so nothing is contacted.
+// TestVerifyConfigAgreesOnEveryKey gives each key odd values, for every target. It takes minutes.
+// No value is a valid address, so nothing is contacted.
 func TestVerifyConfigAgreesOnEveryKey(t *testing.T) {
-	targets := os.Getenv("CLEW_CONFIG_SWEEP")
-	if targets == "" {
-		t.Skip("set CLEW_CONFIG_SWEEP=" + strings.Join(everyTarget, ","))
-	}
+	effort.Require(t, effort.Soak)
 	a, defaults := newAgreement(t), config.Default()
 	t.Chdir(t.TempDir())
 	texts := []string{"%zz {", "/{a b}", "\x00", "\xff", strings.Repeat("x", 70_000)}
-	for target := range strings.SplitSeq(targets, ",") {
+	for _, target := range everyTarget {
 		for _, f := range setting.Fields(&defaults) {
 			var values []string
 			switch kind := f.Value.Kind(); {

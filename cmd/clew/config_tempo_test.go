@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/cmd/internal/fromtempo"
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -135,10 +136,7 @@ func TestOddTempo(t *testing.T) {
 	}
 	seed := testseed.New(t)
 	r := rand.New(rand.NewPCG(seed, 0))
-	rounds := 150
-	if testing.Short() {
-		rounds = 50
-	}
+	rounds := effort.Size(t, 50, 150)
 	for range rounds {
 		doc, err := os.ReadFile(files[r.IntN(len(files))])
 		if err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/tempoapi"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
@@ -123,7 +124,7 @@ func (p *pair) each(t *testing.T, who string, at time.Time, spans *told, yield f
 	t.Helper()
 	nth := p.round
 	ask := func(question string, one func(i int) string) {
-		if nth++; testing.Short() && nth%4 != 0 { // each in one of the four places of the spans
+		if nth++; !effort.AtLeast(t, effort.Full) && nth%4 != 0 { // each in one of the four places of the spans
 			return
 		}
 		yield(question, notOfSpans.ReplaceAllString(one(0), ""), notOfSpans.ReplaceAllString(one(1), ""))

@@ -30,6 +30,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend/diskcache"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/deletion"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -244,9 +245,7 @@ func withIdleTenants(t *testing.T, tenants int, test func(*virtualClew)) {
 // TestIdleTenantsCostNothing runs all background jobs of a process with few and with many idle tenants. It fails
 // for a job that has a goroutine for every tenant, or that visits every tenant at least once an hour.
 func TestIdleTenantsCostNothing(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes some seconds of CPU")
-	}
+	effort.Require(t, effort.Full)
 	const few, many = 20, 220
 	costs := map[int]idleCost{}
 	for _, tenants := range []int{few, many} {
@@ -271,10 +270,7 @@ func TestIdleTenantsCostNothing(t *testing.T) {
 
 // TestIdleTenantsAreServed checks that new spans, a deletion and retention take effect on time among idle tenants.
 func TestIdleTenantsAreServed(t *testing.T) {
-	tenants := 120 // enough for the compactor to visit them in turns
-	if testing.Short() {
-		tenants = 5
-	}
+	tenants := effort.Size(t, 5, 120) // enough for the compactor to visit them in turns
 	withIdleTenants(t, tenants, func(v *virtualClew) {
 		t, stored := v.t, time.Now()
 		v.stop()

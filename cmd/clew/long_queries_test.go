@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/pages"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
@@ -26,19 +27,15 @@ func longest(t *testing.T, base, before, after string, size int) string {
 	return base + before + strings.Repeat("x", size-len(u.Path)-len(u.RawQuery)) + after
 }
 
-// large is a size beyond all default limits. Under -short it is a sixteenth: the race detector
-// takes long for each byte, and learns nothing from more.
-func large(bytes int) int {
-	if testing.Short() {
-		return bytes / 16
-	}
-	return bytes
+// large is a size beyond all default limits. The quick tier takes a sixteenth.
+func large(t *testing.T, bytes int) int {
+	return effort.Size(t, bytes/16, bytes)
 }
 
 // TestLongQueries sends a query of exactly frontend.max_url_bytes to every query port. One more byte is
 // refused with an error that names the key.
 func TestLongQueries(t *testing.T) {
-	size := large(4 << 20)
+	size := large(t, 4<<20)
 	c := gatewayConfig(t)
 	c.Frontend.MaxURLBytes = setting.Bytes(size)
 	runFor(t, c, func(addr map[string]string) {
@@ -98,7 +95,7 @@ func TestLongQueries(t *testing.T) {
 // TestLongQueriesBetweenProcesses is like TestLongQueries, with a querier in another process and the
 // smallest possible portion size.
 func TestLongQueriesBetweenProcesses(t *testing.T) {
-	size := large(16 << 20)
+	size := large(t, 16<<20)
 	store := s3test.Start(t)
 	member := func(name string, join ...string) *config.Config {
 		c := ringConfig(t, store, name, "1", join...)
@@ -125,7 +122,7 @@ func TestLongQueriesBetweenProcesses(t *testing.T) {
 // TestLargeUploads uploads a trace as large as frontend.max_upload_bytes allows, where that is
 // more than bodies have by default.
 func TestLargeUploads(t *testing.T) {
-	size := large(80 << 20)
+	size := large(t, 80<<20)
 	c := gatewayConfig(t)
 	c.Frontend.MaxUploadBytes, c.Gateway.MaxBodyBytes = setting.Bytes(size), 1<<30
 	doc := strings.Repeat(" ", size-2) + "{}"

@@ -10,7 +10,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -28,6 +27,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend/tempoapi"
 	"github.com/clewtrace/clew/gateway"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -89,11 +89,7 @@ func marked(marker string) ptraceotlp.ExportRequest {
 // another tenant's data. It does the same for a namespace-restricted user and hidden data. The same
 // requests from the other tenant prove that the data can be found.
 func TestMarker(t *testing.T) {
-	rounds := 1000
-	if testing.Short() {
-		rounds = 250
-	}
-	fmt.Sscan(os.Getenv("CLEW_MARKER_REQUESTS"), &rounds)
+	rounds := effort.Rounds(t, 250, 1000, 200_000)
 	seed := testseed.New(t)
 	const marker = "Quagga7b"
 	hidden := []string{strings.ToLower(marker + inner), strings.ToLower(base64.StdEncoding.EncodeToString([]byte(marker))[:10]), hex.EncodeToString([]byte(marker))}

@@ -18,6 +18,7 @@ import (
 	promv1 "github.com/prometheus/client_golang/api/prometheus/v1"
 	"github.com/prometheus/common/model"
 
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -201,8 +202,9 @@ func withShop(t *testing.T, fn func(addr map[string]string, spans *countedSpans,
 
 // TestPromtool asks with Prometheus's own program, wherever the API is.
 func TestPromtool(t *testing.T) {
+	effort.Require(t, effort.Full)
 	if _, err := exec.LookPath("promtool"); err != nil {
-		t.Skip("needs promtool: integration/prometheus.sh")
+		t.Fatalf("%v: integration/prometheus.sh installs it", err)
 	}
 	withShop(t, func(addr map[string]string, spans *countedSpans, end time.Time) {
 		const all = "sum(increase(traces_spanmetrics_calls_total[1h]))"

@@ -61,7 +61,7 @@ func TestRecordedAnswers(t *testing.T) {
 				if !routes[release][r.route] { // the route is newer than the release
 					continue
 				} else if was == nil {
-					t.Errorf("%s has no answer to %s: record the release again (docs/components/releases.md)", release, r.name())
+					t.Errorf("%s has no answer to %s: record the release again (CONTRIBUTING.md)", release, r.name())
 					continue
 				}
 				for _, d := range r.differences(was, is) {
@@ -154,7 +154,7 @@ func TestEveryReadRouteIsRecorded(t *testing.T) {
 	for _, route := range routes {
 		switch unreleased := slices.Contains(unreleasedRoutes, route); {
 		case !asked[route]:
-			t.Errorf("add a request for %s to recordedRequests, and record the releases again (docs/components/releases.md)", route)
+			t.Errorf("add a request for %s to recordedRequests, and record the releases again (CONTRIBUTING.md)", route)
 		case !recorded[route] && !unreleased:
 			t.Errorf("no release has answered %s: if the route is new, add it to unreleasedRoutes", route)
 		case recorded[route] && unreleased:

@@ -43,7 +43,7 @@ func TestStoreCopyRefusesSlips(t *testing.T) {
 	const key = "acme/state/queries"
 	from, to, link := dataDirWith(t, key), dataDirWith(t, key), t.TempDir()
 	if err := os.Symlink(filepath.Join(to, "store"), filepath.Join(link, "store")); err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	for says, lists := range map[string][][]string{
 		"is empty: give a path": {{"--from-data-dir", ""}, {"--from-config", ""}, {"--config", " "}, {"--data-dir", ""}},

@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -20,6 +19,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/clewtrace/clew/frontend/tempoapi"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -84,8 +84,7 @@ func TestCancelQuery(t *testing.T) {
 // TestOddRequests sends Tempo's API parameters of all kinds, good and bad, over spans of
 // a load: each is answered, or refused with the name of a parameter.
 func TestOddRequests(t *testing.T) {
-	rounds := 400
-	fmt.Sscan(os.Getenv("CLEW_ODD_REQUESTS"), &rounds)
+	rounds := effort.Rounds(t, 400, 400, 50_000)
 	seed := testseed.New(t)
 	rnd := rand.New(rand.NewPCG(seed, 0))
 	pick := func(list []string) string { return list[rnd.IntN(len(list))] }

@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
-	"os"
-	"strconv"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -20,10 +19,7 @@ import (
 // TestRandom pushes to ingesters that behave randomly, and checks every outcome against what the ingesters
 // hold.
 func TestRandom(t *testing.T) {
-	rounds := 300
-	if n, err := strconv.Atoi(os.Getenv("CLEW_QUORUM_ROUNDS")); err == nil {
-		rounds = n
-	}
+	rounds := effort.Rounds(t, 300, 300, 20_000)
 	first, acked, given := testseed.New(t), 0, 0
 	for round := range rounds {
 		seed := first + uint64(round)
@@ -32,11 +28,11 @@ func TestRandom(t *testing.T) {
 			acked, given = acked+a, given+g
 		})
 		if t.Failed() {
-			t.Fatalf("CLEW_SEED=%d CLEW_QUORUM_ROUNDS=1 tries it again", seed)
+			t.Fatalf("CLEW_SEED=%d tries it again in the first round", seed)
 		}
 	}
 	t.Logf("CLEW_SEED=%d: %d rounds, %d pushes were safe, %d given up", first, rounds, acked, given)
-	if rounds >= 100 && min(acked, given) < rounds {
+	if min(acked, given) < rounds {
 		t.Errorf("%d pushes were safe, %d given up: the ingesters are too good or too bad", acked, given)
 	}
 }

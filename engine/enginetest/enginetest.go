@@ -5,8 +5,6 @@ import (
 	"bytes"
 	"context"
 	"math/rand/v2"
-	"os"
-	"strconv"
 	"testing"
 	"time"
 
@@ -17,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // Epoch is the base time of test spans, in Unix nanoseconds.
@@ -217,9 +216,7 @@ func SmallBlock(t testing.TB, rng *rand.Rand, set [][]byte) (out []storage.Batch
 }
 
 // Rounds returns how many random sets of spans an oracle test should try.
-func Rounds() int {
-	if n, err := strconv.Atoi(os.Getenv("CLEW_TRACEQL_ROUNDS")); err == nil {
-		return n
-	}
-	return 50
+func Rounds(t testing.TB) int {
+	t.Helper()
+	return effort.Rounds(t, 15, 50, 2000)
 }

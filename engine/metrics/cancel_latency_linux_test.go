@@ -22,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/query/traceqltest"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // threadTime is the CPU time of this thread: other work on the machine does not count.
@@ -165,10 +166,8 @@ func manySeries(q *traceql.Query, series, points int) wire.MetricsPart {
 // TestLooksWhileAnswering merges large counts and builds answers from them. Only memory limits their size,
 // so every step must check the context.
 func TestLooksWhileAnswering(t *testing.T) {
+	effort.Require(t, effort.Full)
 	series, seconds := 50_000, 4
-	if testing.Short() {
-		series = 20_000
-	}
 	for _, text := range []string{
 		`{ } | rate() by (span.user.id)`,
 		`{ } | max_over_time(span.size) by (span.user.id)`,
@@ -227,10 +226,8 @@ func TestLooksWhileAnswering(t *testing.T) {
 // TestLooksWhileReading checks that every kind of query checks its context often, on a block and on live
 // columns.
 func TestLooksWhileReading(t *testing.T) {
+	effort.Require(t, effort.Full)
 	spans := 100_000
-	if testing.Short() {
-		spans = 30_000
-	}
 	set := traceqltest.ManySpans(t, spans, enginetest.Epoch)
 	for place, batches := range map[string][]storage.Batch{"live": enginetest.BatchesOf(t, set.Parts()[0]), "block": enginetest.BatchesOf(t, enginetest.BlockOf(t, set))} {
 		for _, text := range []string{

@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -33,7 +34,7 @@ func liveBatches(t *testing.T, s *columns.Set) []storage.Batch {
 func TestCounted(t *testing.T) {
 	ctx, rng := t.Context(), rand.New(rand.NewPCG(testseed.New(t), 0))
 	many, paging, random, fine := 20_000, 3000, 10, time.Second
-	if testing.Short() {
+	if !effort.AtLeast(t, effort.Full) {
 		many, paging, random, fine = 2000, 500, 3, 20*time.Second
 	}
 	rest := enginetest.PartsOf(t, traceqltest.ManySpans(t, many, enginetest.Epoch), block.WriteOptions{Promotion: block.Promotion{MaxColumns: 1, MinShare: 2, OperationShare: 2, OperationKeyShare: 2, ConventionShare: 2}})[0]

@@ -15,7 +15,7 @@ import (
 // TestMetricsOracle is TestOracle for metrics queries.
 func TestMetricsOracle(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range enginetest.Rounds() {
+	for round := range enginetest.Rounds(t) {
 		testseed.Part(t, func(t testing.TB) {
 			rng := rand.New(rand.NewPCG(seed, uint64(round)))
 			set := traceqltest.RandomSet(rng).OTLP()

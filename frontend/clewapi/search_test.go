@@ -18,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/query/traceqltest"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -132,18 +133,13 @@ func checkListed(t *testing.T, what string, got searchReply, want []*searchedTra
 	}
 }
 
-func searchRounds() int {
-	if testing.Short() {
-		return 1
-	}
-	return 3
-}
+func searchRounds(t *testing.T) int { return effort.Size(t, 1, 3) }
 
 // TestFindOracle pastes values of spans, in any case, and compares traces, spans and keys with a loop
 // over all spans; for readers who see all, and for those of a namespace.
 func TestFindOracle(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
-	for round := range searchRounds() {
+	for round := range searchRounds(t) {
 		set := searchedSpans(rng, 1300)
 		lab := newSearchLab(t, set, func() bool { return round == 0 || round > 1 && rng.IntN(2) == 0 })
 		seen := map[string]map[*traceqltest.Span]map[string][]string{"": {}, "shop": {}}
@@ -202,7 +198,7 @@ func TestFindOracle(t *testing.T) {
 // slowest to a loop over all traces. There are more of them than the querier orders at once.
 func TestSearchOracle(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
-	for round := range searchRounds() {
+	for round := range searchRounds(t) {
 		plain := 100
 		if round == 1 {
 			plain = 9000

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"os"
-	"strconv"
 	"testing"
 	"time"
 
@@ -23,6 +21,7 @@ import (
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/recent"
 	"github.com/clewtrace/clew/query/traceqltest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -90,16 +89,7 @@ func several(t testing.TB, rng *rand.Rand, in *ingestertest.Instance) *dispatch.
 // as they can tell, with what one process answers, and both with the evaluator that loops
 // over plain spans; for readers who see everything, and for those limited to namespaces.
 func TestOracle(t *testing.T) {
-	rounds := 12
-	if testing.Short() {
-		rounds = 4
-	}
-	if s := os.Getenv("CLEW_TRACEQL_ROUNDS"); s != "" {
-		var err error
-		if rounds, err = strconv.Atoi(s); err != nil {
-			t.Fatalf("CLEW_TRACEQL_ROUNDS: %v", err)
-		}
-	}
+	rounds := effort.Rounds(t, 4, 12, 500)
 	places := []traceqltest.Place{
 		{Name: "one process", Put: func(t testing.TB, rng *rand.Rand, pushes [][]byte) traceqltest.Engine {
 			return traceqltest.EngineOf(ask(put(t, rng, pushes)))

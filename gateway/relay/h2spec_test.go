@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // tolerated are the cases of h2spec that fail, by the section and the number there, with the
@@ -28,9 +30,10 @@ const (
 
 // TestH2Spec has h2spec, which CLEW_H2SPEC names, speak to a relay.
 func TestH2Spec(t *testing.T) {
+	effort.Require(t, effort.Soak)
 	program := os.Getenv("CLEW_H2SPEC")
 	if program == "" {
-		t.Skip("takes a minute: CLEW_H2SPEC=path/of/h2spec")
+		t.Fatal("set CLEW_H2SPEC=path/of/h2spec")
 	}
 	to := echo(t)
 	_, at := open(t, func() string { return to })

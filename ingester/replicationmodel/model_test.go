@@ -1,11 +1,11 @@
 package replicationmodel
 
 import (
-	"os"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -38,7 +38,7 @@ var large = []world{
 func TestRules(t *testing.T) {
 	testseed.Oracle(t)
 	all := worlds
-	if os.Getenv("CLEW_MODEL") == "large" {
+	if effort.AtLeast(t, effort.Soak) {
 		all = append(all, large...)
 	}
 	for k := range all {

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/internal/vfs"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
@@ -104,10 +105,7 @@ func TestCleaningIsCutAnywhere(t *testing.T) { testwait.Bubble(t, cleaningIsCutA
 
 func cleaningIsCutAnywhere(t *testing.T) {
 	ops := map[string]bool{}
-	seeds := uint64(8)
-	if testing.Short() {
-		seeds = 2
-	}
+	seeds := effort.Size(t, 2, uint64(8))
 	for left := 0; ; left++ {
 		whole := true
 		for seed := range seeds {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/vfs"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
@@ -48,10 +49,7 @@ func TestEveryOperationFails(t *testing.T) { testwait.Bubble(t, everyOperationFa
 
 func everyOperationFails(t *testing.T) {
 	outcomes := map[string]map[string]int{}
-	step := 1
-	if testing.Short() {
-		step = 7
-	}
+	step := effort.Size(t, 7, 1)
 	for _, cause := range []error{syscall.EIO, syscall.ENOSPC} {
 		for at := 0; ; at += step {
 			base, m := vfs.NewMemory(), newModel()

@@ -6,14 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 
 	"github.com/clewtrace/clew/internal/vfs"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -168,15 +167,9 @@ func (c *cutter) isCut() bool {
 }
 
 // Random appends, drops, rotations, full disks, shutdowns and power cuts, across several restarts of one
-// WAL. CLEW_WAL_ROUNDS sets the number of WALs.
+// WAL. Each round has its own WAL.
 func TestCampaign(t *testing.T) {
-	rounds := 400
-	if testing.Short() {
-		rounds = 60
-	}
-	if n, err := strconv.Atoi(os.Getenv("CLEW_WAL_ROUNDS")); err == nil {
-		rounds = n
-	}
+	rounds := effort.Rounds(t, 60, 400, 5000)
 	seed := testseed.New(t)
 	var cuts, cleaned, torn int
 	for round := range rounds {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 const fewDays = 1.0 / 24
@@ -31,20 +32,6 @@ func lasting(short, long time.Duration) time.Duration {
 		return long
 	}
 	return short
-}
-
-func needsFull(t *testing.T) {
-	t.Helper()
-	if !full {
-		t.Skip("needs CLEW_ATSCALE=full")
-	}
-}
-
-func skipIfShort(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("takes about a second")
-	}
 }
 
 // otherWriters are the commits that compete with those of the ingesters.
@@ -191,13 +178,13 @@ func TestCommitsKeepUp(t *testing.T) {
 // A manifest of 14 days would take too much memory here, for the copies of the processes that write at the start.
 // TestPlanningAtTenMillion measures what its size costs.
 func TestCommitsAtTenMillion(t *testing.T) {
-	needsFull(t)
+	effort.Require(t, effort.Soak)
 	testCommits(t, setup{spansPerSecond: 10e6, ingesters: 100, days: fewDays}, 3*time.Minute)
 }
 
 // This shows that the simulation has the limit that forwarding removes.
 func TestCommitsWithoutForwardingFallBehind(t *testing.T) {
-	skipIfShort(t)
+	effort.Require(t, effort.Full)
 	s := million()
 	s.days, s.earlier = fewDays, func(string) bool { return true }
 	simulate(t, s, func(w *world) {
@@ -211,7 +198,7 @@ func TestCommitsWithoutForwardingFallBehind(t *testing.T) {
 
 // During an upgrade or a downgrade, some ingesters write the manifest themselves.
 func TestCommitsInAMixedCluster(t *testing.T) {
-	skipIfShort(t)
+	effort.Require(t, effort.Full)
 	s := million()
 	s.days, s.earlier = fewDays, func(name string) bool { return strings.HasPrefix(name, "ingester-") && name < "ingester-025" }
 	simulate(t, s, func(w *world) {
@@ -225,7 +212,7 @@ func TestCommitsInAMixedCluster(t *testing.T) {
 
 // The committer is killed at any point of its work, again and again.
 func TestCommittersDie(t *testing.T) {
-	skipIfShort(t)
+	effort.Require(t, effort.Full)
 	s := million()
 	s.days = fewDays
 	simulate(t, s, func(w *world) {

@@ -24,6 +24,7 @@ import (
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -317,9 +318,7 @@ func (c *compaction) checkKeepsUp(bounds map[string]time.Duration) {
 // TestCompaction runs the real compactors beside the ingesters, with retention rules, span links and a deletion. One
 // compactor dies. Every duty must keep up. The full run has rules and remote write too, for its first four hours.
 func TestCompaction(t *testing.T) {
-	if testing.Short() {
-		t.Skip("simulates many hours")
-	}
+	effort.Require(t, effort.Full)
 	s := compactionSetup()
 	if full {
 		s.before = ageRemoteWrite
@@ -353,9 +352,7 @@ func TestCompaction(t *testing.T) {
 // from the rate. Merges and indexes must keep up meanwhile, and the deletion must get the time that they leave. At
 // full size thinning does not keep up, which docs/tested-sizes.md states as a limit, so its lag is only reported.
 func TestDeletionFromEveryBlock(t *testing.T) {
-	if testing.Short() {
-		t.Skip("simulates many hours")
-	}
+	effort.Require(t, effort.Full)
 	simulate(t, compactionSetup(), func(w *world) {
 		c := w.startCompactors(byName)
 		c.model.deletedEvery = 1
@@ -388,7 +385,7 @@ func TestDeletionFromEveryBlock(t *testing.T) {
 // TestCompactionAtTenMillion reports the lags at ten million spans per second. It keeps only a few hours, because a
 // manifest of 14 days would take too much CPU time here. TestPlanningAtTenMillion measures what its size costs.
 func TestCompactionAtTenMillion(t *testing.T) {
-	needsFull(t)
+	effort.Require(t, effort.Soak)
 	simulate(t, setup{spansPerSecond: 10e6, ingesters: 100, days: 3.0 / 24, noneRemoved: true, aged: asMerged(10e6), links: true}, func(w *world) {
 		w.days -= 1.0 / 24 // the rules end for the first hour at once
 		c := w.startCompactors(byName)
@@ -406,7 +403,7 @@ func TestCompactionAtTenMillion(t *testing.T) {
 // TestCompactionByOneOwner shows that TestCompaction can fail: with as many compactors, of which only the tenant's
 // owner works for it, the lags exceed their bounds and grow.
 func TestCompactionByOneOwner(t *testing.T) {
-	needsFull(t)
+	effort.Require(t, effort.Soak)
 	s := compactionSetup()
 	s.spansPerSecond, s.ingesters, s.days, s.aged = 2e5, 20, 1.25, asMerged(2e5)
 	simulate(t, s, func(w *world) {

@@ -7,6 +7,6 @@
 // according to docs/scaling.md and docs/performance.md. The days before the simulation are not simulated: the
 // manifest starts with the entries that they would have left.
 //
-// By default the tests run short versions. With CLEW_ATSCALE=full they run for hours of virtual time, add ten
+// By default the tests run short versions. With CLEW_EFFORT=soak they run for hours of virtual time, add ten
 // million spans per second, and print their figures.
 package atscale

@@ -21,6 +21,7 @@ import (
 	"github.com/clewtrace/clew/ruler"
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -220,7 +221,7 @@ const (
 // The queriers are the recommended ones, two for each 250,000 spans per second. The short test has a quarter of
 // the spans, and so the same work for each querier.
 func TestRulesAndRemoteWriteKeepUp(t *testing.T) {
-	skipIfShort(t)
+	effort.Require(t, effort.Full)
 	s := setup{spansPerSecond: 250_000, days: 14, before: ageRemoteWrite}
 	if full {
 		s.spansPerSecond = 1e6
@@ -243,7 +244,7 @@ func TestRulesAndRemoteWriteKeepUp(t *testing.T) {
 }
 
 func TestRulesAndRemoteWriteAtTenMillion(t *testing.T) {
-	needsFull(t)
+	effort.Require(t, effort.Soak)
 	simulate(t, setup{spansPerSecond: 10e6, days: 14, before: ageRemoteWrite}, func(w *world) {
 		w.startHourlyBlocks()
 		w.startDuties(80, 20).check("new objectives and empty caches", 10*time.Minute, coldRules, coldSamples)

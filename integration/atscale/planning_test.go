@@ -20,6 +20,7 @@ import (
 	"github.com/clewtrace/clew/storage/crossblock/segments"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -201,6 +202,6 @@ func TestPlanningDoesNotGrowWithDays(t *testing.T) {
 }
 
 func TestPlanningAtTenMillion(t *testing.T) {
-	needsFull(t)
+	effort.Require(t, effort.Soak)
 	planningCost(t, setup{spansPerSecond: 10e6, days: 14})
 }

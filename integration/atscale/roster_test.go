@@ -12,6 +12,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/roster"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // The intervals of ingester/membership.
@@ -65,7 +66,7 @@ func (m *rosterMember) reportPositions(ctx context.Context, took *durations) {
 // All ingesters of a new cluster start at once. Each needs two writes of the roster, which is one key. Then one
 // more joins while the others report their positions, and one loses its disk.
 func TestRosterKeepsUp(t *testing.T) {
-	skipIfShort(t)
+	effort.Require(t, effort.Full)
 	ingesters := 20
 	if full {
 		ingesters = 100

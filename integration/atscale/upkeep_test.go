@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 func totalBytes(s *manifest.State) (bytes uint64) {
@@ -21,7 +22,7 @@ func totalBytes(s *manifest.State) (bytes uint64) {
 // TestUpkeep measures what the owner of a large tenant does besides merges: its sweep, its passes with a size
 // limit, and its status. The manifest records the removal of many blocks that an earlier owner has deleted.
 func TestUpkeep(t *testing.T) {
-	skipIfShort(t)
+	effort.Require(t, effort.Full)
 	s := million()
 	s.days = max(s.days, 0.25)
 	simulate(t, s, func(w *world) {

@@ -18,14 +18,15 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // big is the simulated tenant.
 const big tenant.ID = "big"
 
-// full is set for the long versions of the tests.
-var full = os.Getenv("CLEW_ATSCALE") == "full"
+// full is set for the long versions of the tests, which the soak tier runs.
+var full = os.Getenv(effort.Env) == effort.Soak.String()
 
 // setup describes a simulated cluster.
 type setup struct {

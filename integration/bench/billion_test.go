@@ -11,11 +11,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // TestBillion runs all pages and queries of the benchmark with few spans, on one real server.
 func TestBillion(t *testing.T) {
-	if testing.Short() || runtime.GOOS != "linux" {
+	effort.Require(t, effort.Soak)
+	if runtime.GOOS != "linux" {
 		t.Skip("builds and starts the server, and reads /proc")
 	}
 	dir, out := t.TempDir(), new(bytes.Buffer)

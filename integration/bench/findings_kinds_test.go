@@ -12,6 +12,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/loadgen"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // kindsOf lists the kinds of findings that describe each kind of fault.
@@ -61,10 +62,8 @@ func (w *shopWorld) afterFault(cfg loadgen.Config, f loadgen.Fault) (loadgen.Tru
 
 // CLEW_FINDINGS_KINDS, a list with commas, restricts the kinds of faults.
 func TestFindingsOfAllKinds(t *testing.T) {
-	faults, seed := int(envInt("CLEW_FINDINGS_FAULTS", 0)), envInt("CLEW_FINDINGS_SEED", 1)
-	if faults == 0 {
-		t.Skip("takes minutes: set CLEW_FINDINGS_FAULTS=110")
-	}
+	effort.Require(t, effort.Soak)
+	faults, seed := 110, envInt("CLEW_FINDINGS_SEED", 1)
 	kinds := slices.DeleteFunc(loadgen.FaultKinds(), func(k loadgen.FaultKind) bool {
 		only := os.Getenv("CLEW_FINDINGS_KINDS")
 		return k == loadgen.Deploy || only != "" && !slices.Contains(strings.Split(only, ","), string(k))

@@ -10,6 +10,8 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // minuteOfLargeFleet returns one call to each of 3 operations of each service. Services form chains of 4, of which
@@ -53,10 +55,8 @@ func minuteOfLargeFleet(rng *rand.Rand, services, slow int, start time.Time) ptr
 }
 
 func TestFindingsOfManyServices(t *testing.T) {
-	services := int(envInt("CLEW_FINDINGS_SERVICES", 0))
-	if services == 0 {
-		t.Skip("takes a minute: set CLEW_FINDINGS_SERVICES=2000")
-	}
+	effort.Require(t, effort.Soak)
+	services := 2000
 	w, rng, now := newShopWorld(t), rand.New(rand.NewPCG(1, 1)), time.Date(2026, 3, 2, 12, 0, 0, 0, time.UTC)
 	for minute := -120; minute < 0; minute++ {
 		slow, start := -1, now.Add(time.Duration(minute)*time.Minute)

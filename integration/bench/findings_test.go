@@ -13,12 +13,11 @@ import (
 
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/loadgen"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // The campaigns of docs/performance.md.
 //
-//	CLEW_FINDINGS_FAULTS  how many random faults TestFindingsOfRandomFaults puts in
-//	CLEW_FINDINGS_HOURS   how long TestFindingsOfCalmDay is
 //	CLEW_FINDINGS_RATE    spans a second, default 1,000 as for clew load
 //	CLEW_FINDINGS_WEAK    weaker faults, if it is set
 //	CLEW_FINDINGS_FLEET   shop or mesh, for TestFindingsOfCalmDay and TestFindingsOfAllKinds
@@ -140,10 +139,8 @@ func summaries(found []*findings.Finding) (text string) {
 }
 
 func TestFindingsOfRandomFaults(t *testing.T) {
-	faults, seed, rate := int(envInt("CLEW_FINDINGS_FAULTS", 0)), envInt("CLEW_FINDINGS_SEED", 1), envInt("CLEW_FINDINGS_RATE", 1000)
-	if faults == 0 {
-		t.Skip("takes minutes: set CLEW_FINDINGS_FAULTS=200")
-	}
+	effort.Require(t, effort.Soak)
+	faults, seed, rate := 200, envInt("CLEW_FINDINGS_SEED", 1), envInt("CLEW_FINDINGS_RATE", 1000)
 	weak := os.Getenv("CLEW_FINDINGS_WEAK") != ""
 	w, cfg := calmWorld(t, seed, rate, 30*time.Minute)
 	rng := rand.New(rand.NewPCG(uint64(seed), 0))
@@ -177,10 +174,8 @@ func TestFindingsOfRandomFaults(t *testing.T) {
 
 // The day is queried every minute, in two concurrent halves.
 func TestFindingsOfCalmDay(t *testing.T) {
-	hours := envInt("CLEW_FINDINGS_HOURS", 0)
-	if hours == 0 {
-		t.Skip("takes minutes: set CLEW_FINDINGS_HOURS=24")
-	}
+	effort.Require(t, effort.Soak)
+	hours := int64(24)
 	var found atomic.Int64
 	half := time.Duration(hours) * time.Hour / 2
 	t.Run("halves", func(t *testing.T) {
@@ -244,7 +239,7 @@ func TestFindingsOfFaults(t *testing.T) {
 		"slow service=identity pod=3 factor=10",
 		"slow dependency=pg-inventory.data.svc service=inventory factor=10",
 	}
-	if testing.Short() {
+	if !effort.AtLeast(t, effort.Full) {
 		faults = faults[:1]
 	}
 	w, cfg := calmWorld(t, 1, 100, 2*blockTime)

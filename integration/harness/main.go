@@ -31,15 +31,6 @@ func Main(m *testing.M) {
 	os.Exit(code)
 }
 
-// InOtherProcesses skips the test under -short. Call it if all of Clew runs in child processes: they are
-// built without the race detector, which would only slow the test down.
-func InOtherProcesses(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("the race detector cannot see into other processes")
-	}
-}
-
 // inRepository turns a path from the repository's root into a path from the directory of the running test.
 func inRepository(path string) string {
 	dir, _ := os.Getwd() // on error, the path is returned as it is, and opening it fails

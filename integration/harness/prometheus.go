@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
@@ -28,15 +29,13 @@ var (
 // Prometheus is a running Prometheus, scoped to the targets that have one value of the label "namespace".
 type Prometheus struct{ URL, dir, Namespace string }
 
-// Tool returns the path of a Prometheus program. If it is missing, the test is skipped, or fails in CI.
+// Tool returns the path of a Prometheus program. It leaves the test to the full tier.
 func Tool(t *testing.T, name string) string {
 	t.Helper()
+	effort.Require(t, effort.Full)
 	path, err := exec.LookPath(name)
 	if err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal(err)
-		}
-		t.Skipf("%v: integration/prometheus.sh installs it", err)
+		t.Fatalf("%v: integration/prometheus.sh installs it", err)
 	}
 	return path
 }

@@ -34,10 +34,7 @@ func (c *cluster) define(t *testing.T) {
 			err = json.Unmarshal(out, &found)
 		}
 		if err != nil {
-			if os.Getenv("CI") != "" {
-				t.Fatalf("%s: %v\n%s", module, err, out)
-			}
-			t.Skipf("%s cannot be had: %v\n%s", module, err, out)
+			t.Fatalf("%s: %v\n%s", module, err, out)
 		}
 		for _, file := range files {
 			text, err := os.ReadFile(filepath.Join(found.Dir, file))

@@ -4,15 +4,14 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
 // TestKubernetes starts one API server for all that is asked of it.
 func TestKubernetes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("the race detector sees nothing of other processes")
-	}
+	effort.Require(t, effort.Full)
 	r := newRoute(t)
 	o := newOpenShift(t, r.callback("dev"), r.callback("prod"))
 	o.api = newCluster(t, o.URL+"/review", o.ca)

@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/gateway/authn"
 	"github.com/clewtrace/clew/gateway/authz"
 	"github.com/clewtrace/clew/gateway/tenants"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // roles are rbac.yaml of Observatorium's gateway, which gives it to its policy as data.
@@ -57,9 +58,7 @@ limited := {
 
 // TestPolicyAgent has an Open Policy Agent decide as Clew does by the same roles.
 func TestPolicyAgent(t *testing.T) {
-	if testing.Short() {
-		t.Skip("the race detector sees nothing of other processes")
-	}
+	effort.Require(t, effort.Full)
 	agent, dir := find(t, "opa"), t.TempDir()
 	write(t, filepath.Join(dir, "policy.rego"), policy)
 	write(t, filepath.Join(dir, "rbac.yaml"), roles)

@@ -189,10 +189,7 @@ func (o *openShift) pod(t *testing.T, space, token string, args ...string) *prog
 		flags = "-Urm"
 	}
 	if out, err := exec.Command("unshare", flags, "mount", "-t", "tmpfs", "none", "/run").CombinedOutput(); err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatalf("a pod needs folders of its own: unshare: %v: %s", err, out)
-		}
-		t.Skipf("a pod needs folders of its own: unshare: %v: %s", err, out)
+		t.Fatalf("a pod needs folders of its own: unshare: %v: %s", err, out)
 	}
 	const mount = `set -e
 mount -t tmpfs none "$(readlink -f /var/run)"

@@ -24,12 +24,8 @@ func find(t *testing.T, name string) string {
 	}
 	cache := cmp.Or(os.Getenv("XDG_CACHE_HOME"), filepath.Join(os.Getenv("HOME"), ".cache"))
 	path, err := exec.LookPath(filepath.Join(cache, "clew-tests/kubernetes", name))
-	switch {
-	case err == nil:
-	case os.Getenv("CI") != "":
+	if err != nil {
 		t.Fatalf("%v: integration/kubernetes.sh gets it", err)
-	default:
-		t.Skipf("%v: integration/kubernetes.sh gets it", err)
 	}
 	return path
 }

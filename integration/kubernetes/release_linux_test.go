@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"maps"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -40,11 +39,8 @@ func releasedChart(t *testing.T, commit string) string {
 	dir := t.TempDir()
 	archive := filepath.Join(dir, "chart.tar")
 	out, err := exec.Command("git", "-C", "../..", "archive", "-o", archive, commit, "deploy/helm/clew").CombinedOutput()
-	if err != nil && os.Getenv("CI") != "" {
-		t.Fatalf("git archive %s: %v\n%s", commit, err, out)
-	}
 	if err != nil {
-		t.Skipf("git archive %s: %v\n%s", commit, err, out)
+		t.Fatalf("git archive %s: %v\n%s", commit, err, out)
 	}
 	mustRun(t, exec.Command("tar", "-C", dir, "-xf", archive))
 	return filepath.Join(dir, "deploy/helm/clew")

@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 const tenants = `
@@ -129,9 +131,7 @@ func gateway(t *testing.T, args []string) (out, in *url.URL) {
 
 // TestLogin logs people in at a real provider, and tries what they may do.
 func TestLogin(t *testing.T) {
-	if testing.Short() {
-		t.Skip("the race detector sees nothing of other processes")
-	}
+	effort.Require(t, effort.Full)
 	balancer := newLoadBalancer(t, 2) // the provider must know the address before the gateways are there
 	base := balancer.URL
 	issuer := StartProvider(t, []string{base + "/oidc/shop/callback", base + "/oidc/bank/callback"})

@@ -21,6 +21,7 @@ import (
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/ingester/ingestertest"
 	"github.com/clewtrace/clew/internal/vfs"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -30,6 +31,7 @@ import (
 // folder above this one. They are too large for the repository.
 func realData(t testing.TB) []string {
 	t.Helper()
+	effort.Require(t, effort.Full)
 	dir := os.Getenv("CLEW_REAL_DATA")
 	if wd, err := os.Getwd(); dir == "" && err == nil {
 		for d := wd; d != filepath.Dir(d) && dir == ""; d = filepath.Dir(d) {
@@ -40,10 +42,7 @@ func realData(t testing.TB) []string {
 	}
 	files, _ := filepath.Glob(filepath.Join(dir, "*.otlp.zst"))
 	if len(files) == 0 {
-		if os.Getenv("CI") != "" {
-			t.Fatal("the recorded traces are not there: set CLEW_REAL_DATA")
-		}
-		t.Skip("the recorded traces are not there: set CLEW_REAL_DATA")
+		t.Fatal("the recorded traces are not there: set CLEW_REAL_DATA")
 	}
 	return files
 }
@@ -145,18 +144,15 @@ var later = regexp.MustCompile(`-[2-9]\.otlp\.zst$`)
 // someSpans is how many of each recording are enough to have every kind of span in it.
 const someSpans = 25_000
 
-// TestRealDataRoundTrip pushes recorded traces, with CLEW_ALL_DATA all, through distributor, log and
+// TestRealDataRoundTrip pushes recorded traces, in the soak tier all, through distributor, log and
 // live columns into blocks, and compares every span that comes out with what
 // went in: resource, scope, attributes, events, links and all. It looks at four
 // stages: live, after a restart, in blocks, and in blocks after a restart.
 func TestRealDataRoundTrip(t *testing.T) {
 	testseed.Oracle(t)
-	files, all := realData(t), os.Getenv("CLEW_ALL_DATA") != ""
+	files, all := realData(t), effort.AtLeast(t, effort.Soak)
 	some := someSpans
-	switch {
-	case testing.Short():
-		files, some = files[:1], someSpans/10 // the race detector makes this test twenty times slower
-	case !all: // of recordings of the same systems, the first
+	if !all { // of recordings of the same systems, the first
 		files = slices.DeleteFunc(files, func(f string) bool { return later.MatchString(f) })
 	}
 	dir := t.TempDir()

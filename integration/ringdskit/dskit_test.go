@@ -7,9 +7,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
@@ -19,6 +17,7 @@ import (
 	"github.com/grafana/dskit/services"
 
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -97,10 +96,7 @@ func newPair(t *testing.T, rng *rand.Rand, rf int, mayDie bool) pair {
 func TestSameOwners(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	compared, equal := 0, 0
-	rounds := 400
-	if n, err := strconv.Atoi(os.Getenv("CLEW_RING_ROUNDS")); err == nil {
-		rounds = n
-	}
+	rounds := effort.Rounds(t, 400, 400, 20_000)
 	for round := range rounds {
 		rf := []int{1, 3, 5}[rng.IntN(3)]
 		p := newPair(t, rng, rf, round%2 == 1)

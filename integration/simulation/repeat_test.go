@@ -20,7 +20,7 @@ func TestRepeat(t *testing.T) {
 			t.Fatal(err)
 		}
 		if o.Why != "" {
-			t.Fatalf("%s=%d CLEW_SIMULATION_ROUNDS=1: %s\nA shorter way to it:\n%s", envSeed, seed, o.Why, o.Short)
+			t.Fatalf("%s=%d: %s\nA shorter way to it:\n%s", envSeed, seed, o.Why, o.Short)
 		}
 		o.Events, _, _ = bytes.Cut(o.Events, []byte(collecting))
 		if first == nil {

@@ -9,7 +9,6 @@ import (
 	"os"
 	"runtime"
 	"slices"
-	"strconv"
 	"testing"
 	"testing/cryptotest"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/cluster/roster"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
@@ -160,13 +160,7 @@ func TestCluster(t *testing.T) {
 	if liveApart(t) {
 		return
 	}
-	rounds, seed := 2, testseed.New(t)
-	if testing.Short() {
-		rounds = 1
-	}
-	if n, err := strconv.Atoi(os.Getenv("CLEW_SIMULATION_ROUNDS")); err == nil {
-		rounds = n
-	}
+	rounds, seed := effort.Rounds(t, 2, 2, 2000), testseed.New(t)
 	all, began := tally{}, time.Now()
 	for n := 1; n <= rounds; n++ {
 		now := seed + uint64(n-1)
@@ -182,7 +176,7 @@ func TestCluster(t *testing.T) {
 		}
 		all.add(&o.Counts)
 		if o.Why != "" {
-			t.Errorf("%s=%d CLEW_SIMULATION_ROUNDS=1: %s\nA shorter way to it:\n%s", envSeed, now, o.Why, o.Short)
+			t.Errorf("%s=%d: %s\nA shorter way to it:\n%s", envSeed, now, o.Why, o.Short)
 			if file := os.Getenv("CLEW_SIMULATION_LOG"); file != "" {
 				if err := os.WriteFile(file, o.Events, 0o600); err != nil {
 					t.Error(err)

@@ -19,15 +19,6 @@ import (
 // now is when the spans of these tests arrive.
 const now = 1_700_000_000_000_000_000
 
-// missing skips a test whose program is not installed, or fails it in CI.
-func missing(t *testing.T, format string, args ...any) {
-	t.Helper()
-	if os.Getenv("CI") != "" {
-		t.Fatalf(format, args...)
-	}
-	t.Skipf(format, args...)
-}
-
 // installed finds a program in PATH, or in the folder in which integration/conda.sh installs it.
 func installed(folder, name string) (string, error) {
 	program, err := exec.LookPath(name)
@@ -42,7 +33,7 @@ func duckDBShell(t *testing.T) string {
 	t.Helper()
 	program, err := installed("sql", "duckdb")
 	if err != nil {
-		missing(t, "%v: integration/duckdb.sh installs it", err)
+		t.Fatalf("%v: integration/duckdb.sh installs it", err)
 	}
 	return program
 }
@@ -57,7 +48,7 @@ func npmDuckDB(t *testing.T, version string) []string {
 	_, noModule := os.Stat(module)
 	node, noNode := exec.LookPath("node")
 	if err := errors.Join(noCache, noModule, noNode); err != nil {
-		missing(t, "%v: integration/duckdb.sh installs DuckDB for Node", err)
+		t.Fatalf("%v: integration/duckdb.sh installs DuckDB for Node", err)
 	}
 	return []string{node, must(filepath.Abs("testdata/duckdb.js")), module}
 }

@@ -17,6 +17,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
 )
 
@@ -69,6 +70,7 @@ func TestOTLPIsLossless(t *testing.T) {
 }
 
 func TestSelections(t *testing.T) {
+	effort.Require(t, effort.Full)
 	l := newLab(t)
 	l.addShop()
 	var requests [][]byte
@@ -117,6 +119,7 @@ func TestSelections(t *testing.T) {
 
 // TestExportInLittleMemory exports three times as many bytes as the command may hold.
 func TestExportInLittleMemory(t *testing.T) {
+	effort.Require(t, effort.Full)
 	if _, err := os.Stat("/proc/self/status"); err != nil {
 		t.Skip(err)
 	}

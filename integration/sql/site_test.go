@@ -21,6 +21,7 @@ import (
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -45,7 +46,7 @@ type site struct {
 }
 
 func newSite(t *testing.T) *site {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	npmDuckDB(t, duckDBVersions[0])
 	return &site{T: t, dataDir: t.TempDir(), run: runDuckDB}

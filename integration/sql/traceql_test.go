@@ -17,6 +17,7 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
@@ -120,11 +121,13 @@ func (r *running) compare(when string, spans int) {
 }
 
 func TestCountsEqualTraceQL(t *testing.T) {
+	effort.Require(t, effort.Full)
 	r := newSite(t).start()
 	r.history(r.compare)
 }
 
 func TestCountsEqualTraceQLOnABucket(t *testing.T) {
+	effort.Require(t, effort.Full)
 	s := newSite(t)
 	program := must(filepath.EvalSymlinks(duckDBShell(t)))
 	extensions := must(filepath.Glob(filepath.Join(program, "../../duckdb/extensions/*/*/httpfs.duckdb_extension")))
@@ -133,7 +136,7 @@ func TestCountsEqualTraceQLOnABucket(t *testing.T) {
 	}
 	shell := []string{duckDBShell(t), "-unsigned", "-init", os.DevNull, "-batch", "-bail", "-list", "-noheader"} // conda-forge's extensions are not signed
 	if out, err := runIn(t, shell, s.dataDir, nil, s.prelude); err != nil {
-		missing(t, "%s: integration/duckdb.sh installs DuckDB with this extension", out)
+		t.Fatalf("%s: integration/duckdb.sh installs DuckDB with this extension", out)
 	}
 	server := s3test.Start(t)
 	s.flags = append(harness.OnS3(server), "--set", "storage.prefix=some/folder")

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // trino is a Trino server with one Hive catalog on local files.
@@ -115,9 +117,7 @@ func (tr *trino) query(statements string) string {
 
 // TestTrino declares exports with the statements of the manual, and compares their counts with TraceQL's.
 func TestTrino(t *testing.T) {
-	if os.Getenv("CLEW_TRINO") == "" {
-		t.Skip("CLEW_TRINO=1 enables this test, which takes minutes")
-	}
+	effort.Require(t, effort.Soak)
 	r, tr, tables := newSite(t).start(), startTrino(t), 0
 	tr.query("CREATE SCHEMA traces")
 	declare := func(query string) string {

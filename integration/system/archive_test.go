@@ -17,13 +17,14 @@ import (
 	at "github.com/clewtrace/clew/storage/archive/archivetest"
 	"github.com/clewtrace/clew/storage/backend/s3"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // TestArchiveAndUsageInACluster uses a frontend that has neither a querier nor a compactor. It archives traces,
 // lets their blocks expire, and then deletes from what only the archive has.
 func TestArchiveAndUsageInACluster(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	bucket := s3test.Start(t)
 	settings, join, dirs := harness.OnS3(bucket), "", []string{}

@@ -12,14 +12,16 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // TestChaos is TestFaults with faults of random kind, length and order. Some begin before the cluster has
-// recovered from the previous one, and some while the bucket is failing too. With CLEW_UPDATE, half of the
+// recovered from the previous one, and some while the bucket is failing too. In the soak tier, half of the
 // processes run the previous release for the first half of the time. CLEW_FAULT, a regular expression,
 // selects among the faults other than those of the bucket.
 func TestChaos(t *testing.T) {
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	long, err := 10*time.Second, error(nil)
 	if s := os.Getenv("CLEW_CHAOS_TIME"); s != "" {
@@ -31,7 +33,7 @@ func TestChaos(t *testing.T) {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	c := planFleet(t)
 	updated := "" // when; empty: all are of one release
-	if os.Getenv("CLEW_UPDATE") != "" {
+	if effort.AtLeast(t, effort.Soak) {
 		updated = "no"
 		c.mix()
 	}

@@ -7,14 +7,14 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // TestChart runs the rendered manifests of deploy/helm/clew from integration/chart/testdata, and then the
 // pods of helm test.
 func TestChart(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	for _, name := range []string{"single", "cluster"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel() // an ingester that leaves waits for half a minute

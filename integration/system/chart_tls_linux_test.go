@@ -17,15 +17,15 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/clewtrace/clew/cluster/certs/certstest"
-	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // TestChartTLS runs the chart with TLS everywhere. Traces are written and read by a component,
 // and by somebody who logs in at the gateway.
 func TestChartTLS(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	rendered, err := os.ReadFile("../chart/testdata/gateway.yaml")
 	if err != nil {

@@ -15,11 +15,13 @@ import (
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/backend/cloudtest"
 	"github.com/clewtrace/clew/storage/backend/stores"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // TestOnClouds runs Clew on the emulators of Azure Blob Storage and Google Cloud Storage.
 func TestOnClouds(t *testing.T) {
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	for _, e := range cloudtest.Emulators {
 		t.Run(e.Name, func(t *testing.T) {
@@ -28,9 +30,6 @@ func TestOnClouds(t *testing.T) {
 			t.Run("conformance", func(t *testing.T) {
 				backendtest.Test(t, openCloud(t, server.NewBucket(t, "conformance"), "team/traces"))
 			})
-			if testing.Short() {
-				return
-			}
 			t.Run("similar tenants", func(t *testing.T) { testSimilarTenants(t, openCloud(t, server.NewBucket(t, "tenants"), "")) })
 			t.Run("main job", func(t *testing.T) { testOnStore(t, server.NewBucket(t, "main-job").Flags()) })
 			t.Run("deletion", func(t *testing.T) { testDeletionOnCloud(t, server.NewBucket(t, "deletion")) })

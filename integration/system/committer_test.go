@@ -10,12 +10,13 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // TestCommitter makes a tenant busy, so that its manifest changes are forwarded, and kills its committer.
 func TestCommitter(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	present, err := harness.Clew()
 	if err != nil {
@@ -26,6 +27,7 @@ func TestCommitter(t *testing.T) {
 
 // TestReleasedBesideACommitter has an ingester of the released program, which writes the same manifest itself.
 func TestReleasedBesideACommitter(t *testing.T) {
+	effort.Require(t, effort.Full)
 	old, present := bothReleases(t)
 	testCommitter(t, old, present)
 }

@@ -13,12 +13,13 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // TestCompose runs the two Clew services of deploy/compose as processes, with their commands, environment
 // and configuration, on a real S3 server. The services between them are left out.
 func TestCompose(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	text, err := os.ReadFile("../../deploy/compose/compose.yaml")
 	if err != nil {

@@ -8,11 +8,12 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // TestCorrectionsInACluster has compactor and queriers in processes of their own, on a bucket.
 func TestCorrectionsInACluster(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	hour, bucket, members := harness.NewSplitHour(), harness.OnS3(s3test.Start(t)), 0
 	alone := harness.Start(t, t.TempDir(), slices.Concat(bucket, hour.Flags("24h"))...) // in a ring it would begin with the oldest format

@@ -4,9 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -22,6 +20,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/s3"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/trace"
@@ -262,21 +261,15 @@ func forEachSet[S any](t *testing.T, sets []S, do func(S)) {
 const setsAtOnce = 12
 
 // deletionRounds returns the number of data sets. Each has its own tenant.
-func deletionRounds() uint64 {
-	n, err := strconv.ParseUint(os.Getenv("CLEW_DELETION_ROUNDS"), 10, 64)
-	if err != nil {
-		return 2
-	}
-	return n
-}
+func deletionRounds(t *testing.T) uint64 { return effort.Rounds[uint64](t, 2, 2, 120) }
 
 // TestDeletionOracle deletes random data while it is live, in blocks and still arriving, and compares the
 // answers of one process and of a cluster with brute force. At the end, no file or object may hold deleted data.
 // One replica is down for the last deletion, and must keep its receipt open.
 func TestDeletionOracle(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
-	seed, rounds := testseed.New(t), deletionRounds()
+	seed, rounds := testseed.New(t), deletionRounds(t)
 	alignOracleClock()
 	in := startInstallations(t)
 	for first := uint64(0); first < rounds; first += setsAtOnce {

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
@@ -75,7 +75,7 @@ func (c *cluster) end(t *testing.T, name string, s syscall.Signal, meanwhile fun
 // spans. An ingester that leaves is not reported as missing. One that loses its disk is, until it is given
 // up. The S3 server is killed too, and comes back with its data.
 func TestDepartures(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel() // it waits most of the time
 	c := up(t, "127.77.2.1", "-restart-after", "5s", "-set", "ring.replication_factor=1")
 	load := func() { c.run(t, "load", "--replay", "--spans", "5000", "--quiet") }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
@@ -252,16 +253,15 @@ func (c *fleet) faults() []fault {
 // acknowledged span may be lost, and a result that lacks one must be marked incomplete. CLEW_FAULT, a
 // regular expression, selects faults.
 func TestFaults(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	c := newFleet(t)
 	long, some := 3*time.Second, slices.Concat(bucketFaults[:1], faults[:5])
-	if s := os.Getenv("CLEW_FAULT_TIME"); s != "" {
-		var err error
-		if long, err = time.ParseDuration(s); err != nil {
-			t.Fatalf("CLEW_FAULT_TIME: %v", err)
+	if effort.AtLeast(t, effort.Soak) {
+		long, some = time.Minute, slices.Concat(bucketFaults, c.faults())
+		if c.clocks > 0 { // the campaign with right clocks has the long faults
+			long = 5 * time.Second
 		}
-		some = slices.Concat(bucketFaults, c.faults())
 	}
 	if s := os.Getenv("CLEW_FAULT"); s != "" {
 		only := regexp.MustCompile(s)

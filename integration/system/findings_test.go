@@ -21,6 +21,7 @@ import (
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -54,7 +55,7 @@ func paymentsAround(now time.Time) *collectortrace.ExportTraceServiceRequest {
 // TestFindingsReachAlertmanagerOnce follows an incident through a killed frontend and a restart, counts what the
 // person on call receives, and then deletes the spans behind it.
 func TestFindingsReachAlertmanagerOnce(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	var mu sync.Mutex
 	var pages []string

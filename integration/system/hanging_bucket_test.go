@@ -7,11 +7,12 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 func TestHangingBucketInACluster(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	proxy, tr, join := s3test.Start(t).Proxy(t), harness.NewTraffic(), ""
 	member := func(name, target string) *harness.Process {

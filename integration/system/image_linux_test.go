@@ -23,6 +23,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // imageOf is an image as a container engine reads it from an archive.
@@ -217,10 +218,10 @@ func checkRelease(t *testing.T, root string) {
 // TestImage builds the container image twice and expects identical bytes. It then runs the image as a
 // container engine would, with only its files, user, environment and entrypoint.
 func TestImage(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
-	if os.Geteuid() != 0 && os.Getenv("CI") == "" {
-		t.Skip("changes its root and its user: run it as root")
+	if os.Geteuid() != 0 {
+		t.Fatal("changes its root and its user: run it as root")
 	}
 	var archives [2][]byte
 	for i := range archives {

@@ -12,13 +12,14 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // TestImportBesideAlertsAndRemoteWrite imports into the bucket of a running Clew that has a real Prometheus
 // and a real Alertmanager. Neither notices the import. Both notice it with --include-recent.
 func TestImportBesideAlertsAndRemoteWrite(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	prometheus, alertmanager := harness.StartReceiver(t), startAlertmanager(t)
 	rules := yamlFile(t, `groups: [{name: g, interval: 1s, query_offset: 0s, rules: [

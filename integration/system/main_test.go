@@ -1,5 +1,5 @@
 // Package system tests clusters of Clew processes, the Helm chart, the image, the packages and upgrades
-// between releases. These are the slow tests, which make test-system runs.
+// between releases. All but one are left to make test-system and make test-released.
 package system
 
 import (

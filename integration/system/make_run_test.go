@@ -15,12 +15,13 @@ import (
 	"github.com/clewtrace/clew/storage/backend/s3"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // TestMakeRunOnS3 runs Clew on a bucket as docs/storage.md describes, stops it with Ctrl-C, and finds its
 // spans in the bucket after a restart.
 func TestMakeRunOnS3(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	s3test.Start(t) // builds the server, which may take longer than a start
 	if _, err := harness.Clew(); err != nil {

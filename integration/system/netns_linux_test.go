@@ -44,10 +44,7 @@ func newNetwork(t *testing.T) *network {
 		}
 	}
 	if lacks != "" {
-		if os.Getenv("CI") != "" {
-			t.Fatalf("processes cannot be cut off from each other without %s", lacks)
-		}
-		t.Skipf("processes cannot be cut off from each other without %s", lacks)
+		t.Fatalf("processes cannot be cut off from each other without %s", lacks)
 	}
 	id := atomic.AddUint32(&networks, 1) % (128 << 8)
 	n := &network{t: t, bridge: fmt.Sprintf("clew%04x", id), subnet: fmt.Sprintf("10.%d.%d", 64+id>>8, id&0xff)}

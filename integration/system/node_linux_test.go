@@ -18,6 +18,7 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // node is a single-node Kubernetes cluster that runs real pods.
@@ -189,9 +190,7 @@ spec:
 // in a namespace with the restricted Pod Security Standard. It then upgrades under load, removes an
 // ingester, rolls back, uninstalls, and runs everything in one pod.
 func TestNode(t *testing.T) {
-	if os.Getenv("CLEW_NODE") == "" {
-		t.Skip("CLEW_NODE runs a node of Kubernetes, with what integration/kubernetes.sh node installs")
-	}
+	effort.Require(t, effort.Soak) // needs what integration/kubernetes.sh node installs
 	network := newNetwork(t)
 	bucket := s3test.Start(t).ProxyOn(t, network.gateway())
 	bin, err := harness.Clew()

@@ -28,6 +28,7 @@ import (
 	"github.com/clewtrace/clew/cluster/rpc/porttest"
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
@@ -280,7 +281,7 @@ func ask(ctx context.Context, address, tenant string) {
 // dashboard query must return data, exemplars must lead to traces, and every alert must fire for some
 // fault.
 func TestObserved(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	harness.Tool(t, "prometheus")
 	p := harness.StartPrometheus(t, hastyRules(t))
@@ -458,13 +459,10 @@ func clusterInTrouble(t *testing.T, all *harness.Prometheus) {
 	}
 }
 
-// TestCalm runs the unmodified alerts against a healthy cluster under load for CLEW_CALM_TIME. None may
-// fire.
+// TestCalm runs the unmodified alerts against a healthy cluster under load for 20 minutes. None may fire.
 func TestCalm(t *testing.T) {
-	calm, err := time.ParseDuration(os.Getenv("CLEW_CALM_TIME"))
-	if err != nil {
-		t.Skip("CLEW_CALM_TIME says for how long")
-	}
+	effort.Require(t, effort.Soak)
+	const calm = 20 * time.Minute
 	rules, err := filepath.Abs(harness.RuleFile)
 	if err != nil {
 		t.Fatal(err)

@@ -160,10 +160,10 @@ func (o *truth) answer(q *question, tenant string) (*reply, error) {
 // Clew-Reads.
 var efforts = []string{"inspectedTraces", "inspectedBytes", "inspectedSpans", "totalBlocks", "totalJobs", "completedJobs", "totalBlockBytes"}
 
-var effort = regexp.MustCompile(`"(` + strings.Join(efforts, "|") + `)":("\d+"|\d+),?`)
+var effortFields = regexp.MustCompile(`"(` + strings.Join(efforts, "|") + `)":("\d+"|\d+),?`)
 
 // found is the part of a response that describes the spans.
-func (r *reply) found() string { return effort.ReplaceAllString(r.body, "") }
+func (r *reply) found() string { return effortFields.ReplaceAllString(r.body, "") }
 
 // same reports whether a response equals the expected one. Numbers may differ in their last digits. It
 // ignores which spans are exemplars, and the wording that says that there are more results.

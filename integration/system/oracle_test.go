@@ -6,15 +6,14 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"slices"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/query/traceqltest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -22,17 +21,10 @@ import (
 // both: while the spans are live, when some are in blocks, when all are, and after compaction. Except for
 // timings and counters, the responses must be identical, and must match a brute-force evaluator.
 //
-// CLEW_CLUSTER_ROUNDS is the number of data sets. Each has its own tenant.
+// Each round is a data set with its own tenant. This is the only cluster of the quick tier.
 func TestClusterOracle(t *testing.T) {
-	harness.InOtherProcesses(t)
 	t.Parallel()
-	seed, rounds := testseed.New(t), uint64(4)
-	if s := os.Getenv("CLEW_CLUSTER_ROUNDS"); s != "" {
-		var err error
-		if rounds, err = strconv.ParseUint(s, 10, 64); err != nil {
-			t.Fatalf("CLEW_CLUSTER_ROUNDS: %v", err)
-		}
-	}
+	seed, rounds := testseed.New(t), effort.Rounds(t, uint64(4), 4, 300)
 	alignOracleClock()
 	settings := []string{"multitenancy=true", "self_tracing.enabled=false", "compactor.interval=1s", "ingester.block.max_idle=1h", "ingester.block.max_age=1h",
 		"querier.names_lookback=1000h"} // traces pause for days, and names that are older are listed only while they are live

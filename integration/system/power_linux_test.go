@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // disk is a file system in a file. On power loss it discards unsynced writes. Killing a process cannot
@@ -35,9 +36,6 @@ func newDisk(t *testing.T, size int64) *disk {
 		t.Fatal(err)
 	}
 	if err := run("mkfs.ext4", "-q", "-F", "-m", "0", d.image); err != nil {
-		if os.Getenv("CI") == "" {
-			t.Skip(err)
-		}
 		t.Fatal(err)
 	}
 	if err := d.mount(); err != nil {
@@ -102,6 +100,7 @@ func (d *disk) restore() {
 
 // TestPower checks that a disk loses unsynced writes, and nothing else.
 func TestPower(t *testing.T) {
+	effort.Require(t, effort.Full)
 	d := newDisk(t, smallDisk)
 	if d.image == "" {
 		t.Skip("there are no loop devices")

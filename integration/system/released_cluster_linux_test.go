@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/versions"
@@ -25,6 +26,7 @@ import (
 // must equal those of a single process of the queriers' release. The first upgrade keeps the old block
 // format, so that the rollback works. After the second, the compactors must upgrade all blocks.
 func TestReleasedCluster(t *testing.T) {
+	effort.Require(t, effort.Full)
 	old, present := bothReleases(t)
 	c := planFleet(t)
 	c.released, c.blockFormat = old, releasedFormat

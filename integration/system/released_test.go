@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -10,17 +11,13 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
-// releasedCommit is the release to upgrade from and roll back to: the commit in CLEW_RELEASED, or the first
-// release if that is 1.
-var releasedCommit = func() string {
-	if commit := os.Getenv("CLEW_RELEASED"); len(commit) > 1 {
-		return commit
-	}
-	return "f494173"
-}()
+// releasedCommit is the release to upgrade from and roll back to: the commit in CLEW_RELEASED, or else the
+// newest release.
+var releasedCommit = cmp.Or(os.Getenv("CLEW_RELEASED"), "1f598f6c")
 
 // releasedFormat is the storage.block_format that keeps the way back to that release open. It is 0 if the
 // release reads the newest format.
@@ -58,13 +55,7 @@ var released = sync.OnceValues(func() (string, error) {
 // bothReleases returns the released program and the present one, for a test that runs beside others.
 func bothReleases(t *testing.T) (old, present string) {
 	t.Helper()
-	if os.Getenv("CLEW_RELEASED") == "" {
-		t.Skip("builds another release: make test-released")
-	}
 	t.Parallel()
-	if _, err := exec.Command("git", "cat-file", "-e", releasedCommit).CombinedOutput(); err != nil {
-		t.Skip(errNoHistory)
-	}
 	old, err := released()
 	if err != nil {
 		t.Fatal(err)
@@ -79,6 +70,7 @@ func bothReleases(t *testing.T) (old, present string) {
 // Each version must find everything that the others stored in blocks and in the WAL, and must merge their
 // blocks. storage.block_format keeps the way back open, and opens it again after the blocks were upgraded.
 func TestReleased(t *testing.T) {
+	effort.Require(t, effort.Full)
 	old, present := bothReleases(t)
 	dir, tr, pushed := t.TempDir(), harness.NewTraffic(), 0
 	for round, of := range []struct {

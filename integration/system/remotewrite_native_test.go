@@ -23,6 +23,7 @@ import (
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
@@ -62,7 +63,7 @@ func awaitValue(t *testing.T, p *harness.Prometheus, query string, want, within 
 // TestRemoteWriteOfNativeHistograms has a real Prometheus compute percentiles by operation, before and after a
 // kill -9. The spans that come afterwards are late and sampled, so their counts have fractions.
 func TestRemoteWriteOfNativeHistograms(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	prometheus, dir := harness.StartReceiver(t, "--enable-feature=native-histograms"), t.TempDir()
 	flags := []string{"--set", "self_tracing.enabled=false", "--set", "limits.metrics.weighted=true"}
@@ -110,7 +111,7 @@ func TestRemoteWriteOfNativeHistograms(t *testing.T) {
 // TestObjectiveBehindASampler has a sampler that keeps all errors and one in 64 of the other spans: 4 % of
 // the calls fail, and 73 % of the stored spans.
 func TestObjectiveBehindASampler(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	dir, rules := t.TempDir(), filepath.Join(t.TempDir(), "rules.yaml")
 	if err := os.WriteFile(rules, []byte("objectives: [{service: shop, target: 95%, window: 1h, faster_than: 333ms}]"), 0o600); err != nil {
@@ -157,7 +158,7 @@ func TestObjectiveBehindASampler(t *testing.T) {
 
 // TestRemoteWriteOfANoisyService has more span names in one minute than an answer may hold.
 func TestRemoteWriteOfANoisyService(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	prometheus, dir := harness.StartReceiver(t), t.TempDir()
 	flags := []string{"--set", "self_tracing.enabled=false"}

@@ -10,11 +10,13 @@ import (
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // TestReleasedRemoteWrite lets a released program and the present one take turns with one state object, while a
 // noisy service overflows and loses series to new services. Each span must count once.
 func TestReleasedRemoteWrite(t *testing.T) {
+	effort.Require(t, effort.Full)
 	if releasedCommit == "f494173" {
 		t.Skip("this release has no remote write")
 	}

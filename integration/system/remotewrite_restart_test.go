@@ -19,6 +19,7 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
@@ -26,7 +27,7 @@ import (
 
 // TestRemoteWriteReset loses the state in several ways, after a real Prometheus has counted the last minutes.
 func TestRemoteWriteReset(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	const calls, traces = "traces_spanmetrics_calls_total", 40
 	prometheus, dir := harness.StartReceiver(t), t.TempDir()
@@ -92,7 +93,7 @@ func TestRemoteWriteReset(t *testing.T) {
 // TestRemoteWriteOfRulesSurvivesKill kills a process whose recorded samples wait for a real Prometheus, and
 // removes one of its rules.
 func TestRemoteWriteOfRulesSurvivesKill(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	prometheus, dir := harness.StartReceiver(t), t.TempDir()
 	to, err := url.Parse(prometheus.URL)
@@ -144,7 +145,7 @@ func TestRemoteWriteOfRulesSurvivesKill(t *testing.T) {
 // TestRemoteWriteOfIdleTenants counts the requests to a real bucket, in a cluster whose frontend sends samples
 // and evaluates rules every second for tenants without new spans.
 func TestRemoteWriteOfIdleTenants(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel() // it waits most of the time
 	const tenants = 3
 	prometheus, rules := harness.StartReceiver(t), t.TempDir()

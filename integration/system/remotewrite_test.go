@@ -26,6 +26,7 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -114,7 +115,7 @@ func checkExemplars(t *testing.T, prometheus *harness.Prometheus, p *harness.Pro
 // TestRemoteWrite sends the metrics of 20 minutes of spans to a real Prometheus, and compares its results
 // with those of Clew's own API. Some spans are in a block, and some are sent twice.
 func TestRemoteWrite(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	prometheus, dir := harness.StartReceiver(t), t.TempDir()
 	flags := []string{"--set", "self_tracing.enabled=false", "--set", "limits.metrics.attributes=[span.http.route, span.db.system]"}
@@ -183,7 +184,7 @@ func TestRemoteWrite(t *testing.T) {
 // TestRemoteWriteAfterAnHour brings a real Prometheus back when the first samples are too old for it. A
 // process with a delay of half an hour begins an hour ago, and makes no progress from there.
 func TestRemoteWriteAfterAnHour(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	prometheus, dir := harness.StartReceiver(t), t.TempDir()
 	to, err := url.Parse(prometheus.URL)
@@ -232,7 +233,7 @@ func TestRemoteWriteAfterAnHour(t *testing.T) {
 // TestRemoteWriteInACluster kills a process of each role in turn, while clients push with retries. The
 // tenant's frontend dies first, between saving and sending.
 func TestRemoteWriteInACluster(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	prometheus := harness.StartReceiver(t)
 	bin, err := harness.ClewToCrash()

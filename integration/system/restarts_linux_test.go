@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -12,7 +12,7 @@ import (
 // describes, while many clients push and query. No request may be refused, and no result may be
 // incomplete. TestFaults restarts them one by one.
 func TestRestarts(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	c := newFleet(t)
 	w := c.watch(testseed.New(t))

@@ -24,6 +24,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -176,9 +177,9 @@ func (in *installations) age(t *testing.T, sets []*thinningSet) {
 // blocks, in one process and in a cluster. Each trace must be whole or gone, as brute force says, in answers and
 // in the bytes of all files and objects. What rollups answer must not change when traces are thinned.
 func TestClusterRetentionOracle(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
-	seed, rounds := testseed.New(t), deletionRounds()
+	seed, rounds := testseed.New(t), deletionRounds(t)
 	alignOracleClock()
 	for first := uint64(0); first < rounds; first += setsAtOnce {
 		t.Run(fmt.Sprint(first), func(t *testing.T) {

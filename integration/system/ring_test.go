@@ -8,12 +8,13 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // TestRingOfProcesses kills and restarts one of three processes, and then restarts each in turn. All must
 // regain their places in the ring, and the others must never lose the quorum.
 func TestRingOfProcesses(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	server := s3test.Start(t)
 	names := []string{"a", "b", "c"}

@@ -7,12 +7,14 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // TestReleasedAgreesWithCheckRollback compares the verdict of clew check-rollback with what the released program
 // finds in the data directory.
 func TestReleasedAgreesWithCheckRollback(t *testing.T) {
+	effort.Require(t, effort.Full)
 	old, present := bothReleases(t)
 	tr := harness.NewTraffic()
 	const traces = 6

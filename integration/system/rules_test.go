@@ -20,6 +20,7 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
@@ -112,7 +113,7 @@ func tracesBehind(t *testing.T, p *harness.Process, link string) int {
 // TestAlertsInACluster runs two frontends, and kills the evaluating one while an alert is pending. The
 // other must fire that alert, keep the firing ones, and resolve them.
 func TestAlertsInACluster(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	alertmanager, prometheus := startAlertmanager(t), harness.StartReceiver(t)
 	const rules = `groups:
@@ -222,7 +223,7 @@ objectives:
 // TestRulesBesidePrometheus gives Clew and Prometheus the same rule file. Clew's responses must contain
 // everything that Prometheus's contain.
 func TestRulesBesidePrometheus(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	file := yamlFile(t, `groups:
 - name: same

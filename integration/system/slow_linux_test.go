@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // slowPort is the port to which a slow host redirects incoming connections.
@@ -160,6 +162,7 @@ func (p *slowProxy) pass(to, from net.Conn) {
 
 // TestSlow queries a server while its host is slow, and again after the delay is removed.
 func TestSlow(t *testing.T) {
+	effort.Require(t, effort.Full)
 	n := newNetwork(t)
 	h := n.host()
 	var l net.Listener

@@ -9,13 +9,14 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // TestSwitchOfStoreInACluster grows one process into a ring, and then moves the ring to another
 // bucket with one copy. No step is preceded by a flush of all spans.
 func TestSwitchOfStoreInACluster(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	dirs, tr, join := []string{t.TempDir(), t.TempDir(), t.TempDir()}, harness.NewTraffic(), ""
 	flags := func(s *s3test.Server, n int) []string {

@@ -7,15 +7,14 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // TestOnStores does the main job on S3 servers of other makers: blocks are written and merged,
 // and a process with an empty disk finds every span once.
 func TestOnStores(t *testing.T) {
-	if testing.Short() {
-		t.Skip("the same code as on the test server")
-	}
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	for _, m := range s3test.Vendors {
 		t.Run(m.Name, func(t *testing.T) {

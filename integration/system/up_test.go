@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
@@ -209,7 +210,7 @@ func (c *cluster) spans(t *testing.T) (n int, whole bool) {
 // TestUp runs a whole cluster, and kills an ingester. Acknowledged spans must be found, or the result must
 // be temporarily marked incomplete.
 func TestUp(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	c := up(t, "127.77.1.1", "-restart-after", "5s")
 	out, err := exec.Command(c.cmd.Path, "-host", c.host, "-data", t.TempDir()).CombinedOutput()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os"
 	"slices"
 	"sync"
 	"syscall"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -68,10 +68,10 @@ func (c *fleet) update() {
 }
 
 // TestUpdate runs half of the processes of each role on the previous release, under pushes and queries,
-// and then upgrades all. With CLEW_UPDATE, some roll back before that, and one after it. No process may
+// and then upgrades all. In the soak tier, some roll back before that, and one after it. No process may
 // write a format that a running process cannot read.
 func TestUpdate(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	before, err := clewBefore()
 	if err != nil {
@@ -103,7 +103,7 @@ func TestUpdate(t *testing.T) {
 		}
 		t.Logf("%d processes restarted with another release: %v", len(all), w.since())
 	}
-	long := os.Getenv("CLEW_UPDATE") != ""
+	long := effort.AtLeast(t, effort.Soak)
 	if long {
 		restart(c.bin, half[1:]...)
 		w.recovers()

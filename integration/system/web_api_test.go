@@ -14,6 +14,7 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
@@ -21,7 +22,7 @@ import (
 // the live spans, must respond like a single process that got the same spans. Its frontends share saved
 // queries.
 func TestWebAPIInACluster(t *testing.T) {
-	harness.InOtherProcesses(t)
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	settings := []string{"--set", "self_tracing.enabled=false"}
 	alone := harness.Start(t, t.TempDir(), settings...)

@@ -32,6 +32,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/rpc/porttest"
 	"github.com/clewtrace/clew/loadgen"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // backend is an OTLP server that keeps the spans that it takes.
@@ -185,10 +186,7 @@ func TestEveryWaySendsTheSameSpans(t *testing.T) {
 			b := &backend{}
 			target := b.start(t, way.protocol)
 			target.Compression = way.compression
-			spans := int64(2_000)
-			if testing.Short() {
-				spans = 500
-			}
+			spans := effort.Size(t, 500, int64(2_000))
 			rep, g, err := drive(t, target, way.replay, spans, 3)
 			if err != nil {
 				t.Fatal(err)

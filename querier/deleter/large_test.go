@@ -2,9 +2,7 @@ package deleter
 
 import (
 	"encoding/binary"
-	"fmt"
 	"io"
-	"os"
 	"runtime"
 	"testing"
 	"time"
@@ -21,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // oneSpanTraces returns OTLP with the traces [from, to). Every eleventh is named keep, and the others drop.
@@ -51,13 +50,11 @@ func heapInUse() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// TestManyMatches deletes CLEW_DELETION_TRACES traces by query, with a restart half-way, and checks that the
+// TestManyMatches deletes ten million traces by query, with a restart half-way, and checks that the
 // memory stays bounded. Ten million IDs alone would take 160 MB.
 func TestManyMatches(t *testing.T) {
-	matches := 0
-	if fmt.Sscan(os.Getenv("CLEW_DELETION_TRACES"), &matches); matches == 0 {
-		t.Skip("set CLEW_DELETION_TRACES, for example to 10000000")
-	}
+	effort.Require(t, effort.Soak)
+	matches := 10_000_000
 	const perBlock = 220_000
 	ctx, store, l := t.Context(), must(local.Open(vfs.OS{}, t.TempDir())), newLab(t)
 	defer store.Close()

@@ -3,7 +3,6 @@ package deleter
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/transfer/storecopy"
 )
@@ -89,11 +89,7 @@ func (w *world) request() (r deletion.Record, ids []int, selects func([]span) bo
 // TestDeletionOracle pushes, merges and deletes at random, and compares every kind of answer with that of a
 // querier which never had the deleted traces. It does so again after a rebuild and after a copy.
 func TestDeletionOracle(t *testing.T) {
-	rounds := 4
-	if testing.Short() {
-		rounds = 2
-	}
-	fmt.Sscan(os.Getenv("CLEW_DELETION_ROUNDS"), &rounds)
+	rounds := effort.Rounds(t, 2, 4, 600)
 	seed := testseed.New(t)
 	for round := range rounds {
 		t.Run(fmt.Sprint(round), func(t *testing.T) {

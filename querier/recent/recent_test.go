@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -15,6 +13,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/roster"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -228,10 +227,7 @@ func TestNoRoster(t *testing.T) {
 // TestRandom makes ingesters fail, hang and recover between the rounds of a query. A portion may be
 // missing only if the answer says so, and only if no quorum of zones is available.
 func TestRandom(t *testing.T) {
-	rounds := 3000
-	if n, err := strconv.Atoi(os.Getenv("CLEW_RECENT_ROUNDS")); err == nil {
-		rounds = n
-	}
+	rounds := effort.Rounds(t, 3000, 3000, 100_000)
 	seed, whole := testseed.New(t), 0
 	t.Logf("seed %d, %d rounds", seed, rounds)
 	for round := range rounds {

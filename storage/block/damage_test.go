@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/meta"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/read"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -105,7 +106,7 @@ func TestDamage(t *testing.T) {
 	slices.Sort(names)
 	for _, name := range names {
 		good := objects[name]
-		noticed, n := 0, blocktest.Cases(40, 20, 10)
+		noticed, n := 0, effort.Rounds(t, 10, 20, 40)
 		if strings.HasPrefix(name, "bloom-") {
 			n = 10
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/read"
 	"github.com/clewtrace/clew/storage/block/write"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
 )
@@ -110,7 +111,7 @@ func readTraces(t testing.TB, objects blocktest.Memory, s *columns.Set) func(yie
 // FuzzRoundTrip generates OTLP that uses every feature of the protocol from a seed, writes it to a block
 // and reads it back.
 func FuzzRoundTrip(f *testing.F) {
-	for seed := range uint64(blocktest.Cases(40, 20, 4)) {
+	for seed := range uint64(effort.Rounds(f, 4, 20, 40)) {
 		f.Add(seed, uint8(seed), uint8(seed*3), uint8(seed))
 	}
 	f.Fuzz(func(t *testing.T, seed uint64, rows, pageRows, rule uint8) {

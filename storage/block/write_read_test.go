@@ -15,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/read"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -76,7 +77,7 @@ func TestReadBack(t *testing.T) {
 			if err != nil || !reflect.DeepEqual(got, want) {
 				t.Fatalf("summaries differ: %v", err)
 			}
-			for range blocktest.Shorter(150, 40) {
+			for range effort.Size(t, 40, 150) {
 				q := blocktest.RandomQuery(r)
 				want, _ := live.Search(ctx, &q)
 				got, err := block.Search(ctx, &q)

@@ -10,6 +10,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -44,10 +45,7 @@ func TestSearchBesideAppend(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	pushes := 2*searchSlice/2000 + 10
-	if testing.Short() {
-		pushes = searchSlice/2000 + 5
-	}
+	pushes := effort.Size(t, searchSlice/2000+5, 2*searchSlice/2000+10)
 	for n := range pushes / 2 {
 		push(n)
 	}

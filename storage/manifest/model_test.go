@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -21,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
@@ -448,22 +447,12 @@ func (w *world) whole(s *manifest.State, id ulid.ULID) {
 	}
 }
 
-func rounds(t *testing.T, short int) int {
-	if n, err := strconv.Atoi(os.Getenv("CLEW_MANIFEST_ROUNDS")); err == nil {
-		return n
-	}
-	if testing.Short() {
-		return short / 4
-	}
-	return short
-}
-
 // TestModel runs several processes against a failing store, and checks the manifest after every request.
 func TestModel(t *testing.T) {
 	first := testseed.New(t)
 	for _, listMode := range []bool{false, true} {
 		t.Run(fmt.Sprintf("ListMode=%t", listMode), func(t *testing.T) {
-			versions, swept, n := uint64(0), 0, rounds(t, 10)
+			versions, swept, n := uint64(0), 0, effort.Rounds(t, 2, 10, 300)
 			// The seed does not tell in which order goroutines run: a few rounds may delete no chunk.
 			for round := 0; round < n || swept == 0 && !listMode && round < n+20; round++ {
 				testwait.Bubble(t, func(t *testing.T) {

@@ -11,14 +11,14 @@ import (
 	"io"
 	"path/filepath"
 	"testing"
+
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // TestDarwin type-checks the whole module for macOS, where system constants and fields have different
 // types than on Linux. Building it would take minutes.
 func TestDarwin(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs no code of Clew")
-	}
+	effort.Require(t, effort.Full)
 	t.Parallel()
 	p := platform{"darwin", "arm64"}
 	out, err := goCommand(t.Context(), p, "list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap,Module", "github.com/clewtrace/clew/...")

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // Allow lists the deviations of some S3 servers that the contract of backend.Store permits.
@@ -89,7 +90,7 @@ func expect(t *testing.T, s backend.Store, key string, want []byte) {
 // An object of any size and name is invisible before Commit, and complete afterwards.
 func testObjects(t *testing.T, s backend.Store) {
 	sizes := []int{0, 1, 4096, 1 << 20, 8 << 20, 16 << 20, 17<<20 + 3}
-	if testing.Short() { // still includes a multipart upload
+	if !effort.AtLeast(t, effort.Full) { // still includes a multipart upload
 		sizes = []int{0, 1, 4096, 8<<20 + 1}
 	}
 	for i, size := range sizes {

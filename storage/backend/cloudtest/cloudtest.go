@@ -22,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend/azure"
 	"github.com/clewtrace/clew/storage/backend/stores"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
@@ -111,15 +112,13 @@ func freePort(t testing.TB) string {
 // run starts an installed program, and waits until it listens on a port.
 func run(t testing.TB, port string, env []string, program string, args ...string) {
 	t.Helper()
+	effort.Require(t, effort.Full)
 	cache, err := os.UserCacheDir()
 	if err == nil {
 		program, err = exec.LookPath(filepath.Join(cache, "clew-tests", "clouds", program))
 	}
 	if err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatalf("%v: integration/clouds.sh installs it", err)
-		}
-		t.Skipf("%v: integration/clouds.sh installs it", err)
+		t.Fatalf("%v: integration/clouds.sh installs it", err)
 	}
 	var output bytes.Buffer
 	cmd, ended := exec.Command(program, args...), make(chan struct{})

@@ -6,14 +6,13 @@ import (
 	"io/fs"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"path"
 	"slices"
-	"strconv"
 	"testing"
 
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -111,20 +110,7 @@ func content(t *testing.T, s *Store) map[string]string {
 }
 
 // rounds is the number of seeds that a test tries.
-func rounds(t *testing.T) uint64 {
-	t.Helper()
-	if s := os.Getenv("CLEW_STORE_ROUNDS"); s != "" {
-		n, err := strconv.ParseUint(s, 10, 32)
-		if err != nil {
-			t.Fatalf("CLEW_STORE_ROUNDS: %v", err)
-		}
-		return n
-	}
-	if testing.Short() {
-		return 50
-	}
-	return 500
-}
+func rounds(t *testing.T) uint64 { return effort.Rounds[uint64](t, 50, 500, 20_000) }
 
 // After a power cut at any step, acknowledged writes survive, and every other object is entirely old or
 // entirely new.

@@ -42,9 +42,6 @@ func TestConformance(t *testing.T) {
 	t.Run("prefix", func(t *testing.T) { backendtest.Test(t, open(t, s3test.Start(t).Config(), "team/traces")) })
 	for _, m := range s3test.Vendors {
 		t.Run(m.Name, func(t *testing.T) {
-			if testing.Short() {
-				t.Skip("the same code as on the test server")
-			}
 			t.Parallel()
 			srv := m.Start(t)
 			test(t, open(t, srv.Config(), "team/traces"), m.Allow)

@@ -17,6 +17,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/clewtrace/clew/storage/backend/backendtest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // Vendor is a third-party S3 server to test against, in addition to the server that Start runs.
@@ -100,17 +101,14 @@ api_bind_addr = "%s"
 
 func (s *Server) address() string { return strings.TrimPrefix(s.Endpoint, "http://") }
 
-// Start starts a server with an empty bucket, and stops it when the test ends. If the program is not
-// installed, it skips the test, or fails it if CI is set.
+// Start starts a server with an empty bucket, and stops it when the test ends. It needs the server's
+// program, so it leaves the test to the full tier.
 func (m Vendor) Start(t testing.TB) *Server {
 	t.Helper()
+	effort.Require(t, effort.Full)
 	folder, err := m.find()
 	if err != nil {
-		err = fmt.Errorf("%w: integration/stores.sh gets it", err)
-		if os.Getenv("CI") != "" {
-			t.Fatal(err)
-		}
-		t.Skip(err)
+		t.Fatalf("%v: integration/stores.sh gets it", err)
 	}
 	s, stop, err := m.serve(folder, t.TempDir())
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // realData returns the directory of the recorded spans, or "" if there is none. It uses CLEW_REAL_DATA, or
@@ -42,12 +43,13 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// RealSet returns recorded spans, or skips the test where there are none.
+// RealSet returns recorded spans. They are not in the repository, so it leaves the test to the full tier.
 func RealSet(t testing.TB, names ...string) *columns.Set {
 	t.Helper()
+	effort.Require(t, effort.Full)
 	dir := realData()
 	if dir == "" {
-		t.Skip("no recorded spans here; set CLEW_REAL_DATA")
+		t.Fatal("no recorded spans here; set CLEW_REAL_DATA")
 	}
 	s := columns.New("real", columns.DefaultOptions())
 	for _, n := range names {

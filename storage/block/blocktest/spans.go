@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"sort"
 	"strings"
@@ -18,23 +17,6 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/trace"
 )
-
-// Shorter returns n, or short with -short. Tests take ten times as long under the race detector.
-func Shorter(n, short int) int {
-	if testing.Short() {
-		return short
-	}
-	return n
-}
-
-// Cases returns how many cases a randomized test runs: some by default, short with -short, and all if
-// CLEW_BLOCK_CASES is "all", as in make soak.
-func Cases(all, some, short int) int {
-	if os.Getenv("CLEW_BLOCK_CASES") == "all" {
-		return all
-	}
-	return Shorter(some, short)
-}
 
 const TestEpoch = 1_700_000_000_000_000_000
 

@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/write"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // TestOptions returns default write options for tests.
@@ -56,7 +57,7 @@ func WriteCases(t *testing.T, check func(t *testing.T, s *columns.Set, objects b
 			seed, format = 3*seed, format-1
 		}
 		t.Run(fmt.Sprintf("%d/format %d", seed, format), func(t *testing.T) {
-			s := blocktest.RandomSet(t, 900+uint64(seed), blocktest.Shorter(250, 50))
+			s := blocktest.RandomSet(t, 900+uint64(seed), effort.Size(t, 50, 250))
 			opts := TestOptions()
 			opts.Promotion, opts.Format = rules[seed], format
 			opts.PageBytes = []int{0, 300}[seed%2]

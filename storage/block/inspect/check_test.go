@@ -18,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/parquet"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 func TestCheckSound(t *testing.T) {
@@ -54,7 +55,7 @@ func TestCheckDamage(t *testing.T) {
 	r := rand.New(rand.NewPCG(6, 6))
 	placed := 0
 	for _, o := range m.Objects {
-		for k := range blocktest.Cases(60, 30, 15) {
+		for k := range effort.Rounds(t, 15, 30, 60) {
 			bad := bytes.Clone(objects[o.Name])
 			at := r.IntN(len(bad))
 			bad[at] ^= 1 << r.IntN(8)

@@ -24,6 +24,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/read"
 	"github.com/clewtrace/clew/storage/block/write"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // folder is Objects and Output in a folder.
@@ -123,9 +124,7 @@ func heavyRequests(t testing.TB, n, traces int) (out [][]byte) {
 // TestMergeMemory merges blocks with 1 KB spans, and then blocks five times as large. The additional data
 // must not be held in memory.
 func TestMergeMemory(t *testing.T) {
-	if testing.Short() {
-		t.Skip("measures memory with many spans, of which the race detector learns nothing")
-	}
+	effort.Require(t, effort.Full)
 	const inputs = 6
 	var most, spans [2]uint64
 	for i, traces := range []int{1000, 5000} {

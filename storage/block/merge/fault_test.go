@@ -15,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/meta"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/read"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // mergeInto merges into one block in memory and reads it back.
@@ -40,7 +41,7 @@ func TestMergeDamage(t *testing.T) {
 		t.Fatal(err)
 	}
 	named := regexp.MustCompile(`open block 0[0-9A-Z]{25}: (data\.parquet: row group \d+(, column \S+)?|index|bloom-\d+): .*: (corrupt block|block needs a newer version of Clew)$`)
-	noticed, runs := 0, blocktest.Cases(300, 100, 16)
+	noticed, runs := 0, effort.Rounds(t, 16, 100, 300)
 	rng := rand.New(rand.NewPCG(3, 4))
 	for k := range runs {
 		n := rng.IntN(len(c.inputs))
@@ -112,7 +113,7 @@ func TestMergeEnds(t *testing.T) {
 		t.Fatalf("%d objects open: %v", open, err)
 	}
 	total := -reads.Load()
-	for at := int64(1); at <= total; at += max(1, total/int64(blocktest.Shorter(25, 10))) {
+	for at := int64(1); at <= total; at += max(1, total/int64(effort.Size(t, 10, 25))) {
 		if open, err := run(at, nil); !errors.Is(err, context.Canceled) || open != 0 {
 			t.Fatalf("cancelled at read %d of %d: %d objects open: %v", at, total, open, err)
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/read"
 	"github.com/clewtrace/clew/storage/block/write"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
 )
@@ -146,7 +147,7 @@ func (c *mergeCase) options(t testing.TB) Options {
 // TestMerge merges random blocks and compares the result with the same spans in memory and with a block
 // written directly from them.
 func TestMerge(t *testing.T) {
-	for seed := range uint64(blocktest.Cases(60, 20, 6)) {
+	for seed := range uint64(effort.Rounds(t, 6, 20, 60)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			c := newMergeCase(t, seed)
 			o := c.options(t)
@@ -252,7 +253,7 @@ func sameAnswers(t *testing.T, c *mergeCase, b *read.Block) {
 func TestMergeOutputs(t *testing.T) {
 	ctx := context.Background()
 	hidden, outputs := uint64(0), 0
-	for seed := range uint64(blocktest.Cases(40, 16, 5)) {
+	for seed := range uint64(effort.Rounds(t, 5, 16, 40)) {
 		c := newMergeCase(t, seed)
 		hide := func(id *trace.ID) bool { return seed%3 == 0 && id[15]%4 == 1 }
 		o := c.options(t)

@@ -22,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/redaction"
 	"github.com/clewtrace/clew/storage/redaction/redactiontest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
@@ -50,7 +51,7 @@ func spansIn(t *testing.T, blocks ...*read.Block) (otlp []byte) {
 // inputs, each once, and the attribute names of a block that never had more.
 func TestMergeRedacts(t *testing.T) {
 	changed := 0
-	for seed := range uint64(blocktest.Cases(40, 16, 6)) {
+	for seed := range uint64(effort.Rounds(t, 6, 16, 40)) {
 		c := newMergeCase(t, seed)
 		before := spansIn(t, c.inputs...)
 		keys, times := []string{"k2", "user.id"}, []uint64{math.MaxUint64}

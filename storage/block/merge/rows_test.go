@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/block/formattest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
 // TestBatchesOfMerge reads merged blocks by column.
 func TestBatchesOfMerge(t *testing.T) {
-	for seed := range uint64(blocktest.Cases(10, 5, 4)) {
+	for seed := range uint64(effort.Rounds(t, 4, 5, 10)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			c := newMergeCase(t, 1000+seed)
 			m := mergeBlocks(t, c.inputs, c.options(t))

@@ -8,7 +8,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/block/blocktest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -16,7 +16,7 @@ import (
 // side, which have their own tests against other writers.
 func TestEncodings(t *testing.T) {
 	testseed.Oracle(t)
-	for seed := range uint64(blocktest.Cases(4000, 1000, 400)) {
+	for seed := range uint64(effort.Rounds(t, 400, 1000, 4000)) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		n := 1 + r.IntN(300)
 		if seed%50 == 0 {

@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/block/object"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -17,7 +18,7 @@ import (
 func TestRealData(t *testing.T) {
 	ctx := context.Background()
 	files := []string{"zipkin.otlp.zst", "capture-bulk.otlp.zst"}
-	s := blocktest.RealSet(t, files[:blocktest.Shorter(2, 1)]...)
+	s := blocktest.RealSet(t, files[:effort.Size(t, 1, 2)]...)
 	f := newFixture(t, s, 20_000, 2000, 0.01)
 	parts := f.parts(t, newTestCache(t, 256<<20))
 	blocktest.EachPart(t, s, parts, func(live, block storage.Source) {

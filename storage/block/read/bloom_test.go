@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/meta"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -137,7 +138,7 @@ func TestLookupBound(t *testing.T) {
 	}
 	// Half of the IDs are others inverted. The filter takes these for traces of both kinds.
 	var ids []trace.ID
-	for range blocktest.Shorter(6000, 3000) {
+	for range effort.Size(t, 3000, 6000) {
 		id := random()
 		ids = append(ids, id)
 		if len(ids)%4 == 1 {
@@ -206,7 +207,7 @@ func TestFalsePositives(t *testing.T) {
 	}
 	opts := formattest.TestOptions()
 	opts.RowGroupRows = 500
-	strange := blocktest.Shorter(100_000, 50_000)
+	strange := effort.Size(t, 50_000, 100_000)
 	for kinds, outOfWindow := range []func(int) bool{func(int) bool { return false }, func(i int) bool { return i%2 == 0 }} {
 		objects, m := formattest.WriteSet(t, singleSpans(t, ids, outOfWindow), opts)
 		b, err := Open(t.Context(), objects, m, nil)
@@ -269,7 +270,7 @@ func TestBloomBytes(t *testing.T) {
 	opts := formattest.TestOptions()
 	opts.RowGroupRows, opts.ShardTraces = 20, 400
 	set := blocktest.RandomSet(t, 45, 800)
-	for _, most := range []int{700, 1500, 0}[:blocktest.Shorter(3, 1)] {
+	for _, most := range []int{700, 1500, 0}[:effort.Size(t, 1, 3)] {
 		opts.BloomBytes = most
 		_, m := formattest.WriteSet(t, set, opts)
 		traces := uint64(0)

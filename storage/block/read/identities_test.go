@@ -8,6 +8,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/block/formattest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
@@ -17,7 +18,7 @@ import (
 // the identities of the encoded spans.
 func TestIdentities(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range uint64(blocktest.Cases(12, 6, 2)) {
+	for round := range uint64(effort.Rounds(t, 2, 6, 12)) {
 		rng := rand.New(rand.NewPCG(seed, round))
 		set := blocktest.RandomSet(t, seed+round, 60)
 		opts := formattest.TestOptions()

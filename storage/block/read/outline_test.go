@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/block/formattest"
 	"github.com/clewtrace/clew/storage/block/object"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -52,7 +53,7 @@ func outlines(t *testing.T, s storage.Source, ids []trace.ID) map[trace.ID]stora
 // TestOutlines compares the outlines of a block with those of the live columns that
 // it was made of. Row groups and pages are small, so that traces lie in several.
 func TestOutlines(t *testing.T) {
-	s := blocktest.RandomSet(t, 11, blocktest.Shorter(300, 60))
+	s := blocktest.RandomSet(t, 11, effort.Size(t, 60, 300))
 	var ids []trace.ID
 	for i := range uint32(s.NumTraces()) {
 		ids = append(ids, s.TraceAt(i).ID)

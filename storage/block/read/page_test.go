@@ -12,11 +12,11 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/file"
 	pq "github.com/parquet-go/parquet-go"
 
-	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/block/formattest"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/page"
 	"github.com/clewtrace/clew/storage/block/vector"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -150,7 +150,7 @@ func forms(r *rand.Rand, rows int) []*formattest.TestColumn {
 func TestPagesOfArrow(t *testing.T) {
 	testseed.Oracle(t)
 	r := rand.New(rand.NewPCG(1, 2))
-	for _, rows := range []int{1, 63, 64, blocktest.Shorter(2000, 300), blocktest.Shorter(9_999, 700)} {
+	for _, rows := range []int{1, 63, 64, effort.Size(t, 300, 2000), effort.Size(t, 700, 9_999)} {
 		cols := forms(r, rows)
 		data := formattest.WriteArrow(t, cols, 2000)
 		f, err := file.NewParquetReader(bytes.NewReader(data))
@@ -169,7 +169,7 @@ func TestPagesOfArrow(t *testing.T) {
 			checkFile(t, c, data, from, m.TotalCompressedSize())
 		}
 	}
-	if testing.Short() {
+	if !effort.AtLeast(t, effort.Full) {
 		return
 	}
 	// Enough entries for codes of 32 bits.
@@ -191,7 +191,7 @@ func TestPagesOfParquetGo(t *testing.T) {
 	testseed.Oracle(t)
 	r := rand.New(rand.NewPCG(3, 4))
 	var cols []*formattest.TestColumn
-	for _, c := range forms(r, blocktest.Shorter(5000, 700)) {
+	for _, c := range forms(r, effort.Size(t, 700, 5000)) {
 		if c.Physical != page.Boolean {
 			cols = append(cols, c)
 		}
@@ -228,7 +228,7 @@ func TestPagesOfParquetGo(t *testing.T) {
 	}
 	var out bytes.Buffer
 	w := pq.NewWriter(&out, pq.NewSchema("s", group), pq.DataPageVersion(1), pq.PageBufferSize(8<<10))
-	for row := range blocktest.Shorter(5000, 700) {
+	for row := range effort.Size(t, 700, 5000) {
 		vals := make([]pq.Value, len(cols))
 		for i, c := range cols {
 			def := 0
@@ -307,7 +307,7 @@ func TestDamagedPages(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for bit := range min(8*len(good), blocktest.Shorter(4000, 400)) {
+		for bit := range min(8*len(good), effort.Size(t, 400, 4000)) {
 			bad := bytes.Clone(good)
 			bad[bit/8] ^= 1 << (bit % 8)
 			var v vector.Vector

@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/block/object"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -35,8 +36,8 @@ func newTestCache(t testing.TB, bytes int64) *Cache {
 
 func TestFragmentRoundTrip(t *testing.T) {
 	ctx := context.Background()
-	for seed := range uint64(blocktest.Shorter(3, 1)) {
-		s := blocktest.RandomSet(t, seed, blocktest.Cases(300, 100, 15))
+	for seed := range uint64(effort.Size(t, 1, 3)) {
+		s := blocktest.RandomSet(t, seed, effort.Rounds(t, 15, 100, 300))
 		for _, promote := range []float64{0.01, 2} {
 			f := newFixture(t, s, 400, 64, promote)
 			for _, cache := range []*Cache{nil, newTestCache(t, 64<<20)} {
@@ -74,11 +75,11 @@ func TestSearchAgainstLive(t *testing.T) {
 	r := rand.New(rand.NewPCG(11, 12))
 	hits := 0
 	for seed := range uint64(4) {
-		s := blocktest.RandomSet(t, 100+seed, blocktest.Shorter(400, 30))
+		s := blocktest.RandomSet(t, 100+seed, effort.Size(t, 30, 400))
 		f := newFixture(t, s, []int{100, 300, 1000, 100000}[seed], 50, []float64{0.005, 0.03, 2, 0.1}[seed])
 		cache := newTestCache(t, 64<<20)
 		parts := f.parts(t, cache)
-		for range blocktest.Cases(600, 150, 60) {
+		for range effort.Rounds(t, 60, 150, 600) {
 			q := blocktest.RandomQuery(r)
 			blocktest.EachPart(t, s, parts, func(live, block storage.Source) {
 				want, err := live.Search(ctx, &q)
@@ -135,7 +136,7 @@ func checkNewest(t *testing.T, s storage.Source, q storage.Query, all []storage.
 
 func TestSummariesLocateOperations(t *testing.T) {
 	ctx := context.Background()
-	s := blocktest.RandomSet(t, 7, blocktest.Shorter(300, 30))
+	s := blocktest.RandomSet(t, 7, effort.Size(t, 30, 300))
 	f := newFixture(t, s, 300, 50, 0.05)
 	var ids []trace.ID
 	for i := range uint32(s.NumTraces()) {
@@ -220,7 +221,7 @@ func TestDamagedData(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := rand.New(rand.NewPCG(1, 9))
-	failed, rounds := 0, blocktest.Cases(200, 80, 16)
+	failed, rounds := 0, effort.Rounds(t, 16, 80, 200)
 	for range rounds {
 		bad := bytes.Clone(good)
 		bad[r.IntN(len(bad))] ^= 1 << r.IntN(8)
@@ -242,14 +243,14 @@ func TestDamagedData(t *testing.T) {
 }
 
 func TestConcurrentUse(t *testing.T) {
-	s := blocktest.RandomSet(t, 31, blocktest.Shorter(200, 30))
+	s := blocktest.RandomSet(t, 31, effort.Size(t, 30, 200))
 	f := newFixture(t, s, 200, 50, 0.05)
 	parts := f.parts(t, newTestCache(t, 200<<10)) // too small: loads and evictions all the time
 	var wg sync.WaitGroup
 	for w := range 8 {
 		wg.Go(func() {
 			r := rand.New(rand.NewPCG(uint64(w), 3))
-			for range blocktest.Shorter(60, 30) {
+			for range effort.Size(t, 30, 60) {
 				p := parts[r.IntN(len(parts))]
 				ctx, cancel := context.WithCancel(context.Background())
 				if r.IntN(4) == 0 {
@@ -270,7 +271,7 @@ func TestConcurrentUse(t *testing.T) {
 }
 
 func TestUsage(t *testing.T) {
-	s := blocktest.RandomSet(t, 41, blocktest.Shorter(200, 30))
+	s := blocktest.RandomSet(t, 41, effort.Size(t, 30, 200))
 	f := newFixture(t, s, 1<<20, 50, 0.05)
 	cache := newTestCache(t, 64<<20)
 	p := f.parts(t, cache)[0]

@@ -8,6 +8,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/block/formattest"
 	"github.com/clewtrace/clew/storage/block/write"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/rowstest"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
@@ -22,7 +23,7 @@ func must[T any](v T, err error) T {
 // TestExcerpts compares every result of an excerpt with the result of its batch for the same rows.
 func TestExcerpts(t *testing.T) {
 	seed, made := testseed.New(t), 0
-	for round := range uint64(blocktest.Cases(24, 12, 4)) {
+	for round := range uint64(effort.Rounds(t, 4, 12, 24)) {
 		rng := rand.New(rand.NewPCG(seed, round))
 		opts := formattest.TestOptions()
 		opts.RowGroupRows, opts.PageRows, opts.Promotion = 200+rng.IntN(1000), 1+rng.IntN(100), write.DefaultPromotion()

@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/meta"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/write"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -21,7 +22,7 @@ import (
 // traces.
 func TestBatches(t *testing.T) {
 	testseed.Oracle(t)
-	for seed := range uint64(blocktest.Cases(12, 6, 4)) {
+	for seed := range uint64(effort.Rounds(t, 4, 6, 12)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 3))
 			s := blocktest.RandomSet(t, seed, 60)

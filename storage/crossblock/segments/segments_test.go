@@ -7,9 +7,7 @@ import (
 	"errors"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -20,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -325,12 +324,9 @@ func TestWorkFollowsNewTraces(t *testing.T) {
 }
 
 // TestManySplitTraces indexes blocks in which every trace is split, 50 times as many as a task may hold in
-// memory. With CLEW_INDEX_FRAGMENTS=10000000, they are more than package traceindex takes.
+// memory. In the soak tier, they are more than package traceindex takes.
 func TestManySplitTraces(t *testing.T) {
-	fragments := 100_000
-	if n, err := strconv.Atoi(os.Getenv("CLEW_INDEX_FRAGMENTS")); err == nil {
-		fragments = n
-	}
+	fragments := effort.Rounds(t, 100_000, 100_000, 10_000_000)
 	const blocks = 50
 	each := fragments / blocks
 	l := newLab(t, uint64(each))

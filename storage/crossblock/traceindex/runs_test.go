@@ -2,22 +2,18 @@ package traceindex
 
 import (
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"testing"
 
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend/local"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
-// TestRuns sorts 20 times as many keys as fit into memory. With CLEW_INDEX_TRACES=80000000, the runs have their
+// TestRuns sorts 20 times as many keys as fit into memory. In the soak tier, the runs have their
 // real size.
 func TestRuns(t *testing.T) {
-	traces := 100_000
-	if n, err := strconv.Atoi(os.Getenv("CLEW_INDEX_TRACES")); err == nil {
-		traces = n
-	}
+	traces := effort.Rounds(t, 100_000, 100_000, 80_000_000)
 	store, err := local.Open(vfs.OS{}, t.TempDir())
 	if err != nil {
 		t.Fatal(err)

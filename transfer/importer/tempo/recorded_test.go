@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/transfer/importer"
 	it "github.com/clewtrace/clew/transfer/importer/importertest"
@@ -26,6 +27,7 @@ import (
 // recordedFolder returns the folder with blocks that a real Tempo has written, and with the spans that it was
 // sent. It is CLEW_TEMPO_DATA, or shared/data/tempo in a folder above this one.
 func recordedFolder(t testing.TB) string {
+	effort.Require(t, effort.Full)
 	if dir := os.Getenv("CLEW_TEMPO_DATA"); dir != "" {
 		return dir
 	}
@@ -35,7 +37,7 @@ func recordedFolder(t testing.TB) string {
 			return dir
 		}
 	}
-	t.Skip("Tempo's blocks are not there: set CLEW_TEMPO_DATA")
+	t.Fatal("Tempo's blocks are not there: set CLEW_TEMPO_DATA")
 	return ""
 }
 

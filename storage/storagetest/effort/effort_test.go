@@ -1,0 +1,57 @@
+package effort
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+)
+
+// recorder is a test that keeps what it is told, and continues after Skip.
+type recorder struct {
+	testing.TB
+	said []string
+}
+
+func (r *recorder) Log(args ...any)  { r.said = append(r.said, fmt.Sprint(args...)) }
+func (r *recorder) Skip(args ...any) { r.said = append(r.said, "skip: "+fmt.Sprint(args...)) }
+
+func TestTiers(t *testing.T) {
+	const more, isFull, isSoak = "CLEW_EFFORT=full runs more of this test", "CLEW_EFFORT=full is set", "CLEW_EFFORT=soak is set"
+	rounds := func(t testing.TB) any { return Rounds(t, 1, 2, 3) + Rounds(t, 10, 20, 30) }
+	atLeast := func(tier Tier) func(testing.TB) any {
+		return func(t testing.TB) any { return AtLeast(t, tier) }
+	}
+	require := func(tier Tier) func(testing.TB) any {
+		return func(t testing.TB) any {
+			Require(t, tier)
+			return nil
+		}
+	}
+	for n, c := range []struct {
+		effort string
+		call   func(testing.TB) any
+		want   any
+		said   []string
+	}{
+		{"", rounds, 11, []string{more}},
+		{"full", rounds, 22, []string{isFull}},
+		{"soak", rounds, 33, []string{isSoak}},
+		{"", func(t testing.TB) any { return Rounds(t, 5, 5, 9) }, 5, nil},
+		{"soak", func(t testing.TB) any { return Size(t, 1, 2) }, 2, []string{isSoak}},
+		{"", atLeast(Full), false, []string{more}},
+		{"", atLeast(Soak), false, nil},
+		{"full", atLeast(Full), true, []string{isFull}},
+		{"full", atLeast(Soak), false, []string{isFull}},
+		{"", require(Full), nil, []string{"skip: " + more}},
+		{"full", require(Full), nil, []string{isFull}},
+		{"full", require(Soak), nil, []string{isFull, "skip: CLEW_EFFORT=soak runs more of this test"}},
+		{"soak", require(Soak), nil, []string{isSoak}},
+	} {
+		logged.Clear()
+		t.Setenv(Env, c.effort)
+		r := &recorder{TB: t}
+		if got := c.call(r); got != c.want || !slices.Equal(r.said, c.said) {
+			t.Errorf("case %d: got %v and %q, want %v and %q", n, got, r.said, c.want, c.said)
+		}
+	}
+}
