@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
@@ -60,6 +61,7 @@ type suite struct {
 	own     []string // output that belongs to no test
 	seed    string   // the first seed that a test logged
 	race    bool
+	cpu     float64  // seconds, if the test binary was measured
 	aborted *failure // why the package ended before all its tests had finished
 }
 
@@ -69,6 +71,8 @@ type test struct {
 	race                bool
 	oracle              bool // it or one of its subtests compares answers with a reference
 	onlyTooSlow         bool // it reported that its only failure is a missed deadline
+	leftToFull          bool // it has left some work, or all, to that tier
+	leftToSoak          bool
 	paused              bool // it is waiting in t.Parallel
 	lines               []line
 	passed              map[string]bool // subtests
@@ -113,7 +117,8 @@ func (s *suite) take(e event) {
 	}
 }
 
-// classify looks in a line of output for a seed, an oracle, a data race, a crash, a timeout or a build failure.
+// classify looks in a line of output for a seed, an oracle, a tier, the CPU time, a data race, a crash, a timeout
+// or a build failure.
 func (s *suite) classify(t *test, text string) {
 	if m := seeds.FindStringSubmatch(text); m != nil {
 		t.oracle = true
@@ -127,6 +132,12 @@ func (s *suite) classify(t *test, text string) {
 	switch {
 	case strings.Contains(text, testseed.OracleLine):
 		t.oracle = true
+	case strings.Contains(text, effort.Full.LeftLine()):
+		t.leftToFull = true
+	case strings.Contains(text, effort.Soak.LeftLine()):
+		t.leftToSoak = true
+	case strings.HasPrefix(text, cpuPrefix):
+		_, _ = fmt.Sscan(strings.TrimPrefix(text, cpuPrefix), &s.cpu) // without a number, the package is not listed
 	case strings.HasPrefix(text, "WARNING: DATA RACE"), strings.HasPrefix(text, "fatal error: concurrent map"):
 		t.race, s.race = true, true
 	case strings.HasPrefix(text, "panic: test timed out"):
@@ -158,17 +169,25 @@ func (s *suite) summary(outcome string) string {
 
 // result lists the failures of a package that has ended, and decides which of them are final.
 func (s *suite) result(name, outcome string) result {
-	r := result{Package: name}
+	r := result{Package: name, CPU: s.cpu}
 	final := s.race // whether a retry of the whole package could hide a bug
 	for _, t := range s.order {
+		if t.leftToFull {
+			r.Left = append(r.Left, t.name)
+		}
 		switch t.outcome {
 		case "pass":
 			r.Passed++
+			if t.seconds >= slowSeconds {
+				r.Slow = append(r.Slow, timed{t.name, t.seconds})
+			}
 			if t.seed != "" {
-				r.Seeded = append(r.Seeded, seeded{t.name, t.seconds})
+				r.Seeded = append(r.Seeded, timed{t.name, t.seconds})
 			}
 		case "skip":
-			r.Skipped++
+			if !t.leftToFull && !t.leftToSoak {
+				r.Skipped++
+			}
 		case "fail":
 			f := failure{Test: t.name, Seed: t.seed}
 			switch {

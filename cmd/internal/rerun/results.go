@@ -16,12 +16,15 @@ type result struct {
 	Flags           []string // the flags passed to that program
 	Package         string
 	Alone           string    `json:",omitempty"` // the name of the test, if only one ran
-	Passed, Skipped int       // subtests are not counted
+	Passed, Skipped int       // subtests are not counted, nor are tests that belong to a higher tier
 	Failed          []failure `json:",omitempty"`
-	Seeded          []seeded  `json:",omitempty"` // the tests that took a seed and passed
+	Seeded          []timed   `json:",omitempty"` // the tests that took a seed and passed
+	Slow            []timed   `json:",omitempty"` // the tests that took at least slowSeconds and passed
+	Left            []string  `json:",omitempty"` // the tests that left work to the full tier
+	CPU             float64   `json:",omitempty"` // seconds, if the run had -cpu
 }
 
-type seeded struct {
+type timed struct {
 	Test    string
 	Seconds float64
 }
@@ -71,8 +74,20 @@ func (o open) name() string {
 	return o.in.Package + " " + o.Test
 }
 
-// recorded returns the results in a file, oldest first.
-func recorded(file string) ([]result, error) {
+// recorded returns the results in some files. Those of each file are oldest first.
+func recorded(files ...string) ([]result, error) {
+	var all []result
+	for _, file := range files {
+		more, err := readResults(file)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, more...)
+	}
+	return all, nil
+}
+
+func readResults(file string) ([]result, error) {
 	f, err := os.Open(file)
 	if err != nil {
 		return nil, err

@@ -18,16 +18,14 @@ const (
 	many = 10
 )
 
-// first runs tests in dir and records the results in the file. A failed test is not an error.
-func first(file, dir, with string, args []string) error {
-	var flags []string
-	for _, a := range args {
-		if strings.HasPrefix(a, "-") {
-			flags = append(flags, a)
-		}
-	}
-	return runTests(file, result{Dir: dir, With: with, Flags: flags}, args, nil)
+// first runs tests and records the results in the file. r has the directory and the program. A failed test is
+// not an error. The flags in once are not recorded, so a retry does not get them.
+func first(file string, r result, args []string, once ...string) error {
+	r.Flags = slices.DeleteFunc(slices.Clone(args), func(a string) bool { return !isFlag(a) })
+	return runTests(file, r, slices.Concat(once, args), nil)
 }
+
+func isFlag(arg string) bool { return strings.HasPrefix(arg, "-") }
 
 // runTests records one result per package in the file. r describes the run.
 func runTests(file string, r result, args, env []string) error {

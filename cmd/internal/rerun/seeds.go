@@ -24,13 +24,9 @@ const (
 // furtherSeeds runs the seeded tests that passed in the files with new seeds, which start at CLEW_SEED or
 // at a random number. A failed test prints the seed that reproduces it.
 func furtherSeeds(files []string) error {
-	var results []result
-	for _, file := range files {
-		more, err := recorded(file)
-		if err != nil {
-			return err
-		}
-		results = append(results, more...)
+	results, err := recorded(files...)
+	if err != nil {
+		return err
 	}
 	seed := os.Getenv(testseed.Env)
 	if seed == "" {
@@ -59,7 +55,7 @@ func furtherSeeds(files []string) error {
 }
 
 // bySpeed returns patterns for the names of the quick and of the slow tests.
-func bySpeed(tests []seeded) (quick, slow []string) {
+func bySpeed(tests []timed) (quick, slow []string) {
 	for _, t := range tests {
 		if t.Seconds < quickSeconds {
 			quick = append(quick, regexp.QuoteMeta(t.Test))
