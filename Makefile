@@ -15,8 +15,10 @@ TOOLS = env GOGC=off GOMEMLIMIT=2GiB
 
 # Runs tests, records the results in build/tests, and retries failed tests that are not oracles.
 RERUN = $(GO) run ./cmd/internal/rerun
+# TIMES=1 measures the CPU time of each package, for make test-times.
+RECORD = $(RERUN) $(if $(TIMES),-cpu) -to
 
-.PHONY: help run up build docs proto image release test test-programs test-build test-integration test-packages test-fuzzers test-system test-clusters test-beside test-race-build test-race test-released test-seeds test-summary lint fuzz soak chaos bench steady microbench ui test-ui screenshots
+.PHONY: help run up build docs proto image release test test-full test-build test-integration test-packages test-fuzzed test-fuzzers test-system test-clusters test-beside test-race-build test-race test-released test-seeds test-summary test-times lint fuzz soak chaos bench steady microbench ui test-ui screenshots
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 15
@@ -46,19 +48,26 @@ proto: ## generate the Go code for the .proto files
 	$(GO) run ./cmd/internal/protogen
 
 # Everything is compiled first. Otherwise the parallel go commands would each compile the shared packages.
-test: ## run the tests of all packages, the fuzzers, and the quick process tests
-	@$(MAKE) --no-print-directory -j 2 test-programs test-build
+test: ## run the quick tests of all packages (needs only Go)
+	@$(MAKE) --no-print-directory test-build
 	@rm -f build/tests/test.json
-	@$(MAKE) --no-print-directory -j 3 test-integration test-packages test-fuzzers
+	@$(MAKE) --no-print-directory -j 3 test-integration test-packages test-fuzzed
 	@$(RERUN) -again build/tests/test.json
 
+test-full: ## after make test, run the tests that have more rounds or need other programs, and the fuzzers
+	@rm -f build/tests/full.json
+	@$(MAKE) --no-print-directory -j 3 test-integration test-packages test-fuzzers RESULTS=build/tests/full.json ONLY_LEFT='-left build/tests/test.json' CLUSTERS=
+	@$(RERUN) -again build/tests/full.json
+
 test-system: ## test clusters of processes, the Helm chart, the packages and third-party clients
-	-@integration/kubernetes.sh
-	-@integration/clouds.sh
-	@$(MAKE) --no-print-directory -j 2 test-programs test-build
+	@$(MAKE) --no-print-directory test-build
 	@rm -f build/tests/system.json
 	@$(MAKE) --no-print-directory -j 2 test-clusters test-beside
 	@$(RERUN) -again build/tests/system.json
+
+# The tier of each target (storage/storagetest/effort). make test takes it from the environment.
+test-full test-system test-released microbench: export CLEW_EFFORT = full
+test-race: export CLEW_EFFORT = quick
 
 # Test-only libraries take longer to compile than to run. They are built without inlining and
 # DWARF, which halves the compile time. Benchmarks build them normally. Each entry slows down every
@@ -70,15 +79,10 @@ unoptimized = $(foreach p,$(1),'-gcflags=$(p)/...=-l -dwarf=false')
 lint: export GOFLAGS := $(GOFLAGS) $(call unoptimized,$(ONLY_IN_TESTS))
 
 # Test binaries are linked without symbols, which halves the link time.
-test test-system test-seeds test-race-build test-race steady: export GOFLAGS := $(GOFLAGS) $(call unoptimized,$(ONLY_IN_TESTS)) -ldflags=-s '-toolexec=$(TOOLS)'
+test test-full test-system test-released test-seeds test-race-build test-race steady: export GOFLAGS := $(GOFLAGS) $(call unoptimized,$(ONLY_IN_TESTS)) -ldflags=-s '-toolexec=$(TOOLS)'
 
 # Tests collect garbage less often, which saves a fifth of the CPU time and costs memory.
-test test-system test-seeds steady: export GOGC ?= 400
-
-# Installs the third-party programs that tests start. This runs while the compiler works.
-test-programs:
-	-@integration/prometheus.sh
-	-@integration/stores.sh
+test test-full test-system test-seeds steady: export GOGC ?= 400
 
 # go list -export compiles every package without linking any binary. Tests that build clew start
 # from a copy of build/clew, so they need not link it again.
@@ -87,8 +91,9 @@ test-build:
 	$(GO) build -o build/clew ./cmd/clew
 
 # go vet is left to make lint, because it reads all libraries a second time.
-TEST = $(RERUN) -to build/tests/test.json
-TEST_SYSTEM = $(RERUN) -to build/tests/system.json
+RESULTS = build/tests/test.json
+TEST = $(RECORD) $(RESULTS) $(ONLY_LEFT)
+TEST_SYSTEM = $(RECORD) build/tests/system.json
 TESTFLAGS = -vet=off -timeout=20m
 # The process tests take longest, and mostly wait for timers, disks and processes. The other tests
 # are compiled at a lower priority, so that they use the idle CPU time.
@@ -97,68 +102,81 @@ BESIDE = $(TESTFLAGS) '-toolexec=nice $(TOOLS)'
 KEEP = -o=build/fuzzers/
 FUZZED = $(shell integration/fuzz.sh)
 PACKAGES = $(patsubst github.com/clewtrace/clew/%,./%,$(shell $(GO) list -e ./...))
-# make test-system runs these packages and integration/system; make test skips them.
+# These packages have only tests that need other programs. make test-system runs them.
 SYSTEM_PACKAGES = ./integration/kubernetes ./integration/logintest
+# Of this package, make test runs TestClusterOracle, make test-released the upgrades, and make
+# test-system the rest.
+CLUSTERS = ./integration/system
+ELSEWHERE = ^Test(ClusterOracle$$|Released)
 
 test-integration:
-	@$(TEST) -- $(TESTFLAGS) $(KEEP) ./integration
+	@$(TEST) -- $(TESTFLAGS) $(KEEP) ./integration $(CLUSTERS)
 
 test-clusters:
-	@$(TEST_SYSTEM) -- $(TESTFLAGS) ./integration/system
+	@$(TEST_SYSTEM) -- $(TESTFLAGS) '-skip=$(ELSEWHERE)' $(CLUSTERS)
 
 # The slowest packages start first.
+SLOWEST = ./querier ./cmd/clew ./compactor ./storage/backend/s3
+OTHERS = $(filter-out ./integration ./integration/system $(SYSTEM_PACKAGES) $(FUZZED),$(SLOWEST) $(filter-out $(SLOWEST),$(PACKAGES)))
 test-packages:
-	@$(TEST) -- $(BESIDE) $(KEEP_OTHERS) $(filter-out ./integration ./integration/system $(SYSTEM_PACKAGES) $(FUZZED),./cmd/clew ./storage/backend/s3 ./querier $(PACKAGES))
+	@$(TEST) -- $(BESIDE) $(KEEP_OTHERS) $(OTHERS)
 
-test-fuzzers:
+test-fuzzed:
 	@$(TEST) -- $(BESIDE) $(KEEP) $(filter-out ./integration,$(FUZZED))
-	@$(MAKE) --no-print-directory fuzz FUZZSHORT=1 FUZZNOTES=build/tests/test.json FUZZTIME=$(FUZZTIME)
+
+test-fuzzers: test-fuzzed
+	@$(MAKE) --no-print-directory fuzz FUZZSHORT=1 FUZZNOTES=$(RESULTS) FUZZTIME=$(FUZZTIME)
 
 # The modules ringdskit and mesh run only in make soak: they take 60 and 30 CPU-seconds to build.
 test-beside:
 	@$(TEST_SYSTEM) -- $(BESIDE) $(SYSTEM_PACKAGES)
 	@for m in $$(find integration -mindepth 2 -name go.mod -not -path '*/clientgotest/*' -not -path '*/ringdskit/*' -not -path '*/mesh/*' -not -path '*/instrumented/*' -exec dirname {} \;); do $(TEST_SYSTEM) -C $$m -- $(BESIDE) $(call unoptimized,$(ONLY_IN_MODULES)) ./... || exit 1; done
 
-# The race detector makes tests ten times slower, so it runs only packages whose code or tests have
-# goroutines or locks. It skips the tests that repeat the same concurrent code on more data. The soak
-# campaign race runs everything. The slowest packages start first.
-CONCURRENT = $(sort $(patsubst %/,%,$(dir $(shell grep -rlE --include='*.go' --exclude-dir=node_modules '(^|[[:space:]])go [[:alpha:].]+[()]|[.]Go[()]|"sync' .))))
-RACED_FIRST = ./cmd/clew ./querier ./integration
-NOT_RACED = ./integration/bench ./integration/realdata ./storage/block ./storage/crossblock/traceindex
-NOT_RACED_TESTS = ^Test(Pushdown|(Rollups|StoredCorrections|Restricted|ValueFilter|RedactedAttributes|Combined)Oracle|RollupsSkipNewerTraces|Refresh(JoinsNewTraces|edWholeTraces)|NamesThatDefeatPatterns)$$
+# The race detector makes tests ten times slower, so it runs only those in integration/race.txt: some
+# packages whole, and some tests of others.
+RACE_WHOLE = $(shell awk '/^\./ && NF == 1' integration/race.txt)
+RACE_PARTS = $(shell awk '/^\./ && NF > 1 && !seen[$$1]++ { print $$1 }' integration/race.txt)
+RACE_TESTS = $(shell awk '/^\./ { for (n = 2; n <= NF; n++) print $$n }' integration/race.txt | paste -sd '|' -)
+RACE = CGO_ENABLED=1 $(RECORD) build/tests/race.json -- -race $(TESTFLAGS)
 test-race-build:
-	@CGO_ENABLED=1 $(GO) list -race -export -deps -test -f '{{/* only compiles */}}' $(filter-out $(NOT_RACED),$(filter $(CONCURRENT),$(PACKAGES)))
-test-race: ## run the tests of concurrent code under the race detector, with less data
+	@CGO_ENABLED=1 $(GO) list -race -export -deps -test -f '{{/* only compiles */}}' $(RACE_PARTS) $(RACE_WHOLE)
+test-race: ## run the concurrent tests under the race detector
 	@rm -f build/tests/race.json
-	@CGO_ENABLED=1 $(RERUN) -to build/tests/race.json -- -race -short -vet=off -timeout=40m '-skip=$(NOT_RACED_TESTS)' \
-		$(RACED_FIRST) $(filter-out $(RACED_FIRST) $(NOT_RACED),$(filter $(CONCURRENT),$(PACKAGES)))
+	@$(RACE) '-run=^Test($(RACE_TESTS))$$' $(RACE_PARTS)
+	@$(RACE) $(RACE_WHOLE)
 	@CGO_ENABLED=1 $(RERUN) -again build/tests/race.json
 
-RELEASES = f494173 bf2859b0 1f598f6c
-test-released: ## upgrade a process and a cluster from each release, and roll them back (needs the git history)
-	for c in $(RELEASES); do CLEW_RELEASED=$$c $(GO) test -count 1 -v -run '^TestReleased' ./integration/system || exit 1; done
+test-released: ## upgrade from the newest release, or from CLEW_RELEASED, and roll back (needs the git history)
+	@rm -f build/tests/released.json
+	@$(RECORD) build/tests/released.json -- $(TESTFLAGS) -count=1 '-run=^TestReleased' $(CLUSTERS)
+	@$(RERUN) -again build/tests/released.json
 
 # The first run uses the fixed seed. It shows which tests take a seed, and how long each takes.
+test-seeds: export CLEW_EFFORT = full
 test-seeds:
-	@CLEW_SEED= $(MAKE) --no-print-directory -j 1 test test-system
+	@CLEW_SEED= $(MAKE) --no-print-directory test CLUSTERS=
+	@CLEW_SEED= $(MAKE) --no-print-directory test-system ELSEWHERE=^TestReleased
 	@$(RERUN) -seeds build/tests/test.json build/tests/system.json
 
 test-summary:
 	@$(RERUN) -sum build/tests/*.json
 
+test-times: ## after a test target with TIMES=1, print the CPU time of each package and the 50 slowest tests
+	@$(RERUN) -times build/tests/*.json
+
 fuzz: ## run each fuzzer for FUZZTIME (a count such as 1000x, or a duration)
 	@GO='$(GO)' FUZZSHORT=$(FUZZSHORT) FUZZNOTES=$(FUZZNOTES) integration/fuzz.sh $(FUZZTIME)
 
-soak: ## run the long test campaigns (hours; SOAK="--list", or names of campaigns; docs/soak.md)
+soak: ## run the long test campaigns (hours; SOAK="--list", or names of campaigns; CONTRIBUTING.md)
 	@GO='$(GO)' integration/soak.sh $(SOAK)
 
 # Tests use one fixed seed. The targets that search for faults take a new one, unless CLEW_SEED is set.
 NEW_SEED = CLEW_SEED=$${CLEW_SEED:-$$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')}
 
 CHAOS ?= 30m
-chaos: ## inject random faults into a cluster of real processes for the duration CHAOS (needs root on Linux; docs/soak.md)
+chaos: ## inject random faults into a cluster of real processes for the duration CHAOS (needs root on Linux; CONTRIBUTING.md)
 	integration/netns.sh
-	$(NEW_SEED) CI=1 CLEW_CHAOS_TIME=$(CHAOS) CLEW_CLOCKS=1h CLEW_UPDATE=1 $(GO) test -count 1 -timeout 0 -v -run Chaos ./integration/system
+	$(NEW_SEED) CLEW_EFFORT=soak CLEW_CHAOS_TIME=$(CHAOS) CLEW_CLOCKS=1h $(GO) test -count 1 -timeout 0 -v -run Chaos ./integration/system
 
 bench: ## measure a real process with a million spans per run (about 10 minutes, longer the first time; BENCH="--help")
 	$(GO) run ./integration/bench $(BENCH)
@@ -167,8 +185,8 @@ bench: ## measure a real process with a million spans per run (about 10 minutes,
 # timing. The test binaries are kept, so that only the first run links them.
 STEADY ?= 20
 STEADY_FLAGS = TESTFLAGS='$(TESTFLAGS) -count=1 -p=3 -parallel=8' KEEP_OTHERS=-o=build/steady/
-steady: ## run the tests of make test STEADY times under load, and stop at the first failure (over an hour; docs/soak.md)
-	@$(MAKE) --no-print-directory -j 2 test-programs test-build
+steady: ## run the tests of make test STEADY times under load, and stop at the first failure (CONTRIBUTING.md)
+	@$(MAKE) --no-print-directory test-build
 	@mkdir -p build/tests
 	@for n in $$(seq $(STEADY)); do echo "run $$n of $(STEADY)"; rm -f build/tests/test.json; \
 		$(NEW_SEED) $(MAKE) --no-print-directory -j 3 test-integration test-packages test-fuzzers $(STEADY_FLAGS) >build/tests/steady.txt 2>&1 && \

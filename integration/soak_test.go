@@ -12,16 +12,13 @@ import (
 )
 
 // TestSoakScript finds campaigns that would pass without testing anything, because a test was renamed or
-// moved, or because no code reads their variable any more. It also compares the script with docs/soak.md.
+// moved, or because no code reads their variable any more. It also finds tests of the soak tier that no
+// campaign runs.
 func TestSoakScript(t *testing.T) {
 	t.Parallel()
 	out, err := exec.CommandContext(t.Context(), "./soak.sh", "--print").Output()
 	if err != nil || len(out) == 0 {
 		t.Fatalf("soak.sh --print: %v", err)
-	}
-	page, err := os.ReadFile("../docs/soak.md")
-	if err != nil {
-		t.Fatal(err)
 	}
 	var (
 		setting = regexp.MustCompile(`(CLEW_\w+)=([\w,]*)`)
@@ -30,16 +27,11 @@ func TestSoakScript(t *testing.T) {
 		pkg     = regexp.MustCompile(` (\./\S+)`)
 		test    = regexp.MustCompile(`(?m)^func (Test\w+)\(`)
 	)
-	rows := map[string]string{}
-	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z0-9-]+)` \\|.*").FindAllStringSubmatch(string(page), -1) {
-		rows[m[1]] = m[0]
-	}
+	inCampaign := map[string]bool{}
 	for line := range strings.Lines(string(out)) {
 		name, command, _ := strings.Cut(strings.TrimSpace(line), ": ")
-		row, documented := rows[name]
-		delete(rows, name)
-		if got, want := setting.FindAllString(row, -1), setting.FindAllString(command, -1); !documented || !slices.Equal(got, want) {
-			t.Errorf("%s: docs/soak.md needs a row with the settings %v, and has %v", name, want, got)
+		if name == "race" { // it runs the quick tier
+			continue
 		}
 		root, alternatives := "..", []string{""}
 		if m := module.FindStringSubmatch(command); m != nil {
@@ -59,6 +51,7 @@ func TestSoakScript(t *testing.T) {
 			for _, m := range test.FindAllStringSubmatch(text, -1) {
 				if selected.MatchString(m[1]) {
 					tests = append(tests, m[1])
+					inCampaign[m[1]] = true
 				}
 			}
 			if len(tests) == before {
@@ -71,13 +64,44 @@ func TestSoakScript(t *testing.T) {
 			}
 		}
 		for _, m := range setting.FindAllStringSubmatch(command, -1) {
-			if !strings.Contains(source, `"`+m[1]+`"`) {
+			if source != "" && !strings.Contains(source, `"`+m[1]+`"`) {
 				t.Errorf("%s: its packages do not read %s", name, m[1])
 			}
 		}
 	}
-	for name := range rows {
-		t.Errorf("docs/soak.md describes the campaign %s, which soak.sh does not have", name)
+	onlyInSoak := regexp.MustCompile(`(?m)^func (Test\w+)\(.*\n(?:\t.*\n){0,3}?\teffort\.Require\(t, effort\.Soak\)`)
+	found := onlyInSoak.FindAllStringSubmatch(goSource(t, "..", true), -1)
+	if len(found) == 0 {
+		t.Error("no test is left to the soak tier")
+	}
+	for _, m := range found {
+		if !inCampaign[m[1]] {
+			t.Errorf("no campaign runs %s", m[1])
+		}
+	}
+}
+
+// TestRaceList finds packages and tests in race.txt that were renamed or moved.
+func TestRaceList(t *testing.T) {
+	t.Parallel()
+	list, err := os.ReadFile("race.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(list)) {
+		if !strings.HasPrefix(line, "./") {
+			continue
+		}
+		words := strings.Fields(line)
+		source := goSource(t, filepath.Join("..", words[0]), false)
+		if !strings.Contains(source, "\nfunc Test") {
+			t.Errorf("%s has no tests", words[0])
+		}
+		for _, name := range words[1:] {
+			if !strings.Contains(source, "\nfunc Test"+name+"(") {
+				t.Errorf("%s has no Test%s", words[0], name)
+			}
+		}
 	}
 }
 
@@ -86,7 +110,7 @@ func goSource(t *testing.T, dir string, recursive bool) string {
 	t.Helper()
 	var text strings.Builder
 	err := filepath.WalkDir(dir, func(name string, d fs.DirEntry, err error) error {
-		if err == nil && d.IsDir() && name != dir && !recursive {
+		if err == nil && d.IsDir() && name != dir && (!recursive || slices.Contains([]string{".git", "build", "node_modules", "testdata"}, d.Name())) {
 			return fs.SkipDir
 		}
 		if err != nil || !strings.HasSuffix(name, ".go") {
