@@ -1,12 +1,10 @@
 package spans
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -16,19 +14,12 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/conf"
 	"github.com/clewtrace/clew/cmd/internal/config"
-	"github.com/clewtrace/clew/cmd/internal/status"
-	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/setting"
-	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/loadgen/drive"
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/backend/stores"
-	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/transfer/importer"
 	"github.com/clewtrace/clew/transfer/importer/jaeger"
-	"github.com/clewtrace/clew/transfer/importer/spanfile"
-	"github.com/clewtrace/clew/transfer/importer/tempo"
+	"github.com/clewtrace/clew/transfer/importer/runner"
 )
 
 // tempoImport holds the flags of clew import tempo.
@@ -65,77 +56,16 @@ with the endpoint and the credentials in Clew's own storage settings, unless the
 }
 
 func (o *tempoImport) run(cmd *cobra.Command, where string) error {
-	ctx := cmd.Context()
-	r, err := o.prepare(cmd)
+	r, c, err := o.prepare(cmd)
 	if err != nil {
 		return err
 	}
-	source, err := o.openSource(r.c, where)
+	source, err := o.openSource(c, where)
 	if err != nil {
 		return err
 	}
 	defer source.Close()
-	names, err := o.chooseTenants(ctx, r, source)
-	if err != nil {
-		return err
-	}
-	ids := make([]tenant.ID, len(names))
-	for i, name := range names {
-		if ids[i], err = r.tenantFor(name); err != nil {
-			return err
-		}
-	}
-	return r.run(ctx, func() error {
-		for i, name := range names {
-			err := r.into(ctx, ids[i], importSource{name: "Tempo's tenant " + name, unit: "block", altersSpans: true,
-				list: func(importer.Range) ([]importer.Unit, string, error) {
-					t, err := tempo.List(ctx, source, name)
-					if err != nil {
-						return nil, "", err
-					}
-					summary := fmt.Sprintf("%s, %s, %s", plural.Of(len(t.Units), "block"), plural.Of(t.Traces, "trace"), status.Bytes(t.Bytes).Text)
-					if t.Compacted > 0 {
-						summary += fmt.Sprintf(", and %s that Tempo has replaced", plural.Of(t.Compacted, "block"))
-					}
-					if n := len(t.Unfinished); n > 0 {
-						r.warn("skipping %s without meta.json, which Tempo is still writing or has abandoned: %.1000s", plural.Of(n, "block"), strings.Join(t.Unfinished, ", "))
-					}
-					return t.Units, summary, nil
-				}})
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-}
-
-// chooseTenants returns the tenants to read. It never mixes several into one.
-func (o *tempoImport) chooseTenants(ctx context.Context, r *importRun, source backend.Store) ([]string, error) {
-	names, err := tempo.Tenants(ctx, source)
-	if err != nil {
-		return nil, err
-	}
-	for _, name := range o.tenants {
-		if !slices.Contains(names, name) {
-			return nil, fmt.Errorf("--from-tenant %s: the source has only %.500q", name, strings.Join(names, ", "))
-		}
-	}
-	if len(o.tenants) > 0 {
-		names = slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(o.tenants, name) })
-	}
-	if len(names) > 1 && (!r.c.Multitenancy || o.tenant != "") {
-		return nil, fmt.Errorf("the tenants %.500q would become one tenant: choose one with --from-tenant, or turn on multitenancy and omit --tenant", strings.Join(names, ", "))
-	}
-	return names, nil
-}
-
-func readFolder(path string) (backend.Store, error) {
-	folder, err := local.OpenReadOnly(vfs.ReadOnly{}, filepath.ToSlash(path))
-	if err != nil {
-		return nil, err // avoids returning a nil *local.Store in the interface
-	}
-	return folder, nil
+	return r.Tempo(cmd.Context(), source, o.tenants)
 }
 
 // openSource opens Tempo's folder or bucket read-only.
@@ -145,7 +75,7 @@ func (o *tempoImport) openSource(own *config.Config, where string) (backend.Stor
 	}
 	scheme, rest, isBucket := strings.Cut(where, "://")
 	if !isBucket {
-		return readFolder(where)
+		return runner.ReadFolder(where)
 	}
 	c := new(*own)
 	if o.from.File != "" {
@@ -213,12 +143,7 @@ is that of Jaeger's UI. Clew sends one search at a time, and at most --rate a se
 }
 
 func (o *jaegerImport) run(cmd *cobra.Command, address string) error {
-	ctx := cmd.Context()
-	r, err := o.prepare(cmd)
-	if err != nil {
-		return err
-	}
-	id, err := r.tenantFor("")
+	r, _, err := o.prepare(cmd)
 	if err != nil {
 		return err
 	}
@@ -227,28 +152,7 @@ func (o *jaegerImport) run(cmd *cobra.Command, address string) error {
 		return err
 	}
 	defer options.Client.CloseIdleConnections()
-	source, err := jaeger.Open(ctx, options)
-	if err != nil {
-		return err
-	}
-	note := ""
-	if len(o.services) == 0 {
-		note = "Jaeger may not list services that ended days ago. Those that share no trace with another service are imported only with --service"
-	}
-	return r.run(ctx, func() error {
-		err := r.into(ctx, id, importSource{name: "Jaeger at " + options.URL.Redacted(), unit: "service hour", altersSpans: true, note: note,
-			list: func(wanted importer.Range) ([]importer.Unit, string, error) {
-				if wanted.From == 0 {
-					return nil, "", errors.New("this tenant keeps spans forever, so give the time of Jaeger's oldest trace with --start")
-				}
-				units, err := source.Units(wanted)
-				return units, plural.Of(len(source.Services), "service") + ". Jaeger cannot count its spans, so times that are left out have no counts", err
-			}})
-		if err != nil {
-			return err
-		}
-		return source.CheckServices()
-	})
+	return r.Jaeger(cmd.Context(), options)
 }
 
 func (o *jaegerImport) options(address string) (out jaeger.Options, err error) {
@@ -305,36 +209,13 @@ be a pipe, and - is standard input.
   xz -dc traces.jsonl.xz | clew import files -
   clew import files /var/lib/otelcol/traces --config clew.yaml --tenant acme`,
 		RunE: func(cmd *cobra.Command, paths []string) error {
-			r, err := o.prepare(cmd)
+			r, _, err := o.prepare(cmd)
 			if err != nil {
 				return err
 			}
-			id, err := r.tenantFor("")
-			if err != nil {
-				return err
-			}
-			files := spanfile.List(paths, cmd.InOrStdin())
-			if len(files.Units) == 0 {
-				return fmt.Errorf("there are no files in %s", strings.Join(paths, ", "))
-			}
-			return r.run(cmd.Context(), func() error {
-				return r.into(cmd.Context(), id, importSource{name: "files", unit: "file", list: func(importer.Range) ([]importer.Unit, string, error) {
-					return files.Units, filesSummary(files), nil
-				}})
-			})
+			return r.Files(cmd.Context(), paths, cmd.InOrStdin())
 		},
 	}
 	o.register(cmd.Flags())
 	return cmd
-}
-
-func filesSummary(files *spanfile.Files) string {
-	var parts []string
-	if n := len(files.Units) - files.Pipes; n > 0 {
-		parts = append(parts, plural.Of(n, "file"), status.Bytes(files.Bytes).Text)
-	}
-	if files.Pipes > 0 {
-		parts = append(parts, plural.Of(files.Pipes, "pipe"))
-	}
-	return strings.Join(parts, ", ")
 }

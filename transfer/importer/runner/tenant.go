@@ -1,0 +1,97 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/compactor/retentionfile"
+	"github.com/clewtrace/clew/ruler/stored"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/retention"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/transfer/importer"
+)
+
+// tenantFor returns the tenant that gets the spans. inSource is its name in the source, if it has one there.
+func (r *Runner) tenantFor(inSource string) (tenant.ID, error) {
+	name := r.Tenant
+	switch {
+	case !r.Multitenancy && name != "" && name != string(tenant.Single):
+		return "", fmt.Errorf("--tenant %s: multitenancy is off in this configuration, so there is only one tenant", name)
+	case !r.Multitenancy:
+		return tenant.Single, nil
+	case name == "" && inSource == "":
+		return "", errors.New("multitenancy is on: name the tenant with --tenant")
+	case name == "":
+		name = inSource
+	}
+	id, err := tenant.Parse(name)
+	if err != nil {
+		return "", fmt.Errorf("%w: choose a valid name with --tenant", err)
+	}
+	return id, nil
+}
+
+// checkpoint is the work that a killed import has to repeat.
+const checkpoint = 30 * time.Second
+
+// options returns how spans are imported into a tenant.
+func (r *Runner) options(ctx context.Context, id tenant.ID, p *importer.Printer) (o importer.Options, err error) {
+	o = importer.Options{Store: r.store, Manifests: r.manifests, Cluster: r.cluster, Tenant: id, Now: r.Now, Range: r.Times,
+		MemoryBytes: r.MemoryBytes, Checkpoint: checkpoint, Again: r.Again, DryRun: r.DryRun,
+		Report: func(text string) { fmt.Fprintln(r.ErrOut, printable(text)) }}
+	o.Limits, err = importer.LimitsOf(ctx, r.Limits, r.store, id)
+	if err != nil {
+		return o, err
+	}
+	o.Policy, err = r.policy(ctx, id)
+	if err != nil {
+		return o, err
+	}
+	o.Format, err = r.blockFormat(ctx, id)
+	if err != nil || r.IncludeRecent {
+		return o, err
+	}
+	rules, err := stored.Load(ctx, r.store, id)
+	if err != nil {
+		return o, err
+	}
+	w := r.Watchers
+	w.Alerts = w.Alerts || len(rules.Rules) > 0
+	o.RecentFrom, p.Watched, err = w.RecentFrom(ctx, r.store, id, o.Policy, r.Now)
+	return o, err
+}
+
+// policy returns the configured retention rules, together with those that the compactor has recorded.
+func (r *Runner) policy(ctx context.Context, id tenant.ID) (*retention.Policy, error) {
+	history, err := retention.Read(ctx, r.store, id)
+	if err != nil {
+		return nil, err
+	}
+	file, err := retentionfile.Open(r.Compactor.RetentionRulesFile, nil)
+	if err != nil {
+		return nil, fmt.Errorf("compactor.retention_rules_file: %w", err)
+	}
+	p := history.Policy(retention.OrForever(r.Compactor.RetentionOf(id)))
+	p.Lists = append(p.Lists, retention.Rules{List: file.Of(id), Rollups: r.Compactor.RollupRetentionOf(id)})
+	return p, nil
+}
+
+// formatOfEarlierReleases is the newest block format that f494173 and bf2859b0 read.
+const formatOfEarlierReleases = 3
+
+// blockFormat returns the format to write. An import does not join the ring, so it judges by the tenant's
+// blocks whether the cluster may still have an earlier release. The compactor upgrades the blocks later.
+func (r *Runner) blockFormat(ctx context.Context, id tenant.ID) (int, error) {
+	if r.Storage.BlockFormat != 0 || !r.Storage.Shared() {
+		return r.Storage.BlockFormat, nil
+	}
+	s, err := r.manifests.Read(ctx, id, 0)
+	if err == nil && len(s.Blocks) > 0 && !slices.ContainsFunc(s.Blocks, func(e *manifest.Entry) bool { return e.MinReader > formatOfEarlierReleases }) {
+		return formatOfEarlierReleases, nil
+	}
+	return 0, err
+}
