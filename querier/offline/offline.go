@@ -11,7 +11,6 @@ package offline
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -68,9 +67,11 @@ func Open(ctx context.Context, store backend.Store, o Options) (_ *Reader, err e
 	if r.Tenant, err = r.chooseTenant(ctx, manifests, strings.TrimSpace(o.Tenant)); err != nil {
 		return nil, err
 	}
-	if r.Rules, err = rulesOf(ctx, store, o.Limits, r.Tenant); err != nil {
+	tenantLimits, err := limits.Load(ctx, o.Limits, store, r.Tenant)
+	if err != nil {
 		return nil, err
 	}
+	r.Rules = tenantLimits.Derived()
 	if r.Manifest, err = manifests.Read(ctx, r.Tenant, 0); err != nil {
 		return nil, err
 	}
@@ -116,36 +117,6 @@ func (r *Reader) chooseTenant(ctx context.Context, manifests *manifest.Manifests
 		return "", fmt.Errorf("--tenant: %.160q has no blocks; tenants with blocks include %s", name, some)
 	}
 	return tenant.ID(name), nil
-}
-
-// rulesOf returns a tenant's rules for operations and weights, including the overrides in the store.
-func rulesOf(ctx context.Context, store backend.Store, c limits.Config, id tenant.ID) (*derived.Rules, error) {
-	source, err := limits.New(c, limits.Options{Store: &readOnce{Store: store}})
-	if err != nil {
-		return nil, err
-	}
-	if _, _, err := source.Stored(ctx, id); err != nil && !errors.Is(err, limits.ErrNone) {
-		return nil, fmt.Errorf("read the limit overrides of tenant %s: %w", id, err)
-	}
-	return source.Of(id).Derived(), nil
-}
-
-// readOnce caches the last object that was read. limits.Source.Of ignores the overrides if the store takes
-// more than a second, which would give wrong weights without an error.
-type readOnce struct {
-	backend.Store
-	key  string
-	data []byte
-	tag  backend.Tag
-	err  error
-}
-
-func (s *readOnce) Read(ctx context.Context, key string, _ backend.Tag) ([]byte, backend.Tag, error) {
-	if key != s.key {
-		s.key = key
-		s.data, s.tag, s.err = s.Store.Read(ctx, key, "")
-	}
-	return s.data, s.tag, s.err
 }
 
 // pinned presents one manifest for as long as the command runs.

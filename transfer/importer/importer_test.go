@@ -51,7 +51,7 @@ func newFixture(t *testing.T) *fixture {
 	t.Cleanup(func() { store.Close() })
 	f := &fixture{T: t}
 	f.Options = Options{Store: store, Manifests: it.Must(manifest.Open(store, manifest.Options{})), Tenant: acme, Now: now, Range: Always,
-		Limits: it.Must(LimitsOf(t.Context(), limits.DefaultConfig(), store, acme)), Policy: &retention.Policy{Default: 14 * day},
+		Limits: it.Must(limits.Load(t.Context(), limits.DefaultConfig(), store, acme)), Policy: &retention.Policy{Default: 14 * day},
 		MemoryBytes: 64 << 20, Checkpoint: time.Hour, Report: func(text string) { f.reports = append(f.reports, text) }}
 	return f
 }
@@ -388,13 +388,13 @@ func TestAppliesTenantLimits(t *testing.T) {
 	f := newFixture(t)
 	it.Must(it.Must(limits.New(limits.DefaultConfig(), limits.Options{Store: f.Store})).Replace(t.Context(), acme,
 		[]byte(`{"ingest": {"drop_attributes": ["span.password"], "max_span_age": "1h"}}`), ""))
-	f.Limits = it.Must(LimitsOf(t.Context(), limits.DefaultConfig(), f.Store, acme))
+	f.Limits = it.Must(limits.Load(t.Context(), limits.DefaultConfig(), f.Store, acme))
 	f.run(f.unit("a", it.Request("shop", it.Span(1, 1, now.Add(-day), it.Text("password", "hunter2")))))
 	if got := f.stored(); len(it.Identities(got)) != 1 || bytes.Contains(got, []byte("hunter2")) {
 		t.Errorf("stored %v", it.Decode(got))
 	}
 	it.Must(0, f.Store.Put(t.Context(), "acme/overrides.json", []byte(`{"ingest": {"drop_att`)))
-	if _, err := LimitsOf(t.Context(), limits.DefaultConfig(), f.Store, acme); err == nil {
+	if _, err := limits.Load(t.Context(), limits.DefaultConfig(), f.Store, acme); err == nil {
 		t.Error("damaged overrides are replaced by the defaults")
 	}
 }

@@ -84,12 +84,15 @@ func (o *Flags) Load(f *pflag.FlagSet) (*Config, error) {
 	return &c, nil
 }
 
+// DataDirVariable changes the default of data_dir. It is also the origin of such a value.
+const DataDirVariable = "CLEW_DATA_DIR"
+
 // fromEnvironment applies the defaults that a container image sets in the environment.
 func (c *Config) fromEnvironment(lookup conf.Lookup) {
 	for _, v := range []struct {
 		name, key string
 		to        *string
-	}{{"CLEW_DATA_DIR", "data_dir", &c.DataDir}, {"CLEW_LISTEN_HOST", "listen_host", &c.ListenHost}} {
+	}{{DataDirVariable, "data_dir", &c.DataDir}, {"CLEW_LISTEN_HOST", "listen_host", &c.ListenHost}} {
 		if value, ok := lookup(v.name); ok && value != "" {
 			*v.to, c.origins[v.key] = value, v.name
 		}

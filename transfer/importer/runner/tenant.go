@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/transfer/importer"
 )
 
@@ -43,7 +44,7 @@ func (r *Runner) options(ctx context.Context, id tenant.ID, p *importer.Printer)
 	o = importer.Options{Store: r.store, Manifests: r.manifests, Cluster: r.cluster, Tenant: id, Now: r.Now, Range: r.Times,
 		MemoryBytes: r.MemoryBytes, Checkpoint: checkpoint, Again: r.Again, DryRun: r.DryRun,
 		Report: func(text string) { fmt.Fprintln(r.ErrOut, printable(text)) }}
-	o.Limits, err = importer.LimitsOf(ctx, r.Limits, r.store, id)
+	o.Limits, err = limits.Load(ctx, r.Limits, r.store, id)
 	if err != nil {
 		return o, err
 	}

@@ -188,7 +188,7 @@ func (o *copyFlags) source(ctx context.Context, dst *config.Config) (*config.Con
 		if c, err = (&config.Flags{File: o.from.File, Sets: o.from.Sets}).Load(pflag.NewFlagSet("", pflag.ContinueOnError)); err != nil {
 			return nil, fmt.Errorf("--from-config: %w", err)
 		}
-		if c.Origin("data_dir") == "" || c.Origin("data_dir") == "CLEW_DATA_DIR" {
+		if c.Origin("data_dir") == "" || c.Origin("data_dir") == config.DataDirVariable {
 			c.DataDir = dst.DataDir
 		}
 	}

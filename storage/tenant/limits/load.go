@@ -1,0 +1,39 @@
+package limits
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Load returns a tenant's limits, including the overrides in the store, for a command that reads them once.
+// If the overrides are slow to read or invalid, a Source goes on without them. Load waits, or fails.
+func Load(ctx context.Context, cfg Config, store backend.Store, id tenant.ID) (*Limits, error) {
+	s, err := New(cfg, Options{Store: store})
+	if err != nil {
+		return nil, err
+	}
+	l, err := s.withStored(ctx, id)
+	if err != nil {
+		return nil, fmt.Errorf("read the overrides of tenant %s: %w", id, err)
+	}
+	return l, nil
+}
+
+func (s *Source) withStored(ctx context.Context, id tenant.ID) (*Limits, error) {
+	doc, _, err := s.fetch(ctx, id, "")
+	if errors.Is(err, backend.ErrNotFound) {
+		return s.merged(s.file[id])
+	}
+	if err != nil {
+		return nil, err
+	}
+	stored, err := s.parse(doc)
+	if err != nil {
+		return nil, err
+	}
+	return s.merged(s.file[id], stored)
+}
