@@ -15,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/compactor/inventory"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/querier/offline"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/block/blocktest"
@@ -30,7 +31,7 @@ import (
 )
 
 func storeCorrections(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Sink) (bool, error) {
-	return querier.StoreCorrections(ctx, blocks, budget, id, notes)
+	return offline.StoreCorrections(ctx, blocks, budget, id, notes)
 }
 
 // correctSmallBlocks makes the edge deltas of blocks of any size due. The test must not be parallel.

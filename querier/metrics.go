@@ -3,21 +3,18 @@ package querier
 import (
 	"context"
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/engine/wire"
-	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/rollup"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -133,22 +130,4 @@ func (q *Querier) checkRange(id tenant.ID, within storage.TimeRange, needs plan.
 // Rows estimates how many spans a query over a time range reads.
 func (q *Querier) Rows(ctx context.Context, id tenant.ID, within storage.TimeRange) (int64, error) {
 	return q.env.Rows(ctx, id, within)
-}
-
-// StoreCorrections computes the corrections of a tenant's blocks that notes wants, within a memory
-// budget. The compactor calls it. See rollup.Precompute.
-func StoreCorrections(ctx context.Context, blocks Blocks, budget *memory.Budget, id tenant.ID, notes corrections.Sink) (more bool, err error) {
-	cfg := DefaultConfig()
-	cfg.CountsCacheBytes, cfg.MaxReadBytes = 0, math.MaxInt64
-	_, err = view.Run(ctx, New(cfg, noLiveSpans{}, blocks, Options{Memory: budget}).env, snapshot.Request{Tenant: id, Kind: "minutes"}, func(ctx context.Context, s *view.Set) (err error) {
-		more, err = rollup.Precompute(ctx, s, notes)
-		return err
-	})
-	return more, err
-}
-
-type noLiveSpans struct{}
-
-func (noLiveSpans) Recent(context.Context, tenant.ID, uint64) (r storage.Recent, newer uint64) {
-	return r, 0
 }

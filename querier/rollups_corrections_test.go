@@ -12,7 +12,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/querier/offline"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -51,7 +51,7 @@ func (s *memoryBlocks) storeCorrections(ctx context.Context) (more bool, err err
 	if s.notes == nil {
 		s.notes = notes{}
 	}
-	return querier.StoreCorrections(ctx, s, nil, tenant.Single, s.notes)
+	return offline.StoreCorrections(ctx, s, nil, tenant.Single, s.notes)
 }
 
 func (f *fleet) note() {

@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/rollback"
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/internal/memory"
-	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/querier/offline"
 	"github.com/clewtrace/clew/querier/thin"
 	"github.com/clewtrace/clew/storage/backend/breaker"
 	"github.com/clewtrace/clew/storage/blocklist"
@@ -37,7 +37,7 @@ func (p *process) buildCompactor(context.Context) error {
 		Owns: owns, AllPeersNotify: informed, ClusterID: p.stores.Cluster, Scratch: p.stores.MergeDir, Disk: p.c.StoreDisk(p.stores.Store),
 		Busy: func() bool { return p.ingester != nil && p.ingester.Behind() },
 		Correct: func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Sink) (bool, error) {
-			return querier.StoreCorrections(ctx, blocks, budget, id, notes)
+			return offline.StoreCorrections(ctx, blocks, budget, id, notes)
 		},
 		Clock:   p.clock,
 		Judge:   thin.New,

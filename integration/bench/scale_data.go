@@ -11,7 +11,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/internal/vfs"
-	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/querier/offline"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/blocklist"
@@ -149,7 +149,7 @@ func (d *day) corrected(at time.Time) bool {
 			deltas.stored, err = corrections.List(d.l.ctx, store, tenant.Single)
 		}
 		if err == nil {
-			_, err = querier.StoreCorrections(d.l.ctx, blocklist.New(store, lists, blocklist.Options{}), nil, tenant.Single, &deltas)
+			_, err = offline.StoreCorrections(d.l.ctx, blocklist.New(store, lists, blocklist.Options{}), nil, tenant.Single, &deltas)
 		}
 		return err
 	})

@@ -1,31 +1,30 @@
-// Package offline reads the blocks of one tenant straight from the store, for commands that need no running
-// Clew. It reads through the querier's views, so it sees what a query sees: each span once, and nothing that
-// was deleted. Unlike a query, it fails if anything cannot be read.
+// Package offline reads the blocks of one tenant straight from the store, for the compactor and for commands
+// that need no running Clew. It reads through the querier's views, so it sees what a query sees: each span once,
+// and nothing that was deleted. Unlike a query, a Reader fails if anything cannot be read.
 //
+//	env.go      what the views need without a cluster
 //	blocks.go   which rows of each block count
 //	select.go   the spans that a TraceQL query selects
 //	split.go    the same for traces that lie in several blocks
 //	traces.go   reads traces of a block as OTLP
 //	span.go     single spans in OTLP's wire format
+//
+// corrections.go computes the corrections of rollups for the compactor.
 package offline
 
 import (
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/view"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/blocklist"
-	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -78,12 +77,10 @@ func Open(ctx context.Context, store backend.Store, o Options) (_ *Reader, err e
 	if r.cache, err = block.NewCache(int64(o.Memory/8), nil); err != nil {
 		return nil, err
 	}
-	r.env = &snapshot.Env{
-		Recent: noLiveSpans{}, Blocks: pinned{blocklist.New(store, manifests, blocklist.Options{Cache: r.cache}), r.Manifest},
-		Memory: memory.NewForRequests(o.Memory/4*3, o.MemoryFlag, nil, nil), Cache: cache.New(int64(o.Memory/8), nil),
-		Rules: plan.DefaultRules().Without(plan.CacheRule), Report: snapshot.NewReporter(nil, nil),
-		Concurrency: concurrency, MaxReadBytes: math.MaxInt64, MaxMemoryBytes: o.Memory / 2,
-	}
+	blocks := blocklist.New(store, manifests, blocklist.Options{Cache: r.cache})
+	budget := memory.NewForRequests(o.Memory/4*3, o.MemoryFlag, nil, nil)
+	r.env = NewEnv(Pin(blocks, r.Manifest), budget, int64(o.Memory/8))
+	r.env.Concurrency, r.env.MaxMemoryBytes = concurrency, o.Memory/2
 	return r, nil
 }
 
@@ -117,22 +114,6 @@ func (r *Reader) chooseTenant(ctx context.Context, manifests *manifest.Manifests
 		return "", fmt.Errorf("--tenant: %.160q has no blocks; tenants with blocks include %s", name, some)
 	}
 	return tenant.ID(name), nil
-}
-
-// pinned presents one manifest for as long as the command runs.
-type pinned struct {
-	*blocklist.List
-	state *manifest.State
-}
-
-func (p pinned) View(context.Context, tenant.ID, uint64) (*manifest.State, error) {
-	return p.state, nil
-}
-
-type noLiveSpans struct{}
-
-func (noLiveSpans) Recent(context.Context, tenant.ID, uint64) (r storage.Recent, newer uint64) {
-	return r, 0
 }
 
 // run calls do once with the views of the manifest.

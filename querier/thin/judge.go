@@ -13,20 +13,17 @@ package thin
 import (
 	"context"
 	"fmt"
-	"math"
 	"strings"
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/querier/offline"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/view"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/blocklist"
-	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -70,22 +67,6 @@ func New(blocks *blocklist.List, budget *memory.Budget, id tenant.ID) retention.
 	return &Judge{blocks: blocks, budget: budget, tenant: id}
 }
 
-// pinned presents one manifest, which need not be in the store.
-type pinned struct {
-	*blocklist.List
-	state *manifest.State
-}
-
-func (p pinned) View(context.Context, tenant.ID, uint64) (*manifest.State, error) {
-	return p.state, nil
-}
-
-type noLiveSpans struct{}
-
-func (noLiveSpans) Recent(context.Context, tenant.ID, uint64) (r storage.Recent, newer uint64) {
-	return r, 0
-}
-
 // run calls do with the views of a manifest. It fails if anything could not be read.
 func (j *Judge) run(ctx context.Context, state *manifest.State, do func(context.Context, *view.Set) error) error {
 	return j.runN(ctx, state, concurrency, do)
@@ -93,12 +74,10 @@ func (j *Judge) run(ctx context.Context, state *manifest.State, do func(context.
 
 // runN is run with n blocks at a time.
 func (j *Judge) runN(ctx context.Context, state *manifest.State, n int, do func(context.Context, *view.Set) error) error {
-	if blocks := (pinned{j.blocks, state}); j.last == nil || j.last.Blocks != blocks {
-		j.last = &snapshot.Env{
-			Recent: noLiveSpans{}, Blocks: blocks, Memory: j.budget, Rules: plan.DefaultRules().Without(plan.CacheRule),
-			Cache: cache.New(int64(memory.Fit(cacheBytes)), nil), Report: snapshot.NewReporter(nil, nil),
-			MaxReadBytes: math.MaxInt64, MaxMemoryBytes: setting.Bytes(memory.Fit(maxMemoryBytes)),
-		}
+	blocks := offline.Pin(j.blocks, state)
+	if j.last == nil || j.last.Blocks != blocks {
+		j.last = offline.NewEnv(blocks, j.budget, int64(memory.Fit(cacheBytes)))
+		j.last.MaxMemoryBytes = setting.Bytes(memory.Fit(maxMemoryBytes))
 	}
 	j.last.Concurrency = n
 	c, err := view.Run(ctx, j.last, snapshot.Request{Tenant: j.tenant, Kind: "minutes"}, do)
