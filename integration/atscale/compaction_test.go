@@ -350,7 +350,7 @@ func TestCompaction(t *testing.T) {
 
 // TestDeletionFromEveryBlock deletes traces that are in all blocks. That takes days, so the test computes the time
 // from the rate. Merges and indexes must keep up meanwhile, and the deletion must get the time that they leave. At
-// full size thinning does not keep up, which docs/tested-sizes.md states as a limit, so its lag is only reported.
+// full size thinning does not keep up, which docs/performance.md states as a limit, so its lag is only reported.
 func TestDeletionFromEveryBlock(t *testing.T) {
 	effort.Require(t, effort.Full)
 	simulate(t, compactionSetup(), func(w *world) {

@@ -18,7 +18,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// The model of a querier. The times are from "Metrics out of spans" in docs/performance.md and from
+// The model of a querier. The times are from the benchmark "rollups" and from
 // docs/scaling.md, and the sizes are the defaults and the recommended ones.
 const (
 	coresEach    = 4
