@@ -127,7 +127,7 @@ func (c Cost) Reading(columns []storage.Field) Cost {
 	return c.WithAttributes(n)
 }
 
-// The costs of the kinds of queries, from the CPU times in docs/performance.md and of the benchmark "growth".
+// The costs of the kinds of queries, from the CPU times of the benchmarks in integration/bench.
 var (
 	// ScanCost is for TraceQL conditions on single spans. Ingesters evaluate them on their live spans.
 	ScanCost = Cost{Span: 1, LiveSpan: 1}
