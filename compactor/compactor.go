@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/compactor/retentionfile"
 	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/cache"
@@ -237,11 +238,11 @@ func (c *Compactor) wakeMerges() {
 	}
 }
 
-// repeat calls fn after wait, and then repeatedly with the delay that next returns. It logs the first of
+// repeat calls fn after pause, and then repeatedly with the delay that next returns. It logs the first of
 // several consecutive errors, and the recovery.
-func (c *Compactor) repeat(ctx context.Context, what string, wait time.Duration, next func(error) time.Duration, fn func(context.Context) error) {
+func (c *Compactor) repeat(ctx context.Context, what string, pause time.Duration, next func(error) time.Duration, fn func(context.Context) error) {
 	failing := false
-	for sleep(ctx, wait) {
+	for wait.Sleep(ctx, pause) {
 		err := fn(ctx)
 		if ctx.Err() != nil {
 			return
@@ -252,17 +253,7 @@ func (c *Compactor) repeat(ctx context.Context, what string, wait time.Duration,
 		if err == nil && failing {
 			c.log.Info(what+" recovered", "store", c.store)
 		}
-		failing, wait = err != nil, next(err)
-	}
-}
-
-// sleep waits for d. It returns false if ctx is done first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
+		failing, pause = err != nil, next(err)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/internal/failpoint"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
@@ -282,7 +283,7 @@ func (c *Compactor) countFound(ctx context.Context, id tenant.ID, e *manifest.En
 func (c *Compactor) updateRecord(ctx context.Context, id tenant.ID, record ulid.ULID, change func(*deletion.Record)) (*deletion.Record, error) {
 	for pause := recordPause; ; pause *= 2 {
 		r, err := deletion.Update(ctx, c.store, id, record, func(r *deletion.Record) error { change(r); return nil })
-		if err == nil || isLostRecord(err) || !c.isLarge(id) || pause > maxRecordPause || !sleep(ctx, rand.N(pause)) {
+		if err == nil || isLostRecord(err) || !c.isLarge(id) || pause > maxRecordPause || !wait.Sleep(ctx, rand.N(pause)) {
 			return r, err
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/backend"
 )
 
@@ -36,7 +37,7 @@ func (p *yieldingStore) wait(ctx context.Context) {
 	if worked < minSlice {
 		return
 	}
-	for left := 3 * min(worked, time.Second); left > 0 && p.busy() && sleep(ctx, minSlice); left -= minSlice {
+	for left := 3 * min(worked, time.Second); left > 0 && p.busy() && wait.Sleep(ctx, minSlice); left -= minSlice {
 	}
 	p.resumed = time.Now()
 }

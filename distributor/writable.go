@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/distributor/otlpwire"
 	"github.com/clewtrace/clew/distributor/replicate"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
@@ -42,16 +43,9 @@ func (d *Distributor) Outage() *Outage { return d.outage.Load() }
 // real pushes decides. The ring and probes add what is known without any push: that there is no
 // quorum, or that the cause of earlier failures may be gone.
 func (d *Distributor) Run(ctx context.Context) {
-	tick := time.NewTicker(writableCheckInterval)
-	defer tick.Stop()
 	var before replicate.Health
 	var noQuorumSince time.Time
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for range wait.Every(ctx, writableCheckInterval) {
 		health := d.ingesters.Health(ctx, d.pushes.failing.Load())
 		if ctx.Err() != nil {
 			return

@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/internal/failpoint"
 	"github.com/clewtrace/clew/internal/loglimit"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -181,7 +182,8 @@ type countResult struct {
 
 // count retries until the minutes before a time are counted.
 func (f *feed) count(ctx context.Context, at time.Time) (countResult, error) {
-	for pause := firstRetry; ; pause = min(2*pause, lastRetry) {
+	retry := wait.Backoff{First: firstRetry, Max: lastRetry}
+	for {
 		select {
 		case f.w.counting <- struct{}{}:
 		case <-ctx.Done():
@@ -192,8 +194,8 @@ func (f *feed) count(ctx context.Context, at time.Time) (countResult, error) {
 		if err == nil {
 			return out, nil
 		}
-		if err := sleep(ctx, pause); err != nil {
-			return out, err
+		if !retry.Sleep(ctx) {
+			return out, ctx.Err()
 		}
 	}
 }
@@ -339,17 +341,19 @@ func (f *feed) save(ctx context.Context) error {
 
 // retryStore retries a write until it succeeds or cannot succeed.
 func (f *feed) retryStore(ctx context.Context, write func() error) error {
-	for pause := firstRetry; ; pause = min(2*pause, lastRetry) {
+	retry := wait.Backoff{First: firstRetry, Max: lastRetry}
+	for {
 		err := write()
 		if ctx.Err() != nil || errors.Is(err, duty.ErrTakenOver) || errors.Is(err, duty.ErrTooLarge) {
 			return errors.Join(err, ctx.Err())
 		}
-		if f.saveErrors.Note(err); err == nil {
+		f.saveErrors.Note(err)
+		if err == nil {
 			return nil
 		}
 		f.w.m.failed.WithLabelValues(f.to.name, string(f.tenant), "save").Inc()
-		if err := sleep(ctx, pause); err != nil {
-			return err
+		if !retry.Sleep(ctx) {
+			return ctx.Err()
 		}
 	}
 }

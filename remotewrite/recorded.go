@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -115,7 +116,8 @@ func (d *destination) enqueue(id tenant.ID, batches []recordedBatch) {
 
 // drain sends the batches of a queue until it is empty, or the target is gone.
 func (d *destination) drain(q *recordedQueue) {
-	for err := sleep(d.ctx, batchDelay); err == nil; {
+	wait.Sleep(d.ctx, batchDelay)
+	for err := d.ctx.Err(); err == nil; {
 		d.mu.Lock()
 		n, samples := 0, 0
 		for ; n < len(q.batches) && samples+len(q.batches[n].samples) <= maxSamples; n++ {

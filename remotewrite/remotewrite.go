@@ -27,6 +27,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/internal/loglimit"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
@@ -125,7 +126,7 @@ func (w *Writer) Run(ctx context.Context) {
 			last = err.Error()
 			w.o.Logger.Error("the remote write targets are invalid; keeping the previous ones", "err", err)
 		}
-		if sleep(ctx, cmp.Or(w.o.reread, rereadInterval)) != nil {
+		if !wait.Sleep(ctx, cmp.Or(w.o.reread, rereadInterval)) {
 			return
 		}
 	}

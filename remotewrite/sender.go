@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/loglimit"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -36,7 +37,8 @@ func warnings(log *slog.Logger, failed, recovered string, recoverAfter time.Dura
 // send retries until the receiver has accepted the samples or rejected them for good. It returns an error
 // only if ctx ends. The caller passes the outcome to account.
 func (s *sender) send(ctx context.Context, samples []sample) (refusal *responseError, err error) {
-	for pause := firstRetry; ; pause = min(2*pause, lastRetry) {
+	retry := wait.Backoff{First: firstRetry, Max: lastRetry}
+	for {
 		c := s.to.client.Load()
 		knewV1 := c.onlyV1.Load()
 		err := c.write(ctx, s.tenant, samples)
@@ -53,12 +55,13 @@ func (s *sender) send(ctx context.Context, samples []sample) (refusal *responseE
 		}
 		s.to.w.m.retries.WithLabelValues(s.to.name, string(s.tenant)).Inc()
 		s.failures.Note(err)
-		wait := pause/2 + rand.N(pause/2)
+		half := retry.Next() / 2
+		pause := half + rand.N(half)
 		if response != nil {
-			wait = max(wait, response.retryAfter)
+			pause = max(pause, response.retryAfter)
 		}
-		if err := sleep(ctx, wait); err != nil {
-			return nil, err
+		if !wait.Sleep(ctx, pause) {
+			return nil, ctx.Err()
 		}
 	}
 }
@@ -74,12 +77,4 @@ func (s *sender) account(n int, refusal *responseError) {
 		s.refusals.Note(refusal)
 	}
 	m.sent.WithLabelValues(s.to.name, string(s.tenant)).Add(float64(written))
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err()
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/ruler/alertmanager"
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -107,7 +108,7 @@ func (r *Ruler) useFiles(rules map[tenant.ID]*tenantRules) {
 
 // follow polls the rule files for changes until ctx ends.
 func (r *Ruler) follow(ctx context.Context) {
-	for last := ""; sleep(ctx, r.cfg.Reload); {
+	for last := ""; wait.Sleep(ctx, r.cfg.Reload); {
 		r.forgetStates()
 		r.update(func() []tenant.ID { return nil }) // drops the tenants whose rules have been gone for a while
 		said := ""
@@ -136,7 +137,7 @@ func (r *Ruler) reload(ctx context.Context) error {
 		return err
 	}
 	rules, mistakes := r.cfg.parse(read, old)
-	if maps.Equal(rules, old) || !sleep(ctx, settle) {
+	if maps.Equal(rules, old) || !wait.Sleep(ctx, settle) {
 		return mistakes
 	}
 	again, err := r.cfg.read(r.o.Multitenancy)
@@ -147,14 +148,4 @@ func (r *Ruler) reload(ctx context.Context) error {
 		r.useFiles(rules)
 	}
 	return mistakes
-}
-
-// sleep waits for d, and returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return ctx.Err() == nil
-	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -33,7 +34,7 @@ func (w *worker) watchIdle(ctx context.Context) {
 			}
 		})
 		// Queries at the same moment share one read of the manifest, and most rules are due at this one.
-		if !sleep(ctx, time.Until(floor(time.Now().Add(-w.cfg.QueryOffset), time.Minute).Add(time.Minute+w.cfg.QueryOffset))) {
+		if !wait.Sleep(ctx, time.Until(floor(time.Now().Add(-w.cfg.QueryOffset), time.Minute).Add(time.Minute+w.cfg.QueryOffset))) {
 			return
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/ruler/objective"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -24,7 +25,7 @@ type slowHours struct {
 func (s *slowHours) Rollups(ctx context.Context, req *rollups.Request) ([]rollups.Series, string, error) {
 	if req.Step == 60 {
 		s.queries++
-		if !sleep(ctx, time.Duration(req.To-req.From)/60*s.each) {
+		if !wait.Sleep(ctx, time.Duration(req.To-req.From)/60*s.each) {
 			return nil, "", ctx.Err()
 		}
 	}

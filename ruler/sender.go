@@ -11,6 +11,7 @@ import (
 
 	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/ruler/alertmanager"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -40,7 +41,8 @@ func (s *sender) run(ctx context.Context) {
 		id = w.id
 	}
 	outcome := loglimit.Streak{Log: w.log.With("url", s.url), Level: slog.LevelError, Failed: "Alertmanager does not accept alerts; retrying", Recovered: "Alertmanager accepts alerts again"}
-	retry, pause := firstRetry, resendDelay
+	backoff := wait.Backoff{First: firstRetry, Max: resendDelay / 4}
+	pause := resendDelay
 	for {
 		select {
 		case <-ctx.Done():
@@ -62,12 +64,12 @@ func (s *sender) run(ctx context.Context) {
 		outcome.Note(errs...)
 		if err == nil {
 			w.m.posts.WithLabelValues(setting.HideURL(s.url), "ok").Inc()
-			retry = firstRetry
+			backoff.Reset()
 			continue
 		}
 		w.m.posts.WithLabelValues(setting.HideURL(s.url), "failed").Inc()
 		if !errors.Is(err, alertmanager.ErrInvalid) {
-			pause, retry = retry, min(2*retry, resendDelay/4)
+			pause = backoff.Next()
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/internal/loglimit"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/ruler/stored"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -97,12 +98,12 @@ func (r *Ruler) findChanged(ctx context.Context, due map[tenant.ID]bool) error {
 // readAllStored reads the stored rules of every tenant once.
 func (r *Ruler) readAllStored(ctx context.Context, duties *duty.Runner) {
 	ids, err := duties.AllTenants(ctx)
-	for err != nil && sleep(ctx, r.cfg.Stored.PollInterval) {
+	for err != nil && wait.Sleep(ctx, r.cfg.Stored.PollInterval) {
 		ids, err = duties.AllTenants(ctx)
 	}
 	for left := slices.Clone(ids); ; {
 		left = slices.DeleteFunc(left, func(id tenant.ID) bool { return ctx.Err() != nil || r.refreshStored(ctx, id) == nil })
-		if len(left) == 0 || !sleep(ctx, r.cfg.Stored.PollInterval) {
+		if len(left) == 0 || !wait.Sleep(ctx, r.cfg.Stored.PollInterval) {
 			return
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/ruler/stored"
 	"github.com/clewtrace/clew/storage/backend"
@@ -336,7 +337,7 @@ func TestPreviewOracle(t *testing.T) {
 type slowSpans struct{ *spans }
 
 func (s slowSpans) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
-	if !sleep(ctx, 3*time.Second) {
+	if !wait.Sleep(ctx, 3*time.Second) {
 		return nil, ctx.Err()
 	}
 	return s.spans.QueryMetrics(ctx, id, req)

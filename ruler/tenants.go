@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -26,7 +27,7 @@ func (r *Ruler) tenants(context.Context) ([]tenant.ID, error) {
 // a while, which ends their recorded series. It reads the state of each tenant without rules once.
 func (r *Ruler) findOrphans(ctx context.Context, duties *duty.Runner) {
 	checked := map[tenant.ID]bool{}
-	for pass := 0; pass < orphanPasses && (pass == 0 || sleep(ctx, orphanPause)); pass++ {
+	for pass := 0; pass < orphanPasses && (pass == 0 || wait.Sleep(ctx, orphanPause)); pass++ {
 		ids := []tenant.ID{tenant.Single}
 		if r.o.Multitenancy {
 			ids, _ = duties.AllTenants(ctx) // after an error, the next pass tries again

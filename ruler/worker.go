@@ -13,6 +13,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/internal/loglimit"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/ruler/stored"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -117,7 +118,7 @@ func (w *worker) evaluateAll(ctx context.Context, rules *tenantRules) {
 		wg.Go(func() { w.runObjectives(ctx, objectives, backlogTime/time.Duration(len(shared))) })
 	}
 	if rules == noRules { // which are never replaced
-		for w.rulesOf(w.id) == noRules && sleep(ctx, time.Second) {
+		for w.rulesOf(w.id) == noRules && wait.Sleep(ctx, time.Second) {
 		}
 	} else {
 		select {
@@ -133,19 +134,21 @@ func (w *worker) evaluateAll(ctx context.Context, rules *tenantRules) {
 // After a failure it may call evaluate again for the same time.
 func (w *worker) every(ctx context.Context, interval, offset time.Duration, evaluate func(at time.Time, again bool) (ok bool)) {
 	var last time.Time
-	for retry := firstRetry; ; {
+	backoff := wait.Backoff{First: firstRetry, Max: interval}
+	for {
 		at := floor(time.Now().Add(-offset), interval)
 		if missed := at.Sub(last)/interval - 1; !last.IsZero() && missed > 0 {
 			w.m.missed.WithLabelValues(string(w.id)).Add(float64(missed))
 		}
 		ok := evaluate(at, at.Equal(last))
 		pause := min(time.Until(at.Add(interval+offset)), interval) // the clock may have been set back
-		if last = at; ok {
-			retry = firstRetry
+		last = at
+		if ok {
+			backoff.Reset()
 		} else {
-			pause, retry = min(pause, retry), min(2*retry, interval)
+			pause = min(pause, backoff.Next())
 		}
-		if !sleep(ctx, pause) {
+		if !wait.Sleep(ctx, pause) {
 			return
 		}
 	}
@@ -258,7 +261,7 @@ func (w *worker) keepSaved(ctx context.Context, saved *duty.State, senders []*se
 				urgent, due = true, true
 			}
 		}
-		if !sleep(ctx, saveDelay) {
+		if !wait.Sleep(ctx, saveDelay) {
 			return nil
 		}
 		urgent = drain(w.urgent) || urgent

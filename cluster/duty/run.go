@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/loglimit"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -155,10 +156,8 @@ func (s *schedule) begin(ctx context.Context, id tenant.ID, idleUntil time.Time,
 				last = err.Error()
 				log.Error("duty failed; retrying", "err", err)
 			}
-			select {
-			case <-ctx.Done():
+			if !wait.Sleep(ctx, restartDelay) {
 				return
-			case <-time.After(restartDelay):
 			}
 		}
 	}()

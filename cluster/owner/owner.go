@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/roster"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/backend"
 )
 
@@ -144,8 +145,8 @@ func (c *Claim) acquire(ctx context.Context) error {
 		if timeout := c.startTimeout.Load(); timeout != nil {
 			timeout.Reset(retryInterval + stepTimeout)
 		}
-		if err := sleep(ctx, retryInterval); err != nil {
-			return err
+		if !wait.Sleep(ctx, retryInterval) {
+			return ctx.Err()
 		}
 	}
 }
@@ -229,7 +230,7 @@ func (c *Claim) Run(ctx context.Context, owned func()) error {
 	defer cancel()
 	defer context.AfterFunc(c.refused, cancel)()
 	for c.Acquire(ctx) != nil {
-		if sleep(ctx, retryInterval) != nil {
+		if !wait.Sleep(ctx, retryInterval) {
 			return context.Cause(c.refused)
 		}
 	}
@@ -238,7 +239,7 @@ func (c *Claim) Run(ctx context.Context, owned func()) error {
 		return nil
 	}
 	began, rosterRead := time.Now(), time.Now()
-	for pause := pollInterval; sleep(ctx, pause) == nil; {
+	for pause := pollInterval; wait.Sleep(ctx, pause); {
 		err := c.answer(ctx, time.Since(began) >= Patience)
 		if err == nil && time.Since(rosterRead) >= rosterInterval {
 			err, rosterRead = c.remember(RefuseCluster(ctx, c.store, c.o.Logger)), time.Now()
@@ -308,13 +309,4 @@ func RefuseCluster(ctx context.Context, store backend.Store, log *slog.Logger) e
 	}
 	return fmt.Errorf("ring.enabled: %w: the bucket belongs to a cluster with the ingesters %s, but this process has no ring, so neither could query the other's live spans. Set ring.enabled=true and ring.join, or another storage.prefix. If that cluster no longer exists, delete %s from the bucket",
 		ErrInUse, strings.Join(there, ", "), roster.Key)
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
 }

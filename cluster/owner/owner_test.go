@@ -13,6 +13,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/roster"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 )
@@ -253,8 +254,8 @@ type slowStore struct {
 }
 
 func (s slowStore) Read(ctx context.Context, key string, known backend.Tag) ([]byte, backend.Tag, error) {
-	if err := sleep(ctx, s.latency); err != nil {
-		return nil, "", err
+	if !wait.Sleep(ctx, s.latency) {
+		return nil, "", ctx.Err()
 	}
 	return s.Store.Read(ctx, key, known)
 }

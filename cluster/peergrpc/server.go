@@ -18,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/cluster/remote"
 	"github.com/clewtrace/clew/engine/pushdown"
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/internal/wait"
 )
 
 // maxReceived limits the total bytes of messages that are processed concurrently. At the limit the server
@@ -67,10 +68,8 @@ func (s *Server) Drain(ctx context.Context) error {
 		if left == 0 {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, 10*time.Millisecond) {
 			return fmt.Errorf("%d queries still read this ingester: %w", left, context.Cause(ctx))
-		case <-time.After(10 * time.Millisecond):
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/versions"
 )
 
@@ -41,15 +42,12 @@ func (r *Ring) join(ctx context.Context) {
 		_, err := r.gossip.Join(r.cfg.Join)
 		r.mu.Lock()
 		r.joinErr = err
-		wait := r.timing.rejoinEvery
+		pause := r.timing.rejoinEvery
 		if !r.synced {
-			wait = r.timing.tick
+			pause = r.timing.tick
 		}
 		r.mu.Unlock()
-		select {
-		case <-ctx.Done():
-		case <-time.After(wait):
-		}
+		wait.Sleep(ctx, pause)
 	}
 }
 
@@ -206,10 +204,7 @@ func (r *Ring) Leave(ctx context.Context) {
 		return // there is no other member to tell
 	}
 	r.send(ctx, b)
-	select {
-	case <-ctx.Done():
-	case <-time.After(r.timing.leaveDelay):
-	}
+	wait.Sleep(ctx, r.timing.leaveDelay)
 }
 
 // LeaveGossip makes the other members treat this one as stopped, so that queries no longer ask it. Call it

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/versions"
@@ -129,10 +130,8 @@ func (r *Roster) changeWithout(ctx context.Context, what string, fn func([]Entry
 	var last error
 	for try := range maxSwaps {
 		if try > 0 {
-			select {
-			case <-ctx.Done():
+			if !wait.Sleep(ctx, rand.N(10*time.Millisecond<<min(try, 6))) {
 				return nil, fmt.Errorf("%s the roster of ingesters: %w", what, errors.Join(context.Cause(ctx), last))
-			case <-time.After(rand.N(10 * time.Millisecond << min(try, 6))):
 			}
 		}
 		err := r.refresh(ctx)

@@ -22,6 +22,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/failpoint"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -207,15 +208,11 @@ func create(ctx context.Context, store backend.Store, r *deletion.Record, ids []
 
 // await returns a record when it has left the state Matching, or after a time. The request is stored, so an
 // error only ends the waiting.
-func (a *API) await(ctx context.Context, c *caller, r *deletion.Record, wait time.Duration) *deletion.Record {
-	ctx, cancel := context.WithTimeout(ctx, wait)
+func (a *API) await(ctx context.Context, c *caller, r *deletion.Record, patience time.Duration) *deletion.Record {
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	for pause := 10 * time.Millisecond; r.State == deletion.Matching; pause = min(2*pause, 500*time.Millisecond) {
-		select {
-		case <-ctx.Done():
-			return r
-		case <-time.After(pause):
-		}
+	backoff := wait.Backoff{First: 10 * time.Millisecond, Max: 500 * time.Millisecond}
+	for r.State == deletion.Matching && backoff.Sleep(ctx) {
 		if newer, err := deletion.Get(ctx, c.store, r.Tenant, r.ID); err == nil {
 			r = newer
 		}

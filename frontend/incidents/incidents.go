@@ -22,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -160,7 +161,7 @@ func outcomeOf(err error) string {
 // Run follows the findings of the tenants that this process owns, until ctx ends.
 func (k *Keeper) Run(ctx context.Context, duties *duty.Runner) {
 	// Without notifications nothing is urgent, and a process that has just started has other work.
-	if len(k.o.Alertmanagers) == 0 && !sleep(ctx, k.cfg.HistoryInterval) {
+	if len(k.o.Alertmanagers) == 0 && !wait.Sleep(ctx, k.cfg.HistoryInterval) {
 		return
 	}
 	tenants := duties.AllTenants
@@ -177,15 +178,5 @@ func take(ctx context.Context, turns chan<- struct{}) error {
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
-	}
-}
-
-// sleep reports whether the time has passed before ctx ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/internal/loglimit"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -115,14 +116,16 @@ func (s *sender) run(ctx context.Context) {
 	failures := loglimit.Streak{Log: w.log.With("url", s.url), Level: slog.LevelError, Failed: "Alertmanager does not accept findings; retrying", Recovered: "Alertmanager accepts findings again"}
 	var alerts []Alert
 	var again <-chan time.Time
-	for pause := firstRetry; ; {
+	backoff := wait.Backoff{First: firstRetry, Max: lastRetry}
+	for {
 		select {
 		case <-ctx.Done():
 			return
 		case alerts = <-s.next:
 		case <-again:
 		}
-		if again = nil; len(alerts) == 0 {
+		again = nil
+		if len(alerts) == 0 {
 			continue
 		}
 		dated := slices.Clone(alerts)
@@ -138,11 +141,12 @@ func (s *sender) run(ctx context.Context) {
 		failures.Note(err)
 		w.posts.WithLabelValues(outcomeOf(err)).Inc()
 		if err != nil && retry {
-			again, pause = time.After(pause), min(2*pause, lastRetry)
+			again = time.After(backoff.Next())
 		} else {
 			// Each round offers the alerts again. They are sent without a round only once one is overdue, as it is
 			// while the store is down: another owner may have resolved them meanwhile.
-			again, pause = time.After(w.cfg.Interval+w.cfg.Timeout), firstRetry
+			again = time.After(w.cfg.Interval + w.cfg.Timeout)
+			backoff.Reset()
 		}
 	}
 }

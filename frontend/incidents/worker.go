@@ -15,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/internal/loglimit"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
@@ -101,7 +102,7 @@ func (k *Keeper) work(ctx context.Context, id tenant.ID, object *duty.State) err
 		if len(w.senders) > 0 { // the tenant may turn notifications on
 			pause = min(pause, k.cfg.Interval)
 		}
-		if !sleep(ctx, pause-time.Since(began)) {
+		if !wait.Sleep(ctx, pause-time.Since(began)) {
 			return nil
 		}
 	}
@@ -219,7 +220,7 @@ func (w *worker) update(ctx context.Context, s *state, change func()) error {
 		return err
 	}
 	if !w.settled.covers(stones) {
-		sleep(ctx, settleTime)
+		wait.Sleep(ctx, settleTime)
 		w.settled, w.namespaces = w.settled.with(stones), nil
 		return errNewDeletion
 	}

@@ -25,6 +25,7 @@ import (
 	"github.com/clewtrace/clew/ingester/statefile"
 	"github.com/clewtrace/clew/ingester/wal"
 	"github.com/clewtrace/clew/internal/vfs"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -248,14 +249,8 @@ func (j *Journal) compact(oldest wal.Position) int {
 // Run syncs the journal until ctx ends. A failure stops nothing else: a full disk gets its space
 // back only if flushed WAL records are dropped all the same.
 func (j *Journal) Run(ctx context.Context) {
-	tick := time.NewTicker(syncEvery)
-	defer tick.Stop()
-	for failing := false; ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	failing := false
+	for range wait.Every(ctx, syncEvery) {
 		err := j.Sync(ctx)
 		if err != nil && !failing && ctx.Err() == nil {
 			j.logger.Warn("cannot write the flush journal; retrying every second", "file", j.name, "err", err)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/internal/failpoint"
+	"github.com/clewtrace/clew/internal/wait"
 )
 
 // sealedHead is a head that waits to become a block.
@@ -68,15 +69,8 @@ const (
 
 // cutByTime cuts heads that are old or have stopped growing.
 func (s *Spans) cutByTime(ctx context.Context) {
-	tick := time.NewTicker(min(cutEvery, s.opts.Block.MaxIdle/2))
-	defer tick.Stop()
 	last := time.Now()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for range wait.Every(ctx, min(cutEvery, s.opts.Block.MaxIdle/2)) {
 		now := time.Now()
 		if now.Sub(last) > longPause {
 			s.resumedAt.Store(&now)

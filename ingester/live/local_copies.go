@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/failpoint"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 )
@@ -55,15 +56,8 @@ func (s *Spans) keepLocalCopy(m *block.Meta) {
 
 // expireLocalCopies deletes expired local copies until ctx ends.
 func (s *Spans) expireLocalCopies(ctx context.Context) {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			s.discardLocalCopies(localCopyFor)
-		}
+	for range wait.Every(ctx, time.Second) {
+		s.discardLocalCopies(localCopyFor)
 	}
 }
 

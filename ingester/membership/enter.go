@@ -7,6 +7,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/roster"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
@@ -23,12 +24,13 @@ func (m *Member) isAccepted() bool { return m.cluster.Accepted == nil || m.clust
 // the same name as lost, so the ring must accept the name first. The only error is errOutdated.
 func (m *Member) enter(ctx context.Context) error {
 	for !m.isAccepted() {
-		if !sleep(ctx, acceptedEvery) {
+		if !wait.Sleep(ctx, acceptedEvery) {
 			return nil
 		}
 	}
 	starting := m.refusal.Load()
-	for pause := 100 * time.Millisecond; starting != nil && starting.Reason == reasons.Starting; pause = min(2*pause, 10*time.Second) {
+	backoff := wait.Backoff{First: 100 * time.Millisecond, Max: 10 * time.Second}
+	for starting != nil && starting.Reason == reasons.Starting {
 		err := m.joinRoster(ctx)
 		switch {
 		case err == nil:
@@ -45,8 +47,9 @@ func (m *Member) enter(ctx context.Context) error {
 				starting = explained
 			}
 		}
+		pause := backoff.Next()
 		m.Logger.Warn("cannot join the roster; this ingester accepts no spans until it has joined", "again_in", pause, "err", err)
-		if !sleep(ctx, pause) {
+		if !wait.Sleep(ctx, pause) {
 			return nil
 		}
 	}
@@ -65,7 +68,7 @@ func (m *Member) joinRoster(ctx context.Context) error {
 	if e := l.Find(m.Self); e == nil || e.State != roster.Joining {
 		return nil
 	}
-	if !sleep(ctx, roster.JoinDelay) {
+	if !wait.Sleep(ctx, roster.JoinDelay) {
 		return ctx.Err()
 	}
 	if err := m.checkIdentity(ctx); err != nil { // others may have become active meanwhile
@@ -79,15 +82,8 @@ func (m *Member) joinRoster(ctx context.Context) error {
 // object, or be marked lost by a process with the same name in a separate ring. No replica would then
 // accept its spans, and no query would ask for them.
 func (m *Member) keepRegistered(ctx context.Context) error {
-	tick := time.NewTicker(rosterEvery)
-	defer tick.Stop()
 	var reported time.Time // when the WAL position was last reported
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	for range wait.Every(ctx, rosterEvery) {
 		if m.refusal.Load() != nil || !m.isAccepted() { // it has not joined yet, is leaving, or has lost its name
 			continue
 		}
@@ -98,6 +94,7 @@ func (m *Member) keepRegistered(ctx context.Context) error {
 			reported = time.Now()
 		}
 	}
+	return nil
 }
 
 // reenter adds the ingester to the roster again if it is missing or marked lost.
@@ -121,14 +118,4 @@ func (m *Member) reenter(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }

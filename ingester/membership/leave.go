@@ -7,6 +7,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/roster"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
@@ -44,7 +45,7 @@ func (m *Member) Leave(ctx context.Context) error {
 	if _, err := m.cluster.Roster.Remove(ctx, m.Self); err != nil {
 		return err
 	}
-	sleep(ctx, roster.JoinDelay) // queries may still use the previous roster
+	wait.Sleep(ctx, roster.JoinDelay) // queries may still use the previous roster
 	m.Logger.Info("this ingester has left the cluster: its data directory can be deleted")
 	return nil
 }

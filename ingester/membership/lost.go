@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/roster"
 	"github.com/clewtrace/clew/ingester/wal"
+	"github.com/clewtrace/clew/internal/wait"
 )
 
 const (
@@ -29,7 +30,7 @@ func (m *Member) watchLost(ctx context.Context) {
 	case <-m.Replayed:
 	}
 	missing, clearing := missingSince{}, clearing{}
-	for pause := 500 * time.Millisecond; sleep(ctx, pause); pause = lostEvery {
+	for pause := 500 * time.Millisecond; wait.Sleep(ctx, pause); pause = lostEvery {
 		m.declareLost(ctx, missing)
 		m.clearLost(ctx, &clearing)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/cluster/roster"
 	"github.com/clewtrace/clew/ingester/ledger"
 	"github.com/clewtrace/clew/ingester/live"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/block"
 )
 
@@ -57,15 +58,8 @@ type question struct {
 // askOwners polls the other owners until ctx ends (R9).
 func (f *Follower) askOwners(ctx context.Context) {
 	a := &ownerPoller{f, map[portion.Identity]silence{}, map[portion.Stream]listed{}}
-	tick := time.NewTicker(askEvery)
-	defer tick.Stop()
 	var reviewed time.Time
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for range wait.Every(ctx, askEvery) {
 		if f.spans.Replaying() {
 			continue // not all roles are known yet
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/peer"
 	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -138,10 +139,8 @@ func (f *Follower) watchReplayed(ctx context.Context) {
 		if left == 0 || f.quorum == 1 {
 			return
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, askEvery) {
 			return
-		case <-time.After(askEvery):
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/ingester/ledger"
 	"github.com/clewtrace/clew/ingester/live"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -54,10 +55,8 @@ func (f *Follower) CatchUp(ctx context.Context, id tenant.ID, gaps []ledger.Gap)
 		if !v.HasStandby() && !slices.ContainsFunc(gaps, ledger.Gap.IsTakenOver) {
 			break
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, 5*time.Millisecond) {
 			return v, gaps
-		case <-time.After(5 * time.Millisecond):
 		}
 		gaps = slices.DeleteFunc(gaps, func(g ledger.Gap) bool { return g.IsTakenOver() && len(f.ledger.Undecoded(g.Stream, g.Seqs)) == 0 })
 	}

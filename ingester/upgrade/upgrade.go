@@ -14,6 +14,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/cluster/roster"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/versions"
 )
 
@@ -86,14 +87,7 @@ func (c *Choice) Writes() versions.Set { return c.now.Load().Writes }
 // Follow keeps the choice in line with the versions that the ring's members and the roster's ingesters can
 // read. The roster may be nil. Follow returns when ctx ends.
 func (c *Choice) Follow(ctx context.Context, r *ring.Ring, ingesters *roster.Roster) {
-	tick := time.NewTicker(chooseEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for range wait.Every(ctx, chooseEvery) {
 		all, list := r.Complete(), new(roster.List)
 		if ingesters != nil {
 			var err error

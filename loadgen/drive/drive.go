@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/loadgen"
 )
 
@@ -166,7 +167,8 @@ func (r *run) send(ctx, sendCtx context.Context, s Sender) {
 		if !ok {
 			return
 		}
-		if r.cfg.Paced && !sleep(ctx, time.Until(r.began.Add(time.Duration(req.Clock-r.cfg.Origin.UnixNano())))) {
+		early := time.Until(r.began.Add(time.Duration(req.Clock - r.cfg.Origin.UnixNano())))
+		if r.cfg.Paced && early > 0 && !wait.Sleep(ctx, early) {
 			return
 		}
 		r.meter.sent(req)
@@ -198,20 +200,5 @@ func (r *run) report(finished <-chan struct{}) {
 				r.cfg.Progress(p)
 			}
 		}
-	}
-}
-
-// sleep waits for d. It returns false if ctx is done first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	if d <= 0 {
-		return true
-	}
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/clewtrace/clew/internal/retryafter"
+	"github.com/clewtrace/clew/internal/wait"
 )
 
 // The backoff between attempts, unless the server requests a delay.
@@ -35,7 +36,7 @@ func (r *refusal) Unwrap() error { return r.err }
 // done.
 func retrying(ctx context.Context, t *Target, m *Meter, attempt func(context.Context) (rejected int64, message string, err error)) error {
 	deadline := time.Now().Add(t.RetryFor)
-	backoff := firstBackoff
+	backoff := wait.Backoff{First: firstBackoff, Max: maxBackoff}
 	for {
 		attemptCtx, cancel := context.WithTimeout(ctx, t.Timeout)
 		began := time.Now()
@@ -49,15 +50,15 @@ func retrying(ctx context.Context, t *Target, m *Meter, attempt func(context.Con
 		if !errors.As(err, &no) || !no.retryable {
 			return err
 		}
-		wait := no.after
-		if wait == 0 {
-			wait = backoff/2 + rand.N(backoff)
-			backoff = min(2*backoff, maxBackoff)
+		pause := no.after
+		if pause == 0 {
+			mean := backoff.Next()
+			pause = mean/2 + rand.N(mean)
 		}
-		if time.Now().Add(wait).After(deadline) {
+		if time.Now().Add(pause).After(deadline) {
 			return fmt.Errorf("refused for %v: %w", t.RetryFor, err)
 		}
-		if !sleep(ctx, wait) {
+		if !wait.Sleep(ctx, pause) {
 			return err
 		}
 	}

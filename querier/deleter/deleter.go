@@ -23,6 +23,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/clewtrace/clew/internal/loglimit"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/querier/search"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/backend"
@@ -252,7 +253,7 @@ func (d *Deleter) scanRegularly(ctx context.Context) {
 		} else if pause = 2 * pollInterval; ctx.Err() == nil && d.logLimit.Allow("scan") {
 			d.o.Logger.Warn("cannot look for unfinished deletions; retrying", "err", err)
 		}
-		if !sleep(ctx, pause) {
+		if !wait.Sleep(ctx, pause) {
 			return
 		}
 	}
@@ -301,14 +302,4 @@ func (d *Deleter) scanTenant(ctx context.Context, id tenant.ID) (cleaned bool, e
 // isOld reports whether a request has outlived dryRunLifetime.
 func (d *Deleter) isOld(ctx context.Context, request ulid.ULID) bool {
 	return d.o.Clock.Passed(ctx, request.Timestamp().Add(dryRunLifetime))
-}
-
-// sleep reports whether the time has passed before ctx ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }

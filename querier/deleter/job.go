@@ -11,6 +11,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/internal/failpoint"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/deletion"
@@ -54,7 +55,8 @@ type job struct {
 
 // run returns when the request has left the state Matching, or another job has it.
 func (j *job) run(ctx context.Context) {
-	for pause := minPause; ; pause = min(2*pause, maxPause) {
+	backoff := wait.Backoff{First: minPause, Max: maxPause}
+	for {
 		err := j.attempt(ctx)
 		if err == nil || errors.Is(err, errNotOurs) || ctx.Err() != nil {
 			return
@@ -68,7 +70,7 @@ func (j *job) run(ctx context.Context) {
 		}
 		// The store may be the cause, and then the log has to suffice.
 		_ = j.update(ctx, func(r *deletion.Record) { r.Match.WaitingFor = reasons })
-		if !sleep(ctx, pause) {
+		if !backoff.Sleep(ctx) {
 			return
 		}
 	}
@@ -239,7 +241,7 @@ func (j *job) commit(ctx context.Context, add manifest.AddTombstone) (*manifest.
 
 // hide waits until every process knows the tombstone, and hands the request over to the compactor.
 func (j *job) hide(ctx context.Context) error {
-	if !sleep(ctx, j.o.Propagation) {
+	if !wait.Sleep(ctx, j.o.Propagation) {
 		return context.Cause(ctx)
 	}
 	if j.o.BeforeHide != nil && j.record.Kind == deletion.ByQuery {

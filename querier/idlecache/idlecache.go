@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -57,16 +58,9 @@ func (e *Evictor) Queried(id tenant.ID) {
 
 // Run evicts the data of idle tenants until ctx ends.
 func (e *Evictor) Run(ctx context.Context, caches ...Cache) {
-	tick := time.NewTicker(checkEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case now := <-tick.C:
-			if active, changed := e.active(now); changed {
-				evict(caches, active)
-			}
+	for now := range wait.Every(ctx, checkEvery) {
+		if active, changed := e.active(now); changed {
+			evict(caches, active)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/internal/loglimit"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
@@ -208,7 +209,8 @@ func (l *List) Cover(ctx context.Context, id tenant.ID, of []block.Coverage) (ui
 // retries listing the tenants until that succeeds or ctx ends. An unreadable manifest is only logged, and
 // a later request for it gets the error.
 func (l *List) Load(ctx context.Context) {
-	for pause := time.Second; ; pause = min(2*pause, time.Minute) {
+	backoff := wait.Backoff{First: time.Second, Max: time.Minute}
+	for first := true; ; first = false {
 		ids, err := l.manifests.Tenants(ctx)
 		for _, id := range ids {
 			if _, err := l.manifests.Read(ctx, id, maxAge); err != nil && ctx.Err() == nil {
@@ -218,13 +220,11 @@ func (l *List) Load(ctx context.Context) {
 		if err == nil || ctx.Err() != nil {
 			return
 		}
-		if pause == time.Second {
+		if first {
 			l.opts.Logger.Warn("cannot list tenants; until a retry succeeds, metrics and status pages omit tenants that receive no requests", "store", l.store, "err", err)
 		}
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx) {
 			return
-		case <-time.After(pause):
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -30,15 +31,10 @@ const forgetReads = 10
 // ForgetRemoved periodically evicts the blocks that are no longer in a manifest from a cache, until ctx
 // ends.
 func (l *List) ForgetRemoved(ctx context.Context, of BlockCache) {
-	tick := time.NewTicker(forgetEvery)
-	defer tick.Stop()
-	for turn := 0; ; turn += forgetReads {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			l.forgetRemoved(ctx, of, turn)
-		}
+	turn := 0
+	for range wait.Every(ctx, forgetEvery) {
+		l.forgetRemoved(ctx, of, turn)
+		turn += forgetReads
 	}
 }
 

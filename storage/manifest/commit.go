@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/failpoint"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/backend"
 )
 
@@ -252,12 +253,5 @@ func (l *tenantManifest) finish(batch []*change, s *State, err error) {
 
 // pause waits a random time that grows with each round.
 func pause(ctx context.Context, round int) {
-	sleep(ctx, rand.N(10*time.Millisecond<<min(round, 7)))
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
+	wait.Sleep(ctx, rand.N(10*time.Millisecond<<min(round, 7)))
 }

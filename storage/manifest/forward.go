@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -129,6 +130,6 @@ func (p *pacing) wrote(batch []*change, began time.Time) {
 
 func (p *pacing) wait(ctx context.Context) {
 	if d := time.Until(p.next); d > 0 {
-		sleep(ctx, d)
+		wait.Sleep(ctx, d)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/clewtrace/clew/internal/wait"
 )
 
 // Report is what clew check-rollback prints.
@@ -64,10 +66,8 @@ func (c *Checker) Warn(ctx context.Context, log *slog.Logger) {
 		}
 		found = slices.DeleteFunc(found, func(f Finding) bool { return f.Kind == BlockFormat })
 		logFindings(log, c.Report(found).Findings)
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pause) {
 			return
-		case <-time.After(pause):
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/loadgen"
 	"github.com/clewtrace/clew/loadgen/drive"
 )
@@ -130,7 +131,8 @@ func (v *Verifier) Read(ctx context.Context, r Round) *Report {
 // check repeats a query until the response is right or Wait has passed.
 func (v *Verifier) check(ctx context.Context, q question) Check {
 	c, began := Check{Check: q.check, About: q.about}, time.Now()
-	for pause := 50 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+	backoff := wait.Backoff{First: 50 * time.Millisecond, Max: time.Second}
+	for {
 		d, whole, err := q.ask(ctx)
 		c.Seconds = time.Since(began).Seconds()
 		c.Tries++
@@ -148,13 +150,12 @@ func (v *Verifier) check(ctx context.Context, q question) Check {
 		default:
 			c.Result, c.Differs = Wrong, d
 		}
+		pause := backoff.Next()
 		if time.Since(began)+pause > v.cfg.Wait {
 			return c
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pause) {
 			return c
-		case <-time.After(pause):
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 )
@@ -26,7 +27,7 @@ type fault func(ctx context.Context, key string) error
 func hang(ctx context.Context, _ string) error { <-ctx.Done(); return ctx.Err() }
 
 func delay(d time.Duration) fault {
-	return func(ctx context.Context, _ string) error { sleep(ctx, d); return ctx.Err() }
+	return func(ctx context.Context, _ string) error { wait.Sleep(ctx, d); return ctx.Err() }
 }
 
 // only applies a fault to some keys.
@@ -206,7 +207,7 @@ func TestHealthyStoreStaysInUse(t *testing.T) {
 	inLab(t, "a slow transfer", func(l *lab) {
 		l.set(only(func(ctx context.Context, _ string) error {
 			for range 40 {
-				sleep(ctx, time.Second/2)
+				wait.Sleep(ctx, time.Second/2)
 				backend.ReportProgress(ctx)
 			}
 			return ctx.Err()

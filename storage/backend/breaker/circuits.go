@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/clewtrace/clew/internal/wait"
 )
 
 // scope is the set of requests that a circuit covers.
@@ -105,7 +107,7 @@ func (b *Breaker) awaitAnswer(s scope, c *circuit) (check read, took time.Durati
 					first.Do(func() { check, took, answered = r, time.Since(began), true })
 					done()
 				}
-				if !sleep(ctx, b.cfg.CheckInterval) {
+				if !wait.Sleep(ctx, b.cfg.CheckInterval) {
 					return
 				}
 			}
@@ -113,14 +115,4 @@ func (b *Breaker) awaitAnswer(s scope, c *circuit) (check read, took time.Durati
 	}
 	lanes.Wait()
 	return check, took, answered
-}
-
-// sleep reports false if ctx has ended before d has passed.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/backend"
 )
 
@@ -90,7 +91,7 @@ func (b *Breaker) responds(r read) bool {
 				}
 			})
 		}
-		if !sleep(ctx, step) {
+		if !wait.Sleep(ctx, step) {
 			return true
 		}
 	}
@@ -109,7 +110,7 @@ func (b *Breaker) suspect() {
 		for again := true; again; again = b.stillSlow() {
 			if b.examineStore() {
 				b.examineObjects()
-				sleep(b.ctx, b.slowAfter())
+				wait.Sleep(b.ctx, b.slowAfter())
 			}
 		}
 	})

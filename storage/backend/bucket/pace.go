@@ -5,6 +5,8 @@ import (
 	"maps"
 	"sync"
 	"time"
+
+	"github.com/clewtrace/clew/internal/wait"
 )
 
 // minChangeInterval is an interval between changes of one object that every server accepts. Cloudflare R2 and
@@ -22,12 +24,9 @@ type Pacer struct {
 // Change calls send, which writes or deletes some objects, as soon as they may change again. tooSoon recognizes
 // the error with which the server throttles.
 func (p *Pacer) Change(ctx context.Context, send func() error, tooSoon func(error) bool, names ...string) error {
-	if wait := p.reserve(names); wait > 0 {
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
+	pause := p.reserve(names)
+	if pause > 0 && !wait.Sleep(ctx, pause) {
+		return context.Cause(ctx)
 	}
 	err := send()
 	if err != nil && tooSoon(err) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/retryafter"
+	"github.com/clewtrace/clew/internal/wait"
 )
 
 // Retries use exponential backoff with full jitter, so that clients do not retry in step. The upper bound
@@ -18,7 +19,8 @@ const (
 
 // Try calls do until it succeeds, fails permanently or reaches MaxAttempts. It returns do's last error.
 func (c *Client) Try(ctx context.Context, do func() error) error {
-	pause, began := firstPause, time.Now()
+	backoff := wait.Backoff{First: firstPause, Max: maxPause}
+	began := time.Now()
 	for attempt := 1; ; attempt++ {
 		err := do()
 		if err == nil {
@@ -32,17 +34,14 @@ func (c *Client) Try(ctx context.Context, do func() error) error {
 		if !k.Temporary || attempt >= c.cfg.MaxAttempts && !mayPass {
 			return err
 		}
-		wait := rand.N(pause)
+		pause := rand.N(backoff.Next())
 		var held *retryafter.HeldError
 		if errors.As(err, &held) { // the request's own timeout was too short to wait in AfterHold
-			wait += held.Left
+			pause += held.Left
 		}
 		c.Metrics.Retries.Inc()
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pause) {
 			return err
 		}
-		pause = min(2*pause, maxPause)
 	}
 }

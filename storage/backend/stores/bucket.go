@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/breaker"
 	"github.com/clewtrace/clew/storage/backend/bucket"
@@ -222,10 +223,8 @@ func await(ctx context.Context, g *backend.Gate) error {
 		if err := g.Pass(ctx); err == nil || isRefusal(err) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, retryInterval) {
 			return nil
-		case <-time.After(retryInterval):
 		}
 	}
 }
@@ -254,10 +253,7 @@ func (b *checkedBucket) sweepProbes(ctx context.Context, log *slog.Logger) {
 		} else if young > 0 || err != nil {
 			pause = probeLifetime + 2*time.Second // the server's times have whole seconds
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		wait.Sleep(ctx, pause)
 	}
 }
 

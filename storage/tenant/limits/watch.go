@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -23,14 +24,7 @@ const (
 
 // Run periodically reloads the file, and the stored overrides that may have changed, until ctx ends.
 func (s *Source) Run(ctx context.Context) {
-	tick := time.NewTicker(s.cfg.Reload * 9 / 10) // leave the remaining tenth for the reads
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for range wait.Every(ctx, s.cfg.Reload*9/10) { // leave the remaining tenth for the reads
 		changed, err := s.readFile()
 		s.report(fileSource, s.cfg.File, changed, err)
 		if s.cfg.PricesFile != "" {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/gateway/kube"
+	"github.com/clewtrace/clew/internal/wait"
 )
 
 // checksumAnnotation ties the StatefulSets to the controller of the same release revision. A controller
@@ -67,10 +68,8 @@ func (c *controller) run(ctx context.Context) {
 		if c.complete {
 			pause = idlePause
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pause) {
 			return
-		case <-time.After(pause):
 		}
 	}
 }
