@@ -27,7 +27,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/internal/loglimit"
-	"github.com/clewtrace/clew/internal/wait"
+	"github.com/clewtrace/clew/internal/reload"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
@@ -110,26 +110,26 @@ func New(cfg Config, o Options) (*Writer, error) {
 func (w *Writer) Run(ctx context.Context) {
 	defer w.running.Wait()
 	defer func() { _ = w.update(ctx, nil) }() // it creates no client, so it cannot fail
-	targets, err := w.first, error(nil)
-	markStarted := sync.OnceFunc(func() { close(w.started) })
-	for last := ""; ; targets, err = Read(w.cfg.File, w.o.Multitenancy) {
-		if err == nil {
-			err = w.update(ctx, targets)
-		}
-		markStarted()
-		switch {
-		case err == nil:
-			w.m.stale.Set(0)
-			last = ""
-		case err.Error() != last:
-			w.m.stale.Set(1)
-			last = err.Error()
+	watcher := reload.Watcher{
+		Interval: cmp.Or(w.o.reread, rereadInterval),
+		Load:     func() error { return w.update(ctx, w.first) },
+		Failed: func(err error) {
 			w.o.Logger.Error("the remote write targets are invalid; keeping the previous ones", "err", err)
-		}
-		if !wait.Sleep(ctx, cmp.Or(w.o.reread, rereadInterval)) {
-			return
-		}
+		},
+		Stale: w.m.stale,
 	}
+	_ = watcher.Reload() // the watcher has logged the error
+	close(w.started)
+	watcher.Load = func() error { return w.reload(ctx) }
+	watcher.Run(ctx)
+}
+
+func (w *Writer) reload(ctx context.Context) error {
+	targets, err := Read(w.cfg.File, w.o.Multitenancy)
+	if err != nil {
+		return err
+	}
+	return w.update(ctx, targets)
 }
 
 // update replaces the targets. A target that keeps its name keeps its counters.

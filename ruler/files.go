@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/internal/reload"
 	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/ruler/alertmanager"
 	"github.com/clewtrace/clew/ruler/rulefile"
@@ -108,25 +109,22 @@ func (r *Ruler) useFiles(rules map[tenant.ID]*tenantRules) {
 
 // follow polls the rule files for changes until ctx ends.
 func (r *Ruler) follow(ctx context.Context) {
-	for last := ""; wait.Sleep(ctx, r.cfg.Reload); {
+	watcher := reload.Watcher{
+		Load:      func() error { return r.reload(ctx) },
+		Failed:    r.logInvalidFiles,
+		Recovered: func() { r.o.Logger.Info("the rule files are valid again") },
+		Stale:     r.m.stale,
+	}
+	for wait.Sleep(ctx, r.cfg.Reload) {
 		r.forgetStates()
 		r.update(func() []tenant.ID { return nil }) // drops the tenants whose rules have been gone for a while
-		said := ""
-		if err := r.reload(ctx); err != nil {
-			said = err.Error()
-		}
-		if said == last {
-			continue
-		}
-		if last = said; said == "" {
-			r.m.stale.Set(0)
-			r.o.Logger.Info("the rule files are valid again")
-			continue
-		}
-		r.m.stale.Set(1)
-		for line := range strings.Lines(said) {
-			r.o.Logger.Error("the rule files are invalid; keeping the previous rules", "err", strings.TrimSpace(line))
-		}
+		_ = watcher.Reload()                        // the watcher has logged the error
+	}
+}
+
+func (r *Ruler) logInvalidFiles(err error) {
+	for line := range strings.Lines(err.Error()) {
+		r.o.Logger.Error("the rule files are invalid; keeping the previous rules", "err", strings.TrimSpace(line))
 	}
 }
 

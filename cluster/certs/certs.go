@@ -3,14 +3,16 @@
 package certs
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
 	"os"
-	"sync"
 	"time"
+
+	"github.com/clewtrace/clew/internal/reload"
 )
 
 // Files holds the paths of PEM files.
@@ -21,77 +23,79 @@ type Files struct {
 
 // Reloader holds the current certificates. It is safe for concurrent use.
 type Reloader struct {
-	files Files
-	log   *slog.Logger
+	files   Files
+	log     *slog.Logger
+	watcher reload.Watcher
+	parsed  reload.Value[credentialSet]
+}
 
-	mu      sync.Mutex
-	looked  time.Time
-	changed [3]time.Time // modification times of the files
-	own     *tls.Certificate
-	pool    *x509.CertPool
+type credentialSet struct {
+	own  tls.Certificate
+	pool *x509.CertPool // nil without Files.CA
 }
 
 // checkInterval is how often the files are checked for changes.
 const checkInterval = 10 * time.Second
 
-// now can be changed by tests.
-var now = time.Now
-
 // Open reads the files.
 func Open(f Files, log *slog.Logger) (*Reloader, error) {
-	k := &Reloader{files: f, log: log, looked: now()}
-	k.changed = k.times()
-	return k, k.read()
+	k := &Reloader{files: f, log: log}
+	k.watcher = reload.Watcher{Interval: checkInterval, Load: k.reload, Failed: func(err error) {
+		log.Error("changed certificates cannot be used; the old ones stay in use", "err", err)
+	}}
+	_, err := k.read()
+	return k, err
 }
 
-func (k *Reloader) times() (out [3]time.Time) {
-	for i, name := range []string{k.files.Cert, k.files.Key, k.files.CA} {
-		if st, err := os.Stat(name); err == nil {
-			out[i] = st.ModTime()
-		}
+func (k *Reloader) reload() error {
+	changed, err := k.read()
+	if changed {
+		k.log.Info("certificates reloaded", "cert", k.files.Cert)
 	}
-	return out
+	return err
 }
 
-func (k *Reloader) read() error {
-	own, err := tls.LoadX509KeyPair(k.files.Cert, k.files.Key)
-	if err != nil {
-		return fmt.Errorf("certificate %s with key %s: %w", k.files.Cert, k.files.Key, err)
+func (k *Reloader) read() (changed bool, err error) {
+	cert, certErr := os.ReadFile(k.files.Cert)
+	key, keyErr := os.ReadFile(k.files.Key)
+	if err := cmp.Or(certErr, keyErr); err != nil {
+		return false, k.pairError(err)
 	}
-	var pool *x509.CertPool
+	var ca []byte
 	if k.files.CA != "" {
-		pem, err := os.ReadFile(k.files.CA)
+		ca, err = os.ReadFile(k.files.CA)
 		if err != nil {
-			return err
-		}
-		if pool = x509.NewCertPool(); !pool.AppendCertsFromPEM(pem) {
-			return fmt.Errorf("%s: there is no certificate in it", k.files.CA)
+			return false, err
 		}
 	}
-	k.own, k.pool = &own, pool
-	return nil
+	return k.parsed.Update(func() (*credentialSet, error) { return k.parse(cert, key, ca) }, cert, key, ca)
+}
+
+func (k *Reloader) parse(cert, key, ca []byte) (*credentialSet, error) {
+	own, err := tls.X509KeyPair(cert, key)
+	if err != nil {
+		return nil, k.pairError(err)
+	}
+	if k.files.CA == "" {
+		return &credentialSet{own: own}, nil
+	}
+	pool := x509.NewCertPool()
+	if !pool.AppendCertsFromPEM(ca) {
+		return nil, fmt.Errorf("%s: there is no certificate in it", k.files.CA)
+	}
+	return &credentialSet{own, pool}, nil
+}
+
+func (k *Reloader) pairError(err error) error {
+	return fmt.Errorf("certificate %s with key %s: %w", k.files.Cert, k.files.Key, err)
 }
 
 // current returns the most recent valid certificate and CA pool, after reloading the files if they have
 // changed.
 func (k *Reloader) current() (*tls.Certificate, *x509.CertPool) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if now().Sub(k.looked) < checkInterval {
-		return k.own, k.pool
-	}
-	k.looked = now()
-	at := k.times()
-	if at == k.changed {
-		return k.own, k.pool
-	}
-	if err := k.read(); err != nil {
-		k.log.Error("changed certificates cannot be used; the old ones stay in use", "err", err) // retried at the next check: the other file may be written later
-		return k.own, k.pool
-	}
-	k.changed = at
-	k.log.Info("certificates reloaded", "cert", k.files.Cert)
-	return k.own, k.pool
+	_ = k.watcher.ReloadIfDue() // the watcher has logged the error
+	c := k.parsed.Load()
+	return &c.own, c.pool
 }
 
 // Server returns the TLS configuration of a server. If CAs are configured, auth sets the policy for client
@@ -128,7 +132,7 @@ func (k *Reloader) Client(name string) *tls.Config {
 			for _, c := range s.PeerCertificates[1:] {
 				between.AddCert(c)
 			}
-			_, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: pool, Intermediates: between, DNSName: name, CurrentTime: now()})
+			_, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: pool, Intermediates: between, DNSName: name})
 			return err
 		},
 	}

@@ -23,15 +23,13 @@ func filesOf(t *testing.T, by *certstest.Authority, dir, name string) Files {
 
 // TestKeeper checks that members can connect and renew their certificates, and that others are rejected.
 func TestKeeper(t *testing.T) {
-	clock := time.Now()
-	now = func() time.Time { return clock }
-	defer func() { now = time.Now }()
 	log := slog.New(slog.DiscardHandler)
 	open := func(f Files) *Reloader {
 		k, err := Open(f, log)
 		if err != nil {
 			t.Fatal(err)
 		}
+		k.watcher.Interval = 0 // each handshake reads the files
 		return k
 	}
 	ours, theirs := certstest.New(t), certstest.New(t)
@@ -87,12 +85,10 @@ func TestKeeper(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(serverDir, "tls.crt"), []byte("half"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	clock = clock.Add(checkInterval)
 	if err := try(client.Client("")); err != nil {
 		t.Errorf("while a file is bad: %v", err)
 	}
 	filesOf(t, next, serverDir, "clew.internal")
-	clock = clock.Add(checkInterval)
 	if err := try(later.Client("clew.internal")); err != nil {
 		t.Errorf("with new certificates: %v", err)
 	}

@@ -1,11 +1,10 @@
 package retentionfile
 
 import (
-	"bytes"
 	"log/slog"
-	"sync"
 	"time"
 
+	"github.com/clewtrace/clew/internal/reload"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -16,14 +15,10 @@ const maxAge = 10 * time.Second
 // Reloader has the last valid version of a file. The nil Reloader has no rules. It is safe for concurrent
 // use.
 type Reloader struct {
-	path string
-	log  *slog.Logger
-
-	mu      sync.Mutex
-	checked time.Time
-	text    []byte // of file
-	file    *File
-	err     error // why the file is not in use
+	path    string
+	log     *slog.Logger
+	watcher reload.Watcher
+	file    reload.Value[File]
 }
 
 // Open reads a file, which must be valid except for doubtful rules. Those keep their traces forever, and Err
@@ -36,7 +31,10 @@ func Open(path string, log *slog.Logger) (*Reloader, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Reloader{path: path, log: log, file: f}, nil
+	r := &Reloader{path: path, log: log}
+	r.watcher = reload.Watcher{Interval: maxAge, Load: r.reload, Failed: r.logInvalid}
+	r.file.Store(f)
+	return r, nil
 }
 
 // Of returns the rules of a tenant. The caller must not modify them.
@@ -55,21 +53,13 @@ func (r *Reloader) current() (*File, error) {
 	if r == nil {
 		return nil, nil
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if time.Since(r.checked) >= maxAge {
-		err := r.reload()
-		if err != nil && (r.err == nil || r.err.Error() != err.Error()) {
-			r.logInvalid(err)
-		}
-		r.checked, r.err = time.Now(), err
-	}
-	return r.file, r.err
+	err := r.watcher.ReloadIfDue()
+	return r.file.Load(), err
 }
 
 func (r *Reloader) logInvalid(err error) {
 	effect := "the previous rules still apply"
-	if len(r.file.doubts) > 0 {
+	if len(r.file.Load().doubts) > 0 {
 		effect = "the traces that its mistakes concern are kept until it is corrected"
 	}
 	r.log.Error("the file of retention rules is invalid; "+effect, "file", r.path, "err", err)
@@ -77,12 +67,9 @@ func (r *Reloader) logInvalid(err error) {
 
 func (r *Reloader) reload() error {
 	text, err := readFile(r.path)
-	if err != nil || r.text != nil && bytes.Equal(text, r.text) {
+	if err != nil {
 		return err
 	}
-	f, err := Parse(text)
-	if err == nil {
-		r.text, r.file = text, f
-	}
+	_, err = r.file.Update(func() (*File, error) { return Parse(text) }, text)
 	return err
 }

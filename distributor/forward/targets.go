@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/configfile"
+	"github.com/clewtrace/clew/internal/reload"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -168,30 +169,25 @@ func (c *TLS) config() (*tls.Config, error) {
 // Follow reloads the targets file when it or its certificates change, until ctx ends. If the file is
 // invalid, the previous targets stay in effect.
 func (f *Forwarder) Follow(ctx context.Context, file string, every time.Duration) {
-	tick := time.NewTicker(every)
-	defer tick.Stop()
-	for last := ""; ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
-		list, err := Read(file, f.o.Multitenancy)
-		changed := false
-		if err == nil {
-			changed, err = f.Update(list)
-		}
-		switch {
-		case err == nil:
-			f.m.stale.Set(0)
-			last = ""
-		case err.Error() != last:
-			f.m.stale.Set(1)
-			last = err.Error()
+	watcher := reload.Watcher{
+		Interval: every,
+		Load:     func() error { return f.reload(file) },
+		Failed: func(err error) {
 			f.o.Logger.Error("cannot reload forwarding targets; the previous ones stay in effect", "err", err)
-		}
-		if changed {
-			f.o.Logger.Info("forwarding targets loaded", "targets", len(list))
-		}
+		},
+		Stale: f.m.stale,
 	}
+	watcher.Run(ctx)
+}
+
+func (f *Forwarder) reload(file string) error {
+	list, err := Read(file, f.o.Multitenancy)
+	if err != nil {
+		return err
+	}
+	changed, err := f.Update(list)
+	if changed {
+		f.o.Logger.Info("forwarding targets loaded", "targets", len(list))
+	}
+	return err
 }

@@ -1,14 +1,11 @@
 package sampling
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"log/slog"
 	"net/http"
-	"os"
-	"sync/atomic"
 	"time"
 
 	"github.com/jaegertracing/jaeger-idl/proto-gen/api_v2"
@@ -17,15 +14,15 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/clewtrace/clew/internal/reload"
 )
 
 // Server answers clients. It is safe for concurrent use.
 type Server struct {
 	file    string
 	log     *slog.Logger
-	current atomic.Pointer[strategies]
-
-	doc []byte // the file content that current was parsed from; only Run uses it after New
+	current reload.Value[strategies]
 }
 
 // New loads a strategies file. Without a file, every service samples one trace in a thousand, as with
@@ -43,18 +40,11 @@ func New(file string, log *slog.Logger) (*Server, error) {
 }
 
 func (s *Server) load() error {
-	doc, err := os.ReadFile(s.file)
-	if err != nil || s.doc != nil && bytes.Equal(doc, s.doc) {
-		return err
+	changed, err := s.current.ReadFile(s.file, parse)
+	if changed {
+		s.log.Info("sampling strategies read", "services", len(s.current.Load().byService))
 	}
-	next, err := parse(doc)
-	if err != nil {
-		return fmt.Errorf("%s: %w", s.file, err)
-	}
-	s.doc = doc
-	s.current.Store(next)
-	s.log.Info("sampling strategies read", "services", len(next.byService))
-	return nil
+	return err
 }
 
 // Run reloads the file when it changes, until ctx ends. If the file is invalid, the previous strategies
@@ -63,22 +53,10 @@ func (s *Server) Run(ctx context.Context, every time.Duration) {
 	if s.file == "" {
 		return
 	}
-	tick := time.NewTicker(every)
-	defer tick.Stop()
-	for last := ""; ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
-		said := ""
-		if err := s.load(); err != nil {
-			if said = err.Error(); said != last {
-				s.log.Error("cannot reload sampling strategies; the previous ones stay in effect", "err", err)
-			}
-		}
-		last = said
-	}
+	watcher := reload.Watcher{Interval: every, Load: s.load, Failed: func(err error) {
+		s.log.Error("cannot reload sampling strategies; the previous ones stay in effect", "err", err)
+	}}
+	watcher.Run(ctx)
 }
 
 // ServeHTTP answers GET /sampling?service=NAME, below any path.

@@ -14,10 +14,10 @@ import (
 	"net/http"
 	"os"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/internal/reload"
 )
 
 // Options configure the handler that New returns.
@@ -39,16 +39,12 @@ type Options struct {
 const reloadInterval = 10 * time.Second
 
 type handler struct {
-	o      Options
-	files  http.Handler
-	root   fs.FS
-	logger *slog.Logger
+	o     Options
+	files http.Handler
+	root  fs.FS
 
-	mu        sync.Mutex // guards the fields below
-	page      *page
-	checkedAt time.Time
-	modTimes  [2]time.Time // of index.html and ConfigFile
-	lastError string       // the last error that was logged
+	watcher reload.Watcher
+	page    reload.Value[page]
 }
 
 // New returns the handler, or an error if the directory has no build of the Jaeger UI.
@@ -60,67 +56,44 @@ func New(o Options) (http.Handler, error) {
 	if err != nil {
 		return nil, fmt.Errorf("ui.path: %w", err)
 	}
-	h := &handler{o: o, root: root.FS(), files: http.FileServerFS(root.FS()), logger: o.Logger}
-	if err := h.load(); err != nil {
+	h := &handler{o: o, root: root.FS(), files: http.FileServerFS(root.FS())}
+	h.watcher = reload.Watcher{Interval: reloadInterval, Load: h.reload, Failed: func(err error) {
+		o.Logger.Warn("cannot reload the page of the Jaeger UI; keeping the previous one", "err", err)
+	}}
+	if _, err := h.load(); err != nil {
 		return nil, errors.Join(err, root.Close())
 	}
 	return frontend.StripBasePath(o.BasePath, h), nil
 }
 
 // load rebuilds the page if the files have changed.
-func (h *handler) load() error {
-	var stamps [2]time.Time
-	st, err := fs.Stat(h.root, "index.html")
-	if err != nil {
-		return fmt.Errorf("ui.path: %s holds no build of the Jaeger UI: %w", h.o.Dir, err)
-	}
-	stamps[0] = st.ModTime()
-	if h.o.ConfigFile != "" {
-		st, err := os.Stat(h.o.ConfigFile)
-		if err != nil {
-			return fmt.Errorf("ui.config_file: %w", err)
-		}
-		stamps[1] = st.ModTime()
-	}
-	if h.page != nil && stamps == h.modTimes {
-		return nil
-	}
+func (h *handler) load() (changed bool, err error) {
 	html, err := fs.ReadFile(h.root, "index.html")
 	if err != nil {
-		return fmt.Errorf("ui.path: read the page of the Jaeger UI: %w", err)
+		return false, fmt.Errorf("ui.path: %s holds no build of the Jaeger UI: %w", h.o.Dir, err)
 	}
 	var config []byte
 	if h.o.ConfigFile != "" {
-		if config, err = os.ReadFile(h.o.ConfigFile); err != nil {
-			return fmt.Errorf("ui.config_file: %w", err)
+		config, err = os.ReadFile(h.o.ConfigFile)
+		if err != nil {
+			return false, fmt.Errorf("ui.config_file: %w", err)
 		}
 	}
-	p, err := newPage(html, h.o.ConfigFile, config, h.o.Version)
-	if err != nil {
-		return err
+	return h.page.Update(func() (*page, error) { return newPage(html, h.o.ConfigFile, config, h.o.Version) }, html, config)
+}
+
+func (h *handler) reload() error {
+	changed, err := h.load()
+	if changed {
+		h.o.Logger.Info("reloaded the page of the Jaeger UI", "dir", h.o.Dir, "config_file", h.o.ConfigFile)
 	}
-	h.page, h.modTimes = p, stamps
-	return nil
+	return err
 }
 
 // current returns the page. If the files cannot be reloaded, it keeps the previous page.
 func (h *handler) current() *page {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if now := time.Now(); now.Sub(h.checkedAt) >= reloadInterval {
-		h.checkedAt = now
-		before, failed := h.page, ""
-		if err := h.load(); err != nil {
-			failed = err.Error()
-		}
-		if failed != h.lastError && failed != "" {
-			h.logger.Warn("cannot reload the page of the Jaeger UI; keeping the previous one", "err", failed)
-		} else if h.page != before {
-			h.logger.Info("reloaded the page of the Jaeger UI", "dir", h.o.Dir, "config_file", h.o.ConfigFile)
-		}
-		h.lastError = failed
-	}
-	return h.page
+	_ = h.watcher.ReloadIfDue() // the watcher has logged the error
+	return h.page.Load()
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {

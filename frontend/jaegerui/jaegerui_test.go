@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
 // The placeholders as they appear in the pages of Jaeger UI 2 and 1.
@@ -147,19 +146,14 @@ func TestReload(t *testing.T) {
 	h := open(t, Options{Dir: build(t, pageToday), ConfigFile: file})
 	see := func(want string) {
 		t.Helper()
-		h.(*handler).checkedAt = time.Time{} // as if the time had passed
+		h.(*handler).watcher.Interval = 0 // as if the time had passed
 		if body := get(h, "/search").Body.String(); !strings.Contains(body, want) {
 			t.Errorf("no %s in %s", want, body)
 		}
 	}
 	see(`{"a":1}`)
-	later := time.Now().Add(time.Minute)
 	for _, c := range []struct{ content, want string }{{`{"a":2}`, `{"a":2}`}, {"broken", `{"a":2}`}, {`{"a":3}`, `{"a":3}`}} {
 		write(t, file, c.content)
-		if err := os.Chtimes(file, later, later); err != nil {
-			t.Fatal(err)
-		}
-		later = later.Add(time.Minute)
 		see(c.want)
 	}
 }

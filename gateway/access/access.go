@@ -19,13 +19,13 @@ import (
 	"log/slog"
 	"net/http"
 	"strings"
-	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/gateway/authn"
 	"github.com/clewtrace/clew/gateway/authz"
 	"github.com/clewtrace/clew/internal/loglimit"
+	"github.com/clewtrace/clew/internal/reload"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
@@ -36,15 +36,17 @@ type Control struct {
 	logLimit loglimit.Limiter
 	metrics  *metrics
 	logins   authn.LoginOptions
-	current  atomic.Pointer[snapshot]
-	problem  string // the last error of Reload, which alone uses it
+	current  reload.Value[snapshot]
+	watcher  reload.Watcher
 }
 
 // New returns a Control, or an error if the files are invalid. Run reloads them when they change.
 func New(cfg Config, log *slog.Logger, reg prometheus.Registerer, peers *authn.Peers) (*Control, error) {
 	c := &Control{cfg: cfg, log: log, metrics: newMetrics(reg)}
 	c.logins = authn.LoginOptions{Log: log, Base: cfg.BasePath, Peers: peers, Renewals: c.metrics.renewals, Logins: c.metrics.logins}
-	return c, c.load()
+	c.watcher = reload.Watcher{Interval: reloadInterval, Load: c.reload, Failed: c.reloadFailed, Stale: c.metrics.stale}
+	_, err := c.load()
+	return c, err
 }
 
 // Request is what Authorize decides on.

@@ -2,7 +2,6 @@ package access
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"time"
 
@@ -15,21 +14,21 @@ type snapshot struct {
 	tenants     map[string]*TenantAuth
 	realms      map[string][]authn.Login // see realmOf
 	clientCerts bool                     // some tenant takes certificates
-	sum         [sha256.Size]byte        // of the files
 }
 
 // load reads the files if they have changed. If they cannot be used, the last snapshot stays in
 // force.
-func (c *Control) load() error {
+func (c *Control) load() (changed bool, err error) {
 	d, err := c.cfg.read()
 	if err != nil {
-		return err
+		return false, err
 	}
+	return c.current.Update(func() (*snapshot, error) { return c.newSnapshot(d) }, d.sum[:])
+}
+
+func (c *Control) newSnapshot(d *parsedFiles) (*snapshot, error) {
 	old := c.current.Load()
-	next := &snapshot{tenants: map[string]*TenantAuth{}, sum: d.sum}
-	if old != nil && old.sum == next.sum {
-		return nil
-	}
+	next := &snapshot{tenants: map[string]*TenantAuth{}}
 	rbac := authz.RBAC(d.roles)
 	var errs []error
 	for i, t := range d.tenants.Tenants {
@@ -46,48 +45,30 @@ func (c *Control) load() error {
 	}
 	next.indexRealms()
 	if err := errors.Join(errs...); err != nil {
-		return err
+		return nil, err
 	}
-	c.current.Store(next)
 	c.log.Info("tenants and roles read", "tenants", len(next.tenants), "roles", len(d.roles.Roles), "bindings", len(d.roles.RoleBindings))
-	return nil
+	return next, nil
 }
 
 // reloadInterval is how often files are read. Kubernetes updates mounted files within a minute.
 const reloadInterval = 10 * time.Second
 
 // Run reads the files again when they have changed, until ctx ends.
-func (c *Control) Run(ctx context.Context) {
-	tick := time.NewTicker(reloadInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			_ = c.Reload() // Reload logs the error
-		}
-	}
-}
+func (c *Control) Run(ctx context.Context) { c.watcher.Run(ctx) }
 
-// Reload reloads the files and returns any error in them. It logs a repeated error only once. It must not
-// run concurrently with itself or with Run.
-func (c *Control) Reload() error {
-	before := c.current.Load()
-	err := c.load()
-	if err != nil {
-		if err.Error() != c.problem {
-			c.metrics.reloads.WithLabelValues("error").Inc()
-			c.log.Error("cannot reload the tenants and RBAC files; the last valid version stays in effect", "err", err)
-		}
-		c.problem = err.Error()
-		c.metrics.stale.Set(1)
-		return err
-	}
-	if c.current.Load() != before {
+// Reload reloads the files and returns any error in them. It logs a repeated error only once.
+func (c *Control) Reload() error { return c.watcher.Reload() }
+
+func (c *Control) reload() error {
+	changed, err := c.load()
+	if changed {
 		c.metrics.reloads.WithLabelValues("ok").Inc()
 	}
-	c.problem = ""
-	c.metrics.stale.Set(0)
-	return nil
+	return err
+}
+
+func (c *Control) reloadFailed(err error) {
+	c.metrics.reloads.WithLabelValues("error").Inc()
+	c.log.Error("cannot reload the tenants and RBAC files; the last valid version stays in effect", "err", err)
 }

@@ -26,7 +26,7 @@ func Load(ctx context.Context, cfg Config, store backend.Store, id tenant.ID) (*
 func (s *Source) withStored(ctx context.Context, id tenant.ID) (*Limits, error) {
 	doc, _, err := s.fetch(ctx, id, "")
 	if errors.Is(err, backend.ErrNotFound) {
-		return s.merged(s.file[id])
+		return s.merged(s.file.Load().tenants[id])
 	}
 	if err != nil {
 		return nil, err
@@ -35,5 +35,5 @@ func (s *Source) withStored(ctx context.Context, id tenant.ID) (*Limits, error) 
 	if err != nil {
 		return nil, err
 	}
-	return s.merged(s.file[id], stored)
+	return s.merged(s.file.Load().tenants[id], stored)
 }

@@ -2,20 +2,20 @@ package limits
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/clewtrace/clew/internal/reload"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/prices"
 )
 
 // Options are the dependencies of a Source.
@@ -44,13 +44,17 @@ type Source struct {
 	storeDown atomic.Bool // the last request to the store failed
 	polling   bool        // notifications are incomplete, so Run polls for all active tenants
 
-	prices atomic.Pointer[priceFile]
+	prices reload.Value[prices.List]
+	file   reload.Value[overridesFile]
 
-	mu         sync.Mutex // held while limits change
-	file       map[tenant.ID]document
-	sum        [sha256.Size]byte // of the file
-	fileDoubts []error           // about the values in the file that were replaced by safe ones
+	mu         sync.Mutex        // held while limits change
 	lastErrors map[string]string // the last logged error, by file or object key
+}
+
+// overridesFile is the content of limits.file.
+type overridesFile struct {
+	tenants map[tenant.ID]document
+	doubts  []error // about the values that were replaced by safe ones
 }
 
 // entry is a tenant that is in use.
@@ -81,6 +85,7 @@ func New(cfg Config, o Options) (*Source, error) {
 		return nil, fmt.Errorf("limits.%w", bad[0])
 	}
 	s := &Source{cfg: cfg, opts: o, m: newMetrics(o.Registerer), lastErrors: map[string]string{}}
+	s.file.Store(&overridesFile{})
 	if _, err := s.readFile(); err != nil {
 		return nil, err
 	}
@@ -147,7 +152,7 @@ func (s *Source) addEntry(id tenant.ID) *entry {
 
 // compute puts the limits of a tenant together. The caller holds mu.
 func (s *Source) compute(e *entry) {
-	l, err := s.merged(s.file[e.id], e.stored)
+	l, err := s.merged(s.file.Load().tenants[e.id], e.stored)
 	if err != nil { // each document was validated on its own when it was loaded
 		s.opts.Logger.Error("a tenant's overrides are invalid in combination; the previous limits stay in effect", "tenant", e.id, "err", err)
 		if e.limits.Load() != nil {
@@ -188,40 +193,43 @@ func (s *Source) readFile() (changed bool, err error) {
 	if s.cfg.File == "" {
 		return false, nil
 	}
-	b, err := os.ReadFile(s.cfg.File)
+	changed, err = s.file.ReadFile(s.cfg.File, s.parseOverridesFile)
 	if err != nil {
 		return false, fmt.Errorf("limits.file: %w", err)
 	}
-	sum := sha256.Sum256(b)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if sum == s.sum {
+	if !changed {
 		return false, nil
 	}
-	if len(s.file) > 0 && len(bytes.TrimSpace(b)) == 0 { // as while it is being written
-		return false, fmt.Errorf("limits.file: %s is empty: to remove the overrides of all tenants, write {}", s.cfg.File)
+	file := s.file.Load()
+	if len(file.doubts) > 0 {
+		s.opts.Logger.Warn("some limits are probably slips, and are not used as they are written", "err", errors.Join(file.doubts...))
 	}
-	file, err := parseFile(b)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.tenants.Range(func(_, e any) bool { s.compute(e.(*entry)); return true })
+	s.opts.Logger.Info("limits read", "file", s.cfg.File, "tenants", len(file.tenants))
+	return true, nil
+}
+
+func (s *Source) parseOverridesFile(text []byte) (*overridesFile, error) {
+	if len(s.file.Load().tenants) > 0 && len(bytes.TrimSpace(text)) == 0 { // as while it is being written
+		return nil, errors.New("the file is empty: to remove the overrides of all tenants, write {}")
+	}
+	tenants, err := parseFile(text)
 	if err != nil {
-		return false, fmt.Errorf("limits.file: %s: %w", s.cfg.File, err)
+		return nil, err
 	}
-	var doubts []error
-	for id, d := range file {
+	file := &overridesFile{tenants: tenants}
+	for id, d := range tenants {
 		l, err := s.merged(d)
 		if err != nil {
-			return false, fmt.Errorf("limits.file: %s: tenant %s: %w", s.cfg.File, id, err)
+			return nil, fmt.Errorf("tenant %s: %w", id, err)
 		}
 		for _, doubt := range l.doubts {
-			doubts = append(doubts, fmt.Errorf("limits.file: %s: tenant %s: %w", s.cfg.File, id, doubt))
+			file.doubts = append(file.doubts, fmt.Errorf("limits.file: %s: tenant %s: %w", s.cfg.File, id, doubt))
 		}
 	}
-	s.file, s.sum, s.fileDoubts = file, sum, doubts
-	if len(doubts) > 0 {
-		s.opts.Logger.Warn("some limits are probably slips, and are not used as they are written", "err", errors.Join(doubts...))
-	}
-	s.tenants.Range(func(_, e any) bool { s.compute(e.(*entry)); return true })
-	s.opts.Logger.Info("limits read", "file", s.cfg.File, "tenants", len(file))
-	return true, nil
+	return file, nil
 }
 
 // Doubts describes the values in the overrides file that were replaced by safe ones: see setting.Field.Doubt.
@@ -229,9 +237,7 @@ func (s *Source) Doubts() []error {
 	if s == nil {
 		return nil
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.fileDoubts
+	return s.file.Load().doubts
 }
 
 // report counts and logs the result of reading a file or an object. It reports a repeated error only once.
