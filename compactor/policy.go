@@ -2,7 +2,6 @@ package compactor
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/clewtrace/clew/storage/manifest"
@@ -93,22 +92,24 @@ func (c *Compactor) updateHistory(ctx context.Context, id tenant.ID, w *policySt
 			return h, nil
 		}
 	}
-	h, err := retention.Read(ctx, c.store, id) // another compactor may have owned the tenant meanwhile
-	damaged := errors.Is(err, retention.ErrDamaged)
-	if damaged {
+	rewritten := false
+	change := func(stored retention.History) (retention.History, bool) { // another compactor may have owned the tenant meanwhile
+		next, changed := stored.With(rules, byDefault, now, delay)
+		rewritten = rewritten || changed
+		return next, changed
+	}
+	next, err := retention.Update(ctx, c.store, id, change, func(err error) {
 		c.log.Error("the record of the retention rules in effect is damaged and is written again; nothing expires until compactor.retention_rules_delay has passed", "tenant", id, "err", err)
-		h = retention.KeepAll()
-	} else if err != nil {
+		rewritten = true
+	})
+	if err != nil {
 		return nil, err
 	}
-	next, changed := h.With(rules, byDefault, now, delay)
-	if !changed && !damaged {
+	if !rewritten {
 		return &next, nil
 	}
-	if err := retention.Write(ctx, c.store, id, &next); err != nil {
-		return nil, err
-	}
-	if w.warned = (time.Time{}); len(next.Earlier) == 0 {
+	w.warned = time.Time{}
+	if len(next.Earlier) == 0 {
 		c.log.Info("the configured retention rules are in effect", "tenant", id, "rules", len(rules.List))
 	}
 	return &next, nil

@@ -40,6 +40,8 @@ var (
 	ErrTakenOver = errors.New("another process has saved the state")
 	// ErrDamaged reports a corrupt state. Save replaces it.
 	ErrDamaged = errors.New("it is damaged")
+	// ErrLaterVersion reports data whose version this release does not know.
+	ErrLaterVersion = errors.New("a later release wrote it")
 	// ErrTooLarge reports data that is too large to save. The stored state is unchanged.
 	ErrTooLarge = errors.New("it is too large")
 
@@ -98,8 +100,12 @@ func decode(raw []byte, newest uint32) ([]byte, uint32, error) {
 		return nil, 0, fmt.Errorf("%w: its checksum does not match", ErrDamaged)
 	}
 	version := binary.LittleEndian.Uint32(raw[versionAt:])
-	if raw[len(magic)] > format || version > newest {
-		return nil, 0, fmt.Errorf("a later release wrote it (format %d, version %d): upgrade this process, or delete the object to reset it", raw[len(magic)], version)
+	const remedy = "upgrade this process, or delete the object to reset it"
+	if raw[len(magic)] > format {
+		return nil, 0, fmt.Errorf("a later release wrote it (format %d, version %d): %s", raw[len(magic)], version, remedy)
+	}
+	if version > newest {
+		return nil, 0, fmt.Errorf("%w (format %d, version %d): %s", ErrLaterVersion, format, version, remedy)
 	}
 	if n, err := s2.DecodedLen(raw[headerSize:end]); err != nil || n > MaxBytes {
 		return nil, 0, fmt.Errorf("%w: its length is invalid or above %d bytes", ErrDamaged, MaxBytes)
@@ -121,9 +127,10 @@ func (s *State) Save(ctx context.Context, version uint32, data []byte) error {
 	return nil
 }
 
-func (s *State) save(ctx context.Context, version uint32, data []byte) error {
+// encode returns the next object that this State writes.
+func (s *State) encode(version uint32, data []byte) ([]byte, error) {
 	if len(data) > MaxBytes {
-		return fmt.Errorf("%w: %d bytes, at most %d", ErrTooLarge, len(data), MaxBytes)
+		return nil, fmt.Errorf("%w: %d bytes, at most %d", ErrTooLarge, len(data), MaxBytes)
 	}
 	s.saves++
 	raw := append(append([]byte(magic), format), s.writer[:]...)
@@ -131,7 +138,15 @@ func (s *State) save(ctx context.Context, version uint32, data []byte) error {
 	raw = append(raw, s2.EncodeBetter(nil, data)...)
 	raw = binary.LittleEndian.AppendUint32(raw, crc32.Checksum(raw, castagnoli))
 	if len(raw) > MaxStoredBytes {
-		return fmt.Errorf("%w: %d bytes when compressed, at most %d", ErrTooLarge, len(raw), MaxStoredBytes)
+		return nil, fmt.Errorf("%w: %d bytes when compressed, at most %d", ErrTooLarge, len(raw), MaxStoredBytes)
+	}
+	return raw, nil
+}
+
+func (s *State) save(ctx context.Context, version uint32, data []byte) error {
+	raw, err := s.encode(version, data)
+	if err != nil {
+		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()

@@ -25,15 +25,10 @@ func (s *Store) Purge(ctx context.Context, t tenant.ID, r *deletion.Record) (don
 
 // deleteFunc removes some queries. It empties a damaged object, which may hold any of them.
 func (s *Store) deleteFunc(ctx context.Context, t tenant.ID, del func(Query) bool) error {
-	_, err := s.change(ctx, t, func(all []Query) ([]Query, error) { return slices.DeleteFunc(all, del), nil })
-	if !errors.Is(err, duty.ErrDamaged) {
-		return err
-	}
-	state := duty.NewState(s.store, t, object)
-	if _, err := load(ctx, state); !errors.Is(err, duty.ErrDamaged) {
-		return errors.Join(errors.New("the team's queries have changed meanwhile"), err)
-	}
-	return state.Save(ctx, version, []byte(`{"queries":[]}`))
+	doc := s.doc(t)
+	doc.Recover = func(err error) ([]Query, bool) { return []Query{}, errors.Is(err, duty.ErrDamaged) }
+	_, err := s.change(ctx, doc, func(all []Query) ([]Query, error) { return slices.DeleteFunc(all, del), nil })
+	return err
 }
 
 // Preview is the function of a deletion.Preview.

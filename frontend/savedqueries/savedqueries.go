@@ -8,16 +8,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/document"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -28,8 +27,6 @@ const (
 	// object is the name of the tenant's state object, and version is the version of its format.
 	object  = "queries"
 	version = 1
-
-	attempts = 30
 )
 
 // stored is the JSON content of the object.
@@ -41,8 +38,7 @@ type stored struct {
 // caused are of type *frontend.Error.
 type Store struct {
 	store backend.Store
-	// writeMu serializes changes. It is the only protection on a store without conditional writes, which
-	// only one process uses.
+	// writeMu keeps the changes of this process from conflicting with each other.
 	writeMu sync.Mutex
 }
 
@@ -51,13 +47,13 @@ func New(store backend.Store) *Store { return &Store{store: store} }
 
 // List returns the queries of a tenant, sorted by name.
 func (s *Store) List(ctx context.Context, t tenant.ID) ([]Query, error) {
-	return load(ctx, duty.NewState(s.store, t, object))
+	return result(s.doc(t).Read(ctx, s.store))
 }
 
 // Save adds a query that NewQuery returned, and returns all of the tenant's queries. If a different query
 // has the same name, Save replaces it if replace is set, and fails otherwise.
 func (s *Store) Save(ctx context.Context, t tenant.ID, q Query, replace bool) ([]Query, error) {
-	return s.change(ctx, t, func(all []Query) ([]Query, error) {
+	return s.change(ctx, s.doc(t), func(all []Query) ([]Query, error) {
 		at := slices.IndexFunc(all, func(o Query) bool { return o.ID == q.ID })
 		switch {
 		case at >= 0 && (replace || all[at].Query == q.Query):
@@ -77,59 +73,41 @@ func (s *Store) Save(ctx context.Context, t tenant.ID, q Query, replace bool) ([
 // Delete removes a query and returns the remaining ones. Deleting a query that does not exist is not an
 // error.
 func (s *Store) Delete(ctx context.Context, t tenant.ID, id string) ([]Query, error) {
-	return s.change(ctx, t, func(all []Query) ([]Query, error) {
+	return s.change(ctx, s.doc(t), func(all []Query) ([]Query, error) {
 		return slices.DeleteFunc(all, func(q Query) bool { return q.ID == id }), nil
 	})
 }
 
 // change applies how to the latest list, and retries when another write conflicts. how must be idempotent:
 // it sees its own result if the response to a write was lost.
-func (s *Store) change(ctx context.Context, t tenant.ID, how func([]Query) ([]Query, error)) ([]Query, error) {
-	for attempt := range attempts {
-		all, err := s.try(ctx, t, how)
-		if !errors.Is(err, duty.ErrTakenOver) && !errors.Is(err, backend.ErrConflict) {
-			return all, err
-		}
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(rand.N(time.Duration(attempt+1) * 10 * time.Millisecond)):
-		}
-	}
-	return nil, &frontend.Error{Code: http.StatusServiceUnavailable, Msg: "too many concurrent changes to the team's queries: try again"}
+func (s *Store) change(ctx context.Context, doc document.Doc[[]Query], how func([]Query) ([]Query, error)) ([]Query, error) {
+	return result(doc.Update(ctx, s.store, func(before []Query) ([]Query, bool, error) {
+		all, err := how(slices.Clone(before))
+		return all, !slices.Equal(all, before), err
+	}))
 }
 
-func (s *Store) try(ctx context.Context, t tenant.ID, how func([]Query) ([]Query, error)) ([]Query, error) {
-	s.writeMu.Lock()
-	defer s.writeMu.Unlock()
-	state := duty.NewState(s.store, t, object)
-	before, err := load(ctx, state)
-	if err != nil {
-		return nil, err
+func (s *Store) doc(t tenant.ID) document.Doc[[]Query] {
+	marshal := func(all []Query) ([]byte, error) { return json.Marshal(stored{all}) }
+	unmarshal := func(data []byte) ([]Query, error) {
+		var content stored
+		err := json.Unmarshal(data, &content)
+		return content.Queries, err
 	}
-	all, err := how(slices.Clone(before))
-	if err != nil || slices.Equal(all, before) {
-		return all, err
-	}
-	data, err := json.Marshal(stored{all})
-	if err != nil {
-		return nil, err
-	}
-	return all, state.Save(ctx, version, data)
+	doc := duty.Document(t, object, version, marshal, unmarshal)
+	doc.Lock = &s.writeMu
+	return doc
 }
 
-// load reads the queries. It never treats an unreadable object as an empty list, because the next change
-// would then overwrite the object.
-func load(ctx context.Context, state *duty.State) ([]Query, error) {
-	data, found, err := state.Load(ctx, version)
-	s := stored{Queries: []Query{}}
-	if err == nil && found > 0 {
-		if err = json.Unmarshal(data, &s); err != nil {
-			err = fmt.Errorf("read the team's queries: %w: %w", duty.ErrDamaged, err)
-		}
+// result converts the outcome of a read or an update into what the API returns.
+func result(v document.Version[[]Query], err error) ([]Query, error) {
+	switch {
+	case errors.Is(err, document.ErrBusy):
+		return nil, &frontend.Error{Code: http.StatusServiceUnavailable, Msg: "too many concurrent changes to the team's queries: try again"}
+	case errors.Is(err, duty.ErrDamaged):
+		return nil, fmt.Errorf("%w: restore the object, or delete it to start over", err)
+	case err == nil && v.Value == nil:
+		return []Query{}, nil
 	}
-	if errors.Is(err, duty.ErrDamaged) {
-		err = fmt.Errorf("%w: restore the object, or delete it to start over", err)
-	}
-	return s.Queries, err
+	return v.Value, err
 }

@@ -2,7 +2,6 @@ package stored
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"regexp"
 	"slices"
@@ -29,16 +28,15 @@ func Erase(ctx context.Context, store backend.Store, id tenant.ID, r *deletion.R
 	if !affectsRules(r) {
 		return nil, nil
 	}
-	_, err = Change(ctx, store, id, func(all []*Rule) ([]*Rule, error) {
+	doc := listDoc(id)
+	doc.Recover = func(err error) (List, bool) { return List{}, r.DeletesTenant() && isUnreadable(err) }
+	_, err = change(ctx, store, doc, func(all []*Rule) ([]*Rule, error) {
 		kept, ids := afterDeletion(all, r)
 		if len(ids) > 0 { // a retry may see its own result
 			changed = ids
 		}
 		return kept, nil
 	})
-	if errors.Is(err, ErrUnreadable) && r.DeletesTenant() {
-		err = overwrite(ctx, store, id)
-	}
 	return changed, err
 }
 

@@ -3,12 +3,12 @@ package stored
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"maps"
 	"sync"
 	"time"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/document"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -23,9 +23,28 @@ const indexTimeout = 30 * time.Second
 type Index struct {
 	store backend.Store
 
-	mu     sync.Mutex // held during requests
-	tag    backend.Tag
-	stamps map[tenant.ID]string // immutable
+	mu   sync.Mutex               // held during requests
+	last document.Version[stamps] // its value is immutable
+}
+
+type stamps = map[tenant.ID]string
+
+var indexDoc = document.Doc[stamps]{
+	Key:    IndexKey,
+	Encode: func(s stamps) ([]byte, error) { return json.Marshal(s) },
+	Decode: func(data []byte) (stamps, error) { return validStamps(data), nil },
+}
+
+// validStamps treats damaged entries as missing.
+func validStamps(data []byte) (s stamps) {
+	if json.Unmarshal(data, &s) != nil {
+		return nil
+	}
+	maps.DeleteFunc(s, func(id tenant.ID, _ string) bool {
+		_, err := tenant.Parse(string(id))
+		return err != nil
+	})
+	return s
 }
 
 // NewIndex returns the index of a store.
@@ -37,61 +56,31 @@ func (x *Index) Read(ctx context.Context) (map[tenant.ID]string, error) {
 	defer x.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, indexTimeout)
 	defer cancel()
-	err := x.read(ctx)
-	return x.stamps, err
-}
-
-func (x *Index) read(ctx context.Context) error {
-	data, tag, err := x.store.Read(ctx, IndexKey, x.tag)
-	switch {
-	case errors.Is(err, backend.ErrNotModified):
-		return nil
-	case errors.Is(err, backend.ErrNotFound):
-		data, tag = nil, ""
-	case err != nil:
-		return err
-	}
-	var stamps map[tenant.ID]string
-	if json.Unmarshal(data, &stamps) != nil {
-		stamps = nil
-	}
-	maps.DeleteFunc(stamps, func(id tenant.ID, _ string) bool {
-		_, err := tenant.Parse(string(id))
-		return err != nil
-	})
-	x.tag, x.stamps = tag, stamps
-	return nil
+	v, err := indexDoc.Refresh(ctx, x.store, x.last)
+	x.last = v
+	return v.Value, err
 }
 
 // Mark records a tenant's stamp. It sends no request if the last Read had that stamp.
 func (x *Index) Mark(ctx context.Context, id tenant.ID, stamp string) error {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.stamps[id] == stamp {
+	if x.last.Value[id] == stamp {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, indexTimeout)
 	defer cancel()
-	return retry(ctx, func() error {
-		if err := x.read(ctx); err != nil || x.stamps[id] == stamp {
-			return err
+	v, err := indexDoc.Update(ctx, x.store, func(old stamps) (stamps, bool, error) {
+		next := stamps{}
+		maps.Copy(next, old)
+		next[id] = stamp
+		if stamp == "" {
+			delete(next, id)
 		}
-		stamps := map[tenant.ID]string{}
-		maps.Copy(stamps, x.stamps)
-		if stamps[id] = stamp; stamp == "" {
-			delete(stamps, id)
-		}
-		data, err := json.Marshal(stamps)
-		if err != nil {
-			return err
-		}
-		tag, err := x.store.Swap(ctx, IndexKey, data, x.tag)
-		if errors.Is(err, backend.ErrNoConditions) {
-			tag, err = "", x.store.Put(ctx, IndexKey, data)
-		}
-		if err == nil {
-			x.tag, x.stamps = tag, stamps
-		}
-		return err
+		return next, old[id] != stamp, nil
 	})
+	if err == nil {
+		x.last = v
+	}
+	return err
 }

@@ -94,8 +94,7 @@ type Store struct {
 	runs     *cache.Cache // what was read of the ID sets of tombstones
 	purged   purgeProgress
 
-	// writeMu serializes the replacement of indexes. It is the only protection on a store without
-	// conditional writes, which only one process uses.
+	// writeMu keeps the changes of this process from conflicting with each other.
 	writeMu   sync.Mutex
 	indexes   indexCache
 	refreshes refreshes

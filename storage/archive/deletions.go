@@ -113,8 +113,10 @@ func (s *Store) Purge(ctx context.Context, t tenant.ID, r *deletion.Record) (don
 	if err != nil {
 		return false, "", err
 	}
-	if x.tag != "" {
-		if x, err = s.removeDeleted(ctx, t); err != nil {
+	hasIndex := x.tag != ""
+	if hasIndex {
+		x, err = s.removeDeleted(ctx, t)
+		if err != nil {
 			return false, "", err
 		}
 	}
@@ -124,7 +126,7 @@ func (s *Store) Purge(ctx context.Context, t tenant.ID, r *deletion.Record) (don
 			return false, "traces are being rewritten", err
 		}
 		s.purged.end(round)
-		if x.tag != "" { // the replaced objects must belong to an earlier epoch
+		if hasIndex { // the replaced objects must belong to an earlier epoch
 			if err := s.remove(ctx, t, nil); err != nil {
 				return false, "", err
 			}

@@ -1,18 +1,19 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/document"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -26,8 +27,6 @@ const (
 	cacheAge = 5 * time.Second
 	// cacheIdle is how long an unused index stays in memory.
 	cacheIdle = 10 * time.Minute
-
-	attempts = 30
 )
 
 // errStale reports that the index has changed in a way that requires starting again.
@@ -42,7 +41,7 @@ type index struct {
 	Epoch  uint64  `json:"epoch"`
 	Traces []Entry `json:"traces"` // sorted by TraceID
 
-	tag backend.Tag // empty if the object does not exist
+	tag backend.Tag // set by readIndex; empty if the object does not exist
 }
 
 func prefix(t tenant.ID) string { return string(t) + "/archive/" }
@@ -73,23 +72,14 @@ func (x *index) bytes() (n int64) {
 	return n
 }
 
-// readIndex reads the index from the store. It returns known, which may be nil, if that is still current.
-// An unreadable index is never taken for an empty one, because the next change would overwrite it.
-func (s *Store) readIndex(ctx context.Context, t tenant.ID, known *index) (*index, error) {
-	key, tag := prefix(t)+indexName, backend.Tag("")
-	if known != nil {
-		tag = known.tag
-	}
-	stored, tag, err := s.store.Read(ctx, key, tag)
-	switch {
-	case errors.Is(err, backend.ErrNotModified):
-		return known, nil
-	case errors.Is(err, backend.ErrNotFound):
-		return &index{}, nil
-	case err != nil:
-		return nil, err
-	}
-	x := &index{tag: tag}
+func (s *Store) indexDoc(t tenant.ID) document.Doc[*index] {
+	key := prefix(t) + indexName
+	decode := func(stored []byte) (*index, error) { return decodeIndex(key, stored) }
+	return document.Doc[*index]{Key: key, Encode: encodeIndex, Decode: decode, Lock: &s.writeMu}
+}
+
+func decodeIndex(key string, stored []byte) (*index, error) {
+	x := new(index)
 	raw, err := decompress(stored, maxIndexBytes)
 	if err == nil {
 		err = json.Unmarshal(raw, x)
@@ -103,67 +93,58 @@ func (s *Store) readIndex(ctx context.Context, t tenant.ID, known *index) (*inde
 	return x, nil
 }
 
-// change applies how to the newest index, and repeats that after a conflict. how must be idempotent,
-// because it sees its own result if the response to a write was lost.
-func (s *Store) change(ctx context.Context, t tenant.ID, how func(*index) error) error {
-	for attempt := range attempts {
-		if err := s.tryChange(ctx, t, how); !errors.Is(err, backend.ErrConflict) {
-			return err
-		}
-		if err := backOff(ctx, attempt); err != nil {
-			return err
-		}
-	}
-	return ErrBusy
-}
-
-func (s *Store) tryChange(ctx context.Context, t tenant.ID, how func(*index) error) error {
-	s.writeMu.Lock()
-	defer s.writeMu.Unlock()
-	x, err := s.readIndex(ctx, t, nil)
-	if err != nil {
-		return err
-	}
-	x.Format = indexFormat
-	if err := how(x); err != nil {
-		return err
-	}
+func encodeIndex(x *index) ([]byte, error) {
 	raw, err := json.Marshal(x)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	stored := compress(raw)
 	if len(raw) > maxIndexBytes || len(stored) > maxStoredIndex {
-		return fmt.Errorf("%w: its list of traces has reached the maximum size: release some traces", ErrFull)
+		return nil, fmt.Errorf("%w: its list of traces has reached the maximum size: release some traces", ErrFull)
 	}
+	return stored, nil
+}
+
+// readIndex reads the index from the store. It returns known, which may be nil, if that is still current.
+func (s *Store) readIndex(ctx context.Context, t tenant.ID, known *index) (*index, error) {
+	var last document.Version[*index]
+	if known != nil {
+		last = document.Version[*index]{Value: known, Exists: true, Tag: known.tag}
+	}
+	v, err := s.indexDoc(t).Refresh(ctx, s.store, last)
+	switch {
+	case err != nil:
+		return nil, err
+	case !v.Exists:
+		return &index{}, nil
+	case v.Value != known:
+		v.Value.tag = v.Tag
+	}
+	return v.Value, nil
+}
+
+// change applies how to the newest index, and repeats that after a conflict. how must be idempotent,
+// because it sees its own result if the response to a write was lost.
+func (s *Store) change(ctx context.Context, t tenant.ID, how func(*index) error) error {
 	defer s.indexes.expire(t)
-	key := prefix(t) + indexName
-	if _, err = s.store.Swap(ctx, key, stored, x.tag); errors.Is(err, backend.ErrNoConditions) {
-		return s.store.Put(ctx, key, stored)
-	}
-	return err
+	_, err := s.indexDoc(t).Update(ctx, s.store, func(x *index) (*index, bool, error) {
+		x = cmp.Or(x, &index{})
+		x.Format = indexFormat
+		return x, true, how(x)
+	})
+	return explainBusy(err)
 }
 
 // retry calls do until it returns something other than errStale.
 func retry(ctx context.Context, do func() error) error {
-	for attempt := range attempts {
-		if err := do(); !errors.Is(err, errStale) {
-			return err
-		}
-		if err := backOff(ctx, attempt); err != nil {
-			return err
-		}
-	}
-	return ErrBusy
+	return explainBusy(document.Retry{}.While(ctx, errStale, do))
 }
 
-func backOff(ctx context.Context, attempt int) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(rand.N(time.Duration(attempt+1) * 10 * time.Millisecond)):
-		return nil
+func explainBusy(err error) error {
+	if errors.Is(err, document.ErrBusy) {
+		return ErrBusy
 	}
+	return err
 }
 
 // indexCache holds the indexes of the tenants that had lookups recently.

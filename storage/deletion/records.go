@@ -7,16 +7,15 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"math/rand/v2"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/oklog/ulid/v2"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/document"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -30,10 +29,12 @@ const (
 	idsFolder      = "ids"
 )
 
-const (
-	recordVersion  = 1
-	updateAttempts = 10
-)
+const recordVersion = 1
+
+// recordRetry backs off exponentially, because all compactors write the record of a large tenant.
+var recordRetry = document.Retry{Attempts: 10, MaxPause: func(attempt int) time.Duration {
+	return 10 * time.Millisecond << min(attempt, 6)
+}}
 
 // ErrDamaged reports a corrupt object.
 var ErrDamaged = errors.New("it is damaged")
@@ -102,25 +103,30 @@ func Create(ctx context.Context, store backend.Store, r *Record) error {
 
 // Get returns a record. The error is backend.ErrNotFound if there is none.
 func Get(ctx context.Context, store backend.Store, id tenant.ID, deletion ulid.ULID) (*Record, error) {
-	r, _, _, err := read(ctx, store, id, deletion)
-	return r, err
+	return withRecord(id, deletion, func(d document.Doc[*Record]) (document.Version[*Record], error) {
+		return d.Read(ctx, store)
+	})
 }
 
-func read(ctx context.Context, store backend.Store, id tenant.ID, deletion ulid.ULID) (r *Record, raw []byte, tag backend.Tag, err error) {
-	raw, tag, err = store.Read(ctx, keyOf(id, recordsFolder, deletion), "")
-	if errors.Is(err, backend.ErrNotFound) {
-		raw, tag, err = store.Read(ctx, keyOf(id, dryRunsFolder, deletion), "")
+// withRecord calls use for each place where a record can be, until it exists there.
+func withRecord(id tenant.ID, deletion ulid.ULID, use func(document.Doc[*Record]) (document.Version[*Record], error)) (*Record, error) {
+	decode := func(b []byte) (*Record, error) {
+		r, err := decodeRecord(b)
+		if err == nil && (r.Tenant != id || r.ID != deletion) {
+			err = fmt.Errorf("%w: it is the record of deletion %s of tenant %s", ErrDamaged, r.ID, r.Tenant)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("record of deletion %s: %w", deletion, err)
+		}
+		return r, nil
 	}
-	if err == nil {
-		r, err = decodeRecord(raw)
+	for _, folder := range []string{recordsFolder, dryRunsFolder} {
+		v, err := use(document.Doc[*Record]{Key: keyOf(id, folder, deletion), Encode: (*Record).encode, Decode: decode, Retry: recordRetry})
+		if err != nil || v.Exists {
+			return v.Value, err
+		}
 	}
-	if err == nil && (r.Tenant != id || r.ID != deletion) {
-		err = fmt.Errorf("%w: it is the record of deletion %s of tenant %s", ErrDamaged, r.ID, r.Tenant)
-	}
-	if err != nil {
-		return nil, nil, "", fmt.Errorf("record of deletion %s: %w", deletion, err)
-	}
-	return r, raw, tag, nil
+	return nil, fmt.Errorf("record of deletion %s: %w", deletion, backend.ErrNotFound)
 }
 
 // Modified returns when the record was last written, by the store's clock.
@@ -129,57 +135,26 @@ func Modified(ctx context.Context, store backend.Store, r *Record) (time.Time, e
 	return o.Modified, err
 }
 
-// unconditionalWrites serializes updates in a store without conditional writes. Only one process uses such
-// a store.
-var unconditionalWrites sync.Mutex
-
 // Update changes a record atomically, and returns the result. change may be called several times, also with
 // a record that already has its change. If it returns an error, Update stores nothing and returns that error.
 func Update(ctx context.Context, store backend.Store, id tenant.ID, deletion ulid.ULID, change func(*Record) error) (*Record, error) {
-	for attempt := 1; ; attempt++ {
-		r, err := updateOnce(ctx, store, id, deletion, change)
-		if !errors.Is(err, backend.ErrConflict) || attempt == updateAttempts {
-			return r, err
+	edit := func(r *Record) (*Record, bool, error) {
+		if r == nil {
+			return nil, false, nil
 		}
-		select {
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
-		case <-time.After(rand.N(10 * time.Millisecond << min(attempt, 6))):
+		before, err := r.encode()
+		if err != nil {
+			return nil, false, err
 		}
-	}
-}
-
-func updateOnce(ctx context.Context, store backend.Store, id tenant.ID, deletion ulid.ULID, change func(*Record) error) (*Record, error) {
-	r, old, tag, err := read(ctx, store, id, deletion)
-	if err != nil {
-		return nil, err
-	}
-	if err := change(r); err != nil {
-		return nil, err
-	}
-	b, err := r.encode()
-	if err == nil && !bytes.Equal(b, old) {
-		if _, err = store.Swap(ctx, r.key(), b, tag); errors.Is(err, backend.ErrNoConditions) {
-			err = replaceIfUnchanged(ctx, store, r.key(), old, b)
+		if err := change(r); err != nil {
+			return nil, false, err
 		}
+		after, err := r.encode()
+		return r, !bytes.Equal(before, after), err
 	}
-	if err != nil {
-		return nil, fmt.Errorf("update deletion %s: %w", deletion, err)
-	}
-	return r, nil
-}
-
-func replaceIfUnchanged(ctx context.Context, store backend.Store, key string, old, next []byte) error {
-	unconditionalWrites.Lock()
-	defer unconditionalWrites.Unlock()
-	now, _, err := store.Read(ctx, key, "")
-	if err != nil && (old != nil || !errors.Is(err, backend.ErrNotFound)) {
-		return err
-	}
-	if !bytes.Equal(now, old) {
-		return backend.ErrConflict
-	}
-	return store.Put(ctx, key, next)
+	return withRecord(id, deletion, func(d document.Doc[*Record]) (document.Version[*Record], error) {
+		return d.Update(ctx, store, edit)
+	})
 }
 
 // namesIn returns the IDs that name the objects of a folder, oldest first.

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/document"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -32,21 +32,22 @@ func KeyedHash(ctx context.Context, store backend.Store, id tenant.ID, text stri
 }
 
 func hashKey(ctx context.Context, store backend.Store, name string) ([]byte, error) {
-	key, _, err := store.Read(ctx, name, "")
-	if errors.Is(err, backend.ErrNotFound) {
+	check := func(key []byte) ([]byte, error) {
+		if len(key) != hashKeyBytes {
+			return nil, fmt.Errorf("%s: %w: delete it, and Clew creates a new key", name, ErrDamaged)
+		}
+		return key, nil
+	}
+	doc := document.Doc[[]byte]{Key: name, Encode: check, Decode: check}
+	v, err := doc.Update(ctx, store, func(key []byte) ([]byte, bool, error) {
+		if key != nil {
+			return key, false, nil
+		}
 		key = make([]byte, hashKeyBytes)
 		_, _ = rand.Read(key) // never fails
-		if _, err = store.Swap(ctx, name, key, ""); errors.Is(err, backend.ErrNoConditions) {
-			err = replaceIfUnchanged(ctx, store, name, nil, key)
-		}
-		if errors.Is(err, backend.ErrConflict) { // another request was first
-			key, _, err = store.Read(ctx, name, "")
-		}
-	}
-	if err == nil && len(key) != hashKeyBytes {
-		err = fmt.Errorf("%s: %w: delete it, and Clew creates a new key", name, ErrDamaged)
-	}
-	return key, err
+		return key, true, nil
+	})
+	return v.Value, err
 }
 
 // literals matches the strings of a TraceQL query, and its long numbers.

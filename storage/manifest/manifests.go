@@ -13,6 +13,7 @@ import (
 
 	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/document"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -55,7 +56,7 @@ type Manifests struct {
 	tenants map[tenant.ID]*tenantManifest
 
 	namesMu     sync.Mutex // guards tenantNames; held during reads and writes of TenantsKey
-	tenantNames namesObject
+	tenantNames document.Version[[]tenant.ID]
 }
 
 // Open returns the manifests in a store. It reads nothing yet.

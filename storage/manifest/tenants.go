@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/document"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -18,10 +18,21 @@ import (
 // processes created without a LIST. It contains only the tenants created since the store became shared.
 const TenantsKey = "tenants.json"
 
-// namesObject is the cached content of TenantsKey.
-type namesObject struct {
-	tag backend.Tag
-	ids []tenant.ID
+// namesDoc returns the document at TenantsKey. A conflict is retried without a pause, because namesMu is held.
+func (m *Manifests) namesDoc() document.Doc[[]tenant.ID] {
+	return document.Doc[[]tenant.ID]{
+		Key:    TenantsKey,
+		Encode: func(ids []tenant.ID) ([]byte, error) { return encodeNames(ids), nil },
+		Decode: func(raw []byte) ([]tenant.ID, error) {
+			ids, err := decodeNames(raw)
+			if err != nil {
+				return nil, fmt.Errorf("%s in %s: %w: delete it", TenantsKey, m.store, err)
+			}
+			return ids, nil
+		},
+		NeedsConditions: true,
+		Retry:           document.Retry{Attempts: attempts + 1, MaxPause: func(int) time.Duration { return 0 }},
+	}
 }
 
 // Tenants returns the sorted IDs of all tenants that have objects in the store. It costs a LIST, so use it
@@ -45,11 +56,13 @@ func (m *Manifests) Tenants(ctx context.Context) ([]tenant.ID, error) {
 func (m *Manifests) DiscoverTenants(ctx context.Context) error {
 	m.namesMu.Lock()
 	defer m.namesMu.Unlock()
-	if err := m.readNames(ctx); err != nil {
-		return err
+	names, err := m.namesDoc().Refresh(ctx, m.store, m.tenantNames)
+	if err != nil {
+		return fmt.Errorf("read the list of tenants: %w", err)
 	}
+	m.tenantNames = names
 	var errs []error
-	for _, id := range m.tenantNames.ids {
+	for _, id := range names.Value {
 		if m.forTenant(id).cached().state.Version == 0 {
 			_, err := m.Read(ctx, id, time.Minute)
 			errs = append(errs, err)
@@ -62,40 +75,16 @@ func (m *Manifests) DiscoverTenants(ctx context.Context) error {
 func (m *Manifests) nameTenant(ctx context.Context, id tenant.ID) error {
 	m.namesMu.Lock()
 	defer m.namesMu.Unlock()
-	for n := 0; ; n++ {
-		if err := m.readNames(ctx); err != nil {
-			return err
+	names, err := m.namesDoc().Update(ctx, m.store, func(ids []tenant.ID) ([]tenant.ID, bool, error) {
+		if slices.Contains(ids, id) {
+			return ids, false, nil
 		}
-		if slices.Contains(m.tenantNames.ids, id) {
-			return nil
-		}
-		if n == attempts {
-			return fmt.Errorf("register tenant %s in %s: too many conflicting updates from other processes", id, TenantsKey)
-		}
-		raw := encodeNames(append(slices.Clip(m.tenantNames.ids), id))
-		// The next iteration reads the object again to see whether the write succeeded.
-		if _, err := m.store.Swap(ctx, TenantsKey, raw, m.tenantNames.tag); err != nil && !errors.Is(err, backend.ErrConflict) {
-			return fmt.Errorf("register tenant %s in %s: %w", id, TenantsKey, err)
-		}
-	}
-}
-
-func (m *Manifests) readNames(ctx context.Context) error {
-	raw, tag, err := m.store.Read(ctx, TenantsKey, m.tenantNames.tag)
-	switch {
-	case errors.Is(err, backend.ErrNotModified):
-		return nil
-	case errors.Is(err, backend.ErrNotFound):
-		m.tenantNames = namesObject{}
-		return nil
-	case err != nil:
-		return fmt.Errorf("read the list of tenants: %w", err)
-	}
-	ids, err := decodeNames(raw)
+		return append(ids, id), true, nil
+	})
 	if err != nil {
-		return fmt.Errorf("%s in %s: %w: delete it", TenantsKey, m.store, err)
+		return fmt.Errorf("register tenant %s in %s: %w", id, TenantsKey, err)
 	}
-	m.tenantNames = namesObject{tag, ids}
+	m.tenantNames = names
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/document"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -87,30 +88,63 @@ type storedHistory struct {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Read returns a tenant's History. It is empty if the tenant never had rules.
-func Read(ctx context.Context, store backend.Store, id tenant.ID) (h History, err error) {
-	b, _, err := store.Read(ctx, Key(id), "")
-	if errors.Is(err, backend.ErrNotFound) {
-		return h, nil
-	} else if err != nil {
-		return h, fmt.Errorf("read the retention rules in effect: %w", err)
-	}
+func historyDoc(id tenant.ID) document.Doc[History] {
+	decode := func(b []byte) (History, error) { return decodeHistory(Key(id), b) }
+	return document.Doc[History]{Key: Key(id), Encode: encodeHistory, Decode: decode}
+}
+
+func decodeHistory(key string, b []byte) (h History, err error) {
 	var s storedHistory
 	if json.Unmarshal(b, &s) == nil && s.Format > historyFormat {
-		return h, fmt.Errorf("%s has format %d, which needs a later version of Clew", Key(id), s.Format)
+		return h, fmt.Errorf("%s has format %d, which needs a later version of Clew", key, s.Format)
 	}
 	if s.Format != historyFormat || crc32.Checksum(s.History, castagnoli) != s.CRC || json.Unmarshal(s.History, &h) != nil {
-		return History{}, fmt.Errorf("%s: %w", Key(id), ErrDamaged)
+		return History{}, fmt.Errorf("%s: %w", key, ErrDamaged)
 	}
 	return h, nil
 }
 
-// Write replaces a tenant's History.
-func Write(ctx context.Context, store backend.Store, id tenant.ID, h *History) error {
-	b, err := json.Marshal(h)
-	if err == nil {
-		b, err = json.Marshal(storedHistory{historyFormat, b, crc32.Checksum(b, castagnoli)})
+func encodeHistory(h History) ([]byte, error) {
+	b, err := json.Marshal(&h)
+	if err != nil {
+		return nil, err
 	}
+	return json.Marshal(storedHistory{historyFormat, b, crc32.Checksum(b, castagnoli)})
+}
+
+// Read returns a tenant's History. It is empty if the tenant never had rules.
+func Read(ctx context.Context, store backend.Store, id tenant.ID) (History, error) {
+	v, err := historyDoc(id).Read(ctx, store)
+	if err != nil {
+		return History{}, fmt.Errorf("read the retention rules in effect: %w", err)
+	}
+	return v.Value, nil
+}
+
+// Update changes a tenant's History atomically, and returns the result. If the History is damaged, Update
+// calls damaged and continues with KeepAll.
+func Update(ctx context.Context, store backend.Store, id tenant.ID, change func(History) (next History, changed bool), damaged func(error)) (History, error) {
+	doc := historyDoc(id)
+	doc.Recover = func(err error) (History, bool) {
+		if !errors.Is(err, ErrDamaged) {
+			return History{}, false
+		}
+		damaged(err)
+		return KeepAll(), true
+	}
+	v, err := doc.Update(ctx, store, func(h History) (History, bool, error) {
+		next, changed := change(h)
+		return next, changed, nil
+	})
+	if err != nil {
+		return History{}, fmt.Errorf("record the retention rules in effect: %w", err)
+	}
+	return v.Value, nil
+}
+
+// Write replaces a tenant's History unconditionally. No compactor may be running on the store.
+func Write(ctx context.Context, store backend.Store, id tenant.ID, h *History) error {
+	b, err := encodeHistory(*h)
 	if err == nil {
 		err = store.Put(ctx, Key(id), b)
 	}

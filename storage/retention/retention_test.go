@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/vfs"
+	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -193,5 +194,24 @@ func TestHistoryAndUsage(t *testing.T) {
 	}
 	if _, err := Read(ctx, store, "a"); !errors.Is(err, ErrDamaged) {
 		t.Errorf("after a flipped bit: %v", err)
+	}
+}
+
+// TestUpdateKeepsAConcurrentChange has two compactors that both believe they own the tenant.
+func TestUpdateKeepsAConcurrentChange(t *testing.T) {
+	store := &backendtest.Memory{}
+	longer := KeepAll()
+	overtaken := false
+	h, err := Update(t.Context(), store, "a", func(h History) (History, bool) {
+		if !overtaken {
+			overtaken = true
+			if err := Write(t.Context(), store, "a", &longer); err != nil {
+				t.Fatal(err)
+			}
+		}
+		return h.With(Rules{List: []Rule{{Query: "{}", Retention: time.Hour, Share: All}}}, time.Hour, time.Now(), time.Hour)
+	}, func(err error) { t.Error(err) })
+	if err != nil || len(h.Earlier) != 1 || !h.Earlier[0].Equal(&longer.Current) {
+		t.Errorf("the longer rules are not pending: %+v, %v", h, err)
 	}
 }

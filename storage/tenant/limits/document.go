@@ -13,15 +13,15 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// document holds overrides for some keys of Limits, parsed from YAML or JSON. Other keys keep their
+// layer holds overrides for some keys of Limits, parsed from YAML or JSON. Other keys keep their
 // defaults.
-type document = *yaml.Node
+type layer = *yaml.Node
 
 // parse reads one document.
-func parse(b []byte) (document, error) { return configfile.Parse(b) }
+func parse(b []byte) (layer, error) { return configfile.Parse(b) }
 
 // parseFile reads what a file says of tenants, by name.
-func parseFile(b []byte) (map[tenant.ID]document, error) {
+func parseFile(b []byte) (map[tenant.ID]layer, error) {
 	n, err := parse(b)
 	if err != nil || n == nil || null(n) {
 		return nil, err
@@ -29,7 +29,7 @@ func parseFile(b []byte) (map[tenant.ID]document, error) {
 	if n.Kind != yaml.MappingNode {
 		return nil, errors.New("want a map from tenant names to their limits")
 	}
-	out := map[tenant.ID]document{}
+	out := map[tenant.ID]layer{}
 	var errs []error
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		id, err := tenant.Parse(n.Content[i].Value)
@@ -48,7 +48,7 @@ func parseFile(b []byte) (map[tenant.ID]document, error) {
 func null(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Tag == "!!null" }
 
 // apply applies a document's overrides to l. It reports every error, by key.
-func apply(l *Limits, n document) error {
+func apply(l *Limits, n layer) error {
 	if n == nil {
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/internal/strict"
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/document"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -74,7 +75,7 @@ func (s *Source) take(e *entry, doc []byte, tag, known backend.Tag) error {
 }
 
 // parse parses and validates overrides in their stored form.
-func (s *Source) parse(doc []byte) (document, error) {
+func (s *Source) parse(doc []byte) (layer, error) {
 	d, err := parse(doc)
 	if err == nil {
 		_, err = s.merged(d)
@@ -170,28 +171,34 @@ func (s *Source) Patch(ctx context.Context, id tenant.ID, patch []byte) ([]byte,
 	if err := checkSent(sent); err != nil {
 		return nil, "", err
 	}
-	for {
-		doc, tag, err := s.Stored(ctx, id)
-		var have any
-		if errors.Is(err, ErrNone) {
-			err = nil
-		} else if err == nil {
-			err = decodeJSON(doc, &have)
-		}
-		if err != nil {
-			return nil, "", err
-		}
-		if doc, err = json.Marshal(merge(have, change)); err != nil {
-			return nil, "", err
-		}
-		if doc, err = s.normal(doc); err != nil {
-			return nil, "", err
-		}
-		now, err := s.swap(ctx, id, doc, tag)
-		if !errors.Is(err, ErrChanged) {
-			return doc, now, err
-		}
+	var doc []byte
+	var tag backend.Tag
+	err = document.Retry{}.While(ctx, ErrChanged, func() (err error) {
+		doc, tag, err = s.patchOnce(ctx, id, change)
+		return err
+	})
+	return doc, tag, err
+}
+
+func (s *Source) patchOnce(ctx context.Context, id tenant.ID, change map[string]any) ([]byte, backend.Tag, error) {
+	doc, tag, err := s.Stored(ctx, id)
+	var have any
+	if err == nil {
+		err = decodeJSON(doc, &have)
 	}
+	if err != nil && !errors.Is(err, ErrNone) {
+		return nil, "", err
+	}
+	doc, err = json.Marshal(merge(have, change))
+	if err != nil {
+		return nil, "", err
+	}
+	doc, err = s.normal(doc)
+	if err != nil {
+		return nil, "", err
+	}
+	tag, err = s.swap(ctx, id, doc, tag)
+	return doc, tag, err
 }
 
 // merge is RFC 7386.

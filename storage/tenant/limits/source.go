@@ -53,7 +53,7 @@ type Source struct {
 
 // overridesFile is the content of limits.file.
 type overridesFile struct {
-	tenants map[tenant.ID]document
+	tenants map[tenant.ID]layer
 	doubts  []error // about the values that were replaced by safe ones
 }
 
@@ -72,7 +72,7 @@ type entry struct {
 
 	// What the store has, guarded by Source.mu.
 	tag    backend.Tag
-	stored document
+	stored layer
 }
 
 // New returns a Source, or an error if the overrides file is invalid. Run reloads the file and the stored
@@ -164,7 +164,7 @@ func (s *Source) compute(e *entry) {
 }
 
 // merged returns the default limits with the documents applied in order.
-func (s *Source) merged(documents ...document) (*Limits, error) {
+func (s *Source) merged(documents ...layer) (*Limits, error) {
 	l := &Limits{Ingest: s.cfg.Ingest, Query: s.cfg.Query, Metrics: s.cfg.Metrics, Links: s.cfg.Links, Findings: s.cfg.Findings}
 	for _, d := range documents {
 		if err := apply(l, d); err != nil {
