@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/retryafter"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/transfer/importer"
 )
 
@@ -66,10 +67,8 @@ func (s *Source) get(ctx context.Context, path string, query url.Values) ([]byte
 		if attempt == attempts {
 			return nil, err
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, min(pause, maxPause)) {
 			return nil, context.Cause(ctx)
-		case <-time.After(min(pause, maxPause)):
 		}
 	}
 }
