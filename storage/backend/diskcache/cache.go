@@ -115,11 +115,15 @@ func (c *Cache) scan() {
 		c.failed("scan", err)
 	}
 	slices.SortFunc(all, func(a, b found) int { return a.modified.Compare(b.modified) })
+	var overlapping []*part // they would take space that no eviction frees
 	c.mu.Lock()
 	for _, f := range all {
-		c.add(f.part)
+		if !c.add(f.part) {
+			overlapping = append(overlapping, f.part)
+		}
 	}
 	c.mu.Unlock()
+	c.remove(overlapping)
 	c.resize()
 	c.mu.Lock()
 	files, held, limit := c.order.Len(), c.held, c.limit

@@ -156,6 +156,12 @@ func damage(t *testing.T, rng *rand.Rand, names []string) {
 	case 2:
 		err = os.Remove(name)
 	case 3:
+		// The smaller file replaces the larger: the cache cannot count bytes that others add to its files.
+		_, a := files(t, name)
+		_, b := files(t, other)
+		if a > b {
+			name, other = other, name
+		}
 		err = os.Rename(name, other)
 	}
 	if err != nil {
@@ -264,4 +270,18 @@ func TestDiskFails(t *testing.T) {
 	if names, _ := files(t, full.dir); len(names) > 0 {
 		t.Errorf("%q on a disk that is full", names)
 	}
+}
+
+func TestOverlappingFilesAreRemoved(t *testing.T) {
+	earlier, k := &Cache{dir: t.TempDir()}, key(0, 0)
+	for _, off := range []int64{0, 500} {
+		if err := writePart(earlier.fileName(k, off), k, off, make([]byte, 1000)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	open(t, earlier.dir, 1<<20, 1<<40)
+	testwait.Until(t, "only the file that the cache counts is left", func() bool {
+		names, err := filepath.Glob(filepath.Join(earlier.dir, k) + offsetMark + "*")
+		return err == nil && len(names) == 1
+	})
 }
