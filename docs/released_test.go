@@ -90,9 +90,9 @@ var releaseCommits = []string{"f494173", "bf2859b", "1f598f6"}
 
 // TestReleasesHaveNumbers checks that users meet the commits of the releases only on the page on upgrading.
 func TestReleasesHaveNumbers(t *testing.T) {
-	const upgrade, forContributors = "docs/upgrade.md", "CONTRIBUTING.md"
+	const upgrade = "docs/upgrade.md"
 	for _, p := range pages(t) {
-		forUsers := p.inManual() && p.name != forContributors || p.name == "README.md"
+		forUsers := p.inManual() || p.name == "README.md"
 		if !forUsers || p.name == upgrade {
 			continue
 		}
