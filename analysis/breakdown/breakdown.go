@@ -8,16 +8,16 @@
 //	tree.go      adds each span to the node of its call path
 //	patterns.go  finds loops, retries, sequential calls and gaps
 //	report.go    keeps the most important nodes, and turns sums into means
-//
-// All data comes from TraceQL searches, so limits, tombstones and redaction apply as they do there.
 package breakdown
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -51,11 +51,6 @@ type Request struct {
 	MaxResults int
 }
 
-// Searcher runs TraceQL searches.
-type Searcher interface {
-	SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error)
-}
-
 // The two sides of a comparison.
 const (
 	selection = iota
@@ -69,20 +64,22 @@ const maxSearches = 10
 // job is one call of Compute.
 type job struct {
 	Request
-	searcher     Searcher
-	tenant       tenant.ID
+	reader       spans.Reader
 	tree         *tree
 	completeness storage.Completeness
 }
 
 // Compute returns the merged call tree of the selected requests.
-func Compute(ctx context.Context, s Searcher, id tenant.ID, req Request) (*Answer, error) {
+func Compute(ctx context.Context, s spans.Searcher, id tenant.ID, req Request) (*Answer, error) {
 	ctx, done := memory.Step(ctx)
 	defer done()
 	if req.MaxResults > 0 {
 		req.MaxTraces = min(req.MaxTraces, maxSearches*req.MaxResults)
 	}
-	j := &job{Request: req, searcher: s, tenant: id, tree: newTree(req.MaxPaths)}
+	j := &job{Request: req, tree: newTree(req.MaxPaths)}
+	j.reader = spans.Reader{Source: s, Tenant: id, MaxTraces: req.MaxResults, OnRead: func(c *storage.Completeness) {
+		j.completeness = storage.MergeCompleteness(&j.completeness, c)
+	}}
 	samples, threshold, err := j.samples(ctx)
 	if err != nil {
 		return nil, err
@@ -98,6 +95,18 @@ func Compute(ctx context.Context, s Searcher, id tenant.ID, req Request) (*Answe
 		out.Threshold = new(time.Duration(threshold).Seconds())
 	}
 	return out, nil
+}
+
+// each reads a selection. It fails if a limit leaves only the newest traces, which are not a uniform sample.
+func (j *job) each(ctx context.Context, s *spans.Selection, visit spans.Visitor) error {
+	read, err := j.reader.Each(ctx, s, visit)
+	switch {
+	case errors.As(err, new(*spans.QueryError)):
+		return &traceql.RequestError{Field: "q", Reason: fmt.Sprintf("is too complex for a breakdown: %v", err)}
+	case read.Truncated != "":
+		return &traceql.RequestError{Field: "start", Reason: read.Truncated}
+	}
+	return err
 }
 
 // samples lists the requests of each side. threshold is the duration that the slowest requests exceed.

@@ -13,6 +13,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/ingester"
@@ -28,7 +29,7 @@ import (
 type lab struct {
 	testing.TB
 	in       *ingestertest.Instance
-	searcher Searcher
+	searcher spans.Searcher
 	start    time.Time
 	next     ptrace.Traces
 	services map[string]ptrace.SpanSlice

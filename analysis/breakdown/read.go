@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/trace"
@@ -29,10 +30,6 @@ const (
 // read adds the requests of a sample to one side of the tree. A sample of row groups may take only a share of the
 // time that is left. If that is too little, read leaves out some of its pages, which makes the sample smaller.
 func (j *job) read(ctx context.Context, side int, s *sample, timeShare float64) error {
-	query, err := traceql.Parse("{ } | select(" + spanFields + ")")
-	if err != nil {
-		return err
-	}
 	pages, began := j.pagesOf(ctx, side, s), time.Now()
 	if s.ofSomeRowGroups {
 		pages = spread(pages)
@@ -45,7 +42,7 @@ func (j *job) read(ctx context.Context, side int, s *sample, timeShare float64) 
 			break
 		}
 		pageBegan := time.Now()
-		if err := j.readPage(ctx, query, side, page); err != nil {
+		if err := j.readPage(ctx, side, page); err != nil {
 			return err
 		}
 		longest = max(longest, time.Since(pageBegan))
@@ -150,37 +147,31 @@ func (j *job) withinMaxRange(list []listedTrace) (groups [][]listedTrace) {
 }
 
 // readPage reads some traces, which are sorted by ID.
-func (j *job) readPage(ctx context.Context, query *traceql.Query, side int, page []listedTrace) (err error) {
-	req := traceql.SearchRequest{Query: query, Limit: len(page), Only: &traceql.TraceFilter{MaxHash: math.MaxUint64}}
-	req.Start, req.End = extent(page)
+func (j *job) readPage(ctx context.Context, side int, page []listedTrace) error {
+	ids := make([]trace.ID, len(page))
 	for i := range page {
-		req.Only.IDs = append(req.Only.IDs, page[i].id)
+		ids[i] = page[i].id
 	}
-	var spans spanTree
-	seen, left := make([]bool, len(page)), len(page)
-	for left > 0 {
+	whole := spans.Selection{Query: allSpans, Sample: spans.ByID(ids), Page: len(page)}
+	whole.Within.Start, whole.Within.End = extent(page)
+	var loaded spanTree
+	left := len(page)
+	return j.each(ctx, &whole, func(_ context.Context, found *traceql.SearchAnswer) error {
 		before := j.tree.bytes
-		req.After, err = j.searchPage(ctx, &req, func(answer *traceql.SearchAnswer) error {
-			found := answer.Traces
-			for i := range found {
-				at, wanted := slices.BinarySearchFunc(page, found[i].ID, compareIDs)
-				if !wanted || seen[at] {
-					continue
-				}
-				seen[at], left = true, left-1
-				spans.load(&found[i])
-				j.addTrace(side, &page[at], &spans)
+		for i := range found.Traces {
+			at, wanted := slices.BinarySearchFunc(page, found.Traces[i].ID, compareIDs)
+			if wanted {
+				left--
+				loaded.load(&found.Traces[i])
+				j.addTrace(side, &page[at], &loaded)
 			}
-			return ctx.Err()
-		})
-		if err == nil {
-			err = memory.Of(ctx).Grown(j.tree.bytes - before)
 		}
-		if err != nil || req.After == nil {
-			return err
+		err := cmp.Or(ctx.Err(), memory.Of(ctx).Grown(j.tree.bytes-before))
+		if err == nil && left == 0 {
+			return spans.ErrStop
 		}
-	}
-	return nil
+		return err
+	})
 }
 
 // addTrace adds the requests of one trace to the tree.

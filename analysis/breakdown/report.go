@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/analysis/spans"
 )
 
 const second = 1e9
@@ -74,7 +76,7 @@ func (n *node) name() string {
 func (s *sideSums) report(of *sample) *Side {
 	return &Side{Query: of.Spans.String(), Start: of.Start.UnixMilli(), End: of.End.UnixMilli(),
 		Traces: s.traces, Requests: s.requests, Sampled: of.isSampled(), SearchedInPart: of.ofSomeRowGroups, Weighted: s.weighted,
-		AllRequests: math.Round(s.weight / of.share() / (1 - of.unread)), Duration: seconds(ratio(s.duration, s.weight)),
+		AllRequests: math.Round(s.weight / spans.ShareOf(of.maxHash) / (1 - of.unread)), Duration: seconds(ratio(s.duration, s.weight)),
 		Skewed: s.skewed, TooLarge: s.tooLarge, Partial: s.cut}
 }
 

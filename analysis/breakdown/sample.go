@@ -9,8 +9,10 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -51,9 +53,8 @@ type listedTrace struct {
 	oneIn float64
 }
 
-// sample holds all matching traces whose traceql.SampleHash is at most maxHash. The hash depends on
-// neither the time nor the content of a trace, so the sample is uniform, and the same each time. Of a long
-// time range it holds only those in a random sample of the row groups.
+// sample holds all matching traces whose hash is at most maxHash; see spans.ByHash. Of a long time range it
+// holds only those in a random sample of the row groups.
 type sample struct {
 	Selection
 	traces  []listedTrace
@@ -65,16 +66,6 @@ type sample struct {
 }
 
 func (s *sample) isSampled() bool { return s.maxHash < math.MaxUint64 || s.ofSomeRowGroups }
-
-// share returns the probability that a matching trace of the searched row groups is in the sample.
-func (s *sample) share() float64 { return (float64(s.maxHash) + 1) / (1 << 64) }
-
-func hashOfShare(share float64) uint64 {
-	if !(share < 1) {
-		return math.MaxUint64
-	}
-	return uint64(share * (1 << 64))
-}
 
 // list returns a sample of the matching traces. more is appended to the query. It looks at a limited number of
 // spans, so that its time does not grow with the time range. If that leaves the sample less than half full, it
@@ -100,45 +91,39 @@ func (j *job) list(ctx context.Context, of Selection, more string, share float64
 // listAmong returns the matching traces with the smallest hashes among about so many spans, as many as the limits
 // allow. It starts with a share of all traces, and lists a larger one if that does not fill the sample. The share
 // affects the cost, but not the result.
-func (j *job) listAmong(ctx context.Context, of Selection, more string, share float64, spans int64) (*sample, error) {
-	req := traceql.SearchRequest{Start: uint64(of.Start.UnixNano()), End: uint64(of.End.UnixNano()), SpansPerSpanset: maxTraceSpans}
-	text := fmt.Sprintf("(%[1]s) !>> (%[1]s)", of.Spans)
+func (j *job) listAmong(ctx context.Context, of Selection, more string, share float64, among int64) (*sample, error) {
+	listing := spans.Selection{
+		Query:  fmt.Sprintf("(%[1]s) !>> (%[1]s)", of.Spans),
+		Within: storage.TimeRange{Start: uint64(of.Start.UnixNano()), End: uint64(of.End.UnixNano())},
+		Page:   min(2*j.MaxTraces, listedAtOnce), SpansOfTrace: maxTraceSpans,
+	}
 	if j.WholeTraces {
-		text, req.SpansPerSpanset = of.Spans.String(), 1
+		listing.Query, listing.SpansOfTrace = of.Spans.String(), 1
 	}
-	var err error
-	if req.Query, err = traceql.Parse(text + more + " | select(span:weight)"); err != nil {
-		return nil, &traceql.RequestError{Field: "q", Reason: fmt.Sprintf("is too complex for a breakdown: %v", err)}
-	}
-	s := &sample{Selection: of, maxHash: hashOfShare(share)}
-	held, charged := memory.Of(ctx), int64(0)
-	isFull := false
-	for req.Limit = min(2*j.MaxTraces, listedAtOnce); ; {
-		req.Only = &traceql.TraceFilter{MaxHash: s.maxHash, MaxSpans: spans}
-		req.After, err = j.searchPage(ctx, &req, func(found *traceql.SearchAnswer) error {
-			s.ofSomeRowGroups = s.ofSomeRowGroups || found.Sampled
-			for i := range found.Traces {
-				j.addTo(s, &found.Traces[i])
-			}
-			return nil
-		})
-		if err != nil {
-			return nil, err
+	listing.Query += more + " | select(span:weight)"
+	s := &sample{Selection: of}
+	charged, isFull := int64(0), false
+	add := func(_ context.Context, page *traceql.SearchAnswer) error {
+		s.ofSomeRowGroups = s.ofSomeRowGroups || page.Sampled
+		for i := range page.Traces {
+			j.addTo(s, &page.Traces[i])
 		}
 		isFull = j.trim(s) || isFull
-		if grown := s.bytes() - charged; grown > 0 {
-			if err := held.Charge(grown); err != nil {
-				return nil, err
-			}
-			charged += grown
+		listing.Sample = &traceql.TraceFilter{MaxHash: s.maxHash, MaxSpans: among}
+		grown := max(s.bytes()-charged, 0)
+		charged += grown
+		return memory.Of(ctx).Charge(grown)
+	}
+	for {
+		listing.Sample = spans.ByHash(share, among)
+		s.maxHash, s.traces = listing.Sample.MaxHash, nil
+		if err := j.each(ctx, &listing, add); err != nil {
+			return nil, err
 		}
-		switch {
-		case req.After != nil:
-		case isFull || s.maxHash == math.MaxUint64:
+		if isFull || s.maxHash == math.MaxUint64 {
 			return s, nil
-		default:
-			s.maxHash, s.traces = hashOfShare(j.shareToFill(s)), nil
 		}
+		share = j.shareToFill(s)
 	}
 }
 
@@ -153,7 +138,7 @@ func (j *job) addTo(s *sample, m *traceql.TraceMatch) {
 		for _, set := range m.Spansets {
 			for i := range set.Spans {
 				span := &set.Spans[i]
-				t.requests = append(t.requests, request{span.ID, span.Start, trace.Duration(span.Start, span.End), weightOf(span)})
+				t.requests = append(t.requests, request{span.ID, span.Start, trace.Duration(span.Start, span.End), spans.Of(span).Weight})
 			}
 		}
 		if j.WholeTraces && len(t.requests) > 0 {
@@ -163,31 +148,20 @@ func (j *job) addTo(s *sample, m *traceql.TraceMatch) {
 	s.traces = append(s.traces, t)
 }
 
-func weightOf(span *traceql.SpanMatch) float64 {
-	for i := range span.Attributes {
-		if a := &span.Attributes[i]; a.Name == "span:weight" {
-			return max(a.Value.F, float64(a.Value.N), 1)
-		}
-	}
-	return 1
-}
-
 // shareToFill estimates the share of all traces that would fill a sample to its limits. It may exceed 1.
 func (j *job) shareToFill(s *sample) float64 {
-	spans := 0
+	size := 0
 	for i := range s.traces {
-		spans += s.traces[i].spans
+		size += s.traces[i].spans
 	}
-	filled := max(float64(len(s.traces))/float64(j.MaxTraces), float64(spans)/float64(j.MaxSpans))
-	return s.share() * margin / filled
+	filled := max(float64(len(s.traces))/float64(j.MaxTraces), float64(size)/float64(j.MaxSpans))
+	return spans.ShareOf(s.maxHash) * margin / filled
 }
 
 // trim drops the traces with the largest hashes until the sample fits the limits. It reports whether it
 // dropped any.
 func (j *job) trim(s *sample) bool {
 	slices.SortFunc(s.traces, func(a, b listedTrace) int { return cmp.Compare(a.hash, b.hash) })
-	// A late span can move a trace to a later page of the search.
-	s.traces = slices.CompactFunc(s.traces, func(a, b listedTrace) bool { return a.id == b.id })
 	spans := 0
 	for i := range s.traces {
 		if spans += s.traces[i].spans; i == j.MaxTraces || spans > j.MaxSpans {

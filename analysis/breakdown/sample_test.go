@@ -13,6 +13,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/cluster/querygrpc"
 	"github.com/clewtrace/clew/cluster/querygrpc/querygrpctest"
 	"github.com/clewtrace/clew/frontend/dispatch"
@@ -111,7 +112,7 @@ func TestSearchesWithLimits(t *testing.T) {
 	}
 	sharded := dispatch.DefaultConfig()
 	sharded.ShardSpans = 1
-	for _, direct = range []Searcher{dispatch.New(sharded, func() []dispatch.Worker { return workers }, dispatch.Options{Logger: slog.New(slog.DiscardHandler)}), direct} {
+	for _, direct = range []spans.Searcher{dispatch.New(sharded, func() []dispatch.Worker { return workers }, dispatch.Options{Logger: slog.New(slog.DiscardHandler)}), direct} {
 		returned = 0
 		check(fmt.Sprintf("%T", direct), req, func(*traceql.SearchRequest) error { return nil })
 		if returned > 3*req.MaxTraces {
@@ -181,7 +182,7 @@ func TestLongRange(t *testing.T) {
 	workers := []dispatch.Worker{{Name: "a", Querier: querygrpc.NewClient("a", conn, 1<<30)}, {Name: "b", Querier: querygrpc.NewClient("b", conn, 1<<30)}}
 	sharded := dispatch.DefaultConfig()
 	sharded.ShardSpans = 1
-	for _, direct = range []Searcher{dispatch.New(sharded, func() []dispatch.Worker { return workers }, dispatch.Options{Logger: slog.New(slog.DiscardHandler)}), local} {
+	for _, direct = range []spans.Searcher{dispatch.New(sharded, func() []dispatch.Worker { return workers }, dispatch.Options{Logger: slog.New(slog.DiscardHandler)}), local} {
 		req := l.request(`{ name = "root" }`)
 		req.MaxTraces, req.MaxResults, listed = 500, 100, 0
 		a := l.compute(req)

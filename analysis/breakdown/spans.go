@@ -4,18 +4,18 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
-	"strconv"
-	"strings"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// spanFields are the fields that a breakdown reads. Search results name attributes without their scope.
-const spanFields = `nestedSetLeft, nestedSetParent, resource.service.name, resource.service.namespace, span:operation, kind, status,
-	span.db.query.text, span.db.statement, span.http.response.status_code, span.http.status_code, span.http.request.resend_count`
+// allSpans selects the fields that a breakdown reads.
+var allSpans = "{ } | select(nestedSetLeft, nestedSetParent, resource.service.name, resource.service.namespace, span:operation, kind, status, " +
+	semconv.Fields(semconv.DBQuery, semconv.HTTPStatus, semconv.ResendCount) + ")"
 
 // label is what distinguishes the call paths below one node.
 type label struct {
@@ -95,46 +95,13 @@ func (t *spanTree) compareStarts(a, b int32) int {
 }
 
 func (s *span) read(m *traceql.SpanMatch) {
-	*s = span{id: m.ID, start: m.Start, duration: trace.Duration(m.Start, m.End), children: s.children[:0]}
-	s.operation = m.Name // a querier of an earlier release does not know operations
-	var status ptrace.StatusCode
-	var httpStatus float64
-	for i := range m.Attributes {
-		switch v := &m.Attributes[i].Value; m.Attributes[i].Name {
-		case "nestedSetLeft":
-			s.left = int(v.N)
-		case "nestedSetParent":
-			s.parentLeft = int(v.N)
-		case "service.name":
-			s.service = v.S
-		case "service.namespace":
-			s.namespace = v.S
-		case "span:operation":
-			s.operation = v.S
-		case "kind":
-			s.kind = ptrace.SpanKind(v.N)
-		case "status":
-			status = ptrace.StatusCode(v.N)
-		case "db.query.text", "db.statement":
-			s.statement = cmp.Or(s.statement, v.S)
-		case "http.response.status_code", "http.status_code":
-			httpStatus = cmp.Or(httpStatus, numberOf(v))
-		case "http.request.resend_count":
-			s.resent = numberOf(v) > 0
-		}
+	of := spans.Of(m)
+	*s = span{
+		label: label{cmp.Or(of.Service, trace.UnknownService), of.Namespace, of.Operation, of.Kind},
+		id:    m.ID, start: m.Start, duration: trace.Duration(m.Start, m.End),
+		statement: of.Text(semconv.DBQuery), failed: of.Failed(), resent: of.Number(semconv.ResendCount) > 0,
+		left: int(of.Left), parentLeft: int(of.ParentLeft), children: s.children[:0],
 	}
-	s.service = cmp.Or(s.service, trace.UnknownService)
-	s.failed = status == ptrace.StatusCodeError ||
-		status == ptrace.StatusCodeUnset && s.kind == ptrace.SpanKindServer && httpStatus >= 500 && httpStatus < 600
-}
-
-// numberOf returns a number that may have been sent as a string, or 0.
-func numberOf(v *traceql.Value) float64 {
-	if v.Type == traceql.String {
-		n, _ := strconv.ParseFloat(strings.TrimSpace(v.S), 64) // 0 if it is no number
-		return n
-	}
-	return v.F + float64(v.N)
 }
 
 // maxTime limits times within a request to 36 years, so that absurd timestamps cannot overflow.

@@ -3,95 +3,77 @@ package errorgroups
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/query/traceql"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// pageBytes is the target memory size of a page. The previous page's bytes per trace determine how many
-// traces the next page requests.
-const pageBytes = 32 << 20
-
 // counter counts errors with TraceQL searches, for queriers of earlier releases.
 type counter struct {
-	req   *errorcount.Request
+	*finder
+	end   uint64
 	table *errorcount.Table
-	// until is the deadline for counting, which leaves time for the rest of the request. Zero means no
-	// deadline.
-	until time.Time
-	// pageOf records the page in which each trace was counted since the range was last narrowed. A span
-	// that arrives meanwhile can move a trace to a later page, where it must not count again.
-	pageOf map[trace.ID]int
-	pages  int
-
-	// skipped is as in page. guessed counts the spans left unpaired because of bounds.wholeTraces.
+	// skipped counts the spans beyond bounds.spansOfTrace, and guessed those left unpaired because of
+	// bounds.wholeTraces.
 	skipped, guessed int
 }
 
-// countBySearching reads the errors of a request page by page, newest first.
-//
-// A search that continues from a key scans all earlier results again, so it narrows the time range
-// instead. When a page ends at a trace that starts at time T, it finishes the spans from T onwards,
-// which are the few late spans of older traces. The next search then ends at T.
+// countBySearching reads the errors of a request, newest first. It leaves half of the time for the rest of the
+// request.
 func (f *finder) countBySearching(ctx context.Context, req *errorcount.Request) (_ *errorcount.Answer, cut []string, err error) {
-	c := &counter{req: req, table: errorcount.NewTable(req), pageOf: map[trace.ID]int{}}
-	if deadline, ok := ctx.Deadline(); ok {
-		c.until = time.Now().Add(time.Until(deadline) / 2)
+	c := &counter{finder: f, end: req.End, table: errorcount.NewTable(req)}
+	began := time.Now()
+	deadline, hasDeadline := ctx.Deadline()
+	selection := spans.Selection{
+		Query: fmt.Sprintf("{ %s } | select(%s)", req.Where, selected), Within: req.Within(), BySpan: true,
+		SpansOfTrace: f.spansOfTrace, Page: f.firstPage, MaxPage: f.largestPage,
 	}
-	start, within, traces, stopped := req.Start, req.Within(), f.firstPage, ""
-	var after *traceql.Key
-	for {
-		p, err := f.read(ctx, req.Where, within, after, traces)
-		if err != nil {
-			return nil, nil, err
+	read, err := f.reader().Each(ctx, &selection, func(ctx context.Context, page *traceql.SearchAnswer) error {
+		err := c.add(ctx, page.Traces)
+		if err == nil && hasDeadline && time.Since(began) > deadline.Sub(began)/2 {
+			return spans.ErrStop
 		}
-		c.add(p)
-		if p.traces > 0 && p.next != nil {
-			traces = min(max(int(int64(p.traces)*pageBytes/int64(p.bytes+1)), 1), f.largestPage)
-		}
-		if after == nil && p.next != nil && p.next.Start < within.End {
-			within.Start = max(start, p.next.Start)
-		}
-		if after = p.next; after == nil && within.Start == start {
-			break
-		}
-		if stopped = cmp.Or(p.truncated, c.exhausted()); stopped != "" {
-			break
-		}
-		if after == nil {
-			within = storage.TimeRange{Start: start, End: within.Start}
-			clear(c.pageOf)
-		}
+		return err
+	})
+	if err != nil {
+		return nil, nil, err
 	}
 	a := c.table.Answer()
-	if a.Stopped = stopped; stopped != "" {
-		a.CountedFrom = int64(within.Start / 1e6)
+	if read.Truncated != "" || read.Stopped {
+		a.Stopped = cmp.Or(read.Truncated, "more would take too long (frontend.query_timeout)")
+		a.CountedFrom = int64(read.From / 1e6)
 	}
 	cut = appendLimit(cut, c.skipped, "%d spans with errors were not counted: of one trace the first %d are.", f.spansOfTrace)
 	return a, appendLimit(cut, c.guessed, "%d spans have several exceptions, of which some lack type, message or stack trace. These may be in the wrong groups."), nil
 }
 
-// exhausted returns why counting must stop, or "" if it can continue.
-func (c *counter) exhausted() string {
-	if !c.until.IsZero() && time.Now().After(c.until) {
-		return "more would take too long (frontend.query_timeout)"
+// add counts the errors of one page.
+func (c *counter) add(ctx context.Context, page []traceql.TraceMatch) error {
+	var list []span
+	for i := range page {
+		for _, set := range page[i].Spansets {
+			c.skipped += set.Matched - len(set.Spans)
+			for k := range set.Spans {
+				list = append(list, spanOf(page[i].ID, &set.Spans[k]))
+			}
+		}
 	}
-	return ""
-}
-
-func (c *counter) add(p *page) {
-	c.pages, c.skipped = c.pages+1, c.skipped+p.skipped
-	spans := slices.DeleteFunc(p.spans, func(s span) bool { return cmp.Or(c.pageOf[s.trace], c.pages) != c.pages })
-	for i := range spans {
-		if c.pageOf[spans[i].trace] = c.pages; spans[i].unpaired {
+	if err := c.pair(ctx, list); err != nil {
+		return err
+	}
+	list = slices.DeleteFunc(list, func(s span) bool { return len(s.Exceptions) == 0 && !s.failed })
+	for i := range list {
+		if list[i].unpaired {
 			c.guessed++
 		}
 	}
-	b := errorcount.NewBuilder(c.req.End)
-	b.Add(len(spans), func(i int) *errorcount.Span { return &spans[i].Span }, func(i int) (trace.ID, trace.SpanID) { return spans[i].trace, spans[i].id })
+	b := errorcount.NewBuilder(c.end)
+	b.Add(len(list), func(i int) *errorcount.Span { return &list[i].Span }, func(i int) (trace.ID, trace.SpanID) { return list[i].trace, list[i].id })
 	c.table.Add(b.List())
+	return nil
 }

@@ -14,10 +14,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/engine/errorkind"
-	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -26,7 +26,7 @@ import (
 // Querier is the source of the spans to group. It should also be an errorcount.Source. Otherwise the spans
 // are fetched with searches, which is much slower.
 type Querier interface {
-	SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error)
+	spans.Searcher
 	Trace(context.Context, tenant.ID, trace.ID, storage.TimeRange) (*trace.Trace, storage.Completeness, error)
 }
 
@@ -89,7 +89,7 @@ type bounds struct {
 var defaultBounds = bounds{groups: errorcount.MaxGroups, messages: 200, listed: 300, firstPage: 5000, largestPage: 20_000, spansOfTrace: 2000, wholeTraces: 200}
 
 // anyError is the TraceQL condition for the spans to group.
-const anyError = traffic.Failed + " || " + errorkind.HasException
+var anyError = spans.Failed + " || " + errorkind.HasException
 
 // finder is the state of a running request.
 type finder struct {
@@ -170,6 +170,10 @@ func (f *finder) narrowed(where string) string {
 		return where
 	}
 	return errorkind.And(own, where)
+}
+
+func (f *finder) reader() spans.Reader {
+	return spans.Reader{Source: f.q, Tenant: f.tenant, MaxTraces: f.MaxTraces, OnRead: f.addCompleteness}
 }
 
 func (f *finder) addCompleteness(c *storage.Completeness) {

@@ -7,7 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/engine/errorcount"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 )
@@ -109,12 +111,8 @@ func (f *finder) findReturn(g *Group) {
 // LastBefore. whole is true if the remaining groups definitely do not occur there. A period that is too
 // large to read is not an error.
 func (f *finder) lookBack(parent context.Context, open map[string]*Group, known []string) (whole bool, err error) {
-	ctx := parent
-	if deadline, ok := parent.Deadline(); ok {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(parent, time.Until(deadline)/2)
-		defer cancel()
-	}
+	ctx, cancel := memory.WithHalfTheTime(parent)
+	defer cancel()
 	counted := f.out.Completeness
 	whole, err = f.searchBefore(ctx, open, known)
 	if c := &f.out.Completeness; c.OutOfTime() && !counted.OutOfTime() {
@@ -152,7 +150,7 @@ func (f *finder) searchBefore(ctx context.Context, open map[string]*Group, known
 		end, whole, anySpans = req.Start, a.Stopped == "" && len(cut) == 0, anySpans || a.Spans > 0
 	}
 	if whole && !anySpans { // if the tenant has other spans, a new service's errors are all new
-		some, err := f.search(ctx, "{ }", within, nil, 1)
+		some, err := f.reader().First(ctx, spans.Selection{Query: "{ }", Within: within, Page: 1, SpansOfTrace: 1})
 		f.out.NothingBefore = err == nil && len(some.Traces) == 0
 		return err == nil, err
 	}

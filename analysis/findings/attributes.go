@@ -6,16 +6,19 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage/semconv"
 )
 
 // broadest lists attributes that are often correlated, in the order in which they are preferred as an
 // explanation. A pod comes before its node, because a faulty node would cause findings in other services
 // too.
 var broadest = []string{
-	"resource.service.name", "span:operation", "name", "resource.service.version", "resource.container.image.tag", "resource.container.image.name",
-	"resource.deployment.environment.name", "resource.deployment.environment", "resource.cloud.region", "resource.k8s.cluster.name",
-	"resource.cloud.availability_zone", "resource.k8s.namespace.name", "resource.k8s.deployment.name", "resource.k8s.replicaset.name",
-	"resource.k8s.pod.name", "resource.k8s.node.name", "resource.host.name",
+	"resource.service.name", "span:operation", "name",
+	"resource." + semconv.ServiceVersion, "resource." + semconv.ImageTag, "resource." + semconv.ImageName,
+	"resource." + semconv.Environment, "resource." + semconv.OldEnvironment,
+	"resource." + semconv.CloudRegion, "resource." + semconv.K8sCluster, "resource." + semconv.CloudZone,
+	"resource." + semconv.K8sNamespace, "resource." + semconv.K8sDeployment, "resource." + semconv.K8sReplicaSet,
+	"resource." + semconv.K8sPod, "resource." + semconv.K8sNode, "resource." + semconv.HostName,
 }
 
 // breadth ranks attributes that have equal scores. The lowest rank comes first.
@@ -52,7 +55,7 @@ func describesOutcome(attribute string) bool {
 	key := keyOf(attribute)
 	first, _, _ := strings.Cut(key, ".")
 	return first == "error" || first == "exception" || strings.HasSuffix(key, "status_code") || strings.HasSuffix(key, "error_code") ||
-		slices.Contains([]string{"otel.status_description", "http.status_text", "grpc.status", "response_flags"}, key)
+		slices.Contains(semconv.Outcome, key)
 }
 
 // hasWord reports whether the key of an attribute has one of some lower-case words, in any spelling such as

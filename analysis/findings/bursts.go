@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/analysis/spans"
 )
 
 // One run of a batch job can make more calls than a service otherwise gets in minutes. In rollups that looks like a
@@ -38,19 +38,14 @@ func (f *finder) withoutBursts(ctx context.Context, fl *fleet, episodes []*episo
 func (f *finder) isBurst(ctx context.Context, fl *fleet, e *episode) (bool, error) {
 	from, to := fl.readable(e.from, e.to, e.ongoing)
 	added := e.during.StoredCalls * (1 - e.before/e.now) * to.Sub(from).Seconds() / (float64(e.to-e.from) * fl.line.seconds())
-	q, err := traceql.Parse(fmt.Sprintf("%s | count() >= %.0f", fl.countedSpans(e), max(added/(4*maxBurstTraces), minBurstCalls)))
+	query := fmt.Sprintf("%s | count() >= %.0f", fl.countedSpans(e), max(added/(4*maxBurstTraces), minBurstCalls))
+	found, err := f.search(ctx, periodOf(from, to), spans.Selection{Query: query, Page: 4 * maxBurstTraces, SpansOfTrace: 1})
 	if err != nil {
 		return false, err
 	}
-	p := periodOf(from, to)
-	a, err := f.source.SearchTraceQL(ctx, f.tenant, &traceql.SearchRequest{Query: q, Start: p.from, End: p.to, Limit: 4 * maxBurstTraces, SpansPerSpanset: 1})
-	if err != nil {
-		return false, err
-	}
-	f.addCompleteness(&a.Completeness.Completeness)
 	var sizes []float64
-	for i := range a.Traces {
-		for _, set := range a.Traces[i].Spansets {
+	for i := range found {
+		for _, set := range found[i].Spansets {
 			sizes = append(sizes, float64(set.Matched))
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
@@ -144,7 +145,7 @@ func (d *Differences) isVisibleTo(user *redact.Reader) bool {
 	}
 	var visible float64
 	for namespace := range strings.SplitSeq(user.String(), ",") {
-		if of := d.stored.compared["resource.k8s.namespace.name"]; of != nil && of.values[strconv.Quote(namespace)] != nil {
+		if of := d.stored.compared["resource."+semconv.K8sNamespace]; of != nil && of.values[strconv.Quote(namespace)] != nil {
 			visible += of.values[strconv.Quote(namespace)].both()
 		}
 	}

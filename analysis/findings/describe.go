@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -180,7 +181,7 @@ func (s *subject) failedCalls() string {
 		return hasCode(s.code)
 	}
 	if s.httpErrors {
-		return traffic.Failed
+		return spans.Failed
 	}
 	return "status = error"
 }

@@ -7,7 +7,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/analysis/spans"
 )
 
 // examples finds an affected call, and a typical call from before the finding. The affected call matches the
@@ -78,19 +78,11 @@ func (f *finder) countExamples(ctx context.Context, found *Finding) (err error) 
 }
 
 // example returns a matching span of the newest matching trace, or nil.
-func (f *finder) example(ctx context.Context, spans string, p period) (*Example, error) {
-	q, err := traceql.Parse(spans)
-	if err != nil {
+func (f *finder) example(ctx context.Context, query string, p period) (*Example, error) {
+	found, err := f.search(ctx, p, spans.Selection{Query: query, Page: 1, SpansOfTrace: 1})
+	if len(found) == 0 || len(found[0].Spansets) == 0 || len(found[0].Spansets[0].Spans) == 0 {
 		return nil, err
 	}
-	a, err := f.source.SearchTraceQL(ctx, f.tenant, &traceql.SearchRequest{Query: q, Start: p.from, End: p.to, Limit: 1, SpansPerSpanset: 1})
-	if err != nil {
-		return nil, err
-	}
-	f.addCompleteness(&a.Completeness.Completeness)
-	if len(a.Traces) == 0 || len(a.Traces[0].Spansets) == 0 || len(a.Traces[0].Spansets[0].Spans) == 0 {
-		return nil, nil
-	}
-	t := &a.Traces[0]
+	t := &found[0]
 	return &Example{hex.EncodeToString(t.ID[:]), hex.EncodeToString(t.Spansets[0].Spans[0].ID[:])}, nil
 }

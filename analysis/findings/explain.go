@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/semconv"
 )
 
 const (
@@ -110,7 +111,7 @@ func (d *Differences) keyWith(keys []string, text string) string {
 // messages all differ. condition selects the spans that have the message.
 func (d *Differences) message() (best, condition string) {
 	most := 0.0
-	for _, attribute := range []string{"event.exception.message", "statusMessage", "event.exception.type", "span.error.type"} {
+	for _, attribute := range []string{"event." + semconv.ExceptionMessage, "statusMessage", "event." + semconv.ExceptionType, "span." + semconv.ErrorType} {
 		of := d.compared[attribute]
 		if of == nil {
 			continue

@@ -319,6 +319,16 @@ func (f *finder) groupsOf(ctx context.Context, fl *fleet, episodes []*episode, w
 	return fl.fold(withFewSuspects(episodes, 0))
 }
 
+// search returns the newest traces of a selection in a period.
+func (f *finder) search(ctx context.Context, p period, s spans.Selection) ([]traceql.TraceMatch, error) {
+	s.Within = storage.TimeRange{Start: p.from, End: p.to}
+	found, err := spans.Reader{Source: f.source, Tenant: f.tenant, OnRead: f.addCompleteness}.First(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	return found.Traces, nil
+}
+
 func (f *finder) addCompleteness(c *storage.Completeness) {
 	f.Completeness = storage.MergeCompleteness(&f.Completeness, c)
 }

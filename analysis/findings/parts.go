@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/semconv"
 )
 
 // If one pod in ten is four times slower, that hardly shows in the whole operation but is obvious in the
@@ -33,7 +34,7 @@ func (p part) condition() string { return p.attribute() + " = " + strconv.Quote(
 
 // partKeys are the attributes that define parts, broadest first. The host name is used only if there is no
 // pod name.
-var partKeys = []string{"service.version", "cloud.region", "k8s.pod.name", "host.name"}
+var partKeys = []string{semconv.ServiceVersion, semconv.CloudRegion, semconv.K8sPod, semconv.HostName}
 
 // partEpisodes returns the episodes of parts whose whole operation has no matching episode.
 func (f *finder) partEpisodes(ctx context.Context, fl *fleet, whole []*episode) ([]*episode, error) {
@@ -99,7 +100,7 @@ func (l *timeline) partsRequest(from int) *rollups.Request {
 // partOf returns the part of a series for partKeys[place]. ok is false if it has none.
 func partOf(k *rollups.Key, place int) (p part, ok bool) {
 	values := k.AttributeValues()
-	if len(values) != len(partKeys) || values[place] == "" || partKeys[place] == "host.name" && values[place-1] != "" {
+	if len(values) != len(partKeys) || values[place] == "" || partKeys[place] == semconv.HostName && values[place-1] != "" {
 		return p, false
 	}
 	return part{partKeys[place], values[place]}, true

@@ -8,13 +8,14 @@ import (
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/semconv"
 )
 
 // A server that answers 401 or 404 has not failed, by OpenTelemetry's conventions, but its users have. Rollups do
 // not have status codes, so they are read from spans, within the limits for parts.
 
 // statusKeys are the attributes that hold a status code. The first that a span has counts.
-var statusKeys = slices.Concat(traffic.HTTPStatusKeys[:], []string{"rpc.response.status_code", "rpc.grpc.status_code"})
+var statusKeys = slices.Concat(semconv.HTTPStatus, semconv.RPCStatus)
 
 // minStatusShare is how much the share of a status code must rise.
 const minStatusShare = 0.05

@@ -72,15 +72,13 @@ func (l *timeline) tallies(buf []tally, points []rollups.Point) []tally {
 	return buf
 }
 
-// Kinds and statuses of spans, as OTLP numbers them.
+// Kinds of spans, as OTLP numbers them.
 const (
 	kindInternal = 1
 	kindServer   = 2
 	kindClient   = 3
 	kindProducer = 4
 	kindConsumer = 5
-
-	statusError = 2
 )
 
 // role says what a subject is for.

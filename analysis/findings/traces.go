@@ -1,18 +1,18 @@
 package findings
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 	"unsafe"
 
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -24,13 +24,9 @@ const (
 	traceMargin = 10 * 60e9
 )
 
-// addressKeys are the span attributes that tell the callees of one client operation apart. The last is
-// Envoy's.
-var addressKeys = []string{"peer.service", "server.address", "net.peer.name", "upstream_cluster"}
-
-// spanFields are the fields that are read of each span. Search results name attributes without their scope.
-var spanFields = "nestedSetLeft, nestedSetParent, resource.service.name, resource.service.namespace, span:operation, kind, status, span.component, span." +
-	strings.Join(slices.Concat(addressKeys, statusKeys), ", span.")
+// allSpans selects the fields that are read of each span.
+var allSpans = "{ } | select(nestedSetLeft, nestedSetParent, resource.service.name, resource.service.namespace, span:operation, kind, status, " +
+	semconv.Fields(semconv.Component, semconv.Callee, statusKeys) + ")"
 
 // span is a span of a sampled trace. Times are nanoseconds.
 type span struct {
@@ -40,7 +36,7 @@ type span struct {
 	step     int
 	start    int64
 	duration int64
-	address  part   // the first of addressKeys that it has
+	address  part   // the first attribute of semconv.Callee that it has
 	code     string // its HTTP or gRPC status, unless that means success
 	failed   bool   // as the pages count it
 	proxy    bool
@@ -106,22 +102,18 @@ type sample struct {
 func (f *finder) read(ctx context.Context, into *sample, query string, p period, expected float64) ([]*span, error) {
 	ctx, done := memory.Step(ctx)
 	defer done()
-	q, err := traceql.Parse(query)
-	if err != nil {
-		return nil, err
-	}
 	var listed []traceql.TraceMatch
 	for _, share := range []float64{2 * sampledTraces / expected, 1} {
-		r := &traceql.SearchRequest{Query: q, Start: p.from, End: p.to, Limit: sampledTraces, SpansPerSpanset: maxJudgedCalls}
+		s := spans.Selection{Query: query, Page: sampledTraces, SpansOfTrace: maxJudgedCalls}
 		if share < 1 {
-			r.Only = &traceql.TraceFilter{MaxHash: uint64(share * (1 << 64))}
+			s.Sample = spans.ByHash(share, 0)
 		}
-		a, err := f.source.SearchTraceQL(ctx, f.tenant, r)
+		var err error
+		listed, err = f.search(ctx, p, s)
 		if err != nil {
 			return nil, err
 		}
-		f.addCompleteness(&a.Completeness.Completeness)
-		if listed = a.Traces; r.Only == nil || len(listed) >= sampledTraces/4 {
+		if s.Sample == nil || len(listed) >= sampledTraces/4 {
 			break
 		}
 	}
@@ -145,38 +137,29 @@ func (f *finder) read(ctx context.Context, into *sample, query string, p period,
 
 // readWhole adds those of the listed traces that fit the limits.
 func (f *finder) readWhole(ctx context.Context, into *sample, listed []traceql.TraceMatch, p period) error {
-	r := &traceql.SearchRequest{Start: math.MaxUint64, Only: &traceql.TraceFilter{MaxHash: math.MaxUint64}}
-	spans := 0
+	var ids []trace.ID
+	size, within := 0, period{from: math.MaxUint64}
 	for i := range listed {
-		if t := &listed[i]; into.traces[t.ID] == nil && t.Spans <= min(maxTraceSpans, sampledSpans-spans) {
-			spans, r.Only.IDs = spans+t.Spans, append(r.Only.IDs, t.ID)
-			r.Start, r.End = min(r.Start, t.Start), max(r.End, min(t.End, p.to+traceMargin)+1)
+		t := &listed[i]
+		if into.traces[t.ID] == nil && t.Spans <= min(maxTraceSpans, sampledSpans-size) {
+			size, ids = size+t.Spans, append(ids, t.ID)
+			within.from, within.to = min(within.from, t.Start), max(within.to, min(t.End, p.to+traceMargin)+1)
 		}
 	}
-	if spans == 0 {
+	if size == 0 {
 		return nil
 	}
-	if err := memory.Of(ctx).Query().Charge(int64(spans) * int64(unsafe.Sizeof(span{})+64)); err != nil {
+	if err := memory.Of(ctx).Query().Charge(int64(size) * int64(unsafe.Sizeof(span{})+64)); err != nil {
 		return err
 	}
-	slices.SortFunc(r.Only.IDs, func(a, b trace.ID) int { return bytes.Compare(a[:], b[:]) })
-	r.Start, r.Limit = max(r.Start, p.from-min(p.from, traceMargin)), len(r.Only.IDs)
-	var err error
-	if r.Query, err = traceql.Parse("{ } | select(" + spanFields + ")"); err != nil {
-		return err
-	}
-	wanted := r.Only.IDs
-	a, err := f.source.SearchTraceQL(ctx, f.tenant, r)
-	if err != nil {
-		return err
-	}
-	f.addCompleteness(&a.Completeness.Completeness)
-	for i := range a.Traces {
-		if slices.Contains(wanted, a.Traces[i].ID) { // a querier of an earlier release ignores the filter
-			into.add(&a.Traces[i])
+	within.from = max(within.from, p.from-min(p.from, traceMargin))
+	found, err := f.search(ctx, within, spans.Selection{Query: allSpans, Sample: spans.ByID(ids), Page: len(ids)})
+	for i := range found {
+		if slices.Contains(ids, found[i].ID) { // a querier of an earlier release ignores the sample
+			into.add(&found[i])
 		}
 	}
-	return nil
+	return err
 }
 
 func (sm *sample) add(t *traceql.TraceMatch) {
@@ -213,44 +196,27 @@ func (sm *sample) add(t *traceql.TraceMatch) {
 func (fl *fleet) spanOf(m *traceql.SpanMatch) (s span, left, parent int64) {
 	const maxTime = 1 << 61 // so that sums of absurd timestamps do not overflow
 	s = span{id: m.ID, start: int64(min(m.Start, 2*maxTime)), duration: min(trace.Duration(m.Start, m.End), maxTime), step: fl.line.stepAt(m.Start)}
-	s.operation = m.Name // a querier of an earlier release does not know operations
-	var service, namespace string
-	var status int64
 	for i := range m.Attributes {
-		switch name, v := m.Attributes[i].Name, &m.Attributes[i].Value; name {
-		case "nestedSetLeft":
-			left = v.N
-		case "nestedSetParent":
-			parent = v.N
-		case "service.name":
-			service = v.S
-		case "service.namespace":
-			namespace = v.S
-		case "span:operation":
-			s.operation = v.S
-		case "kind":
-			s.kind = int32(v.N)
-		case "status":
-			status = v.N
-		case "component":
-			s.proxy = v.S == "proxy"
-		default:
+		name, v := m.Attributes[i].Name, &m.Attributes[i].Value
+		switch {
+		case slices.Contains(statusKeys, name):
 			text := v.S
 			if v.Type == traceql.Int {
 				text = strconv.FormatInt(v.N, 10)
 			}
-			if slices.Contains(statusKeys, name) && isNotable(text) {
+			if isNotable(text) {
 				s.code = text
-			} else if slices.Contains(addressKeys, name) && s.address.value == "" && v.S != "" {
-				s.address = part{name, v.S}
 			}
+		case s.address.value == "" && v.S != "" && slices.Contains(semconv.Callee, name):
+			s.address = part{name, v.S}
 		}
 	}
-	s.service = fl.namespaces.Service(cmp.Or(service, trace.UnknownService), namespace)
+	of := spans.Of(m)
+	s.operation, s.kind, s.failed = of.Operation, int32(of.Kind), of.Failed()
+	s.service = fl.namespaces.Service(cmp.Or(of.Service, trace.UnknownService), of.Namespace)
 	s.owner = fl.ownerOf(s.service)
-	s.proxy = s.proxy || s.owner != s.service
-	s.failed = status == statusError || status == 0 && s.kind == kindServer && len(s.code) == 3 && s.code[0] == '5'
-	return s, left, parent
+	s.proxy = of.Text(semconv.Component) == "proxy" || s.owner != s.service
+	return s, of.Left, of.ParentLeft
 }
 
 // isAwaited reports whether the parent of a span waited for it. Between services only durations are compared,

@@ -11,12 +11,13 @@ import (
 
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/semconv"
 )
 
 // maxNamed is the maximum number of affected services that a summary names.
 const maxNamed = 5
 
-var partWords = map[string]string{"service.version": " in version ", "cloud.region": " in ", "k8s.pod.name": " on pod ", "host.name": " on host "}
+var partWords = map[string]string{semconv.ServiceVersion: " in version ", semconv.CloudRegion: " in ", semconv.K8sPod: " on pod ", semconv.HostName: " on host "}
 
 func (p part) words() string { return partWords[p.key] + p.value }
 

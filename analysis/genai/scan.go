@@ -3,25 +3,24 @@ package genai
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"go.opentelemetry.io/collector/pdata/ptrace"
-
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
 // Querier is the source of spans. It applies the tenant's limits and the user's namespace restriction.
 type Querier interface {
-	SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error)
+	spans.Searcher
 	Traces(context.Context, tenant.ID, []trace.ID, storage.TimeRange) ([]*trace.Trace, storage.Completeness, error)
 }
 
@@ -39,7 +38,7 @@ func anyOf(names []string, comparisons ...string) string {
 var (
 	modelSpans = anyOf(markers, "!= nil")
 	// Nested set numbers give the ancestry of the selected spans, whichever spans lie between them.
-	selection = " | select(status, resource.service.name, span:weight, nestedSetLeft, nestedSetRight, span." + strings.Join(slices.Concat(attributes[:ToolName]...), ", span.") + ")"
+	selection = " | select(status, resource.service.name, span:weight, nestedSetLeft, nestedSetRight, " + semconv.Fields(scanned) + ")"
 	// withIdentities also selects the ancestors that name a user or a conversation.
 	withIdentities = fmt.Sprintf("(%s || (%[1]s << %s))", modelSpans, anyOf(identities, "!= nil"))
 )
@@ -58,46 +57,29 @@ type Reader struct {
 	spans int // read so far
 }
 
-// ErrTooManySpans says that Scan has reached Reader.MaxSpans.
-var ErrTooManySpans = errors.New("too many spans of language models")
-
-// TruncatedError says that a limit of the querier has ended a search early.
-type TruncatedError struct{ Reason string }
-
-func (e *TruncatedError) Error() string { return e.Reason }
-
 const (
 	firstPage = 2000
-	// pageBytes is the size that later pages aim at. A search that continues from a key evaluates the earlier
-	// traces again, so pages are large.
-	pageBytes = 32 << 20
 	// wholeAtOnce is how many whole traces are read together. They include the messages.
 	wholeAtOnce = 16
-	// seenBytes is the memory of an entry in the set of visited traces.
-	seenBytes = 48
 )
 
-func (r *Reader) search(ctx context.Context, text string, req traceql.SearchRequest) (found *traceql.SearchAnswer, err error) {
-	if req.Query, err = traceql.Parse(text); err != nil {
-		return nil, fmt.Errorf("make the query for language models: %w", err)
-	}
-	if r.MaxTraces > 0 {
-		req.Limit = min(req.Limit, r.MaxTraces)
-	}
-	for req.Start = max(req.Start, 1); ; req.Limit /= 4 { // a start of 0 would mean none
-		own := req
-		if found, err = r.Querier.SearchTraceQL(ctx, r.Tenant, &own); err == nil && r.OnRead != nil {
-			r.OnRead(&found.Completeness.Completeness)
-		}
-		if req.Limit < 4 || !errors.As(err, new(*traceql.MemoryError)) {
-			return found, err
-		}
-	}
+func (r *Reader) reader() spans.Reader {
+	return spans.Reader{Source: r.Querier, Tenant: r.Tenant, MaxTraces: r.MaxTraces, OnRead: r.OnRead}
+}
+
+// searchable returns a range whose start a querier does not take for none.
+func searchable(within storage.TimeRange) storage.TimeRange {
+	within.Start = max(within.Start, 1)
+	return within
 }
 
 // Exists reports whether a span of a language model starts in a time range.
 func (r *Reader) Exists(ctx context.Context, start, end time.Time) (bool, error) {
-	found, err := r.search(ctx, modelSpans, traceql.SearchRequest{Start: uint64(max(0, start.UnixNano())), End: uint64(max(2, end.UnixNano())), Limit: 1, SpansPerSpanset: 1})
+	return r.exists(ctx, storage.TimeRange{Start: uint64(max(0, start.UnixNano())), End: uint64(max(2, end.UnixNano()))})
+}
+
+func (r *Reader) exists(ctx context.Context, within storage.TimeRange) (bool, error) {
+	found, err := r.reader().First(ctx, spans.Selection{Query: modelSpans, Within: searchable(within), Page: 1, SpansOfTrace: 1})
 	return err == nil && len(found.Traces) > 0, err
 }
 
@@ -107,22 +89,20 @@ func (r *Reader) FindConversation(ctx context.Context, id string, within storage
 	if n, err := strconv.ParseInt(id, 10, 64); err == nil && strconv.FormatInt(n, 10) == id {
 		comparisons = append(comparisons, "= "+id)
 	}
-	req := traceql.SearchRequest{Start: within.Start, End: within.End, Limit: limit + 1, SpansPerSpanset: 1}
-	for {
-		found, err := r.search(ctx, anyOf(Conversation.Attributes(), comparisons...)+" && "+modelSpans, req)
-		if err != nil {
-			return nil, false, err
+	s := spans.Selection{Query: anyOf(semconv.Conversation, comparisons...) + " && " + modelSpans, Within: searchable(within), Page: limit + 1, SpansOfTrace: 1}
+	read, err := r.reader().Each(ctx, &s, func(_ context.Context, page *traceql.SearchAnswer) error {
+		for i := range page.Traces {
+			ids = append(ids, page.Traces[i].ID)
 		}
-		for i := range found.Traces {
-			if !slices.Contains(ids, found.Traces[i].ID) {
-				ids = append(ids, found.Traces[i].ID)
-			}
+		if len(ids) > limit {
+			return spans.ErrStop
 		}
-		if more = len(ids) > limit || found.Truncated != ""; more || found.Next == nil {
-			return ids[:min(len(ids), limit)], more, nil
-		}
-		req.After = found.Next
+		return nil
+	})
+	if err != nil {
+		return nil, false, err
 	}
+	return ids[:min(len(ids), limit)], len(ids) > limit || read.Truncated != "", nil
 }
 
 // EachTrace calls visit for those of some traces that exist, in order. It holds few of them at a time.
@@ -152,88 +132,72 @@ func (r *Reader) EachTrace(ctx context.Context, ids []trace.ID, visit func(*trac
 // Scan calls visit for each span that starts in a time range and adds to a total, roughly newest first. What a
 // span adds does not depend on the range. Users and conversations are complete only with identities.
 //
-// If Scan returns ErrTooManySpans or a *TruncatedError, it has visited only the newest traces.
-func (r *Reader) Scan(ctx context.Context, within storage.TimeRange, identities bool, visit func(*Span) error) error {
-	s := scan{Reader: r, query: modelSpans + selection, visit: visit, seen: map[trace.ID]bool{}}
+// Coverage.Stopped says that it has reached MaxSpans, and has visited only the newest traces.
+func (r *Reader) Scan(ctx context.Context, within storage.TimeRange, identities bool, visit func(*Span) error) (spans.Coverage, error) {
+	s := spans.Selection{Query: modelSpans + selection, Within: searchable(within), Page: min(firstPage, r.spansLeft())}
 	if identities {
 		// That query reads the trace IDs of every block, and this one skips the blocks that lack the attributes.
-		some, err := r.search(ctx, modelSpans, traceql.SearchRequest{Start: within.Start, End: within.End, Limit: 1, SpansPerSpanset: 1})
-		if err != nil || len(some.Traces) == 0 {
-			return err
+		some, err := r.exists(ctx, within)
+		if !some {
+			return spans.Coverage{}, err
 		}
-		s.query = withIdentities + selection
+		s.Query = withIdentities + selection
 	}
-	s.next = traceql.SearchRequest{Start: within.Start, End: within.End, Limit: firstPage}
-	for {
-		before := len(s.seen)
-		if err := s.page(ctx); err != nil || s.next.After == nil {
-			return err
+	pages := scan{r, within, visit}
+	return r.reader().Each(ctx, &s, func(ctx context.Context, page *traceql.SearchAnswer) error {
+		err := pages.add(ctx, page.Traces)
+		if err == nil && r.spans >= r.MaxSpans {
+			return spans.ErrStop
 		}
-		if r.spans >= r.MaxSpans {
-			return ErrTooManySpans
-		}
-		if err := memory.Of(ctx).Charge(int64(len(s.seen)-before) * seenBytes); err != nil {
-			return err
-		}
-	}
+		s.MaxPage = r.spansLeft()
+		return err
+	})
 }
 
+// spansLeft limits the traces of a page, because each has a span.
+func (r *Reader) spansLeft() int { return max(1, r.MaxSpans-r.spans) }
+
+// scan is one call of Scan.
 type scan struct {
 	*Reader
-	query string
-	next  traceql.SearchRequest
-	visit func(*Span) error
-	// seen holds the visited traces. A span that arrives meanwhile can move its trace to a later page.
-	seen map[trace.ID]bool
+	within storage.TimeRange
+	visit  func(*Span) error
 }
 
-func (s *scan) page(ctx context.Context) error {
-	ctx, done := memory.Step(ctx)
-	defer done()
-	s.next.Limit = min(s.next.Limit, max(1, s.MaxSpans-s.spans))
-	found, err := s.search(ctx, s.query, s.next)
-	if err != nil {
-		return err
-	}
+// add visits the spans of one page.
+func (s *scan) add(ctx context.Context, page []traceql.TraceMatch) error {
 	// A search shows only the spans in the range, but the others of a trace decide what those count for. So a
 	// trace that crosses an end of the range is read whole.
 	var crossing []trace.ID
 	weights := map[trace.ID]map[trace.SpanID]float64{}
-	for i := range found.Traces {
-		t := &found.Traces[i]
-		if s.seen[t.ID] {
-			continue
-		}
-		s.seen[t.ID] = true
-		spans := ofMatch(t)
-		if s.spans += len(spans); t.Start >= s.next.Start && t.End < s.next.End {
-			if err := s.visitAll(spans); err != nil {
+	for i := range page {
+		t := &page[i]
+		list := ofMatch(t)
+		s.spans += len(list)
+		if t.Start >= s.within.Start && t.End < s.within.End {
+			if err := s.visitAll(list); err != nil {
 				return err
 			}
 			continue
 		}
 		crossing, weights[t.ID] = append(crossing, t.ID), map[trace.SpanID]float64{}
-		for k := range spans {
-			weights[t.ID][spans[k].ID] = spans[k].Weight
+		for k := range list {
+			weights[t.ID][list[k].ID] = list[k].Weight
 		}
 	}
-	err = s.EachTrace(ctx, crossing, func(t *trace.Trace) error {
-		spans, err := OfTrace(t)
-		for i := range spans {
-			spans[i].Weight = cmp.Or(weights[t.ID][spans[i].ID], 1)
+	return s.EachTrace(ctx, crossing, func(t *trace.Trace) error {
+		list, err := OfTrace(t)
+		for i := range list {
+			list[i].Weight = cmp.Or(weights[t.ID][list[i].ID], 1)
 		}
-		return cmp.Or(err, s.visitAll(spans))
+		return cmp.Or(err, s.visitAll(list))
 	})
-	if err == nil && found.Truncated != "" {
-		return &TruncatedError{found.Truncated}
-	}
-	s.next.After, s.next.Limit = found.Next, int(max(1, int64(len(found.Traces))*pageBytes/(found.MemoryUsed()+1)))
-	return err
 }
 
-func (s *scan) visitAll(spans []Span) error {
-	for i := range spans {
-		if one := &spans[i]; one.Counts() && one.Start >= s.next.Start && one.Start < s.next.End {
+func (s *scan) visitAll(list []Span) error {
+	for i := range list {
+		one := &list[i]
+		if one.Counts() && one.Start >= s.within.Start && one.Start < s.within.End {
 			if err := s.visit(one); err != nil {
 				return err
 			}
@@ -251,42 +215,22 @@ func ofMatch(t *traceql.TraceMatch) []Span {
 	var nodes []node
 	for _, set := range t.Spansets {
 		for i := range set.Spans {
-			m := &set.Spans[i]
-			value := func(name string) traceql.Value {
-				for k := range m.Attributes {
-					if m.Attributes[k].Name == name {
-						return m.Attributes[k].Value
-					}
-				}
-				return traceql.Value{}
-			}
-			text := func(name string) string {
-				switch v := value(name); v.Type {
-				case traceql.Nil, traceql.String:
-					return v.S
-				case traceql.Float:
-					return strconv.FormatFloat(v.F, 'f', -1, 64)
-				default:
-					return v.Text()
-				}
-			}
-			weight := value("span:weight")
-			s := Span{Trace: t.ID, ID: m.ID, Start: m.Start, End: max(m.Start, m.End), Service: text("service.name"),
-				Failed: value("status").N == int64(ptrace.StatusCodeError), Weight: max(1, weight.F, float64(weight.N))}
-			s.read(text)
-			nodes = append(nodes, node{s, value("nestedSetLeft").N, value("nestedSetRight").N})
+			m := spans.Of(&set.Spans[i])
+			s := Span{Trace: t.ID, ID: m.ID, Start: m.Start, End: max(m.Start, m.End), Service: m.AsText(semconv.ServiceName), Failed: m.Failed(), Weight: m.Weight}
+			s.read(m.AsText)
+			nodes = append(nodes, node{s, m.Left, m.Right})
 		}
 	}
 	slices.SortFunc(nodes, func(a, b node) int { return cmp.Compare(a.left, b.left) })
 	nodes = slices.CompactFunc(nodes, func(a, b node) bool { return a.left == b.left }) // both sides of || selected it
-	spans := make([]Span, len(nodes))
+	list := make([]Span, len(nodes))
 	for i := range nodes {
 		up := i - 1
 		for up >= 0 && nodes[up].right < nodes[i].left {
-			up = spans[up].Parent
+			up = list[up].Parent
 		}
-		spans[i], spans[i].Parent = nodes[i].Span, up
+		list[i], list[i].Parent = nodes[i].Span, up
 	}
-	count(spans)
-	return spans
+	count(list)
+	return list
 }

@@ -3,7 +3,6 @@ package genai
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -70,25 +69,23 @@ func (s series) Usage(ctx context.Context, id tenant.ID, req *promeval.ModelRequ
 	r := s.reader(id)
 	r.MaxSpans, r.spans, r.OnRead = req.MaxSpans, *req.SpansRead, req.OnRead
 	for _, within := range req.Ranges {
-		if err := r.Scan(ctx, within, false, add); err != nil {
-			return nil, false, refusal(err, req.MaxSpans)
+		read, err := r.Scan(ctx, within, false, add)
+		switch {
+		case err != nil:
+			return nil, false, err
+		case read.Truncated != "":
+			return nil, false, refusal("the query cannot read all spans of language models: %s", read.Truncated)
+		case read.Stopped:
+			return nil, false, refusal("the query reads more than %d spans of language models (frontend.promql.max_llm_spans): use a shorter time range, and rate or increase instead of the counter itself", req.MaxSpans)
 		}
 	}
 	*req.SpansRead = r.spans
 	return byMinute(sums), sampled, nil
 }
 
-// refusal makes a scan that a limit has ended the query's fault, because a series cannot show a partial count.
-func refusal(err error, maxSpans int) error {
-	switch {
-	case errors.Is(err, ErrTooManySpans):
-		err = fmt.Errorf("the query reads more than %d spans of language models (frontend.promql.max_llm_spans): use a shorter time range, and rate or increase instead of the counter itself", maxSpans)
-	case errors.As(err, new(*TruncatedError)):
-		err = fmt.Errorf("the query cannot read all spans of language models: %w", err)
-	default:
-		return err
-	}
-	return &promeval.Error{Status: http.StatusUnprocessableEntity, Err: err}
+// refusal returns the error for a scan that a limit has ended, because a series cannot show a partial count.
+func refusal(format string, args ...any) error {
+	return &promeval.Error{Status: http.StatusUnprocessableEntity, Err: fmt.Errorf(format, args...)}
 }
 
 // byMinute sorts fully, so that sums of costs are the same each time.

@@ -3,13 +3,14 @@ package genai
 import (
 	"bytes"
 	"cmp"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant/prices"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -75,26 +76,26 @@ const maxCount = 1e12
 
 // read sets the fields that come from attributes. get returns an attribute as text, or "".
 func (s *Span) read(get func(attribute string) string) {
-	text := func(f Field) string {
-		for _, name := range f.Attributes() {
+	text := func(f semconv.Fact) string {
+		for _, name := range f {
 			if v := get(name); v != "" {
 				return strings.ToValidUTF8(v, "\ufffd")
 			}
 		}
 		return ""
 	}
-	number := func(f Field) float64 {
+	number := func(f semconv.Fact) float64 {
 		if n, err := strconv.ParseFloat(cmp.Or(strings.TrimSpace(text(f)), "0"), 64); err == nil && n > 0 && n < maxCount {
 			return n
 		}
 		return 0
 	}
-	s.Conversation, s.User = text(Conversation), text(User)
+	s.Conversation, s.User = text(semconv.Conversation), text(semconv.User)
 	if !slices.ContainsFunc(markers, func(name string) bool { return get(name) != "" }) {
 		return
 	}
-	s.Provider, s.RequestModel, s.ResponseModel = strings.ToLower(text(Provider)), text(RequestModel), text(ResponseModel)
-	t := Tokens{number(InputTokens), number(OutputTokens), number(CacheReadTokens), number(CacheWriteTokens), number(ReasoningTokens)}
+	s.Provider, s.RequestModel, s.ResponseModel = strings.ToLower(text(semconv.LLMProvider)), text(semconv.LLMRequestModel), text(semconv.LLMResponseModel)
+	t := Tokens{number(semconv.LLMInputTokens), number(semconv.LLMOutputTokens), number(semconv.LLMCacheReadTokens), number(semconv.LLMCacheWriteTokens), number(semconv.LLMReasoningTokens)}
 	// A part that is larger than its total was reported beside it, as some providers' APIs do.
 	if cached := t.CacheRead + t.CacheWrite; cached > t.Input {
 		t.Input += cached
@@ -102,8 +103,8 @@ func (s *Span) read(get func(attribute string) string) {
 	if t.Reasoning > t.Output {
 		t.Output += t.Reasoning
 	}
-	s.Tokens, s.reportedCost = t, number(ReportedCost)
-	if s.Kind = kinds[strings.ToLower(strings.TrimSpace(text(Operation)))]; s.Kind == "" {
+	s.Tokens, s.reportedCost = t, number(semconv.LLMReportedCost)
+	if s.Kind = kinds[strings.ToLower(strings.TrimSpace(text(semconv.LLMOperation)))]; s.Kind == "" {
 		if s.Kind = Other; s.RequestModel != "" || s.ResponseModel != "" || t.Total() > 0 {
 			s.Kind = Chat
 		}
@@ -115,7 +116,7 @@ func OfTrace(t *trace.Trace) ([]Span, error) {
 	children := make([][]int32, len(t.Spans))
 	type visit struct {
 		span   int32
-		parent int // in spans
+		parent int // in all
 	}
 	var queue []visit
 	for i, parent := range t.Parents() {
@@ -125,11 +126,11 @@ func OfTrace(t *trace.Trace) ([]Span, error) {
 			children[parent] = append(children[parent], int32(i))
 		}
 	}
-	var spans []Span
+	var all []Span
 	for ; len(queue) > 0; queue = queue[1:] {
 		i, parent := int(queue[0].span), queue[0].parent
 		if raw := &t.Spans[i]; mentions(raw.Raw, markers) || mentions(raw.Raw, identities) {
-			decoded, err := Decode(t, i)
+			decoded, err := spans.Decode(t, i)
 			if err != nil {
 				return nil, err
 			}
@@ -141,27 +142,17 @@ func OfTrace(t *trace.Trace) ([]Span, error) {
 				}
 				return ""
 			})
-			spans, parent = append(spans, s), len(spans)
+			all, parent = append(all, s), len(all)
 		}
 		for _, child := range children[i] {
 			queue = append(queue, visit{child, parent})
 		}
 	}
-	count(spans)
-	return spans, nil
+	count(all)
+	return all, nil
 }
 
 // mentions reports whether an encoded span may have one of some attributes. It saves decoding the others.
 func mentions(raw []byte, names []string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return bytes.Contains(raw, []byte(name)) })
-}
-
-// Decode returns the i-th span of a trace.
-func Decode(t *trace.Trace, i int) (ptrace.Span, error) {
-	one := trace.Trace{Resources: []trace.Resource{{End: 1}}, Scopes: []trace.Scope{{End: 1}}, Spans: t.Spans[i : i+1]}
-	data, err := (&ptrace.ProtoUnmarshaler{}).UnmarshalTraces(one.Wire())
-	if err != nil {
-		return ptrace.Span{}, fmt.Errorf("decode span %s of trace %s: %w", t.Spans[i].ID, t.ID, err)
-	}
-	return data.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0), nil
 }

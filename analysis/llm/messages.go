@@ -14,6 +14,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/analysis/genai"
+	"github.com/clewtrace/clew/storage/semconv"
 )
 
 // Message is what one participant said.
@@ -148,10 +149,10 @@ func numbered(attributes pcommon.Map, prefix string) any {
 	return root
 }
 
-// valueOf returns a field from the attributes of a span or else of its events, or nil.
-func valueOf(s ptrace.Span, f genai.Field) any {
+// valueOf returns a fact from the attributes of a span or else of its events, or nil.
+func valueOf(s ptrace.Span, f semconv.Fact) any {
 	in := func(attributes pcommon.Map) any {
-		for _, name := range f.Attributes() {
+		for _, name := range f {
 			if v := numbered(attributes, name); v != nil {
 				return v
 			}
@@ -174,26 +175,26 @@ func messagesOf(s ptrace.Span, kind genai.Kind) (input, output []*Message) {
 	if kind == genai.Chat || kind == genai.Agent {
 		asker, answerer = "user", "assistant"
 	}
-	input, output = readMessages(valueOf(s, genai.InputMessages), asker), readMessages(valueOf(s, genai.OutputMessages), answerer)
+	input, output = readMessages(valueOf(s, semconv.LLMInputMessages), asker), readMessages(valueOf(s, semconv.LLMOutputMessages), answerer)
 	hasInput, hasOutput := len(input) > 0, len(output) > 0
 	for _, event := range s.Events().All() {
-		role, ok := genai.MessageEvents[event.Name()]
+		role, ok := semconv.MessageEvents[event.Name()]
 		if !ok {
 			continue
 		}
 		body := event.Attributes().AsRaw()
-		if inner, ok := decoded(body["gen_ai.event.content"]).(object); ok {
+		if inner, ok := decoded(body[semconv.EventContent]).(object); ok {
 			body = inner
 		}
 		switch m := readMessage(body, role); {
 		case m == nil:
-		case event.Name() != genai.OutputEvent && !hasInput:
+		case event.Name() != semconv.OutputEvent && !hasInput:
 			input = append(input, m)
-		case event.Name() == genai.OutputEvent && !hasOutput:
+		case event.Name() == semconv.OutputEvent && !hasOutput:
 			output = append(output, m)
 		}
 	}
-	system := &Message{Role: "system", Parts: readParts(valueOf(s, genai.Instructions))}
+	system := &Message{Role: "system", Parts: readParts(valueOf(s, semconv.LLMInstructions))}
 	if len(system.Parts) > 0 && (len(input) == 0 || input[0].Role != "system" || fingerprintOf(input[0]) != fingerprintOf(system)) {
 		input = slices.Insert(input, 0, system)
 	}
@@ -368,6 +369,6 @@ func describeMedia(v any) string {
 
 // toolOf returns the call that a tool's span has run.
 func toolOf(s ptrace.Span) *Part {
-	text := func(f genai.Field) string { return textOf(valueOf(s, f)) }
-	return &Part{Type: toolCall, ID: text(genai.ToolCallID), Name: cmp.Or(text(genai.ToolName), s.Name()), Arguments: text(genai.ToolArguments), Result: text(genai.ToolResult)}
+	text := func(f semconv.Fact) string { return textOf(valueOf(s, f)) }
+	return &Part{Type: toolCall, ID: text(semconv.ToolCallID), Name: cmp.Or(text(semconv.ToolName), s.Name()), Arguments: text(semconv.ToolArguments), Result: text(semconv.ToolResult)}
 }

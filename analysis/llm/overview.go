@@ -3,7 +3,6 @@ package llm
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -110,13 +109,14 @@ func (s Source) Overview(ctx context.Context, r OverviewRequest) (*Overview, err
 	for i := range o.rows {
 		o.rows[i] = map[string]*Row{}
 	}
-	switch err := s.Scan(ctx, timeRange(r.Start, r.End), true, o.add); {
-	case errors.Is(err, genai.ErrTooManySpans):
-		out.Cut = append(out.Cut, fmt.Sprintf("Only the newest traces were counted, because one answer reads about %d spans (frontend.llm.max_spans). Ask for less time.", s.MaxSpans))
-	case errors.As(err, new(*genai.TruncatedError)):
-		out.Cut = append(out.Cut, fmt.Sprintf("Only the newest traces were counted: %v. Ask for less time.", err))
+	read, err := s.Scan(ctx, timeRange(r.Start, r.End), true, o.add)
+	switch {
 	case err != nil:
 		return nil, err
+	case read.Truncated != "":
+		out.Cut = append(out.Cut, fmt.Sprintf("Only the newest traces were counted: %s. Ask for less time.", read.Truncated))
+	case read.Stopped:
+		out.Cut = append(out.Cut, fmt.Sprintf("Only the newest traces were counted, because one answer reads about %d spans (frontend.llm.max_spans). Ask for less time.", s.MaxSpans))
 	}
 	if o.sampled {
 		out.EstimatedFrom = o.spans

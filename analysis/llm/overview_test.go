@@ -265,7 +265,7 @@ func TestOverviewWithoutModels(t *testing.T) {
 	l.push(true)
 	searches := 0
 	reader := genai.Reader{Querier: withoutStructure{l.q, t}, Tenant: "a", MaxSpans: 100, OnRead: func(*storage.Completeness) { searches++ }}
-	err := reader.Scan(t.Context(), storage.TimeRange{}, true, func(*genai.Span) error { return errors.New("there is a span") })
+	_, err := reader.Scan(t.Context(), storage.TimeRange{}, true, func(*genai.Span) error { return errors.New("there is a span") })
 	if err != nil || searches != 1 {
 		t.Errorf("%d searches: %v", searches, err)
 	}

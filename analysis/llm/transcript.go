@@ -11,7 +11,9 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/analysis/genai"
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -146,10 +148,10 @@ func (t *transcriber) addTrace(ctx context.Context, whole *trace.Trace) error {
 
 // findRepeaters marks the spans whose messages are those of their descendants, such as an agent whose model
 // calls have messages.
-func findRepeaters(ctx context.Context, whole *trace.Trace, spans []genai.Span) ([]bool, error) {
-	repeaters := make([]bool, len(spans))
-	for i := len(spans) - 1; i >= 0; i-- {
-		s := &spans[i]
+func findRepeaters(ctx context.Context, whole *trace.Trace, list []genai.Span) ([]bool, error) {
+	repeaters := make([]bool, len(list))
+	for i := len(list) - 1; i >= 0; i-- {
+		s := &list[i]
 		if s.Parent < 0 || repeaters[s.Parent] || s.Kind == genai.Embedding || s.Kind == genai.Retrieval {
 			continue
 		}
@@ -157,7 +159,7 @@ func findRepeaters(ctx context.Context, whole *trace.Trace, spans []genai.Span) 
 			repeaters[s.Parent] = repeaters[i]
 			continue
 		}
-		decoded, err := genai.Decode(whole, s.Index)
+		decoded, err := spans.Decode(whole, s.Index)
 		if err = cmp.Or(err, context.Cause(ctx)); err != nil {
 			return nil, err
 		}
@@ -182,7 +184,7 @@ func (t *transcriber) addStep(whole *trace.Trace, s *genai.Span, repeater bool) 
 		t.skipped++
 		return nil
 	}
-	decoded, err := genai.Decode(whole, s.Index)
+	decoded, err := spans.Decode(whole, s.Index)
 	if err != nil {
 		return err
 	}
@@ -210,7 +212,7 @@ func (t *transcriber) addStep(whole *trace.Trace, s *genai.Span, repeater bool) 
 
 func errorOf(s ptrace.Span) string {
 	typ := ""
-	if v, ok := s.Attributes().Get("error.type"); ok {
+	if v, ok := s.Attributes().Get(semconv.ErrorType); ok {
 		typ = v.AsString()
 	}
 	return label(cmp.Or(strings.TrimSpace(s.Status().Message()), typ, "failed"))

@@ -8,12 +8,13 @@ import (
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // namespaceFields are the attributes that hold a namespace, in order of preference. The last one
 // also tells services of one name apart.
-var namespaceFields = []storage.Field{{Of: storage.OfResource, Key: "k8s.namespace.name"}, {Of: storage.OfResource, Key: "service.namespace"}}
+var namespaceFields = []storage.Field{{Of: storage.OfResource, Key: semconv.K8sNamespace}, {Of: storage.OfResource, Key: semconv.ServiceNamespace}}
 
 // FindNamespaces sets the namespace of each service that has calls in the minutes [from, to). A service
 // with several namespaces gets the one with the most spans. Rollups do not record Kubernetes namespaces, so it reads

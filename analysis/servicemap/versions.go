@@ -8,11 +8,12 @@ import (
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/semconv"
 )
 
 // VersionField is the attribute that identifies a version. The series that Marks and Versions.Add take must be
 // requested with it as the only element of Request.Attributes.
-var VersionField = storage.Field{Of: storage.OfResource, Key: "service.version"}
+var VersionField = storage.Field{Of: storage.OfResource, Key: semconv.ServiceVersion}
 
 // Mark is a deployment marker: the first span of a version in a service that had other versions before.
 type Mark struct {

@@ -9,6 +9,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
@@ -110,7 +111,7 @@ func (f *finder) readPeriod(ctx context.Context, c *calls, where string, period 
 			for _, set := range page[i].Spansets {
 				f.addCalls(c, &page[i], set.Spans, period, consumers)
 			}
-			for len(c.list) > f.MaxSpans && c.level < maxLevel {
+			for len(c.list) > f.MaxSpans && c.Level < spans.MaxLevel {
 				c.sample = c.shrink(c.list)
 				c.list = slices.DeleteFunc(c.list, func(o call) bool { return !c.has(&o) })
 			}
@@ -132,43 +133,37 @@ func (c *calls) bytes() int64 {
 }
 
 // addCalls adds the calls among the spans of one trace.
-func (f *finder) addCalls(c *calls, t *traceql.TraceMatch, spans []traceql.SpanMatch, period Period, consumers bool) {
-	type placed struct {
-		*traceql.SpanMatch
-		fields
-		left, right int64
+func (f *finder) addCalls(c *calls, t *traceql.TraceMatch, matches []traceql.SpanMatch, period Period, consumers bool) {
+	ordered := make([]spans.Span, len(matches))
+	for i := range matches {
+		ordered[i] = spans.Of(&matches[i])
 	}
-	ordered := make([]placed, len(spans))
-	for i := range spans {
-		of := fields(spans[i].Attributes)
-		if of.value("span:operation").Type == traceql.Nil { // from a querier of an earlier release
-			of = append(slices.Clip(of), traceql.Attribute{Name: "span:operation", Value: traceql.Value{Type: traceql.String, S: spans[i].Name}})
-		}
-		ordered[i] = placed{&spans[i], of, of.value("nestedSetLeft").N, of.value("nestedSetRight").N}
-	}
-	slices.SortStableFunc(ordered, func(a, b placed) int { return cmp.Compare(a.left, b.left) })
-	var above []placed // the entry spans that enclose the current span
-	for _, s := range ordered {
-		for len(above) > 0 && above[len(above)-1].right < s.left {
+	slices.SortStableFunc(ordered, func(a, b spans.Span) int { return cmp.Compare(a.Left, b.Left) })
+	var above []*spans.Span // the entry spans that enclose the current span
+	for i := range ordered {
+		s := &ordered[i]
+		for len(above) > 0 && above[len(above)-1].Right < s.Left {
 			above = above[:len(above)-1]
 		}
-		if kind := ptrace.SpanKind(s.value("kind").N); !consumers && kind != ptrace.SpanKindClient && kind != ptrace.SpanKindProducer {
+		if !consumers && s.Kind != ptrace.SpanKindClient && s.Kind != ptrace.SpanKindProducer {
 			above = append(above, s)
 			continue
 		}
-		o := call{trace: t.ID, span: s.ID, start: s.Start, duration: max(s.End, s.Start) - s.Start, weight: s.weight() * max(t.OneIn, 1), failed: s.value("status").N == int64(ptrace.StatusCodeError)}
+		o := call{trace: t.ID, span: s.ID, start: s.Start, duration: max(s.End, s.Start) - s.Start, weight: s.Weight * max(t.OneIn, 1), failed: s.Failed()}
 		if !period.has(o.start) || !c.has(&o) {
 			continue
 		}
-		if o.statement = c.texts.of(s.fields); period == f.Current {
-			e, entry := endpoint{service: f.serviceOf(s.fields)}, fields(nil)
+		o.statement = c.texts.of(s)
+		if period == f.Current {
+			e := endpoint{service: f.serviceOf(s)}
+			var entry *spans.Span
 			if consumers {
-				entry = s.fields
-			} else if n := len(above); n > 0 && f.serviceOf(above[n-1].fields) == e.service {
-				entry = above[n-1].fields
+				entry = s
+			} else if len(above) > 0 && f.serviceOf(above[len(above)-1]) == e.service {
+				entry = above[len(above)-1]
 			}
 			if entry != nil {
-				e.operation, e.kind, e.known = entry.text("span:operation"), int32(entry.value("kind").N), true
+				e.operation, e.kind, e.known = entry.Operation, int32(entry.Kind), true
 			}
 			if c.endpoints[e] == nil {
 				c.endpoints[e] = new(e)

@@ -14,6 +14,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/analysis/servicemap"
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
@@ -83,7 +84,7 @@ type delivery struct {
 // deliveries is a sample of the messages of both periods. It is chosen by the ID of the sending span, which
 // the consumer's parent or link has too. The two ends of a message are therefore in the same sample.
 type deliveries struct {
-	level
+	spans.Level
 	list     []delivery
 	services map[traffic.Service]*endpoint
 }
@@ -106,7 +107,7 @@ func (f *finder) measureLag(ctx context.Context) error {
 	// If a backlog grows, far more is sent than consumed. Then either the senders must be few enough to read
 	// them all, or the consumers few enough to ask for their senders by ID.
 	d := &deliveries{services: map[traffic.Service]*endpoint{}}
-	d.level = max(levelFor(consumed, f.MaxSpans), min(levelFor(sent, 2*f.MaxSpans), levelFor(consumed, maxListedIDs)))
+	d.Level = max(spans.LevelFor(consumed, f.MaxSpans), min(spans.LevelFor(sent, 2*f.MaxSpans), spans.LevelFor(consumed, maxListedIDs)))
 	var periods [2][]*call
 	lag := &Lag{Consumers: []ConsumerLag{}}
 	for i, period := range []Period{f.Current, f.Before} {
@@ -123,7 +124,7 @@ func (f *finder) measureLag(ctx context.Context) error {
 		}
 		var skewed float64
 		if periods[i], skewed = d.measured(); i == 0 {
-			lag.Skewed, lag.OneIn = whole(skewed), d.reported()
+			lag.Skewed, lag.OneIn = whole(skewed), d.Reported()
 		}
 		if stopped != "" {
 			f.report("The lag covers only the newest messages: %s. Choose a shorter time range.", stopped)
@@ -147,7 +148,7 @@ func (f *finder) readMessages(ctx context.Context, d *deliveries, period Period,
 	for i, where := range conditions {
 		why, err := f.run(ctx, search{within: period, query: func() string {
 			return fmt.Sprintf(`{ %s && (((parent.span:kind = producer || parent.span:kind = client) && %s) || %s) } | by(%s) | select(link:traceID, status, span:weight, %s)`,
-				where, d.condition("span:parentID"), d.condition("link:spanID"), rollups.Receives(), serviceFields)
+				where, d.Condition("span:parentID"), d.Condition("link:spanID"), rollups.Receives(), serviceFields)
 		}, visit: func(page []traceql.TraceMatch) bool {
 			for k := range page {
 				f.addDeliveries(d, &page[k], i == 0)
@@ -172,45 +173,45 @@ func (f *finder) addDeliveries(d *deliveries, t *traceql.TraceMatch, named bool)
 	for _, set := range t.Spansets {
 		received := len(set.Attributes) > 0 && set.Attributes[0].Value.N != 0
 		for i := range set.Spans {
-			s, of := &set.Spans[i], fields(set.Spans[i].Attributes)
-			service := f.serviceOf(of)
+			s := spans.Of(&set.Spans[i])
+			service := f.serviceOf(&s)
 			if d.services[service] == nil {
 				d.services[service] = &endpoint{service: service}
 			}
 			o := delivery{arrived: s.Start, named: named, received: received, call: call{trace: t.ID, span: s.ID, start: s.Start,
-				weight: of.weight(), endpoint: d.services[service], failed: of.value("status").N == int64(ptrace.StatusCodeError)}}
+				weight: s.Weight, endpoint: d.services[service], failed: s.Failed()}}
 			if received { // a poll can begin long before the message is sent
 				o.arrived = max(s.End, s.Start)
 			}
-			for _, o.message = range sendersOf(t.ID, of) {
+			for _, o.message = range sendersOf(t.ID, &s) {
 				if o.earliest = s.Start - min(s.Start, uint64(linkLookback)); o.message.trace == t.ID {
 					o.earliest = t.Start
 				}
-				if d.has(o.message.span) {
+				if d.Has(o.message.span) {
 					d.list = append(d.list, o)
 				}
 			}
 		}
 	}
-	for len(d.list) > f.MaxSpans/2 && d.level < maxLevel {
-		d.level++
-		d.list = slices.DeleteFunc(d.list, func(o delivery) bool { return !d.has(o.message.span) })
+	for len(d.list) > f.MaxSpans/2 && d.Level < spans.MaxLevel {
+		d.Level++
+		d.list = slices.DeleteFunc(d.list, func(o delivery) bool { return !d.Has(o.message.span) })
 	}
 }
 
 // sendersOf returns the distinct spans that a span links to, and its parent if that can have sent a message.
-func sendersOf(id trace.ID, span fields) []message {
+func sendersOf(id trace.ID, span *spans.Span) []message {
 	var traces, spans []string
-	for i := range span {
-		switch a := &span[i]; a.Name {
+	for i := range span.Attributes {
+		switch a := &span.Attributes[i]; a.Name {
 		case "link:traceID":
 			traces = append(traces, a.Value.S)
 		case "link:spanID":
 			spans = append(spans, a.Value.S)
 		}
 	}
-	if kind := ptrace.SpanKind(span.value("parent.span:kind").N); kind == ptrace.SpanKindProducer || kind == ptrace.SpanKindClient {
-		traces, spans = append(traces, hex.EncodeToString(id[:])), append(spans, span.text("span:parentID"))
+	if kind := ptrace.SpanKind(span.Value("parent.span:kind").N); kind == ptrace.SpanKindProducer || kind == ptrace.SpanKindClient {
+		traces, spans = append(traces, hex.EncodeToString(id[:])), append(spans, span.Value("span:parentID").S)
 	}
 	var out []message
 	seen := map[message]bool{}
@@ -240,7 +241,7 @@ func (f *finder) findSenders(ctx context.Context, d *deliveries, period Period) 
 		if len(wanted) == 0 {
 			break
 		}
-		where = sample{level: d.level}.narrow(where)
+		where = sample{Level: d.Level}.narrow(where)
 		if len(wanted) <= maxListedIDs {
 			var prefixes []string
 			for m := range wanted {
@@ -275,7 +276,7 @@ func (f *finder) findSenders(ctx context.Context, d *deliveries, period Period) 
 
 func (o *delivery) sentBy(s *traceql.SpanMatch) {
 	o.found, o.skewed, o.duration = true, o.arrived < s.Start, o.arrived-min(o.arrived, s.Start)
-	o.weight = max(o.weight, fields(s.Attributes).weight())
+	o.weight = max(o.weight, spans.Of(s).Weight)
 }
 
 // measured returns the messages whose senders were found, sorted by lag. A receive span counts only if its
@@ -296,7 +297,7 @@ func (d *deliveries) measured() (sorted []*call, skewed float64) {
 		if !o.found || o.received && processed[consumed{o.message, o.endpoint}] {
 			continue
 		}
-		if o.weight *= d.oneIn(); o.skewed {
+		if o.weight *= d.OneIn(); o.skewed {
 			skewed += o.weight
 		}
 		sorted = append(sorted, &o.call)

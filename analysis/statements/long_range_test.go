@@ -12,6 +12,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/ingester/ingestertest"
 	"github.com/clewtrace/clew/internal/vfs"
@@ -24,12 +25,12 @@ import (
 
 // watched records the most spans that one search has looked at.
 type watched struct {
-	Querier
+	spans.Searcher
 	spans int64
 }
 
 func (w *watched) SearchTraceQL(ctx context.Context, id tenant.ID, r *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
-	a, err := w.Querier.SearchTraceQL(ctx, id, r)
+	a, err := w.Searcher.SearchTraceQL(ctx, id, r)
 	if err == nil {
 		w.spans = max(w.spans, a.Spans)
 	}
@@ -67,7 +68,7 @@ func TestLongRange(t *testing.T) {
 		t.Fatal(err)
 	}
 	for maxSpans, searched := range map[int]int64{400: 400, 700: 640, 1000: blocks * perBlock, 5000: blocks * perBlock} {
-		w := &watched{Querier: q}
+		w := &watched{Searcher: q}
 		a, err := Find(t.Context(), w, "a", Request{Node: rollups.Node{Name: "db", Kind: rollups.Database}, Current: Period{start, start.Add(time.Hour)},
 			Edges: edges.Series, Spans: blocks * perBlock, Limit: 10, MaxSpans: maxSpans, searchedSpans: 400})
 		if err != nil || len(a.Statements) != 1 {

@@ -5,8 +5,10 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/semconv"
 )
 
 // form is the syntax of a statement.
@@ -19,33 +21,15 @@ const (
 	pathForm // an HTTP method and a path
 )
 
-// The attributes that a statement is made of, each in order of preference.
-var (
-	queryKeys      = []string{"db.query.text", "db.statement"}
-	summaryKeys    = []string{"db.query.summary"}
-	systemKeys     = []string{"db.system.name", "db.system", "db.type"}
-	verbKeys       = []string{"db.operation.name", "db.operation"}
-	collectionKeys = []string{"db.collection.name", "db.mongodb.collection"}
-	methodKeys     = []string{"http.request.method", "http.method"}
-	urlKeys        = []string{"url.template", "url.full", "http.url", "url.path", "http.target"}
-	// With one of these, all calls have the same URL, and the operation says more.
-	procedureKeys = []string{"rpc.method", "graphql.operation.name"}
-)
-
 // textFields returns the TraceQL fields that sourceOf reads.
 func textFields(kind rollups.NodeKind) string {
-	lists := [][]string{queryKeys, summaryKeys, systemKeys, verbKeys, collectionKeys, methodKeys, urlKeys}
 	switch kind {
 	case rollups.Queue:
 		return "span:operation"
 	case rollups.External:
-		lists = [][]string{methodKeys, urlKeys, procedureKeys}
+		return semconv.Fields(semconv.HTTPMethod, semconv.URL, semconv.Procedure)
 	}
-	var out []string
-	for _, keys := range lists {
-		out = append(out, "span."+strings.Join(keys, ", span."))
-	}
-	return strings.Join(out, ", ")
+	return semconv.Fields(semconv.DBQuery, semconv.DBSummary, semconv.DBSystem, semconv.DBOperation, semconv.DBCollection, semconv.HTTPMethod, semconv.URL)
 }
 
 // source has all that the statement of a span depends on.
@@ -53,14 +37,15 @@ type source struct {
 	query, summary, system, verb, collection, method, url, operation string
 }
 
-func sourceOf(kind rollups.NodeKind, span fields) source {
-	s := source{operation: span.text("span:operation")}
-	if kind == rollups.Queue || span.text(procedureKeys...) != "" && kind == rollups.External {
+func sourceOf(kind rollups.NodeKind, span *spans.Span) source {
+	s := source{operation: span.Operation}
+	// The calls of procedures all have the same URL, and the operation says more.
+	if kind == rollups.Queue || span.Text(semconv.Procedure) != "" && kind == rollups.External {
 		return s
 	}
-	s.query, s.summary, s.system = span.text(queryKeys...), span.text(summaryKeys...), span.text(systemKeys...)
-	s.verb, s.collection = span.text(verbKeys...), span.text(collectionKeys...)
-	s.method, s.url = span.text(methodKeys...), span.text(urlKeys...)
+	s.query, s.summary, s.system = span.Text(semconv.DBQuery), span.Text(semconv.DBSummary), span.Text(semconv.DBSystem)
+	s.verb, s.collection = span.Text(semconv.DBOperation), span.Text(semconv.DBCollection)
+	s.method, s.url = span.Text(semconv.HTTPMethod), span.Text(semconv.URL)
 	return s
 }
 

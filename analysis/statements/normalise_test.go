@@ -3,12 +3,10 @@ package statements
 import (
 	"fmt"
 	"math/rand/v2"
-	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/clewtrace/clew/storage/rollups"
-	"github.com/clewtrace/clew/storage/trace"
 )
 
 func TestNormalise(t *testing.T) {
@@ -122,16 +120,5 @@ func TestNormaliseOddTexts(t *testing.T) {
 	}
 	for _, unit := range []string{"IN (", "IN (IN (1),", "VALUES (", `{"a":`, "[", "/*", "$a", "%("} {
 		check(strings.Repeat(unit, 20_000))
-	}
-}
-
-func TestLevelAgreesWithItsCondition(t *testing.T) {
-	for l := level(1); l < 11; l++ {
-		pattern := regexp.MustCompile("^" + strings.Split(l.condition("span:id"), `"`)[1] + "$")
-		for n := range 2048 {
-			if id := (trace.SpanID{0: 9, 6: byte(n >> 8), 7: byte(n)}); l.has(id) != pattern.MatchString(fmt.Sprintf("%x", id[:])) || l.has(id) != (n%int(l.oneIn()) == 0) {
-				t.Fatalf("level %d, ID %x", l, id[:])
-			}
-		}
 	}
 }

@@ -104,8 +104,8 @@ func (f *finder) rank(c *calls) {
 		}
 	}
 	share := func(total float64) float64 { return rounded(total / max(all, math.SmallestNonzeroFloat64)) }
-	if f.out.OneIn = c.reported(); f.rowGroups.applied {
-		f.out.OneIn = math.Round(c.oneIn() * f.rowGroups.oneIn)
+	if f.out.OneIn = c.Reported(); f.rowGroups.applied {
+		f.out.OneIn = math.Round(c.OneIn() * f.rowGroups.oneIn)
 	}
 	listed := min(len(groups), f.Limit)
 	for _, g := range groups[:listed] {

@@ -2,60 +2,18 @@ package statements
 
 import (
 	"cmp"
-	"encoding/binary"
 	"fmt"
-	"math"
-	"math/bits"
 	"strings"
 
-	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/storage/rollups"
-	"github.com/clewtrace/clew/storage/trace"
 )
-
-// level selects the spans whose IDs end with so many zero bits, which is one in 2^level. Span IDs are random
-// and independent of the trace IDs that samplers decide by. Each level is a subset of the one before, so a
-// sample can be halved while it is being read.
-type level uint8
-
-// maxLevel is reached only if span IDs are not random.
-const maxLevel level = 40
-
-func levelFor(spans float64, most int) (l level) {
-	for l < maxLevel && spans/l.oneIn() > float64(most) {
-		l++
-	}
-	return l
-}
-
-func (l level) oneIn() float64 { return math.Exp2(float64(l)) }
-
-// reported returns oneIn, or 0 if nothing is left out.
-func (l level) reported() float64 {
-	if l == 0 {
-		return 0
-	}
-	return l.oneIn()
-}
-
-func (l level) has(id trace.SpanID) bool {
-	return bits.TrailingZeros64(binary.BigEndian.Uint64(id[:])) >= int(l)
-}
-
-// condition returns the TraceQL condition that a field with a span ID is in the sample.
-func (l level) condition(field string) string {
-	if l == 0 {
-		return field + ` != ""`
-	}
-	zeros := int(l / 4)
-	return fmt.Sprintf(`%s =~ ".{%d}%s%s"`, field, 15-zeros, [...]string{".", "[02468ace]", "[048c]", "[08]"}[l%4], strings.Repeat("0", zeros))
-}
 
 // sample selects the calls to read. A uniform sample would miss the rare slow statements that make up much
 // of the total time, so the slowest calls and the failed ones are all read. Each other call in the sample
 // counts for oneIn calls.
 type sample struct {
-	level
+	spans.Level
 	slow   uint64 // the duration from which all calls are read; 0 if there is none
 	failed bool   // all failed calls are read
 }
@@ -81,44 +39,44 @@ func (f *finder) planSample() (s sample) {
 			durations.Add(&p.Durations)
 		}
 	}
-	most, spans := float64(f.MaxSpans), f.Spans
+	most, stored := float64(f.MaxSpans), f.Spans
 	if !f.Before.isEmpty() {
 		now := f.elapsed(f.Current)
-		spans *= now / (now + f.elapsed(f.Before))
+		stored *= now / (now + f.elapsed(f.Before))
 	}
 	// The row groups that are read must still hold enough calls to fill the sample.
-	length := spans / float64(cmp.Or(f.searchedSpans, searchedSpans))
+	length := stored / float64(cmp.Or(f.searchedSpans, searchedSpans))
 	if oneIn := min(length, calls/most); length >= longPeriod && oneIn >= minRowGroupSaving {
-		f.rowGroups.filter, f.rowGroups.oneIn = &traceql.TraceFilter{MaxHash: math.MaxUint64, MaxSpans: int64(spans / oneIn)}, oneIn
+		f.rowGroups.filter, f.rowGroups.oneIn = spans.ByHash(1, int64(stored/oneIn)), oneIn
 		calls, errors = calls/oneIn, errors/oneIn
 	}
 	if calls <= most {
 		return s
 	}
 	// The margin keeps a common duration, such as a timeout, from being on both sides of the threshold.
-	return sample{levelFor(calls, f.MaxSpans*5/8), uint64(durations.Quantile(1-most/4/calls)*1.03e9) + 1, errors <= most/8}
+	return sample{spans.LevelFor(calls, f.MaxSpans*5/8), uint64(durations.Quantile(1-most/4/calls)*1.03e9) + 1, errors <= most/8}
 }
 
 func (s sample) isCertain(c *call) bool {
 	return s.slow > 0 && c.duration >= s.slow || s.failed && c.failed
 }
 
-func (s sample) has(c *call) bool { return s.isCertain(c) || s.level.has(c.span) }
+func (s sample) has(c *call) bool { return s.isCertain(c) || s.Has(c.span) }
 
 // weight returns how many calls a call of the sample stands for.
 func (s sample) weight(c *call) float64 {
 	if s.isCertain(c) {
 		return c.weight
 	}
-	return c.weight * s.oneIn()
+	return c.weight * s.OneIn()
 }
 
 // narrow adds the sample to a condition.
 func (s sample) narrow(where string) string {
-	if s.level == 0 {
+	if s.Level == 0 {
 		return where
 	}
-	terms := []string{s.condition("span:id")}
+	terms := []string{s.Condition("span:id")}
 	if s.slow > 0 {
 		terms = append(terms, fmt.Sprintf("duration >= %dns", s.slow))
 	}
@@ -137,8 +95,8 @@ func (s sample) shrink(calls []call) sample {
 		}
 	}
 	if certain > len(calls)/2 {
-		return sample{level: s.level}
+		return sample{Level: s.Level}
 	}
-	s.level++
+	s.Level++
 	return s
 }

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -19,11 +20,6 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
-
-// Querier is the source of spans.
-type Querier interface {
-	SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error)
-}
 
 // Period is the time in which spans start: [From, To).
 type Period struct {
@@ -78,8 +74,7 @@ type Answer struct {
 // finder is the state of a running request.
 type finder struct {
 	Request
-	q      Querier
-	tenant tenant.ID
+	reader spans.Reader
 	out    Answer
 	// rowGroups has a filter if the searches for calls look at only one in so many spans. A querier of an
 	// earlier release does not apply it.
@@ -92,8 +87,11 @@ type finder struct {
 
 // Find answers a request. If the deadline of ctx is too close, it returns a partial result and says so in
 // Answer.Cut.
-func Find(ctx context.Context, q Querier, t tenant.ID, r Request) (*Answer, error) {
-	f := &finder{Request: r, q: q, tenant: t, out: Answer{Statements: []*Statement{}}}
+func Find(ctx context.Context, q spans.Searcher, t tenant.ID, r Request) (*Answer, error) {
+	f := &finder{Request: r, out: Answer{Statements: []*Statement{}}}
+	f.reader = spans.Reader{Source: q, Tenant: t, MaxTraces: r.MaxTraces, OnRead: func(c *storage.Completeness) {
+		f.out.Completeness = storage.MergeCompleteness(&f.out.Completeness, c)
+	}}
 	if r.Node.Name == rollups.OtherPeers {
 		f.report("This node sums the rarely called peers of services that have too many, so it has no statements.")
 		return &f.out, nil

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -48,7 +49,7 @@ func newTexts(kind rollups.NodeKind, rules *derived.Rules) *texts {
 func (t *texts) endPage() { clear(t.ofPage) }
 
 // of returns the statement of a span.
-func (t *texts) of(span fields) *text {
+func (t *texts) of(span *spans.Span) *text {
 	s := sourceOf(t.kind, span)
 	if t.ofPage[s] == nil {
 		t.ofPage[s] = t.intern(s.normalise(t.rules))

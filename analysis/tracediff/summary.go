@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/storage/semconv"
 )
 
 var sideNames = [2]string{"A", "B"}
@@ -179,8 +179,12 @@ func (m *merged) reason(at, side int) string {
 	keep[tr.order[m.paths[at].calls[side].span]] = true
 	rs := tr.t.Only(keep).Data().ResourceSpans().At(0)
 	f := decoded{rs.Resource(), rs.ScopeSpans().At(0).Spans().At(0)}.fields()
-	text := cmp.Or(f[field{"", "statusMessage"}], f[field{"event", "exception.message"}], f[field{"event", "exception.type"}], f[field{"span", "error.type"}])
-	if status := cmp.Or(f[field{"span", traffic.HTTPStatusKeys[0]}], f[field{"span", traffic.HTTPStatusKeys[1]}]); text == "" && strings.HasPrefix(status, "5") {
+	text := cmp.Or(f[field{"", "statusMessage"}], f[field{"event", semconv.ExceptionMessage}], f[field{"event", semconv.ExceptionType}], f[field{"span", semconv.ErrorType}])
+	status := ""
+	for _, name := range semconv.HTTPStatus {
+		status = cmp.Or(status, f[field{"span", name}])
+	}
+	if text == "" && strings.HasPrefix(status, "5") {
 		text = "HTTP " + status
 	}
 	if text, _, _ = strings.Cut(text, "\n"); text == "" {

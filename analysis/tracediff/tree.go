@@ -6,7 +6,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -32,7 +32,7 @@ func NewTree(t *trace.Trace, rules *derived.Rules) *Tree {
 	order, size := l.Preorder(nodes, l.Parents(nodes, t.Less), t.Less)
 	tr := &Tree{t: t, rules: rules, operations: make([]string, len(t.Spans)), failures: make([]bool, len(t.Spans)), order: order, size: size}
 	for i, s := range t.DecodeSpans(order) {
-		tr.operations[i], tr.failures[i] = rules.Operation(s), traffic.HasFailed(s)
+		tr.operations[i], tr.failures[i] = rules.Operation(s), spans.HasFailed(s)
 	}
 	tr.waits = make([]int64, len(order))
 	for i := range order {

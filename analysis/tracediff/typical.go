@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -84,14 +85,14 @@ func (f *Finder) FindTypical(ctx context.Context, a *Tree, ago time.Duration) (*
 	text := func(s string) string { return traceql.Value{Type: traceql.String, S: s}.String() }
 	conditions := "resource.service.name = " + text(a.service(a.root)) + " && span:operation = " + text(a.operation(a.root).name)
 	resource := a.t.DecodeResource(int(a.t.Scopes[root.Scope].Resource)).Resource()
-	if namespace, ok := resource.Attributes().Get("service.namespace"); ok && namespace.Str() != "" {
+	if namespace, ok := resource.Attributes().Get(semconv.ServiceNamespace); ok && namespace.Str() != "" {
 		conditions += " && " + traffic.InNamespace(namespace.Str())
 	}
 	if root.Kind >= 0 && root.Kind <= trace.KindConsumer {
 		conditions += " && kind = " + traceql.Value{Type: traceql.Kind, N: int64(root.Kind)}.String()
 	}
 	if root.Kind == int32(ptrace.SpanKindServer) {
-		conditions += " && !" + traffic.Failed
+		conditions += " && !" + spans.Failed
 	} else {
 		conditions += " && status != error"
 	}
@@ -206,17 +207,11 @@ func (c candidate) duration() int64 { return trace.Duration(c.span.Start, c.span
 
 // search returns matching calls from the newest traces, except the trace not.
 func (f *Finder) search(ctx context.Context, conditions string, w *window, not trace.ID) (list []candidate, err error) {
-	q, err := traceql.Parse("{ " + conditions + " }")
+	r := spans.Reader{Source: f.Querier, Tenant: f.Tenant, MaxTraces: f.MaxResults, OnRead: f.RestsOn}
+	a, err := r.First(ctx, spans.Selection{Query: "{ " + conditions + " }", Within: storage.TimeRange{Start: w.start, End: w.end}, Page: candidates, SpansOfTrace: 3})
 	if err != nil {
 		return nil, err
 	}
-	a, err := f.Querier.SearchTraceQL(ctx, f.Tenant, &traceql.SearchRequest{
-		Query: q, Start: w.start, End: w.end, Limit: min(candidates, cmp.Or(f.MaxResults, candidates)), SpansPerSpanset: 3,
-	})
-	if err != nil {
-		return nil, err
-	}
-	f.RestsOn(&a.Completeness.Completeness)
 	for i := range a.Traces {
 		if t := &a.Traces[i]; t.ID != not && len(t.Spansets) > 0 {
 			for j := range t.Spansets[0].Spans {

@@ -1,8 +1,7 @@
 // Package traffic defines how Clew's pages and findings count, so that they agree with each other:
 //
 //   - The calls of a service are its SERVER and CONSUMER spans. If it has none, they are all of its spans.
-//   - A call has failed if its status is error, or if it is a SERVER span with an HTTP status of 500 to 599
-//     and no span status.
+//   - A call has failed by the rule of package spans.
 //   - A sampled span counts by its weight. Tests of significance use stored spans; see Scale.
 //   - Spans are grouped by operation, and not by span name.
 //   - Services with one name in several service.namespaces are different services.
@@ -10,9 +9,7 @@ package traffic
 
 import (
 	"strconv"
-	"strings"
 
-	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/storage/rollups"
@@ -59,33 +56,6 @@ func (s *Spans[T]) Calls() (calls *T, incoming bool) {
 		return s.incoming, true
 	}
 	return s.others, false
-}
-
-// TraceQL conditions for failed calls. They follow rollups.Request.HTTPErrors, which also accepts an HTTP
-// status that is a string. The web app has a copy in model/traceql.ts.
-const (
-	HTTPFailed = `kind = server && status = unset && ((span.http.response.status_code >= 500 && span.http.response.status_code < 600)` +
-		` || span.http.response.status_code =~ "5[0-9][0-9]" || (span.http.response.status_code = nil` +
-		` && ((span.http.status_code >= 500 && span.http.status_code < 600) || span.http.status_code =~ "5[0-9][0-9]")))`
-	Failed = "(status = error || (" + HTTPFailed + "))"
-)
-
-// HTTPStatusKeys are the attributes that hold the HTTP status. The first that is a number counts.
-var HTTPStatusKeys = [...]string{"http.response.status_code", "http.status_code"}
-
-// HasFailed reports whether a span counts as failed.
-func HasFailed(s ptrace.Span) bool {
-	if s.Status().Code() != ptrace.StatusCodeUnset || s.Kind() != ptrace.SpanKindServer {
-		return s.Status().Code() == ptrace.StatusCodeError
-	}
-	for _, key := range HTTPStatusKeys {
-		if v, ok := s.Attributes().Get(key); ok && v.Type() != pcommon.ValueTypeBytes {
-			if status, err := strconv.ParseFloat(strings.TrimSpace(v.AsString()), 64); err == nil {
-				return status >= 500 && status < 600
-			}
-		}
-	}
-	return false
 }
 
 // HTTPErrors returns how many calls of a point have failed only by their HTTP status. Its series must be of

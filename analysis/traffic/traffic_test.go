@@ -3,21 +3,12 @@ package traffic
 import (
 	"context"
 	"math"
-	"os"
-	"strings"
 	"testing"
 
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
-
-func TestWebAppHasTheSameCondition(t *testing.T) {
-	source, err := os.ReadFile("../../frontend/ui/src/model/traceql.ts")
-	if err != nil || !strings.Contains(string(source), "'"+HTTPFailed+"'") {
-		t.Errorf("httpFailed in the web app differs from HTTPFailed: %v", err)
-	}
-}
 
 // stored is a number of stored spans of one weight.
 type stored struct {

@@ -2,8 +2,10 @@ package usage
 
 import (
 	"regexp"
+	"slices"
 	"strconv"
 
+	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -57,15 +59,12 @@ func healthCondition(span []byte) (condition string) {
 		if condition != "" {
 			return
 		}
-		switch key, text := lastField(keyValue, 1), lastField(lastField(keyValue, 2), 1); string(key) {
-		case "http.route", "url.path", "http.target":
-			if matches(isHealthPath, text) {
-				condition = "span." + string(key) + " = " + strconv.Quote(string(text))
-			}
-		case "user_agent.original", "http.user_agent":
-			if matches(isProbeAgent, text) {
-				condition = "span." + string(key) + " =~ " + strconv.Quote(probeAgents)
-			}
+		key, text := lastField(keyValue, 1), lastField(lastField(keyValue, 2), 1)
+		switch {
+		case slices.Contains(semconv.Path, string(key)) && matches(isHealthPath, text):
+			condition = "span." + string(key) + " = " + strconv.Quote(string(text))
+		case slices.Contains(semconv.UserAgent, string(key)) && matches(isProbeAgent, text):
+			condition = "span." + string(key) + " =~ " + strconv.Quote(probeAgents)
 		}
 	})
 	return condition

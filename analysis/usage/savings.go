@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/clewtrace/clew/storage/retention"
+	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -67,7 +68,7 @@ func percent(part, all float64) string { return fmt.Sprintf("%.0f %%", 100*ratio
 var dropScopes = map[string]limits.Scope{"span": limits.Span, "resource": limits.Resource, "event": limits.Event, "link": limits.Link, "instrumentation": limits.Instrumentation}
 
 // identifying are the attributes by which Clew tells services and namespaces apart.
-var identifying = []string{"resource.service.name", "resource.service.namespace", "resource.k8s.namespace.name"}
+var identifying = []string{"resource.service.name", "resource.service.namespace", "resource." + semconv.K8sNamespace}
 
 func (s *Service) dropAttributes(t tenant.ID, all *sums) []Saving {
 	out, own, rows, services := []Saving{}, s.o.Limits.Of(t), all.rows[ByAttribute], all.mainServices()

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -174,7 +175,7 @@ func (c *counter) resource(rs, resource []byte) (o origin, known bool) {
 	hash := xxhash.Sum64(resource)
 	if o, known = c.resources[hash]; !known {
 		o.service = nameLabel(trace.ServiceNameFromResource(rs))
-		o.namespace = nameLabel(cmp.Or(trace.ResourceText(rs, "k8s.namespace.name"), trace.ResourceText(rs, "service.namespace")))
+		o.namespace = nameLabel(cmp.Or(trace.ResourceText(rs, semconv.K8sNamespace), trace.ResourceText(rs, semconv.ServiceNamespace)))
 		if len(c.resources) == 5*maxCached {
 			clear(c.resources)
 		}

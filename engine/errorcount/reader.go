@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -53,14 +54,14 @@ var fields = func() []storage.Field {
 	list := []storage.Field{
 		statusField:           {Of: storage.OfStatus},
 		messageField:          {Of: storage.OfStatusMessage},
-		errorTypeField:        {Of: storage.OfSpan, Key: "error.type"},
-		httpStatusField:       {Of: storage.OfSpan, Key: "http.response.status_code"},
-		oldHTTPStatusField:    {Of: storage.OfSpan, Key: "http.status_code"},
-		serviceField:          {Of: storage.OfResource, Key: "service.name"},
-		versionField:          {Of: storage.OfResource, Key: "service.version"},
-		exceptionTypeField:    {Of: storage.OfEvent, Key: "exception.type"},
-		exceptionMessageField: {Of: storage.OfEvent, Key: "exception.message"},
-		stackField:            {Of: storage.OfEvent, Key: "exception.stacktrace"},
+		errorTypeField:        {Of: storage.OfSpan, Key: semconv.ErrorType},
+		httpStatusField:       {Of: storage.OfSpan, Key: semconv.HTTPStatus[0]},
+		oldHTTPStatusField:    {Of: storage.OfSpan, Key: semconv.HTTPStatus[1]},
+		serviceField:          {Of: storage.OfResource, Key: semconv.ServiceName},
+		versionField:          {Of: storage.OfResource, Key: semconv.ServiceVersion},
+		exceptionTypeField:    {Of: storage.OfEvent, Key: semconv.ExceptionType},
+		exceptionMessageField: {Of: storage.OfEvent, Key: semconv.ExceptionMessage},
+		stackField:            {Of: storage.OfEvent, Key: semconv.ExceptionStack},
 	}
 	for _, key := range errorkind.CodeKeys {
 		list = append(list, storage.Field{Of: storage.OfSpan, Key: key})

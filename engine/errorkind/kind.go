@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/clewtrace/clew/storage/semconv"
 )
 
 // Kind is what the errors of a group have in common. Its strings may contain Gap.
@@ -76,13 +78,19 @@ func (k Kind) Where() string {
 	if k.byHTTPStatus {
 		failed = "kind = server && status = unset"
 	}
-	return And(failed, ofService(k.Service), operation, k.typeIs, message, k.Cause.is, k.Place.where, "event.exception.type = nil && event.exception.message = nil")
+	return And(failed, ofService(k.Service), operation, k.typeIs, message, k.Cause.is, k.Place.where, typeField+" = nil && "+messageField+" = nil")
 }
 
-const messageField, stackField = "event.exception.message", "event.exception.stacktrace"
+// The TraceQL fields of errors.
+const (
+	typeField      = "event." + semconv.ExceptionType
+	messageField   = "event." + semconv.ExceptionMessage
+	stackField     = "event." + semconv.ExceptionStack
+	errorTypeField = "span." + semconv.ErrorType
+)
 
 // HasException is the TraceQL condition for a span with an exception.
-const HasException = "event.exception.type != nil || event.exception.message != nil"
+const HasException = typeField + " != nil || " + messageField + " != nil"
 
 func ofService(name string) string {
 	if name == "" {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage/semconv"
 )
 
 // Span has the fields of a span that the kinds of its errors depend on.
@@ -27,8 +28,8 @@ const (
 )
 
 // CodeKeys are the attributes that give the code location of a span.
-var CodeKeys = [...]string{functionName: "code.function.name", filePath: "code.file.path",
-	oldNamespace: "code.namespace", oldFunction: "code.function", oldFilePath: "code.filepath"}
+var CodeKeys = [...]string{functionName: semconv.CodeFunction, filePath: semconv.CodeFile,
+	oldNamespace: semconv.OldCodeNamespace, oldFunction: semconv.OldCodeFunction, oldFilePath: semconv.OldCodeFile}
 
 // Exception has the attributes of an event that reports an exception.
 type Exception struct{ Type, Message, Stack string }
@@ -38,7 +39,7 @@ func OfException(s *Span, e *Exception) (k Kind) {
 	k.Place, k.Cause = origin(e.Stack, stackField)
 	k.Exception, k.Type, k.Message = true, Clip(e.Type, MaxText), template(e.Message)
 	if k.Type != "" {
-		k.typeIs = matches("event.exception.type", k.Type)
+		k.typeIs = matches(typeField, k.Type)
 	}
 	if k.Cause == (Cause{}) {
 		k.Cause = causeInMessage(e.Type, e.Message, messageField)
@@ -53,17 +54,17 @@ func OfException(s *Span, e *Exception) (k Kind) {
 
 // OfFailure returns the kind of a span that has failed without an exception.
 func OfFailure(s *Span) Kind {
-	k := Kind{Message: template(s.StatusMessage), Place: s.place(), typeIs: "span.error.type != nil"}
+	k := Kind{Message: template(s.StatusMessage), Place: s.place(), typeIs: errorTypeField + " != nil"}
 	k.Cause = causeInMessage(s.ErrorType.S, s.StatusMessage, "statusMessage")
 	switch t := s.ErrorType; t.Type {
 	case traceql.Nil:
-		k.typeIs = "span.error.type = nil"
+		k.typeIs = errorTypeField + " = nil"
 	case traceql.String:
 		k.Type = Clip(t.S, MaxText)
-		k.typeIs = matches("span.error.type", k.Type)
+		k.typeIs = matches(errorTypeField, k.Type)
 	case traceql.Int: // an HTTP status, although the conventions require a string
 		k.Type = t.String()
-		k.typeIs = "span.error.type = " + k.Type
+		k.typeIs = errorTypeField + " = " + k.Type
 	default:
 	}
 	if k.Type == "" && k.Message == "" {

@@ -18,7 +18,7 @@ export const otherOperations = '<other>';
 export const ofOperation = (name: string): string => (name === otherOperations ? '' : `span:operation = ${quote(name)}`);
 
 /** The condition for a server span that has an HTTP status of 5xx and no span status. It is a copy of HTTPFailed in
- * analysis/traffic, and a test there compares the two. */
+ * analysis/spans, and a test there compares the two. */
 export const httpFailed = 'kind = server && status = unset && ((span.http.response.status_code >= 500 && span.http.response.status_code < 600) || span.http.response.status_code =~ "5[0-9][0-9]" || (span.http.response.status_code = nil && ((span.http.status_code >= 500 && span.http.status_code < 600) || span.http.status_code =~ "5[0-9][0-9]")))';
 
 /** Returns the condition for failed spans. It is short unless some have failed only by their HTTP status. */

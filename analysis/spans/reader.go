@@ -1,0 +1,186 @@
+package spans
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+const (
+	// pageBytes is the size that pages aim at. A search that continues from a key evaluates the earlier traces
+	// again, so pages are large.
+	pageBytes = 32 << 20
+	// seenBytes is the memory of an entry in the set of visited traces.
+	seenBytes = 48
+)
+
+// Reader reads the spans of one tenant.
+type Reader struct {
+	Source Searcher
+	Tenant tenant.ID
+	// MaxTraces is limits.query.max_results, which limits a page. 0 means unlimited.
+	MaxTraces int
+	// OnRead, if not nil, gets the completeness of each search.
+	OnRead func(*storage.Completeness)
+}
+
+// Selection says which spans to read, and how many at a time.
+type Selection struct {
+	// Query is a TraceQL search.
+	Query string
+	// Within is the time in which the spans start.
+	Within storage.TimeRange
+	// Sample, if not nil, narrows the search to some traces. A querier of an earlier release ignores it.
+	Sample *traceql.TraceFilter
+	// SpansOfTrace limits the spans of one spanset. 0 means unlimited.
+	SpansOfTrace int
+	// Page is the number of traces in a page. If MaxPage is above 0, Page is only that of the first, and each
+	// further page has as many traces as fit into pageBytes, up to MaxPage.
+	Page, MaxPage int
+	// BySpan says that the query and the caller look at each span by itself. The reader then narrows the time
+	// range rather than evaluate earlier traces again, and may deliver a trace in parts that share no span.
+	BySpan bool
+}
+
+// Coverage says whether Each has read all of a selection, and why not.
+type Coverage struct {
+	// Truncated names the limit of the querier that has ended the reading. Only the newest traces were visited.
+	Truncated string
+	// Stopped is set if the caller has returned ErrStop before the last page.
+	Stopped bool
+	// From is the start of the time range of the last search. Few or no earlier spans were visited.
+	From uint64
+}
+
+// ErrStop ends Each without an error.
+var ErrStop = errors.New("stop reading spans")
+
+// QueryError says that Selection.Query cannot be parsed, for example because it is too long.
+type QueryError struct{ Err error }
+
+func (e *QueryError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the error of the parser.
+func (e *QueryError) Unwrap() error { return e.Err }
+
+// First returns the first page of a selection. It fails if that does not fit into memory.
+func (r Reader) First(ctx context.Context, s Selection) (*traceql.SearchAnswer, error) {
+	return r.search(ctx, &s, nil)
+}
+
+func (r Reader) search(ctx context.Context, s *Selection, after *traceql.Key) (*traceql.SearchAnswer, error) {
+	query, err := traceql.Parse(s.Query)
+	if err != nil {
+		return nil, &QueryError{err}
+	}
+	if r.MaxTraces > 0 {
+		s.Page = min(s.Page, r.MaxTraces)
+	}
+	found, err := r.Source.SearchTraceQL(ctx, r.Tenant, &traceql.SearchRequest{
+		Query: query, Start: s.Within.Start, End: s.Within.End, Only: s.Sample,
+		Limit: s.Page, SpansPerSpanset: s.SpansOfTrace, After: after,
+	})
+	if err == nil && r.OnRead != nil {
+		r.OnRead(&found.Completeness.Completeness)
+	}
+	return found, err
+}
+
+// A Visitor gets the pages of a selection. The memory of a page, and whatever the visitor charges to ctx, is
+// released when it returns.
+type Visitor func(ctx context.Context, page *traceql.SearchAnswer) error
+
+// Each passes the selected traces to visit, newest first, a page at a time. It visits no trace twice, and asks
+// for a smaller page if one does not fit into memory.
+//
+// visit may narrow Query and Sample, and lower MaxPage, for the pages that follow. Each changes Page and Within.
+func (r Reader) Each(ctx context.Context, s *Selection, visit Visitor) (Coverage, error) {
+	ctx, done := memory.Step(ctx)
+	defer done()
+	p := pager{Reader: r, Selection: s, start: s.Within.Start, seen: map[trace.ID]bool{}}
+	for {
+		before := len(p.seen)
+		err := p.read(ctx, visit)
+		stop := errors.Is(err, ErrStop)
+		if err != nil && !stop {
+			return Coverage{}, err
+		}
+		more := p.after != nil || s.Within.Start > p.start
+		if stop || !more || p.truncated != "" {
+			return Coverage{Truncated: p.truncated, Stopped: stop && more, From: s.Within.Start}, nil
+		}
+		grown := int64(len(p.seen)-before) * seenBytes
+		if err := memory.Of(ctx).Keep(grown); err != nil {
+			return Coverage{}, err
+		}
+		if p.after == nil { // go on with the time before
+			s.Within = storage.TimeRange{Start: p.start, End: s.Within.Start}
+			memory.Of(ctx).Release(int64(len(p.seen)) * seenBytes)
+			clear(p.seen)
+		}
+	}
+}
+
+// pager is the state of one call of Each.
+type pager struct {
+	Reader
+	*Selection
+	start     uint64 // of the whole selection
+	after     *traceql.Key
+	truncated string
+	// seen holds the visited traces. A span that arrives meanwhile can move its trace to a later page.
+	seen map[trace.ID]bool
+}
+
+// read visits one page, and prepares the search for the next.
+func (p *pager) read(ctx context.Context, visit Visitor) error {
+	found, step, done, err := p.fetch(ctx)
+	if err != nil {
+		return err
+	}
+	defer done()
+	fitting := 0
+	if found.Next != nil {
+		fitting = int(int64(len(found.Traces)) * pageBytes / (found.MemoryUsed() + 1))
+	}
+	found.Traces = slices.DeleteFunc(found.Traces, func(t traceql.TraceMatch) bool { return p.seen[t.ID] })
+	if found.Next != nil {
+		for i := range found.Traces {
+			p.seen[found.Traces[i].ID] = true
+		}
+		// The page ends at a trace that starts at time T. Of the spans from T onwards, only the few late ones of
+		// older traces are left.
+		if p.BySpan && p.after == nil && found.Next.Start < p.Within.End {
+			p.Within.Start = max(p.start, found.Next.Start)
+		}
+	}
+	p.after, p.truncated = found.Next, found.Truncated
+	err = visit(step, found)
+	if p.MaxPage > 0 && found.Next != nil {
+		p.Page = min(max(fitting, 1), p.MaxPage)
+	}
+	return err
+}
+
+// fetch returns the next page in a step of its own, which done ends.
+func (p *pager) fetch(ctx context.Context) (found *traceql.SearchAnswer, step context.Context, done func(), err error) {
+	for {
+		step, done = memory.Step(ctx)
+		found, err = p.search(step, p.Selection, p.after)
+		if err == nil {
+			return found, step, done, nil
+		}
+		done()
+		tooLarge := errors.As(err, new(*traceql.MemoryError)) || errors.As(err, new(*memory.FullError))
+		if !tooLarge || p.Page <= 1 {
+			return nil, nil, nil, err
+		}
+		p.Page = max(p.Page/4, 1)
+	}
+}

@@ -1,0 +1,93 @@
+// Package semconv is the table of attribute names: for each fact that Clew reads from a span, the attributes
+// that instrumentations put it in. Analyses and the engine spell no attribute name of their own, except
+// service.name and service.namespace, which identify a service in TraceQL and in the format.
+//
+// These names are applied when spans are read, so a new one also applies to old spans. The names from which
+// Clew computes what it stores are part of the format instead. They are frozen, and stay with their encoders:
+//
+//	storage.PeerAttributes, package indexer   the peers in a block's index
+//	package rollups                           the peers and the HTTP status in rollups
+//	package derived                           the names of operations
+//
+// testdata/stored.txt records them. A change needs a new version of the format, in storage/FORMAT.md.
+package semconv
+
+import (
+	"slices"
+	"strings"
+)
+
+// A Fact lists the attributes that may hold one fact, in order of preference. Callers must not modify it.
+type Fact []string
+
+// Fields returns the attributes of some facts as a list of span fields, for TraceQL's select.
+func Fields(facts ...Fact) string {
+	return "span." + strings.Join(slices.Concat(facts...), ", span.")
+}
+
+// Attributes of resources.
+const (
+	ServiceName      = "service.name"
+	ServiceNamespace = "service.namespace"
+	ServiceVersion   = "service.version"
+	Environment      = "deployment.environment.name"
+	OldEnvironment   = "deployment.environment"
+	ImageName        = "container.image.name"
+	ImageTag         = "container.image.tag"
+	CloudRegion      = "cloud.region"
+	CloudZone        = "cloud.availability_zone"
+	K8sCluster       = "k8s.cluster.name"
+	K8sNamespace     = "k8s.namespace.name"
+	K8sDeployment    = "k8s.deployment.name"
+	K8sReplicaSet    = "k8s.replicaset.name"
+	K8sPod           = "k8s.pod.name"
+	K8sNode          = "k8s.node.name"
+	HostName         = "host.name"
+)
+
+// Attributes of errors. Those of exceptions are on events.
+const (
+	ErrorType        = "error.type"
+	ExceptionType    = "exception.type"
+	ExceptionMessage = "exception.message"
+	ExceptionStack   = "exception.stacktrace"
+
+	CodeFunction = "code.function.name"
+	CodeFile     = "code.file.path"
+	// The earlier conventions have the function's name in two parts.
+	OldCodeNamespace = "code.namespace"
+	OldCodeFunction  = "code.function"
+	OldCodeFile      = "code.filepath"
+)
+
+// Facts of calls.
+var (
+	// HTTPStatus decides whether a call has failed, so it must equal the frozen list of package rollups.
+	HTTPStatus = Fact{"http.response.status_code", "http.status_code"}
+	RPCStatus  = Fact{"rpc.response.status_code", "rpc.grpc.status_code"}
+	// Outcome has the other attributes that say how a call has ended.
+	Outcome = Fact{"otel.status_description", "http.status_text", "grpc.status", "response_flags"}
+
+	HTTPMethod = Fact{"http.request.method", "http.method"}
+	// URL is what a client has requested, and Path is the same at the server.
+	URL       = Fact{"url.template", "url.full", "http.url", "url.path", "http.target"}
+	Path      = Fact{"http.route", "url.path", "http.target"}
+	UserAgent = Fact{"user_agent.original", "http.user_agent"}
+	// ResendCount is above 0 for a repeated attempt.
+	ResendCount = Fact{"http.request.resend_count"}
+	// Procedure tells calls apart that all have the same URL.
+	Procedure = Fact{"rpc.method", "graphql.operation.name"}
+	// Callee tells the callees of one client operation apart. The last attribute is Envoy's.
+	Callee = Fact{"peer.service", "server.address", "net.peer.name", "upstream_cluster"}
+	// Component is "proxy" in the spans of Envoy.
+	Component = Fact{"component"}
+)
+
+// Facts of calls to databases.
+var (
+	DBQuery      = Fact{"db.query.text", "db.statement"}
+	DBSummary    = Fact{"db.query.summary"}
+	DBSystem     = Fact{"db.system.name", "db.system", "db.type"}
+	DBOperation  = Fact{"db.operation.name", "db.operation"}
+	DBCollection = Fact{"db.collection.name", "db.mongodb.collection"}
+)
