@@ -201,13 +201,13 @@ func TestCompression(t *testing.T) {
 
 // An answer that lacks sources for want of time says what to narrow.
 func TestOutOfTimeSaysWhatToNarrow(t *testing.T) {
-	for reason, advised := range map[string]bool{
-		storage.ReasonNoTime:                                    true,
-		storage.ReasonNoTime + "; retry":                        true,
-		storage.ReasonAbandoned + ": context deadline exceeded": true,
-		"checksum mismatch":                                     false,
+	for reason, advised := range map[error]bool{
+		storage.ErrNoTime:   true,
+		storage.ErrAskAgain: true,
+		fmt.Errorf("%w: %w", storage.ErrAbandoned, context.DeadlineExceeded): true,
+		errors.New("checksum mismatch"):                                      false,
 	} {
-		c, h := storage.Completeness{SourcesPlanned: 9, Failed: []storage.FailedSource{{Name: "block", Reason: reason}}}, http.Header{}
+		c, h := storage.Completeness{SourcesPlanned: 9, Failed: []storage.FailedSource{storage.Failure("block", reason)}}, http.Header{}
 		SetCompleteness(h, &c)
 		if msg, header := IncompleteMessage(&c), h.Get(CompletenessHeader); strings.Contains(msg, "shorter time range") != advised || strings.Contains(header, `; timeout; advice="use a shorter time range`) != advised {
 			t.Errorf("%s: message %q, header %q", reason, msg, header)
@@ -217,7 +217,7 @@ func TestOutOfTimeSaysWhatToNarrow(t *testing.T) {
 
 // A limit on memory or bytes gives advice too, once, and also if the message has no room for that source.
 func TestLimitSaysWhatToNarrow(t *testing.T) {
-	limit := storage.FailedSource{Name: "block", Reason: "would read more than 1GiB; use a shorter time range, or filter"}
+	limit := storage.OlderTraces("would read more than 1GiB; use a shorter time range, or filter")
 	for _, damaged := range []int{0, maxSourcesNamed} {
 		c, h := storage.Completeness{SourcesPlanned: 9, Failed: append(make([]storage.FailedSource, damaged), limit)}, http.Header{}
 		SetCompleteness(h, &c)
@@ -229,15 +229,15 @@ func TestLimitSaysWhatToNarrow(t *testing.T) {
 
 // A namespace-restricted user gets the same advice, without the details.
 func TestRestrictedUserLearnsWhatToNarrow(t *testing.T) {
-	hide := func(reason string) *storage.Completeness {
-		return new(redact.Parse("shop").Completeness(storage.Completeness{SourcesPlanned: 777, Failed: []storage.FailedSource{{Name: "777", Reason: reason + " 777"}}}))
+	hide := func(kind storage.FailureKind) *storage.Completeness {
+		return new(redact.Parse("shop").Completeness(storage.Completeness{SourcesPlanned: 777, Failed: []storage.FailedSource{{Name: "777", Reason: "777", Kind: kind}}}))
 	}
-	for _, reason := range []string{storage.ReasonNoTime, storage.ReasonAbandoned, storage.AdviceShorterRange} {
-		c, h := MergeCompleteness(hide("checksum mismatch"), hide(reason)), http.Header{}
+	for _, kind := range []storage.FailureKind{storage.FailureNoTime, storage.FailureUnfinished, storage.FailureLimit, storage.FailureOlderTraces} {
+		c, h := MergeCompleteness(hide(storage.FailureOther), hide(kind)), http.Header{}
 		SetCompleteness(h, &c)
 		for _, text := range []string{IncompleteMessage(&c), h.Get(CompletenessHeader)} {
 			if !strings.Contains(text, "shorter time range") || strings.ContainsAny(text, "0123456789") {
-				t.Errorf("%s: %s", reason, text)
+				t.Errorf("kind %d: %s", kind, text)
 			}
 		}
 	}

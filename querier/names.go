@@ -44,7 +44,8 @@ func (q *Querier) Operations(ctx context.Context, id tenant.ID, service string) 
 		var all bool
 		if out, all = list.sorted(); !all {
 			s.ReportMemoryLimit()
-			s.NameMissing("span names", fmt.Sprintf("the service has more than fit into querier.max_memory_bytes, so only the first %d are listed", len(out)))
+			s.NameMissing(storage.FailedSource{Name: "span names", Kind: storage.FailureOther,
+				Reason: fmt.Sprintf("the service has more than fit into querier.max_memory_bytes, so only the first %d are listed", len(out))})
 		}
 		return err
 	})

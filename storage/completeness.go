@@ -1,30 +1,17 @@
 package storage
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
 
-// The Reason of a FailedSource begins with one of these if the query had no time to read it.
-const (
-	ReasonNoTime    = "not read: the query was about to time out"
-	ReasonAbandoned = "read abandoned to respond before the query timeout"
-)
-
-// AdviceShorterRange is part of the Reason of a FailedSource that exceeded a limit on memory or on bytes read.
-const AdviceShorterRange = "use a shorter time range"
+// HasFailure reports whether something is missing for one of some reasons.
+func (c *Completeness) HasFailure(kinds ...FailureKind) bool {
+	return slices.ContainsFunc(c.Failed, func(f FailedSource) bool { return slices.Contains(kinds, f.Kind) })
+}
 
 // OutOfTime reports whether something is missing because the query had no time to read it.
-func (c *Completeness) OutOfTime() bool {
-	return slices.ContainsFunc(c.Failed, func(f FailedSource) bool {
-		return strings.HasPrefix(f.Reason, ReasonNoTime) || strings.HasPrefix(f.Reason, ReasonAbandoned)
-	})
-}
+func (c *Completeness) OutOfTime() bool { return c.HasFailure(FailureNoTime, FailureUnfinished) }
 
 // OverLimit reports whether something is missing because of a limit that a shorter time range would avoid.
-func (c *Completeness) OverLimit() bool {
-	return slices.ContainsFunc(c.Failed, func(f FailedSource) bool { return strings.Contains(f.Reason, AdviceShorterRange) })
-}
+func (c *Completeness) OverLimit() bool { return c.HasFailure(FailureLimit, FailureOlderTraces) }
 
 // AddFailed adds the failed sources of another query or shard, except those that c names already. Set the
 // counts of sources first, because it makes them consistent.

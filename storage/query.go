@@ -178,9 +178,6 @@ type Completeness struct {
 	Estimated bool `json:",omitempty"`
 }
 
-// FailedSource is a source that could not be read.
-type FailedSource struct{ Name, Reason string }
-
 // Complete reports whether nothing is missing from the answer.
 func (c *Completeness) Complete() bool { return len(c.Failed) == 0 && !c.Replaying }
 

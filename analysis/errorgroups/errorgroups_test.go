@@ -347,7 +347,7 @@ type slowLookback struct{ Querier }
 func (q slowLookback) CountErrors(ctx context.Context, id tenant.ID, r *errorcount.Request) (*errorcount.Answer, error) {
 	a, err := errorcount.Ask(ctx, q.Querier, id, r)
 	if err == nil && len(r.Known) > 0 {
-		a.Completeness.Failed = []storage.FailedSource{{Name: "block", Reason: storage.ReasonAbandoned}}
+		a.Completeness.Failed = []storage.FailedSource{storage.Failure("block", storage.ErrAbandoned)}
 	}
 	return a, err
 }

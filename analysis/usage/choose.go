@@ -165,11 +165,11 @@ func (s *Service) profile(ctx context.Context, t tenant.ID, state *manifest.Stat
 				return nil
 			}
 			if step.Err() != nil {
-				err = fmt.Errorf("%s: %w", storage.ReasonAbandoned, err)
+				err = fmt.Errorf("%w: %w", storage.ErrAbandoned, err)
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			c.Failed = append(c.Failed, storage.FailedSource{Name: "block " + b.ID.String(), Reason: err.Error()})
+			c.Failed = append(c.Failed, storage.Failure("block "+b.ID.String(), err))
 			return nil
 		})
 	}

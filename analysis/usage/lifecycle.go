@@ -60,7 +60,7 @@ type Archive struct {
 func (s *Service) addLifecycle(ctx context.Context, t tenant.ID, state *manifest.State, r *Report, c *storage.Completeness) (rules []retention.RuleUsage, known bool) {
 	read := func(what string, err error) bool {
 		if c.SourcesPlanned++; err != nil {
-			c.Failed = append(c.Failed, storage.FailedSource{Name: what, Reason: err.Error()})
+			c.Failed = append(c.Failed, storage.Failure(what, err))
 		} else {
 			c.SourcesRead++
 		}

@@ -151,7 +151,7 @@ func receive[A any](ctx context.Context, c *Client, method string, req []byte, i
 		if err := wire.Decoding.Unmarshal(all, out); err != nil {
 			return nil, &streamError{fmt.Errorf("answer to %s: %w", method, err)}
 		}
-		hideStatistics(ctx, out)
+		upgrade(ctx, out)
 		if kind == kindLast {
 			return out, nil
 		}

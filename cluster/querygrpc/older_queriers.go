@@ -10,31 +10,39 @@ import (
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
-// hideStatistics removes from a decoded answer what a namespace-restricted user must not see. A querier
-// does that itself, but releases up to bf2859b0 left it to the frontend.
-func hideStatistics(ctx context.Context, answer any) {
+// upgrade gives the failures of a decoded answer their kinds, and removes what a namespace-restricted user
+// must not see. A querier does both itself, but not those of all earlier releases.
+func upgrade(ctx context.Context, answer any) {
 	reader := redact.FromContext(ctx)
-	if reader == nil {
-		return
-	}
 	var c *storage.Completeness
 	switch a := answer.(type) {
 	case interface{ RestsOn() *traceql.Completeness }:
 		all := a.RestsOn()
-		c, all.Spans, all.Traces = &all.Completeness, 0, 0
+		c = &all.Completeness
+		if reader != nil {
+			all.Spans, all.Traces = 0, 0
+		}
 	case interface{ completeness() *storage.Completeness }:
 		c = a.completeness()
+	case *rollups.Answer:
+		c = &a.Completeness
+	default:
+		return
 	}
+	for i, f := range c.Failed {
+		c.Failed[i].Kind = kindOf(f)
+	}
+	if reader == nil {
+		return
+	}
+	*c = reader.Completeness(*c)
 	switch a := answer.(type) {
 	case *traceql.SearchAnswer:
 		a.Plan = nil
 	case *wire.MetricsCount:
 		a.Plan = nil
 	case *rollups.Answer:
-		c, a.Plan = &a.Completeness, nil
-	}
-	if c != nil {
-		*c = reader.Completeness(*c)
+		a.Plan = nil
 	}
 }
 

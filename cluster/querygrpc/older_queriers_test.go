@@ -90,3 +90,32 @@ func TestOlderQueriersRevealNoStatistics(t *testing.T) {
 		}
 	}
 }
+
+// failing is a querier whose list of services lacks something.
+type failing struct {
+	querygrpc.Querier
+	failed storage.FailedSource
+}
+
+func (f failing) Services(context.Context, tenant.ID) ([]string, storage.Completeness, error) {
+	return nil, storage.Completeness{Failed: []storage.FailedSource{f.failed}}, nil
+}
+
+// TestFailuresOfOlderQueriersGetKinds sends the texts of the releases. A kind that is sent overrules the text.
+func TestFailuresOfOlderQueriersGetKinds(t *testing.T) {
+	const noTime = "not read: the query was about to time out"
+	for sent, want := range map[storage.FailedSource]storage.FailureKind{
+		{Name: "duplicates", Reason: noTime + "; retry, because the data read so far is cached"}:  storage.FailureNoTime,
+		{Name: "block 1", Reason: "read abandoned to respond before the query timeout: canceled"}: storage.FailureNoTime,
+		{Name: "older traces", Reason: "would read more than 1GiB; use a shorter time range"}:     storage.FailureOlderTraces,
+		{Name: "block 1", Reason: "queries have used up their budget: use a shorter time range"}:  storage.FailureLimit,
+		{Name: "block 1", Reason: "checksum mismatch"}:                                            storage.FailureOther,
+		{Name: "older traces", Reason: noTime, Kind: storage.FailureOther}:                        storage.FailureOther,
+	} {
+		c, _, _ := dial(t, failing{failed: sent}, 1<<20)
+		_, got, err := c.Services(t.Context(), "t")
+		if err != nil || !got.HasFailure(want) {
+			t.Errorf("%+v: %+v, %v", sent, got.Failed, err)
+		}
+	}
+}

@@ -111,8 +111,8 @@ func (c *Client) askMinutes(ctx context.Context, id tenant.ID, r *rollups.Reques
 		e.Key = e.Only(r.By)
 	}
 	if v.Percentiles || v.UsesAttributes() {
-		out.Completeness.Failed = append(out.Completeness.Failed, storage.FailedSource{Name: "querier " + c.name, Reason: errOldRollups.Error()})
+		out.Completeness.Failed = append(out.Completeness.Failed, storage.Failure("querier "+c.name, errOldRollups))
 	}
-	hideStatistics(ctx, out)
+	upgrade(ctx, out)
 	return out, nil
 }

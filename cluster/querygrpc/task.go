@@ -41,6 +41,7 @@ func receiveTask(ctx context.Context) (context.Context, error) {
 		if err != nil {
 			return nil, status.Error(codes.InvalidArgument, taskKey+": "+err.Error())
 		}
+		classifyBlocks(task.Without)
 		ctx, _ = plan.WithTask(ctx, task)
 	}
 	return ctx, nil
@@ -57,5 +58,9 @@ func sendReport(ctx context.Context, stream grpc.ServerStream) error {
 // receiveReport decodes the report for the task of ctx.
 func receiveReport(ctx context.Context, b []byte) error {
 	_, report := plan.TaskOf(ctx)
-	return wire.Decoding.Unmarshal(b, report) // it refuses a nil report
+	if err := wire.Decoding.Unmarshal(b, report); err != nil { // it refuses a nil report
+		return err
+	}
+	classifyBlocks(report.Failed)
+	return nil
 }

@@ -51,6 +51,7 @@ type FailedBlock struct {
 	ID          [16]byte
 	OutOfWindow bool
 	Reason      string
+	Kind        storage.FailureKind `json:",omitempty"`
 }
 
 // Report says what the answer of a shard is based on.
@@ -60,10 +61,6 @@ type Report struct {
 	Basis  string
 	Failed []FailedBlock
 }
-
-// OlderTraces names what a search lacks if it has reached its read limit. Its result is then complete down to its
-// last trace.
-const OlderTraces = "older traces"
 
 type taskKey struct{}
 

@@ -125,7 +125,7 @@ func (a *api) listTraces(ctx context.Context, t tenant.ID, l listRequest, condit
 		return err
 	}
 	if found.Truncated != "" {
-		found.Failed = append(found.Failed, storage.FailedSource{Name: "older traces", Reason: found.Truncated})
+		found.Failed = append(found.Failed, storage.OlderTraces(found.Truncated))
 	}
 	out.addCompleteness(&found.Completeness.Completeness)
 	out.Traces, out.Keys, out.More = make([]listedTrace, len(found.Traces)), keysFound(found.Traces), found.Next != nil

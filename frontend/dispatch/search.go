@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/cluster/querygrpc"
-	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -41,7 +40,7 @@ func joinNewest(lists []listed[storage.Summary], limit int) listed[storage.Summa
 	all = slices.CompactFunc(all, func(a, b storage.Summary) bool { return a.ID == b.ID })
 	slices.SortStableFunc(all, func(a, b storage.Summary) int { return cmp.Compare(b.Start, a.Start) })
 	for _, l := range lists {
-		if slices.ContainsFunc(l.Failed, func(f storage.FailedSource) bool { return f.Name == plan.OlderTraces }) {
+		if l.HasFailure(storage.FailureOlderTraces) {
 			all = slices.DeleteFunc(all, func(t storage.Summary) bool { return len(l.list) == 0 || t.Start < l.list[len(l.list)-1].Start })
 		}
 	}

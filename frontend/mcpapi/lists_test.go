@@ -15,7 +15,7 @@ import (
 // A model sees no headers, so the text of a list must say what it lacks.
 func TestIncompleteListsSayWhatToNarrow(t *testing.T) {
 	arguments := map[string]string{"get-attribute-names": `{}`, "get-attribute-values": `{"name":"span.user.id"}`}
-	for _, failed := range [][]storage.FailedSource{nil, {{Name: "block", Reason: storage.ReasonNoTime}}} {
+	for _, failed := range [][]storage.FailedSource{nil, {storage.Failure("block", storage.ErrNoTime)}} {
 		api := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			frontend.SetCompleteness(w.Header(), &storage.Completeness{SourcesPlanned: 2, Failed: failed})
 			_, _ = w.Write([]byte("{}"))

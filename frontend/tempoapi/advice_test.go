@@ -24,7 +24,7 @@ type outOfTime struct{ *ft.TraceQL }
 
 func lateCompleteness() traceql.Completeness {
 	c := ft.Partial()
-	c.Failed = append(make([]storage.FailedSource, 6), storage.FailedSource{Name: "block", Reason: storage.ReasonNoTime})
+	c.Failed = append(make([]storage.FailedSource, 6), storage.Failure("block", storage.ErrNoTime))
 	return c
 }
 

@@ -183,9 +183,9 @@ func (j *Job[A]) round(ctx context.Context, sources []int32) error {
 		case !s.NearlyOver(ctx):
 			toRead, methods = append(toRead, views[k]), append(methods, method)
 		case j.Partials != nil:
-			s.Fail(views[k].Source, snapshot.ErrAskAgain)
+			s.Fail(views[k].Source, storage.ErrAskAgain)
 		default:
-			s.Fail(views[k].Source, snapshot.ErrNoTime)
+			s.Fail(views[k].Source, storage.ErrNoTime)
 		}
 		if err != nil {
 			return err

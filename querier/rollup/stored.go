@@ -178,9 +178,9 @@ func Precompute(ctx context.Context, s *view.Set, notes corrections.Sink) (more 
 		}
 	}
 	for _, f := range s.Completeness.Failed {
-		if more = true; f.Reason != snapshot.ErrAskAgain.Error() {
-			return more, fmt.Errorf("%s: %s", f.Name, f.Reason)
+		if f.Kind != storage.FailureUnfinished {
+			return true, fmt.Errorf("%s: %s", f.Name, f.Reason)
 		}
 	}
-	return more, nil
+	return len(s.Completeness.Failed) > 0, nil
 }

@@ -30,7 +30,7 @@ func ByConditions(ctx context.Context, set *view.Set, query *storage.Query, limi
 	}
 	out, err := set.Summarize(ctx, found)
 	if s.truncated != "" {
-		set.NameMissing(plan.OlderTraces, s.truncated)
+		set.NameMissing(storage.OlderTraces(s.truncated))
 	}
 	return out, err
 }

@@ -92,7 +92,7 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]split.Tra
 		}
 		if set.NearlyOver(ctx) {
 			for _, i := range unread {
-				set.Fail(i, snapshot.ErrNoTime)
+				set.Fail(i, storage.ErrNoTime)
 			}
 			break
 		}

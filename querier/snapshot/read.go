@@ -93,7 +93,7 @@ func (s *Snapshot) HandleError(ctx, step context.Context, i int32, err error) er
 		return fmt.Errorf("query %s: %w", src.Name(), context.Cause(ctx))
 	}
 	if step.Err() != nil {
-		err = fmt.Errorf("%s: %w", storage.ReasonAbandoned, err)
+		err = fmt.Errorf("%w: %w", storage.ErrAbandoned, err)
 	}
 	if errors.As(err, new(*traceql.RequestError)) || memory.IsTentative(err) {
 		return err // not the fault of the source
@@ -124,17 +124,24 @@ func (s *Snapshot) wasRemoved(ctx context.Context, src *Source) bool {
 }
 
 // Fail marks a source as failed and names it in the answer.
-func (s *Snapshot) Fail(i int32, err error) {
-	if src := &s.Sources[i]; !src.Failed {
-		src.Failed, src.reason = true, err.Error()
-		s.failures++
-		s.Completeness.Failed = append(s.Completeness.Failed, storage.FailedSource{Name: src.Name(), Reason: err.Error()})
+func (s *Snapshot) Fail(i int32, err error) { s.fail(i, storage.Failure(s.Sources[i].Name(), err)) }
+
+func (s *Snapshot) fail(i int32, f storage.FailedSource) {
+	src := &s.Sources[i]
+	if src.Failed {
+		return
 	}
+	if src.Entry != nil {
+		f.Block = src.Entry.ID
+	}
+	src.Failed, src.failure = true, &f
+	s.failures++
+	s.Completeness.Failed = append(s.Completeness.Failed, f)
 }
 
 // NameMissing names something other than a source that the answer lacks, once.
-func (s *Snapshot) NameMissing(name, reason string) {
-	if f := (storage.FailedSource{Name: name, Reason: reason}); !slices.Contains(s.Completeness.Failed, f) {
+func (s *Snapshot) NameMissing(f storage.FailedSource) {
+	if !slices.Contains(s.Completeness.Failed, f) {
 		s.Completeness.Failed = append(s.Completeness.Failed, f)
 	}
 }
@@ -142,7 +149,8 @@ func (s *Snapshot) NameMissing(name, reason string) {
 // NameTooLarge names a trace that has too many spans to be handled as a whole.
 func (s *Snapshot) NameTooLarge(trace fmt.Stringer, consequence string) {
 	s.tooLarge++
-	s.NameMissing("trace "+trace.String(), "it has more spans than fit into querier.max_memory_bytes: "+consequence)
+	s.NameMissing(storage.FailedSource{Name: "trace " + trace.String(), Kind: storage.FailureLargeTrace,
+		Reason: "it has more spans than fit into querier.max_memory_bytes: " + consequence})
 }
 
 // Failures is the number of sources that have failed.
@@ -154,12 +162,6 @@ func (s *Snapshot) Watch() (complete func() bool) {
 	failures, tooLarge := s.failures, s.tooLarge
 	return func() bool { return failures == s.failures && tooLarge == s.tooLarge }
 }
-
-// Reasons why a source was not read.
-var (
-	ErrNoTime   = errors.New(storage.ReasonNoTime)
-	ErrAskAgain = fmt.Errorf("%w; retry, because the data read so far is cached", ErrNoTime)
-)
 
 // NearlyOver reports whether the query has used most of its time. It should then start no new
 // sources, and finish with what it has.

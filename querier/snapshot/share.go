@@ -2,7 +2,6 @@ package snapshot
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -53,9 +52,9 @@ func (s *Snapshot) beginShare() {
 	if len(s.share.task.Without) == 0 {
 		return
 	}
-	reasons, live := map[plan.FailedBlock]string{}, len(s.Sources)
+	failures, live := map[plan.FailedBlock]plan.FailedBlock{}, len(s.Sources)
 	for _, f := range s.share.task.Without {
-		reasons[plan.FailedBlock{ID: f.ID, OutOfWindow: f.OutOfWindow}] = f.Reason
+		failures[plan.FailedBlock{ID: f.ID, OutOfWindow: f.OutOfWindow}] = f
 	}
 	var entries []*manifest.Entry
 	for _, f := range s.share.task.Without {
@@ -67,12 +66,13 @@ func (s *Snapshot) beginShare() {
 	}
 	slices.SortFunc(entries, func(a, b *manifest.Entry) int { return a.ID.Compare(b.ID) })
 	s.addOf(entries, func(e *manifest.Entry, _ *manifest.Part, outOfWindow bool) bool {
-		_, failed := reasons[plan.FailedBlock{ID: e.ID, OutOfWindow: outOfWindow}]
+		_, failed := failures[plan.FailedBlock{ID: e.ID, OutOfWindow: outOfWindow}]
 		return failed
 	})
 	for i := live; i < len(s.Sources); i++ {
 		src := &s.Sources[i]
-		s.Fail(int32(i), errors.New(reasons[plan.FailedBlock{ID: src.Entry.ID, OutOfWindow: src.OutOfWindow}]))
+		f := failures[plan.FailedBlock{ID: src.Entry.ID, OutOfWindow: src.OutOfWindow}]
+		s.fail(int32(i), storage.FailedSource{Name: src.Name(), Reason: f.Reason, Kind: f.Kind})
 	}
 	s.Completeness.SourcesPlanned += len(s.Sources) - live
 	s.logged = len(s.Completeness.Failed) // the shards that tried to read them have logged them
@@ -86,7 +86,7 @@ func (s *Snapshot) report() (r plan.Report) {
 	}
 	for i := range s.Sources {
 		if src := &s.Sources[i]; src.Failed && src.Entry != nil {
-			r.Failed = append(r.Failed, plan.FailedBlock{ID: src.Entry.ID, OutOfWindow: src.OutOfWindow, Reason: src.reason})
+			r.Failed = append(r.Failed, plan.FailedBlock{ID: src.Entry.ID, OutOfWindow: src.OutOfWindow, Reason: src.failure.Reason, Kind: src.failure.Kind})
 		}
 	}
 	return r

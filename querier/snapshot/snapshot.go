@@ -262,10 +262,13 @@ func (s *Snapshot) pin(ctx context.Context, id tenant.ID) error {
 func (s *Snapshot) addLive(r *storage.Recent, stale error) {
 	c := &s.Completeness
 	c.Replaying = c.Replaying || r.Replaying
-	c.Failed = slices.Insert(slices.Clip(c.Failed), s.logged, r.Failed...)
-	s.logged += len(r.Failed)
+	for _, f := range r.Failed {
+		f.Kind = storage.FailureOther // ingesters report damage and outages
+		c.Failed = slices.Insert(c.Failed, s.logged, f)
+		s.logged++
+	}
 	if stale != nil {
-		c.Failed = append(c.Failed, storage.FailedSource{Name: "list of blocks", Reason: stale.Error()})
+		c.Failed = append(c.Failed, storage.Failure("list of blocks", stale))
 	}
 	for _, src := range r.Sources {
 		if b, ok := src.Bounds(); ok {

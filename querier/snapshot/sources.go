@@ -23,8 +23,8 @@ type Source struct {
 	OutOfWindow bool            // it is the part of the block with traces whose times are far off
 	Failed      bool
 
-	reason  string              // why it has failed
-	minutes *block.StartMinutes // of a wide block, once its index was read
+	failure *storage.FailedSource // why it has failed
+	minutes *block.StartMinutes   // of a wide block, once its index was read
 	parts   []*Part
 }
 

@@ -3,6 +3,7 @@ package split
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -62,7 +63,7 @@ func (f *Finder) addUnindexed(ctx context.Context, listed, unlisted []int32, wan
 		failure, err := f.lookUpSources(ctx, n, others)
 		if err != nil {
 			return err
-		} else if failure == "" {
+		} else if failure == nil {
 			continue
 		}
 		compared = all
@@ -108,12 +109,13 @@ func (f *Finder) idBytesOf(sources []int32) (n int64) {
 // doWithoutIndex is called if the traces of some sources cannot be looked up in the index of manifest n. If the
 // query can afford it, all blocks of the tenant become unindexed. Otherwise the answer says what it lacks, and
 // doWithoutIndex returns the blocks to search instead. They include all that may have duplicates.
-func (f *Finder) doWithoutIndex(ctx context.Context, n int, sources []int32, failure string) (near []int32) {
-	if allowed, _ := f.s.MayRead(); failure != storage.ReasonNoTime && ctx.Err() == nil && idBytes*int64(f.segmented[n].index.Traces()) <= allowed/2 {
+func (f *Finder) doWithoutIndex(ctx context.Context, n int, sources []int32, failure error) (near []int32) {
+	allowed, _ := f.s.MayRead()
+	if !errors.Is(failure, storage.ErrNoTime) && ctx.Err() == nil && idBytes*int64(f.segmented[n].index.Traces()) <= allowed/2 {
 		f.dropIndex(n)
 		return nil
 	}
-	f.s.NameMissing("trace index", fmt.Sprintf("%s; traces that paused for more than %.0f minutes may be evaluated in parts", failure, nearby.Minutes()))
+	f.s.NameMissing(storage.Failure("trace index", fmt.Errorf("%w; traces that paused for more than %.0f minutes may be evaluated in parts", failure, nearby.Minutes())))
 	return f.s.AddAround(sources, nearby, nearby)
 }
 
@@ -169,12 +171,12 @@ func placesOf(places []segments.Place, hashes []uint64) (out []segments.Place) {
 
 // lookUpSources looks the traces of some sources up in the index of manifest n, and adds those that have a fragment
 // in the scope. failure says why that was not possible.
-func (f *Finder) lookUpSources(ctx context.Context, n int, sources []int32) (failure string, err error) {
+func (f *Finder) lookUpSources(ctx context.Context, n int, sources []int32) (failure, err error) {
 	if f.segmented[n].index == nil {
-		return "", nil
+		return nil, nil
 	}
 	for pass := range f.passes(sources, lookupBytes) {
-		if failure, err = f.lookUpPass(ctx, n, pass); failure != "" || err != nil {
+		if failure, err = f.lookUpPass(ctx, n, pass); failure != nil || err != nil {
 			break
 		}
 	}
@@ -189,12 +191,12 @@ type lookup struct {
 	places []segments.Place
 }
 
-func (f *Finder) lookUpPass(ctx context.Context, n int, sources []int32) (failure string, err error) {
+func (f *Finder) lookUpPass(ctx context.Context, n int, sources []int32) (failure, err error) {
 	s, x := f.s, f.segmented[n].index
 	ctx, done := memory.Step(ctx)
 	defer done()
 	if err := memory.Of(ctx).Charge(lookupBytes * int64(f.tracesIn(sources))); err != nil {
-		return "", err
+		return nil, err
 	}
 	keyOf := func(source int32, list idList) cache.Key {
 		return f.placesKey(n, cache.With(cache.DigestOf(list), f.shardOf(source)))
@@ -222,10 +224,10 @@ func (f *Finder) lookUpPass(ctx context.Context, n int, sources []int32) (failur
 		})
 	})
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	found, failure, err := f.findWithinLimits(ctx, x, hashes)
-	if failure != "" || err != nil {
+	if failure != nil || err != nil {
 		return failure, err
 	}
 	for _, l := range all {
@@ -240,30 +242,30 @@ func (f *Finder) lookUpPass(ctx context.Context, n int, sources []int32) (failur
 		})
 		f.scope.pending = append(f.scope.pending, keepTraces(list, f.scope.sources)...)
 		if err := f.settleIfLarge(ctx); err != nil {
-			return "", err
+			return nil, err
 		}
 	}
-	return "", nil
+	return nil, nil
 }
 
 // findWithinLimits looks up some hashes, unless that takes more than half of what the query has left to read or
 // of its time. failure says why there is no result.
-func (f *Finder) findWithinLimits(ctx context.Context, x *segments.Index, hashes []uint64) (places []segments.Place, failure string, err error) {
+func (f *Finder) findWithinLimits(ctx context.Context, x *segments.Index, hashes []uint64) (places []segments.Place, failure, err error) {
 	if hashes, err = sortHashes(ctx, hashes); err != nil || len(hashes) == 0 {
-		return nil, "", err
+		return nil, nil, err
 	}
 	if allowed, key := f.s.MayRead(); x.FindBytes(len(hashes)) > allowed/2 {
-		return nil, "the lookups would read more than " + key + " allows", nil
+		return nil, fmt.Errorf("the lookups would read more than %s allows", key), nil
 	}
 	reading, cancel := memory.WithHalfTheTime(ctx)
 	defer cancel()
 	switch places, err = x.Find(reading, hashes); {
 	case ctx.Err() != nil:
-		return nil, "", context.Cause(ctx)
+		return nil, nil, context.Cause(ctx)
 	case err == nil:
-		return places, "", nil
+		return places, nil, nil
 	case reading.Err() != nil:
-		return nil, storage.ReasonNoTime, nil
+		return nil, storage.ErrNoTime, nil
 	}
-	return nil, err.Error(), nil
+	return nil, err, nil
 }

@@ -79,7 +79,7 @@ func (f *Finder) EachShare(ctx context.Context, within storage.TimeRange, only [
 	rest := slices.Concat(live, s.Owned(s.Working(blocks)))
 	for first := true; first || len(rest) > 0 && failures == s.Failures(); first = false {
 		if !first && s.NearlyOver(ctx) {
-			s.NameMissing("calls between blocks", snapshot.ErrAskAgain.Error())
+			s.NameMissing(storage.Failure("calls between blocks", storage.ErrAskAgain))
 			return nil
 		}
 		f.forget(ctx)
@@ -123,7 +123,8 @@ func (f *Finder) addLate(ctx context.Context, live, blocks []int32) error {
 	for n := 0; n < len(f.segmented) && err == nil; n++ {
 		if x := f.segmented[n].index; x != nil {
 			places, failure, e := f.findWithinLimits(ctx, x, hashes)
-			if f.eachPlace(n, places, f.hold); failure != "" {
+			f.eachPlace(n, places, f.hold)
+			if failure != nil {
 				near = append(near, f.doWithoutIndex(ctx, n, blocks, failure)...)
 			}
 			err = e

@@ -11,9 +11,9 @@
 package thin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/oklog/ulid/v2"
 
@@ -23,6 +23,7 @@ import (
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
@@ -81,16 +82,21 @@ func (j *Judge) runN(ctx context.Context, state *manifest.State, n int, do func(
 	}
 	j.last.Concurrency = n
 	c, err := view.Run(ctx, j.last, snapshot.Request{Tenant: j.tenant, Kind: "minutes"}, do)
-	for _, f := range c.Failed {
-		kind, name, _ := strings.Cut(f.Name, " ")
-		if id, err := ulid.Parse(strings.TrimSuffix(name, " (out of window)")); kind == "block" && err == nil {
-			return &retention.UnreadableError{Block: id, Reason: f.Reason}
-		}
-		// A trace that is too large to join is judged by the spans nearest in time. Otherwise one client that
-		// always sends the same ID would stop retention.
-		if kind != "trace" {
+	return cmp.Or(obstacle(c.Failed), err)
+}
+
+// obstacle returns an error for the first failure that thinning cannot tolerate.
+func obstacle(failed []storage.FailedSource) error {
+	for _, f := range failed {
+		switch {
+		case f.Block != ulid.ULID{}:
+			return &retention.UnreadableError{Block: f.Block, Reason: f.Reason}
+		case f.Kind == storage.FailureLargeTrace:
+			// The trace is judged by the spans nearest in time. Otherwise one client that always sends the same ID
+			// would stop retention.
+		default:
 			return fmt.Errorf("cannot read %s: %s", f.Name, f.Reason)
 		}
 	}
-	return err
+	return nil
 }

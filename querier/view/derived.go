@@ -1,15 +1,20 @@
 package view
 
-import "github.com/clewtrace/clew/storage/derived"
+import (
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
+)
 
 // DependsOn declares the parts of the rules that the answer depends on. If the tenants of the query differ
 // in such a part, only what they share is applied, and the answer says so.
 func (s *Set) DependsOn(used derived.Parts) {
 	mixed := s.Derived.Mixed()
 	if used.Operations && mixed.Operations {
-		s.NameMissing("operation patterns", "the tenants differ in limits.metrics.operation_patterns, so only the patterns that all of them have were applied: query them one by one")
+		s.NameMissing(storage.FailedSource{Name: "operation patterns", Kind: storage.FailureOther,
+			Reason: "the tenants differ in limits.metrics.operation_patterns, so only the patterns that all of them have were applied: query them one by one"})
 	}
 	if used.Weights && mixed.Weights {
-		s.NameMissing("weights from attributes", "the tenants differ in limits.metrics.weight_attribute, so only thresholds in trace states were used: query them one by one")
+		s.NameMissing(storage.FailedSource{Name: "weights from attributes", Kind: storage.FailureOther,
+			Reason: "the tenants differ in limits.metrics.weight_attribute, so only thresholds in trace states were used: query them one by one"})
 	}
 }

@@ -88,7 +88,7 @@ func (s *Set) StoreDuplicates(ctx context.Context, sources []int32, notes correc
 	s.Begin(Spans, s.Working(s.AddAround(sources, 0, 0)))
 	for round := range slices.Chunk(sources, s.Concurrency) {
 		if s.NearlyOver(ctx) {
-			s.NameMissing("duplicates", snapshot.ErrAskAgain.Error())
+			s.NameMissing(storage.Failure("duplicates", storage.ErrAskAgain))
 			return nil
 		}
 		s.FreeMemory(ctx)
@@ -111,7 +111,7 @@ func (v View) storeDuplicates(ctx context.Context, notes corrections.Sink) error
 		return nil
 	}
 	if s.NearlyOver(ctx) {
-		s.NameMissing("duplicates", snapshot.ErrAskAgain.Error())
+		s.NameMissing(storage.Failure("duplicates", storage.ErrAskAgain))
 		return nil
 	}
 	var hidden rollups.Packed

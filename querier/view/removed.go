@@ -152,7 +152,9 @@ func (s *Set) ReadRemoved(ctx context.Context, list []Removed, add func(context.
 		case errors.As(err, new(*traceql.RequestError)) || memory.IsTentative(err):
 			return err
 		case err != nil:
-			s.NameMissing("block "+list[k].entry.ID.String(), err.Error())
+			f := storage.Failure("block "+list[k].entry.ID.String(), err)
+			f.Block = list[k].entry.ID
+			s.NameMissing(f)
 		case !exact[k]:
 			s.Completeness.Estimated = true
 		}

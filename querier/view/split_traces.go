@@ -107,7 +107,7 @@ func InRounds[T any](ctx context.Context, s *Set, what string, list []T, source 
 		// A read is given up after half of the remaining time, and its source would count as failed.
 		expected := last.Seconds() * min(1, float64(spans)/float64(max(lastSpans, 1)))
 		if deadline, ok := ctx.Deadline(); s.NearlyOver(ctx) || ok && time.Until(deadline).Seconds() < 2*expected {
-			s.NameMissing(what, snapshot.ErrAskAgain.Error())
+			s.NameMissing(storage.Failure(what, storage.ErrAskAgain))
 			return nil
 		}
 		s.FreeMemory(ctx)

@@ -208,7 +208,7 @@ func (s *Set) summaryOf(ctx context.Context, id trace.ID, fragments [][]byte) (s
 	defer done()
 	t, err := trace.AssembleFor(ctx, fragments...)
 	if errors.As(err, new(*memory.FullError)) {
-		s.NameMissing("trace "+id.String(), err.Error())
+		s.NameMissing(storage.Failure("trace "+id.String(), err))
 		return storage.Summary{}, nil
 	}
 	if t == nil {

@@ -12,11 +12,11 @@ func (r *Reader) Completeness(c storage.Completeness) storage.Completeness {
 	out := storage.Completeness{Replaying: c.Replaying, Estimated: c.Estimated}
 	switch { // the reader still learns what to narrow, as it would from a refusal
 	case c.OutOfTime():
-		out.Failed = []storage.FailedSource{{Name: "some spans of the time range", Reason: storage.ReasonNoTime}}
+		out.Failed = []storage.FailedSource{storage.Failure("some spans of the time range", storage.ErrNoTime)}
 	case c.OverLimit():
-		out.Failed = []storage.FailedSource{{Name: "some spans beyond a limit", Reason: storage.AdviceShorterRange}}
+		out.Failed = []storage.FailedSource{{Name: "some spans beyond a limit", Reason: storage.AdviceShorterRange, Kind: storage.FailureLimit}}
 	case len(c.Failed) > 0:
-		out.Failed = []storage.FailedSource{{Name: "some spans", Reason: "the log of Clew says why"}}
+		out.Failed = []storage.FailedSource{{Name: "some spans", Reason: "the log of Clew says why", Kind: storage.FailureOther}}
 	}
 	return out
 }
