@@ -1,5 +1,5 @@
 // Package plan decides how an aggregating query reads each of its sources: from the cache, from
-// a rollup, by pushdown, or by a scan.
+// a rollup, by pushdown, or by a scan. It also decides whether thinned spans are counted or estimated.
 //
 // Planning is a pure function of what the query needs, what is known of the sources, and a list
 // of rules. Every rule is an optimization: without it the query is slower and gives the same

@@ -42,7 +42,7 @@ func Errors(ctx context.Context, s *view.Set, req *errorcount.Request, reader *e
 	if err != nil {
 		return nil, err
 	}
-	s.Estimate(req.Within())
+	s.PlanRemoved(plan.Counts{}, req.Within())
 	q, done, begun := &errorQuery{set: s, req: req, reader: reader}, 0, 0
 	j := &Job[*errorFork]{Set: s, Unit: view.Spans, Sources: sources, Empty: &errorFork{q: q, isEmpty: true}, Observe: observeErrors, Views: q.views,
 		Multiply:   func(f *errorFork, n uint32) { f.builder.Multiply(n) },

@@ -46,11 +46,11 @@ func Metrics(ctx context.Context, s *view.Set, m *metrics.Aggregator, progress b
 	j.Rollup = func(ctx context.Context, to *metrics.Aggregator, v view.View) (bool, error) {
 		return metricsFromRollup(ctx, j, to, v)
 	}
-	if m.CountsRemoved() && s.RemovedServe(rollups.Operations, m.RollupView()) {
+	counts := plan.Counts{ByRollupFields: m.CountsRemoved(), Subject: rollups.Operations, View: m.RollupView()}
+	if s.PlanRemoved(counts, m.Within()) {
 		j.First = func(ctx context.Context) error { return addRemoved(ctx, j) }
 	} else {
 		j.Multiply = (*metrics.Aggregator).Multiply
-		s.Estimate(m.Within())
 	}
 	if roots := m.SplitRoots(); roots != nil {
 		j.BeforeRound = (&rootFinder{set: s, roots: roots}).find

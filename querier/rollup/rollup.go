@@ -132,9 +132,9 @@ func newQuery(s *view.Set, req *rollups.Request) *query {
 // count sets total.
 func (q *query) count(ctx context.Context, sources []int32) error {
 	j := q.job(sources)
-	if q.estimates = len(q.req.Attributes) > 0 || !q.set.RemovedServe(q.req.Subject, q.req.View()); q.estimates {
-		q.set.Estimate(q.within)
-	} else {
+	asked := plan.Counts{ByRollupFields: len(q.req.Attributes) == 0, Subject: q.req.Subject, View: q.req.View()}
+	q.estimates = !q.set.PlanRemoved(asked, q.within)
+	if !q.estimates {
 		j.First = q.addRemoved
 	}
 	if q.req.Subject == rollups.Edges && len(sources) > 0 {

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
@@ -47,7 +48,7 @@ func TraceQL(ctx context.Context, set *view.Set, req *traceql.SearchRequest, pro
 	if req.Query.Pipeline.Order() == nil {
 		covered.Start = out.Oldest
 	}
-	set.Estimate(covered)
+	set.PlanRemoved(plan.Counts{}, covered)
 	out.Plan, out.Truncated, out.Sampled = set.Steps(), s.truncated, columns.sampled != nil
 	return out, nil
 }

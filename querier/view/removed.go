@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
@@ -46,9 +47,12 @@ func (s *Set) RemovedIn(t storage.TimeRange) (out []Removed) {
 	return out
 }
 
-// Estimate declares that the answer needs the spans of a time range themselves. It says so if retention rules
-// have removed some.
-func (s *Set) Estimate(t storage.TimeRange) {
+// PlanRemoved asks the planner whether a query counts the removed spans of a time range from their rollups. If
+// it does not, and retention rules have removed some, the answer says that it is an estimate.
+func (s *Set) PlanRemoved(q plan.Counts, t storage.TimeRange) (fromRollups bool) {
+	if plan.CountsThinned(q, s.reader != nil) {
+		return true
+	}
 	weighted := func(e *manifest.Entry) bool {
 		in := func(p *manifest.Part) bool {
 			return p.Traces > 0 && snapshot.Extent{From: p.MinStart, To: p.MaxStart}.In(t)
@@ -58,11 +62,7 @@ func (s *Set) Estimate(t storage.TimeRange) {
 	if len(s.RemovedIn(t)) > 0 || slices.ContainsFunc(s.EntriesIn(t), weighted) {
 		s.Completeness.Estimated = true
 	}
-}
-
-// RemovedServe reports whether the user may see the rollups of removed spans in a view.
-func (s *Set) RemovedServe(subject rollups.Subject, v rollups.View) bool {
-	return s.reader == nil || subject == rollups.Edges || !v.UsesAttributes()
+	return false
 }
 
 // Weight returns the number of traces that each trace of the view stands for.
