@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/internal/setting"
@@ -29,12 +30,29 @@ func WithLimits(q FullQuerier, o Options) FullQuerier {
 	if o.Metrics == nil {
 		o.Metrics = NewMetrics(nil)
 	}
-	return &limitedQuerier{q, o}
+	return call.Methods{Runner: &limitedQuerier{call.To(q), o}}
 }
 
 type limitedQuerier struct {
-	FullQuerier
+	next call.Runner
 	opts Options
+}
+
+// Run implements call.Runner.
+func (l *limitedQuerier) Run(ctx context.Context, c call.Call) (any, error) {
+	f := c.Kind.FieldsOf(c.Request)
+	if f.Start != nil {
+		if err := l.limitRange(c.Tenant, f.Start, f.End); err != nil {
+			return nil, err
+		}
+	}
+	if err := l.limitResults(c.Tenant, f); err != nil {
+		return nil, err
+	}
+	if req, ok := c.Request.(*traceql.MetricsRequest); ok {
+		c.Request = l.limitExemplars(c.Tenant, req)
+	}
+	return l.next.Run(ctx, c)
 }
 
 // limitRange refuses a time range longer than limits.query.max_range. A range without a start is cut to
@@ -61,55 +79,36 @@ func (l *limitedQuerier) limitRange(id tenant.ID, start, end *uint64) error {
 	return BadParam("start", "is %s before the end, but tenant %s is limited to %s (limits.query.max_range): use a shorter time range", time.Duration(asked).Round(time.Second), id, most)
 }
 
-func (l *limitedQuerier) Search(ctx context.Context, id tenant.ID, query *storage.Query, limit int) ([]storage.Summary, storage.Completeness, error) {
-	own := *query
-	if err := l.limitRange(id, &own.Start, &own.End); err != nil {
-		return nil, storage.Completeness{}, err
+// limitResults applies limits.query.max_results.
+func (l *limitedQuerier) limitResults(id tenant.ID, f call.Fields) error {
+	most := l.opts.Limits.Of(id).Query.MaxResults
+	if f.Results == nil || most <= 0 || *f.Results <= most {
+		return nil
 	}
-	if most := l.opts.Limits.Of(id).Query.MaxResults; most > 0 { // lowered silently, like frontend.max_results
-		limit = min(limit, most)
+	if f.MayReturnFewer { // lowered silently, like frontend.max_results
+		*f.Results = most
+		return nil
 	}
-	return l.FullQuerier.Search(ctx, id, &own, limit)
+	l.opts.countRefusal(id, reasons.QueryResults, "limits.query.max_results")
+	return BadParam("limit", "%d: tenant %s gets at most %d traces at once (limits.query.max_results)", *f.Results, id, most)
 }
 
-func (l *limitedQuerier) SearchTraceQL(ctx context.Context, id tenant.ID, req *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
-	if err := l.limitRange(id, &req.Start, &req.End); err != nil {
-		return nil, err
-	}
-	if most := l.opts.Limits.Of(id).Query.MaxResults; most > 0 && req.Limit > most {
-		l.opts.countRefusal(id, reasons.QueryResults, "limits.query.max_results")
-		return nil, BadParam("limit", "%d: tenant %s gets at most %d traces at once (limits.query.max_results)", req.Limit, id, most)
-	}
-	return l.FullQuerier.SearchTraceQL(ctx, id, req)
-}
-
-// QueryMetrics drops the exemplars of a query longer than querier.max_metrics_range, if the rollups can
+// limitExemplars drops the exemplars of a query longer than querier.max_metrics_range, if the rollups can
 // then answer it. Grafana always requests exemplars, but they require reading spans, which is not allowed
 // over such a range.
-func (l *limitedQuerier) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
+func (l *limitedQuerier) limitExemplars(id tenant.ID, req *traceql.MetricsRequest) *traceql.MetricsRequest {
 	asked := storage.TimeRange{Start: req.Start, End: req.End}.Length(time.Now())
-	if most := l.opts.MaxMetricsRange; req.Exemplars > 0 && most > 0 && asked > uint64(most) && l.opts.Limits.Of(id).Query.MaxMetricsRange == 0 {
-		plain := *req
-		plain.Exemplars = 0
-		if m, err := metrics.New(&plain, metrics.Options{}); err == nil && !plan.ReadsSpans(m.Needs(), plan.DefaultRules()) {
-			req = &plain
-		}
+	most := l.opts.MaxMetricsRange
+	if req.Exemplars <= 0 || most <= 0 || asked <= uint64(most) || l.opts.Limits.Of(id).Query.MaxMetricsRange != 0 {
+		return req
 	}
-	return l.FullQuerier.QueryMetrics(ctx, id, req)
-}
-
-func (l *limitedQuerier) TagNames(ctx context.Context, id tenant.ID, req *traceql.TagNamesRequest) (*traceql.TagNamesAnswer, error) {
-	if err := l.limitRange(id, &req.Start, &req.End); err != nil {
-		return nil, err
+	plain := *req
+	plain.Exemplars = 0
+	m, err := metrics.New(&plain, metrics.Options{})
+	if err != nil || plan.ReadsSpans(m.Needs(), plan.DefaultRules()) {
+		return req
 	}
-	return l.FullQuerier.TagNames(ctx, id, req)
-}
-
-func (l *limitedQuerier) TagValues(ctx context.Context, id tenant.ID, req *traceql.TagValuesRequest) (*traceql.TagValuesAnswer, error) {
-	if err := l.limitRange(id, &req.Start, &req.End); err != nil {
-		return nil, err
-	}
-	return l.FullQuerier.TagValues(ctx, id, req)
+	return &plain
 }
 
 // countRefusal counts a query that exceeded a limit, and logs it at most once a minute.

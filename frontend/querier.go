@@ -3,6 +3,7 @@ package frontend
 import (
 	"context"
 
+	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -19,26 +20,13 @@ type Querier interface {
 	// pass a range only if it is known to contain all spans of the trace. The range of a client's request
 	// gives no such guarantee.
 	Trace(ctx context.Context, t tenant.ID, id trace.ID, within storage.TimeRange) (*trace.Trace, storage.Completeness, error)
-	// Search returns at most limit traces that match, newest first: start
-	// descending, then ID ascending.
-	Search(ctx context.Context, t tenant.ID, q *storage.Query, limit int) ([]storage.Summary, storage.Completeness, error)
-	// Traces returns whole traces in the order of ids, with nil for a trace that does not exist. within is
-	// as for Trace, and must cover all of the traces.
-	Traces(ctx context.Context, t tenant.ID, ids []trace.ID, within storage.TimeRange) ([]*trace.Trace, storage.Completeness, error)
-	// Services returns the names of services, sorted.
-	Services(context.Context, tenant.ID) ([]string, storage.Completeness, error)
-	// Operations returns the operations of a service, sorted by name and kind.
-	Operations(ctx context.Context, t tenant.ID, service string) ([]storage.Operation, storage.Completeness, error)
+	call.Lists
 }
 
 // TraceQL runs the TraceQL queries of one tenant, with the same contract as Querier.
 type TraceQL interface {
-	SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error)
+	call.Searches
 	QueryMetrics(context.Context, tenant.ID, *traceql.MetricsRequest) (*traceql.MetricsAnswer, error)
-	// TagNames returns the names of attributes that spans have.
-	TagNames(context.Context, tenant.ID, *traceql.TagNamesRequest) (*traceql.TagNamesAnswer, error)
-	// TagValues returns the values that a field has.
-	TagValues(context.Context, tenant.ID, *traceql.TagValuesRequest) (*traceql.TagValuesAnswer, error)
 }
 
 // Counter runs TraceQL and rollup queries.

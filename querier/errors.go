@@ -3,6 +3,7 @@ package querier
 import (
 	"context"
 
+	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/snapshot"
@@ -20,12 +21,8 @@ func (q *Querier) CountErrors(ctx context.Context, id tenant.ID, req *errorcount
 	if err != nil {
 		return nil, err
 	}
-	out, c, err := run(ctx, q, snapshot.Request{Tenant: id, Kind: "errors"}, func(ctx context.Context, s *view.Set) (*errorcount.Answer, error) {
+	return runKind(ctx, q, call.CountErrors, snapshot.Request{Tenant: id, Kind: "errors"}, func(ctx context.Context, s *view.Set) (*errorcount.Answer, error) {
 		s.DependsOn(derived.Parts{Operations: true, Weights: true})
 		return exec.Errors(ctx, s, req, reader)
 	})
-	if err == nil {
-		out.Completeness.Completeness = c
-	}
-	return out, err
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/engine/scan"
@@ -100,14 +101,10 @@ func (q *Querier) Rollups(ctx context.Context, id tenant.ID, req *rollups.Reques
 			return nil, err
 		}
 	}
-	out, c, err := run(ctx, q, snapshot.Request{Tenant: id, Kind: "minutes", Explain: req.Explain}, func(ctx context.Context, s *view.Set) (*rollups.Answer, error) {
+	return runKind(ctx, q, call.Rollups, snapshot.Request{Tenant: id, Kind: "minutes", Explain: req.Explain}, func(ctx context.Context, s *view.Set) (*rollups.Answer, error) {
 		s.DependsOn(derived.Parts{Operations: req.By&rollups.ByOperation != 0, Weights: req.Weighted})
 		return rollup.Answer(ctx, s, req)
 	})
-	if err == nil {
-		out.Completeness = c
-	}
-	return out, err
 }
 
 // checkRange refuses a metrics query over more time than the tenant may ask for. If its plan reads

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/engine/tags"
 	"github.com/clewtrace/clew/querier/exec"
@@ -58,14 +59,10 @@ func (q *Querier) TagValues(ctx context.Context, id tenant.ID, req *traceql.TagV
 	if err != nil {
 		return nil, err
 	}
-	out, c, err := run(ctx, q, snapshot.Request{Tenant: id, Kind: "tags", Shard: req.Shard}, func(ctx context.Context, s *view.Set) (*traceql.TagValuesAnswer, error) {
+	return runKind(ctx, q, call.TagValues, snapshot.Request{Tenant: id, Kind: "tags", Shard: req.Shard}, func(ctx context.Context, s *view.Set) (*traceql.TagValuesAnswer, error) {
 		s.DependsOn(scan.DerivedIn(req.Field.String() + filterText(req.Filter)))
 		return exec.TagValues(ctx, s, req, values)
 	})
-	if err == nil {
-		out.Completeness.Completeness = c
-	}
-	return out, err
 }
 
 // TagNames returns the names of the attributes that spans have. See exec.TagNames.
@@ -74,14 +71,10 @@ func (q *Querier) TagNames(ctx context.Context, id tenant.ID, req *traceql.TagNa
 	if err != nil {
 		return nil, err
 	}
-	out, c, err := run(ctx, q, snapshot.Request{Tenant: id, Kind: "tags", Shard: req.Shard}, func(ctx context.Context, s *view.Set) (*traceql.TagNamesAnswer, error) {
+	return runKind(ctx, q, call.TagNames, snapshot.Request{Tenant: id, Kind: "tags", Shard: req.Shard}, func(ctx context.Context, s *view.Set) (*traceql.TagNamesAnswer, error) {
 		s.DependsOn(scan.DerivedIn(filterText(req.Filter)))
 		return exec.TagNames(ctx, s, req, names)
 	})
-	if err == nil {
-		out.Completeness.Completeness = c
-	}
-	return out, err
 }
 
 func filterText(f *traceql.Filter) string {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier/search"
@@ -58,14 +59,10 @@ func (q *Querier) SearchTraceQL(ctx context.Context, id tenant.ID, req *traceql.
 	if err != nil {
 		return nil, err
 	}
-	out, c, err := run(ctx, q, snapshot.Request{Tenant: id, Kind: "traceql", Shard: req.Shard, Explain: req.Explain}, func(ctx context.Context, s *view.Set) (*traceql.SearchAnswer, error) {
+	return runKind(ctx, q, call.SearchTraceQL, snapshot.Request{Tenant: id, Kind: "traceql", Shard: req.Shard, Explain: req.Explain}, func(ctx context.Context, s *view.Set) (*traceql.SearchAnswer, error) {
 		s.DependsOn(scan.DerivedIn(req.Query.String()))
 		return search.TraceQL(ctx, s, req, program)
 	})
-	if err == nil {
-		out.Completeness.Completeness = c
-	}
-	return out, err
 }
 
 // run answers a request from the views of a snapshot. After an error the answer is zero.
@@ -78,4 +75,13 @@ func run[T any](ctx context.Context, q *Querier, req snapshot.Request, answer fu
 		return err
 	})
 	return out, c, err
+}
+
+// runKind is run for an answer that contains its completeness.
+func runKind[Q, A any](ctx context.Context, q *Querier, k *call.Kind[Q, A], req snapshot.Request, answer func(context.Context, *view.Set) (*A, error)) (*A, error) {
+	out, c, err := run(ctx, q, req, answer)
+	if err == nil {
+		*k.Basis(out).Sources = c
+	}
+	return out, err
 }

@@ -12,13 +12,11 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/internal/memory"
-	"github.com/clewtrace/clew/query/traceql"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/blocklist"
-	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
@@ -27,6 +25,7 @@ import (
 // Client is a Querier in another process. It is safe for concurrent use. If that process does not respond,
 // the error is an *Unavailable, unless the context has ended.
 type Client struct {
+	call.Methods
 	name           string
 	conn           grpc.ClientConnInterface
 	maxAnswerBytes int
@@ -35,23 +34,48 @@ type Client struct {
 // NewClient returns a client for the querier at the other end of conn. It rejects responses larger than
 // maxAnswerBytes.
 func NewClient(name string, conn grpc.ClientConnInterface, maxAnswerBytes int) *Client {
-	return &Client{name, conn, maxAnswerBytes}
+	c := &Client{name: name, conn: conn, maxAnswerBytes: maxAnswerBytes}
+	c.Runner = c
+	return c
 }
 
-var _ Querier = (*Client)(nil)
+// Run implements call.Runner.
+func (c *Client) Run(ctx context.Context, q call.Call) (any, error) {
+	if q.Kind == call.Traces {
+		return c.traces(ctx, q)
+	}
+	if extrapolates(q) {
+		q.Kind = countWeighted
+	}
+	answer, err := c.ask(ctx, q)
+	if unimplemented(err) {
+		return c.withoutMethod(ctx, q, err)
+	}
+	return answer, err
+}
 
-// ask calls a method. If interims is not nil, it receives the interim responses before the final one.
-func ask[A any](ctx context.Context, c *Client, method string, id tenant.ID, req []byte, interims func(*A)) (*A, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // ends the stream
-	call, isShard, err := sendTask(outgoing(ctx, id))
+// ask sends a call to the method of its kind.
+func (c *Client) ask(ctx context.Context, q call.Call) (any, error) {
+	req, err := encodeRequest(q)
 	if err != nil {
 		return nil, err
 	}
+	return c.exchange(ctx, q, req)
+}
+
+// exchange is ask for an encoded request.
+func (c *Client) exchange(ctx context.Context, q call.Call, req []byte) (any, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel() // ends the stream
+	stream, isShard, err := sendTask(outgoing(ctx, q.Tenant))
+	if err != nil {
+		return nil, err
+	}
+	method := q.Kind.Method()
 	if isShard {
 		method += shardSuffix
 	}
-	out, err := receive(call, c, method, req, interims)
+	out, err := c.receive(stream, q, method, req)
 	var broken *streamError
 	if errors.As(err, &broken) {
 		if ctx.Err() != nil {
@@ -86,7 +110,7 @@ type streamError struct{ err error }
 
 func (e *streamError) Error() string { return e.err.Error() }
 
-func receive[A any](ctx context.Context, c *Client, method string, req []byte, interims func(*A)) (*A, error) {
+func (c *Client) receive(ctx context.Context, q call.Call, method string, req []byte) (any, error) {
 	name := service
 	if redact.FromContext(ctx) != nil {
 		name = limitedService
@@ -142,8 +166,8 @@ func receive[A any](ctx context.Context, c *Client, method string, req []byte, i
 			}
 			continue
 		}
-		out := new(A)
-		if _, counts := any(out).(*wire.MetricsCount); counts {
+		out := q.Kind.NewAnswer()
+		if _, counts := out.(*wire.MetricsCount); counts {
 			if err := held.Reach(decodedCounts * len(all)); err != nil {
 				return nil, err
 			}
@@ -151,129 +175,42 @@ func receive[A any](ctx context.Context, c *Client, method string, req []byte, i
 		if err := wire.Decoding.Unmarshal(all, out); err != nil {
 			return nil, &streamError{fmt.Errorf("answer to %s: %w", method, err)}
 		}
-		upgrade(ctx, out)
+		upgrade(ctx, q.Kind.BasisOf(out))
 		if kind == kindLast {
 			return out, nil
 		}
-		interims(out)
+		if q.Progress != nil {
+			q.Progress(out)
+		}
 		held.Release()
 	}
 }
 
-// Traces implements Querier. The traces are charged to the memory account of ctx.
-func (c *Client) Traces(ctx context.Context, id tenant.ID, ids []trace.ID, within storage.TimeRange) ([]*trace.Trace, storage.Completeness, error) {
-	a, err := call[answer[[]byte]](ctx, c, "Traces", id, lookup{ids, within})
+// encodedTraces is call.Traces as a client receives it: with the wire form of each trace.
+var encodedTraces = &call.Kind[call.Lookup, call.List[[]byte]]{Name: call.Traces.Name, Basis: call.ListBasis[[]byte]}
+
+// traces runs a call of call.Traces. The traces are charged to the memory account of ctx.
+func (c *Client) traces(ctx context.Context, q call.Call) (any, error) {
+	q.Kind = encodedTraces
+	answer, err := c.ask(ctx, q)
 	if err != nil {
-		return nil, storage.Completeness{}, err
+		return nil, err
 	}
-	for _, b := range a.List {
+	encoded := answer.(*call.List[[]byte])
+	out := &call.List[*trace.Trace]{Completeness: encoded.Completeness}
+	for _, b := range encoded.List {
 		if err := memory.Of(ctx).Charge(int64(cap(b))); err != nil {
-			return nil, a.Completeness, err
+			return out, err
 		}
 	}
-	out := make([]*trace.Trace, len(ids))
-	for i, b := range a.List[:min(len(a.List), len(ids))] {
+	found := make([]*trace.Trace, len(q.Request.(*call.Lookup).IDs))
+	for i, b := range encoded.List[:min(len(encoded.List), len(found))] {
 		if len(b) > 0 {
-			if out[i], err = trace.AssembleFor(ctx, b); err != nil {
-				return nil, a.Completeness, err
+			if found[i], err = trace.AssembleFor(ctx, b); err != nil {
+				return out, err
 			}
 		}
 	}
-	return out, a.Completeness, nil
-}
-
-// Search implements Querier.
-func (c *Client) Search(ctx context.Context, id tenant.ID, q *storage.Query, limit int) ([]storage.Summary, storage.Completeness, error) {
-	return callList[storage.Summary](ctx, c, "Search", id, jaegerSearch{*q, limit})
-}
-
-// Services implements Querier.
-func (c *Client) Services(ctx context.Context, id tenant.ID) ([]string, storage.Completeness, error) {
-	return callList[string](ctx, c, "Services", id, nil)
-}
-
-// Operations implements Querier.
-func (c *Client) Operations(ctx context.Context, id tenant.ID, service string) ([]storage.Operation, storage.Completeness, error) {
-	return callList[storage.Operation](ctx, c, "Operations", id, service)
-}
-
-// Rows implements Querier.
-func (c *Client) Rows(ctx context.Context, id tenant.ID, within storage.TimeRange) (int64, error) {
-	n, err := call[int64](ctx, c, "Rows", id, within)
-	if err != nil {
-		return 0, err
-	}
-	return *n, nil
-}
-
-// Rollups implements Querier.
-func (c *Client) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
-	a, err := call[rollups.Answer](ctx, c, "Rollups", id, r)
-	if unimplemented(err) {
-		a, err = c.askMinutes(ctx, id, r)
-	}
-	if unimplemented(err) {
-		return nil, &Unavailable{c.name, rollups.ErrOldQuerier}
-	}
-	return a, err
-}
-
-// unimplemented reports whether a querier lacks the method that was called.
-func unimplemented(err error) bool {
-	gone := new(Unavailable)
-	return errors.As(err, &gone) && status.Code(gone.Err) == codes.Unimplemented
-}
-
-// SearchTraceQL implements Querier.
-func (c *Client) SearchTraceQL(ctx context.Context, id tenant.ID, r *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
-	return callTraceQL(ctx, c, "SearchTraceQL", id, *r, r.Query.String(), r.Progress)
-}
-
-// CountMetrics implements Querier.
-func (c *Client) CountMetrics(ctx context.Context, id tenant.ID, r *traceql.MetricsRequest, progress func(*wire.MetricsCount)) (*wire.MetricsCount, error) {
-	if !r.Query.Extrapolates() {
-		return callTraceQL(ctx, c, "CountMetrics", id, *r, r.Query.String(), progress)
-	}
-	a, err := callTraceQL(ctx, c, "CountWeightedMetrics", id, *r, r.Query.String(), progress)
-	if unimplemented(err) {
-		return nil, &Unavailable{c.name, errNoWeights}
-	}
-	return a, err
-}
-
-var errNoWeights = errors.New("it runs an earlier release that does not support with(extrapolate=true): upgrade the queriers")
-
-// TagNames implements Querier.
-func (c *Client) TagNames(ctx context.Context, id tenant.ID, r *traceql.TagNamesRequest) (*traceql.TagNamesAnswer, error) {
-	return callTraceQL(ctx, c, "TagNames", id, *r, textOf(r.Filter), r.Progress)
-}
-
-// TagValues implements Querier.
-func (c *Client) TagValues(ctx context.Context, id tenant.ID, r *traceql.TagValuesRequest) (*traceql.TagValuesAnswer, error) {
-	return callTraceQL(ctx, c, "TagValues", id, *r, textOf(r.Filter), r.Progress)
-}
-
-// callTraceQL sends a TraceQL request together with its query text.
-func callTraceQL[R, A any](ctx context.Context, c *Client, method string, id tenant.ID, r R, text string, progress func(*A)) (*A, error) {
-	b, err := wire.Encoding.Marshal(traceqlRequest[R]{r, text, progress != nil})
-	if err != nil {
-		return nil, err
-	}
-	return ask(ctx, c, method, id, b, progress)
-}
-
-func call[A any](ctx context.Context, c *Client, method string, id tenant.ID, req any) (*A, error) {
-	b, err := wire.Encoding.Marshal(req)
-	if err != nil {
-		return nil, err
-	}
-	return ask[A](ctx, c, method, id, b, nil)
-}
-
-func callList[T any](ctx context.Context, c *Client, method string, id tenant.ID, req any) ([]T, storage.Completeness, error) {
-	a, err := call[answer[T]](ctx, c, method, id, req)
-	if err != nil {
-		return nil, storage.Completeness{}, err
-	}
-	return a.List, a.Completeness, nil
+	out.List = found
+	return out, nil
 }

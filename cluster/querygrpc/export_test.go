@@ -5,12 +5,13 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/engine/wire"
 )
 
 // Raw sends a request as it is.
 func Raw(ctx context.Context, conn grpc.ClientConnInterface, method string, req []byte) error {
-	_, err := ask[any](ctx, &Client{"x", conn, 1 << 20}, method, "a", req, func(*any) {})
+	_, err := NewClient("x", conn, 1<<20).exchange(ctx, call.Call{Kind: call.Defined()[method], Tenant: "a"}, req)
 	return err
 }
 

@@ -3,6 +3,7 @@ package querygrpc
 import (
 	"testing"
 
+	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -13,18 +14,18 @@ import (
 // f494173 wrote.
 func TestKept(t *testing.T) {
 	wiretest.Check(t, "testdata/f494173.txt", map[string]any{
-		"ask Traces":           lookup{},
-		"ask Search":           jaegerSearch{},
+		"ask Traces":           call.Lookup{},
+		"ask Search":           call.Conditions{},
 		"ask Operations":       "",
 		"ask Rows":             storage.TimeRange{},
 		"ask SearchTraceQL":    traceqlRequest[traceql.SearchRequest]{},
-		"ask CountMetrics":     traceqlRequest[traceql.MetricsRequest]{},
+		"ask CountMetrics":     traceqlRequest[call.Count]{},
 		"ask TagNames":         traceqlRequest[traceql.TagNamesRequest]{},
 		"ask TagValues":        traceqlRequest[traceql.TagValuesRequest]{},
-		"answer Traces":        answer[[]byte]{},
-		"answer Search":        answer[storage.Summary]{},
-		"answer Services":      answer[string]{},
-		"answer Operations":    answer[storage.Operation]{},
+		"answer Traces":        call.List[[]byte]{},
+		"answer Search":        call.List[storage.Summary]{},
+		"answer Services":      call.List[string]{},
+		"answer Operations":    call.List[storage.Operation]{},
 		"answer Rows":          int64(0),
 		"answer SearchTraceQL": traceql.SearchAnswer{},
 		"answer CountMetrics":  wire.MetricsCount{},
@@ -32,8 +33,9 @@ func TestKept(t *testing.T) {
 		"answer TagValues":     traceql.TagValuesAnswer{},
 		"failure":              failure{},
 	})
-	for _, name := range []string{"Traces", "Search", "Services", "Operations", "Rows", "SearchTraceQL", "CountMetrics", "TagNames", "TagValues"} {
-		if methods[name] == nil {
+	for _, name := range []string{"Traces", "Search", "Services", "Operations", "Rows", "SearchTraceQL", "CountMetrics", "TagNames", "TagValues",
+		"Minutes", "Rollups", "CountWeightedMetrics", "CountErrors"} {
+		if call.Defined()[name] == nil {
 			t.Errorf("frontends of the release before ask %s", name)
 		}
 	}

@@ -4,34 +4,60 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/fxamacker/cbor/v2"
+
+	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/query/traceql"
-	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Wire types for the methods that have no request or answer struct in storage or traceql.
-type (
-	lookup struct {
-		IDs    []trace.ID
-		Within storage.TimeRange
+// traceqlRequest wraps a request that has a syntax tree or interim answers. The tree is sent as Text.
+type traceqlRequest[R any] struct {
+	Request  R
+	Text     string
+	Progress bool // the client wants interim answers
+}
+
+func isWrapped(k call.AnyKind, f call.Fields) bool {
+	return k.Streams() || f.Query != nil || f.Filter != nil
+}
+
+func encodeRequest(c call.Call) ([]byte, error) {
+	f := c.Kind.FieldsOf(c.Request)
+	if !isWrapped(c.Kind, f) {
+		return wire.Encoding.Marshal(c.Request)
 	}
-	jaegerSearch struct {
-		Query storage.Query
-		Limit int
+	wrapped := traceqlRequest[any]{Request: c.Request, Progress: c.Progress != nil}
+	if f.Query != nil {
+		wrapped.Text = (*f.Query).String()
+	} else if f.Filter != nil && *f.Filter != nil {
+		wrapped.Text = (*f.Filter).String()
 	}
-	// answer is a list of results with its completeness.
-	answer[T any] struct {
-		List         []T
-		Completeness storage.Completeness
+	return wire.Encoding.Marshal(wrapped)
+}
+
+// decodeRequest returns a request of a kind, and whether the client wants interim answers.
+func decodeRequest(k call.AnyKind, b []byte) (req any, progress bool, err error) {
+	req = k.NewRequest()
+	f := k.FieldsOf(req)
+	if !isWrapped(k, f) {
+		return req, false, wire.Decoding.Unmarshal(b, req)
 	}
-	// traceqlRequest wraps a traceql request. The request's syntax tree is sent as Text.
-	traceqlRequest[R any] struct {
-		Request  R
-		Text     string
-		Progress bool // the client wants interim answers
+	var wrapped traceqlRequest[cbor.RawMessage]
+	if err := wire.Decoding.Unmarshal(b, &wrapped); err != nil {
+		return nil, false, err
 	}
-)
+	if err := wire.Decoding.Unmarshal(wrapped.Request, req); err != nil {
+		return nil, false, err
+	}
+	if f.Query != nil {
+		*f.Query, err = parse(wrapped.Text)
+	} else if f.Filter != nil {
+		*f.Filter, err = parseFilter(wrapped.Text)
+	}
+	return req, wrapped.Progress, err
+}
 
 // parse parses the query text of a request.
 func parse(text string) (*traceql.Query, error) {
@@ -42,17 +68,7 @@ func parse(text string) (*traceql.Query, error) {
 	return q, nil
 }
 
-func textOf(f *traceql.Filter) string {
-	if f == nil {
-		return ""
-	}
-	return f.String()
-}
-
-var (
-	errFilter = errors.New("filter from a frontend is not a single span filter")
-	errField  = errors.New("a frontend asks for a field that this querier does not know: update it")
-)
+var errFilter = errors.New("filter from a frontend is not a single span filter")
 
 func parseFilter(text string) (*traceql.Filter, error) {
 	if text == "" {

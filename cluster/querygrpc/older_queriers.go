@@ -2,48 +2,86 @@ package querygrpc
 
 import (
 	"context"
+	"errors"
 
-	"github.com/clewtrace/clew/engine/wire"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/clewtrace/clew/engine/call"
+	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/query/traceql"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 // upgrade gives the failures of a decoded answer their kinds, and removes what a namespace-restricted user
 // must not see. A querier does both itself, but not those of all earlier releases.
-func upgrade(ctx context.Context, answer any) {
-	reader := redact.FromContext(ctx)
-	var c *storage.Completeness
-	switch a := answer.(type) {
-	case interface{ RestsOn() *traceql.Completeness }:
-		all := a.RestsOn()
-		c = &all.Completeness
-		if reader != nil {
-			all.Spans, all.Traces = 0, 0
-		}
-	case interface{ completeness() *storage.Completeness }:
-		c = a.completeness()
-	case *rollups.Answer:
-		c = &a.Completeness
-	default:
+func upgrade(ctx context.Context, b call.Basis) {
+	if b.Sources == nil {
 		return
 	}
-	for i, f := range c.Failed {
-		c.Failed[i].Kind = kindOf(f)
+	for i, f := range b.Sources.Failed {
+		b.Sources.Failed[i].Kind = kindOf(f)
 	}
+	reader := redact.FromContext(ctx)
 	if reader == nil {
 		return
 	}
-	*c = reader.Completeness(*c)
-	switch a := answer.(type) {
-	case *traceql.SearchAnswer:
-		a.Plan = nil
-	case *wire.MetricsCount:
-		a.Plan = nil
-	case *rollups.Answer:
-		a.Plan = nil
+	*b.Sources = reader.Completeness(*b.Sources)
+	if b.Inspected != nil {
+		b.Inspected.Spans, b.Inspected.Traces = 0, 0
+	}
+	if b.Plan != nil {
+		*b.Plan = nil
 	}
 }
 
-func (a *answer[T]) completeness() *storage.Completeness { return &a.Completeness }
+// countWeighted is call.CountMetrics for a query with the hint extrapolate=true. It has its own method, because
+// earlier releases ignore the hint.
+var countWeighted = func() call.AnyKind {
+	k := *call.CountMetrics
+	k.Name = "CountWeightedMetrics"
+	return call.Define(k)
+}()
+
+func extrapolates(c call.Call) bool {
+	return c.Kind == call.CountMetrics && c.Request.(*call.Count).Query.Extrapolates()
+}
+
+var (
+	errNoWeights   = errors.New("it runs an earlier release that does not support with(extrapolate=true): upgrade the queriers")
+	errOldFrontend = &traceql.RequestError{Field: "q", Reason: "with(extrapolate=true) is not supported by a frontend that runs an earlier release: upgrade the frontends"}
+	errField       = errors.New("a frontend asks for a field that this querier does not know: update it")
+)
+
+// checkRelease refuses a call that a frontend of another release has sent, if it cannot be answered correctly.
+func checkRelease(c call.Call) error {
+	if extrapolates(c) { // that frontend cannot merge weighted counts
+		return errOldFrontend
+	}
+	r, ok := c.Request.(*traceql.TagValuesRequest)
+	if ok && (r.Field == nil || !r.Field.Known()) {
+		return errField
+	}
+	return nil
+}
+
+// unimplemented reports whether a querier lacks the method that was called.
+func unimplemented(err error) bool {
+	gone := new(Unavailable)
+	return errors.As(err, &gone) && status.Code(gone.Err) == codes.Unimplemented
+}
+
+// withoutMethod deals with the error of a querier that lacks the method for a call. By default that querier is
+// unavailable, so that another one is tried.
+func (c *Client) withoutMethod(ctx context.Context, q call.Call, err error) (any, error) {
+	switch q.Kind {
+	case call.Rollups:
+		return c.askMinutes(ctx, q.Tenant, q.Request.(*rollups.Request))
+	case call.CountErrors:
+		return nil, errorcount.ErrUnsupported
+	case countWeighted:
+		return nil, &Unavailable{c.name, errNoWeights}
+	}
+	return nil, err
+}

@@ -10,24 +10,20 @@ package querygrpc
 import (
 	"context"
 
+	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Querier answers a tenant's queries, or one Shard of them. *querier.Querier and *Client implement it.
+// Querier answers a tenant's queries, or one Shard of them. *querier.Querier and *Client implement it. All kinds of
+// queries reach it through call.To, so a new kind need not be listed.
 type Querier interface {
-	Traces(ctx context.Context, id tenant.ID, ids []trace.ID, within storage.TimeRange) ([]*trace.Trace, storage.Completeness, error)
-	Search(ctx context.Context, id tenant.ID, q *storage.Query, limit int) ([]storage.Summary, storage.Completeness, error)
-	Services(context.Context, tenant.ID) ([]string, storage.Completeness, error)
-	Operations(ctx context.Context, id tenant.ID, service string) ([]storage.Operation, storage.Completeness, error)
-	SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error)
+	call.Lists
+	call.Searches
 	CountMetrics(context.Context, tenant.ID, *traceql.MetricsRequest, func(*wire.MetricsCount)) (*wire.MetricsCount, error)
-	TagNames(context.Context, tenant.ID, *traceql.TagNamesRequest) (*traceql.TagNamesAnswer, error)
-	TagValues(context.Context, tenant.ID, *traceql.TagValuesRequest) (*traceql.TagValuesAnswer, error)
 	rollups.Source
 	// Rows estimates how many spans a query over a time range reads.
 	Rows(ctx context.Context, id tenant.ID, within storage.TimeRange) (int64, error)

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/clewtrace/clew/engine/wire"
+	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -38,13 +38,15 @@ type histogramV1 struct {
 	SumHigh, SumLow uint64
 }
 
+var minutes = call.Define(call.Kind[rollups.Request, answerV1]{
+	Name:    "Minutes",
+	Compute: serveMinutes,
+	Basis:   func(a *answerV1) call.Basis { return call.Basis{Sources: &a.Completeness, Plan: &a.Plan} },
+})
+
 // serveMinutes answers a frontend of that release.
-func serveMinutes(ctx context.Context, q Querier, id tenant.ID, b []byte, _ func(any)) (any, error) {
-	var r rollups.Request
-	if err := wire.Decoding.Unmarshal(b, &r); err != nil {
-		return nil, err
-	}
-	a, err := q.Rollups(ctx, id, &r)
+func serveMinutes(ctx context.Context, querier any, id tenant.ID, r *rollups.Request) (*answerV1, error) {
+	a, err := call.Rollups.Ask(ctx, querier, id, r)
 	if err != nil {
 		return nil, err
 	}
@@ -86,13 +88,16 @@ var errOldRollups = errors.New("it runs an earlier release, so percentiles are c
 
 // askMinutes asks a querier of that release. If the request needs more than that release has, the answer is
 // the nearest that it can give, and says so.
-func (c *Client) askMinutes(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+func (c *Client) askMinutes(ctx context.Context, id tenant.ID, r *rollups.Request) (any, error) {
 	v, old := r.View(), *r
 	old.By, old.Durations = r.By&rollups.ByAll, v.Durations
 	if r.By&rollups.ByOperation != 0 {
 		old.By |= rollups.ByName
 	}
-	a, err := call[answerV1](ctx, c, "Minutes", id, &old)
+	a, err := minutes.Ask(ctx, c, id, &old)
+	if unimplemented(err) {
+		return nil, &Unavailable{c.name, rollups.ErrOldQuerier}
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -113,6 +118,6 @@ func (c *Client) askMinutes(ctx context.Context, id tenant.ID, r *rollups.Reques
 	if v.Percentiles || v.UsesAttributes() {
 		out.Completeness.Failed = append(out.Completeness.Failed, storage.Failure("querier "+c.name, errOldRollups))
 	}
-	upgrade(ctx, out)
+	upgrade(ctx, call.Rollups.BasisOf(out))
 	return out, nil
 }

@@ -12,14 +12,13 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/internal/memory"
-	"github.com/clewtrace/clew/query/traceql"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/blocklist"
-	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // tenantKey is the metadata key for the tenant of a request.
@@ -31,12 +30,12 @@ const readerKey = "clew-namespaces-bin"
 // manifestAgeKey is the metadata for blocklist.WithMaxAge. Older queriers ignore it.
 const manifestAgeKey = "clew-manifest-age"
 
-// Register serves q on a gRPC server. Any client that can reach the server can read the spans of all
-// tenants. Responses are charged to budget, which may be nil, until they are sent.
+// Register serves all kinds of queries from q on a gRPC server. Any client that can reach the server can read
+// the spans of all tenants. Responses are charged to budget, which may be nil, until they are sent.
 func Register(s grpc.ServiceRegistrar, q Querier, budget *memory.Budget, log *slog.Logger) {
 	for _, as := range []string{service, limitedService} {
 		d := &grpc.ServiceDesc{ServiceName: as, HandlerType: (*any)(nil)}
-		for name, serve := range methods {
+		for name, kind := range call.Defined() {
 			handler := func(_ any, stream grpc.ServerStream) error {
 				ctx, err := readerOf(stream.Context(), as == limitedService)
 				if err == nil {
@@ -47,7 +46,7 @@ func Register(s grpc.ServiceRegistrar, q Querier, budget *memory.Budget, log *sl
 				}
 				ctx, leave := budget.Request(withManifestAge(ctx))
 				defer leave()
-				return handle(ctx, stream, name, q, serve, log)
+				return handle(ctx, stream, kind, call.To(q), log)
 			}
 			for _, method := range []string{name, name + shardSuffix} {
 				d.Streams = append(d.Streams, grpc.StreamDesc{StreamName: method, ServerStreams: true, Handler: handler})
@@ -78,135 +77,25 @@ func withManifestAge(ctx context.Context) context.Context {
 	return ctx
 }
 
-// serve handles a request. It may call interim to send results before the final one.
-type serve func(ctx context.Context, q Querier, id tenant.ID, req []byte, interim func(any)) (any, error)
-
-// methods maps the name of each Querier method to its handler.
-var methods = map[string]serve{
-	"Traces": func(ctx context.Context, q Querier, id tenant.ID, b []byte, _ func(any)) (any, error) {
-		var r lookup
-		if err := wire.Decoding.Unmarshal(b, &r); err != nil {
-			return nil, err
-		}
-		found, c, err := q.Traces(ctx, id, r.IDs, r.Within)
-		return tracesAnswer{found, c}, err
-	},
-	"Search": func(ctx context.Context, q Querier, id tenant.ID, b []byte, _ func(any)) (any, error) {
-		var r jaegerSearch
-		if err := wire.Decoding.Unmarshal(b, &r); err != nil {
-			return nil, err
-		}
-		found, c, err := q.Search(ctx, id, &r.Query, r.Limit)
-		return answer[storage.Summary]{found, c}, err
-	},
-	"Services": func(ctx context.Context, q Querier, id tenant.ID, _ []byte, _ func(any)) (any, error) {
-		found, c, err := q.Services(ctx, id)
-		return answer[string]{found, c}, err
-	},
-	"Operations": func(ctx context.Context, q Querier, id tenant.ID, b []byte, _ func(any)) (any, error) {
-		var service string
-		if err := wire.Decoding.Unmarshal(b, &service); err != nil {
-			return nil, err
-		}
-		found, c, err := q.Operations(ctx, id, service)
-		return answer[storage.Operation]{found, c}, err
-	},
-	"Rows": func(ctx context.Context, q Querier, id tenant.ID, b []byte, _ func(any)) (any, error) {
-		var r storage.TimeRange
-		if err := wire.Decoding.Unmarshal(b, &r); err != nil {
-			return nil, err
-		}
-		return q.Rows(ctx, id, r)
-	},
-	"CountErrors": serveErrors,
-	"Minutes":     serveMinutes,
-	"Rollups": func(ctx context.Context, q Querier, id tenant.ID, b []byte, _ func(any)) (any, error) {
-		var r rollups.Request
-		if err := wire.Decoding.Unmarshal(b, &r); err != nil {
-			return nil, err
-		}
-		return q.Rollups(ctx, id, &r)
-	},
-	"SearchTraceQL": func(ctx context.Context, q Querier, id tenant.ID, b []byte, interim func(any)) (any, error) {
-		r, err := read[traceql.SearchRequest](b)
-		if err != nil {
-			return nil, err
-		}
-		if r.Request.Query, err = parse(r.Text); err != nil {
-			return nil, err
-		}
-		if r.Progress {
-			r.Request.Progress = func(a *traceql.SearchAnswer) { interim(a) }
-		}
-		return q.SearchTraceQL(ctx, id, &r.Request)
-	},
-	"CountMetrics": countMetrics(false),
-	// A query with the hint extrapolate=true has its own method, because earlier releases ignore the hint.
-	"CountWeightedMetrics": countMetrics(true),
-	"TagNames": func(ctx context.Context, q Querier, id tenant.ID, b []byte, interim func(any)) (any, error) {
-		r, err := read[traceql.TagNamesRequest](b)
-		if err != nil {
-			return nil, err
-		}
-		if r.Request.Filter, err = parseFilter(r.Text); err != nil {
-			return nil, err
-		}
-		if r.Progress {
-			r.Request.Progress = func(a *traceql.TagNamesAnswer) { interim(a) }
-		}
-		return q.TagNames(ctx, id, &r.Request)
-	},
-	"TagValues": func(ctx context.Context, q Querier, id tenant.ID, b []byte, interim func(any)) (any, error) {
-		r, err := read[traceql.TagValuesRequest](b)
-		if err != nil {
-			return nil, err
-		}
-		if r.Request.Field == nil || !r.Request.Field.Known() {
-			return nil, errField
-		}
-		if r.Request.Filter, err = parseFilter(r.Text); err != nil {
-			return nil, err
-		}
-		if r.Progress {
-			r.Request.Progress = func(a *traceql.TagValuesAnswer) { interim(a) }
-		}
-		return q.TagValues(ctx, id, &r.Request)
-	},
-}
-
-// errOldFrontend refuses the hint extrapolate=true from a frontend that cannot merge weighted counts.
-var errOldFrontend = &traceql.RequestError{Field: "q", Reason: "with(extrapolate=true) is not supported by a frontend that runs an earlier release: upgrade the frontends"}
-
-// countMetrics returns the handler of Querier.CountMetrics. weights says whether its callers can merge
-// weighted counts.
-func countMetrics(weights bool) serve {
-	return func(ctx context.Context, q Querier, id tenant.ID, b []byte, interim func(any)) (any, error) {
-		r, err := read[traceql.MetricsRequest](b)
-		if err != nil {
-			return nil, err
-		}
-		if r.Request.Query, err = parse(r.Text); err != nil {
-			return nil, err
-		}
-		if !weights && r.Request.Query.Extrapolates() {
-			return nil, errOldFrontend
-		}
-		var progress func(*wire.MetricsCount)
-		if r.Progress {
-			progress = func(a *wire.MetricsCount) { interim(a) }
-		}
-		return q.CountMetrics(ctx, id, &r.Request, progress)
+// serve decodes a request and runs it. c has no request yet, and its Progress is used if the client wants that.
+func serve(ctx context.Context, q call.Runner, c call.Call, encoded []byte) (any, error) {
+	req, progress, err := decodeRequest(c.Kind, encoded)
+	if err != nil {
+		return nil, err
 	}
-}
-
-func read[R any](b []byte) (out traceqlRequest[R], err error) {
-	err = wire.Decoding.Unmarshal(b, &out)
-	return out, err
+	c.Request = req
+	if !progress {
+		c.Progress = nil
+	}
+	if err := checkRelease(c); err != nil {
+		return nil, err
+	}
+	return q.Run(ctx, c)
 }
 
 // handle serves one call. It reports query errors inside the stream, because a gRPC error means that the
 // querier did not answer.
-func handle(ctx context.Context, stream grpc.ServerStream, name string, q Querier, serve serve, log *slog.Logger) (err error) {
+func handle(ctx context.Context, stream grpc.ServerStream, kind call.AnyKind, q call.Runner, log *slog.Logger) (err error) {
 	values := metadata.ValueFromIncomingContext(ctx, tenantKey)
 	if len(values) != 1 {
 		return status.Error(codes.InvalidArgument, "one tenant is needed in "+tenantKey)
@@ -221,11 +110,12 @@ func handle(ctx context.Context, stream grpc.ServerStream, name string, q Querie
 	}
 	defer func() {
 		if p := recover(); p != nil {
-			log.Error("bug: query from a frontend", "method", name, "tenant", id, "panic", p, "stack", string(debug.Stack()))
+			log.Error("bug: query from a frontend", "method", kind.Method(), "tenant", id, "panic", p, "stack", string(debug.Stack()))
 			err = sendAs(stream, kindFailed, failure{Text: fmt.Sprintf("bug: %v: see the log of the querier", p)})
 		}
 	}()
-	out, err := serve(ctx, q, id, req, func(a any) { _ = sendAs(stream, kindInterim, a) }) // if the client is gone, ctx ends
+	interim := func(a any) { _ = sendAs(stream, kindInterim, a) } // if the client is gone, ctx ends
+	out, err := serve(ctx, q, call.Call{Kind: kind, Tenant: id, Progress: interim}, req)
 	if ctx.Err() != nil {
 		return status.FromContextError(ctx.Err()).Err()
 	}
@@ -235,8 +125,8 @@ func handle(ctx context.Context, stream grpc.ServerStream, name string, q Querie
 	if err := sendReport(ctx, stream); err != nil {
 		return err
 	}
-	if traces, ok := out.(tracesAnswer); ok {
-		return traces.send(stream)
+	if traces, ok := out.(*call.List[*trace.Trace]); ok {
+		return sendTraces(stream, traces)
 	}
 	b, err := wire.Encoding.Marshal(out)
 	if err == nil {

@@ -106,8 +106,5 @@ type Answer struct {
 	Completeness traceql.Completeness
 }
 
-// RestsOn returns what the answer is based on.
-func (a *Answer) RestsOn() *traceql.Completeness { return &a.Completeness }
-
 // Within returns the time range of the request.
 func (r *Request) Within() storage.TimeRange { return storage.TimeRange{Start: r.Start, End: r.End} }

@@ -18,7 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"github.com/clewtrace/clew/engine/errorcount"
+	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/archive"
@@ -44,25 +44,22 @@ type Options struct {
 
 // Service is a querier whose lookups by ID include the archive. It is safe for concurrent use.
 type Service struct {
-	frontend.FullQuerier
+	call.Methods
+	blocks     call.Methods // without the archive
 	o          Options
 	operations *prometheus.CounterVec
 }
 
 // New returns a Service over q, which reads blocks and live spans.
 func New(q frontend.FullQuerier, o Options) *Service {
-	s := &Service{q, o, promauto.With(o.Registerer).NewCounterVec(prometheus.CounterOpts{Name: "clew_frontend_archive_operations_total",
-		Help: "Operations on the archive, by kind (add, release, read) and outcome (ok, refused, error)."}, []string{"operation", "outcome"})}
+	s := &Service{blocks: call.Methods{Runner: call.To(q)}, o: o}
+	s.Runner = s
+	s.operations = promauto.With(o.Registerer).NewCounterVec(prometheus.CounterOpts{Name: "clew_frontend_archive_operations_total",
+		Help: "Operations on the archive, by kind (add, release, read) and outcome (ok, refused, error)."}, []string{"operation", "outcome"})
 	for _, operation := range []string{"add", "release", "read"} {
 		s.operations.WithLabelValues(operation, "error")
 	}
 	return s
-}
-
-// CountErrors implements errorcount.Source, which FullQuerier does not include. Without it, the page Errors
-// would fall back to searches.
-func (s *Service) CountErrors(ctx context.Context, t tenant.ID, req *errorcount.Request) (*errorcount.Answer, error) {
-	return errorcount.Ask(ctx, s.FullQuerier, t, req)
 }
 
 // Check explains why the caller cannot list or change the archive. It returns nil if the caller can.
@@ -110,7 +107,7 @@ func (s *Service) Add(ctx context.Context, t tenant.ID, id trace.ID, by, reason 
 		return e, c, frontend.BadParam("reason", "has %d characters, and the maximum is %d", n, MaxReason)
 	}
 	e, err = s.o.Store.Add(ctx, t, id, note, func(ctx context.Context) (whole *trace.Trace, err error) {
-		whole, c, err = s.FullQuerier.Trace(ctx, t, id, storage.TimeRange{})
+		whole, c, err = s.blocks.Trace(ctx, t, id, storage.TimeRange{})
 		return whole, err
 	})
 	if errors.Is(err, archive.ErrNoTrace) {

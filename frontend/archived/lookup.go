@@ -1,10 +1,12 @@
 package archived
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 
+	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
@@ -12,37 +14,27 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Trace implements frontend.Querier.
-func (s *Service) Trace(ctx context.Context, t tenant.ID, id trace.ID, within storage.TimeRange) (*trace.Trace, storage.Completeness, error) {
-	found, c, err := s.Traces(ctx, t, []trace.ID{id}, within)
-	if err != nil {
-		return nil, c, err
-	}
-	return found[0], c, nil
-}
-
-// Traces implements frontend.Querier. An archived trace has the spans of its copy and those that are still
-// in blocks or live, each of them once.
-func (s *Service) Traces(ctx context.Context, t tenant.ID, ids []trace.ID, within storage.TimeRange) ([]*trace.Trace, storage.Completeness, error) {
-	if s.o.Store == nil {
-		return s.FullQuerier.Traces(ctx, t, ids, within)
-	}
+// Run implements call.Runner. An archived trace has the spans of its copy and those that are still in blocks or
+// live, each of them once.
+func (s *Service) Run(ctx context.Context, c call.Call) (any, error) {
 	// The blocks are read first. Late spans are copied to the archive before their block expires, so in
 	// this order no span can be missed.
-	out, c, err := s.FullQuerier.Traces(ctx, t, ids, within)
-	if err != nil {
-		return nil, c, err
+	answer, err := s.blocks.Run(ctx, c)
+	if c.Kind != call.Traces || s.o.Store == nil || err != nil {
+		return answer, err
 	}
-	for _, one := range t.Each() {
-		if err := s.addCopies(ctx, one, ids, out, c.Complete()); ctx.Err() != nil {
-			return nil, c, ctx.Err()
-		} else if errors.As(err, new(*memory.FullError)) {
-			return nil, c, err
-		} else if err != nil {
-			reportFailure(ctx, &c, err)
+	ids, found := c.Request.(*call.Lookup).IDs, answer.(*call.List[*trace.Trace])
+	for _, one := range c.Tenant.Each() {
+		err := s.addCopies(ctx, one, ids, found.List, found.Completeness.Complete())
+		if ctx.Err() != nil || errors.As(err, new(*memory.FullError)) {
+			found.List = nil
+			return found, cmp.Or(ctx.Err(), err)
+		}
+		if err != nil {
+			reportFailure(ctx, &found.Completeness, err)
 		}
 	}
-	return out, c, nil
+	return found, nil
 }
 
 // addCopies merges a tenant's archived copies into the traces in out. It continues after an error, and
@@ -73,7 +65,7 @@ func (s *Service) addCopies(ctx context.Context, t tenant.ID, ids []trace.ID, ou
 
 // reportFailure marks a result as incomplete. Namespace-restricted users get neither counts nor causes.
 func reportFailure(ctx context.Context, c *storage.Completeness, err error) {
-	failed := storage.FailedSource{Name: "the archive", Reason: "ask the operator of Clew"}
+	failed := storage.FailedSource{Name: "the archive", Reason: "ask the operator of Clew", Kind: storage.FailureOther}
 	if !frontend.Restricted(ctx) {
 		failed.Reason = err.Error()
 		c.SourcesPlanned++

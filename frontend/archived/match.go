@@ -54,7 +54,7 @@ func (s *Service) Match(ctx context.Context, t tenant.ID, query string, start, e
 func (s *Service) matches(ctx context.Context, t tenant.ID, id trace.ID, program *engine.Program) (bool, error) {
 	ctx, done := memory.Step(ctx)
 	defer done()
-	found, _, err := s.FullQuerier.Trace(ctx, t, id, storage.TimeRange{}) // the caller's own search reports unreadable blocks
+	found, _, err := s.blocks.Trace(ctx, t, id, storage.TimeRange{}) // the caller's own search reports unreadable blocks
 	if err == nil {
 		found, err = s.o.Store.WithCopy(ctx, t, id, found)
 	}

@@ -68,7 +68,7 @@ type Route struct {
 
 // New returns the API over q, with more routes.
 func New(cfg frontend.Config, q frontend.FullQuerier, o frontend.Options, more ...Route) http.Handler {
-	a := &api{cfg, frontend.New(cfg, o), frontend.Instrument(q), withOlderQueriers{frontend.InstrumentCounter(q)}, time.Now, frontend.InstrumentErrors(q)}
+	a := &api{cfg, frontend.New(cfg, o), frontend.Instrument(q), withOlderQueriers{frontend.Instrument(q)}, time.Now, frontend.Instrument(q)}
 	return a.handler(more)
 }
 

@@ -6,7 +6,7 @@
 // that reads the rollups or the lists of names in the blocks' indexes is sharded by block (plan.Task).
 //
 // A tenant's shard always goes to the same querier, as long as that querier is available and not overloaded,
-// which keeps its caches useful. docs/components/frontend.md lists how each method is sharded.
+// which keeps its caches useful. Each kind of query says how it is sharded (call.Split).
 package dispatch
 
 import (
@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/cluster/querygrpc"
+	"github.com/clewtrace/clew/engine/call"
 	enginemetrics "github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/internal/fairqueue"
 	"github.com/clewtrace/clew/internal/memory"
@@ -38,9 +39,9 @@ type Options struct {
 	Registerer     prometheus.Registerer // may be nil
 }
 
-// Dispatcher implements frontend.Querier and frontend.TraceQL. It is safe for concurrent
-// use.
+// Dispatcher is a call.Runner with the methods of a querier. It is safe for concurrent use.
 type Dispatcher struct {
+	call.Methods
 	cfg     Config
 	opts    Options
 	workers func() []Worker
@@ -57,6 +58,7 @@ type Dispatcher struct {
 // New returns a Dispatcher. workers returns the currently available queriers.
 func New(cfg Config, workers func() []Worker, o Options) *Dispatcher {
 	d := &Dispatcher{cfg: cfg, opts: o, workers: workers, turns: memory.NewTurns(), running: map[string]int{}, metrics: newMetrics(o.Registerer)}
+	d.Runner = d
 	d.queue = fairqueue.New(func() int { return cfg.Concurrency * len(workers()) }, func(string) int { return cfg.TenantConcurrency })
 	return d
 }

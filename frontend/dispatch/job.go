@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/querygrpc"
+	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // runJob runs one shard of a query on a querier. Jobs with the same route go to the same querier if
 // possible. first is false for a retry or a hedged request, when another querier may be running the job
 // too.
-func runJob[A any](ctx context.Context, d *Dispatcher, id tenant.ID, to route, do func(ctx context.Context, q querygrpc.Querier, first bool) (A, error)) (out A, err error) {
+func runJob[A any](ctx context.Context, d *Dispatcher, id tenant.ID, to route, do func(ctx context.Context, q call.Runner, first bool) (A, error)) (out A, err error) {
 	began := time.Now()
 	leave, err := d.queue.Enter(ctx, string(id))
 	if err != nil {
@@ -33,7 +34,7 @@ func runJob[A any](ctx context.Context, d *Dispatcher, id tenant.ID, to route, d
 type attempts[A any] struct {
 	dispatcher *Dispatcher
 	route      route
-	do         func(ctx context.Context, q querygrpc.Querier, first bool) (A, error)
+	do         func(ctx context.Context, q call.Runner, first bool) (A, error)
 	tried      []string // by name
 	running    int
 	results    chan result[A]
@@ -57,7 +58,7 @@ func (a *attempts[A]) start(ctx context.Context) bool {
 	a.tried = append(a.tried, w.Name)
 	a.running++
 	go func() {
-		answer, err := a.do(ctx, w.Querier, first)
+		answer, err := a.do(ctx, call.To(w.Querier), first)
 		a.dispatcher.done(w.Name)
 		a.results <- result[A]{answer, err}
 	}()

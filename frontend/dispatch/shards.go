@@ -8,8 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/clewtrace/clew/cluster/querygrpc"
-	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -37,26 +36,21 @@ func (d *Dispatcher) shardsFor(work int64, atLeast int) []storage.Shard {
 	return out
 }
 
-// scan describes a TraceQL query that reads the spans of a time range.
-type scan struct {
-	within    storage.TimeRange
-	cost      plan.Cost
-	minShards int // if it is sharded at all
-}
-
-// shards splits a scan into ranges of trace IDs. Queriers of all releases can run them. Live spans do not count
-// as its work, because the ingesters evaluate them.
-func (d *Dispatcher) shards(ctx context.Context, id tenant.ID, s scan) ([]storage.Shard, error) {
+// shardsOfScan splits a scan into ranges of trace IDs. Live spans do not count as its work, because the ingesters
+// evaluate them.
+func (d *Dispatcher) shardsOfScan(ctx context.Context, id tenant.ID, s call.Split) ([]storage.Shard, error) {
 	if d.maxShards() <= 1 {
 		return []storage.Shard{{}}, nil
 	}
-	rows, err := runJob(ctx, d, id, routeOf(id), func(ctx context.Context, q querygrpc.Querier, _ bool) (int64, error) {
-		return q.Rows(ctx, id, s.within)
-	})
+	rows, err := d.Rows(ctx, id, s.Within)
 	if err != nil {
 		return nil, err
 	}
-	return d.shardsFor(rows*s.cost.Span, s.minShards), nil
+	atLeast := minAggregateShards
+	if s.StopsEarly {
+		atLeast = 0
+	}
+	return d.shardsFor(rows*s.Cost.Span, atLeast), nil
 }
 
 // part is the shard of a query that one querier runs.
@@ -67,17 +61,7 @@ type part struct {
 }
 
 // shardFunc runs one shard of a query on a querier.
-type shardFunc[A any] = func(ctx context.Context, q querygrpc.Querier, p part) (A, error)
-
-// runScan splits a scan into shards and runs them concurrently.
-func runScan[A any](ctx context.Context, d *Dispatcher, id tenant.ID, s scan, do shardFunc[A]) ([]A, error) {
-	shards, err := d.shards(ctx, id, s)
-	if err != nil {
-		return nil, err
-	}
-	d.metrics.shards.Observe(float64(len(shards)))
-	return runParts(ctx, d, id, shards, do)
-}
+type shardFunc[A any] = func(ctx context.Context, q call.Runner, p part) (A, error)
 
 // behindFactor is how many times as long as the fastest shard of its query a shard may take before it is
 // hedged. If all shards are slow, the query is large, and hedging would only add to the work.
@@ -95,7 +79,7 @@ func runParts[A any](ctx context.Context, d *Dispatcher, id tenant.ID, shards []
 			r.behind = behind
 		}
 		g.Go(func() (err error) {
-			out[n], err = runJob(ctx, d, id, r, func(ctx context.Context, q querygrpc.Querier, first bool) (A, error) {
+			out[n], err = runJob(ctx, d, id, r, func(ctx context.Context, q call.Runner, first bool) (A, error) {
 				return do(ctx, q, part{n, s, first})
 			})
 			fastest.Do(func() { timer = time.AfterFunc((behindFactor-1)*time.Since(began), func() { close(behind) }) })

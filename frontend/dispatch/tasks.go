@@ -7,19 +7,11 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/clewtrace/clew/cluster/querygrpc"
+	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
-)
-
-// sharding is a way to divide a query. See plan.Task.
-type sharding bool
-
-const (
-	byTrace sharding = false
-	byBlock sharding = true
 )
 
 // runTasks runs a query that is usually small. It offers the whole query to the tenant's querier, so a small one
@@ -28,9 +20,9 @@ const (
 //
 // A query that cannot be sharded exactly runs whole: during an upgrade, or if the shards do not agree on the
 // blocks.
-func runTasks[A any](ctx context.Context, d *Dispatcher, id tenant.ID, how sharding, do shardFunc[A]) ([]A, error) {
+func runTasks[A any](ctx context.Context, d *Dispatcher, id tenant.ID, how call.Sharding, do shardFunc[A]) ([]A, error) {
 	whole := func(maxWork int64) ([]A, error) {
-		return runParts(ctx, d, id, []storage.Shard{{}}, func(ctx context.Context, q querygrpc.Querier, p part) (A, error) {
+		return runParts(ctx, d, id, []storage.Shard{{}}, func(ctx context.Context, q call.Runner, p part) (A, error) {
 			ctx, _ = plan.WithTask(ctx, plan.Task{MaxWork: maxWork, Totals: true})
 			return do(ctx, q, p)
 		})
@@ -82,8 +74,8 @@ const maxRounds = 4
 
 var errNoAgreement = errors.New("the queriers use different versions of the manifest")
 
-func (r *taskRun[A]) run(ctx context.Context, how sharding) ([]A, error) {
-	if how == byTrace { // each shard has all spans of its traces, whichever blocks they are in
+func (r *taskRun[A]) run(ctx context.Context, how call.Sharding) ([]A, error) {
+	if how == call.ByTrace { // each shard has all spans of its traces, whichever blocks they are in
 		results, err := r.round(ctx)
 		return answersOf(results), err
 	}
@@ -111,7 +103,7 @@ func (r *taskRun[A]) run(ctx context.Context, how sharding) ([]A, error) {
 // round runs all shards once.
 func (r *taskRun[A]) round(ctx context.Context) ([]reported[A], error) {
 	task := r.task // a hedged request may outlive the round
-	return runParts(ctx, r.d, r.id, r.shards, func(ctx context.Context, q querygrpc.Querier, p part) (reported[A], error) {
+	return runParts(ctx, r.d, r.id, r.shards, func(ctx context.Context, q call.Runner, p part) (reported[A], error) {
 		own := task
 		own.Shard = p.shard
 		ctx, report := plan.WithTask(ctx, own)

@@ -37,7 +37,7 @@ type API struct {
 // New returns the API over q.
 func New(cfg frontend.Config, q frontend.FullQuerier, o frontend.Options) *API {
 	fe := frontend.New(cfg, o)
-	a := &API{api: api{fe, cfg, fe.LimitNames(frontend.Instrument(q)), frontend.InstrumentCounter(q), time.Now}}
+	a := &API{api: api{fe, cfg, fe.LimitNames(frontend.Instrument(q)), frontend.Instrument(q), time.Now}}
 	a.handler = a.fe.Wrap("jaeger", a.routes())
 	return a
 }

@@ -60,16 +60,14 @@ func New(cfg frontend.Config, q Querier, shared frontend.Options, o Options) htt
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	source := frontend.InstrumentRollups(q)
-	if traces, ok := q.(frontend.Querier); ok { // the metrics of language models need it
-		source = struct {
-			frontend.Querier
-			frontend.Counter
-		}{frontend.Instrument(traces), frontend.InstrumentCounter(q)}
+	instrumented := frontend.Instrument(q)
+	var source rollups.Source = instrumented
+	if _, ok := q.(frontend.Querier); !ok { // the metrics of language models need its methods
+		source = struct{ rollups.Source }{instrumented}
 	}
 	engine := promeval.New(cfg.PromQL, promeval.Options{Source: source, Limits: shared.Limits, MaxMetricsRange: shared.MaxMetricsRange,
 		Models: genai.Series(source, shared.Limits), Extra: o.Extra, Logger: shared.Logger, Now: o.Now})
-	a := &api{frontend.New(cfg, shared), cfg, o, engine, frontend.InstrumentTraceQL(q), shared.Limits}
+	a := &api{frontend.New(cfg, shared), cfg, o, engine, instrumented, shared.Limits}
 	return a.handler()
 }
 

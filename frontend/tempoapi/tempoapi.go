@@ -38,7 +38,7 @@ type API struct {
 // New returns the API over q and ql.
 func New(cfg frontend.Config, q frontend.Querier, ql frontend.TraceQL, o frontend.Options) *API {
 	fe := frontend.New(cfg, o)
-	a := &API{api: api{cfg, fe, fe.LimitNames(frontend.Instrument(q)), frontend.InstrumentTraceQL(ql), time.Now}}
+	a := &API{api: api{cfg, fe, fe.LimitNames(frontend.Instrument(q)), frontend.Instrument(ql), time.Now}}
 	mux := http.NewServeMux()
 	for pattern, h := range map[string]http.HandlerFunc{
 		"GET /api/traces/{id}":            a.traceV1,

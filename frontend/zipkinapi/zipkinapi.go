@@ -30,7 +30,7 @@ type api struct {
 // New returns the handler of the API.
 func New(cfg frontend.Config, q frontend.FullQuerier, o frontend.Options) http.Handler {
 	fe := frontend.New(cfg, o)
-	a := &api{fe, cfg, fe.LimitNames(frontend.Instrument(q)), frontend.InstrumentCounter(q), time.Now}
+	a := &api{fe, cfg, fe.LimitNames(frontend.Instrument(q)), frontend.Instrument(q), time.Now}
 	return a.handler()
 }
 

@@ -1,0 +1,27 @@
+package call
+
+import (
+	"context"
+
+	"github.com/clewtrace/clew/engine/errorcount"
+	"github.com/clewtrace/clew/query/traceql"
+)
+
+// CountErrors groups and counts errors. They are counted from spans, so a large request is sharded by trace.
+var CountErrors = Define(Kind[errorcount.Request, errorcount.Answer]{
+	Name:    "CountErrors",
+	Compute: errorcount.Ask,
+	Fields:  func(r *errorcount.Request) Fields { return Fields{Start: &r.Start, End: &r.End} },
+	Basis:   func(a *errorcount.Answer) Basis { return Inspected(&a.Completeness, nil) },
+	Split: func(r *errorcount.Request, _ Limits) (Split, error) {
+		merge := func(_ context.Context, parts []*errorcount.Answer, all traceql.Completeness) (*errorcount.Answer, error) {
+			out, err := errorcount.Merge(r, parts)
+			if err != nil {
+				return nil, err
+			}
+			out.Completeness = all
+			return out, nil
+		}
+		return Split{By: ByTrace, Merge: Merging(merge)}, nil
+	},
+})
