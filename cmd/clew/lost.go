@@ -9,6 +9,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/peer"
 	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/storeclock"
 )
 
@@ -50,10 +51,8 @@ func (c *cluster) expireLost(ctx context.Context, clock *storeclock.Clock, reten
 		if _, err := c.roster.Expire(ctx, clock, retention+expireEvery); err != nil && ctx.Err() == nil {
 			c.log.Warn("cannot remove lost ingesters from the roster, so queries may still report them; will retry", "again_in", expireEvery, "err", err)
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, expireEvery) {
 			return
-		case <-time.After(expireEvery):
 		}
 	}
 }

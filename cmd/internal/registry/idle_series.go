@@ -9,6 +9,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
+
+	"github.com/clewtrace/clew/internal/wait"
 )
 
 // Each tenant has about 15 series of the storage metrics, which would make up most of the memory of an idle one.
@@ -43,16 +45,10 @@ type seriesState struct {
 // ExpireIdleSeries runs until ctx ends.
 func (r *Registry) ExpireIdleSeries(ctx context.Context) error {
 	s := r.idleSeries()
-	tick := time.NewTicker(seriesCheckInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case now := <-tick.C:
-			s.expire(now)
-		}
+	for now := range wait.Every(ctx, seriesCheckInterval) {
+		s.expire(now)
 	}
+	return nil
 }
 
 func (r *Registry) idleSeries() *idleSeries {

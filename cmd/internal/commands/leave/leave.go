@@ -24,6 +24,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/cmd/internal/pages"
 	"github.com/clewtrace/clew/gateway/kube"
+	"github.com/clewtrace/clew/internal/wait"
 )
 
 // NewCommand returns clew leave.
@@ -174,8 +175,8 @@ func (l *leaver) leave(ctx context.Context, out io.Writer) error {
 		case code != http.StatusServiceUnavailable: // 503 is temporary
 			return fmt.Errorf("the ingester does not leave: %s", strings.TrimSpace(string(text)))
 		}
-		if err := l.wait(ctx); err != nil {
-			return err
+		if !wait.Sleep(ctx, l.pause) {
+			return context.Cause(ctx)
 		}
 	}
 }
@@ -214,8 +215,8 @@ func (l *leaver) awaitOtherZones(ctx context.Context, peers *zonePeers) error {
 		if there && time.Since(allThereSince) >= time.Duration(place)*l.notice {
 			return nil
 		}
-		if err := l.wait(ctx); err != nil {
-			return err
+		if !wait.Sleep(ctx, l.pause) {
+			return context.Cause(ctx)
 		}
 	}
 }
@@ -257,13 +258,4 @@ func (l *leaver) ask(ctx context.Context, method, path string) (body []byte, cod
 	defer resp.Body.Close()
 	body, err = io.ReadAll(io.LimitReader(resp.Body, 64<<20))
 	return body, resp.StatusCode, err
-}
-
-func (l *leaver) wait(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(l.pause):
-		return nil
-	}
 }
