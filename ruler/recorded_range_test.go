@@ -44,6 +44,7 @@ func TestRecordedSeriesEqualTheirEvaluations(t *testing.T) {
 			l.calls(tenant.Single, m, m+1, 1+g.IntN(3), []span{good, failed}[-m%2])
 			l.calls(tenant.Single, m, m+1, 4*g.IntN(2), good)
 		}
+		l.calls(tenant.Single, -50, -49, 1, good) // with any seed, one minute has fewer than two calls
 		r, _ := l.start(nil)
 		e := promeval.New(promeval.DefaultConfig(), promeval.Options{Source: l.spans, Extra: r.Series(l.spans)})
 		for _, rule := range r.rulesOf(tenant.Single).Groups[0].Rules {
