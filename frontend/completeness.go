@@ -111,11 +111,6 @@ func SetCompleteness(h http.Header, c *storage.Completeness) {
 	h.Set(CompletenessHeader, v)
 }
 
-// MergeCompleteness is storage.MergeCompleteness.
-func MergeCompleteness(a, b *storage.Completeness) storage.Completeness {
-	return storage.MergeCompleteness(a, b)
-}
-
 // NotFoundError returns the error for a trace that was not found. Its status is 404, or 503 if the result
 // is incomplete, because the trace may then exist.
 func NotFoundError(c *storage.Completeness) error {

@@ -11,6 +11,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -150,7 +151,7 @@ func (f *Frontend) addDirectLinks(ctx context.Context, q Counter, id tenant.ID, 
 			return nil
 		}
 	}
-	g.DirectLookback, g.Completeness = recent.Back, MergeCompleteness(&g.Completeness, &direct.Completeness)
+	g.DirectLookback, g.Completeness = recent.Back, storage.MergeCompleteness(&g.Completeness, &direct.Completeness)
 	links := make(map[servicePair]*Edge, len(direct.Edges))
 	for i := range direct.Edges {
 		links[pairOf(&direct.Edges[i])] = &direct.Edges[i]
@@ -160,7 +161,7 @@ func (f *Frontend) addDirectLinks(ctx context.Context, q Counter, id tenant.ID, 
 		if err != nil {
 			return err
 		}
-		g.Completeness = MergeCompleteness(&g.Completeness, &older.Completeness)
+		g.Completeness = storage.MergeCompleteness(&g.Completeness, &older.Completeness)
 		for i := range older.Series {
 			if e := (Edge{older.Series[i].Key, older.Series[i].Total()}); links[pairOf(&e)] != nil {
 				links[pairOf(&e)].Add(&e.Point)

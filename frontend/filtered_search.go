@@ -40,7 +40,7 @@ func (f *Frontend) SearchFiltered(ctx context.Context, q Querier, ql TraceQL, id
 		if first {
 			c = found.Completeness.Completeness
 		} else {
-			c = MergeCompleteness(&c, &found.Completeness.Completeness)
+			c = storage.MergeCompleteness(&c, &found.Completeness.Completeness)
 		}
 		for now := range slices.Chunk(found.Traces, filterBatch) {
 			second, err := forEachWholeTrace(ctx, q, id, now, func(t *trace.Trace, s *storage.Summary) error {
@@ -50,7 +50,7 @@ func (f *Frontend) SearchFiltered(ctx context.Context, q Querier, ql TraceQL, id
 				wanted--
 				return yield(t, s)
 			})
-			if c = MergeCompleteness(&c, &second); err != nil || wanted == 0 {
+			if c = storage.MergeCompleteness(&c, &second); err != nil || wanted == 0 {
 				return c, err
 			}
 		}

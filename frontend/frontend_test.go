@@ -233,7 +233,7 @@ func TestRestrictedUserLearnsWhatToNarrow(t *testing.T) {
 		return new(redact.Parse("shop").Completeness(storage.Completeness{SourcesPlanned: 777, Failed: []storage.FailedSource{{Name: "777", Reason: "777", Kind: kind}}}))
 	}
 	for _, kind := range []storage.FailureKind{storage.FailureNoTime, storage.FailureUnfinished, storage.FailureLimit, storage.FailureOlderTraces} {
-		c, h := MergeCompleteness(hide(storage.FailureOther), hide(kind)), http.Header{}
+		c, h := storage.MergeCompleteness(hide(storage.FailureOther), hide(kind)), http.Header{}
 		SetCompleteness(h, &c)
 		for _, text := range []string{IncompleteMessage(&c), h.Get(CompletenessHeader)} {
 			if !strings.Contains(text, "shorter time range") || strings.ContainsAny(text, "0123456789") {
@@ -258,7 +258,7 @@ func TestCountsOfSourcesAddUp(t *testing.T) {
 					one.Failed = append(one.Failed, storage.FailedSource{Name: fmt.Sprint("block ", first+i)})
 				}
 			}
-			if all = MergeCompleteness(&all, &one); all.SourcesRead+all.SourcesPruned+len(all.Failed) > all.SourcesPlanned {
+			if all = storage.MergeCompleteness(&all, &one); all.SourcesRead+all.SourcesPruned+len(all.Failed) > all.SourcesPlanned {
 				t.Fatalf("merged: %+v", all)
 			}
 			for _, f := range one.Failed {
@@ -278,7 +278,7 @@ func TestCountsOfSourcesAddUp(t *testing.T) {
 
 // Queries over different times have different sources. No more of those can fail than were planned.
 func TestMergedFailuresOfDifferentSources(t *testing.T) {
-	c := MergeCompleteness(&storage.Completeness{SourcesPlanned: 2, Failed: []storage.FailedSource{{Name: "a"}, {Name: "b"}}},
+	c := storage.MergeCompleteness(&storage.Completeness{SourcesPlanned: 2, Failed: []storage.FailedSource{{Name: "a"}, {Name: "b"}}},
 		&storage.Completeness{SourcesPlanned: 2, Failed: []storage.FailedSource{{Name: "b"}, {Name: "c"}}})
 	if msg := IncompleteMessage(&c); !strings.Contains(msg, "3 of 3 sources") {
 		t.Error(msg)
@@ -302,7 +302,7 @@ func TestCompleteness(t *testing.T) {
 	if !strings.Contains(msg, "7 of 9 sources") || !strings.Contains(msg, "block0 (timeout)") || !strings.Contains(msg, "and 2 more") {
 		t.Errorf("message %q", msg)
 	}
-	if both := MergeCompleteness(&c, &storage.Completeness{Failed: c.Failed[:1]}); len(both.Failed) != 7 || !both.Replaying || both.Gets != 7 || both.Horizon != time.Hour {
+	if both := storage.MergeCompleteness(&c, &storage.Completeness{Failed: c.Failed[:1]}); len(both.Failed) != 7 || !both.Replaying || both.Gets != 7 || both.Horizon != time.Hour {
 		t.Errorf("both: %+v", both)
 	}
 	whole := storage.Completeness{}

@@ -123,7 +123,7 @@ func (a *answer) base() *answer { return a }
 
 // addCompleteness merges the completeness of one query into the response's.
 func (a *answer) addCompleteness(c *storage.Completeness) {
-	a.completeness = frontend.MergeCompleteness(&a.completeness, c)
+	a.completeness = storage.MergeCompleteness(&a.completeness, c)
 }
 
 func (a *answer) finish(h http.Header) {

@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/jsonenc"
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -58,7 +59,7 @@ func (a *api) askMonitored(ctx context.Context, id tenant.ID, what *monitored, q
 		return nil, err
 	}
 	all.Series, all.Truncated = append(all.Series, more.Series...), cmp.Or(all.Truncated, more.Truncated)
-	all.Completeness.Completeness = frontend.MergeCompleteness(&all.Completeness.Completeness, &more.Completeness.Completeness)
+	all.Completeness.Completeness = storage.MergeCompleteness(&all.Completeness.Completeness, &more.Completeness.Completeness)
 	return all, nil
 }
 

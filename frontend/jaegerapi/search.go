@@ -48,7 +48,7 @@ func (a *api) find(ctx context.Context, id tenant.ID, req request) ([]*trace.Tra
 	if len(req.ids) > 0 {
 		return whole, ids, second, nil
 	}
-	return whole, ids, frontend.MergeCompleteness(&c, &second), nil
+	return whole, ids, storage.MergeCompleteness(&c, &second), nil
 }
 
 // search returns the summaries of the traces that match a request.
@@ -66,7 +66,7 @@ func (a *api) search(ctx context.Context, id tenant.ID, req request) (found []st
 		q := req.query
 		q.Tags = req.alternativeTags[i]
 		found, again, err = a.q.Search(ctx, id, &q, req.limit)
-		c = frontend.MergeCompleteness(&c, &again)
+		c = storage.MergeCompleteness(&c, &again)
 	}
 	return found, c, err
 }

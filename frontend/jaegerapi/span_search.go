@@ -177,7 +177,7 @@ func (s *spanSearch) visit(ctx context.Context, ask *traceql.SearchRequest, skip
 func (s *spanSearch) merge(c *storage.Completeness) {
 	merged := *c
 	if s.completeness != nil {
-		merged = frontend.MergeCompleteness(s.completeness, c)
+		merged = storage.MergeCompleteness(s.completeness, c)
 	}
 	s.completeness = &merged
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/jsonenc"
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
 )
 
 const (
@@ -60,7 +61,7 @@ func (a *api) exemplars(ctx context.Context, r *request) (*answer, error) {
 					return nil, err
 				}
 				answers[s.query] = got
-				notes.Completeness = frontend.MergeCompleteness(&notes.Completeness, &got.Completeness.Completeness)
+				notes.Completeness = storage.MergeCompleteness(&notes.Completeness, &got.Completeness.Completeness)
 			}
 			s.collect(found, got.Series, matchers, start, end)
 		}

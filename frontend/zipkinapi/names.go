@@ -49,7 +49,7 @@ func (a *api) listValues(w http.ResponseWriter, r *http.Request, filter *traceql
 		if i == 0 {
 			c = got.Completeness.Completeness
 		} else {
-			c = frontend.MergeCompleteness(&c, &got.Completeness.Completeness)
+			c = storage.MergeCompleteness(&c, &got.Completeness.Completeness)
 		}
 	}
 	slices.Sort(list)

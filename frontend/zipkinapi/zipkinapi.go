@@ -207,7 +207,7 @@ func (a *api) traces(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	c := frontend.MergeCompleteness(&found.Completeness.Completeness, &second)
+	c := storage.MergeCompleteness(&found.Completeness.Completeness, &second)
 	return writeTraces(w, &c, whole)
 }
 
