@@ -36,7 +36,7 @@ const (
 	Unlisted                       // the source's manifest does not list it
 	Redacted                       // a deletion in the destination removes a part of it
 	Differs                        // the destination has another version
-	Incomplete                     // the source lacks objects of the block
+	Incomplete                     // objects of the block are missing or damaged
 )
 
 // tenantMerge is the merge of one tenant.

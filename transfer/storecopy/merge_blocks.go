@@ -23,19 +23,11 @@ func (m *tenantMerge) mergeBlocks(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	incomplete, err := incompleteBlocks(ctx, m.src, m.id, m.from)
+	whole, err := m.withoutIncomplete(ctx, m.chooseBlocks())
 	if err != nil {
 		return err
 	}
-	chosen := new(manifest.State)
-	for _, e := range m.chooseBlocks() {
-		switch {
-		case !incomplete[e.ID]:
-			chosen.Blocks = append(chosen.Blocks, e)
-		case m.to.Block(e.ID) == nil: // otherwise the destination keeps its own objects
-			m.omitIncomplete(m.id, e.ID)
-		}
-	}
+	chosen := &manifest.State{Blocks: whole}
 	m.reportRedacted(chosen.Blocks)
 	var unlisted []ulid.ULID
 	prefix := string(m.id) + "/blocks/"
@@ -81,6 +73,33 @@ func (m *tenantMerge) mergeBlocks(ctx context.Context) error {
 	}
 	_, err = m.lists.Commit(ctx, m.id, ops...)
 	return err
+}
+
+// withoutIncomplete returns those of some blocks that are whole in the source. It reports the blocks that the
+// destination will not be able to read.
+func (m *tenantMerge) withoutIncomplete(ctx context.Context, blocks []*manifest.Entry) (whole []*manifest.Entry, err error) {
+	from, err := listBlocks(ctx, m.src, m.id)
+	if err != nil {
+		return nil, err
+	}
+	to, err := listBlocks(ctx, m.dst, m.id)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range blocks {
+		own := m.to.Block(e.ID)
+		if from.isIncomplete(e) {
+			if own == nil || to.isIncomplete(own) {
+				m.omitIncomplete(m.id, e.ID, lostObjects)
+			}
+			continue
+		}
+		if own != nil && isPlaceholder(own) {
+			m.omitIncomplete(m.id, e.ID, staleEntry)
+		}
+		whole = append(whole, e)
+	}
+	return whole, nil
 }
 
 // isLost reports whether a finished block of the source is in neither manifest, and may have the only copy of

@@ -55,19 +55,36 @@ func (j *job) checkMirror(ctx context.Context) error {
 		return err
 	}
 	for _, id := range tenants {
-		state, err := j.checkManifest(ctx, id)
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		} else if err != nil {
-			j.Logger.Warn("a manifest was copied exactly, and cannot be read: check it with clew inspect manifest --verify", "tenant", id, "err", err)
-			continue
-		}
-		incomplete, err := incompleteBlocks(ctx, j.dst, id, state)
-		if err != nil {
+		if err := j.checkTenant(ctx, id); err != nil {
 			return err
 		}
-		for b := range incomplete {
-			j.omitIncomplete(id, b)
+	}
+	return nil
+}
+
+// checkTenant reports the blocks of a tenant that are incomplete in the destination.
+func (j *job) checkTenant(ctx context.Context, id tenant.ID) error {
+	hasManifest, err := hasKeys(ctx, j.dst, string(id)+"/manifest/")
+	if err != nil {
+		return err
+	}
+	folders, err := listBlocks(ctx, j.dst, id)
+	if err != nil || !hasManifest && len(folders) == 0 {
+		return err
+	}
+	state, err := j.checkManifest(ctx, id, hasManifest)
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	} else if err != nil {
+		j.Logger.Warn("a manifest was copied exactly, and cannot be read: check it with clew inspect manifest --verify", "tenant", id, "err", err)
+		return nil
+	}
+	for _, b := range folders.incomplete(state) {
+		j.omitIncomplete(id, b, lostObjects)
+	}
+	for b := range folders {
+		if !hasManifest && !folders.isFinished(b) && state.Block(b) == nil {
+			j.omitIncomplete(id, b, lostMeta)
 		}
 	}
 	return nil
@@ -75,16 +92,9 @@ func (j *job) checkMirror(ctx context.Context) error {
 
 // checkManifest reads a tenant's manifest in the destination. A restored backup has none: a process
 // would build it in a folder, but not in a bucket, so it is built here.
-func (j *job) checkManifest(ctx context.Context, id tenant.ID) (*manifest.State, error) {
-	hasManifest, err := hasKeys(ctx, j.dst, string(id)+"/manifest/")
-	if err != nil {
-		return nil, err
-	}
-	if hasManifest {
+func (j *job) checkManifest(ctx context.Context, id tenant.ID, exists bool) (*manifest.State, error) {
+	if exists {
 		return readManifest(ctx, j.dst, id)
-	}
-	if hasBlocks, err := hasKeys(ctx, j.dst, string(id)+"/blocks/"); !hasBlocks {
-		return new(manifest.State), err
 	}
 	lists, err := j.destinationManifests()
 	if err == nil {

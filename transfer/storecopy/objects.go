@@ -35,11 +35,13 @@ type mover struct {
 	src, dst    backend.Store
 	concurrency int
 	progress    *Progress
+	// keeps, if set, reports whether an object that differs from the source's must stay as it is.
+	keeps func(context.Context, backend.Object) (bool, error)
 }
 
 // Tree copies and verifies all objects of src, whatever their keys.
 func Tree(ctx context.Context, src, dst backend.Store) error {
-	m := mover{src, dst, 1, new(Progress)}
+	m := mover{src: src, dst: dst, concurrency: 1, progress: new(Progress)}
 	return m.each(ctx, src, "", m.ensure)
 }
 
@@ -72,11 +74,14 @@ func (m *mover) each(ctx context.Context, s backend.Store, prefix string, fn fun
 	return cmp.Or(g.Wait(), listed)
 }
 
-// ensure returns when the destination has an object of the source, byte for byte. The comparison
-// reads the source again, so it also catches a read that was damaged on its way.
+// ensure returns when the destination has an object of the source, byte for byte, or keeps its own. The
+// comparison reads the source again, so it also catches a read that was damaged on its way.
 func (m *mover) ensure(ctx context.Context, o backend.Object) error {
 	for writes := 0; ; writes++ {
 		same, err := m.equal(ctx, o)
+		if err == nil && !same && writes == 0 && m.keeps != nil {
+			same, err = m.keeps(ctx, o)
+		}
 		switch {
 		case err != nil:
 			return err

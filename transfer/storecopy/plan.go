@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // plan reads both stores. It returns the identity that the destination will have, and whether the
@@ -49,7 +48,7 @@ func (j *job) plan(ctx context.Context) (id *backend.Identity, merge bool, err e
 	}
 	switch {
 	case replace:
-		err = j.refuseEmptiedSource(ctx)
+		err = j.refuseLosses(ctx)
 	case j.Distinct && j.to != nil && (twin || isWholeCopy(j.to, j.from) || isWholeCopy(j.from, j.to)):
 		err = fmt.Errorf("one of %s and %s is a copy of the other, so they have held the same spans: omit --distinct", j.src, j.dst)
 	default:
@@ -97,45 +96,6 @@ func (j *job) mayReplace(ctx context.Context) (bool, error) {
 func isWholeCopy(s, of *backend.Identity) bool {
 	o := s.Origin(of.StoreID())
 	return o != nil && !o.Partial
-}
-
-// refuseEmptiedSource returns an error if the destination would lose data that the source has lost by mistake.
-// Neither retention nor a deletion removes a tenant's manifest.
-func (j *job) refuseEmptiedSource(ctx context.Context) error {
-	const remedy = "check its name and prefix, or add --merge to keep the destination's data"
-	if j.target.Objects == 0 {
-		return nil
-	}
-	if j.source.Objects == 0 {
-		return fmt.Errorf("the source, %s, is empty, and would replace %d objects: %s", j.src, j.target.Objects, remedy)
-	}
-	tenants, err := tenantsOf(ctx, j.dst)
-	if err != nil {
-		return err
-	}
-	for _, id := range tenants {
-		lost, err := j.sourceLacks(ctx, id)
-		if err != nil {
-			return err
-		}
-		if lost {
-			return fmt.Errorf("the source, %s, has lost tenant %s, whose blocks the copy would delete from the destination: %s", j.src, id, remedy)
-		}
-		if err := j.refuseLostObjects(ctx, id); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// sourceLacks reports whether the destination has blocks of a tenant, and the source neither blocks nor a manifest.
-func (j *job) sourceLacks(ctx context.Context, id tenant.ID) (bool, error) {
-	for _, folder := range []string{"/manifest/", "/blocks/"} {
-		if has, err := hasKeys(ctx, j.src, string(id)+folder); has || err != nil {
-			return false, err
-		}
-	}
-	return hasKeys(ctx, j.dst, string(id)+"/blocks/")
 }
 
 // cluster returns the cluster ID of the destination, or an error if another cluster owns it.
