@@ -58,7 +58,8 @@ type Checker struct {
 	Manifests *manifest.Manifests
 	// Retention returns the retention of a tenant's traces that match no rule. 0 means forever.
 	Retention func(tenant.ID) time.Duration
-	Settings  Settings
+	// Settings is called for each check, because files of the configuration can change while Clew runs.
+	Settings func() Settings
 	// Includes selects the tenants to check. If it is nil, all are checked.
 	Includes func(tenant.ID) bool
 }
@@ -94,11 +95,12 @@ func (c *Checker) Check(ctx context.Context) ([]Finding, error) {
 	if err := g.Wait(); err != nil {
 		return nil, err
 	}
-	ofDisk, err := c.checkDiskLimit(ctx, ids)
+	settings := c.Settings()
+	ofDisk, err := c.checkDiskLimit(ctx, settings, ids)
 	if err != nil {
 		return nil, err
 	}
-	return slices.Concat(found, c.checkSlips(), ofDisk, slices.Concat(byTenant...)), nil
+	return slices.Concat(found, c.checkSlips(settings), ofDisk, slices.Concat(byTenant...)), nil
 }
 
 func (c *Checker) checkStore(ctx context.Context) (found []Finding, err error) {

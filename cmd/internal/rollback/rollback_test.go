@@ -37,7 +37,8 @@ const day = 24 * time.Hour
 // lab is a store whose tenant a has a block of format 3.
 type lab struct {
 	*Checker
-	t *testing.T
+	t        *testing.T
+	settings Settings
 }
 
 func newLab(t *testing.T) *lab {
@@ -45,6 +46,7 @@ func newLab(t *testing.T) *lab {
 	at.Must(backend.Claim(t.Context(), store, backend.NewIdentity("lab")))
 	l := &lab{t: t, Checker: &Checker{Release: releases[1], Store: store, Backend: "s3", Manifests: at.Must(manifest.Open(store, manifest.Options{})),
 		Retention: func(tenant.ID) time.Duration { return 14 * day }}}
+	l.Settings = func() Settings { return l.settings }
 	l.addBlock(manifest.Entry{MinReader: 2})
 	return l
 }
@@ -59,6 +61,14 @@ func (l *lab) must(err error) {
 func (l *lab) addBlock(e manifest.Entry) {
 	e.ID, e.Committed = ulid.Make(), time.Now().UnixNano()
 	at.Must(l.Manifests.Commit(l.t.Context(), "a", manifest.Add{Block: &e}))
+}
+
+// removeBlock leaves a block that awaits its deletion.
+func (l *lab) removeBlock(data string) {
+	id := ulid.Make()
+	l.put(backend.BlockPrefix("a", id)+block.DataObject, data)
+	at.Must(l.Manifests.Commit(l.t.Context(), "a", manifest.Add{Block: &manifest.Entry{ID: id}}))
+	at.Must(l.Manifests.Commit(l.t.Context(), "a", manifest.Expire{Blocks: []ulid.ULID{id}}))
 }
 
 func (l *lab) delete(state deletion.State, add manifest.AddTombstone) {
@@ -107,7 +117,7 @@ func TestFindings(t *testing.T) {
 	diskExceededBy := func(bytes int64) func(*lab) {
 		return func(l *lab) {
 			l.addBlock(manifest.Entry{MinReader: 2, DataBytes: 1000})
-			l.Settings.DiskExcess = func() (int64, error) { return bytes, nil }
+			l.settings.DiskExcess = func() (int64, error) { return bytes, nil }
 		}
 	}
 	before030 := func(kinds string) [3]string { return [3]string{kinds, kinds, ""} }
@@ -140,15 +150,24 @@ func TestFindings(t *testing.T) {
 		"overrides of 0.2.0":   {func(l *lab) { l.put("a/overrides.json", `{"links":{"span":[]}}`) }, [3]string{"overrides", "", ""}},
 		"overrides of 0.3.0":   {func(l *lab) { l.put("a/overrides.json", `{"metrics":{"weighted":true}}`) }, before030("overrides")},
 		"doubtful overrides":   {func(l *lab) { l.put("a/overrides.json", `{"ingest":{"max_attribute_bytes":4}}`+" \t\n") }, [3]string{"slip", "slip", "slip"}},
-		"doubtful setting":     {func(l *lab) { l.Settings.Slips = slips }, [3]string{"slip", "slip", "slip"}},
-		"doubtful rule":        {func(l *lab) { l.Settings.RuleSlips = slips }, [3]string{"", "", "slip"}},
-		"limit without unit":   {func(l *lab) { l.Settings.SizeSlips = slips }, [3]string{"", "", "slip"}},
+		"doubtful setting":     {func(l *lab) { l.settings.Slips = slips }, [3]string{"slip", "slip", "slip"}},
+		"doubtful rule":        {func(l *lab) { l.settings.RuleSlips = slips }, [3]string{"", "", "slip"}},
+		"limit without unit":   {func(l *lab) { l.settings.SizeSlips = slips }, [3]string{"", "", "slip"}},
 		"blocks fill the disk": {diskExceededBy(1000), before030("")},
 		"others fill the disk": {diskExceededBy(1001), [3]string{"", "", "disk_limit"}},
-		"old counters":         {func(l *lab) { l.saveCounters(1) }, [3]string{"(remote_write)", "", ""}},
-		"new counters":         {func(l *lab) { l.saveCounters(2) }, [3]string{"(remote_write)", "remote_write", ""}},
-		"azure":                {func(l *lab) { l.Backend = "azure" }, before030("backend")},
-		"segments":             {func(l *lab) { l.put(segments.RootKey("a"), "") }, before030("(trace_index)")},
+		"removed blocks fill the disk": {func(l *lab) {
+			diskExceededBy(1004)(l)
+			l.removeBlock("four")
+		}, before030("")},
+		"pinned blocks fill the disk": {func(l *lab) {
+			diskExceededBy(1004)(l)
+			at.Must(l.Manifests.Commit(l.t.Context(), "a", manifest.AddPin{Name: "backup"}))
+			l.removeBlock("four")
+		}, [3]string{"", "", "disk_limit"}},
+		"old counters": {func(l *lab) { l.saveCounters(1) }, [3]string{"(remote_write)", "", ""}},
+		"new counters": {func(l *lab) { l.saveCounters(2) }, [3]string{"(remote_write)", "remote_write", ""}},
+		"azure":        {func(l *lab) { l.Backend = "azure" }, before030("backend")},
+		"segments":     {func(l *lab) { l.put(segments.RootKey("a"), "") }, before030("(trace_index)")},
 		"archive": {func(l *lab) {
 			current := func(ctx context.Context, id tenant.ID) (*manifest.State, error) { return l.Manifests.Read(ctx, id, 0) }
 			fetch := func(context.Context) (*trace.Trace, error) {
@@ -240,6 +259,26 @@ func TestWarn(t *testing.T) {
 		synctest.Wait()
 		if !strings.Contains(log.String(), "level=WARN") || !strings.Contains(log.String(), "kind=manifest_format") {
 			t.Errorf("a redaction causes\n%s", &log)
+		}
+	})
+}
+
+func TestWarnForgetsACorrectedSlip(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
+		var corrected atomic.Bool
+		l.Settings = func() Settings {
+			if corrected.Swap(true) {
+				return Settings{}
+			}
+			return Settings{Slips: []error{errors.New("no unit")}}
+		}
+		var log bytes.Buffer
+		go l.Warn(t.Context(), slog.New(slog.NewTextHandler(&log, nil)))
+		time.Sleep(day)
+		synctest.Wait()
+		if strings.Count(log.String(), "kind=slip") != 1 {
+			t.Errorf("want one warning:\n%s", &log)
 		}
 	})
 }

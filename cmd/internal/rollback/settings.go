@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -19,18 +20,18 @@ type Settings struct {
 	DiskExcess func() (int64, error)
 }
 
-func (c *Checker) checkSlips() (found []Finding) {
+func (c *Checker) checkSlips(settings Settings) (found []Finding) {
 	add := func(slips []error) {
 		for _, s := range slips {
 			found = append(found, slip(s))
 		}
 	}
-	add(c.Settings.Slips)
+	add(settings.Slips)
 	if c.Release.has(retentionRules) {
-		add(c.Settings.RuleSlips)
+		add(settings.RuleSlips)
 	}
 	if c.Release.has(sizeLimits) {
-		add(c.Settings.SizeSlips)
+		add(settings.SizeSlips)
 	}
 	return found
 }
@@ -41,22 +42,20 @@ func slip(problem error) Finding {
 }
 
 // checkDiskLimit finds a limit that other files alone exceed. ids are all tenants.
-func (c *Checker) checkDiskLimit(ctx context.Context, ids []tenant.ID) ([]Finding, error) {
-	if c.Settings.DiskExcess == nil || !c.Release.has(sizeLimits) {
+func (c *Checker) checkDiskLimit(ctx context.Context, settings Settings, ids []tenant.ID) ([]Finding, error) {
+	if settings.DiskExcess == nil || !c.Release.has(sizeLimits) {
 		return nil, nil
 	}
-	excess, err := c.Settings.DiskExcess()
+	excess, err := settings.DiskExcess()
 	if err != nil {
 		return nil, err
 	}
 	for _, id := range ids {
-		s, err := c.Manifests.Read(ctx, id, time.Minute)
+		bytes, err := c.freeableBytes(ctx, id)
 		if err != nil {
 			return nil, err
 		}
-		for _, e := range s.Blocks {
-			excess -= int64(e.Bytes())
-		}
+		excess -= bytes
 	}
 	if excess <= 0 {
 		return nil, nil
@@ -64,4 +63,30 @@ func (c *Checker) checkDiskLimit(ctx context.Context, ids []tenant.ID) ([]Findin
 	return []Finding{{Kind: DiskLimit, Prevents: true,
 		Problem: fmt.Sprintf("Other files alone exceed compactor.retention_disk_percent, by %s. The release would delete all blocks older than compactor.min_retention.", setting.Bytes(excess>>20+1)<<20),
 		Remedy:  "Free some space, or raise the limit."}}, nil
+}
+
+// freeableBytes returns the size of a tenant's live blocks, and of the removed ones that no pin keeps. The
+// compactor does not count these as other files.
+func (c *Checker) freeableBytes(ctx context.Context, id tenant.ID) (bytes int64, err error) {
+	s, err := c.Manifests.Read(ctx, id, time.Minute)
+	if err != nil {
+		return 0, err
+	}
+	for _, e := range s.Blocks {
+		bytes += int64(e.Bytes())
+	}
+	for i := range s.Removed {
+		r := &s.Removed[i]
+		if s.IsPinned(r) {
+			continue
+		}
+		err := c.Store.List(ctx, backend.BlockPrefix(id, r.ID), func(o backend.Object) error {
+			bytes += o.Size
+			return nil
+		})
+		if err != nil {
+			return 0, err
+		}
+	}
+	return bytes, nil
 }

@@ -112,6 +112,12 @@ func checkRollback(ctx context.Context, c *config.Config, release *rollback.Rele
 
 // NewChecker returns the checker of a store that is used with the configuration c.
 func NewChecker(c *config.Config, release *rollback.Release, store backend.Store, manifests *manifest.Manifests) *rollback.Checker {
+	return &rollback.Checker{Release: release, Store: store, Backend: c.Storage.Backend, Manifests: manifests, Retention: c.Compactor.RetentionOf,
+		Settings: func() rollback.Settings { return readSettings(c, store) }}
+}
+
+// readSettings reads the files that c names, as they are now.
+func readSettings(c *config.Config, store backend.Store) rollback.Settings {
 	settings := rollback.Settings{Slips: append(c.Doubtful(), c.DoubtfulLimits()...), RuleSlips: c.DoubtfulRules()}
 	if err := c.CheckSizeLimits(); err != nil {
 		settings.SizeSlips = []error{err}
@@ -123,7 +129,7 @@ func NewChecker(c *config.Config, release *rollback.Release, store backend.Store
 			return d.Used - d.Limit(percent), err
 		}
 	}
-	return &rollback.Checker{Release: release, Store: store, Backend: c.Storage.Backend, Manifests: manifests, Retention: c.Compactor.RetentionOf, Settings: settings}
+	return settings
 }
 
 // checkRollbackOfWAL checks the WAL, if this machine has one. All releases read its format.
