@@ -49,7 +49,9 @@ func refuseOwnedDestination(ctx context.Context, dst, src *config.Config) error 
 		return fmt.Errorf("%w: destination: %w", storecopy.ErrRefused, err)
 	}
 	if h.Active {
-		return fmt.Errorf("%w: %s on the destination: stop it first. If it is gone, start Clew with the destination's settings once, and stop it", storecopy.ErrRefused, activeOwner(h))
+		// The source's data directory would flush its WAL into the destination, and self-tracing would add spans.
+		const remedy = "start and stop Clew once with the destination's settings and storage.cluster_id, an empty --data-dir, and --set self_tracing.enabled=false"
+		return fmt.Errorf("%w: %s on the destination: stop it first. If it is gone, %s", storecopy.ErrRefused, activeOwner(h), remedy)
 	}
 	return nil
 }
