@@ -16,6 +16,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"hash/crc32"
 	"sync"
 	"time"
 
@@ -158,13 +159,15 @@ func (d Doc[T]) replace(ctx context.Context, s backend.Store, old encoded, data 
 	return tag, err
 }
 
-// unconditionalWrites serializes the writes to stores without conditional writes.
-var unconditionalWrites sync.Mutex
+// unconditionalWrites serializes the writes of each key to stores without conditional writes. Keys are spread
+// over several locks, so that one stalled request does not hold up the documents of all tenants.
+var unconditionalWrites [256]sync.Mutex
 
 // replaceLocked compares bytes, because the tags of such a store may not be reliable either.
 func (d Doc[T]) replaceLocked(ctx context.Context, s backend.Store, old encoded, data []byte) error {
-	unconditionalWrites.Lock()
-	defer unconditionalWrites.Unlock()
+	lock := &unconditionalWrites[crc32.ChecksumIEEE([]byte(d.Key))%uint32(len(unconditionalWrites))]
+	lock.Lock()
+	defer lock.Unlock()
 	now, err := d.fetch(ctx, s, "")
 	if err != nil {
 		return err

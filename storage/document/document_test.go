@@ -192,6 +192,38 @@ func TestConcurrentWritersLoseNothing(t *testing.T) {
 	})
 }
 
+// TestStalledWriteDelaysNoOtherDocument uses a store without conditional writes, where a lock is held during a write.
+func TestStalledWriteDelaysNoOtherDocument(t *testing.T) {
+	stalled, other := listDoc(), listDoc()
+	other.Key = "other"
+	began, otherDone := make(chan struct{}), make(chan struct{})
+	store := &backendtest.Memory{Around: func(op, key string, do func() error) error {
+		if op == "Swap" {
+			return backend.ErrNoConditions
+		}
+		if op == "Put" && key == stalled.Key {
+			close(began)
+			select {
+			case <-otherDone:
+			case <-time.After(time.Minute):
+				t.Error("the other document waits for the stalled write")
+			}
+		}
+		return do()
+	}}
+	update := func(doc Doc[[]int]) {
+		if _, err := doc.Update(t.Context(), store, add(1)); err != nil {
+			t.Error(err)
+		}
+	}
+	var wg sync.WaitGroup
+	wg.Go(func() { update(stalled) })
+	<-began
+	update(other)
+	close(otherDone)
+	wg.Wait()
+}
+
 func TestEndlessConflicts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		swaps := 0
