@@ -177,6 +177,9 @@ func (s *Source) Patch(ctx context.Context, id tenant.ID, patch []byte) ([]byte,
 		doc, tag, err = s.patchOnce(ctx, id, change)
 		return err
 	})
+	if errors.Is(err, document.ErrBusy) { // not ErrChanged, because the caller has named no version
+		return nil, "", fmt.Errorf("%w to the limits: try again", document.ErrBusy)
+	}
 	return doc, tag, err
 }
 
