@@ -23,7 +23,11 @@ func (c *Control) load() (changed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	return c.current.Update(func() (*snapshot, error) { return c.newSnapshot(d) }, d.sum[:])
+	changed, err = c.current.Update(func() (*snapshot, error) { return c.newSnapshot(d) }, d.sum[:])
+	if changed {
+		c.log.Info("tenants and roles read", "tenants", len(c.current.Load().tenants), "roles", len(d.roles.Roles), "bindings", len(d.roles.RoleBindings))
+	}
+	return changed, err
 }
 
 func (c *Control) newSnapshot(d *parsedFiles) (*snapshot, error) {
@@ -47,7 +51,6 @@ func (c *Control) newSnapshot(d *parsedFiles) (*snapshot, error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
-	c.log.Info("tenants and roles read", "tenants", len(next.tenants), "roles", len(d.roles.Roles), "bindings", len(d.roles.RoleBindings))
 	return next, nil
 }
 
