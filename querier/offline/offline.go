@@ -66,11 +66,9 @@ func Open(ctx context.Context, store backend.Store, o Options) (_ *Reader, err e
 	if r.Tenant, err = r.chooseTenant(ctx, manifests, strings.TrimSpace(o.Tenant)); err != nil {
 		return nil, err
 	}
-	tenantLimits, err := limits.Load(ctx, o.Limits, store, r.Tenant)
-	if err != nil {
+	if r.Rules, err = limits.LoadDerived(ctx, o.Limits, store, r.Tenant); err != nil {
 		return nil, err
 	}
-	r.Rules = tenantLimits.Derived()
 	if r.Manifest, err = manifests.Read(ctx, r.Tenant, 0); err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -21,6 +22,19 @@ func Load(ctx context.Context, cfg Config, store backend.Store, id tenant.ID) (*
 		return nil, fmt.Errorf("read the overrides of tenant %s: %w", id, err)
 	}
 	return l, nil
+}
+
+// LoadDerived is Load for a command that only reads spans. It returns the rules for operations and weights. Such a
+// command hashes no attributes, so it does not need the secret that overrides with ingest.hash_attributes require.
+func LoadDerived(ctx context.Context, cfg Config, store backend.Store, id tenant.ID) (*derived.Rules, error) {
+	if cfg.HashKey == "" {
+		cfg.HashKey = "unused"
+	}
+	l, err := Load(ctx, cfg, store, id)
+	if err != nil {
+		return nil, err
+	}
+	return l.Derived(), nil
 }
 
 func (s *Source) withStored(ctx context.Context, id tenant.ID) (*Limits, error) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"reflect"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -70,5 +71,27 @@ func TestLoadFails(t *testing.T) {
 	down := memory.Client(func(_, _ string, _ func() error) error { return errDown })
 	if _, err := Load(t.Context(), DefaultConfig(), down, "acme"); !errors.Is(err, errDown) {
 		t.Errorf("got %v, want %v", err, errDown)
+	}
+}
+
+// TestReadingNeedsNoHashKey has overrides that hash attributes, and a configuration without the secret.
+func TestReadingNeedsNoHashKey(t *testing.T) {
+	store := (&backendtest.Memory{}).Client(nil)
+	overrides := `{"ingest":{"hash_attributes":["span.user.id"]},"metrics":{"weight_attribute":"SampleRate"}}`
+	if err := store.Put(t.Context(), objectKey("acme"), seal([]byte(overrides))); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Load(t.Context(), DefaultConfig(), store, "acme"); err == nil {
+		t.Error("Load returns limits that hash without the secret")
+	}
+	withKey := DefaultConfig()
+	withKey.HashKey = "secret"
+	want, err := Load(t.Context(), withKey, store, "acme")
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := LoadDerived(t.Context(), DefaultConfig(), store, "acme")
+	if err != nil || got == nil || !reflect.DeepEqual(got, want.Derived()) {
+		t.Errorf("got %+v, %v, want %+v", got, err, want.Derived())
 	}
 }
