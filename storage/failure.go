@@ -53,6 +53,11 @@ var (
 	ErrAskAgain  = fmt.Errorf("%w; retry, because the data read so far is cached", ErrNoTime)
 )
 
+// RemoteLimitError reports that another process has exhausted its memory budget for queries.
+type RemoteLimitError struct{ Reason string }
+
+func (e *RemoteLimitError) Error() string { return e.Reason }
+
 // Failure describes something that an error kept a query from reading.
 func Failure(name string, err error) FailedSource {
 	f := FailedSource{Name: name, Reason: err.Error(), Kind: FailureOther}
@@ -61,7 +66,7 @@ func Failure(name string, err error) FailedSource {
 		f.Kind = FailureUnfinished
 	case errors.Is(err, ErrNoTime), errors.Is(err, ErrAbandoned):
 		f.Kind = FailureNoTime
-	case errors.As(err, new(*memory.FullError)):
+	case errors.As(err, new(*memory.FullError)), errors.As(err, new(*RemoteLimitError)):
 		f.Kind = FailureLimit
 	}
 	return f

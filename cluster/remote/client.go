@@ -129,6 +129,9 @@ func (s *source) Fragments(ctx context.Context, ids []trace.ID) (out [][]byte, e
 			endTrace()
 			return out, nil
 		}
+		if err != nil && len(stream.Trailer().Get(overBudgetKey)) > 0 {
+			return nil, &storage.RemoteLimitError{Reason: rpc.Reason(err).Error()}
+		}
 		if err != nil {
 			return nil, rpc.Reason(err)
 		}

@@ -356,3 +356,33 @@ func TestFetchedCounts(t *testing.T) {
 		leave()
 	}
 }
+
+// unreadable is a source whose traces cannot be read.
+type unreadable struct {
+	storage.Source
+	err error
+}
+
+func (s unreadable) Fragment(context.Context, []byte, trace.ID) ([]byte, bool, error) {
+	return nil, false, s.err
+}
+
+// TestFailuresKeepTheirKind checks that an answer describes a failure in an ingester as it would a local one.
+func TestFailuresKeepTheirKind(t *testing.T) {
+	ingester := remotetest.New(t, nil)
+	for _, cause := range []error{new(memory.FullError), errors.New("checksum mismatch")} {
+		set, _ := anySet(t, rand.New(rand.NewPCG(1, 0)), 1)
+		parts := set.Parts()
+		parts[0] = unreadable{parts[0], cause}
+		sources := ingester.Sources(parts[:])
+		_, _, err := sources[0].Fragment(t.Context(), nil, trace.ID{1})
+		release(sources)
+		if err == nil {
+			t.Fatalf("%v: the call succeeded", cause)
+		}
+		got, want := storage.Failure("live", err), storage.Failure("live", cause)
+		if got != want {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+}

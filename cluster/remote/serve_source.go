@@ -2,11 +2,13 @@ package remote
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/clewtrace/clew/cluster/remote/remotepb"
@@ -28,12 +30,20 @@ func (s *Server) Fragment(m *remotepb.FragmentRequest, stream grpc.ServerStreami
 		return bad(err)
 	}
 	for i, id := range ids {
-		if err := s.sendFragment(stream, src, id, uint32(i)); err != nil {
+		err := s.sendFragment(stream, src, id, uint32(i))
+		if errors.As(err, new(*memory.FullError)) {
+			stream.SetTrailer(metadata.Pairs(overBudgetKey, "true"))
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
+
+// overBudgetKey is the trailer of a call that failed because the memory budget was exhausted. Releases up to 0.3.0
+// do not send it.
+const overBudgetKey = "clew-over-budget"
 
 // sendFragment sends a source's spans of one trace, once the memory budget allows it.
 func (s *Server) sendFragment(stream grpc.ServerStreamingServer[remotepb.FragmentResponse], src storage.Source, id trace.ID, nth uint32) error {
