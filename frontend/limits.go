@@ -81,8 +81,11 @@ func (l *limitedQuerier) limitRange(id tenant.ID, start, end *uint64) error {
 
 // limitResults applies limits.query.max_results.
 func (l *limitedQuerier) limitResults(id tenant.ID, f call.Fields) error {
+	if f.Results == nil {
+		return nil
+	}
 	most := l.opts.Limits.Of(id).Query.MaxResults
-	if f.Results == nil || most <= 0 || *f.Results <= most {
+	if most <= 0 || *f.Results <= most {
 		return nil
 	}
 	if f.MayReturnFewer { // lowered silently, like frontend.max_results
