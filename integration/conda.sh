@@ -22,7 +22,7 @@ for conda in micromamba mamba conda ''; do
   command -v "$conda" >/dev/null && break
 done
 if [ "$(uname -s)" != Linux ] || [ -z "$conda" ]; then
-  echo "please install$(printf ' %s' $missing | sed 's/:[^ ]*//g'), or micromamba; otherwise the tests that need them are skipped" >&2
+  echo "please install$(printf ' %s' $missing | sed 's/:[^ ]*//g'), or micromamba" >&2
   exit 1
 fi
 mkdir -p "$dir"

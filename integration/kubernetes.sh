@@ -11,7 +11,7 @@ if [ "$1" = node ]; then
   set -- "$@" kubelet:$server kube-scheduler:$server kube-proxy:$server coredns:coredns
   if ! command -v containerd >/dev/null || ! command -v runc >/dev/null || [ ! -x /usr/lib/cni/ptp ]; then
     if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
-      echo "please install containerd, runc and the CNI plugins; without them TestNode is skipped" >&2
+      echo "please install containerd, runc and the CNI plugins, which TestNode needs" >&2
       exit 1
     fi
     apt-get update -qq

@@ -8,6 +8,6 @@ if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
   apt-get update -qq
   DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends prometheus prometheus-alertmanager >/dev/null
 else
-  echo "please install prometheus and alertmanager; without them the tests of dashboards and alerts are skipped" >&2
+  echo "please install prometheus and alertmanager, which the tests of dashboards and alerts need" >&2
   exit 1
 fi

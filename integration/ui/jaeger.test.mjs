@@ -10,7 +10,6 @@ import { startClew } from './lib/clew.mjs';
 
 const places = [...process.env.PATH.split(':'), join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'clew-tests/jaeger')];
 const jaeger = places.map((p) => join(p, 'jaeger-query')).find(existsSync);
-const skip = !jaeger && !process.env.CI && 'there is no jaeger-query: run integration/ui/setup.sh';
 
 let clew, browser;
 const dir = mkdtempSync(join(tmpdir(), 'clew-jaeger-ui-'));
@@ -50,7 +49,7 @@ async function keepUI() {
 }
 
 before(async () => {
-  if (skip) return;
+  assert.ok(jaeger, 'there is no jaeger-query: run integration/ui/setup.sh');
   await keepUI();
   clew = await startClew({ 'ui.path': dir });
   clew.load(5000);
@@ -62,7 +61,7 @@ after(async () => {
   rmSync(dir, { recursive: true, force: true });
 });
 
-test("Jaeger's UI searches, shows a trace, and who calls whom", { skip }, async () => {
+test("Jaeger's UI searches, shows a trace, and who calls whom", async () => {
   const { page, complaints, close } = await newPage(browser, clew.ui);
   const refused = [];
   page.on('response', (r) => r.url().includes('/api/') && r.status() >= 400 && refused.push(`${r.status()} ${r.url()}`));

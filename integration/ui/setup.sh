@@ -14,7 +14,7 @@ if [ "${1:-}" = fonts ]; then
     [ -e "/usr/share/doc/fonts-$font" ] || missing="$missing fonts-$font"
   done
 fi
-[ "${1:-}" = fonts ] || "$(dirname "$0")/../conda.sh" jaeger jaeger-query:jaeger-query || [ -z "${CI:-}" ]
+[ "${1:-}" = fonts ] || "$(dirname "$0")/../conda.sh" jaeger jaeger-query:jaeger-query
 [ -n "$missing" ] || exit 0
 if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
   apt-get update -qq

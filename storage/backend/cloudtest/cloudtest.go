@@ -26,8 +26,8 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
-// Emulator starts a server that stops when the test ends. If its program is not installed, it skips the test,
-// or fails it if CI is set.
+// Emulator starts a server that stops when the test ends. It needs the server's program, so it leaves the test
+// to the full tier.
 type Emulator struct {
 	Name  string
 	Start func(testing.TB) *Server
