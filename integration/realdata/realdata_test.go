@@ -42,7 +42,7 @@ func realData(t testing.TB) []string {
 	}
 	files, _ := filepath.Glob(filepath.Join(dir, "*.otlp.zst"))
 	if len(files) == 0 {
-		t.Fatal("the recorded traces are not there: set CLEW_REAL_DATA")
+		t.Skip("the recorded traces are not there: set CLEW_REAL_DATA")
 	}
 	return files
 }

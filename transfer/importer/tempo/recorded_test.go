@@ -37,7 +37,7 @@ func recordedFolder(t testing.TB) string {
 			return dir
 		}
 	}
-	t.Fatal("Tempo's blocks are not there: set CLEW_TEMPO_DATA")
+	t.Skip("Tempo's blocks are not there: set CLEW_TEMPO_DATA")
 	return ""
 }
 
