@@ -28,7 +28,7 @@ func (m *tenantMerge) mergeBlocks(ctx context.Context) error {
 		return err
 	}
 	chosen := &manifest.State{Blocks: whole}
-	m.reportRedacted(chosen.Blocks)
+	m.reportRedacted(slices.Concat(chosen.Blocks, m.rewritten()))
 	var unlisted []ulid.ULID
 	prefix := string(m.id) + "/blocks/"
 	err = m.each(ctx, m.src, prefix, func(ctx context.Context, o backend.Object) error {
@@ -160,6 +160,18 @@ func (m *tenantMerge) chooseBlocks() (chosen []*manifest.Entry) {
 		m.omit(Expired, "%s, which the destination has removed by its retention or size limit", some("block", ids))
 	}
 	return chosen
+}
+
+// rewritten returns the live blocks of the source that the destination has replaced with others. They are not
+// copied, so the destination lacks whatever a redaction has removed from them there.
+func (m *tenantMerge) rewritten() (blocks []*manifest.Entry) {
+	for _, r := range m.to.Removed {
+		e := m.from.Block(r.ID)
+		if e != nil && r.Why == manifest.Merged {
+			blocks = append(blocks, e)
+		}
+	}
+	return blocks
 }
 
 // onlyIn returns the blocks that are live in one manifest and not in another.

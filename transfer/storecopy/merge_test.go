@@ -483,3 +483,14 @@ func TestIncompleteBlocksAreNamed(t *testing.T) {
 		}
 	}
 }
+
+// TestMergeReportsARedactionOfSharedBlocks merges a store into its copy, which has since rewritten their block.
+func TestMergeReportsARedactionOfSharedBlocks(t *testing.T) {
+	src := newWorld(t).newSide()
+	src.push()
+	dst := src.copy()
+	dst.redact(deletion.Finished)
+	if outcome := checkMerge(t, src, dst, storecopy.Options{Merge: true, Concurrency: 2}); outcome != "omitted: true" {
+		t.Errorf("the outcome is %q", outcome)
+	}
+}
