@@ -313,6 +313,9 @@ func TestShardsWithOtherManifests(t *testing.T) {
 		f.push()
 		f.cut()
 		f.push()
+		for len(f.inLive[0])+len(f.inLive[1]) == 0 { // the block took all spans, so wait for a push that repeats some
+			f.push()
+		}
 		late := &lateManifest{memoryBlocks: f.blocks, before: slices.Clone(f.live.sets), state: f.blocks.state, stuck: round%2 == 1}
 		for f.blocks.state == late.state {
 			f.cut()
