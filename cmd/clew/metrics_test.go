@@ -149,7 +149,7 @@ func problems(m registry.Metric) (out []string) {
 
 // TestProblems checks that the naming rules detect violations.
 func TestProblems(t *testing.T) {
-	good := registry.Metric{"clew_ingester_log_written_bytes_total", "counter", nil, "Bytes written to the log."}
+	good := registry.Metric{Name: "clew_ingester_log_written_bytes_total", Type: "counter", Help: "Bytes written to the log."}
 	if p := problems(good); p != nil {
 		t.Errorf("a good one: %v", p)
 	}
@@ -203,9 +203,15 @@ line.`}),
 	}
 	got := fmt.Sprintf("%q", r.Metrics())
 	want := fmt.Sprintf("%q", []registry.Metric{
-		{"a_total", "counter", nil, "With \"quotes\", a \\ and a\nline."}, {"b", "gauge", []string{"x", "y"}, "B, {braces: {}}."}, {"c_seconds", "histogram", nil, "C."},
-		{"clew_build_info", "gauge", []string{"version", "revision", "go_version"}, "Always 1. The labels give the version, revision and Go version of this build."},
-		{"d_seconds", "histogram", []string{"x"}, "D."}, {"e", "gauge", nil, "E."}, {"f_total", "counter", []string{"x"}, "F."}, {"g", "gauge", nil, "G."}})
+		{Name: "a_total", Type: "counter", Help: "With \"quotes\", a \\ and a\nline."},
+		{Name: "b", Type: "gauge", Labels: []string{"x", "y"}, Help: "B, {braces: {}}."},
+		{Name: "c_seconds", Type: "histogram", Help: "C."},
+		{Name: "clew_build_info", Type: "gauge", Labels: []string{"version", "revision", "go_version"}, Help: "Always 1. The labels give the version, revision and Go version of this build."},
+		{Name: "d_seconds", Type: "histogram", Labels: []string{"x"}, Help: "D."},
+		{Name: "e", Type: "gauge", Help: "E."},
+		{Name: "f_total", Type: "counter", Labels: []string{"x"}, Help: "F."},
+		{Name: "g", Type: "gauge", Help: "G."},
+	})
 	if got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
