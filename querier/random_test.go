@@ -39,7 +39,7 @@ func randomSpans(rng *rand.Rand) []*oSpan {
 		}
 		start := base + uint64(rng.IntN(5))*uint64(time.Second)
 		if rng.IntN(12) == 0 {
-			start = pick(rng, uint64(0), base-uint64(30*24*time.Hour), base+uint64(365*24*time.Hour)) // clocks that are far off
+			start = pick(rng, uint64(0), base-uint64(30*24*time.Hour), base+uint64(90*365*24*time.Hour)) // clocks that are far off, also from the real one
 		}
 		pause := pick(rng, 0, 0, 0, 20*time.Minute, 3*time.Hour, 30*time.Hour)
 		for i := range n {
