@@ -3,12 +3,12 @@
 package fromtempo
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"reflect"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 
@@ -67,7 +67,8 @@ func Convert(doc []byte) (*Result, error) {
 	c.receivers()
 	c.storage()
 	c.join()
-	slices.SortStableFunc(c.result.Notes, func(a, b Note) int { return cmp.Compare(a.Key, b.Key) })
+	notes := c.result.Notes
+	sort.SliceStable(notes, func(i, j int) bool { return notes[i].Key < notes[j].Key })
 	return &c.result, errors.Join(c.errs...)
 }
 

@@ -1,19 +1,18 @@
 package pages
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
+	"sort"
 	"strconv"
 	"time"
 
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/cmd/internal/status"
-	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -24,7 +23,7 @@ func (p *Process) blocksPage(r *http.Request) (*status.View, error) {
 		return p.tenantBlocksPage(r.Context(), r.URL.Query())
 	}
 	data := p.Blocks.Stats()
-	slices.SortFunc(data, func(a, b blocklist.TenantStats) int { return cmp.Compare(a.Tenant, b.Tenant) })
+	sort.Slice(data, func(i, j int) bool { return data[i].Tenant < data[j].Tenant })
 	table := &status.Table{Columns: []string{"Tenant", "Blocks", "Spans", "Size"}, Empty: "There are no blocks yet."}
 	for _, t := range data {
 		table.Rows = append(table.Rows, []status.Cell{status.Link(string(t.Tenant), "blocks?tenant="+url.QueryEscape(string(t.Tenant))),

@@ -2,9 +2,8 @@
 package registry
 
 import (
-	"cmp"
 	"regexp"
-	"slices"
+	"sort"
 	"strconv"
 	"strings"
 	"sync"
@@ -111,7 +110,7 @@ func (r *Registry) Metrics() []Metric {
 			out = append(out, m)
 		}
 	}
-	slices.SortFunc(out, func(a, b Metric) int { return cmp.Compare(a.Name, b.Name) })
+	sort.Slice(out, func(i, j int) bool { return out[i].Name < out[j].Name })
 	return out
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"sort"
 	"strings"
 	"sync"
 	"time"
@@ -180,7 +181,7 @@ func (r *StoreReport) tenant(id tenant.ID, found *listed, before, after *manifes
 			r.Unlisted = append(r.Unlisted, unlistedBlock{id, b, f.bytes, whole, f.modified.UTC()})
 		}
 	}
-	slices.SortFunc(r.Unlisted, func(a, b unlistedBlock) int { return b.Block.Compare(a.Block) })
+	sort.Slice(r.Unlisted, func(i, j int) bool { return r.Unlisted[i].Block.Compare(r.Unlisted[j].Block) > 0 })
 	if !known {
 		return
 	}

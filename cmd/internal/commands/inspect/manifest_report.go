@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"sort"
 	"strings"
 	"sync"
 	"time"
@@ -138,7 +139,7 @@ func newManifestReport(id tenant.ID, s *manifest.State) *manifestReport {
 	for _, l := range levels {
 		r.Levels = append(r.Levels, *l)
 	}
-	slices.SortFunc(r.Levels, func(a, b levelReport) int { return int(a.Level) - int(b.Level) })
+	sort.Slice(r.Levels, func(i, j int) bool { return r.Levels[i].Level < r.Levels[j].Level })
 	for _, b := range slices.Concat(s.Removed, s.Aborted) {
 		r.Removed = append(r.Removed, removedBlock{b.ID, reasonText(b.Why), b.Version, b.Job})
 	}
