@@ -77,25 +77,36 @@ func kindOf(err error) *bucket.Kind {
 // unreachable.
 func IsTemporary(err error) bool { return bucket.IsTemporary(err) }
 
+// configKeys names the section of the configuration that remedies refer to.
+var configKeys = bucket.Keys{Store: "storage.s3", Client: "storage.s3"}
+
 // try is bucket.Client.Try that also renews expired credentials.
 func (s *Store) try(ctx context.Context, do func() error) error {
-	return s.client.Try(ctx, func() error {
-		err := do()
-		if err != nil && kindOf(err) == kindExpired {
-			s.credentials.Expire()
-		}
-		return err
-	})
+	return s.client.Try(ctx, func() error { return s.renewing(do()) })
+}
+
+// renewing returns err. If err says that the credentials have expired, the next request gets new ones.
+func (s *Store) renewing(err error) error {
+	if err != nil && kindOf(err) == kindExpired {
+		s.credentials.Expire()
+	}
+	return err
 }
 
 // failed wraps an error with the operation, the key, the store and a remedy.
 func (s *Store) failed(op, key string, err error) error {
+	err = classified(err)
+	return configKeys.Failed(op, key, s, err, bucket.KindOf(err))
+}
+
+// classified gives an error of minio-go its kind and its plain text.
+func classified(err error) error {
 	err = plain(err)
 	k := kindOf(err)
 	if answer := (minio.ErrorResponse{}); k == kindRegion && errors.As(err, &answer) && answer.Region != "" {
 		k = &bucket.Kind{Name: k.Name, Remedy: "set storage.s3.region to " + answer.Region}
 	}
-	return bucket.Keys{Store: "storage.s3", Client: "storage.s3"}.Failed(op, key, s, err, k)
+	return bucket.WithKind(err, k)
 }
 
 // plain removes the redundant URL from an error and adds the server's error code.

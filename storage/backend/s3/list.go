@@ -23,13 +23,13 @@ func (s stopped) Unwrap() error { return s.error }
 func (s *Store) list(ctx context.Context, prefix string, recursive bool, fn func(key string, o *minio.ObjectInfo) error) error {
 	ctx = bucket.WithTenant(ctx, prefix)
 	owner := false
-	opts := minio.ListObjectsOptions{Prefix: s.prefix + prefix, Recursive: recursive, FetchOwner: &owner}
+	opts := minio.ListObjectsOptions{Prefix: s.Prefix() + prefix, Recursive: recursive, FetchOwner: &owner}
 	once := func() error {
 		for o := range s.core.ListObjectsIter(ctx, s.cfg.Bucket, opts) {
 			if o.Err != nil {
 				return o.Err
 			}
-			if err := fn(strings.TrimPrefix(o.Key, s.prefix), &o); err != nil {
+			if err := fn(strings.TrimPrefix(o.Key, s.Prefix()), &o); err != nil {
 				return stopped{err}
 			}
 			opts.StartAfter = o.Key
@@ -80,7 +80,7 @@ func (s *Store) Delete(ctx context.Context, keys ...string) error {
 	}
 	names := make([]string, 0, len(keys))
 	for _, key := range keys {
-		name, err := s.object(key)
+		name, err := s.Name(key)
 		if err != nil {
 			return s.failed("delete", key, err)
 		}
@@ -93,7 +93,7 @@ func (s *Store) Delete(ctx context.Context, keys ...string) error {
 	for len(names) > 0 {
 		err := s.try(ctx, func() error { return s.client.Pacer.Change(ctx, remove, tooSoon, names...) })
 		if err != nil {
-			return s.failed("delete", strings.TrimPrefix(names[0], s.prefix), err)
+			return s.failed("delete", strings.TrimPrefix(names[0], s.Prefix()), err)
 		}
 	}
 	return nil

@@ -6,10 +6,10 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"sync/atomic"
 	"time"
@@ -25,8 +25,8 @@ import (
 
 // Store implements backend.Store.
 type Store struct {
+	*bucket.Reader
 	cfg                 Config
-	prefix              string // before every key; empty, or ends with a slash
 	endpoint            string
 	core                minio.Core
 	client              *bucket.Client
@@ -45,13 +45,7 @@ func Open(cfg Config, prefix string, reg prometheus.Registerer) (*Store, error) 
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	if err := backend.ValidatePrefix(prefix); err != nil {
-		return nil, fmt.Errorf("prefix: %w", err)
-	}
-	if prefix != "" {
-		prefix += "/"
-	}
-	s := &Store{cfg: cfg, prefix: prefix, uploads: make(chan struct{}, cfg.UploadConcurrency), buffers: make(chan []byte, cfg.UploadConcurrency)}
+	s := &Store{cfg: cfg, uploads: make(chan struct{}, cfg.UploadConcurrency), buffers: make(chan []byte, cfg.UploadConcurrency)}
 	endpoint, err := cfg.endpoint()
 	if err != nil {
 		return nil, err
@@ -63,10 +57,15 @@ func Open(cfg Config, prefix string, reg prometheus.Registerer) (*Store, error) 
 	if s.client, err = bucket.NewClient(cfg.client(), kindOf, reg); err != nil {
 		return nil, err
 	}
+	if s.Reader, err = bucket.NewReader(reads{s}, s.client, configKeys, prefix); err != nil {
+		return nil, err
+	}
 	s.credentials = newCredentials(&cfg, s.client.RoleTransport())
 	s.clock = &clock{next: s.client.Transport, credentials: s.credentials}
+	// If the region is empty, minio-go asks the server.
+	region := cmp.Or(cfg.Region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
 	opts := &minio.Options{
-		Creds: s.credentials, Secure: endpoint.Scheme == "https", Region: region(&cfg),
+		Creds: s.credentials, Secure: endpoint.Scheme == "https", Region: region,
 		Transport: s.client.Observe(s.clock, bucket.Protocol{Operation: Operation, Inspect: kindOfResponse}),
 		// Disable minio-go's retries, because a conditional write must not be sent twice.
 		MaxRetries: 1,
@@ -83,37 +82,6 @@ func Open(cfg Config, prefix string, reg prometheus.Registerer) (*Store, error) 
 	return s, nil
 }
 
-// region returns the region from the configuration or the environment. If it is empty, minio-go asks the
-// server.
-func region(cfg *Config) string {
-	for _, r := range []string{cfg.Region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")} {
-		if r != "" {
-			return r
-		}
-	}
-	return ""
-}
-
-// String implements backend.Store.
-func (s *Store) String() string {
-	if s.prefix != "" {
-		return fmt.Sprintf("bucket %s at %s under %s", s.cfg.Bucket, s.endpoint, s.prefix)
-	}
-	return fmt.Sprintf("bucket %s at %s", s.cfg.Bucket, s.endpoint)
-}
-
-// Local implements backend.Store.
-func (s *Store) Local() bool { return false }
-
-// Close implements backend.Store.
-func (s *Store) Close() error {
-	s.CloseIdleConnections()
-	return nil
-}
-
-// CloseIdleConnections makes the next requests open new connections.
-func (s *Store) CloseIdleConnections() { s.client.Transport.CloseIdleConnections() }
-
 // Probe is bucket.Client.Probe. If the bucket ignores conditions, Swap fails from then on.
 func (s *Store) Probe(ctx context.Context) error {
 	err := s.client.Probe(ctx, s)
@@ -124,14 +92,6 @@ func (s *Store) Probe(ctx context.Context) error {
 // SweepProbes is bucket.Client.SweepProbes.
 func (s *Store) SweepProbes(ctx context.Context, minAge time.Duration) (deleted, young int, err error) {
 	return s.client.SweepProbes(ctx, s, minAge)
-}
-
-// object returns the name of a key in the bucket.
-func (s *Store) object(key string) (string, error) {
-	if !fs.ValidPath(key) || key == "." {
-		return "", bucket.ErrKey
-	}
-	return s.prefix + key, nil
 }
 
 var (

@@ -42,7 +42,7 @@ type upload struct {
 
 // Create implements backend.Store.
 func (s *Store) Create(ctx context.Context, key string) (backend.Writer, error) {
-	name, err := s.object(key)
+	name, err := s.Name(key)
 	if err == nil {
 		err = ctx.Err()
 	}
@@ -184,7 +184,11 @@ func (u *upload) commit() error {
 
 // exists reports whether the object in the bucket was created by this upload.
 func (u *upload) exists() bool {
-	o, err := u.s.stat(u.ctx, u.name)
+	var o minio.ObjectInfo
+	err := u.s.try(u.ctx, func() (err error) {
+		o, err = u.s.statOnce(u.ctx, u.name)
+		return err
+	})
 	return err == nil && o.UserMetadata[uploadMarker] == u.mark
 }
 

@@ -36,7 +36,7 @@ func (s *Store) DropUploads(ctx context.Context, before time.Time) (dropped int,
 			return dropped, s.failed("list uploads", "blocks", err)
 		}
 		for _, u := range page.Uploads {
-			name, ours := strings.CutPrefix(u.Key, s.prefix)
+			name, ours := strings.CutPrefix(u.Key, s.Prefix())
 			if !ours || !strings.Contains(name, "/blocks/") {
 				continue
 			}

@@ -39,7 +39,7 @@ func hash(data []byte) string {
 
 // Put implements backend.Store.
 func (s *Store) Put(ctx context.Context, key string, data []byte) error {
-	name, err := s.object(key)
+	name, err := s.Name(key)
 	if err == nil {
 		err = s.put(bucket.WithTenant(ctx, key), name, data)
 	}
@@ -60,7 +60,7 @@ func (s *Store) put(ctx context.Context, name string, data []byte) error {
 // reports that it rejected the request unprocessed. The size is limited because not all servers support
 // conditions on multipart uploads.
 func (s *Store) Swap(ctx context.Context, key string, data []byte, old backend.Tag) (backend.Tag, error) {
-	name, err := s.object(key)
+	name, err := s.Name(key)
 	if err == nil && s.noConditionalWrites.Load() {
 		err = backend.ErrNoConditions
 	}
