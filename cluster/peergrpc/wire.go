@@ -8,6 +8,7 @@ import (
 	"github.com/clewtrace/clew/cluster/peergrpc/peerpb"
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/rpc"
+	"github.com/clewtrace/clew/internal/protofield"
 )
 
 // Fields of peerpb.PushRequest and peerpb.Push.
@@ -82,43 +83,13 @@ func (r *receivedPushes) Parse(buf mem.Buffer) (err error) {
 	return nil
 }
 
-// fields calls yield for each field of a message. Varints are passed in scalar, and length-delimited
-// fields in bytes.
-func fields(b []byte, yield func(num protowire.Number, scalar uint64, bytes []byte) error) error {
-	for len(b) > 0 {
-		num, typ, n := protowire.ConsumeTag(b)
-		if n < 0 {
-			return badMessage("%v", protowire.ParseError(n))
-		}
-		b = b[n:]
-		var scalar uint64
-		var bytes []byte
-		switch typ {
-		case protowire.VarintType:
-			scalar, n = protowire.ConsumeVarint(b)
-		case protowire.BytesType:
-			bytes, n = protowire.ConsumeBytes(b)
-		default: // a field from a newer version
-			n = protowire.ConsumeFieldValue(num, typ, b)
-		}
-		if n < 0 {
-			return badMessage("field %d: %v", num, protowire.ParseError(n))
-		}
-		if err := yield(num, scalar, bytes); err != nil {
-			return err
-		}
-		b = b[n:]
-	}
-	return nil
-}
-
 // parsePushes reads a PushRequest. Payloads alias b.
 func parsePushes(b []byte) (out []receivedPush, err error) {
-	err = fields(b, func(num protowire.Number, _ uint64, bytes []byte) error {
-		if num != fieldPushes {
+	err = protofield.Each(b, errMessage, func(f *protofield.Field) error {
+		if f.Num != fieldPushes {
 			return nil
 		}
-		out = append(out, parsePush(bytes))
+		out = append(out, parsePush(f.Bytes))
 		return nil
 	})
 	return out, err
@@ -127,16 +98,16 @@ func parsePushes(b []byte) (out []receivedPush, err error) {
 func parsePush(b []byte) (p receivedPush) {
 	var head peerpb.Portion
 	var payload []byte
-	p.err = fields(b, func(num protowire.Number, scalar uint64, bytes []byte) error {
-		switch num {
+	p.err = protofield.Each(b, errMessage, func(f *protofield.Field) error {
+		switch f.Num {
 		case fieldNumber:
-			p.number = scalar
+			p.number = f.Value
 		case fieldPortion:
-			if err := proto.Unmarshal(bytes, &head); err != nil {
+			if err := proto.Unmarshal(f.Bytes, &head); err != nil {
 				return badMessage("portion: %v", err)
 			}
 		case fieldPayload:
-			payload = bytes
+			payload = f.Bytes
 		}
 		return nil
 	})

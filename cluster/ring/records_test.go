@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/internal/protofield"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/versions"
 )
@@ -39,7 +40,7 @@ func anyInstance(rng *rand.Rand) *Instance {
 		i.Incarnation = []byte("incarnation")
 	}
 	if rng.IntN(4) == 0 {
-		i.unknown = appendText(nil, 100, "of a newer version")
+		i.unknown = protofield.AppendBytes(nil, 100, "of a newer version")
 	}
 	return i
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/clewtrace/clew/internal/protofield"
 )
 
 // message is encoded as protobuf, so that newer versions can add fields. A member keeps and
@@ -50,28 +52,14 @@ const (
 	fieldReadsRPC, fieldReadsLog, fieldReadsBlock, fieldTopics         = 13, 14, 15, 16
 )
 
-func appendText[T string | []byte](b []byte, field protowire.Number, v T) []byte {
-	if len(v) == 0 {
-		return b
-	}
-	return append(protowire.AppendVarint(protowire.AppendTag(b, field, protowire.BytesType), uint64(len(v))), v...)
-}
-
-func appendNumber(b []byte, field protowire.Number, v uint64) []byte {
-	if v == 0 {
-		return b
-	}
-	return protowire.AppendVarint(protowire.AppendTag(b, field, protowire.VarintType), v)
-}
-
 // appendContent appends a record without its heartbeat count. Equal records encode to equal bytes, even
 // across versions, because fields are in numeric order and fields from newer versions come last.
 func appendContent(b []byte, i *Instance) []byte {
-	b = appendText(b, fieldName, i.Name)
-	b = appendText(b, fieldAddress, i.Address)
-	b = appendText(b, fieldZone, i.Zone)
-	b = appendNumber(b, fieldState, uint64(i.State))
-	b = appendNumber(b, fieldRegistered, uint64(max(i.Registered.Unix(), 0)))
+	b = protofield.AppendBytes(b, fieldName, i.Name)
+	b = protofield.AppendBytes(b, fieldAddress, i.Address)
+	b = protofield.AppendBytes(b, fieldZone, i.Zone)
+	b = protofield.AppendNumber(b, fieldState, uint64(i.State))
+	b = protofield.AppendNumber(b, fieldRegistered, uint64(max(i.Registered.Unix(), 0)))
 	if len(i.Tokens) > 0 {
 		b = protowire.AppendTag(b, fieldTokens, protowire.BytesType)
 		b = protowire.AppendVarint(b, uint64(4*len(i.Tokens)))
@@ -79,91 +67,62 @@ func appendContent(b []byte, i *Instance) []byte {
 			b = binary.LittleEndian.AppendUint32(b, t)
 		}
 	}
-	b = appendText(b, fieldIncarnation, i.Incarnation)
-	b = appendText(b, fieldMember, i.member)
-	b = appendNumber(b, fieldVersion, i.version)
-	b = appendNumber(b, fieldEnd, uint64(max(i.expires, 0)))
-	b = appendNumber(b, fieldRoles, uint64(i.Roles))
-	b = appendNumber(b, fieldReadsRPC, uint64(i.Reads.RPC))
-	b = appendNumber(b, fieldReadsLog, uint64(i.Reads.Log))
-	b = appendNumber(b, fieldReadsBlock, uint64(i.Reads.Block))
-	b = appendNumber(b, fieldTopics, uint64(i.Topics))
+	b = protofield.AppendBytes(b, fieldIncarnation, i.Incarnation)
+	b = protofield.AppendBytes(b, fieldMember, i.member)
+	b = protofield.AppendNumber(b, fieldVersion, i.version)
+	b = protofield.AppendNumber(b, fieldEnd, uint64(max(i.expires, 0)))
+	b = protofield.AppendNumber(b, fieldRoles, uint64(i.Roles))
+	b = protofield.AppendNumber(b, fieldReadsRPC, uint64(i.Reads.RPC))
+	b = protofield.AppendNumber(b, fieldReadsLog, uint64(i.Reads.Log))
+	b = protofield.AppendNumber(b, fieldReadsBlock, uint64(i.Reads.Block))
+	b = protofield.AppendNumber(b, fieldTopics, uint64(i.Topics))
 	return append(b, i.unknown...)
 }
 
 func (m *message) encode() []byte {
-	b := appendText(nil, fieldSender, m.sender)
+	b := protofield.AppendBytes(nil, fieldSender, m.sender)
 	for _, i := range m.records {
-		b = appendText(b, fieldRecord, appendNumber(appendContent(nil, i), fieldHeartbeats, i.heartbeats))
+		record := protofield.AppendNumber(appendContent(nil, i), fieldHeartbeats, i.heartbeats)
+		b = protofield.AppendBytes(b, fieldRecord, record)
 	}
 	for _, p := range m.heartbeats {
-		b = appendText(b, fieldHeartbeat, appendNumber(appendNumber(appendText(nil, fieldName, p.name), 2, p.version), 3, p.count))
+		beat := protofield.AppendBytes(nil, fieldName, p.name)
+		beat = protofield.AppendNumber(beat, 2, p.version)
+		beat = protofield.AppendNumber(beat, 3, p.count)
+		b = protofield.AppendBytes(b, fieldHeartbeat, beat)
 	}
 	for _, n := range m.notices {
-		b = appendText(b, fieldNotice, appendText(appendNumber(nil, 1, uint64(n.topic)), 2, n.tenant))
+		notice := protofield.AppendNumber(nil, 1, uint64(n.topic))
+		notice = protofield.AppendBytes(notice, 2, n.tenant)
+		b = protofield.AppendBytes(b, fieldNotice, notice)
 	}
 	return b
 }
 
-// field is one field of a message. Its value is in text or number.
-type field struct {
-	num    protowire.Number
-	typ    protowire.Type
-	text   []byte
-	number uint64
-	raw    []byte
-}
-
 var errCut = errors.New("it is truncated, or not protobuf")
-
-// eachField calls fn for every field of b.
-func eachField(b []byte, fn func(field) error) error {
-	for len(b) > 0 {
-		num, typ, n := protowire.ConsumeTag(b)
-		if n < 0 {
-			return errCut
-		}
-		size := protowire.ConsumeFieldValue(num, typ, b[n:])
-		if size < 0 {
-			return errCut
-		}
-		f := field{num: num, typ: typ, raw: b[:n+size]}
-		switch typ {
-		case protowire.BytesType:
-			f.text, _ = protowire.ConsumeBytes(b[n:])
-		case protowire.VarintType:
-			f.number, _ = protowire.ConsumeVarint(b[n:])
-		}
-		if err := fn(f); err != nil {
-			return err
-		}
-		b = b[n+size:]
-	}
-	return nil
-}
 
 // decodeMessage decodes a message. The result does not refer to b. An invalid record is skipped without
 // failing the message, because it may be valid in a newer version.
 func decodeMessage(b []byte) (*message, error) {
 	m := &message{}
-	err := eachField(b, func(f field) error {
+	err := protofield.Each(b, errCut, func(f *protofield.Field) error {
 		switch {
-		case f.num == fieldSender && f.typ == protowire.BytesType:
-			m.sender = string(f.text)
-		case f.num == fieldRecord && f.typ == protowire.BytesType:
-			if i, err := decodeInstance(f.text); err == nil {
+		case f.Num == fieldSender && f.Type == protowire.BytesType:
+			m.sender = string(f.Bytes)
+		case f.Num == fieldRecord && f.Type == protowire.BytesType:
+			if i, err := decodeInstance(f.Bytes); err == nil {
 				m.records = append(m.records, i)
 			} else {
 				m.refused = append(m.refused, err)
 			}
-		case f.num == fieldHeartbeat && f.typ == protowire.BytesType:
-			if p, err := decodeHeartbeat(f.text); err == nil {
+		case f.Num == fieldHeartbeat && f.Type == protowire.BytesType:
+			if p, err := decodeHeartbeat(f.Bytes); err == nil {
 				m.heartbeats = append(m.heartbeats, p)
 			} else {
 				m.refused = append(m.refused, err)
 			}
-		case f.num == fieldNotice && f.typ == protowire.BytesType:
-			if n, err := decodeNotice(f.text); err != nil {
+		case f.Num == fieldNotice && f.Type == protowire.BytesType:
+			if n, err := decodeNotice(f.Bytes); err != nil {
 				m.refused = append(m.refused, err)
 			} else if n.topic == LimitsChanged || n.topic == BlocksChanged || n.topic == DeletionRequested || n.topic == SpansArrived { // other topics are from newer versions
 				m.notices = append(m.notices, n)
@@ -178,12 +137,12 @@ func decodeMessage(b []byte) (*message, error) {
 }
 
 func decodeNotice(b []byte) (n notice, err error) {
-	err = eachField(b, func(f field) error {
+	err = protofield.Each(b, errCut, func(f *protofield.Field) error {
 		switch {
-		case f.num == 1 && f.number <= math.MaxUint32:
-			n.topic = Topic(f.number)
-		case f.num == 2 && f.typ == protowire.BytesType:
-			n.tenant = string(f.text)
+		case f.Num == 1 && f.Value <= math.MaxUint32:
+			n.topic = Topic(f.Value)
+		case f.Num == 2 && f.Type == protowire.BytesType:
+			n.tenant = string(f.Bytes)
 		}
 		return nil
 	})
@@ -194,14 +153,14 @@ func decodeNotice(b []byte) (n notice, err error) {
 }
 
 func decodeHeartbeat(b []byte) (p heartbeat, err error) {
-	err = eachField(b, func(f field) error {
+	err = protofield.Each(b, errCut, func(f *protofield.Field) error {
 		switch {
-		case f.num == fieldName && f.typ == protowire.BytesType:
-			p.name = string(f.text)
-		case f.num == 2:
-			p.version = f.number
-		case f.num == 3:
-			p.count = f.number
+		case f.Num == fieldName && f.Type == protowire.BytesType:
+			p.name = string(f.Bytes)
+		case f.Num == 2:
+			p.version = f.Value
+		case f.Num == 3:
+			p.count = f.Value
 		}
 		return nil
 	})
@@ -224,54 +183,54 @@ const latest = 253402300799
 
 func decodeInstance(b []byte) (*Instance, error) {
 	i := &Instance{Registered: time.Unix(0, 0)}
-	err := eachField(b, func(f field) error {
-		if t, known := recordTypes[f.num]; known && t != f.typ {
-			return fmt.Errorf("field %d has the wrong type", f.num)
+	err := protofield.Each(b, errCut, func(f *protofield.Field) error {
+		if t, known := recordTypes[f.Num]; known && t != f.Type {
+			return fmt.Errorf("field %d has the wrong type", f.Num)
 		}
-		if (f.num == fieldRegistered || f.num == fieldEnd) && f.number > latest || f.num == fieldState && f.number > 255 || f.num >= fieldRoles && f.num <= fieldTopics && f.number > math.MaxUint32 {
-			return fmt.Errorf("field %d: %d is too high", f.num, f.number)
+		if (f.Num == fieldRegistered || f.Num == fieldEnd) && f.Value > latest || f.Num == fieldState && f.Value > 255 || f.Num >= fieldRoles && f.Num <= fieldTopics && f.Value > math.MaxUint32 {
+			return fmt.Errorf("field %d: %d is too high", f.Num, f.Value)
 		}
-		switch f.num {
+		switch f.Num {
 		case fieldName:
-			i.Name = string(f.text)
+			i.Name = string(f.Bytes)
 		case fieldAddress:
-			i.Address = string(f.text)
+			i.Address = string(f.Bytes)
 		case fieldZone:
-			i.Zone = string(f.text)
+			i.Zone = string(f.Bytes)
 		case fieldState:
-			i.State = State(f.number)
+			i.State = State(f.Value)
 		case fieldRegistered:
-			i.Registered = time.Unix(int64(f.number), 0)
+			i.Registered = time.Unix(int64(f.Value), 0)
 		case fieldTokens:
-			if len(f.text)%4 != 0 || len(f.text) > 4*maxTokens {
-				return fmt.Errorf("%d bytes of tokens", len(f.text))
+			if len(f.Bytes)%4 != 0 || len(f.Bytes) > 4*maxTokens {
+				return fmt.Errorf("%d bytes of tokens", len(f.Bytes))
 			}
-			i.Tokens = make([]uint32, len(f.text)/4)
+			i.Tokens = make([]uint32, len(f.Bytes)/4)
 			for k := range i.Tokens {
-				i.Tokens[k] = binary.LittleEndian.Uint32(f.text[4*k:])
+				i.Tokens[k] = binary.LittleEndian.Uint32(f.Bytes[4*k:])
 			}
 		case fieldIncarnation:
-			i.Incarnation = slices.Clone(f.text)
+			i.Incarnation = slices.Clone(f.Bytes)
 		case fieldMember:
-			i.member = string(f.text)
+			i.member = string(f.Bytes)
 		case fieldVersion:
-			i.version = f.number
+			i.version = f.Value
 		case fieldEnd:
-			i.expires = int64(f.number)
+			i.expires = int64(f.Value)
 		case fieldRoles:
-			i.Roles = Roles(f.number)
+			i.Roles = Roles(f.Value)
 		case fieldReadsRPC:
-			i.Reads.RPC = int(f.number)
+			i.Reads.RPC = int(f.Value)
 		case fieldReadsLog:
-			i.Reads.Log = int(f.number)
+			i.Reads.Log = int(f.Value)
 		case fieldReadsBlock:
-			i.Reads.Block = int(f.number)
+			i.Reads.Block = int(f.Value)
 		case fieldTopics:
-			i.Topics = Topic(f.number)
+			i.Topics = Topic(f.Value)
 		case fieldHeartbeats:
-			i.heartbeats = f.number
+			i.heartbeats = f.Value
 		default:
-			i.unknown = append(i.unknown, f.raw...)
+			i.unknown = append(i.unknown, f.Raw...)
 		}
 		return nil
 	})

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/clewtrace/clew/internal/protofield"
 )
 
 func TestWire(t *testing.T) {
@@ -29,13 +31,13 @@ func TestWire(t *testing.T) {
 // which records are equal.
 func TestNewerRecord(t *testing.T) {
 	i := &Instance{Name: "a", State: Active, Registered: time.Unix(5, 0), version: 1, heartbeats: 7}
-	b := appendNumber(appendContent(nil, i), 99, 99) // the newer version writes its field before the beat, or behind it
-	for _, b := range [][]byte{appendNumber(b, fieldHeartbeats, 7), appendNumber(appendNumber(appendContent(nil, i), fieldHeartbeats, 7), 99, 99)} {
+	b := protofield.AppendNumber(appendContent(nil, i), 99, 99) // the newer version writes its field before the beat, or behind it
+	for _, b := range [][]byte{protofield.AppendNumber(b, fieldHeartbeats, 7), protofield.AppendNumber(protofield.AppendNumber(appendContent(nil, i), fieldHeartbeats, 7), 99, 99)} {
 		old, err := decodeInstance(b)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if want := appendNumber(appendContent(nil, i), 99, 99); !bytes.Equal(appendContent(nil, old), want) || old.heartbeats != 7 {
+		if want := protofield.AppendNumber(appendContent(nil, i), 99, 99); !bytes.Equal(appendContent(nil, old), want) || old.heartbeats != 7 {
 			t.Errorf("passed on as %x, want %x", appendContent(nil, old), want)
 		}
 	}
@@ -51,7 +53,7 @@ func TestBadRecords(t *testing.T) {
 		"not ascending":   func(i *Instance) { i.Tokens = []uint32{2, 1} },
 		"bytes of tokens": func(i *Instance) { i.Tokens = make([]uint32, maxTokens+1) },
 		"too high":        func(i *Instance) { i.version = maxVersion + 1 },
-		"too long":        func(i *Instance) { i.unknown = appendText(nil, 50, strings.Repeat("a", maxUnknown)) },
+		"too long":        func(i *Instance) { i.unknown = protofield.AppendBytes(nil, 50, strings.Repeat("a", maxUnknown)) },
 	} {
 		i := ok()
 		spoil(i)
@@ -60,7 +62,7 @@ func TestBadRecords(t *testing.T) {
 			t.Errorf("%s: %v, %+v", want, err, m)
 		}
 	}
-	for _, b := range [][]byte{appendText(nil, fieldRecord, protowire.AppendTag(nil, fieldName, protowire.BytesType)), appendText(nil, fieldRecord, appendNumber(nil, fieldName, 1)), appendText(nil, fieldHeartbeat, "x")} {
+	for _, b := range [][]byte{protofield.AppendBytes(nil, fieldRecord, protowire.AppendTag(nil, fieldName, protowire.BytesType)), protofield.AppendBytes(nil, fieldRecord, protofield.AppendNumber(nil, fieldName, 1)), protofield.AppendBytes(nil, fieldHeartbeat, "x")} {
 		if m, err := decodeMessage(b); err != nil || len(m.refused) != 1 {
 			t.Errorf("%x: %v, %+v", b, err, m)
 		}

@@ -6,65 +6,66 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/internal/protofield"
 	"github.com/clewtrace/clew/storage/block"
 )
 
 func (e *Entry) encode() []byte {
-	b := putBytes(make([]byte, 0, 256), 1, e.ID[:])
+	b := protofield.AppendBytes(make([]byte, 0, 256), 1, e.ID[:])
 	b = putFixed(b, 2, uint64(e.Committed))
-	b = putNumber(b, 3, e.AppliedTombstones)
-	b = putNumber(b, 4, uint64(e.Level))
-	b = putNumber(b, 5, uint64(e.MinReader))
-	b = putNumber(b, 6, e.IndexBytes)
-	b = putNumber(b, 7, e.DataBytes)
-	b = putBytes(b, 8, e.Normal.encode())
-	b = putBytes(b, 9, e.OutOfWindow.encode())
-	b = putBytes(b, 10, encodeBlooms(e.Blooms))
+	b = protofield.AppendNumber(b, 3, e.AppliedTombstones)
+	b = protofield.AppendNumber(b, 4, uint64(e.Level))
+	b = protofield.AppendNumber(b, 5, uint64(e.MinReader))
+	b = protofield.AppendNumber(b, 6, e.IndexBytes)
+	b = protofield.AppendNumber(b, 7, e.DataBytes)
+	b = protofield.AppendBytes(b, 8, e.Normal.encode())
+	b = protofield.AppendBytes(b, 9, e.OutOfWindow.encode())
+	b = protofield.AppendBytes(b, 10, encodeBlooms(e.Blooms))
 	var cuts []byte
 	for _, c := range e.Cuts {
 		cuts = append(binary.AppendUvarint(cuts, uint64(c.Bloom)), c.ID[:]...)
 	}
-	b = putNumber(putBytes(b, 11, cuts), 12, uint64(e.Rules))
-	return putBytes(putNumber(b, 13, e.Removed), 14, encodeThinning(e.Thinning))
+	b = protofield.AppendNumber(protofield.AppendBytes(b, 11, cuts), 12, uint64(e.Rules))
+	return protofield.AppendBytes(protofield.AppendNumber(b, 13, e.Removed), 14, encodeThinning(e.Thinning))
 }
 
 func encodeThinning(t *block.Thinning) []byte {
 	if t == nil {
 		return nil
 	}
-	b := putNumber(nil, 1, uint64(t.Share))
-	b = putNumber(b, 2, uint64(t.Weight))
-	b = putNumber(b, 3, uint64(t.Policy))
-	b = putNumber(b, 4, uint64(t.At))
-	b = putNumber(b, 5, uint64(t.Until))
+	b := protofield.AppendNumber(nil, 1, uint64(t.Share))
+	b = protofield.AppendNumber(b, 2, uint64(t.Weight))
+	b = protofield.AppendNumber(b, 3, uint64(t.Policy))
+	b = protofield.AppendNumber(b, 4, uint64(t.At))
+	b = protofield.AppendNumber(b, 5, uint64(t.Until))
 	if t.Waiting {
-		b = putNumber(b, 6, 1)
+		b = protofield.AppendNumber(b, 6, 1)
 	}
 	var kept []byte
 	for _, k := range t.Kept {
 		kept = binary.AppendUvarint(binary.AppendUvarint(binary.AppendUvarint(kept, uint64(k.Rule)), k.Traces), k.Spans)
 	}
-	return putBytes(b, 7, kept)
+	return protofield.AppendBytes(b, 7, kept)
 }
 
 func decodeThinning(b []byte) (*block.Thinning, error) {
 	t := new(block.Thinning)
-	return t, fields(b, func(f *field) error {
-		switch f.num {
+	return t, protofield.Each(b, ErrCorrupt, func(f *protofield.Field) error {
+		switch f.Num {
 		case 1:
-			t.Share = uint32(f.value)
+			t.Share = uint32(f.Value)
 		case 2:
-			t.Weight = uint32(f.value)
+			t.Weight = uint32(f.Value)
 		case 3:
-			t.Policy = uint32(f.value)
+			t.Policy = uint32(f.Value)
 		case 4:
-			t.At = time.Duration(f.value)
+			t.At = time.Duration(f.Value)
 		case 5:
-			t.Until = time.Duration(f.value)
+			t.Until = time.Duration(f.Value)
 		case 6:
-			t.Waiting = f.value != 0
+			t.Waiting = f.Value != 0
 		case 7:
-			for n := (numbers{b: f.bytes}); len(n.b) > 0; {
+			for n := (numbers{b: f.Bytes}); len(n.b) > 0; {
 				if t.Kept = append(t.Kept, block.Kept{Rule: uint32(n.next()), Traces: n.next(), Spans: n.next()}); n.bad {
 					return corruptf("truncated counts of a retention rule")
 				}
@@ -76,46 +77,46 @@ func decodeThinning(b []byte) (*block.Thinning, error) {
 
 // encode writes the other times as offsets from MinStart, modulo 2^64.
 func (p *Part) encode() []byte {
-	b := putNumber(nil, 1, p.Rows)
-	b = putNumber(b, 2, p.Traces)
+	b := protofield.AppendNumber(nil, 1, p.Rows)
+	b = protofield.AppendNumber(b, 2, p.Traces)
 	b = putFixed(b, 3, p.MinStart)
-	b = putNumber(b, 4, p.MaxStart-p.MinStart)
-	b = putNumber(b, 5, p.MaxEnd-p.MinStart)
-	return putNumber(b, 6, p.MaxTraceStart-p.MinStart)
+	b = protofield.AppendNumber(b, 4, p.MaxStart-p.MinStart)
+	b = protofield.AppendNumber(b, 5, p.MaxEnd-p.MinStart)
+	return protofield.AppendNumber(b, 6, p.MaxTraceStart-p.MinStart)
 }
 
 func decodeEntry(b []byte) (*Entry, error) {
 	e := new(Entry)
-	err := fields(b, func(f *field) (err error) {
-		switch f.num {
+	err := protofield.Each(b, ErrCorrupt, func(f *protofield.Field) (err error) {
+		switch f.Num {
 		case 1:
-			err = f.id((*[16]byte)(&e.ID))
+			err = copyID(f, (*[16]byte)(&e.ID))
 		case 2:
-			e.Committed = int64(f.value)
+			e.Committed = int64(f.Value)
 		case 3:
-			e.AppliedTombstones = f.value
+			e.AppliedTombstones = f.Value
 		case 4:
-			e.Level = uint8(min(f.value, math.MaxUint8))
+			e.Level = uint8(min(f.Value, math.MaxUint8))
 		case 5:
-			e.MinReader = uint8(min(f.value, math.MaxUint8))
+			e.MinReader = uint8(min(f.Value, math.MaxUint8))
 		case 6:
-			e.IndexBytes = f.value
+			e.IndexBytes = f.Value
 		case 7:
-			e.DataBytes = f.value
+			e.DataBytes = f.Value
 		case 8:
-			err = e.Normal.decode(f.bytes)
+			err = e.Normal.decode(f.Bytes)
 		case 9:
-			err = e.OutOfWindow.decode(f.bytes)
+			err = e.OutOfWindow.decode(f.Bytes)
 		case 10:
-			e.Blooms, err = decodeBlooms(f.bytes)
+			e.Blooms, err = decodeBlooms(f.Bytes)
 		case 11:
-			e.Cuts, err = decodeCuts(f.bytes)
+			e.Cuts, err = decodeCuts(f.Bytes)
 		case 12:
-			e.Rules = uint32(f.value)
+			e.Rules = uint32(f.Value)
 		case 13:
-			e.Removed = f.value
+			e.Removed = f.Value
 		case 14:
-			e.Thinning, err = decodeThinning(f.bytes)
+			e.Thinning, err = decodeThinning(f.Bytes)
 		}
 		return err
 	})
@@ -128,20 +129,20 @@ func decodeEntry(b []byte) (*Entry, error) {
 }
 
 func (p *Part) decode(b []byte) error {
-	err := fields(b, func(f *field) error {
-		switch f.num {
+	err := protofield.Each(b, ErrCorrupt, func(f *protofield.Field) error {
+		switch f.Num {
 		case 1:
-			p.Rows = f.value
+			p.Rows = f.Value
 		case 2:
-			p.Traces = f.value
+			p.Traces = f.Value
 		case 3:
-			p.MinStart = f.value
+			p.MinStart = f.Value
 		case 4:
-			p.MaxStart = f.value
+			p.MaxStart = f.Value
 		case 5:
-			p.MaxEnd = f.value
+			p.MaxEnd = f.Value
 		case 6:
-			p.MaxTraceStart = f.value
+			p.MaxTraceStart = f.Value
 		}
 		return nil
 	})

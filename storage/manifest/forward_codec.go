@@ -6,6 +6,7 @@ import (
 	"github.com/oklog/ulid/v2"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/clewtrace/clew/internal/protofield"
 	"github.com/clewtrace/clew/storage/block"
 )
 
@@ -50,9 +51,9 @@ func encodeChanges(batch []*change) (b []byte, ok bool) {
 			if num == 0 {
 				return nil, false
 			}
-			ops = putBytes(ops, num, f.encode())
+			ops = protofield.AppendBytes(ops, num, f.encode())
 		}
-		b = putBytes(b, 1, ops)
+		b = protofield.AppendBytes(b, 1, ops)
 	}
 	seal(b, changesMagic, header{1, 1, 1})
 	return b, true
@@ -84,17 +85,17 @@ func fieldsOf(op Op) (protowire.Number, opFields) {
 }
 
 func (o *opFields) encode() []byte {
-	b := putIDs(putBytes(nil, 1, o.job[:]), 2, o.ids)
+	b := putIDs(protofield.AppendBytes(nil, 1, o.job[:]), 2, o.ids)
 	for _, e := range o.entries {
-		b = putBytes(b, 3, e.encode())
+		b = protofield.AppendBytes(b, 3, e.encode())
 	}
 	for _, c := range o.coverage {
-		b = putBytes(b, 4, (&Stream{Coverage: c}).encode())
+		b = protofield.AppendBytes(b, 4, (&Stream{Coverage: c}).encode())
 	}
 	if len(o.needs) > 0 {
 		b = putIDs(b, 8, o.needs)
 	}
-	return putNumber(putNumber(putNumber(b, 5, o.begunAt), 6, uint64(o.why)), 7, o.seq)
+	return protofield.AppendNumber(protofield.AppendNumber(protofield.AppendNumber(b, 5, o.begunAt), 6, uint64(o.why)), 7, o.seq)
 }
 
 func decodeChanges(b []byte) (out []*change, err error) {
@@ -102,14 +103,14 @@ func decodeChanges(b []byte) (out []*change, err error) {
 	if err != nil {
 		return nil, err
 	}
-	err = fields(message, func(f *field) error {
-		if f.num != 1 {
+	err = protofield.Each(message, ErrCorrupt, func(f *protofield.Field) error {
+		if f.Num != 1 {
 			return nil
 		}
 		c := &change{received: true}
 		out = append(out, c)
-		return fields(f.bytes, func(f *field) error {
-			op, err := decodeOp(f.num, f.bytes)
+		return protofield.Each(f.Bytes, ErrCorrupt, func(f *protofield.Field) error {
+			op, err := decodeOp(f.Num, f.Bytes)
 			c.ops = append(c.ops, op)
 			return err
 		})
@@ -119,26 +120,26 @@ func decodeChanges(b []byte) (out []*change, err error) {
 
 func decodeOp(num protowire.Number, b []byte) (Op, error) {
 	var o opFields
-	err := fields(b, func(f *field) (err error) {
-		switch f.num {
+	err := protofield.Each(b, ErrCorrupt, func(f *protofield.Field) (err error) {
+		switch f.Num {
 		case 1:
-			err = f.id((*[16]byte)(&o.job))
+			err = copyID(f, (*[16]byte)(&o.job))
 		case 2:
-			o.ids, err = decodeIDs[ulid.ULID](f.bytes)
+			o.ids, err = decodeIDs[ulid.ULID](f.Bytes)
 		case 3:
 			o.entries, err = one(o.entries, f, decodeEntry)
 		case 4:
 			var s Stream
-			s, err = decodeStream(f.bytes)
+			s, err = decodeStream(f.Bytes)
 			o.coverage = append(o.coverage, s.Coverage)
 		case 5:
-			o.begunAt = f.value
+			o.begunAt = f.Value
 		case 6:
-			o.why = Reason(min(f.value, math.MaxUint8))
+			o.why = Reason(min(f.Value, math.MaxUint8))
 		case 7:
-			o.seq = f.value
+			o.seq = f.Value
 		case 8:
-			o.needs, err = decodeIDs[ulid.ULID](f.bytes)
+			o.needs, err = decodeIDs[ulid.ULID](f.Bytes)
 		default:
 			err = ErrNewer // ignoring the field could change what the operation does
 		}

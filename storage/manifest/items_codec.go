@@ -7,36 +7,37 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/clewtrace/clew/internal/protofield"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
 func (p *items) encode(b []byte) []byte {
 	for _, e := range p.blocks {
-		b = putBytes(b, 1, e.encode())
+		b = protofield.AppendBytes(b, 1, e.encode())
 	}
 	for i := range p.removed {
-		b = putBytes(b, 2, p.removed[i].encode())
+		b = protofield.AppendBytes(b, 2, p.removed[i].encode())
 	}
 	for i := range p.aborted {
-		b = putBytes(b, 3, p.aborted[i].encode())
+		b = protofield.AppendBytes(b, 3, p.aborted[i].encode())
 	}
 	for i := range p.streams {
-		b = putBytes(b, 4, p.streams[i].encode())
+		b = protofield.AppendBytes(b, 4, p.streams[i].encode())
 	}
 	for i := range p.tombstones {
-		b = putBytes(b, 5, p.tombstones[i].encode())
+		b = protofield.AppendBytes(b, 5, p.tombstones[i].encode())
 	}
 	for i := range p.pins {
-		b = putBytes(b, 6, putNumber(putBytes(nil, 1, []byte(p.pins[i].Name)), 2, p.pins[i].Version))
+		b = protofield.AppendBytes(b, 6, protofield.AppendNumber(protofield.AppendBytes(nil, 1, []byte(p.pins[i].Name)), 2, p.pins[i].Version))
 	}
 	return b
 }
 
 func decodeItems(b []byte) (*items, error) {
 	p := new(items)
-	err := fields(b, func(f *field) (err error) {
-		switch f.num {
+	err := protofield.Each(b, ErrCorrupt, func(f *protofield.Field) (err error) {
+		switch f.Num {
 		case 1:
 			p.blocks, err = one(p.blocks, f, decodeEntry)
 		case 2:
@@ -60,8 +61,8 @@ func decodeItems(b []byte) (*items, error) {
 	return p, err
 }
 
-func one[T any](list []T, f *field, decode func([]byte) (T, error)) ([]T, error) {
-	v, err := decode(f.bytes)
+func one[T any](list []T, f *protofield.Field, decode func([]byte) (T, error)) ([]T, error) {
+	v, err := decode(f.Bytes)
 	return append(list, v), err
 }
 
@@ -76,26 +77,26 @@ func ascend[T any](list []T, compare func(a, b T) int) bool {
 }
 
 func (r *Removed) encode() []byte {
-	b := putBytes(make([]byte, 0, 64), 1, r.ID[:])
-	b = putNumber(b, 2, r.Version)
-	b = putNumber(b, 3, uint64(r.Blooms))
-	b = putNumber(b, 4, uint64(r.Why))
-	return putBytes(b, 5, r.Job[:])
+	b := protofield.AppendBytes(make([]byte, 0, 64), 1, r.ID[:])
+	b = protofield.AppendNumber(b, 2, r.Version)
+	b = protofield.AppendNumber(b, 3, uint64(r.Blooms))
+	b = protofield.AppendNumber(b, 4, uint64(r.Why))
+	return protofield.AppendBytes(b, 5, r.Job[:])
 }
 
 func decodeRemoved(b []byte) (r Removed, err error) {
-	err = fields(b, func(f *field) (err error) {
-		switch f.num {
+	err = protofield.Each(b, ErrCorrupt, func(f *protofield.Field) (err error) {
+		switch f.Num {
 		case 1:
-			err = f.id((*[16]byte)(&r.ID))
+			err = copyID(f, (*[16]byte)(&r.ID))
 		case 2:
-			r.Version = f.value
+			r.Version = f.Value
 		case 3:
-			r.Blooms = uint32(f.value)
+			r.Blooms = uint32(f.Value)
 		case 4:
-			r.Why = Reason(min(f.value, math.MaxUint8))
+			r.Why = Reason(min(f.Value, math.MaxUint8))
 		case 5:
-			err = f.id((*[16]byte)(&r.Job))
+			err = copyID(f, (*[16]byte)(&r.Job))
 		}
 		return err
 	})
@@ -103,32 +104,32 @@ func decodeRemoved(b []byte) (r Removed, err error) {
 }
 
 func (s *Stream) encode() []byte {
-	b := putBytes(make([]byte, 0, 128), 1, s.Boot[:])
-	b = putBytes(b, 2, []byte(s.Builder))
-	b = putBytes(b, 3, s.Incarnation[:])
-	b = putNumber(b, 4, s.Version)
+	b := protofield.AppendBytes(make([]byte, 0, 128), 1, s.Boot[:])
+	b = protofield.AppendBytes(b, 2, []byte(s.Builder))
+	b = protofield.AppendBytes(b, 3, s.Incarnation[:])
+	b = protofield.AppendNumber(b, 4, s.Version)
 	var list []byte
 	end := uint64(0)
 	for _, v := range s.Intervals {
 		list = binary.AppendUvarint(binary.AppendUvarint(list, v.From-end), v.To-v.From)
 		end = v.To
 	}
-	return putBytes(b, 5, list)
+	return protofield.AppendBytes(b, 5, list)
 }
 
 func decodeStream(b []byte) (s Stream, err error) {
-	err = fields(b, func(f *field) (err error) {
-		switch f.num {
+	err = protofield.Each(b, ErrCorrupt, func(f *protofield.Field) (err error) {
+		switch f.Num {
 		case 1:
-			err = f.id((*[16]byte)(&s.Boot))
+			err = copyID(f, (*[16]byte)(&s.Boot))
 		case 2:
-			s.Builder = string(f.bytes)
+			s.Builder = string(f.Bytes)
 		case 3:
-			err = f.id((*[16]byte)(&s.Incarnation))
+			err = copyID(f, (*[16]byte)(&s.Incarnation))
 		case 4:
-			s.Version = f.value
+			s.Version = f.Value
 		case 5:
-			s.Intervals, err = decodeIntervals(f.bytes)
+			s.Intervals, err = decodeIntervals(f.Bytes)
 		}
 		return err
 	})
@@ -152,34 +153,34 @@ func decodeIntervals(b []byte) (out block.Intervals, err error) {
 }
 
 func (m *Tombstone) encode() []byte {
-	b := putIDs(putBytes(putNumber(nil, 1, m.Seq), 2, m.ID[:]), 3, m.Traces)
+	b := putIDs(protofield.AppendBytes(protofield.AppendNumber(nil, 1, m.Seq), 2, m.ID[:]), 3, m.Traces)
 	for _, r := range m.Runs {
-		b = putBytes(b, 4, putNumber(putBytes(nil, 1, r.Name[:]), 2, uint64(r.Count)))
+		b = protofield.AppendBytes(b, 4, protofield.AppendNumber(protofield.AppendBytes(nil, 1, r.Name[:]), 2, uint64(r.Count)))
 	}
 	b = putFixed(b, 5, uint64(m.StoredBefore))
-	b = putBytes(b, 6, []byte(m.Attribute))
-	return putBytes(putFixed(b, 7, m.StartedBefore), 8, m.Rollups)
+	b = protofield.AppendBytes(b, 6, []byte(m.Attribute))
+	return protofield.AppendBytes(putFixed(b, 7, m.StartedBefore), 8, m.Rollups)
 }
 
 func decodeTombstone(b []byte) (m Tombstone, err error) {
-	err = fields(b, func(f *field) (err error) {
-		switch f.num {
+	err = protofield.Each(b, ErrCorrupt, func(f *protofield.Field) (err error) {
+		switch f.Num {
 		case 1:
-			m.Seq = f.value
+			m.Seq = f.Value
 		case 2:
-			err = f.id((*[16]byte)(&m.ID))
+			err = copyID(f, (*[16]byte)(&m.ID))
 		case 3:
-			m.Traces, err = decodeIDs[trace.ID](f.bytes)
+			m.Traces, err = decodeIDs[trace.ID](f.Bytes)
 		case 4:
 			m.Runs, err = one(m.Runs, f, decodeRun)
 		case 5:
-			m.StoredBefore = int64(f.value)
+			m.StoredBefore = int64(f.Value)
 		case 6:
-			m.Attribute = string(f.bytes)
+			m.Attribute = string(f.Bytes)
 		case 7:
-			m.StartedBefore = f.value
+			m.StartedBefore = f.Value
 		case 8:
-			m.Rollups = slices.Clone(f.bytes)
+			m.Rollups = slices.Clone(f.Bytes)
 		}
 		return err
 	})
@@ -187,12 +188,12 @@ func decodeTombstone(b []byte) (m Tombstone, err error) {
 }
 
 func decodeRun(b []byte) (r Run, err error) {
-	err = fields(b, func(f *field) (err error) {
-		switch f.num {
+	err = protofield.Each(b, ErrCorrupt, func(f *protofield.Field) (err error) {
+		switch f.Num {
 		case 1:
-			err = f.id((*[16]byte)(&r.Name))
+			err = copyID(f, (*[16]byte)(&r.Name))
 		case 2:
-			r.Count = int(min(f.value, math.MaxInt32))
+			r.Count = int(min(f.Value, math.MaxInt32))
 		}
 		return err
 	})
@@ -223,12 +224,12 @@ func decodeIDs[T ~[16]byte](b []byte) ([]T, error) {
 }
 
 func decodePin(b []byte) (p Pin, err error) {
-	err = fields(b, func(f *field) error {
-		switch f.num {
+	err = protofield.Each(b, ErrCorrupt, func(f *protofield.Field) error {
+		switch f.Num {
 		case 1:
-			p.Name = string(f.bytes)
+			p.Name = string(f.Bytes)
 		case 2:
-			p.Version = f.value
+			p.Version = f.Value
 		}
 		return nil
 	})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/internal/protofield"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -43,42 +44,42 @@ func describe(p *items) Chunk {
 func (c *Chunk) minReader() uint16 { return headerFor(c.items.tombstones).minReader }
 
 func (c *Chunk) encode() []byte {
-	b := putBytes(make([]byte, 0, 256), 1, c.Name[:])
-	b = putNumber(b, 2, uint64(c.CRC))
-	b = putNumber(b, 3, uint64(c.Items))
-	b = putNumber(b, 4, uint64(c.Blocks))
-	b = putBytes(b, 5, c.dropped)
-	b = putBytes(b, 6, c.First[:])
-	b = putBytes(b, 7, c.Last[:])
+	b := protofield.AppendBytes(make([]byte, 0, 256), 1, c.Name[:])
+	b = protofield.AppendNumber(b, 2, uint64(c.CRC))
+	b = protofield.AppendNumber(b, 3, uint64(c.Items))
+	b = protofield.AppendNumber(b, 4, uint64(c.Blocks))
+	b = protofield.AppendBytes(b, 5, c.dropped)
+	b = protofield.AppendBytes(b, 6, c.First[:])
+	b = protofield.AppendBytes(b, 7, c.Last[:])
 	b = putFixed(b, 8, c.MinStart)
 	b = putFixed(b, 9, c.MaxEnd)
 	return putFixed(b, 10, c.MaxTraceStart)
 }
 
 func decodeChunk(b []byte) (c Chunk, err error) {
-	err = fields(b, func(f *field) (err error) {
-		switch f.num {
+	err = protofield.Each(b, ErrCorrupt, func(f *protofield.Field) (err error) {
+		switch f.Num {
 		case 1:
-			err = f.id((*[16]byte)(&c.Name))
+			err = copyID(f, (*[16]byte)(&c.Name))
 		case 2:
-			c.CRC = uint32(f.value)
+			c.CRC = uint32(f.Value)
 		case 3:
-			c.Items = int(f.value)
+			c.Items = int(f.Value)
 		case 4:
-			c.Blocks = int(f.value)
+			c.Blocks = int(f.Value)
 		case 5:
-			c.dropped = bytes.Clone(f.bytes)
+			c.dropped = bytes.Clone(f.Bytes)
 			c.Dropped = c.dropped.count()
 		case 6:
-			err = f.id((*[16]byte)(&c.First))
+			err = copyID(f, (*[16]byte)(&c.First))
 		case 7:
-			err = f.id((*[16]byte)(&c.Last))
+			err = copyID(f, (*[16]byte)(&c.Last))
 		case 8:
-			c.MinStart = f.value
+			c.MinStart = f.Value
 		case 9:
-			c.MaxEnd = f.value
+			c.MaxEnd = f.Value
 		case 10:
-			c.MaxTraceStart = f.value
+			c.MaxTraceStart = f.Value
 		}
 		return err
 	})
@@ -123,23 +124,23 @@ func newRoot(s *State) *root {
 
 // encode includes a nonce, so that no two roots have the same bytes.
 func (r *root) encode() []byte {
-	b := putBytes(make([]byte, headerBytes, 64<<10), 1, []byte(r.tenant))
-	b = putBytes(b, 2, []byte(r.state.Cluster))
-	b = putNumber(b, 3, r.state.Version)
+	b := protofield.AppendBytes(make([]byte, headerBytes, 64<<10), 1, []byte(r.tenant))
+	b = protofield.AppendBytes(b, 2, []byte(r.state.Cluster))
+	b = protofield.AppendNumber(b, 3, r.state.Version)
 	b = putFixed(b, 4, rand.Uint64())
-	b = putNumber(b, 5, r.state.ForgottenUpTo)
-	b = putNumber(b, 6, r.state.LastTombstone)
+	b = protofield.AppendNumber(b, 5, r.state.ForgottenUpTo)
+	b = protofield.AppendNumber(b, 6, r.state.LastTombstone)
 	var times []byte
 	for _, t := range r.state.versionTimes {
 		times = binary.AppendUvarint(binary.AppendUvarint(times, t.version), uint64(t.at))
 	}
-	b = putBytes(b, 7, times)
+	b = protofield.AppendBytes(b, 7, times)
 	for i := range r.state.chunks {
-		b = putBytes(b, 8, r.state.chunks[i].encode())
+		b = protofield.AppendBytes(b, 8, r.state.chunks[i].encode())
 	}
-	b = putBytes(b, 9, r.rest.encode(nil))
+	b = protofield.AppendBytes(b, 9, r.rest.encode(nil))
 	for _, name := range r.replaces {
-		b = putBytes(b, 10, []byte(name))
+		b = protofield.AppendBytes(b, 10, []byte(name))
 	}
 	seal(b, rootMagic, r.state.format)
 	return b
@@ -152,20 +153,20 @@ func decodeRoot(b []byte) (*root, error) {
 		return nil, err
 	}
 	r.state.format = h
-	return r, fields(message, func(f *field) (err error) {
-		switch f.num {
+	return r, protofield.Each(message, ErrCorrupt, func(f *protofield.Field) (err error) {
+		switch f.Num {
 		case 1:
-			r.tenant = tenant.ID(f.bytes)
+			r.tenant = tenant.ID(f.Bytes)
 		case 2:
-			r.state.Cluster = string(f.bytes)
+			r.state.Cluster = string(f.Bytes)
 		case 3:
-			r.state.Version = f.value
+			r.state.Version = f.Value
 		case 5:
-			r.state.ForgottenUpTo = f.value
+			r.state.ForgottenUpTo = f.Value
 		case 6:
-			r.state.LastTombstone = f.value
+			r.state.LastTombstone = f.Value
 		case 7:
-			for l := (numbers{b: f.bytes}); len(l.b) > 0; {
+			for l := (numbers{b: f.Bytes}); len(l.b) > 0; {
 				r.state.versionTimes = append(r.state.versionTimes, versionTime{l.next(), int64(l.next())})
 				if l.bad {
 					return corruptf("truncated version time")
@@ -174,9 +175,9 @@ func decodeRoot(b []byte) (*root, error) {
 		case 8:
 			r.state.chunks, err = one(r.state.chunks, f, decodeChunk)
 		case 9:
-			r.rest, err = decodeItems(f.bytes)
+			r.rest, err = decodeItems(f.Bytes)
 		case 10:
-			r.replaces = append(r.replaces, string(f.bytes))
+			r.replaces = append(r.replaces, string(f.Bytes))
 		}
 		return err
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/internal/failpoint"
+	"github.com/clewtrace/clew/internal/protofield"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -52,7 +53,7 @@ func (h AddTombstone) size() int {
 
 func encodeBackup(add AddTombstone) []byte {
 	t := add.tombstone(0)
-	b := putBytes(make([]byte, headerBytes), 1, t.encode())
+	b := protofield.AppendBytes(make([]byte, headerBytes), 1, t.encode())
 	b = putIDs(b, 2, slices.Compact(slices.SortedFunc(slices.Values(add.Blocks), ulid.ULID.Compare)))
 	seal(b, backupMagic, header{format, format, format})
 	return b
@@ -68,12 +69,12 @@ func ReadTombstoneBackup(ctx context.Context, store backend.Store, id tenant.ID,
 	var t Tombstone
 	var blocks []ulid.ULID
 	if _, _, b, err = unseal(b, backupMagic); err == nil {
-		err = fields(b, func(f *field) (err error) {
-			switch f.num {
+		err = protofield.Each(b, ErrCorrupt, func(f *protofield.Field) (err error) {
+			switch f.Num {
 			case 1:
-				t, err = decodeTombstone(f.bytes)
+				t, err = decodeTombstone(f.Bytes)
 			case 2:
-				blocks, err = decodeIDs[ulid.ULID](f.bytes)
+				blocks, err = decodeIDs[ulid.ULID](f.Bytes)
 			}
 			return err
 		})

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/clewtrace/clew/internal/protofield"
 )
 
 // A root or chunk consists of a header and a protobuf message. The decoder skips unknown fields, and the
@@ -80,57 +82,13 @@ func unseal(b []byte, magic string) (h header, crc uint32, message []byte, err e
 	return h, crc, b[headerBytes:], nil
 }
 
-// field is one decoded protobuf field. Its bytes alias the message.
-type field struct {
-	num   protowire.Number
-	value uint64
-	bytes []byte
-}
-
-// fields calls fn for each field of a message.
-func fields(b []byte, fn func(f *field) error) error {
-	var f field
-	for len(b) > 0 {
-		num, kind, n := protowire.ConsumeTag(b)
-		if n < 0 {
-			return corruptf("invalid field tag")
-		}
-		b, f = b[n:], field{num: num}
-		switch kind {
-		case protowire.VarintType:
-			f.value, n = protowire.ConsumeVarint(b)
-		case protowire.Fixed64Type:
-			f.value, n = protowire.ConsumeFixed64(b)
-		case protowire.BytesType:
-			f.bytes, n = protowire.ConsumeBytes(b)
-		default:
-			n = protowire.ConsumeFieldValue(num, kind, b)
-		}
-		if n < 0 {
-			return corruptf("field %d is truncated", num)
-		}
-		b = b[n:]
-		if err := fn(&f); err != nil {
-			return err
-		}
+// copyID copies a 16-byte ID out of a field.
+func copyID(f *protofield.Field, to *[16]byte) error {
+	if len(f.Bytes) != len(to) {
+		return corruptf("field %d: an ID of %d bytes", f.Num, len(f.Bytes))
 	}
+	copy(to[:], f.Bytes)
 	return nil
-}
-
-// id copies a 16-byte ID out of the field.
-func (f *field) id(to *[16]byte) error {
-	if len(f.bytes) != len(to) {
-		return corruptf("field %d: an ID of %d bytes", f.num, len(f.bytes))
-	}
-	copy(to[:], f.bytes)
-	return nil
-}
-
-func putNumber(b []byte, num protowire.Number, v uint64) []byte {
-	if v == 0 {
-		return b
-	}
-	return protowire.AppendVarint(protowire.AppendTag(b, num, protowire.VarintType), v)
 }
 
 // putFixed appends a fixed64 field. Use it for numbers that would need more than 8 bytes as a varint.
@@ -139,13 +97,6 @@ func putFixed(b []byte, num protowire.Number, v uint64) []byte {
 		return b
 	}
 	return protowire.AppendFixed64(protowire.AppendTag(b, num, protowire.Fixed64Type), v)
-}
-
-func putBytes(b []byte, num protowire.Number, v []byte) []byte {
-	if len(v) == 0 {
-		return b
-	}
-	return protowire.AppendBytes(protowire.AppendTag(b, num, protowire.BytesType), v)
 }
 
 // numbers reads a list of varints.
