@@ -5,8 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/google/uuid"
-
+	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -46,66 +45,48 @@ func appendIdentity(dst []byte, id Identity) []byte {
 	return append(appendString(dst, id.Name), id.Incarnation[:]...)
 }
 
-// reader decodes a record. After malformed input it sets bad and returns zeros.
-type reader struct {
-	b   []byte
-	bad bool
-}
+func readString(r *block.Parser) string { return string(r.Raw(r.Count(1))) }
 
-func (r *reader) take(n uint64) []byte {
-	if r.bad || n > uint64(len(r.b)) {
-		r.bad = true
-		return nil
-	}
-	out := r.b[:n]
-	r.b = r.b[n:]
-	return out
-}
-
-func (r *reader) uvarint() uint64 {
-	v, n := binary.Uvarint(r.b)
-	if r.bad || n <= 0 {
-		r.bad = true
-		return 0
-	}
-	r.b = r.b[n:]
-	return v
-}
-
-func (r *reader) uuid() (id uuid.UUID) { copy(id[:], r.take(16)); return id }
-
-func (r *reader) identity() Identity {
-	return Identity{Name: string(r.take(r.uvarint())), Incarnation: r.uuid()}
+func readIdentity(r *block.Parser) Identity {
+	id := Identity{Name: readString(r)}
+	copy(id.Incarnation[:], r.Raw(16))
+	return id
 }
 
 // Parse reads a record. Payload aliases b.
 func Parse(b []byte) (*Portion, error) {
-	r := &reader{b: b}
-	if v := r.take(1); r.bad || v[0] != version {
-		if !r.bad {
-			return nil, fmt.Errorf("%w: version %d, this program reads %d", ErrRecord, v[0], version)
-		}
+	if len(b) == 0 {
 		return nil, ErrRecord
 	}
-	name := string(r.take(r.uvarint()))
-	p := &Portion{Stream: Stream{Boot: r.uuid(), Builder: r.identity()}, Seq: r.uvarint(), Spans: int(r.uvarint()), RawSize: int(r.uvarint())}
-	if at := r.take(8); at != nil {
+	if b[0] != version {
+		return nil, fmt.Errorf("%w: version %d, this program reads %d", ErrRecord, b[0], version)
+	}
+	r := &block.Parser{B: b[1:]}
+	p := &Portion{}
+	name := readString(r)
+	copy(p.Stream.Boot[:], r.Raw(16))
+	p.Stream.Builder = readIdentity(r)
+	p.Seq = r.Uvarint()
+	p.Spans = int(r.Uvarint())
+	p.RawSize = int(r.Uvarint())
+	if at := r.Raw(8); at != nil {
 		p.ReceivedUnixNano = binary.LittleEndian.Uint64(at)
 	}
-	owners := r.uvarint()
-	if r.bad || owners > maxOwners || p.RawSize < 0 || p.Spans < 0 {
+	owners := r.Uvarint()
+	if owners > maxOwners || p.RawSize < 0 || p.Spans < 0 {
 		return nil, ErrRecord
 	}
 	for range owners {
-		p.Owners = append(p.Owners, r.identity())
+		p.Owners = append(p.Owners, readIdentity(r))
 	}
-	if r.bad {
+	p.Payload = r.Raw(len(r.B))
+	if !r.End() {
 		return nil, ErrRecord
 	}
 	id, err := tenant.Parse(name)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrRecord, err)
 	}
-	p.Stream.Tenant, p.Payload = id, r.b
+	p.Stream.Tenant = id
 	return p, nil
 }

@@ -1,6 +1,7 @@
 package traceindex
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -45,7 +46,7 @@ func (t *Table) Find(ctx context.Context, hashes []uint64) ([]Place, error) {
 	for at := 0; at < len(hashes); {
 		// Start at the last page whose first key is not greater. The keys of one trace may span several
 		// pages.
-		n, _ := slices.BinarySearchFunc(t.pages, keyOf(hashes[at], 0), func(p page, k key) int { return compareKeys(p.first, k) })
+		n, _ := slices.BinarySearchFunc(t.pages, keyOf(hashes[at], 0), func(p page, k key) int { return cmp.Compare(p.first, k) })
 		n = max(0, n-1)
 		end := at + 1
 		if n+1 < len(t.pages) {

@@ -7,6 +7,7 @@
 package traceindex
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/versions"
@@ -119,42 +121,37 @@ func decodeRoot(b []byte) (*root, error) {
 	if v == 0 || zeros != 0 || crc32.Checksum(b[headerBytes:], castagnoli) != binary.LittleEndian.Uint32(b[12:]) {
 		return nil, errCorrupt
 	}
-	d := decoder{b: b[headerBytes:]}
+	d := block.Parser{B: b[headerBytes:]}
 	r := new(root)
-	copy(r.data[:], d.take(16))
-	copy(r.before[:], d.take(16))
-	r.blocks = make([]ulid.ULID, d.count(16))
+	copy(r.data[:], d.Raw(16))
+	copy(r.before[:], d.Raw(16))
+	r.blocks = make([]ulid.ULID, d.Count(16))
 	for i := range r.blocks {
-		copy(r.blocks[i][:], d.take(16))
+		copy(r.blocks[i][:], d.Raw(16))
 	}
-	r.pages = make([]page, d.count(13))
+	r.pages = make([]page, d.Count(13))
 	offset := int64(0)
 	for i := range r.pages {
 		p := &r.pages[i]
-		if first := d.take(8); first != nil {
+		if first := d.Raw(8); first != nil {
 			p.first = key(binary.LittleEndian.Uint64(first))
 		}
-		p.offset, p.length = offset, uint32(d.uvarint())
+		p.offset, p.length = offset, uint32(d.Uvarint())
 		offset += int64(p.length)
-		if crc := d.take(4); crc != nil {
+		if crc := d.Raw(4); crc != nil {
 			p.crc = binary.LittleEndian.Uint32(crc)
 		}
 	}
-	r.shared = d.keys(make([]key, 0, d.count(1)), 0)
-	if d.bad || len(d.b) > 0 || len(r.blocks) > maxBlocks || !slices.IsSortedFunc(r.pages, func(a, b page) int { return compareKeys(a.first, b.first) }) {
+	r.shared = make([]key, d.Count(1))
+	last := key(0)
+	for i := range r.shared {
+		last += key(d.Uvarint())
+		r.shared[i] = last
+	}
+	if !d.End() || len(r.blocks) > maxBlocks || !slices.IsSortedFunc(r.pages, func(a, b page) int { return cmp.Compare(a.first, b.first) }) {
 		return nil, errCorrupt
 	}
 	return r, nil
-}
-
-func compareKeys(a, b key) int {
-	switch {
-	case a < b:
-		return -1
-	case a > b:
-		return 1
-	}
-	return 0
 }
 
 // decode returns the keys of a page.
@@ -162,59 +159,13 @@ func (p *page) decode(b []byte) ([]key, error) {
 	if len(b) != int(p.length) || crc32.Checksum(b, castagnoli) != p.crc {
 		return nil, errCorrupt
 	}
-	d := decoder{b: b}
+	d := block.Parser{B: b}
 	keys := append(make([]key, 0, pageKeys), p.first)
-	for len(d.b) > 0 && !d.bad {
-		keys = append(keys, keys[len(keys)-1]+key(d.uvarint()))
+	for len(d.B) > 0 {
+		keys = append(keys, keys[len(keys)-1]+key(d.Uvarint()))
 	}
-	if d.bad {
+	if !d.End() {
 		return nil, errCorrupt
 	}
 	return keys, nil
-}
-
-type decoder struct {
-	b   []byte
-	bad bool
-}
-
-// take consumes n bytes. It returns nil if fewer remain.
-func (d *decoder) take(n int) []byte {
-	if n > len(d.b) {
-		d.b, d.bad = nil, true
-		return nil
-	}
-	out := d.b[:n]
-	d.b = d.b[n:]
-	return out
-}
-
-func (d *decoder) uvarint() uint64 {
-	v, n := binary.Uvarint(d.b)
-	if n <= 0 {
-		d.b, d.bad = nil, true
-		return 0
-	}
-	d.b = d.b[n:]
-	return v
-}
-
-// count reads an element count, and checks that the remaining data can hold that many elements of at least
-// each bytes.
-func (d *decoder) count(each int) int {
-	n := d.uvarint()
-	if n > uint64(len(d.b)/each) {
-		d.b, d.bad = nil, true
-		return 0
-	}
-	return int(n)
-}
-
-// keys decodes keys into out until its capacity is reached.
-func (d *decoder) keys(out []key, last key) []key {
-	for len(out) < cap(out) && !d.bad {
-		last += key(d.uvarint())
-		out = append(out, last)
-	}
-	return out
 }
