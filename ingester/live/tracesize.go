@@ -45,10 +45,10 @@ func (s *Spans) countSizes(t *tenantState, raw []byte) {
 
 // eachSpan calls yield for each span in OTLP TracesData that has a trace ID.
 func eachSpan(b []byte, yield func(id trace.ID, size int64)) {
-	eachField(b, 1, func(resource []byte) {
-		eachField(resource, 2, func(scope []byte) {
-			eachField(scope, 2, func(span []byte) {
-				eachField(span, 1, func(id []byte) {
+	trace.EachOccurrence(b, 1, func(resource []byte) {
+		trace.EachOccurrence(resource, 2, func(scope []byte) {
+			trace.EachOccurrence(scope, 2, func(span []byte) {
+				trace.EachOccurrence(span, 1, func(id []byte) {
 					if tid, ok := trace.IDFromBytes(id); ok {
 						yield(tid, int64(len(span)))
 					}
@@ -56,19 +56,4 @@ func eachSpan(b []byte, yield func(id trace.ID, size int64)) {
 			})
 		})
 	})
-}
-
-// eachField calls yield for each occurrence of field num in a message. It stops at the first malformed
-// field.
-func eachField(b []byte, num uint32, yield func([]byte)) {
-	for k := 0; k < len(b); {
-		f, next := trace.NextField(b, k)
-		if next < 0 {
-			return
-		}
-		if f.Num == num && f.Wire == 2 {
-			yield(f.Data)
-		}
-		k = next
-	}
 }

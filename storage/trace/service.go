@@ -32,18 +32,13 @@ func ResourceText(resourceSpans []byte, want string) (text string) {
 		if string(key) != want {
 			return true
 		}
-		for i := 0; i < len(value); {
-			f, n := NextField(value, i)
-			if n < 0 {
-				break
-			}
+		for f := range Fields(value) {
 			switch {
 			case f.Num == 1 && f.Wire == 2:
 				text = string(f.Data)
 			case f.Num <= 7: // a later member of the oneof
 				text = ""
 			}
-			i = n
 		}
 		return false
 	})
