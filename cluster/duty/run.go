@@ -89,9 +89,7 @@ func (s *schedule) endJobs() {
 		if !s.isWanted(id) || !s.Owns(id) {
 			t.end()
 		}
-		select {
-		case <-t.ended:
-		default:
+		if !wait.Closed(t.ended) {
 			continue
 		}
 		t.end()

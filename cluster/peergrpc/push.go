@@ -13,6 +13,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/peergrpc/peerpb"
 	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/internal/wait"
 )
 
 const (
@@ -85,7 +86,7 @@ func (s *pushStream) push(ctx context.Context, p *portion.Portion) (*peerpb.Push
 	s.calls[c.number] = c
 	s.waiting = append(s.waiting, c)
 	s.mu.Unlock()
-	s.signal()
+	wait.Wake(s.wake)
 	select {
 	case <-c.ended:
 	case <-ctx.Done():
@@ -96,13 +97,6 @@ func (s *pushStream) push(ctx context.Context, p *portion.Portion) (*peerpb.Push
 		return nil, s.err // does not change any more
 	}
 	return c.answer, nil
-}
-
-func (s *pushStream) signal() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
 }
 
 // cancelCall abandons a call. If the call is still queued, it is never sent.

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/clewtrace/clew/cluster/peergrpc/peerpb"
+	"github.com/clewtrace/clew/internal/wait"
 )
 
 // receiver handles the pushes of one stream concurrently.
@@ -124,8 +125,5 @@ func (r *receiver) answer(a *peerpb.PushAnswer) {
 	r.answers = append(r.answers, a)
 	r.pending--
 	r.mu.Unlock()
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+	wait.Wake(r.wake)
 }

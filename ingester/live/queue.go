@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -47,12 +48,7 @@ func (q *queue[T]) add(id tenant.ID, of T) {
 	q.signal()
 }
 
-func (q *queue[T]) signal() {
-	select {
-	case q.wake <- struct{}{}:
-	default:
-	}
-}
+func (q *queue[T]) signal() { wait.Wake(q.wake) }
 
 // next takes the first task that is due. If there is none, it returns how long to wait.
 func (q *queue[T]) next(now time.Time) (t *task[T], wait time.Duration) {

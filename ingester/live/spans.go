@@ -35,6 +35,7 @@ import (
 	"github.com/clewtrace/clew/ingester/portionlog"
 	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/internal/vfs"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -166,12 +167,7 @@ func (s *Spans) Replayed() <-chan struct{} { return s.replayed }
 
 // Replaying reports whether the WAL is still being replayed.
 func (s *Spans) Replaying() bool {
-	select {
-	case <-s.replayed:
-		return false
-	default:
-		return true
-	}
+	return !wait.Closed(s.replayed)
 }
 
 // tenant returns the state of a tenant, and creates it if necessary.

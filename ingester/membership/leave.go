@@ -31,7 +31,7 @@ func (m *Member) Leave(ctx context.Context) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for unneeded := time.Now(); time.Since(unneeded) < leaveAfter; {
-		if !m.isReplayed() || m.Log.NeedsBelow(m.Log.Next()) {
+		if !wait.Closed(m.Replayed) || m.Log.NeedsBelow(m.Log.Next()) {
 			unneeded = time.Now()
 			m.CutAll("leave")
 			m.askToCut(ctx)
@@ -48,15 +48,6 @@ func (m *Member) Leave(ctx context.Context) error {
 	wait.Sleep(ctx, roster.JoinDelay) // queries may still use the previous roster
 	m.Logger.Info("this ingester has left the cluster: its data directory can be deleted")
 	return nil
-}
-
-func (m *Member) isReplayed() bool {
-	select {
-	case <-m.Replayed:
-		return true
-	default:
-		return false
-	}
 }
 
 // askToCut asks the other owners of the kept portions to build them soon.

@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/ingester/ledger"
 	"github.com/clewtrace/clew/ingester/live"
 	"github.com/clewtrace/clew/ingester/wal"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -40,12 +41,7 @@ const (
 	publishEvery = 256
 )
 
-func (f *Follower) wakeReader() {
-	select {
-	case f.wake <- struct{}{}:
-	default:
-	}
-}
+func (f *Follower) wakeReader() { wait.Wake(f.wake) }
 
 // readKept decodes kept portions until ctx ends. Portions that this ingester has taken over go into live
 // columns. Portions whose builder does not answer go into standby columns.

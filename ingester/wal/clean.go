@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/vfs"
+	"github.com/clewtrace/clew/internal/wait"
 )
 
 const (
@@ -27,12 +28,7 @@ func (s *segment) cleanable() bool {
 func (s *segment) cleanerMayTouch() bool { return s.sealed && s.complete && !s.damaged && !s.deleted }
 
 // wakeCleaner makes the cleaner look at the segments.
-func (l *Log) wakeCleaner() {
-	select {
-	case l.wakeUp <- struct{}{}:
-	default:
-	}
-}
+func (l *Log) wakeCleaner() { wait.Wake(l.wakeUp) }
 
 var errStopping = errors.New("WAL is closing")
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/fairqueue"
+	"github.com/clewtrace/clew/internal/wait"
 )
 
 // Turns schedules work that usually needs little memory but cannot run with less than it needs, such as
@@ -87,12 +88,10 @@ const pollInterval = 5 * time.Millisecond
 // awaitFree waits until n bytes are free. It returns false if ctx is done first.
 func (a *Account) awaitFree(ctx context.Context, n int64) bool {
 	for {
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pollInterval) {
 			return false
-		case <-time.After(pollInterval):
 		}
-		if ctx.Err() == nil && a.budget.capacity()-a.budget.taken.Load() >= n {
+		if a.budget.capacity()-a.budget.taken.Load() >= n {
 			return true
 		}
 	}

@@ -1,4 +1,4 @@
-// Package wait pauses a goroutine until a time has passed or its context ends.
+// Package wait pauses a goroutine until a time has passed, its context ends, or another one wakes it.
 package wait
 
 import (
@@ -32,6 +32,25 @@ func Every(ctx context.Context, interval time.Duration) iter.Seq[time.Time] {
 				}
 			}
 		}
+	}
+}
+
+// Wake wakes the goroutine that waits on c, which has a buffer of one. It never blocks, and calls that
+// the goroutine has not seen yet become one.
+func Wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// Closed reports whether c, on which nothing is ever sent, is closed.
+func Closed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
 	}
 }
 

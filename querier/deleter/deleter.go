@@ -151,10 +151,7 @@ func (d *Deleter) Notify(id tenant.ID) {
 	d.mu.Lock()
 	d.due[id] = time.Time{}
 	d.mu.Unlock()
-	select {
-	case d.wake <- struct{}{}:
-	default:
-	}
+	wait.Wake(d.wake)
 }
 
 // Run matches requests until ctx ends. While deletion is disabled it sends no request to the store unless it

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -27,15 +28,6 @@ type refresh struct {
 	done             chan struct{}
 	x                *index // x and err are set when done is closed
 	err              error
-}
-
-func (r *refresh) ended() bool {
-	select {
-	case <-r.done:
-		return true
-	default:
-		return false
-	}
 }
 
 // refreshes holds the latest refresh of each tenant.
@@ -62,7 +54,7 @@ func (s *Store) indexWithoutHanging(ctx context.Context, t tenant.ID, patient bo
 		return known, ctx.Err()
 	case <-giveUp:
 	}
-	if !r.ended() {
+	if !wait.Closed(r.done) {
 		return known, errSlow
 	}
 	return r.x, r.err
@@ -73,19 +65,19 @@ func (s *Store) refresh(t tenant.ID) *refresh {
 	all, now := &s.refreshes, time.Now()
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	wait, last := patience, all.latest[t]
+	limit, last := patience, all.latest[t]
 	switch {
-	case last != nil && !last.ended():
+	case last != nil && !wait.Closed(last.done):
 		return last
 	case last != nil && last.err != nil && now.Sub(last.began) < failureMemory:
-		wait = impatience
+		limit = impatience
 	case all.latest == nil:
 		all.latest = map[tenant.ID]*refresh{}
 	case now.Sub(all.swept) > failureMemory:
 		all.swept = now
 		maps.DeleteFunc(all.latest, func(_ tenant.ID, r *refresh) bool { return now.Sub(r.began) > failureMemory })
 	}
-	r := &refresh{began: now, waitUntil: now.Add(wait), done: make(chan struct{})}
+	r := &refresh{began: now, waitUntil: now.Add(limit), done: make(chan struct{})}
 	all.latest[t] = r
 	go func() {
 		defer close(r.done)

@@ -24,15 +24,6 @@ type change struct {
 	received bool
 }
 
-func (c *change) isDone() bool {
-	select {
-	case <-c.done:
-		return true
-	default:
-		return false
-	}
-}
-
 func (c *change) onlyAdd() (add Add, ok bool) {
 	if len(c.ops) == 1 {
 		add, ok = c.ops[0].(Add)
@@ -69,11 +60,11 @@ func (l *tenantManifest) enqueue(changes ...*change) {
 
 // await returns when a queued change is done. If ctx ends first, it takes the change out of the queue.
 func (l *tenantManifest) await(ctx context.Context, c *change) (*State, error) {
-	for ctx.Err() == nil && !c.isDone() {
+	for ctx.Err() == nil && !wait.Closed(c.done) {
 		select {
 		case <-c.done:
 		case l.writing <- struct{}{}:
-			if !c.isDone() {
+			if !wait.Closed(c.done) {
 				l.write(ctx)
 			}
 			<-l.writing
@@ -82,7 +73,7 @@ func (l *tenantManifest) await(ctx context.Context, c *change) (*State, error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if c.isDone() {
+	if wait.Closed(c.done) {
 		return c.state, c.err
 	}
 	l.waiting = slices.DeleteFunc(l.waiting, func(o *change) bool { return o == c })
