@@ -51,15 +51,10 @@ func (l *Ledger) Groups(all bool, settled time.Duration) (out []Group) {
 // no builder is known. A builder's role is durable, so it keeps building after a crash (R9).
 func (l *Ledger) SetBuilder(g *Group, seqs block.Intervals, rank int) {
 	now := time.Since(l.began)
-	l.update(g.Stream, func(st *stream) {
-		for _, o := range st.groups {
-			if slices.Equal(o.owners, g.Owners) {
-				o.each(seqs, func(k *Kept) {
-					if by := int8(max(rank, noOwner)); k.builder != by {
-						k.builder, k.builderSince = by, now
-					}
-				})
-			}
+	by := int8(max(rank, noOwner))
+	l.updateKept(g, seqs, func(k *Kept) {
+		if k.builder != by {
+			k.builder, k.builderSince = by, now
 		}
 	})
 }
@@ -67,14 +62,19 @@ func (l *Ledger) SetBuilder(g *Group, seqs block.Intervals, rank int) {
 // SetEarlierFollower records that a follower ranked before this one also has some portions.
 func (l *Ledger) SetEarlierFollower(g *Group, seqs block.Intervals, rank int) {
 	now := time.Since(l.began)
+	l.updateKept(g, seqs, func(k *Kept) {
+		if k.earlier == noOwner {
+			k.earlier, k.earlierSince = int8(rank), now
+		}
+	})
+}
+
+// updateKept calls change for some portions of a group.
+func (l *Ledger) updateKept(g *Group, seqs block.Intervals, change func(*Kept)) {
 	l.update(g.Stream, func(st *stream) {
 		for _, o := range st.groups {
 			if slices.Equal(o.owners, g.Owners) {
-				o.each(seqs, func(k *Kept) {
-					if k.earlier == noOwner {
-						k.earlier, k.earlierSince = int8(rank), now
-					}
-				})
+				o.each(seqs, change)
 			}
 		}
 	})

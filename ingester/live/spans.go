@@ -23,7 +23,9 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"path"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -186,9 +188,5 @@ func (s *Spans) tenant(id tenant.ID) *tenantState {
 func (s *Spans) allTenants() []*tenantState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	out := make([]*tenantState, 0, len(s.tenants))
-	for _, t := range s.tenants {
-		out = append(out, t)
-	}
-	return out
+	return slices.Collect(maps.Values(s.tenants))
 }

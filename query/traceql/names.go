@@ -138,13 +138,3 @@ var (
 func (f AggregateFunc) String() string { return aggregateNames[f] }
 func (f MetricsFunc) String() string   { return metricsNames[f] }
 func (k OrderKey) String() string      { return orderNames[k] }
-
-// index returns the position of word in names, or -1.
-func index(names []string, word string) int {
-	for i, n := range names {
-		if n == word {
-			return i
-		}
-	}
-	return -1
-}

@@ -2,6 +2,7 @@ package traceql
 
 import (
 	"math"
+	"slices"
 )
 
 // metrics reads a metrics function that aggregates the spans of pipe.
@@ -89,7 +90,7 @@ func (p *parser) secondStages(e any) MetricsExpr {
 			}
 			*s.second() = append(*s.second(), SecondStage{Func: KeepPoints, Op: o, Value: l.Value})
 		case p.accept("|"):
-			f := index(secondNames[:], p.tok.text)
+			f := slices.Index(secondNames[:], p.tok.text)
 			if f < 0 {
 				p.unexpected("`topk` or `bottomk`: no other stage can follow a metrics function")
 				return s

@@ -1,6 +1,9 @@
 package traceql
 
-import "strconv"
+import (
+	"slices"
+	"strconv"
+)
 
 // pipeline reads stages up to a closing parenthesis or the end. It returns
 //
@@ -12,7 +15,7 @@ func (p *parser) pipeline(inner bool) any {
 	for {
 		pos := p.tok.pos
 		if p.tok.kind == tokenWord {
-			if i := index(metricsNames[:], p.tok.text); i >= 0 {
+			if i := slices.Index(metricsNames[:], p.tok.text); i >= 0 {
 				if len(pipe.Stages) == 0 {
 					p.fail(pos, "`%s` needs spans: put `{ } |` before it", p.tok.text)
 				}
@@ -200,7 +203,7 @@ func (p *parser) filter() *Filter {
 
 func (p *parser) stageWord() any {
 	word, pos := p.tok.text, p.tok.pos
-	if i := index(aggregateNames[:], word); i >= 0 {
+	if i := slices.Index(aggregateNames[:], word); i >= 0 {
 		p.advance()
 		return p.aggregate(pos, AggregateFunc(i))
 	}
@@ -229,7 +232,7 @@ func (p *parser) stageWord() any {
 		p.advance()
 		return p.orderBy()
 	}
-	if index(secondNames[:], word) >= 0 {
+	if slices.Index(secondNames[:], word) >= 0 {
 		p.fail(pos, "`%s` needs series: put a function such as `rate()` before it", word)
 	} else if fix := mistakes[word]; fix != "" {
 		p.fail(pos, "unknown stage %q: %s", word, fix)
@@ -268,7 +271,7 @@ func (p *parser) orderBy() *OrderBy {
 		p.unexpected("`by`")
 	}
 	p.advance()
-	key := index(orderNames[:], p.tok.text)
+	key := slices.Index(orderNames[:], p.tok.text)
 	if key < 0 {
 		p.unexpected("`start`, `duration` or `errors`")
 		return o

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -208,11 +209,7 @@ func (c *Cache) remove(gone []*part) {
 func (c *Cache) Blocks() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	out := make([]string, 0, len(c.blocks))
-	for block := range c.blocks {
-		out = append(out, block)
-	}
-	return out
+	return slices.Collect(maps.Keys(c.blocks))
 }
 
 // Forget evicts all parts of the given blocks, which are key prefixes as Blocks returns them.
