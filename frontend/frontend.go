@@ -201,6 +201,28 @@ func (f *Frontend) Route(name string, h http.HandlerFunc) http.HandlerFunc {
 	})
 }
 
+// Handler serves a route. It returns an error only if it has not begun the response.
+type Handler func(http.ResponseWriter, *http.Request) error
+
+// Handle is Route for a Handler. fail writes the status and the message of an error in the format of the API.
+func (f *Frontend) Handle(name string, h Handler, fail func(w http.ResponseWriter, msg string, code int)) http.HandlerFunc {
+	return f.Route(name, func(w http.ResponseWriter, r *http.Request) {
+		if err := h(w, r); err != nil {
+			code, msg := f.Status(r, err)
+			fail(w, msg, code)
+		}
+	})
+}
+
+// TenantOf returns the tenant of a request. It panics unless the request has passed Route.
+func TenantOf(r *http.Request) tenant.ID {
+	id, err := tenant.FromContext(r.Context())
+	if err != nil {
+		panic(err)
+	}
+	return id
+}
+
 // Caller identifies the sender of a query, from HTTP headers or gRPC metadata.
 type Caller struct {
 	Org        string   // tenant.Header

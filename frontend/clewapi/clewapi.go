@@ -84,11 +84,7 @@ func (a *api) handler(more []Route) http.Handler {
 }
 
 func (a *api) serve(w http.ResponseWriter, r *http.Request, route Route) {
-	t, err := tenant.FromContext(r.Context())
-	var value any
-	if err == nil {
-		value, err = route.Answer(r, t)
-	}
+	value, err := route.Answer(r, frontend.TenantOf(r))
 	var body []byte
 	if err == nil {
 		if v, ok := value.(answerer); ok {

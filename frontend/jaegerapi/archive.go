@@ -15,22 +15,21 @@ import (
 )
 
 // archiveTrace handles the request of the button in Jaeger's UI. The parameters by and reason are Clew's.
-func (a *api) archiveTrace(w http.ResponseWriter, r *http.Request) {
+func (a *api) archiveTrace(w http.ResponseWriter, r *http.Request) error {
 	id, _, err := byID(r)
 	if err = cmp.Or(frontend.CheckSameOrigin(r), err); err != nil {
-		a.fail(w, r, err)
-		return
+		return err
 	}
 	v := r.URL.Query()
 	by := cmp.Or(frontend.ParseAccount(r.Header.Get(tenant.AccountHeader)).User, v.Get("by"))
-	c, err := a.fe.Archive(r.Context(), tenantOf(r), id, by, v.Get("reason"))
+	c, err := a.fe.Archive(r.Context(), frontend.TenantOf(r), id, by, v.Get("reason"))
 	if err != nil {
-		a.fail(w, r, err)
-		return
+		return err
 	}
 	e := beginEnvelope(w, &c)
 	e.strings(nil)
 	e.endEnvelope(0, incompleteErrors(&c))
+	return nil
 }
 
 func (c *call) archiveV2() error {

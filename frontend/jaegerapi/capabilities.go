@@ -22,7 +22,7 @@ func asStrings[T ~string](list []T) []string {
 	return out
 }
 
-func (a *api) v3Capabilities(w http.ResponseWriter, _ *http.Request) {
+func (a *api) v3Capabilities(w http.ResponseWriter, _ *http.Request) error {
 	e := beginV3(w, nil, "search")
 	e.Object()
 	for _, c := range searchCapabilities {
@@ -38,6 +38,7 @@ func (a *api) v3Capabilities(w http.ResponseWriter, _ *http.Request) {
 	e.EndObject()
 	e.EndObject()
 	e.endV3()
+	return nil
 }
 
 // capabilities serves GetCapabilities of api_v3 and of the storage API, which have the same messages. It

@@ -12,7 +12,7 @@ import (
 
 // dependencies returns links in Jaeger's format. details=true adds errors and latencies. Only the service
 // graph has latencies, so it is the default then.
-func (a *api) dependencies(w http.ResponseWriter, r *http.Request) {
+func (a *api) dependencies(w http.ResponseWriter, r *http.Request) error {
 	v := r.URL.Query()
 	req, err := frontend.GraphParams(v, a.now())
 	if err == nil {
@@ -26,13 +26,11 @@ func (a *api) dependencies(w http.ResponseWriter, r *http.Request) {
 		req.Links, err = frontend.ParseLinks(v.Get("links"), links)
 	}
 	if err != nil {
-		a.fail(w, r, err)
-		return
+		return err
 	}
-	got, err := a.fe.Graph(r.Context(), a.ql, tenantOf(r), req)
+	got, err := a.fe.Graph(r.Context(), a.ql, frontend.TenantOf(r), req)
 	if err != nil {
-		a.fail(w, r, err)
-		return
+		return err
 	}
 	got.SetLookback(w.Header())
 	var edges []frontend.Edge
@@ -53,6 +51,7 @@ func (a *api) dependencies(w http.ResponseWriter, r *http.Request) {
 	}
 	e.EndArray()
 	e.endEnvelope(len(edges)+len(dependencies), listErrors(r, &got.Completeness))
+	return nil
 }
 
 // graphBetween returns the graph of a time range. links is the value of the parameter links.
@@ -80,14 +79,13 @@ func (a *api) v3Graph(r *http.Request) (*frontend.Graph, error) {
 	if !hasStart || !hasEnd {
 		return nil, frontend.BadParam("startTime", "and endTime are required")
 	}
-	return a.graphBetween(r.Context(), tenantOf(r), start, end, v.Get("links"))
+	return a.graphBetween(r.Context(), frontend.TenantOf(r), start, end, v.Get("links"))
 }
 
-func (a *api) v3Dependencies(w http.ResponseWriter, r *http.Request) {
+func (a *api) v3Dependencies(w http.ResponseWriter, r *http.Request) error {
 	got, err := a.v3Graph(r)
 	if err != nil {
-		a.failV3(w, r, err)
-		return
+		return err
 	}
 	got.SetLookback(w.Header())
 	dependencies := a.fe.Dependencies(r.Context(), got)
@@ -105,6 +103,7 @@ func (a *api) v3Dependencies(w http.ResponseWriter, r *http.Request) {
 	}
 	e.EndArray()
 	e.endV3()
+	return nil
 }
 
 func (e encoder) beginDependency(parent, child string, calls uint64) {

@@ -71,7 +71,8 @@ func (e encoder) endEnvelope(total int, errs []apiError) {
 	e.Close()
 }
 
-func writeError(w http.ResponseWriter, code int, msg string) {
+// writeError writes an error response in the envelope of version 2.
+func writeError(w http.ResponseWriter, msg string, code int) {
 	setHeaders(w, nil)
 	w.WriteHeader(code)
 	e := encoder{jsonenc.New(w)}

@@ -8,7 +8,6 @@ package jaegerapi
 
 import (
 	"cmp"
-	"errors"
 	"net/http"
 	"net/url"
 	"slices"
@@ -17,7 +16,6 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/tenant"
 )
 
 type api struct {
@@ -47,7 +45,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.handler.Serv
 
 func (a *api) routes() http.Handler {
 	mux := http.NewServeMux()
-	for pattern, h := range map[string]http.HandlerFunc{
+	for pattern, h := range map[string]frontend.Handler{
 		"GET /api/services":                      a.services,
 		"GET /api/services/{service}/operations": a.serviceOperations,
 		"GET /api/services/{rest...}":            a.slashedOperations,
@@ -73,50 +71,44 @@ func (a *api) routes() http.Handler {
 		"GET /api/v3/capabilities":               a.v3Capabilities,
 		"GET /api/v3/traces/{id}":                a.v3Trace,
 	} {
-		mux.HandleFunc(pattern, a.fe.Route(pattern, h))
+		fail := writeError
+		if strings.Contains(pattern, " /api/v3/") {
+			fail = writeErrorV3
+		}
+		mux.HandleFunc(pattern, a.fe.Handle(pattern, h, fail))
 	}
 	return mux
 }
 
-// tenantOf returns the tenant that frontend.Route put into the context.
-func tenantOf(r *http.Request) tenant.ID {
-	id, err := tenant.FromContext(r.Context())
+func (a *api) services(w http.ResponseWriter, r *http.Request) error {
+	list, c, err := a.q.Services(r.Context(), frontend.TenantOf(r))
 	if err != nil {
-		panic(err)
-	}
-	return id
-}
-
-func (a *api) services(w http.ResponseWriter, r *http.Request) {
-	list, c, err := a.q.Services(r.Context(), tenantOf(r))
-	if err != nil {
-		a.fail(w, r, err)
-		return
+		return err
 	}
 	e := beginEnvelope(w, &c)
 	e.strings(list)
 	e.endEnvelope(len(list), listErrors(r, &c))
+	return nil
 }
 
 // slashedOperations is serviceOperations for clients that do not escape a slash in the name, such as Grafana.
-func (a *api) slashedOperations(w http.ResponseWriter, r *http.Request) {
+func (a *api) slashedOperations(w http.ResponseWriter, r *http.Request) error {
 	service, ok := strings.CutSuffix(r.PathValue("rest"), "/operations")
 	if !ok {
 		http.NotFound(w, r)
-		return
+		return nil
 	}
 	r.SetPathValue("service", service)
-	a.serviceOperations(w, r)
+	return a.serviceOperations(w, r)
 }
 
-func (a *api) serviceOperations(w http.ResponseWriter, r *http.Request) {
+func (a *api) serviceOperations(w http.ResponseWriter, r *http.Request) error {
 	var ops []storage.Operation
 	var c storage.Completeness
 	for _, service := range possibleNames(r.PathValue("service")) {
 		var err error
-		if ops, c, err = a.q.Operations(r.Context(), tenantOf(r), service); err != nil {
-			a.fail(w, r, err)
-			return
+		if ops, c, err = a.q.Operations(r.Context(), frontend.TenantOf(r), service); err != nil {
+			return err
 		}
 		if len(ops) > 0 {
 			break
@@ -131,6 +123,7 @@ func (a *api) serviceOperations(w http.ResponseWriter, r *http.Request) {
 	e := beginEnvelope(w, &c)
 	e.strings(names)
 	e.endEnvelope(len(names), listErrors(r, &c))
+	return nil
 }
 
 // possibleNames returns the names that a path segment may stand for, starting with the segment itself.
@@ -165,58 +158,54 @@ func listOperations(ops []storage.Operation, kind, without string) []operation {
 	return out
 }
 
-func (a *api) operations(w http.ResponseWriter, r *http.Request) {
+func (a *api) operations(w http.ResponseWriter, r *http.Request) error {
 	v := r.URL.Query()
 	service := v.Get("service")
 	if service == "" {
-		a.fail(w, r, frontend.BadParam("service", "is required"))
-		return
+		return frontend.BadParam("service", "is required")
 	}
-	ops, c, err := a.q.Operations(r.Context(), tenantOf(r), service)
+	ops, c, err := a.q.Operations(r.Context(), frontend.TenantOf(r), service)
 	if err != nil {
-		a.fail(w, r, err)
-		return
+		return err
 	}
 	list := listOperations(ops, strings.ToLower(v.Get("spanKind")), "")
 	e := beginEnvelope(w, &c)
 	e.operations(list)
 	e.endEnvelope(len(list), listErrors(r, &c))
+	return nil
 }
 
-func (a *api) trace(w http.ResponseWriter, r *http.Request) {
+func (a *api) trace(w http.ResponseWriter, r *http.Request) error {
 	id, form, err := byID(r)
 	if err != nil {
-		a.fail(w, r, err)
-		return
+		return err
 	}
-	t, c, err := a.q.Trace(r.Context(), tenantOf(r), id, storage.TimeRange{})
+	t, c, err := a.q.Trace(r.Context(), frontend.TenantOf(r), id, storage.TimeRange{})
 	if err == nil && t == nil {
 		frontend.SetCompleteness(w.Header(), &c)
 		err = frontend.NotFoundError(&c)
 	}
 	if err != nil {
-		a.fail(w, r, err)
-		return
+		return err
 	}
-	notes := []string{frontend.IncompleteMessage(&c), a.fe.LargeTraceWarning(w.Header(), tenantOf(r), t)}
+	notes := []string{frontend.IncompleteMessage(&c), a.fe.LargeTraceWarning(w.Header(), frontend.TenantOf(r), t)}
 	e := beginEnvelope(pretty(w, form.pretty), &c)
 	e.Array()
 	e.trace(t, form.raw, notes...)
 	e.EndArray()
 	e.endEnvelope(0, incompleteErrors(&c))
+	return nil
 }
 
-func (a *api) traces(w http.ResponseWriter, r *http.Request) {
+func (a *api) traces(w http.ResponseWriter, r *http.Request) error {
 	v := r.URL.Query()
 	req, err := legacyRequest(v, a.cfg, a.now())
 	if err != nil {
-		a.fail(w, r, err)
-		return
+		return err
 	}
-	whole, ids, c, err := a.find(r.Context(), tenantOf(r), req)
+	whole, ids, c, err := a.find(r.Context(), frontend.TenantOf(r), req)
 	if err != nil {
-		a.fail(w, r, err)
-		return
+		return err
 	}
 	errs := incompleteErrors(&c)
 	found := 0
@@ -235,6 +224,7 @@ func (a *api) traces(w http.ResponseWriter, r *http.Request) {
 	}
 	e.EndArray()
 	e.endEnvelope(found, errs)
+	return nil
 }
 
 // incompleteErrors returns the error entry of an incomplete answer.
@@ -252,14 +242,4 @@ func listErrors(r *http.Request, c *storage.Completeness) []apiError {
 		errs = append(errs, apiError{msg: msg})
 	}
 	return errs
-}
-
-// fail writes an error response in the envelope of version 2.
-func (a *api) fail(w http.ResponseWriter, r *http.Request, err error) {
-	code, msg := a.fe.Status(r, err)
-	var tooLarge *http.MaxBytesError
-	if errors.As(err, &tooLarge) {
-		code = http.StatusRequestEntityTooLarge
-	}
-	writeError(w, code, msg)
 }

@@ -101,19 +101,17 @@ func (a *api) askServices(ctx context.Context, id tenant.ID, what *monitored, q 
 }
 
 // monitor returns the handler of one metric.
-func (a *api) monitor(what *monitored) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		id := tenantOf(r)
+func (a *api) monitor(what *monitored) frontend.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		id := frontend.TenantOf(r)
 		q, err := newMonitorRequest(r.URL.Query(), a.now(), a.fe.MaxMetricsRange(id), a.fe.MaxRollupRange(id))
 		if err != nil {
-			a.fail(w, r, err)
-			return
+			return err
 		}
 		q.weighted = a.fe.Weighted(id)
 		got, err := a.askMonitored(r.Context(), id, what, q)
 		if err != nil {
-			a.fail(w, r, err)
-			return
+			return err
 		}
 		calls := sync.OnceValue(func() map[monitoredID]float64 { // only needed to truncate the list
 			counts := got
@@ -130,13 +128,13 @@ func (a *api) monitor(what *monitored) http.HandlerFunc {
 			Calls: func(o *monitoredSeries) float64 { return calls()[o.monitoredID] },
 		})
 		if err != nil {
-			a.fail(w, r, err)
-			return
+			return err
 		}
 		setHeaders(w, &got.Completeness.Completeness)
 		e := encoder{jsonenc.New(w)}
 		e.monitored(what, q, list, truncated, got.Truncated)
 		e.Close()
+		return nil
 	}
 }
 
@@ -218,8 +216,9 @@ func (e encoder) gauge(at time.Time, v float64) {
 }
 
 // minStep returns the shortest step that a chart should use, in milliseconds.
-func (a *api) minStep(w http.ResponseWriter, _ *http.Request) {
+func (a *api) minStep(w http.ResponseWriter, _ *http.Request) error {
 	e := beginEnvelope(w, nil)
 	e.Int(time.Second.Milliseconds())
 	e.endEnvelope(0, nil)
+	return nil
 }

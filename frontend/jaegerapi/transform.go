@@ -18,25 +18,21 @@ import (
 
 // transform converts uploaded OTLP JSON to Jaeger's format, with one entry for each trace ID. It ignores
 // the content type.
-func (a *api) transform(w http.ResponseWriter, r *http.Request) {
+func (a *api) transform(w http.ResponseWriter, r *http.Request) error {
 	body, err := io.ReadAll(&chargedReader{Reader: http.MaxBytesReader(w, r.Body, int64(a.cfg.MaxUploadBytes)), held: memory.NewMeter(r.Context())})
 	if errors.As(err, new(*memory.FullError)) {
-		a.fail(w, r, err)
-		return
+		return err
+	}
+	if errors.As(err, new(*http.MaxBytesError)) {
+		msg := fmt.Sprintf("body: more than %d bytes (frontend.max_upload_bytes)", a.cfg.MaxUploadBytes)
+		return &frontend.Error{Code: http.StatusRequestEntityTooLarge, Msg: msg}
 	}
 	if err != nil {
-		var tooLarge *http.MaxBytesError
-		if errors.As(err, &tooLarge) {
-			writeError(w, http.StatusRequestEntityTooLarge, fmt.Sprintf("body: more than %d bytes (frontend.max_upload_bytes)", a.cfg.MaxUploadBytes))
-			return
-		}
-		writeError(w, http.StatusBadRequest, "body: "+err.Error())
-		return
+		return &frontend.Error{Code: http.StatusBadRequest, Msg: "body: " + err.Error()}
 	}
 	traces, err := parseOTLP(body)
 	if err != nil {
-		a.fail(w, r, frontend.BadParam("body", "want OTLP JSON: %s", err))
-		return
+		return frontend.BadParam("body", "want OTLP JSON: %s", err)
 	}
 	e := beginEnvelope(w, &storage.Completeness{})
 	e.Array()
@@ -45,6 +41,7 @@ func (a *api) transform(w http.ResponseWriter, r *http.Request) {
 	}
 	e.EndArray()
 	e.endEnvelope(len(traces), nil)
+	return nil
 }
 
 // uploadFactor is the memory that an upload needs, as a multiple of its size. It is held as received,

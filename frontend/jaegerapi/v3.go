@@ -15,9 +15,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// failV3 writes an error response in the format of the v3 API.
-func (a *api) failV3(w http.ResponseWriter, r *http.Request, err error) {
-	code, msg := a.fe.Status(r, err)
+// writeErrorV3 writes an error response in the format of the v3 API.
+func writeErrorV3(w http.ResponseWriter, msg string, code int) {
 	setHeaders(w, nil)
 	w.WriteHeader(code)
 	e := encoder{jsonenc.New(w)}
@@ -47,46 +46,43 @@ func (e encoder) endV3() {
 	e.Close()
 }
 
-func (a *api) v3Services(w http.ResponseWriter, r *http.Request) {
-	list, c, err := a.q.Services(r.Context(), tenantOf(r))
+func (a *api) v3Services(w http.ResponseWriter, r *http.Request) error {
+	list, c, err := a.q.Services(r.Context(), frontend.TenantOf(r))
 	if err != nil {
-		a.failV3(w, r, err)
-		return
+		return err
 	}
 	e := beginV3(w, &c, "services")
 	e.strings(list)
 	e.endV3()
+	return nil
 }
 
-func (a *api) v3Operations(w http.ResponseWriter, r *http.Request) {
+func (a *api) v3Operations(w http.ResponseWriter, r *http.Request) error {
 	v := r.URL.Query()
 	service := v.Get("service")
 	if service == "" {
-		a.failV3(w, r, frontend.BadParam("service", "is required"))
-		return
+		return frontend.BadParam("service", "is required")
 	}
-	ops, c, err := a.q.Operations(r.Context(), tenantOf(r), service)
+	ops, c, err := a.q.Operations(r.Context(), frontend.TenantOf(r), service)
 	if err != nil {
-		a.failV3(w, r, err)
-		return
+		return err
 	}
 	_, kind := v3Param(v, "spanKind", "span_kind")
 	// Over HTTP, Jaeger reports operations without a kind as internal, because its UI requires a kind.
 	e := beginV3(w, &c, "operations")
 	e.operations(listOperations(ops, strings.ToLower(kind), "internal"))
 	e.endV3()
+	return nil
 }
 
-func (a *api) v3Summaries(w http.ResponseWriter, r *http.Request) {
+func (a *api) v3Summaries(w http.ResponseWriter, r *http.Request) error {
 	req, err := a.searchRequest(r)
 	if err != nil {
-		a.failV3(w, r, err)
-		return
+		return err
 	}
-	found, next, c, err := a.searchPage(r.Context(), tenantOf(r), req)
+	found, next, c, err := a.searchPage(r.Context(), frontend.TenantOf(r), req)
 	if err != nil {
-		a.failV3(w, r, err)
-		return
+		return err
 	}
 	e := beginV3(w, &c, "summaries")
 	e.Array()
@@ -96,6 +92,7 @@ func (a *api) v3Summaries(w http.ResponseWriter, r *http.Request) {
 	e.EndArray()
 	e.nextPageToken(next)
 	e.endV3()
+	return nil
 }
 
 // nextPageToken writes the token unless it is empty.
@@ -144,48 +141,43 @@ func (e encoder) summary(s *storage.Summary) {
 	e.EndObject()
 }
 
-func (a *api) v3Trace(w http.ResponseWriter, r *http.Request) {
+func (a *api) v3Trace(w http.ResponseWriter, r *http.Request) error {
 	id, raw, err := v3ByID(r)
 	if err != nil {
-		a.failV3(w, r, err)
-		return
+		return err
 	}
-	t, c, err := a.q.Trace(r.Context(), tenantOf(r), id, storage.TimeRange{})
+	t, c, err := a.q.Trace(r.Context(), frontend.TenantOf(r), id, storage.TimeRange{})
 	if err != nil {
-		a.failV3(w, r, err)
-		return
+		return err
 	}
-	a.v3Answer(w, r, []*trace.Trace{t}, raw, &c)
+	return a.v3Answer(w, r, []*trace.Trace{t}, raw, &c)
 }
 
-func (a *api) v3Traces(w http.ResponseWriter, r *http.Request) {
+func (a *api) v3Traces(w http.ResponseWriter, r *http.Request) error {
 	req, err := a.searchRequest(r)
 	if err == nil && req.page.size != 0 {
 		err = errTracesHaveNoPages
 	}
 	if err != nil {
-		a.failV3(w, r, err)
-		return
+		return err
 	}
-	whole, _, c, err := a.find(r.Context(), tenantOf(r), req)
+	whole, _, c, err := a.find(r.Context(), frontend.TenantOf(r), req)
 	if err != nil {
-		a.failV3(w, r, err)
-		return
+		return err
 	}
-	a.v3Answer(w, r, whole, req.raw, &c)
+	return a.v3Answer(w, r, whole, req.raw, &c)
 }
 
 // v3Answer writes traces as one OTLP JSON document under "result": IDs in
 // hexadecimal, enums as numbers.
-func (a *api) v3Answer(w http.ResponseWriter, r *http.Request, traces []*trace.Trace, raw bool, c *storage.Completeness) {
+func (a *api) v3Answer(w http.ResponseWriter, r *http.Request, traces []*trace.Trace, raw bool, c *storage.Completeness) error {
 	if !slices.ContainsFunc(traces, func(t *trace.Trace) bool { return t != nil }) {
 		err := frontend.NotFoundError(c)
 		if c.Complete() {
 			err = &frontend.Error{Code: http.StatusNotFound, Msg: "No traces found"}
 		}
 		frontend.SetCompleteness(w.Header(), c)
-		a.failV3(w, r, err)
-		return
+		return err
 	}
 	e := beginV3(w, c, "result")
 	e.Object()
@@ -205,6 +197,7 @@ func (a *api) v3Answer(w http.ResponseWriter, r *http.Request, traces []*trace.T
 	e.EndArray()
 	e.EndObject()
 	e.endV3()
+	return nil
 }
 
 // resourceSpansJSON returns the members of the list "resourceSpans" of a trace.

@@ -38,16 +38,14 @@ func (a *api) spansRequest(r *http.Request) (req request, err error) {
 	return req, err
 }
 
-func (a *api) v3Spans(w http.ResponseWriter, r *http.Request) {
+func (a *api) v3Spans(w http.ResponseWriter, r *http.Request) error {
 	req, err := a.spansRequest(r)
 	if err != nil {
-		a.failV3(w, r, err)
-		return
+		return err
 	}
-	spans, next, c, err := a.findSpans(r.Context(), tenantOf(r), req)
+	spans, next, c, err := a.findSpans(r.Context(), frontend.TenantOf(r), req)
 	if err != nil {
-		a.failV3(w, r, err)
-		return
+		return err
 	}
 	e := beginV3(w, &c, "spans")
 	e.Object()
@@ -60,6 +58,7 @@ func (a *api) v3Spans(w http.ResponseWriter, r *http.Request) {
 	e.EndObject()
 	e.nextPageToken(next)
 	e.endV3()
+	return nil
 }
 
 // spansRequest reads a FindSpansRequest, which is the same in api_v3 and in the storage API.

@@ -118,10 +118,7 @@ func (a *api) handler() http.Handler {
 // serve adapts an endpoint to an HTTP handler.
 func (a *api) serve(e endpoint) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		id, err := tenant.FromContext(r.Context())
-		if err != nil {
-			panic(err) // frontend.Route has put it there
-		}
+		id := frontend.TenantOf(r)
 		got, err := a.ask(r.Context(), e, r, id)
 		if err == nil {
 			got.write(w)

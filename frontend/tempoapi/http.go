@@ -11,7 +11,6 @@ import (
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/tenant"
 )
 
 const (
@@ -30,21 +29,6 @@ func parameters(r *http.Request) (url.Values, error) {
 	return v, nil
 }
 
-// tenantOf is the tenant of a request.
-func tenantOf(r *http.Request) tenant.ID {
-	id, err := tenant.FromContext(r.Context())
-	if err != nil {
-		panic(err) // frontend.Route puts it there
-	}
-	return id
-}
-
-// fail writes an error response in plain text.
-func (a *api) fail(w http.ResponseWriter, r *http.Request, err error) {
-	code, msg := a.fe.Status(r, err)
-	http.Error(w, msg, code)
-}
-
 // These headers are set on TraceQL responses without being requested. The JSON body has the same
 // information only on request.
 const (
@@ -53,30 +37,28 @@ const (
 )
 
 // answer returns the HTTP handler of an endpoint.
-func (a *api) answer(ask endpoint) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
+func (a *api) answer(ask endpoint) frontend.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
 		v, err := parameters(r)
 		if err != nil {
-			a.fail(w, r, err)
-			return
+			return err
 		}
 		if path := r.PathValue("tag"); path != "" {
 			tag, ok := strings.CutSuffix(path, "/values")
 			if !ok {
 				http.NotFound(w, r)
-				return
+				return nil
 			}
 			v.Set("tagName", tag)
 		}
-		got, err := a.run(r.Context(), ask, tenantOf(r), v, nil)
+		got, err := a.run(r.Context(), ask, frontend.TenantOf(r), v, nil)
 		var wire []byte
 		if err == nil && wantsProto(r) {
 			wire = tempopb.Marshal(got)
 			err = memory.Of(r.Context()).Keep(int64(cap(wire)))
 		}
 		if err != nil {
-			a.fail(w, r, err)
-			return
+			return err
 		}
 		h := w.Header()
 		frontend.SetCompleteness(h, &got.completeness.Completeness)
@@ -88,12 +70,12 @@ func (a *api) answer(ask endpoint) http.HandlerFunc {
 		if wantsProto(r) {
 			h.Set("Content-Type", typeProto)
 			w.Write(wire)
-			return
+			return nil
 		}
 		if values, ok := got.Answer.(tempopb.TagValuesV2); ok && wantsLLM(r) {
 			h.Set("Content-Type", typeLLM+"+json")
 			values.WriteLLM(w)
-			return
+			return nil
 		}
 		h.Set("Content-Type", typeJSON)
 		switch got.Answer.(type) {
@@ -103,6 +85,7 @@ func (a *api) answer(ask endpoint) http.HandlerFunc {
 			}
 		}
 		tempopb.WriteJSON(w, got)
+		return nil
 	}
 }
 

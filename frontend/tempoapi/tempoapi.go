@@ -40,7 +40,7 @@ func New(cfg frontend.Config, q frontend.Querier, ql frontend.TraceQL, o fronten
 	fe := frontend.New(cfg, o)
 	a := &API{api: api{cfg, fe, fe.LimitNames(frontend.Instrument(q)), frontend.Instrument(ql), time.Now}}
 	mux := http.NewServeMux()
-	for pattern, h := range map[string]http.HandlerFunc{
+	for pattern, h := range map[string]frontend.Handler{
 		"GET /api/traces/{id}":            a.traceV1,
 		"GET /api/v2/traces/{id}":         a.traceV2,
 		"GET /api/search":                 a.answer(search),
@@ -52,7 +52,7 @@ func New(cfg frontend.Config, q frontend.Querier, ql frontend.TraceQL, o fronten
 		"GET /api/metrics/query":          a.answer(metricsInstant),
 		"GET /status/services":            a.services,
 	} {
-		mux.HandleFunc(pattern, a.fe.Route(pattern, h))
+		mux.HandleFunc(pattern, a.fe.Handle(pattern, h, http.Error))
 	}
 	mux.HandleFunc("GET /api/echo", a.fe.PublicRoute("GET /api/echo", echo))
 	mux.HandleFunc("GET /api/status/buildinfo", a.fe.PublicRoute("GET /api/status/buildinfo", a.buildInfo))
@@ -83,11 +83,10 @@ func withMCP(h http.Handler, version string, cfg frontend.Config) http.Handler {
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.handler.ServeHTTP(w, r) }
 
 // services lists the names of services, for Kiali.
-func (a *api) services(w http.ResponseWriter, r *http.Request) {
-	list, c, err := a.q.Services(r.Context(), tenantOf(r))
+func (a *api) services(w http.ResponseWriter, r *http.Request) error {
+	list, c, err := a.q.Services(r.Context(), frontend.TenantOf(r))
 	if err != nil {
-		a.fail(w, r, err)
-		return
+		return err
 	}
 	frontend.SetCompleteness(w.Header(), &c)
 	w.Header().Set("Content-Type", typeJSON)
@@ -98,6 +97,7 @@ func (a *api) services(w http.ResponseWriter, r *http.Request) {
 	}
 	e.EndArray()
 	e.Close()
+	return nil
 }
 
 func echo(w http.ResponseWriter, _ *http.Request) {

@@ -11,20 +11,18 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// fetchTrace returns the requested trace, or nil if it does not exist. If ok is false, it has already
-// written an error response.
-func (a *api) fetchTrace(w http.ResponseWriter, r *http.Request, v url.Values) (t *trace.Trace, c storage.Completeness, ok bool) {
+// fetchTrace returns the requested trace, or nil if it does not exist. It sets the headers that describe the trace.
+func (a *api) fetchTrace(w http.ResponseWriter, r *http.Request, v url.Values) (*trace.Trace, storage.Completeness, error) {
 	t, c, err := a.queryTrace(r, v)
 	frontend.SetCompleteness(w.Header(), &c)
 	if err == nil && t == nil && !c.Complete() {
 		err = frontend.NotFoundError(&c) // the trace may be in a source that could not be read
 	}
 	if err != nil {
-		a.fail(w, r, err)
-		return nil, c, false
+		return nil, c, err
 	}
-	a.fe.LargeTraceWarning(w.Header(), tenantOf(r), t)
-	return t, c, true
+	a.fe.LargeTraceWarning(w.Header(), frontend.TenantOf(r), t)
+	return t, c, nil
 }
 
 func (a *api) queryTrace(r *http.Request, v url.Values) (t *trace.Trace, c storage.Completeness, err error) {
@@ -35,13 +33,13 @@ func (a *api) queryTrace(r *http.Request, v url.Values) (t *trace.Trace, c stora
 	if _, _, err := rangeParams(v); err != nil { // validated but ignored: the whole trace is returned
 		return nil, c, err
 	}
-	return a.q.Trace(r.Context(), tenantOf(r), id, storage.TimeRange{})
+	return a.q.Trace(r.Context(), frontend.TenantOf(r), id, storage.TimeRange{})
 }
 
-func (a *api) traceV1(w http.ResponseWriter, r *http.Request) {
-	t, _, ok := a.fetchTrace(w, r, r.URL.Query())
-	if !ok {
-		return
+func (a *api) traceV1(w http.ResponseWriter, r *http.Request) error {
+	t, _, err := a.fetchTrace(w, r, r.URL.Query())
+	if err != nil {
+		return err
 	}
 	if t != nil {
 		t = t.Unshare()
@@ -62,30 +60,29 @@ func (a *api) traceV1(w http.ResponseWriter, r *http.Request) {
 		e.EndObject()
 		e.Close()
 	}
+	return nil
 }
 
 // filteredMessage reports that a filter has left spans out.
 const filteredMessage = "the trace has more spans than q selects"
 
 // traceV2 returns an empty trace with status 200 if the trace does not exist.
-func (a *api) traceV2(w http.ResponseWriter, r *http.Request) {
+func (a *api) traceV2(w http.ResponseWriter, r *http.Request) error {
 	v, err := parameters(r)
 	var f *filter
 	if err == nil {
 		f, err = readFilter(v)
 	}
 	if err != nil {
-		a.fail(w, r, err)
-		return
+		return err
 	}
-	t, c, ok := a.fetchTrace(w, r, v)
-	if !ok {
-		return
+	t, c, err := a.fetchTrace(w, r, v)
+	if err != nil {
+		return err
 	}
 	t, less, err := f.apply(r.Context(), t)
 	if err != nil {
-		a.fail(w, r, err)
-		return
+		return err
 	}
 	partial := frontend.IncompleteMessage(&c)
 	switch {
@@ -98,12 +95,12 @@ func (a *api) traceV2(w http.ResponseWriter, r *http.Request) {
 	if wantsProto(r) {
 		w.Header().Set("Content-Type", typeProto)
 		writeResponseV2(w, t, c.Bytes, partial)
-		return
+		return nil
 	}
 	if wantsLLM(r) {
 		w.Header().Set("Content-Type", typeLLM+"+json")
 		writeLLM(w, t, c.Bytes, partial)
-		return
+		return nil
 	}
 	w.Header().Set("Content-Type", typeJSON)
 	e := encoder{jsonenc.New(w)}
@@ -130,6 +127,7 @@ func (a *api) traceV2(w http.ResponseWriter, r *http.Request) {
 	}
 	e.EndObject()
 	e.Close()
+	return nil
 }
 
 // writeResponseV2 writes a TraceByIDResponse: trace = 1, metrics = 2 with inspectedBytes = 1,

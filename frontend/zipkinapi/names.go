@@ -39,7 +39,7 @@ func (a *api) listValues(w http.ResponseWriter, r *http.Request, filter *traceql
 	for i, f := range of {
 		req := &traceql.TagValuesRequest{Field: f, Filter: filter, Limit: maxNames}
 		req.Start, req.End = a.recent()
-		got, err := a.ql.TagValues(r.Context(), tenantOf(r), req)
+		got, err := a.ql.TagValues(r.Context(), frontend.TenantOf(r), req)
 		if err != nil {
 			return err
 		}
@@ -60,7 +60,7 @@ func (a *api) listValues(w http.ResponseWriter, r *http.Request, filter *traceql
 func (a *api) keys(w http.ResponseWriter, r *http.Request) error {
 	req := &traceql.TagNamesRequest{Limit: maxNames}
 	req.Start, req.End = a.recent()
-	got, err := a.ql.TagNames(r.Context(), tenantOf(r), req)
+	got, err := a.ql.TagNames(r.Context(), frontend.TenantOf(r), req)
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/clewtrace/clew/frontend/jsonenc"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -47,12 +46,8 @@ func (a *api) handler() http.Handler {
 		"GET /api/v2/autocompleteKeys":   a.keys,
 		"GET /api/v2/autocompleteValues": a.values,
 	} {
-		mux.HandleFunc(pattern, a.fe.Route(pattern, func(w http.ResponseWriter, r *http.Request) {
-			if err := h(w, r); err != nil {
-				code, msg := a.fe.Status(r, badRequest(err))
-				http.Error(w, msg, code)
-			}
-		}))
+		serve := func(w http.ResponseWriter, r *http.Request) error { return badRequest(h(w, r)) }
+		mux.HandleFunc(pattern, a.fe.Handle(pattern, serve, http.Error))
 	}
 	for pattern, h := range map[string]http.HandlerFunc{
 		"GET /config.json": a.config,
@@ -70,15 +65,6 @@ func badRequest(err error) error {
 		return &frontend.Error{Code: http.StatusBadRequest, Msg: bad.Reason}
 	}
 	return err
-}
-
-// tenantOf returns the tenant that frontend.Route put into the context.
-func tenantOf(r *http.Request) tenant.ID {
-	id, err := tenant.FromContext(r.Context())
-	if err != nil {
-		panic(err)
-	}
-	return id
 }
 
 // begin starts a JSON response.
@@ -104,7 +90,7 @@ func writeNames(w http.ResponseWriter, c *storage.Completeness, list []string) e
 }
 
 func (a *api) services(w http.ResponseWriter, r *http.Request) error {
-	list, c, err := a.q.Services(r.Context(), tenantOf(r))
+	list, c, err := a.q.Services(r.Context(), frontend.TenantOf(r))
 	if err != nil {
 		return err
 	}
@@ -116,7 +102,7 @@ func (a *api) spanNames(w http.ResponseWriter, r *http.Request) error {
 	if service == "" {
 		return frontend.BadParam("serviceName", "is required")
 	}
-	ops, c, err := a.q.Operations(r.Context(), tenantOf(r), service)
+	ops, c, err := a.q.Operations(r.Context(), frontend.TenantOf(r), service)
 	if err != nil {
 		return err
 	}
@@ -135,7 +121,7 @@ func (a *api) trace(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return frontend.BadParam("traceId", "%s", err)
 	}
-	t, c, err := a.q.Trace(r.Context(), tenantOf(r), id, storage.TimeRange{})
+	t, c, err := a.q.Trace(r.Context(), frontend.TenantOf(r), id, storage.TimeRange{})
 	if err != nil {
 		return err
 	}
@@ -145,7 +131,7 @@ func (a *api) trace(w http.ResponseWriter, r *http.Request) error {
 		}
 		return frontend.NotFoundError(&c)
 	}
-	a.fe.LargeTraceWarning(w.Header(), tenantOf(r), t)
+	a.fe.LargeTraceWarning(w.Header(), frontend.TenantOf(r), t)
 	e := encoder{begin(w, &c)}
 	e.writeTrace(t)
 	e.Close()
@@ -170,7 +156,7 @@ func (a *api) traceMany(w http.ResponseWriter, r *http.Request) error {
 	if len(ids) < 2 {
 		return frontend.BadParam("traceIds", "wants two IDs or more; for one there is /api/v2/trace/{id}")
 	}
-	whole, c, err := a.q.Traces(r.Context(), tenantOf(r), ids, storage.TimeRange{})
+	whole, c, err := a.q.Traces(r.Context(), frontend.TenantOf(r), ids, storage.TimeRange{})
 	if err != nil {
 		return err
 	}
@@ -184,7 +170,7 @@ func (a *api) traces(w http.ResponseWriter, r *http.Request) error {
 	}
 	if len(lists) > 0 {
 		var whole []*trace.Trace
-		c, err := a.fe.SearchFiltered(r.Context(), a.q, a.ql, tenantOf(r), req, func(t *trace.Trace, within storage.TimeRange) bool {
+		c, err := a.fe.SearchFiltered(r.Context(), a.q, a.ql, frontend.TenantOf(r), req, func(t *trace.Trace, within storage.TimeRange) bool {
 			return !slices.ContainsFunc(lists, func(f *filter.Filter) bool { return !f.Matches(t, within) })
 		}, func(t *trace.Trace, _ *storage.Summary) error {
 			whole = append(whole, t)
@@ -195,7 +181,7 @@ func (a *api) traces(w http.ResponseWriter, r *http.Request) error {
 		}
 		return writeTraces(w, &c, whole)
 	}
-	found, err := a.ql.SearchTraceQL(r.Context(), tenantOf(r), req)
+	found, err := a.ql.SearchTraceQL(r.Context(), frontend.TenantOf(r), req)
 	if err != nil {
 		return err
 	}
@@ -203,7 +189,7 @@ func (a *api) traces(w http.ResponseWriter, r *http.Request) error {
 	if len(ids) == 0 {
 		return writeTraces(w, &found.Completeness.Completeness, nil)
 	}
-	whole, second, err := a.q.Traces(r.Context(), tenantOf(r), ids, within)
+	whole, second, err := a.q.Traces(r.Context(), frontend.TenantOf(r), ids, within)
 	if err != nil {
 		return err
 	}
@@ -238,7 +224,7 @@ func (a *api) dependencies(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	got, err := a.fe.Graph(r.Context(), a.ql, tenantOf(r), req)
+	got, err := a.fe.Graph(r.Context(), a.ql, frontend.TenantOf(r), req)
 	if err != nil {
 		return err
 	}
