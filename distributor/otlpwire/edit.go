@@ -1,7 +1,6 @@
 package otlpwire
 
 import (
-	"encoding/binary"
 	"time"
 	"unicode/utf8"
 
@@ -78,18 +77,7 @@ func (e *Editor) open(num byte) (at int) {
 	return len(e.out)
 }
 
-func (e *Editor) close(at int) {
-	n := len(e.out) - at
-	if n < 0x80 {
-		e.out[at-1] = byte(n)
-		return
-	}
-	var length [binary.MaxVarintLen64]byte
-	size := binary.PutUvarint(length[:], uint64(n))
-	e.out = append(e.out, length[1:size]...) // only to grow the slice; the copies below set the content
-	copy(e.out[at-1+size:], e.out[at:at+n])
-	copy(e.out[at-1:], length[:size])
-}
+func (e *Editor) close(at int) { e.out = trace.CloseField(e.out, at) }
 
 func (e *Editor) resourceSpans(b []byte) {
 	e.each(b, func(f trace.Field) bool {

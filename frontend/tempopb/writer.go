@@ -4,13 +4,13 @@
 package tempopb
 
 import (
-	"encoding/binary"
 	"io"
 	"math"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/clewtrace/clew/frontend/jsonenc"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // Answer is a message of this package.
@@ -98,12 +98,7 @@ func (w *writer) close(start int) {
 		w.json.EndObject()
 		return
 	}
-	length := uint64(len(w.buf) - start)
-	if more := protowire.SizeVarint(length) - 1; more > 0 {
-		w.buf = append(w.buf, make([]byte, more)...)
-		copy(w.buf[start+more:], w.buf[start:])
-	}
-	binary.PutUvarint(w.buf[start-1:], length)
+	w.buf = trace.CloseField(w.buf, start)
 }
 
 // entry begins an entry of a map from strings to messages, endEntry ends it.

@@ -127,3 +127,19 @@ func eachKeyValue(b []byte, attrs uint32, yield func(key, value []byte) bool) bo
 	}
 	return true
 }
+
+// CloseField sets the length of a field of wire type 2 whose data is b[start:]. The caller has reserved the
+// byte before start for the length. If the length needs more, CloseField moves the data.
+func CloseField(b []byte, start int) []byte {
+	n := len(b) - start
+	if n < 0x80 {
+		b[start-1] = byte(n)
+		return b
+	}
+	var length [binary.MaxVarintLen64]byte
+	size := binary.PutUvarint(length[:], uint64(n))
+	b = append(b, length[1:size]...) // only to grow the slice; the copies below set the content
+	copy(b[start-1+size:], b[start:start+n])
+	copy(b[start-1:], length[:size])
+	return b
+}

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // wire writes protobuf. Building OTLP's messages first would take several times as long.
@@ -17,18 +19,7 @@ func (w *wire) open(field byte) (at int) {
 	return len(w.b)
 }
 
-func (w *wire) close(at int) {
-	n := len(w.b) - at
-	if n < 0x80 {
-		w.b[at-1] = byte(n)
-		return
-	}
-	var length [binary.MaxVarintLen64]byte
-	size := binary.PutUvarint(length[:], uint64(n))
-	w.b = append(w.b, length[1:size]...) // makes room for the longer length
-	copy(w.b[at-1+size:], w.b[at:at+n])
-	copy(w.b[at-1:], length[:size])
-}
+func (w *wire) close(at int) { w.b = trace.CloseField(w.b, at) }
 
 func (w *wire) bytes(field byte, v []byte) {
 	w.tag(field, protowire.BytesType)
