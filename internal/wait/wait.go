@@ -54,6 +54,23 @@ func Closed(c <-chan struct{}) bool {
 	}
 }
 
+// Repeat calls f in a goroutine after each interval, with the time since it began. An interval of zero or less
+// means never. stop returns after the last call has ended.
+func Repeat(interval time.Duration, f func(elapsed time.Duration)) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	began, done := time.Now(), make(chan struct{})
+	go func() {
+		defer close(done)
+		for interval > 0 && Sleep(ctx, interval) {
+			f(time.Since(began))
+		}
+	}()
+	return func() {
+		cancel()
+		<-done
+	}
+}
+
 // Backoff is a pause that starts at First and doubles up to Max. It has no jitter.
 type Backoff struct {
 	First, Max time.Duration

@@ -3,12 +3,12 @@ package importer
 import (
 	"fmt"
 	"io"
-	"sync"
 	"time"
 
 	"github.com/dustin/go-humanize"
 
 	"github.com/clewtrace/clew/internal/plural"
+	"github.com/clewtrace/clew/internal/wait"
 )
 
 var reasonTexts = [Reasons]string{
@@ -92,21 +92,10 @@ func (p *Printer) Follow(j *Job, interval time.Duration) (stop func()) {
 	if interval <= 0 {
 		return func() {}
 	}
-	done, began := make(chan struct{}), time.Now()
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		for {
-			select {
-			case <-done:
-				return
-			case <-time.After(interval):
-				p.progress(j, time.Since(began))
-			}
-		}
-	})
+	began := time.Now()
+	end := wait.Repeat(interval, func(elapsed time.Duration) { p.progress(j, elapsed) })
 	return func() {
-		close(done)
-		wg.Wait()
+		end()
 		if took := time.Since(began); took > interval {
 			p.progress(j, took)
 		}

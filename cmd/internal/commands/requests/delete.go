@@ -22,6 +22,7 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/commands/strictflags"
 	"github.com/clewtrace/clew/frontend/deletions"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/deletion"
 )
 
@@ -403,10 +404,8 @@ func (o *deleteFlags) follow(ctx context.Context, r *deletions.Receipt, while fu
 		if err != nil || r.State == deletion.Purging && while(r.State) {
 			pause = time.Second
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pause) {
 			return nil, errors.New("interrupted")
-		case <-time.After(pause):
 		}
 	}
 	return r, nil

@@ -9,7 +9,6 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,6 +20,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/transfer/storecopy"
 )
@@ -242,28 +242,15 @@ func refuseRunningCluster(ctx context.Context, c *config.Config, side string) er
 
 // printCopyProgress prints a line at every interval until stop is called.
 func printCopyProgress(w io.Writer, p *storecopy.Progress, interval time.Duration) (stop func()) {
-	if interval <= 0 {
-		return func() {}
-	}
-	done, began := make(chan struct{}), time.Now()
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		for {
-			select {
-			case <-done:
-				return
-			case <-time.After(interval):
-			}
-			total, bytes := p.TotalBytes.Load(), p.Bytes.Load()
-			if total == 0 {
-				fmt.Fprintln(w, "listing the stores")
-				continue
-			}
-			fmt.Fprintf(w, "%s: %s written; verified %d of %d objects, %s of %s (%d%%)\n", time.Since(began).Round(time.Second), status.Bytes(p.WrittenBytes.Load()).Text,
-				p.Objects.Load(), p.TotalObjects.Load(), status.Bytes(bytes).Text, status.Bytes(total).Text, 100*bytes/total)
+	return wait.Repeat(interval, func(elapsed time.Duration) {
+		total, bytes := p.TotalBytes.Load(), p.Bytes.Load()
+		if total == 0 {
+			fmt.Fprintln(w, "listing the stores")
+			return
 		}
+		fmt.Fprintf(w, "%s: %s written; verified %d of %d objects, %s of %s (%d%%)\n", elapsed.Round(time.Second), status.Bytes(p.WrittenBytes.Load()).Text,
+			p.Objects.Load(), p.TotalObjects.Load(), status.Bytes(bytes).Text, status.Bytes(total).Text, 100*bytes/total)
 	})
-	return func() { close(done); wg.Wait() }
 }
 
 func printCopied(w io.Writer, res *storecopy.PlacesResult, p *storecopy.Progress, from, to *stores.Place) {
