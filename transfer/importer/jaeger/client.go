@@ -74,6 +74,7 @@ func (s *Source) get(ctx context.Context, path string, query url.Values) ([]byte
 }
 
 // isEmptyAnswer reports whether a search of API v3 has found nothing. Releases say that in two ways.
+// The text is Jaeger's, and nothing else tells its 404 for an empty search from the 404 for an unknown path.
 func isEmptyAnswer(status int, body []byte) bool {
 	return status == http.StatusOK && len(bytes.TrimSpace(body)) == 0 ||
 		status == http.StatusNotFound && bytes.Contains(bytes.ToLower(body), []byte("no traces found"))
