@@ -53,6 +53,9 @@ func withGaps(ctx context.Context) (context.Context, *gaps) {
 	return context.WithValue(ctx, gapsKey{}, g), g
 }
 
+// collectsGaps reports whether ctx comes from withGaps, as it does while a rule is evaluated.
+func collectsGaps(ctx context.Context) bool { return ctx.Value(gapsKey{}) != nil }
+
 // recordGap records a description of missing data. It ignores an empty description.
 func recordGap(ctx context.Context, lacks string) {
 	if g, ok := ctx.Value(gapsKey{}).(*gaps); ok {
@@ -142,7 +145,7 @@ func (e *evaluator) instant(ctx context.Context, id tenant.ID, text string, at t
 	recordGap(ctx, describeGap(&res.Completeness))
 	recordSampled(ctx, res.Sampled)
 	for _, w := range res.Warnings {
-		if !strings.HasPrefix(w, incompleteWarning) && w != promeval.UnweightedWarning && e.ruler.logLimit.Allow(string(id)+w) {
+		if w != promeval.UnweightedWarning && e.ruler.logLimit.Allow(string(id)+w) {
 			e.ruler.o.Logger.Warn("the query of a rule has a warning", "tenant", id, "query", text, "warning", w)
 		}
 	}

@@ -23,12 +23,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
-const (
-	// lookback is PromQL's lookback delta: how far back it looks for a sample.
-	lookback = 5 * time.Minute
-	// incompleteWarning is the prefix of a warning about incomplete series.
-	incompleteWarning = "incomplete answer: "
-)
+// lookback is PromQL's lookback delta: how far back it looks for a sample.
+const lookback = 5 * time.Minute
 
 // Series returns the value for promeval.Options.Extra: the series of recording rules, objectives and
 // alerts. The series of recording rules are computed from q when they are read.
@@ -101,9 +97,10 @@ func (q *seriesQuerier) Select(outer context.Context, _ bool, hints *promstorage
 			set.series = append(set.series, s)
 		}
 	}
-	if lacks := missing.String(); lacks != "" {
-		recordGap(outer, lacks)
-		set.warnings.Add(errors.New(incompleteWarning + lacks))
+	lacks := missing.String()
+	recordGap(outer, lacks)
+	if lacks != "" && !collectsGaps(outer) { // a rule reports the gap itself
+		set.warnings.Add(errors.New("incomplete answer: " + lacks))
 	}
 	return set
 }

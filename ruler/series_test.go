@@ -96,6 +96,12 @@ func TestRecordedSeries(t *testing.T) {
 		if must(t, err); len(res.Warnings) != 1 || !strings.Contains(res.Warnings[0], "incomplete answer: block 7") {
 			t.Errorf("warnings are %q", res.Warnings)
 		}
+		ctx, missing := withGaps(t.Context())
+		res, err = e.Instant(ctx, tenant.Single, "failed:3m", time.Now())
+		must(t, err)
+		if len(res.Warnings) > 0 || !strings.Contains(missing.String(), "block 7") {
+			t.Errorf("a rule gets the warnings %q and the gap %q, want only a gap", res.Warnings, missing.String())
+		}
 	})
 }
 
