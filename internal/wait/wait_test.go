@@ -53,3 +53,23 @@ func TestBackoff(t *testing.T) {
 		t.Errorf("pauses %d, want %d", got, want)
 	}
 }
+
+func TestRepeat(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var ended []time.Duration
+		stop := Repeat(time.Minute, func(elapsed time.Duration) {
+			time.Sleep(10 * time.Second)
+			ended = append(ended, elapsed)
+		})
+		time.Sleep(135 * time.Second) // within the second call
+		stop()
+		want := []time.Duration{time.Minute, 130 * time.Second}
+		if !slices.Equal(ended, want) {
+			t.Errorf("the calls were at %v, want %v", ended, want)
+		}
+
+		stop = Repeat(0, func(time.Duration) { t.Error("called without an interval") })
+		time.Sleep(time.Hour)
+		stop()
+	})
+}
