@@ -117,8 +117,13 @@ func (c *counter) beginRowGroup(wild bool) {
 
 // eachField calls fn with each field of a message and its encoded size.
 func eachField(b []byte, fn func(f trace.Field, size int)) {
-	for f, raw := range trace.Fields(b) {
-		fn(f, len(raw))
+	for i := 0; i < len(b); {
+		f, next := trace.NextField(b, i)
+		if next < 0 {
+			return
+		}
+		fn(f, next-i)
+		i = next
 	}
 }
 

@@ -80,14 +80,18 @@ func appendBytes(dst []byte, num uint32, data []byte) []byte {
 
 // idAndStart returns the fields by which rules select a span.
 func idAndStart(span []byte) (id trace.ID, start uint64) {
-	for f := range trace.Fields(span) {
+	for i := 0; i < len(span); {
+		f, next := trace.NextField(span, i)
 		switch {
+		case next < 0:
+			return id, start
 		case f.Num == 1 && f.Wire == wireBytes && len(f.Data) <= len(id):
 			id = trace.ID{}
 			copy(id[len(id)-len(f.Data):], f.Data) // an ID of 8 bytes is padded on the left
 		case f.Num == 7 && f.Wire == wireFixed64:
 			start = f.Val
 		}
+		i = next
 	}
 	return id, start
 }

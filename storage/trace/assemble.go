@@ -316,10 +316,15 @@ func (p *pendingSpan) read(b []byte) error {
 			p.End = f.Val
 		case f.Num == 15 && f.Wire == 2:
 			hasStatus = true
-			for g := range Fields(f.Data) {
+			for j := 0; j < len(f.Data); {
+				g, m := NextField(f.Data, j)
+				if m < 0 {
+					break
+				}
 				if g.Num == 3 && g.Wire == 0 {
 					p.Status = int32(g.Val)
 				}
+				j = m
 			}
 		}
 		i = n

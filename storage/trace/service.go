@@ -32,13 +32,18 @@ func ResourceText(resourceSpans []byte, want string) (text string) {
 		if string(key) != want {
 			return true
 		}
-		for f := range Fields(value) {
+		for i := 0; i < len(value); {
+			f, n := NextField(value, i)
+			if n < 0 {
+				break
+			}
 			switch {
 			case f.Num == 1 && f.Wire == 2:
 				text = string(f.Data)
 			case f.Num <= 7: // a later member of the oneof
 				text = ""
 			}
+			i = n
 		}
 		return false
 	})

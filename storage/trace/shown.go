@@ -20,10 +20,15 @@ var shownKeys = [...]string{"k8s.namespace.name", serviceNameKey}
 func shownResource(dst, resourceSpans []byte) []byte {
 	var shown []byte // as a Resource
 	EachOccurrence(resourceSpans, 1, func(resource []byte) {
-		for f, raw := range Fields(resource) {
-			if f.Num == 1 && f.Wire == 2 && slices.Contains(shownKeys[:], string(keyOf(f.Data))) {
-				shown = append(shown, raw...)
+		for i := 0; i < len(resource); {
+			f, n := NextField(resource, i)
+			if n < 0 {
+				return
 			}
+			if f.Num == 1 && f.Wire == 2 && slices.Contains(shownKeys[:], string(keyOf(f.Data))) {
+				shown = append(shown, resource[i:n]...)
+			}
+			i = n
 		}
 	})
 	return appendSorted(dst, shown, 1, keyValue, 0)
@@ -52,7 +57,11 @@ func keyOf(keyValue []byte) (key []byte) {
 func shownHash(resource, span []byte) (out [shownSize]byte) {
 	var parent, name []byte
 	var numbers [4]uint64 // kind, start, end, status
-	for f := range Fields(span) {
+	for i := 0; i < len(span); {
+		f, n := NextField(span, i)
+		if n < 0 {
+			break
+		}
 		switch {
 		case f.Num == 4 && f.Wire == 2:
 			parent = f.Data
@@ -65,12 +74,18 @@ func shownHash(resource, span []byte) (out [shownSize]byte) {
 		case f.Num == 8 && f.Wire == 1:
 			numbers[2] = f.Val
 		case f.Num == 15 && f.Wire == 2:
-			for g := range Fields(f.Data) {
+			for j := 0; j < len(f.Data); {
+				g, m := NextField(f.Data, j)
+				if m < 0 {
+					break
+				}
 				if g.Num == 3 && g.Wire == 0 {
 					numbers[3] = uint64(uint32(g.Val))
 				}
+				j = m
 			}
 		}
+		i = n
 	}
 	var id [8]byte // all zero is none
 	copy(id[:], parent)

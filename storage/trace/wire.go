@@ -1,9 +1,6 @@
 package trace
 
-import (
-	"encoding/binary"
-	"iter"
-)
+import "encoding/binary"
 
 // Field is one field of a protobuf message on the wire. Data is set for wire
 // type 2 and aliases the message, Val for the others.
@@ -76,26 +73,18 @@ func NextField(b []byte, i int) (f Field, next int) {
 	return f, -1
 }
 
-// Fields yields each field of a message and its encoded bytes. It stops at the first malformed field.
-func Fields(b []byte) iter.Seq2[Field, []byte] {
-	return func(yield func(Field, []byte) bool) {
-		for i := 0; i < len(b); {
-			f, next := NextField(b, i)
-			if next < 0 || !yield(f, b[i:next]) {
-				return
-			}
-			i = next
-		}
-	}
-}
-
 // EachAttribute calls yield with the key and the AnyValue bytes of each KeyValue in field attrs of the
 // sub-messages in field outer of b. It stops when yield returns false, and silently skips malformed parts.
 func EachAttribute(b []byte, outer, attrs uint32, yield func(key, value []byte) bool) {
-	for f := range Fields(b) {
+	for i := 0; i < len(b); {
+		f, n := NextField(b, i)
+		if n < 0 {
+			return
+		}
 		if f.Num == outer && f.Wire == 2 && !eachKeyValue(f.Data, attrs, yield) {
 			return
 		}
+		i = n
 	}
 }
 
@@ -110,20 +99,30 @@ func AddKeys(set map[string]struct{}, b []byte, outer, attrs uint32) {
 }
 
 func eachKeyValue(b []byte, attrs uint32, yield func(key, value []byte) bool) bool {
-	for f := range Fields(b) {
+	for i := 0; i < len(b); {
+		f, n := NextField(b, i)
+		if n < 0 {
+			return true
+		}
 		if f.Num == attrs && f.Wire == 2 {
 			var key, val []byte
-			for kv := range Fields(f.Data) {
+			for j := 0; j < len(f.Data); {
+				kv, m := NextField(f.Data, j)
+				if m < 0 {
+					break
+				}
 				if kv.Wire == 2 && kv.Num == 1 {
 					key = kv.Data
 				} else if kv.Wire == 2 && kv.Num == 2 {
 					val = kv.Data
 				}
+				j = m
 			}
 			if !yield(key, val) {
 				return false
 			}
 		}
+		i = n
 	}
 	return true
 }
