@@ -65,11 +65,8 @@ const maxSources = 40
 
 // tooLarge lists the packages that have more than maxSources files. A count may only shrink.
 var tooLarge = map[string]int{
-	"compactor":          43,
-	"integration/bench":  61,
-	"storage/block/read": 62,
-	"storage/columns":    46,
-	"storage/rollups":    45,
+	"compactor":         43,
+	"integration/bench": 61,
 }
 
 // TestPackageSizes keeps each package small enough to survey.

@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/query/traceqltest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/rollupstest"
+	"github.com/clewtrace/clew/storage/rollups/spanfilter"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -298,7 +299,7 @@ func TestConditionsOfPeers(t *testing.T) {
 		t.Fatal(edges, err)
 	}
 	for _, s := range edges.Series {
-		condition, err := rollups.EdgeFilter{Client: s.Client.Name, Server: s.Server.Name}.Condition()
+		condition, err := spanfilter.EdgeFilter{Client: s.Client.Name, Server: s.Server.Name}.Condition()
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/spanfilter"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -240,8 +241,8 @@ func (c *spanHints) search(series labels.Labels) search {
 			s.operation = operation
 		}
 	}
-	edge := rollups.EdgeFilter{Client: value("client"), Server: value("server"), Connection: value(connectionLabel)}
-	if edge != (rollups.EdgeFilter{}) && (c.edges || s.service == "" && c.tagOf["client"]+c.tagOf["server"] == "") {
+	edge := spanfilter.EdgeFilter{Client: value("client"), Server: value("server"), Connection: value(connectionLabel)}
+	if edge != (spanfilter.EdgeFilter{}) && (c.edges || s.service == "" && c.tagOf["client"]+c.tagOf["server"] == "") {
 		c.selectEdge(&s, edge)
 	}
 	if status := value("status_code", "status"); c.failed || status == "STATUS_CODE_ERROR" || status == "error" {
@@ -260,12 +261,12 @@ func (c *spanHints) search(series labels.Labels) search {
 
 // selectEdge restricts a search to the calls of a service graph edge. The labels do not say which end is
 // a service, so the search API resolves the edge.
-func (c *spanHints) selectEdge(s *search, edge rollups.EdgeFilter) {
+func (c *spanHints) selectEdge(s *search, edge spanfilter.EdgeFilter) {
 	if edge.Connection == "" && (c.onlyDirect || c.edges && !c.anyConnection) {
-		edge.Connection = rollups.DirectTagValue
+		edge.Connection = spanfilter.DirectTagValue
 	}
 	// A direct call is found by its server span, which can be short while the client waits.
-	if c.clientDuration && (edge.Connection == "" || edge.Connection == rollups.DirectTagValue) {
+	if c.clientDuration && (edge.Connection == "" || edge.Connection == spanfilter.DirectTagValue) {
 		s.minDuration = 0
 	}
 	if c.jaegerUI {
@@ -273,7 +274,7 @@ func (c *spanHints) selectEdge(s *search, edge rollups.EdgeFilter) {
 		return
 	}
 	s.service = ""
-	for tag, value := range map[string]string{rollups.TagClient: edge.Client, rollups.TagServer: edge.Server, rollups.TagConnection: edge.Connection} {
+	for tag, value := range map[string]string{spanfilter.TagClient: edge.Client, spanfilter.TagServer: edge.Server, spanfilter.TagConnection: edge.Connection} {
 		if value != "" {
 			s.tags[tag] = value
 		}
@@ -281,8 +282,8 @@ func (c *spanHints) selectEdge(s *search, edge rollups.EdgeFilter) {
 }
 
 // likelyService returns the end of an edge that most likely has spans.
-func likelyService(edge rollups.EdgeFilter) string {
-	if edge.Client == "user" || edge.Connection == rollups.DirectTagValue && edge.Server != "" {
+func likelyService(edge spanfilter.EdgeFilter) string {
+	if edge.Client == "user" || edge.Connection == spanfilter.DirectTagValue && edge.Server != "" {
 		return edge.Server
 	}
 	return cmp.Or(edge.Client, edge.Server)

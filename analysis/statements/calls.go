@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/spanfilter"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -71,9 +72,9 @@ func (f *finder) callQuery(where string, s sample, withEntries bool) string {
 // readCalls reads the current period, and then the previous one.
 func (f *finder) readCalls(ctx context.Context) (*calls, error) {
 	c := &calls{sample: f.planSample(), texts: newTexts(f.Node.Kind, f.Rules), endpoints: map[endpoint]*endpoint{}}
-	conditions := []string{f.Node.Calls()}
+	conditions := []string{spanfilter.Calls(f.Node)}
 	if f.Node.Kind == rollups.Queue {
-		conditions = append(conditions, f.Node.Consumers())
+		conditions = append(conditions, spanfilter.Consumers(f.Node))
 	}
 	for _, period := range []Period{f.Current, f.Before} {
 		if period.isEmpty() {

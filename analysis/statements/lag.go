@@ -19,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/spanfilter"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -99,10 +100,10 @@ func (f *finder) measureLag(ctx context.Context) error {
 		}
 	}
 	// A consumer can have another name for the queue, such as a subscription's. Only its links tell then.
-	named := f.Node.Consumers()
+	named := spanfilter.Consumers(f.Node)
 	conditions := []string{named}
 	if len(services) > 0 {
-		conditions = append(conditions, fmt.Sprintf(`(%s) && %s && link:spanID != "" && !%s`, strings.Join(slices.Sorted(maps.Keys(services)), " || "), rollups.AnyConsumer(), named))
+		conditions = append(conditions, fmt.Sprintf(`(%s) && %s && link:spanID != "" && !%s`, strings.Join(slices.Sorted(maps.Keys(services)), " || "), spanfilter.AnyConsumer(), named))
 	}
 	// If a backlog grows, far more is sent than consumed. Then either the senders must be few enough to read
 	// them all, or the consumers few enough to ask for their senders by ID.
@@ -148,7 +149,7 @@ func (f *finder) readMessages(ctx context.Context, d *deliveries, period Period,
 	for i, where := range conditions {
 		why, err := f.run(ctx, search{within: period, query: func() string {
 			return fmt.Sprintf(`{ %s && (((parent.span:kind = producer || parent.span:kind = client) && %s) || %s) } | by(%s) | select(link:traceID, status, span:weight, %s)`,
-				where, d.Condition("span:parentID"), d.Condition("link:spanID"), rollups.Receives(), serviceFields)
+				where, d.Condition("span:parentID"), d.Condition("link:spanID"), spanfilter.Receives(), serviceFields)
 		}, visit: func(page []traceql.TraceMatch) bool {
 			for k := range page {
 				f.addDeliveries(d, &page[k], i == 0)
@@ -230,7 +231,7 @@ func sendersOf(id trace.ID, span *spans.Span) []message {
 
 // findSenders reads the spans that sent to the queue until it has found those of all deliveries.
 func (f *finder) findSenders(ctx context.Context, d *deliveries, period Period) (stopped string, err error) {
-	for i, where := range []string{f.Node.Calls(), rollups.UnnamedProducer()} {
+	for i, where := range []string{spanfilter.Calls(f.Node), spanfilter.UnnamedProducer()} {
 		wanted := map[message][]*delivery{}
 		earliest := uint64(math.MaxUint64)
 		for k := range d.list {

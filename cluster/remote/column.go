@@ -7,7 +7,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/remote/remotepb"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/column"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -105,7 +105,7 @@ func toColumn(m *remotepb.Column, before columnChunk, rows int) (c storage.Colum
 	if len(numbers) < rows {
 		return nil, columnChunk{numbers, values}, nil
 	}
-	return columns.NewColumn(numbers, values), rest, nil
+	return column.NewColumn(numbers, values), rest, nil
 }
 
 // columnBytes estimates the memory that toColumn retains for a message.
@@ -124,7 +124,7 @@ func toFixed(m *remotepb.Column, rows int) (storage.Column, error) {
 		if err == nil && len(ints) != rows {
 			err = badMessage("%d integers for %d rows", len(ints), rows)
 		}
-		return columns.NewIntegers(ints), err
+		return column.NewIntegers(ints), err
 	case *remotepb.Column_Ids:
 		if len(f.Ids) != rows*idSize {
 			return nil, badMessage("%d bytes of IDs for %d rows", len(f.Ids), rows)
@@ -144,7 +144,7 @@ func idColumn(ids []byte) storage.Column {
 		}
 		return nil
 	}
-	return columns.NewSpanIDs(len(ids)/idSize, id, func() storage.Bitmap {
+	return column.NewSpanIDs(len(ids)/idSize, id, func() storage.Bitmap {
 		has := storage.NewBitmap(len(ids) / idSize)
 		for row := range len(ids) / idSize {
 			if binary.LittleEndian.Uint64(ids[row*idSize:]) != 0 {

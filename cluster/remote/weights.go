@@ -13,7 +13,7 @@ import (
 
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/column"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -46,7 +46,7 @@ func (b *fetcher) fetchWithoutWeights(ctx context.Context, fields []storage.Fiel
 		return nil, err
 	}
 	spans := spanReader{source: b.source, traces: traces, spanIDs: spanIDs}
-	c, err := columns.NewWeights(ctx, b.rows, func(row int) []byte { return spans.at(ctx, row) })
+	c, err := column.NewWeights(ctx, b.rows, func(row int) []byte { return spans.at(ctx, row) })
 	if err != nil || spans.err != nil {
 		return nil, errors.Join(err, spans.err)
 	}

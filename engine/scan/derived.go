@@ -7,7 +7,7 @@ import (
 
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/column"
 	"github.com/clewtrace/clew/storage/derived"
 )
 
@@ -90,5 +90,5 @@ func weightColumn(ctx context.Context, b storage.Batch) (storage.Column, error) 
 		}
 		byRow[row] = n
 	}
-	return columns.NewColumn(byRow, values), nil
+	return column.NewColumn(byRow, values), nil
 }

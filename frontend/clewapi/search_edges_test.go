@@ -12,6 +12,7 @@ import (
 
 	"github.com/clewtrace/clew/query/traceqltest"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/spanfilter"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -88,13 +89,13 @@ func TestSearchByEdge(t *testing.T) {
 	if err != nil || len(graph.Series) < 20 {
 		t.Fatalf("the graph is %+v: %v", graph, err)
 	}
-	want := map[rollups.EdgeFilter]map[string]bool{}
+	want := map[spanfilter.EdgeFilter]map[string]bool{}
 	for _, s := range graph.Series {
 		connection := string(s.Connection)
 		if s.Connection == rollups.Direct {
-			connection = rollups.DirectTagValue
+			connection = spanfilter.DirectTagValue
 		}
-		for _, f := range []rollups.EdgeFilter{
+		for _, f := range []spanfilter.EdgeFilter{
 			{Client: s.Client.Name, Server: s.Server.Name, Connection: connection}, {Client: s.Client.Name, Server: s.Server.Name},
 			{Client: s.Client.Name}, {Server: s.Server.Name}, {Connection: connection},
 		} {
@@ -111,13 +112,13 @@ func TestSearchByEdge(t *testing.T) {
 		}
 	}
 	// Only the link names this queue, and a search cannot follow a link: it needs the consumer's service.
-	maps.DeleteFunc(want, func(f rollups.EdgeFilter, _ map[string]bool) bool { return f.Client == "jobs" && f.Server == "" })
+	maps.DeleteFunc(want, func(f spanfilter.EdgeFilter, _ map[string]bool) bool { return f.Client == "jobs" && f.Server == "" })
 	search := func(tags map[string]string) searchReply {
 		text, _ := json.Marshal(tags)
 		return l.ask("one process", "search", url.Values{"tags": {string(text)}, "start": {fmt.Sprint((now - 59).Time().UnixMicro())}, "end": {fmt.Sprint((now + 1).Time().UnixMicro())}}, "")
 	}
 	for f, traces := range want {
-		tags := map[string]string{rollups.TagClient: f.Client, rollups.TagServer: f.Server, rollups.TagConnection: f.Connection}
+		tags := map[string]string{spanfilter.TagClient: f.Client, spanfilter.TagServer: f.Server, spanfilter.TagConnection: f.Connection}
 		if f.Failed {
 			tags["error"] = "true"
 		}
@@ -132,7 +133,7 @@ func TestSearchByEdge(t *testing.T) {
 			t.Errorf("%+v: %s\n got %q\nwant %q", f, reply.Error, got, slices.Sorted(maps.Keys(traces)))
 		}
 	}
-	if reply := search(map[string]string{rollups.TagConnection: "db"}); !strings.Contains(reply.Error, "want none, database") {
+	if reply := search(map[string]string{spanfilter.TagConnection: "db"}); !strings.Contains(reply.Error, "want none, database") {
 		t.Errorf("an unknown connection type: %s", reply.raw)
 	}
 }

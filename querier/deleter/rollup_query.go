@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/column"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -218,5 +218,5 @@ func (b rowBatch) column(valueOf func(*deletion.RollupRow) storage.Value) storag
 			numbers[i], values = int32(len(values)), append(values, v)
 		}
 	}
-	return columns.NewColumnOf(numbers, len(values), func(i int) storage.Value { return values[i] })
+	return column.NewColumnOf(numbers, len(values), func(i int) storage.Value { return values[i] })
 }

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/trace"
+	"github.com/clewtrace/clew/storage/trace/preorder"
 )
 
 // Part is a batch that holds fragments to be joined. It is safe for concurrent use.
@@ -118,7 +118,7 @@ func computing(ctx context.Context, step func() error) error {
 
 // add builds the tree of a trace, and adds the trace if wanted then returns true. It returns only context
 // errors.
-func (j *joined) add(ctx context.Context, fragments []Fragment, spans columns.TreeSpans, wanted func() bool) error {
+func (j *joined) add(ctx context.Context, fragments []Fragment, spans preorder.TreeSpans, wanted func() bool) error {
 	start, end := j.gather(fragments)
 	rows, tree := j.gathered, &j.builder
 	if len(rows) == 0 {
@@ -183,7 +183,7 @@ type joined struct {
 	tree    storage.Tree
 
 	// Working state for the trace that is being added.
-	builder  columns.Tree
+	builder  preorder.Tree
 	gathered []ref
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// sharedIDs is a stub columns.TreeSpans that records whether building a tree needed more than span IDs.
+// sharedIDs is a stub preorder.TreeSpans that records whether building a tree needed more than span IDs.
 type sharedIDs struct{ any bool }
 
 func (s *sharedIDs) Kind(uint32) int32 { s.any = true; return 0 }
@@ -70,7 +70,7 @@ func (j *joined) addIdentified(ctx context.Context, list [][]Fragment, places []
 	})
 }
 
-// identified implements columns.TreeSpans for the trace that is being added.
+// identified implements preorder.TreeSpans for the trace that is being added.
 type identified struct {
 	*joined
 	parts []identifiedPart
@@ -134,7 +134,7 @@ func (p *identifiedPart) read(ctx context.Context, all storage.Batch) (err error
 	return err
 }
 
-// Kind implements columns.TreeSpans.
+// Kind implements preorder.TreeSpans.
 func (s *identified) Kind(i uint32) int32 {
 	r := s.gathered[i]
 	c := s.parts[r.part].kinds
@@ -144,7 +144,7 @@ func (s *identified) Kind(i uint32) int32 {
 	return 0
 }
 
-// Identity implements columns.TreeSpans. It is called only for spans that share an ID.
+// Identity implements preorder.TreeSpans. It is called only for spans that share an ID.
 func (s *identified) Identity(i uint32) [32]byte {
 	r := s.gathered[i]
 	p := &s.parts[r.part]
@@ -152,5 +152,5 @@ func (s *identified) Identity(i uint32) [32]byte {
 	return p.ids[at]
 }
 
-// Alike implements columns.TreeSpans. The identities are read already.
+// Alike implements preorder.TreeSpans. The identities are read already.
 func (s *identified) Alike(_, _ uint32) bool { return false }

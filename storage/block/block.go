@@ -7,8 +7,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/storage/block/bloom"
+	"github.com/clewtrace/clew/storage/block/cache"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/inspect"
+	"github.com/clewtrace/clew/storage/block/load"
 	"github.com/clewtrace/clew/storage/block/merge"
 	"github.com/clewtrace/clew/storage/block/meta"
 	"github.com/clewtrace/clew/storage/block/object"
@@ -115,20 +117,20 @@ type (
 	Block          = read.Block
 	Part           = read.Part
 	StartMinutes   = read.StartMinutes
-	Cache          = read.Cache
-	CacheStats     = read.CacheStats
-	CachePartStats = read.CachePartStats
-	Usage          = read.Usage
+	Cache          = cache.Cache
+	CacheStats     = cache.CacheStats
+	CachePartStats = cache.CachePartStats
+	Usage          = load.Usage
 	Verified       = read.Verified
 	Vector         = vector.Vector
 )
 
 // DefaultCacheBytes is the default memory budget of a Cache.
-const DefaultCacheBytes = read.DefaultCacheBytes
+const DefaultCacheBytes = cache.DefaultCacheBytes
 
 // NewCache returns a cache that holds at most the given bytes of decoded data. Close stops its goroutines.
 func NewCache(bytes int64, reg prometheus.Registerer) (*Cache, error) {
-	return read.NewCache(bytes, reg)
+	return cache.New(bytes, reg)
 }
 
 // Open returns the block that meta describes. It reads nothing yet. cache may be nil.
@@ -137,28 +139,28 @@ func Open(ctx context.Context, objects Objects, meta *Meta, cache *Cache) (*Bloc
 }
 
 // WithUsage returns a context whose reads are counted in u, and also in the Usage of ctx.
-func WithUsage(ctx context.Context, u *Usage) context.Context { return read.WithUsage(ctx, u) }
+func WithUsage(ctx context.Context, u *Usage) context.Context { return load.WithUsage(ctx, u) }
 
 // WithReadahead returns a context that enables prefetching. bytes limits the data that is prefetched but
 // not yet used. end cancels the prefetches in flight and waits for them.
 func WithReadahead(ctx context.Context, bytes int64) (out context.Context, end func()) {
-	return read.WithReadahead(ctx, bytes)
+	return load.WithReadahead(ctx, bytes)
 }
 
 // Ahead runs ask in the background, to prefetch data that the query will need.
-func Ahead(ctx context.Context, ask func(context.Context)) { read.Ahead(ctx, ask) }
+func Ahead(ctx context.Context, ask func(context.Context)) { load.Ahead(ctx, ask) }
 
 // IsQuery reports whether ctx belongs to a query, as opposed to a merge or a check.
-func IsQuery(ctx context.Context) bool { return read.IsQuery(ctx) }
+func IsQuery(ctx context.Context) bool { return load.IsQuery(ctx) }
 
 // CountCached records how much of a read was served by the disk cache instead of the remote store.
-func CountCached(ctx context.Context, bytes int64, all bool) { read.CountCached(ctx, bytes, all) }
+func CountCached(ctx context.Context, bytes int64, all bool) { load.CountCached(ctx, bytes, all) }
 
 // Count counts a read of an object that belongs to no block.
-func Count(ctx context.Context, bytes int) { read.Count(ctx, bytes) }
+func Count(ctx context.Context, bytes int) { load.Count(ctx, bytes) }
 
 // WithRowGroups lets searches read up to n row groups of a block concurrently.
-func WithRowGroups(ctx context.Context, n int) context.Context { return read.WithRowGroups(ctx, n) }
+func WithRowGroups(ctx context.Context, n int) context.Context { return load.WithRowGroups(ctx, n) }
 
 // Merging blocks.
 type (

@@ -12,7 +12,10 @@
 //
 //	inspect  reports on, checks and rebuilds blocks    merge   merges blocks
 //	read     opens blocks for queries                  write   writes blocks from live columns
-//	indexer  builds the index and bloom objects
+//	scan     row groups as batches of columns          search  finds traces by tags
+//	spans    decodes single spans from pages
+//	load     reads and decodes the parts of a block
+//	cache    keeps decoded parts in memory             indexer builds the index and bloom objects
 //	spanjson the JSON that SQL engines read
 //	parquet  writes data.parquet, reads its footer     bloom   the bloom-N objects
 //	index    the index object, column and section lists

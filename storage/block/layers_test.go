@@ -16,7 +16,10 @@ import (
 var layers = [][]string{
 	{"inspect", "merge"},
 	{"read", "write"},
-	{"indexer"},
+	{"scan", "search"},
+	{"spans"},
+	{"load"},
+	{"cache", "indexer"},
 	{"parquet", "bloom", "spanjson"},
 	{"index", "meta"},
 	{"vector"},

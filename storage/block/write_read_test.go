@@ -9,6 +9,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/blocktest"
+	"github.com/clewtrace/clew/storage/block/cache"
 	"github.com/clewtrace/clew/storage/block/formattest"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/meta"
@@ -92,9 +93,9 @@ func TestReadBack(t *testing.T) {
 	})
 }
 
-func testCache(t testing.TB, bytes int64) *read.Cache {
+func testCache(t testing.TB, bytes int64) *cache.Cache {
 	t.Helper()
-	c, err := read.NewCache(bytes, nil)
+	c, err := cache.New(bytes, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

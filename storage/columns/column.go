@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/column"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -12,9 +13,9 @@ import (
 func (b *batch) Column(ctx context.Context, f storage.Field) (storage.Column, error) {
 	switch f.Of {
 	case storage.OfStart:
-		return integers(b.r.starts), nil
+		return column.NewIntegers(b.r.starts), nil
 	case storage.OfDuration:
-		return integers(b.r.durations), nil
+		return column.NewIntegers(b.r.durations), nil
 	case storage.OfName:
 		return b.names(f), nil
 	case storage.OfKind:
@@ -47,24 +48,24 @@ func (b *batch) tableColumn(f storage.Field, rows, in []uint32) storage.Column {
 	if len(t.values) <= 4*len(rows) { // otherwise numbering the table would cost more than scanning the rows
 		return newTabled(rows, in, t)
 	}
-	c := &coded{byRow: make([]int32, len(rows)), values: make([]storage.Value, 0, len(in))}
+	byRow, values := make([]int32, len(rows)), make([]storage.Value, 0, len(in))
 	var m memo
 	for i, entry := range rows {
-		if c.byRow[i] = -1; !t.has[entry] {
+		if byRow[i] = -1; !t.has[entry] {
 			continue
 		}
-		n, known := m.number(uint64(entry), len(c.values))
+		n, known := m.number(uint64(entry), len(values))
 		if !known {
-			c.values = append(c.values, t.values[entry])
+			values = append(values, t.values[entry])
 		}
-		c.byRow[i] = n
+		byRow[i] = n
 	}
-	return c
+	return column.NewColumn(byRow, values)
 }
 
 // ids reads span IDs or parent IDs. A row has a value if all the given flags are set.
 func (b *batch) ids(flags uint8, of func(r *Row) *trace.SpanID) storage.Column {
-	return NewSpanIDs(len(b.r.rows), func(row int) []byte {
+	return column.NewSpanIDs(len(b.r.rows), func(row int) []byte {
 		if b.r.flags[row]&flags != flags {
 			return nil
 		}
@@ -89,21 +90,22 @@ func (b *batch) interned(f storage.Field, number func(r *Row) uint32) storage.Co
 
 // numbered reads a field whose values are identified by integer keys. value returns the value of a key.
 func (b *batch) numbered(key func(r *Row) (k uint64, ok bool), value func(k uint64) storage.Value) storage.Column {
-	c := &coded{byRow: make([]int32, len(b.r.rows))}
+	byRow := make([]int32, len(b.r.rows))
+	var values []storage.Value
 	var m memo
 	for i, r := range b.r.rows {
 		k, ok := key(b.s.Row(r))
 		if !ok {
-			c.byRow[i] = -1
+			byRow[i] = -1
 			continue
 		}
-		n, known := m.number(k, len(c.values))
+		n, known := m.number(k, len(values))
 		if !known {
-			c.values = append(c.values, value(k))
+			values = append(values, value(k))
 		}
-		c.byRow[i] = n
+		byRow[i] = n
 	}
-	return c
+	return column.NewColumn(byRow, values)
 }
 
 // placesIn is like snapshot.places, but returns nil if no row of the batch has the key.
@@ -119,7 +121,7 @@ func (b *batch) placesIn(key string) []place {
 func (b *batch) attribute(key string) storage.Column {
 	places := b.placesIn(key)
 	if places == nil {
-		return newSparse(len(b.r.rows))
+		return column.NewSparse(len(b.r.rows))
 	}
 	rows := 0
 	for _, shape := range b.r.shapes {
@@ -128,7 +130,8 @@ func (b *batch) attribute(key string) storage.Column {
 	if rows <= len(b.r.rows)/rareAttribute {
 		return b.sparseAttribute(places)
 	}
-	c := &coded{byRow: make([]int32, len(b.r.rows))}
+	byRow := make([]int32, len(b.r.rows))
+	var values []storage.Value
 	memos := map[uint32]*memo{} // by attribute column
 	var m *memo
 	last := none
@@ -139,7 +142,7 @@ func (b *batch) attribute(key string) storage.Column {
 		}
 		p := places[shape]
 		if p.slot == 0 {
-			c.byRow[i] = -1
+			byRow[i] = -1
 			continue
 		}
 		if p.attr != last {
@@ -156,13 +159,13 @@ func (b *batch) attribute(key string) storage.Column {
 				k |= uint64(slots[p.slot]) << 32
 			}
 		}
-		n, known := m.number(k, len(c.values))
+		n, known := m.number(k, len(values))
 		if !known {
-			c.values = append(c.values, b.valueAt(i, p))
+			values = append(values, b.valueAt(i, p))
 		}
-		c.byRow[i] = n
+		byRow[i] = n
 	}
-	return c
+	return column.NewColumn(byRow, values)
 }
 
 // An attribute gets a sparse column if at most one in rareAttribute rows has it. If keys contain IDs,
@@ -170,10 +173,10 @@ func (b *batch) attribute(key string) storage.Column {
 const rareAttribute = 32
 
 func (b *batch) sparseAttribute(places []place) storage.Column {
-	c := newSparse(len(b.r.rows))
+	c := column.NewSparse(len(b.r.rows))
 	for i, shape := range b.r.shapes {
 		if p := places[shape]; p.slot != 0 {
-			c.add(i, b.valueAt(i, p))
+			c.Add(i, b.valueAt(i, p))
 		}
 	}
 	return c
@@ -217,7 +220,7 @@ func (b *batch) listed(f storage.Field) storage.Column {
 	if f.Of == storage.OfLink || f.Of == storage.OfLinkTrace || f.Of == storage.OfLinkSpan {
 		needs = hasLinks
 	}
-	c := newSparse(len(b.r.rows))
+	c := column.NewSparse(len(b.r.rows))
 	var lists Lists
 	for i, flags := range b.r.flags {
 		if flags&needs == 0 {
@@ -236,7 +239,7 @@ func (b *batch) listed(f storage.Field) storage.Column {
 			v, ok = lists.Of(f, links, row.Start)
 		}
 		if ok {
-			c.add(i, v)
+			c.Add(i, v)
 		}
 	}
 	return c
@@ -257,4 +260,14 @@ func (m *memo) number(key uint64, next int) (n int32, known bool) {
 	}
 	e.key, e.number = key, int32(next)+1
 	return int32(next), false
+}
+
+// weights reads the weights from the spans' extra bytes.
+func (b *batch) weights(ctx context.Context) (storage.Column, error) {
+	return column.NewWeights(ctx, len(b.r.rows), func(row int) []byte {
+		if b.r.flags[row]&hasExtra == 0 {
+			return nil
+		}
+		return b.s.ExtraOf(b.s.Row(b.r.rows[row]))
+	})
 }

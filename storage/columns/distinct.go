@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/binary"
 	"fmt"
 	"slices"
 
@@ -55,11 +56,11 @@ func (s *Set) distinctRows(ctx context.Context, t uint32, dst []uint32) []uint32
 	}
 	w := orderer{s: s, rows: rows}
 	w.fill()
-	w.tree.distinct(&w)
-	for k, i := range w.tree.distinctSpans {
+	kept := w.tree.Distinct(&w)
+	for k, i := range kept {
 		rows[k] = rows[i]
 	}
-	return dst[:base+len(w.tree.distinctSpans)]
+	return dst[:base+len(kept)]
 }
 
 // shareIDs reports whether two of rows have the same span ID.
@@ -67,7 +68,7 @@ func (s *Set) shareIDs(ctx context.Context, rows []uint32) bool {
 	var few [16]uint64
 	ids := slices.Grow(few[:0], len(rows))
 	for _, r := range rows {
-		ids = append(ids, idKey(s.Row(r).SpanID))
+		ids = append(ids, binary.BigEndian.Uint64(s.Row(r).SpanID[:]))
 	}
 	return ctxsort.Func(ctx, ids, cmp.Compare[uint64]) == nil && len(slices.Compact(ids)) < len(rows)
 }

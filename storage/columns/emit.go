@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -248,9 +249,10 @@ func (s *Set) appendTrace(ctx context.Context, e *Emitter, dst []byte, t uint32)
 	held := memory.NewMeter(ctx)
 	defer held.Release()
 	rows := s.distinctRows(ctx, t, nil)
-	for i, r := range rows {
-		if cancelled(ctx, i) {
-			return dst, ctx.Err()
+	check := storage.NewCancelCheck(ctx)
+	for _, r := range rows {
+		if err := check.Step(1); err != nil {
+			return dst, err
 		}
 		s.emit(e, s.Row(r))
 		e.End()

@@ -69,6 +69,9 @@ func (t *internTable) put(b []byte) uint32 {
 	return uint32(len(t.values) - 1)
 }
 
+// none marks the absence of a number.
+const none = ^uint32(0)
+
 // home returns the slot at which probing for a hash begins.
 func home(slots []uint64, hash uint32) *uint64 { return &slots[hash&uint32(len(slots)-1)] }
 

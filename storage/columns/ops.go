@@ -5,6 +5,7 @@ import (
 
 	"github.com/clewtrace/clew/internal/prefetch"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/column"
 )
 
 // If span names contain IDs, a Set has as many operations as spans. So an operation takes no allocation and
@@ -123,7 +124,7 @@ func (b *batch) names(f storage.Field) storage.Column {
 			ops = append(ops, op)
 		}
 	}
-	return NewColumnOf(byRow, len(ops), func(i int) storage.Value {
+	return column.NewColumnOf(byRow, len(ops), func(i int) storage.Value {
 		if i%prefetchedNames == 0 { // most callers read the values in order
 			b.s.prefetchNames(ops[i:min(i+prefetchedNames, len(ops))])
 		}

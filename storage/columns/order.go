@@ -8,6 +8,7 @@ import (
 	"sort"
 
 	"github.com/clewtrace/clew/internal/prefetch"
+	"github.com/clewtrace/clew/storage/trace/preorder"
 )
 
 // Order is the order in which a block stores the spans of a sealed Set. Normal traces come first and
@@ -38,7 +39,7 @@ type OrderedTrace struct {
 type orderer struct {
 	s        *Set
 	rows     []uint32 // of the trace, in the order of arrival
-	tree     Tree
+	tree     preorder.Tree
 	arrivals chains // may be empty
 }
 

@@ -69,13 +69,11 @@ func TestOrderAgainstLinker(t *testing.T) {
 				}
 			}
 			at += ot.Rows
-			var tree spanTree
-			tree.factor = 1
-			tree.reset(len(rows))
-			for i, n := range nodes {
-				tree.spans[i] = treeSpan{id: idKey(n.ID), parent: idKey(n.Parent), start: n.Start}
+			ids := map[trace.SpanID]bool{}
+			for _, n := range nodes {
+				ids[n.ID] = true
 			}
-			if tree.build(t.Context()) {
+			if len(ids) == len(nodes) {
 				plain++
 			} else {
 				odd++

@@ -9,7 +9,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/column"
 )
 
 // An operation is computed in two steps. A poor span name is replaced by a text made of attributes
@@ -130,7 +130,7 @@ func computeOperations(ctx context.Context, b storage.Batch, rows storage.Bitmap
 		return nil, attributes.err
 	}
 	operations := n.operations // the column must not retain the rest of n
-	return columns.NewColumnOf(byRow, len(operations), func(i int) storage.Value {
+	return column.NewColumnOf(byRow, len(operations), func(i int) storage.Value {
 		return storage.Value{Type: storage.Text, Text: operations[i]}
 	}), nil
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups/naming"
 )
 
 // Columns that few spans need are read on demand, which costs a round trip to object storage for each of them in
@@ -13,15 +14,15 @@ import (
 // AllEdgeFields returns the fields that CountEdges may read.
 func AllEdgeFields(ctx context.Context) []storage.Field {
 	fields := append(EdgeFields(ctx), linkTraces)
-	for a := range numAttributes {
-		fields = withFields(fields, fieldsOf(a))
+	for a := range naming.NumAttributes {
+		fields = withFields(fields, naming.FieldsOf(a))
 	}
 	return fields
 }
 
 // AllLinkFields returns the fields that Links.Gather and Links.Find may read.
 func AllLinkFields(ctx context.Context) []storage.Field {
-	urls := fieldsOf(attrURLHost) // they are large, and name no queue
+	urls := naming.FieldsOf(naming.URLHost) // they are large, and name no queue
 	fields := slices.DeleteFunc(AllEdgeFields(ctx), func(f storage.Field) bool { return slices.Contains(urls, f) })
 	return withFields(fields, append(slices.Concat(LinkFields, TargetFields), linkSpans))
 }

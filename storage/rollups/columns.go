@@ -6,6 +6,8 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups/naming"
+	"github.com/clewtrace/clew/storage/rollups/numbering"
 )
 
 // Span kinds, as OTLP numbers them.
@@ -29,15 +31,15 @@ type columns struct {
 	service, kind, status storage.Column
 	starts, durations     []int64
 	parentIDs             storage.Column
-	httpStatus            []numbered // nil until httpFailed reads the columns
+	httpStatus            []numbering.Column // nil until httpFailed reads the columns
 	weights               *derived.Weights
 	hasWeights            bool // weights has been read
 	others                map[storage.Field]storage.Column
 
 	// For peers.
-	names      names
-	attributes [numAttributes]attributeColumns
-	composed   memo[composed, name]
+	names      numbering.Names
+	attributes [naming.NumAttributes]attributeColumns
+	composed   numbering.Memo[composed, numbering.Name]
 }
 
 // SpanFields are read from every batch that is counted.
@@ -78,12 +80,7 @@ func valueAt(c storage.Column, row int) storage.Value {
 }
 
 // textAt returns the value of a row if it is a string.
-func textAt(c storage.Column, row int) string {
-	if v := valueAt(c, row); v.Type == storage.Text {
-		return v.Text
-	}
-	return ""
-}
+func textAt(c storage.Column, row int) string { return naming.StringOf(valueAt(c, row)) }
 
 // weight returns the weight of a span. The weights are read on first use.
 func (c *columns) weight(row int) float64 {
@@ -127,4 +124,41 @@ func (c *columns) namesParent(row int) bool {
 func (c *columns) hasLinks(row int) bool {
 	links := c.column(linkTraces)
 	return links != nil && links.Number(row) >= 0
+}
+
+// attributeColumns has the columns of an attribute that have been read and have values.
+type attributeColumns struct {
+	list []numbering.Column
+	read int // the number of keys that have been tried
+}
+
+// first returns the first of some attributes that a span has. A column is read only when a span lacks all
+// keys before it, and each of its values is parsed once.
+func (c *columns) first(row int, list ...naming.Attribute) numbering.Name {
+	for _, a := range list {
+		known := &c.attributes[a]
+		for i := 0; i < len(known.list) || known.read < len(naming.Attributes[a].Keys) && c.readNext(a); i++ {
+			if n := known.list[i].At(row); n != 0 {
+				return numbering.Name(n)
+			}
+		}
+	}
+	return 0
+}
+
+// readNext reads the next column of an attribute that has values, and reports whether there was one.
+func (c *columns) readNext(a naming.Attribute) bool {
+	for known, keys := &c.attributes[a], naming.Attributes[a].Keys; known.read < len(keys); {
+		next := c.names.Numbered(c.column(storage.Field{Of: storage.OfSpan, Key: keys[known.read]}), naming.Attributes[a].Parse)
+		if known.read++; next.Source != nil {
+			known.list = append(known.list, next)
+			return true
+		}
+	}
+	return false
+}
+
+// text is first for callers that need the string.
+func (c *columns) text(row int, list ...naming.Attribute) string {
+	return c.names.Text(c.first(row, list...))
 }

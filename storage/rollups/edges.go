@@ -6,6 +6,8 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups/naming"
+	"github.com/clewtrace/clew/storage/rollups/numbering"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -35,8 +37,8 @@ func EdgeFields(ctx context.Context) []storage.Field {
 }
 
 // usualPeerFields leaves out what few spans need, and the URLs, which are large.
-var usualPeerFields = fieldsOf(attrPeerService, attrDatabase, attrDatabaseSystem, attrMessagingSystem, attrTemplate, attrDestination,
-	attrTemporary, attrOperation, attrMessageCount, attrAddress)
+var usualPeerFields = naming.FieldsOf(naming.PeerService, naming.Database, naming.DatabaseSystem, naming.MessagingSystem, naming.Template, naming.Destination,
+	naming.Temporary, naming.Operation, naming.MessageCount, naming.Address)
 
 // CountEdges counts the calls in the traces of a batch. into returns the table for the trace at an index,
 // or nil to skip the trace. After an error, the tables hold incomplete counts.
@@ -67,8 +69,8 @@ func CountEdges(ctx context.Context, b storage.Batch, into func(trace int) *Tabl
 		e.addTrace(from, to)
 	}
 	e.countWaiting()
-	for i := range e.edges.entries { // only now, because folding removes rows
-		e.edges.entries[i].key.table.foldIfGrown()
+	for i := range e.edges.Entries { // only now, because folding removes rows
+		e.edges.Entries[i].Key.table.foldIfGrown()
 	}
 	return read.err
 }
@@ -98,8 +100,8 @@ type edgeCounter struct {
 	created createdMessages
 
 	// These map a column's value numbers to names, to a kind, and to 1 for an error.
-	services, namespaces, kinds, errors numbered
-	edges                               memo[edgeOf, *row]
+	services, namespaces, kinds, errors numbering.Column
+	edges                               numbering.Memo[edgeOf, *row]
 
 	// Scratch space.
 	waiting     []waitingTraces
@@ -128,7 +130,7 @@ type node struct {
 }
 
 // service is a service by the names of its batch.
-type service struct{ name, namespace name }
+type service struct{ name, namespace numbering.Name }
 
 // The sides of a call that a span can be. CLIENT and PRODUCER spans call. SERVER and CONSUMER spans are
 // called. CLIENT and INTERNAL spans can be a part of the call of a span above them.
@@ -224,7 +226,7 @@ func (e *edgeCounter) countCall(from int, nodes []node, up, at int) {
 		outer = e.nested.answer(up, nodes)
 	}
 	switch to := e.queueOf(from+at, child.kind); {
-	case child.kind == kindConsumer || to.role.consumes():
+	case child.kind == kindConsumer || to.role.Consumes():
 		child.paired |= asCaller
 		e.countDelivery(from+outer, from+at, &nodes[outer], child, to)
 	case outer != up:
@@ -240,7 +242,7 @@ func (e *edgeCounter) countPeer(at int, n *node) {
 	var r *row
 	if n.kind == kindServer { // its addresses are its own, not its peer's
 		caller := vertex{kind: User}
-		if named := e.first(at, attrPeerService); named != 0 {
+		if named := e.first(at, naming.PeerService); named != 0 {
 			caller = vertex{name: named, kind: External}
 		}
 		r = e.edge(caller, n.service.vertex(), VirtualNode)

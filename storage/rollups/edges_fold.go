@@ -53,10 +53,7 @@ func (t *Table) foldPeers() {
 		}
 	}
 	if len(kept) > 0 {
-		for key := range t.byPacked {
-			t.bytes -= int64(len(key)) + 48
-		}
-		t.byPacked = nil
+		t.forgetPackedKeys()
 	}
 	t.rowsAfterFold = len(t.rows)
 }

@@ -2,6 +2,9 @@ package rollups
 
 import (
 	"slices"
+
+	"github.com/clewtrace/clew/storage/rollups/naming"
+	"github.com/clewtrace/clew/storage/rollups/numbering"
 )
 
 // A message can have five spans: create, send, receive, process and settle. It counts once into its queue,
@@ -9,15 +12,15 @@ import (
 // others depend on spans of other traces, and are counted in links_messages.go.
 
 // dependsOnLinks reports whether the messages of a span are counted by Links instead of CountEdges.
-func (c *columns) dependsOnLinks(row int, r role) bool {
-	return r == creates || r == receives || (r == sends || r == processes) && c.hasLinks(row)
+func (c *columns) dependsOnLinks(row int, r naming.Role) bool {
+	return r == naming.Creates || r == naming.Receives || (r == naming.Sends || r == naming.Processes) && c.hasLinks(row)
 }
 
 // sentMessage is a row that sent a message to a queue. It counts once, however many consumers receive the
 // message.
 type sentMessage struct {
 	row   int
-	queue name
+	queue numbering.Name
 }
 
 // isFirst reports whether a message has not been counted yet, and records that it has.
@@ -35,13 +38,13 @@ func (e *edgeCounter) countDelivery(sender, consumer int, parent, child *node, o
 	}
 	queue := own
 	switch {
-	case from.role.produces():
+	case from.role.Produces():
 		// The producer's name for the queue takes precedence, so that its edge does not change when the
 		// consumer's span arrives.
 		if queue.name, queue.kind = from.name, Queue; e.isFirst(sentMessage{sender, from.name}) {
 			e.countMessages(sender, parent, from)
 		}
-	case own.role == settles || from.role.consumes() && parent.service == child.service: // the parent has sent nothing
+	case own.role == naming.Settles || from.role.Consumes() && parent.service == child.service: // the parent has sent nothing
 	case own.name == 0:
 		caller, called := e.end(sender, parent), e.end(consumer, child)
 		e.edge(parent.service.vertex(), child.service.vertex(), MessagingSystem).countBothEnds(&caller, &called)
@@ -56,11 +59,11 @@ func (e *edgeCounter) countDelivery(sender, consumer int, parent, child *node, o
 
 // countMessages counts the messages of a span into a queue or out of it.
 func (e *edgeCounter) countMessages(row int, n *node, queue peer) {
-	if queue.role == settles || e.dependsOnLinks(row, queue.role) || queue.role == sends && n.kind == kindClient && e.isCreated(row, n, queue) {
+	if queue.role == naming.Settles || e.dependsOnLinks(row, queue.role) || queue.role == naming.Sends && n.kind == kindClient && e.isCreated(row, n, queue) {
 		return
 	}
 	from, to := queue.vertex(), n.service.vertex()
-	if queue.role == sends {
+	if queue.role == naming.Sends {
 		from, to = to, from
 	}
 	s := e.end(row, n)
@@ -76,7 +79,7 @@ type createdMessages struct {
 type creation struct {
 	trace   int
 	service service
-	queue   name
+	queue   numbering.Name
 }
 
 // isCreated reports whether the trace of a send span has a create span of the same service and queue,
@@ -90,11 +93,11 @@ func (e *edgeCounter) isCreated(row int, n *node, queue peer) bool {
 		}
 		c.searched[at] = true
 		for other := int(e.traces.First[at]); other < int(e.traces.First[at+1]); other++ {
-			if e.kinds.at(other) != kindProducer {
+			if e.kinds.At(other) != kindProducer {
 				continue
 			}
-			if p := e.queueOf(other, kindProducer); p.role == creates {
-				c.found[creation{at, service{name(e.services.at(other)), name(e.namespaces.at(other))}, p.name}] = true
+			if p := e.queueOf(other, kindProducer); p.role == naming.Creates {
+				c.found[creation{at, service{numbering.Name(e.services.At(other)), numbering.Name(e.namespaces.At(other))}, p.name}] = true
 			}
 		}
 	}

@@ -3,6 +3,8 @@ package rollups
 import (
 	"cmp"
 	"slices"
+
+	"github.com/clewtrace/clew/storage/rollups/naming"
 )
 
 // The client of a database, a queue or an RPC often has a span for the logical call, and below it a CLIENT
@@ -67,7 +69,7 @@ func (e *edgeCounter) findNested(from int, nodes []node) {
 // begin makes a node the outer span of a new call.
 func (c *nestedCalls) begin(i int, n *node, p peer) {
 	// The spans below a process span are the work of the application.
-	encloses := p.role != processes && (n.kind == kindClient || p.name != 0)
+	encloses := p.role != naming.Processes && (n.kind == kindClient || p.name != 0)
 	c.calls = append(c.calls, nestedCall{outer: i, peer: p, encloses: encloses, answered: n.paired&asCaller != 0})
 	c.callOf[i] = int32(len(c.calls))
 }
@@ -76,7 +78,7 @@ func (c *nestedCalls) begin(i int, n *node, p peer) {
 func (c *nestedCalls) addClient(i int, nodes []node, p peer) {
 	above := c.callOf[i]
 	switch call := &c.calls[above-1]; {
-	case !call.encloses, p.kind == Queue && (p.role != sends || !call.peer.role.produces()):
+	case !call.encloses, p.kind == Queue && (p.role != naming.Sends || !call.peer.role.Produces()):
 		c.begin(i, &nodes[i], p)
 		return
 	case (p.kind == Database || p.kind == Cache) && p.kind != call.peer.kind:

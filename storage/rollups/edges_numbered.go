@@ -4,15 +4,17 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups/naming"
+	"github.com/clewtrace/clew/storage/rollups/numbering"
 )
 
 // Most spans are not an end of an edge, and most edges have been seen before. This file decides both from
 // the value numbers of columns, without comparing strings.
 
 func (e *edgeCounter) numberValues() {
-	e.services, e.namespaces = e.names.numbered(e.service, stringOf), e.names.numbered(e.column(namespaceField), stringOf)
-	e.kinds = newNumbered(e.kind, integer)
-	e.errors = newNumbered(e.status, func(v storage.Value, _ bool) int32 {
+	e.services, e.namespaces = e.names.Numbered(e.service, naming.StringOf), e.names.Numbered(e.column(namespaceField), naming.StringOf)
+	e.kinds = numbering.NewColumn(e.kind, numbering.Integer)
+	e.errors = numbering.NewColumn(e.status, func(v storage.Value, _ bool) int32 {
 		if v.Num == storage.StatusError {
 			return 1
 		}
@@ -40,10 +42,10 @@ func (e *edgeCounter) appendPickedNodes() {
 		return
 	}
 	p := &e.picked
-	p[0], p[1], p[2] = e.services.pick(e.rows, p[0]), e.kinds.pick(e.rows, p[1]), e.errors.pick(e.rows, p[2])
-	p[3] = e.namespaces.pick(e.rows, p[3])
+	p[0], p[1], p[2] = e.services.Pick(e.rows, p[0]), e.kinds.Pick(e.rows, p[1]), e.errors.Pick(e.rows, p[2])
+	p[3] = e.namespaces.Pick(e.rows, p[3])
 	for i := range e.rows {
-		n := newNode(service{name(p[0][i]), name(p[3][i])}, p[1][i])
+		n := newNode(service{numbering.Name(p[0][i]), numbering.Name(p[3][i])}, p[1][i])
 		n.failed = p[2][i] != 0
 		e.nodes = append(e.nodes, n)
 	}
@@ -58,7 +60,7 @@ func (e *edgeCounter) end(row int, n *node) span {
 
 // vertex is a Node by the names of its batch.
 type vertex struct {
-	name, namespace name
+	name, namespace numbering.Name
 	kind            NodeKind
 }
 
@@ -69,7 +71,7 @@ func (c *columns) node(v vertex) Node {
 	if v.kind == User {
 		return userNode
 	}
-	return Node{Name: c.names.text(v.name), Kind: v.kind, Namespace: c.names.text(v.namespace)}
+	return Node{Name: c.names.Text(v.name), Kind: v.kind, Namespace: c.names.Text(v.namespace)}
 }
 
 // edgeOf identifies an edge in a table.
@@ -81,8 +83,8 @@ type edgeOf struct {
 
 // edge returns the row of an edge in the current table, or nil if its view excludes the edge.
 func (e *edgeCounter) edge(client, server vertex, by Connection) *row {
-	hash := mix(e.table.hash, int32(client.name^client.namespace<<16), int32(server.name^server.namespace<<16))
-	r, known := e.edges.of(edgeOf{e.table, client, server, by == Direct}, hash)
+	hash := numbering.Mix(e.table.hash, int32(client.name^client.namespace<<16), int32(server.name^server.namespace<<16))
+	r, known := e.edges.Of(edgeOf{e.table, client, server, by == Direct}, hash)
 	if !known {
 		*r = e.table.row(Key{Client: e.node(client), Server: e.node(server), Connection: by})
 	}

@@ -2,6 +2,8 @@ package rollups
 
 import (
 	"slices"
+
+	"github.com/clewtrace/clew/storage/rollups/naming"
 )
 
 // Rollups whose spans no longer exist cannot be counted again, so a deletion edits their rows.
@@ -110,20 +112,20 @@ func (b *Built) Edited(edit Edit) *Built {
 }
 
 // namingAttributes lists the attributes whose values can be part of the name of each kind of peer.
-var namingAttributes = func() map[NodeKind][]attribute {
-	address := []attribute{attrPeerService, attrAddress, attrNetworkAddress, attrPort}
-	return map[NodeKind][]attribute{
-		Database: slices.Concat(address, []attribute{attrDatabaseSystem, attrDatabase}),
-		Cache:    slices.Concat(address, []attribute{attrDatabaseSystem}),
-		External: slices.Concat(address, []attribute{attrRPCService, attrRPCMethod, attrURLHost}),
-		Queue:    slices.Concat(queueFallbacks, []attribute{attrTemplate, attrDestination, attrRoutingKey}),
+var namingAttributes = func() map[NodeKind][]naming.Attribute {
+	address := []naming.Attribute{naming.PeerService, naming.Address, naming.NetworkAddress, naming.Port}
+	return map[NodeKind][]naming.Attribute{
+		Database: slices.Concat(address, []naming.Attribute{naming.DatabaseSystem, naming.Database}),
+		Cache:    slices.Concat(address, []naming.Attribute{naming.DatabaseSystem}),
+		External: slices.Concat(address, []naming.Attribute{naming.RPCService, naming.RPCMethod, naming.URLHost}),
+		Queue:    slices.Concat(naming.QueueFallbacks, []naming.Attribute{naming.Template, naming.Destination, naming.RoutingKey}),
 	}
 }()
 
 // PeerKindsNamedBy returns the kinds of nodes whose names can contain the value of a span attribute.
 func PeerKindsNamedBy(key string) (kinds []NodeKind) {
 	for kind, list := range namingAttributes {
-		if slices.ContainsFunc(list, func(a attribute) bool { return slices.Contains(attributes[a].keys, key) }) {
+		if slices.ContainsFunc(list, func(a naming.Attribute) bool { return slices.Contains(naming.Attributes[a].Keys, key) }) {
 			kinds = append(kinds, kind)
 		}
 	}

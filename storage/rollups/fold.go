@@ -139,10 +139,15 @@ func (t *Table) fold() {
 		r.moveTo(t.rowOf(k))
 	}
 	if len(busiest) > 0 {
-		for key := range t.byPacked {
-			t.bytes -= int64(len(key)) + 48
-		}
-		t.byPacked = nil
+		t.forgetPackedKeys()
 	}
 	t.rowsAfterFold = len(t.rows)
+}
+
+// forgetPackedKeys empties byPacked, which may refer to rows that folding has removed.
+func (t *Table) forgetPackedKeys() {
+	for key := range t.byPacked {
+		t.bytes -= int64(len(key)) + 48
+	}
+	t.byPacked = nil
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups/numbering"
 )
 
 // httpStatusFields are the current and the earlier name of the HTTP status. The first that is a number
@@ -42,15 +43,15 @@ func httpStatusClass(v storage.Value, _ bool) int32 {
 // read on first use.
 func (c *columns) httpFailed(row int) bool {
 	if c.httpStatus == nil {
-		c.httpStatus = []numbered{}
+		c.httpStatus = []numbering.Column{}
 		for _, f := range httpStatusFields {
 			if col := c.column(f); col != nil && col.Values() > 0 {
-				c.httpStatus = append(c.httpStatus, newNumbered(col, httpStatusClass))
+				c.httpStatus = append(c.httpStatus, numbering.NewColumn(col, httpStatusClass))
 			}
 		}
 	}
 	for i := range c.httpStatus {
-		if class := c.httpStatus[i].at(row); class != noHTTPStatus {
+		if class := c.httpStatus[i].At(row); class != noHTTPStatus {
 			return class == httpServerError && valueAt(c.status, row).Num == 0
 		}
 	}

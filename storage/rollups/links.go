@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups/naming"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -75,7 +76,7 @@ const viaLink, viaParent, viaItself = 1, 2, 4
 type linkEnd struct {
 	span
 	queue          string
-	role           role
+	role           naming.Role
 	hasDestination bool  // the queue is not named after the system or the like
 	messages       int64 // see columns.messages
 }
@@ -90,10 +91,10 @@ var linkTraces, linkSpans = storage.Field{Of: storage.OfLinkTrace}, storage.Fiel
 
 // LinkFields are the fields that Gather always reads, and TargetFields those that Find always reads.
 var (
-	LinkFields   = append(fieldsOf(attrOperation, attrMessagingSystem), linkTraces)
+	LinkFields   = append(naming.FieldsOf(naming.Operation, naming.MessagingSystem), linkTraces)
 	TargetFields = slices.Concat([]storage.Field{{Of: storage.OfSpanID}}, endFields)
 
-	endFields = slices.Concat(SpanFields, []storage.Field{namespaceField}, fieldsOf(attrTemplate, attrDestination, attrOperation))
+	endFields = slices.Concat(SpanFields, []storage.Field{namespaceField}, naming.FieldsOf(naming.Template, naming.Destination, naming.Operation))
 )
 
 // Gather records the links of some rows of batch n, and the create and receive spans among these rows.
@@ -155,11 +156,11 @@ func linkingRows(ctx context.Context, b storage.Batch, rows storage.Bitmap) (sto
 	out := storage.NewBitmap(b.Rows())
 	for _, f := range fields {
 		selects := func(v storage.Value) bool {
-			if f.Key == attributes[attrMessagingSystem].keys[0] {
-				return isSQS(stringOf(v))
+			if f.Key == naming.Attributes[naming.MessagingSystem].Keys[0] {
+				return naming.IsSQS(naming.StringOf(v))
 			}
-			word := operationOf(v)
-			return f == linkTraces || word == operationWords[creates][0] || word == operationWords[receives][0]
+			word := naming.OperationOf(v)
+			return f == linkTraces || word == naming.OperationWords[naming.Creates][0] || word == naming.OperationWords[naming.Receives][0]
 		}
 		if values, _, known := b.Domain(f); known && !slices.ContainsFunc(values, selects) {
 			continue
@@ -236,14 +237,14 @@ func (l *Links) Reach() (first, last uint64) {
 }
 
 func (l *link) reach() (first, last uint64) {
-	if l.from.role == receives {
+	if l.from.role == naming.Receives {
 		return LinkReach(l.from.start, l.from.start)
 	}
 	return widen(l.from.start, l.from.start, LinkBefore, LinkAfter)
 }
 
 // needsTarget reports whether the count depends on what Find finds.
-func (l *link) needsTarget() bool { return l.via != viaItself || l.from.role == receives }
+func (l *link) needsTarget() bool { return l.via != viaItself || l.from.role == naming.Receives }
 
 // linksOf pairs the values of a span in the columns linkTraces and linkSpans.
 func linksOf(traces, spans []storage.Value) []link {
@@ -258,13 +259,13 @@ func linksOf(traces, spans []storage.Value) []link {
 
 // targetsOf returns the distinct targets of the span in a row, given its links.
 func (c *columns) targetsOf(row int, in trace.ID, from *linkEnd, links []link) []link {
-	if from.role == settles || len(links) == 0 && (from.role != creates && from.role != receives || from.messages == 0) {
+	if from.role == naming.Settles || len(links) == 0 && (from.role != naming.Creates && from.role != naming.Receives || from.messages == 0) {
 		return nil
 	}
 	if parent, ok := c.spanID(storage.OfParentID, row); ok {
 		links = append(links, link{linkTarget: linkTarget{in, parent}, via: viaParent})
 	}
-	if from.role != noRole {
+	if from.role != naming.NoRole {
 		own, _ := c.spanID(storage.OfSpanID, row)
 		links = append(links, link{linkTarget: linkTarget{in, own}, via: viaItself})
 	}
@@ -278,10 +279,10 @@ func (c *columns) targetsOf(row int, in trace.ID, from *linkEnd, links []link) [
 		}
 	}
 	return slices.DeleteFunc(out, func(k link) bool {
-		if from.role == noRole { // CountEdges counts the call of the parent
+		if from.role == naming.NoRole { // CountEdges counts the call of the parent
 			return k.via&viaParent != 0
 		}
-		return k.via == viaParent && from.role.produces()
+		return k.via == viaParent && from.role.Produces()
 	})
 }
 
@@ -296,8 +297,8 @@ func (c *columns) linkEnd(row int) *linkEnd {
 	e := &linkEnd{span: c.span(row)}
 	e.service.Name, e.service.Namespace = strings.Clone(e.service.Name), strings.Clone(e.service.Namespace)
 	if p := c.queueOf(row, e.kind); p.kind == Queue {
-		e.queue, e.role, e.messages = strings.Clone(c.names.text(p.name)), p.role, c.messages(row)
-		e.hasDestination = c.first(row, attrTemplate, attrDestination, attrRoutingKey) != 0
+		e.queue, e.role, e.messages = strings.Clone(c.names.Text(p.name)), p.role, c.messages(row)
+		e.hasDestination = c.first(row, naming.Template, naming.Destination, naming.RoutingKey) != 0
 	}
 	return e
 }
@@ -337,7 +338,7 @@ func (l *Links) Find(ctx context.Context, b storage.Batch, places []uint32) erro
 			l.leadTo(linksTo(wanted, id), ends...)
 		}
 		for i := range wanted {
-			if wanted[i].from.role == receives {
+			if wanted[i].from.role == naming.Receives {
 				l.apply(c.claimsIn(traces.IDs[at], from, to), wanted)
 				break
 			}
@@ -389,10 +390,10 @@ func (l *Links) Count(more func(*trace.ID) bool) {
 			left = append(left, *k)
 			continue
 		}
-		if k.from.role != noRole {
+		if k.from.role != naming.NoRole {
 			l.messages = append(l.messages, *k)
 		}
-		if k.to != nil && k.via&(viaLink|viaParent) == viaLink && !k.from.role.consumes() {
+		if k.to != nil && k.via&(viaLink|viaParent) == viaLink && !k.from.role.Consumes() {
 			k.countCall()
 		}
 	}
@@ -405,8 +406,8 @@ func (l *Links) Count(more func(*trace.ID) bool) {
 func (l *link) countCall() {
 	own, to := l.from, l.to
 	switch {
-	case !isCall(&to.span, &own.span), to.role.consumes() && to.service == own.service:
-	case to.role.produces():
+	case !isCall(&to.span, &own.span), to.role.Consumes() && to.service == own.service:
+	case to.role.Produces():
 		l.table.row(Key{Client: Node{Name: to.queue, Kind: Queue}, Server: own.service, Connection: MessagingSystem}).countOneEnd(&own.span)
 	case to.kind == kindProducer || own.kind == kindConsumer:
 		l.table.row(Key{Client: to.service, Server: own.service, Connection: MessagingSystem}).countBothEnds(&to.span, &own.span)

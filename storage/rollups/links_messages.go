@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups/naming"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -50,10 +51,10 @@ func (c claims) add(of claimOf, target linkTarget, by *linkEnd, queue string) {
 
 // addConsumer adds the claims of a span on its parent, or on the target of one of its links.
 func (c claims) addConsumer(target linkTarget, by *linkEnd) {
-	if by.role == processes || by.role == noRole && by.kind == kindConsumer {
+	if by.role == naming.Processes || by.role == naming.NoRole && by.kind == kindConsumer {
 		c.add(ofMessage, target, by, "")
 	}
-	if by.role == processes {
+	if by.role == naming.Processes {
 		c.add(ofReceive, target, by, "")
 	}
 }
@@ -62,16 +63,16 @@ func (c claims) addConsumer(target linkTarget, by *linkEnd) {
 func (c *columns) claimsIn(id trace.ID, from, to int) claims {
 	out := claims{}
 	for row := from; row < to; row++ {
-		if kind := int32(valueAt(c.kind, row).Num); kind != kindConsumer && !c.queueOf(row, kind).role.consumes() {
+		if kind := int32(valueAt(c.kind, row).Num); kind != kindConsumer && !c.queueOf(row, kind).role.Consumes() {
 			continue
 		}
 		by := c.linkEnd(row)
 		if parent, ok := c.spanID(storage.OfParentID, row); ok {
-			if out.addConsumer(linkTarget{id, parent}, by); by.role == receives {
+			if out.addConsumer(linkTarget{id, parent}, by); by.role == naming.Receives {
 				out.add(ofReceive, linkTarget{id, parent}, by, "")
 			}
 		}
-		if by.role == processes {
+		if by.role == naming.Processes {
 			out.add(ofQueue, linkTarget{trace: id}, by, by.queue)
 			out.add(ofTrace, linkTarget{trace: id}, by, "")
 		}
@@ -84,7 +85,7 @@ func (c *columns) claimsIn(id trace.ID, from, to int) claims {
 func (l *Links) ClaimReach() (first, last uint64, ok bool) {
 	first = math.MaxUint64
 	for i := range l.links {
-		if from := l.links[i].from; from.role == creates || from.role == receives {
+		if from := l.links[i].from; from.role == naming.Creates || from.role == naming.Receives {
 			first, last, ok = min(first, from.start), max(last, from.start), true
 		}
 	}
@@ -101,7 +102,7 @@ func (l *Links) Claim(by *Links) {
 			continue
 		}
 		before := len(found)
-		if found.addConsumer(k.linkTarget, k.from); k.from.role == sends {
+		if found.addConsumer(k.linkTarget, k.from); k.from.role == naming.Sends {
 			found.add(ofCreate, k.linkTarget, k.from, "")
 		}
 		if len(found) > before {
@@ -138,9 +139,9 @@ func (l *link) apply(found claims) {
 	}
 	itself, inTrace := l.via&viaItself != 0, linkTarget{trace: l.trace}
 	switch l.from.role {
-	case creates:
+	case naming.Creates:
 		l.replaced = l.replaced || itself && has(ofCreate, l.linkTarget, "")
-	case receives:
+	case naming.Receives:
 		l.claimed = l.claimed || has(ofMessage, l.linkTarget, "")
 		l.replaced = l.replaced || itself &&
 			(has(ofReceive, l.linkTarget, "") || has(ofQueue, inTrace, l.from.queue) || !l.from.hasDestination && has(ofTrace, inTrace, ""))
@@ -162,9 +163,9 @@ func (l *Links) countMessages() {
 		clear(t.byQueue)
 		t.known, t.unnamed = 0, 0
 		for _, k := range links {
-			if own.role.consumes() {
+			if own.role.Consumes() {
 				t.addConsumed(k)
-			} else if own.role == sends {
+			} else if own.role == naming.Sends {
 				t.addSent(k)
 			}
 		}
@@ -182,7 +183,7 @@ type tally struct {
 
 func (t *tally) addConsumed(k *link) {
 	own, to := k.from, k.to
-	sent := to != nil && to.role.produces()
+	sent := to != nil && to.role.Produces()
 	if !sent && (k.via&viaLink == 0 || to != nil && to.service == own.service) || k.via&viaItself != 0 {
 		return // the target is the context in which the span runs
 	}
@@ -201,7 +202,7 @@ func (t *tally) addSent(k *link) {
 	own, to := k.from, k.to
 	switch {
 	case to == nil || k.via&viaLink == 0 || to.service != own.service:
-	case to.role == creates:
+	case to.role == naming.Creates:
 		t.known++
 		t.byQueue[to.queue]++
 	case own.kind == kindClient && to.kind == kindProducer && to.queue == own.queue: // a create span that does not say so
@@ -219,7 +220,7 @@ func (t *tally) count(own *linkEnd, into *Table) {
 	t.byQueue[usual] += t.unnamed + max(0, own.messages-t.known)
 	for queue, n := range t.byQueue {
 		k := Key{Client: own.service, Server: Node{Name: queue, Kind: Queue}, Connection: MessagingSystem}
-		if own.role.consumes() {
+		if own.role.Consumes() {
 			k.Client, k.Server = k.Server, k.Client
 		}
 		into.row(k).countBatch(&own.span, n)

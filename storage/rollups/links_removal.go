@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups/naming"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -50,10 +51,10 @@ func (l *Links) eachSpan(yield func(trace.ID, []link)) {
 }
 
 func (e *linkEnd) mayClaim() bool {
-	return e.role == processes || e.role == sends || e.role == noRole && e.kind == kindConsumer
+	return e.role == naming.Processes || e.role == naming.Sends || e.role == naming.NoRole && e.kind == kindConsumer
 }
 
-func (e *linkEnd) mayBeClaimed() bool { return e.role == creates || e.role == receives }
+func (e *linkEnd) mayBeClaimed() bool { return e.role == naming.Creates || e.role == naming.Receives }
 
 // NoteClaims records the messages that spans of removed traces may claim.
 func (r *LinkRemoval) NoteClaims(gathered *Links) {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups/naming"
+	"github.com/clewtrace/clew/storage/rollups/numbering"
 )
 
 // OperationFields returns the fields that CountOperations reads for a view.
@@ -48,19 +50,19 @@ type series struct {
 }
 
 func (s *series) hash() uint64 {
-	return mix(mix(0, s.service^s.kind<<16^s.namespace<<20, s.name^s.status<<24^s.state<<28), s.others, s.operation)
+	return numbering.Mix(numbering.Mix(0, s.service^s.kind<<16^s.namespace<<20, s.name^s.status<<24^s.state<<28), s.others, s.operation)
 }
 
 // operations numbers the series of one batch.
 type operations struct {
 	*columns
-	bySeries memo[series, int32] // numbers from 0, in order of appearance
+	bySeries numbering.Memo[series, int32] // numbers from 0, in order of appearance
 	// These columns are nil if the view does not group by them.
 	names, operations           storage.Column
-	services, namespaces, state numbered
-	kinds, statuses             numbered
+	services, namespaces, state numbering.Column
+	kinds, statuses             numbering.Column
 	others                      attributeSets
-	admitted                    memo[[2]int32, admission] // by service and operation; empty if nothing is folded
+	admitted                    numbering.Memo[[2]int32, admission] // by service and operation; empty if nothing is folded
 	dropsNames                  bool
 }
 
@@ -79,15 +81,15 @@ func readOperations(ctx context.Context, b storage.Batch, v View, attributes []s
 		return nil, err
 	}
 	o := &operations{columns: c, others: attributeSets{numbers: map[[2]int32]int32{}}}
-	o.services, o.kinds, o.statuses = newNumbered(c.service, textNumbers()), newNumbered(c.kind, integer), newNumbered(c.status, integer)
+	o.services, o.kinds, o.statuses = c.names.Numbered(c.service, naming.StringOf), numbering.NewColumn(c.kind, numbering.Integer), numbering.NewColumn(c.status, numbering.Integer)
 	if v.By&ByName != 0 {
 		o.names = c.column(nameField)
 	}
 	if v.By&ByNamespace != 0 {
-		o.namespaces = newNumbered(c.column(namespaceField), textNumbers())
+		o.namespaces = c.names.Numbered(c.column(namespaceField), naming.StringOf)
 	}
 	if v.By&ByState != 0 {
-		o.state = newNumbered(c.column(serviceNameField), stateOfServiceName)
+		o.state = numbering.NewColumn(c.column(serviceNameField), stateOfServiceName)
 	}
 	for _, f := range attributes {
 		o.others.columns = append(o.others.columns, c.column(f))
@@ -144,7 +146,7 @@ func (o *operations) eachChunk(set storage.Bitmap, yield func(rows []int32)) err
 func (o *operations) admit(set storage.Bitmap, into *Table) error {
 	var services, operations []int32
 	err := o.eachChunk(set, func(rows []int32) {
-		services, operations = o.services.pick(rows, services), storage.Pick(o.operations, rows, operations)
+		services, operations = o.services.Pick(rows, services), storage.Pick(o.operations, rows, operations)
 		for i, row := range rows {
 			a, known := o.admission(services[i], operations[i])
 			if a.spans++; !known {
@@ -153,8 +155,8 @@ func (o *operations) admit(set storage.Bitmap, into *Table) error {
 		}
 	})
 	frequent := int32(max(2, o.batch.Rows()/MaxOperations))
-	for i := range o.admitted.entries {
-		a := &o.admitted.entries[i].value
+	for i := range o.admitted.Entries {
+		a := &o.admitted.Entries[i].Value
 		a.census = into.censusOf(valueAt(o.service, int(a.row)).Text)
 		a.admitted = a.census.admits(valueAt(o.operations, int(a.row)).Text, a.spans >= frequent)
 	}
@@ -163,7 +165,7 @@ func (o *operations) admit(set storage.Bitmap, into *Table) error {
 }
 
 func (o *operations) admission(service, operation int32) (a *admission, known bool) {
-	return o.admitted.of([2]int32{service, operation}, mix(0, service, operation))
+	return o.admitted.Of([2]int32{service, operation}, numbering.Mix(0, service, operation))
 }
 
 // folded replaces the number of a name or an operation that is not counted by itself.
@@ -174,19 +176,19 @@ const folded = -2
 func (o *operations) each(set storage.Bitmap, first func(Key), yield func(rows, numbers []int32)) error {
 	var services, namespaces, names, operations, kinds, statuses, states []int32
 	return o.eachChunk(set, func(rows []int32) {
-		services, kinds, statuses = o.services.pick(rows, services), o.kinds.pick(rows, kinds), o.statuses.pick(rows, statuses)
-		namespaces, states = o.namespaces.pick(rows, namespaces), o.state.pick(rows, states)
-		names, operations = pick(o.names, rows, names), pick(o.operations, rows, operations)
+		services, kinds, statuses = o.services.Pick(rows, services), o.kinds.Pick(rows, kinds), o.statuses.Pick(rows, statuses)
+		namespaces, states = o.namespaces.Pick(rows, namespaces), o.state.Pick(rows, states)
+		names, operations = numbering.Pick(o.names, rows, names), numbering.Pick(o.operations, rows, operations)
 		for i, row := range rows {
 			s := series{services[i], namespaces[i], names[i], operations[i], kinds[i], statuses[i], states[i], 0}
-			if o.state.column != nil {
+			if o.state.Source != nil {
 				s.state |= int32(startState(uint64(o.starts[row])))
 			}
 			if len(o.others.columns) > 0 {
 				s.others = o.others.of(int(row))
 			}
 			var a *admission
-			if len(o.admitted.entries) > 0 {
+			if len(o.admitted.Entries) > 0 {
 				if a, _ = o.admission(s.service, s.operation); !a.admitted {
 					s.operation = folded
 				}
@@ -194,9 +196,9 @@ func (o *operations) each(set storage.Bitmap, first func(Key), yield func(rows, 
 					s.name = folded
 				}
 			}
-			n, known := o.bySeries.of(s, s.hash())
+			n, known := o.bySeries.Of(s, s.hash())
 			if !known {
-				*n = int32(len(o.bySeries.entries) - 1)
+				*n = int32(len(o.bySeries.Entries) - 1)
 				k := o.key(&s, int(row))
 				if o.dropsNames {
 					a.census.addName(k.Name, k.Operation)
@@ -211,7 +213,7 @@ func (o *operations) each(set storage.Bitmap, first func(Key), yield func(rows, 
 
 // key returns the Key of a series, of which row is one.
 func (o *operations) key(s *series, row int) Key {
-	k := Key{Service: valueAt(o.service, row).Text, Namespace: textAt(o.namespaces.column, row), Operation: OtherOperations,
+	k := Key{Service: valueAt(o.service, row).Text, Namespace: textAt(o.namespaces.Source, row), Operation: OtherOperations,
 		Kind: s.kind, State: State(s.state), Attributes: o.others.text(row)}
 	if s.name != folded {
 		k.Name = valueAt(o.names, row).Text

@@ -6,64 +6,19 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups/naming"
+	"github.com/clewtrace/clew/storage/rollups/numbering"
 )
 
 // peer is the node that a span names as its other end. A span that names none has the zero value.
 type peer struct {
-	name name
+	name numbering.Name
 	kind NodeKind
-	role role // for a Queue
-}
-
-// role is what a span does with messages. Only a span that names a queue has one.
-type role uint8
-
-const (
-	noRole role = iota
-	creates
-	sends
-	receives
-	processes
-	settles
-)
-
-func (r role) produces() bool { return r == creates || r == sends }
-func (r role) consumes() bool { return r >= receives }
-
-// operationWords has the values of messaging.operation.type for each role, followed by older values and by
-// values of messaging.operation.name.
-var operationWords = [...][]string{
-	creates:   {"create"},
-	sends:     {"send", "publish"},
-	receives:  {"receive", "poll", "pull"},
-	processes: {"process", "deliver", "consume"},
-	settles:   {"settle", "ack", "nack", "modack", "reject", "commit", "checkpoint", "complete", "abandon", "dead_letter", "defer", "delete"},
-}
-
-// operationOf returns the current name of a messaging operation.
-func operationOf(v storage.Value) string {
-	word := strings.ToLower(stringOf(v))
-	for _, words := range operationWords {
-		if slices.Contains(words, word) {
-			return words[0]
-		}
-	}
-	return ""
+	role naming.Role // for a Queue
 }
 
 // userNode is the caller of services that have no other caller. The name is Tempo's.
-var userNode = Node{Name: "user", Kind: User}
-
-var cacheSystems = []string{"coherence", "geode", "hazelcast", "memcached", "redis", "valkey"}
-
-const awsSystem = "aws-api"
-
-// defaultPorts are left out of names, because not every instrumentation reports them.
-var defaultPorts = map[string]string{
-	"cassandra": "9042", "elasticsearch": "9200", "mariadb": "3306", "memcached": "11211", "microsoft.sql_server": "1433", "mongodb": "27017",
-	"mssql": "1433", "mysql": "3306", "opensearch": "9200", "oracle": "1521", "oracle.db": "1521", "postgresql": "5432", "redis": "6379", "valkey": "6379",
-}
+var userNode = Node{Name: naming.UserName, Kind: User}
 
 // peerOf returns the peer of a CLIENT, PRODUCER or CONSUMER span.
 func (c *columns) peerOf(row int, kind int32) peer {
@@ -71,8 +26,8 @@ func (c *columns) peerOf(row int, kind int32) peer {
 	if p.kind == Queue || kind != kindClient {
 		return p
 	}
-	system := c.first(row, attrDatabaseSystem)
-	if p = (peer{name: c.first(row, attrPeerService), kind: External}); system != 0 || c.first(row, attrDatabase) != 0 {
+	system := c.first(row, naming.DatabaseSystem)
+	if p = (peer{name: c.first(row, naming.PeerService), kind: External}); system != 0 || c.first(row, naming.Database) != 0 {
 		p.kind = Database
 		if c.isCache(system) {
 			p.kind = Cache
@@ -91,80 +46,80 @@ func (c *columns) peerOf(row int, kind int32) peer {
 	return p
 }
 
-func (c *columns) isCache(system name) bool {
-	text := c.names.text(system)
-	return slices.ContainsFunc(cacheSystems, func(s string) bool { return len(s) == len(text) && strings.EqualFold(s, text) })
+func (c *columns) isCache(system numbering.Name) bool {
+	text := c.names.Text(system)
+	return slices.ContainsFunc(naming.CacheSystems, func(s string) bool { return len(s) == len(text) && strings.EqualFold(s, text) })
 }
 
-func (c *columns) externalName(row int) name {
-	address := c.first(row, attrAddress)
+func (c *columns) externalName(row int) numbering.Name {
+	address := c.first(row, naming.Address)
 	if address == 0 {
 		if service := c.awsService(row); service != 0 {
 			return service
 		}
-		if host := c.first(row, attrURLHost); host != 0 {
+		if host := c.first(row, naming.URLHost); host != 0 {
 			return host
 		}
-		address = c.first(row, attrNetworkAddress)
+		address = c.first(row, naming.NetworkAddress)
 	}
-	host := c.names.text(address)
-	if !isLocal(host) {
+	host := c.names.Text(address)
+	if !naming.IsLocal(host) {
 		return address
 	}
-	port := c.first(row, attrPort)
+	port := c.first(row, naming.Port)
 	if port == 0 {
 		return address
 	}
 	return c.compose(composed{kind: External, address: address, port: port}, func() string {
 		if strings.Contains(host, ":") && host[0] != '[' {
-			return "[" + host + "]:" + c.names.text(port)
+			return "[" + host + "]:" + c.names.Text(port)
 		}
-		return host + ":" + c.names.text(port)
+		return host + ":" + c.names.Text(port)
 	})
 }
 
 // awsService returns the service that a span of an AWS SDK calls. Newer conventions put it before the
 // method.
-func (c *columns) awsService(row int) name {
-	if c.text(row, attrRPCSystem) != awsSystem {
+func (c *columns) awsService(row int) numbering.Name {
+	if c.text(row, naming.RPCSystem) != naming.AWSSystem {
 		return 0
 	}
-	if service := c.first(row, attrRPCService); service != 0 {
+	if service := c.first(row, naming.RPCService); service != 0 {
 		return service
 	}
-	if service, _, ok := strings.Cut(c.text(row, attrRPCMethod), "/"); ok {
-		return c.names.of(service)
+	if service, _, ok := strings.Cut(c.text(row, naming.RPCMethod), "/"); ok {
+		return c.names.Of(service)
 	}
 	return 0
 }
 
 // databaseName prefers the address, as Tempo does, because databases are often named after their services.
 // A local address identifies nothing, so the system, the port and the database take its place.
-func (c *columns) databaseName(row int, system name, kind NodeKind) name {
-	address, database := c.first(row, attrAddress), name(0)
+func (c *columns) databaseName(row int, system numbering.Name, kind NodeKind) numbering.Name {
+	address, database := c.first(row, naming.Address), numbering.Name(0)
 	if address == 0 { // some drivers report only the address of their socket
-		if socket := c.first(row, attrNetworkAddress); isLocal(c.names.text(socket)) {
+		if socket := c.first(row, naming.NetworkAddress); naming.IsLocal(c.names.Text(socket)) {
 			address = socket
 		}
 	}
-	host, port := splitPort(c.names.text(address))
-	if address != 0 && !isLocal(host) {
+	host, port := naming.SplitPort(c.names.Text(address))
+	if address != 0 && !naming.IsLocal(host) {
 		return address
 	}
 	if kind != Cache { // whose databases are only numbers
-		database = c.first(row, attrDatabase)
+		database = c.first(row, naming.Database)
 	}
 	if address == 0 {
 		return cmp.Or(database, system)
 	}
-	parts := composed{kind, address, c.first(row, attrPort), system, database}
+	parts := composed{kind, address, c.first(row, naming.Port), system, database}
 	return c.compose(parts, func() string {
-		out := cmp.Or(strings.ToLower(c.names.text(system)), "localhost")
-		if port := cmp.Or(port, c.names.text(parts.port)); port != "" && port != defaultPorts[out] {
+		out := cmp.Or(strings.ToLower(c.names.Text(system)), "localhost")
+		if port := cmp.Or(port, c.names.Text(parts.port)); port != "" && port != naming.DefaultPorts[out] {
 			out += ":" + port
 		}
 		if database != 0 {
-			out += "/" + c.names.text(database)
+			out += "/" + c.names.Text(database)
 		}
 		return out
 	})
@@ -175,15 +130,15 @@ func (c *columns) queueOf(row int, kind int32) peer {
 	if kind != kindProducer && kind != kindConsumer && (kind != kindClient || !c.isMessaging(row)) {
 		return peer{}
 	}
-	queue := c.first(row, attrTemplate)
+	queue := c.first(row, naming.Template)
 	if queue == 0 {
-		if queue = c.first(row, attrDestination, attrRoutingKey); c.names.text(queue) == generated || c.first(row, attrTemporary) != 0 {
-			system := c.first(row, attrMessagingSystem)
-			queue = c.compose(composed{kind: Queue, system: system}, func() string { return strings.TrimLeft(c.names.text(system)+" "+generated, " ") })
+		if queue = c.first(row, naming.Destination, naming.RoutingKey); c.names.Text(queue) == naming.Generated || c.first(row, naming.Temporary) != 0 {
+			system := c.first(row, naming.MessagingSystem)
+			queue = c.compose(composed{kind: Queue, system: system}, func() string { return strings.TrimLeft(c.names.Text(system)+" "+naming.Generated, " ") })
 		}
 	}
 	if queue == 0 {
-		queue = c.first(row, queueFallbacks...)
+		queue = c.first(row, naming.QueueFallbacks...)
 	}
 	if queue == 0 {
 		return peer{}
@@ -193,43 +148,35 @@ func (c *columns) queueOf(row int, kind int32) peer {
 
 // isMessaging reports whether a CLIENT span calls a queue.
 func (c *columns) isMessaging(row int) bool {
-	return c.first(row, attrTemplate, attrDestination) != 0 || c.first(row, attrMessagingSystem) != 0 && c.first(row, attrDatabaseSystem) == 0
+	return c.first(row, naming.Template, naming.Destination) != 0 || c.first(row, naming.MessagingSystem) != 0 && c.first(row, naming.DatabaseSystem) == 0
 }
-
-// queueFallbacks name a queue whose span has no destination.
-var queueFallbacks = []attribute{attrPeerService, attrMessagingSystem, attrDatabaseSystem, attrRPCSystem, attrAddress}
 
 // roleOf returns the role of a span that names a queue. The kind of a PRODUCER or CONSUMER span decides the
 // direction.
-func (c *columns) roleOf(row int, kind int32) role {
-	r := noRole
-	if word := c.text(row, attrOperation); word != "" {
-		r = role(slices.IndexFunc(operationWords[:], func(words []string) bool { return len(words) > 0 && words[0] == word }))
-	} else if isSQS(c.text(row, attrMessagingSystem)) && kind == kindClient {
-		switch method := c.text(row, attrRPCMethod); {
+func (c *columns) roleOf(row int, kind int32) naming.Role {
+	r := naming.NoRole
+	if word := c.text(row, naming.Operation); word != "" {
+		r = naming.Role(slices.IndexFunc(naming.OperationWords[:], func(words []string) bool { return len(words) > 0 && words[0] == word }))
+	} else if naming.IsSQS(c.text(row, naming.MessagingSystem)) && kind == kindClient {
+		switch method := c.text(row, naming.RPCMethod); {
 		case strings.Contains(method, "Receive"):
-			r = receives
+			r = naming.Receives
 		case method != "" && !strings.Contains(method, "Send"):
-			r = settles
+			r = naming.Settles
 		}
 	}
 	switch {
-	case kind == kindConsumer && !r.consumes():
-		return processes
-	case kind == kindProducer && !r.produces(), r == noRole:
-		return sends
+	case kind == kindConsumer && !r.Consumes():
+		return naming.Processes
+	case kind == kindProducer && !r.Produces(), r == naming.NoRole:
+		return naming.Sends
 	}
 	return r
 }
 
-// isSQS recognizes aws_sqs, aws.sqs and AmazonSQS. Some AWS SDKs name the operation only in rpc.method.
-func isSQS(system string) bool {
-	return len(system) >= 3 && strings.EqualFold(system[len(system)-3:], "sqs")
-}
-
 // messages returns the number of messages that a span says it handles.
 func (c *columns) messages(row int) int64 {
-	if text := c.text(row, attrMessageCount); text != "" {
+	if text := c.text(row, naming.MessageCount); text != "" {
 		n, _ := strconv.ParseInt(text, 10, 64) // countOf has written it
 		return n
 	}
@@ -239,14 +186,14 @@ func (c *columns) messages(row int) int64 {
 // composed identifies a name that is made of several attributes.
 type composed struct {
 	kind                            NodeKind
-	address, port, system, database name
+	address, port, system, database numbering.Name
 }
 
 // compose calls text once for each key.
-func (c *columns) compose(key composed, text func() string) name {
-	n, known := c.composed.of(key, mix(mix(uint64(key.kind), int32(key.address), int32(key.port)), int32(key.system), int32(key.database)))
+func (c *columns) compose(key composed, text func() string) numbering.Name {
+	n, known := c.composed.Of(key, numbering.Mix(numbering.Mix(uint64(key.kind), int32(key.address), int32(key.port)), int32(key.system), int32(key.database)))
 	if !known {
-		*n = c.names.of(text())
+		*n = c.names.Of(text())
 	}
 	return *n
 }

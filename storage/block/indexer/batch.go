@@ -7,6 +7,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/index"
+	"github.com/clewtrace/clew/storage/column"
 	"github.com/clewtrace/clew/storage/columns"
 )
 
@@ -135,7 +136,7 @@ func (b *batch) column(ctx context.Context, f storage.Field) (storage.Column, er
 				ints[i] = rows[i].Duration()
 			}
 		}
-		return columns.NewIntegers(ints), nil
+		return column.NewIntegers(ints), nil
 	case storage.OfService:
 		return b.coded(func(r *columns.Row) uint32 { return l.OpService[r.Op] }, func(n uint32) storage.Value { return text(l.Services[n]) }), nil
 	case storage.OfName:
@@ -162,7 +163,7 @@ func (b *batch) column(ctx context.Context, f storage.Field) (storage.Column, er
 
 func (b *batch) coded(code func(*columns.Row) uint32, value func(code uint32) storage.Value) storage.Column {
 	byRow, codes := b.renumber(code)
-	return columns.NewColumnOf(byRow, len(codes), func(i int) storage.Value { return value(codes[i]) })
+	return column.NewColumnOf(byRow, len(codes), func(i int) storage.Value { return value(codes[i]) })
 }
 
 // enum returns a column of an OTLP enum. Its usual values are their own numbers.
@@ -174,7 +175,7 @@ func (b *batch) enum(of func(*columns.Row) int32) storage.Column {
 			values, byRow[i] = append(values, byRow[i]), int32(len(values))
 		}
 	}
-	return columns.NewColumnOf(byRow, len(values), func(i int) storage.Value { return storage.Value{Type: storage.Int, Num: uint64(values[i])} })
+	return column.NewColumnOf(byRow, len(values), func(i int) storage.Value { return storage.Value{Type: storage.Int, Num: uint64(values[i])} })
 }
 
 // sparse returns a column of Bytes that numbers its values by row.
@@ -185,7 +186,7 @@ func (b *batch) sparse(has func(row int) bool, value func(row int) []byte) stora
 			byRow[i] = int32(i)
 		}
 	}
-	return columns.NewColumnOf(byRow, len(byRow), func(row int) storage.Value {
+	return column.NewColumnOf(byRow, len(byRow), func(row int) storage.Value {
 		return storage.Value{Type: storage.Bytes, Text: index.UnsafeString(value(row))}
 	})
 }
@@ -194,7 +195,7 @@ func (b *batch) sparse(has func(row int) bool, value func(row int) []byte) stora
 func (b *batch) nulls() storage.Column {
 	none := storage.Field{Of: storage.OfLink} // which no caller asks for
 	if b.columns[none] == nil {
-		b.columns[none] = columns.NewColumn(b.noNumbers(), nil)
+		b.columns[none] = column.NewColumn(b.noNumbers(), nil)
 	}
 	return b.columns[none]
 }
@@ -221,7 +222,7 @@ func (b *batch) links(f storage.Field) storage.Column {
 			byRow[row], values = int32(len(values)), append(values, v)
 		}
 	}
-	return columns.NewColumn(byRow, values)
+	return column.NewColumn(byRow, values)
 }
 
 func (b *batch) weights(ctx context.Context) (storage.Column, error) {
@@ -229,7 +230,7 @@ func (b *batch) weights(ctx context.Context) (storage.Column, error) {
 	if len(rest.Rows) == 0 {
 		return b.nulls(), nil
 	}
-	return columns.NewWeights(ctx, b.Rows(), func(row int) []byte { // it asks for the rows in order
+	return column.NewWeights(ctx, b.Rows(), func(row int) []byte { // it asks for the rows in order
 		if next == len(rest.Rows) || int(rest.Rows[next]) != row {
 			return nil
 		}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/index"
+	"github.com/clewtrace/clew/storage/column"
 	"github.com/clewtrace/clew/storage/columns"
 )
 
@@ -21,7 +22,7 @@ func (b *batch) resourceAttribute(key string) storage.Column {
 	for i, n := range byRow {
 		byRow[i] = numbers[n]
 	}
-	return columns.NewColumn(byRow, values)
+	return column.NewColumn(byRow, values)
 }
 
 func (b *batch) attributesOf(shape uint32) []index.ShapeAttr {
@@ -41,27 +42,27 @@ func (b *batch) position(shape uint32, key string) int {
 
 // spanAttribute collects the values of a key from its promoted column and from attrs_rest.
 func (b *batch) spanAttribute(key string) (storage.Column, error) {
-	column, inRest := -1, map[uint32]int{} // the position of the key, by shape
+	col, inRest := -1, map[uint32]int{} // the position of the key, by shape
 	for _, s := range b.shapes {
 		if at := b.position(s, key); at >= 0 && b.attributesOf(s)[at].Column >= 0 {
-			column = int(b.attributesOf(s)[at].Column)
+			col = int(b.attributesOf(s)[at].Column)
 		} else if at >= 0 {
 			inRest[s] = at
 		}
 	}
-	if column < 0 && len(inRest) == 0 {
+	if col < 0 && len(inRest) == 0 {
 		return b.nulls(), nil
 	}
 	a := attribute{byRow: b.noNumbers()}
-	if column >= 0 {
-		if err := b.addPromoted(&a, column); err != nil {
+	if col >= 0 {
+		if err := b.addPromoted(&a, col); err != nil {
 			return nil, err
 		}
 	}
 	if len(inRest) > 0 {
 		b.addRest(&a, inRest)
 	}
-	return columns.NewColumnOf(a.byRow, len(a.values), func(i int) storage.Value {
+	return column.NewColumnOf(a.byRow, len(a.values), func(i int) storage.Value {
 		return columns.ValueOf(a.values[i].typ, a.values[i].bits, a.values[i].bytes)
 	}), nil
 }

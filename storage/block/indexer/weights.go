@@ -3,13 +3,13 @@ package indexer
 import (
 	"context"
 
-	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/column"
 )
 
 // Weights computes the column weight from span_rest. It returns the rows that have a value, and the bits of
 // their values.
 func (g *RowGroup) Weights(ctx context.Context) (rows []uint32, bits []uint64, err error) {
-	c, err := columns.NewWeights(ctx, len(g.SpanRest.Vals), func(i int) []byte { return g.SpanRest.Vals[i] })
+	c, err := column.NewWeights(ctx, len(g.SpanRest.Vals), func(i int) []byte { return g.SpanRest.Vals[i] })
 	if err != nil || c.Values() == 0 {
 		return nil, nil, err
 	}

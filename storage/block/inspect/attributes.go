@@ -10,9 +10,9 @@ import (
 
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/indexer"
+	"github.com/clewtrace/clew/storage/block/load"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/page"
-	"github.com/clewtrace/clew/storage/block/read"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -96,7 +96,7 @@ func (a *attrCost) add(value []byte) {
 }
 
 // group adds a row group.
-func (c *attrCosts) group(ctx context.Context, r *read.RowGroupReader, f *index.FixedColumns) error {
+func (c *attrCosts) group(ctx context.Context, r *load.RowGroupReader, f *index.FixedColumns) error {
 	if err := c.rest(ctx, r, f); err != nil {
 		return err
 	}
@@ -124,7 +124,7 @@ func (c *attrCosts) group(ctx context.Context, r *read.RowGroupReader, f *index.
 }
 
 // rest adds the values in attrs_rest.
-func (c *attrCosts) rest(ctx context.Context, r *read.RowGroupReader, f *index.FixedColumns) error {
+func (c *attrCosts) rest(ctx context.Context, r *load.RowGroupReader, f *index.FixedColumns) error {
 	shapes, err := r.Vector(ctx, f.Shape)
 	if err != nil {
 		return err

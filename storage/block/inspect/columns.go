@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/storage/block/index"
+	"github.com/clewtrace/clew/storage/block/load"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/page"
 	"github.com/clewtrace/clew/storage/block/parquet"
@@ -92,7 +93,7 @@ func (r *Report) data(ctx context.Context, b *read.Block, x *index.Index) error 
 }
 
 // add counts column i of one row group, whose values are v.
-func (c *ColumnReport) add(ctx context.Context, r *read.RowGroupReader, i int, chunk *index.Chunk, v *vector.Vector) error {
+func (c *ColumnReport) add(ctx context.Context, r *load.RowGroupReader, i int, chunk *index.Chunk, v *vector.Vector) error {
 	c.Values += uint64(v.N)
 	c.Nulls += uint64(v.Rows - v.N)
 	c.DictionaryBytes += uint64(chunk.Dict.Size)

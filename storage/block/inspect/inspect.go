@@ -16,6 +16,7 @@ import (
 
 	"github.com/clewtrace/clew/storage/block/bloom"
 	"github.com/clewtrace/clew/storage/block/index"
+	"github.com/clewtrace/clew/storage/block/load"
 	"github.com/clewtrace/clew/storage/block/meta"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/read"
@@ -112,7 +113,7 @@ func (r *Report) index(ctx context.Context, b *read.Block) (*index.Index, error)
 	if err != nil {
 		return nil, err
 	}
-	want := read.SearchSections | 1<<index.SectionOperations
+	want := load.SearchSections | 1<<index.SectionOperations
 	raw, err := b.Sections(ctx, want)
 	if err != nil {
 		return nil, err

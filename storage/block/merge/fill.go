@@ -8,10 +8,11 @@ import (
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/trace"
+	"github.com/clewtrace/clew/storage/trace/preorder"
 )
 
 // fill adds the fixed-size fields of rows to the row group. See add for tree and at.
-func (o *outputWriter) fill(r rowRun, tree *columns.Tree, at int) error {
+func (o *outputWriter) fill(r rowRun, tree *preorder.Tree, at int) error {
 	g, in := &o.group, r.page.g.in
 	for i := r.from; i < r.from+r.n; i++ {
 		from, k := &r.page.rows[i], len(g.Rows)

@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/trace"
+	"github.com/clewtrace/clew/storage/trace/preorder"
 )
 
 // traceJoiner joins the rows of one trace from several inputs. It removes duplicates and builds the tree
@@ -22,7 +23,7 @@ type traceJoiner struct {
 	first []uint32 // number of the first row of each run, then the total
 	from  []uint32 // by run: number of the first row of its input
 	input int      // 1 + the input of the last run
-	tree  columns.Tree
+	tree  preorder.Tree
 	ctx   context.Context // for the methods that Tree calls; err holds their error
 	err   error
 	em    [2]columns.Emitter
@@ -136,7 +137,7 @@ func (j *traceJoiner) write(ctx context.Context, o *outputWriter) error {
 	return nil
 }
 
-// Kind implements columns.TreeSpans.
+// Kind implements preorder.TreeSpans.
 func (j *traceJoiner) Kind(i uint32) int32 {
 	k, row := j.place(i)
 	p := j.runs[k].page
@@ -157,7 +158,7 @@ func (j *traceJoiner) emit(e *columns.Emitter, i uint32) (s wireSpan) {
 	return s
 }
 
-// Identity implements columns.TreeSpans.
+// Identity implements preorder.TreeSpans.
 func (j *traceJoiner) Identity(i uint32) (id [32]byte) {
 	if s := j.emit(&j.em[0], i); j.err == nil {
 		id, j.err = trace.Identity(s.resource, s.scope, s.span)
@@ -165,7 +166,7 @@ func (j *traceJoiner) Identity(i uint32) (id [32]byte) {
 	return id
 }
 
-// Alike implements columns.TreeSpans.
+// Alike implements preorder.TreeSpans.
 func (j *traceJoiner) Alike(i, k uint32) bool {
 	a, b := j.emit(&j.em[0], i), j.emit(&j.em[1], k)
 	return bytes.Equal(a.span, b.span) && bytes.Equal(a.resource, b.resource) && bytes.Equal(a.scope, b.scope)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/blocktest"
+	"github.com/clewtrace/clew/storage/block/cache"
 	"github.com/clewtrace/clew/storage/block/formattest"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/inspect"
@@ -31,7 +32,7 @@ type merged struct {
 	objects []blocktest.Memory
 }
 
-func (m *merged) open(t testing.TB, i int, c *read.Cache) *read.Block {
+func (m *merged) open(t testing.TB, i int, c *cache.Cache) *read.Block {
 	t.Helper()
 	b, err := read.Open(context.Background(), m.objects[i], m.Blocks[i], c)
 	if err != nil {
@@ -300,9 +301,9 @@ func TestMergeOutputs(t *testing.T) {
 	}
 }
 
-func mergeCache(t testing.TB, bytes int64) *read.Cache {
+func mergeCache(t testing.TB, bytes int64) *cache.Cache {
 	t.Helper()
-	c, err := read.NewCache(bytes, nil)
+	c, err := cache.New(bytes, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

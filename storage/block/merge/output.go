@@ -7,9 +7,9 @@ import (
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/indexer"
 	"github.com/clewtrace/clew/storage/block/write"
-	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/trace"
+	"github.com/clewtrace/clew/storage/trace/preorder"
 )
 
 // outputWriter writes the outputs of a merge, one at a time. It receives the rows of each trace in order
@@ -129,7 +129,7 @@ func (o *outputWriter) full() bool {
 
 // add adds rows of the current trace. For a joined trace, tree is not nil and at is the position of the
 // first row in the tree's order.
-func (o *outputWriter) add(ctx context.Context, r rowRun, tree *columns.Tree, at int) error {
+func (o *outputWriter) add(ctx context.Context, r rowRun, tree *preorder.Tree, at int) error {
 	p, g := r.page, &o.group
 	o.m.pin(p)
 	defer o.m.unpin(p)

@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"github.com/clewtrace/clew/storage/block/index"
+	"github.com/clewtrace/clew/storage/block/load"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/page"
-	"github.com/clewtrace/clew/storage/block/read"
 	"github.com/clewtrace/clew/storage/block/vector"
 	"github.com/clewtrace/clew/storage/block/write"
 )
@@ -20,8 +20,8 @@ type inputGroup struct {
 	rg   *index.RowGroup
 	open int // number of open pages
 	// spans holds reads that cover several small columns. windows holds reads within one large column.
-	spans   []read.ByteRange
-	windows []read.ByteRange // by column
+	spans   []load.ByteRange
+	windows []load.ByteRange // by column
 	dicts   []*pageDictionary
 	remote  *remoteGroup // if the input is not local
 }
@@ -45,7 +45,7 @@ const (
 // bytes returns the bytes of a page of a column.
 func (g *inputGroup) bytes(ctx context.Context, col int, p page.Place) ([]byte, error) {
 	if g.windows == nil {
-		g.windows = make([]read.ByteRange, len(g.rg.Chunks))
+		g.windows = make([]load.ByteRange, len(g.rg.Chunks))
 	}
 	if data := g.windows[col].Page(p); data != nil {
 		g.windows[col].Done(p)
@@ -82,7 +82,7 @@ func (g *inputGroup) bytes(ctx context.Context, col int, p page.Place) ([]byte, 
 	if err != nil {
 		return nil, err
 	}
-	f := read.ByteRange{Off: from, Data: data}
+	f := load.ByteRange{Off: from, Data: data}
 	if data = f.Page(p); data == nil {
 		return nil, object.Corruptf("page at %d lies outside its column", p.Offset)
 	}

@@ -65,8 +65,8 @@ var realQueries = []struct {
 func BenchmarkBlock(b *testing.B) {
 	s := blocktest.RealSet(b, "capture-1.otlp.zst", "capture-2.otlp.zst")
 	f := newFixture(b, s, 50_000, 2000, 0.01)
-	cache := newTestCache(b, 1<<30)
-	p := f.parts(b, cache)[0]
+	kept := newTestCache(b, 1<<30)
+	p := f.parts(b, kept)[0]
 	ctx := context.Background()
 	mspans := float64(f.index.Rows) / 1e6
 	b.Logf("%d spans, %d traces, %d row groups, %d columns, %d bytes", f.index.Rows, len(f.index.Traces.IDs), len(f.index.RowGroups), len(f.index.Columns), len(f.objects[object.Data]))
@@ -80,7 +80,7 @@ func BenchmarkBlock(b *testing.B) {
 					b.Fatal(err)
 				}
 				n = len(ms)
-				cache.Wait()
+				kept.Wait()
 			}
 			for b.Loop() {
 				if _, err := p.Search(ctx, &q.q); err != nil {
@@ -105,7 +105,7 @@ func BenchmarkBlock(b *testing.B) {
 				if _, _, err := p.Fragment(ctx, nil, id); err != nil {
 					b.Fatal(err)
 				}
-				cache.Wait()
+				kept.Wait()
 			}
 			for b.Loop() {
 				var err error

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/storage/block/bloom"
+	"github.com/clewtrace/clew/storage/block/cache"
 	"github.com/clewtrace/clew/storage/block/meta"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/trace"
@@ -15,12 +16,12 @@ import (
 // returns the bytes after the filter as tail. They are not cached, because the tails of most blocks are
 // never needed.
 func (b *Block) front(ctx context.Context, n int, length uint64) (f *bloom.Filter, tail []byte, err error) {
-	f, err = load(ctx, b.cache, b.key(partBloom, n, 0), func() (*bloom.Filter, int64, error) {
+	f, err = cache.Load(ctx, b.Cache, b.Key(cache.Bloom, n, 0), func() (*bloom.Filter, int64, error) {
 		data, err := b.Read(ctx, object.Bloom(n), 0, length)
 		if err != nil {
 			return nil, 0, err
 		}
-		probe := b.meta.Blooms[n].Probe
+		probe := b.Meta().Blooms[n].Probe
 		f := &bloom.Filter{Bytes: data}
 		if length > probe {
 			f.Bytes, tail = slices.Clone(data[:probe]), data[probe:]
@@ -38,21 +39,21 @@ func (b *Block) front(ctx context.Context, n int, length uint64) (f *bloom.Filte
 
 // Bloom returns the filter of bloom-n without reading the tail.
 func (b *Block) Bloom(ctx context.Context, n int) (*bloom.Filter, error) {
-	f, _, err := b.front(ctx, n, b.meta.Blooms[n].Probe)
+	f, _, err := b.front(ctx, n, b.Meta().Blooms[n].Probe)
 	return f, err
 }
 
 // Tail returns the tail of bloom-n. stored holds the encoded tail if the caller has already read it, and
 // is nil otherwise.
 func (b *Block) Tail(ctx context.Context, n int, h *bloom.Header, stored []byte) (*bloom.Tail, error) {
-	t, err := load(ctx, b.cache, b.key(partShard, n, 0), func() (*bloom.Tail, int64, error) {
+	t, err := cache.Load(ctx, b.Cache, b.Key(cache.Shard, n, 0), func() (*bloom.Tail, int64, error) {
 		if stored == nil {
 			var err error
 			if stored, err = b.Read(ctx, object.Bloom(n), h.Probe(), h.TailLength); err != nil {
 				return nil, 0, err
 			}
 		}
-		t, err := h.DecodeTail(stored, b.meta.Blooms[n].Wild)
+		t, err := h.DecodeTail(stored, b.Meta().Blooms[n].Wild)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -66,14 +67,14 @@ func (b *Block) Tail(ctx context.Context, n int, h *bloom.Header, stored []byte)
 
 // BloomError wraps err with the block ID and the name of bloom-n.
 func (b *Block) BloomError(n int, err error) error {
-	return fmt.Errorf("open block %s: %s: %w", b.id, object.Bloom(n), err)
+	return fmt.Errorf("open block %s: %s: %w", b.ID, object.Bloom(n), err)
 }
 
 // locate uses bloom-n to find the row groups that may contain a trace. It returns none if the trace is not
 // of a wanted kind. For a remote block it reads the whole object, so that only one more request is needed
 // for the rows. The exception is an oversized object, which version 1 can have.
 func (b *Block) locate(ctx context.Context, n int, id *trace.ID, want meta.Kinds) ([]bloom.RowGroupPlace, error) {
-	m := &b.meta.Blooms[n]
+	m := &b.Meta().Blooms[n]
 	length := m.Size
 	if b.Local() || m.Size > bloom.MaxBytes {
 		length = m.Probe

@@ -12,8 +12,10 @@ import (
 
 	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/block/bloom"
+	"github.com/clewtrace/clew/storage/block/cache"
 	"github.com/clewtrace/clew/storage/block/formattest"
 	"github.com/clewtrace/clew/storage/block/index"
+	"github.com/clewtrace/clew/storage/block/load"
 	"github.com/clewtrace/clew/storage/block/meta"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/columns"
@@ -25,7 +27,7 @@ import (
 // lookup is a block whose reads are counted.
 type lookup struct {
 	t     *testing.T
-	cache *Cache
+	cache *cache.Cache
 	block *Block
 	part  *Part // the normal traces
 }
@@ -44,8 +46,8 @@ func openLookup(t *testing.T, objects object.Objects, meta *meta.Meta) lookup {
 // ask looks a trace up and returns what was read for it.
 func (l *lookup) ask(id trace.ID) (gets, bytes int64, found bool) {
 	l.t.Helper()
-	var u Usage
-	_, found, err := l.block.Fragment(WithUsage(l.t.Context(), &u), nil, id)
+	var u load.Usage
+	_, found, err := l.block.Fragment(load.WithUsage(l.t.Context(), &u), nil, id)
 	if err != nil {
 		l.t.Fatal(err)
 	}
@@ -162,8 +164,8 @@ func TestLookupBound(t *testing.T) {
 	ask := func(id trace.ID, want bool) {
 		t.Helper()
 		may := f.Holds(&m.Blooms[0], &id, meta.NormalTraces|meta.OutOfWindowTraces)
-		var u Usage
-		_, found, err := b.Fragment(WithUsage(t.Context(), &u), nil, id)
+		var u load.Usage
+		_, found, err := b.Fragment(load.WithUsage(t.Context(), &u), nil, id)
 		if err != nil || found != want || u.Gets.Load() > 2 || may == 0 && (u.Gets.Load() > 1 || u.Bytes.Load() > bloom.MaxBytes) {
 			t.Fatalf("trace %s: found %t, want %t; %d requests, %d bytes; %v", id, found, want, u.Gets.Load(), u.Bytes.Load(), err)
 		}
@@ -216,9 +218,9 @@ func TestFalsePositives(t *testing.T) {
 		}
 		wrong := 0
 		for range strange {
-			var u Usage
+			var u load.Usage
 			id := random()
-			_, found, err := b.Fragment(WithUsage(t.Context(), &u), nil, id)
+			_, found, err := b.Fragment(load.WithUsage(t.Context(), &u), nil, id)
 			gets, bytes := u.Gets.Load(), u.Bytes.Load()
 			if err != nil || found || gets > 2 || gets < 2 && bytes > 100_000 {
 				t.Fatalf("trace %s: found %t, %d requests, %d bytes, %v", id, found, gets, bytes, err)

@@ -5,22 +5,23 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/storage/block/blocktest"
+	"github.com/clewtrace/clew/storage/block/cache"
 )
 
 func TestCacheStats(t *testing.T) {
-	cache := newTestCache(t, 64<<20)
-	if st := cache.Stats(); st.Bytes != 0 || st.MaxBytes != 64<<20 || len(st.Parts) != int(numParts) {
+	kept := newTestCache(t, 64<<20)
+	if st := kept.Stats(); st.Bytes != 0 || st.MaxBytes != 64<<20 || len(st.Parts) != int(cache.Shapes)+1 {
 		t.Errorf("empty: %+v", st)
 	}
 	f := newFixture(t, blocktest.RandomSet(t, 41, 200), 1<<20, 50, 0.05)
-	p := f.parts(t, cache)[0]
-	var reads [2]CacheStats
+	p := f.parts(t, kept)[0]
+	var reads [2]cache.CacheStats
 	for i := range reads {
 		if _, found, err := p.Fragment(context.Background(), nil, f.index.Traces.IDs[0]); err != nil || !found {
 			t.Fatal(found, err)
 		}
-		cache.Wait()
-		reads[i] = cache.Stats()
+		kept.Wait()
+		reads[i] = kept.Stats()
 	}
 	var hits, misses [2]uint64
 	for i, st := range reads {

@@ -9,7 +9,7 @@ import (
 // HasEmptyColumns reports whether a promoted column has no values. A merge chooses the columns before it knows
 // which spans each output gets, so such a column has an attribute key from the spans of another block.
 func (b *Block) HasEmptyColumns(ctx context.Context) (bool, error) {
-	x, _, err := b.decodeSections(ctx, index.Sections(index.SectionShapes))
+	x, _, err := b.DecodeSections(ctx, index.Sections(index.SectionShapes))
 	if err != nil {
 		return false, b.IndexError(err)
 	}

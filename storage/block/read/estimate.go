@@ -4,7 +4,9 @@ import (
 	"context"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block/cache"
 	"github.com/clewtrace/clew/storage/block/index"
+	"github.com/clewtrace/clew/storage/block/load"
 	"github.com/clewtrace/clew/storage/block/object"
 )
 
@@ -13,11 +15,11 @@ var _ storage.Estimator = (*Part)(nil)
 // TableBytes implements storage.Estimator. It takes the sizes from the index header.
 func (p *Part) TableBytes(ctx context.Context) (batches, traces int64) {
 	b := p.b
-	size := func(of part) int64 {
-		if key := b.key(of, 0, 0); b.cache.has(&key) {
+	size := func(of cache.Part) int64 {
+		if b.Cached(of, 0, 0) {
 			return 0
 		}
-		want := map[part]index.SectionSet{partIndex: SearchSections, partTraceIDs: 1 << index.SectionTraceIDs, partTraces: 1 << index.SectionTraces}[of]
+		want := map[cache.Part]index.SectionSet{cache.Index: load.SearchSections, cache.TraceIDs: 1 << index.SectionTraceIDs, cache.Traces: 1 << index.SectionTraces}[of]
 		h, err := b.Header(ctx)
 		if err != nil {
 			return 0 // the actual read will report the error
@@ -30,11 +32,11 @@ func (p *Part) TableBytes(ctx context.Context) (batches, traces int64) {
 		}
 		return n
 	}
-	if key := b.key(partHeader, 0, 0); b.indexHeader.Load() == nil && !b.cache.has(&key) {
-		o, _ := b.meta.Object(object.Index)
+	if b.LacksHeader() {
+		o, _ := b.Meta().Object(object.Index)
 		batches = int64(min(o.Size, index.HeaderMax))
 	}
-	return batches + size(partIndex), size(partTraceIDs) + size(partTraces)
+	return batches + size(cache.Index), size(cache.TraceIDs) + size(cache.Traces)
 }
 
 // OutlineBytes implements storage.Estimator. Among the columns it counts only the span IDs, which make up
@@ -46,7 +48,7 @@ func (p *Part) OutlineBytes(ctx context.Context, ordinals []uint32) int64 {
 	if err != nil {
 		return sum
 	}
-	t, err := p.b.traces(ctx)
+	t, err := p.b.TraceTable(ctx)
 	if err != nil {
 		return sum
 	}
@@ -56,10 +58,10 @@ func (p *Part) OutlineBytes(ctx context.Context, ordinals []uint32) int64 {
 	}
 	counted := map[uint64]bool{} // offsets of pages
 	for _, n := range ordinals {
-		if int(n) >= len(t.table.IDs) {
+		if int(n) >= len(t.Table.IDs) {
 			continue
 		}
-		for row, end := t.table.FirstRow[n], t.table.FirstRow[n+1]; row < end; {
+		for row, end := t.Table.FirstRow[n], t.Table.FirstRow[n+1]; row < end; {
 			g := x.GroupOf(row)
 			if g == len(x.RowGroups) {
 				break

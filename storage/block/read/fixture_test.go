@@ -10,6 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/blocktest"
+	"github.com/clewtrace/clew/storage/block/cache"
 	"github.com/clewtrace/clew/storage/block/formattest"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/meta"
@@ -28,7 +29,7 @@ type fixture struct {
 	meta    *meta.Meta
 }
 
-func (f *fixture) parts(t testing.TB, c *Cache) []storage.Source {
+func (f *fixture) parts(t testing.TB, c *cache.Cache) []storage.Source {
 	t.Helper()
 	b, err := Open(t.Context(), f.objects, f.meta, c)
 	if err != nil {

@@ -7,6 +7,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block/cache"
+	"github.com/clewtrace/clew/storage/block/load"
 	"github.com/clewtrace/clew/storage/block/meta"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -19,13 +21,12 @@ const maxFiltered = 1000
 // concurrently, the Bloom filters that cover the IDs, and reads nothing else if none matches. Otherwise it
 // reads the IDs and start times of all traces in the block.
 func (p *Part) Locate(ctx context.Context, ids []trace.ID) ([]storage.Location, error) {
-	all := p.b.key(partTraceIDs, 0, 0)
-	if len(ids) <= maxFiltered && !p.b.cache.has(&all) {
+	if len(ids) <= maxFiltered && !p.b.Cached(cache.TraceIDs, 0, 0) {
 		if some, err := p.b.mayHold(ctx, p.outOfWindow, ids); err != nil || !some {
 			return nil, err
 		}
 	}
-	own, err := p.b.ids(ctx)
+	own, err := p.b.IDs(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -48,20 +49,20 @@ func (p *Part) Locate(ctx context.Context, ids []trace.ID) ([]storage.Location, 
 	if !any {
 		return nil, nil
 	}
-	if p.b.timesAlone() {
-		if err := p.b.locateByTimes(ctx, out); err != nil {
+	if p.b.TimesAlone() {
+		if err := p.b.LocateByTimes(ctx, out); err != nil {
 			return nil, err
 		}
 		return out, nil
 	}
-	t, err := p.b.traces(ctx)
+	t, err := p.b.TraceTable(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for i := range out {
 		if out[i].Found {
 			n := out[i].Ordinal
-			out[i].Start, out[i].End, out[i].Spans = t.table.Start[n], t.table.End[n], int(t.table.FirstRow[n+1]-t.table.FirstRow[n])
+			out[i].Start, out[i].End, out[i].Spans = t.Table.Start[n], t.Table.End[n], int(t.Table.FirstRow[n+1]-t.Table.FirstRow[n])
 		}
 	}
 	return out, nil
@@ -74,8 +75,8 @@ func (b *Block) mayHold(ctx context.Context, outOfWindow bool, ids []trace.ID) (
 		want = meta.OutOfWindowTraces
 	}
 	var shards []int
-	for n := range b.meta.Blooms {
-		if slices.ContainsFunc(ids, func(id trace.ID) bool { return b.meta.MayHold(n, &id, want) }) {
+	for n := range b.Meta().Blooms {
+		if slices.ContainsFunc(ids, func(id trace.ID) bool { return b.Meta().MayHold(n, &id, want) }) {
 			shards = append(shards, n)
 		}
 	}
@@ -84,7 +85,7 @@ func (b *Block) mayHold(ctx context.Context, outOfWindow bool, ids []trace.ID) (
 	}
 	found := make([]bool, len(shards))
 	var g errgroup.Group
-	g.SetLimit(minSearchers)
+	g.SetLimit(load.MinSearchers)
 	for i, n := range shards {
 		g.Go(func() (err error) {
 			found[i], err = b.shardMayHold(ctx, n, ids, want)
@@ -100,11 +101,29 @@ func (b *Block) shardMayHold(ctx context.Context, n int, ids []trace.ID, want me
 	if err != nil {
 		return false, err
 	}
-	m := &b.meta.Blooms[n]
+	m := &b.Meta().Blooms[n]
 	for i := range ids {
 		if m.Covers(&ids[i]) && f.Holds(m, &ids[i], want) != 0 {
 			return true, nil
 		}
 	}
 	return false, nil
+}
+
+// seek returns the first index in [from, to) whose ID is not less than id. It gallops forward from from,
+// so a sequence of sorted IDs is found as in a merge join.
+func seek(ids []trace.ID, id *trace.ID, from, to int) int {
+	step := 1
+	for from+step < to && meta.CompareIDs(&ids[from+step], id) < 0 {
+		from, step = from+step, 2*step
+	}
+	end := min(from+step, to)
+	for from < end {
+		if mid := int(uint(from+end) >> 1); meta.CompareIDs(&ids[mid], id) < 0 {
+			from = mid + 1
+		} else {
+			end = mid
+		}
+	}
+	return from
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/block/formattest"
+	"github.com/clewtrace/clew/storage/block/load"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/trace"
@@ -92,8 +93,8 @@ func TestOutlineReads(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.cache.Wait()
-	var u Usage
-	o, err := l.part.Outlines(WithUsage(context.Background(), &u), []uint32{7}, false)
+	var u load.Usage
+	o, err := l.part.Outlines(load.WithUsage(context.Background(), &u), []uint32{7}, false)
 	if err != nil || len(o) != 1 {
 		t.Fatal(err)
 	}

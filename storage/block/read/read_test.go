@@ -16,6 +16,8 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/blocktest"
+	"github.com/clewtrace/clew/storage/block/cache"
+	"github.com/clewtrace/clew/storage/block/load"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -24,9 +26,9 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func newTestCache(t testing.TB, bytes int64) *Cache {
+func newTestCache(t testing.TB, bytes int64) *cache.Cache {
 	t.Helper()
-	c, err := NewCache(bytes, nil)
+	c, err := cache.New(bytes, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,9 +42,9 @@ func TestFragmentRoundTrip(t *testing.T) {
 		s := blocktest.RandomSet(t, seed, effort.Rounds(t, 15, 100, 300))
 		for _, promote := range []float64{0.01, 2} {
 			f := newFixture(t, s, 400, 64, promote)
-			for _, cache := range []*Cache{nil, newTestCache(t, 64<<20)} {
+			for _, kept := range []*cache.Cache{nil, newTestCache(t, 64<<20)} {
 				n := 0
-				blocktest.EachPart(t, s, f.parts(t, cache), func(live, block storage.Source) {
+				blocktest.EachPart(t, s, f.parts(t, kept), func(live, block storage.Source) {
 					for i := range uint32(s.NumTraces()) {
 						id := s.TraceAt(i).ID
 						want, wantFound, _ := live.Fragment(ctx, nil, id)
@@ -77,8 +79,8 @@ func TestSearchAgainstLive(t *testing.T) {
 	for seed := range uint64(4) {
 		s := blocktest.RandomSet(t, 100+seed, effort.Size(t, 30, 400))
 		f := newFixture(t, s, []int{100, 300, 1000, 100000}[seed], 50, []float64{0.005, 0.03, 2, 0.1}[seed])
-		cache := newTestCache(t, 64<<20)
-		parts := f.parts(t, cache)
+		kept := newTestCache(t, 64<<20)
+		parts := f.parts(t, kept)
 		for range effort.Rounds(t, 60, 150, 600) {
 			q := blocktest.RandomQuery(r)
 			blocktest.EachPart(t, s, parts, func(live, block storage.Source) {
@@ -273,17 +275,17 @@ func TestConcurrentUse(t *testing.T) {
 func TestUsage(t *testing.T) {
 	s := blocktest.RandomSet(t, 41, effort.Size(t, 30, 200))
 	f := newFixture(t, s, 1<<20, 50, 0.05)
-	cache := newTestCache(t, 64<<20)
-	p := f.parts(t, cache)[0]
+	kept := newTestCache(t, 64<<20)
+	p := f.parts(t, kept)[0]
 	id := f.index.Traces.IDs[0]
 	for i, want := range []int64{2, 0} { // cold for the bloom object and the row group, warm none
-		var u Usage
-		if _, found, err := p.Fragment(WithUsage(context.Background(), &u), nil, id); err != nil || !found {
+		var u load.Usage
+		if _, found, err := p.Fragment(load.WithUsage(context.Background(), &u), nil, id); err != nil || !found {
 			t.Fatal(found, err)
 		}
 		if u.Gets.Load() != want {
 			t.Errorf("reading %d: %d requests, want %d", i, u.Gets.Load(), want)
 		}
-		cache.Wait()
+		kept.Wait()
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block/cache"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/derived"
@@ -22,29 +23,13 @@ func (b *Block) hasSection(ctx context.Context, section index.Section) (bool, er
 	return slices.ContainsFunc(h.Sections, func(s index.SectionPlace) bool { return s.ID == section }), nil
 }
 
-// decodeSections reads and decodes some sections, without the cache. It also returns their size.
-func (b *Block) decodeSections(ctx context.Context, want index.SectionSet) (x *index.Index, bytes int64, err error) {
-	raw, err := b.Sections(ctx, want)
-	if err != nil {
-		return nil, 0, err
-	}
-	for _, section := range raw {
-		bytes += int64(cap(section))
-	}
-	err = withSlot(ctx, func() error {
-		x, err = raw.Decode(want)
-		return err
-	})
-	return x, bytes, err
-}
-
 // RollupInfo says how the block's rollups were counted. It returns nil for a block before format 4.
 func (b *Block) RollupInfo(ctx context.Context) (*rollups.Info, error) {
 	if ok, err := b.hasSection(ctx, index.SectionRollupInfo); !ok {
 		return nil, err
 	}
-	info, err := load(ctx, b.cache, b.key(partRollupInfo, 0, 0), func() (*rollups.Info, int64, error) {
-		x, bytes, err := b.decodeSections(ctx, 1<<index.SectionRollupInfo)
+	info, err := cache.Load(ctx, b.Cache, b.Key(cache.RollupInfo, 0, 0), func() (*rollups.Info, int64, error) {
+		x, bytes, err := b.DecodeSections(ctx, 1<<index.SectionRollupInfo)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -74,8 +59,8 @@ func (p *Part) Rollup(ctx context.Context, subject rollups.Subject, v rollups.Vi
 		}
 		return r, ok, err
 	}
-	s, err := load(ctx, p.b.cache, p.b.key(partRollup, 0, int(section)), func() (*storedRollup, int64, error) {
-		x, bytes, err := p.b.decodeSections(ctx, 1<<index.SectionRollupInfo|1<<section)
+	s, err := cache.Load(ctx, p.b.Cache, p.b.Key(cache.Rollup, 0, int(section)), func() (*storedRollup, int64, error) {
+		x, bytes, err := p.b.DecodeSections(ctx, 1<<index.SectionRollupInfo|1<<section)
 		if err != nil {
 			return nil, 0, err
 		}

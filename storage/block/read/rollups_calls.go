@@ -19,18 +19,12 @@ func (p *Part) Calls(ctx context.Context) (calls *storage.Calls, ok bool, err er
 		return nil, false, err
 	}
 	want := index.Sections(index.SectionCallers, index.SectionPeers, index.SectionMorePeers, index.SectionNames)
-	raw, err := p.b.Sections(ctx, want)
-	if err == nil {
-		err = withSlot(ctx, func() error {
-			x, err := raw.Decode(want)
-			if err == nil && (x.MorePeers.AllRenamed || !x.Named(index.ScopeSpan, storage.NewerPeerService)) {
-				calls, ok = callsOf(x)
-			}
-			return err
-		})
-	}
+	x, _, err := p.b.DecodeSections(ctx, want)
 	if err != nil {
 		return nil, false, p.b.IndexError(err)
+	}
+	if x.MorePeers.AllRenamed || !x.Named(index.ScopeSpan, storage.NewerPeerService) {
+		calls, ok = callsOf(x)
 	}
 	return calls, ok, nil
 }

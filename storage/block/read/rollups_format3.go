@@ -5,7 +5,9 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block/cache"
 	"github.com/clewtrace/clew/storage/block/index"
+	"github.com/clewtrace/clew/storage/block/load"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -13,7 +15,7 @@ import (
 // hasFormat3Section reports whether a rollup section of format 3 is usable for the part. These rollups
 // cover the whole block, so they are unusable if it has both normal and out-of-window traces.
 func (p *Part) hasFormat3Section(ctx context.Context, section index.Section) (bool, error) {
-	if m := p.b.meta; m.Normal.Traces > 0 && m.Normal.Traces < m.Traces {
+	if m := p.b.Meta(); m.Normal.Traces > 0 && m.Normal.Traces < m.Traces {
 		return false, nil
 	}
 	return p.b.hasSection(ctx, section)
@@ -29,13 +31,13 @@ func (p *Part) format3Rollup(ctx context.Context) (series rollups.Packed, ok boo
 	if ok, err := p.hasFormat3Section(ctx, index.SectionStates); !ok {
 		return nil, false, err
 	}
-	known, err := load(ctx, p.b.cache, p.b.key(partMinutes, 0, 0), func() (*format3Rollup, int64, error) {
-		x, _, err := p.b.decodeSections(ctx, index.Sections(index.SectionStates))
+	known, err := cache.Load(ctx, p.b.Cache, p.b.Key(cache.Minutes, 0, 0), func() (*format3Rollup, int64, error) {
+		x, _, err := p.b.DecodeSections(ctx, index.Sections(index.SectionStates))
 		if err != nil {
 			return nil, 0, err
 		}
 		out := new(format3Rollup)
-		err = withSlot(ctx, func() error {
+		err = load.WithSlot(ctx, func() error {
 			var s spanRollups
 			err := s.fill(x)
 			if out.complete = s.complete; s.complete {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/bits"
 
+	"github.com/clewtrace/clew/storage/block/cache"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/derived"
@@ -34,7 +35,7 @@ func (b *Block) Removed(ctx context.Context) (*rollups.Built, error) {
 	if ok, err := b.hasRemoved(ctx); !ok {
 		return nil, err
 	}
-	x, _, err := b.decodeSections(ctx, index.RemovedSections)
+	x, _, err := b.DecodeSections(ctx, index.RemovedSections)
 	if err != nil {
 		return nil, err
 	}
@@ -55,8 +56,8 @@ func (p *Part) RemovedRollup(ctx context.Context, subject rollups.Subject, v rol
 	}
 	tier := v.Tier()
 	section := index.RemovedSection(subject, tier)
-	removed, err := load(ctx, p.b.cache, p.b.key(partRollup, 0, int(section)), func() (*rollups.Built, int64, error) {
-		x, bytes, err := p.b.decodeSections(ctx, index.Sections(section))
+	removed, err := cache.Load(ctx, p.b.Cache, p.b.Key(cache.Rollup, 0, int(section)), func() (*rollups.Built, int64, error) {
+		x, bytes, err := p.b.DecodeSections(ctx, index.Sections(section))
 		if err != nil {
 			return nil, 0, err
 		}

@@ -13,8 +13,8 @@ import (
 func BenchmarkBatches(b *testing.B) {
 	ctx := context.Background()
 	objects, meta := formattest.WriteSet(b, blocktest.TrafficOf(b, "synthetic").Set(b), formattest.TestOptions())
-	cache := newTestCache(b, 1<<30)
-	blk, err := Open(ctx, objects, meta, cache)
+	kept := newTestCache(b, 1<<30)
+	blk, err := Open(ctx, objects, meta, kept)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -34,7 +34,7 @@ func BenchmarkBatches(b *testing.B) {
 			}
 			for range 3 {
 				run()
-				cache.Wait()
+				kept.Wait()
 			}
 			b.ReportAllocs()
 			for b.Loop() {

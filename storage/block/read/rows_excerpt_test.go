@@ -6,7 +6,10 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/blocktest"
+	"github.com/clewtrace/clew/storage/block/cache"
 	"github.com/clewtrace/clew/storage/block/formattest"
+	"github.com/clewtrace/clew/storage/block/load"
+	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/write"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/rowstest"
@@ -29,14 +32,15 @@ func TestExcerpts(t *testing.T) {
 		opts.RowGroupRows, opts.PageRows, opts.Promotion = 200+rng.IntN(1000), 1+rng.IntN(100), write.DefaultPromotion()
 		opts.Promotion.MaxColumns = rng.IntN(20)
 		objects, meta := formattest.WriteSet(t, blocktest.RandomSet(t, seed+round, 60), opts)
-		var cache *Cache
+		var kept *cache.Cache
 		if round%3 > 0 {
-			cache = newTestCache(t, int64(64<<10)<<rng.IntN(12))
+			kept = newTestCache(t, int64(64<<10)<<rng.IntN(12))
 		}
-		b := must(Open(t.Context(), objects, meta, cache))
+		var from object.Objects = objects
 		if round%2 == 0 {
-			b.gap = localGap
+			from = blocktest.LocalMemory{Memory: objects}
 		}
+		b := must(Open(t.Context(), from, meta, kept))
 		for _, part := range must(b.Parts(t.Context())) {
 			for _, whole := range must(part.(storage.Scanner).Batches(t.Context())) {
 				for range 2 { // the second one finds columns in the cache
@@ -58,19 +62,18 @@ func TestExcerptReads(t *testing.T) {
 	opts := formattest.TestOptions()
 	opts.RowGroupRows, opts.PageRows = 1<<20, 50
 	objects, meta := formattest.WriteSet(t, blocktest.RandomSet(t, 1, 600), opts)
-	b := must(Open(t.Context(), objects, meta, newTestCache(t, 64<<20)))
-	b.gap = localGap
+	b := must(Open(t.Context(), blocktest.LocalMemory{Memory: objects}, meta, newTestCache(t, 64<<20)))
 	part, _ := b.Part(false)
 	whole, fields := must(part.Batches(t.Context()))[0], []storage.Field{{Of: storage.OfSpanID}}
 	must(whole.Traces(t.Context()))
-	var few, all Usage
-	if must(whole.(storage.Excerpter).Excerpt(WithUsage(t.Context(), &few), []uint32{7}, fields)) == nil {
+	var few, all load.Usage
+	if must(whole.(storage.Excerpter).Excerpt(load.WithUsage(t.Context(), &few), []uint32{7}, fields)) == nil {
 		t.Fatal("no excerpt is made")
 	}
 	if must(whole.(storage.Excerpter).Excerpt(t.Context(), []uint32{8}, fields)) != nil {
 		t.Error("columns that are asked for again do not get into the cache")
 	}
-	must(whole.Column(WithUsage(t.Context(), &all), fields[0]))
+	must(whole.Column(load.WithUsage(t.Context(), &all), fields[0]))
 	if few, all := few.Bytes.Load(), all.Bytes.Load(); few == 0 || few > all/10 {
 		t.Errorf("one trace takes %d bytes, and all take %d", few, all)
 	}

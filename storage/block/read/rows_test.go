@@ -60,43 +60,6 @@ func withoutCuts(t *testing.T, objects blocktest.Memory, m *meta.Meta) {
 	}
 }
 
-// TestBatchesReadAlong checks that the columns that a query declares are read with one request and are
-// eventually released.
-func TestBatchesReadAlong(t *testing.T) {
-	objects, meta := formattest.WriteSet(t, blocktest.RandomSet(t, 1, 300), formattest.TestOptions())
-	fields := []storage.Field{{Of: storage.OfName}, {Of: storage.OfKind}, {Of: storage.OfStatus}}
-	for _, c := range []struct {
-		told []storage.Field
-		gets int64
-	}{{nil, 3}, {fields, 1}} {
-		b, err := Open(t.Context(), objects, meta, newTestCache(t, 64<<20))
-		if err != nil {
-			t.Fatal(err)
-		}
-		p, _ := b.Part(false)
-		batches, err := p.Batches(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		var u Usage
-		ctx := WithUsage(t.Context(), &u)
-		if c.told != nil {
-			ctx = storage.WithFields(ctx, c.told)
-		}
-		for _, f := range fields {
-			if _, err := batches[0].Column(ctx, f); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if got := u.Gets.Load(); got != c.gets {
-			t.Errorf("told of %d fields: %d requests, want %d", len(c.told), got, c.gets)
-		}
-		if g := batches[0].(*batch).groups[0]; len(g.ranges) != 0 {
-			t.Errorf("%d ranges are held for columns that were read", len(g.ranges))
-		}
-	}
-}
-
 // TestBatchesTogether reads the same batches concurrently through a small cache, for the race detector.
 func TestBatchesTogether(t *testing.T) {
 	opts := formattest.TestOptions()

@@ -62,7 +62,7 @@ type Listed struct {
 
 // ListedOperations reads the operations in the index.
 func (b *Block) ListedOperations(ctx context.Context) (l Listed, err error) {
-	l.operations, err = b.operations(ctx)
+	l.operations, err = b.OperationStats(ctx)
 	// A service without names is listed with an empty one. Most blocks have none, and need no further read.
 	if !slices.ContainsFunc(l.operations, func(o index.OperationStats) bool { return o.Name == "" }) {
 		return l, err

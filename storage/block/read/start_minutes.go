@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block/cache"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/object"
 )
@@ -37,19 +38,12 @@ func (s *StartMinutes) Within(t storage.TimeRange) (first, last uint64, ok bool)
 
 // StartMinutes reads one section of the index. The result covers all spans, including out-of-window ones.
 func (b *Block) StartMinutes(ctx context.Context) (*StartMinutes, error) {
-	s, err := load(ctx, b.cache, b.key(partStartMinutes, 0, 0), func() (s *StartMinutes, cost int64, err error) {
-		const want = 1 << index.SectionOperations
-		raw, err := b.Sections(ctx, want)
+	s, err := cache.Load(ctx, b.Cache, b.Key(cache.StartMinutes, 0, 0), func() (s *StartMinutes, cost int64, err error) {
+		x, _, err := b.DecodeSections(ctx, 1<<index.SectionOperations)
 		if err != nil {
 			return nil, 0, err
 		}
-		err = withSlot(ctx, func() error {
-			x, err := raw.Decode(want)
-			if err == nil {
-				s, err = startMinutesOf(x.Operations, b.meta.Rows)
-			}
-			return err
-		})
+		s, err = startMinutesOf(x.Operations, b.Meta().Rows)
 		if err != nil {
 			return nil, 0, err
 		}

@@ -12,8 +12,10 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/blocktest"
+	"github.com/clewtrace/clew/storage/block/cache"
 	"github.com/clewtrace/clew/storage/block/formattest"
 	"github.com/clewtrace/clew/storage/block/index"
+	"github.com/clewtrace/clew/storage/block/load"
 	"github.com/clewtrace/clew/storage/block/meta"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/write"
@@ -24,7 +26,7 @@ import (
 // The studies produce the measurements behind docs/components/blocks.md, using recorded spans and spans
 // from clew load. Times are the minimum CPU time of several runs:
 //
-//	go test -run '^$' -bench Study -cpu 1 -benchtime 1x -timeout 1h ./storage/block
+//	go test -run '^$' -bench Study -cpu 1 -benchtime 1x -timeout 1h ./storage/block/read
 
 // sample is one block of a study.
 type sample struct {
@@ -62,15 +64,15 @@ func newSample(t testing.TB, set *columns.Set, opts write.Options) *sample {
 }
 
 // indexCache keeps the index, and no column: every page is decoded each time.
-func indexCache(t testing.TB) *Cache {
+func indexCache(t testing.TB) *cache.Cache {
 	t.Helper()
 	c := newTestCache(t, 1<<30)
-	c.partitions[partitionColumns].UpdateMaxCost(1)
+	c.KeepNoColumns()
 	return c
 }
 
 // open returns the normal part of the block.
-func (s *sample) open(t testing.TB, c *Cache) storage.Source {
+func (s *sample) open(t testing.TB, c *cache.Cache) storage.Source {
 	t.Helper()
 	b, err := Open(t.Context(), s.objects, s.meta, c)
 	if err != nil {
@@ -100,10 +102,10 @@ func (s *sample) scan(t testing.TB, q storage.Query) (cold, warm float64, matche
 		}) / float64(n) * 1e3 / s.mspans
 	}
 	cold = per(s.open(t, indexCache(t)), 4)
-	cache := newTestCache(t, 1<<30)
-	p := s.open(t, cache)
+	kept := newTestCache(t, 1<<30)
+	p := s.open(t, kept)
 	per(p, 1)
-	cache.Wait()
+	kept.Wait()
 	return cold, per(p, 20), matches
 }
 
@@ -221,8 +223,8 @@ func (s *sample) lookups(t testing.TB) (cpu, bytes float64) {
 	for range n {
 		ids = append(ids, s.index.Traces.IDs[r.IntN(s.index.Traces.Normal)])
 	}
-	var u Usage
-	ctx := WithUsage(context.Background(), &u)
+	var u load.Usage
+	ctx := load.WithUsage(context.Background(), &u)
 	cpu = blocktest.Least(t, 3, func() {
 		u.Bytes.Store(0)
 		for _, id := range ids {

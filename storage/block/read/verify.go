@@ -48,11 +48,11 @@ func (b *Block) Verify(ctx context.Context) (Verified, error) {
 	if err == nil {
 		err = v.data(ctx)
 	}
-	if err == nil && (v.found.Spans != b.meta.Rows || v.found.Traces != b.meta.Traces) {
-		err = object.Corruptf("%d spans of %d traces: %s says %d of %d", v.found.Spans, v.found.Traces, object.Meta, b.meta.Rows, b.meta.Traces)
+	if err == nil && (v.found.Spans != b.Meta().Rows || v.found.Traces != b.Meta().Traces) {
+		err = object.Corruptf("%d spans of %d traces: %s says %d of %d", v.found.Spans, v.found.Traces, object.Meta, b.Meta().Rows, b.Meta().Traces)
 	}
 	if err != nil {
-		return v.found, fmt.Errorf("verify block %s: %w", b.id, err)
+		return v.found, fmt.Errorf("verify block %s: %w", b.ID, err)
 	}
 	return v.found, nil
 }
@@ -90,7 +90,7 @@ func (b *Block) VerifyObject(ctx context.Context, o *object.Info) error {
 
 // object reads an object whole and compares it with its checksum.
 func (b *Block) object(ctx context.Context, name string) ([]byte, error) {
-	o, ok := b.meta.Object(name)
+	o, ok := b.Meta().Object(name)
 	if !ok {
 		return nil, object.Corruptf("no object %s", name)
 	}
@@ -120,8 +120,8 @@ func (v *verifier) index(ctx context.Context) error {
 			err = v.section(h, data, id)
 		}
 	}
-	if err == nil && (uint64(len(v.x.Traces.IDs)) != v.b.meta.Traces || v.x.Traces.FirstRow[len(v.x.Traces.IDs)] != v.x.Rows) {
-		err = object.Corruptf("%d traces of %d rows: want %d of %d", len(v.x.Traces.IDs), v.x.Traces.FirstRow[len(v.x.Traces.IDs)], v.b.meta.Traces, v.x.Rows)
+	if err == nil && (uint64(len(v.x.Traces.IDs)) != v.b.Meta().Traces || v.x.Traces.FirstRow[len(v.x.Traces.IDs)] != v.x.Rows) {
+		err = object.Corruptf("%d traces of %d rows: want %d of %d", len(v.x.Traces.IDs), v.x.Traces.FirstRow[len(v.x.Traces.IDs)], v.b.Meta().Traces, v.x.Rows)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", object.Index, err)
@@ -144,13 +144,13 @@ func (v *verifier) section(h *index.Header, data []byte, id index.Section) error
 func (v *verifier) blooms(ctx context.Context) error {
 	ids, last := v.x.Traces.IDs, bloom.NoShard(v.x.Traces.Normal)
 	v.indexes = make([]uint64, len(v.x.RowGroups))
-	for n := range v.b.meta.Blooms {
+	for n := range v.b.Meta().Blooms {
 		data, err := v.b.object(ctx, object.Bloom(n))
 		if err != nil {
 			return err
 		}
-		last = last.After(v.b.meta, n, ids)
-		if err := v.bloom(&v.b.meta.Blooms[n], &last, data); err != nil {
+		last = last.After(v.b.Meta(), n, ids)
+		if err := v.bloom(&v.b.Meta().Blooms[n], &last, data); err != nil {
 			return fmt.Errorf("%s: %w", object.Bloom(n), err)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 // data verifies data.parquet in one sequential pass.
 func (v *verifier) data(ctx context.Context) error {
-	o, _ := v.b.meta.Object(object.Data)
+	o, _ := v.b.Meta().Object(object.Data)
 	at, sum := uint64(0), uint32(0)
 	next := func(end uint64) ([]byte, error) {
 		if end < at || end > o.Size {
@@ -59,9 +59,9 @@ func (v *verifier) data(ctx context.Context) error {
 // group checks all pages of a row group, and compares its rows with the trace table.
 func (v *verifier) group(ctx context.Context, f *index.FixedColumns, g int, data []byte) error {
 	r := v.b.Group(v.x, g, 0)
-	r.ranges = []ByteRange{{r.group.Offset, data}}
-	for c := range r.group.Chunks {
-		chunk := &r.group.Chunks[c]
+	r.Hold(r.Group.Offset, data)
+	for c := range r.Group.Chunks {
+		chunk := &r.Group.Chunks[c]
 		pages := chunk.Pages
 		if chunk.Dict.Size > 0 {
 			pages = append([]page.Place{chunk.Dict}, pages...)
@@ -80,11 +80,11 @@ func (v *verifier) group(ctx context.Context, f *index.FixedColumns, g int, data
 	for i, c := range [...]int{f.TraceID, f.SpanID, f.Start, f.Duration} {
 		dict, err := r.Dict(ctx, c)
 		cols[i].Reset(v.x.Columns[c].Physical, dict)
-		for n := 0; err == nil && n < len(r.group.Pages); n++ {
-			err = r.appendPage(ctx, &cols[i], c, n)
+		for n := 0; err == nil && n < len(r.Group.Pages); n++ {
+			err = r.AppendPage(ctx, &cols[i], c, n)
 		}
-		if err == nil && cols[i].N != int(r.group.Rows) {
-			err = r.ColumnError(c, object.Corruptf("%d values of %d rows", cols[i].N, r.group.Rows))
+		if err == nil && cols[i].N != int(r.Group.Rows) {
+			err = r.ColumnError(c, object.Corruptf("%d values of %d rows", cols[i].N, r.Group.Rows))
 		}
 		if err != nil {
 			return err
@@ -92,13 +92,13 @@ func (v *verifier) group(ctx context.Context, f *index.FixedColumns, g int, data
 		cols[i].Seal()
 	}
 	t := &v.x.Traces
-	for i := range int(r.group.Rows) {
+	for i := range int(r.Group.Rows) {
 		id := (*trace.ID)(cols[0].Bytes(i))
 		if n := v.found.Traces; n < uint64(len(t.IDs)) && uint64(t.FirstRow[n]) == v.found.Spans {
 			v.found.Traces++
 		}
 		if n := v.found.Traces; n == 0 || *id != t.IDs[n-1] {
-			return r.ColumnError(f.TraceID, object.Corruptf("row %d: trace %s does not match the index", r.group.FirstRow+uint32(i), id))
+			return r.ColumnError(f.TraceID, object.Corruptf("row %d: trace %s does not match the index", r.Group.FirstRow+uint32(i), id))
 		}
 		v.found.Spans++
 		v.found.Digest += SpanDigest(id, (*trace.SpanID)(cols[1].Bytes(i)), cols[2].Number(i), cols[3].Number(i))

@@ -1,0 +1,152 @@
+package load
+
+import (
+	"context"
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/clewtrace/clew/storage/block/object"
+)
+
+// prefetchedRange is a range of an object that was prefetched or is being prefetched.
+type prefetchedRange struct {
+	object   string
+	off, end uint64
+	query    *readahead
+	done     chan struct{} // closed when data and err are set
+	data     []byte
+	err      error
+	untaken  int64    // wanted bytes that were not consumed yet
+	took     []uint64 // offsets already consumed; some are read again before the cache has them
+	released atomic.Int32
+}
+
+// prefetchedRanges holds the prefetched ranges of one block.
+type prefetchedRanges struct {
+	mu   sync.Mutex
+	list []*prefetchedRange
+	used []Span // of data.parquet, see use
+}
+
+// find returns a prefetched or in-flight range that contains bytes [off, end) of an object, or nil.
+func (r *prefetchedRanges) find(object string, off, end uint64) *prefetchedRange {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, a := range r.list {
+		if a.object == object && a.off <= off && end <= a.end {
+			return a
+		}
+	}
+	return nil
+}
+
+func (r *prefetchedRanges) add(a *prefetchedRange) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.list = append(r.list, a)
+}
+
+// taken records that wanted bytes at off were consumed. It drops the range once all its wanted bytes are
+// consumed.
+func (r *prefetchedRanges) taken(a *prefetchedRange, off uint64, wanted int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if slices.Contains(a.took, off) {
+		return
+	}
+	a.took = append(a.took, off)
+	if a.untaken -= wanted; a.untaken > 0 || slices.ContainsFunc(r.used, a.within) {
+		return
+	}
+	r.forget(func(o *prefetchedRange) bool { return o == a })
+}
+
+// use pins the ranges within a span of data.parquet. Calling done drops them.
+func (r *prefetchedRanges) use(s Span) (done func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.used = append(r.used, s)
+	return func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		at := slices.Index(r.used, s)
+		if r.used = slices.Delete(r.used, at, at+1); !slices.Contains(r.used, s) {
+			r.forget(func(a *prefetchedRange) bool { return a.within(s) })
+		}
+	}
+}
+
+func (r *prefetchedRanges) forgetIndex() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.forget(func(a *prefetchedRange) bool { return a.object == object.Index })
+}
+
+// forget drops the matching ranges and releases their budget. r.mu must be held.
+func (r *prefetchedRanges) forget(which func(*prefetchedRange) bool) {
+	for _, a := range r.list {
+		if which(a) {
+			a.release()
+		}
+	}
+	r.list = slices.DeleteFunc(r.list, which)
+}
+
+func (a *prefetchedRange) within(s Span) bool {
+	return a.object == object.Data && s.From <= a.off && a.end <= s.To
+}
+
+// release is called once when the read completes and once when the range is dropped. The second call
+// releases the budget.
+func (a *prefetchedRange) release() {
+	if a.released.Add(1) == 2 {
+		a.query.release(int64(a.end - a.off))
+	}
+}
+
+// takePrefetched returns prefetched bytes, of which the caller needs wanted. It returns nil if the range
+// was not prefetched or the prefetch failed.
+func (b *Block) takePrefetched(ctx context.Context, object string, off, length uint64, wanted int64) ([]byte, error) {
+	a := b.prefetched.find(object, off, off+length)
+	if a == nil {
+		return nil, nil
+	}
+	select {
+	case <-a.done:
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	if a.err != nil {
+		b.prefetched.taken(a, math.MaxUint64, math.MaxInt64)
+		return nil, nil // the caller repeats the read and gets the error itself
+	}
+	defer b.prefetched.taken(a, off, wanted)
+	return a.data[off-a.off:][:length:length], nil
+}
+
+// startPrefetch starts reading ranges in the background. The caller must have reserved budget for them.
+func (b *Block) startPrefetch(ctx context.Context, a *readahead, object string, ranges []Span) {
+	for _, s := range ranges {
+		r := &prefetchedRange{object: object, off: s.From, end: s.To, query: a, done: make(chan struct{}), untaken: s.Wanted}
+		b.prefetched.add(r)
+		a.run(ctx, func(ctx context.Context) {
+			defer close(r.done)
+			defer r.release()
+			r.data, r.err = b.fetch(ctx, r.object, r.off, r.end-r.off)
+		})
+	}
+}
+
+// expect sets the number of wanted bytes for a prefetch that starts at the beginning of an object, once
+// that number is known.
+func (r *prefetchedRanges) expect(object string, bytes int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, a := range r.list {
+		if a.object == object && a.off == 0 {
+			a.untaken = bytes
+		}
+	}
+}

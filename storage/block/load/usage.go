@@ -1,0 +1,70 @@
+package load
+
+import (
+	"context"
+	"sync/atomic"
+)
+
+// Usage counts what a query reads. Its fields may be read while the query runs.
+type Usage struct {
+	Gets, Bytes atomic.Int64 // calls of Objects.ReadRange, and the bytes that they returned
+	RowGroups   atomic.Int64 // row groups that were evaluated, not pruned
+	// Cached and CachedBytes count the calls and bytes that the disk cache served instead of the remote
+	// store.
+	Cached, CachedBytes atomic.Int64
+	local               atomic.Int64 // calls for objects that are local files
+
+	outer *Usage
+}
+
+type usageKey struct{}
+
+// WithUsage returns a context whose reads are counted in u, and also in the Usage of ctx if it has one. u
+// must not be used for another context.
+func WithUsage(ctx context.Context, u *Usage) context.Context {
+	u.outer = usageOf(ctx)
+	return context.WithValue(ctx, usageKey{}, u)
+}
+
+// Count counts a read of an object that belongs to no block.
+func Count(ctx context.Context, bytes int) { usageOf(ctx).read(bytes) }
+
+// CountCached records how many bytes of a read the disk cache served, and whether it served the whole
+// read. Implementations of Objects.ReadRange call it.
+func CountCached(ctx context.Context, bytes int64, all bool) {
+	for u := usageOf(ctx); u != nil; u = u.outer {
+		u.CachedBytes.Add(bytes)
+		if all {
+			u.Cached.Add(1)
+		}
+	}
+}
+
+// usageOf returns the Usage of ctx, or nil.
+func usageOf(ctx context.Context) *Usage {
+	u, _ := ctx.Value(usageKey{}).(*Usage)
+	return u
+}
+
+func (u *Usage) read(bytes int) {
+	for ; u != nil; u = u.outer {
+		u.Gets.Add(1)
+		u.Bytes.Add(int64(bytes))
+	}
+}
+
+// Requests returns the number of requests that went to the remote store.
+func (u *Usage) Requests() int64 { return u.Gets.Load() - u.Cached.Load() - u.local.Load() }
+
+func (u *Usage) localRead() {
+	for ; u != nil; u = u.outer {
+		u.local.Add(1)
+	}
+}
+
+// CountRowGroup counts a row group that a query has evaluated.
+func CountRowGroup(ctx context.Context) {
+	for u := usageOf(ctx); u != nil; u = u.outer {
+		u.RowGroups.Add(1)
+	}
+}

@@ -1,0 +1,191 @@
+package load
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/oklog/ulid/v2"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/clewtrace/clew/storage/block/cache"
+	"github.com/clewtrace/clew/storage/block/index"
+	"github.com/clewtrace/clew/storage/block/object"
+	"github.com/clewtrace/clew/storage/valuefilter"
+)
+
+type withoutFiltersKey struct{}
+
+// WithoutValueFilters returns a context in which queries do not use the value filters of the blocks for
+// which ignore returns true. ignore must be safe for concurrent use.
+func WithoutValueFilters(ctx context.Context, ignore func(ulid.ULID) bool) context.Context {
+	return context.WithValue(ctx, withoutFiltersKey{}, ignore)
+}
+
+// UsesValueFilter reports whether the block's format has a value filter, and the query may use it.
+func (b *Block) UsesValueFilter(ctx context.Context) bool {
+	ignore, _ := ctx.Value(withoutFiltersKey{}).(func(ulid.ULID) bool)
+	return b.meta.Format >= 4 && (ignore == nil || !ignore(b.ID))
+}
+
+// valueMatch is a result of GroupsWith.
+type valueMatch struct {
+	wanted *valuefilter.Wanted
+	groups *valuefilter.Groups
+}
+
+// GroupsWith looks up values in the block's value filter. It reads the header of the index, and at most one
+// piece of the filter for each value. The result is nil if w is nil, or if the filter is missing, damaged
+// or not to be used. All row groups must then be scanned.
+//
+// A search asks first for the block and then for its row groups. The Block keeps the last result for that,
+// because insertion into the cache is asynchronous.
+func (b *Block) GroupsWith(ctx context.Context, w *valuefilter.Wanted) (*valuefilter.Groups, error) {
+	if w == nil || !b.UsesValueFilter(ctx) {
+		return nil, nil
+	}
+	if last := b.lastMatch.Load(); last != nil && last.wanted.Equal(w) {
+		return last.groups, nil
+	}
+	groups, err := b.matchValues(ctx, w)
+	if err != nil && !errors.Is(err, valuefilter.ErrDamaged) {
+		return nil, b.IndexError(err)
+	}
+	b.lastMatch.Store(&valueMatch{w, groups})
+	return groups, nil
+}
+
+// smallIndex is the size of the largest index that a lookup of a value reads whole, to save requests.
+const smallIndex = 2 * mergeGap
+
+// filterHeader returns the header of the index for a lookup of a value.
+func (b *Block) filterHeader(ctx context.Context) (*index.Header, error) {
+	if o, _ := b.meta.Object(object.Index); o.Size <= smallIndex && b.indexHeader.Load() == nil {
+		b.PrefetchIndex(ctx)
+	}
+	return b.Header(ctx)
+}
+
+func (b *Block) matchValues(ctx context.Context, w *valuefilter.Wanted) (*valuefilter.Groups, error) {
+	h, err := b.filterHeader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	f := b.filterReader(h, w)
+	if f == nil {
+		return nil, nil
+	}
+	if err := f.read(ctx); err != nil {
+		return nil, err
+	}
+	return w.Match(func(hash valuefilter.Hash) *valuefilter.Piece {
+		i, _ := slices.BinarySearch(f.numbers, f.PieceOf(hash))
+		return f.pieces[i]
+	})
+}
+
+// filterReader reads some pieces of a block's value filter.
+type filterReader struct {
+	valuefilter.Layout
+	b       *Block
+	offset  uint64 // of the section in the index
+	numbers []int  // of the wanted pieces, ascending
+	pieces  []*valuefilter.Piece
+}
+
+// valuesSection returns the location of the value filter, or nil.
+func valuesSection(h *index.Header) *index.SectionPlace {
+	if at := slices.IndexFunc(h.Sections, func(s index.SectionPlace) bool { return s.ID == index.SectionValues }); at >= 0 {
+		return &h.Sections[at]
+	}
+	return nil
+}
+
+// filterReader returns a reader of the pieces that w needs, or nil if the index has no value filter.
+func (b *Block) filterReader(h *index.Header, w *valuefilter.Wanted) *filterReader {
+	s := valuesSection(h)
+	if s == nil {
+		return nil
+	}
+	f := &filterReader{b: b, offset: s.Offset, Layout: valuefilter.LayoutOf(s.Length)}
+	for _, hash := range w.Hashes() { // they are sorted, and so are their pieces
+		f.numbers = append(f.numbers, f.PieceOf(hash))
+	}
+	f.numbers = slices.Compact(f.numbers)
+	return f
+}
+
+// missingBytes returns the size of the pieces that are not cached. f may be nil.
+func (f *filterReader) missingBytes() (n int64) {
+	for i := 0; f != nil && i < len(f.numbers); i++ {
+		if !f.b.Cached(cache.Values, f.numbers[i], 0) {
+			n += int64(f.PieceBytes)
+		}
+	}
+	return n
+}
+
+// ValueFilterBytes estimates GroupsWith. It reads the header of the index.
+func (b *Block) ValueFilterBytes(ctx context.Context, w *valuefilter.Wanted) (n int64) {
+	if b.LacksHeader() {
+		n = index.HeaderMax
+	}
+	if h, err := b.filterHeader(ctx); err == nil { // otherwise the actual read reports the error
+		n += b.filterReader(h, w).missingBytes()
+	}
+	return n
+}
+
+// MissingFilterBytes is like ValueFilterBytes, but reads nothing. It returns 0 until the header has been read.
+func (b *Block) MissingFilterBytes(w *valuefilter.Wanted) int64 {
+	if h := b.indexHeader.Load(); h != nil {
+		return b.filterReader(h, w).missingBytes()
+	}
+	return 0
+}
+
+// concurrentPieceReads is how many requests a lookup makes at a time for one block.
+const concurrentPieceReads = 8
+
+// read sets f.pieces. Nearby pieces share a request.
+func (f *filterReader) read(ctx context.Context) error {
+	f.pieces = make([]*valuefilter.Piece, len(f.numbers))
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(concurrentPieceReads)
+	for from := 0; from < len(f.numbers); {
+		to := from + 1
+		for to < len(f.numbers) && uint64(f.numbers[to]-f.numbers[to-1]-1)*f.PieceBytes <= f.b.gap {
+			to++
+		}
+		numbers, pieces := f.numbers[from:to], f.pieces[from:to]
+		g.Go(func() error { return f.readTogether(ctx, numbers, pieces) })
+		from = to
+	}
+	return g.Wait()
+}
+
+// readTogether loads pieces with at most one request.
+func (f *filterReader) readTogether(ctx context.Context, numbers []int, pieces []*valuefilter.Piece) (err error) {
+	var data []byte // from the first piece that is not cached to the last piece
+	first, last := 0, numbers[len(numbers)-1]
+	for i, k := range numbers {
+		pieces[i], err = cache.Load(ctx, f.b.Cache, f.b.Key(cache.Values, k, 0), func() (_ *valuefilter.Piece, _ int64, err error) {
+			if data == nil {
+				first = k
+				// No bytes count as wanted, so that a prefetched index stays for the scan that may follow.
+				if data, err = f.b.readFor(ctx, object.Index, f.offset+uint64(k)*f.PieceBytes, uint64(last-k+1)*f.PieceBytes, 0); err != nil {
+					return nil, 0, err
+				}
+			}
+			p, err := f.Parse(k, slices.Clone(data[uint64(k-first)*f.PieceBytes:][:f.PieceBytes]))
+			if err != nil {
+				return nil, 0, err
+			}
+			return p, int64(f.PieceBytes) + p.Bytes(), nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,105 @@
+package scan
+
+import (
+	"context"
+	"slices"
+	"weak"
+
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block/cache"
+	"github.com/clewtrace/clew/storage/block/load"
+	"github.com/clewtrace/clew/storage/block/object"
+	"github.com/clewtrace/clew/storage/block/vector"
+)
+
+// rowGroup reads the columns of a row group for batches. It is safe for concurrent use.
+type rowGroup struct {
+	mu load.ReadLock // nil in an excerpt
+	*load.RowGroupReader
+	holder  cache.Holder
+	columns *columnReader
+	read    []int       // columns of spans that were decoded
+	only    *pickedRows // of an excerpt; nil: all rows
+
+	events, links weak.Pointer[vector.Vector] // see columnReader.lists
+}
+
+func (g *rowGroup) rows() int {
+	if g.only != nil {
+		return g.only.rows
+	}
+	return int(g.Group.Rows)
+}
+
+// cache returns the cache for data derived from the columns, or nil in an excerpt.
+func (g *rowGroup) cache() *cache.Cache {
+	if g.only != nil {
+		return nil
+	}
+	return g.Block.Cache
+}
+
+// column returns a column. The same read also fetches nearby columns that the query may need: the columns
+// in with, and the columns of the fields set by storage.WithFields.
+func (g *rowGroup) column(ctx context.Context, col int, with ...int) (*vector.Vector, error) {
+	if g.only != nil {
+		return g.only.column(ctx, g.RowGroupReader, col, with...)
+	}
+	v, prefetched, err := g.decode(ctx, col, with)
+	if prefetched {
+		g.Block.Cache.Hold(&g.holder)
+		memory.Of(ctx).AtEnd(g.DropUnlessRead)
+	}
+	return v, err
+}
+
+// decode decodes a column. prefetched reports whether the group now also holds the bytes of other columns.
+func (g *rowGroup) decode(ctx context.Context, col int, with []int) (v *vector.Vector, prefetched bool, err error) {
+	if err := g.mu.Lock(ctx); err != nil {
+		return nil, false, err
+	}
+	defer g.mu.Unlock()
+	if g.IsCached(col) {
+		v, err = g.Vector(ctx, col)
+		return v, g.hasPrefetched(), err
+	}
+	g.Want = append(g.Want[:0], with...)
+	for _, f := range storage.FieldsOf(ctx) {
+		g.Want = append(g.Want, g.columns.columnsOf(g.Group, f)...)
+	}
+	g.Want = slices.DeleteFunc(g.Want, func(c int) bool { return slices.Contains(g.read, c) })
+	v, err = g.Vector(ctx, col)
+	g.read = append(g.read, col)
+	g.KeepWanted(g.read)
+	return v, g.hasPrefetched(), err
+}
+
+func (g *rowGroup) hasPrefetched() bool { return g.HasBytes() && g.Block.Cache != nil }
+
+// DropUnlessRead releases the bytes of other columns that were read along. If a step is reading the group,
+// that step takes them over instead.
+func (g *rowGroup) DropUnlessRead() {
+	if g.mu.TryLock() {
+		defer g.mu.Unlock()
+		g.Release()
+		g.read = nil
+	}
+}
+
+// references returns a column in which every row has the number of an entry of a table.
+func (g *rowGroup) references(ctx context.Context, col, entries int) (*vector.Vector, error) {
+	v, err := g.column(ctx, col)
+	if err != nil {
+		return nil, err
+	}
+	if v.Present != nil {
+		return nil, g.ColumnError(col, object.Corruptf("rows without a number"))
+	}
+	for _, n := range v.Values().I32 {
+		if uint32(n) >= uint32(entries) {
+			return nil, g.ColumnError(col, object.Corruptf("number %d in a table of %d", n, entries))
+		}
+	}
+	return v, nil
+}

@@ -1,0 +1,148 @@
+// Package spanfilter builds the TraceQL conditions that select the spans behind an edge or a node of the service
+// graph. They follow the rules by which package rollups counts.
+package spanfilter
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/naming"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// The search tags that select the calls of a service graph edge. Their values are those of the labels
+// client, server and connection_type.
+const (
+	TagClient     = "edge.client"
+	TagServer     = "edge.server"
+	TagConnection = "edge.connection_type"
+	// DirectTagValue stands for direct calls, whose label connection_type is empty.
+	DirectTagValue = "none"
+)
+
+// EdgeFilter selects edges of the service graph by their labels. An empty field matches every value.
+type EdgeFilter struct {
+	Client, Server, Connection string
+	Failed                     bool // only calls with an error at either end
+}
+
+// Condition returns a TraceQL condition for the spans that count as calls of the edges. It follows the
+// naming rules of peerOf.
+//
+// One span cannot tell everything. A client span also matches the peer that it names if the peer's server
+// span has arrived, or if it is within another client span. A create or receive span also matches if
+// another span counts its message. A call that is known only from a span link matches by the linking span
+// alone.
+func (f EdgeFilter) Condition() (string, error) {
+	terms := map[string]string{
+		DirectTagValue: f.direct(), string(rollups.ToDatabase): f.database(), string(rollups.MessagingSystem): f.messaging(), string(rollups.VirtualNode): f.virtual(),
+	}
+	if f.Connection == "" {
+		return anyOf(terms[DirectTagValue], terms[string(rollups.ToDatabase)], terms[string(rollups.MessagingSystem)], terms[string(rollups.VirtualNode)]), nil
+	}
+	if term, ok := terms[f.Connection]; ok {
+		return term, nil
+	}
+	return "", fmt.Errorf("%s is %.40q: want none, %s, %s or %s", TagConnection, f.Connection, rollups.ToDatabase, rollups.MessagingSystem, rollups.VirtualNode)
+}
+
+const (
+	isRoot = "nestedSetParent < 0"
+	// parentCalls holds for a span that its parent calls.
+	parentCalls = "(resource.service.name != parent.resource.service.name || resource.service.namespace != parent.resource.service.namespace || (" +
+		parentSends + " && (kind = server || kind = consumer)))"
+	parentSends = "(parent.span:kind = client || parent.span:kind = producer)"
+)
+
+func (f EdgeFilter) direct() string {
+	return allOf(inService("", f.Server), "kind != consumer", not(allOf("kind = client", ownSpan.does(naming.Receives, naming.Processes, naming.Settles))), anyOf(
+		allOf(inService("parent.", f.Client), parentCalls, f.failedAtEitherEnd()),
+		allOf(isRoot, f.mayBeLinked(), f.failed())))
+}
+
+func (f EdgeFilter) database() string {
+	n := ownSpan
+	return allOf(inService("", f.Client), "kind = client", f.failed(), not(n.isMessaging()), n.isDatabase(), n.namesDatabase(f.Server))
+}
+
+func (f EdgeFilter) virtual() string {
+	n := ownSpan
+	caller := "true"
+	if f.Client == naming.UserName {
+		caller = anyOf(not(n.has(naming.PeerService)), n.named(f.Client, naming.PeerService))
+	} else if f.Client != "" {
+		caller = n.named(f.Client, naming.PeerService)
+	}
+	return allOf(f.failed(), anyOf(
+		allOf(inService("", f.Server), "kind = server", isRoot, caller),
+		allOf(inService("", f.Client), "kind = client", not(n.isMessaging()), not(n.isDatabase()), n.namesExternal(f.Server))))
+}
+
+func (f EdgeFilter) messaging() string {
+	n, parent := ownSpan, parentSpan
+	send := allOf(inService("", f.Client), f.failed(), anyOf("kind = producer", allOf("kind = client", n.isMessaging(), not(n.does(naming.Receives, naming.Processes, naming.Settles)))), n.namesQueue(f.Server))
+	// The producer's name of a queue takes precedence over the consumer's.
+	parentNames := allOf("parent.span:kind = producer", parent.namesQueue(""))
+	fromParent := allOf(inService("parent.", f.Client), parentCalls, not(parent.has(naming.Operation)), anyOf(
+		allOf(f.ifFailed("parent.span:status = error"), n.namesQueue(f.Server)),
+		allOf(inService("", f.Server), f.failedAtEitherEnd(), not(n.namesQueue("")))))
+	taken := allOf(inService("", f.Server), f.failed())
+	return anyOf(send, allOf(anyOf("kind = consumer", allOf("kind = client", n.does(naming.Receives, naming.Processes))), anyOf(
+		allOf(taken, parentNames, parent.namesQueue(f.Client)),
+		allOf(taken, f.mayBeLinked(), n.mayHaveTakenFrom(f.Client)),
+		allOf(not(parentNames), anyOf(allOf(taken, n.namesQueue(f.Client)), fromParent)))))
+}
+
+// mayBeLinked matches spans with a link. TraceQL cannot look at the linked span, so with a client alone this
+// would match the linking spans of all services. A user has no span to link to.
+func (f EdgeFilter) mayBeLinked() string {
+	if f.Server == "" && f.Client != "" || f.Client == naming.UserName {
+		return "false"
+	}
+	return `link:spanID != ""`
+}
+
+func (f EdgeFilter) failed() string { return f.ifFailed("status = error") }
+
+func (f EdgeFilter) failedAtEitherEnd() string {
+	return f.ifFailed(anyOf("status = error", allOf(parentSends, "parent.span:status = error")))
+}
+
+func (f EdgeFilter) ifFailed(condition string) string {
+	if f.Failed {
+		return condition
+	}
+	return "true"
+}
+
+// inService is the condition that a span, or with the prefix "parent." its parent, belongs to a service.
+func inService(prefix, name string) string {
+	field := prefix + "resource.service.name"
+	switch name {
+	case "":
+		return "true"
+	case trace.UnknownService:
+		return anyOf(field+" = "+strconv.Quote(name), not(field+` != ""`))
+	}
+	return field + " = " + strconv.Quote(name)
+}
+
+func allOf(terms ...string) string {
+	terms = slices.DeleteFunc(terms, func(t string) bool { return t == "true" })
+	if len(terms) == 0 {
+		return "true"
+	}
+	return "(" + strings.Join(terms, " && ") + ")"
+}
+
+func anyOf(terms ...string) string {
+	if len(terms) == 1 {
+		return terms[0]
+	}
+	return "(" + strings.Join(terms, " || ") + ")"
+}
+
+func not(term string) string { return "!(" + term + ")" }

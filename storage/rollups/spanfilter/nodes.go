@@ -1,0 +1,68 @@
+package spanfilter
+
+import (
+	"regexp"
+	"strings"
+
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/rollups/naming"
+)
+
+// The TraceQL conditions in this file select the spans of a node that sends no spans itself. They follow the
+// naming rules of peerOf, as EdgeFilter does.
+
+// Calls returns the condition for the spans that call a database, a cache or an external service, or that
+// send messages to a queue. It leaves out a client span whose parent stands for the same call.
+func Calls(n rollups.Node) string {
+	own, parent := ownSpan, parentSpan
+	nested := func(peer string) string {
+		return allOf("parent.span:kind = client", "resource.service.name = parent.resource.service.name", peer)
+	}
+	switch n.Kind {
+	case rollups.Queue:
+		return allOf(own.sendsMessages(), own.namesQueue(n.Name))
+	case rollups.Database, rollups.Cache:
+		return allOf("kind = client", own.isStore(n.Kind), not(own.isMessaging()), own.namesDatabase(n.Name), not(nested(parent.isStore(n.Kind))))
+	}
+	return allOf("kind = client", not(own.isMessaging()), not(own.isDatabase()), own.namesExternal(n.Name),
+		not(nested(anyOf(parent.isDatabase(), parent.isMessaging(), parent.namesExternal("")))))
+}
+
+// isStore tells databases from caches, which can have the same address.
+func (scope spanNames) isStore(kind rollups.NodeKind) string {
+	isCache := scope.first(matchesWord(naming.CacheSystems...), naming.DatabaseSystem)
+	if kind == rollups.Cache {
+		return isCache
+	}
+	return allOf(scope.isDatabase(), not(isCache))
+}
+
+func (scope spanNames) sendsMessages() string {
+	kind := strings.TrimSuffix(string(scope), ".") + ":kind = "
+	return anyOf(kind+"producer", allOf(kind+"client", scope.isMessaging(), not(scope.does(naming.Receives, naming.Processes, naming.Settles))))
+}
+
+// Consumers returns the condition for the spans that receive or process the messages of a queue, as far as
+// they or their parents name it.
+func Consumers(n rollups.Node) string {
+	own, parent := ownSpan, parentSpan
+	parentNames := allOf(parent.sendsMessages(), parent.namesQueue(""))
+	extended := own.first(matches(regexp.QuoteMeta(n.Name)+":.*"), naming.Destination)
+	return allOf(AnyConsumer(), anyOf(
+		allOf(parentNames, parent.namesQueue(n.Name)),
+		allOf(not(parentNames), anyOf(own.namesQueue(n.Name), allOf(`link:spanID != ""`, extended)))))
+}
+
+// AnyConsumer returns the condition for the spans that receive or process messages.
+func AnyConsumer() string {
+	return anyOf(allOf("kind = consumer", not(ownSpan.first(matchesWord(naming.OperationWords[naming.Settles]...), naming.Operation))),
+		allOf("kind = client", ownSpan.does(naming.Receives, naming.Processes)))
+}
+
+// Receives returns the condition that a span of AnyConsumer receives messages instead of processing them.
+func Receives() string {
+	return anyOf(ownSpan.first(matchesWord(naming.OperationWords[naming.Receives]...), naming.Operation), allOf("kind = client", not(ownSpan.has(naming.Operation))))
+}
+
+// UnnamedProducer returns the condition for the spans that send messages without naming a queue.
+func UnnamedProducer() string { return allOf(ownSpan.sendsMessages(), not(ownSpan.namesQueue(""))) }

@@ -1,0 +1,187 @@
+package spanfilter
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clewtrace/clew/storage/rollups/naming"
+)
+
+// spanNames builds the conditions that a span names a peer as peerOf does. It is the scope of the span's
+// TraceQL fields. An empty name stands for any name.
+type spanNames string
+
+const ownSpan, parentSpan spanNames = "span.", "parent.span."
+
+func (scope spanNames) fields(list ...naming.Attribute) (out []string) {
+	for _, f := range naming.FieldsOf(list...) {
+		out = append(out, string(scope)+f.Key)
+	}
+	return out
+}
+
+// first is the condition that the first of some attributes with a value passes a comparison.
+func (scope spanNames) first(comparison string, list ...naming.Attribute) (out string) {
+	for _, field := range slices.Backward(scope.fields(list...)) {
+		if out == "" {
+			out = field + comparison
+		} else {
+			out = anyOf(field+comparison, allOf(not(field+` != ""`), out))
+		}
+	}
+	return out
+}
+
+// some is the condition that any of some attributes passes a comparison.
+func (scope spanNames) some(comparison string, list ...naming.Attribute) string {
+	terms := scope.fields(list...)
+	for i := range terms {
+		terms[i] += comparison
+	}
+	return anyOf(terms...)
+}
+
+func (scope spanNames) has(list ...naming.Attribute) string { return scope.some(` != ""`, list...) }
+
+func (scope spanNames) named(name string, list ...naming.Attribute) string {
+	if name == "" {
+		return scope.has(list...)
+	}
+	return scope.first(" = "+strconv.Quote(name), list...)
+}
+
+func matches(pattern string) string { return " =~ " + strconv.Quote(pattern) }
+
+func matchesWord(words ...string) string {
+	words = slices.Clone(words)
+	for i := range words {
+		words[i] = regexp.QuoteMeta(words[i])
+	}
+	return matches("(?i)" + strings.Join(words, "|"))
+}
+
+// orElse is the condition that a span is named by an attribute or, if it lacks that, passes another test.
+func (scope spanNames) orElse(name string, a naming.Attribute, otherwise string) string {
+	return anyOf(scope.named(name, a), allOf(not(scope.has(a)), otherwise))
+}
+
+// hasPort is the condition that a span has a port, or for "" that it has none.
+func (scope spanNames) hasPort(port string) string {
+	if _, err := strconv.ParseUint(port, 10, 31); err != nil {
+		return not(anyOf(scope.some(" >= 0", naming.Port), scope.has(naming.Port)))
+	}
+	return anyOf(scope.some(" = "+port, naming.Port), scope.some(" = "+strconv.Quote(port), naming.Port))
+}
+
+func (scope spanNames) namesExternal(name string) string {
+	isAWS := scope.named(naming.AWSSystem, naming.RPCSystem)
+	if name == "" {
+		return anyOf(scope.has(naming.PeerService, naming.Address, naming.NetworkAddress), scope.some(matches(`[^/?#]*://[^/?#].*`), naming.URLHost),
+			allOf(isAWS, anyOf(scope.has(naming.RPCService), scope.some(matches(".+/.*"), naming.RPCMethod))))
+	}
+	host, port := naming.SplitPort(name)
+	address := func(a naming.Attribute) string { return scope.named(name, a) }
+	inURL := `\[?` + regexp.QuoteMeta(name) + `\]?(:[0-9]+)?`
+	if naming.IsLocal(host) {
+		inURL = `\[?` + regexp.QuoteMeta(name) + `\]?`
+		address = func(a naming.Attribute) string {
+			if port == "" {
+				return allOf(scope.named(name, a), scope.hasPort(""))
+			}
+			return anyOf(scope.named(name, a), allOf(scope.named(strings.Trim(host, "[]"), a), scope.hasPort(port)))
+		}
+	}
+	hasService := allOf(isAWS, anyOf(scope.has(naming.RPCService), scope.some(matches(".+/.*"), naming.RPCMethod)))
+	return scope.orElse(name, naming.PeerService, anyOf(address(naming.Address), allOf(not(scope.has(naming.Address)), anyOf(
+		allOf(isAWS, scope.orElse(name, naming.RPCService, scope.some(matches(regexp.QuoteMeta(name)+"/.*"), naming.RPCMethod))),
+		allOf(not(hasService), anyOf(
+			scope.some(matches(`(?is)[^/?#]*://([^/?#]*@)?`+inURL+`([/?#].*)?`), naming.URLHost),
+			allOf(not(scope.some(matches(`[^/?#]*://.*`), naming.URLHost)), address(naming.NetworkAddress))))))))
+}
+
+// isDatabase also holds for caches.
+func (scope spanNames) isDatabase() string { return scope.has(naming.Database, naming.DatabaseSystem) }
+
+func (scope spanNames) namesDatabase(name string) string {
+	if name == "" {
+		return "true"
+	}
+	isCache := scope.some(matchesWord(naming.CacheSystems...), naming.DatabaseSystem)
+	local := anyOf(scope.some(matches(naming.LocalPattern+"(:[0-9]+)?"), naming.Address),
+		allOf(not(scope.has(naming.Address)), scope.some(matches(naming.LocalPattern), naming.NetworkAddress)))
+	return scope.orElse(name, naming.PeerService, anyOf(
+		allOf(not(local), scope.orElse(name, naming.Address, anyOf(
+			allOf(isCache, scope.some(" = "+strconv.Quote(name), naming.DatabaseSystem)),
+			allOf(not(isCache), scope.named(name, naming.Database, naming.DatabaseSystem))))),
+		allOf(local, scope.namesLocalDatabase(name, isCache))))
+}
+
+// namesLocalDatabase takes apart a name that databaseName has composed.
+func (scope spanNames) namesLocalDatabase(name, isCache string) string {
+	server, database, _ := strings.Cut(name, "/")
+	system, port := naming.SplitPort(server)
+	if system != strings.ToLower(system) {
+		return "false"
+	}
+	terms := []string{scope.some(matchesWord(system), naming.DatabaseSystem), scope.named(database, naming.Database)}
+	if system == "localhost" {
+		terms[0] = not(scope.has(naming.DatabaseSystem))
+	}
+	if database == "" {
+		terms[1] = anyOf(isCache, not(scope.has(naming.Database)))
+	}
+	inAddress := scope.some(matches(naming.LocalPattern+":[0-9]+"), naming.Address)
+	at := func(port string) string {
+		return anyOf(scope.some(matches(naming.LocalPattern+":"+port), naming.Address), allOf(not(inAddress), scope.hasPort(port)))
+	}
+	if port != "" {
+		return allOf(append(terms, at(port))...)
+	}
+	if usual := naming.DefaultPorts[system]; usual != "" {
+		return allOf(append(terms, anyOf(at(""), at(usual)))...)
+	}
+	return allOf(append(terms, at(""))...)
+}
+
+func (scope spanNames) isMessaging() string {
+	return anyOf(scope.has(naming.Template, naming.Destination), allOf(scope.has(naming.MessagingSystem), not(scope.has(naming.DatabaseSystem))))
+}
+
+func (scope spanNames) namesQueue(name string) string {
+	if name == "" {
+		return scope.has(slices.Concat([]naming.Attribute{naming.Template, naming.Destination, naming.RoutingKey}, naming.QueueFallbacks)...)
+	}
+	system, isTemporary := strings.CutSuffix(name, naming.Generated)
+	if !isTemporary {
+		return scope.orElse(name, naming.Template, anyOf(scope.some(" = "+strconv.Quote(name), naming.Destination),
+			allOf(anyOf(not(scope.has(naming.Destination)), scope.fields(naming.Destination)[0]+" = "+strconv.Quote(naming.DefaultExchange)),
+				scope.named(name, slices.Concat([]naming.Attribute{naming.RoutingKey}, naming.QueueFallbacks)...))))
+	}
+	ofSystem := not(scope.has(naming.MessagingSystem))
+	if system != "" {
+		ofSystem = scope.named(strings.TrimSuffix(system, " "), naming.MessagingSystem)
+	}
+	return scope.orElse(name, naming.Template, allOf(ofSystem, anyOf(scope.some(" = true", naming.Temporary), scope.some(matchesWord("true"), naming.Temporary),
+		scope.some(matches(naming.GeneratedPattern), naming.Destination, naming.RoutingKey))))
+}
+
+// mayHaveTakenFrom matches a consumer that may link to a producer of a queue: it names no destination, or
+// one that RabbitMQ has extended by the name of its queue.
+func (scope spanNames) mayHaveTakenFrom(queue string) string {
+	return anyOf(not(scope.has(naming.Template, naming.Destination)), scope.some(matches(regexp.QuoteMeta(queue)+":.*"), naming.Destination))
+}
+
+// does is the condition that a CLIENT span receives or processes messages, or also settles them.
+func (scope spanNames) does(roles ...naming.Role) string {
+	var words []string
+	for _, r := range roles {
+		words = append(words, naming.OperationWords[r]...)
+	}
+	method := scope.some(matches(".*Receive.*"), naming.RPCMethod)
+	if slices.Contains(roles, naming.Settles) {
+		method = allOf(scope.has(naming.RPCMethod), not(scope.some(matches(".*Send.*"), naming.RPCMethod)))
+	}
+	return anyOf(scope.some(matchesWord(words...), naming.Operation), allOf(scope.some(matches("(?i).*sqs"), naming.MessagingSystem), method))
+}
