@@ -234,3 +234,9 @@ func DecodeIndex(data []byte) (*Index, error) { return index.Decode(data) }
 // Parser reads uvarints and length-prefixed lists, the encoding of the index and of other objects that
 // describe blocks.
 type Parser = index.Parser
+
+// WithoutValueFilters returns a context in which queries do not use the value filters of the blocks for
+// which ignore returns true. ignore must be safe for concurrent use.
+func WithoutValueFilters(ctx context.Context, ignore func(ulid.ULID) bool) context.Context {
+	return load.WithoutValueFilters(ctx, ignore)
+}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/column"
 )
 
 var _ storage.Counted = (*batch)(nil)
@@ -14,24 +15,25 @@ var _ storage.Counted = (*batch)(nil)
 // to be cached.
 func (b *batch) Groups(ctx context.Context, of storage.FieldOf, buf []uint32) (*storage.Groups, error) {
 	byRow := slices.Grow(buf[:0], len(b.r.rows))[:len(b.r.rows)]
-	t := tableBuilder{numbers: map[string]int32{}}
+	var t column.TableBuilder
+	add := func(key string, v storage.Value) { t.Add(key, v) }
 	var entries int
 	var attributes func(entry uint32)
 	switch of {
 	case storage.OfResource:
 		copy(byRow, b.r.resources)
-		entries, attributes = b.s.NumResources(), func(i uint32) { ResourceAttributes(b.s.Resource(i), t.add) }
+		entries, attributes = b.s.NumResources(), func(i uint32) { ResourceAttributes(b.s.Resource(i), add) }
 	case storage.OfScope:
 		for i, r := range b.r.rows {
 			byRow[i] = b.s.Row(r).Scope
 		}
-		entries, attributes = b.s.NumScopes(), func(i uint32) { ScopeAttributes(b.s.Scope(i), t.add) }
+		entries, attributes = b.s.NumScopes(), func(i uint32) { ScopeAttributes(b.s.Scope(i), add) }
 	default:
 		copy(byRow, b.r.shapes)
 		entries, attributes = b.s.NumShapes(), func(i uint32) {
 			for _, e := range b.s.Shape(i).Attrs {
 				a := b.s.Attr(e.Attr)
-				t.add(a.Key, storage.Value{Type: a.Type.Counted()})
+				t.Add(a.Key, storage.Value{Type: a.Type.Counted()})
 			}
 		}
 	}
@@ -40,14 +42,15 @@ func (b *batch) Groups(ctx context.Context, of storage.FieldOf, buf []uint32) (*
 	for i, entry := range byRow {
 		if groups[entry] == 0 {
 			attributes(entry)
-			if err := check.Step(1 + len(t.group)); err != nil {
+			size := t.EndGroup()
+			if err := check.Step(1 + size); err != nil {
 				return nil, err
 			}
-			groups[entry] = t.endGroup()
+			groups[entry] = uint32(len(t.Table.Groups))
 		}
 		byRow[i] = groups[entry] - 1
 	}
-	return &storage.Groups{ByRow: byRow, Table: &t.table}, nil
+	return &storage.Groups{ByRow: byRow, Table: &t.Table}, nil
 }
 
 // Counted returns the type of the storage.GroupAttribute for a column of this type. Any maps to List,
@@ -55,32 +58,6 @@ func (b *batch) Groups(ctx context.Context, of storage.FieldOf, buf []uint32) (*
 func (t ValueType) Counted() storage.ValueType {
 	return [...]storage.ValueType{Empty: storage.None, String: storage.Text, Bool: storage.Bool, Int: storage.Int,
 		Double: storage.Double, Bytes: storage.Bytes, Any: storage.List}[t]
-}
-
-// tableBuilder makes a storage.AttributeTable, group by group.
-type tableBuilder struct {
-	table   storage.AttributeTable
-	numbers map[string]int32 // index of each key
-	lastIn  []int            // per key, 1 + the last group that has it
-	group   []storage.GroupAttribute
-}
-
-// add adds an attribute to the current group, unless the group already has the key.
-func (t *tableBuilder) add(key string, v storage.Value) {
-	n, ok := t.numbers[key]
-	if !ok {
-		n = int32(len(t.table.Keys))
-		t.numbers[key], t.table.Keys, t.lastIn = n, append(t.table.Keys, key), append(t.lastIn, 0)
-	}
-	if group := len(t.table.Groups) + 1; t.lastIn[n] != group {
-		t.lastIn[n], t.group = group, append(t.group, storage.GroupAttribute{Key: n, Value: v})
-	}
-}
-
-// endGroup completes the current group, and returns the number of groups.
-func (t *tableBuilder) endGroup() uint32 {
-	t.table.Groups, t.group = append(t.table.Groups, slices.Clone(t.group)), t.group[:0]
-	return uint32(len(t.table.Groups))
 }
 
 // Roots implements storage.Counted. It returns nil, so that the caller reads the roots by column.

@@ -174,3 +174,13 @@ func (b *Block) DecodeSections(ctx context.Context, want index.SectionSet) (x *i
 	})
 	return x, bytes, err
 }
+
+// SectionOf returns the location of a section, or nil if the index lacks it.
+func SectionOf(h *index.Header, id index.Section) *index.SectionPlace {
+	for i := range h.Sections {
+		if h.Sections[i].ID == id {
+			return &h.Sections[i]
+		}
+	}
+	return nil
+}

@@ -8,8 +8,10 @@ import (
 // ReadLock is a mutex that is held while reading from the store. Waiting for it can be cancelled.
 type ReadLock chan struct{}
 
+// NewReadLock returns an unlocked ReadLock.
 func NewReadLock() ReadLock { return make(ReadLock, 1) }
 
+// Lock waits for the lock, or fails when ctx ends.
 func (l ReadLock) Lock(ctx context.Context) error {
 	if l.TryLock() {
 		return nil
@@ -22,6 +24,7 @@ func (l ReadLock) Lock(ctx context.Context) error {
 	}
 }
 
+// TryLock takes the lock if it is free, and reports whether it did.
 func (l ReadLock) TryLock() bool {
 	select {
 	case l <- struct{}{}:
@@ -31,6 +34,7 @@ func (l ReadLock) TryLock() bool {
 	}
 }
 
+// Unlock releases the lock.
 func (l ReadLock) Unlock() { <-l }
 
 // ReadOnce is sync.OnceValues with a ReadLock.

@@ -182,16 +182,15 @@ func (b *Block) readTraceSection(ctx context.Context, unpack func(s *index.Secti
 	if err != nil {
 		return err
 	}
-	for i := range h.Sections {
-		if s := &h.Sections[i]; s.ID == index.SectionTraces {
-			data, err := b.Read(ctx, object.Index, s.Offset, s.Length)
-			if err != nil {
-				return err
-			}
-			return WithSlot(ctx, func() error { return unpack(s, data) })
-		}
+	s := SectionOf(h, index.SectionTraces)
+	if s == nil {
+		return object.Corruptf("no section %s", index.SectionTraces)
 	}
-	return object.Corruptf("no section %s", index.SectionTraces)
+	data, err := b.Read(ctx, object.Index, s.Offset, s.Length)
+	if err != nil {
+		return err
+	}
+	return WithSlot(ctx, func() error { return unpack(s, data) })
 }
 
 // batchRows caches FirstRows per batch, because a recent block is opened once for each live batch that

@@ -93,17 +93,9 @@ type filterReader struct {
 	pieces  []*valuefilter.Piece
 }
 
-// valuesSection returns the location of the value filter, or nil.
-func valuesSection(h *index.Header) *index.SectionPlace {
-	if at := slices.IndexFunc(h.Sections, func(s index.SectionPlace) bool { return s.ID == index.SectionValues }); at >= 0 {
-		return &h.Sections[at]
-	}
-	return nil
-}
-
 // filterReader returns a reader of the pieces that w needs, or nil if the index has no value filter.
 func (b *Block) filterReader(h *index.Header, w *valuefilter.Wanted) *filterReader {
-	s := valuesSection(h)
+	s := SectionOf(h, index.SectionValues)
 	if s == nil {
 		return nil
 	}

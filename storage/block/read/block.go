@@ -50,3 +50,8 @@ func Open(_ context.Context, objects object.Objects, meta *meta.Meta, c *cache.C
 func (b *Block) SamplePages(ctx context.Context, x *index.Index, g int, pages []int, yield func(id trace.ID, otlp []byte) error) error {
 	return spans.SamplePages(ctx, b.loaded, x, g, pages, yield)
 }
+
+// normal returns the number of normal traces in the block.
+func (b *Block) normal() int {
+	return int(b.Meta().Normal.Traces)
+}

@@ -14,11 +14,7 @@ var placeOf = [...]storage.FieldOf{index.ScopeSpan: storage.OfSpan, index.ScopeR
 // Names implements storage.Namer. It reads only SectionNames and does not cache it. Both parts of a block
 // report the names of the whole block.
 func (p *Part) Names(ctx context.Context) (out []storage.Field, err error) {
-	raw, err := p.b.Sections(ctx, 1<<index.SectionNames)
-	if err != nil {
-		return nil, p.b.IndexError(err)
-	}
-	x, err := raw.Decode(1 << index.SectionNames)
+	x, _, err := p.b.DecodeSections(ctx, 1<<index.SectionNames)
 	if err != nil {
 		return nil, p.b.IndexError(err)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/index"
+	"github.com/clewtrace/clew/storage/block/load"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/spans"
 	"github.com/clewtrace/clew/storage/trace"
@@ -64,10 +65,9 @@ func (b *Block) orphanParents(ctx context.Context, outlines []storage.Outline) (
 	if err != nil {
 		return false, b.IndexError(err)
 	}
-	for i := range h.Sections {
-		if s := &h.Sections[i]; s.ID == index.SectionHalfEdges && s.Length > uint64(len(want))*orphanBytes {
-			return false, nil
-		}
+	section := load.SectionOf(h, index.SectionHalfEdges)
+	if section != nil && section.Length > uint64(len(want))*orphanBytes {
+		return false, nil
 	}
 	ids, err := b.IDs(ctx)
 	if err != nil {

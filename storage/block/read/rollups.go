@@ -2,11 +2,11 @@ package read
 
 import (
 	"context"
-	"slices"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/cache"
 	"github.com/clewtrace/clew/storage/block/index"
+	"github.com/clewtrace/clew/storage/block/load"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -20,7 +20,7 @@ func (b *Block) hasSection(ctx context.Context, section index.Section) (bool, er
 	if err != nil {
 		return false, b.IndexError(err)
 	}
-	return slices.ContainsFunc(h.Sections, func(s index.SectionPlace) bool { return s.ID == section }), nil
+	return load.SectionOf(h, section) != nil, nil
 }
 
 // RollupInfo says how the block's rollups were counted. It returns nil for a block before format 4.

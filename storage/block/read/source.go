@@ -113,11 +113,6 @@ func (p *Part) Batches(ctx context.Context) ([]storage.Batch, error) {
 	return scan.Batches(ctx, p.b.loaded, p.outOfWindow)
 }
 
-// normal returns the number of normal traces in the block.
-func (b *Block) normal() int {
-	return int(b.Meta().Normal.Traces)
-}
-
 // Summaries implements storage.Source. It reads only the index, unless some spans end before they start.
 func (p *Part) Summaries(ctx context.Context, ordinals []uint32) ([]storage.Summary, error) {
 	out, _, err := p.b.SummariesAndRoots(ctx, ordinals)

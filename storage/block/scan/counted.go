@@ -2,11 +2,11 @@ package scan
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/load"
+	"github.com/clewtrace/clew/storage/column"
 	"github.com/clewtrace/clew/storage/columns"
 )
 
@@ -62,58 +62,40 @@ func (r *columnReader) attributeTable(of storage.FieldOf) *storage.AttributeTabl
 	if *to != nil {
 		return *to
 	}
-	t := &storage.AttributeTable{}
-	numbers := map[string]int32{}
-	number := func(key string) int32 {
-		n, ok := numbers[key]
-		if !ok {
-			n, key = int32(len(t.Keys)), strings.Clone(key)
-			numbers[key], t.Keys = n, append(t.Keys, key)
-		}
-		return n
-	}
-	var list []storage.GroupAttribute
-	add := func(key string, v storage.Value) {
-		list = append(list, storage.GroupAttribute{Key: number(key), Value: v})
-	}
-	each := func(n int, attributes func(i int)) {
-		t.Groups = make([][]storage.GroupAttribute, n)
-		for i := range t.Groups {
-			list = list[:0]
-			attributes(i)
-			t.Groups[i] = slices.Clone(list)
-		}
-	}
+	var t column.TableBuilder
+	add := func(key string, v storage.Value) { t.Add(key, v) }
 	tables := &r.x.Tables
 	switch of {
 	case storage.OfResource:
-		each(len(tables.Resources), func(i int) { columns.ResourceAttributes(tables.Resources[i].Raw, add) })
+		for i := range tables.Resources {
+			columns.ResourceAttributes(tables.Resources[i].Raw, add)
+			t.EndGroup()
+		}
 	case storage.OfScope:
-		each(len(tables.Scopes), func(i int) { columns.ScopeAttributes(tables.Scopes[i], add) })
+		for _, scope := range tables.Scopes {
+			columns.ScopeAttributes(scope, add)
+			t.EndGroup()
+		}
 	default:
 		r.groups.rest = make([][]restAttribute, len(tables.Shapes))
 		r.groups.inColumns = make([][]columnAttribute, len(tables.Shapes))
-		each(len(tables.Shapes), func(i int) {
-			var seen storage.Seen[int32]
+		for i := range tables.Shapes {
 			for _, a := range tables.Shapes[i].Attrs {
-				n := number(a.Key)
-				again := seen.Again(n)
-				if !again {
-					add(a.Key, storage.Value{Type: a.Type.Counted()})
-				}
+				n := t.Add(a.Key, storage.Value{Type: a.Type.Counted()})
 				if a.Column < 0 {
-					if again {
-						n = -1
-					}
 					r.groups.rest[i] = append(r.groups.rest[i], restAttribute{a.Type, n})
-				} else if !again {
+				} else if n >= 0 {
 					r.groups.inColumns[i] = append(r.groups.inColumns[i], columnAttribute{a.Type, n, a.Column})
 				}
 			}
-		})
+			t.EndGroup()
+		}
 	}
-	*to = t
-	return t
+	for i, key := range t.Table.Keys { // they must not keep the index in memory
+		t.Table.Keys[i] = strings.Clone(key)
+	}
+	*to = new(t.Table)
+	return *to
 }
 
 // EachEventAttribute implements storage.Counted.
@@ -168,4 +150,57 @@ func (b *batch) Roots(ctx context.Context) (*storage.Roots, error) {
 		all.Read(from, out.Service, out.Name)
 	}
 	return out, err
+}
+
+// EachValue implements storage.Counted. It reads dictionaries, unless the index has their values.
+func (b *batch) EachValue(ctx context.Context, f storage.Field, yield func(v *storage.Value) error) (ok bool, err error) {
+	cols := make([]int, len(b.groups)) // by row group; -1: no row has the field
+	var typ columns.ValueType
+	for i, g := range b.groups {
+		cols[i], typ = b.f.Name, columns.String
+		switch f.Of {
+		case storage.OfName:
+		case storage.OfSpan:
+			w := b.storageOf(g.Group, b.attrPlaces(f.Key))
+			if w.rest {
+				return false, nil
+			}
+			cols[i], typ = w.column, w.typ
+		default:
+			return false, nil
+		}
+		if cols[i] < 0 || g.Group.Chunks[cols[i]].Nulls == g.Group.Rows {
+			cols[i] = -1
+		} else if g.Group.Chunks[cols[i]].Dict.Size == 0 || typ != columns.String {
+			return false, nil
+		}
+	}
+	var v storage.Value
+	check := storage.NewCancelCheck(ctx)
+	for i, g := range b.groups {
+		if cols[i] < 0 {
+			continue
+		}
+		c := &g.Group.Chunks[cols[i]]
+		n, value := c.Small.Len(), c.Small.At
+		if c.Small == nil {
+			r := b.b.Group(b.x, g.Number, 0)
+			d, err := r.UncachedDict(ctx, cols[i])
+			r.Release()
+			if err != nil {
+				return false, err
+			}
+			n, value = d.N, d.Bytes
+		}
+		for i := range n {
+			if err := check.Step(1); err != nil {
+				return false, err
+			}
+			v = columns.ValueOf(columns.String, 0, value(i))
+			if err := yield(&v); err != nil {
+				return false, err
+			}
+		}
+	}
+	return true, nil
 }

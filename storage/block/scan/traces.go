@@ -78,7 +78,7 @@ func ForgetTraces(batches []storage.Batch) {
 }
 
 // byTimesAlone reports whether Traces should use tracesByTimes. For spans that end before they start, see
-// load/trace_ends.go.
+// load.Block.TraceEnds.
 func (b *batch) byTimesAlone() bool {
 	return b.b.TimesAlone() && !slices.ContainsFunc(b.groups, func(g *rowGroup) bool { return g.Group.Inverted() })
 }

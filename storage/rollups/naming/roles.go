@@ -19,6 +19,7 @@ const (
 	Settles
 )
 
+// Produces and Consumes report whether the role is on the sending or the receiving side of a queue.
 func (r Role) Produces() bool { return r == Creates || r == Sends }
 func (r Role) Consumes() bool { return r >= Receives }
 

@@ -11,6 +11,7 @@ type Names struct {
 	numbers map[string]Name
 }
 
+// Of returns the number of a string, and gives a new string the next one.
 func (n *Names) Of(s string) Name {
 	if s == "" {
 		return 0
@@ -26,6 +27,7 @@ func (n *Names) Of(s string) Name {
 	return number
 }
 
+// Text is the reverse of Of.
 func (n *Names) Text(number Name) string {
 	if number == 0 {
 		return ""

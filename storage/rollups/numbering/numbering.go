@@ -16,6 +16,7 @@ type Column struct {
 	number func(v storage.Value, present bool) int32
 }
 
+// NewColumn numbers the values of c, which may be nil, with of.
 func NewColumn(c storage.Column, of func(v storage.Value, present bool) int32) Column {
 	if c == nil {
 		return Column{}
@@ -66,4 +67,5 @@ func Pick(c storage.Column, rows, dst []int32) []int32 {
 	return dst
 }
 
+// Integer numbers an integer by itself.
 func Integer(v storage.Value, _ bool) int32 { return int32(v.Num) }

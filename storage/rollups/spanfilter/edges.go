@@ -30,7 +30,7 @@ type EdgeFilter struct {
 }
 
 // Condition returns a TraceQL condition for the spans that count as calls of the edges. It follows the
-// naming rules of peerOf.
+// naming rules of package rollups.
 //
 // One span cannot tell everything. A client span also matches the peer that it names if the peer's server
 // span has arrived, or if it is within another client span. A create or receive span also matches if

@@ -9,7 +9,7 @@ import (
 )
 
 // The TraceQL conditions in this file select the spans of a node that sends no spans itself. They follow the
-// naming rules of peerOf, as EdgeFilter does.
+// naming rules of package rollups, as EdgeFilter does.
 
 // Calls returns the condition for the spans that call a database, a cache or an external service, or that
 // send messages to a queue. It leaves out a client span whose parent stands for the same call.

@@ -9,7 +9,7 @@ import (
 	"github.com/clewtrace/clew/storage/rollups/naming"
 )
 
-// spanNames builds the conditions that a span names a peer as peerOf does. It is the scope of the span's
+// spanNames builds the conditions that a span names a peer as package rollups does. It is the scope of the span's
 // TraceQL fields. An empty name stands for any name.
 type spanNames string
 
