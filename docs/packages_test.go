@@ -65,8 +65,7 @@ const maxSources = 40
 
 // tooLarge lists the packages that have more than maxSources files. A count may only shrink.
 var tooLarge = map[string]int{
-	"compactor":         43,
-	"integration/bench": 61,
+	"compactor": 43,
 }
 
 // TestPackageSizes keeps each package small enough to survey.

@@ -63,7 +63,7 @@ campaigns() {
   $1 large 'two weeks of compaction, and trace indexes of their real size' \
     'go test -count 1 -timeout 120m -v -run "DaysOfTraffic|ManySplitTraces|TestRuns" ./compactor ./storage/crossblock/...'
   $1 benchmark 'every page and query of the benchmark, on few spans' \
-    'go test -count 1 -timeout 30m -v -run Billion ./integration/bench'
+    'go test -count 1 -timeout 30m -v -run Billion ./integration/bench/scale'
   $1 idle 'the requests of an idle cluster in five minutes' \
     'go test -count 1 -timeout 30m -v -run IdleCostsNothing ./integration'
   $1 quorum 'quorum writes to unreliable ingesters' \

@@ -3,67 +3,24 @@ package main
 import (
 	"bytes"
 	"errors"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/host"
 	"github.com/clewtrace/clew/loadgen"
 )
 
-func TestParseStat(t *testing.T) {
-	const stat = "4242 (a (odd) name) S 1 4242 4242 0 -1 4194304 100 0 0 0 250 50 0 0 20 0 9 0 12345 1000 200"
-	got, err := parseStat(stat)
-	if err != nil || got != 3*time.Second {
-		t.Errorf("got %v, %v; want 3s", got, err)
-	}
-	for _, bad := range []string{"", "1 (x) S 1 2", "1 (x) S 1 2 3 4 5 6 7 8 9 10 a b c"} {
-		if _, err := parseStat(bad); err == nil {
-			t.Errorf("%q: no error", bad)
-		}
-	}
-	if cpu, err := procCPU(os.Getpid()); err != nil && os.Getenv("GOOS") == "linux" {
-		t.Errorf("own CPU time: %v, %v", cpu, err)
-	}
-}
-
-func TestProcField(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "status")
-	if err := os.WriteFile(file, []byte("Name:\tclew\nVmHWM:\t  2048 kB\n"), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	if n, err := procField(file, "VmHWM:"); n != 2048 || err != nil {
-		t.Errorf("got %d, %v", n, err)
-	}
-	if _, err := procField(file, "VmRSS:"); err == nil {
-		t.Error("a field that is not there is no error")
-	}
-}
-
-func TestParseMetrics(t *testing.T) {
-	got := parseMetrics("# HELP a x\na 1\nb{t=\"x y\"} 2\nb{t=\"z\"} 3.5\nc 1e+06\nbroken\n")
-	want := map[string]float64{"a": 1, "b": 5.5, "c": 1e6}
-	if len(got) != len(want) {
-		t.Errorf("got %v", got)
-	}
-	for k, v := range want {
-		if got[k] != v {
-			t.Errorf("%s: got %v, want %v", k, got[k], v)
-		}
-	}
-}
-
 func TestTable(t *testing.T) {
-	tab := &table{machine: machine{cpu: "x"}}
+	tab := &table{machine: host.Machine{CPU: "x"}}
 	low := figure{what: "a|b", target: "≤ 4 s", limit: 4}
 	high := figure{what: "rate", target: "≥ 200", limit: 200, atLeast: true}
 	tab.add(low, measured{values: []float64{3, 5, 4}, format: "%.1f s"}, nil)
 	tab.add(low, measured{values: []float64{5}, format: "%.1f s", note: "n"}, nil)
 	tab.add(high, measured{values: []float64{100, 200}, format: "%.0f"}, nil)
 	tab.add(high, measured{}, errors.New("no server\nat all"))
-	text := tab.markdown(&options{spans: 10})
+	text := tab.markdown(&harness.Options{Spans: 10})
 	for _, want := range []string{
 		"| a\\|b | ≤ 4 s | 4.0 s | met | 3 runs, 3.0 s to 5.0 s |",
 		"| 5.0 s | misses by 25 % | n |",
@@ -147,14 +104,7 @@ func TestAnswers(t *testing.T) {
 	if _, err := countTempoSpans([]byte{0x0a, 9}); err == nil {
 		t.Error("cut-off answer is no error")
 	}
-	if wantStatus(&statusError{code: 404}, 404) != nil || wantStatus(nil, 404) == nil {
+	if wantStatus(&harness.StatusError{Code: 404}, 404) != nil || wantStatus(nil, 404) == nil {
 		t.Error("wantStatus")
-	}
-}
-
-func TestMeasureFsync(t *testing.T) {
-	p50, p99, err := measureFsync(t.TempDir(), 10)
-	if err != nil || p50 <= 0 || p99 < p50 {
-		t.Errorf("%v, %v, %v", p50, p99, err)
 	}
 }

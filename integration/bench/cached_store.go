@@ -12,6 +12,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/integration/bench/harness"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/loadgen"
 	"github.com/clewtrace/clew/storage/backend"
@@ -46,7 +47,6 @@ type blockPlan struct {
 
 const (
 	aboutFile = "about.json"
-	storeDir  = "store"
 )
 
 // fromCache returns the cached store with the given name, and calls make to build it if it does not exist.
@@ -60,7 +60,7 @@ func (l *lab) fromCache(name string, merged bool, make func(store backend.Store)
 	if merged {
 		stamp = now.merged
 	}
-	versions := filepath.Join(l.cacheDir, fmt.Sprintf("%s-seed%d-", name, l.seed))
+	versions := filepath.Join(l.CacheDir, fmt.Sprintf("%s-seed%d-", name, l.Seed))
 	dir := versions + stamp
 	s := new(cachedStore)
 	b, err := os.ReadFile(filepath.Join(dir, aboutFile))
@@ -81,21 +81,21 @@ func (l *lab) fromCache(name string, merged bool, make func(store backend.Store)
 	if err != nil {
 		return nil, fmt.Errorf("%w: remove %s", err, dir)
 	}
-	s.store, err = local.OpenReadOnly(vfs.OS{}, filepath.ToSlash(filepath.Join(dir, storeDir)))
+	s.store, err = local.OpenReadOnly(vfs.OS{}, filepath.ToSlash(filepath.Join(dir, harness.StoreDir)))
 	return s, err
 }
 
 // fill builds a cached store in a temporary directory, and renames it to dir when it is complete.
 func (l *lab) fill(dir string, make func(store backend.Store) (storeInfo, error)) error {
-	if err := os.MkdirAll(l.cacheDir, 0o755); err != nil {
+	if err := os.MkdirAll(l.CacheDir, 0o755); err != nil {
 		return err
 	}
-	tmp, err := os.MkdirTemp(l.cacheDir, "new-")
+	tmp, err := os.MkdirTemp(l.CacheDir, "new-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(tmp)
-	store, err := local.Open(vfs.OS{}, filepath.ToSlash(filepath.Join(tmp, storeDir)))
+	store, err := local.Open(vfs.OS{}, filepath.ToSlash(filepath.Join(tmp, harness.StoreDir)))
 	if err != nil {
 		return err
 	}
@@ -105,7 +105,7 @@ func (l *lab) fill(dir string, make func(store backend.Store) (storeInfo, error)
 		return err
 	}
 	a.Seconds = time.Since(began).Seconds()
-	l.progress("%d spans in %s, made in %.0f s", a.Spans, filepath.Base(dir), a.Seconds)
+	l.Progress("%d spans in %s, made in %.0f s", a.Spans, filepath.Base(dir), a.Seconds)
 	b, err := json.Marshal(a)
 	if err == nil {
 		err = os.WriteFile(filepath.Join(tmp, aboutFile), b, 0o644)
@@ -123,7 +123,7 @@ func (l *lab) fill(dir string, make func(store backend.Store) (storeInfo, error)
 func (l *lab) cut(c blockPlan) (*cachedStore, error) {
 	return l.fromCache(fmt.Sprintf("%s-%d", c.name, c.spans), false, func(store backend.Store) (a storeInfo, err error) {
 		cfg := loadgen.DefaultConfig()
-		cfg.Seed, cfg.Spans, cfg.SpansPerSecond = l.seed, c.spans, c.perSecond
+		cfg.Seed, cfg.Spans, cfg.SpansPerSecond = l.Seed, c.spans, c.perSecond
 		if c.perSecond < 10_000 {
 			cfg.BatchTimeout = time.Second
 		}
@@ -133,7 +133,7 @@ func (l *lab) cut(c blockPlan) (*cachedStore, error) {
 		if err != nil {
 			return a, err
 		}
-		err = writeBlocks(l.ctx, store, gen, c)
+		err = writeBlocks(l.Ctx, store, gen, c)
 		a.Truth.endTrace()
 		a.Spans = gen.Stats().Spans
 		return a, err

@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"time"
+
+	"github.com/clewtrace/clew/integration/bench/harness"
 )
 
 // leaving returns the kinds of queries that the benchmark cancels.
@@ -33,15 +35,15 @@ func cancelled(l *lab) (measured, error) {
 		return measured{}, err
 	}
 	m := measured{format: "%.1f ms", invalid: b.notFromBlocks()}
-	rng := rand.New(rand.NewPCG(l.seed, 0))
+	rng := rand.New(rand.NewPCG(l.Seed, 0))
 	left, longest, slowest := 0, 0.0, ""
 	for kind, q := range b.leaving() {
 		began := time.Now()
 		// Some queries fail at a limit. The time until then is their duration, so ignore the error.
-		_, _ = b.server.get(q.port, q.path(0), nil)
+		_, _ = b.server.Get(q.port, q.path(0), nil)
 		took := time.Since(began)
 		for n := range leavesOfKind {
-			ms, running, err := b.leave(l.ctx, q, n, time.Duration(rng.Int64N(int64(took))))
+			ms, running, err := b.leave(l.Ctx, q, n, time.Duration(rng.Int64N(int64(took))))
 			if err != nil {
 				return m, err
 			}
@@ -66,12 +68,12 @@ func cancelled(l *lab) (measured, error) {
 func (b *dataset) leave(ctx context.Context, q query, n int, after time.Duration) (ms float64, running bool, err error) {
 	mark := fmt.Sprintf("client=%d", time.Now().UnixNano()) // an unknown parameter that identifies the query
 	runs := func() (bool, error) {
-		body, err := b.server.get(portTempo, "/status/queries", http.Header{"Accept": {"application/json"}})
+		body, err := b.server.Get(harness.PortTempo, "/status/queries", http.Header{"Accept": {"application/json"}})
 		return bytes.Contains(body, []byte(mark)), err
 	}
 	ctx, leave := context.WithCancel(ctx)
 	defer leave()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, b.server.url(q.port, q.path(n)+"&"+mark), nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, b.server.URL(q.port, q.path(n)+"&"+mark), nil)
 	if err != nil {
 		return 0, false, err
 	}

@@ -13,6 +13,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/host"
 	"github.com/clewtrace/clew/storage/backend"
 )
 
@@ -24,7 +26,7 @@ var roles = []string{"ingester", "ingester", "ingester", "distributor", "distrib
 type cluster struct {
 	place    *storeLocation
 	settings []string // of all processes
-	all      []*server
+	all      []*harness.Server
 	roles    []string // of each element of all
 	started  int      // processes so far, for unique directories
 }
@@ -69,7 +71,7 @@ func (c *cluster) add(l *lab, roles ...string) error {
 		}
 	}
 	for _, s := range c.all[first:] {
-		if err := s.waitRead(l.ctx); err != nil {
+		if err := s.WaitRead(l.Ctx); err != nil {
 			return err
 		}
 	}
@@ -80,16 +82,16 @@ func (c *cluster) add(l *lab, roles ...string) error {
 const zones = 3
 
 // start starts process n of a role, with an empty data directory.
-func (c *cluster) start(l *lab, role string, n int) (*server, error) {
+func (c *cluster) start(l *lab, role string, n int) (*harness.Server, error) {
 	name := fmt.Sprintf("%s-%d", role, n)
-	settings := slices.Concat(baseSettings, c.place.settings, []string{"target=" + role, "listen_host=127.0.0.1", "ring.enabled=true", "ring.name=" + name,
-		fmt.Sprintf("ring.zone=zone-%d", n%zones)}, c.settings, l.settings)
+	settings := slices.Concat(harness.BaseSettings, c.place.settings, []string{"target=" + role, "listen_host=127.0.0.1", "ring.enabled=true", "ring.name=" + name,
+		fmt.Sprintf("ring.zone=zone-%d", n%zones)}, c.settings, l.Settings)
 	if role != "ingester" || n > 0 {
-		settings = append(settings, "ring.join=["+c.all[0].addr(portGossip)+"]")
+		settings = append(settings, "ring.join=["+c.all[0].Addr(harness.PortGossip)+"]")
 	}
 	c.started++
 	folder := filepath.Join(c.place.dataDir, fmt.Sprintf("%d-%s", c.started, name))
-	return start(l.binary, folder, folder+".log", settings...)
+	return harness.Start(l.Binary, folder, folder+".log", settings...)
 }
 
 // waitListening waits until element n of all answers. It starts the process again if another one has taken a
@@ -97,15 +99,15 @@ func (c *cluster) start(l *lab, role string, n int) (*server, error) {
 func (c *cluster) waitListening(l *lab, n int) error {
 	for tries := 1; ; tries++ {
 		s, role := c.all[n], c.roles[n]
-		err := s.waitFor(l.ctx, "start a process of the role "+role, 3*time.Minute, 100*time.Millisecond, func() bool {
-			_, err := s.activeMembers()
+		err := s.WaitFor(l.Ctx, "start a process of the role "+role, 3*time.Minute, 100*time.Millisecond, func() bool {
+			_, err := activeMembersOf(s)
 			return err == nil
 		})
 		if err == nil || tries == 3 || !strings.Contains(err.Error(), "is in use by another program") {
 			return err
 		}
 		number := slices.Index(c.of(role), s)
-		s.kill()
+		s.Kill()
 		if s, err = c.start(l, role, number); err != nil {
 			return err
 		}
@@ -120,7 +122,7 @@ func (c *cluster) remove(role string) error {
 		if s := c.all[n]; c.roles[n] == role {
 			c.all, c.roles = slices.Delete(c.all, n, n+1), slices.Delete(c.roles, n, n+1)
 			stopping.Go(func() error {
-				_, err := s.stop()
+				_, err := s.Stop()
 				return err
 			})
 		}
@@ -129,7 +131,7 @@ func (c *cluster) remove(role string) error {
 }
 
 // of returns the processes of a role.
-func (c *cluster) of(role string) (out []*server) {
+func (c *cluster) of(role string) (out []*harness.Server) {
 	for n, s := range c.all {
 		if c.roles[n] == role {
 			out = append(out, s)
@@ -141,7 +143,7 @@ func (c *cluster) of(role string) (out []*server) {
 // kill ends all processes.
 func (c *cluster) kill() {
 	for _, s := range c.all {
-		s.kill()
+		s.Kill()
 	}
 	c.all, c.roles = nil, nil
 }
@@ -152,7 +154,7 @@ func (c *cluster) flush(ctx context.Context) error {
 	errs := make([]error, len(ingesters))
 	var all sync.WaitGroup
 	for n, s := range ingesters {
-		all.Go(func() { errs[n] = s.flush(ctx) })
+		all.Go(func() { errs[n] = s.Flush(ctx) })
 	}
 	all.Wait()
 	return errors.Join(errs...)
@@ -161,8 +163,8 @@ func (c *cluster) flush(ctx context.Context) error {
 // settle waits until the ingesters know that the replicas they keep for others are stored in blocks.
 func (c *cluster) settle(ctx context.Context) error {
 	ingesters := c.of("ingester")
-	return ingesters[0].waitFor(ctx, "drop replicas", 2*time.Minute, time.Second, func() bool {
-		n, err := counted(ingesters, keptPortions)
+	return ingesters[0].WaitFor(ctx, "drop replicas", 2*time.Minute, time.Second, func() bool {
+		n, err := counted(ingesters, harness.KeptPortions)
 		return err == nil && n == 0
 	})
 }
@@ -173,7 +175,7 @@ type cpuTimes map[string]time.Duration
 func (c *cluster) spent() (cpuTimes, error) {
 	out := cpuTimes{}
 	for n, s := range c.all {
-		cpu, err := procCPU(s.pid())
+		cpu, err := host.CPU(s.PID())
 		if err != nil {
 			return nil, err
 		}
@@ -199,9 +201,9 @@ func total(of map[string]float64) (sum float64) {
 }
 
 // counted returns the sum of a metric over several processes.
-func counted(of []*server, name string) (sum float64, err error) {
+func counted(of []*harness.Server, name string) (sum float64, err error) {
 	for _, s := range of {
-		v, err := s.metrics()
+		v, err := s.Metrics()
 		if err != nil {
 			return 0, err
 		}

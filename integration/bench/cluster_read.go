@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/clewtrace/clew/integration/bench/harness"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/manifest/manifesttest"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -43,18 +44,18 @@ func clusterPlan(l *lab) (measured, error) {
 		return measured{}, err
 	}
 	began := time.Now()
-	list, err := manifesttest.Fill(l.ctx, m, tenant.Single, listedBlocks)
+	list, err := manifesttest.Fill(l.Ctx, m, tenant.Single, listedBlocks)
 	if err != nil {
 		return measured{}, err
 	}
-	l.progress("%d blocks are in the manifest after %.1f s", len(list.Blocks), time.Since(began).Seconds())
+	l.Progress("%d blocks are in the manifest after %.1f s", len(list.Blocks), time.Since(began).Seconds())
 	june := time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC)
 	b := &dataset{server: r.of("frontend")[0], truth: r.truth, from: june, to: june.AddDate(0, 0, 1)}
 	q := b.noneOfUser()
 	// Queriers see a manifest change only after a few seconds.
-	err = b.server.waitFor(l.ctx, "a querier reads the manifest", time.Minute, 200*time.Millisecond, func() bool {
-		_, asked := b.server.get(q.port, q.path(0), q.header)
-		known, err := counted(r.of("querier"), blocksListed)
+	err = b.server.WaitFor(l.Ctx, "a querier reads the manifest", time.Minute, 200*time.Millisecond, func() bool {
+		_, asked := b.server.Get(q.port, q.path(0), q.header)
+		known, err := counted(r.of("querier"), harness.BlocksListed)
 		return asked == nil && err == nil && known >= listedBlocks
 	})
 	if err != nil {
@@ -71,33 +72,33 @@ func clusterDeath(l *lab) (measured, error) {
 		return measured{}, err
 	}
 	recent := &dataset{server: r.of("frontend")[0], truth: newKnownSpans()}
-	rep, err := l.send(l.ctx, traffic{to: r.of("distributor"), seed: l.seed + 2, spans: l.spans, watch: recent.truth.watch, whole: true})
+	rep, err := l.Send(l.Ctx, harness.Traffic{To: r.of("distributor"), Seed: l.Seed + 2, Spans: l.Spans, Watch: recent.truth.watch, Whole: true})
 	if err != nil {
 		return measured{}, err
 	}
 	recent.truth.endTrace()
-	if err := recent.whole(l.ctx); err != nil {
+	if err := recent.whole(l.Ctx); err != nil {
 		return measured{}, fmt.Errorf("before anybody was killed: %w", err)
 	}
-	ctx, stop := context.WithCancel(l.ctx)
+	ctx, stop := context.WithCancel(l.Ctx)
 	over := make(chan struct{})
 	go func() {
 		defer close(over)
 		// The send ends with an error when ctx is canceled.
-		_, _ = l.send(ctx, traffic{to: r.of("distributor"), seed: l.seed + 3, spans: 1 << 40, rate: r.flat.SpansPerSecond, whole: true})
+		_, _ = l.Send(ctx, harness.Traffic{To: r.of("distributor"), Seed: l.Seed + 3, Spans: 1 << 40, Rate: r.flat.SpansPerSecond, Whole: true})
 	}()
 	defer func() { stop(); <-over }()
 	time.Sleep(2 * time.Second)
-	r.of("ingester")[1].kill()
+	r.of("ingester")[1].Kill()
 	killed := time.Now()
 	for {
 		began := time.Now()
-		err := recent.whole(l.ctx)
+		err := recent.whole(l.Ctx)
 		if err == nil {
 			return measured{values: []float64{began.Sub(killed).Seconds()}, format: "%.1f s",
 				note: fmt.Sprintf("%d spans were in no block, up to %.0f more came each second", rep.Spans.Acked, r.flat.SpansPerSecond)}, nil
 		}
-		if time.Since(killed) > time.Minute || l.ctx.Err() != nil {
+		if time.Since(killed) > time.Minute || l.Ctx.Err() != nil {
 			return measured{}, fmt.Errorf("a minute after an ingester was killed: %w", err)
 		}
 	}
@@ -106,11 +107,11 @@ func clusterDeath(l *lab) (measured, error) {
 // whole looks up some traces, and returns an error for the first wrong or incomplete answer.
 func (b *dataset) whole(ctx context.Context) error {
 	for n := range 30 {
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, b.server.url(portJaeger, "/api/traces/"+b.id(n, true)), nil)
+		req, err := http.NewRequestWithContext(ctx, http.MethodGet, b.server.URL(harness.PortJaeger, "/api/traces/"+b.id(n, true)), nil)
 		if err != nil {
 			return err
 		}
-		resp, err := b.server.client.Do(req)
+		resp, err := b.server.Client.Do(req)
 		if err != nil {
 			return err
 		}
@@ -120,7 +121,7 @@ func (b *dataset) whole(ctx context.Context) error {
 			return err
 		}
 		if resp.StatusCode != http.StatusOK {
-			return &statusError{resp.StatusCode, req.URL.Path, body}
+			return &harness.StatusError{Code: resp.StatusCode, Path: req.URL.Path, Body: body}
 		}
 		if missing := resp.Header.Get("Clew-Completeness"); missing != "" {
 			return errors.New(missing)

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 
+	"github.com/clewtrace/clew/integration/bench/harness"
 	"github.com/clewtrace/clew/loadgen/drive"
 )
 
@@ -37,62 +38,62 @@ func (l *lab) newClusterRun(replicas int, rate float64) (r *clusterRun, err erro
 			r.kill()
 		}
 	}()
-	if r.flat, r.flatCPU, err = r.feed(l, traffic{seed: l.seed, spans: l.spans}); err != nil {
+	if r.flat, r.flatCPU, err = r.feed(l, harness.Traffic{Seed: l.Seed, Spans: l.Spans}); err != nil {
 		return nil, err
 	}
-	if r.flatHeld, err = r.holds(l.ctx); err != nil {
+	if r.flatHeld, err = r.holds(l.Ctx); err != nil {
 		return nil, err
 	}
 	if rate == 0 {
 		rate = r.flat.SpansPerSecond * steadyShare
 	}
 	distributors := r.of("distributor")
-	portions, err := counted(distributors, portionsSent)
+	portions, err := counted(distributors, harness.PortionsSent)
 	if err != nil {
 		return nil, err
 	}
-	promotions, err := counted(distributors, portionsPromoted)
+	promotions, err := counted(distributors, harness.PortionsPromoted)
 	if err != nil {
 		return nil, err
 	}
-	if r.steady, r.steadyCPU, err = r.feed(l, traffic{seed: l.seed + 1, spans: int64(rate * steadyTime), rate: rate}); err != nil {
+	if r.steady, r.steadyCPU, err = r.feed(l, harness.Traffic{Seed: l.Seed + 1, Spans: int64(rate * steadyTime), Rate: rate}); err != nil {
 		return nil, err
 	}
-	if r.portions, err = counted(distributors, portionsSent); err != nil {
+	if r.portions, err = counted(distributors, harness.PortionsSent); err != nil {
 		return nil, err
 	}
-	if r.promotion, err = counted(distributors, portionsPromoted); err != nil {
+	if r.promotion, err = counted(distributors, harness.PortionsPromoted); err != nil {
 		return nil, err
 	}
 	r.portions, r.promotion = r.portions-portions, r.promotion-promotions
 	r.truth.endTrace()
-	if r.held, err = r.holds(l.ctx); err != nil {
+	if r.held, err = r.holds(l.Ctx); err != nil {
 		return nil, err
 	}
-	l.progress("%d replicas: %.0f spans/s, %.2f CPU-s a million and %.1f MB flat out; %.2f and %.1f MB at %.0f/s", replicas, r.flat.SpansPerSecond,
+	l.Progress("%d replicas: %.0f spans/s, %.2f CPU-s a million and %.1f MB flat out; %.2f and %.1f MB at %.0f/s", replicas, r.flat.SpansPerSecond,
 		total(r.flatCPU), float64(r.flatHeld.bytes)/1e6, total(r.steadyCPU), float64(r.held.bytes-r.flatHeld.bytes)/1e6, rate)
 	return r, nil
 }
 
 // feed sends spans, flushes them to blocks, and returns the CPU use per role.
-func (r *clusterRun) feed(l *lab, t traffic) (*drive.Report, map[string]float64, error) {
+func (r *clusterRun) feed(l *lab, t harness.Traffic) (*drive.Report, map[string]float64, error) {
 	before, err := r.spent()
 	if err != nil {
 		return nil, nil, err
 	}
-	t.to, t.watch, t.whole = r.of("distributor"), r.truth.watch, true
-	rep, err := l.send(l.ctx, t)
+	t.To, t.Watch, t.Whole = r.of("distributor"), r.truth.watch, true
+	rep, err := l.Send(l.Ctx, t)
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := r.flush(l.ctx); err != nil {
+	if err := r.flush(l.Ctx); err != nil {
 		return nil, nil, err
 	}
 	after, err := r.spent()
 	if err != nil {
 		return nil, nil, err
 	}
-	return rep, after.since(before, rep.Spans.Acked), r.settle(l.ctx)
+	return rep, after.since(before, rep.Spans.Acked), r.settle(l.Ctx)
 }
 
 // replicated is the cluster with three replicas.

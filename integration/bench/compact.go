@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/host"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -30,13 +32,13 @@ func (c *compaction) bytesPerSpan() float64  { return float64(c.bytes) / float64
 
 // inputs returns 8 million spans in blocks as ingesters cut them.
 func (l *lab) inputs() (*cachedStore, error) {
-	return l.cut(blockPlan{name: "inputs", spans: 8 * l.spans, perSecond: 20_000, least: int(l.spans * 16 / 1000), most: int(l.spans * 70 / 1000)})
+	return l.cut(blockPlan{name: "inputs", spans: 8 * l.Spans, perSecond: 20_000, least: int(l.Spans * 16 / 1000), most: int(l.Spans * 70 / 1000)})
 }
 
 // compact has a server merge the first few blocks of a cached store, or all of them if few is 0. If keep
 // is not nil, the output blocks are copied to it.
 func (l *lab) compact(s *cachedStore, few int, remote bool, keep backend.Store) (*compaction, error) {
-	metas, err := readMetas(l.ctx, s.store)
+	metas, err := readMetas(l.Ctx, s.store)
 	if err != nil {
 		return nil, err
 	}
@@ -47,64 +49,64 @@ func (l *lab) compact(s *cachedStore, few int, remote bool, keep backend.Store) 
 	if err != nil {
 		return nil, err
 	}
-	if err := p.fill(l.ctx, s, metas); err != nil {
+	if err := p.fill(l.Ctx, s, metas); err != nil {
 		return nil, err
 	}
-	srv, err := l.newServer(p.dataDir, append(p.settings, mergeSoon...)...)
+	srv, err := l.NewServer(p.dataDir, append(p.settings, harness.MergeSoon...)...)
 	if err != nil {
 		return nil, err
 	}
-	defer l.discard(srv)
+	defer l.Discard(srv)
 	c := &compaction{inputs: len(metas)}
 	if err := c.watch(l, srv); err != nil {
 		return nil, err
 	}
-	if _, err := srv.stop(); err != nil {
+	if _, err := srv.Stop(); err != nil {
 		return nil, err
 	}
 	var rows uint64
 	for _, m := range metas {
 		rows += m.Rows
 	}
-	if err := c.look(l.ctx, p, keep); err != nil {
+	if err := c.look(l.Ctx, p, keep); err != nil {
 		return nil, err
 	}
 	if c.spans != rows {
 		return nil, fmt.Errorf("merges made %d spans of %d", c.spans, rows)
 	}
-	l.progress("%d blocks merged into %d: %.2f CPU-s, %.0f MiB", c.inputs, c.outputs, c.cpu.Seconds(), float64(c.peak)/(1<<20))
+	l.Progress("%d blocks merged into %d: %.2f CPU-s, %.0f MiB", c.inputs, c.outputs, c.cpu.Seconds(), float64(c.peak)/(1<<20))
 	return c, nil
 }
 
 // watch waits until nothing is left to merge.
-func (c *compaction) watch(l *lab, srv *server) error {
-	if err := srv.waitRead(l.ctx); err != nil {
+func (c *compaction) watch(l *lab, srv *harness.Server) error {
+	if err := srv.WaitRead(l.Ctx); err != nil {
 		return err
 	}
-	before, err := procCPU(srv.pid())
+	before, err := host.CPU(srv.PID())
 	if err != nil {
 		return err
 	}
 	began, failed := time.Now(), false
-	err = srv.waitFor(l.ctx, "merge all blocks", 10*time.Minute, 250*time.Millisecond, func() bool {
-		v, err := srv.metrics()
-		failed = err == nil && v[mergeFailures] > 0
-		c.merged = v[mergedSpans]
-		return failed || err == nil && c.merged > 0 && v[blocksToMerge] == 0
+	err = srv.WaitFor(l.Ctx, "merge all blocks", 10*time.Minute, 250*time.Millisecond, func() bool {
+		v, err := srv.Metrics()
+		failed = err == nil && v[harness.MergeFailures] > 0
+		c.merged = v[harness.MergedSpans]
+		return failed || err == nil && c.merged > 0 && v[harness.BlocksToMerge] == 0
 	})
 	if failed {
-		err = fmt.Errorf("a merge failed: %s", srv.logTail())
+		err = fmt.Errorf("a merge failed: %s", srv.LogTail())
 	}
 	if err != nil {
 		return err
 	}
 	c.took = time.Since(began)
-	after, err := procCPU(srv.pid())
+	after, err := host.CPU(srv.PID())
 	if err != nil {
 		return err
 	}
 	c.cpu = after - before
-	c.peak, err = procPeak(srv.pid())
+	c.peak, err = host.Peak(srv.PID())
 	return err
 }
 
@@ -151,7 +153,7 @@ func (c *compaction) look(ctx context.Context, p *storeLocation, keep backend.St
 // newMerges merges the same blocks once per run.
 func (l *lab) newMerges() (out []*compaction, err error) {
 	s, err := l.inputs()
-	for err == nil && len(out) < l.runs {
+	for err == nil && len(out) < l.Runs {
 		var c *compaction
 		if c, err = l.compact(s, mergeInputs, false, nil); err == nil {
 			out = append(out, c)
@@ -196,7 +198,7 @@ func mergeRemote(l *lab) (measured, error) {
 
 // mergeGiant merges blocks that share one trace of a million spans.
 func mergeGiant(l *lab) (measured, error) {
-	s, err := l.cut(blockPlan{name: "giant", spans: mergeInputs * l.spans * 43 / 1000, perSecond: 20_000, least: int(l.spans * 16 / 1000), most: int(l.spans * 70 / 1000), giant: l.spans})
+	s, err := l.cut(blockPlan{name: "giant", spans: mergeInputs * l.Spans * 43 / 1000, perSecond: 20_000, least: int(l.Spans * 16 / 1000), most: int(l.Spans * 70 / 1000), giant: l.Spans})
 	if err != nil {
 		return measured{}, err
 	}
@@ -204,5 +206,5 @@ func mergeGiant(l *lab) (measured, error) {
 	if err != nil {
 		return measured{}, err
 	}
-	return measured{values: []float64{c.peakMiB()}, format: "%.0f MiB", note: fmt.Sprintf("%d blocks, %d spans in one trace; %.2f CPU-s per million spans", c.inputs, l.spans, c.cpuPerMillion())}, nil
+	return measured{values: []float64{c.peakMiB()}, format: "%.0f MiB", note: fmt.Sprintf("%d blocks, %d spans in one trace; %.2f CPU-s per million spans", c.inputs, l.Spans, c.cpuPerMillion())}, nil
 }

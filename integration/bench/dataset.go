@@ -6,13 +6,15 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/host"
 	"github.com/clewtrace/clew/loadgen"
 	"github.com/clewtrace/clew/loadgen/drive"
 )
 
 // dataset is a server with many spans in blocks, and facts about those spans.
 type dataset struct {
-	server     *server
+	server     *harness.Server
 	report     *drive.Report
 	peak       int64
 	settledErr error // set if the flush to blocks failed
@@ -101,39 +103,36 @@ func (t *knownSpans) rareUsers() []string {
 
 // dataset feeds a server with four times the spans of a write run.
 func (l *lab) dataset() (*dataset, error) {
-	if l.big == nil && l.bigErr == nil {
-		l.big, l.bigErr = l.newDataset()
-	}
-	return l.big, l.bigErr
+	return l.big.get(l.newDataset)
 }
 
 func (l *lab) newDataset() (*dataset, error) {
-	s, err := l.newServer("")
+	s, err := l.NewServer("")
 	if err != nil {
 		return nil, err
 	}
 	b := &dataset{server: s, truth: newKnownSpans()}
-	if b.report, err = l.feed(s, 4*l.spans, b.truth.watch); err == nil {
+	if b.report, err = l.Feed(s, 4*l.Spans, b.truth.watch); err == nil {
 		b.truth.endTrace()
-		b.settledErr = s.flush(l.ctx)
-		b.peak, err = procPeak(s.pid())
+		b.settledErr = s.Flush(l.Ctx)
+		b.peak, err = host.Peak(s.PID())
 	}
 	if err == nil {
-		b.blocks, _, err = s.blockBytes()
+		b.blocks, _, err = s.BlockBytes()
 	}
 	if err != nil {
-		l.discard(s)
+		l.Discard(s)
 		return nil, err
 	}
 	b.from, b.to = b.truth.times()
-	l.progress("%d spans, %.0f spans/s, blocks of %.0f MB", b.report.Spans.Acked, b.report.SpansPerSecond, float64(b.blocks)/1e6)
+	l.Progress("%d spans, %.0f spans/s, blocks of %.0f MB", b.report.Spans.Acked, b.report.SpansPerSecond, float64(b.blocks)/1e6)
 	return b, nil
 }
 
 // notFromBlocks explains why answers do not come from blocks, or returns "" if they do.
 func (b *dataset) notFromBlocks() string {
 	if b.settledErr != nil {
-		return "not from blocks: " + firstLine(b.settledErr.Error())
+		return "not from blocks: " + harness.FirstLine(b.settledErr.Error())
 	}
 	return ""
 }

@@ -7,6 +7,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
 
+	"github.com/clewtrace/clew/integration/bench/harness"
 	"github.com/clewtrace/clew/loadgen"
 )
 
@@ -17,13 +18,13 @@ const decodeAtOnce = 100
 // decodeCPU returns the CPU time that the Collector's pdata needs just to decode the requests of a write
 // run, including garbage collection.
 func (l *lab) decodeCPU() (time.Duration, error) {
-	gen, err := loadgen.New(l.config(&traffic{seed: l.seed, spans: l.spans}))
+	gen, err := loadgen.New(l.Config(&harness.Traffic{Seed: l.Seed, Spans: l.Spans}))
 	if err != nil {
 		return 0, err
 	}
 	var total time.Duration
 	requests := make([][]byte, decodeAtOnce)
-	for n := decodeAtOnce; n == decodeAtOnce && l.ctx.Err() == nil; {
+	for n := decodeAtOnce; n == decodeAtOnce && l.Ctx.Err() == nil; {
 		for n = 0; n < decodeAtOnce; n++ {
 			r, ok := gen.Next(requests[n])
 			if !ok {
@@ -46,7 +47,7 @@ func (l *lab) decodeCPU() (time.Duration, error) {
 		}
 		total += after - before
 	}
-	return total, l.ctx.Err()
+	return total, l.Ctx.Err()
 }
 
 // ownCPU is the user and system time of this process.

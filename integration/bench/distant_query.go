@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/scale"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/crossblock/duplicates"
@@ -28,7 +30,7 @@ type distantStore struct {
 
 // newDistantStore fills the bucket directly, and then routes servers through the delaying proxy.
 func (l *lab) newDistantStore() (*distantStore, error) {
-	size := int(l.spans / 2)
+	size := int(l.Spans / 2)
 	s, err := l.cut(blockPlan{name: "distant", spans: distantBlocks * int64(size), perSecond: float64(size) / 300, least: size, most: size})
 	if err != nil {
 		return nil, err
@@ -52,7 +54,7 @@ func (l *lab) moveAway(r *remote) (d *distantStore, err error) {
 
 func (d *distantStore) close() {
 	if d.server != nil {
-		d.server.kill()
+		d.server.Kill()
 	}
 	d.bucket.close()
 }
@@ -67,12 +69,12 @@ type distantAsk struct {
 // ask runs the n-th query of a kind.
 func (d *distantStore) ask(l *lab, q query, n int) (a distantAsk, err error) {
 	d.bucket.reset()
-	before, err := d.server.spent()
+	before, err := spentOf(d.server)
 	if err != nil {
 		return a, err
 	}
 	began := time.Now()
-	body, err := d.server.get(q.port, q.path(n), q.header)
+	body, err := d.server.Get(q.port, q.path(n), q.header)
 	a.ms = float64(time.Since(began).Microseconds()) / 1000
 	if _, err := q.check(n, body, err); err != nil {
 		return a, err
@@ -80,10 +82,10 @@ func (d *distantStore) ask(l *lab, q query, n int) (a distantAsk, err error) {
 	seen := d.bucket.reset()
 	a.rounds = rounds(seen)
 	d.asked++
-	if err := writeExchanges(filepath.Join(l.dir, fmt.Sprintf("exchanges-%d.tsv", d.asked)), seen); err != nil {
+	if err := writeExchanges(filepath.Join(l.Dir, fmt.Sprintf("exchanges-%d.tsv", d.asked)), seen); err != nil {
 		return a, err
 	}
-	after, err := d.server.spent()
+	after, err := spentOf(d.server)
 	a.add(before, after, 1)
 	return a, err
 }
@@ -119,7 +121,7 @@ func onDistant(question func(*dataset) query, pick func(first, refresh, restarte
 			}
 			times = append(times, refresh.ms)
 		}
-		refresh.ms = median(times)
+		refresh.ms = harness.Median(times)
 		if err := d.restartWarm(l); err != nil {
 			return m, err
 		}
@@ -144,15 +146,15 @@ func withDuplicateIndex(measure func(*lab) (measured, error)) func(*lab) (measur
 		if err != nil {
 			return m, err
 		}
-		defer func() { err = errors.Join(err, store.Delete(l.ctx, duplicates.TableKey(tenant.Single)), store.Close()) }()
-		list, err := readList(l.ctx, store)
+		defer func() { err = errors.Join(err, store.Delete(l.Ctx, duplicates.TableKey(tenant.Single)), store.Close()) }()
+		list, err := scale.ReadList(l.Ctx, store)
 		if err != nil {
 			return m, err
 		}
 		u := duplicates.Update{Store: store, Tenant: tenant.Single, List: list.Blocks, Time: time.Hour, Open: func(e *manifest.Entry) (*block.Block, error) {
-			return block.Open(l.ctx, backend.BlockObjects(store, tenant.Single, e.ID), e.Meta(tenant.Single), nil)
+			return block.Open(l.Ctx, backend.BlockObjects(store, tenant.Single, e.ID), e.Meta(tenant.Single), nil)
 		}}
-		if _, err := u.Run(l.ctx); err != nil {
+		if _, err := u.Run(l.Ctx); err != nil {
 			return m, err
 		}
 		return measure(l)

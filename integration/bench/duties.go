@@ -11,6 +11,9 @@ import (
 	"path/filepath"
 	"sync"
 	"time"
+
+	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/host"
 )
 
 const (
@@ -47,7 +50,7 @@ func dutiesCPU(l *lab, out io.Writer) error {
 		w.WriteHeader(http.StatusNoContent)
 	}))
 	defer receiver.Close()
-	targets, rules := filepath.Join(l.dir, "remote-write.yaml"), filepath.Join(l.dir, "rules.yaml")
+	targets, rules := filepath.Join(l.Dir, "remote-write.yaml"), filepath.Join(l.Dir, "rules.yaml")
 	if err := errors.Join(os.WriteFile(targets, fmt.Appendf(nil, "targets: [{name: bench, endpoint: %q}]", receiver.URL), 0o600), os.WriteFile(rules, []byte(dutiesRules), 0o600)); err != nil {
 		return err
 	}
@@ -70,14 +73,14 @@ func dutiesCPU(l *lab, out io.Writer) error {
 // sideBySide runs one server per list of settings. It returns the CPU seconds of each, and the metrics of
 // the last.
 func (l *lab) sideBySide(settings ...[]string) (cpu []float64, last map[string]float64, err error) {
-	var servers []*server
+	var servers []*harness.Server
 	for _, some := range settings {
-		s, err := l.newServer("", some...)
+		s, err := l.NewServer("", some...)
 		if err != nil {
 			return nil, nil, err
 		}
-		defer l.discard(s)
-		if err := s.waitRead(l.ctx); err != nil {
+		defer l.Discard(s)
+		if err := s.WaitRead(l.Ctx); err != nil {
 			return nil, nil, err
 		}
 		servers = append(servers, s)
@@ -85,29 +88,29 @@ func (l *lab) sideBySide(settings ...[]string) (cpu []float64, last map[string]f
 	// Start each phase on all servers together. Otherwise they drift apart, and see different machine
 	// load.
 	end := time.Now()
-	err = inParallel(servers, func(_ int, s *server) error {
-		if _, err := l.send(l.ctx, traffic{to: []*server{s}, seed: l.seed + 2, spans: int64(dutiesRate * dutiesPast.Seconds()), window: dutiesPast, end: end}); err != nil {
+	err = inParallel(servers, func(_ int, s *harness.Server) error {
+		if _, err := l.Send(l.Ctx, harness.Traffic{To: []*harness.Server{s}, Seed: l.Seed + 2, Spans: int64(dutiesRate * dutiesPast.Seconds()), Window: dutiesPast, End: end}); err != nil {
 			return err
 		}
-		return s.build(l.ctx)
+		return s.Build(l.Ctx)
 	})
 	if err != nil {
 		return nil, nil, err
 	}
 	cpu = make([]float64, len(servers))
-	err = inParallel(servers, func(i int, s *server) (err error) {
+	err = inParallel(servers, func(i int, s *harness.Server) (err error) {
 		cpu[i], err = l.cpuInWindow(s)
 		return err
 	})
 	if err != nil {
 		return nil, nil, err
 	}
-	last, err = servers[len(servers)-1].metrics()
+	last, err = servers[len(servers)-1].Metrics()
 	return cpu, last, err
 }
 
 // inParallel calls do for all servers concurrently.
-func inParallel(servers []*server, do func(i int, s *server) error) error {
+func inParallel(servers []*harness.Server, do func(i int, s *harness.Server) error) error {
 	errs := make([]error, len(servers))
 	var wg sync.WaitGroup
 	for i, s := range servers {
@@ -119,21 +122,21 @@ func inParallel(servers []*server, do func(i int, s *server) error) error {
 
 // cpuInWindow returns the CPU seconds that a server uses during dutiesWindow. The warm-up and the window
 // are one stream of spans, because the generator sends all late spans at once when a stream ends.
-func (l *lab) cpuInWindow(s *server) (seconds float64, err error) {
+func (l *lab) cpuInWindow(s *harness.Server) (seconds float64, err error) {
 	var before time.Duration
 	read := make(chan error, 1)
 	timer := time.AfterFunc(dutiesBefore, func() {
 		var err error
-		before, err = procCPU(s.pid())
+		before, err = host.CPU(s.PID())
 		read <- err
 	})
-	_, err = l.send(l.ctx, traffic{to: []*server{s}, seed: l.seed, spans: int64(dutiesRate * (dutiesBefore + dutiesWindow).Seconds()), rate: dutiesRate})
+	_, err = l.Send(l.Ctx, harness.Traffic{To: []*harness.Server{s}, Seed: l.Seed, Spans: int64(dutiesRate * (dutiesBefore + dutiesWindow).Seconds()), Rate: dutiesRate})
 	if timer.Stop() {
 		return 0, cmp.Or(err, errors.New("the spans were sent before the measuring began"))
 	}
 	if err = errors.Join(err, <-read); err != nil {
 		return 0, err
 	}
-	after, err := procCPU(s.pid())
+	after, err := host.CPU(s.PID())
 	return (after - before).Seconds(), err
 }

@@ -14,6 +14,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/host"
 	"github.com/clewtrace/clew/loadgen"
 	"github.com/clewtrace/clew/loadgen/drive"
 )
@@ -38,7 +40,7 @@ const (
 )
 
 // growthSettings apply to all processes. Only the benchmark cuts blocks.
-var growthSettings = slices.Concat(holdBlocks, []string{
+var growthSettings = slices.Concat(harness.HoldBlocks, []string{
 	"memory_limit_bytes=512MiB",
 	// Merged blocks are small, so that there are about as many as a large tenant has in a few minutes.
 	"compactor.block_bytes=2MiB", "compactor.interval=1s",
@@ -52,10 +54,10 @@ var growthSettings = slices.Concat(holdBlocks, []string{
 // growthPart measures how work divides. It sends the same spans to clusters of three sizes, and runs the same
 // queries on each.
 func growthPart(l *lab, out io.Writer) error {
-	spans := cmp.Or(l.dataSize, growthSpans)
+	spans := cmp.Or(l.DataSize, growthSpans)
 	fmt.Fprintf(out, "Machine: %s. One tenant, %d spans in requests of %d, with retries and paused traces. The last 1/%d of them are live. "+
 		"Each process has a memory limit of 512 MiB. A cell has the sum over the processes of a role, and in brackets the busiest process.\n",
-		describeMachine(l.dir), spans, growthRequest, growthLiveShare)
+		host.Describe(l.Dir), spans, growthRequest, growthLiveShare)
 	var runs []*growthRun
 	for _, size := range growthSizes {
 		r, err := l.runGrowth(size, spans)
@@ -89,17 +91,17 @@ type growthStep struct {
 }
 
 func (l *lab) runGrowth(size clusterSize, spans int64) (r *growthRun, err error) {
-	l.progress("starting %d ingesters", size.ingesters)
+	l.Progress("starting %d ingesters", size.ingesters)
 	r = &growthRun{size: size}
 	if r.cluster, err = l.startCluster(append(slices.Repeat([]string{"ingester"}, size.ingesters), "distributor", "distributor"), growthSettings...); err != nil {
 		return nil, err
 	}
 	defer func() {
-		if r.kill(); !l.keep {
+		if r.kill(); !l.Keep {
 			err = errors.Join(err, os.RemoveAll(r.place.dataDir))
 		}
 	}()
-	end := l.began.Truncate(time.Minute)
+	end := l.Began.Truncate(time.Minute)
 	if err := r.waitForRing(l); err != nil {
 		return r, err
 	}
@@ -119,7 +121,7 @@ func (l *lab) runGrowth(size clusterSize, spans int64) (r *growthRun, err error)
 			return r, err
 		}
 	}
-	if live, err := counted(r.of("ingester"), liveMetrics[0]); err != nil || int64(live) < spans/growthLiveShare/2 {
+	if live, err := counted(r.of("ingester"), harness.LiveMetrics[0]); err != nil || int64(live) < spans/growthLiveShare/2 {
 		return r, cmp.Or(err, fmt.Errorf("only %.0f spans have stayed live", live))
 	}
 	return r, r.measureIdle()
@@ -165,15 +167,15 @@ func (r *growthRun) measure(l *lab, name string, call func() (answer string, err
 		step.used[r.roles[n]] = append(step.used[r.roles[n]], u)
 	}
 	r.steps = append(r.steps, step)
-	l.progress("%s: %s took %.1f s and %.1f CPU-s %s", r.size, name, step.took.Seconds(), step.cpu(), strings.Join(step.shares(), "; "))
+	l.Progress("%s: %s took %.1f s and %.1f CPU-s %s", r.size, name, step.took.Seconds(), step.cpu(), strings.Join(step.shares(), "; "))
 	return nil
 }
 
 // waitForRing waits until the processes that send requests see all others.
 func (r *growthRun) waitForRing(l *lab) error {
 	for _, s := range slices.Concat(r.of("distributor"), r.of("querier"), r.of("frontend")) {
-		err := s.waitFor(l.ctx, "see the whole ring", 2*time.Minute, 500*time.Millisecond, func() bool {
-			alive, err := s.activeMembers()
+		err := s.WaitFor(l.Ctx, "see the whole ring", 2*time.Minute, 500*time.Millisecond, func() bool {
+			alive, err := activeMembersOf(s)
 			return err == nil && alive == len(r.all)
 		})
 		if err != nil {
@@ -187,8 +189,8 @@ func (r *growthRun) waitForRing(l *lab) error {
 func (r *growthRun) ingest(l *lab, spans int64, end time.Time) error {
 	cuts := int64((growthBlocks + r.size.ingesters - 1) / r.size.ingesters)
 	c := &cutter{cluster: r.cluster, every: (spans - spans/growthLiveShare) / cuts, left: cuts}
-	_, err := l.send(l.ctx, traffic{to: r.of("distributor"), seed: l.seed, spans: spans, perRequest: growthRequest, window: growthWindow, end: end, fleet: true,
-		wrap: func(s drive.Sender) drive.Sender { return cuttingSender{s, c} }})
+	_, err := l.Send(l.Ctx, harness.Traffic{To: r.of("distributor"), Seed: l.Seed, Spans: spans, PerRequest: growthRequest, Window: growthWindow, End: end, Fleet: true,
+		Wrap: func(s drive.Sender) drive.Sender { return cuttingSender{s, c} }})
 	return err
 }
 
@@ -211,7 +213,7 @@ func (c *cutter) admit(ctx context.Context, spans int) error {
 		c.sent, c.left = c.sent-c.every, c.left-1
 		var flushing errgroup.Group
 		for _, s := range c.of("ingester") {
-			flushing.Go(func() error { return s.build(ctx) })
+			flushing.Go(func() error { return s.Build(ctx) })
 		}
 		if err := flushing.Wait(); err != nil {
 			return err
@@ -242,10 +244,10 @@ func (r *growthRun) compact(l *lab) error {
 			return "", err
 		}
 		s, last, idle := r.of("compactor")[0], -1.0, 0
-		return "", s.waitFor(l.ctx, "finish compaction", 30*time.Minute, time.Second, func() bool {
-			values, err := s.metrics()
-			moved := values[bucketWritten] + values[bucketBytes]
-			if idle++; err != nil || values[blocksToMerge] > 0 || moved-last > 64<<10 { // polling the manifest moves less
+		return "", s.WaitFor(l.Ctx, "finish compaction", 30*time.Minute, time.Second, func() bool {
+			values, err := s.Metrics()
+			moved := values[bucketWritten] + values[harness.BucketBytes]
+			if idle++; err != nil || values[harness.BlocksToMerge] > 0 || moved-last > 64<<10 { // polling the manifest moves less
 				idle = 0
 			}
 			last = moved

@@ -12,6 +12,9 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/scale"
 )
 
 // growthQuery is a page or a query of the part "growth".
@@ -49,7 +52,7 @@ var growthQueries = []growthQuery{
 }
 
 // ask sends the requests, and returns the members of their answers that must be the same in all clusters.
-func (q *growthQuery) ask(frontend *server, from, to time.Time) (string, error) {
+func (q *growthQuery) ask(frontend *harness.Server, from, to time.Time) (string, error) {
 	answers := make([]string, len(q.requests))
 	var g errgroup.Group
 	for n, r := range q.requests {
@@ -57,7 +60,7 @@ func (q *growthQuery) ask(frontend *server, from, to time.Time) (string, error) 
 			// On a busy machine a process may miss a deadline, such as the second that an ingester has to
 			// answer a querier. The work for the incomplete answer counts too.
 			for range 5 {
-				if answers[n], err = r.send(frontend, from, to); !errors.Is(err, errIncomplete) {
+				if answers[n], err = r.send(frontend, from, to); !errors.Is(err, scale.ErrIncomplete) {
 					break
 				}
 				time.Sleep(5 * time.Second) // that is how long the ingester is skipped
@@ -69,11 +72,11 @@ func (q *growthQuery) ask(frontend *server, from, to time.Time) (string, error) 
 	return strings.Join(answers, "\n"), err
 }
 
-func (r *pageRequest) send(frontend *server, from, to time.Time) (string, error) {
+func (r *pageRequest) send(frontend *harness.Server, from, to time.Time) (string, error) {
 	params := url.Values{"start": {from.UTC().Format(time.RFC3339)}, "end": {to.UTC().Format(time.RFC3339)}}
 	maps.Copy(params, r.params)
 	client := http.Client{Timeout: 10 * time.Minute}
-	resp, err := client.Get(frontend.url(portJaeger, r.path+"?"+params.Encode()))
+	resp, err := client.Get(frontend.URL(harness.PortJaeger, r.path+"?"+params.Encode()))
 	if err != nil {
 		return "", err
 	}
@@ -83,11 +86,11 @@ func (r *pageRequest) send(frontend *server, from, to time.Time) (string, error)
 	case err != nil:
 		return "", err
 	case resp.StatusCode == http.StatusServiceUnavailable:
-		return "", fmt.Errorf("%w: %w", errIncomplete, &statusError{resp.StatusCode, r.path, body})
+		return "", fmt.Errorf("%w: %w", scale.ErrIncomplete, &harness.StatusError{Code: resp.StatusCode, Path: r.path, Body: body})
 	case resp.StatusCode != http.StatusOK:
-		return "", &statusError{resp.StatusCode, r.path, body}
+		return "", &harness.StatusError{Code: resp.StatusCode, Path: r.path, Body: body}
 	case missing != "":
-		return "", fmt.Errorf("%s: %w: %s", r.path, errIncomplete, missing)
+		return "", fmt.Errorf("%s: %w: %s", r.path, scale.ErrIncomplete, missing)
 	case r.field == "":
 		return "", nil
 	}

@@ -8,6 +8,9 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/host"
 )
 
 // quantity is something that a process uses.
@@ -39,9 +42,9 @@ var usageColumns = [quantities]struct {
 }{
 	usedCPU:            {"CPU-s", 1, "%.2f", nil},
 	usedMemory:         {"peak memory, MiB", 1 << 20, "%.0f", nil},
-	usedRows:           {"rows, thousands", 1e3, "%.0f", []string{acceptedSpans, "clew_ingester_spans_total", mergedSpans, "clew_storage_rpc_server_rows_total", "clew_querier_scanned_rows_total"}},
-	usedBucketBytes:    {"bucket, MB", 1e6, "%.1f", []string{bucketBytes, bucketWritten}},
-	usedBucketRequests: {"bucket, requests", 1, "%.0f", []string{bucketRequests}},
+	usedRows:           {"rows, thousands", 1e3, "%.0f", []string{acceptedSpans, "clew_ingester_spans_total", harness.MergedSpans, "clew_storage_rpc_server_rows_total", "clew_querier_scanned_rows_total"}},
+	usedBucketBytes:    {"bucket, MB", 1e6, "%.1f", []string{harness.BucketBytes, bucketWritten}},
+	usedBucketRequests: {"bucket, requests", 1, "%.0f", []string{harness.BucketRequests}},
 	usedPeerBytes: {"between processes, MB", 1e6, "%.1f", []string{"clew_storage_rpc_sent_bytes_total", "clew_storage_rpc_received_bytes_total",
 		"clew_storage_rpc_server_sent_bytes_total", "clew_storage_rpc_server_received_bytes_total"}},
 	usedPeerRequests: {"between processes, requests", 1, "%.0f", []string{"clew_storage_rpc_calls_total", "clew_storage_rpc_server_requests_total"}},
@@ -51,14 +54,14 @@ var usageColumns = [quantities]struct {
 type processUsage [quantities]float64
 
 // usageOf returns what each process has used since its start.
-func usageOf(list []*server) ([]processUsage, error) {
+func usageOf(list []*harness.Server) ([]processUsage, error) {
 	out := make([]processUsage, len(list))
 	for n, s := range list {
-		values, failed := s.metrics()
-		cpu, noCPU := procCPU(s.pid())
-		peak, noPeak := procPeak(s.pid())
+		values, failed := s.Metrics()
+		cpu, noCPU := host.CPU(s.PID())
+		peak, noPeak := host.Peak(s.PID())
 		if err := errors.Join(failed, noCPU, noPeak); err != nil {
-			return nil, fmt.Errorf("%w: %s", err, s.logTail())
+			return nil, fmt.Errorf("%w: %s", err, s.LogTail())
 		}
 		out[n] = processUsage{usedCPU: cpu.Seconds(), usedMemory: float64(peak)}
 		for q, column := range usageColumns {
@@ -216,9 +219,9 @@ func firstDifference(a, b string) string {
 	return fmt.Sprintf("%.160s and %.160s", a[from:], b[from:])
 }
 
-// activeMembers returns the number of processes that the server's ring lists as alive and active.
-func (s *server) activeMembers() (int, error) {
-	body, err := s.get(portTempo, "/status/ring", http.Header{"Accept": {"application/json"}})
+// activeMembersOf returns the number of processes that the server's ring lists as alive and active.
+func activeMembersOf(s *harness.Server) (int, error) {
+	body, err := s.Get(harness.PortTempo, "/status/ring", http.Header{"Accept": {"application/json"}})
 	if err != nil {
 		return 0, err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/compactor"
+	"github.com/clewtrace/clew/integration/bench/harness"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/s3"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -50,7 +51,7 @@ func (l *lab) newListing() (*listing, error) {
 		return nil, err
 	}
 	began := time.Now()
-	s, err := m.Read(l.ctx, "x", 0)
+	s, err := m.Read(l.Ctx, "x", 0)
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +61,7 @@ func (l *lab) newListing() (*listing, error) {
 	asked := requestsOf(reg)
 	began = time.Now()
 	for range times {
-		if _, err := m.Read(l.ctx, "x", 0); err != nil {
+		if _, err := m.Read(l.Ctx, "x", 0); err != nil {
 			return nil, err
 		}
 	}
@@ -82,7 +83,7 @@ func (x *listing) fill(l *lab, store backend.Store) error {
 	if err != nil {
 		return err
 	}
-	s, err := manifesttest.Fill(l.ctx, m, "x", listedBlocks)
+	s, err := manifesttest.Fill(l.Ctx, m, "x", listedBlocks)
 	if err != nil {
 		return err
 	}
@@ -91,7 +92,7 @@ func (x *listing) fill(l *lab, store backend.Store) error {
 	for _, c := range s.Chunks() {
 		named[c.Name.String()] = true
 	}
-	err = store.List(l.ctx, "x/manifest/", func(o backend.Object) error {
+	err = store.List(l.Ctx, "x/manifest/", func(o backend.Object) error {
 		name := strings.TrimPrefix(o.Key, "x/manifest/")
 		if named[name] {
 			x.stored += o.Size
@@ -120,7 +121,7 @@ func heap() int64 {
 func requestsOf(reg *prometheus.Registry) (n float64) {
 	families, _ := reg.Gather() // gathering counters cannot fail
 	for _, f := range families {
-		if f.GetName() == bucketRequests {
+		if f.GetName() == harness.BucketRequests {
 			for _, m := range f.Metric {
 				n += m.GetCounter().GetValue()
 			}

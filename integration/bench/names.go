@@ -9,11 +9,14 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/host"
 )
 
 // namesRun is what one server used for one kind of span names.
 type namesRun struct {
-	server                        *server
+	server                        *harness.Server
 	ingest, livePages, blockPages time.Duration // CPU
 	ingestPeak, peak              int64
 	byPage                        []time.Duration // CPU of each of pageNames, on live spans and on blocks
@@ -23,7 +26,7 @@ type namesRun struct {
 // in its names.
 func namesPart(l *lab, out io.Writer) error {
 	var runs [2][]namesRun
-	for range l.runs {
+	for range l.Runs {
 		pair, err := l.namesRun()
 		if err != nil {
 			return err
@@ -32,7 +35,7 @@ func namesPart(l *lab, out io.Writer) error {
 			runs[kind] = append(runs[kind], *r)
 		}
 	}
-	fmt.Fprintf(out, "%d spans; medians of %d runs. The target is a ratio of at most 2.\n\n", l.spans, l.runs)
+	fmt.Fprintf(out, "%d spans; medians of %d runs. The target is a ratio of at most 2.\n\n", l.Spans, l.Runs)
 	fmt.Fprint(out, "| | Plain names | A name for each span | Ratio |\n|---|---|---|---|\n")
 	type figure struct {
 		what, format string
@@ -56,7 +59,7 @@ func namesPart(l *lab, out io.Writer) error {
 			for _, r := range runs[kind] {
 				values = append(values, row.of(r))
 			}
-			medians[kind] = median(values)
+			medians[kind] = harness.Median(values)
 		}
 		fmt.Fprintf(out, "| %s | "+row.format+" | "+row.format+" | %.2f |\n", row.what, medians[0], medians[1], medians[1]/medians[0])
 	}
@@ -68,40 +71,40 @@ func namesPart(l *lab, out io.Writer) error {
 // load on the machine affects them alike.
 func (l *lab) namesRun() (pair [2]*namesRun, err error) {
 	for kind := range pair {
-		s, err := l.newServer("")
+		s, err := l.NewServer("")
 		if err != nil {
 			return pair, err
 		}
-		defer l.discard(s)
+		defer l.Discard(s)
 		pair[kind] = &namesRun{server: s, byPage: make([]time.Duration, len(pageNames))}
 	}
 	measure := func(cpu *time.Duration, r *namesRun, step func() error) error {
-		used, err := cpuOf(r.server, step)
+		used, err := harness.CPUOf(r.server, step)
 		*cpu += used
 		return err
 	}
 	pages := func(r *namesRun) func() error {
-		to := l.began.Truncate(time.Minute).Add(time.Minute) // the pages of the last hour ask for whole minutes
+		to := l.Began.Truncate(time.Minute).Add(time.Minute) // the pages of the last hour ask for whole minutes
 		return func() error { return l.openPages(r.server, to.Add(-time.Hour), to, r.byPage) }
 	}
 	for _, step := range []func(kind int, r *namesRun) error{
-		func(_ int, r *namesRun) error { return r.server.waitRead(l.ctx) },
+		func(_ int, r *namesRun) error { return r.server.WaitRead(l.Ctx) },
 		func(kind int, r *namesRun) error {
 			return measure(&r.ingest, r, func() (err error) {
-				t := traffic{to: []*server{r.server}, seed: l.seed, spans: l.spans, idsInNames: float64(kind), window: 50 * time.Minute, end: l.began}
-				if _, err = l.send(l.ctx, t); err == nil {
-					r.ingestPeak, err = procPeak(r.server.pid())
+				t := harness.Traffic{To: []*harness.Server{r.server}, Seed: l.Seed, Spans: l.Spans, IdsInNames: float64(kind), Window: 50 * time.Minute, End: l.Began}
+				if _, err = l.Send(l.Ctx, t); err == nil {
+					r.ingestPeak, err = host.Peak(r.server.PID())
 				}
 				return err
 			})
 		},
 		func(_ int, r *namesRun) error { return measure(&r.livePages, r, pages(r)) },
 		func(_ int, r *namesRun) error {
-			return measure(&r.ingest, r, func() error { return r.server.flush(l.ctx) })
+			return measure(&r.ingest, r, func() error { return r.server.Flush(l.Ctx) })
 		},
 		func(_ int, r *namesRun) error { return measure(&r.blockPages, r, pages(r)) },
 		func(_ int, r *namesRun) (err error) {
-			r.peak, err = procPeak(r.server.pid())
+			r.peak, err = host.Peak(r.server.PID())
 			return err
 		},
 	} {
@@ -116,30 +119,20 @@ func (l *lab) namesRun() (pair [2]*namesRun, err error) {
 	return pair, nil
 }
 
-// cpuOf returns the CPU time that a server uses during a call.
-func cpuOf(s *server, call func() error) (time.Duration, error) {
-	before, err := procCPU(s.pid())
-	if err == nil {
-		err = call()
-	}
-	after, failed := procCPU(s.pid())
-	return after - before, errors.Join(err, failed)
-}
-
 // pageNames lists the pages of the web app that openPages opens.
 var pageNames = []string{"Services", "a service, and Map", "Errors", "Explore", "Search, a trace, and Compare"}
 
 // openPages sends the requests that the pages of the web app send, and adds the CPU time of each page to
 // byPage. Pages share the caches, so a request that several of them send costs most on the first.
-func (l *lab) openPages(s *server, from, to time.Time, byPage []time.Duration) (err error) {
+func (l *lab) openPages(s *harness.Server, from, to time.Time, byPage []time.Duration) (err error) {
 	page := 0
 	ask := func(path string, params ...string) (body []byte) {
 		v := url.Values{"start": {from.UTC().Format(time.RFC3339)}, "end": {to.UTC().Format(time.RFC3339)}}
 		for i := 0; i < len(params); i += 2 {
 			v.Set(params[i], params[i+1])
 		}
-		cpu, failed := cpuOf(s, func() (err error) {
-			body, err = s.get(portJaeger, path+"?"+v.Encode(), nil)
+		cpu, failed := harness.CPUOf(s, func() (err error) {
+			body, err = s.Get(harness.PortJaeger, path+"?"+v.Encode(), nil)
 			return err
 		})
 		byPage[page] += cpu

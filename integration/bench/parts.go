@@ -7,6 +7,9 @@ import (
 	"io"
 	"os"
 	"regexp"
+
+	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/scale"
 )
 
 // part is a long benchmark with its own table. It runs only if -run matches its whole name.
@@ -18,20 +21,20 @@ type part struct {
 
 // parts run one after the other. Each is implemented in its own file.
 var parts = []part{
-	{"rollups", "PromQL and the service graph: of an hour with 4 million spans, and of 14 days in 1,000 blocks", rollupsPart},
+	{"rollups", "PromQL and the service graph: of an hour with 4 million spans, and of 14 days in 1,000 blocks", onRig(scale.RollupsPart)},
 	{"ingest", "CPU and bytes of ingest, beside those of the binary of -against", ingestPart},
-	{"scale", "the five below, half an hour", scale},
-	{"scale-metrics", "metrics and other queries of all spans: of 1, 3, 10, 30 and 100 million", onDay((*day).metrics)},
-	{"scale-curves", "the same, each in a process that has just started", onDay((*day).curves)},
-	{"scale-searches", "searches that find few, among as many", onDay((*day).searches)},
-	{"scale-duplicates", "counting 100 million spans, some of them duplicates", onDay((*day).duplicates)},
-	{"scale-memory", "resident memory after heavy queries on 100 million spans", onDay((*day).memory)},
-	{"scale-bucket", "the same queries on remote object storage", onDay((*day).inBucket)},
+	{"scale", "the five below, half an hour", onRig(scale.WholeDay)},
+	{"scale-metrics", "metrics and other queries of all spans: of 1, 3, 10, 30 and 100 million", onRig(scale.OnDay((*scale.Day).Metrics))},
+	{"scale-curves", "the same, each in a process that has just started", onRig(scale.OnDay((*scale.Day).Curves))},
+	{"scale-searches", "searches that find few, among as many", onRig(scale.OnDay((*scale.Day).Searches))},
+	{"scale-duplicates", "counting 100 million spans, some of them duplicates", onRig(scale.OnDay((*scale.Day).Duplicates))},
+	{"scale-memory", "resident memory after heavy queries on 100 million spans", onRig(scale.OnDay((*scale.Day).Memory))},
+	{"scale-bucket", "the same queries on remote object storage", scaleBucketPart},
 	{"growth", "how ingest and queries divide among 3, 9 and 24 ingesters and 1, 4 and 8 queriers, on an idle machine", growthPart},
-	{"billion", "the three below: a billion spans of 2,000 services over 14 days, in 4 GiB of memory; over an hour and 25 GB", onFortnight((*billion).aims, (*billion).pages, (*billion).queries)},
-	{"billion-aims", "the start page, a trace by ID and a pasted value", onFortnight((*billion).aims)},
-	{"billion-pages", "the other pages of the web app", onFortnight((*billion).pages)},
-	{"billion-queries", "the queries of scale", onFortnight((*billion).queries)},
+	{"billion", "the three below: a billion spans of 2,000 services over 14 days, in 4 GiB of memory; over an hour and 25 GB", onRig(scale.OnFortnight((*scale.Billion).Aims, (*scale.Billion).Pages, (*scale.Billion).Queries))},
+	{"billion-aims", "the start page, a trace by ID and a pasted value", onRig(scale.OnFortnight((*scale.Billion).Aims))},
+	{"billion-pages", "the other pages of the web app", onRig(scale.OnFortnight((*scale.Billion).Pages))},
+	{"billion-queries", "the queries of scale", onRig(scale.OnFortnight((*scale.Billion).Queries))},
 	{"duties", "CPU that remote write and rules add to ingest, 17 minutes", dutiesCPU},
 	{"tenants", "memory, CPU and requests of 5,000 small tenants, idle and active, and the latency below; 55 minutes", tenantsPart},
 	{"tenants-idle", "only the rows in which the small tenants are idle, or 50 are active", tenantsRowsPart((*tenantsServer).whileIdleAndSomeActive)},
@@ -39,6 +42,11 @@ var parts = []part{
 	{"tenants-latency", "latency of small tenants beside the heaviest queries of a large one", tenantsLatencyPart},
 	{"names", "CPU and memory of ingest and of all pages, if every span has a name of its own", namesPart},
 	{"ui", "pages of the web app in Chromium, on 400,000 spans", uiPart},
+}
+
+// onRig adapts a part that shares no data with others.
+func onRig(measure func(*harness.Rig, io.Writer) error) func(*lab, io.Writer) error {
+	return func(l *lab, out io.Writer) error { return measure(l.Rig, out) }
 }
 
 // named returns the parts that -run names. An empty regexp names none.
@@ -57,18 +65,18 @@ func (l *lab) measureParts(some []part, stdout io.Writer) (err error) {
 	var text bytes.Buffer
 	out := io.MultiWriter(stdout, &text)
 	for _, p := range some {
-		if l.ctx.Err() != nil {
+		if l.Ctx.Err() != nil {
 			break
 		}
-		fmt.Fprintf(l.log, "%s: %s\n", p.name, p.what)
+		fmt.Fprintf(l.Log, "%s: %s\n", p.name, p.what)
 		if failed := p.measure(l, out); failed != nil {
 			err = errors.Join(err, fmt.Errorf("%s: %w", p.name, failed))
 		}
 	}
-	if l.out != "" {
-		if failed := os.WriteFile(l.out, text.Bytes(), 0o644); failed != nil {
+	if l.Out != "" {
+		if failed := os.WriteFile(l.Out, text.Bytes(), 0o644); failed != nil {
 			err = errors.Join(err, fmt.Errorf("-out: %w", failed))
 		}
 	}
-	return errors.Join(err, l.ctx.Err())
+	return errors.Join(err, l.Ctx.Err())
 }

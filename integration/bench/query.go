@@ -13,11 +13,14 @@ import (
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/host"
 )
 
 // query is one kind of query.
 type query struct {
-	port   port
+	port   harness.Port
 	header http.Header
 	// path returns the n-th query of the kind. The queries differ, so that they are not answered from a
 	// cache.
@@ -33,7 +36,7 @@ func (l *lab) ask(b *dataset, q query) (measured, error) {
 	m := measured{format: "%.2f ms", of: "queries", invalid: b.notFromBlocks()}
 	one := func(n int) (time.Duration, int, error) {
 		began := time.Now()
-		body, err := b.server.get(q.port, q.path(n), q.header)
+		body, err := b.server.Get(q.port, q.path(n), q.header)
 		took := time.Since(began)
 		found, err := q.check(n, body, err)
 		return took, found, err
@@ -43,24 +46,24 @@ func (l *lab) ask(b *dataset, q query) (measured, error) {
 			return m, err
 		}
 	}
-	before, err := procCPU(b.server.pid())
+	before, err := host.CPU(b.server.PID())
 	if err != nil {
 		return m, err
 	}
 	found := 0
 	began := time.Now()
-	for n := 0; n < l.queries || time.Since(began) < time.Second && n < 2000; n++ {
+	for n := 0; n < l.Queries || time.Since(began) < time.Second && n < 2000; n++ {
 		took, k, err := one(n)
 		if err != nil {
 			return m, err
 		}
-		if l.ctx.Err() != nil {
-			return m, l.ctx.Err()
+		if l.Ctx.Err() != nil {
+			return m, l.Ctx.Err()
 		}
 		m.values = append(m.values, float64(took.Microseconds())/1000)
 		found += k
 	}
-	after, err := procCPU(b.server.pid())
+	after, err := host.CPU(b.server.PID())
 	if err != nil {
 		return m, err
 	}
@@ -73,7 +76,7 @@ func (l *lab) ask(b *dataset, q query) (measured, error) {
 // traces. A negative most means no upper bound.
 func (b *dataset) summaries(depth, least, most int, params func(n int, v url.Values)) query {
 	return query{
-		port: portJaeger,
+		port: harness.PortJaeger,
 		path: func(n int) string {
 			v := url.Values{}
 			v.Set("query.startTimeMin", b.from.UTC().Format(time.RFC3339Nano))
@@ -119,7 +122,7 @@ func (b *dataset) unknownTempo() query  { return b.byIDTempo(false) }
 // byIDJaeger looks traces up by ID, known or made up.
 func (b *dataset) byIDJaeger(known bool) query {
 	return query{
-		port: portJaeger,
+		port: harness.PortJaeger,
 		path: func(n int) string { return "/api/traces/" + b.id(n, known) },
 		check: func(n int, body []byte, err error) (int, error) {
 			if !known {
@@ -139,7 +142,7 @@ func (b *dataset) byIDJaeger(known bool) query {
 
 func (b *dataset) byIDTempo(known bool) query {
 	return query{
-		port: portTempo, header: http.Header{"Accept": {"application/protobuf"}},
+		port: harness.PortTempo, header: http.Header{"Accept": {"application/protobuf"}},
 		path: func(n int) string { return "/api/v2/traces/" + b.id(n, known) },
 		check: func(n int, body []byte, err error) (int, error) {
 			if err != nil && known {
@@ -181,8 +184,8 @@ func (b *dataset) checkSpans(n, spans int) error {
 }
 
 func wantStatus(err error, code int) error {
-	var status *statusError
-	if errors.As(err, &status) && status.code == code {
+	var status *harness.StatusError
+	if errors.As(err, &status) && status.Code == code {
 		return nil
 	}
 	if err == nil {

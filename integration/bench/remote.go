@@ -3,6 +3,9 @@ package main
 import (
 	"fmt"
 	"time"
+
+	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/host"
 )
 
 // remote is a dataset in a bucket, whose server can be restarted.
@@ -18,15 +21,15 @@ func (l *lab) newRemote(s *cachedStore) (*remote, error) {
 	if err != nil {
 		return nil, err
 	}
-	metas, err := readMetas(l.ctx, s.store)
+	metas, err := readMetas(l.Ctx, s.store)
 	if err != nil {
 		return nil, err
 	}
 	began := time.Now()
-	if err := p.fill(l.ctx, s, metas); err != nil {
+	if err := p.fill(l.Ctx, s, metas); err != nil {
 		return nil, err
 	}
-	l.progress("%d blocks of %d spans are in the bucket after %.1f s", len(metas), s.Spans, time.Since(began).Seconds())
+	l.Progress("%d blocks of %d spans are in the bucket after %.1f s", len(metas), s.Spans, time.Since(began).Seconds())
 	r := &remote{place: p, dataset: dataset{truth: s.Truth}, blocks: len(metas)}
 	r.from, r.to = r.truth.times()
 	return r, nil
@@ -35,7 +38,7 @@ func (l *lab) newRemote(s *cachedStore) (*remote, error) {
 // restart replaces the server with one that has empty caches and has read only the manifest.
 func (r *remote) restart(l *lab) error {
 	if r.server != nil {
-		r.server.kill()
+		r.server.Kill()
 	}
 	if err := r.dropDiskCache(); err != nil {
 		return err
@@ -46,28 +49,28 @@ func (r *remote) restart(l *lab) error {
 // restartWarm replaces the server, but keeps its disk cache.
 func (r *remote) restartWarm(l *lab) error {
 	if r.server != nil {
-		r.server.kill()
+		r.server.Kill()
 	}
 	var err error
-	if r.server, err = l.newServer(r.place.dataDir, append(r.place.settings, noMerges...)...); err != nil {
+	if r.server, err = l.NewServer(r.place.dataDir, append(r.place.settings, harness.NoMerges...)...); err != nil {
 		return err
 	}
-	if err := r.server.waitRead(l.ctx); err != nil {
+	if err := r.server.WaitRead(l.Ctx); err != nil {
 		return err
 	}
-	return r.server.waitQuiet(l.ctx)
+	return r.server.WaitQuiet(l.Ctx)
 }
 
 // cost is a server's requests to the bucket, the bytes that it read, and its CPU time.
 type cost struct{ requests, bytes, cpu float64 } // cpu in ms
 
-func (s *server) spent() (cost, error) {
-	v, err := s.metrics()
+func spentOf(s *harness.Server) (cost, error) {
+	v, err := s.Metrics()
 	if err != nil {
 		return cost{}, err
 	}
-	cpu, err := procCPU(s.pid())
-	return cost{v[bucketRequests], v[bucketBytes], float64(cpu.Microseconds()) / 1000}, err
+	cpu, err := host.CPU(s.PID())
+	return cost{v[harness.BucketRequests], v[harness.BucketBytes], float64(cpu.Microseconds()) / 1000}, err
 }
 
 // cold restarts the server starts times, and runs each different queries after every start. It returns
@@ -77,21 +80,21 @@ func (r *remote) cold(l *lab, starts, each int, q query) (times []float64, sum c
 		if err := r.restart(l); err != nil {
 			return nil, sum, err
 		}
-		before, err := r.server.spent()
+		before, err := spentOf(r.server)
 		if err != nil {
 			return nil, sum, err
 		}
 		for k := range each {
 			n := start*each + k
 			began := time.Now()
-			body, err := r.server.get(q.port, q.path(n), q.header)
+			body, err := r.server.Get(q.port, q.path(n), q.header)
 			took := time.Since(began)
 			if _, err := q.check(n, body, err); err != nil {
 				return nil, sum, err
 			}
 			times = append(times, float64(took.Microseconds())/1000)
 		}
-		after, err := r.server.spent()
+		after, err := spentOf(r.server)
 		if err != nil {
 			return nil, sum, err
 		}

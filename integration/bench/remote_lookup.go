@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"net/url"
 	"strconv"
+
+	"github.com/clewtrace/clew/integration/bench/harness"
 )
 
 // newManyBlocks puts a thousand small blocks into the bucket, each with 5 minutes of
 // traffic.
 func (l *lab) newManyBlocks() (*remote, error) {
-	size := int(l.spans * 8 / 1000)
+	size := int(l.Spans * 8 / 1000)
 	s, err := l.cut(blockPlan{name: "long-list", spans: 1000 * int64(size), perSecond: float64(size) / 300, least: size, most: size})
 	if err != nil {
 		return nil, err
@@ -48,13 +50,13 @@ func lookupWarm(l *lab) (measured, error) {
 	if err != nil {
 		return measured{}, err
 	}
-	q := r.knownTempo().among(l.queries)
+	q := r.knownTempo().among(l.Queries)
 	first, cost, err := r.cold(l, 1, 1, q)
 	if err != nil {
 		return measured{}, err
 	}
-	for n := range l.queries {
-		if _, err := r.server.get(q.port, q.path(n), q.header); err != nil {
+	for n := range l.Queries {
+		if _, err := r.server.Get(q.port, q.path(n), q.header); err != nil {
 			return measured{}, err
 		}
 	}
@@ -83,5 +85,5 @@ func missCold(l *lab) (measured, error) {
 	if err != nil {
 		return measured{}, err
 	}
-	return measured{values: []float64{cost.bytes / 1000 / max(1, cost.requests)}, format: "%.0f kB", note: fmt.Sprintf("%s for all blocks of the hours around it; p50 %.1f ms", cost, median(times))}, nil
+	return measured{values: []float64{cost.bytes / 1000 / max(1, cost.requests)}, format: "%.0f kB", note: fmt.Sprintf("%s for all blocks of the hours around it; p50 %.1f ms", cost, harness.Median(times))}, nil
 }

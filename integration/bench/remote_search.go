@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/clewtrace/clew/integration/bench/harness"
 	"github.com/clewtrace/clew/storage/backend"
 )
 
@@ -75,7 +76,7 @@ func searchCold(l *lab) (measured, error) {
 		if err != nil {
 			return measured{}, fmt.Errorf("%s: %w", k.name, err)
 		}
-		all.add(k.name, median(times), fmt.Sprintf(" (%s)", cost))
+		all.add(k.name, harness.Median(times), fmt.Sprintf(" (%s)", cost))
 	}
 	return all.measured(fmt.Sprintf("%d blocks; %d starts for each", r.blocks, coldStarts)), nil
 }
@@ -95,7 +96,7 @@ func searchWarm(byDuration bool) func(*lab) (measured, error) {
 			if k.byDuration != byDuration {
 				continue
 			}
-			before, err := r.server.spent()
+			before, err := spentOf(r.server)
 			if err != nil {
 				return measured{}, err
 			}
@@ -103,7 +104,7 @@ func searchWarm(byDuration bool) func(*lab) (measured, error) {
 			if err != nil {
 				return m, fmt.Errorf("%s: %w", k.name, err)
 			}
-			after, err := r.server.spent()
+			after, err := spentOf(r.server)
 			if err != nil {
 				return m, err
 			}

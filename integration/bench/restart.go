@@ -7,6 +7,8 @@ import (
 	"os"
 	"time"
 
+	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/host"
 	"github.com/clewtrace/clew/loadgen"
 	"github.com/clewtrace/clew/loadgen/drive"
 )
@@ -25,19 +27,19 @@ func traceByIDCold(l *lab) (measured, error) {
 	m.invalid = b.notFromBlocks()
 	q := b.byIDJaeger(true)
 	for r := range 3 {
-		if _, err := b.server.stop(); err != nil {
+		if _, err := b.server.Stop(); err != nil {
 			return m, err
 		}
-		if b.server, err = l.newServer(b.server.dataDir); err != nil {
+		if b.server, err = l.NewServer(b.server.DataDir); err != nil {
 			return m, err
 		}
-		if err := b.server.waitRead(l.ctx); err != nil {
+		if err := b.server.WaitRead(l.Ctx); err != nil {
 			return m, err
 		}
 		for k := range coldLookups {
 			n := r*coldLookups + k
 			began := time.Now()
-			body, err := b.server.get(q.port, q.path(n), q.header)
+			body, err := b.server.Get(q.port, q.path(n), q.header)
 			took := time.Since(began)
 			if _, err := q.check(n, body, err); err != nil {
 				return m, err
@@ -59,53 +61,50 @@ type recovery struct {
 // recover fills a WAL, kills the server, and starts new servers on copies of its data directory. They use
 // the default settings, so they cut blocks during the replay.
 func (l *lab) recover() (*recovery, error) {
-	if l.recovery == nil && l.recovErr == nil {
-		l.recovery, l.recovErr = l.newRecovery()
-	}
-	return l.recovery, l.recovErr
+	return l.recovery.get(l.newRecovery)
 }
 
 func (l *lab) newRecovery() (*recovery, error) {
-	s, err := l.newServer("", holdBlocks...)
+	s, err := l.NewServer("", harness.HoldBlocks...)
 	if err != nil {
 		return nil, err
 	}
-	filled := s.dataDir
-	defer func() { l.discard(s) }()
+	filled := s.DataDir
+	defer func() { l.Discard(s) }()
 	known := newKnownSpans()
-	rep, err := l.feed(s, l.spans*5/2, known.watch)
+	rep, err := l.Feed(s, l.Spans*5/2, known.watch)
 	if err != nil {
 		return nil, err
 	}
-	if _, files, err := s.blockBytes(); err != nil {
+	if _, files, err := s.BlockBytes(); err != nil {
 		return nil, err
 	} else if files > 0 {
 		return nil, fmt.Errorf("the server wrote %d block files, although it was set to keep all spans in the WAL", files)
 	}
 	r := &recovery{spans: rep.Spans.Acked}
-	s.kill()
-	for n := range l.runs {
+	s.Kill()
+	for n := range l.Runs {
 		left := fmt.Sprintf("%s-restart-%d", filled, n)
 		if err := os.CopyFS(left, os.DirFS(filled)); err != nil {
 			return nil, fmt.Errorf("copy the WAL: %w", err)
 		}
 		// newServer waits for the server to respond, but times are measured from the start of the process.
-		if s, err = l.newServer(left); err != nil {
+		if s, err = l.NewServer(left); err != nil {
 			return nil, err
 		}
 		pushed := make(chan error, 1)
 		var push time.Duration
 		go func() {
 			err := l.pushOne(s)
-			push = time.Since(s.started)
+			push = time.Since(s.Started)
 			pushed <- err
 		}()
-		err := s.waitRead(l.ctx)
-		read := time.Since(s.started)
+		err := s.WaitRead(l.Ctx)
+		read := time.Since(s.Started)
 		if err := errors.Join(err, <-pushed); err != nil {
 			return nil, err
 		}
-		cpu, err := procCPU(s.pid())
+		cpu, err := host.CPU(s.PID())
 		if err != nil {
 			return nil, err
 		}
@@ -113,34 +112,34 @@ func (l *lab) newRecovery() (*recovery, error) {
 		b := &dataset{server: s, truth: known}
 		for n := range 20 {
 			q := b.byIDJaeger(true)
-			body, err := s.get(q.port, q.path(n), nil)
+			body, err := s.Get(q.port, q.path(n), nil)
 			if _, err := q.check(n, body, err); err != nil {
 				return nil, fmt.Errorf("after replaying the WAL: %w", err)
 			}
 		}
-		if n < l.runs-1 {
-			s.kill()
+		if n < l.Runs-1 {
+			s.Kill()
 		}
 	}
 	return r, nil
 }
 
 // pushOne sends one small request until it is acknowledged.
-func (l *lab) pushOne(s *server) error {
+func (l *lab) pushOne(s *harness.Server) error {
 	cfg := loadgen.DefaultConfig()
-	cfg.Seed, cfg.Traces, cfg.Origin = l.seed+1000+uint64(s.ports[portOTLPGRPC]), 1, l.began
+	cfg.Seed, cfg.Traces, cfg.Origin = l.Seed+1000+uint64(s.Ports[harness.PortOTLPGRPC]), 1, l.Began
 	gen, err := loadgen.New(cfg)
 	if err != nil {
 		return err
 	}
-	target := &drive.Target{Endpoint: s.addr(portOTLPGRPC), Protocol: drive.GRPC, Compression: "none", Timeout: 10 * time.Second, RetryFor: time.Minute}
+	target := &drive.Target{Endpoint: s.Addr(harness.PortOTLPGRPC), Protocol: drive.GRPC, Compression: "none", Timeout: 10 * time.Second, RetryFor: time.Minute}
 	meter := drive.NewMeter()
-	senders, err := drive.Open(l.ctx, target, meter, 1, true)
+	senders, err := drive.Open(l.Ctx, target, meter, 1, true)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = senders[0].Close() }()
-	ctx, cancel := context.WithTimeout(l.ctx, time.Minute)
+	ctx, cancel := context.WithTimeout(l.Ctx, time.Minute)
 	defer cancel()
 	_, err = drive.Run(ctx, gen, senders, meter, drive.Config{AheadBytes: 1 << 20})
 	return err

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/scale"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
@@ -17,66 +19,77 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
+// bucketDay is the day of scale, with the lab that has the bucket.
+type bucketDay struct {
+	*scale.Day
+	lab *lab
+}
+
+func scaleBucketPart(l *lab, out io.Writer) error {
+	measure := func(d *scale.Day, out io.Writer) error { return (&bucketDay{d, l}).inBucket(out) }
+	return scale.OnDay(measure)(l.Rig, out)
+}
+
 // inBucket runs each heavy query over the day in a bucket with added latency: first on a server with empty
 // caches, and then after a restart that keeps the disk cache.
-func (d *day) inBucket(out io.Writer) error {
-	d.close()
-	place, err := d.l.newStoreLocation(true)
+func (d *bucketDay) inBucket(out io.Writer) error {
+	d.Close()
+	place, err := d.lab.newStoreLocation(true)
 	if err != nil {
 		return err
 	}
-	if err := d.read(func(from backend.Store, list *manifest.State) error { return d.copyTo(place, from, list) }); err != nil {
+	if err := d.Read(func(from backend.Store, list *manifest.State) error { return d.copyTo(place, from, list) }); err != nil {
 		return err
 	}
-	place.settings = append(place.settings, longTimeoutServer...)
-	distant, err := d.l.moveAway(&remote{place: place})
+	place.settings = append(place.settings, scale.LongTimeoutServer...)
+	distant, err := d.lab.moveAway(&remote{place: place})
 	if err != nil {
 		return err
 	}
 	defer distant.close()
 	fmt.Fprintf(out, "\n| the whole day, %v away | nothing read yet (CPU time) | after a restart |\n|---|---|---|\n", distance)
-	for _, q := range slices.DeleteFunc(questions(), func(q question) bool { return !q.heavy }) {
+	for _, q := range slices.DeleteFunc(scale.Questions(), func(q scale.Question) bool { return !q.Heavy }) {
 		var cells []string
 		for _, restart := range []func(*lab) error{distant.restart, distant.restartWarm} {
-			if err := restart(d.l); err != nil {
+			if err := restart(d.lab); err != nil {
 				return err
 			}
 			cell, err := d.askRemote(distant, q)
 			if err != nil {
-				return fmt.Errorf("%s: %w", q.what, err)
+				return fmt.Errorf("%s: %w", q.What, err)
 			}
 			cells = append(cells, cell)
 		}
-		fmt.Fprintf(out, "| %s | %s |\n", strings.ReplaceAll(q.what, "|", `\|`), strings.Join(cells, " | "))
+		fmt.Fprintf(out, "| %s | %s |\n", strings.ReplaceAll(q.What, "|", `\|`), strings.Join(cells, " | "))
 	}
 	return nil
 }
 
 // askRemote runs a query once, and formats its cost.
-func (d *day) askRemote(distant *distantStore, q question) (string, error) {
-	in := d.newest(d.length)
+func (d *bucketDay) askRemote(distant *distantStore, q scale.Question) (string, error) {
+	in := d.Newest(d.Length)
 	distant.bucket.reset()
-	r, err := distant.server.ask(d.l.ctx, q.port, q.path(in))
-	if err = cmp.Or(err, incomplete(r)); err != nil {
-		return firstLine(err.Error()), d.l.ctx.Err()
+	r, err := distant.server.Ask(d.lab.Ctx, q.Port, q.Path(in))
+	if err = cmp.Or(err, scale.Incomplete(r)); err != nil {
+		return harness.FirstLine(err.Error()), d.lab.Ctx.Err()
 	}
-	if q.check != nil {
-		err = q.check(r.body, in, d.truth)
+	if q.Check != nil {
+		err = q.Check(r.Body, in, d.Truth)
 	}
 	if err != nil {
 		return "", err
 	}
 	seen := distant.bucket.reset()
-	if err := distant.server.waitQuiet(d.l.ctx); err != nil { // the server is still writing its disk cache
+	if err := distant.server.WaitQuiet(d.lab.Ctx); err != nil { // the server is still writing its disk cache
 		return "", err
 	}
-	spent, err := distant.server.spent()
-	return fmt.Sprintf("%s (%s), %d requests in %d waves, %.0f MB", seconds(r.took), seconds(r.cpu), len(seen), rounds(seen), spent.bytes/1e6), err
+	spent, err := spentOf(distant.server)
+	return fmt.Sprintf("%s (%s), %d requests in %d waves, %.0f MB", harness.Seconds(r.Took), harness.Seconds(r.CPU), len(seen), rounds(seen), spent.bytes/1e6), err
 }
 
 // copyTo copies the blocks of a manifest and their cross-block indexes.
-func (d *day) copyTo(place *storeLocation, from backend.Store, list *manifest.State) (err error) {
-	ctx := d.l.ctx
+func (d *bucketDay) copyTo(place *storeLocation, from backend.Store, list *manifest.State) (err error) {
+	ctx := d.lab.Ctx
 	metas, err := readMetas(ctx, from)
 	if err != nil {
 		return err

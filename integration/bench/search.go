@@ -4,6 +4,8 @@ import (
 	"net/url"
 	"strconv"
 	"time"
+
+	"github.com/clewtrace/clew/integration/bench/harness"
 )
 
 // everything is a search depth larger than any number of traces.
@@ -98,7 +100,7 @@ func (b *dataset) allWith500() query {
 
 func (b *dataset) wholeTraces() query {
 	return query{
-		port: portJaeger,
+		port: harness.PortJaeger,
 		path: func(n int) string {
 			v := url.Values{}
 			v.Set("service", busy[n%len(busy)][0])

@@ -7,6 +7,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/integration/bench/harness"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/loadgen"
 	"github.com/clewtrace/clew/storage/backend"
@@ -21,7 +22,7 @@ import (
 type stamps struct{ cut, merged string }
 
 func (l *lab) newStamps() (s stamps, err error) {
-	store, err := local.Open(vfs.NewMemory(), storeDir)
+	store, err := local.Open(vfs.NewMemory(), harness.StoreDir)
 	if err != nil {
 		return s, err
 	}
@@ -29,16 +30,16 @@ func (l *lab) newStamps() (s stamps, err error) {
 	cfg.Spans = 2000
 	gen, err := loadgen.New(cfg)
 	if err == nil {
-		err = writeBlocks(l.ctx, store, gen, blockPlan{least: 1000, most: 1000})
+		err = writeBlocks(l.Ctx, store, gen, blockPlan{least: 1000, most: 1000})
 	}
 	if err == nil {
-		s.cut, err = digest(l.ctx, store)
+		s.cut, err = digest(l.Ctx, store)
 	}
 	if err == nil {
-		err = mergeAll(l.ctx, store)
+		err = mergeAll(l.Ctx, store)
 	}
 	if err == nil {
-		s.merged, err = digest(l.ctx, store)
+		s.merged, err = digest(l.Ctx, store)
 	}
 	return s, err
 }

@@ -1,9 +1,13 @@
 package main
 
+import (
+	"github.com/clewtrace/clew/integration/bench/harness"
+)
+
 import "testing"
 
 func TestStamps(t *testing.T) {
-	l := &lab{ctx: t.Context()}
+	l := &lab{Rig: &harness.Rig{Ctx: t.Context()}}
 	a, err := l.newStamps()
 	if err != nil {
 		t.Fatal(err)

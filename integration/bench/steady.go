@@ -6,6 +6,9 @@ import (
 	"os/exec"
 	"syscall"
 	"time"
+
+	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/host"
 )
 
 // The load of a typical server.
@@ -23,17 +26,17 @@ const (
 // live spans matter. It represents hours of operation, except for compaction. Building the final block
 // counts in proportion to the spans that arrived during the measurement.
 func steadyCPU(l *lab) (measured, error) {
-	s, err := l.newServer("", "self_tracing.enabled=true", "ingester.block.max_age=1h")
+	s, err := l.NewServer("", "self_tracing.enabled=true", "ingester.block.max_age=1h")
 	if err != nil {
 		return measured{}, err
 	}
-	defer l.discard(s)
-	if err := s.waitRead(l.ctx); err != nil {
+	defer l.Discard(s)
+	if err := s.WaitRead(l.Ctx); err != nil {
 		return measured{}, err
 	}
 	before := int64(steadyRate * steadyBefore.Seconds())
-	steady := traffic{to: []*server{s}, seed: l.seed, spans: before, window: steadyBefore, end: time.Now(), perRequest: steadyRequest}
-	if _, err := l.send(l.ctx, steady); err != nil {
+	steady := harness.Traffic{To: []*harness.Server{s}, Seed: l.Seed, Spans: before, Window: steadyBefore, End: time.Now(), PerRequest: steadyRequest}
+	if _, err := l.Send(l.Ctx, steady); err != nil {
 		return measured{}, err
 	}
 	stop, err := l.verify(s)
@@ -41,22 +44,22 @@ func steadyCPU(l *lab) (measured, error) {
 		return measured{}, err
 	}
 	cpu := [3]time.Duration{}
-	if cpu[0], err = procCPU(s.pid()); err != nil {
+	if cpu[0], err = host.CPU(s.PID()); err != nil {
 		return measured{}, err
 	}
-	steady.seed, steady.spans = l.seed+1, int64(steadyRate*steadyWindow.Seconds())
-	steady.window, steady.rate = 0, steadyRate
-	rep, err := l.send(l.ctx, steady)
+	steady.Seed, steady.Spans = l.Seed+1, int64(steadyRate*steadyWindow.Seconds())
+	steady.Window, steady.Rate = 0, steadyRate
+	rep, err := l.Send(l.Ctx, steady)
 	if err == nil {
-		cpu[1], err = procCPU(s.pid())
+		cpu[1], err = host.CPU(s.PID())
 	}
 	if err := stop(err); err != nil {
 		return measured{}, err
 	}
-	if err := s.build(l.ctx); err != nil {
+	if err := s.Build(l.Ctx); err != nil {
 		return measured{}, err
 	}
-	if cpu[2], err = procCPU(s.pid()); err != nil {
+	if cpu[2], err = host.CPU(s.PID()); err != nil {
 		return measured{}, err
 	}
 	acked := float64(rep.Spans.Acked)
@@ -68,8 +71,8 @@ func steadyCPU(l *lab) (measured, error) {
 
 // verify runs clew verify against a server until stop is called. stop returns its argument if that is not
 // nil, and otherwise the result of the command.
-func (l *lab) verify(s *server) (stop func(err error) error, err error) {
-	cmd := exec.CommandContext(l.ctx, l.binary, "verify", "--endpoint", s.addr(portOTLPGRPC), "--query", s.url(portTempo, ""), "--every", steadyVerify.String(), "--listen", "")
+func (l *lab) verify(s *harness.Server) (stop func(err error) error, err error) {
+	cmd := exec.CommandContext(l.Ctx, l.Binary, "verify", "--endpoint", s.Addr(harness.PortOTLPGRPC), "--query", s.URL(harness.PortTempo, ""), "--every", steadyVerify.String(), "--listen", "")
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	if err := cmd.Start(); err != nil {
@@ -82,7 +85,7 @@ func (l *lab) verify(s *server) (stop func(err error) error, err error) {
 			return err
 		}
 		if ended != nil {
-			return fmt.Errorf("clew verify: %w: %s", ended, firstLine(out.String()))
+			return fmt.Errorf("clew verify: %w: %s", ended, harness.FirstLine(out.String()))
 		}
 		return nil
 	}, nil

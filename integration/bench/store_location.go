@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/integration/bench/harness"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
@@ -31,7 +32,7 @@ type bucket struct {
 }
 
 func (l *lab) newBucket() (*bucket, error) {
-	s, stop, err := s3test.Serve(filepath.Join(l.dir, "s3"), "bench")
+	s, stop, err := s3test.Serve(filepath.Join(l.Dir, "s3"), "bench")
 	if err != nil {
 		return nil, err
 	}
@@ -47,11 +48,11 @@ type storeLocation struct {
 
 // newStoreLocation returns an empty location, on the local disk or under a prefix in the bucket.
 func (l *lab) newStoreLocation(remote bool) (*storeLocation, error) {
-	l.count++
-	p := &storeLocation{dataDir: filepath.Join(l.dir, fmt.Sprintf("place-%d", l.count))}
+	l.Count++
+	p := &storeLocation{dataDir: filepath.Join(l.Dir, fmt.Sprintf("place-%d", l.Count))}
 	if err := os.MkdirAll(p.dataDir, 0o755); err != nil || !remote {
 		p.open = func() (backend.Store, error) {
-			return local.Open(vfs.OS{}, filepath.ToSlash(filepath.Join(p.dataDir, storeDir)))
+			return local.Open(vfs.OS{}, filepath.ToSlash(filepath.Join(p.dataDir, harness.StoreDir)))
 		}
 		return p, err
 	}
@@ -77,17 +78,9 @@ func (p *storeLocation) fill(ctx context.Context, s *cachedStore, metas []*block
 	return errors.Join(copyBlocks(ctx, store, s.store, metas), store.Close())
 }
 
-func readList(ctx context.Context, store backend.Store) (*manifest.State, error) {
-	lists, err := manifest.Open(store, manifest.Options{})
-	if err != nil {
-		return nil, err
-	}
-	return lists.Read(ctx, tenant.Single, 0)
-}
-
 // readMetas returns the metadata of a store's blocks, ordered by ID.
 func readMetas(ctx context.Context, store backend.Store) (out []*block.Meta, err error) {
-	err = store.List(ctx, string(tenant.Single)+"/"+blockFolder+"/", func(o backend.Object) error {
+	err = store.List(ctx, string(tenant.Single)+"/"+harness.BlockFolder+"/", func(o backend.Object) error {
 		if !strings.HasSuffix(o.Key, "/"+block.MetaObject) {
 			return nil
 		}

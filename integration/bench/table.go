@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/host"
 )
 
 // figure is one line of the table.
@@ -27,28 +30,19 @@ type measured struct {
 	invalid string
 }
 
-func (m measured) median() float64 { return median(m.values) }
-
-// median is the middle value, the mean of the middle two of an even number.
-func median(values []float64) float64 {
-	if len(values) == 0 {
-		return 0
-	}
-	v := slices.Sorted(slices.Values(values))
-	return (v[(len(v)-1)/2] + v[len(v)/2]) / 2
-}
+func (m measured) median() float64 { return harness.Median(m.values) }
 
 type row struct{ what, target, measured, verdict, note string }
 
 type table struct {
-	machine machine
+	machine host.Machine
 	rows    []row
 }
 
 func (t *table) add(f figure, m measured, err error) {
 	r := row{what: f.what, target: f.target, note: m.note}
 	if err != nil {
-		r.measured, r.verdict, r.note = "not measured", "–", firstLine(err.Error())
+		r.measured, r.verdict, r.note = "not measured", "–", harness.FirstLine(err.Error())
 		t.rows = append(t.rows, r)
 		return
 	}
@@ -72,9 +66,9 @@ func (t *table) add(f figure, m measured, err error) {
 	t.rows = append(t.rows, r)
 }
 
-func (t *table) markdown(o *options) string {
+func (t *table) markdown(o *harness.Options) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Machine: %s. Server and generator share it. Traffic: seed %d, %d spans a write run, %d in blocks for searches.\n\n", t.machine, o.seed, o.spans, 4*o.spans)
+	fmt.Fprintf(&b, "Machine: %s. Server and generator share it. Traffic: seed %d, %d spans a write run, %d in blocks for searches.\n\n", t.machine, o.Seed, o.Spans, 4*o.Spans)
 	b.WriteString("| figure | target | measured (median) | | notes |\n|---|---|---|---|---|\n")
 	for _, r := range t.rows {
 		cells := []string{r.what, r.target, r.measured, r.verdict, r.note}
@@ -84,11 +78,6 @@ func (t *table) markdown(o *options) string {
 		fmt.Fprintf(&b, "| %s |\n", strings.Join(cells, " | "))
 	}
 	return b.String()
-}
-
-func firstLine(s string) string {
-	line, _, _ := strings.Cut(s, "\n")
-	return line
 }
 
 // join concatenates the non-empty texts.

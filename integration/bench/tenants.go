@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/clewtrace/clew/integration/bench/host"
 )
 
 const (
@@ -59,11 +61,11 @@ func tenantsPart(l *lab, out io.Writer) error {
 	few.close()
 	active.close()
 	fmt.Fprintln(out)
-	return idle.latency(out, cmp.Or(l.dataSize, largeTenantSpans))
+	return idle.latency(out, cmp.Or(l.DataSize, largeTenantSpans))
 }
 
 func (l *lab) printTenantRows(out io.Writer, rows []tenantsRow) {
-	fmt.Fprintf(out, "Machine: %s. An active tenant sends %d spans a minute.\n\n", describeMachine(l.dir), spansPerPush)
+	fmt.Fprintf(out, "Machine: %s. An active tenant sends %d spans a minute.\n\n", host.Describe(l.Dir), spansPerPush)
 	fmt.Fprint(out, "| Tenants | Live heap | Resident | Goroutines | Metric series | CPU-s per minute | Bucket requests per minute |\n|---|---|---|---|---|---|---|\n")
 	for _, r := range rows {
 		fmt.Fprintf(out, "| %s | %d MiB | %d MiB | %d | %d | %.2f | %.0f |\n", r.what, r.heap>>20, r.resident>>20, r.goroutines, r.series, r.cpu.Seconds(), r.requests)
@@ -72,7 +74,7 @@ func (l *lab) printTenantRows(out io.Writer, rows []tenantsRow) {
 
 // smallTenants returns the number of small tenants.
 func (l *lab) smallTenants() int {
-	return max(someTenants, int(cmp.Or(l.dataSize, largeTenantSpans)/spansPerTenant))
+	return max(someTenants, int(cmp.Or(l.DataSize, largeTenantSpans)/spansPerTenant))
 }
 
 // tenantsRowsPart returns a part that measures only one of the servers of tenantsPart.
@@ -96,12 +98,12 @@ func tenantsLatencyPart(l *lab, out io.Writer) error {
 		return err
 	}
 	defer s.close()
-	return s.latency(out, cmp.Or(l.dataSize, largeTenantSpans))
+	return s.latency(out, cmp.Or(l.DataSize, largeTenantSpans))
 }
 
 // whileIdle gives some tenants old spans, restarts the server, and measures the start and the time after it.
 func (s *tenantsServer) whileIdle(tenants int) error {
-	if _, err := s.stop(); err != nil {
+	if _, err := s.Stop(); err != nil {
 		return err
 	}
 	if err := s.store(tenants, time.Now().Add(-longIdle)); err != nil {
@@ -110,11 +112,11 @@ func (s *tenantsServer) whileIdle(tenants int) error {
 	if err := s.start(); err != nil {
 		return err
 	}
-	s.l.progress("%d tenants are stored, and the server has restarted", tenants)
+	s.l.Progress("%d tenants are stored, and the server has restarted", tenants)
 	if err := s.wait(startWindow); err != nil {
 		return err
 	}
-	if err := s.record(fmt.Sprintf("%d idle tenants, the first %.0f minutes after a restart", tenants, startWindow.Minutes()), tenantsTotals{at: s.started}, nil); err != nil {
+	if err := s.record(fmt.Sprintf("%d idle tenants, the first %.0f minutes after a restart", tenants, startWindow.Minutes()), tenantsTotals{at: s.Started}, nil); err != nil {
 		return err
 	}
 	if err := s.wait(startSettles); err != nil {
@@ -135,7 +137,7 @@ func (s *tenantsServer) whileActive(tenants int, what string) error {
 	}
 	held, err := s.holds()
 	if err == nil {
-		s.l.progress("%s: %+v", what, held)
+		s.l.Progress("%s: %+v", what, held)
 		err = s.flushAll()
 	}
 	if err != nil {
@@ -175,7 +177,7 @@ func (s *tenantsServer) whileActiveAndAfter(tenants int) error {
 		if err != nil {
 			return err
 		}
-		s.l.progress("%.0f minutes after their last span: %+v", time.Since(s.lastPush).Minutes(), h)
+		s.l.Progress("%.0f minutes after their last span: %+v", time.Since(s.lastPush).Minutes(), h)
 		mean = tenantsHeld{mean.heap + h.heap/againSamples, mean.resident + h.resident/againSamples, mean.goroutines + h.goroutines/againSamples, mean.series + h.series/againSamples}
 	}
 	return s.record(fmt.Sprintf("… %.0f to %.0f minutes after their last span", from.Minutes(), (from+againWindow).Minutes()), before, &mean)
@@ -209,6 +211,6 @@ func (s *tenantsServer) record(what string, before tenantsTotals, held *tenantsH
 	minutes := after.at.Sub(before.at).Minutes()
 	r := tenantsRow{what, tenantsCost{*held, time.Duration(float64(after.cpu-before.cpu) / minutes), (after.requests - before.requests) / minutes}}
 	s.rows = append(s.rows, r)
-	s.l.progress("%s: %+v", strings.TrimPrefix(what, "… "), r.tenantsCost)
+	s.l.Progress("%s: %+v", strings.TrimPrefix(what, "… "), r.tenantsCost)
 	return nil
 }

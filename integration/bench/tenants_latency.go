@@ -14,6 +14,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/scale"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -40,7 +42,7 @@ var smallQueries = []string{"a trace by ID", "a search", "`rate()` by service"}
 // latencyRun measures the queries of someTenants small tenants.
 type latencyRun struct {
 	*tenantsServer
-	window   interval
+	window   scale.Interval
 	traceIDs []string // one of each small tenant
 	asked    int
 	// heavyAsked and heavyTime count the queries of the large tenant.
@@ -50,13 +52,13 @@ type latencyRun struct {
 // latency adds a large tenant, and compares the latency of small tenants with and without its queries.
 func (s *tenantsServer) latency(out io.Writer, spans int64) error {
 	end := time.Now().Truncate(time.Minute)
-	r := &latencyRun{tenantsServer: s, window: interval{to: end, length: time.Hour, step: time.Minute}}
+	r := &latencyRun{tenantsServer: s, window: scale.Interval{To: end, Length: time.Hour, Step: time.Minute}}
 	if err := r.prepare(spans); err != nil {
 		return err
 	}
 	alone, beside := make([][]float64, len(smallQueries)), make([][]float64, len(smallQueries))
 	for range latencyRounds {
-		if err := errors.Join(r.askSmall(s.l.ctx, alone), r.askBesideLarge(beside)); err != nil {
+		if err := errors.Join(r.askSmall(s.l.Ctx, alone), r.askBesideLarge(beside)); err != nil {
 			return err
 		}
 	}
@@ -66,7 +68,7 @@ func (s *tenantsServer) latency(out io.Writer, spans int64) error {
 	p95 := func(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)*95/100] }
 	for kind, what := range smallQueries {
 		a, b := alone[kind], beside[kind]
-		fmt.Fprintf(out, "| %s | %.1f ms | %.1f ms | %.2f | %.1f ms | %.1f ms | %.2f | %d, %d |\n", what, median(a), median(b), median(b)/median(a), p95(a), p95(b), p95(b)/p95(a), len(a), len(b))
+		fmt.Fprintf(out, "| %s | %.1f ms | %.1f ms | %.2f | %.1f ms | %.1f ms | %.2f | %d, %d |\n", what, harness.Median(a), harness.Median(b), harness.Median(b)/harness.Median(a), p95(a), p95(b), p95(b)/p95(a), len(a), len(b))
 	}
 	return nil
 }
@@ -74,12 +76,12 @@ func (s *tenantsServer) latency(out io.Writer, spans int64) error {
 // prepare stores the spans, and warms the caches of the small tenants.
 func (r *latencyRun) prepare(spans int64) error {
 	l := r.l
-	t := traffic{to: []*server{r.server}, seed: l.seed, spans: spans, window: 50 * time.Minute, end: r.window.to, headers: map[string]string{tenant.MetadataKey: largeTenant}}
-	if _, err := l.send(l.ctx, t); err != nil {
+	t := harness.Traffic{To: []*harness.Server{r.Server}, Seed: l.Seed, Spans: spans, Window: 50 * time.Minute, End: r.window.To, Headers: map[string]string{tenant.MetadataKey: largeTenant}}
+	if _, err := l.Send(l.Ctx, t); err != nil {
 		return err
 	}
 	for minute := range 50 {
-		if err := r.push(someTenants, r.window.to.Add(-time.Duration(minute+1)*time.Minute), 0); err != nil {
+		if err := r.push(someTenants, r.window.To.Add(-time.Duration(minute+1)*time.Minute), 0); err != nil {
 			return err
 		}
 	}
@@ -87,7 +89,7 @@ func (r *latencyRun) prepare(spans int64) error {
 		return err
 	}
 	for i := range someTenants {
-		body, err := r.ask(l.ctx, smallTenant(i), portTempo, within("/api/search", url.Values{"q": {"{}"}})(r.window), nil)
+		body, err := r.ask(l.Ctx, smallTenant(i), harness.PortTempo, scale.Within("/api/search", url.Values{"q": {"{}"}})(r.window), nil)
 		var found struct{ Traces []struct{ TraceID string } }
 		if err != nil || json.Unmarshal(body, &found) != nil || len(found.Traces) == 0 {
 			return errors.Join(err, fmt.Errorf("the search of tenant %s finds no trace", smallTenant(i)))
@@ -95,13 +97,13 @@ func (r *latencyRun) prepare(spans int64) error {
 		r.traceIDs = append(r.traceIDs, found.Traces[0].TraceID)
 	}
 	for range someTenants * len(smallQueries) {
-		if _, _, err := r.askOneSmall(l.ctx); err != nil {
+		if _, _, err := r.askOneSmall(l.Ctx); err != nil {
 			return err
 		}
 	}
-	return r.waitFor(l.ctx, "finish merging", 5*time.Minute, time.Second, func() bool {
-		values, err := r.metrics()
-		return err == nil && values[blocksToMerge] == 0
+	return r.WaitFor(l.Ctx, "finish merging", 5*time.Minute, time.Second, func() bool {
+		values, err := r.Metrics()
+		return err == nil && values[harness.BlocksToMerge] == 0
 	})
 }
 
@@ -112,11 +114,11 @@ func (r *latencyRun) askOneSmall(ctx context.Context) (kind int, took time.Durat
 	spans := "{ duration > " + strconv.Itoa(r.asked) + "ns }"
 	path := []string{
 		"/api/v2/traces/" + r.traceIDs[i],
-		within("/api/search", url.Values{"q": {spans}})(r.window),
-		ranged(spans + " | rate() by (resource.service.name)")(r.window),
+		scale.Within("/api/search", url.Values{"q": {spans}})(r.window),
+		scale.Ranged(spans + " | rate() by (resource.service.name)")(r.window),
 	}[kind]
 	began := time.Now()
-	_, err = r.ask(ctx, smallTenant(i), portTempo, path, nil)
+	_, err = r.ask(ctx, smallTenant(i), harness.PortTempo, path, nil)
 	return kind, time.Since(began), err
 }
 
@@ -135,13 +137,13 @@ func (r *latencyRun) askSmall(ctx context.Context, times [][]float64) error {
 
 // askBesideLarge is askSmall while the large tenant queries without pause. It returns when all queries have ended.
 func (r *latencyRun) askBesideLarge(times [][]float64) error {
-	g, ctx := errgroup.WithContext(r.l.ctx)
+	g, ctx := errgroup.WithContext(r.l.Ctx)
 	var done atomic.Bool
 	for range heavyClients {
 		g.Go(func() error {
 			for !done.Load() {
 				n, began := r.heavyAsked.Add(1), time.Now()
-				if _, err := r.ask(ctx, largeTenant, portTempo, ranged(fmt.Sprintf(heavyQueries[n%int64(len(heavyQueries))], n))(r.window), nil); err != nil {
+				if _, err := r.ask(ctx, largeTenant, harness.PortTempo, scale.Ranged(fmt.Sprintf(heavyQueries[n%int64(len(heavyQueries))], n))(r.window), nil); err != nil {
 					return err
 				}
 				r.heavyTime.Add(int64(time.Since(began)))

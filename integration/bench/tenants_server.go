@@ -15,6 +15,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/host"
 	"github.com/clewtrace/clew/loadgen"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/blocklist"
@@ -28,7 +30,7 @@ const spansPerPush = 20
 
 // tenantsServer is a server with multitenancy on a bucket, and otherwise with the defaults.
 type tenantsServer struct {
-	*server
+	*harness.Server
 	l        *lab
 	place    *storeLocation
 	tenants  *http.Client
@@ -53,23 +55,23 @@ func (l *lab) newTenantsServer() (*tenantsServer, error) {
 func (s *tenantsServer) start() error {
 	startingTenants.Lock()
 	defer startingTenants.Unlock()
-	next, err := s.l.newServer(s.place.dataDir, append([]string{"multitenancy=true"}, s.place.settings...)...)
+	next, err := s.l.NewServer(s.place.dataDir, append([]string{"multitenancy=true"}, s.place.settings...)...)
 	if err != nil {
 		return err
 	}
-	s.server = next
-	return s.waitRead(s.l.ctx)
+	s.Server = next
+	return s.WaitRead(s.l.Ctx)
 }
 
 func (s *tenantsServer) close() {
 	s.tenants.CloseIdleConnections()
-	s.kill()
+	s.Kill()
 }
 
 func (s *tenantsServer) wait(d time.Duration) error {
 	select {
-	case <-s.l.ctx.Done():
-		return s.l.ctx.Err()
+	case <-s.l.Ctx.Done():
+		return s.l.Ctx.Err()
 	case <-time.After(d):
 		return nil
 	}
@@ -78,12 +80,12 @@ func (s *tenantsServer) wait(d time.Duration) error {
 func smallTenant(i int) string { return fmt.Sprintf("small-%04d", i) }
 
 // ask sends a request of a tenant: a GET, or a POST of OTLP if there is a body.
-func (s *tenantsServer) ask(ctx context.Context, id string, to port, path string, body []byte) ([]byte, error) {
+func (s *tenantsServer) ask(ctx context.Context, id string, to harness.Port, path string, body []byte) ([]byte, error) {
 	method := http.MethodGet
 	if body != nil {
 		method = http.MethodPost
 	}
-	req, err := http.NewRequestWithContext(ctx, method, s.url(to, path), bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, method, s.URL(to, path), bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
@@ -98,7 +100,7 @@ func (s *tenantsServer) ask(ctx context.Context, id string, to port, path string
 	defer func() { _ = resp.Body.Close() }()
 	answer, err := io.ReadAll(resp.Body)
 	if err == nil && resp.StatusCode != http.StatusOK {
-		err = fmt.Errorf("tenant %s: %w", id, &statusError{resp.StatusCode, path, answer})
+		err = fmt.Errorf("tenant %s: %w", id, &harness.StatusError{Code: resp.StatusCode, Path: path, Body: answer})
 	}
 	return answer, err
 }
@@ -106,7 +108,7 @@ func (s *tenantsServer) ask(ctx context.Context, id string, to port, path string
 // push sends one request for each of the first tenants, evenly within some time. The spans begin at about origin.
 func (s *tenantsServer) push(tenants int, origin time.Time, within time.Duration) error {
 	err := s.eachTenant(tenants, origin, within, func(ctx context.Context, id string, spans []byte) error {
-		_, err := s.ask(ctx, id, portOTLPHTTP, "/v1/traces", spans)
+		_, err := s.ask(ctx, id, harness.PortOTLPHTTP, "/v1/traces", spans)
 		return err
 	})
 	s.lastPush = time.Now()
@@ -156,12 +158,12 @@ func addBlock(ctx context.Context, blocks *blocklist.List, id tenant.ID, set *co
 func (s *tenantsServer) eachTenant(tenants int, origin time.Time, within time.Duration, do func(ctx context.Context, id string, spans []byte) error) error {
 	cfg := loadgen.DefaultConfig()
 	s.pushes++
-	cfg.Seed, cfg.Origin, cfg.SpansPerRequest, cfg.LateTraces = s.l.seed+s.pushes, origin, spansPerPush, 0
+	cfg.Seed, cfg.Origin, cfg.SpansPerRequest, cfg.LateTraces = s.l.Seed+s.pushes, origin, spansPerPush, 0
 	gen, err := loadgen.New(cfg)
 	if err != nil {
 		return err
 	}
-	g, ctx := errgroup.WithContext(s.l.ctx)
+	g, ctx := errgroup.WithContext(s.l.Ctx)
 	g.SetLimit(16)
 	began := time.Now()
 	for i := 0; i < tenants && ctx.Err() == nil; i++ {
@@ -172,13 +174,13 @@ func (s *tenantsServer) eachTenant(tenants int, origin time.Time, within time.Du
 		g.Go(func() error { return do(ctx, smallTenant(i), r.Body) })
 		time.Sleep(time.Until(began.Add(within * time.Duration(i+1) / time.Duration(tenants))))
 	}
-	return errors.Join(g.Wait(), s.l.ctx.Err())
+	return errors.Join(g.Wait(), s.l.Ctx.Err())
 }
 
 // flushAll puts all spans into blocks in the bucket. For thousands of tenants, that can outlast one request.
 func (s *tenantsServer) flushAll() (err error) {
 	for began := time.Now(); time.Since(began) < time.Hour; {
-		if err = s.build(s.l.ctx); err == nil || s.wait(time.Second) != nil {
+		if err = s.Build(s.l.Ctx); err == nil || s.wait(time.Second) != nil {
 			break
 		}
 	}
@@ -207,11 +209,11 @@ type tenantsCost struct {
 
 // totals includes the CPU time of one scrape between two calls.
 func (s *tenantsServer) totals() (tenantsTotals, error) {
-	values, err := s.metrics()
+	values, err := s.Metrics()
 	if err != nil {
 		return tenantsTotals{}, err
 	}
-	cpu, err := procCPU(s.pid())
+	cpu, err := host.CPU(s.PID())
 	// The counters by tenant lose the series of idle tenants, so their sum can fall.
 	return tenantsTotals{time.Now(), cpu, values["clew_storage_s3_request_seconds_count"]}, err
 }
@@ -219,13 +221,13 @@ func (s *tenantsServer) totals() (tenantsTotals, error) {
 var heapAlloc = regexp.MustCompile(`(?m)^# HeapAlloc = (\d+)$`)
 
 func (s *tenantsServer) holds() (h tenantsHeld, err error) {
-	if h.resident, err = procField(fmt.Sprintf("/proc/%d/status", s.pid()), "VmRSS:"); err != nil {
+	if h.resident, err = host.ProcField(fmt.Sprintf("/proc/%d/status", s.PID()), "VmRSS:"); err != nil {
 		return h, err
 	}
 	h.resident *= 1024
 	var profile []byte
 	for range 2 { // the second collection empties the pools
-		if profile, err = s.get(portTempo, "/debug/pprof/heap?gc=1&debug=1", nil); err != nil {
+		if profile, err = s.Get(harness.PortTempo, "/debug/pprof/heap?gc=1&debug=1", nil); err != nil {
 			return h, err
 		}
 	}
@@ -236,12 +238,12 @@ func (s *tenantsServer) holds() (h tenantsHeld, err error) {
 	if h.heap, err = strconv.ParseInt(string(found[1]), 10, 64); err != nil {
 		return h, err
 	}
-	text, err := s.get(portTempo, "/metrics", nil)
+	text, err := s.Get(harness.PortTempo, "/metrics", nil)
 	for line := range strings.Lines(string(text)) {
 		if !strings.HasPrefix(line, "#") {
 			h.series++
 		}
 	}
-	h.goroutines = int(parseMetrics(string(text))["go_goroutines"])
+	h.goroutines = int(harness.ParseMetrics(string(text))["go_goroutines"])
 	return h, err
 }

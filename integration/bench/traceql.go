@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -13,13 +12,16 @@ import (
 	resourcepb "go.opentelemetry.io/proto/otlp/resource/v1"
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/scale"
 )
 
 // tempo is a query to Tempo's HTTP API over the dataset's time range. count returns the number of results
 // in an answer, which must be at least least.
 func (b *dataset) tempo(path string, least int, params func(n int, v url.Values), count func(body []byte) (int, error)) query {
 	return query{
-		port: portTempo,
+		port: harness.PortTempo,
 		path: func(n int) string {
 			v := url.Values{}
 			v.Set("start", strconv.FormatInt(b.from.Unix(), 10))
@@ -40,26 +42,9 @@ func (b *dataset) tempo(path string, least int, params func(n int, v url.Values)
 	}
 }
 
-// listed counts the elements of a field of a JSON object.
-func listed(field string) func([]byte) (int, error) {
-	return func(body []byte) (int, error) {
-		var answer map[string]json.RawMessage
-		if err := json.Unmarshal(body, &answer); err != nil {
-			return 0, err
-		}
-		var list []json.RawMessage
-		if raw := answer[field]; raw != nil {
-			if err := json.Unmarshal(raw, &list); err != nil {
-				return 0, err
-			}
-		}
-		return len(list), nil
-	}
-}
-
 // search is a search in TraceQL for the 20 newest traces.
 func (b *dataset) search(least int, query func(n int) string) query {
-	return b.tempo("/api/search", least, func(n int, v url.Values) { v.Set("q", query(n)) }, listed("traces"))
+	return b.tempo("/api/search", least, func(n int, v url.Values) { v.Set("q", query(n)) }, scale.Listed("traces"))
 }
 
 func (b *dataset) rareEquality() query {
@@ -86,7 +71,7 @@ func (b *dataset) countOfSpans() query {
 
 // metrics is a metrics query in steps of 15 s.
 func (b *dataset) metrics(query string) query {
-	return b.tempo("/api/metrics/query_range", 1, func(_ int, v url.Values) { v.Set("q", query); v.Set("step", "15s") }, listed("series"))
+	return b.tempo("/api/metrics/query_range", 1, func(_ int, v url.Values) { v.Set("q", query); v.Set("step", "15s") }, scale.Listed("series"))
 }
 
 func (b *dataset) rateByService() query {
@@ -99,7 +84,7 @@ func (b *dataset) quantile() query { return b.metrics(`{ } | quantile_over_time(
 // request.
 func (b *dataset) allValues() query {
 	return b.tempo("/api/v2/search/tag/span.guid:x-request-id/values", 10_000,
-		func(_ int, v url.Values) { v.Set("limit", "100000000") }, listed("tagValues"))
+		func(_ int, v url.Values) { v.Set("limit", "100000000") }, scale.Listed("tagValues"))
 }
 
 // manyNames is how many attribute names the spans of tagNames have.
@@ -107,12 +92,12 @@ const manyNames = 30_000
 
 // tagNames lists attribute names on a separate server, whose spans have very many of them.
 func tagNames(l *lab) (measured, error) {
-	s, err := l.newServer("")
+	s, err := l.NewServer("")
 	if err != nil {
 		return measured{}, err
 	}
-	defer l.discard(s)
-	start := uint64(l.began.UnixNano())
+	defer l.Discard(s)
+	start := uint64(l.Began.UnixNano())
 	spans := make([]*tracepb.Span, manyNames/10)
 	for i := range spans {
 		id := binary8(uint64(i + 1))
@@ -127,7 +112,7 @@ func tagNames(l *lab) (measured, error) {
 	if err != nil {
 		return measured{}, err
 	}
-	resp, err := http.Post(s.url(portOTLPHTTP, "/v1/traces"), "application/x-protobuf", bytes.NewReader(body))
+	resp, err := http.Post(s.URL(harness.PortOTLPHTTP, "/v1/traces"), "application/x-protobuf", bytes.NewReader(body))
 	if err != nil {
 		return measured{}, err
 	}
@@ -135,7 +120,7 @@ func tagNames(l *lab) (measured, error) {
 	if resp.StatusCode != http.StatusOK {
 		return measured{}, fmt.Errorf("push spans with %d attribute names: %s", manyNames, resp.Status)
 	}
-	b := &dataset{server: s, settledErr: s.flush(l.ctx), from: l.began, to: l.began}
+	b := &dataset{server: s, settledErr: s.Flush(l.Ctx), from: l.Began, to: l.Began}
 	return l.ask(b, b.tempo("/api/v2/search/tags", manyNames, func(_ int, v url.Values) { v.Del("start"); v.Del("end"); v.Set("scope", "span") },
 		func(body []byte) (int, error) { return bytes.Count(body, []byte(`"app.name.`)), nil }))
 }

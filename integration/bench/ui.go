@@ -8,8 +8,8 @@ import (
 
 // uiPart measures the web UI in a browser. The script builds and starts its own server from this tree.
 func uiPart(l *lab, out io.Writer) error {
-	cmd := exec.CommandContext(l.ctx, "node", "integration/ui/bench.mjs")
-	cmd.Stdout, cmd.Stderr = out, l.log
+	cmd := exec.CommandContext(l.Ctx, "node", "integration/ui/bench.mjs")
+	cmd.Stdout, cmd.Stderr = out, l.Log
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("%w (it runs at the root of the repository, and needs what make test-ui installs)", err)
 	}

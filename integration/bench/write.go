@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/host"
 	"github.com/clewtrace/clew/loadgen/drive"
 )
 
@@ -34,64 +36,64 @@ func (w *writeRun) perSpan(bytes int64) float64 {
 
 // writeRuns feeds as many servers as there are runs, one after the other.
 func (l *lab) writeRuns() ([]writeRun, error) {
-	for len(l.writes) < l.runs && l.writesErr == nil {
-		w, err := l.writeRun(traffic{})
+	for len(l.writes) < l.Runs && l.writesErr == nil {
+		w, err := l.writeRun(harness.Traffic{})
 		if err != nil {
 			l.writesErr = err
 			break
 		}
 		l.writes = append(l.writes, *w)
-		l.progress("write run %d: %.0f spans/s, %.2f + %.2f CPU-s; decoding alone %.2f", len(l.writes), w.report.SpansPerSecond, w.ackCPU.Seconds(), (w.allCPU - w.ackCPU).Seconds(), w.decodeCPU.Seconds())
+		l.Progress("write run %d: %.0f spans/s, %.2f + %.2f CPU-s; decoding alone %.2f", len(l.writes), w.report.SpansPerSecond, w.ackCPU.Seconds(), (w.allCPU - w.ackCPU).Seconds(), w.decodeCPU.Seconds())
 	}
 	return l.writes, l.writesErr
 }
 
 // writeRun sends -spans spans with the given timing.
-func (l *lab) writeRun(t traffic) (*writeRun, error) {
-	s, err := l.newServer("")
+func (l *lab) writeRun(t harness.Traffic) (*writeRun, error) {
+	s, err := l.NewServer("")
 	if err != nil {
 		return nil, err
 	}
-	defer l.discard(s)
-	if err := s.waitRead(l.ctx); err != nil {
+	defer l.Discard(s)
+	if err := s.WaitRead(l.Ctx); err != nil {
 		return nil, err
 	}
 	w := new(writeRun)
-	before, err := procCPU(s.pid())
+	before, err := host.CPU(s.PID())
 	if err != nil {
 		return nil, err
 	}
-	t.to, t.seed, t.spans = []*server{s}, l.seed, l.spans
-	if w.report, err = l.send(l.ctx, t); err != nil {
+	t.To, t.Seed, t.Spans = []*harness.Server{s}, l.Seed, l.Spans
+	if w.report, err = l.Send(l.Ctx, t); err != nil {
 		return nil, err
 	}
-	after, err := procCPU(s.pid())
+	after, err := host.CPU(s.PID())
 	if err != nil {
 		return nil, err
 	}
 	w.ackCPU = after - before
-	w.flushErr = s.flush(l.ctx)
-	if after, err = procCPU(s.pid()); err != nil {
+	w.flushErr = s.Flush(l.Ctx)
+	if after, err = host.CPU(s.PID()); err != nil {
 		return nil, err
 	}
 	w.allCPU = after - before
 	if w.decodeCPU, err = l.decodeCPU(); err != nil {
 		return nil, err
 	}
-	if w.peak, err = procPeak(s.pid()); err != nil {
+	if w.peak, err = host.Peak(s.PID()); err != nil {
 		return nil, err
 	}
 	// Neither counter is available on every system. A missing counter stays 0.
-	w.written, _ = procWritten(s.pid())
-	if values, err := s.metrics(); err == nil {
-		for _, name := range writtenMetrics {
+	w.written, _ = host.Written(s.PID())
+	if values, err := s.Metrics(); err == nil {
+		for _, name := range harness.WrittenMetrics {
 			w.reported += int64(values[name])
 		}
 	}
-	if w.blocks, w.blockFiles, err = s.blockBytes(); err != nil {
+	if w.blocks, w.blockFiles, err = s.BlockBytes(); err != nil {
 		return nil, err
 	}
-	w.stopped, w.stopErr = s.stop()
+	w.stopped, w.stopErr = s.Stop()
 	return w, nil
 }
 

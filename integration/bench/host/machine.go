@@ -1,4 +1,5 @@
-package main
+// Package host describes the machine, and reads what its processes use from /proc.
+package host
 
 import (
 	"fmt"
@@ -10,20 +11,20 @@ import (
 	"time"
 )
 
-// machine describes the hardware and system that the figures depend on.
-type machine struct {
-	cpu, kernel, load string
+// Machine describes the hardware and system that the figures depend on.
+type Machine struct {
+	CPU, kernel, load string
 	memory            int64
 	fsync             time.Duration // p50 of 512 KiB appended and synced
 	fsyncP99          time.Duration
 }
 
-func describeMachine(dir string) machine {
-	m := machine{cpu: "unknown CPU", kernel: "unknown kernel"}
+func Describe(dir string) Machine {
+	m := Machine{CPU: "unknown CPU", kernel: "unknown kernel"}
 	if b, err := os.ReadFile("/proc/cpuinfo"); err == nil {
 		for line := range strings.Lines(string(b)) {
 			if name, value, ok := strings.Cut(line, ":"); ok && strings.TrimSpace(name) == "model name" {
-				m.cpu = strings.TrimSpace(value)
+				m.CPU = strings.TrimSpace(value)
 				break
 			}
 		}
@@ -34,16 +35,16 @@ func describeMachine(dir string) machine {
 	if b, err := os.ReadFile("/proc/loadavg"); err == nil {
 		m.load, _, _ = strings.Cut(string(b), " ")
 	}
-	if kb, err := procField("/proc/meminfo", "MemTotal:"); err == nil {
+	if kb, err := ProcField("/proc/meminfo", "MemTotal:"); err == nil {
 		m.memory = kb * 1024
 	}
 	m.fsync, m.fsyncP99, _ = measureFsync(dir, 200)
 	return m
 }
 
-func (m machine) String() string {
+func (m Machine) String() string {
 	return fmt.Sprintf("%d × %s, %.0f GiB, Linux %s, %s; load average %s before the first run; append of 512 KiB and fdatasync p50 %.2f ms, p99 %.2f ms",
-		runtime.NumCPU(), m.cpu, float64(m.memory)/(1<<30), m.kernel, runtime.Version(), m.load,
+		runtime.NumCPU(), m.CPU, float64(m.memory)/(1<<30), m.kernel, runtime.Version(), m.load,
 		float64(m.fsync.Microseconds())/1000, float64(m.fsyncP99.Microseconds())/1000)
 }
 

@@ -1,4 +1,4 @@
-package main
+package scale
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/integration/bench/harness"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 )
 
@@ -22,19 +23,19 @@ func TestBillion(t *testing.T) {
 		t.Skip("builds and starts the server, and reads /proc")
 	}
 	dir, out := t.TempDir(), new(bytes.Buffer)
-	binary, err := build(t.Context(), dir)
+	binary, err := harness.Build(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	// With this seed, so few spans have an example in the last hour. The timeout keeps a slow machine from making
 	// answers partial, which would not be checked.
-	o := &options{seed: 2, dataSize: 60_000, settings: []string{"frontend.query_timeout=2m"}}
-	l := &lab{options: o, ctx: t.Context(), dir: dir, binary: binary, began: time.Now(), log: new(bytes.Buffer)}
+	o := &harness.Options{Seed: 2, DataSize: 60_000, Settings: []string{"frontend.query_timeout=2m"}}
+	l := &harness.Rig{Options: o, Ctx: t.Context(), Dir: dir, Binary: binary, Began: time.Now(), Log: new(bytes.Buffer)}
 	if testing.Verbose() {
-		l.log = os.Stderr
+		l.Log = os.Stderr
 	}
-	keepServer := func(b *billion, _ io.Writer) error { b.keepsServer = true; return nil }
-	if err := onFortnight(keepServer, (*billion).aims, (*billion).pages, (*billion).queries, countsErrorsInQuerier)(l, out); err != nil {
+	keepServer := func(b *Billion, _ io.Writer) error { b.keepsServer = true; return nil }
+	if err := OnFortnight(keepServer, (*Billion).Aims, (*Billion).Pages, (*Billion).Queries, countsErrorsInQuerier)(l, out); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
 	if n := strings.Count(out.String(), "| right"); n < 30 {
@@ -43,8 +44,8 @@ func TestBillion(t *testing.T) {
 }
 
 // countsErrorsInQuerier fails if the page Errors has fallen back to searches, which cache nothing.
-func countsErrorsInQuerier(b *billion, _ io.Writer) error {
-	text, err := b.server.get(portTempo, "/metrics", nil)
+func countsErrorsInQuerier(b *Billion, _ io.Writer) error {
+	text, err := b.server.Get(harness.PortTempo, "/metrics", nil)
 	if err == nil && !regexp.MustCompile(`(?m)^clew_querier_result_cache_\w+\{[^}]*"error_partials"[^}]*\} [1-9]`).Match(text) {
 		err = errors.New("the querier has counted no errors")
 	}
@@ -52,18 +53,18 @@ func countsErrorsInQuerier(b *billion, _ io.Writer) error {
 }
 
 func TestJudgeChecksTruncatedAnswers(t *testing.T) {
-	wrong := question{}.checkedInPart(func([]byte, interval) error { return errors.New("wrong") })
+	wrong := Question{}.checkedInPart(func([]byte, Interval) error { return errors.New("wrong") })
 	for completeness, accepted := range map[string]bool{"": false, "incomplete": true} {
-		r := &reply{body: []byte(`{"status": "PARTIAL", "message": "use fewer attributes"}`), header: http.Header{"Clew-Completeness": {completeness}}}
-		if err := new(outcome).judge(&wrong, r, nil, interval{}, nil); (err == nil) != accepted {
+		r := &harness.Reply{Body: []byte(`{"status": "PARTIAL", "message": "use fewer attributes"}`), Header: http.Header{"Clew-Completeness": {completeness}}}
+		if err := new(outcome).judge(&wrong, r, nil, Interval{}, nil); (err == nil) != accepted {
 			t.Errorf("%q: %v", completeness, err)
 		}
 	}
 }
 
 func TestJudge(t *testing.T) {
-	wrong := question{}.checked(func([]byte, interval) error { return errors.New("wrong") })
-	refusal := &statusError{code: http.StatusBadRequest}
+	wrong := Question{}.checked(func([]byte, Interval) error { return errors.New("wrong") })
+	refusal := &harness.StatusError{Code: http.StatusBadRequest}
 	for _, c := range []struct {
 		body     string
 		whole    bool
@@ -79,8 +80,8 @@ func TestJudge(t *testing.T) {
 		{`{}`, false, nil, false},
 		{`{"warnings": ["the preview is incomplete"]}`, true, nil, false},
 	} {
-		r := &reply{body: []byte(c.body), whole: c.whole, header: http.Header{"Clew-Completeness": {"incomplete"}}}
-		if err := new(outcome).judge(&wrong, r, c.failed, interval{}, nil); (err == nil) != c.accepted {
+		r := &harness.Reply{Body: []byte(c.body), Whole: c.whole, Header: http.Header{"Clew-Completeness": {"incomplete"}}}
+		if err := new(outcome).judge(&wrong, r, c.failed, Interval{}, nil); (err == nil) != c.accepted {
 			t.Errorf("%s: %v", c.body, err)
 		}
 	}

@@ -1,4 +1,4 @@
-package main
+package scale
 
 import (
 	"cmp"
@@ -10,21 +10,22 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/integration/bench/fortnight"
+	"github.com/clewtrace/clew/integration/bench/harness"
 )
 
 // This file has the requests that the pages in frontend/ui/src send.
 
 // plain returns a request of the web app without a time range. params alternate between names and values.
-func plain(route string, params ...string) question {
-	return question{port: portJaeger, path: func(interval) string { return route + "?" + valuesOf(params).Encode() }}
+func plain(route string, params ...string) Question {
+	return Question{Port: harness.PortJaeger, Path: func(Interval) string { return route + "?" + valuesOf(params).Encode() }}
 }
 
 // timed returns a request of the web app for the time range of a column.
-func timed(route string, params ...string) question {
-	return question{port: portJaeger, path: func(in interval) string {
+func timed(route string, params ...string) Question {
+	return Question{Port: harness.PortJaeger, Path: func(in Interval) string {
 		v := valuesOf(params)
-		v.Set("start", in.to.Add(-in.length).UTC().Format(time.RFC3339))
-		v.Set("end", in.to.UTC().Format(time.RFC3339))
+		v.Set("start", in.To.Add(-in.Length).UTC().Format(time.RFC3339))
+		v.Set("end", in.To.UTC().Format(time.RFC3339))
 		return route + "?" + v.Encode()
 	}}
 }
@@ -38,74 +39,74 @@ func valuesOf(params []string) url.Values {
 }
 
 // over changes the time range of a request and of its check.
-func (q question) over(change func(interval) interval) question {
-	path, check := q.path, q.check
-	q.path = func(in interval) string { return path(change(in)) }
+func (q Question) over(change func(Interval) Interval) Question {
+	path, check := q.Path, q.Check
+	q.Path = func(in Interval) string { return path(change(in)) }
 	if check != nil {
-		q.check = func(body []byte, in interval, truth *dayTruth) error { return check(body, change(in), truth) }
+		q.Check = func(body []byte, in Interval, truth *dayTruth) error { return check(body, change(in), truth) }
 	}
 	if listed := q.checkListed; listed != nil {
-		q.checkListed = func(body []byte, in interval) error { return listed(body, change(in)) }
+		q.checkListed = func(body []byte, in Interval) error { return listed(body, change(in)) }
 	}
 	return q
 }
 
-func (q question) checked(check func(body []byte, in interval) error) question {
-	q.check = func(body []byte, in interval, _ *dayTruth) error { return check(body, in) }
+func (q Question) checked(check func(body []byte, in Interval) error) Question {
+	q.Check = func(body []byte, in Interval, _ *dayTruth) error { return check(body, in) }
 	return q
 }
 
 // checkedInPart is like checked, for a check that also holds for an answer that leaves something out and says so.
-func (q question) checkedInPart(check func(body []byte, in interval) error) question {
+func (q Question) checkedInPart(check func(body []byte, in Interval) error) Question {
 	q.checkListed = check
 	return q.checked(check)
 }
 
-func atLeastADay(in interval) interval { in.length = max(in.length, 24*time.Hour); return in }
+func atLeastADay(in Interval) Interval { in.Length = max(in.Length, 24*time.Hour); return in }
 
 // atMostADay is the range of the panels that read all spans of an operation. The web app asks for a minute
 // less, which the totals by hour could not check.
-func atMostADay(in interval) interval { in.length = min(in.length, 24*time.Hour); return in }
+func atMostADay(in Interval) Interval { in.Length = min(in.Length, 24*time.Hour); return in }
 
 // exploreSeries returns a range query of Explore, which has at most 100 columns.
-func exploreSeries(query string) question {
-	return question{port: portJaeger, path: func(in interval) string {
-		for _, in.step = range []time.Duration{time.Minute, 15 * time.Minute, 6 * time.Hour} {
-			if in.length/in.step <= 100 {
+func exploreSeries(query string) Question {
+	return Question{Port: harness.PortJaeger, Path: func(in Interval) string {
+		for _, in.Step = range []time.Duration{time.Minute, 15 * time.Minute, 6 * time.Hour} {
+			if in.Length/in.Step <= 100 {
 				break
 			}
 		}
-		step := in.step
-		if in.to = in.to.Add(step - 1).Truncate(step); in.length == fortnight.Length {
-			in.length += step // the columns are aligned, and cover the whole range
+		step := in.Step
+		if in.To = in.To.Add(step - 1).Truncate(step); in.Length == fortnight.Length {
+			in.Length += step // the columns are aligned, and cover the whole range
 		}
-		in.length -= step // the first point covers the step before it
-		return timed("/tempo/api/metrics/query_range", "q", query, "step", fmt.Sprintf("%.0fs", step.Seconds()), "exemplars", "0").path(in)
+		in.Length -= step // the first point covers the step before it
+		return timed("/tempo/api/metrics/query_range", "q", query, "step", fmt.Sprintf("%.0fs", step.Seconds()), "exemplars", "0").Path(in)
 	}}
 }
 
-func instant(query string) question { return timed("/tempo/api/metrics/query", "q", query) }
+func instant(query string) Question { return timed("/tempo/api/metrics/query", "q", query) }
 
 const weighted = " with (extrapolate=true)"
 
 // ofColumn returns a request about the recent example for the last hour, and else about the old one.
-func (b *billion) ofColumn(request func(fortnight.Example) question) question {
-	pick := func(in interval) question {
-		if in.length < fortnight.Length {
+func (b *Billion) ofColumn(request func(fortnight.Example) Question) Question {
+	pick := func(in Interval) Question {
+		if in.Length < fortnight.Length {
 			return request(b.recent)
 		}
 		return request(b.old)
 	}
 	q := request(b.recent)
-	q.path = func(in interval) string { return pick(in).path(in) }
-	if q.check != nil {
-		q.check = func(body []byte, in interval, truth *dayTruth) error { return pick(in).check(body, in, truth) }
+	q.Path = func(in Interval) string { return pick(in).Path(in) }
+	if q.Check != nil {
+		q.Check = func(body []byte, in Interval, truth *dayTruth) error { return pick(in).Check(body, in, truth) }
 	}
 	return q
 }
 
-// aims measures the pages that have an aim.
-func (b *billion) aims(out io.Writer) error {
+// Aims measures the pages that have an aim.
+func (b *Billion) Aims(out io.Writer) error {
 	start := visitOf("Services, the start page",
 		timed("/api/clew/services").checked(b.checkServices),
 		timed("/api/clew/findings", "causes", "false").checked(b.checkFindings),
@@ -113,11 +114,11 @@ func (b *billion) aims(out io.Writer) error {
 		timed("/api/clew/llm", "exists", "true").over(atLeastADay),
 		plain("/api/clew/alerts"), plain("/prometheus/api/v1/objectives"))
 	start.aim = []time.Duration{time.Second, 3 * time.Second}
-	trace := visitOf("A trace by ID, of the last hour or the first day", b.ofColumn(func(e fortnight.Example) question {
+	trace := visitOf("A trace by ID, of the last hour or the first day", b.ofColumn(func(e fortnight.Example) Question {
 		return plain("/api/v3/traces/" + e.ID).checked(checkSpans(e))
 	}))
 	trace.aim = []time.Duration{100 * time.Millisecond, 100 * time.Millisecond}
-	pasted := visitOf("A pasted value that one such trace has", b.ofColumn(func(e fortnight.Example) question {
+	pasted := visitOf("A pasted value that one such trace has", b.ofColumn(func(e fortnight.Example) Question {
 		return timed("/api/clew/find", "text", e.Order, "limit", "100").checked(checkFound(e))
 	}))
 	pasted.aim = []time.Duration{2 * time.Second, 2 * time.Second}
@@ -131,13 +132,13 @@ func (b *billion) aims(out io.Writer) error {
 }
 
 // linking is the search of a trace's tab Related, an hour around the trace.
-func linking(e fortnight.Example) question {
+func linking(e fortnight.Example) Question {
 	return timed("/tempo/api/search", "q", fmt.Sprintf("{ link:traceID = %q && trace:id != %[1]q } | select(link:spanID)", e.ID), "limit", "50").checked(checkEmpty("traces")).
-		over(func(interval) interval { return interval{to: e.Start.Add(time.Hour), length: 2 * time.Hour} })
+		over(func(Interval) Interval { return Interval{To: e.Start.Add(time.Hour), Length: 2 * time.Hour} })
 }
 
-// pages measures all other pages that send requests.
-func (b *billion) pages(out io.Writer) error {
+// Pages measures all other pages that send requests.
+func (b *Billion) Pages(out io.Writer) error {
 	service, database := fortnight.ServiceName(fortnight.Failing), fortnight.DatabaseName(0)
 	calls := fmt.Sprintf("{ resource.service.name = %q && span:operation = %q && kind = server }", service, fortnight.Operation(fortnight.Failing))
 	const byCaller = " by (parent.resource.service.name)"
@@ -161,18 +162,18 @@ func (b *billion) pages(out io.Writer) error {
 	}, b.explore(), []visit{
 		visitOf("Search", plain("/api/v3/services").checked(b.checkNames), timed("/api/clew/operations", "service", service),
 			timed("/api/clew/search", "service", service, "limit", "100").checked(b.checkTraces(100, serversOfFailing))),
-		visitOf("Compare with a typical trace", b.ofColumn(func(e fortnight.Example) question {
+		visitOf("Compare with a typical trace", b.ofColumn(func(e fortnight.Example) Question {
 			return plain("/api/clew/compare", "a", e.ID).checked(b.checkComparison(e))
 		})),
 		visitOf("Models", timed("/api/clew/llm").checked(checkNoModels)),
 		visitOf("Usage", timed("/api/clew/usage").checked(b.checkUsage)),
 		visitOf("Past findings, Alerts and Archive", plain("/api/clew/incidents", "limit", "500"), plain("/api/clew/rules"), plain("/api/clew/archive")),
 		visitOf("A new alert, with its preview of a week", previewOf(service).checkedInPart(b.checkPreview), timed("/api/clew/services", "service", service).checked(b.checkServices).
-			over(func(in interval) interval { return atMostADay(atLeastADay(in)) })),
+			over(func(in Interval) Interval { return atMostADay(atLeastADay(in)) })),
 	}))
 }
 
-func previewOf(service string) question {
+func previewOf(service string) Question {
 	q := plain("/api/clew/rules/preview")
 	q.post = fmt.Sprintf(`{"name": "Slow", "alert": {"query": %q, "op": ">", "threshold": 0.5, "unit": "seconds", "window": "5m", "for": "10m"}}`,
 		fmt.Sprintf("{ resource.service.name = %q } | quantile_over_time(duration, .95)", service))
@@ -180,14 +181,14 @@ func previewOf(service string) question {
 }
 
 // explore returns the page Explore without a query, and then with each of its panels.
-func (b *billion) explore() []visit {
+func (b *Billion) explore() []visit {
 	const heat, by = "{ } | histogram_over_time(duration) by (status)", " by (resource.service.name"
 	page := visitOf("Explore", timed("/api/clew/totals").checked(b.checkTotals), exploreSeries(heat).checked(b.checkSum(storedSpans)),
 		timed("/api/clew/deployments"), plain("/api/clew/queries"),
 		timed("/tempo/api/search", "q", "{ } | select(resource.service.name, status, statusMessage)", "limit", "25", "spss", "1").checked(b.checkTraces(25, roots)))
-	page.stages = append(page.stages, []question{exploreSeries(heat + weighted).checked(b.checkSum(weightedSpans))})
+	page.stages = append(page.stages, []Question{exploreSeries(heat + weighted).checked(b.checkSum(weightedSpans))})
 
-	services, _ := b.data.Last(b.length)
+	services, _ := b.data.Last(b.Length)
 	busiest := make([]int, len(services))
 	for s := range busiest {
 		busiest[s] = s
@@ -199,7 +200,7 @@ func (b *billion) explore() []visit {
 		conditions = append(conditions, fmt.Sprintf("(resource.service.name = %q)", fortnight.ServiceName(s)))
 	}
 	theirs := "{ " + strings.Join(conditions, " || ") + " }"
-	groups := visit{what: "… grouped by service", stages: [][]question{
+	groups := visit{what: "… grouped by service", stages: [][]Question{
 		{instant("{ } | count_over_time()" + by + ") | topk(21)" + weighted).checked(b.checkBusiest)},
 		{exploreSeries(theirs + " | count_over_time()" + by + ", status)" + weighted).checked(b.checkSum(weightedSpansOf(busiest))),
 			instant(theirs + " | quantile_over_time(duration, .5, .95)" + by + ")" + weighted)},
@@ -211,9 +212,9 @@ func (b *billion) explore() []visit {
 	}
 }
 
-// queries measures the queries of scale.
-func (b *billion) queries(out io.Writer) error {
-	if err := b.startAfresh(); err != nil {
+// Queries measures the queries of scale.
+func (b *Billion) Queries(out io.Writer) error {
+	if err := b.startAfresh(nil); err != nil {
 		return err
 	}
 	lookups, err := b.lookups()
@@ -221,8 +222,8 @@ func (b *billion) queries(out io.Writer) error {
 		return err
 	}
 	var visits []visit
-	for _, q := range append(questions(), lookups...) {
-		switch q.what {
+	for _, q := range append(Questions(), lookups...) {
+		switch q.What {
 		case "`" + rateByService + "`":
 			q.checkListed = b.checkRates(func(t *fortnight.Totals) fortnight.Count { return t.Spans })
 		case "`" + p99ByService + "`":
@@ -232,17 +233,17 @@ func (b *billion) queries(out io.Writer) error {
 		case newestWithError:
 			q = q.checked(b.checkTraces(20, errorsOfFailing))
 		case "`" + rateOfRoots + "`":
-			q = q.checked(b.checkRate(func(in interval) int64 { return roots(b.data.Last(in.length)) }))
+			q = q.checked(b.checkRate(func(in Interval) int64 { return roots(b.data.Last(in.Length)) }))
 		case "`" + rateBelow + "`":
-			q = q.checked(b.checkRate(func(in interval) int64 {
-				_, all := b.data.Last(in.length)
-				return all.ErrorsBelow.Stored - b.data.ErrorsBelowEarlier(in.to.Add(-in.length))
+			q = q.checked(b.checkRate(func(in Interval) int64 {
+				_, all := b.data.Last(in.Length)
+				return all.ErrorsBelow.Stored - b.data.ErrorsBelowEarlier(in.To.Add(-in.Length))
 			}))
 		}
-		visits = append(visits, visitOf(q.what, q))
+		visits = append(visits, visitOf(q.What, q))
 	}
 	// An answer has at most 1,000 series, and advises topk.
 	const busiest = rateByService + " | topk(10)"
-	visits = append(visits, visitOf("`"+busiest+"`", question{port: portTempo, path: ranged(busiest)}))
+	visits = append(visits, visitOf("`"+busiest+"`", Question{Port: harness.PortTempo, Path: Ranged(busiest)}))
 	return b.table(out, "query", visits)
 }

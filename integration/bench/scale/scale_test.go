@@ -1,4 +1,4 @@
-package main
+package scale
 
 import (
 	"bytes"
@@ -17,8 +17,8 @@ func TestDayTruth(t *testing.T) {
 	cfg.Spans, cfg.PausedTraces, cfg.Retried = 60_000, 0.01, 0.1
 	cfg.SpansPerSecond, cfg.Origin = float64(cfg.Spans)/scaleWindow.Seconds(), to.Add(-30*time.Second-scaleWindow)
 	d := newDayTruth(1, to, 24*time.Hour)
-	in := (&day{to: to}).newest(3 * time.Hour)
-	after := uint64(to.Add(-in.length).UnixNano())
+	in := (&Day{to: to}).Newest(3 * time.Hour)
+	after := uint64(to.Add(-in.Length).UnixNano())
 	var want minuteTruth
 	users := map[string]bool{}
 	cfg.Watch = func(s *loadgen.Span) {
@@ -53,8 +53,8 @@ func TestDayTruth(t *testing.T) {
 	if d, err = readTruth(dir); err != nil {
 		t.Fatal(err)
 	}
-	if got := d.last(in.length); got.Spans != want.Spans || got.Errors != want.Errors || d.usersOf(in.length) != len(users) {
-		t.Errorf("%+v and %d users, want %+v and %d", got, d.usersOf(in.length), want, len(users))
+	if got := d.last(in.Length); got.Spans != want.Spans || got.Errors != want.Errors || d.usersOf(in.Length) != len(users) {
+		t.Errorf("%+v and %d users, want %+v and %d", got, d.usersOf(in.Length), want, len(users))
 	}
 	checkAnswers(t, d, in)
 	if d, err := readTruth(t.TempDir()); d != nil || err != nil || d.last(time.Hour) != nil {
@@ -63,11 +63,11 @@ func TestDayTruth(t *testing.T) {
 }
 
 // checkAnswers tests the checks with correct answers, and with answers that have one extra span.
-func checkAnswers(t *testing.T, d *dayTruth, in interval) {
-	want := d.last(in.length)
-	perSecond := func(n int64) float64 { return float64(n) / in.step.Seconds() }
+func checkAnswers(t *testing.T, d *dayTruth, in Interval) {
+	want := d.last(in.Length)
+	perSecond := func(n int64) float64 { return float64(n) / in.Step.Seconds() }
 	for what, c := range map[string]struct {
-		check func([]byte, interval, *dayTruth) error
+		check func([]byte, Interval, *dayTruth) error
 		body  func(more int64) string
 	}{
 		"errors": {checkSeries(sameErrors), func(more int64) string {
@@ -88,7 +88,7 @@ func checkAnswers(t *testing.T, d *dayTruth, in interval) {
 			return string(b)
 		}},
 		"users": {checkUsers, func(more int64) string {
-			return fmt.Sprintf(`{"tagValues":[%s{}]}`, bytes.Repeat([]byte("{},"), d.usersOf(in.length)-1+int(more)))
+			return fmt.Sprintf(`{"tagValues":[%s{}]}`, bytes.Repeat([]byte("{},"), d.usersOf(in.Length)-1+int(more)))
 		}},
 	} {
 		if err := c.check([]byte(c.body(0)), in, d); err != nil {
@@ -103,10 +103,10 @@ func checkAnswers(t *testing.T, d *dayTruth, in interval) {
 // TestColumns checks that every column begins and ends on a step boundary, so that it covers whole
 // minutes.
 func TestColumns(t *testing.T) {
-	d := &day{to: time.Unix(1_750_000_320, 0), length: 24 * time.Hour}
+	d := &Day{to: time.Unix(1_750_000_320, 0), Length: 24 * time.Hour}
 	for _, share := range shares {
-		in := d.newest(time.Duration(share * float64(d.length)))
-		if in.to.Unix()%int64(in.step.Seconds()) != 0 || in.length%in.step != 0 || in.step%time.Minute != 0 || in.length/in.step > 240 {
+		in := d.Newest(time.Duration(share * float64(d.Length)))
+		if in.To.Unix()%int64(in.Step.Seconds()) != 0 || in.Length%in.Step != 0 || in.Step%time.Minute != 0 || in.Length/in.Step > 240 {
 			t.Errorf("%v of a day: %+v", share, in)
 		}
 	}
@@ -145,19 +145,34 @@ func TestBusyRange(t *testing.T) {
 func TestSlowerCells(t *testing.T) {
 	of := func(milliseconds ...time.Duration) (s samples) {
 		for _, ms := range milliseconds {
-			s.add(0, ms*time.Millisecond, nil)
+			s.add(outcome{cpu: ms * time.Millisecond})
 		}
 		return s
 	}
-	rows := []scaleRow{
-		{{of(200, 700, 210), of(200, 200, 60)}, {of(90, 90, 90), of(10, 10, 10)}},
-		{{of(250, 250, 250), of(200, 200, 200)}, {of(300, 100, 310), of(200, 900, 190)}},
+	rows := []queryRow{
+		{visitOf("rate"), []cell{{of(200, 700, 210), of(200, 200, 60), ""}, {of(90, 90, 90), of(10, 10, 10), "/a .b: 1 against 2"}}},
+		{visitOf("… refreshed"), []cell{{of(230, 230, 230), of(200, 200, 200), ""}, {of(240, 100, 310), of(200, 900, 190), ""}}},
 	}
 	var out bytes.Buffer
-	printSlower(&out, []question{{what: "rate"}, {what: "… refreshed"}}, []interval{{length: time.Hour}, {length: 24 * time.Hour}}, rows)
-	want := "\nCells above 1.25 times the CPU time of the other binary: 1\n\n" +
-		"- rate … refreshed, 24 h: 1.50 × (300 ms, 100 ms, 310 ms against 200 ms, 900 ms, 190 ms)\n"
+	printComparison(&out, rows, []Interval{{Length: time.Hour}, {Length: 24 * time.Hour}})
+	want := "\nCells above 1.15 times the CPU time of the other binary: 1\n\n" +
+		"- rate … refreshed, 24 h: 1.20 × (240 ms, 100 ms, 310 ms against 200 ms, 900 ms, 190 ms)\n" +
+		"\nCells whose answers differ from those of the other binary: 1\n\n- rate, 24 h: /a .b: 1 against 2\n"
 	if out.String() != want {
 		t.Errorf("got %q, want %q", out.String(), want)
+	}
+}
+
+func TestDifferenceOfAnswers(t *testing.T) {
+	ours := []answer{{"/a", []byte(`{"series": [{"value": 0.3}], "metrics": {"inspectedBytes": 1}}`)}}
+	for theirs, want := range map[string]string{
+		`{"series": [{"value": 0.30000000000000004}], "metrics": {"inspectedBytes": 2}}`: "",
+		`{"series": [{"value": 0.4}]}`:                      "/a .series[0].value: 0.3 against 0.4",
+		`{"series": []}`:                                    "/a .series: 1 elements against 0",
+		`{"series": [{"value": 0.3}], "status": "PARTIAL"}`: "/a .status: <nil> against PARTIAL",
+	} {
+		if got := differenceOf(ours, []answer{{"/a", []byte(theirs)}}); got != want {
+			t.Errorf("%s: %q, want %q", theirs, got, want)
+		}
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package host
 
 import (
 	"bufio"
@@ -10,11 +10,11 @@ import (
 	"time"
 )
 
-// clockTick is the unit of CPU times in /proc/PID/stat on Linux.
-const clockTick = 10 * time.Millisecond
+// ClockTick is the unit of CPU times in /proc/PID/stat on Linux.
+const ClockTick = 10 * time.Millisecond
 
-// procCPU returns the user and system time that a process has used.
-func procCPU(pid int) (time.Duration, error) {
+// CPU returns the user and system time that a process has used.
+func CPU(pid int) (time.Duration, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		return 0, err
@@ -41,22 +41,22 @@ func parseStat(stat string) (time.Duration, error) {
 		}
 		ticks += n
 	}
-	return time.Duration(ticks) * clockTick, nil
+	return time.Duration(ticks) * ClockTick, nil
 }
 
-// procPeak returns the peak resident memory of a process in bytes.
-func procPeak(pid int) (int64, error) {
-	kb, err := procField(fmt.Sprintf("/proc/%d/status", pid), "VmHWM:")
+// Peak returns the peak resident memory of a process in bytes.
+func Peak(pid int) (int64, error) {
+	kb, err := ProcField(fmt.Sprintf("/proc/%d/status", pid), "VmHWM:")
 	return kb * 1024, err
 }
 
-// procWritten returns the bytes that a process caused to be written to disks.
-func procWritten(pid int) (int64, error) {
-	return procField(fmt.Sprintf("/proc/%d/io", pid), "write_bytes:")
+// Written returns the bytes that a process caused to be written to disks.
+func Written(pid int) (int64, error) {
+	return ProcField(fmt.Sprintf("/proc/%d/io", pid), "write_bytes:")
 }
 
-// procField returns the number that follows name at the start of a line.
-func procField(file, name string) (int64, error) {
+// ProcField returns the number that follows name at the start of a line.
+func ProcField(file, name string) (int64, error) {
 	f, err := os.Open(file)
 	if err != nil {
 		return 0, err

@@ -1,4 +1,4 @@
-package main
+package scale
 
 import (
 	"bytes"
@@ -40,8 +40,8 @@ func weightedSpansOf(some []int) totalOf {
 }
 
 // byName returns the totals of the services that have spans in a time range.
-func (b *billion) byName(in interval) map[string]*fortnight.Totals {
-	services, _ := b.data.Last(in.length)
+func (b *Billion) byName(in Interval) map[string]*fortnight.Totals {
+	services, _ := b.data.Last(in.Length)
 	named := map[string]*fortnight.Totals{}
 	for s := range services {
 		if services[s].Spans.Stored > 0 {
@@ -52,36 +52,36 @@ func (b *billion) byName(in interval) map[string]*fortnight.Totals {
 }
 
 // checkSum checks the sum of all points of a metrics query.
-func (b *billion) checkSum(of totalOf) func([]byte, interval) error {
-	return func(body []byte, in interval) error {
+func (b *Billion) checkSum(of totalOf) func([]byte, Interval) error {
+	return func(body []byte, in Interval) error {
 		all, err := seriesOf(body)
-		return cmp.Or(err, about("spans", sumOf(all), of(b.data.Last(in.length))))
+		return cmp.Or(err, about("spans", sumOf(all), of(b.data.Last(in.Length))))
 	}
 }
 
 // checkRates checks each series of a rate by service.
-func (b *billion) checkRates(of func(*fortnight.Totals) fortnight.Count) func([]byte, interval) error {
-	return func(body []byte, in interval) error {
+func (b *Billion) checkRates(of func(*fortnight.Totals) fortnight.Count) func([]byte, Interval) error {
+	return func(body []byte, in Interval) error {
 		all, err := seriesOf(body)
 		want := b.byName(in)
 		for _, s := range all {
 			name := s.label("resource.service.name")
-			err = cmp.Or(err, about(name, s.sum()*in.step.Seconds(), of(cmp.Or(want[name], &fortnight.Totals{})).Stored))
+			err = cmp.Or(err, about(name, s.sum()*in.Step.Seconds(), of(cmp.Or(want[name], &fortnight.Totals{})).Stored))
 		}
 		return err
 	}
 }
 
 // checkRate is checkSum for rates.
-func (b *billion) checkRate(want func(interval) int64) func([]byte, interval) error {
-	return func(body []byte, in interval) error {
+func (b *Billion) checkRate(want func(Interval) int64) func([]byte, Interval) error {
+	return func(body []byte, in Interval) error {
 		all, err := seriesOf(body)
-		return cmp.Or(err, about("spans", sumOf(all)*in.step.Seconds(), want(in)))
+		return cmp.Or(err, about("spans", sumOf(all)*in.Step.Seconds(), want(in)))
 	}
 }
 
 // checkBusiest checks the result of topk by service.
-func (b *billion) checkBusiest(body []byte, in interval) error {
+func (b *Billion) checkBusiest(body []byte, in Interval) error {
 	all, err := seriesOf(body)
 	if err != nil || len(all) == 0 {
 		return cmp.Or(err, errors.New("no series"))
@@ -118,7 +118,7 @@ func (f *callFigures) check(what string, calls, failed fortnight.Count) error {
 }
 
 // checkServices checks each listed service, and that the others are counted as omitted.
-func (b *billion) checkServices(body []byte, in interval) error {
+func (b *Billion) checkServices(body []byte, in Interval) error {
 	var got struct {
 		Services []struct {
 			Name string
@@ -142,7 +142,7 @@ func (b *billion) checkServices(body []byte, in interval) error {
 		return about("services", float64(len(got.Services)), 1)
 	}
 	// The list also has the services that had calls only in the previous period.
-	in.length *= 2
+	in.Length *= 2
 	if n, most := len(got.Services)+got.Omitted, len(b.byName(in)); n < len(want) || n > most {
 		return fmt.Errorf("%d services, and %d have sent spans", n, len(want))
 	}
@@ -153,7 +153,7 @@ func (b *billion) checkServices(body []byte, in interval) error {
 const clearIncident = 100
 
 // checkFindings checks that the incident is found, and that nothing else is.
-func (b *billion) checkFindings(body []byte, _ interval) error {
+func (b *Billion) checkFindings(body []byte, _ Interval) error {
 	var got struct {
 		Findings []struct {
 			Service, Kind, Title string
@@ -175,7 +175,7 @@ func (b *billion) checkFindings(body []byte, _ interval) error {
 	return nil
 }
 
-func (b *billion) checkVersions(body []byte, in interval) error {
+func (b *Billion) checkVersions(body []byte, in Interval) error {
 	var got struct {
 		Versions  []callFigures
 		Shortened bool
@@ -187,7 +187,7 @@ func (b *billion) checkVersions(body []byte, in interval) error {
 	if got.Shortened {
 		in = atMostADay(in)
 	}
-	services, _ := b.data.Last(in.length)
+	services, _ := b.data.Last(in.Length)
 	return got.Versions[0].check("the version", services[fortnight.Failing].Servers, services[fortnight.Failing].ServerErrors)
 }
 
@@ -219,7 +219,7 @@ func (g *graphAnswer) callsInto() map[string]float64 {
 
 // checkGraph checks the figures of each service, and the calls into it. Those may be too few only if the
 // answer says that it omits edges.
-func (b *billion) checkGraph(body []byte, in interval) error {
+func (b *Billion) checkGraph(body []byte, in Interval) error {
 	var got graphAnswer
 	if err := json.Unmarshal(body, &got); err != nil || len(got.Edges) == 0 {
 		return cmp.Or(err, errors.New("no edges"))
@@ -241,15 +241,15 @@ func (b *billion) checkGraph(body []byte, in interval) error {
 }
 
 // checkCallers checks the graph around the service that fails.
-func (b *billion) checkCallers(body []byte, in interval) error {
+func (b *Billion) checkCallers(body []byte, in Interval) error {
 	var got graphAnswer
 	err := json.Unmarshal(body, &got)
-	services, _ := b.data.Last(in.length)
+	services, _ := b.data.Last(in.Length)
 	return cmp.Or(err, about("calls", got.callsInto()[fortnight.ServiceName(fortnight.Failing)], services[fortnight.Failing].Calls.Weighted))
 }
 
-func (b *billion) checkDatabase(name string) func([]byte, interval) error {
-	return func(body []byte, in interval) error {
+func (b *Billion) checkDatabase(name string) func([]byte, Interval) error {
+	return func(body []byte, in Interval) error {
 		var got struct {
 			Node       struct{ Now callFigures }
 			Statements []struct{ Now callFigures }
@@ -258,7 +258,7 @@ func (b *billion) checkDatabase(name string) func([]byte, interval) error {
 		}
 		err := json.Unmarshal(body, &got)
 		var want fortnight.Totals
-		services, _ := b.data.Last(in.length)
+		services, _ := b.data.Last(in.Length)
 		for s := range services {
 			if fortnight.DatabaseName(s) == name {
 				want.Add(&services[s])
@@ -278,27 +278,27 @@ func (b *billion) checkDatabase(name string) func([]byte, interval) error {
 	}
 }
 
-func (b *billion) checkTotals(body []byte, in interval) error {
+func (b *Billion) checkTotals(body []byte, in Interval) error {
 	var got struct{ Spans, Errors, StoredSpans float64 }
 	err := json.Unmarshal(body, &got)
-	_, all := b.data.Last(in.length)
+	_, all := b.data.Last(in.Length)
 	return cmp.Or(err, about("spans", got.Spans, all.Spans.Weighted), about("errors", got.Errors, all.Errors.Weighted), about("stored spans", got.StoredSpans, all.Spans.Stored))
 }
 
-func (b *billion) checkDifferences(body []byte, in interval) error {
+func (b *Billion) checkDifferences(body []byte, in Interval) error {
 	var got struct{ Selected, Rest float64 }
 	err := json.Unmarshal(body, &got)
-	_, all := b.data.Last(in.length)
+	_, all := b.data.Last(in.Length)
 	return cmp.Or(err, about("selected spans", got.Selected, all.Errors.Weighted), about("other spans", got.Rest, all.Spans.Weighted-all.Errors.Weighted))
 }
 
 // checkNames checks the list of services, which covers querier.names_lookback, or a little more.
-func (b *billion) checkNames(body []byte, _ interval) error {
+func (b *Billion) checkNames(body []byte, _ Interval) error {
 	var got struct{ Services []string }
 	if err := json.Unmarshal(body, &got); err != nil {
 		return err
 	}
-	for name := range b.byName(interval{length: 72 * time.Hour}) {
+	for name := range b.byName(Interval{Length: 72 * time.Hour}) {
 		if _, found := slices.BinarySearch(got.Services, name); !found {
 			return fmt.Errorf("%s is missing", name)
 		}
@@ -307,31 +307,31 @@ func (b *billion) checkNames(body []byte, _ interval) error {
 }
 
 // checkTraces checks that a search finds as many traces as its limit, or else all that match.
-func (b *billion) checkTraces(limit int64, matching totalOf) func([]byte, interval) error {
-	return func(body []byte, in interval) error {
-		n, err := listed("traces")(body)
-		if want := min(limit, matching(b.data.Last(in.length))); err == nil && (int64(n) < want || int64(n) > limit) {
+func (b *Billion) checkTraces(limit int64, matching totalOf) func([]byte, Interval) error {
+	return func(body []byte, in Interval) error {
+		n, err := Listed("traces")(body)
+		if want := min(limit, matching(b.data.Last(in.Length))); err == nil && (int64(n) < want || int64(n) > limit) {
 			return fmt.Errorf("%d traces, want %d", n, want)
 		}
 		return err
 	}
 }
 
-func checkEmpty(list string) func([]byte, interval) error {
-	return func(body []byte, _ interval) error {
-		n, err := listed(list)(body)
+func checkEmpty(list string) func([]byte, Interval) error {
+	return func(body []byte, _ Interval) error {
+		n, err := Listed(list)(body)
 		return cmp.Or(err, about(list, float64(n), 0))
 	}
 }
 
-func checkSpans(e fortnight.Example) func([]byte, interval) error {
-	return func(body []byte, _ interval) error {
+func checkSpans(e fortnight.Example) func([]byte, Interval) error {
+	return func(body []byte, _ Interval) error {
 		return about("spans of trace "+e.ID, float64(bytes.Count(body, []byte(`"spanId"`))), int64(e.Spans))
 	}
 }
 
-func checkFound(e fortnight.Example) func([]byte, interval) error {
-	return func(body []byte, _ interval) error {
+func checkFound(e fortnight.Example) func([]byte, Interval) error {
+	return func(body []byte, _ Interval) error {
 		var got struct {
 			Traces []struct {
 				TraceID string
@@ -350,7 +350,7 @@ func checkFound(e fortnight.Example) func([]byte, interval) error {
 
 // checkErrors checks the total and each listed group, and that no group is left out that is more frequent than
 // one of them. All server spans fail with one message, and are one group. The calls of each service are another.
-func (b *billion) checkErrors(body []byte, in interval) error {
+func (b *Billion) checkErrors(body []byte, in Interval) error {
 	var got struct {
 		Spans       float64
 		CountedFrom int64
@@ -363,7 +363,7 @@ func (b *billion) checkErrors(body []byte, in interval) error {
 		return cmp.Or(err, errNotChecked)
 	}
 	type group struct{ service, operation, message string }
-	services, all := b.data.Last(in.length)
+	services, all := b.data.Last(in.Length)
 	want := map[group]int64{{message: fortnight.ErrorMessage}: all.ServerErrors.Weighted}
 	for s, t := range services {
 		want[group{fortnight.ServiceName(s), "GET", ""}] = t.Errors.Weighted - t.ServerErrors.Weighted
@@ -388,7 +388,7 @@ func (b *billion) checkErrors(body []byte, in interval) error {
 }
 
 // checkUsage checks the exact size of the store, and the estimates for the time range and its largest service.
-func (b *billion) checkUsage(body []byte, in interval) error {
+func (b *Billion) checkUsage(body []byte, in Interval) error {
 	type size struct {
 		Name  string
 		Spans float64
@@ -400,8 +400,8 @@ func (b *billion) checkUsage(body []byte, in interval) error {
 	if err := json.Unmarshal(body, &got); err != nil || len(got.By.Service.Rows) == 0 {
 		return cmp.Or(err, errors.New("no services"))
 	}
-	_, stored := b.data.Last(b.length)
-	_, all := b.data.Last(in.length)
+	_, stored := b.data.Last(b.Length)
+	_, all := b.data.Last(in.Length)
 	err := cmp.Or(about("spans in blocks", got.Blocks.Spans, stored.Spans.Stored+b.data.Duplicates), near("spans", got.Total.Spans, float64(all.Spans.Stored), 0.01))
 	// A service's share is that in the blocks around the time range, which says little about a few spans.
 	if largest := got.By.Service.Rows[0]; all.Spans.Stored > 10_000 {
@@ -411,7 +411,7 @@ func (b *billion) checkUsage(body []byte, in interval) error {
 }
 
 // checkNoModels checks the page Models. Lean spans have no calls of language models.
-func checkNoModels(body []byte, _ interval) error {
+func checkNoModels(body []byte, _ Interval) error {
 	var got struct {
 		Total struct{ Calls float64 }
 		By    map[string]struct{ Count float64 }
@@ -423,7 +423,7 @@ func checkNoModels(body []byte, _ interval) error {
 }
 
 // checkTagNames checks the names of the attributes.
-func (b *billion) checkTagNames(body []byte, _ interval) error {
+func (b *Billion) checkTagNames(body []byte, _ Interval) error {
 	var got struct {
 		Scopes []struct {
 			Name string
@@ -444,14 +444,14 @@ func (b *billion) checkTagNames(body []byte, _ interval) error {
 }
 
 // checkAddresses checks the values of server.address, which are the databases that were queried.
-func (b *billion) checkAddresses(body []byte, in interval) error {
+func (b *Billion) checkAddresses(body []byte, in Interval) error {
 	var got struct{ TagValues []struct{ Value string } }
 	err := json.Unmarshal(body, &got)
 	var values, want []string
 	for _, v := range got.TagValues {
 		values = append(values, v.Value)
 	}
-	services, _ := b.data.Last(in.length)
+	services, _ := b.data.Last(in.Length)
 	for s := range services {
 		if name := fortnight.DatabaseName(s); services[s].Queries.Stored > 0 && !slices.Contains(want, name) {
 			want = append(want, name)

@@ -1,4 +1,4 @@
-package main
+package scale
 
 import (
 	"cmp"
@@ -10,22 +10,24 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/clewtrace/clew/integration/bench/harness"
 )
 
 // extraSpans is the number of extra spans that are pushed into the middle of the day.
 const extraSpans = 100_000
 
-// duplicates measures the cost of duplicates. Two servers count the day plus some extra spans, which one
+// Duplicates measures the cost of duplicates. Two servers count the day plus some extra spans, which one
 // server received twice. The duplicates must not change the count, and should barely change its cost. The
 // original dataset is not modified.
-func (d *day) duplicates(out io.Writer) (err error) {
-	d.close()
-	once, twice := &extendedDay{day: *d}, &extendedDay{day: *d}
+func (d *Day) Duplicates(out io.Writer) (err error) {
+	d.Close()
+	once, twice := &extendedDay{Day: *d}, &extendedDay{Day: *d}
 	both := []*extendedDay{once, twice}
 	for i, c := range both {
 		c.dir = fmt.Sprintf("%s-duplicates-%d", d.dir, i)
 		defer func() {
-			c.close()
+			c.Close()
 			err = errors.Join(err, os.RemoveAll(c.dir))
 		}()
 		if err := cloneData(d.dir, c.dir); err != nil {
@@ -44,16 +46,16 @@ func (d *day) duplicates(out io.Writer) (err error) {
 			if err != nil {
 				return err
 			}
-			c.later = append(c.later, float64(r.took))
+			c.later = append(c.later, float64(r.Took))
 		}
 	}
 	fmt.Fprintf(out, "\n| `{} \\| count_over_time()`, the whole day and %d spans more | the first time (CPU time) | after that |\n|---|---|---|\n", extraSpans)
 	for i, what := range []string{"pushed once", "pushed twice"} {
 		c := both[i]
-		fmt.Fprintf(out, "| %s | %s (%s) | %s |\n", what, seconds(c.first.took), seconds(c.first.cpu), seconds(time.Duration(median(c.later))))
+		fmt.Fprintf(out, "| %s | %s (%s) | %s |\n", what, harness.Seconds(c.first.Took), harness.Seconds(c.first.CPU), harness.Seconds(time.Duration(harness.Median(c.later))))
 	}
-	fmt.Fprintf(out, "| twice over once; target ≤ 1.2 × | %.1f × | %.2f × |\n", float64(twice.first.took)/float64(once.first.took), median(twice.later)/median(once.later))
-	fmt.Fprintf(out, "\nBefore that, the first count of a process that had just started took %s (%s).\n", seconds(twice.cold.took), seconds(twice.cold.cpu))
+	fmt.Fprintf(out, "| twice over once; target ≤ 1.2 × | %.1f × | %.2f × |\n", float64(twice.first.Took)/float64(once.first.Took), harness.Median(twice.later)/harness.Median(once.later))
+	fmt.Fprintf(out, "\nBefore that, the first count of a process that had just started took %s (%s).\n", harness.Seconds(twice.cold.Took), harness.Seconds(twice.cold.CPU))
 	return nil
 }
 
@@ -71,7 +73,7 @@ func cloneData(from, to string) error {
 		if e.IsDir() {
 			return os.MkdirAll(copied, 0o755)
 		}
-		if strings.Contains(filepath.ToSlash(inside), "/"+blockFolder+"/") && os.Link(name, copied) == nil {
+		if strings.Contains(filepath.ToSlash(inside), "/"+harness.BlockFolder+"/") && os.Link(name, copied) == nil {
 			return nil
 		}
 		b, err := os.ReadFile(name)
@@ -84,10 +86,10 @@ func cloneData(from, to string) error {
 
 // extendedDay is a day with extraSpans extra spans.
 type extendedDay struct {
-	day
+	Day
 	spans       float64
-	cold, first *reply    // the count queries before and after the push
-	later       []float64 // durations of the later count queries
+	cold, first *harness.Reply // the count queries before and after the push
+	later       []float64      // durations of the later count queries
 }
 
 // push starts a server and sends it the extra spans the given number of times, flushing after each. It
@@ -101,12 +103,12 @@ func (c *extendedDay) push(times int) error {
 		return err
 	}
 	c.cold = cold
-	more := traffic{to: []*server{c.server}, seed: c.l.seed + 1, spans: extraSpans, window: 30 * time.Minute, end: c.to.Add(-c.length / 2)}
+	more := harness.Traffic{To: []*harness.Server{c.server}, Seed: c.l.Seed + 1, Spans: extraSpans, Window: 30 * time.Minute, End: c.to.Add(-c.Length / 2)}
 	for range times {
-		if _, err := c.l.send(c.l.ctx, more); err != nil {
+		if _, err := c.l.Send(c.l.Ctx, more); err != nil {
 			return err
 		}
-		if err := c.server.flush(c.l.ctx); err != nil {
+		if err := c.server.Flush(c.l.Ctx); err != nil {
 			return err
 		}
 	}
@@ -122,13 +124,17 @@ const laterCounts, beginnings = 200, 9
 
 // count returns the number of spans in the day, skipping the given number of steps at its start. An
 // incomplete answer is an error.
-func (d *day) count(without int) (float64, *reply, error) {
-	in := d.newest(d.length)
-	in.length -= time.Duration(without) * in.step
-	r, err := d.server.ask(d.l.ctx, portTempo, ranged(countAll)(in))
-	if err = cmp.Or(err, incomplete(r)); err != nil {
+func (d *Day) count(without int) (float64, *harness.Reply, error) {
+	in := d.Newest(d.Length)
+	in.Length -= time.Duration(without) * in.Step
+	return d.countIn(in)
+}
+
+func (d *Day) countIn(in Interval) (float64, *harness.Reply, error) {
+	r, err := d.server.Ask(d.l.Ctx, harness.PortTempo, Ranged(countAll)(in))
+	if err = cmp.Or(err, Incomplete(r)); err != nil {
 		return 0, nil, err
 	}
-	all, err := seriesOf(r.body)
+	all, err := seriesOf(r.Body)
 	return sumOf(all), r, err
 }

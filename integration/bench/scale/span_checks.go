@@ -1,4 +1,4 @@
-package main
+package scale
 
 import (
 	"cmp"
@@ -36,18 +36,18 @@ func near(what string, got, want, tolerance float64) error {
 	return nil
 }
 
-func (in interval) from() time.Time { return in.to.Add(-in.length) }
+func (in Interval) from() time.Time { return in.To.Add(-in.Length) }
 
 // affordable returns the range, or its last hour if the range has too many spans to generate.
-func (b *billion) affordable(in interval) interval {
-	if b.data.SpansIn(in.length) > mostGenerated {
-		in.length = max(time.Hour, in.step)
+func (b *Billion) affordable(in Interval) Interval {
+	if b.data.SpansIn(in.Length) > mostGenerated {
+		in.Length = max(time.Hour, in.Step)
 	}
 	return in
 }
 
 // eachSpan calls visit for the stored spans that start in a time range.
-func (b *billion) eachSpan(from, to time.Time, visit func(t *fortnight.Trace, i int, s *fortnight.Span)) {
+func (b *Billion) eachSpan(from, to time.Time, visit func(t *fortnight.Trace, i int, s *fortnight.Span)) {
 	b.data.EachTrace(from, to, false, func(t *fortnight.Trace) {
 		for i := range t.Spans {
 			if s := &t.Spans[i]; s.In(from, to) {
@@ -66,16 +66,16 @@ func quantileOf(q float64, values []float64) float64 {
 }
 
 // checkP99 checks the points of every tenth service. Of a long range it checks only the last step.
-func (b *billion) checkP99(body []byte, in interval) error {
+func (b *Billion) checkP99(body []byte, in Interval) error {
 	all, err := seriesOf(body)
 	if err != nil {
 		return err
 	}
 	in = b.affordable(in)
 	want := map[string]map[millis][]float64{} // by service and by the end of the step
-	b.eachSpan(in.from(), in.to, func(_ *fortnight.Trace, _ int, s *fortnight.Span) {
+	b.eachSpan(in.from(), in.To, func(_ *fortnight.Trace, _ int, s *fortnight.Span) {
 		if s.Service%10 == 0 {
-			name, end := fortnight.ServiceName(s.Service), in.to.Add(-in.to.Sub(time.Unix(0, s.Start)).Truncate(in.step))
+			name, end := fortnight.ServiceName(s.Service), in.To.Add(-in.To.Sub(time.Unix(0, s.Start)).Truncate(in.Step))
 			if want[name] == nil {
 				want[name] = map[millis][]float64{}
 			}
@@ -100,8 +100,8 @@ func (b *billion) checkP99(body []byte, in interval) error {
 }
 
 // checkSlowest checks the longest traces among those with a span of a service.
-func (b *billion) checkSlowest(limit, service int) func([]byte, interval) error {
-	return func(body []byte, in interval) error {
+func (b *Billion) checkSlowest(limit, service int) func([]byte, Interval) error {
+	return func(body []byte, in Interval) error {
 		var got struct{ Traces []struct{ TraceID string } }
 		if err := json.Unmarshal(body, &got); err != nil {
 			return err
@@ -114,9 +114,9 @@ func (b *billion) checkSlowest(limit, service int) func([]byte, interval) error 
 				return errNotChecked
 			}
 			longest = nil
-			b.data.EachTrace(in.from(), in.to, onlyPaused, func(t *fortnight.Trace) {
+			b.data.EachTrace(in.from(), in.To, onlyPaused, func(t *fortnight.Trace) {
 				if slices.ContainsFunc(t.Spans, func(s fortnight.Span) bool {
-					return s.In(in.from(), in.to) && (service == anyService || s.Service == service)
+					return s.In(in.from(), in.To) && (service == anyService || s.Service == service)
 				}) {
 					extents[t.ID], longest = t.Extent(), append(longest, t.Extent())
 				}
@@ -138,7 +138,7 @@ func (b *billion) checkSlowest(limit, service int) func([]byte, interval) error 
 }
 
 // checkBreakdown checks the requests to the service that fails: their number, their duration, and their spans.
-func (b *billion) checkBreakdown(body []byte, in interval) error {
+func (b *Billion) checkBreakdown(body []byte, in Interval) error {
 	var got struct {
 		Selection struct {
 			Sampled               bool
@@ -151,7 +151,7 @@ func (b *billion) checkBreakdown(body []byte, in interval) error {
 	if err := json.Unmarshal(body, &got); err != nil {
 		return err
 	}
-	services, _ := b.data.Last(in.length)
+	services, _ := b.data.Last(in.Length)
 	tolerance, all := 0.0, float64(services[fortnight.Failing].Servers.Weighted)
 	if got.Selection.Sampled {
 		tolerance = sampleTolerance
@@ -161,7 +161,7 @@ func (b *billion) checkBreakdown(body []byte, in interval) error {
 	}
 	var requests, seconds, spans, calls, critical float64
 	in = b.affordable(in) // the means do not change with time
-	b.eachSpan(in.from(), in.to, func(t *fortnight.Trace, i int, s *fortnight.Span) {
+	b.eachSpan(in.from(), in.To, func(t *fortnight.Trace, i int, s *fortnight.Span) {
 		if s.Service != fortnight.Failing || !s.Server {
 			return
 		}
@@ -184,8 +184,8 @@ func (b *billion) checkBreakdown(body []byte, in interval) error {
 }
 
 // checkComparison checks the comparison of a trace with a typical one.
-func (b *billion) checkComparison(e fortnight.Example) func([]byte, interval) error {
-	return func(body []byte, _ interval) error {
+func (b *Billion) checkComparison(e fortnight.Example) func([]byte, Interval) error {
+	return func(body []byte, _ Interval) error {
 		type side struct {
 			Trace, Span, Service string
 			Duration             float64
@@ -230,7 +230,7 @@ func spanIDOf(s *fortnight.Span) string {
 
 // checkCauses checks the findings with their causes and examples. The generator fails calls at random, so no
 // attribute is a cause.
-func (b *billion) checkCauses(body []byte, in interval) error {
+func (b *Billion) checkCauses(body []byte, in Interval) error {
 	type example struct{ TraceID, SpanID string }
 	var got struct {
 		Findings []struct {
@@ -265,7 +265,7 @@ func (b *billion) checkCauses(body []byte, in interval) error {
 
 // checkPreview checks the chart of previewOf for the last day of the data. Each point has the highest p95 of the
 // windows that end in it. No call is slow enough for an alert.
-func (b *billion) checkPreview(body []byte, _ interval) error {
+func (b *Billion) checkPreview(body []byte, _ Interval) error {
 	var got struct {
 		Start, End, Step, Count int64
 		Values                  []float64

@@ -1,4 +1,4 @@
-package main
+package scale
 
 import (
 	"cmp"
@@ -7,15 +7,18 @@ import (
 	"os"
 	"slices"
 	"sync"
+
+	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/host"
 )
 
 // atOnce is the number of concurrent heavy queries.
 const atOnce = 6
 
-// memory runs heavy queries over the whole day, first sequentially and then concurrently. It does so with
+// Memory runs heavy queries over the whole day, first sequentially and then concurrently. It does so with
 // the memory limit that the server detects, and with lower limits. The server is restarted each time,
 // because it would otherwise answer from its caches.
-func (d *day) memory(out io.Writer) error {
+func (d *Day) Memory(out io.Writer) error {
 	fmt.Fprintf(out, "\n| resident memory, the whole day | just started | one query at a time: then, at most | answers | %d at once: then, at most | answers |\n|---|---|---|---|---|---|\n", atOnce)
 	given := "no limit given"
 	if limit := os.Getenv("GOMEMLIMIT"); limit != "" {
@@ -32,14 +35,14 @@ func (d *day) memory(out io.Writer) error {
 	return nil
 }
 
-func (d *day) memoryOf(out io.Writer, what string, settings []string) error {
+func (d *Day) memoryOf(out io.Writer, what string, settings []string) error {
 	if err := d.restart(settings...); err != nil {
 		return err
 	}
-	in := d.newest(d.length)
-	var heavy []question
-	for _, q := range questions() {
-		if q.heavy {
+	in := d.Newest(d.Length)
+	var heavy []Question
+	for _, q := range Questions() {
+		if q.Heavy {
 			heavy = append(heavy, q)
 		}
 	}
@@ -47,10 +50,10 @@ func (d *day) memoryOf(out io.Writer, what string, settings []string) error {
 	if err := seen.add(d.server); err != nil {
 		return err
 	}
-	ask := func(q question) error {
-		r, err := d.server.ask(d.l.ctx, q.port, q.path(in))
-		if err = cmp.Or(err, incomplete(r)); err != nil {
-			d.l.progress("%s: %v", q.what, err)
+	ask := func(q Question) error {
+		r, err := d.server.Ask(d.l.Ctx, q.Port, q.Path(in))
+		if err = cmp.Or(err, Incomplete(r)); err != nil {
+			d.l.Progress("%s: %v", q.What, err)
 		}
 		return err
 	}
@@ -59,7 +62,7 @@ func (d *day) memoryOf(out io.Writer, what string, settings []string) error {
 		alone = append(alone, ask(q))
 	}
 	if err := seen.add(d.server); err != nil {
-		return fmt.Errorf("%s, one query at a time: %w: %s", what, err, d.server.logTail())
+		return fmt.Errorf("%s, one query at a time: %w: %s", what, err, d.server.LogTail())
 	}
 	if err := d.restart(settings...); err != nil {
 		return err
@@ -71,16 +74,16 @@ func (d *day) memoryOf(out io.Writer, what string, settings []string) error {
 	}
 	all.Wait()
 	if err := seen.add(d.server); err != nil {
-		return fmt.Errorf("%s, %d queries at once: %w: %s", what, atOnce, err, d.server.logTail())
+		return fmt.Errorf("%s, %d queries at once: %w: %s", what, atOnce, err, d.server.LogTail())
 	}
-	_, err := fmt.Fprintf(out, "| %s | %s | %s, %s | %s | %s, %s | %s |\n", what, gib(seen.now[0]), gib(seen.now[1]), gib(seen.peak[1]), wholeOf(alone),
-		gib(seen.now[2]), gib(seen.peak[2]), wholeOf(together))
+	_, err := fmt.Fprintf(out, "| %s | %s | %s, %s | %s | %s, %s | %s |\n", what, harness.GiB(seen.now[0]), harness.GiB(seen.now[1]), harness.GiB(seen.peak[1]), wholeOf(alone),
+		harness.GiB(seen.now[2]), harness.GiB(seen.peak[2]), wholeOf(together))
 	return err
 }
 
-func incomplete(r *reply) error {
-	if r != nil && !r.whole {
-		return errIncomplete
+func Incomplete(r *harness.Reply) error {
+	if r != nil && !r.Whole {
+		return ErrIncomplete
 	}
 	return nil
 }
@@ -90,7 +93,7 @@ func wholeOf(all []error) string {
 	failed := slices.DeleteFunc(slices.Clone(all), func(err error) bool { return err == nil })
 	text := fmt.Sprintf("%d of %d complete", len(all)-len(failed), len(all))
 	if len(failed) > 0 {
-		text += "; " + firstLine(failed[0].Error())
+		text += "; " + harness.FirstLine(failed[0].Error())
 	}
 	return text
 }
@@ -98,20 +101,18 @@ func wholeOf(all []error) string {
 // usage records samples of a process's resident memory, each with the peak since the previous sample.
 type usage struct{ now, peak []int64 }
 
-func (u *usage) add(s *server) error {
+func (u *usage) add(s *harness.Server) error {
 	for _, f := range []struct {
 		name string
 		to   *[]int64
 	}{{"VmRSS:", &u.now}, {"VmHWM:", &u.peak}} {
-		kb, err := procField(fmt.Sprintf("/proc/%d/status", s.pid()), f.name)
+		kb, err := host.ProcField(fmt.Sprintf("/proc/%d/status", s.PID()), f.name)
 		if err != nil {
 			return err
 		}
 		*f.to = append(*f.to, kb*1024)
 	}
 	// Reset the peak. If that fails, the next peak covers the time since the process started.
-	_ = os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", s.pid()), []byte("5"), 0)
+	_ = os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", s.PID()), []byte("5"), 0)
 	return nil
 }
-
-func gib(bytes int64) string { return fmt.Sprintf("%.2f GiB", float64(bytes)/(1<<30)) }

@@ -1,4 +1,4 @@
-package main
+package scale
 
 import (
 	"cmp"
@@ -12,7 +12,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/integration/bench/fortnight"
+	"github.com/clewtrace/clew/integration/bench/harness"
+	"github.com/clewtrace/clew/integration/bench/host"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
@@ -35,39 +38,35 @@ const (
 // days, because the compactor would otherwise merge the small blocks of a month.
 var billionSettings = []string{fmt.Sprintf("memory_limit_bytes=%d", billionMemory), "compactor.retention=7000h"}
 
-// billion is a server with 14 days of spans in blocks.
-type billion struct {
-	*day
+// Billion is a server with 14 days of spans in blocks.
+type Billion struct {
+	*Day
 	data *fortnight.Data
 	// recent is a trace of the last hour, and old one of the first day.
 	recent, old fortnight.Example
 	// ranges are the columns of the tables.
-	ranges []interval
-	// keepsServer saves the time of restarting the server for each cell.
-	keepsServer bool
-	peak        int64   // the most resident memory of any server
-	faults      []error // answers that are wrong, or that lack something without saying what to narrow
+	ranges []Interval
 }
 
-// onFortnight creates or opens the 14-day dataset, and then prints some tables. It fails if an answer is
+// OnFortnight creates or opens the 14-day dataset, and then prints some tables. It fails if an answer is
 // wrong, or if the server exceeds its memory limit.
-func onFortnight(tables ...func(*billion, io.Writer) error) func(*lab, io.Writer) error {
-	return func(l *lab, out io.Writer) error {
-		defer func(given []string) { l.settings = given }(l.settings)
-		l.settings = slices.Concat(billionSettings, l.settings)
-		b, err := l.newBillion(out)
+func OnFortnight(tables ...func(*Billion, io.Writer) error) func(*harness.Rig, io.Writer) error {
+	return func(l *harness.Rig, out io.Writer) error {
+		defer func(given []string) { l.Settings = given }(l.Settings)
+		l.Settings = slices.Concat(billionSettings, l.Settings)
+		b, err := newBillion(l, out)
 		if err != nil {
 			return err
 		}
-		defer b.close()
+		defer b.Close()
 		for _, table := range tables {
 			if err := table(b, out); err != nil {
 				return err
 			}
 		}
-		fmt.Fprintf(out, "\nPeak resident memory: %s. Load average: %s.\n", gib(b.peak), loadAverage())
+		fmt.Fprintf(out, "\nPeak resident memory: %s. Load average: %s.\n", harness.GiB(b.peak), loadAverage())
 		if b.peak > billionMemory {
-			b.faults = append(b.faults, fmt.Errorf("the server has used %s of memory", gib(b.peak)))
+			b.faults = append(b.faults, fmt.Errorf("the server has used %s of memory", harness.GiB(b.peak)))
 		}
 		return errors.Join(b.faults...)
 	}
@@ -75,14 +74,14 @@ func onFortnight(tables ...func(*billion, io.Writer) error) func(*lab, io.Writer
 
 // newBillion opens the dataset in -data. It generates what is missing of it, and lets the compactor build its
 // indexes.
-func (l *lab) newBillion(out io.Writer) (*billion, error) {
-	b := &billion{day: &day{l: l, dir: cmp.Or(l.data, filepath.Join(l.dir, "billion"))}}
+func newBillion(l *harness.Rig, out io.Writer) (*Billion, error) {
+	b := &Billion{Day: &Day{l: l, dir: cmp.Or(l.Data, filepath.Join(l.Dir, "billion"))}}
 	truthDir := filepath.Join(b.dir, "fortnight")
-	plan, err := fortnight.KeepPlan(truthDir, fortnight.NewPlan(l.seed, cmp.Or(l.dataSize, billionSpans), l.began))
+	plan, err := fortnight.KeepPlan(truthDir, fortnight.NewPlan(l.Seed, cmp.Or(l.DataSize, billionSpans), l.Began))
 	if err != nil {
 		return nil, err
 	}
-	if l.dataSize != 0 && l.dataSize != plan.Spans {
+	if l.DataSize != 0 && l.DataSize != plan.Spans {
 		return nil, fmt.Errorf("%s is for %d spans: leave out -spans, or give -data another folder", b.dir, plan.Spans)
 	}
 	if err := b.generate(plan, truthDir); err != nil {
@@ -91,8 +90,8 @@ func (l *lab) newBillion(out io.Writer) (*billion, error) {
 	if b.data, err = fortnight.Open(plan, truthDir, plan.Periods()); err != nil {
 		return nil, err
 	}
-	b.to, b.length, b.truth = b.data.To, fortnight.Length, dayTruthOf(plan.Seed, b.data)
-	b.ranges = []interval{b.newest(time.Hour), b.newestHours(fortnight.Length)}
+	b.to, b.Length, b.Truth = b.data.To, fortnight.Length, dayTruthOf(plan.Seed, b.data)
+	b.ranges = []Interval{b.Newest(time.Hour), b.newestHours(fortnight.Length)}
 	b.recent, b.old = b.data.Example(b.to.Add(-time.Hour), b.to), b.data.Example(b.data.From, b.data.From.Add(24*time.Hour))
 	if b.recent.ID == "" {
 		return nil, errors.New("the last hour has too few traces: raise -spans")
@@ -100,28 +99,38 @@ func (l *lab) newBillion(out io.Writer) (*billion, error) {
 	if err := b.settleIndexes(); err != nil {
 		return nil, err
 	}
+	if err := b.addOther(); err != nil {
+		return nil, err
+	}
 	return b, b.describe(out)
 }
 
+// table measures visits over the last hour and over 14 days, with the timeout that users get.
+func (b *Billion) table(out io.Writer, title string, visits []visit) error {
+	timeout := "frontend.query_timeout=" + frontend.DefaultConfig().QueryTimeout.String()
+	t := &queryTable{day: b.Day, title: title, columns: b.ranges, cold: true, narrows: true, settings: []string{timeout}}
+	return t.run(out, visits)
+}
+
 // newestHours is like newest, with steps that begin on whole hours.
-func (b *billion) newestHours(length time.Duration) interval {
-	in := b.newest(length)
-	if in.step > time.Hour {
-		if in.step, in.length = 2*time.Hour, length; !b.to.Truncate(in.step).Equal(b.to) {
-			in.step = time.Hour
+func (b *Billion) newestHours(length time.Duration) Interval {
+	in := b.Newest(length)
+	if in.Step > time.Hour {
+		if in.Step, in.Length = 2*time.Hour, length; !b.to.Truncate(in.Step).Equal(b.to) {
+			in.Step = time.Hour
 		}
 	}
 	return in
 }
 
-func (b *billion) generate(plan fortnight.Plan, truthDir string) (err error) {
-	store, err := local.Open(vfs.OS{}, filepath.ToSlash(filepath.Join(b.dir, storeDir)))
+func (b *Billion) generate(plan fortnight.Plan, truthDir string) (err error) {
+	store, err := local.Open(vfs.OS{}, filepath.ToSlash(filepath.Join(b.dir, harness.StoreDir)))
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
-	return fortnight.Write(b.l.ctx, plan, store, truthDir, func(period int, m *block.Meta) bool {
-		b.l.progress("block %d of %d: %d spans", period+1, plan.Periods(), m.Rows)
+	return fortnight.Write(b.l.Ctx, plan, store, truthDir, func(period int, m *block.Meta) bool {
+		b.l.Progress("block %d of %d: %d spans", period+1, plan.Periods(), m.Rows)
 		return true
 	})
 }
@@ -129,7 +138,7 @@ func (b *billion) generate(plan fortnight.Plan, truthDir string) (err error) {
 // settleIndexes runs the compactor until it has built the trace index, the duplicate index and the edge deltas.
 // The compactor rests for nine tenths of the time, so the server is restarted whenever it is idle. The check
 // takes long itself, so a file records its success.
-func (b *billion) settleIndexes() error {
+func (b *Billion) settleIndexes() error {
 	done := filepath.Join(b.dir, "fortnight", "settled")
 	if _, err := os.Stat(done); err == nil {
 		return nil
@@ -153,32 +162,32 @@ func (b *billion) settleIndexes() error {
 	return errors.New("the compactor does not complete its indexes: see its logs with -keep")
 }
 
-func (b *billion) compactUntilIdle() error {
-	s, err := b.l.newServer(b.dir, mergeSoon...)
+func (b *Billion) compactUntilIdle() error {
+	s, err := b.l.NewServer(b.dir, harness.MergeSoon...)
 	if err != nil {
 		return err
 	}
-	defer s.kill()
+	defer s.Kill()
 	last := time.Duration(-1)
-	err = s.waitFor(b.l.ctx, "build its indexes", time.Hour, 3*time.Second, func() bool {
-		now, err := procCPU(s.pid())
-		idle := err == nil && last >= 0 && now-last <= 5*clockTick
+	err = s.WaitFor(b.l.Ctx, "build its indexes", time.Hour, 3*time.Second, func() bool {
+		now, err := host.CPU(s.PID())
+		idle := err == nil && last >= 0 && now-last <= 5*host.ClockTick
 		last = now
 		return idle
 	})
-	peak, failed := procPeak(s.pid())
+	peak, failed := host.Peak(s.PID())
 	b.peak = max(b.peak, peak)
-	b.l.progress("the compactor has used %s of CPU and %s", seconds(last), gib(peak))
+	b.l.Progress("the compactor has used %s of CPU and %s", harness.Seconds(last), harness.GiB(peak))
 	return cmp.Or(err, failed)
 }
 
 // indexes reports whether there is a trace index, and counts the edge deltas and the compared blocks.
-func (b *billion) indexes() (indexed bool, made int, err error) {
-	err = b.read(func(store backend.Store, list *manifest.State) error {
+func (b *Billion) indexes() (indexed bool, made int, err error) {
+	err = b.Read(func(store backend.Store, list *manifest.State) error {
 		log := slog.New(slog.DiscardHandler)
-		indexed = traceindex.New(store, log).Of(b.l.ctx, tenant.Single) != nil
-		compared := duplicates.NewTables(store, log).Of(b.l.ctx, tenant.Single, list.Blocks)
-		deltas, err := corrections.List(b.l.ctx, store, tenant.Single)
+		indexed = traceindex.New(store, log).Of(b.l.Ctx, tenant.Single) != nil
+		compared := duplicates.NewTables(store, log).Of(b.l.Ctx, tenant.Single, list.Blocks)
+		deltas, err := corrections.List(b.l.Ctx, store, tenant.Single)
 		made = len(deltas)
 		for _, e := range list.Blocks {
 			if compared.Has(e.ID) {
@@ -190,17 +199,17 @@ func (b *billion) indexes() (indexed bool, made int, err error) {
 	return indexed, made, err
 }
 
-func (b *billion) describe(out io.Writer) error {
-	_, all := b.data.Last(b.length)
-	return b.read(func(_ backend.Store, list *manifest.State) error {
+func (b *Billion) describe(out io.Writer) error {
+	_, all := b.data.Last(b.Length)
+	return b.Read(func(_ backend.Store, list *manifest.State) error {
 		var bytes uint64
 		for _, e := range list.Blocks {
 			bytes += e.Bytes()
 		}
 		_, err := fmt.Fprintf(out, "\nMachine: %s. Load average: %s.\n\n"+
 			"%d lean spans of %d services in %d blocks, %.1f GB. They stand for %d spans before sampling. %d spans are in two blocks, and %d fragments of traces are in another block than their root.\n\n"+
-			"Each cell: time to the last answer, CPU time and peak resident memory of a server that has just started. Rows that begin with … continue on the same server.\n",
-			describeMachine(b.l.dir), loadAverage(), all.Spans.Stored, fortnight.Services, len(list.Blocks), float64(bytes)/1e9, all.Spans.Weighted, b.data.Duplicates, b.data.Continued)
+			"%s Each server has just started, and rows that begin with … continue on the same server.\n",
+			host.Describe(b.l.Dir), loadAverage(), all.Spans.Stored, fortnight.Services, len(list.Blocks), float64(bytes)/1e9, all.Spans.Weighted, b.data.Duplicates, b.data.Continued, legend)
 		return err
 	})
 }
