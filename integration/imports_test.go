@@ -10,7 +10,8 @@ import (
 )
 
 // floors lists the layers of top-level folders, from top to bottom. A package may import its own folder
-// and lower layers. Folders in the same layer must not import each other.
+// and lower layers. Folders in the same layer must not import each other. The rule covers helper packages too,
+// but not _test.go files, which may import integration/lab from any layer.
 var floors = [][]string{
 	{"cmd", "integration"},
 	{"transfer", "loadgen"},
@@ -46,6 +47,10 @@ func TestImportDirection(t *testing.T) {
 }
 
 func mayImport(pkg, imp string) bool {
+	// Many tests link the lab, and few of them need a compactor.
+	if pkg == "integration/lab" && (topFolder(imp) == "compactor" || topFolder(imp) == "integration") {
+		return false
+	}
 	from, to := topFolder(pkg), topFolder(imp)
 	return from == to || floor(from) < floor(to)
 }
@@ -73,6 +78,11 @@ func TestMayImport(t *testing.T) {
 		{"analysis/findings", "frontend", false},
 		{"engine/promeval", "analysis/genai", false},
 		{"cluster/querygrpc", "engine", true},
+		{"analysis/findings", "integration/lab", false},
+		{"storage/storagetest/spans", "querier", false},
+		{"integration/lab", "querier", true},
+		{"integration/lab", "compactor", false},
+		{"integration/lab/compaction", "compactor", true},
 		{"cluster/ring", "ingester", false},
 		{"engine", "cluster/ring", false},
 		{"engine", "query/traceql", true},

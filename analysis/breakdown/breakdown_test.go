@@ -17,7 +17,7 @@ func TestRequests(t *testing.T) {
 	l.trace(time.Hour-61*time.Millisecond, at("web/page", "", 0, 200),
 		at("cart/get#1", "web/page", 10, 30), at("cart/get#2", "cart/get#1", 15, 25),
 		at("cart/get#3", "web/page", 60, 100), at("db/SELECT", "cart/get#3", 70, 90), at("cart/get#4", "web/page", 150, 160))
-	l.push(false)
+	l.Push("a", false)
 	for _, query := range []string{`{ name = "get" }`, `{ resource.service.name = "cart" } | by(name) | count() > 1`, `{ name = "page" } >> { name = "get" }`} {
 		a := l.compute(l.request(query))
 		got := byPath(a)
@@ -43,7 +43,7 @@ func TestWeightsErrorsAndExamples(t *testing.T) {
 	oneInFour := func(s ptrace.Span) { s.TraceState().FromRaw("ot=th:c") }
 	typical := l.trace(0, at("GET", "", 0, 10, server, oneInFour), at("stock@eu/item 4711", "GET", 1, 9, oneInFour))
 	slow := l.trace(0, at("GET", "", 0, 60, server, attr("http.status_code", "503")), at("stock@us/item 4712", "GET", -3, 9))
-	l.push(false)
+	l.Push("a", false)
 	a := l.compute(l.request(`{ name = "GET" }`))
 	if s := a.Selection; !s.Weighted || s.Requests != 2 || s.AllRequests != 5 || !near(s.Duration, 0.02) || s.Skewed != 1 {
 		t.Errorf("%+v", *s)
@@ -62,7 +62,7 @@ func TestSharedSpanIDs(t *testing.T) {
 	l := newLab(t)
 	sameID := func(s ptrace.Span) { s.SetSpanID(spanID("web/call")) }
 	l.trace(0, at("web/page", "", 0, 100), at("web/call", "web/page", 10, 90, client), at("cart/get", "web/page", 20, 80, server, sameID))
-	l.push(false)
+	l.Push("a", false)
 	if n := byPath(l.compute(l.request(`{ name = "page" }`)))["page > call > get"]; n.Selection == nil || !near(n.Selection.Critical, 0.06) {
 		t.Errorf("the server span is %+v", n)
 	}
@@ -86,7 +86,7 @@ func TestPathsAreBounded(t *testing.T) {
 		rows = append(rows, at(fmt.Sprint("deep#", i+1), rows[i].Name, i+1, 9999-i))
 	}
 	l.trace(0, rows...)
-	l.push(true)
+	l.Push("a", true)
 	req := l.request(`{ name = "wide" }`)
 	for _, req.MaxPaths = range []int{10, 1000} {
 		a := l.compute(req)
@@ -136,7 +136,7 @@ func TestPatterns(t *testing.T) {
 		{"asynchronous work", 100, []row{at("a/consume", "root", 150, 250)}, ""},
 	} {
 		id := l.trace(0, append(c.rows, at("root", "", 0, c.duration))...)
-		l.push(false)
+		l.Push("a", false)
 		a := l.compute(l.request(fmt.Sprintf("{ trace:id = %q }", id)))
 		var got []string
 		for _, p := range a.Patterns {

@@ -36,7 +36,7 @@ func TestRuleOfTheTracePage(t *testing.T) {
 			rows = append(rows, s.row)
 		}
 		id := l.trace(time.Second, rows...)
-		l.push(false)
+		l.Push("a", false)
 		a := l.compute(l.request(fmt.Sprintf("{ trace:id = %q }", id)))
 		for _, s := range c.Spans {
 			i := slices.IndexFunc(a.Nodes, func(n Node) bool { return n.Operation == s.Name })
@@ -130,7 +130,7 @@ func TestBruteForce(t *testing.T) {
 		for _, add := range part {
 			add()
 		}
-		l.push(i < 2)
+		l.Push("a", i < 2)
 	}
 
 	req := l.request(`{ name = "root" }`)

@@ -8,39 +8,28 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/uuid"
-	"github.com/klauspost/compress/s2"
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/analysis/spans"
-	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/ingester"
-	"github.com/clewtrace/clew/ingester/ingestertest"
-	"github.com/clewtrace/clew/internal/vfs"
-	"github.com/clewtrace/clew/querier"
-	"github.com/clewtrace/clew/querier/recent"
+	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/query/traceql"
+	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// lab is a real ingester and querier. Requests ask for the hour from start.
-type lab struct {
-	testing.TB
-	in       *ingestertest.Instance
+// fixture is a real ingester and querier. Requests ask for the hour from start.
+type fixture struct {
+	*lab.Lab
 	searcher spans.Searcher
 	start    time.Time
-	next     ptrace.Traces
-	services map[string]ptrace.SpanSlice
 	traces   uint64
 }
 
-func newLab(t testing.TB) *lab {
-	in := ingestertest.Open(t, vfs.NewMemory(), "data", ingester.DefaultConfig())
-	t.Cleanup(in.Stop)
-	q := querier.New(querier.DefaultConfig(), recent.Alone(in.Identity(), in), in.Blocks, querier.Options{})
-	return &lab{TB: t, in: in, searcher: q, start: time.Now().Add(-2 * time.Hour).Truncate(time.Second), next: ptrace.NewTraces(), services: map[string]ptrace.SpanSlice{}}
+func newLab(t testing.TB) *fixture {
+	l := lab.New(t)
+	return &fixture{Lab: l, searcher: l.Querier, start: time.Now().Add(-2 * time.Hour).Truncate(time.Second)}
 }
 
 // row describes a span, with times in milliseconds. Name is "service/operation#n", where only the operation
@@ -74,17 +63,16 @@ func (r *row) label() (service, operation string) {
 }
 
 // spanID derives an ID from a name. IDs of short names sort as the names do.
-func spanID(name string) (id pcommon.SpanID) {
+func spanID(name string) pcommon.SpanID {
 	var n uint64
 	for _, c := range []byte(name) {
 		n = n*257 + uint64(c)
 	}
-	binary.BigEndian.PutUint64(id[:], n)
-	return id
+	return testspans.ID(n)
 }
 
 // trace adds a trace to the next push. IDs count up, so a sample that depended on them would favour a time.
-func (l *lab) trace(offset time.Duration, rows ...row) (id pcommon.TraceID) {
+func (l *fixture) trace(offset time.Duration, rows ...row) (id pcommon.TraceID) {
 	l.traces++
 	binary.BigEndian.PutUint64(id[:], l.traces)
 	binary.BigEndian.PutUint64(id[8:], l.traces)
@@ -92,58 +80,23 @@ func (l *lab) trace(offset time.Duration, rows ...row) (id pcommon.TraceID) {
 	return id
 }
 
-func (l *lab) spans(id pcommon.TraceID, offset time.Duration, rows ...row) {
+func (l *fixture) spans(id pcommon.TraceID, offset time.Duration, rows ...row) {
 	for _, r := range rows {
 		service, operation := r.label()
-		if _, ok := l.services[service]; !ok {
-			rs := l.next.ResourceSpans().AppendEmpty()
-			name, namespace, _ := strings.Cut(service, "@")
-			rs.Resource().Attributes().PutStr("service.name", name)
-			if namespace != "" {
-				rs.Resource().Attributes().PutStr("service.namespace", namespace)
-			}
-			l.services[service] = rs.ScopeSpans().AppendEmpty().Spans()
+		name, namespace, _ := strings.Cut(service, "@")
+		resource := testspans.Attributes{"service.name": name}
+		if namespace != "" {
+			resource["service.namespace"] = namespace
 		}
-		s := l.services[service].AppendEmpty()
-		s.SetTraceID(id)
-		s.SetSpanID(spanID(r.Name))
-		s.SetParentSpanID(spanID(r.Parent))
-		s.SetName(operation)
-		s.SetStartTimestamp(pcommon.NewTimestampFromTime(l.start.Add(offset + time.Duration(r.Begin)*time.Millisecond)))
-		s.SetEndTimestamp(pcommon.NewTimestampFromTime(l.start.Add(offset + time.Duration(r.End)*time.Millisecond)))
+		s := l.Next.Join(testspans.Span{Trace: id, ID: spanID(r.Name), Parent: spanID(r.Parent), Resource: resource, Name: operation,
+			Start: l.start.Add(offset + time.Duration(r.Begin)*time.Millisecond), Duration: time.Duration(r.End-r.Begin) * time.Millisecond})
 		for _, change := range r.with {
 			change(s)
 		}
 	}
 }
 
-// push sends the spans that were added. With flush, all live spans go into a block.
-func (l *lab) push(flush bool) {
-	l.Helper()
-	b, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(l.next)
-	l.next = ptrace.NewTraces()
-	clear(l.services)
-	if err == nil {
-		stream := portion.Stream{Tenant: "a", Boot: uuid.New(), Builder: l.in.Identity()}
-		_, err = l.in.Push(l.Context(), &portion.Portion{Stream: stream, Seq: 1, Payload: s2.Encode(nil, b), RawSize: len(b), ReceivedUnixNano: uint64(time.Now().UnixNano())})
-	}
-	if err == nil && flush {
-		err = l.in.Flush(l.Context())
-	}
-	if err != nil {
-		l.Fatal(err)
-	}
-}
-
-// block writes the spans that were added into a block with small row groups.
-func (l *lab) block(rowGroupRows int) {
-	l.Helper()
-	ingestertest.AddBlock(l, l.in.Blocks, "a", l.next, rowGroupRows)
-	l.next = ptrace.NewTraces()
-	clear(l.services)
-}
-
-func (l *lab) request(query string) Request {
+func (l *fixture) request(query string) Request {
 	l.Helper()
 	q, err := traceql.Parse(query)
 	if err != nil {
@@ -153,7 +106,7 @@ func (l *lab) request(query string) Request {
 }
 
 // compute returns a breakdown, after checking that its critical times add up.
-func (l *lab) compute(req Request) *Answer {
+func (l *fixture) compute(req Request) *Answer {
 	l.Helper()
 	a, err := Compute(l.Context(), l.searcher, "a", req)
 	if err != nil {

@@ -39,7 +39,7 @@ func TestSampleIsUniform(t *testing.T) {
 				l.spans(id, offsetOf(i), at(quarters[i*4/traces], "", 0, 10))
 				hashes = append(hashes, traceql.SampleHash((*trace.ID)(&id)))
 				if i%1500 == 1499 || i == traces-1 {
-					l.push(i < traces-1)
+					l.Push("a", i < traces-1)
 				}
 			}
 			req := l.request("{ }")
@@ -80,7 +80,7 @@ func TestSearchesWithLimits(t *testing.T) {
 	for i := range 900 {
 		l.trace(time.Duration(i)*4*time.Second, at("root", "", 0, 9000), at(quarters[i%4], "root", -5, 5000+int64(i)), at("late", "root", 8000, 8500))
 	}
-	l.push(true)
+	l.Push("a", true)
 	req, direct := l.request(`{ name = "root" }`), l.searcher
 	req.MaxTraces = 300
 	figures := func(a *Answer) (out []string) {
@@ -162,7 +162,7 @@ func TestLongRange(t *testing.T) {
 		}
 		l.trace(time.Duration(i)*time.Second, at("root", "", 0, 10), at(name, "root", 1, 5))
 		if i%perBlock == perBlock-1 {
-			l.block(20)
+			l.AddBlock("a", 20)
 		}
 	}
 	direct := l.searcher
@@ -237,7 +237,7 @@ func TestLargeTraces(t *testing.T) {
 		}
 		l.trace(time.Minute, rows...)
 	}
-	l.push(false)
+	l.Push("a", false)
 	req := l.request(`{ name = "root" }`)
 	req.MaxSpans = 1000
 	if s := l.compute(req).Selection; !s.Sampled || s.Traces != 10 {
@@ -259,7 +259,7 @@ func TestSlowest(t *testing.T) {
 		}
 		l.trace(time.Duration(i)*time.Second, rows...)
 	}
-	l.push(true)
+	l.Push("a", true)
 	req := l.request(`{ name = "root" }`)
 	req.Slowest = 0.05
 	for _, req.WholeTraces = range []bool{false, true} {

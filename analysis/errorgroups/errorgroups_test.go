@@ -28,7 +28,7 @@ func label(g *Group) string {
 // TestOracle makes errors of kinds that it knows, and counts them as it does.
 func TestOracle(t *testing.T) { inEveryWay(t, testOracle) }
 
-func testOracle(t *testing.T, l *lab) {
+func testOracle(t *testing.T, l *fixture) {
 	rnd := rand.New(rand.NewPCG(testseed.New(t), 0))
 	pick := func(of ...string) string { return of[rnd.IntN(len(of))] }
 	type made struct {
@@ -78,7 +78,7 @@ func testOracle(t *testing.T, l *lab) {
 			}
 		}
 		if i%150 == 149 {
-			l.push("a", i < 400)
+			l.Push("a", i < 400)
 		}
 	}
 	a := l.find(t.Context(), func(f *finder) { f.firstPage, f.largestPage = 37, 37 })
@@ -94,7 +94,7 @@ func testOracle(t *testing.T, l *lab) {
 		if err != nil {
 			t.Fatalf("%s: %v", g.Query, err)
 		}
-		found, err := l.q.SearchTraceQL(t.Context(), "a", &traceql.SearchRequest{Query: query, Limit: 1000})
+		found, err := l.Querier.SearchTraceQL(t.Context(), "a", &traceql.SearchRequest{Query: query, Limit: 1000})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -170,7 +170,7 @@ func TestNewCauseUnderAnOldWrapper(t *testing.T) {
 	for _, name := range strings.Fields("ann bob cid dan eve") {
 		wrap(time.Minute, "NameError: no user "+name)
 	}
-	l.push("a", false)
+	l.Push("a", false)
 	var got []string
 	for _, g := range l.find(t.Context(), func(f *finder) { f.messages = 2 }).Groups {
 		got = append(got, fmt.Sprint(g.Cause.Type, "|", g.Cause.Message, "|", g.State, "|", g.Count))
@@ -182,7 +182,7 @@ func TestNewCauseUnderAnOldWrapper(t *testing.T) {
 
 func TestStates(t *testing.T) { inEveryWay(t, testStates) }
 
-func testStates(t *testing.T, l *lab) {
+func testStates(t *testing.T, l *fixture) {
 	every := func(message, function string, step, from, to int) {
 		for minute := from; minute < to; minute += step {
 			throw(l.span(0, time.Duration(minute)*time.Minute, "cart", "", "get"), "E", message, "at a.B."+function+"(B.java:1)\nat a.B.f(B.java:2)")
@@ -192,7 +192,7 @@ func testStates(t *testing.T, l *lab) {
 	every("back", "f", 1, 40, 60)
 	every("fresh", "f", 1, 45, 60)
 	every("rare", "f", 60, 10, 60)
-	l.push("a", false)
+	l.Push("a", false)
 	if a := l.find(t.Context(), nil); states(a) != "back new, fresh new, always unknown, rare unknown" || !a.NothingBefore {
 		t.Errorf("no time before: %s", states(a))
 	}
@@ -202,7 +202,7 @@ func testStates(t *testing.T, l *lab) {
 	every("fresh", "f", 1, -1500, -1490) // too long ago
 	every("fresh", "g", 1, -100, -85)    // which the query of the other finds too
 	every("rare", "f", 180, -350, 0)
-	l.push("a", true)
+	l.Push("a", true)
 	for _, c := range []struct {
 		change    func(*finder)
 		want, cut string
@@ -243,7 +243,7 @@ func TestBounds(t *testing.T) {
 	s := l.span(0, 0, "cart", "", "get")
 	throw(s, "Half", "", "")
 	throw(s, "Half", "told", "")
-	l.push("a", false)
+	l.Push("a", false)
 	const all = "Storm|||| 400, Storm|the same||| 10, |early||| 10, Half|told||| 1, Half|||| 1"
 	for _, c := range []struct {
 		change    func(*finder)
@@ -278,7 +278,7 @@ func TestBounds(t *testing.T) {
 
 func TestTenantsAndHiddenValues(t *testing.T) { inEveryWay(t, testTenantsAndHiddenValues) }
 
-func testTenantsAndHiddenValues(t *testing.T, l *lab) {
+func testTenantsAndHiddenValues(t *testing.T, l *fixture) {
 	const marker = "mArKeR"
 	for _, flush := range []bool{true, false} {
 		for id, service := range map[tenant.ID]string{"a": "pay", "b": "cart"} {
@@ -289,10 +289,10 @@ func testTenantsAndHiddenValues(t *testing.T, l *lab) {
 			fail(s, marker)
 			s.Attributes().PutStr("error.type", marker)
 			s.Attributes().PutStr("code.function", marker)
-			l.push(id, false)
+			l.Push(id, false)
 		}
 		throw(l.span(0, time.Minute, "cart", "1", "get"), "Own", "seen", "")
-		l.push("a", flush)
+		l.Push("a", flush)
 	}
 	tells := func(a *Answer) bool {
 		b, err := json.Marshal(a)
@@ -334,7 +334,7 @@ func TestNothingIsNewInAnIncompleteAnswer(t *testing.T) {
 	l := newLab(t)
 	l.span(0, -time.Hour, "cart", "", "get")
 	fail(l.span(0, 0, "cart", "", "get"), "x")
-	l.push("a", false)
+	l.Push("a", false)
 	whole, part := l.find(t.Context(), nil), l.find(t.Context(), func(f *finder) { f.q = damaged{f.q} })
 	if states(whole) != "x new" || states(part) != "x unknown" || part.Completeness.Complete() {
 		t.Errorf("%s, and of a part %s", states(whole), states(part))
@@ -357,7 +357,7 @@ func TestLookbackOutOfTime(t *testing.T) {
 	l := newLab(t)
 	l.span(0, -time.Hour, "cart", "", "get")
 	fail(l.span(0, 0, "cart", "", "get"), "x")
-	l.push("a", false)
+	l.Push("a", false)
 	a := l.find(t.Context(), func(f *finder) { f.q = slowLookback{f.q} })
 	if states(a) != "x unknown" || !a.Completeness.Complete() || len(a.Cut) != 1 || !strings.Contains(a.Cut[0], "Ask for one service") {
 		t.Errorf("%s, %v, %+v", states(a), a.Cut, a.Completeness)
@@ -371,7 +371,7 @@ func BenchmarkDistinct(b *testing.B) {
 	for i := range 40_000 {
 		throw(l.span(0, time.Duration(i)*30*time.Millisecond, "cart", "1", "get"), "Storm", "no user "+word(i), word(i)+"\n"+frames)
 		if i%5000 == 4999 {
-			l.push("a", i%20_000 == 19_999)
+			l.Push("a", i%20_000 == 19_999)
 		}
 	}
 	b.ReportAllocs()

@@ -2,7 +2,6 @@ package errorgroups
 
 import (
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -11,41 +10,33 @@ import (
 	"time"
 
 	"github.com/oklog/ulid/v2"
-	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/querier"
-	"github.com/clewtrace/clew/querier/recent"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // reconfigure gives the lab a new querier.
-func (l *lab) reconfigure(change func(*querier.Config)) {
+func (l *fixture) reconfigure(change func(*querier.Config)) {
 	cfg := querier.DefaultConfig()
 	change(&cfg)
-	l.q = querier.New(cfg, recent.Alone(l.in.Identity(), l.in), l.in.Blocks, querier.Options{})
-	l.via = l.q
+	l.Querier = l.NewQuerier(cfg, querier.Options{})
+	l.via = l.Querier
 }
 
 // failMany adds n failed spans with one resource, in traces of 5,000. They start 1 ms apart.
-func (l *lab) failMany(n int, from time.Duration, message func(i int) string) {
-	rs := l.next.ResourceSpans().AppendEmpty()
-	rs.Resource().Attributes().PutStr("service.name", "cart")
-	spans := rs.ScopeSpans().AppendEmpty().Spans()
+func (l *fixture) failMany(n int, from time.Duration, message func(i int) string) {
 	for i := range n {
-		s := spans.AppendEmpty()
 		l.spans++
-		s.SetTraceID(pcommon.TraceID(binary.BigEndian.AppendUint64(make([]byte, 8), 1+(l.spans-1)/5000)))
-		s.SetSpanID(pcommon.SpanID(binary.BigEndian.AppendUint64(nil, l.spans)))
-		s.SetStartTimestamp(pcommon.NewTimestampFromTime(l.start.Add(from + time.Duration(i)*time.Millisecond)))
-		s.SetEndTimestamp(s.StartTimestamp())
-		fail(s, message(i))
+		l.Next.Join(spans.Span{Trace: spans.TraceID(1 + (l.spans-1)/5000), ID: spans.ID(l.spans), Service: "cart",
+			Start: l.start.Add(from + time.Duration(i)*time.Millisecond), Status: ptrace.StatusCodeError, Message: message(i)})
 	}
 }
 
@@ -54,7 +45,7 @@ func TestCountsAllErrors(t *testing.T) {
 	l := newLab(t)
 	for n := range 3 {
 		l.failMany(70_000, time.Duration(n)*20*time.Minute, func(int) string { return "down" })
-		l.push("a", n < 2)
+		l.Push("a", n < 2)
 	}
 	a := l.find(t.Context(), nil)
 	if a.Spans != 210_000 || len(a.Groups) != 1 || a.Groups[0].Count != 210_000 || a.Groups[0].Points[20] != 60_000 || len(a.Cut) > 0 || a.CountedFrom != 0 {
@@ -73,9 +64,9 @@ func TestDistinctMessagesInLittleMemory(t *testing.T) {
 		}
 		return "no user " + word(i)
 	})
-	l.push("a", true)
+	l.Push("a", true)
 	for range 2 {
-		counting := &countingSpans{Querier: l.q}
+		counting := &countingSpans{Querier: l.Querier}
 		a := l.find(t.Context(), func(f *finder) { f.q, f.Before = counting, 0 })
 		if len(a.Groups) != 2 || !a.Groups[0].Mixed || a.Groups[0].Count != 9000 || a.Groups[1].Count != 1000 || len(a.Cut) > 0 {
 			t.Errorf("%d spans in %d groups, cut %q", a.Spans, len(a.Groups), a.Cut)
@@ -103,16 +94,16 @@ func TestMovingRanges(t *testing.T) {
 				s.Attributes().PutInt([]string{"http.status_code", "http.response.status_code"}[rnd.IntN(2)], 498+rnd.Int64N(4))
 			}
 		}
-		again := ptrace.NewTraces()
-		l.next.CopyTo(again)
-		if l.push("a", n < 4); n%2 == 0 {
-			l.next = again
+		again := l.Next
+		l.Push("a", n < 4)
+		if n%2 == 0 {
+			l.Next = again
 		}
 	}
 	for range 12 {
 		start, length := l.start.Add(time.Duration(rnd.IntN(80)-30)*time.Minute), time.Duration(1+rnd.IntN(70))*time.Minute
 		var answers [2][]byte
-		for i, q := range []Querier{l.q, searching{l.q}} {
+		for i, q := range []Querier{l.Querier, searching{l.Querier}} {
 			answers[i], _ = json.Marshal(l.find(t.Context(), func(f *finder) { f.q, f.Start, f.End = q, start, start.Add(length) }))
 		}
 		if string(answers[0]) != string(answers[1]) {
@@ -126,9 +117,9 @@ func TestRefreshReadsNoBlock(t *testing.T) {
 	l := newLab(t)
 	l.failMany(100, -time.Minute, func(int) string { return "down" })
 	l.failMany(100, 30*time.Minute, func(int) string { return "down" })
-	l.push("a", true)
+	l.Push("a", true)
 	l.find(t.Context(), nil)
-	counting := &countingSpans{Querier: l.q}
+	counting := &countingSpans{Querier: l.Querier}
 	a := l.find(t.Context(), func(f *finder) { f.q, f.Start, f.End = counting, f.Start.Add(time.Minute), f.End.Add(time.Minute) })
 	if states(a) != "down ongoing" || a.Spans != 100 || counting.scanned != 0 {
 		t.Errorf("%s, %d errors; %d spans were scanned", states(a), a.Spans, counting.scanned)
@@ -137,11 +128,11 @@ func TestRefreshReadsNoBlock(t *testing.T) {
 
 // TestReadLimit reaches querier.max_read_bytes. The answer must have the newest errors, and say so.
 func TestReadLimit(t *testing.T) {
-	sixBlocks := func() *lab {
+	sixBlocks := func() *fixture {
 		l := newLab(t)
 		for n := range 6 {
 			l.failMany(5000, time.Duration(n)*10*time.Minute, func(int) string { return "down" })
-			l.push("a", true)
+			l.Push("a", true)
 		}
 		return l
 	}
@@ -174,9 +165,9 @@ func (b *changedManifest) View(ctx context.Context, id tenant.ID, atLeast uint64
 func TestRedactedMessage(t *testing.T) {
 	l := newLab(t)
 	throw(l.span(0, time.Minute, "cart", "", "get"), "E", "wrong password swordfish", "")
-	l.push("a", true)
-	blocks := &changedManifest{l.in.Blocks, func(*manifest.State) {}}
-	l.via = querier.New(querier.DefaultConfig(), recent.Alone(l.in.Identity(), l.in), blocks, querier.Options{})
+	l.Push("a", true)
+	blocks := &changedManifest{l.Blocks, func(*manifest.State) {}}
+	l.via = querier.New(querier.DefaultConfig(), l.Live, blocks, querier.Options{})
 	shows := func() bool {
 		b, _ := json.Marshal(l.find(t.Context(), nil))
 		return strings.Contains(string(b), "swordfish")
@@ -194,16 +185,16 @@ func TestRedactedMessage(t *testing.T) {
 func TestThinnedBlocks(t *testing.T) {
 	l := newLab(t)
 	l.failMany(10, 0, func(int) string { return "down" })
-	l.push("a", true)
+	l.Push("a", true)
 	l.failMany(1, time.Minute, func(int) string { return "down" })
-	l.push("a", false)
-	blocks := &changedManifest{l.in.Blocks, func(s *manifest.State) {
+	l.Push("a", false)
+	blocks := &changedManifest{l.Blocks, func(s *manifest.State) {
 		thinned := *s.Blocks[0]
 		thinned.Thinning = &block.Thinning{Share: block.WholeShare / 4, Weight: 4}
 		s.Blocks = []*manifest.Entry{&thinned}
 	}}
 	for _, without := range [][]string{nil, {plan.CacheRule}} {
-		l.via = querier.New(querier.DefaultConfig(), recent.Alone(l.in.Identity(), l.in), blocks, querier.Options{WithoutRules: without})
+		l.via = querier.New(querier.DefaultConfig(), l.Live, blocks, querier.Options{WithoutRules: without})
 		for range 2 {
 			counting := &countingSpans{Querier: l.via}
 			a := l.find(t.Context(), func(f *finder) { f.q = counting })

@@ -1,78 +1,32 @@
 package findings
 
 import (
-	"context"
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/oklog/ulid/v2"
-	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/query/traceql"
-	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/columns"
-	"github.com/clewtrace/clew/storage/manifest"
+	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
-// storedSpans gives a querier one block and some live spans.
-type storedSpans struct {
-	live  *columns.Set
-	list  manifest.State
-	block *block.Block
-}
-
-func (s *storedSpans) Recent(context.Context, tenant.ID, uint64) (storage.Recent, uint64) {
-	parts := s.live.Parts()
-	return storage.Recent{Sources: parts[:]}, 0
-}
-
-func (s *storedSpans) View(context.Context, tenant.ID, uint64) (*manifest.State, error) {
-	return &s.list, nil
-}
-
-func (s *storedSpans) Open(tenant.ID, *manifest.Entry) (*block.Block, error) { return s.block, nil }
-
-// blockFolder receives the objects of a block.
-type blockFolder string
-
-func (dir blockFolder) Create(name string) (block.OutputObject, error) {
-	return os.Create(filepath.Join(string(dir), name))
-}
-
 func querierOver(t *testing.T, flushed, live *columns.Set) *querier.Querier {
 	t.Helper()
-	flushed.Seal()
-	dir := t.TempDir()
-	m, err := block.Write(t.Context(), blockFolder(dir), flushed, flushed.Order(), block.WriteOptions{ID: ulid.ULID{15: 1}, Tenant: tenant.Single, ClusterID: "test"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	cache, err := block.NewCache(block.DefaultCacheBytes, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(cache.Close)
-	s := &storedSpans{live: live, list: manifest.State{Version: 1, Blocks: []*manifest.Entry{manifest.NewEntry(m, time.Time{})}}}
-	if s.block, err = block.Open(t.Context(), blocktest.ReadFolder(t, dir), m, cache); err != nil {
-		t.Fatal(err)
-	}
 	cfg := querier.DefaultConfig()
 	cfg.MaxMetricsRange = math.MaxInt64 // recordings are of any time
-	return querier.New(cfg, s, s, querier.Options{})
+	return lab.QuerierOver(t, cfg, live, flushed)
 }
 
 // testCall is a call to the service "pay". Its time counts from the start of a fault.
@@ -95,42 +49,17 @@ const beforeFault, ofFault = 10 * time.Minute, 4 * time.Minute
 
 // callsWith stores perMinute calls a minute, every other one in a block. shape decides about each.
 func callsWith(t *testing.T, perMinute int, shape func(c *testCall)) *querier.Querier {
-	rng, halves := rand.New(rand.NewPCG(7, 7)), [2]ptrace.Traces{ptrace.NewTraces(), ptrace.NewTraces()}
+	rng, halves := rand.New(rand.NewPCG(7, 7)), [2]*testspans.Batch{testspans.New(), testspans.New()}
 	for n, at := 0, -beforeFault+time.Millisecond; at < ofFault; n, at = n+1, at+time.Minute/time.Duration(perMinute) {
 		c := testCall{at: at, n: n, rng: rng, name: "charge", version: "1", ms: 10 * math.Exp(rng.NormFloat64()/5), attributes: map[string]any{
 			"request.id": fmt.Sprint(rng.Uint64()), "plan": []string{"free", "team", "plus"}[rng.IntN(3)], "noise": rng.Float64(), "dice": rng.IntN(6),
 		}}
 		shape(&c)
-		rs := halves[c.n%2].ResourceSpans().AppendEmpty()
-		rs.Resource().Attributes().PutStr("service.name", "pay")
-		rs.Resource().Attributes().PutStr("k8s.namespace.name", "money")
-		rs.Resource().Attributes().PutStr("service.version", c.version)
-		s := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
-		s.SetTraceID([16]byte{1, byte(c.n >> 16), byte(c.n >> 8), byte(c.n)})
-		s.SetSpanID([8]byte{1})
-		s.SetName(c.name)
-		s.SetKind(ptrace.SpanKindServer)
-		s.SetStartTimestamp(pcommon.NewTimestampFromTime(faultStart.Add(at)))
-		s.SetEndTimestamp(s.StartTimestamp() + pcommon.Timestamp(c.ms*1e6))
-		if err := s.Attributes().FromRaw(c.attributes); err != nil {
-			t.Fatal(err)
-		}
-		if c.failed {
-			s.Status().SetCode(ptrace.StatusCodeError)
-		}
+		halves[c.n%2].Add(testspans.Span{Trace: [16]byte{1, byte(c.n >> 16), byte(c.n >> 8), byte(c.n)}, ID: [8]byte{1},
+			Service: "pay", Namespace: "money", Resource: testspans.Attributes{"service.version": c.version}, Name: c.name, Kind: ptrace.SpanKindServer,
+			Start: faultStart.Add(at), Duration: time.Duration(c.ms * 1e6), Status: testspans.ErrorIf(c.failed), Attributes: c.attributes})
 	}
-	var sets [2]*columns.Set
-	for i, td := range halves {
-		sets[i] = columns.New(fmt.Sprint("set ", i), columns.DefaultOptions())
-		wire, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)
-		if err == nil {
-			_, err = sets[i].Append(wire, uint64(faultStart.UnixNano()))
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	return querierOver(t, sets[0], sets[1])
+	return querierOver(t, lab.SetOf(t, halves[0], faultStart), lab.SetOf(t, halves[1], faultStart))
 }
 
 // spansMatching counts the spans that match a TraceQL query.

@@ -1,8 +1,6 @@
 package findings
 
 import (
-	"context"
-	"encoding/binary"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -13,12 +11,11 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/query/traceql"
-	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
-	"github.com/clewtrace/clew/storage/manifest"
+	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -107,37 +104,25 @@ func pick[T any](is bool, yes, no T) T {
 
 // world is a querier with made-up traces.
 type world struct {
-	*columns.Set
-	t         *testing.T
-	querier   *querier.Querier
-	rng       *rand.Rand
-	noKinds   bool
-	traces    uint64
-	pending   ptrace.Traces
-	resources map[[2]string]ptrace.SpanSlice
+	live    *columns.Set
+	t       *testing.T
+	querier *querier.Querier
+	rng     *rand.Rand
+	noKinds bool
+	traces  uint64
+	pending *testspans.Batch
 }
 
 func newWorld(t *testing.T) *world {
-	w := &world{Set: columns.New("live", columns.DefaultOptions()), t: t, rng: rand.New(rand.NewPCG(1, 2))}
-	w.querier = querier.New(querier.DefaultConfig(), w, w, querier.Options{})
+	w := &world{live: columns.New("live", columns.DefaultOptions()), t: t, rng: rand.New(rand.NewPCG(1, 2))}
+	w.querier = lab.QuerierOver(t, querier.DefaultConfig(), w.live)
 	return w
 }
-
-func (w *world) Recent(context.Context, tenant.ID, uint64) (storage.Recent, uint64) {
-	parts := w.Parts()
-	return storage.Recent{Sources: parts[:]}, 0
-}
-
-func (*world) View(context.Context, tenant.ID, uint64) (*manifest.State, error) {
-	return new(manifest.State), nil
-}
-
-func (*world) Open(tenant.ID, *manifest.Entry) (*block.Block, error) { panic("there are no blocks") }
 
 // run adds up to perMinute traces for each of the last minutes before now. root gets the minute, of which -1 is
 // the last, and the number of the trace in it. It may return nil.
 func (w *world) run(minutes, perMinute int, root func(m, i int) *step) *world {
-	w.pending, w.resources = ptrace.NewTraces(), map[[2]string]ptrace.SpanSlice{}
+	w.pending = testspans.New()
 	for m := -minutes; m < 0; m++ {
 		for i := range perMinute {
 			if s := root(m, i); s != nil {
@@ -147,11 +132,7 @@ func (w *world) run(minutes, perMinute int, root func(m, i int) *step) *world {
 			}
 		}
 	}
-	wire, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(w.pending)
-	if err == nil {
-		_, err = w.Append(wire, uint64(now.UnixNano()))
-	}
-	if err != nil {
+	if _, err := w.live.Append(w.pending.OTLP(), uint64(now.UnixNano())); err != nil {
 		w.t.Fatal(err)
 	}
 	return w
@@ -162,35 +143,16 @@ func (w *world) add(s *step, service string, parent pcommon.SpanID, spans *uint6
 	if !start.Before(now) {
 		return start
 	}
-	key := [2]string{service, s.version}
-	if _, ok := w.resources[key]; !ok {
-		r := w.pending.ResourceSpans().AppendEmpty()
-		if r.Resource().Attributes().PutStr("service.name", service); s.version != "" {
-			r.Resource().Attributes().PutStr("service.version", s.version)
-		}
-		w.resources[key] = r.ScopeSpans().AppendEmpty().Spans()
-	}
 	*spans++
-	out := w.resources[key].AppendEmpty()
-	out.SetTraceID(pcommon.TraceID(binary.BigEndian.AppendUint64(make([]byte, 8), w.traces)))
-	out.SetSpanID(pcommon.SpanID(binary.BigEndian.AppendUint64(nil, *spans)))
-	out.SetParentSpanID(parent)
-	out.SetName(s.name)
-	out.SetKind(pick(w.noKinds, ptrace.SpanKindUnspecified, s.kind))
-	if s.message != "" {
-		out.Status().SetCode(ptrace.StatusCodeError)
-		out.Status().SetMessage(s.message)
-	}
-	if err := out.Attributes().FromRaw(s.attributes); err != nil {
-		w.t.Fatal(err)
-	}
+	out := w.pending.Join(testspans.Span{Trace: testspans.TraceID(w.traces), ID: testspans.ID(*spans), Parent: parent, Service: service, Version: s.version,
+		Name: s.name, Kind: pick(w.noKinds, ptrace.SpanKindUnspecified, s.kind), Start: start,
+		Status: testspans.ErrorIf(s.message != ""), Message: s.message, Attributes: s.attributes})
 	end = start.Add(time.Duration(s.ms * 1e6 * math.Exp(w.rng.NormFloat64()/4)))
 	for _, c := range s.children {
 		if after := w.add(c, service, out.SpanID(), spans, end); c.kind != ptrace.SpanKindConsumer {
 			end = after
 		}
 	}
-	out.SetStartTimestamp(pcommon.NewTimestampFromTime(start))
 	out.SetEndTimestamp(pcommon.NewTimestampFromTime(end))
 	return end
 }

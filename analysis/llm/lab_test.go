@@ -1,7 +1,6 @@
 package llm_test
 
 import (
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -16,21 +15,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/uuid"
-	"github.com/klauspost/compress/s2"
-	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/analysis/llm"
-	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/clewapi"
 	"github.com/clewtrace/clew/frontend/promapi"
-	"github.com/clewtrace/clew/ingester"
-	"github.com/clewtrace/clew/ingester/ingestertest"
-	"github.com/clewtrace/clew/internal/vfs"
-	"github.com/clewtrace/clew/querier"
-	"github.com/clewtrace/clew/querier/recent"
+	"github.com/clewtrace/clew/integration/lab"
+	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -41,30 +33,25 @@ models:
   - {model: gpt-4o-mini, input: 1e6, cache_read: 5e5, cache_write: 2e6, output: 1e7, reasoning: 2e7}
 `
 
-// lab is the APIs over a real ingester and querier. Requests ask for the hour from start.
-type lab struct {
-	*testing.T
-	in     *ingestertest.Instance
-	q      *querier.Querier
+// fixture is the APIs over a real ingester and querier. Requests ask for the hour from start.
+type fixture struct {
+	*lab.Lab
 	cfg    frontend.Config
 	limits limits.Config
 	header http.Header
 	start  time.Time
-	next   ptrace.Traces
 	spans  uint64
 }
 
-func newLab(t *testing.T) *lab {
-	in := ingestertest.Open(t, vfs.NewMemory(), "data", ingester.DefaultConfig())
-	t.Cleanup(in.Stop)
-	l := &lab{T: t, in: in, q: querier.New(querier.DefaultConfig(), recent.Alone(in.Identity(), in), in.Blocks, querier.Options{}),
-		cfg: frontend.DefaultConfig(), limits: limits.DefaultConfig(), header: http.Header{tenant.Header: {"a"}}, start: time.Now().Add(-2 * time.Hour).Truncate(time.Minute), next: ptrace.NewTraces()}
+func newLab(t *testing.T) *fixture {
+	l := &fixture{Lab: lab.New(t), cfg: frontend.DefaultConfig(), limits: limits.DefaultConfig(), header: http.Header{tenant.Header: {"a"}},
+		start: time.Now().Add(-2 * time.Hour).Truncate(time.Minute)}
 	l.limits.PricesFile = filepath.Join(t.TempDir(), "prices.yaml")
 	l.must(os.WriteFile(l.limits.PricesFile, []byte(priceList), 0o600))
 	return l
 }
 
-func (l *lab) must(err error) {
+func (l *fixture) must(err error) {
 	l.Helper()
 	if err != nil {
 		l.Fatal(err)
@@ -74,51 +61,30 @@ func (l *lab) must(err error) {
 type attributes = map[string]any
 
 // root adds the first span of a new trace to the next push.
-func (l *lab) root(at time.Duration, a attributes) ptrace.Span {
+func (l *fixture) root(at time.Duration, a attributes) ptrace.Span {
 	s := l.span("app", at, a)
-	s.SetTraceID(pcommon.TraceID(binary.BigEndian.AppendUint64(make([]byte, 8), l.spans)))
+	s.SetTraceID(spans.TraceID(l.spans))
 	return s
 }
 
 // child adds a span that starts after its parent. The service is its namespace too.
-func (l *lab) child(parent ptrace.Span, service string, after time.Duration, a attributes) ptrace.Span {
+func (l *fixture) child(parent ptrace.Span, service string, after time.Duration, a attributes) ptrace.Span {
 	s := l.span(service, parent.StartTimestamp().AsTime().Sub(l.start)+after, a)
 	s.SetTraceID(parent.TraceID())
 	s.SetParentSpanID(parent.SpanID())
 	return s
 }
 
-func (l *lab) span(service string, at time.Duration, a attributes) ptrace.Span {
-	rs := l.next.ResourceSpans().AppendEmpty()
-	l.must(rs.Resource().Attributes().FromRaw(attributes{"service.name": service, "k8s.namespace.name": service}))
-	s := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
+func (l *fixture) span(service string, at time.Duration, a attributes) ptrace.Span {
 	l.spans++
-	s.SetSpanID(pcommon.SpanID(binary.BigEndian.AppendUint64(nil, l.spans)))
-	s.SetName("span")
-	s.SetStartTimestamp(pcommon.NewTimestampFromTime(l.start.Add(at)))
-	s.SetEndTimestamp(s.StartTimestamp() + 1e9)
-	l.must(s.Attributes().FromRaw(a))
-	return s
+	return l.Next.Add(spans.Span{ID: spans.ID(l.spans), Service: service, Namespace: service, Name: "span", Start: l.start.Add(at), Duration: time.Second, Attributes: a})
 }
 
-// push sends the spans that were added. With flush, all spans go into a block.
-func (l *lab) push(flush bool) {
-	l.Helper()
-	b, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(l.next)
-	l.must(err)
-	l.next = ptrace.NewTraces()
-	stream := portion.Stream{Tenant: "a", Boot: uuid.New(), Builder: l.in.Identity()}
-	_, err = l.in.Push(l.Context(), &portion.Portion{Stream: stream, Seq: 1, Payload: s2.Encode(nil, b), RawSize: len(b), ReceivedUnixNano: uint64(time.Now().UnixNano())})
-	if l.must(err); flush {
-		l.must(l.in.Flush(l.Context()))
-	}
-}
-
-func (l *lab) get(path string, v url.Values) (int, string) {
+func (l *fixture) get(path string, v url.Values) (int, string) {
 	source, err := limits.New(l.limits, limits.Options{})
 	l.must(err)
 	o := frontend.Options{Multitenancy: true, Limits: source}
-	q := frontend.WithLimits(l.q, o)
+	q := frontend.WithLimits(l.Querier, o)
 	h := clewapi.New(l.cfg, q, o)
 	if strings.HasPrefix(path, promapi.Prefix) {
 		h = promapi.New(l.cfg, q, o, promapi.Options{})
@@ -131,10 +97,10 @@ func (l *lab) get(path string, v url.Values) (int, string) {
 	return w.Code, w.Body.String()
 }
 
-func (l *lab) at(d time.Duration) string { return l.start.Add(d).Format(time.RFC3339Nano) }
+func (l *fixture) at(d time.Duration) string { return l.start.Add(d).Format(time.RFC3339Nano) }
 
 // ask calls /api/clew/llm with alternating names and values of parameters.
-func (l *lab) ask(parameters ...string) (int, string) {
+func (l *fixture) ask(parameters ...string) (int, string) {
 	v := url.Values{"start": {l.at(0)}, "end": {l.at(time.Hour)}}
 	for pair := range slices.Chunk(parameters, 2) {
 		v.Set(pair[0], pair[1])
@@ -142,7 +108,7 @@ func (l *lab) ask(parameters ...string) (int, string) {
 	return l.get("/api/clew/llm", v)
 }
 
-func decode[T any](l *lab, code int, body string) *T {
+func decode[T any](l *fixture, code int, body string) *T {
 	l.Helper()
 	if code != http.StatusOK {
 		l.Fatalf("status %d: %s", code, body)
@@ -152,20 +118,20 @@ func decode[T any](l *lab, code int, body string) *T {
 	return out
 }
 
-func (l *lab) overview(parameters ...string) *llm.Overview {
+func (l *fixture) overview(parameters ...string) *llm.Overview {
 	l.Helper()
 	code, body := l.ask(parameters...)
 	return decode[llm.Overview](l, code, body)
 }
 
-func (l *lab) transcript(parameters ...string) *llm.Transcript {
+func (l *fixture) transcript(parameters ...string) *llm.Transcript {
 	l.Helper()
 	code, body := l.ask(parameters...)
 	return decode[llm.Transcript](l, code, body)
 }
 
 // promQL evaluates a query at the end of the hour, and returns the values by their labels' values.
-func (l *lab) promQL(query string) (values map[string]float64, notes string) {
+func (l *fixture) promQL(query string) (values map[string]float64, notes string) {
 	l.Helper()
 	code, body := l.get("/prometheus/api/v1/query", url.Values{"query": {query}, "time": {l.at(time.Hour)}})
 	a := decode[struct {

@@ -19,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/analysis/genai"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -67,7 +68,7 @@ func TestCounting(t *testing.T) {
 			s = l.child(s, "app", time.Millisecond, a)
 		}
 	}
-	l.push(false)
+	l.Push("a", false)
 	for i, tt := range cases {
 		o, got := l.overview("user", fmt.Sprint(i)), ""
 		for _, r := range o.By["model"].Rows {
@@ -88,7 +89,7 @@ type trueCall struct {
 }
 
 // work adds the spans of an agent's work below parent, and returns its calls.
-func (l *lab) work(rng *rand.Rand, parent ptrace.Span, depth int, names map[string]string) (calls []trueCall) {
+func (l *fixture) work(rng *rand.Rand, parent ptrace.Span, depth int, names map[string]string) (calls []trueCall) {
 	for range 1 + rng.IntN(3) {
 		service, after := fmt.Sprint("service-", rng.IntN(3)), time.Duration(rng.IntN(120_000))*time.Millisecond
 		c := trueCall{seconds: float64(1 + rng.IntN(50)), names: maps.Clone(names), input: 1 + rng.IntN(1000), output: rng.IntN(100)}
@@ -125,15 +126,15 @@ func TestRandomAgents(t *testing.T) {
 		root := l.root(time.Duration(rng.IntN(2700))*time.Second, attributes{"user.id": names["user"], "session.id": names["conversation"]})
 		calls = append(calls, l.work(rng, root, 0, names)...)
 	}
-	all, parts := l.next, [3]ptrace.Traces{ptrace.NewTraces(), ptrace.NewTraces(), ptrace.NewTraces()}
+	all, parts := l.Next, [3]*spans.Batch{spans.New(), spans.New(), spans.New()}
 	for _, rs := range all.ResourceSpans().All() {
 		for range 1 + rng.IntN(10)/9 {
 			rs.CopyTo(parts[rng.IntN(3)].ResourceSpans().AppendEmpty())
 		}
 	}
 	for i := range parts {
-		l.next = parts[i]
-		l.push(i < 2)
+		l.Next = parts[i]
+		l.Push("a", i < 2)
 	}
 	for _, r := range []struct{ from, to, pageSize int }{{0, 60, 0}, {0, 60, 40}, {7, 9, 0}, {20, 41, 25}} {
 		l.limits.Query.MaxResults = r.pageSize
@@ -195,7 +196,7 @@ func TestSampledSpansAndFailures(t *testing.T) {
 	last := l.root(time.Hour-time.Millisecond, chat("m", 10, 2)) // it crosses the end
 	last.TraceState().FromRaw("ot=th:8")
 	last.Status().SetCode(ptrace.StatusCodeError)
-	l.push(true)
+	l.Push("a", true)
 	if o := l.overview(); o.Total.Calls != 6 || o.Total.Errors != 2 || o.Total.Tokens.Input != 60 || o.EstimatedFrom != 2 || o.Points.Calls[1] != 4 || o.Points.Errors[59] != 2 {
 		t.Errorf("%+v from %d spans, %v", o.Total, o.EstimatedFrom, o.Points)
 	}
@@ -215,7 +216,7 @@ func TestTenantsAndNamespaces(t *testing.T) {
 	root := l.root(time.Minute, attributes{"session.id": "c"})
 	l.child(root, "app", 0, with(chat("open-model", 10, 2), "gen_ai.prompt", "open text"))
 	l.child(root, "closed", 1, with(with(chat("secret-model", 777, 0), "gen_ai.prompt", "secret text"), "user.id", "secret-user"))
-	l.push(true)
+	l.Push("a", true)
 	everything := func() (all string) {
 		for _, p := range [][]string{nil, {"exists", "true"}, {"conversation", "c"}, {"trace", root.TraceID().String()}} {
 			_, body := l.ask(p...)
@@ -262,9 +263,9 @@ func TestBadRequests(t *testing.T) {
 func TestOverviewWithoutModels(t *testing.T) {
 	l := newLab(t)
 	l.root(time.Second, attributes{"user.id": "u"})
-	l.push(true)
+	l.Push("a", true)
 	searches := 0
-	reader := genai.Reader{Querier: withoutStructure{l.q, t}, Tenant: "a", MaxSpans: 100, OnRead: func(*storage.Completeness) { searches++ }}
+	reader := genai.Reader{Querier: withoutStructure{l.Querier, t}, Tenant: "a", MaxSpans: 100, OnRead: func(*storage.Completeness) { searches++ }}
 	_, err := reader.Scan(t.Context(), storage.TimeRange{}, true, func(*genai.Span) error { return errors.New("there is a span") })
 	if err != nil || searches != 1 {
 		t.Errorf("%d searches: %v", searches, err)

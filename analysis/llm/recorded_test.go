@@ -10,16 +10,18 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/analysis/genai"
+	"github.com/clewtrace/clew/storage/storagetest/spans"
 )
 
 // replay pushes a recording, moved to the lab's hour. testdata/recorder/record.sh makes the recordings.
-func (l *lab) replay(name string, flush bool) {
+func (l *fixture) replay(name string, flush bool) {
 	text, err := os.ReadFile("testdata/" + name + ".json")
 	l.must(err)
-	l.next, err = (&ptrace.JSONUnmarshaler{}).UnmarshalTraces(text)
+	recorded, err := (&ptrace.JSONUnmarshaler{}).UnmarshalTraces(text)
 	l.must(err)
+	l.Next = spans.From(recorded)
 	var shift pcommon.Timestamp
-	for _, scope := range l.next.ResourceSpans().At(0).ScopeSpans().All() {
+	for _, scope := range l.Next.ResourceSpans().At(0).ScopeSpans().All() {
 		for _, s := range scope.Spans().All() {
 			if shift == 0 {
 				shift = pcommon.NewTimestampFromTime(l.start.Add(10*time.Minute)) - s.StartTimestamp()
@@ -28,7 +30,7 @@ func (l *lab) replay(name string, flush bool) {
 			s.SetEndTimestamp(s.EndTimestamp() + shift)
 		}
 	}
-	l.push(flush)
+	l.Push("a", flush)
 }
 
 // TestRealInstrumentations reads the same conversation as each instrumentation of OpenAI's client records it.

@@ -41,7 +41,7 @@ func TestMessageForms(t *testing.T) {
 		s := l.root(0, tt.span)
 		s.Attributes().PutStr("gen_ai.request.model", "m")
 		l.must(s.Events().AppendEmpty().Attributes().FromRaw(tt.event))
-		l.push(false)
+		l.Push("a", false)
 		if got := script(l.transcript("trace", s.TraceID().String())); got != tt.want {
 			t.Errorf("%s:\n%s\nwant\n%s", name, got, tt.want)
 		}
@@ -49,7 +49,7 @@ func TestMessageForms(t *testing.T) {
 }
 
 // turn adds a trace with one call. Its messages alternate between the user and the assistant.
-func (l *lab) turn(conversation any, at time.Duration, texts ...string) {
+func (l *fixture) turn(conversation any, at time.Duration, texts ...string) {
 	a := attributes{"llm.model_name": "m", "llm.token_count.prompt": 1, "llm.output_messages.0.message.content": texts[len(texts)-1]}
 	for i, text := range texts[:len(texts)-1] {
 		a[fmt.Sprintf("llm.input_messages.%d.message.role", i)], a[fmt.Sprintf("llm.input_messages.%d.message.content", i)] = []string{"user", "assistant"}[i%2], text
@@ -64,7 +64,7 @@ func TestConversationFoldsOnlyHistory(t *testing.T) {
 	l.turn("42", 2*time.Minute, "yes", "B", "yes", "C") // the client has dropped the oldest messages
 	l.turn("42", 3*time.Minute, "yes", "C")
 	l.turn(`4"2\`, time.Minute, "other", "D")
-	l.push(true)
+	l.Push("a", true)
 	want := "user: yes\nassistant: A\n[1 2]\nuser: yes\nassistant: B\n[1 4]\nuser: yes\nassistant: C\nuser: yes\nassistant: C"
 	if got := script(l.transcript("conversation", "42")); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
@@ -83,7 +83,7 @@ func TestTranscriptIsBounded(t *testing.T) {
 	for i := range 20 {
 		l.turn("c", time.Duration(i)*time.Second, fmt.Sprint(i, strings.Repeat("é", 1000)), "A")
 	}
-	l.push(false)
+	l.Push("a", false)
 	if p := l.transcript("conversation", "c", "text_bytes", "4").Steps[1].Input[0].Parts[0]; p.Text != "0é" || p.Omitted != 1998 {
 		t.Errorf("cut to 4 bytes: %+v", p)
 	}

@@ -7,19 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/uuid"
-	"github.com/klauspost/compress/s2"
-	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/ingester"
-	"github.com/clewtrace/clew/ingester/ingestertest"
-	"github.com/clewtrace/clew/internal/vfs"
-	"github.com/clewtrace/clew/querier"
-	"github.com/clewtrace/clew/querier/recent"
+	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
+	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
 )
 
 func TestWebAppHasTheSameCondition(t *testing.T) {
@@ -58,32 +51,22 @@ func TestOneRuleForFailure(t *testing.T) {
 		{server, ok, []any{503}, false},
 		{client, unset, []any{503}, false},
 	}
-	start, traces := time.Now().Add(-time.Hour), ptrace.NewTraces()
+	start, l := time.Now().Add(-time.Hour), lab.New(t)
 	for i, c := range cases {
-		rs := traces.ResourceSpans().AppendEmpty()
-		rs.Resource().Attributes().PutStr(semconv.ServiceName, fmt.Sprint("case", i))
-		s := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
-		s.SetTraceID(pcommon.TraceID{15: byte(i + 1)})
-		s.SetSpanID(pcommon.SpanID{7: 1})
-		s.SetStartTimestamp(pcommon.NewTimestampFromTime(start))
-		s.SetEndTimestamp(s.StartTimestamp() + 1e6)
-		s.SetKind(c.kind)
-		s.Status().SetCode(c.status)
+		s := l.Next.Add(testspans.Span{Trace: testspans.TraceID(uint64(i + 1)), ID: testspans.ID(1), Service: fmt.Sprint("case", i),
+			Start: start, Duration: time.Millisecond, Kind: c.kind, Status: c.status})
 		for k, v := range c.http {
-			if v == nil {
-				continue
-			}
-			if err := s.Attributes().PutEmpty(semconv.HTTPStatus[k]).FromRaw(v); err != nil {
-				t.Fatal(err)
+			if v != nil {
+				testspans.Put(s.Attributes(), testspans.Attributes{semconv.HTTPStatus[k]: v})
 			}
 		}
 		if HasFailed(s) != c.want {
 			t.Errorf("%v: HasFailed is wrong", c)
 		}
 	}
-	q := querierOf(t, traces)
+	l.Push("a", false)
 	for i, c := range cases {
-		service, r := fmt.Sprint("case", i), Reader{Source: q, Tenant: "a"}
+		service, r := fmt.Sprint("case", i), Reader{Source: l.Querier, Tenant: "a"}
 		is := fmt.Sprintf("resource.service.name = %q", service)
 		found, err := r.First(t.Context(), Selection{Query: "{ " + is + " } | select(kind, status, " + semconv.Fields(semconv.HTTPStatus) + ")", Page: 1})
 		if err != nil || len(found.Traces) != 1 {
@@ -97,27 +80,10 @@ func TestOneRuleForFailure(t *testing.T) {
 		if err != nil || (len(found.Traces) == 1) != c.want {
 			t.Errorf("%v: the TraceQL condition is wrong: %v", c, err)
 		}
-		counted, err := q.Rollups(t.Context(), "a", &rollups.Request{Subject: rollups.Operations, From: rollups.Of(start), To: rollups.Of(start) + 1, Step: 1,
+		counted, err := l.Querier.Rollups(t.Context(), "a", &rollups.Request{Subject: rollups.Operations, From: rollups.Of(start), To: rollups.Of(start) + 1, Step: 1,
 			By: rollups.ByService | rollups.ByKind | rollups.ByStatus, Services: []string{service}, HTTPErrors: true})
 		if err != nil || len(counted.Series) != 1 || (counted.Series[0].Total().Errors == 1) != c.want {
 			t.Errorf("%v: rollups count %+v: %v", c, counted, err)
 		}
 	}
-}
-
-// querierOf returns a querier whose tenant a has some traces.
-func querierOf(t *testing.T, traces ptrace.Traces) *querier.Querier {
-	t.Helper()
-	in := ingestertest.Open(t, vfs.NewMemory(), "data", ingester.DefaultConfig())
-	t.Cleanup(in.Stop)
-	b, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(traces)
-	if err != nil {
-		t.Fatal(err)
-	}
-	stream := portion.Stream{Tenant: "a", Boot: uuid.New(), Builder: in.Identity()}
-	_, err = in.Push(t.Context(), &portion.Portion{Stream: stream, Seq: 1, Payload: s2.Encode(nil, b), RawSize: len(b), ReceivedUnixNano: uint64(time.Now().UnixNano())})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return querier.New(querier.DefaultConfig(), recent.Alone(in.Identity(), in), in.Blocks, querier.Options{})
 }

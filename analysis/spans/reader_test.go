@@ -9,12 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"go.opentelemetry.io/collector/pdata/pcommon"
-	"go.opentelemetry.io/collector/pdata/ptrace"
-
+	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
+	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -60,21 +59,18 @@ func collect(ctx context.Context, r Reader, s Selection, enough int) (ids []byte
 
 // TestEachSpanOnce reads overlapping traces from a real querier, in pages of random sizes.
 func TestEachSpanOnce(t *testing.T) {
-	rnd, traces := rand.New(rand.NewPCG(testseed.New(t), 0)), ptrace.NewTraces()
+	rnd, l := rand.New(rand.NewPCG(testseed.New(t), 0)), lab.New(t)
 	start := uint64(time.Now().Add(-time.Hour).UnixNano())
 	within := storage.TimeRange{Start: start + 10e9, End: start + 50e9}
-	list, want := traces.ResourceSpans().AppendEmpty().ScopeSpans().AppendEmpty().Spans(), []byte{}
+	want := []byte{}
 	for id := byte(1); id <= 200; id++ {
-		at, s := start+rnd.Uint64N(60)*1e9, list.AppendEmpty()
-		s.SetTraceID(pcommon.TraceID{15: byte(1 + rnd.IntN(80))})
-		s.SetSpanID(pcommon.SpanID{id})
-		s.SetStartTimestamp(pcommon.Timestamp(at))
-		s.SetEndTimestamp(pcommon.Timestamp(at + 1e6))
+		at := start + rnd.Uint64N(60)*1e9
+		l.Next.Join(testspans.Span{Trace: [16]byte{15: byte(1 + rnd.IntN(80))}, ID: [8]byte{id}, Start: time.Unix(0, int64(at)), Duration: time.Millisecond})
 		if at >= within.Start && at < within.End {
 			want = append(want, id)
 		}
 	}
-	q := querierOf(t, traces)
+	l.Push("a", false)
 	for _, bySpan := range []bool{false, true} {
 		most, searches, reported, narrowed := 1+rnd.IntN(9), 0, 0, false
 		r := Reader{Tenant: "a", MaxTraces: most, OnRead: func(*storage.Completeness) { reported++ }}
@@ -83,7 +79,7 @@ func TestEachSpanOnce(t *testing.T) {
 			if req.Limit > most {
 				t.Errorf("a search asks for %d traces, and the tenant's limit is %d", req.Limit, most)
 			}
-			return q.SearchTraceQL(ctx, "a", req)
+			return l.Querier.SearchTraceQL(ctx, "a", req)
 		})
 		var got []byte
 		s := Selection{Query: "{ }", Within: within, Page: 3, MaxPage: 100, BySpan: bySpan}

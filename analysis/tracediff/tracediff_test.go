@@ -1,7 +1,6 @@
 package tracediff
 
 import (
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -9,11 +8,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
-	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/storage/storagetest/effort"
+	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -29,47 +29,38 @@ type span struct {
 
 const epoch = 1_700_000_000_000
 
-func wireOf(t *testing.T, id byte, spans []span) []byte {
-	td := ptrace.NewTraces()
-	scopes := map[string]ptrace.ResourceSpans{}
+func wireOf(id byte, spans []span) []byte {
+	built, resources := make([]testspans.Span, len(spans)), map[string]testspans.Attributes{}
 	for i, s := range spans {
-		rs, ok := scopes[s.service]
-		if !ok {
-			rs = td.ResourceSpans().AppendEmpty()
-			rs.Resource().Attributes().PutStr("service.name", s.service)
-			rs.ScopeSpans().AppendEmpty()
-			scopes[s.service] = rs
+		if resources[s.service] == nil {
+			resources[s.service] = testspans.Attributes{"service.name": s.service}
 		}
-		sp := rs.ScopeSpans().At(0).Spans().AppendEmpty()
-		sp.SetTraceID([16]byte{15: id})
-		sp.SetSpanID([8]byte(binary.BigEndian.AppendUint64(nil, uint64(i+1))))
-		sp.SetParentSpanID([8]byte(binary.BigEndian.AppendUint64(nil, uint64(s.parent))))
-		sp.SetName(s.name)
-		sp.SetStartTimestamp(pcommon.Timestamp(epoch+s.from) * 1e6)
-		sp.SetEndTimestamp(pcommon.Timestamp(epoch+s.to) * 1e6)
+		sp := testspans.Span{Trace: [16]byte{15: id}, ID: testspans.ID(uint64(i + 1)), Parent: testspans.ID(uint64(s.parent)), Name: s.name,
+			Start: time.UnixMilli(epoch + int64(s.from)), Duration: time.Duration(s.to-s.from) * time.Millisecond,
+			Resource: resources[s.service], Attributes: testspans.Attributes{}}
 		for _, word := range strings.Fields(s.more) {
 			switch key, value, _ := strings.Cut(word, "="); {
 			case key == "error":
-				sp.Status().SetCode(ptrace.StatusCodeError)
-				sp.Status().SetMessage(value)
+				sp.Status, sp.Message = ptrace.StatusCodeError, value
 			case key == "consumer":
-				sp.SetKind(ptrace.SpanKindConsumer)
+				sp.Kind = ptrace.SpanKindConsumer
 			case key[0] == '@':
-				rs.Resource().Attributes().PutStr(key[1:], value)
+				sp.Resource[key[1:]] = value
 			default:
-				sp.Attributes().PutStr(key, value)
+				sp.Attributes[key] = value
 			}
 		}
+		built[i] = sp
 	}
-	wire, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)
-	if err != nil {
-		t.Fatal(err)
+	batch := testspans.New()
+	for _, sp := range built { // only now are the resources complete
+		batch.Join(sp)
 	}
-	return wire
+	return batch.OTLP()
 }
 
 func treeOf(t *testing.T, id byte, spans []span) *Tree {
-	all, err := trace.AssembleAll(wireOf(t, id, spans))
+	all, err := trace.AssembleAll(wireOf(id, spans))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -44,7 +44,7 @@ func call(at, took int, more string) []span {
 func findTypical(t *testing.T, traces [][]span, below byte, ago time.Duration) *Typical {
 	var parts [][]byte
 	for i, spans := range traces {
-		parts = append(parts, wireOf(t, byte(i+1), spans))
+		parts = append(parts, wireOf(byte(i+1), spans))
 	}
 	data, err := traceqltest.Read(parts...)
 	if err != nil {

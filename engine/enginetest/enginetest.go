@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
+	"github.com/clewtrace/clew/storage/storagetest/spans"
 )
 
 // Epoch is the base time of test spans, in Unix nanoseconds.
@@ -61,39 +62,19 @@ func BatchOf(t testing.TB, traces ...[]Span) storage.Batch {
 // WireOf encodes the traces as OTLP TracesData. Their IDs are numbered from 1.
 func WireOf(t testing.TB, traces ...[]Span) []byte {
 	t.Helper()
-	all := ptrace.NewTraces()
-	for i, spans := range traces {
-		for _, s := range spans {
-			s.appendTo(t, all, byte(i+1))
+	all := spans.New()
+	for i, list := range traces {
+		for _, s := range list {
+			s.appendTo(all, byte(i+1))
 		}
 	}
-	wire, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(all)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return wire
+	return all.OTLP()
 }
 
-func (s *Span) appendTo(t testing.TB, all ptrace.Traces, traceID byte) {
-	r := all.ResourceSpans().AppendEmpty()
-	put(t, r.Resource().Attributes(), s.Resource)
-	if s.Service != "" {
-		r.Resource().Attributes().PutStr("service.name", s.Service)
-	}
-	scope := r.ScopeSpans().AppendEmpty()
-	scope.Scope().SetName(s.Scope)
-	out := scope.Spans().AppendEmpty()
-	out.SetTraceID(pcommon.TraceID{15: traceID})
-	out.SetSpanID(pcommon.SpanID{7: s.ID})
-	out.SetParentSpanID(pcommon.SpanID{7: s.Parent})
-	out.SetName(s.Name)
-	out.TraceState().FromRaw(s.TraceState)
-	out.SetStartTimestamp(pcommon.Timestamp(Epoch + uint64(s.At)))
-	out.SetEndTimestamp(pcommon.Timestamp(Epoch + uint64(s.At+s.Takes)))
-	out.SetKind(s.Kind)
-	out.Status().SetCode(s.Status)
-	out.Status().SetMessage(s.Message)
-	put(t, out.Attributes(), s.Attrs)
+func (s *Span) appendTo(all *spans.Batch, traceID byte) {
+	out := all.Add(spans.Span{Trace: [16]byte{15: traceID}, ID: [8]byte{7: s.ID}, Parent: [8]byte{7: s.Parent},
+		Service: s.Service, Resource: s.Resource, Scope: s.Scope, Name: s.Name, Kind: s.Kind, TraceState: s.TraceState,
+		Start: time.Unix(0, int64(Epoch)).Add(s.At), Duration: s.Takes, Status: s.Status, Message: s.Message, Attributes: s.Attrs})
 	for _, e := range s.Events {
 		event := out.Events().AppendEmpty()
 		attrs := map[string]any{}
@@ -107,20 +88,12 @@ func (s *Span) appendTo(t testing.TB, all ptrace.Traces, traceID byte) {
 				attrs[k] = v
 			}
 		}
-		put(t, event.Attributes(), attrs)
+		spans.Put(event.Attributes(), attrs)
 	}
 	for _, id := range s.Links {
 		link := out.Links().AppendEmpty()
 		link.SetTraceID(pcommon.TraceID{15: 9})
 		link.SetSpanID(pcommon.SpanID{7: id})
-	}
-}
-
-func put(t testing.TB, m pcommon.Map, attrs map[string]any) {
-	for k, v := range attrs {
-		if err := m.PutEmpty(k).FromRaw(v); err != nil {
-			t.Fatal(err)
-		}
 	}
 }
 

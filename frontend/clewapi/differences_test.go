@@ -1,7 +1,6 @@
 package clewapi
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -10,75 +9,40 @@ import (
 	"testing"
 	"time"
 
-	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/frontend"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
+	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/querier"
-	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/columns"
-	"github.com/clewtrace/clew/storage/manifest"
-	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/storagetest/spans"
 )
-
-// comparedSet gives a querier the spans of one set, and no blocks.
-type comparedSet struct{ *columns.Set }
-
-func (s comparedSet) Recent(context.Context, tenant.ID, uint64) (storage.Recent, uint64) {
-	parts := s.Parts()
-	return storage.Recent{Sources: parts[:]}, 0
-}
-
-func (comparedSet) View(context.Context, tenant.ID, uint64) (*manifest.State, error) {
-	return new(manifest.State), nil
-}
-
-func (comparedSet) Open(tenant.ID, *manifest.Entry) (*block.Block, error) { panic("there are none") }
 
 var comparedStart = time.Unix(1_700_000_040, 0) // a whole minute
 
 // comparedAPI has 20 minutes of a service with a call a second on six pods. In the last five, two pods have a
 // new version, whose calls all fail.
 func comparedAPI(t *testing.T) http.Handler {
-	td := ptrace.NewTraces()
+	batch := spans.New()
 	for i := range 1200 {
 		pod, version := i%6, "1"
 		if i >= 900 && pod < 2 {
 			version = `2 "b"`
 		}
-		rs := td.ResourceSpans().AppendEmpty()
-		rs.Resource().Attributes().PutStr("service.name", "pay")
-		rs.Resource().Attributes().PutStr("service.version", version)
-		rs.Resource().Attributes().PutStr("k8s.pod.name", fmt.Sprint("pay-", version[:1], pod))
-		s := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
-		s.SetTraceID([16]byte{1, byte(i >> 8), byte(i)})
-		s.SetSpanID([8]byte{1})
-		s.SetName("charge")
-		s.SetKind(ptrace.SpanKindServer)
-		s.SetStartTimestamp(pcommon.NewTimestampFromTime(comparedStart.Add(time.Duration(i)*time.Second + time.Millisecond)))
-		s.SetEndTimestamp(s.StartTimestamp() + 5e6)
-		s.Attributes().PutStr("request", fmt.Sprint(i))
-		s.Attributes().PutInt("dice", int64(i%7))
-		s.Attributes().PutInt("http.status_code", 200)
+		s := spans.Span{Trace: [16]byte{1, byte(i >> 8), byte(i)}, ID: [8]byte{1}, Name: "charge", Kind: ptrace.SpanKindServer,
+			Service: "pay", Version: version, Resource: spans.Attributes{"k8s.pod.name": fmt.Sprint("pay-", version[:1], pod)},
+			Start: comparedStart.Add(time.Duration(i)*time.Second + time.Millisecond), Duration: 5 * time.Millisecond,
+			Attributes: spans.Attributes{"request": fmt.Sprint(i), "dice": i % 7, "http.status_code": 200}}
 		if version != "1" {
-			s.Status().SetCode(ptrace.StatusCodeError)
-			s.Status().SetMessage("no key")
-			s.Attributes().PutInt("http.status_code", 500)
-			s.Attributes().PutBool("odd name", true)
+			s.Status, s.Message = ptrace.StatusCodeError, "no key"
+			s.Attributes["http.status_code"] = 500
+			s.Attributes["odd name"] = true
 		}
+		batch.Add(s)
 	}
-	wire, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)
-	set := comparedSet{columns.New("live", columns.DefaultOptions())}
-	if err == nil {
-		_, err = set.Append(wire, uint64(comparedStart.UnixNano()))
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return New(frontend.DefaultConfig(), querier.New(querier.DefaultConfig(), set, set, querier.Options{}), frontend.Options{})
+	q := lab.QuerierOver(t, querier.DefaultConfig(), lab.SetOf(t, batch, comparedStart))
+	return New(frontend.DefaultConfig(), q, frontend.Options{})
 }
 
 func TestDifferences(t *testing.T) {

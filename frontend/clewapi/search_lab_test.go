@@ -10,11 +10,8 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"testing"
+	"time"
 
-	"github.com/google/uuid"
-	"github.com/klauspost/compress/s2"
-
-	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/querygrpc"
 	"github.com/clewtrace/clew/cluster/querygrpc/querygrpctest"
 	"github.com/clewtrace/clew/cluster/remote/remotetest"
@@ -22,11 +19,8 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/clewapi"
 	"github.com/clewtrace/clew/frontend/dispatch"
-	"github.com/clewtrace/clew/ingester"
-	"github.com/clewtrace/clew/ingester/ingestertest"
-	"github.com/clewtrace/clew/internal/vfs"
+	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/querier"
-	"github.com/clewtrace/clew/querier/recent"
 	"github.com/clewtrace/clew/query/traceqltest"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -54,36 +48,31 @@ func (f farIngester) Recent(ctx context.Context, id tenant.ID, version uint64) (
 	return r, newer
 }
 
-// newSearchLab cuts a block behind each push for which cut says so.
-func newSearchLab(t *testing.T, set traceqltest.Set, cut func() bool) *searchLab {
-	in := ingestertest.Open(t, vfs.NewMemory(), "data", ingester.DefaultConfig())
-	t.Cleanup(in.Stop)
-	stream := portion.Stream{Tenant: tenant.Single, Boot: uuid.New(), Builder: in.Identity()}
-	for i, b := range set.OTLP() {
-		_, err := in.Push(t.Context(), &portion.Portion{Stream: stream, Seq: uint64(i + 1), Payload: s2.Encode(nil, b), RawSize: len(b), ReceivedUnixNano: traceqltest.Now})
-		if err == nil && cut() {
-			err = in.Flush(t.Context())
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	live, cfg := recent.Alone(in.Identity(), in), querier.DefaultConfig()
-	far := farIngester{live, remotetest.New(t, pushdown.Evaluate)}
+// clusterOver returns two queriers that share the queries, with the live spans in another process.
+func clusterOver(t *testing.T, l *lab.Lab) *dispatch.Dispatcher {
+	far, cfg := farIngester{l.Live, remotetest.New(t, pushdown.Evaluate)}, querier.DefaultConfig()
 	var workers []dispatch.Worker
 	for i := range 2 {
 		name := fmt.Sprint("querier-", i)
-		conn, _ := querygrpctest.Serve(t, querier.New(cfg, far, in.Blocks, querier.Options{}))
+		conn, _ := querygrpctest.Serve(t, querier.New(cfg, far, l.Blocks, querier.Options{}))
 		workers = append(workers, dispatch.Worker{Name: name, Querier: querygrpc.NewClient(name, conn, 1<<30)})
 	}
 	divided := dispatch.DefaultConfig()
 	divided.ShardSpans = 1
-	cluster := dispatch.New(divided, func() []dispatch.Worker { return workers }, dispatch.Options{Metrics: cfg.MetricsOptions(), Logger: slog.New(slog.DiscardHandler)})
-	with := func(cfg querier.Config) *querier.Querier { return querier.New(cfg, live, in.Blocks, querier.Options{}) }
-	one := with(cfg)
-	return &searchLab{t, one, with, map[string]http.Handler{
-		"one process": clewapi.New(frontend.DefaultConfig(), one, frontend.Options{}),
-		"cluster":     clewapi.New(frontend.DefaultConfig(), cluster, frontend.Options{}),
+	return dispatch.New(divided, func() []dispatch.Worker { return workers }, dispatch.Options{Metrics: cfg.MetricsOptions(), Logger: slog.New(slog.DiscardHandler)})
+}
+
+// newSearchLab cuts a block behind each push for which cut says so.
+func newSearchLab(t *testing.T, set traceqltest.Set, cut func() bool) *searchLab {
+	l := lab.New(t)
+	l.Received = time.Unix(0, int64(traceqltest.Now))
+	for _, b := range set.OTLP() {
+		l.PushOTLP(tenant.Single, b, cut())
+	}
+	with := func(cfg querier.Config) *querier.Querier { return l.NewQuerier(cfg, querier.Options{}) }
+	return &searchLab{t, l.Querier, with, map[string]http.Handler{
+		"one process": clewapi.New(frontend.DefaultConfig(), l.Querier, frontend.Options{}),
+		"cluster":     clewapi.New(frontend.DefaultConfig(), clusterOver(t, l), frontend.Options{}),
 	}}
 }
 

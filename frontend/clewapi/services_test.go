@@ -1,7 +1,6 @@
 package clewapi
 
 import (
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -12,14 +11,13 @@ import (
 	"testing"
 	"time"
 
-	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
+	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
-	"github.com/clewtrace/clew/storage/trace"
 )
 
 // fleetStart is a whole minute. The fleet has spans from 20 minutes before it to 20 minutes after.
@@ -65,34 +63,13 @@ func fleet() (spans []fleetSpan) {
 }
 
 func serveFleet(t *testing.T, spans []fleetSpan, now time.Time) http.Handler {
-	td := ptrace.NewTraces()
+	batch := testspans.New()
 	for i, f := range spans {
-		rs := td.ResourceSpans().AppendEmpty()
-		rs.Resource().Attributes().PutStr("service.name", f.service)
-		rs.Resource().Attributes().PutStr("service.version", f.version)
-		s := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
-		var id [16]byte
-		binary.BigEndian.PutUint32(id[:], uint32(i+1))
-		s.SetTraceID(id)
-		s.SetSpanID([8]byte{1})
-		s.SetName(f.name)
-		s.SetKind(f.kind)
-		s.SetStartTimestamp(pcommon.NewTimestampFromTime(f.at))
-		s.SetEndTimestamp(pcommon.NewTimestampFromTime(f.at.Add(f.took)))
-		if f.failed {
-			s.Status().SetCode(ptrace.StatusCodeError)
-		}
-	}
-	wire, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)
-	if err != nil {
-		t.Fatal(err)
-	}
-	traces, err := trace.AssembleAll(wire)
-	if err != nil {
-		t.Fatal(err)
+		batch.Add(testspans.Span{Trace: siteTraceID(i), ID: [8]byte{1}, Service: f.service, Resource: testspans.Attributes{"service.version": f.version},
+			Name: f.name, Kind: f.kind, Start: f.at, Duration: f.took, Status: testspans.ErrorIf(f.failed)})
 	}
 	cfg := frontend.DefaultConfig()
-	a := &api{cfg: cfg, fe: frontend.New(cfg, frontend.Options{MaxMetricsRange: 3 * time.Hour}), ql: &ft.TraceQL{Counted: traces}, now: func() time.Time { return now }}
+	a := &api{cfg: cfg, fe: frontend.New(cfg, frontend.Options{MaxMetricsRange: 3 * time.Hour}), ql: &ft.TraceQL{Counted: batch.Assemble()}, now: func() time.Time { return now }}
 	return a.handler(nil)
 }
 

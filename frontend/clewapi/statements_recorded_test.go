@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/storage/storagetest/spans"
 )
 
 // The spans were recorded from real instrumentations; see integration/instrumented.
@@ -16,13 +18,15 @@ func TestStatementsOfInstrumentations(t *testing.T) {
 	l := newDependencyLab(t)
 	for name, format := range map[string]ptrace.Unmarshaler{"shop.json": &ptrace.JSONUnmarshaler{}, "stock.pb": &ptrace.ProtoUnmarshaler{}} {
 		b, err := os.ReadFile("../../querier/testdata/instrumented/" + name)
-		if err == nil {
-			l.next, err = format.UnmarshalTraces(b)
-		}
 		if err != nil {
 			t.Fatal(err)
 		}
-		l.start = l.next.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0).StartTimestamp().AsTime().Add(-5 * time.Minute).Truncate(time.Minute)
+		recorded, err := format.UnmarshalTraces(b)
+		if err != nil {
+			t.Fatal(err)
+		}
+		l.lab.Next = spans.From(recorded)
+		l.start = recorded.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0).StartTimestamp().AsTime().Add(-5 * time.Minute).Truncate(time.Minute)
 		l.push(name == "stock.pb")
 	}
 	var all dependencyReply

@@ -22,10 +22,11 @@ import (
 	"github.com/clewtrace/clew/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
+	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/query/traceql"
-	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -64,29 +65,18 @@ func siteTraceID(i int) (id pcommon.TraceID) {
 }
 
 func newSite(t *testing.T, calls []siteCall) *site {
-	td := ptrace.NewTraces()
-	scopes := map[[2]string]ptrace.SpanSlice{}
+	batch := spans.New()
 	for i, c := range calls {
 		span := func(service, namespace string, kind ptrace.SpanKind, status ptrace.StatusCode) ptrace.Span {
-			if _, ok := scopes[[2]string{service, namespace}]; !ok {
-				rs := td.ResourceSpans().AppendEmpty()
-				if rs.Resource().Attributes().PutStr("service.name", service); namespace != "" {
-					rs.Resource().Attributes().PutStr("service.namespace", namespace)
-				}
-				scopes[[2]string{service, namespace}] = rs.ScopeSpans().AppendEmpty().Spans()
+			s := spans.Span{Trace: siteTraceID(i), ID: [8]byte{byte(kind)}, Service: service, Name: cmp.Or(c.name, "charge"), Kind: kind, Status: status,
+				Start: comparedStart.Add(time.Duration(c.second)*time.Second + time.Millisecond), Duration: cmp.Or(c.took, 5*time.Millisecond)}
+			if namespace != "" {
+				s.Resource = spans.Attributes{"service.namespace": namespace}
 			}
-			s := scopes[[2]string{service, namespace}].AppendEmpty()
-			s.SetTraceID(siteTraceID(i))
-			s.SetSpanID([8]byte{byte(kind)})
-			s.SetName(cmp.Or(c.name, "charge"))
-			s.SetKind(kind)
-			s.Status().SetCode(status)
-			s.SetStartTimestamp(pcommon.NewTimestampFromTime(comparedStart.Add(time.Duration(c.second)*time.Second + time.Millisecond)))
-			s.SetEndTimestamp(s.StartTimestamp() + pcommon.Timestamp(cmp.Or(c.took, 5*time.Millisecond)))
 			if c.oneIn > 0 {
-				s.TraceState().FromRaw(fmt.Sprintf("ot=th:%x", 16-16/c.oneIn))
+				s.TraceState = fmt.Sprintf("ot=th:%x", 16-16/c.oneIn)
 			}
-			return s
+			return batch.Join(s)
 		}
 		client := span("web", "front", ptrace.SpanKindClient, c.clientStatus)
 		if c.url != "" {
@@ -95,19 +85,9 @@ func newSite(t *testing.T, calls []siteCall) *site {
 		}
 		server := span(cmp.Or(c.service, "pay"), c.namespace, ptrace.SpanKindServer, c.status)
 		server.SetParentSpanID(client.SpanID())
-		if err := server.Attributes().FromRaw(c.attributes); err != nil {
-			t.Fatal(err)
-		}
+		spans.Put(server.Attributes(), c.attributes)
 	}
-	wire, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)
-	set := comparedSet{columns.New("live", columns.DefaultOptions())}
-	if err == nil {
-		_, err = set.Append(wire, uint64(comparedStart.UnixNano()))
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := &site{Querier: querier.New(querier.DefaultConfig(), set, set, querier.Options{}), t: t}
+	s := &site{Querier: lab.QuerierOver(t, querier.DefaultConfig(), lab.SetOf(t, batch, comparedStart)), t: t}
 	s.api = New(frontend.DefaultConfig(), s, frontend.Options{MaxMetricsRange: querier.DefaultConfig().MaxMetricsRange})
 	return s
 }

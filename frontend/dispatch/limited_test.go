@@ -15,22 +15,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/uuid"
-	"github.com/klauspost/compress/s2"
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/dispatch"
 	"github.com/clewtrace/clew/frontend/jaegerapi"
 	"github.com/clewtrace/clew/frontend/tempoapi"
 	"github.com/clewtrace/clew/frontend/zipkinapi"
-	"github.com/clewtrace/clew/ingester"
-	"github.com/clewtrace/clew/ingester/ingestertest"
-	"github.com/clewtrace/clew/internal/vfs"
+	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/querier"
-	"github.com/clewtrace/clew/querier/recent"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -112,22 +106,14 @@ func tells(answer []byte) bool {
 // reader may come from what is hidden; others see it there, so that the test can fail.
 func TestLimitedReaderOfEveryAPI(t *testing.T) {
 	now := time.Now()
-	in := ingestertest.Open(t, vfs.NewMemory(), "data", ingester.DefaultConfig())
-	t.Cleanup(in.Stop)
-	stream := portion.Stream{Tenant: tenant.Single, Boot: uuid.New(), Builder: in.Identity()}
+	stored := lab.New(t)
+	stored.Received = now
 	for i := range byte(4) {
-		b := markedSpans(t, i*80+1, now.Add(-time.Duration(i+1)*time.Second))
-		_, err := in.Push(t.Context(), &portion.Portion{Stream: stream, Seq: uint64(i + 1), Payload: s2.Encode(nil, b), RawSize: len(b), ReceivedUnixNano: uint64(now.UnixNano())})
-		if err == nil && i == 1 {
-			err = in.Flush(t.Context())
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		stored.PushOTLP(tenant.Single, markedSpans(t, i*80+1, now.Add(-time.Duration(i+1)*time.Second)), i == 1)
 	}
 	var workers []dispatch.Worker
 	for i := range 3 {
-		workers = append(workers, serve(t, fmt.Sprint("querier-", i), querier.New(wide(), recent.Alone(in.Identity(), in), in.Blocks, querier.Options{})))
+		workers = append(workers, serve(t, fmt.Sprint("querier-", i), stored.NewQuerier(wide(), querier.Options{})))
 	}
 	limits := wide()
 	d := dispatch.New(config(), func() []dispatch.Worker { return workers }, dispatch.Options{Metrics: limits.MetricsOptions(), Logger: slog.New(slog.DiscardHandler)})

@@ -7,19 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/uuid"
-	"github.com/klauspost/compress/s2"
-
-	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/querygrpc"
 	"github.com/clewtrace/clew/cluster/querygrpc/querygrpctest"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/dispatch"
-	"github.com/clewtrace/clew/ingester"
-	"github.com/clewtrace/clew/ingester/ingestertest"
-	"github.com/clewtrace/clew/internal/vfs"
+	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/querier"
-	"github.com/clewtrace/clew/querier/recent"
 	"github.com/clewtrace/clew/query/traceqltest"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -54,32 +47,25 @@ func serve(t testing.TB, name string, q querygrpc.Querier) dispatch.Worker {
 }
 
 // put pushes spans to an ingester, some of them into blocks.
-func put(t testing.TB, rng *rand.Rand, pushes [][]byte) *ingestertest.Instance {
-	in := ingestertest.Open(t, vfs.NewMemory(), "data", ingester.DefaultConfig())
-	t.Cleanup(in.Stop)
-	stream := portion.Stream{Tenant: tenant.Single, Boot: uuid.New(), Builder: in.Identity()}
-	for i, b := range pushes {
-		_, err := in.Push(t.Context(), &portion.Portion{Stream: stream, Seq: uint64(i + 1), Payload: s2.Encode(nil, b), RawSize: len(b), ReceivedUnixNano: traceqltest.Now})
-		if err == nil && rng.IntN(3) == 0 {
-			err = in.Flush(t.Context())
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+func put(t testing.TB, rng *rand.Rand, pushes [][]byte) *lab.Lab {
+	l := lab.New(t)
+	l.Received = time.Unix(0, int64(traceqltest.Now))
+	for _, b := range pushes {
+		l.PushOTLP(tenant.Single, b, rng.IntN(3) == 0)
 	}
-	return in
+	return l
 }
 
 // ask returns a querier for the spans of an ingester.
-func ask(in *ingestertest.Instance) *querier.Querier {
-	return querier.New(wide(), recent.Alone(in.Identity(), in), in.Blocks, querier.Options{ProgressEvery: time.Nanosecond})
+func ask(l *lab.Lab) *querier.Querier {
+	return l.NewQuerier(wide(), querier.Options{ProgressEvery: time.Nanosecond})
 }
 
 // several returns one to four queriers for the spans of an ingester, which answer together.
-func several(t testing.TB, rng *rand.Rand, in *ingestertest.Instance) *dispatch.Dispatcher {
+func several(t testing.TB, rng *rand.Rand, l *lab.Lab) *dispatch.Dispatcher {
 	var workers []dispatch.Worker
 	for i := range 1 + rng.IntN(4) {
-		workers = append(workers, serve(t, fmt.Sprint("querier-", i), ask(in)))
+		workers = append(workers, serve(t, fmt.Sprint("querier-", i), ask(l)))
 	}
 	limits := wide()
 	return dispatch.New(config(), func() []dispatch.Worker { return workers }, dispatch.Options{Metrics: limits.MetricsOptions(), Logger: slog.New(slog.DiscardHandler)})

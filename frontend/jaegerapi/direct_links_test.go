@@ -10,7 +10,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/frontend"
@@ -18,8 +17,8 @@ import (
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/query/traceqltest"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/trace"
 )
 
 // linksEnd is the end of the requests below. It is not a whole minute.
@@ -28,7 +27,7 @@ var linksEnd = time.Unix(1_700_000_060, 0)
 // orderEachMinute has the same trace in each of the three hours before linksEnd.
 func orderEachMinute(t *testing.T) *evaluated {
 	t.Helper()
-	td := ptrace.NewTraces()
+	batch := spans.New()
 	for minute := range 180 {
 		for i, s := range []struct {
 			parent    byte
@@ -44,32 +43,15 @@ func orderEachMinute(t *testing.T) *evaluated {
 			{4, "stock", ptrace.SpanKindServer, false, ""},
 			{1, "orders", ptrace.SpanKindClient, false, "peer.service=stock"}, // without a server span
 		} {
-			rs := td.ResourceSpans().AppendEmpty()
-			rs.Resource().Attributes().PutStr("service.name", s.service)
-			span := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
-			span.SetTraceID([16]byte{1, byte(minute)})
-			span.SetSpanID([8]byte{byte(i + 1)})
-			span.SetParentSpanID([8]byte{s.parent})
-			span.SetKind(s.kind)
-			span.SetStartTimestamp(pcommon.NewTimestampFromTime(linksEnd.Add(-time.Duration(minute)*time.Minute - 10*time.Second)))
-			span.SetEndTimestamp(span.StartTimestamp() + 1e6)
-			if s.failed {
-				span.Status().SetCode(ptrace.StatusCodeError)
-			}
+			span := batch.Add(spans.Span{Trace: [16]byte{1, byte(minute)}, ID: [8]byte{byte(i + 1)}, Parent: [8]byte{s.parent}, Service: s.service, Kind: s.kind,
+				Start: linksEnd.Add(-time.Duration(minute)*time.Minute - 10*time.Second), Duration: time.Millisecond, Status: spans.ErrorIf(s.failed)})
 			if key, value, ok := strings.Cut(s.attribute, "="); ok {
 				span.Attributes().PutStr(key, value)
 			}
 		}
 	}
-	b, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)
-	if err != nil {
-		t.Fatal(err)
-	}
-	traces, err := trace.AssembleAll(b)
-	if err != nil {
-		t.Fatal(err)
-	}
-	data, err := traceqltest.Read(b)
+	traces := batch.Assemble()
+	data, err := traceqltest.Read(batch.OTLP())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,18 +9,17 @@ import (
 	"testing"
 	"time"
 
-	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/frontend"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
-	"github.com/clewtrace/clew/storage/trace"
+	"github.com/clewtrace/clew/storage/storagetest/spans"
 )
 
 // shopGraph has a node of every kind. Spans are numbered by their place, from 1.
 func shopGraph(t *testing.T) *ft.TraceQL {
 	const server, client, producer, consumer = ptrace.SpanKindServer, ptrace.SpanKindClient, ptrace.SpanKindProducer, ptrace.SpanKindConsumer
-	td := ptrace.NewTraces()
+	batch := spans.New()
 	for i, s := range []struct {
 		trace, parent, link byte
 		service             string
@@ -40,15 +39,8 @@ func shopGraph(t *testing.T) *ft.TraceQL {
 		{2, 0, 7, "audit", consumer, 30, ""}, // only its link says where the message is from
 		{3, 0, 0, "report", client, 9, "db.system=postgresql db.name=orders"},
 	} {
-		rs := td.ResourceSpans().AppendEmpty()
-		rs.Resource().Attributes().PutStr("service.name", s.service)
-		sp := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
-		sp.SetTraceID([16]byte{s.trace})
-		sp.SetSpanID([8]byte{byte(i + 1)})
-		sp.SetParentSpanID([8]byte{s.parent})
-		sp.SetKind(s.kind)
-		sp.SetStartTimestamp(pcommon.Timestamp(ft.Epoch))
-		sp.SetEndTimestamp(pcommon.Timestamp(ft.Epoch + s.ms*uint64(time.Millisecond)))
+		sp := batch.Add(spans.Span{Trace: [16]byte{s.trace}, ID: [8]byte{byte(i + 1)}, Parent: [8]byte{s.parent}, Service: s.service, Kind: s.kind,
+			Start: time.Unix(0, int64(ft.Epoch)), Duration: time.Duration(s.ms) * time.Millisecond})
 		if i == 1 {
 			sp.Status().SetCode(ptrace.StatusCodeError) // for the client alone
 		}
@@ -62,15 +54,7 @@ func shopGraph(t *testing.T) *ft.TraceQL {
 			l.SetSpanID([8]byte{s.link})
 		}
 	}
-	b, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)
-	if err != nil {
-		t.Fatal(err)
-	}
-	all, err := trace.AssembleAll(b)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return &ft.TraceQL{Counted: all}
+	return &ft.TraceQL{Counted: batch.Assemble()}
 }
 
 type graphEdge struct {

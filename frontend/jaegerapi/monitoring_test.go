@@ -13,15 +13,15 @@ import (
 	"testing"
 	"time"
 
-	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/frontend"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
+	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
@@ -60,34 +60,19 @@ func (c *counting) QueryMetrics(ctx context.Context, _ tenant.ID, r *traceql.Met
 
 // newCounting stores calls.
 func newCounting(t *testing.T, calls []monitoredCall) *counting {
-	all := ptrace.NewTraces()
+	batch := spans.New()
 	for i, c := range calls {
-		r := all.ResourceSpans().AppendEmpty()
+		s := spans.Span{Trace: [16]byte{0: 1, 14: byte(i >> 8), 15: byte(i)}, ID: spans.ID(1), Name: c.name, Kind: c.kind,
+			Start: c.start, Duration: c.took, Status: spans.ErrorIf(c.failed)}
 		if c.service != "unknown-service" || i%2 == 0 {
-			r.Resource().Attributes().PutStr("service.name", c.service)
+			s.Resource = spans.Attributes{"service.name": c.service}
 		}
-		s := r.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
-		s.SetTraceID(pcommon.TraceID{0: 1, 14: byte(i >> 8), 15: byte(i)})
-		s.SetSpanID(pcommon.SpanID{7: 1})
-		s.SetName(c.name)
-		s.SetKind(c.kind)
 		if c.sampled {
-			s.TraceState().FromRaw("ot=th:c")
+			s.TraceState = "ot=th:c"
 		}
-		s.SetStartTimestamp(pcommon.NewTimestampFromTime(c.start))
-		s.SetEndTimestamp(pcommon.NewTimestampFromTime(c.start.Add(c.took)))
-		if c.failed {
-			s.Status().SetCode(ptrace.StatusCodeError)
-		}
+		batch.Add(s)
 	}
-	wire, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(all)
-	if err != nil {
-		t.Fatal(err)
-	}
-	set := columns.New("test", columns.DefaultOptions())
-	if _, err := set.Append(wire, 0); err != nil {
-		t.Fatal(err)
-	}
+	set := lab.SetOf(t, batch, time.Unix(0, 0))
 	out := &counting{}
 	for _, p := range set.Parts() {
 		batches, err := p.(storage.Scanner).Batches(t.Context())

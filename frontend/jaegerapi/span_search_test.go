@@ -15,8 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/uuid"
-	"github.com/klauspost/compress/s2"
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 	"google.golang.org/grpc/codes"
@@ -24,27 +22,23 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/frontend"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
-	"github.com/clewtrace/clew/ingester"
-	"github.com/clewtrace/clew/ingester/ingestertest"
-	"github.com/clewtrace/clew/internal/vfs"
-	"github.com/clewtrace/clew/querier"
-	"github.com/clewtrace/clew/querier/recent"
+	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/storage"
+	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// lab is a real querier. It counts the whole traces that are read.
-type lab struct {
+// fixture is a real querier. It counts the whole traces that are read.
+type fixture struct {
 	frontend.FullQuerier
 	spans []labSpan
 	read  atomic.Int64
 }
 
-func (l *lab) Traces(ctx context.Context, id tenant.ID, ids []trace.ID, within storage.TimeRange) ([]*trace.Trace, storage.Completeness, error) {
+func (l *fixture) Traces(ctx context.Context, id tenant.ID, ids []trace.ID, within storage.TimeRange) ([]*trace.Trace, storage.Completeness, error) {
 	l.read.Add(int64(len(ids)))
 	return l.FullQuerier.Traces(ctx, id, ids, within)
 }
@@ -69,33 +63,22 @@ func labSpans(td ptrace.Traces) (out []labSpan) {
 }
 
 // labOf stores each batch in a block of its own, except the last one, which stays live.
-func labOf(t *testing.T, batches ...ptrace.Traces) *lab {
+func labOf(t *testing.T, batches ...ptrace.Traces) *fixture {
 	t.Helper()
-	in := ingestertest.Open(t, vfs.NewMemory(), "data", ingester.DefaultConfig())
-	t.Cleanup(in.Stop)
-	l := &lab{FullQuerier: querier.New(querier.DefaultConfig(), recent.Alone(in.Identity(), in), in.Blocks, querier.Options{})}
-	stream := portion.Stream{Tenant: tenant.Single, Boot: uuid.New(), Builder: in.Identity()}
+	l := lab.New(t)
+	f := &fixture{FullQuerier: l.Querier}
 	for i, td := range batches {
-		l.spans = append(l.spans, labSpans(td)...)
-		b, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)
-		if err == nil {
-			_, err = in.Push(t.Context(), &portion.Portion{Stream: stream, Seq: uint64(i + 1), Payload: s2.Encode(nil, b), RawSize: len(b), ReceivedUnixNano: uint64(time.Now().UnixNano())})
-		}
-		if err == nil && i < len(batches)-1 {
-			err = in.Flush(t.Context())
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		f.spans = append(f.spans, labSpans(td)...)
+		l.PushOTLP(tenant.Single, testspans.From(td).OTLP(), i < len(batches)-1)
 	}
-	return l
+	return f
 }
 
 const labTraces = 40
 
 // newLab has traces that are split among blocks and live spans. Many spans have the same start, duration or
 // span ID, and some start long after their trace. One trace has more than listedSpans spans.
-func newLab(t *testing.T) *lab {
+func newLab(t *testing.T) *fixture {
 	r := rand.New(rand.NewPCG(1, 2))
 	batches := []ptrace.Traces{ptrace.NewTraces(), ptrace.NewTraces(), ptrace.NewTraces()}
 	for i := range labTraces {
@@ -104,18 +87,10 @@ func newLab(t *testing.T) *lab {
 			n = listedSpans + 8
 		}
 		for j := range n {
-			rs := batches[r.IntN(len(batches))].ResourceSpans().AppendEmpty()
-			rs.Resource().Attributes().PutStr("service.name", fmt.Sprint("s", j%3))
-			s := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
-			s.SetTraceID(id)
-			s.SetSpanID(pcommon.SpanID{byte(r.IntN(3)), byte(j + 1)})
-			s.SetName(fmt.Sprint("op", r.IntN(3)))
-			start := ft.Epoch + uint64(i/2+j%3*r.IntN(15))*1e9
-			s.SetStartTimestamp(pcommon.Timestamp(start))
-			s.SetEndTimestamp(pcommon.Timestamp(start + uint64(r.IntN(6))*1e6))
-			if err := s.Attributes().FromRaw(map[string]any{"code": 200 + 100*(i%4), "ratio": 2500000.5, "cached": i%2 == 0, "list": []any{"a", "b"}}); err != nil {
-				t.Fatal(err)
-			}
+			testspans.From(batches[r.IntN(len(batches))]).Add(testspans.Span{Trace: id, ID: [8]byte{byte(r.IntN(3)), byte(j + 1)},
+				Service: fmt.Sprint("s", j%3), Name: fmt.Sprint("op", r.IntN(3)),
+				Start: time.Unix(int64(i/2+j%3*r.IntN(15)), int64(ft.Epoch)), Duration: time.Duration(r.IntN(6)) * time.Millisecond,
+				Attributes: testspans.Attributes{"code": 200 + 100*(i%4), "ratio": 2500000.5, "cached": i%2 == 0, "list": []any{"a", "b"}}})
 		}
 	}
 	return labOf(t, batches...)

@@ -1,7 +1,6 @@
 package importer
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"slices"
@@ -9,9 +8,9 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/compactor"
-	"github.com/clewtrace/clew/querier/thin"
+	"github.com/clewtrace/clew/integration/lab"
+	"github.com/clewtrace/clew/integration/lab/compaction"
 	"github.com/clewtrace/clew/storage/retention"
-	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	it "github.com/clewtrace/clew/transfer/importer/importertest"
 )
 
@@ -20,14 +19,11 @@ func TestWithCompactor(t *testing.T) {
 	cfg := compactor.DefaultConfig()
 	cfg.Interval, cfg.RetentionRulesDelay, cfg.RetentionRulesFile = 10*time.Minute, 0, filepath.Join(t.TempDir(), "rules.yaml")
 	it.Must(0, os.WriteFile(cfg.RetentionRulesFile, []byte(`rules: [{query: '{ span.keep != "yes" }', retention: 3d}]`), 0o600))
-	testwait.Bubble(t, func(t *testing.T) {
-		time.Sleep(time.Until(now))
+	lab.At(t, now, func(t *testing.T) {
 		f := newFixture(t)
 		f.Checkpoint, f.Policy.Lists = 0, []retention.Rules{{List: []retention.Rule{{Retention: 3 * day}}}}
 		compact := func() error {
-			ctx, stop := context.WithTimeout(t.Context(), 2*time.Hour)
-			defer stop()
-			it.Must(compactor.New(f.Manifests, f.Store, cfg, compactor.Options{Judge: thin.New})).Run(ctx)
+			compaction.Run(t, f.Store, f.Manifests, cfg, 2*time.Hour)
 			return nil
 		}
 		span := func(n uint64, age time.Duration, keep string) []byte {

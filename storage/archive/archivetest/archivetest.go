@@ -4,20 +4,17 @@ package archivetest
 import (
 	"context"
 	"encoding/binary"
-	"maps"
-	"slices"
 	"testing"
 	"time"
 
 	"github.com/oklog/ulid/v2"
-	"go.opentelemetry.io/collector/pdata/pcommon"
-	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -94,36 +91,24 @@ type Span struct {
 }
 
 // OTLP encodes spans as TracesData.
-func OTLP(spans ...Span) []byte {
-	td, byResource := ptrace.NewTraces(), map[[2]string]ptrace.SpanSlice{}
-	for _, s := range spans {
-		list, ok := byResource[[2]string{s.Service, s.Namespace}]
-		if !ok {
-			rs := td.ResourceSpans().AppendEmpty()
-			rs.Resource().Attributes().PutStr("service.name", s.Service)
-			if s.Namespace != "" {
-				rs.Resource().Attributes().PutStr("k8s.namespace.name", s.Namespace)
-			}
-			list = rs.ScopeSpans().AppendEmpty().Spans()
-			byResource[[2]string{s.Service, s.Namespace}] = list
+func OTLP(list ...Span) []byte {
+	batch := spans.New()
+	for _, s := range list {
+		out := spans.Span{Trace: ID(s.Trace), ID: s.spanID(s.N), Service: s.Service, Namespace: s.Namespace, Name: s.Name,
+			Start: s.Start, Duration: time.Second, Status: spans.ErrorIf(s.Failed), Attributes: s.Attributes}
+		if s.Service == "" {
+			out.Resource = spans.Attributes{"service.name": ""}
 		}
-		out, id := list.AppendEmpty(), func(n int) pcommon.SpanID { own := ID(s.Trace<<16 + n); return pcommon.SpanID(own[:8]) }
-		out.SetTraceID(pcommon.TraceID(ID(s.Trace)))
-		out.SetSpanID(id(s.N))
 		if s.N != 1 {
-			out.SetParentSpanID(id(1))
+			out.Parent = s.spanID(1)
 		}
-		out.SetName(s.Name)
-		out.SetStartTimestamp(pcommon.NewTimestampFromTime(s.Start))
-		out.SetEndTimestamp(pcommon.NewTimestampFromTime(s.Start.Add(time.Second)))
-		for _, key := range slices.Sorted(maps.Keys(s.Attributes)) {
-			if err := out.Attributes().PutEmpty(key).FromRaw(s.Attributes[key]); err != nil {
-				panic(err)
-			}
-		}
-		if s.Failed {
-			out.Status().SetCode(ptrace.StatusCodeError)
-		}
+		batch.Join(out)
 	}
-	return Must(new(ptrace.ProtoMarshaler).MarshalTraces(td))
+	return batch.OTLP()
+}
+
+// spanID returns the ID of span n of the same trace.
+func (s *Span) spanID(n int) [8]byte {
+	id := ID(s.Trace<<16 + n)
+	return [8]byte(id[:8])
 }
