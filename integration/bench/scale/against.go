@@ -48,10 +48,19 @@ func (d *Day) addOther() error {
 // slowerRatio is the ratio of CPU times above which a query counts as slower than on the other binary.
 const slowerRatio = 1.15
 
+// theirFailure returns an error if the other binary's answer is faulty, or if only that answer is incomplete.
+// Its CPU time is then not that of the same work.
+func (c *cell) theirFailure() error {
+	if c.theirs.fault == nil && c.theirs.partial && !c.ours.partial {
+		return ErrIncomplete
+	}
+	return c.theirs.fault
+}
+
 // ratio divides the median CPU times of the two binaries. It returns 0 if the other binary did not answer,
 // or if both times are too short to compare.
 func (c *cell) ratio() float64 {
-	if len(c.theirs.cpus) == 0 || c.theirs.fault != nil {
+	if len(c.theirs.cpus) == 0 || c.theirFailure() != nil {
 		return 0
 	}
 	ours, theirs := c.ours.medianCPU(), c.theirs.medianCPU()
@@ -63,8 +72,8 @@ func (c *cell) ratio() float64 {
 
 // comparison returns the text that follows the CPU time in the cell.
 func (c *cell) comparison() string {
-	if c.theirs.fault != nil {
-		return "; the other binary: " + harness.FirstLine(c.theirs.fault.Error())
+	if err := c.theirFailure(); err != nil {
+		return "; the other binary: " + harness.FirstLine(err.Error())
 	}
 	if ratio := c.ratio(); ratio > 0 {
 		return fmt.Sprintf(" = %.2f × %s", ratio, harness.Seconds(c.theirs.medianCPU()))

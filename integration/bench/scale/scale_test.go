@@ -163,6 +163,19 @@ func TestSlowerCells(t *testing.T) {
 	}
 }
 
+func TestNoRatioToAnIncompleteAnswer(t *testing.T) {
+	var c cell
+	c.ours.add(outcome{cpu: time.Second})
+	c.theirs.add(outcome{cpu: 500 * time.Millisecond, partial: true})
+	if got := c.comparison(); c.ratio() != 0 || got != "; the other binary: incomplete" {
+		t.Errorf("ratio %v, %q", c.ratio(), got)
+	}
+	c.ours.partial = true
+	if c.ratio() != 2 {
+		t.Errorf("both are incomplete: ratio %v", c.ratio())
+	}
+}
+
 func TestDifferenceOfAnswers(t *testing.T) {
 	ours := []answer{{"/a", []byte(`{"series": [{"value": 0.3}], "metrics": {"inspectedBytes": 1}}`)}}
 	for theirs, want := range map[string]string{
