@@ -91,7 +91,7 @@ func (l *lab) namesRun() (pair [2]*namesRun, err error) {
 		func(_ int, r *namesRun) error { return r.server.WaitRead(l.Ctx) },
 		func(kind int, r *namesRun) error {
 			return measure(&r.ingest, r, func() (err error) {
-				t := harness.Traffic{To: []*harness.Server{r.server}, Seed: l.Seed, Spans: l.Spans, IdsInNames: float64(kind), Window: 50 * time.Minute, End: l.Began}
+				t := harness.Traffic{To: []*harness.Server{r.server}, Seed: l.Seed, Spans: l.Spans, IDsInNames: float64(kind), Window: 50 * time.Minute, End: l.Began}
 				if _, err = l.Send(l.Ctx, t); err == nil {
 					r.ingestPeak, err = host.Peak(r.server.PID())
 				}

@@ -88,7 +88,7 @@ func (l *lab) newRecovery() (*recovery, error) {
 		if err := os.CopyFS(left, os.DirFS(filled)); err != nil {
 			return nil, fmt.Errorf("copy the WAL: %w", err)
 		}
-		// newServer waits for the server to respond, but times are measured from the start of the process.
+		// NewServer waits for the server to respond, but times are measured from the start of the process.
 		if s, err = l.NewServer(left); err != nil {
 			return nil, err
 		}

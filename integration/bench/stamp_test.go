@@ -1,10 +1,10 @@
 package main
 
 import (
+	"testing"
+
 	"github.com/clewtrace/clew/integration/bench/harness"
 )
-
-import "testing"
 
 func TestStamps(t *testing.T) {
 	l := &lab{Rig: &harness.Rig{Ctx: t.Context()}}

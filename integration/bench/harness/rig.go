@@ -74,14 +74,14 @@ type Traffic struct {
 	// Port receives the spans, and defaults to PortOTLPGRPC. Headers are sent with each request.
 	Port    Port
 	Headers map[string]string
-	// window, if set, spreads the spans over that duration, up to end.
+	// Window, if set, spreads the spans over that duration, up to End.
 	Window time.Duration
 	End    time.Time
 	// Fleet retries some requests and pauses some traces, as real fleets do.
 	Fleet bool
-	// IdsInNames is the share of spans with an ID in their name.
-	IdsInNames float64
-	// wrap, if set, is applied to each connection.
+	// IDsInNames is the share of spans with an ID in their name.
+	IDsInNames float64
+	// Wrap, if set, is applied to each connection.
 	Wrap func(drive.Sender) drive.Sender
 }
 
@@ -100,8 +100,8 @@ func (r *Rig) Feed(s *Server, spans int64, watch func(*loadgen.Span)) (*drive.Re
 func (r *Rig) Config(t *Traffic) loadgen.Config {
 	cfg := loadgen.DefaultConfig()
 	cfg.Seed, cfg.Spans, cfg.Watch = t.Seed, t.Spans, t.Watch
-	if t.IdsInNames > 0 {
-		cfg.IDsInNames, cfg.IDsWithoutRoute = t.IdsInNames, 0.5
+	if t.IDsInNames > 0 {
+		cfg.IDsInNames, cfg.IDsWithoutRoute = t.IDsInNames, 0.5
 	}
 	if t.Whole {
 		cfg.LateTraces = 0

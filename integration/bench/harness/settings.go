@@ -77,7 +77,7 @@ const KeptPortions = "clew_ingester_kept_portions"
 // WrittenMetrics add up to the bytes that the server says it wrote.
 var WrittenMetrics = []string{"clew_ingester_log_written_bytes_total", "clew_storage_block_written_bytes_total"}
 
-// Compaction metrics. mergedSpans counts input spans.
+// Compaction metrics. MergedSpans counts input spans.
 const (
 	MergedSpans   = "clew_compactor_merged_spans_total"
 	MergeFailures = "clew_compactor_merge_failures_total"

@@ -3,6 +3,7 @@ package host
 import (
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
 	"time"
 )
@@ -18,7 +19,7 @@ func TestParseStat(t *testing.T) {
 			t.Errorf("%q: no error", bad)
 		}
 	}
-	if cpu, err := CPU(os.Getpid()); err != nil && os.Getenv("GOOS") == "linux" {
+	if cpu, err := CPU(os.Getpid()); err != nil && runtime.GOOS == "linux" {
 		t.Errorf("own CPU time: %v, %v", cpu, err)
 	}
 }

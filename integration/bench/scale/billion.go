@@ -112,7 +112,7 @@ func (b *Billion) table(out io.Writer, title string, visits []visit) error {
 	return t.run(out, visits)
 }
 
-// newestHours is like newest, with steps that begin on whole hours.
+// newestHours is like Newest, with steps that begin on whole hours.
 func (b *Billion) newestHours(length time.Duration) Interval {
 	in := b.Newest(length)
 	if in.Step > time.Hour {
