@@ -73,7 +73,7 @@ func TestStoredNamesAreFrozen(t *testing.T) {
 		{"storage/rollups.go", "NewerPeerService"},
 		{"storage/rollups.go", "PeerAttributes"},
 		{"storage/block/indexer/peer_names.go", "peerAttributes"},
-		{"storage/rollups/peers_attributes.go", "attributes"},
+		{"storage/rollups/naming/naming.go", "Attributes"},
 		{"storage/rollups/http_status.go", "httpStatusFields"},
 		{"storage/derived/poor_names.go", "attributeKeys"},
 	} {
