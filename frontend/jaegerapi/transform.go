@@ -23,12 +23,15 @@ func (a *api) transform(w http.ResponseWriter, r *http.Request) error {
 	if errors.As(err, new(*memory.FullError)) {
 		return err
 	}
+	// A failed read can end the request's context, and a returned error would then be reported as "the client is gone".
 	if errors.As(err, new(*http.MaxBytesError)) {
 		msg := fmt.Sprintf("body: more than %d bytes (frontend.max_upload_bytes)", a.cfg.MaxUploadBytes)
-		return &frontend.Error{Code: http.StatusRequestEntityTooLarge, Msg: msg}
+		writeError(w, msg, http.StatusRequestEntityTooLarge)
+		return nil
 	}
 	if err != nil {
-		return &frontend.Error{Code: http.StatusBadRequest, Msg: "body: " + err.Error()}
+		writeError(w, "body: "+err.Error(), http.StatusBadRequest)
+		return nil
 	}
 	traces, err := parseOTLP(body)
 	if err != nil {
