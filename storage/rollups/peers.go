@@ -177,7 +177,7 @@ func (c *columns) roleOf(row int, kind int32) naming.Role {
 // messages returns the number of messages that a span says it handles.
 func (c *columns) messages(row int) int64 {
 	if text := c.text(row, naming.MessageCount); text != "" {
-		n, _ := strconv.ParseInt(text, 10, 64) // countOf has written it
+		n, _ := strconv.ParseInt(text, 10, 64) // package naming has written it
 		return n
 	}
 	return 1

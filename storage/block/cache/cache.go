@@ -56,10 +56,10 @@ const (
 	Header       Part = iota // *IndexHeader
 	Index                    // *Index without its trace table and statistics
 	TraceIDs                 // []trace.ID
-	Traces                   // *traces
-	TraceRows                // []uint32, see TraceList
-	TraceTimes               // *TraceTimes
-	TraceEnds                // []uint64, by first row group, see Block.TraceEnds
+	Traces                   // *load.Traces
+	TraceRows                // []uint32, see load.TraceList
+	TraceTimes               // *load.TraceTimes
+	TraceEnds                // []uint64, by first row group, see load.Block.TraceEnds
 	Operations               // []OperationStats
 	Minutes                  // *format3Rollup
 	RollupInfo               // *rollups.Info

@@ -3,7 +3,11 @@ package cache
 import (
 	"context"
 	"testing"
+
+	"go.uber.org/goleak"
 )
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // TestCacheKeepsFilters loads filters and indexes into the cache once each, and then reads ten times more
 // columns than fit. No filter or index may be evicted, and the cache must stay within its budget.

@@ -40,8 +40,8 @@ type FixedColumn struct {
 //   - Add its input to indexer.RowGroup. write/gather.go fills that from live columns, and merge/rows.go
 //     and merge/values.go fill it from blocks.
 //   - If the index describes the column, extend indexer, and read the column in inspect/rebuild_spans.go.
-//   - Add it to the spans built by read/fragment.go and merge/span.go, and add its Field to read/rows.go
-//     and read/rows_domain.go.
+//   - Add it to the spans built by spans/fragment.go and merge/span.go, and add its Field to scan/scan.go
+//     and scan/domain.go.
 //   - Add its expected values to formattest/truth.go, and document it in storage/FORMAT.md.
 //
 // TestEveryColumn in storage/block fails while something is missing.

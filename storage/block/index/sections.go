@@ -53,7 +53,7 @@ type sectionInfo struct {
 //   - Add a number above, an entry here and a field to Index.
 //   - Encode it in Builder.Sections in indexer, which serves the writer, merges and rebuilds.
 //   - Collect its data in the collector in indexer/stats.go.
-//   - If searches need it, add it to SearchSections in read/index.go.
+//   - If searches need it, add it to SearchSections in load/index.go.
 //   - If skipping it would change answers, or it cannot be computed from the rows, mark it as required.
 //   - Document it in storage/FORMAT.md.
 //

@@ -17,7 +17,7 @@ type TraceTable struct {
 	IDs      []trace.ID
 	FirstRow []uint32 // len(IDs)+1 entries: the last is the number of rows
 	Start    []uint64 // smallest start
-	End      []uint64 // largest end as it was sent, see read/trace_ends.go
+	End      []uint64 // largest end as it was sent, see load.Block.TraceEnds
 	Root     []uint32 // row of the root, or NoRow if every span has a parent ID
 	Orphans  []uint32 // spans whose parent is not in the block
 	// The services of trace i are Services[SvcFirst[i]:SvcFirst[i+1]], sorted by name.

@@ -22,7 +22,7 @@ var buffers [largestBuffer + 1]sync.Pool // of *[]byte, by the power of two
 func bufferClass(bytes int) int { return max(bits.Len(uint(bytes-1)), smallestBuffer) }
 
 // PooledGroup is like Group, but reads into pooled buffers. The caller must not retain the results of
-// Bytes and must call release.
+// Bytes and must call Release.
 func (b *Block) PooledGroup(x *index.Index, g int) *RowGroupReader {
 	r := b.Group(x, g, 0)
 	r.pooled, _ = b.objects.(object.RangeReader)

@@ -11,7 +11,7 @@ import (
 // with their neighbours. From the local disk, whether a block file or the disk cache of a bucket, only the
 // needed bytes are read.
 
-// OnDisk reports whether bytes [from, to) of data.parquet should be read from the local disk. It returns
+// onDisk reports whether bytes [from, to) of data.parquet should be read from the local disk. It returns
 // false for a prefetched range, which occupies the prefetch budget until it is consumed.
 func (b *Block) onDisk(ctx context.Context, from, to uint64) bool {
 	if b.Local() {
@@ -32,7 +32,7 @@ func (b *Block) allOnDisk(ctx context.Context, list []Span) bool {
 	return !slices.ContainsFunc(list, func(s Span) bool { return !b.onDisk(ctx, s.From, s.To) })
 }
 
-// OnDisk is Block.OnDisk for the bytes of a column.
+// OnDisk is Block.onDisk for the bytes of a column.
 func (r *RowGroupReader) OnDisk(ctx context.Context, col int) bool {
 	from, to := r.Group.Chunks[col].Extent()
 	return r.Block.onDisk(ctx, from, to)

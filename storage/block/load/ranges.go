@@ -27,6 +27,6 @@ func (f *ByteRange) Done(p page.Place) {
 }
 
 // Has reports whether bytes [from, end) are in the range.
-func (r *ByteRange) Has(from, end uint64) bool {
-	return r.Off <= from && end <= r.Off+uint64(len(r.Data))
+func (f *ByteRange) Has(from, end uint64) bool {
+	return f.Off <= from && end <= f.Off+uint64(len(f.Data))
 }

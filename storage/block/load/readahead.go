@@ -99,7 +99,7 @@ func (a *readahead) release(bytes int64) {
 	a.held.Release(bytes)
 }
 
-// Span is the byte range [from, to) of an object. wanted counts the bytes in it that are needed.
+// Span is the byte range [From, To) of an object. Wanted counts the bytes in it that are needed.
 type Span struct {
 	From, To uint64
 	Wanted   int64

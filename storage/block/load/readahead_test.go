@@ -6,10 +6,13 @@ import (
 	"testing"
 
 	"github.com/oklog/ulid/v2"
+	"go.uber.org/goleak"
 
 	"github.com/clewtrace/clew/storage/block/meta"
 	"github.com/clewtrace/clew/storage/block/object"
 )
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // answers serves an object in which the value of each byte is derived from its offset.
 type answers struct {

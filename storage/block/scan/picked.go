@@ -91,7 +91,7 @@ func (p *pickedRows) pages(r *load.RowGroupReader, yield func(i int, rows []rowR
 	return nil
 }
 
-// missing returns the pages of r.want that must be read from the local disk. Remote columns are left out,
+// missing returns the pages of r.Want that must be read from the local disk. Remote columns are left out,
 // because they are prefetched or read whole with one request.
 func (p *pickedRows) missing(ctx context.Context, r *load.RowGroupReader) (list []page.Place) {
 	cols := slices.DeleteFunc(slices.Clone(r.Want), func(col int) bool {

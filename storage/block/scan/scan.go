@@ -89,7 +89,7 @@ type columnReader struct {
 
 	mu        sync.Mutex
 	keys      map[storage.FieldOf][]string
-	lastList  weak.Pointer[load.TraceList] // see TraceList
+	lastList  weak.Pointer[load.TraceList] // see traceList
 	lastTable weak.Pointer[load.Traces]    // see traceTable
 	lastTimes weak.Pointer[load.TraceTimes]
 	groups    attributeTables

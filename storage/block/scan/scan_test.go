@@ -3,12 +3,16 @@ package scan
 import (
 	"testing"
 
+	"go.uber.org/goleak"
+
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/block/cache"
 	"github.com/clewtrace/clew/storage/block/formattest"
 	"github.com/clewtrace/clew/storage/block/load"
 )
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // TestBatchesReadAlong checks that the columns that a query declares are read with one request and are
 // eventually released.

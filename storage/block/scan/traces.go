@@ -13,7 +13,7 @@ import (
 
 var _ storage.TraceLister = (*batch)(nil)
 
-// TraceList returns the trace list of the block.
+// traceList returns the trace list of the block.
 func (r *columnReader) traceList(ctx context.Context) (*load.TraceList, error) {
 	return whileInMemory(r, &r.lastList, func() (*load.TraceList, error) { return r.b.TraceList(ctx) })
 }

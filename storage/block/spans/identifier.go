@@ -17,7 +17,7 @@ type identifier struct {
 	traces  *storage.TraceRows
 	trace   int // of the last row
 	parents storage.Column
-	at      []uint32 // for each index of out, the row in parents
+	at      []uint32 // for each index of Out, the row in parents
 	ids     redaction.Identities
 	Out     [][32]byte
 }
@@ -62,7 +62,7 @@ func (m *identifier) Page(ctx context.Context, r *load.RowGroupReader, c *index.
 	})
 }
 
-// NewIdentifier returns an Identifier for len(at) rows of the traces in t. The parent ID of the i-th is in row
+// NewIdentifier returns an identifier for len(at) rows of the traces in t. The parent ID of the i-th is in row
 // at[i] of parents. The caller must call Close.
 func NewIdentifier(ctx context.Context, by trace.Likeness, t *storage.TraceRows, parents storage.Column, at []uint32) *identifier {
 	f := traceReaders.Get().(*traceReader)

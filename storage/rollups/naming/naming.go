@@ -37,7 +37,7 @@ const (
 	NumAttributes
 )
 
-// Attributes has the keys of each attribute, the current name first. parse returns "" for a value that says
+// Attributes has the keys of each attribute, the current name first. Parse returns "" for a value that says
 // nothing, and the next key is tried then.
 var Attributes = [NumAttributes]struct {
 	Keys  []string

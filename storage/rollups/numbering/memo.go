@@ -4,7 +4,7 @@ import "math/rand/v2"
 
 // Memo is a hash map for keys that are looked up for every span. The caller supplies a cheap hash.
 type Memo[K comparable, V any] struct {
-	slots   []uint32 // 1 + an index into entries; the length is a power of two, and at most a quarter are used
+	slots   []uint32 // 1 + an index into Entries; the length is a power of two, and at most a quarter are used
 	Entries []memoEntry[K, V]
 }
 
