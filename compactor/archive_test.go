@@ -41,7 +41,7 @@ func TestArchiveOutlivesRetention(t *testing.T) {
 		l.addRequests(at.Tenant, span(2))
 
 		c := l.compactor(cfg)
-		c.opts.Archive = kept
+		c.env.Archive = kept
 		for _, down = range []bool{true, false} {
 			var err error
 			for range 3 { // the compactor trusts the store's clock after several readings
@@ -62,7 +62,7 @@ func TestArchiveOutlivesRules(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
 		l := newRulesLab(t, 1, `rules: [{query: '{ name = "keep" }', retention: 9d}, {query: '{}', retention: 1h}]`, nil)
 		kept := archive.New(l.store, archive.DefaultConfig(), func(ctx context.Context, id tenant.ID) (*manifest.State, error) { return l.manifests.Read(ctx, id, 0) })
-		l.c.opts.Archive = kept
+		l.c.env.Archive = kept
 		span := func(n int) []byte { return at.OTLP(at.Span{Trace: 1, N: n, Start: l.began}) }
 		l.push(span(1))
 		at.Must(kept.Add(t.Context(), thinned, at.ID(1), archive.Note{}, func(context.Context) (*trace.Trace, error) { return trace.Assemble(span(1)) }))

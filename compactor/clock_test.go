@@ -10,7 +10,8 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/clewtrace/clew/querier/thin"
+	"github.com/clewtrace/clew/compactor/job"
+	judge "github.com/clewtrace/clew/querier/thin"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/block"
@@ -40,7 +41,7 @@ type withUpload struct {
 	l *clockLab
 }
 
-func (s withUpload) DropUploads(_ context.Context, before time.Time) (int, error) {
+func (s withUpload) DropUploads(_ context.Context, _ string, before time.Time) (int, error) {
 	if s.l.upload.Before(before) {
 		s.l.upload = time.Time{}
 	}
@@ -61,8 +62,8 @@ func (l *clockLab) setClocks(s skew) {
 
 func (l *clockLab) start() {
 	l.c = l.compactor(l.cfg)
-	l.c.opts.Judge, l.c.opts.Disk = thin.New, l.disk
-	l.c.clock = storeclock.New(l.store, storeclock.Options{Now: l.c.now, DoubtJumps: l.oneDisk})
+	l.c.env.Judge, l.c.env.Disk = judge.New, l.disk
+	l.c.env.Clock = storeclock.New(l.store, storeclock.Options{Now: l.c.env.Now, DoubtJumps: l.oneDisk})
 }
 
 // ingest adds a block as an ingester does.
@@ -70,7 +71,11 @@ func (l *clockLab) ingest() ulid.ULID {
 	l.t.Helper()
 	a, _ := l.build("a", 1)
 	blocks := blocklist.New(l.store, l.manifests, blocklist.Options{})
-	if _, err := blocks.Add(l.t.Context(), l.c.meta(l.t.Context(), "a", a.Block.ID), a.BegunAt); err != nil {
+	m, err := l.c.tenant("a").ReadMeta(l.t.Context(), a.Block.ID)
+	if err == nil {
+		_, err = blocks.Add(l.t.Context(), m, a.BegunAt)
+	}
+	if err != nil {
 		l.t.Fatal(err)
 	}
 	return a.Block.ID
@@ -136,7 +141,7 @@ func withTombstone(gone func(l *clockLab, id ulid.ULID) bool) func(*clockLab) fu
 		l.cfg.Retention = day
 		l.start()
 		l.ingest()
-		id := newJob(l.now)
+		id := job.NewID(l.now)
 		l.ok(l.commit("a", manifest.AddTombstone{ID: id, Traces: []trace.ID{{1}}}))
 		l.ok(l.store.Put(l.t.Context(), manifest.TombstoneBackupKey("a", id), nil))
 		return func() bool { return gone(l, id) }
@@ -174,7 +179,7 @@ var timedRemovals = []timedRemoval{
 	{"tombstone", day + tombstoneGrace, withTombstone(func(l *clockLab, id ulid.ULID) bool { return l.state().Tombstone(id) == nil })},
 	{"backup of a tombstone", day + tombstoneGrace, withTombstone(func(l *clockLab, id ulid.ULID) bool { return l.lacks(manifest.TombstoneBackupKey("a", id)) })},
 	{"unfinished block", orphanAge, func(l *clockLab) func() bool {
-		key := backend.BlockPrefix("a", newJob(l.now)) + block.DataObject
+		key := backend.BlockPrefix("a", job.NewID(l.now)) + block.DataObject
 		l.ok(errors.Join(l.commit("a"), l.store.Put(l.t.Context(), key, nil)))
 		return func() bool { return l.lacks(key) }
 	}},
@@ -182,8 +187,8 @@ var timedRemovals = []timedRemoval{
 		l.cfg.Retention = 0
 		l.start()
 		b := l.ingest()
-		clock, err := l.c.clock.Read(l.t.Context())
-		l.ok(errors.Join(err, l.commit("a", manifest.Expire{Job: newJob(clock.Latest), Blocks: []ulid.ULID{b}})))
+		clock, err := l.c.env.Clock.Read(l.t.Context())
+		l.ok(errors.Join(err, l.commit("a", manifest.Expire{Job: job.NewID(clock.Latest), Blocks: []ulid.ULID{b}})))
 		return func() bool { return !l.state().WasRemoved(b) }
 	}},
 }
@@ -237,8 +242,8 @@ func TestStoreClockJumps(t *testing.T) {
 	for _, ahead := range []time.Duration{0, 365 * day, -365 * day, 0} {
 		l.setClocks(skew{store: ahead})
 		l.run(time.Hour)
-		if l.upload.IsZero() || len(l.state().Blocks) != 1 || l.c.clock.Offset() != ahead {
-			t.Fatalf("%v ahead: the upload began at %v, %d blocks are left, and the offset is %v", ahead, l.upload, len(l.state().Blocks), l.c.clock.Offset())
+		if l.upload.IsZero() || len(l.state().Blocks) != 1 || l.c.env.Clock.Offset() != ahead {
+			t.Fatalf("%v ahead: the upload began at %v, %d blocks are left, and the offset is %v", ahead, l.upload, len(l.state().Blocks), l.c.env.Clock.Offset())
 		}
 	}
 	if l.run(orphanAge); !l.upload.IsZero() {
@@ -252,7 +257,7 @@ func TestGraceWithWrongClock(t *testing.T) {
 		l := newClockLab(t)
 		l.start()
 		b := l.ingest()
-		l.ok(l.commit("a", manifest.Expire{Job: newJob(l.now), Blocks: []ulid.ULID{b}}))
+		l.ok(l.commit("a", manifest.Expire{Job: job.NewID(l.now), Blocks: []ulid.ULID{b}}))
 		l.setClocks(wrong)
 		l.start()
 		for _, c := range []struct {
@@ -293,7 +298,7 @@ func TestOnlyClockAhead(t *testing.T) {
 func TestOrphanAfterTenantWasDeleted(t *testing.T) {
 	l := newClockLab(t)
 	l.start()
-	l.ok(l.commit("a", manifest.AddTombstone{ID: newJob(time.Now().Add(-day)), StoredBefore: l.now.Add(wrongBy).UnixNano()}))
+	l.ok(l.commit("a", manifest.AddTombstone{ID: job.NewID(time.Now().Add(-day)), StoredBefore: l.now.Add(wrongBy).UnixNano()}))
 	a, _ := l.build("a", 1)
 	if l.run(day); !l.folders("a")[a.Block.ID] || l.state().Block(a.Block.ID) != nil {
 		t.Error("the block was deleted, or added")
@@ -308,7 +313,7 @@ func TestOldTombstonesInCopiedStore(t *testing.T) {
 	c := l.compactor(DefaultConfig())
 	s := new(manifest.State)
 	for i := range uint64(tombstones) {
-		id := newJob(l.now.Add(-wrongBy))
+		id := job.NewID(l.now.Add(-wrongBy))
 		s.Tombstones = append(s.Tombstones, manifest.Tombstone{Seq: i + 1, ID: id})
 		if err := store.Put(t.Context(), manifest.TombstoneBackupKey("a", id), nil); err != nil {
 			t.Fatal(err)
@@ -319,7 +324,7 @@ func TestOldTombstonesInCopiedStore(t *testing.T) {
 		requests++
 		return do()
 	}
-	if ops := c.expiredTombstones(t.Context(), "a", s, day, l.now); len(ops) > 0 || requests != 1 {
+	if ops := c.tenant("a").sweeper.ExpiredTombstones(t.Context(), s, day, l.now); len(ops) > 0 || requests != 1 {
 		t.Errorf("%d tombstones are dropped, after %d requests", len(ops), requests)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/compactor/merge"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -65,7 +66,7 @@ func TestDays(t *testing.T) {
 			t.Errorf("tenant %s is left with %d blocks, %d folders, %d blocks to forget: %v", id, len(s.Blocks), len(l.folders(id)), len(s.Removed), err)
 		}
 	}
-	if st := c.Status(); len(st.Last) != keptMerges || st.Last[0].Error != "" || st.Running != nil || len(st.Tenants) != 2 || st.Tenants[0].Debt != (Debt{}) {
+	if st := c.Status(); len(st.Last) != keptMerges || st.Last[0].Error != "" || st.Running != nil || len(st.Tenants) != 2 || st.Tenants[0].Debt != (merge.Debt{}) {
 		t.Errorf("status %+v", st)
 	}
 }

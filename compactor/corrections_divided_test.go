@@ -12,7 +12,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/clewtrace/clew/compactor/inventory"
+	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/offline"
@@ -57,9 +57,9 @@ func newDeltasLab(t *testing.T) *deltasLab {
 
 func (l *deltasLab) restart() {
 	l.start()
-	l.c.opts.Purge = &PurgeOptions{Places: new(deletion.Places), Unreachable: func(tenant.ID) []string { return nil },
+	l.c.env.Purge = &PurgeOptions{Places: new(deletion.Places), Unreachable: func(tenant.ID) []string { return nil },
 		Ask: func(context.Context, deletion.Step, tenant.ID, []*deletion.Record) []string { return nil }}
-	l.c.opts.Correct = func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Sink) (bool, error) {
+	l.c.env.Correct = func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Sink) (bool, error) {
 		l.mu.Lock()
 		l.visits = append(l.visits, notes.Blocks())
 		l.mu.Unlock()
@@ -128,7 +128,7 @@ func TestDeltasOfLargeTenant(t *testing.T) {
 		l.calls(0, 8)
 		read := &watchedStore{Store: l.store}
 		l.hours(10 * time.Hour)
-		l.c.reads = read
+		l.c.env.Reads = read
 		l.hours(14 * time.Hour)
 		blocks := l.blocks(thinned)
 		if l.checkGraph(); len(l.visits) != len(blocks) || read.has(blocks[1].ID.String()) || !read.has(blocks[7].ID.String()) {
@@ -177,7 +177,7 @@ func TestDeltasWhenTenantGrows(t *testing.T) {
 			l.at((19 + hour) * time.Hour)
 			l.checkGraph()
 		}
-		if x := l.c.segmentsOf(thinned); x == nil || len(x.Lacking(blocks)) > 0 || len(l.visits[len(l.visits)-1]) != 1 {
+		if x := l.c.tenant(thinned).traces.Segments(); x == nil || len(x.Lacking(blocks)) > 0 || len(l.visits[len(l.visits)-1]) != 1 {
 			t.Fatal("the tenant is not treated as large")
 		}
 		if after := l.stored(); !maps.Equal(before, after) || l.metric("noted_corrections_total") > 0 {
@@ -208,11 +208,11 @@ func TestDeletionPurgesDividedDeltas(t *testing.T) {
 		if !hasSecret() {
 			t.Fatal("no edge deltas name the service")
 		}
-		correct := l.c.opts.Correct
-		l.c.opts.Correct = nil // as if the compactor of that block were busy
+		correct := l.c.env.Correct
+		l.c.env.Correct = nil // as if the compactor of that block were busy
 		p := &purgeLab{lab: l.lab}
 		l.now = time.Now()
-		p.deleteWith(deletion.ByIDs, true, manifest.AddTombstone{ID: newJob(time.Now()), Traces: []trace.ID{numbered(77)}})
+		p.deleteWith(deletion.ByIDs, true, manifest.AddTombstone{ID: job.NewID(time.Now()), Traces: []trace.ID{numbered(77)}})
 		for n := 0; n < 30 && p.receipt().State != deletion.Finished; n++ {
 			time.Sleep(5 * time.Minute)
 			if err := errors.Join(l.work(), l.c.purgeAll(ctx)); err != nil {
@@ -222,7 +222,7 @@ func TestDeletionPurgesDividedDeltas(t *testing.T) {
 		if p.receipt().State != deletion.Finished || hasSecret() {
 			t.Fatalf("%+v; edge deltas name the service: %v", p.receipt().Purge, hasSecret())
 		}
-		l.c.opts.Correct = correct
+		l.c.env.Correct = correct
 		l.hours(time.Since(l.began) + 4*time.Hour)
 		l.checkGraph(numbered(77))
 	})
@@ -239,8 +239,8 @@ func TestGroupsAreDivided(t *testing.T) {
 	var broken ulid.ULID
 	var mu sync.Mutex
 	for name, c := range w.all {
-		c.cfg.CorrectionsInterval = 10 * day
-		c.opts.Correct = func(ctx context.Context, _ *blocklist.List, _ *memory.Budget, _ tenant.ID, notes corrections.Sink) (bool, error) {
+		c.env.Config.CorrectionsInterval = 10 * day
+		c.env.Correct = func(ctx context.Context, _ *blocklist.List, _ *memory.Budget, _ tenant.ID, notes corrections.Sink) (bool, error) {
 			if b := notes.Blocks()[0]; b != broken {
 				mu.Lock()
 				defer mu.Unlock()
@@ -285,11 +285,11 @@ func TestGroupsAreDivided(t *testing.T) {
 func TestNoDeltasAcrossDeletion(t *testing.T) {
 	l, _ := newMemoryLab(t, 1)
 	b, c := l.add("a", 1), l.compactor(DefaultConfig())
-	c.opts.Correct = func(ctx context.Context, _ *blocklist.List, _ *memory.Budget, id tenant.ID, notes corrections.Sink) (bool, error) {
-		err := l.commit(id, manifest.AddTombstone{ID: newJob(l.now), Traces: []trace.ID{{1}}})
+	c.env.Correct = func(ctx context.Context, _ *blocklist.List, _ *memory.Budget, id tenant.ID, notes corrections.Sink) (bool, error) {
+		err := l.commit(id, manifest.AddTombstone{ID: job.NewID(l.now), Traces: []trace.ID{{1}}})
 		return false, errors.Join(err, notes.Put(ctx, corrections.Name{Block: b, Kind: corrections.Links}, []byte("counts")))
 	}
-	if more, err := c.visitGroup(t.Context(), "a", []ulid.ULID{b}); !more || err != nil || len(l.keys(corrections.Prefix("a"))) > 0 {
+	if more, err := c.tenant("a").deltas.VisitGroup(t.Context(), []ulid.ULID{b}); !more || err != nil || len(l.keys(corrections.Prefix("a"))) > 0 {
 		t.Errorf("to be repeated: %v, %v; stored are %v", more, err, l.keys(corrections.Prefix("a")))
 	}
 }
@@ -330,21 +330,21 @@ func BenchmarkDeltas(b *testing.B) {
 		later := l.addRequests("a", halves[1]...)
 		l.now = time.Now().Add(day)
 		c := l.compactor(DefaultConfig())
-		c.segmentedTraces, c.opts.Correct = 0, storeCorrections
+		c.env.SegmentedTraces, c.env.Correct = 0, storeCorrections
 		s, err := l.manifests.Read(ctx, "a", 0)
 		for n := 0; n < 5 && err == nil; n++ {
-			_, err = c.advanceSegments(ctx, "a", s)
+			err = c.tenant("a").traces.Update(ctx)
 		}
 		if err == nil {
-			_, err = c.compareNextHour(ctx, "a", s, l.now, func(*inventory.Hour) bool { return false })
+			_, err = c.tenant("a").duplicates.UpdateNextHour(ctx)
 		}
-		split, _ := c.segmentsOf("a").SharedBy(ctx, later, false)
+		split, _ := c.tenant("a").traces.Segments().SharedBy(ctx, later, false)
 		b.ReportMetric(50*float64(len(split))/float64(s.Block(later).Traces()), "%split")
 		for _, visit := range []string{"first", "again"} {
 			reads, began, spans := &rangeCounter{Store: l.store}, blocktest.CPUSeconds(b), float64(s.Block(later).Rows())
 			start := time.Now()
-			c.reads = reads
-			if _, e := c.visitGroup(ctx, "a", []ulid.ULID{later}); errors.Join(err, e) != nil {
+			c.env.Reads = reads
+			if _, e := c.tenant("a").deltas.VisitGroup(ctx, []ulid.ULID{later}); errors.Join(err, e) != nil {
 				b.Fatal(err, e)
 			}
 			b.ReportMetric((blocktest.CPUSeconds(b)-began)*1e9/spans, visit+"-ns/span")

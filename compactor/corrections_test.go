@@ -9,6 +9,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
@@ -36,7 +37,7 @@ func TestCorrections(t *testing.T) {
 	var failure error
 	restart := func() {
 		c = l.compactor(DefaultConfig())
-		c.opts.Correct = func(ctx context.Context, _ *blocklist.List, _ *memory.Budget, id tenant.ID, notes corrections.Sink) (bool, error) {
+		c.env.Correct = func(ctx context.Context, _ *blocklist.List, _ *memory.Budget, id tenant.ID, notes corrections.Sink) (bool, error) {
 			runs++
 			for _, e := range l.blocks(id) {
 				if n := (corrections.Name{Block: e.ID, Kind: corrections.Split, Digest: digest}); notes.Wants(e, n) && !more && failure == nil {
@@ -65,7 +66,7 @@ func TestCorrections(t *testing.T) {
 	}
 	type digests = map[ulid.ULID]uint64
 	expire := func(b ulid.ULID) {
-		if err := l.commit("a", manifest.Expire{Job: newJob(l.now), Blocks: []ulid.ULID{b}}); err != nil {
+		if err := l.commit("a", manifest.Expire{Job: job.NewID(l.now), Blocks: []ulid.ULID{b}}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -92,9 +93,9 @@ func TestCorrections(t *testing.T) {
 	step("no fourth time", 6*time.Hour, 1, digests{second: 3})
 
 	restart()
-	c.opts.Owns = func(string) bool { return false }
+	c.env.Owns = func(string) bool { return false }
 	step("another's tenant", time.Minute, 0, digests{second: 3})
-	c.opts.Owns = nil
+	c.env.Owns = nil
 	step("taken over", time.Minute, 1, digests{first: 3, second: 3})
 	old := add(100_000)
 	step("few new spans", 4*time.Hour, 0, digests{first: 3, second: 3})
@@ -108,11 +109,11 @@ func TestCorrections(t *testing.T) {
 	expire(small)
 
 	last := add(1e6)
-	c.cfg.CorrectionsInterval = 0
+	c.env.Config.CorrectionsInterval = 0
 	step("switched off", 4*time.Hour, 0, nil)
-	c.cfg.CorrectionsInterval = time.Hour
+	c.env.Config.CorrectionsInterval = time.Hour
 	step("another", time.Minute, 1, digests{last: 4})
-	if err := l.commit("a", manifest.AddTombstone{ID: newJob(l.now), Traces: []trace.ID{{1}}}); err != nil {
+	if err := l.commit("a", manifest.AddTombstone{ID: job.NewID(l.now), Traces: []trace.ID{{1}}}); err != nil {
 		t.Fatal(err)
 	}
 	step("a trace of no block is deleted", time.Minute, 0, digests{last: 4})

@@ -4,8 +4,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/compactor/job"
+	"github.com/clewtrace/clew/compactor/plan"
 	"github.com/clewtrace/clew/compactor/retentionfile"
-	"github.com/clewtrace/clew/querier/thin"
+	judge "github.com/clewtrace/clew/querier/thin"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -35,18 +37,20 @@ func BenchmarkCosts(b *testing.B) {
 		l.addRequests("a", halves[0]...)
 		l.addRequests("a", halves[1]...)
 		c := l.compactor(DefaultConfig())
-		c.opts.Judge = thin.New
-		measure := func(unit string, work func(*manifest.State, Job)) {
+		c.env.Judge = judge.New
+		measure := func(unit string, work func(*manifest.State, plan.Job)) {
 			s, err := l.manifests.Read(ctx, "a", 0)
 			must(nil, err)
-			j, began := jobOf(s.Blocks, hour.level, uint64(c.cfg.BlockBytes)), blocktest.CPUSeconds(b)
+			j, began := plan.JobOf(s.Blocks, plan.HourLevel, uint64(c.env.Config.BlockBytes)), blocktest.CPUSeconds(b)
 			work(s, j)
 			b.ReportMetric((blocktest.CPUSeconds(b)-began)*1e9/float64(j.Spans), unit)
 		}
-		measure("compare-ns/span", func(s *manifest.State, _ Job) { must(nil, c.compare(ctx, "a", s, time.Hour)) })
-		measure("merge-ns/span", func(s *manifest.State, j Job) { must(c.merge(ctx, "a", s, &j, newJob(time.Now()))) })
-		measure("thin-ns/span", func(s *manifest.State, j Job) {
-			must(c.thin(ctx, "a", s, retention.Job{Policy: policy, Now: retention.HourOf(j.Inputs[0]).Add(day), Blocks: j.Inputs, LinkBytes: linkBytes}))
+		measure("compare-ns/span", func(*manifest.State, plan.Job) { must(nil, c.tenant("a").duplicates.Update(ctx)) })
+		measure("merge-ns/span", func(s *manifest.State, j plan.Job) {
+			must(c.tenant("a").merger.Merge(ctx, s, &j, job.NewID(time.Now())))
+		})
+		measure("thin-ns/span", func(s *manifest.State, j plan.Job) {
+			must(c.tenant("a").thinner.Thin(ctx, s, retention.Job{Policy: policy, Now: retention.HourOf(j.Inputs[0]).Add(day), Blocks: j.Inputs, LinkBytes: 768 << 20}))
 		})
 	}
 }

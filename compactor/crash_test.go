@@ -89,7 +89,7 @@ func (l *lab) live() (merges int) {
 	_ = c.sweep(l.t.Context())
 	for range 3 {
 		_, _ = c.mergeAndCompare(l.t.Context()), c.retireAll(l.t.Context())
-		l.now = l.now.Add(c.cfg.Grace)
+		l.now = l.now.Add(c.env.Config.Grace)
 	}
 	for _, m := range c.Status().Last {
 		if m.Error == "" {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/crossblock/duplicates"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -34,11 +35,11 @@ func TestNoteCopies(t *testing.T) {
 			l.add("a", 4)
 		}
 		l.now = l.now.Add(after)
-		before := testutil.ToFloat64(c.m.compared)
+		before := testutil.ToFloat64(c.env.Metrics.Compared)
 		if err := c.compareAll(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if n, r := int(testutil.ToFloat64(c.m.compared)-before), int(asked.Swap(0)); n != compared || r != requests {
+		if n, r := int(testutil.ToFloat64(c.env.Metrics.Compared)-before), int(asked.Swap(0)); n != compared || r != requests {
 			t.Errorf("%s: %d blocks compared, %d requests for the table; want %d, %d", what, n, r, compared, requests)
 		}
 	}
@@ -48,18 +49,18 @@ func TestNoteCopies(t *testing.T) {
 	step("after that", time.Second, 0, 9, 2)
 	step("one more", time.Minute, 1, 0, 0)
 	c = l.compactor(DefaultConfig())
-	c.opts.Owns = func(string) bool { return false }
+	c.env.Owns = func(string) bool { return false }
 	step("another's tenant", time.Minute, 0, 0, 0)
-	c.opts.Owns = nil
+	c.env.Owns = nil
 	step("taken over", time.Minute, 0, 1, 2)
 
-	table, x := duplicates.NewTables(store, slog.Default()).Of(t.Context(), "a", l.blocks("a")), manifest.Expire{Job: newJob(l.now)}
+	table, x := duplicates.NewTables(store, slog.Default()).Of(t.Context(), "a", l.blocks("a")), manifest.Expire{Job: job.NewID(l.now)}
 	for _, e := range l.blocks("a") {
 		if x.Blocks = append(x.Blocks, e.ID); !table.Has(e.ID) {
 			t.Errorf("block %s is not in the table", e.ID)
 		}
 	}
-	if n := testutil.ToFloat64(c.m.leftOpen); n > 0 {
+	if n := testutil.ToFloat64(c.env.Metrics.LeftOpen); n > 0 {
 		t.Errorf("%v pairs are left open", n)
 	}
 	if err := errors.Join(l.commit("a", x), c.indexAllTraces(t.Context())); err != nil {

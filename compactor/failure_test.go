@@ -11,6 +11,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/compactor/plan"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -23,7 +24,7 @@ func (l *lab) anHour(id tenant.ID, n int) (out []ulid.ULID) {
 	for range n {
 		out = append(out, l.add(id, 1))
 	}
-	l.now = l.now.Truncate(time.Hour).Add(time.Hour + arrivalGrace)
+	l.now = l.now.Truncate(time.Hour).Add(time.Hour + plan.ArrivalGrace)
 	return out
 }
 
@@ -175,7 +176,7 @@ func TestManyCompactors(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.now = func() time.Time { return l.now }
+		c.env.Now = func() time.Time { return l.now }
 		wg.Go(func() {
 			for range 3 {
 				if err := errors.Join(c.mergeAll(t.Context()), c.retireAll(t.Context())); err != nil {
@@ -196,7 +197,7 @@ func TestRoom(t *testing.T) {
 	l, _ := newMemoryLab(t, 11)
 	c := l.compactor(DefaultConfig())
 	room := int64(1000)
-	c.opts.Disk = func() (Disk, error) { return Disk{Free: room}, nil }
+	c.env.Disk = func() (Disk, error) { return Disk{Free: room}, nil }
 	l.anHour("large", 9)
 	for range 3 {
 		l.pass(c)
@@ -239,7 +240,7 @@ func TestRun(t *testing.T) {
 	l, _ := newMemoryLab(t, 13)
 	l.anHour("a", 3)
 	c := l.compactor(DefaultConfig())
-	c.cfg.Interval = time.Millisecond
+	c.env.Config.Interval = time.Millisecond
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan struct{})
 	go func() { defer close(done); c.Run(ctx) }()
@@ -262,7 +263,7 @@ func TestFullDisk(t *testing.T) {
 		}
 		return do()
 	}
-	l.now = l.now.Add(c.cfg.Grace)
+	l.now = l.now.Add(c.env.Config.Grace)
 	l.pass(c)
 	if n := len(l.folders("a")); n != 1 {
 		t.Errorf("%d blocks have objects, want the merged one", n)

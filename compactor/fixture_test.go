@@ -59,7 +59,7 @@ func (l *lab) compactor(cfg Config) *Compactor {
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	c.now = func() time.Time { return l.now }
+	c.env.Now = func() time.Time { return l.now }
 	return c
 }
 

@@ -2,20 +2,19 @@ package compactor
 
 import (
 	"context"
-	"fmt"
-	"maps"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus/testutil"
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/compactor/inventory"
+	"github.com/clewtrace/clew/compactor/job"
+	"github.com/clewtrace/clew/compactor/plan"
+	"github.com/clewtrace/clew/compactor/thin"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/crossblock/duplicates"
@@ -66,7 +65,7 @@ func TestRetentionOracleOfLargeTenant(t *testing.T) {
 		o := newOracle(t, testseed.New(t), map[string]int{})
 		o.makeLarge()
 		due := func() bool {
-			return len(dueBlocks(inventory.Of(o.blocks(thinned)), o.c.knownPolicy(thinned), Limits{Now: time.Now()})) > 0
+			return len(thin.Due(inventory.Of(o.blocks(thinned)), o.c.tenant(thinned).policy.Known(), plan.Limits{Now: time.Now()})) > 0
 		}
 		for hour := 0; hour < 6*24; hour++ {
 			time.Sleep(time.Until(o.began.Add(time.Duration(hour)*time.Hour + 10*time.Minute)))
@@ -105,7 +104,7 @@ func TestRulesReadOnlyTheirBlocks(t *testing.T) {
 		l.pausedTraces(14, failure)
 		l.hours(23 * time.Hour)
 		blocks, read := l.blocks(thinned), &watchedStore{Store: l.store}
-		l.c.reads = read
+		l.c.env.Reads = read
 		l.hours(25 * time.Hour)
 		for n, e := range blocks {
 			if was := read.has(e.ID.String()); was != (n == 0 || n == 5) { // the first trace continues in the sixth block
@@ -144,7 +143,7 @@ func TestRulesWithMillionsOfSplitTraces(t *testing.T) {
 			time.Sleep(time.Hour)
 		}
 		l.hours(55 * time.Hour)
-		if x := l.c.segmentsOf(thinned); x == nil || len(x.Lacking(l.blocks(thinned))) > 0 {
+		if x := l.c.tenant(thinned).traces.Segments(); x == nil || len(x.Lacking(l.blocks(thinned))) > 0 {
 			t.Fatal("the tenant has no complete segmented index")
 		}
 		l.at(3*day + (hours+1)*time.Hour) // the traces of the first hour have ended
@@ -191,7 +190,7 @@ func TestHourlyDuplicateIndex(t *testing.T) {
 		l.push(again)
 		l.hours(6 * time.Hour)
 		blocks := l.blocks(thinned)
-		table := duplicates.NewTables(l.store, l.c.log).OfHour(t.Context(), thinned, duplicates.HourOf(blocks[1]), slices.Repeat(blocks, 5))
+		table := duplicates.NewTables(l.store, l.c.env.Logger).OfHour(t.Context(), thinned, duplicates.HourOf(blocks[1]), slices.Repeat(blocks, 5))
 		if c, ok := table.Get(duplicates.Key{Block: blocks[0].ID}, duplicates.Key{Block: blocks[1].ID}); !ok || c.Len() != 1 {
 			t.Errorf("%d traces have duplicates; the pair is known: %v", c.Len(), ok)
 		}
@@ -199,12 +198,8 @@ func TestHourlyDuplicateIndex(t *testing.T) {
 		for range 9 {
 			l.push(again)
 		}
-		s, err := l.manifests.Read(t.Context(), thinned, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(2 * time.Hour)
-		if worked, err := l.c.compareNextHour(t.Context(), thinned, s, time.Now(), func(*inventory.Hour) bool { return false }); !worked || err != nil {
+		time.Sleep(time.Hour + job.OverdueAfter) // the index no longer waits for their merge
+		if worked, err := l.c.tenant(thinned).duplicates.UpdateNextHour(t.Context()); !worked || err != nil {
 			t.Fatal(worked, err)
 		}
 		read := &watchedStore{Store: l.store}
@@ -221,46 +216,13 @@ func TestHourlyDuplicateIndex(t *testing.T) {
 	})
 }
 
-// TestSharedMergesAreStable finishes the merges of a large tenant in random order while blocks arrive. A merge
-// that was planned must stay in the plan until it is done.
-func TestSharedMergesAreStable(t *testing.T) {
-	w, rng := newWorld(14*day), rand.New(rand.NewPCG(testseed.New(t), 0))
-	w.limits.Shared = true
-	running := map[string]Job{}
-	for range 3 * 60 {
-		for range 30 + rng.IntN(60) {
-			w.add(500_000 + rng.Uint64N(1_000_000))
-		}
-		w.limits.Now = w.limits.Now.Add(time.Minute)
-		planned := map[string]Job{}
-		for _, j := range Plan(&w.state, w.limits) {
-			planned[fmt.Sprint(idsOf(j.Inputs))] = j
-		}
-		for name, j := range running {
-			if _, still := planned[name]; !still {
-				t.Fatalf("at %v, a merge of level %d has changed", w.limits.Now, j.Level)
-			}
-		}
-		running = planned
-		for _, name := range slices.Sorted(maps.Keys(planned)) {
-			if j := planned[name]; rng.IntN(3) == 0 {
-				w.merge(&j)
-				delete(running, name)
-			}
-		}
-	}
-	if rewrites := float64(w.rewrites) / float64(w.arrived); rewrites < 1.5 || rewrites > 2 {
-		t.Errorf("%.2f rewrites for each span", rewrites)
-	}
-}
-
 // largeCrew is compactors that share the tenant "a", which has a segmented trace index.
 func largeCrew(t *testing.T) *crew {
 	allowSegments(t)
 	w := newCrew(t, 25, "a", "b", "c")
 	for _, c := range w.all {
-		c.largeBytes, c.segmentedTraces = 0, 0
-		c.opts.Purge = &PurgeOptions{Places: new(deletion.Places), Unreachable: func(tenant.ID) []string { return nil },
+		c.env.LargeBytes, c.env.SegmentedTraces = 0, 0
+		c.env.Purge = &PurgeOptions{Places: new(deletion.Places), Unreachable: func(tenant.ID) []string { return nil },
 			Ask: func(context.Context, deletion.Step, tenant.ID, []*deletion.Record) []string { return nil }}
 	}
 	return w
@@ -272,8 +234,8 @@ func (w *crew) turns(d time.Duration) {
 	for end := w.now.Add(d); w.now.Before(end); w.now = w.now.Add(5 * time.Minute) {
 		for _, name := range w.alive {
 			c := w.all[name]
-			_, err := c.manifests.Read(w.t.Context(), "a", 0)
-			for _, step := range []func(context.Context) error{c.mergeAll, c.indexAllTraces, c.compareLargeTenants, c.purgeAll} {
+			_, err := c.env.Manifests.Read(w.t.Context(), "a", 0)
+			for _, step := range []func(context.Context) error{c.mergeAll, c.indexAllTraces, c.compareHours, c.purgeAll} {
 				if err == nil {
 					err = step(w.t.Context())
 				}
@@ -312,7 +274,7 @@ func TestSharedDeletion(t *testing.T) {
 	}
 	before := slices.DeleteFunc(w.keys(traceindex.Prefix("a")), func(key string) bool { return !strings.Contains(key, ".keys.") })
 	p := &purgeLab{lab: w.lab}
-	p.deleteWith(deletion.ByIDs, false, manifest.AddTombstone{ID: newJob(w.now), Traces: []trace.ID{secret}})
+	p.deleteWith(deletion.ByIDs, false, manifest.AddTombstone{ID: job.NewID(w.now), Traces: []trace.ID{secret}})
 	w.turns(2 * time.Hour)
 	if r := p.receipt(); r.State != deletion.Finished || r.Purge.Spans != blocks {
 		t.Fatalf("%s: %+v", r.State, r.Purge)
@@ -336,41 +298,22 @@ func TestSharedDeletion(t *testing.T) {
 	}
 }
 
-// TestLongWorkLeavesTurnsToOthers checks that the merge loop attends to other tenants and jobs, although a deletion
-// gives it more work for a large tenant.
-func TestLongWorkLeavesTurnsToOthers(t *testing.T) {
-	w := largeCrew(t)
-	c, blocks := w.all["a"], 8
-	w.alive, w.now = w.alive[:1], w.now.Truncate(day).Add(day)
-	for n := range blocks {
-		w.addRequests("a", spanOf(1, n+1, "get", unset), spanOf(n+2, 1, "get", unset))
-		w.now = w.now.Add(time.Hour)
-	}
-	p := &purgeLab{lab: w.lab}
-	p.deleteWith(deletion.ByIDs, false, manifest.AddTombstone{ID: newJob(w.now), Traces: []trace.ID{numbered(1)}})
-	rewritten := func() int { return int(testutil.ToFloat64(c.m.merges)) }
-	c.now = func() time.Time { return w.now.Add(time.Duration(rewritten()) * longestPass / 2) }
-	if err := c.mergeAll(t.Context()); err != nil || rewritten() != 3 || len(c.mergesDue) != 1 {
-		t.Fatalf("the first pass has rewritten %d of %d blocks, and the next is due: %v; %v", rewritten(), blocks, len(c.mergesDue) == 1, err)
-	}
-}
-
 // TestOwnerFinishesForOthers gives every merge and every check of a large tenant to a compactor that does none, as
 // if it had found the blocks damaged.
 func TestOwnerFinishesForOthers(t *testing.T) {
 	w := largeCrew(t)
-	w.alive, w.all["a"].opts.Owns = w.alive[:1], func(work string) bool {
+	w.alive, w.all["a"].env.Owns = w.alive[:1], func(work string) bool {
 		return !strings.Contains(work, "/merge/") && !strings.Contains(work, "/block/")
 	}
 	w.anHour("a", 3)
 	if w.turns(time.Hour); len(w.blocks("a")) != 3 {
 		t.Fatal("the owner has run the merge of another compactor")
 	}
-	if w.turns(overdueAfter); len(w.blocks("a")) != 1 {
+	if w.turns(job.OverdueAfter); len(w.blocks("a")) != 1 {
 		t.Fatal("the merge is never done")
 	}
 	p := &purgeLab{lab: w.lab}
-	p.deleteWith(deletion.ByIDs, true, manifest.AddTombstone{ID: newJob(w.now), Traces: []trace.ID{{1}}})
+	p.deleteWith(deletion.ByIDs, true, manifest.AddTombstone{ID: job.NewID(w.now), Traces: []trace.ID{{1}}})
 	if w.turns(stalledAfter); p.receipt().State == deletion.Finished {
 		t.Fatal("the owner has checked the block of another compactor")
 	}
@@ -384,11 +327,11 @@ func TestOwnerFinishesForOthers(t *testing.T) {
 func TestNoSharingBesideEarlierReleases(t *testing.T) {
 	w := largeCrew(t)
 	c := w.all["a"]
-	w.alive, c.opts.Owns = w.alive[:1], func(work string) bool { return work == "a" }
-	c.opts.Writes = func() versions.Set { return versions.Set{RPC: 1, Log: 1, Block: 3} }
+	w.alive, c.env.Owns = w.alive[:1], func(work string) bool { return work == "a" }
+	c.env.Writes = func() versions.Set { return versions.Set{RPC: 1, Log: 1, Block: 3} }
 	w.anHour("a", 3)
-	if w.turns(time.Hour); len(w.blocks("a")) != 1 || c.segmentsOf("a") != nil {
-		t.Errorf("%d blocks are left; the index is segmented: %v", len(w.blocks("a")), c.segmentsOf("a") != nil)
+	if w.turns(time.Hour); len(w.blocks("a")) != 1 || c.tenant("a").traces.Segments() != nil {
+		t.Errorf("%d blocks are left; the index is segmented: %v", len(w.blocks("a")), c.tenant("a").traces.Segments() != nil)
 	}
 }
 

@@ -25,18 +25,18 @@ func TestQuietTenants(t *testing.T) {
 		var requests atomic.Int64
 		var silent atomic.Bool
 		c := l.watched(store, &requests)
-		c.opts.AllPeersNotify = func() bool { return !silent.Load() }
+		c.env.AllPeersNotify = func() bool { return !silent.Load() }
 		name := func(i int) tenant.ID { return tenant.ID(fmt.Sprintf("tenant-%d", i)) }
 		for i := range tenants {
 			l.add(name(i), 1)
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
-		if err := c.manifests.DiscoverTenants(ctx); err != nil { // as blocklist.Load does
+		if err := c.env.Manifests.DiscoverTenants(ctx); err != nil { // as blocklist.Load does
 			t.Fatal(err)
 		}
 		for i := range tenants {
-			if _, err := c.manifests.Read(ctx, name(i), 0); err != nil {
+			if _, err := c.env.Manifests.Read(ctx, name(i), 0); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -61,7 +61,7 @@ func TestQuietTenants(t *testing.T) {
 		}
 		c.ManifestChanged("new")
 		c.ManifestChanged(name(1))
-		time.Sleep(2 * c.cfg.Interval)
+		time.Sleep(2 * c.env.Config.Interval)
 		for _, id := range []tenant.ID{"new", name(1)} {
 			if n := len(l.blocks(id)); n > 2 {
 				t.Errorf("%d blocks of %s are left of %d", n, id, youngInputs)
@@ -117,14 +117,14 @@ func TestInformedLate(t *testing.T) {
 		var requests atomic.Int64
 		c := l.watched(store, &requests)
 		var informed atomic.Bool
-		c.opts.AllPeersNotify = informed.Load
+		c.env.AllPeersNotify = informed.Load
 		sees := func(when string, changes func()) {
 			t.Helper()
 			l.add("a", 1)
 			time.Sleep(time.Second)
 			changes()
-			time.Sleep(2 * c.cfg.Interval)
-			s, err := c.readManifest(t.Context(), "a")
+			time.Sleep(2 * c.env.Config.Interval)
+			s, err := c.tenant("a").Manifest(t.Context())
 			if want := len(l.blocks("a")); err != nil || len(s.Blocks) != want {
 				t.Errorf("%s: %v, want %d blocks", when, err, want)
 			}
@@ -141,12 +141,12 @@ func TestToldAtOnce(t *testing.T) {
 		l := newLab(t, store, 33)
 		c := l.watched(store, new(atomic.Int64))
 		for want := range 2 {
-			if s, err := c.readManifest(t.Context(), "a"); err != nil || len(s.Blocks) != want {
+			if s, err := c.tenant("a").Manifest(t.Context()); err != nil || len(s.Blocks) != want {
 				t.Fatalf("%v, want %d blocks", err, want)
 			}
 			l.add("a", 1)
 			c.ManifestChanged("a")
-			time.Sleep(2 * c.cfg.Interval)
+			time.Sleep(2 * c.env.Config.Interval)
 		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/crossblock/corrections"
@@ -23,7 +24,7 @@ func TestPurgeReportsFailingEdgeDeltas(t *testing.T) {
 		l.must(l.commit("a", large))
 		name := corrections.Name{Block: large.Block.ID, Kind: corrections.Split, Digest: 1}
 		var failure error
-		l.c.opts.Correct = func(ctx context.Context, _ *blocklist.List, _ *memory.Budget, _ tenant.ID, notes corrections.Sink) (bool, error) {
+		l.c.env.Correct = func(ctx context.Context, _ *blocklist.List, _ *memory.Budget, _ tenant.ID, notes corrections.Sink) (bool, error) {
 			if failure == nil && notes.Wants(large.Block, name) {
 				return false, notes.Put(ctx, name, []byte("deltas"))
 			}
@@ -58,15 +59,22 @@ func TestPurgeReportsFailingEdgeDeltas(t *testing.T) {
 
 // TestSalvageWaitsForTheStore checks that a failed read is not taken for damage, which would cost traces.
 func TestSalvageWaitsForTheStore(t *testing.T) {
-	l := newPurgeLab(t)
-	e, away := l.blocks("a")[2], errors.New("the store is away")
-	l.memory.Around = func(_, key string, do func() error) error {
-		if strings.HasSuffix(key, block.MetaObject) {
-			return away
+	for failing := range 3 { // the reads of meta.json to check the block, for its ancestors, and for its index
+		l := newPurgeLab(t)
+		e, away, reads := l.blocks("a")[2], errors.New("the store is away"), 0
+		l.must(l.store.Put(t.Context(), backend.BlockPrefix("a", e.ID)+block.IndexObject, []byte("damaged")))
+		l.memory.Around = func(_, key string, do func() error) error {
+			if strings.HasSuffix(key, block.MetaObject) {
+				reads++
+				if reads == failing+1 {
+					return away
+				}
+			}
+			return do()
 		}
-		return do()
-	}
-	if _, err := (&round{c: l.c, tenant: "a"}).withIndex(t.Context(), e); !errors.Is(err, away) {
-		t.Errorf("got %v", err)
+		err := l.c.tenant("a").rewriter.Salvage(t.Context(), e, func(_ context.Context, note string) error { return errors.New(note) })
+		if !errors.Is(err, away) || l.blocks("a")[2].ID != e.ID {
+			t.Errorf("read %d fails: got %v", failing, err)
+		}
 	}
 }

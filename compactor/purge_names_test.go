@@ -15,6 +15,9 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/compactor/job"
+	"github.com/clewtrace/clew/compactor/plan"
+	"github.com/clewtrace/clew/compactor/rewrite"
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/querier/deleter"
 	"github.com/clewtrace/clew/storage/backend"
@@ -61,7 +64,7 @@ func namedTrace(n int, start time.Time) []byte {
 func namedID(n int) trace.ID { return trace.ID([]byte(fmt.Sprintf("TraceOfRollups%02d", n))) }
 
 func (l *rulesLab) enablePurge() {
-	l.c.opts.Purge = &PurgeOptions{Places: new(deletion.Places), QueryTimeout: time.Second, Unreachable: func(tenant.ID) []string { return nil },
+	l.c.env.Purge = &PurgeOptions{Places: new(deletion.Places), QueryTimeout: time.Second, Unreachable: func(tenant.ID) []string { return nil },
 		Ask: func(context.Context, deletion.Step, tenant.ID, []*deletion.Record) []string { return nil }}
 }
 
@@ -269,7 +272,7 @@ func TestThinningDuringMatching(t *testing.T) {
 		l.push(namedTrace(1, time.Now()))
 		time.Sleep(4 * time.Hour)
 		for range 2 { // the compactor must trust the store's clock, so that it thins at once
-			_, _ = l.c.clock.Read(t.Context())
+			_, _ = l.c.env.Clock.Read(t.Context())
 			time.Sleep(storeclock.Interval)
 		}
 		var once sync.Once
@@ -298,13 +301,14 @@ func TestPurgeOfKeyInSiblingBlock(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			split := &rewrite{c: l.c, tenant: thinned, before: s, job: newJob(time.Now()), inputs: idsOf(s.Blocks)}
-			_, err = split.write(t.Context(), s.Blocks, block.MergeOptions{Level: int(hour.level), MaxRows: 1, Origin: originOf(s.Blocks...)})
-			if err = errors.Join(err, split.commit(t.Context(), split.replace())); err != nil || len(split.outputs) != 2 {
-				t.Fatal(err, split.outputs)
+			split := l.c.tenant(thinned).rewriter.Begin(s, job.NewID(time.Now()), s.Blocks)
+			_, err = split.Write(t.Context(), s.Blocks, block.MergeOptions{Level: int(plan.HourLevel), MaxRows: 1, Origin: rewrite.OriginOf(s.Blocks...)})
+			op := split.Replace()
+			if err = errors.Join(err, split.Commit(t.Context(), op)); err != nil || len(op.Outputs) != 2 {
+				t.Fatal(err, op.Outputs)
 			}
-			split.end()
-			if in := harness.ReadFiles(t, l.store).With(key); !strings.Contains(fmt.Sprint(in), split.outputs[1].ID.String()) {
+			split.End()
+			if in := harness.ReadFiles(t, l.store).With(key); !strings.Contains(fmt.Sprint(in), op.Outputs[1].ID.String()) {
 				t.Fatalf("the second block does not have the key: it is in %q", in)
 			}
 			l.purge(l.match(r, deleter.Options{}).ID)

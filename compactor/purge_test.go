@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
@@ -81,7 +82,7 @@ func (l *purgeLab) start() {
 	l.restart(l.memory)
 	l.blocks("a")
 	l.c = l.compactor(DefaultConfig())
-	l.c.opts.Purge = &PurgeOptions{Places: new(deletion.Places), QueryTimeout: 30 * time.Second,
+	l.c.env.Purge = &PurgeOptions{Places: new(deletion.Places), QueryTimeout: 30 * time.Second,
 		Unreachable: func(tenant.ID) []string { return []string{"backups"} },
 		Ask: func(_ context.Context, step deletion.Step, _ tenant.ID, records []*deletion.Record) []string {
 			if l.down {
@@ -96,7 +97,7 @@ func (l *purgeLab) start() {
 
 // delete does what matching does.
 func (l *purgeLab) delete(now bool) {
-	l.deleteWith(deletion.ByIDs, now, manifest.AddTombstone{ID: newJob(l.now), Traces: []trace.ID{l.trace}})
+	l.deleteWith(deletion.ByIDs, now, manifest.AddTombstone{ID: job.NewID(l.now), Traces: []trace.ID{l.trace}})
 }
 
 func (l *purgeLab) deleteWith(kind deletion.Kind, now bool, add manifest.AddTombstone) {
@@ -255,7 +256,7 @@ func TestPurgeWaits(t *testing.T) {
 	l.must(l.commit("a", manifest.AddPin{Name: "backup"}))
 	l.down = true
 	failure := errors.New("no access")
-	l.c.opts.Purge.Places.Add("archive", func(context.Context, tenant.ID, *deletion.Record) (bool, string, error) { return true, "", failure })
+	l.c.env.Purge.Places.Add("archive", func(context.Context, tenant.ID, *deletion.Record) (bool, string, error) { return true, "", failure })
 	with, without := l.quarantine("with", bytes.Join(l.secret, nil)), l.quarantine("without", []byte("\x0a\x10 another trace's ID"))
 	l.delete(false)
 	l.must(l.run(time.Hour))
@@ -267,7 +268,7 @@ func TestPurgeWaits(t *testing.T) {
 		t.Errorf("quarantined portions with and without the trace: %v, %v", errWith, errWithout)
 	}
 	gauges := func() string {
-		return fmt.Sprint(testutil.ToFloat64(l.c.m.openDeletions), testutil.ToFloat64(l.c.m.overdueDeletions))
+		return fmt.Sprint(testutil.ToFloat64(l.c.env.Metrics.OpenDeletions), testutil.ToFloat64(l.c.env.Metrics.OverdueDeletions))
 	}
 	if l.wantOthers(); gauges() != "1 0" {
 		t.Errorf("open and overdue: %s", gauges())
@@ -332,7 +333,7 @@ func TestPurgeOfDamagedBlock(t *testing.T) {
 			bad := l.blocks("a")[2]
 			intact := l.ids(l.blocks("a")[:2]...)
 			if key := backend.BlockPrefix("a", bad.ID) + object; object == "all" {
-				l.must(l.c.deleteObjects(t.Context(), "a", []ulid.ULID{bad.ID}))
+				l.must(l.c.tenant("a").DeleteObjects(t.Context(), []ulid.ULID{bad.ID}))
 			} else {
 				data, _, err := l.store.Read(t.Context(), key, "")
 				l.must(err)
@@ -374,7 +375,7 @@ func TestPurgeRebuildsIndexes(t *testing.T) {
 	large, _ := l.build("a", 1)
 	large.Block.Normal.Rows, large.Block.Normal.MinStart = 1e6, 1 // due for edge deltas
 	l.must(l.commit("a", large))
-	l.c.opts.Correct = func(ctx context.Context, _ *blocklist.List, _ *memory.Budget, id tenant.ID, notes corrections.Sink) (bool, error) {
+	l.c.env.Correct = func(ctx context.Context, _ *blocklist.List, _ *memory.Budget, id tenant.ID, notes corrections.Sink) (bool, error) {
 		n := corrections.Name{Block: large.Block.ID, Kind: corrections.Split, Digest: l.blocks(id)[2].ID.Time()<<16 + uint64(l.blocks(id)[2].ID[15])}
 		if notes.Wants(large.Block, n) {
 			return false, notes.Put(ctx, n, l.blocks(id)[2].ID[:])
@@ -416,7 +417,7 @@ func TestPurgeNamesUnlistedBlock(t *testing.T) {
 	l.delete(true)
 	l.must(l.run(2 * time.Minute))
 	l.wantOpen(b.String() + " is in no manifest")
-	l.must(l.c.deleteObjects(t.Context(), "a", []ulid.ULID{b}))
+	l.must(l.c.tenant("a").DeleteObjects(t.Context(), []ulid.ULID{b}))
 	l.must(l.run(time.Minute))
 	l.wantFinished()
 }
@@ -426,7 +427,7 @@ func TestPurgeOfTenant(t *testing.T) {
 	l := newPurgeLab(t)
 	l.orphan(true)
 	l.quarantine("any", nil)
-	add := manifest.AddTombstone{ID: newJob(l.now), StoredBefore: l.now.UnixNano()}
+	add := manifest.AddTombstone{ID: job.NewID(l.now), StoredBefore: l.now.UnixNano()}
 	for _, e := range l.blocks("a") {
 		add.Blocks = append(add.Blocks, e.ID)
 	}
@@ -441,7 +442,7 @@ func TestPurgeOfTenant(t *testing.T) {
 // may count as clean. Once it is cached, checking a new block must not read its filters again.
 func TestPurgeOfManyTraces(t *testing.T) {
 	l, traces := newPurgeLab(t), effort.Rounds(t, 100_000, 100_000, 10_000_000)
-	id := newJob(l.now)
+	id := job.NewID(l.now)
 	b, err := deletion.NewBuilder(t.Context(), l.store, "a", id, deletion.IDs{})
 	l.must(err)
 	for range traces / 10_000 {
@@ -485,7 +486,7 @@ func TestExpiredTombstoneLeavesOnlyItsReceipt(t *testing.T) {
 	l.must(l.run(2 * time.Minute))
 	for range 23 {
 		l.now = l.now.Add(24 * time.Hour)
-		l.must(errors.Join(l.c.retireAll(t.Context()), l.c.sweepOne(t.Context(), "a")))
+		l.must(errors.Join(l.c.retireAll(t.Context()), l.c.tenant("a").sweeper.Sweep(t.Context())))
 	}
 	if _, err := manifest.ReadTombstoneBackup(t.Context(), l.store, "a", l.id); !errors.Is(err, backend.ErrNotFound) || l.receipt().State != deletion.Finished {
 		t.Errorf("the backup of the tombstone: %v", err)
@@ -506,8 +507,8 @@ func TestSalvageKeepsOtherRowGroups(t *testing.T) {
 	m, err := block.Write(ctx, backend.BlockOutput(ctx, l.store, "a", o.ID), set, set.Order(), o)
 	l.must(err)
 	e := manifest.NewEntry(m, l.now)
-	l.must(l.commit("a", manifest.Expire{Job: newJob(l.now), Blocks: []ulid.ULID{l.blocks("a")[0].ID, l.blocks("a")[1].ID}},
-		manifest.Replace{Job: newJob(l.now), Inputs: []ulid.ULID{old.ID}, Outputs: []*manifest.Entry{e}, Why: manifest.Merged}))
+	l.must(l.commit("a", manifest.Expire{Job: job.NewID(l.now), Blocks: []ulid.ULID{l.blocks("a")[0].ID, l.blocks("a")[1].ID}},
+		manifest.Replace{Job: job.NewID(l.now), Inputs: []ulid.ULID{old.ID}, Outputs: []*manifest.Entry{e}, Why: manifest.Merged}))
 	all, key := l.read("a", l.blocks("a")), backend.BlockPrefix("a", e.ID)+block.DataObject
 	data, _, err := l.store.Read(ctx, key, "")
 	l.must(err)

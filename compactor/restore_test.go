@@ -12,6 +12,7 @@ import (
 	"github.com/oklog/ulid/v2"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/storage/archive"
@@ -121,7 +122,7 @@ func (l *rulesLab) restore(b backup, how restoreFunc) {
 	l.sweep()
 }
 
-func (l *rulesLab) sweep() { noError(l.t, l.c.sweepOne(l.t.Context(), thinned)) }
+func (l *rulesLab) sweep() { noError(l.t, l.c.tenant(thinned).sweeper.Sweep(l.t.Context())) }
 
 // withoutOrigins makes the blocks look as if an earlier release had rewritten them.
 func (l *lab) withoutOrigins() {
@@ -223,7 +224,7 @@ func TestArchiveAfterRestore(t *testing.T) {
 		l.push(span(2))
 		l.at(day)
 		l.restore(l.backup(), how)
-		l.c.opts.Archive = open()
+		l.c.env.Archive = open()
 		l.at(2*day + 2*time.Hour)
 		data, _, err := open().Read(t.Context(), thinned, at.ID(1))
 		if len(l.blocks(thinned)) > 0 || err != nil || len(at.Must(trace.Assemble(data)).Spans) != 2 {
@@ -295,9 +296,9 @@ func TestDeletionAfterRestore(t *testing.T) {
 			for _, kind := range []deletion.Kind{deletion.ByIDs, deletion.All} {
 				t.Run(fmt.Sprint(name, ", ", kind, ", ", purged), func(t *testing.T) {
 					l := newPurgeLab(t)
-					add := manifest.AddTombstone{ID: newJob(l.now), Traces: []trace.ID{l.trace}}
+					add := manifest.AddTombstone{ID: job.NewID(l.now), Traces: []trace.ID{l.trace}}
 					if kind == deletion.All {
-						add.StoredBefore, add.Blocks = l.now.UnixNano(), idsOf(l.blocks("a"))
+						add.StoredBefore, add.Blocks = l.now.UnixNano(), job.IDsOf(l.blocks("a"))
 					}
 					l.deleteWith(kind, false, add)
 					if purged > 0 {
@@ -335,7 +336,7 @@ func TestPurgeOfTenantForgetsTheAges(t *testing.T) {
 	if !hasTimes() {
 		t.Fatal("no times were saved")
 	}
-	l.deleteWith(deletion.All, true, manifest.AddTombstone{ID: newJob(l.now), StoredBefore: l.now.UnixNano(), Blocks: idsOf(l.blocks("a"))})
+	l.deleteWith(deletion.All, true, manifest.AddTombstone{ID: job.NewID(l.now), StoredBefore: l.now.UnixNano(), Blocks: job.IDsOf(l.blocks("a"))})
 	l.must(l.run(10 * time.Minute))
 	l.wantFinished()
 	if hasTimes() {
@@ -355,14 +356,14 @@ func TestRewritesRecordTheAge(t *testing.T) {
 	for name, cause := range map[string]func(*purgeLab){
 		"merge": func(l *purgeLab) { l.now = l.now.Add(2 * time.Hour) },
 		"conversion to format 3": func(l *purgeLab) {
-			l.c.opts.PinnedFormat, l.c.opts.Writes = 3, func() versions.Set { return versions.Set{Block: 3} }
+			l.c.env.PinnedFormat, l.c.env.Writes = 3, func() versions.Set { return versions.Set{Block: 3} }
 		},
 		"deletion": func(l *purgeLab) { l.delete(true) },
 		"redaction": func(l *purgeLab) {
 			td := at.Must(new(ptrace.ProtoUnmarshaler).UnmarshalTraces(spanOf(1, 1, "a", ptrace.StatusCodeUnset)))
 			td.ResourceSpans().At(0).Resource().Attributes().PutStr("token", "secret")
 			l.addRequests("a", at.Must(new(ptrace.ProtoMarshaler).MarshalTraces(td)))
-			l.deleteWith(deletion.All, true, manifest.AddTombstone{ID: newJob(l.now), Attribute: "resource.token", StartedBefore: 1 << 63})
+			l.deleteWith(deletion.All, true, manifest.AddTombstone{ID: job.NewID(l.now), Attribute: "resource.token", StartedBefore: 1 << 63})
 		},
 		"salvage": damage,
 	} {

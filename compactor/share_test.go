@@ -43,7 +43,7 @@ func newCrew(t *testing.T, seed uint64, names ...string) *crew {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.now = func() time.Time { return l.now }
+		c.env.Now = func() time.Time { return l.now }
 		w.all[name] = c
 	}
 	return w
@@ -72,8 +72,8 @@ func (w *crew) workOf(names []string) map[string]int {
 	w.t.Helper()
 	for _, name := range names { // before one of them has done it all
 		c := w.all[name]
-		for _, id := range c.knownTenants() { // as if enough real time had passed
-			if _, err := c.manifests.Read(w.t.Context(), id, 0); err != nil {
+		for _, known := range slices.Concat(c.knownTenants()) { // as if enough real time had passed
+			if _, err := c.env.Manifests.Read(w.t.Context(), known.ID, 0); err != nil {
 				w.t.Error(err)
 			}
 		}
@@ -174,7 +174,7 @@ func TestHelp(t *testing.T) {
 func TestBothOwn(t *testing.T) {
 	w := newCrew(t, 23, "a", "b", "c")
 	for _, c := range w.all {
-		c.opts.Owns = func(string) bool { return true }
+		c.env.Owns = func(string) bool { return true }
 	}
 	for range 3 {
 		w.anHour("x", 3)
@@ -214,7 +214,7 @@ func TestNames(t *testing.T) {
 		m.Each(func(id tenant.ID, _ *manifest.State) { ids[id] = true })
 		return len(slices.Collect(maps.Keys(ids)))
 	}
-	lists := w.all["a"].manifests
+	lists := w.all["a"].env.Manifests
 	if err := lists.DiscoverTenants(context.Background()); err != nil || known(lists) != 20 {
 		t.Errorf("%d of 20 tenants are known: %v", known(lists), err)
 	}

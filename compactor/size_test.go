@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"log/slog"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -35,9 +36,9 @@ func newSizeLab(t *testing.T, ids []tenant.ID, change func(*sizeLab, *Config)) *
 	cfg := DefaultConfig()
 	change(l, &cfg)
 	l.c = l.compactor(cfg)
-	l.c.log = slog.New(slog.NewTextHandler(&l.log, nil))
+	l.c.env.Logger = slog.New(slog.NewTextHandler(&l.log, nil))
 	if l.disk > 0 {
-		l.c.opts.Disk = func() (Disk, error) { return Disk{Used: l.used(), Free: l.disk - l.used()}, nil }
+		l.c.env.Disk = func() (Disk, error) { return Disk{Used: l.used(), Free: l.disk - l.used()}, nil }
 	}
 	return l
 }
@@ -71,13 +72,19 @@ func (l *sizeLab) run(hours int, check func()) {
 // is missing.
 func (l *sizeLab) kept(id tenant.ID) (bytes int64, age time.Duration) {
 	l.t.Helper()
-	all := cohortsOf(id, &manifest.State{Blocks: l.blocks(id)})
+	var all []int64
+	for _, e := range l.blocks(id) {
+		all = append(all, e.Committed)
+		bytes += int64(e.Bytes())
+	}
+	slices.Sort(all)
+	all = slices.Compact(all)
 	for i := range all[1:] {
-		if gap := time.Duration(all[i+1].committed - all[i].committed); gap != 30*time.Minute {
+		if gap := time.Duration(all[i+1] - all[i]); gap != 30*time.Minute {
 			l.t.Fatalf("tenant %s has a gap of %v", id, gap)
 		}
 	}
-	return bytesOf(all), l.now.Sub(time.Unix(0, all[0].committed))
+	return bytes, l.now.Sub(time.Unix(0, all[0]))
 }
 
 func TestRetentionByBytes(t *testing.T) {
@@ -92,28 +99,17 @@ func TestRetentionByBytes(t *testing.T) {
 		}
 	})
 	bytes, age := l.kept("limited")
-	if got := testutil.ToFloat64(l.c.m.retention.WithLabelValues("limited")); bytes < limit*2/3 || got != (age-10*time.Minute).Seconds() {
+	if got := testutil.ToFloat64(l.c.env.Metrics.Retention.WithLabelValues("limited")); bytes < limit*2/3 || got != (age-10*time.Minute).Seconds() {
 		t.Errorf("%d of %d bytes are kept for %v, and the metric says %v s", bytes, limit, age, got)
 	}
 	if _, age := l.kept("exempt"); age != 20*time.Hour {
 		t.Errorf("a tenant without a limit keeps %v", age)
 	}
-	if _, age := l.kept("tiny"); age < 2*time.Hour || age > 150*time.Minute || testutil.ToFloat64(l.c.m.excess.WithLabelValues("tiny")) == 0 {
+	if _, age := l.kept("tiny"); age < 2*time.Hour || age > 150*time.Minute || testutil.ToFloat64(l.c.env.Metrics.Excess.WithLabelValues("tiny")) == 0 {
 		t.Errorf("a tenant that exceeds its limit keeps %v, want the minimum retention and an excess", age)
 	}
 	if n := strings.Count(l.log.String(), "lower compactor.min_retention"); n != 1 {
 		t.Errorf("%d warnings, want one:\n%s", n, &l.log)
-	}
-}
-
-// TestCohortsExpireTogether has the three outputs of a merge, of which one would be enough.
-func TestCohortsExpireTogether(t *testing.T) {
-	s := &manifest.State{}
-	for _, at := range []int64{7, 5, 5, 9, 5} {
-		s.Blocks = append(s.Blocks, &manifest.Entry{Committed: at, DataBytes: 10})
-	}
-	if old, lacking := oldest(cohortsOf("a", s), 1, time.Unix(0, 8)); len(old) != 1 || len(old[0].blocks) != 3 || lacking != 0 {
-		t.Errorf("%+v, lacking %d", old, lacking)
 	}
 }
 
@@ -148,7 +144,7 @@ func TestOtherFilesExceedDiskLimit(t *testing.T) {
 		b, _ := l.kept("b")
 		return a + b
 	}
-	excess := func() int64 { return int64(testutil.ToFloat64(l.c.m.othersExcess.WithLabelValues())) }
+	excess := func() int64 { return int64(testutil.ToFloat64(l.c.env.Metrics.OthersExcess.WithLabelValues())) }
 	l.run(5, func() {})
 	before := size()
 	l.other = l.disk * 80 / 100
@@ -181,19 +177,9 @@ func TestLimitWithoutUnit(t *testing.T) {
 		l.run(3, func() {})
 		_, own := l.kept("own")
 		_, other := l.kept("other")
-		if own != 3*time.Hour || (other == 3*time.Hour) != general.LacksUnit() || len(l.c.cfg.IgnoredLimits()) != ignored {
-			t.Errorf("a general limit of %s: the tenants keep %v and %v; ignored: %v", general, own, other, l.c.cfg.IgnoredLimits())
+		if own != 3*time.Hour || (other == 3*time.Hour) != general.LacksUnit() || len(l.c.env.Config.IgnoredLimits()) != ignored {
+			t.Errorf("a general limit of %s: the tenants keep %v and %v; ignored: %v", general, own, other, l.c.env.Config.IgnoredLimits())
 		}
-	}
-}
-
-// TestFutureBlocksAreNoGrowth has blocks that were stored while a clock was ahead. As growth, they would make the
-// disk limit delete more than it must.
-func TestFutureBlocksAreNoGrowth(t *testing.T) {
-	now := time.Now()
-	all := []cohort{{committed: now.UnixNano(), bytes: 3600}, {committed: now.Add(wrongBy).UnixNano(), bytes: 1 << 30}}
-	if got := growth(all, now, time.Hour); got != 1 {
-		t.Errorf("%v bytes a second", got)
 	}
 }
 
@@ -201,7 +187,7 @@ func TestDiskForecast(t *testing.T) {
 	for retention, warns := range map[time.Duration]bool{0: true, 14 * 24 * time.Hour: true, 4 * time.Hour: false} {
 		l := newSizeLab(t, []tenant.ID{"a"}, func(l *sizeLab, cfg *Config) { l.disk, cfg.Retention = 40*l.block, retention })
 		l.run(8, func() {})
-		seconds := testutil.ToFloat64(l.c.m.diskFull.WithLabelValues())
+		seconds := testutil.ToFloat64(l.c.env.Metrics.DiskFull.WithLabelValues())
 		if strings.Contains(l.log.String(), "set compactor.retention_disk_percent") != warns || (seconds < 86400) != warns {
 			t.Errorf("retention %v: full in %v s:\n%s", retention, seconds, &l.log)
 		}

@@ -157,7 +157,7 @@ func TestOrphansOnDisk(t *testing.T) {
 			left := unfinished()
 			time.Sleep(time.Millisecond)
 			compactor := l.compactor(DefaultConfig())
-			compactor.now = time.Now
+			compactor.env.Now = time.Now
 			if l.sweep(compactor); l.folders("a")[left] {
 				t.Error("what a crash has left stays")
 			}

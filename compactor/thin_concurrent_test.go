@@ -12,8 +12,11 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/compactor/job"
+	"github.com/clewtrace/clew/compactor/plan"
+	"github.com/clewtrace/clew/compactor/thin"
 	"github.com/clewtrace/clew/internal/memory"
-	"github.com/clewtrace/clew/querier/thin"
+	judge "github.com/clewtrace/clew/querier/thin"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
@@ -58,15 +61,17 @@ func (j *interruptedJudge) Rebase(ctx context.Context, now *manifest.State) (ret
 }
 
 // thinner returns another compactor, whose only work is the first thinning of one block.
-func (l *rulesLab) thinner(e *manifest.Entry, judge interruptedJudge) *Compactor {
+func (l *rulesLab) thinner(e *manifest.Entry, interrupted interruptedJudge) *Compactor {
 	owner := l.c
 	l.start()
 	c := l.c
-	l.c, c.clock = owner, owner.clock
-	c.opts.Owns = func(work string) bool { return strings.HasSuffix(work, fmt.Sprint("/thin/", e.Committed+quarterOf(e))) }
-	c.opts.Judge = func(blocks *blocklist.List, budget *memory.Budget, id tenant.ID) retention.Judge {
-		j := judge
-		j.Judge = thin.New(blocks, budget, id)
+	l.c, c.env.Clock = owner, owner.env.Clock
+	c.env.Owns = func(work string) bool {
+		return strings.HasSuffix(work, fmt.Sprint("/thin/", e.Committed+thin.QuarterOf(e)))
+	}
+	c.env.Judge = func(blocks *blocklist.List, budget *memory.Budget, id tenant.ID) retention.Judge {
+		j := interrupted
+		j.Judge = judge.New(blocks, budget, id)
 		return &j
 	}
 	return c
@@ -113,11 +118,11 @@ func TestConcurrentThinnings(t *testing.T) {
 			blocks, recounts := l.blocks(thinned), 0
 			inner := l.thinner(blocks[1], interruptedJudge{meanwhile: func() {}})
 			outer := l.thinner(blocks[0], interruptedJudge{linkBytes: c.linkBytes, changed: &recounts, meanwhile: func() {
-				if _, err := inner.mergeNext(t.Context(), thinned); err != nil {
+				if _, err := mergeStep(t.Context(), inner.tenant(thinned)); err != nil {
 					t.Fatal(err)
 				}
 			}})
-			if committed, err := outer.mergeNext(t.Context(), thinned); err != nil || committed != c.commits || recounts != c.recounts {
+			if committed, err := mergeStep(t.Context(), outer.tenant(thinned)); err != nil || committed != c.commits || recounts != c.recounts {
 				t.Fatalf("%s: committed: %v, %d recounts, %v", name, committed, recounts, err)
 			}
 			l.expect(map[int]int{2: 0, 3: 2}) // the split trace waits
@@ -167,11 +172,11 @@ func TestConcurrentThinningsOracle(t *testing.T) {
 			meanwhile := func() {
 				switch n := l.rng.IntN(6); {
 				case n == 0 && len(waiting) >= 2: // a merge removes no trace, but may remove duplicates
-					j := jobOf(waiting[:2], hour.level, uint64(l.cfg.BlockBytes))
+					j := plan.JobOf(waiting[:2], plan.HourLevel, uint64(l.cfg.BlockBytes))
 					waiting = waiting[2:]
 					s, err := l.manifests.Read(t.Context(), thinned, 0)
 					if err == nil {
-						_, err = l.c.merge(t.Context(), thinned, s, &j, newJob(time.Now()))
+						_, err = l.c.tenant(thinned).merger.Merge(t.Context(), s, &j, job.NewID(time.Now()))
 					}
 					if err != nil {
 						t.Fatal(err)
@@ -183,7 +188,7 @@ func TestConcurrentThinningsOracle(t *testing.T) {
 			next = func() {
 				c := l.thinner(waiting[0], interruptedJudge{changed: &recounts, meanwhile: meanwhile})
 				waiting = waiting[1:]
-				if committed, err := c.mergeNext(t.Context(), thinned); !committed || err != nil {
+				if committed, err := mergeStep(t.Context(), c.tenant(thinned)); !committed || err != nil {
 					t.Fatalf("round %d: a thinning is not committed: %v, %+v", round, err, c.Status().Last)
 				}
 				l.checkAllRollups(all)

@@ -19,7 +19,7 @@ import (
 
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/querier"
-	"github.com/clewtrace/clew/querier/thin"
+	judge "github.com/clewtrace/clew/querier/thin"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/blocklist"
@@ -78,12 +78,12 @@ func (l *rulesLab) start() {
 	l.t.Helper()
 	l.registry = prometheus.NewRegistry()
 	var err error
-	l.c, err = New(l.manifests, l.store, l.cfg, Options{ClusterID: "lab", Judge: thin.New, Registerer: l.registry, Logger: slog.New(slog.NewTextHandler(&l.logged, nil))})
+	l.c, err = New(l.manifests, l.store, l.cfg, Options{ClusterID: "lab", Judge: judge.New, Registerer: l.registry, Logger: slog.New(slog.NewTextHandler(&l.logged, nil))})
 	if err != nil {
 		l.t.Fatal(err)
 	}
 	if l.large {
-		l.c.opts.Owns, l.c.largeBytes, l.c.segmentedTraces = func(string) bool { return true }, 0, 0
+		l.c.env.Owns, l.c.env.LargeBytes, l.c.env.SegmentedTraces = func(string) bool { return true }, 0, 0
 	}
 	_, _ = l.manifests.Read(l.t.Context(), thinned, 0) // as at a real start; after a power cut, work fails too
 	cfg := querier.DefaultConfig()
@@ -102,7 +102,7 @@ func (l *rulesLab) push(spans ...[]byte) {
 func (l *rulesLab) work() error {
 	ctx := l.t.Context()
 	for range 2 {
-		clock, err := l.c.clock.Read(ctx)
+		clock, err := l.c.env.Clock.Read(ctx)
 		if err != nil {
 			return err
 		}
@@ -112,7 +112,7 @@ func (l *rulesLab) work() error {
 	}
 	steps := []func(context.Context) error{l.c.mergeAndCompare, l.c.indexAllTraces, l.c.retireAll}
 	if l.large { // a round of the trace index takes several passes
-		steps = slices.Concat(slices.Repeat(steps[1:2], 5), steps, []func(context.Context) error{l.c.compareLargeTenants})
+		steps = slices.Concat(slices.Repeat(steps[1:2], 5), steps, []func(context.Context) error{l.c.compareHours})
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {

@@ -13,6 +13,8 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/compactor/inventory"
+	"github.com/clewtrace/clew/compactor/plan"
+	"github.com/clewtrace/clew/compactor/thin"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -275,7 +277,7 @@ func TestRetentionOracle(t *testing.T) {
 					}
 					o.arrive(hour)
 					before := o.blocks(thinned)
-					due := len(dueBlocks(inventory.Of(before), o.c.knownPolicy(thinned), Limits{Now: time.Now()})) > 0
+					due := len(thin.Due(inventory.Of(before), o.c.tenant(thinned).policy.Known(), plan.Limits{Now: time.Now()})) > 0
 					if due && o.rng.IntN(3) == 0 {
 						o.powerCut()
 					} else if (due || hour < 70 || hour%10 == 9) && o.rng.IntN(4) > 0 { // otherwise it is idle or behind

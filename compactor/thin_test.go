@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -13,6 +12,8 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/compactor/inventory"
+	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/internal/vfs"
 	"github.com/clewtrace/clew/query/traceql"
@@ -328,7 +329,7 @@ func TestThinningCrashes(t *testing.T) {
 			if err == nil {
 				l.restart(store)
 				l.start()
-				l.c.clock = storeclock.New(store, storeclock.Options{Trusted: true})
+				l.c.env.Clock = storeclock.New(store, storeclock.Options{Trusted: true})
 				_ = l.c.mergeAll(t.Context()) // the power cut makes it fail
 			}
 			l.restart(openStore(t, l.mem.Crash(l.rng)))
@@ -344,7 +345,7 @@ func TestThinningCrashes(t *testing.T) {
 			if n := l.rows(); n != 81 && n != thinnedRows || left > 0 && n != thinnedRows {
 				t.Fatalf("cut %d: %d spans, want 81 or %d", cut, n, thinnedRows)
 			}
-			l.c.clock = storeclock.New(l.store, storeclock.Options{Trusted: true})
+			l.c.env.Clock = storeclock.New(l.store, storeclock.Options{Trusted: true})
 			if err := errors.Join(l.c.sweep(t.Context()), l.work()); err != nil || l.rows() != thinnedRows {
 				t.Fatalf("cut %d: %d spans after the restart: %v", cut, l.rows(), err)
 			}
@@ -375,7 +376,7 @@ func TestThinningWithDeletionAndUpgrade(t *testing.T) {
 		}
 		remove := func(n int) {
 			deleted = append(deleted, numbered(n))
-			if err := l.commit(thinned, manifest.AddTombstone{ID: newJob(time.Now()), Traces: []trace.ID{numbered(n)}}); err != nil {
+			if err := l.commit(thinned, manifest.AddTombstone{ID: job.NewID(time.Now()), Traces: []trace.ID{numbered(n)}}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -400,7 +401,7 @@ func TestThinningWithDeletionAndUpgrade(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		l.c.opts.Rules = func(tenant.ID) *derived.Rules { return rules }
+		l.c.env.Rules = func(tenant.ID) *derived.Rules { return rules }
 		before := l.metric("upgraded_blocks_total")
 		if l.at(7 * day); l.metric("upgraded_blocks_total") == before {
 			t.Error("no block was upgraded")
@@ -408,12 +409,12 @@ func TestThinningWithDeletionAndUpgrade(t *testing.T) {
 		check()
 
 		// While an earlier release is in the cluster, nothing is thinned, and nothing expires early.
-		l.c.opts.Writes = func() versions.Set { s := versions.Newest(); s.Block = 3; return s }
+		l.c.env.Writes = func() versions.Set { s := versions.Newest(); s.Block = 3; return s }
 		l.at(40 * day)
 		if check(); !strings.Contains(l.logged.String(), "cannot read block format 4") {
 			t.Error(l.logged.String())
 		}
-		l.c.opts.Writes, others = versions.Newest, 0
+		l.c.env.Writes, others = versions.Newest, 0
 		l.at(41 * day)
 		check()
 	})
@@ -427,8 +428,7 @@ func TestThinningWithSizeLimit(t *testing.T) {
 		l.pushed = nil
 		l.pushMany(101, 100)
 		l.at(6 * day)
-		all := cohortsOf(thinned, &manifest.State{Blocks: l.blocks(thinned)})
-		l.cfg.RetentionBytes = setting.SizeLimit(bytesOf(all) - 1)
+		l.cfg.RetentionBytes = setting.SizeLimit(inventory.Of(l.blocks(thinned)).Totals().Bytes - 1)
 		l.start()
 		l.at(7 * day)
 		// The first day has gone with its rollups, and the other is whole.
@@ -438,26 +438,6 @@ func TestThinningWithSizeLimit(t *testing.T) {
 			t.Errorf("the configured retention is %v s", got)
 		}
 	})
-}
-
-// Each day brings 1,000 bytes, of which the example rules keep 150 for 30 days and 50 for 90.
-func TestDiskForecastWithRules(t *testing.T) {
-	l, now := newRulesLab(t, 1, exampleRules, nil), time.Now()
-	for days, want := range map[int]float64{2: 1000, 20: 150, 60: 50, 90: 0} {
-		var all []cohort
-		for age := time.Duration(days)*day - time.Minute; age > 0; age -= day {
-			bytes := int64(50)
-			if age < 3*day {
-				bytes = 1000
-			} else if age < 30*day {
-				bytes = 150
-			}
-			all = append(all, cohort{tenant: thinned, committed: now.Add(-age).UnixNano(), bytes: bytes})
-		}
-		if got := l.c.netGrowth(all, now) * day.Seconds(); math.Abs(got-want) > 1 {
-			t.Errorf("after %d days the blocks grow by %v bytes a day, want %v", days, got, want)
-		}
-	}
 }
 
 func TestThinningBesideADamagedBlock(t *testing.T) {
@@ -474,8 +454,8 @@ func TestThinningBesideADamagedBlock(t *testing.T) {
 			t.Fatalf("%d spans are left after a thinning that could not read a block: %v", l.rows(), err)
 		}
 		errs, others := sampled(1, 20)
-		if l.at(7 * day); l.rows() != 40+2*(errs+others) || l.c.damaged() != 1 {
-			t.Errorf("%d spans are left, and %d blocks are damaged", l.rows(), l.c.damaged())
+		if l.at(7 * day); l.rows() != 40+2*(errs+others) || len(l.c.damaged()) != 1 {
+			t.Errorf("%d spans are left, and %d blocks are damaged", l.rows(), len(l.c.damaged()))
 		}
 	})
 }

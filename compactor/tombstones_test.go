@@ -7,6 +7,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/trace"
@@ -51,7 +52,7 @@ func TestDeletedTraces(t *testing.T) {
 	if with == 0 || with == len(before) {
 		t.Fatalf("%d of %d blocks have the trace: no test", with, len(before))
 	}
-	if err := l.commit("a", manifest.AddTombstone{ID: newJob(l.now), Traces: []trace.ID{gone}}); err != nil {
+	if err := l.commit("a", manifest.AddTombstone{ID: job.NewID(l.now), Traces: []trace.ID{gone}}); err != nil {
 		t.Fatal(err)
 	}
 	for range 4 {
@@ -122,7 +123,7 @@ func TestUnreadableBlock(t *testing.T) {
 	for id := range l.ids(e) {
 		gone = id
 	}
-	if err := l.commit("a", manifest.AddTombstone{ID: newJob(l.now), Traces: []trace.ID{gone}}); err != nil {
+	if err := l.commit("a", manifest.AddTombstone{ID: job.NewID(l.now), Traces: []trace.ID{gone}}); err != nil {
 		t.Fatal(err)
 	}
 	down := true

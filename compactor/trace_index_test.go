@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -59,7 +60,7 @@ func TestNoteTraces(t *testing.T) {
 	if n := missing(); n != 0 {
 		t.Errorf("%d new blocks are not noted", n)
 	}
-	x := manifest.Expire{Job: newJob(l.now)}
+	x := manifest.Expire{Job: job.NewID(l.now)}
 	for _, e := range l.blocks("a") {
 		x.Blocks = append(x.Blocks, e.ID)
 	}

@@ -18,30 +18,30 @@ func TestQuietTenantsTakeTurns(t *testing.T) {
 		const tenants = 10 * quietPerPass
 		store := &backendtest.Memory{}
 		c := newLab(t, store, 34).watched(store, new(atomic.Int64))
-		c.cfg.Interval = DefaultConfig().Interval
+		c.env.Config.Interval = DefaultConfig().Interval
 		for i := range tenants {
 			id := tenant.ID(fmt.Sprint("t", i))
-			if _, err := c.manifests.Commit(t.Context(), id); err != nil {
+			if _, err := c.env.Manifests.Commit(t.Context(), id); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := c.readManifest(t.Context(), id); err != nil {
+			if _, err := c.tenant(id).Manifest(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 		}
-		var pass uint64
-		if n := len(c.dueTenants(&pass)); n != tenants {
-			t.Errorf("%d of %d new tenants are due", n, tenants)
+		inTurns := c.inTurns()
+		if due, _ := inTurns(t.Context()); len(due) != tenants {
+			t.Errorf("%d of %d new tenants are due", len(due), tenants)
 		}
 		time.Sleep(rotateAfter + time.Second)
 		c.ManifestChanged("t7")
-		visits, passes := map[tenant.ID]int{}, int(maxRotation/c.cfg.Interval)
+		visits, passes := map[tenant.ID]int{}, int(maxRotation/c.env.Config.Interval)
 		for range passes {
-			due := c.dueTenants(&pass)
+			due, _ := inTurns(t.Context())
 			if len(due) > tenants/3 {
 				t.Fatalf("a pass visits %d of %d quiet tenants", len(due), tenants)
 			}
-			for _, id := range due {
-				visits[id]++
+			for _, visited := range due {
+				visits[visited.ID]++
 			}
 		}
 		if len(visits) != tenants || visits["t7"] != passes {

@@ -46,7 +46,7 @@ func TestUpgrade(t *testing.T) {
 		}
 	}
 	writing := func(c *Compactor, format int) *Compactor {
-		c.opts.Writes = func() versions.Set { return versions.Set{Block: format} }
+		c.env.Writes = func() versions.Set { return versions.Set{Block: format} }
 		return c
 	}
 	cfg := DefaultConfig()
@@ -54,8 +54,8 @@ func TestUpgrade(t *testing.T) {
 
 	cfg.UpgradeRateBytes = 0
 	off := l.compactor(cfg)
-	if pass(off, 0, 2, 2, 2, 2); off.outdated() != 4 {
-		t.Errorf("%d blocks are reported as outdated, want 4", off.outdated())
+	if pass(off, 0, 2, 2, 2, 2); off.backlog().Outdated != 4 {
+		t.Errorf("%d blocks are reported as outdated, want 4", off.backlog().Outdated)
 	}
 
 	cfg.UpgradeRateBytes = setting.Bytes(before[3].Bytes() / 100) // the newest block takes 100 s
@@ -73,14 +73,14 @@ func TestUpgrade(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.opts.Rules = func(tenant.ID) *derived.Rules { return rules }
+	c.env.Rules = func(tenant.ID) *derived.Rules { return rules }
 	pass(c, 4, 4, 4, 4, 4)
 	pass(c, 0, 4, 4, 4, 4)
 
 	pass(writing(c, 3), 0, 4, 4, 4, 4) // a process of an earlier release has joined
-	c.opts.PinnedFormat = 3
-	if pass(c, 4, 2, 2, 2, 2); c.outdated() != 0 {
-		t.Errorf("%d blocks are still reported as outdated", c.outdated())
+	c.env.PinnedFormat = 3
+	if pass(c, 4, 2, 2, 2, 2); c.backlog().Outdated != 0 {
+		t.Errorf("%d blocks are still reported as outdated", c.backlog().Outdated)
 	}
 	l.check(nil)
 }

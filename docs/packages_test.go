@@ -5,6 +5,7 @@ import (
 	"go/token"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -63,26 +64,39 @@ func TestPackageComments(t *testing.T) {
 // maxSources is the most files that a package may have, without its tests.
 const maxSources = 40
 
-// tooLarge lists the packages that have more than maxSources files. A count may only shrink.
-var tooLarge = map[string]int{
-	"compactor": 43,
-}
-
 // TestPackageSizes keeps each package small enough to survey.
 func TestPackageSizes(t *testing.T) {
-	sources := sourcesByPackage(t)
-	for dir, names := range sources {
-		if len(names) > max(maxSources, tooLarge[dir]) {
+	for dir, names := range sourcesByPackage(t) {
+		if len(names) > maxSources {
 			t.Errorf("%s has %d source files: give one of its jobs a package", dir, len(names))
 		}
 	}
-	for dir, listed := range tooLarge {
-		n := len(sources[dir])
-		switch {
-		case n <= maxSources:
-			t.Errorf("%s has only %d source files: remove it from tooLarge", dir, n)
-		case n < listed:
-			t.Errorf("%s has only %d source files: lower its count in tooLarge", dir, n)
+}
+
+// maxMethods is the most methods that a type of the compactor may have.
+const maxMethods = 40
+
+var receiver = regexp.MustCompile(`(?m)^func \((?:\w+ )?\*?(\w+)`)
+
+// TestCompactorTypes keeps the jobs of the compactor from growing into one type again.
+func TestCompactorTypes(t *testing.T) {
+	methods := map[string]int{}
+	for dir, names := range sourcesByPackage(t) {
+		if !strings.HasPrefix(dir, "compactor") {
+			continue
+		}
+		for _, name := range names {
+			for _, m := range receiver.FindAllStringSubmatch(read(t, name), -1) {
+				methods[dir+"."+m[1]]++
+			}
+		}
+	}
+	if methods["compactor.Compactor"] == 0 {
+		t.Fatal("found no method of the compactor")
+	}
+	for name, n := range methods {
+		if n > maxMethods {
+			t.Errorf("%s has %d methods: give one of its jobs a type", name, n)
 		}
 	}
 }

@@ -61,7 +61,7 @@ campaigns() {
   $1 deletion-matching 'deletions against brute force, and a query that matches ten million traces' \
     'go test -count 1 -timeout 60m -v -run "Oracle|ManyMatches" ./querier/deleter'
   $1 large 'two weeks of compaction, and trace indexes of their real size' \
-    'go test -count 1 -timeout 120m -v -run "DaysOfTraffic|ManySplitTraces|TestRuns" ./compactor ./storage/crossblock/...'
+    'go test -count 1 -timeout 120m -v -run "DaysOfTraffic|ManySplitTraces|TestRuns" ./compactor/... ./storage/crossblock/...'
   $1 benchmark 'every page and query of the benchmark, on few spans' \
     'go test -count 1 -timeout 30m -v -run Billion ./integration/bench/scale'
   $1 idle 'the requests of an idle cluster in five minutes' \

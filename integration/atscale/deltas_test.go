@@ -119,7 +119,7 @@ func (m *deltasModel) keysOf(id string) []string {
 
 func deltasDue(h duplicates.Hour) time.Time { return h.End().Add(corrections.MinAge) }
 
-// correct is a compactor.Corrector.
+// correct is a job.Corrector.
 func (c *compaction) correct(ctx context.Context, blocks *blocklist.List, _ *memory.Budget, id tenant.ID, notes corrections.Sink) (more bool, err error) {
 	s, err := blocks.View(ctx, id, 0)
 	if err != nil || !sleep(ctx, visitTime) {

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/compactor"
+	"github.com/clewtrace/clew/compactor/plan"
 	"github.com/clewtrace/clew/integration/bench/harness"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/s3"
@@ -70,7 +71,7 @@ func (l *lab) newListing() (*listing, error) {
 	newest := time.Unix(0, s.Blocks[len(s.Blocks)-1].Committed)
 	began = time.Now()
 	for range times {
-		compactor.Plan(s, compactor.Limits{Now: newest, BlockBytes: uint64(compactor.DefaultConfig().BlockBytes)})
+		plan.Merges(s, plan.Limits{Now: newest, BlockBytes: uint64(compactor.DefaultConfig().BlockBytes)})
 	}
 	x.plan = time.Since(began) / times
 	runtime.KeepAlive(m)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/clewtrace/clew/compactor"
+	"github.com/clewtrace/clew/compactor/sweep"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/deletion"
@@ -82,7 +82,7 @@ func (t *tenantCheck) checkManifest() {
 	if len(unreadable) > 1 {
 		problem += ", and of " + plural.Of(len(unreadable)-1, "earlier deletion")
 	}
-	t.addUntilExpiry(ManifestFormat, last.ID.Timestamp().Add(compactor.TombstoneLifetime(t.longest)), problem+".")
+	t.addUntilExpiry(ManifestFormat, last.ID.Timestamp().Add(sweep.TombstoneLifetime(t.longest)), problem+".")
 }
 
 // describe says why a tombstone needs a later format.

@@ -66,9 +66,9 @@ func (s *Store) Delete(ctx context.Context, keys ...string) error {
 }
 
 // DropUploads implements backend.Uploads.
-func (s *Store) DropUploads(ctx context.Context, before time.Time) (int, error) {
+func (s *Store) DropUploads(ctx context.Context, prefix string, before time.Time) (int, error) {
 	if u, ok := s.Store.(backend.Uploads); ok {
-		return u.DropUploads(ctx, before)
+		return u.DropUploads(ctx, prefix, before)
 	}
 	return 0, nil
 }

@@ -357,17 +357,18 @@ func testDropUploads(t *testing.T, srv *s3test.Server) {
 	p.Hook(func(string, string) s3test.Fault { return s3test.Fault{} })
 	for _, c := range []struct {
 		s      *s3.Store
+		prefix string
 		before time.Time
 		want   int
-	}{{s, began.Add(-time.Minute), 0}, {other, began.Add(time.Hour), 0}, {s, began.Add(time.Hour), 2}} {
-		if n, err := c.s.DropUploads(t.Context(), c.before); err != nil || n != c.want {
+	}{{s, "", began.Add(-time.Minute), 0}, {other, "", began.Add(time.Hour), 0}, {s, "u/", began.Add(time.Hour), 0}, {s, "t/", began.Add(time.Hour), 2}} {
+		if n, err := c.s.DropUploads(t.Context(), c.prefix, c.before); err != nil || n != c.want {
 			t.Errorf("dropped %d of %v, %v; want %d", n, c.s, err, c.want)
 		}
 	}
 	// A part that was on its way when its upload was dropped may bring it back: S3 says that
 	// dropping has to be repeated then.
 	for begin := time.Now(); ; {
-		n, err := s.DropUploads(t.Context(), began.Add(time.Hour))
+		n, err := s.DropUploads(t.Context(), "", began.Add(time.Hour))
 		if err != nil || time.Since(begin) > time.Minute {
 			t.Fatalf("dropped %d of %v again, %v", n, s, err)
 		}
@@ -424,7 +425,7 @@ func TestUploadsWithoutMarkers(t *testing.T) {
 	r.uploads = "<ListMultipartUploadsResult><IsTruncated>true</IsTruncated><NextKeyMarker>a/blocks/b</NextKeyMarker><NextUploadIdMarker>1</NextUploadIdMarker></ListMultipartUploadsResult>"
 	cfg := s3.DefaultConfig()
 	cfg.Bucket, cfg.Endpoint, cfg.Region, cfg.AccessKeyID, cfg.SecretAccessKey = "bucket", r.URL, "eu-north-1", "key", "secret"
-	if n, err := open(t, cfg, "").DropUploads(t.Context(), time.Now()); n != 0 || err != nil || len(r.got) != 2 {
+	if n, err := open(t, cfg, "").DropUploads(t.Context(), "", time.Now()); n != 0 || err != nil || len(r.got) != 2 {
 		t.Errorf("%d dropped after %d lists, %v", n, len(r.got), err)
 	}
 }

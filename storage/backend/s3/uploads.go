@@ -18,7 +18,7 @@ type uploadsSeen struct {
 }
 
 // DropUploads implements backend.Uploads.
-func (s *Store) DropUploads(ctx context.Context, before time.Time) (dropped int, err error) {
+func (s *Store) DropUploads(ctx context.Context, prefix string, before time.Time) (dropped int, err error) {
 	s.seen.mu.Lock()
 	defer s.seen.mu.Unlock()
 	known := s.seen.since
@@ -47,7 +47,7 @@ func (s *Store) DropUploads(ctx context.Context, before time.Time) (dropped int,
 				}
 				s.seen.since[u.UploadID] = u.Initiated
 			}
-			if !u.Initiated.Before(before) {
+			if !u.Initiated.Before(before) || !strings.HasPrefix(name, prefix) {
 				continue
 			}
 			err := s.try(ctx, func() error { return s.core.AbortMultipartUpload(ctx, s.cfg.Bucket, u.Key, u.UploadID) })

@@ -183,7 +183,7 @@ func (b *checkedBucket) Delete(ctx context.Context, keys ...string) error {
 }
 
 // DropUploads implements backend.Uploads.
-func (b *checkedBucket) DropUploads(ctx context.Context, before time.Time) (int, error) {
+func (b *checkedBucket) DropUploads(ctx context.Context, prefix string, before time.Time) (int, error) {
 	u, ok := b.client.(backend.Uploads)
 	if !ok {
 		return 0, nil
@@ -191,7 +191,7 @@ func (b *checkedBucket) DropUploads(ctx context.Context, before time.Time) (int,
 	if err := b.claimed.Pass(ctx); err != nil {
 		return 0, err
 	}
-	return u.DropUploads(ctx, before)
+	return u.DropUploads(ctx, prefix, before)
 }
 
 // KeepsDeleted implements backend.Retaining.

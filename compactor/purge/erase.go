@@ -1,0 +1,125 @@
+package purge
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/compactor/sweep"
+	"github.com/clewtrace/clew/internal/failpoint"
+	"github.com/clewtrace/clew/storage/deletion"
+	"github.com/clewtrace/clew/storage/manifest"
+)
+
+// erase is the step Erasing. No place waits for another, so that one which is stuck delays only the receipt.
+func (r *round) erase(ctx context.Context) (waitingFor []string) {
+	pg, records := r.pg, r.records()
+	waitingFor = pg.Purge.Ask(ctx, deletion.Erasing, r.pg.ID, records)
+	failpoint.Reach("purge-processes")
+	blocks, err := r.eraseBlocks(ctx)
+	waitingFor = append(waitingFor, blocks...)
+	failpoint.Reach("purge-blocks")
+	// The ingesters come first, because they may add to the quarantine.
+	for _, err := range []error{err, r.eraseIndexPages(ctx), r.eraseQuarantine(ctx)} {
+		if err != nil {
+			waitingFor = append(waitingFor, err.Error())
+		}
+	}
+	return append(waitingFor, pg.Purge.Places.Purge(ctx, r.pg.ID, records)...)
+}
+
+func (r *round) eraseIndexPages(ctx context.Context) error {
+	if l := &r.leftovers; len(l.indexPages) > 0 {
+		if err := r.pg.Store.Delete(ctx, l.indexPages...); err != nil {
+			return err
+		}
+		l.indexPages = nil
+	}
+	return nil
+}
+
+// eraseBlocks deletes the objects of the blocks that were not live when the rewriting ended.
+func (r *round) eraseBlocks(ctx context.Context) (waitingFor []string, err error) {
+	pg, left := r.pg, r.leftovers.blocks
+	s, err := pg.Manifests.Read(ctx, pg.ID, 0)
+	if err != nil {
+		return nil, err
+	}
+	for b := range left {
+		if !isListed(s, b) && !s.IsAborted(b) {
+			// The lock keeps this from aborting the outputs of the compactor's own merge.
+			err = pg.Working.Try(ctx, func() error {
+				_, err := pg.Sweeper.SweepBlocks(ctx, func(f *sweep.Folder) bool { return left[f.Block] })
+				return err
+			})
+			if err == nil {
+				s, err = pg.Manifests.Read(ctx, pg.ID, 0)
+			}
+			if err != nil {
+				return nil, err
+			}
+			break
+		}
+	}
+	var removed []manifest.Removed
+	var due []ulid.ULID
+	pins := map[string]bool{}
+	for i := range s.Removed {
+		switch gone := &s.Removed[i]; {
+		case !left[gone.ID]:
+		case gone.Version > r.version: // it was added after the listing, so it can only hold late spans
+			delete(left, gone.ID)
+		case s.IsPinned(gone):
+			for _, p := range s.Pins {
+				pins[p.Name] = pins[p.Name] || p.Version < gone.Version
+			}
+		default:
+			removed, due = append(removed, *gone), append(due, gone.ID)
+		}
+	}
+	for _, p := range s.Pins {
+		if pins[p.Name] {
+			waitingFor = append(waitingFor, fmt.Sprintf("the pin %q keeps blocks with the data: release it", p.Name))
+		}
+	}
+	for b := range left {
+		switch {
+		case s.Block(b) != nil:
+			delete(left, b)
+		case s.IsAborted(b):
+			due = append(due, b)
+		case !s.WasRemoved(b):
+			keys, err := pg.ObjectsOf(ctx, b)
+			if err != nil {
+				return waitingFor, err
+			}
+			if len(keys) == 0 {
+				delete(left, b) // its writer has discarded it
+			} else {
+				waitingFor = append(waitingFor, fmt.Sprintf("block %s is in no manifest and may hold the data: add it with clew inspect manifest --rebuild, or delete its objects", b))
+			}
+		}
+	}
+	slices.Sort(waitingFor)
+	// A second deletion by listing finds objects that the manifest does not name.
+	if err = pg.Sweeper.DeleteRemoved(ctx, removed); err == nil {
+		err = pg.DeleteObjects(ctx, due)
+	}
+	if err != nil {
+		return waitingFor, err
+	}
+	for _, b := range due {
+		delete(left, b)
+	}
+	if len(waitingFor) == 0 {
+		oldest := slices.MinFunc(r.deletions, func(a, b *trackedDeletion) int { return a.record.Created.Compare(b.record.Created) })
+		pg.Sweeper.DropUploads(ctx, max(pg.Now().Sub(oldest.record.Created), time.Second))
+		if r.any((*deletion.Record).DeletesTenant) {
+			pg.Sweeper.BackUpTimes(ctx, s, nil) // only live blocks have objects now
+		}
+	}
+	return waitingFor, nil
+}

@@ -1,0 +1,154 @@
+// Package thin removes the traces whose retention rule has ended from the blocks of one hour:
+//
+//	judge the traces ─► write a block for each weight ─► compare the service graphs ─► write the rollups
+//	                                                                                   of what was removed
+//
+// One change of the manifest then replaces the inputs with all outputs, so no query sees a part of it.
+package thin
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/compactor/index/traces"
+	"github.com/clewtrace/clew/compactor/inventory"
+	"github.com/clewtrace/clew/compactor/job"
+	"github.com/clewtrace/clew/compactor/plan"
+	"github.com/clewtrace/clew/compactor/policy"
+	"github.com/clewtrace/clew/compactor/rewrite"
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/retention"
+)
+
+const (
+	// thinnedAtOnce is the number of traces up to which a thinning takes further blocks that are due.
+	thinnedAtOnce = 2 << 20
+	// thinBytes is the memory budget for judging, and linkBytes limits the span links that are held afterwards.
+	thinBytes, linkBytes = 512 << 20, 768 << 20
+	// maxRebases is how often a thinning tries to commit while others remove the ends of its span links.
+	maxRebases = 50
+)
+
+// Thinner thins the blocks of one tenant. Its methods must be called with Env.Working held.
+type Thinner struct {
+	*job.Tenant
+	rewriter     *rewrite.Rewriter
+	policy       *policy.Keeper
+	index        *traces.Index
+	links        map[ulid.ULID]int  // see retention.Job
+	neverThinned map[ulid.ULID]bool // see Restore
+}
+
+// New returns the Thinner of a tenant.
+func New(rw *rewrite.Rewriter, k *policy.Keeper, index *traces.Index) *Thinner {
+	return &Thinner{Tenant: rw.Tenant, rewriter: rw, policy: k, index: index, links: map[ulid.ULID]int{}}
+}
+
+// Next runs the next thinning, and reports whether there was one. If none is due, it returns a merge of thinned
+// blocks, if there is one. Those merges wait, so that they find all blocks of their period.
+func (th *Thinner) Next(ctx context.Context, in *job.Pass) (jobs []plan.Job, thinned bool, err error) {
+	// A small tenant's thinning takes the other blocks of its traces along, so it waits for the merges of helpers.
+	if !in.Shared && (!th.Owned() || len(in.Ready(in.Planned)) > 0) {
+		return nil, false, nil
+	}
+	p, err := th.policy.InEffect(ctx, in)
+	if p == nil {
+		return nil, false, err
+	}
+	l := in.Limits
+	l.Now = in.Clock.Due
+	due, alone := th.own(in, Due(in.Blocks, p, l), p)
+	switch {
+	case th.Writes().Block < job.FirstFormatWithThinning:
+		if len(due) > 0 && th.LogLimit.Allow("thinning") {
+			th.Logger.Warn("retention rules are not applied, because some process of the cluster cannot read block format 4: upgrade it", "tenant", th.ID, "blocks", len(due))
+		}
+		return nil, false, nil
+	case len(due) == 0:
+		jobs = th.ownMerges(in.Ready(planThinned(in.Blocks, p, l)))
+		return jobs[:min(len(jobs), 1)], false, nil
+	case !in.Clock.Settled || th.Judge == nil:
+		return nil, false, nil
+	}
+	maps.DeleteFunc(th.links, func(b ulid.ULID, _ int) bool { return in.Manifest.Block(b) == nil })
+	order := retention.Job{Policy: p, Now: l.Now, Blocks: oldestHour(due), Alone: alone, LinkBytes: int64(memory.Fit(linkBytes)), Links: th.links}
+	thinned, err = th.run(ctx, in, order)
+	return nil, thinned, err
+}
+
+// run runs a thinning if it fits on the disk, and reports whether it has succeeded.
+func (th *Thinner) run(ctx context.Context, in *job.Pass, order retention.Job) (bool, error) {
+	shown := plan.JobOf(order.Blocks, levelOf(order.Blocks), in.BlockBytes)
+	fits, err := th.rewriter.Progress.FirstThatFits([]plan.Job{shown})
+	if fits == nil {
+		return false, err
+	}
+	err = th.rewriter.Progress.Track(th.ID, &shown, func() (*block.Merged, error) { return th.Thin(ctx, in.Manifest, order) })
+	switch {
+	case err == nil:
+		return true, nil
+	case ctx.Err() != nil:
+		return false, ctx.Err()
+	case errors.Is(err, manifest.ErrChanged): // the blocks are not at fault, so they need no backoff
+		th.Metrics.Failures.WithLabelValues("refused").Inc()
+	default:
+		th.failed(ctx, in.Manifest, &shown, err)
+	}
+	return false, nil
+}
+
+// Report exports, for the tenant's owner, how many blocks wait for thinning.
+func (th *Thinner) Report(p *job.Pass) {
+	if th.Owned() {
+		th.Metrics.SetDue(th.ID, p.Policy, len(Due(p.Blocks, p.Policy, plan.Limits{Now: p.Clock.Due})))
+	}
+}
+
+// Due returns the blocks that must be judged now.
+func Due(blocks *inventory.Inventory, p *retention.Policy, l plan.Limits) []*manifest.Entry {
+	schedule := p.Schedule()
+	due := blocks.Select(func(e *manifest.Entry) bool {
+		return schedule.Due(e, l.Now) && int(e.MinReader) <= block.FormatVersion()
+	})
+	return slices.DeleteFunc(due, func(e *manifest.Entry) bool { return l.Exclude[e.ID] })
+}
+
+// oldestHour returns as many of the blocks of the oldest hour as one thinning takes.
+func oldestHour(due []*manifest.Entry) (out []*manifest.Entry) {
+	hour, traces := retention.HourOf(slices.MinFunc(due, plan.ByAge)), uint64(0)
+	for _, e := range due {
+		if retention.HourOf(e).Equal(hour) && traces < thinnedAtOnce && len(out) < plan.MaxInputs {
+			out, traces = append(out, e), traces+e.Traces()
+		}
+	}
+	return out
+}
+
+// failed is Rewriter.Failed for a thinning, which also reads blocks that are not its inputs.
+func (th *Thinner) failed(ctx context.Context, s *manifest.State, j *plan.Job, cause error) {
+	var u *retention.UnreadableError
+	if errors.As(cause, &u) && s.Block(u.Block) != nil {
+		if err := th.rewriter.Check(ctx, s.Block(u.Block)); job.IsDamage(err) {
+			j, cause = &plan.Job{Inputs: []*manifest.Entry{s.Block(u.Block)}}, err
+		}
+	}
+	th.rewriter.Failed(ctx, j, cause)
+}
+
+// withoutDamaged returns a manifest without the blocks that nobody can read. Otherwise one such block would
+// stop all thinning.
+func (th *Thinner) withoutDamaged(s *manifest.State) *manifest.State {
+	_, damaged := th.rewriter.Excluded(s)
+	if len(damaged) == 0 {
+		return s
+	}
+	out := *s
+	out.Blocks = slices.DeleteFunc(slices.Clone(s.Blocks), func(e *manifest.Entry) bool { return damaged[e.ID] })
+	return &out
+}
