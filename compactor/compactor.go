@@ -60,7 +60,9 @@ type Compactor struct {
 	disk     *expire.Disk
 	lanes    lanes
 
-	lastDiscovery time.Time // of new tenants; used only by the lane of merges
+	// When discover last searched for new tenants, and the error of that search.
+	lastDiscovery time.Time
+	undiscovered  error
 
 	mu      sync.Mutex
 	tenants map[tenant.ID]*tenantJobs

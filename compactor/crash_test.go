@@ -47,6 +47,11 @@ func TestPowerCuts(t *testing.T) {
 			l.check(nil)
 		}
 		merges += l.live()
+		last := l.compactor(DefaultConfig())
+		for range 2 { // if a day has just ended, the inputs of its merge are still in their grace period
+			noError(t, last.retireAll(t.Context()))
+			l.now = l.now.Add(DefaultConfig().Grace)
+		}
 		l.check(nil)
 		if live, objects := len(l.blocks("a")), len(l.folders("a")); live != objects {
 			t.Errorf("history %d: %d live blocks, %d have objects", h, live, objects)

@@ -45,7 +45,8 @@ type duty struct {
 }
 
 // A lane runs one duty. It visits the tenants round-robin, and keeps them apart: a visit reads the manifest before it
-// waits for its turn, so a manifest that is slow or unreadable delays only its tenant, and so does a failed step.
+// waits for its turn, so a manifest that is unreadable delays only its tenant, and so does a failed step. A request
+// that hangs within a step holds the turn until the store gives it up.
 //
 // Only the goroutine of run changes a lane.
 type lane struct {
@@ -57,12 +58,13 @@ type lane struct {
 	log   loglimit.Streak
 
 	// In the queue and the maps, a nil tenant stands for duty.after.
-	queue    []*tenantJobs
-	busy     map[*tenantJobs]bool      // queued or being visited
-	failed   map[*tenantJobs]time.Time // when to retry those whose last visit has failed
-	running  int
-	failures int  // in a row
-	inPass   bool // duty.after is still to run
+	queue       []*tenantJobs
+	busy        map[*tenantJobs]bool      // queued or being visited
+	failed      map[*tenantJobs]time.Time // when to retry those whose last visit has failed
+	running     int
+	failures    int  // in a row
+	inPass      bool // duty.after is still to run
+	cannotBegin bool // duty.tenants has failed in the last pass
 }
 
 // visit is the outcome of a step.
@@ -101,7 +103,9 @@ func (l *lane) run(ctx context.Context) {
 			pass.Reset(0)
 		case <-pass.C:
 			pause := l.every()
-			if err := l.begin(ctx); err != nil {
+			err := l.begin(ctx)
+			l.cannotBegin = err != nil
+			if err != nil {
 				l.report(ctx, err)
 				pause = min(pause, cmp.Or(l.retry, pause))
 			}
@@ -121,7 +125,7 @@ func (l *lane) run(ctx context.Context) {
 
 // report logs each distinct error once, and the recovery when no tenant fails any more.
 func (l *lane) report(ctx context.Context, err error) {
-	if ctx.Err() == nil && (err != nil || len(l.failed) == 0) {
+	if ctx.Err() == nil && (err != nil || len(l.failed) == 0 && !l.cannotBegin) {
 		l.log.Note(err)
 	}
 }

@@ -73,7 +73,7 @@ func TestUnreadableManifestsDelayNoOtherTenant(t *testing.T) {
 			for range 3 {
 				l.addLevel0("good")
 				c.ManifestChanged("good")
-				time.Sleep(c.env.Config.Interval + time.Second)
+				time.Sleep(2*c.env.Config.Interval + time.Second) // a manifest is cached for one interval
 				if young := plan.Below(l.blocks("good"), 1); len(young) > 0 {
 					t.Fatalf("reads hang for %v: %d blocks wait for their merge", hangs, len(young))
 				}
@@ -170,9 +170,10 @@ func TestStuckPurgeDelaysNoOtherTenant(t *testing.T) {
 		for _, id := range []tenant.ID{"stuck", "good"} {
 			l.addRequests(id, spanOf(1, 1, "secret", unset), spanOf(2, 1, "kept", unset))
 			record.ID, record.Tenant, record.Created, record.Deadline = job.NewID(time.Now()), id, time.Now(), time.Now().Add(day)
-			record.Hide(time.Now())
 			noError(t, deletion.Create(ctx, store, record))
 			_, err := l.manifests.AddTombstone(ctx, id, manifest.AddTombstone{ID: record.ID, Traces: []trace.ID{numbered(1)}})
+			noError(t, err)
+			_, err = deletion.Update(ctx, store, id, record.ID, func(r *deletion.Record) error { r.Hide(time.Now()); return nil })
 			noError(t, err)
 			time.Sleep(time.Minute)
 		}

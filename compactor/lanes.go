@@ -2,6 +2,8 @@ package compactor
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"math/rand/v2"
 	"time"
 
@@ -15,8 +17,9 @@ const (
 	// quietSweepInterval is how often one tenant is swept without a notification. The process that should
 	// have sent one may have died.
 	quietSweepInterval = 2 * time.Minute
-	// The duplicate index and the edge deltas each get 1/indexShare of the time, in runs of up to indexBurst.
-	indexShare, indexBurst = 10, 30 * time.Second
+	// A pass over the duplicate indexes or the edge deltas begins no further tenant after indexTime. The pause after it
+	// is indexRest times as long as it took.
+	indexTime, indexRest = 30 * time.Second, 9
 	// mergesFirst is how long those two wait for a tenant's merges, which replace the blocks that they would index.
 	mergesFirst = 5 * time.Minute
 )
@@ -24,8 +27,8 @@ const (
 // lanes has a lane for each duty of the compactor. They run side by side, but those that need much memory take
 // turns by the locks of job.Env.
 type lanes struct {
-	merge, expire, sweep, sweepQuiet, purge       *lane
-	traces, compare, compareHours, deltas, groups *lane
+	discover, merge, expire, sweep, sweepQuiet, purge *lane
+	traces, compare, compareHours, deltas, groups     *lane
 
 	all []*lane
 }
@@ -37,7 +40,8 @@ func (c *Compactor) newLanes() (l lanes) {
 	}
 	interval := func() time.Duration { return c.env.Config.Interval }
 
-	l.merge = add(duty{name: "merging", every: interval, tenants: c.withDiscovery(c.inTurns()), step: mergeStep,
+	l.discover = add(duty{name: "searching for new tenants", eager: true, every: interval, tenants: noTenants, after: c.discover})
+	l.merge = add(duty{name: "merging", every: interval, tenants: c.inTurns(), step: mergeStep,
 		after: func(context.Context) error { c.progress.EndPass(); return nil }})
 	l.expire = add(duty{name: "retention", every: interval, tenants: c.inTurns(),
 		step:  func(ctx context.Context, t *tenantJobs) (bool, error) { return false, t.expirer.Expire(ctx) },
@@ -51,10 +55,10 @@ func (c *Compactor) newLanes() (l lanes) {
 	l.sweepQuiet = add(duty{name: "sweeping quiet tenants", every: fixed(quietSweepInterval), tenants: c.longestUnswept, step: sweepStep})
 
 	l.traces = add(duty{name: "updating the trace index", every: interval, tenants: c.inTurns(), step: traceIndexStep})
-	l.compare = add(duty{name: "updating the duplicate index", every: interval, tenants: c.inTurns(),
-		step: inSpareTime(func(ctx context.Context, t *tenantJobs) error { return t.duplicates.Update(ctx) })})
-	l.deltas = add(duty{name: "updating the cross-block edge deltas", every: interval, tenants: c.inTurns(),
-		step: inSpareTime(func(ctx context.Context, t *tenantJobs) error { return t.deltas.Update(ctx) })})
+	l.compare = add(c.inSpareTime(duty{name: "updating the duplicate index", every: interval, tenants: c.inTurns()},
+		func(ctx context.Context, t *tenantJobs) error { return t.duplicates.Update(ctx) }))
+	l.deltas = add(c.inSpareTime(duty{name: "updating the cross-block edge deltas", every: interval, tenants: c.inTurns()},
+		func(ctx context.Context, t *tenantJobs) error { return t.deltas.Update(ctx) }))
 	l.compareHours = add(duty{name: "updating the hourly duplicate indexes", every: interval, tenants: c.segmented,
 		step: func(ctx context.Context, t *tenantJobs) (bool, error) { return t.duplicates.UpdateNextHour(ctx) }})
 	l.groups = add(duty{name: "updating the edge deltas of groups of blocks", every: interval, tenants: c.segmented,
@@ -68,6 +72,10 @@ func sweepInterval() time.Duration { return 6*time.Hour + rand.N(time.Hour) }
 
 func mergeStep(ctx context.Context, t *tenantJobs) (more bool, err error) {
 	err = t.Working.Do(ctx, func() (err error) {
+		if !t.rewriter.Writing.TryNow() { // a purge is aborting this tenant's unfinished blocks
+			return nil
+		}
+		defer t.rewriter.Writing.Release()
 		more, err = t.rewriteNext(ctx)
 		if !more {
 			t.mergingSince = time.Time{}
@@ -90,23 +98,39 @@ func traceIndexStep(ctx context.Context, t *tenantJobs) (bool, error) {
 	return false, t.Indexing.Do(ctx, func() error { return t.traces.Update(ctx) })
 }
 
-// inSpareTime returns a step that runs an update between merges, unless the duty has used up its share of the time.
-func inSpareTime(update func(context.Context, *tenantJobs) error) func(context.Context, *tenantJobs) (bool, error) {
-	var paidAt time.Time // when the time used so far is 1/indexShare of the time that has passed
-	return func(ctx context.Context, t *tenantJobs) (bool, error) {
-		return false, t.Working.Do(ctx, func() error {
-			began := t.Now()
-			if began.Before(paidAt) || began.Sub(t.mergingSince) < mergesFirst {
-				return nil
+// inSpareTime completes a duty that updates an index between merges, in a limited share of the time. Its steps only
+// collect the tenants of a pass, because each of them would otherwise wait for a whole merge.
+func (c *Compactor) inSpareTime(d duty, update func(context.Context, *tenantJobs) error) duty {
+	var due []*tenantJobs
+	var next time.Time
+	d.step = func(_ context.Context, t *tenantJobs) (bool, error) {
+		due = append(due, t)
+		return false, nil
+	}
+	d.after = func(ctx context.Context) error {
+		defer func() { due = nil }()
+		if c.env.Now().Before(next) {
+			return nil
+		}
+		return c.env.Working.Do(ctx, func() error {
+			began := c.env.Now()
+			var errs []error
+			for _, t := range due {
+				if ctx.Err() != nil || c.env.Now().Sub(began) >= indexTime {
+					break
+				}
+				if began.Sub(t.mergingSince) < mergesFirst {
+					continue
+				}
+				if err := update(ctx, t); err != nil {
+					errs = append(errs, fmt.Errorf("tenant %s: %w", t.ID, err))
+				}
 			}
-			if saved := began.Add(-indexShare * indexBurst); paidAt.Before(saved) {
-				paidAt = saved
-			}
-			err := update(ctx, t)
-			paidAt = paidAt.Add(indexShare * t.Now().Sub(began))
-			return err
+			next = c.env.Now().Add(indexRest * c.env.Now().Sub(began))
+			return errors.Join(errs...)
 		})
 	}
+	return d
 }
 
 func (c *Compactor) limitDisk(ctx context.Context) error {

@@ -36,8 +36,8 @@ func (t *tenantJobs) rewriteNext(ctx context.Context) (changed bool, err error) 
 		if more || err != nil {
 			return more, err
 		}
-		if len(jobs) > 0 {
-			return t.merger.Run(ctx, p, jobs)
+		if len(jobs) > 0 { // if none of them fits on the disk, a merge still may
+			return t.merger.Run(ctx, p, append(jobs, p.Ready(p.Own)...))
 		}
 	}
 	return false, nil

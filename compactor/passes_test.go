@@ -15,7 +15,10 @@ func (l *lane) pass(ctx context.Context) error {
 	return cmp.Or(errors.Join(errs...), ctx.Err())
 }
 
-func (c *Compactor) mergeAll(ctx context.Context) error         { return c.lanes.merge.pass(ctx) }
+func (c *Compactor) mergeAll(ctx context.Context) error {
+	return errors.Join(c.lanes.discover.pass(ctx), c.lanes.merge.pass(ctx))
+}
+
 func (c *Compactor) retireAll(ctx context.Context) error        { return c.lanes.expire.pass(ctx) }
 func (c *Compactor) sweep(ctx context.Context) error            { return c.lanes.sweep.pass(ctx) }
 func (c *Compactor) purgeAll(ctx context.Context) error         { return c.lanes.purge.pass(ctx) }

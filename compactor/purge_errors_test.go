@@ -62,7 +62,7 @@ func TestSalvageWaitsForTheStore(t *testing.T) {
 	for failing := range 3 { // the reads of meta.json to check the block, for its ancestors, and for its index
 		l := newPurgeLab(t)
 		e, away, reads := l.blocks("a")[2], errors.New("the store is away"), 0
-		l.must(l.store.Put(t.Context(), backend.BlockPrefix("a", e.ID)+block.IndexObject, []byte("damaged")))
+		l.must(l.store.Delete(t.Context(), backend.BlockPrefix("a", e.ID)+block.IndexObject))
 		l.memory.Around = func(_, key string, do func() error) error {
 			if strings.HasSuffix(key, block.MetaObject) {
 				reads++

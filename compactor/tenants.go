@@ -2,7 +2,6 @@ package compactor
 
 import (
 	"context"
-	"errors"
 	"hash/maphash"
 	"slices"
 	"time"
@@ -78,21 +77,20 @@ func (t *tenantJobs) isQuiet(s *manifest.State) bool {
 		t.Now().Sub(seen.Changed) > rotateAfter && time.Since(seen.Notified) > rotateAfter
 }
 
-// withDiscovery reads the manifests of new tenants before a selection.
-func (c *Compactor) withDiscovery(tenants selection) selection {
-	return func(ctx context.Context) ([]*tenantJobs, error) {
-		often := discoverInterval
-		if !c.env.PeersNotify() {
-			often = discoverIntervalUnnotified
-		}
-		var undiscovered error // it must not hold up the known tenants
-		if c.env.Owns != nil && c.env.Now().Sub(c.lastDiscovery) >= often {
-			c.lastDiscovery = c.env.Now()
-			undiscovered = c.env.Manifests.DiscoverTenants(ctx)
-		}
-		known, err := tenants(ctx)
-		return known, errors.Join(undiscovered, err)
+func noTenants(context.Context) ([]*tenantJobs, error) { return nil, nil }
+
+// discover reads the manifests of new tenants, if that is due.
+func (c *Compactor) discover(ctx context.Context) error {
+	often := discoverInterval
+	if !c.env.PeersNotify() {
+		often = discoverIntervalUnnotified
 	}
+	if c.env.Owns == nil || c.env.Now().Sub(c.lastDiscovery) < often {
+		return c.undiscovered
+	}
+	c.lastDiscovery = c.env.Now()
+	c.undiscovered = c.env.Manifests.DiscoverTenants(ctx)
+	return c.undiscovered
 }
 
 // segmented selects the tenants whose segmented trace index this compactor has read.

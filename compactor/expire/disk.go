@@ -3,6 +3,8 @@ package expire
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -106,14 +108,16 @@ func (dk *Disk) expire(ctx context.Context, of func(tenant.ID) *Expirer, states 
 	} else {
 		dk.forecast(0, 0, "")
 	}
+	var errs []error
 	for id, s := range states {
 		own := slices.DeleteFunc(slices.Clone(old), func(k cohort) bool { return k.tenant != id })
 		if s, err = of(id).expireForSize(ctx, s, own, now, "compactor.retention_disk_percent"); err != nil {
-			return true, err
+			errs = append(errs, fmt.Errorf("tenant %s: %w", id, err))
+			continue
 		}
 		states[id] = s
 	}
-	return excess >= -bytesOf(all)/100*(100-nearlyFull), nil
+	return len(errs) > 0 || excess >= -bytesOf(all)/100*(100-nearlyFull), errors.Join(errs...)
 }
 
 // holdSize reports whether other files alone exceed the limit, given by how much. Deleting cannot reach the limit

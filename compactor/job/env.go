@@ -65,6 +65,8 @@ type Env struct {
 	// Working is held during a merge, and while the duplicate index or edge deltas are computed, so that their
 	// memory does not add up. Indexing is held while a trace index is built.
 	Working, Indexing Lock
+	// Decoding is held while a purge searches a quarantined portion, which it holds in memory.
+	Decoding Lock
 
 	peers peers
 }
@@ -94,7 +96,7 @@ func NewEnv(manifests *manifest.Manifests, store backend.Store, cfg Config, o Op
 		Options: o, Config: cfg, Store: store, Reads: store, Manifests: manifests, RulesFile: rules,
 		Tombstones: cache.New(int64(memory.Fit(tombstoneCacheBytes)), nil), Metrics: newMetrics(o.Registerer),
 		Now: time.Now, Started: time.Now(), LargeBytes: largeBlocks * uint64(cfg.BlockBytes), SegmentedTraces: segmentedTraces,
-		Working: make(Lock, 1), Indexing: make(Lock, 1),
+		Working: make(Lock, 1), Indexing: make(Lock, 1), Decoding: make(Lock, 1),
 	}
 	if o.Busy != nil {
 		e.Reads = &yieldingStore{Store: store, busy: o.Busy}

@@ -13,14 +13,14 @@ type Lock chan struct{}
 // advance while the holder waits for the store.
 func (l Lock) Hold() (release func()) {
 	l <- struct{}{}
-	return func() { <-l }
+	return l.Release
 }
 
 // Do calls fn while it holds the lock.
 func (l Lock) Do(ctx context.Context, fn func() error) error {
 	select {
 	case l <- struct{}{}:
-		defer func() { <-l }()
+		defer l.Release()
 		return fn()
 	case <-ctx.Done():
 		return ctx.Err()
@@ -34,7 +34,7 @@ var ErrBusy = errors.New("the compactor is busy with a merge or an index")
 func (l Lock) Try(ctx context.Context, fn func() error) error {
 	select {
 	case l <- struct{}{}:
-		defer func() { <-l }()
+		defer l.Release()
 		return fn()
 	case <-time.After(time.Minute):
 		return ErrBusy
@@ -42,3 +42,16 @@ func (l Lock) Try(ctx context.Context, fn func() error) error {
 		return ctx.Err()
 	}
 }
+
+// TryNow takes the lock if it is free. The caller must then call Release.
+func (l Lock) TryNow() bool {
+	select {
+	case l <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
+// Release releases the lock.
+func (l Lock) Release() { <-l }

@@ -28,10 +28,10 @@ func (mg *Merger) own(p *job.Pass) []plan.Job {
 	})
 }
 
-// Overdue returns, for the tenant's owner, a merge that another compactor should have run long ago, or nothing. It
-// is the one that the others would run last.
+// Overdue returns, for the owner of a large tenant, a merge that another compactor should have run long ago, or
+// nothing. It is the one that the others would run last.
 func (mg *Merger) Overdue(p *job.Pass) []plan.Job {
-	if !mg.Owned() {
+	if !p.Shared || !mg.Owned() {
 		return nil
 	}
 	for _, j := range slices.Backward(p.Ready(p.Planned)) {

@@ -51,7 +51,7 @@ func (r *round) eraseBlocks(ctx context.Context) (waitingFor []string, err error
 	for b := range left {
 		if !isListed(s, b) && !s.IsAborted(b) {
 			// The lock keeps this from aborting the outputs of the compactor's own merge.
-			err = pg.Working.Try(ctx, func() error {
+			err = pg.Checker.rewriter.Writing.Try(ctx, func() error {
 				_, err := pg.Sweeper.SweepBlocks(ctx, func(f *sweep.Folder) bool { return left[f.Block] })
 				return err
 			})

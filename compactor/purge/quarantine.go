@@ -62,6 +62,7 @@ func (r *round) mayHoldData(ctx context.Context, s *manifest.State, key string) 
 	if r.any(func(record *deletion.Record) bool { return record.Kind != deletion.ByIDs }) {
 		return true, nil
 	}
+	defer r.pg.Decoding.Hold()()
 	record, _, err := r.pg.Store.Read(ctx, key, "")
 	if errors.Is(err, backend.ErrNotFound) {
 		return false, nil

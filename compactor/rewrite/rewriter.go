@@ -19,6 +19,8 @@ import (
 type Rewriter struct {
 	*job.Tenant
 	Progress *Progress
+	// Writing is held during a merge or a thinning of this tenant, whose outputs are not in the manifest yet.
+	Writing job.Lock
 
 	mu       sync.Mutex
 	excluded map[ulid.ULID]*Exclusion
@@ -27,7 +29,7 @@ type Rewriter struct {
 
 // New returns the Rewriter of a tenant.
 func New(t *job.Tenant, p *Progress) *Rewriter {
-	return &Rewriter{Tenant: t, Progress: p, excluded: map[ulid.ULID]*Exclusion{}}
+	return &Rewriter{Tenant: t, Progress: p, Writing: make(job.Lock, 1), excluded: map[ulid.ULID]*Exclusion{}}
 }
 
 // Begin begins to replace some blocks of a manifest. id names the change.

@@ -53,8 +53,7 @@ func New(rw *rewrite.Rewriter, k *policy.Keeper, index *traces.Index) *Thinner {
 // Next runs the next thinning, and reports whether there was one. If none is due, it returns a merge of thinned
 // blocks, if there is one. Those merges wait, so that they find all blocks of their period.
 func (th *Thinner) Next(ctx context.Context, in *job.Pass) (jobs []plan.Job, thinned bool, err error) {
-	// A small tenant's thinning takes the other blocks of its traces along, so it waits for the merges of helpers.
-	if !in.Shared && (!th.Owned() || len(in.Ready(in.Planned)) > 0) {
+	if !in.Shared && (!th.Owned() || hasOtherWork(in)) {
 		return nil, false, nil
 	}
 	p, err := th.policy.InEffect(ctx, in)
@@ -80,6 +79,17 @@ func (th *Thinner) Next(ctx context.Context, in *job.Pass) (jobs []plan.Job, thi
 	order := retention.Job{Policy: p, Now: l.Now, Blocks: oldestHour(due), Alone: alone, LinkBytes: int64(memory.Fit(linkBytes)), Links: th.links}
 	thinned, err = th.run(ctx, in, order)
 	return nil, thinned, err
+}
+
+// hasOtherWork reports whether blocks wait for a merge, or for a check for deleted data. A small tenant's thinning
+// waits for those, because it takes the other blocks of its traces along.
+func hasOtherWork(in *job.Pass) bool {
+	for e := range in.Blocks.Newest(in.IsUnchecked) {
+		if !in.Exclude[e.ID] {
+			return true
+		}
+	}
+	return len(in.Ready(in.Planned)) > 0
 }
 
 // run runs a thinning if it fits on the disk, and reports whether it has succeeded.

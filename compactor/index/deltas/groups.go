@@ -79,7 +79,6 @@ type visit struct {
 // must not overlap.
 func (ix *Index) UpdateGroups(ctx context.Context) error {
 	if ix.Correct == nil || ix.traces.Segments() == nil {
-		ix.divided = nil
 		return nil
 	}
 	if ix.divided == nil {

@@ -61,3 +61,7 @@ func (t *TraceTable) Summary(i int, e TraceDetails, counts []storage.ServiceCoun
 func AsIDs(b []byte) []trace.ID {
 	return unsafe.Slice((*trace.ID)(unsafe.Pointer(unsafe.SliceData(b))), len(b)/16)
 }
+
+// RootTexts returns the service and name of the root as indexes into TraceTable.Strings. The trace must
+// have a root.
+func (e *TraceDetails) RootTexts() (service, name uint32) { return e.rootService, e.rootName }
