@@ -63,7 +63,7 @@ func TestUnreadableManifestsDelayNoOtherTenant(t *testing.T) {
 				return errors.New("access denied")
 			}
 			running(t, c)
-			time.Sleep(time.Minute)
+			time.Sleep(time.Minute + time.Second) // between two passes
 			failing.Store(true)
 			for n := range broken {
 				c.ManifestChanged(tenant.ID(fmt.Sprint("broken", n)))
