@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/clewtrace/clew/engine/promeval"
+	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/ruler/stored"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -223,11 +224,11 @@ func (a *WebAPI) Rules(ctx context.Context, id tenant.ID, readOnly string) (any,
 	out.Rules, out.MayEdit, out.Restricted = v.entries(), out.Reason == "", v.limited
 	out.Removed = v.addHistory(out.Rules, &a.cfg.History)
 	for _, e := range out.Rules {
-		slices.SortStableFunc(e.Alerts, compareEpisodes)
+		listsort.Stable(e.Alerts, compareEpisodes)
 		e.OmittedAlerts = max(0, len(e.Alerts)-maxListedAlerts)
 		e.Alerts, e.History = append([]episodeJSON{}, e.Alerts[:len(e.Alerts)-e.OmittedAlerts]...), append([]episodeJSON{}, e.History...)
 	}
-	slices.SortStableFunc(out.Rules, func(a, b *entryJSON) int {
+	listsort.Stable(out.Rules, func(a, b *entryJSON) int {
 		return cmp.Or(compareStates(a.State, b.State), strings.Compare(strings.ToLower(a.Name), strings.ToLower(b.Name)))
 	})
 	return out, nil
@@ -254,7 +255,7 @@ func (a *WebAPI) Firing(ctx context.Context, id tenant.ID, service string) (any,
 			}
 		}
 	}
-	slices.SortStableFunc(out.Alerts, compareEpisodes)
+	listsort.Stable(out.Alerts, compareEpisodes)
 	out.Omitted = max(0, len(out.Alerts)-maxListedAlerts)
 	out.Alerts = out.Alerts[:len(out.Alerts)-out.Omitted]
 	return out, nil

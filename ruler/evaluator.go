@@ -16,6 +16,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/genai"
 	"github.com/clewtrace/clew/engine/promeval"
+	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/storage"
@@ -197,7 +198,7 @@ func (e *evaluator) traceQL(ctx context.Context, id tenant.ID, req *traceql.Metr
 		}
 		m = append(m, out)
 	}
-	slices.SortFunc(m, func(a, b promql.Series) int { return labels.Compare(a.Metric, b.Metric) })
+	listsort.Sort(m, func(a, b promql.Series) int { return labels.Compare(a.Metric, b.Metric) })
 	return m, err
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/clewtrace/clew/engine/promeval"
+	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/ruler/objective"
 	"github.com/clewtrace/clew/ruler/rulefile"
@@ -312,7 +313,7 @@ func (p *replay) summary(hold time.Duration) *previewJSON {
 	out := &previewJSON{Start: p.timeOf(min(shown, n-1)).UnixMilli(), End: p.timeOf(n - 1).UnixMilli(), Step: int64(perPoint) * p.interval.Milliseconds(),
 		Firings: []firingJSON{}, Values: []*float64{}, Firing: []bool{}, Warnings: p.warnings}
 	keepLatest := func() {
-		slices.SortStableFunc(out.Firings, func(a, b firingJSON) int { return cmp.Compare(b.FiredAt, a.FiredAt) })
+		listsort.Stable(out.Firings, func(a, b firingJSON) int { return cmp.Compare(b.FiredAt, a.FiredAt) })
 		out.Firings = out.Firings[:min(len(out.Firings), maxPreviewFirings)]
 	}
 	firing, wait := make([]bool, n), int((hold+p.interval-1)/p.interval)

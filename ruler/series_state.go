@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
 
+	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/ruler/objective"
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -128,5 +129,5 @@ func alertSeries(s *state, from, to time.Time) promql.Matrix {
 			}
 		}
 	}
-	return slices.SortedFunc(maps.Values(all), func(a, b promql.Series) int { return labels.Compare(a.Metric, b.Metric) })
+	return listsort.Sorted(maps.Values(all), func(a, b promql.Series) int { return labels.Compare(a.Metric, b.Metric) })
 }

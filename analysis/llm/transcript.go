@@ -12,6 +12,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/genai"
 	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
@@ -136,7 +137,7 @@ func (t *transcriber) addTrace(ctx context.Context, whole *trace.Trace) error {
 			order = append(order, i)
 		}
 	}
-	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(spans[a].Start, spans[b].Start) })
+	listsort.Stable(order, func(a, b int) int { return cmp.Compare(spans[a].Start, spans[b].Start) })
 	left := t.left
 	for _, i := range order {
 		if err := cmp.Or(context.Cause(ctx), t.addStep(whole, &spans[i], repeaters[i])); err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -153,7 +154,7 @@ func (o *Overview) Services(most int) (rows []Row, omitted int) {
 }
 
 func sortedKeys[V any](m map[rollups.Key]V) []rollups.Key {
-	return slices.SortedFunc(maps.Keys(m), func(a, b rollups.Key) int { return a.Compare(&b) })
+	return listsort.Sorted(maps.Keys(m), func(a, b rollups.Key) int { return a.Compare(&b) })
 }
 
 var kindNames = [...]string{"unspecified", "internal", "server", "client", "producer", "consumer"}
@@ -223,7 +224,7 @@ func (r *Row) urgency() []float64 {
 }
 
 func (o *Overview) finish(all []draft, most int) (rows []Row, omitted int) {
-	slices.SortStableFunc(all, func(a, b draft) int {
+	listsort.Stable(all, func(a, b draft) int {
 		return cmp.Or(slices.Compare(b.urgency(), a.urgency()), cmp.Compare(len(b.Trouble), len(a.Trouble)), cmp.Compare(b.Now.Calls, a.Now.Calls))
 	})
 	rows = []Row{}

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -121,11 +122,11 @@ func New(r *Rollups) *Map {
 		n.Health = r.health(calls)
 		m.Nodes = append(m.Nodes, *n)
 	}
-	slices.SortFunc(m.Nodes, func(a, b Node) int { return cmp.Compare(a.Name, b.Name) })
+	listsort.Sort(m.Nodes, func(a, b Node) int { return cmp.Compare(a.Name, b.Name) })
 	for ends, t := range overEdge {
 		m.Edges = append(m.Edges, Edge{ends[0], ends[1], r.health(t)})
 	}
-	slices.SortFunc(m.Edges, byEnds)
+	listsort.Sort(m.Edges, byEnds)
 	return m
 }
 
@@ -178,11 +179,11 @@ func (m *Map) Limit(edges int) {
 	if len(m.Edges) <= edges {
 		return
 	}
-	slices.SortStableFunc(m.Edges, func(a, b Edge) int {
+	listsort.Stable(m.Edges, func(a, b Edge) int {
 		return cmp.Or(cmp.Compare(len(b.Trouble), len(a.Trouble)), cmp.Compare(b.Now.Calls, a.Now.Calls))
 	})
 	m.Edges, m.OmittedEdges = m.Edges[:edges], len(m.Edges)-edges
-	slices.SortFunc(m.Edges, byEnds)
+	listsort.Sort(m.Edges, byEnds)
 	m.dropLoneNodes()
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
@@ -36,7 +37,7 @@ func Marks(series []rollups.Series, from rollups.Minute) []Mark {
 			}
 		}
 	}
-	slices.SortStableFunc(marks, func(a, b Mark) int { return cmp.Compare(a.At, b.At) })
+	listsort.Stable(marks, func(a, b Mark) int { return cmp.Compare(a.At, b.At) })
 	return marks
 }
 
@@ -120,7 +121,7 @@ func (vs Versions) List(w Window, most int) (list []Version, omitted int) {
 		seen := Window{v.first, v.last + rollups.Minute(w.Step), w.Step, w.Now}
 		list = append(list, Version{Name: name, First: v.first.Time().UnixMilli(), Last: v.last.Time().UnixMilli(), Figures: figuresOf(calls, seen.since(v.first)), Differences: []Difference{}})
 	}
-	slices.SortStableFunc(list, func(a, b Version) int { return cmp.Or(cmp.Compare(a.First, b.First), cmp.Compare(b.Calls, a.Calls)) })
+	listsort.Stable(list, func(a, b Version) int { return cmp.Or(cmp.Compare(a.First, b.First), cmp.Compare(b.Calls, a.Calls)) })
 	if omitted = max(len(list)-most, 0); omitted > 0 {
 		list = slices.Delete(list, 1, 1+omitted)
 	}
@@ -140,6 +141,6 @@ func differences(version, other *versionCalls) []Difference {
 			}
 		}
 	}
-	slices.SortStableFunc(found, func(a, b Difference) int { return cmp.Compare(b.weight(), a.weight()) })
+	listsort.Stable(found, func(a, b Difference) int { return cmp.Compare(b.weight(), a.weight()) })
 	return found[:min(len(found), maxDifferences)]
 }

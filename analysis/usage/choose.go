@@ -14,6 +14,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
@@ -84,7 +85,7 @@ func blocksIn(s *manifest.State, within interval) (out []blockUsage) {
 			out = append(out, blockUsage{Entry: e})
 		}
 	}
-	slices.SortStableFunc(out, func(a, b blockUsage) int { return cmp.Compare(middleOf(a.Entry), middleOf(b.Entry)) })
+	listsort.Stable(out, func(a, b blockUsage) int { return cmp.Compare(middleOf(a.Entry), middleOf(b.Entry)) })
 	return out
 }
 
@@ -103,7 +104,7 @@ func choose(blocks []blockUsage, pages int) (out []choice) {
 		}
 	}
 	if len(out) >= pages {
-		slices.SortFunc(out, func(a, b choice) int { return cmp.Compare(priority[b.block], priority[a.block]) })
+		listsort.Sort(out, func(a, b choice) int { return cmp.Compare(priority[b.block], priority[a.block]) })
 		return out[:pages]
 	}
 	spare := float64(pages - len(out))

@@ -3,11 +3,11 @@ package usage
 import (
 	"cmp"
 	"maps"
-	"slices"
 	"sync"
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
 )
@@ -109,7 +109,7 @@ func (c *counter) profile(s *sizes, e *manifest.Entry) *profile {
 	if c.spans == 0 {
 		return unreadProfile
 	}
-	keys := slices.SortedFunc(maps.Keys(c.cells), func(a, b cellKey) int { return int(cmp.Or(a.origin-b.origin, a.attribute-b.attribute)) })
+	keys := listsort.Sorted(maps.Keys(c.cells), func(a, b cellKey) int { return int(cmp.Or(a.origin-b.origin, a.attribute-b.attribute)) })
 	ratios, weights, poolWeights := c.ratios(), make([]float64, len(keys)), map[pool]float64{}
 	var novel, spans, received, deleted float64
 	for i, k := range keys {
@@ -175,7 +175,7 @@ func ratio(part, all float64) float64 {
 // slotShares divides each origin over time. Stored bytes are taken to follow the received ones.
 func (c *counter) slotShares() []slot {
 	sums := make([]amount, len(c.origins))
-	keys := slices.SortedFunc(maps.Keys(c.slots), func(a, b slotKey) int { return cmp.Or(cmp.Compare(a.origin, b.origin), cmp.Compare(a.slot, b.slot)) })
+	keys := listsort.Sorted(maps.Keys(c.slots), func(a, b slotKey) int { return cmp.Or(cmp.Compare(a.origin, b.origin), cmp.Compare(a.slot, b.slot)) })
 	for _, k := range keys {
 		sums[k.origin].add(c.slots[k])
 	}

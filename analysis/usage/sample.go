@@ -3,9 +3,9 @@ package usage
 import (
 	"context"
 	"errors"
-	"slices"
 	"sort"
 
+	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
@@ -111,7 +111,7 @@ func choosePages(x *block.Index, n int) (out []groupPages) {
 	for g, pages := range wanted {
 		out = append(out, groupPages{g, spread(len(x.RowGroups[g].Pages), pages)})
 	}
-	slices.SortFunc(out, func(a, b groupPages) int { return a.group - b.group })
+	listsort.Sort(out, func(a, b groupPages) int { return a.group - b.group })
 	return out
 }
 

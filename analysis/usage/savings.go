@@ -12,6 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -58,7 +59,7 @@ func (s *Service) savings(t tenant.ID, all *sums, blocks []blockUsage, a axis, r
 	for i := range out {
 		out[i].Share, out[i].MonthlyCost = ratio(float64(out[i].StoredBytes), all.total.stored), s.cost(out[i].StoredBytes)
 	}
-	slices.SortStableFunc(out, func(a, b Saving) int { return cmp.Compare(b.StoredBytes, a.StoredBytes) })
+	listsort.Stable(out, func(a, b Saving) int { return cmp.Compare(b.StoredBytes, a.StoredBytes) })
 	return out
 }
 
