@@ -103,6 +103,7 @@ func traceIndexStep(ctx context.Context, t *tenantJobs) (bool, error) {
 func (c *Compactor) inSpareTime(d duty, update func(context.Context, *tenantJobs) error) duty {
 	var due []*tenantJobs
 	var next time.Time
+	var errs []error // of the last pass; a pause is no recovery
 	d.step = func(_ context.Context, t *tenantJobs) (bool, error) {
 		due = append(due, t)
 		return false, nil
@@ -110,11 +111,11 @@ func (c *Compactor) inSpareTime(d duty, update func(context.Context, *tenantJobs
 	d.after = func(ctx context.Context) error {
 		defer func() { due = nil }()
 		if c.env.Now().Before(next) {
-			return nil
+			return errors.Join(errs...)
 		}
 		return c.env.Working.Do(ctx, func() error {
 			began := c.env.Now()
-			var errs []error
+			errs = nil
 			for _, t := range due {
 				if ctx.Err() != nil || c.env.Now().Sub(began) >= indexTime {
 					break
