@@ -431,6 +431,11 @@ func clusterInTrouble(t *testing.T, all *harness.Prometheus) {
 	}()
 	o.blocksUntil("ClewCompactionBehind", func() bool { return p.Firing(t)["ClewCompactionBehind"] })
 	p.Await(t, "ClewQueriesFailing")
+	// Only one process has this series, and it may be the one that is stopped next.
+	testwait.Until(t, "a failed merge has a rate", func() bool {
+		failed, err := p.Has(`rate(clew_compactor_merge_failures_total[10s])`)
+		return failed && err == nil
+	})
 	again()
 	step("merges fail")
 
