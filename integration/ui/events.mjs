@@ -16,12 +16,15 @@ const say = (event) => process.stdout.write(`${JSON.stringify(event)}\n`);
 // In Go a slash begins the name of a subtest.
 const [slash, alike] = ['/', '\u2215'];
 
+// A file that hangs fails after this many milliseconds, and the other files still run.
+const timeout = 10 * 60_000;
+
 let failed = false;
 for (const file of names.length ? names : readdirSync(dir).filter((f) => f.endsWith('.test.mjs'))) {
   const began = performance.now();
   const seconds = (ms) => `${(ms / 1000).toFixed(2)}s`;
   let ok = true;
-  for await (const { type, data } of run({ files: [resolve(dir, file)], concurrency: 1 })) {
+  for await (const { type, data } of run({ files: [resolve(dir, file)], concurrency: 1, timeout })) {
     const Package = file;
     if (type === 'test:stdout' || type === 'test:stderr') say({ Action: 'output', Package, Output: data.message });
     if (type === 'test:diagnostic' && data.nesting > 0) console.error(data.message);

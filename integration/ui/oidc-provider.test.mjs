@@ -11,6 +11,7 @@ import { after, before, test } from 'node:test';
 import Provider from 'oidc-provider';
 import { startClew } from './lib/clew.mjs';
 import { startProxy } from './lib/proxy.mjs';
+import { until } from './lib/until.mjs';
 
 let dir, server, proxy, clew, renewals = 0;
 
@@ -92,9 +93,9 @@ test('a person logs in, and the session is renewed for several requests at a tim
   page = await ann.send(page, { prompt: 'consent' });
   assert.equal(page.url, services);
   assert.equal(page.status, 200, page.text); // by a group that only UserInfo has
-  while (renewals < 2) {
+  await until('the session has been renewed twice', async () => {
     const answers = await Promise.all(Array.from({ length: 4 }, () => ann.ask(services)));
     for (const a of answers) assert.deepEqual([a.url, a.status], [services, 200]);
-    await new Promise((resolve) => setTimeout(resolve, 200));
-  }
+    return renewals >= 2;
+  });
 });

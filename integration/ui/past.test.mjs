@@ -4,15 +4,21 @@ import { after, before, test } from 'node:test';
 import { axe } from './lib/axe.mjs';
 import { newPage, startBrowser } from './lib/browser.mjs';
 import { basePath, startClew } from './lib/clew.mjs';
+import { until } from './lib/until.mjs';
 
 let clew;
 let browser;
 
 before(async () => {
-  clew = await startClew({ 'findings.history_interval': '2s', 'findings.resolve_after': '0s' });
-  clew.load(60_000, '--window', '40m', '--fleet', 'mesh',
+  clew = await startClew({ 'findings.history_interval': '2s', 'findings.resolve_after': '0s', 'limits.findings.retention': '0s' });
+  // The traffic of the mesh differs with the time of day. The customer's fault must be plain at any time,
+  // so about 50 of its calls fail.
+  clew.load(120_000, '--window', '40m', '--fleet', 'mesh',
     '--fault', 'errors service=documents min-pages=64 share=1 from=-12m',
-    '--fault', 'errors service=accounts customer=c-001 share=1 from=-25m until=-17m');
+    '--fault', 'errors service=accounts customer=c-001 share=1 from=-29m until=-17m');
+  // A finding that is over is stored once. So the history begins only when all spans are there.
+  const res = await fetch(`${clew.tempo}/api/overrides`, { method: 'PATCH', body: JSON.stringify({ findings: { retention: '24h' } }) });
+  assert.ok(res.ok, await res.text());
   browser = await startBrowser();
 });
 after(async () => {
@@ -52,11 +58,10 @@ test('a card claims that no attribute explains it only if they were compared', a
 });
 
 test('past findings are listed by day, and the link of an alert opens one', async (t) => {
-  let past;
-  while (!past) {
-    await new Promise((resolve) => setTimeout(resolve, 200));
-    past = (await (await fetch(`${clew.ui}/api/clew/incidents?service=accounts`)).json()).incidents.find((i) => i.until && i.finding.service === 'accounts' && i.finding.causes.length);
-  }
+  const past = await until('the fault of accounts is stored with its cause', async () => {
+    const { incidents } = await (await fetch(`${clew.ui}/api/clew/incidents?service=accounts`)).json();
+    return incidents.find((i) => i.until && i.finding.service === 'accounts' && i.finding.causes.length);
+  });
   const page = await open(t, '/services');
   await page.getByRole('link', { name: 'Past findings' }).click();
   const entry = page.locator('.past .finding', { hasText: 'customer.id = "c-001"' });

@@ -10,6 +10,7 @@ import { startClew } from './lib/clew.mjs';
 import { providers, rolesFile, tenantsFile } from './lib/manual.mjs';
 import { startProvider } from './lib/provider.mjs';
 import { startProxy } from './lib/proxy.mjs';
+import { until } from './lib/until.mjs';
 
 const known = JSON.parse(readFileSync(new URL('../../gateway/authn/testdata/providers.json', import.meta.url)));
 const secret = 's+/ %';
@@ -72,10 +73,11 @@ for (const row of rows) test(`a team logs in with ${row.title}`, () => logIn(row
 test('their sessions outlive the tokens', async () => {
   for (const row of rows) {
     const context = await logIn(row);
-    do {
+    await until(`the session with ${row.title} has been renewed`, async () => {
       const answer = await context.request.get(`${proxy.url}/api/traces/v1/${row.name}/api/services`, { maxRedirects: 0 });
       assert.equal(answer.status(), 200, row.title);
-    } while (row.provider.renewals === 0 && await new Promise((resolve) => setTimeout(resolve, 200, true)));
+      return row.provider.renewals > 0;
+    });
   }
 });
 

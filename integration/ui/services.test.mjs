@@ -8,6 +8,7 @@ import { axe } from './lib/axe.mjs';
 import { newPage, startBrowser } from './lib/browser.mjs';
 import { basePath, startClew } from './lib/clew.mjs';
 import { longestTasks } from './lib/tasks.mjs';
+import { until } from './lib/until.mjs';
 
 const odd = 'خدمة <b>"a b"</b> \\ ' + 'long'.repeat(30);
 const dir = mkdtempSync(join(tmpdir(), 'clew-rules-'));
@@ -55,7 +56,7 @@ function spansOf(services, ago) {
 
 describe('services', () => {
   test('while only Clew reports it says how to send spans, and turns into the list with the first', async (t) => {
-    while (!(await api('v3/services')).services?.includes('clew')) await new Promise((r) => setTimeout(r, 100));
+    await until('Clew has traced itself', async () => (await api('v3/services')).services?.includes('clew'));
     const page = await open(t, '/');
     await page.getByRole('heading', { name: 'No spans yet' }).waitFor();
     assert.equal(new URL(page.url()).pathname, '/services');
@@ -123,7 +124,10 @@ describe('services', () => {
   });
 
   test('objectives show their budget', async (t) => {
-    while ((await (await fetch(`${clew.ui}/prometheus/api/v1/objectives`)).json()).data.objectives[0].budgetLeft === undefined) await new Promise((r) => setTimeout(r, 200));
+    await until('the objective has a budget', async () => {
+      const { data } = await (await fetch(`${clew.ui}/prometheus/api/v1/objectives`)).json();
+      return data.objectives[0].budgetLeft !== undefined;
+    });
     const page = await open(t, '/services');
     const row = panel(page, 'Services').locator('tr', { hasText: 'catalog' });
     await row.getByText(/% left|used up/).waitFor();

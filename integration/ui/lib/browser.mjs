@@ -1,23 +1,21 @@
 // Headless Chromium, watched for what the app must never do.
 import { existsSync } from 'node:fs';
 import { chromium } from 'playwright-core';
+import { patience } from './until.mjs';
 
 const places = [process.env.CHROMIUM, '/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'];
-
-/** How long anything may take, in milliseconds: it only ends what hangs. */
-const defaultTimeout = 120_000;
 
 /** Starts the browser of the system. */
 export async function startBrowser() {
   const executablePath = places.find((p) => p && existsSync(p));
   if (!executablePath) throw new Error('no Chromium found: install it, or set CHROMIUM to its path');
-  return chromium.launch({ executablePath, timeout: defaultTimeout, args: ['--no-sandbox', '--disable-gpu', '--force-color-profile=srgb', '--font-render-hinting=none'] });
+  return chromium.launch({ executablePath, timeout: patience, args: ['--no-sandbox', '--disable-gpu', '--force-color-profile=srgb', '--font-render-hinting=none'] });
 }
 
 /** A browser context that is patient with a busy machine. */
 export async function newContext(browser, options) {
   const context = await browser.newContext(options);
-  context.setDefaultTimeout(defaultTimeout);
+  context.setDefaultTimeout(patience);
   return context;
 }
 
