@@ -16,7 +16,8 @@ type Config struct {
 	MaxRequestBytes setting.Bytes `yaml:"max_request_bytes" min:"1KiB" max:"512MiB"`
 	// MaxInFlightBytes limits the total size of requests that are being received or are waiting for
 	// ingesters. Above the limit, a request waits up to PushTimeout and is then refused with a retryable
-	// error. Waiting requests that were already read may use the same amount of memory again.
+	// error. Waiting requests that were already read may use the same amount of memory again. The default
+	// is lowered to a sixteenth of the memory limit.
 	MaxInFlightBytes setting.Bytes `yaml:"max_in_flight_bytes" min:"max_request_bytes"`
 	// PushTimeout is the timeout for one push to the ingesters.
 	PushTimeout time.Duration `yaml:"push_timeout" min:"1ms"`

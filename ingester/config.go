@@ -12,7 +12,8 @@ import (
 // Config configures the ingester.
 type Config struct {
 	// MaxLiveBytes limits the memory used by spans that are not in a block yet, including spans whose
-	// block is being built. Above the limit, pushes are refused with a retryable error.
+	// block is being built. Above the limit, pushes are refused with a retryable error. The default is
+	// lowered to a quarter of the memory limit.
 	MaxLiveBytes setting.Bytes `yaml:"max_live_bytes" min:"1MiB"`
 	// MaxPortionBytes limits the decompressed size of one portion in the WAL. A portion comes from one
 	// request of at most distributor.max_request_bytes. Larger portions that are already in the WAL are

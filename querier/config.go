@@ -22,7 +22,7 @@ type Config struct {
 	// MaxMemoryBytes is how much memory one query may use for its result: the series of a metrics
 	// query, a list of values, the spans that a TraceQL search returns, or several whole traces. If
 	// by() finds more series, the answer has the first ones by label and says so. Other queries that
-	// need more are refused.
+	// need more are refused. The default is lowered to a quarter of the budget of all queries.
 	MaxMemoryBytes setting.Bytes `yaml:"max_memory_bytes" min:"1MiB"`
 	// MaxTotalMemoryBytes is the memory budget of all queries together. When it is used up, new
 	// queries wait for up to half of their timeout. Running queries do less in parallel, and may
@@ -32,6 +32,7 @@ type Config struct {
 	// CountsCacheBytes is the size of the cache for the partial aggregates of blocks, with which a
 	// refreshed dashboard counts only new spans. The cache gets up to 128 MiB more, because it also
 	// holds split traces, duplicates, their indexes, and names. 0: partial aggregates are not cached.
+	// The default is lowered to 1/32 of the memory limit.
 	CountsCacheBytes setting.Bytes `yaml:"counts_cache_bytes" min:"0"`
 	// MaxMetricsRange is the longest time range of a metrics query that reads spans. It does not
 	// limit a query that rollups answer.

@@ -8,7 +8,8 @@ import (
 
 // BlockConfig sets when live spans are cut into a block.
 type BlockConfig struct {
-	// MaxBytes is the maximum memory for the live spans of one block.
+	// MaxBytes is the maximum memory for the live spans of one block. The default is lowered to half of
+	// the budget for all live spans.
 	MaxBytes setting.Bytes `yaml:"max_bytes" min:"64KiB" max:"max_live_bytes"`
 	// MaxAge is the maximum time from a block's first span until the block is cut.
 	MaxAge time.Duration `yaml:"max_age" min:"1s"`

@@ -47,7 +47,7 @@ type Config struct {
 	// Breaker keeps queries from waiting for a bucket that hangs.
 	Breaker breaker.Config `yaml:"breaker"`
 	// CacheBytes limits the in-memory cache of decoded parts of blocks. If it is not set, it is an eighth
-	// of the memory limit, and at most 2 GiB.
+	// of the memory limit, and at most 2 GiB. The fixed default applies only without a memory limit.
 	CacheBytes setting.Bytes `yaml:"cache_bytes" min:"1MiB"`
 	// DiskCacheBytes limits the disk cache in data_dir, which keeps the parts of blocks that queries
 	// read from a bucket and survives restarts. The cache never uses more space than the disk has free. 0
