@@ -83,8 +83,8 @@ type tenantJobs struct {
 	checker    *purge.Checker
 	purger     *purge.Purger
 
-	mergingSince time.Time // since when merges have followed each other, or zero; Env.Working guards it
-	chosenAt     time.Time // when longestUnswept last returned the tenant
+	merging  bool      // another merge may follow the last one at once; Env.Working guards it
+	chosenAt time.Time // when longestUnswept last returned the tenant
 }
 
 // New returns a compactor for the manifests of a store. It does nothing until Run is called. On a local

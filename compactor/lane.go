@@ -87,7 +87,8 @@ func (l *lane) wake() { wait.Wake(l.woken) }
 
 // run works until ctx is done, and returns when all visits have ended.
 func (l *lane) run(ctx context.Context) {
-	pass := time.NewTimer(l.every())
+	// A timer with a channel would do, but on a virtual clock it can crash the race detector (go.dev/issue/78156).
+	pass := time.AfterFunc(l.every(), l.wake)
 	defer pass.Stop()
 	if l.eager {
 		l.wake()
@@ -100,8 +101,6 @@ func (l *lane) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-l.woken:
-			pass.Reset(0)
-		case <-pass.C:
 			pause := l.every()
 			err := l.begin(ctx)
 			l.cannotBegin = err != nil

@@ -77,11 +77,7 @@ func mergeStep(ctx context.Context, t *tenantJobs) (more bool, err error) {
 		}
 		defer t.rewriter.Writing.Release()
 		more, err = t.rewriteNext(ctx)
-		if !more {
-			t.mergingSince = time.Time{}
-		} else if t.mergingSince.IsZero() {
-			t.mergingSince = t.Now()
-		}
+		t.merging = more
 		return err
 	})
 	return more, err
@@ -104,6 +100,7 @@ func (c *Compactor) inSpareTime(d duty, update func(context.Context, *tenantJobs
 	var due []*tenantJobs
 	var next time.Time
 	var errs []error // of the last pass; a pause is no recovery
+	waits := mergeWaits{}
 	d.step = func(_ context.Context, t *tenantJobs) (bool, error) {
 		due = append(due, t)
 		return false, nil
@@ -120,7 +117,7 @@ func (c *Compactor) inSpareTime(d duty, update func(context.Context, *tenantJobs
 				if ctx.Err() != nil || c.env.Now().Sub(began) >= indexTime {
 					break
 				}
-				if began.Sub(t.mergingSince) < mergesFirst {
+				if waits.putOff(t, began) {
 					continue
 				}
 				if err := update(ctx, t); err != nil {
@@ -132,6 +129,22 @@ func (c *Compactor) inSpareTime(d duty, update func(context.Context, *tenantJobs
 		})
 	}
 	return d
+}
+
+// mergeWaits has, for some tenants, since when every pass of an index has found them merging. The duration of the
+// merges would not do: a short one in every pass would keep the index waiting for ever.
+type mergeWaits map[*tenantJobs]time.Time
+
+// putOff reports whether the index should wait for more of a tenant's merges. Env.Working must be held.
+func (w mergeWaits) putOff(t *tenantJobs, now time.Time) bool {
+	if !t.merging {
+		delete(w, t)
+		return false
+	}
+	if w[t].IsZero() {
+		w[t] = now
+	}
+	return now.Sub(w[t]) < mergesFirst
 }
 
 func (c *Compactor) limitDisk(ctx context.Context) error {
