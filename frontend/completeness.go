@@ -49,27 +49,29 @@ func missingMessage(c *storage.Completeness) string {
 	if c.Complete() {
 		return ""
 	}
+	named := storage.Completeness{Failed: c.Failed[:min(len(c.Failed), maxSourcesNamed)]}
 	var parts []string
 	if c.Replaying {
 		parts = append(parts, "the WAL is still being replayed after a restart, so recent spans may be missing")
 	}
 	if n := len(c.Failed); n > 0 {
-		named := make([]string, 0, maxSourcesNamed)
-		for _, s := range c.Failed[:min(n, maxSourcesNamed)] {
-			named = append(named, s.Name+" ("+s.Reason+")")
+		names := make([]string, 0, maxSourcesNamed)
+		for _, s := range named.Failed {
+			names = append(names, s.Name+" ("+s.Reason+")")
 		}
 		if n > maxSourcesNamed {
-			named = append(named, fmt.Sprintf("and %d more", n-maxSourcesNamed))
+			names = append(names, fmt.Sprintf("and %d more", n-maxSourcesNamed))
 		}
 		if c.SourcesPlanned == 0 { // the count is hidden from namespace-restricted users
-			parts = append(parts, strings.Join(named, ", ")+" could not be read")
+			parts = append(parts, strings.Join(names, ", ")+" could not be read")
 		} else {
-			parts = append(parts, fmt.Sprintf("%d of %d sources could not be read: %s", n, c.Consistent().SourcesPlanned, strings.Join(named, ", ")))
+			parts = append(parts, fmt.Sprintf("%d of %d sources could not be read: %s", n, c.Consistent().SourcesPlanned, strings.Join(names, ", ")))
 		}
 	}
 	message := "incomplete answer: " + strings.Join(parts, "; ")
-	if advice := Advice(c); !strings.Contains(message, advice) {
-		message += "; " + advice
+	// The reason of a source that exceeded a limit has the advice already.
+	if c.OutOfTime() || c.OverLimit() && !named.OverLimit() {
+		message += "; " + Advice(c)
 	}
 	return message
 }

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -223,6 +224,17 @@ func TestLimitSaysWhatToNarrow(t *testing.T) {
 		SetCompleteness(h, &c)
 		if msg, header := IncompleteMessage(&c), h.Get(CompletenessHeader); strings.Count(msg, "shorter time range") != 1 || !strings.HasSuffix(header, `; advice="use a shorter time range"`) {
 			t.Errorf("message %q, header %q", msg, header)
+		}
+	}
+}
+
+// The kind of a failure decides whether a message ends with advice, whatever the reasons say.
+func TestAdviceDoesNotDependOnReasons(t *testing.T) {
+	damaged := storage.Failure("block", errors.New(storage.AdviceShorterRange+", or raise frontend.query_timeout"))
+	for _, kind := range []storage.FailureKind{storage.FailureNoTime, storage.FailureLimit} {
+		c := storage.Completeness{Failed: append(slices.Repeat([]storage.FailedSource{damaged}, maxSourcesNamed), storage.FailedSource{Kind: kind})}
+		if message := IncompleteMessage(&c); !strings.HasSuffix(message, "could not be read; "+Advice(&c)) {
+			t.Errorf("kind %d: %s", kind, message)
 		}
 	}
 }
