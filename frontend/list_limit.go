@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // The APIs of Jaeger and Zipkin have lists without a limit parameter. Their length depends on the
@@ -72,23 +72,28 @@ func Truncated(ctx context.Context) string {
 }
 
 // LimitNames returns q with LimitList applied to its services and operations.
-func (f *Frontend) LimitNames(q Querier) Querier { return limitedNames{q, f} }
-
-type limitedNames struct {
-	Querier
-	f *Frontend
+func (f *Frontend) LimitNames(q Querier) Querier {
+	next := call.To(q)
+	run := func(ctx context.Context, c call.Call) (any, error) {
+		answer, err := next.Run(ctx, c)
+		if err != nil {
+			return answer, err
+		}
+		switch c.Kind {
+		case call.Services:
+			a := answer.(*call.List[string])
+			a.List, _ = LimitList(ctx, f, a.List, ListLimit[string]{What: "services", Bytes: serviceBytes})
+		case call.Operations:
+			a := answer.(*call.List[storage.Operation])
+			a.List, _ = LimitList(ctx, f, a.List, ListLimit[storage.Operation]{What: "operations", Bytes: operationBytes})
+		}
+		return answer, nil
+	}
+	return call.Methods{Runner: call.RunnerFunc(run)}
 }
 
-func (q limitedNames) Services(ctx context.Context, t tenant.ID) ([]string, storage.Completeness, error) {
-	list, c, err := q.Querier.Services(ctx, t)
-	list, _ = LimitList(ctx, q.f, list, ListLimit[string]{What: "services", Bytes: func(s *string) int { return len(*s) + len(`"",`) }})
-	return list, c, err
-}
+func serviceBytes(s *string) int { return len(*s) + len(`"",`) }
 
-func (q limitedNames) Operations(ctx context.Context, t tenant.ID, service string) ([]storage.Operation, storage.Completeness, error) {
-	list, c, err := q.Querier.Operations(ctx, t, service)
-	list, _ = LimitList(ctx, q.f, list, ListLimit[storage.Operation]{What: "operations", Bytes: func(o *storage.Operation) int {
-		return len(o.Name) + len(`{"name":"","spanKind":"producer"},`)
-	}})
-	return list, c, err
+func operationBytes(o *storage.Operation) int {
+	return len(o.Name) + len(`{"name":"","spanKind":"producer"},`)
 }

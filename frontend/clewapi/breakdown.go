@@ -29,7 +29,7 @@ func (a *api) breakdown(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, err
 	}
 	req.MaxRange, req.MaxResults = a.fe.SearchLimits(t)
-	found, err := breakdown.Compute(r.Context(), a.ql, t, req)
+	found, err := breakdown.Compute(r.Context(), a.q, t, req)
 	if err != nil {
 		return nil, err
 	}

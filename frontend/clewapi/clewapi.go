@@ -14,7 +14,6 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
@@ -27,11 +26,8 @@ const Prefix = "/api/clew"
 type api struct {
 	cfg frontend.Config
 	fe  *frontend.Frontend
-	q   frontend.Querier
-	ql  frontend.Counter
+	q   frontend.FullQuerier
 	now func() time.Time
-
-	errors errorcount.Source
 }
 
 // endpoint handles a tenant's request. It returns a value that embeds answer and is encoded with
@@ -68,7 +64,7 @@ type Route struct {
 
 // New returns the API over q, with more routes.
 func New(cfg frontend.Config, q frontend.FullQuerier, o frontend.Options, more ...Route) http.Handler {
-	a := &api{cfg, frontend.New(cfg, o), frontend.Instrument(q), withOlderQueriers{frontend.Instrument(q)}, time.Now, frontend.Instrument(q)}
+	a := &api{cfg, frontend.New(cfg, o), withOlderQueriers(frontend.Instrument(q)), time.Now}
 	return a.handler(more)
 }
 

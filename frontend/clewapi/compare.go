@@ -81,7 +81,7 @@ func (a *api) compareTraces(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, err
 	}
 	if req.traces[1] == nil {
-		finder := tracediff.Finder{Querier: a.ql, Tenant: t, RestsOn: out.addCompleteness}
+		finder := tracediff.Finder{Querier: a.q, Tenant: t, RestsOn: out.addCompleteness}
 		finder.MaxRange, finder.MaxResults = a.fe.SearchLimits(t)
 		if most := a.fe.MaxMetricsRange(t); most > 0 && (finder.MaxRange == 0 || most < finder.MaxRange) {
 			finder.MaxRange = most

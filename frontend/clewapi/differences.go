@@ -56,7 +56,7 @@ func (a *api) differences(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, err
 	}
 	c.Weighted = totals.SampledSpans > 0
-	d, err := findings.Compare(r.Context(), a.ql, t, c)
+	d, err := findings.Compare(r.Context(), a.q, t, c)
 	if err != nil {
 		return nil, err
 	}

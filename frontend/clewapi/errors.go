@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/analysis/errorgroups"
-	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -43,11 +42,7 @@ func (a *api) errorGroups(r *http.Request, t tenant.ID) (answerer, error) {
 	if longest, req.MaxTraces = a.fe.SearchLimits(t); longest > 0 {
 		req.Before = min(req.Before, longest)
 	}
-	found, err := errorgroups.Find(r.Context(), struct {
-		frontend.Querier
-		frontend.TraceQL
-		errorcount.Source
-	}{a.q, a.ql, a.errors}, t, req)
+	found, err := errorgroups.Find(r.Context(), a.q, t, req)
 	if err != nil {
 		return nil, err
 	}

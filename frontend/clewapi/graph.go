@@ -62,7 +62,7 @@ func (a *api) graph(r *http.Request, t tenant.ID) (answerer, error) {
 
 	ctx, cancel := context.WithTimeout(r.Context(), namespacesWait)
 	defer cancel()
-	out.NamespacesMissing = out.FindNamespaces(ctx, a.ql, t, from, to) != nil
+	out.NamespacesMissing = out.FindNamespaces(ctx, a.q, t, from, to) != nil
 	return out, nil
 }
 
@@ -86,7 +86,7 @@ func (a *api) graphWindows(v url.Values, t tenant.ID, shortened *bool) (*service
 // readGraph reads the rollups for the windows of in.
 func (a *api) readGraph(ctx context.Context, t tenant.ID, in *servicemap.Rollups, out *answer) error {
 	read := func(to *[]rollups.Series, r rollups.Request) error {
-		got, err := a.ql.Rollups(ctx, t, traffic.Request(r))
+		got, err := a.q.Rollups(ctx, t, traffic.Request(r))
 		if err == nil {
 			out.addCompleteness(&got.Completeness)
 			*to = append(*to, got.Series...)

@@ -10,6 +10,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/frontend"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
@@ -63,6 +64,23 @@ func TestPagesWithOlderQueriers(t *testing.T) {
 		w := ft.Get(h, fmt.Sprintf("/api/clew/%s&end=%d", route, comparedStart.Unix()+600))
 		if body := w.Body.String(); w.Code != http.StatusOK || !strings.Contains(body, want) || !strings.Contains(body, "upgrade the queriers") {
 			t.Errorf("%s: %d %.1000s", route, w.Code, body)
+		}
+	}
+}
+
+// A route can ask a kind that no wrapper knows, and the querier behind the wrappers computes it.
+func TestWrappersPassAnyKind(t *testing.T) {
+	querier := &ft.Querier{}
+	kind := &call.Kind[int, bool]{Name: "Reached", Compute: func(_ context.Context, q any, _ tenant.ID, _ *int) (*bool, error) {
+		return new(q == any(querier)), nil
+	}}
+	for name, wrapped := range map[string]frontend.Querier{
+		"withOlderQueriers": withOlderQueriers(frontend.Instrument(querier)),
+		"LimitNames":        frontend.New(frontend.DefaultConfig(), frontend.Options{}).LimitNames(querier),
+	} {
+		reached, err := kind.Ask(t.Context(), wrapped, "a", new(int))
+		if err != nil || !*reached {
+			t.Errorf("%s does not pass the call on: %v", name, err)
 		}
 	}
 }

@@ -95,7 +95,7 @@ func (a *api) services(r *http.Request, t tenant.ID) (answerer, error) {
 	}
 	req.From, req.To, req.Step = w.Before().From, w.To, w.Step
 	out, o, namespaces := &servicesAnswer{counted: times}, servicemap.NewOverview(w, one), traffic.Namespaces{}
-	err = traffic.EachSlice(r.Context(), a.ql, t, req, series, func(got *rollups.Answer) {
+	err = traffic.EachSlice(r.Context(), a.q, t, req, series, func(got *rollups.Answer) {
 		if out.addCompleteness(&got.Completeness); one {
 			for i := range got.Series {
 				namespaces.Add(got.Series[i].Service, got.Series[i].Namespace)
@@ -106,7 +106,7 @@ func (a *api) services(r *http.Request, t tenant.ID) (answerer, error) {
 	})
 	if err == nil && one { // as in the list and on the map, rates are over the time since the tenant's first span
 		earlier := &rollups.Request{From: req.From, To: o.First(), Step: w.Step}
-		err = traffic.EachSlice(r.Context(), a.ql, t, earlier, 1, func(got *rollups.Answer) {
+		err = traffic.EachSlice(r.Context(), a.q, t, earlier, 1, func(got *rollups.Answer) {
 			if out.addCompleteness(&got.Completeness); len(got.Series) > 0 {
 				o.AddTraffic(got.Series[0].Points[0].Minute)
 			}

@@ -69,7 +69,7 @@ func serveFleet(t *testing.T, spans []fleetSpan, now time.Time) http.Handler {
 			Name: f.name, Kind: f.kind, Start: f.at, Duration: f.took, Status: testspans.ErrorIf(f.failed)})
 	}
 	cfg := frontend.DefaultConfig()
-	a := &api{cfg: cfg, fe: frontend.New(cfg, frontend.Options{MaxMetricsRange: 3 * time.Hour}), ql: &ft.TraceQL{Counted: batch.Assemble()}, now: func() time.Time { return now }}
+	a := &api{cfg: cfg, fe: frontend.New(cfg, frontend.Options{MaxMetricsRange: 3 * time.Hour}), q: frontend.Instrument(&ft.TraceQL{Counted: batch.Assemble()}), now: func() time.Time { return now }}
 	return a.handler(nil)
 }
 

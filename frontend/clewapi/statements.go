@@ -95,7 +95,7 @@ func (a *api) statements(r *http.Request, t tenant.ID) (answerer, error) {
 			req.Namespaces.Add(cmp.Or(n.Peer, n.Name), *n.ServiceNamespace)
 		}
 	}
-	if out.Answer, err = statements.Find(ctx, a.ql, t, req); err != nil {
+	if out.Answer, err = statements.Find(ctx, a.q, t, req); err != nil {
 		return nil, err
 	}
 	out.addCompleteness(&out.Completeness)
@@ -145,7 +145,7 @@ func (a *api) readCharts(ctx context.Context, t tenant.ID, in *servicemap.Rollup
 		if part.From == part.To {
 			continue
 		}
-		got, err := a.ql.Rollups(ctx, t, traffic.Request(rollups.Request{Subject: rollups.Edges, From: part.From, To: part.To, Step: w.Step,
+		got, err := a.q.Rollups(ctx, t, traffic.Request(rollups.Request{Subject: rollups.Edges, From: part.From, To: part.To, Step: w.Step,
 			By: rollups.ByServer, Services: []string{node.Name}, Percentiles: true}))
 		if err != nil {
 			return err

@@ -36,7 +36,7 @@ func (a *api) countSpans(ctx context.Context, t tenant.ID, v url.Values, by roll
 	if v.Has(namespaceParam) {
 		req.By |= rollups.ByNamespace
 	}
-	got, err := a.ql.Rollups(ctx, t, req)
+	got, err := a.q.Rollups(ctx, t, req)
 	if err != nil {
 		return nil, err
 	}

@@ -120,7 +120,7 @@ func (a *api) listTraces(ctx context.Context, t tenant.ID, l listRequest, condit
 	if err != nil {
 		return fmt.Errorf("search as TraceQL: %w", err)
 	}
-	found, err := a.ql.SearchTraceQL(ctx, t, &traceql.SearchRequest{Query: q, Start: l.within.Start, End: l.within.End, Limit: l.limit, SpansPerSpanset: spans})
+	found, err := a.q.SearchTraceQL(ctx, t, &traceql.SearchRequest{Query: q, Start: l.within.Start, End: l.within.End, Limit: l.limit, SpansPerSpanset: spans})
 	if err != nil {
 		return err
 	}

@@ -58,7 +58,7 @@ func (a *api) deployments(r *http.Request, t tenant.ID) (answerer, error) {
 // have one, so it first reads all versions as a single point.
 func (a *api) readVersions(ctx context.Context, t tenant.ID, req rollups.Request, out *answer) ([]rollups.Series, error) {
 	read := func(req rollups.Request) ([]rollups.Series, error) {
-		got, err := a.ql.Rollups(ctx, t, &req)
+		got, err := a.q.Rollups(ctx, t, &req)
 		if err != nil {
 			return nil, err
 		}
@@ -103,7 +103,7 @@ func (a *api) versions(r *http.Request, t tenant.ID) (answerer, error) {
 	req := traffic.Request(rollups.Request{From: w.From, To: w.To, Step: w.Step, Percentiles: true,
 		By: traffic.ByOperation, Services: []string{v.Get("service")}, Attributes: []storage.Field{servicemap.VersionField}})
 	out, versions := &versionsAnswer{counted: times}, servicemap.Versions{}
-	err = traffic.EachSlice(r.Context(), a.ql, t, req, 1, func(got *rollups.Answer) {
+	err = traffic.EachSlice(r.Context(), a.q, t, req, 1, func(got *rollups.Answer) {
 		out.addCompleteness(&got.Completeness)
 		versions.Add(ofOneService(v, got.Series))
 	})
