@@ -9,8 +9,13 @@
 //	frontend/dispatch      in a cluster, shards the query and merges the answers
 //	cluster/querygrpc      carries it to another process
 //
-// To add a kind, pass its description to Define, give the querier the method that computes it, and call Kind.Ask
-// in its route. No layer changes.
+// To add a kind, follow CountErrors. No layer changes:
+//
+//  1. Pass its description to Define in this package, as errors.go does, with Method for Kind.Compute.
+//  2. Give the querier the method that computes it, as querier/errors.go does. runKind there needs Kind.Basis.
+//  3. In its route, call Kind.Ask with the API's querier.
+//
+// A wrapper around that querier must be a Runner. A struct that embeds an interface hides all other kinds.
 package call
 
 import (

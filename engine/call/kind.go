@@ -27,7 +27,7 @@ type Kind[Q, A any] struct {
 
 // Fields points to the parts of a request that the layers read or change. Each may be nil.
 type Fields struct {
-	// Start and End are the time range to which limits.query.max_range applies.
+	// Start and End are the time range to which limits.query.max_range applies. Set both or neither.
 	Start, End *uint64
 	// Results is the number of traces that is asked for. If it exceeds limits.query.max_results, the request is
 	// refused, unless MayReturnFewer is set.
@@ -35,7 +35,7 @@ type Fields struct {
 	MayReturnFewer bool
 	// Shard is needed if the request is split ByScan.
 	Shard *storage.Shard
-	// Query or Filter is the request's syntax tree, which travels as text.
+	// Query or Filter is the request's syntax tree, which travels as text. Give its field the tag json:"-".
 	Query  **traceql.Query
 	Filter **traceql.Filter
 }
