@@ -22,8 +22,8 @@ import (
 
 var weightField = storage.Field{Of: storage.OfWeight}
 
-// lacksWeights reports whether a request for columns failed because of that. Those releases report the
-// field only by its number.
+// lacksWeights reports whether a request for columns failed because of that. Those releases have no
+// code for it, so this matches their text, which has the number of the field. Later releases know the field.
 func lacksWeights(err error) bool {
 	s := status.Convert(err)
 	return s.Code() == codes.InvalidArgument && strings.Contains(s.Message(), fmt.Sprintf("field %d,", storage.OfWeight))

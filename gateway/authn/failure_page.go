@@ -51,7 +51,7 @@ func (b *browserLogin) failurePage(err error) (int, *loginpage.Page) {
 	case errors.As(err, &late):
 		return say(http.StatusForbidden, "The clocks are out of sync",
 			fmt.Sprintf("The token that %s just issued expired at %s, and Clew's clock says %s.", at, loginpage.FormatTime(late.Expiry), loginpage.FormatTime(now())), "Ask your Clew administrator to check the clock.")
-	case strings.Contains(err.Error(), "(not before)"): // go-oidc has no type for it
+	case strings.Contains(err.Error(), "(not before)"): // the text of go-oidc, which has no error type for it
 		return say(http.StatusForbidden, "The clocks are out of sync",
 			fmt.Sprintf("The token that %s just issued is not valid yet: Clew's clock says %s.", at, loginpage.FormatTime(now())), "Ask your Clew administrator to check the clock.")
 	case errors.As(err, &claim):
