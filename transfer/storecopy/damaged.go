@@ -17,9 +17,11 @@ import (
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // blockFolders has the sizes of a tenant's block objects in one store, by block and name.
@@ -145,6 +147,19 @@ func (j *job) keepsOwn(ctx context.Context, o backend.Object, merge bool) (bool,
 	return intact, err
 }
 
+// verifyRuns reads the trace IDs that a tombstone keeps outside the manifest, one run at a time. Without them, the
+// tenant's queries cannot tell which traces are deleted.
+func verifyRuns(ctx context.Context, s backend.Store, id tenant.ID, t *manifest.Tombstone) error {
+	_, err := deletion.Of(s, nil, id, t).Has(ctx, []trace.ID{{}}) // reads the filters
+	for i := 0; i < len(t.Runs) && err == nil; i++ {
+		_, err = deletion.IDs{Runs: t.Runs[i : i+1]}.ReadAll(ctx, s, id, t.ID)
+	}
+	if err != nil {
+		return fmt.Errorf("the trace IDs of deletion %s cannot be read: %w", t.ID, err)
+	}
+	return nil
+}
+
 // permanentDocuments names the objects of a tenant that Clew never deletes, and cannot compute again.
 func permanentDocuments() []string {
 	return append(slices.Sorted(maps.Keys(documents)), "overrides.json", "retention.json", "archive/index")
@@ -179,7 +194,5 @@ const (
 
 // omitIncomplete records that the destination cannot read all of a block.
 func (j *job) omitIncomplete(id tenant.ID, b ulid.ULID, how string) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	j.omitted = append(j.omitted, Omission{id, Incomplete, fmt.Sprintf("block %s, %s", b, how)})
+	j.omitOf(id, Incomplete, "block %s, %s", b, how)
 }

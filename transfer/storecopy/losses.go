@@ -55,7 +55,10 @@ type lossCheck struct {
 }
 
 func (c *lossCheck) run(ctx context.Context) error {
-	for _, step := range []func(context.Context) error{c.readFolders, c.readManifests, c.checkBlocks, c.checkDocuments, c.checkArchive} {
+	for _, step := range []func(context.Context) error{
+		c.readFolders, c.readManifests,
+		c.checkBlocks, c.checkDocuments, c.checkReceipts, c.checkTombstones, c.checkQuarantine, c.checkArchive,
+	} {
 		if err := step(ctx); err != nil {
 			return err
 		}

@@ -14,8 +14,10 @@ import (
 	at "github.com/clewtrace/clew/storage/archive/archivetest"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/retention"
+	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/transfer/storecopy"
 )
 
@@ -77,10 +79,35 @@ func (s side) compactAndSweep(inputs ...ulid.ULID) ulid.ULID {
 	return output
 }
 
+// The folders of a tenant that deletions write to, or purge.
+const (
+	receipts   = tenantFolder + "deletions/records/"
+	runs       = tenantFolder + "deletions/ids/"
+	backups    = tenantFolder + "deletions/tombstones/"
+	quarantine = tenantFolder + "quarantine/"
+)
+
+// deleteMany deletes so many traces that their IDs need a run. No store has any of them.
+func (s side) deleteMany() ulid.ULID {
+	ctx, request := s.t.Context(), ulid.Make()
+	ids := make([]trace.ID, deletion.MaxInline+1)
+	for i := range ids {
+		ids[i] = at.ID(10_000 + i)
+	}
+	builder := at.Must(deletion.NewBuilder(ctx, s.Store, at.Tenant, request, deletion.IDs{}))
+	must(s.t, builder.Add(ctx, ids))
+	return s.delete(deletion.ByIDs, manifest.AddTombstone{ID: request, Runs: at.Must(builder.Save(ctx)).Runs}, deletion.Finished)
+}
+
+// flipFilters damages the runs of deleteMany before their first page.
+func (s side) flipFilters() { s.edit(runs, func(b []byte) []byte { b[100] ^= 1; return b }) }
+
 // withHistory returns a store with every kind of data, and its two blocks.
 func withHistory(t *testing.T) (s side, a, b ulid.ULID) {
 	s = newWorld(t).newSide()
 	s.keep()
+	s.deleteMany()
+	s.save("quarantine/portion")
 	must(t, duty.NewState(s.Store, at.Tenant, "queries").Save(t.Context(), 1, []byte("saved")))
 	must(t, s.Store.Put(t.Context(), tenantFolder+"overrides.json", []byte(`{"ingest":{}}`)))
 	must(t, retention.Write(t.Context(), s.Store, at.Tenant, &retention.History{Current: retention.Rules{Rollups: time.Hour}}))
@@ -113,6 +140,17 @@ func TestDamageDoesNotReachAnEarlierCopy(t *testing.T) {
 		"changed queries":            func(s side, _, _ ulid.ULID) { s.flip(tenantFolder + "state/queries") },
 		"cut overrides":              func(s side, _, _ ulid.ULID) { s.cut(tenantFolder + "overrides.json") },
 		"cut retention rules":        func(s side, _, _ ulid.ULID) { s.cut(retention.Key(at.Tenant)) },
+		"lost receipt":               func(s side, _, _ ulid.ULID) { s.lose(receipts) },
+		"changed receipt":            func(s side, _, _ ulid.ULID) { s.flip(receipts) },
+		"lost run":                   func(s side, _, _ ulid.ULID) { s.lose(runs) },
+		"lost run, no manifest":      func(s side, _, _ ulid.ULID) { s.lose(runs); s.lose(manifests) },
+		"cut run":                    func(s side, _, _ ulid.ULID) { s.cut(runs) },
+		"changed run":                func(s side, _, _ ulid.ULID) { s.flip(runs) },
+		"changed filter":             func(s side, _, _ ulid.ULID) { s.flipFilters() },
+		"lost run of a new deletion": func(s side, _, _ ulid.ULID) { s.lose(runs + s.deleteMany().String()) },
+		"lost tombstone backup":      func(s side, _, _ ulid.ULID) { s.lose(backups) },
+		"lost quarantine":            func(s side, _, _ ulid.ULID) { s.lose(quarantine) },
+		"cut quarantine":             func(s side, _, _ ulid.ULID) { s.cut(quarantine) },
 		"restored after a rebuild": func(s side, a, _ ulid.ULID) {
 			data := objects(s.t, s.Store)[dataOf(a)]
 			s.cut(dataOf(a))
@@ -137,7 +175,7 @@ func TestDamageDoesNotReachAnEarlierCopy(t *testing.T) {
 					t.Errorf("got %v", err)
 				}
 				for key, data := range before {
-					if strings.Contains(key, "/blocks/") && after[key] != data {
+					if !strings.Contains(key, "/manifest/") && !strings.HasSuffix(key, "retention.json") && after[key] != data {
 						t.Errorf("%s has changed: %v", key, err)
 					}
 				}
@@ -175,6 +213,12 @@ func TestOrdinaryChangesReachAnEarlierCopy(t *testing.T) {
 		},
 		"expired": func(s side, a, _ ulid.ULID) { s.Commit(manifest.Expire{Blocks: []ulid.ULID{a}}); s.cut(dataOf(a)) },
 		"rebuilt": func(s side, _, _ ulid.ULID) { s.rebuild() },
+		"purged":  func(s side, _, _ ulid.ULID) { s.deleteMany(); s.lose(quarantine) },
+		"tombstone expired": func(s side, _, _ ulid.ULID) {
+			expired := s.state().Tombstones[0]
+			s.Commit(manifest.DropTombstone{Seq: expired.Seq})
+			must(t, deletion.DeleteIDs(t.Context(), s.Store, at.Tenant, expired.ID))
+		},
 		"cleared": func(s side, _, _ ulid.ULID) { s.Tombstone(manifest.AddTombstone{StoredBefore: s.tick().UnixNano()}) },
 	} {
 		for _, back := range []bool{false, true} {
@@ -195,6 +239,8 @@ func TestOrdinaryChangesReachAnEarlierCopy(t *testing.T) {
 func TestCopyOfADamagedSourceResumes(t *testing.T) {
 	src, a, b := withHistory(t)
 	src.lose(dataOf(src.compact(a, b)))
+	src.cut(runs)
+	src.cut(receipts)
 	dst := at.New(t)
 	killed := errors.New("killed")
 	err := run(t, src.Store, dst.Store.Client(func(op, key string, do func() error) error {
@@ -231,5 +277,32 @@ func TestDamageIsReported(t *testing.T) {
 		if len(left) != 1 || left[0].Cause != storecopy.Incomplete || !strings.Contains(left[0].Text, b.String()) {
 			t.Errorf("%s: %v", name, left)
 		}
+	}
+}
+
+func TestDamagedDeletionIsReported(t *testing.T) {
+	for name, damage := range map[string]func(s side){
+		"lost run":                func(s side) { s.lose(runs) },
+		"changed run":             func(s side) { s.flip(runs) },
+		"changed filter":          func(s side) { s.flipFilters() },
+		"cut backup, no manifest": func(s side) { s.cut(backups); s.lose(tenantFolder + "manifest/") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			src, other := w.newSide(), w.newSide()
+			src.push()
+			other.push()
+			request := src.deleteMany().String()
+			damage(src)
+			left := at.Must(storecopy.Copy(t.Context(), src.Store, at.New(t).Store, storecopy.Options{})).Omitted
+			if len(left) != 1 || left[0].Cause != storecopy.Incomplete || !strings.Contains(left[0].Text, request) {
+				t.Errorf("into an empty store: %v", left)
+			}
+			before := objects(t, other.Store)
+			err := run(t, src.Store, other.Store, storecopy.Options{Merge: true})
+			if !errors.Is(err, storecopy.ErrRefused) || !maps.Equal(before, objects(t, other.Store)) {
+				t.Errorf("into other data: %v", err)
+			}
+		})
 	}
 }

@@ -36,7 +36,7 @@ const (
 	Unlisted                       // the source's manifest does not list it
 	Redacted                       // a deletion in the destination removes a part of it
 	Differs                        // the destination has another version
-	Incomplete                     // objects of the block are missing or damaged
+	Incomplete                     // objects of a block or of a deletion are missing or damaged
 )
 
 // tenantMerge is the merge of one tenant.
@@ -103,11 +103,15 @@ func (m *tenantMerge) run(ctx context.Context) error {
 	return nil
 }
 
-// omit records an Omission. It is safe for concurrent use.
+// omitOf records an Omission. It is safe for concurrent use.
+func (j *job) omitOf(id tenant.ID, cause Cause, format string, args ...any) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.omitted = append(j.omitted, Omission{id, cause, fmt.Sprintf(format, args...)})
+}
+
 func (m *tenantMerge) omit(cause Cause, format string, args ...any) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.omitted = append(m.omitted, Omission{m.id, cause, fmt.Sprintf(format, args...)})
+	m.omitOf(m.id, cause, format, args...)
 }
 
 func archiveIn(s backend.Store) *archive.Store {

@@ -20,12 +20,15 @@ import (
 // data of the destination.
 
 // checkDeletions returns an error if a deletion of one store would remove data of the other that it was not
-// meant for.
+// meant for, or is too damaged to be applied in the destination.
 func (m *tenantMerge) checkDeletions(ctx context.Context) error {
 	if err := m.refuseMatching(ctx, m.src, "source"); err != nil {
 		return err
 	}
 	if err := m.refuseMatching(ctx, m.dst, "destination"); err != nil {
+		return err
+	}
+	if err := m.refuseDamagedRuns(ctx); err != nil {
 		return err
 	}
 	for _, t := range m.incoming() {
@@ -66,10 +69,26 @@ func (m *tenantMerge) refuseMatching(ctx context.Context, s backend.Store, side 
 	return nil
 }
 
+// refuseDamagedRuns returns an error if the merge would add a tombstone whose trace IDs are lost. That would stop
+// the queries of the destination's own data too.
+func (m *tenantMerge) refuseDamagedRuns(ctx context.Context) error {
+	for i := range m.from.Tombstones {
+		t := &m.from.Tombstones[i]
+		own := m.to.Tombstone(t.ID)
+		if own != nil && own.Count() >= t.Count() {
+			continue
+		}
+		if err := verifyRuns(ctx, m.src, m.id, t); err != nil {
+			return fmt.Errorf("source: %w. Restore them from a backup, and merge again", err)
+		}
+	}
+	return nil
+}
+
 // receipt returns the source's record of a deletion, or nil if it is lost.
 func (m *tenantMerge) receipt(ctx context.Context, t *manifest.Tombstone) (*deletion.Record, error) {
 	r, err := deletion.Get(ctx, m.src, m.id, t.ID)
-	if errors.Is(err, backend.ErrNotFound) || errors.Is(err, deletion.ErrDamaged) {
+	if isLostRecord(err) {
 		return nil, nil
 	}
 	return r, err

@@ -2,6 +2,7 @@ package storecopy_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -93,7 +94,7 @@ func (s side) save(name string) {
 // delete adds a tombstone with its receipt.
 func (s side) delete(kind deletion.Kind, add manifest.AddTombstone, state deletion.State) ulid.ULID {
 	ctx := s.t.Context()
-	add.ID = ulid.Make()
+	add.ID = cmp.Or(add.ID, ulid.Make())
 	must(s.t, deletion.Create(ctx, s.Store, &deletion.Record{ID: add.ID, Tenant: at.Tenant, Kind: kind, Attribute: add.Attribute}))
 	at.Must(s.Manifests.AddTombstone(ctx, at.Tenant, add))
 	at.Must(deletion.Update(ctx, s.Store, at.Tenant, add.ID, func(r *deletion.Record) error { r.State = state; return nil }))

@@ -62,7 +62,7 @@ func (j *job) checkMirror(ctx context.Context) error {
 	return nil
 }
 
-// checkTenant reports the blocks of a tenant that are incomplete in the destination.
+// checkTenant reports the blocks and deletions of a tenant that are incomplete in the destination.
 func (j *job) checkTenant(ctx context.Context, id tenant.ID) error {
 	hasManifest, err := hasKeys(ctx, j.dst, string(id)+"/manifest/")
 	if err != nil {
@@ -73,9 +73,13 @@ func (j *job) checkTenant(ctx context.Context, id tenant.ID) error {
 		return err
 	}
 	state, err := j.checkManifest(ctx, id, hasManifest)
-	if ctx.Err() != nil {
+	switch {
+	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	} else if err != nil {
+	case err != nil && !hasManifest:
+		j.omitOf(id, Incomplete, "the manifest, which the source lacks and the copy cannot build: %v. Run clew inspect manifest --rebuild in the destination", err)
+		return nil
+	case err != nil:
 		j.Logger.Warn("a manifest was copied exactly, and cannot be read: check it with clew inspect manifest --verify", "tenant", id, "err", err)
 		return nil
 	}
@@ -87,7 +91,12 @@ func (j *job) checkTenant(ctx context.Context, id tenant.ID) error {
 			j.omitIncomplete(id, b, lostMeta)
 		}
 	}
-	return nil
+	for i := range state.Tombstones {
+		if err := verifyRuns(ctx, j.dst, id, &state.Tombstones[i]); err != nil {
+			j.omitOf(id, Incomplete, "%v. Restore them in the source from a backup, and copy again", err)
+		}
+	}
+	return ctx.Err()
 }
 
 // checkManifest reads a tenant's manifest in the destination. A restored backup has none: a process
