@@ -39,6 +39,8 @@ var removingSettings = []removingSetting{
 	{"ruler.history.retention", refused, refused, sixMonths},
 	{"ruler.history.max_alerts", "0", "6", refused},
 	{"limits.ingest.max_attribute_bytes", "0", "doubted as 0", "6000000"},
+	// A heap limit of a few bytes stalls the process.
+	{"memory_limit_bytes", "0", "doubted as 0", "6000000"},
 	// These remove nothing that is stored. The client is told what they refuse.
 	{"limits.ingest.max_span_age", "0s", refused, "6m"},
 	{"limits.ingest.max_span_ahead", "0s", refused, "6m"},
@@ -173,6 +175,24 @@ func TestSlipsInFlags(t *testing.T) {
 	}
 }
 
+func TestMemoryLimitWithoutUnit(t *testing.T) {
+	for value, want := range map[string]string{"2": "as in 2GiB", "2048": "or 2048MiB", "2GiB": "", "2147483648": ""} {
+		_, err := clew(t, "run", "--verify-config", "--set", "memory_limit_bytes="+value)
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", value, err, want)
+		}
+	}
+}
+
+func TestEveryBadSettingIsReported(t *testing.T) {
+	_, err := loadWith("--config", file(t, "shutdown_delay: soon"), "--set", "compactor.retention=14", "--set", "no_such_key=1", "--set", "multitenancy=maybe")
+	for _, key := range []string{"shutdown_delay in ", "compactor.retention: ", "no_such_key", "multitenancy: "} {
+		if err == nil || !strings.Contains(err.Error(), key) {
+			t.Errorf("%q is not in %v", key, err)
+		}
+	}
+}
+
 func TestPrintedConfigurationIsNotDoubted(t *testing.T) {
 	for _, format := range []string{"yaml", "json"} {
 		text, err := clew(t, "config", "--output", format, "--set", "compactor.retention=360s", "--set", "compactor.rollup_retention=1800s", "--set", "compactor.tenant_retention={a: 60s}", "--set", "limits.ingest.max_attribute_bytes=8B")
@@ -201,8 +221,9 @@ func TestRollupRetentionWithoutEffect(t *testing.T) {
 // TestServerStartsWithDoubtfulSettings has what --verify-config refuses, and an earlier release accepted.
 func TestServerStartsWithDoubtfulSettings(t *testing.T) {
 	args := []string{"--set", "compactor.rollup_retention=13m", "--set", "limits.file=" + file(t, "acme: {findings: {retention: 6m}}"),
-		"--set", "compactor.retention_rules_file=" + file(t, "rules: [{query: '{} | order by duration limit 5', retention: 1h}]")}
-	causes := []string{"for months write 396d", "for months write 183d", "has limit 5"}
+		"--set", "compactor.retention_rules_file=" + file(t, "rules: [{query: '{} | order by duration limit 5', retention: 1h}]"),
+		"--set", "compactor.retention_bytes=500"}
+	causes := []string{"for months write 396d", "for months write 183d", "has limit 5", "such as 500GiB"}
 	_, refusal := clew(t, append([]string{"run", "--verify-config"}, args...)...)
 	c, err := loadWith(args...)
 	if err == nil {
@@ -214,7 +235,7 @@ func TestServerStartsWithDoubtfulSettings(t *testing.T) {
 	c.DataDir, c.Ports, c.Ingester.Log.MinFreeBytes = t.TempDir(), config.Ports{}, 0
 	log := runFor(t, c, func(addr map[string]string) {
 		_, metrics := fetch(t, "http://"+addr["ports.tempo"]+"/metrics")
-		for _, want := range []string{"clew_storage_doubtful_settings 2\n", "clew_compactor_retention_rules_invalid 1\n"} {
+		for _, want := range []string{"clew_storage_doubtful_settings 2\n", "clew_compactor_retention_rules_invalid 1\n", "clew_compactor_ignored_size_limits 1\n"} {
 			if !strings.Contains(metrics, want) {
 				t.Errorf("no %s", want)
 			}

@@ -40,9 +40,6 @@ ring and share a bucket: see docs/cluster.md.
 				return err
 			}
 			if verify {
-				if err := c.CheckSizeLimits(); err != nil {
-					return err
-				}
 				return c.Report(cmd.OutOrStdout(), config.ProcessMemoryLimit(c))
 			}
 			return run(cmd.Context(), c, cmd.ErrOrStderr(), nil)

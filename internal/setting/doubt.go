@@ -37,8 +37,9 @@ func monthsInDays(text string, evenIfRound bool) (days int, ambiguous bool) {
 	return int(math.Ceil(months * daysInMonth)), true
 }
 
-// Doubt checks the text from which Set has filled v. If the text is probably a slip that would destroy data,
-// Doubt puts a safe value into v, and returns the cause, the remedy and that value. Otherwise it returns "".
+// Doubt checks the text from which Set has filled v. If the text is probably a slip that would destroy data
+// or stop writes, Doubt puts a safe value into v, and returns the cause, the remedy and that value. Otherwise it
+// returns "".
 //
 // Callers refuse such a value where a person is there to correct it. A server only warns, because it must
 // start with every configuration that an earlier release accepted.
@@ -85,10 +86,14 @@ func doubtUnit(text, least string) (problem, safe string) {
 	if err != nil || n == 0 || n >= float64(limit) {
 		return "", ""
 	}
-	return fmt.Sprintf("%s has no unit, and would mean %[1]s bytes: write a unit, as in %[1]sKiB or %[1]sB", text), "0"
+	example := "%[1]sKiB or %[1]sB"
+	if limit >= minPlainLimit {
+		example = "%[1]sGiB or %[1]sMiB"
+	}
+	return fmt.Sprintf("%s has no unit, and would mean %[1]s bytes: write a unit, as in "+example, text), "0"
 }
 
-// MayBeDoubted reports whether a slip in the field's value could destroy data.
+// MayBeDoubted reports whether a slip in the field's value could destroy data or stop writes.
 func (f *Field) MayBeDoubted() bool { return f.tag.Get("months")+f.tag.Get("needsunit") != "" }
 
 // Text formats the field's value, or one of its elements, so that Set reads it back without a doubt.

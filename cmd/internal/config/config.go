@@ -47,7 +47,7 @@ type Config struct {
 	// MemoryLimitBytes is the soft limit of the Go heap, like GOMEMLIMIT. 0 means GOMEMLIMIT if that is set,
 	// otherwise 90 % of the cgroup's memory limit, otherwise half of the machine's memory. Memory budgets that
 	// are not set are derived from it.
-	MemoryLimitBytes setting.Bytes `yaml:"memory_limit_bytes" min:"0"`
+	MemoryLimitBytes setting.Bytes `yaml:"memory_limit_bytes" min:"0" needsunit:"1MiB"`
 	// ShutdownDelay is how long a process that serves clients keeps working after a stop signal, if another
 	// process can replace it. /ready answers 503 during that time, so that load balancers can remove it.
 	ShutdownDelay time.Duration `yaml:"shutdown_delay" min:"0s" max:"10m"`

@@ -46,19 +46,8 @@ func (o *Flags) Register(f *pflag.FlagSet) {
 func (o *Flags) Load(f *pflag.FlagSet) (*Config, error) {
 	c := Default()
 	c.fromEnvironment(os.LookupEnv)
-	if o.File != "" {
-		inFile, err := conf.Load(&c, o.File, os.LookupEnv)
-		if err != nil {
-			return nil, err
-		}
-		maps.Copy(c.origins, inFile)
-	}
-	for _, s := range o.Sets {
-		key, err := conf.Set(&c, s)
-		if err != nil {
-			return nil, err
-		}
-		c.SetOrigin(key, "--set")
+	if err := o.decode(&c); err != nil {
+		return nil, err
 	}
 	for _, dedicated := range []struct {
 		flag, key string
@@ -84,6 +73,22 @@ func (o *Flags) Load(f *pflag.FlagSet) (*Config, error) {
 	return &c, nil
 }
 
+// decode applies the file and each --set to c, and reports the errors of all of them.
+func (o *Flags) decode(c *Config) error {
+	var errs []error
+	if o.File != "" {
+		inFile, err := conf.Load(c, o.File, os.LookupEnv)
+		errs = append(errs, err)
+		maps.Copy(c.origins, inFile)
+	}
+	for _, s := range o.Sets {
+		key, err := conf.Set(c, s)
+		errs = append(errs, err)
+		c.SetOrigin(key, "--set")
+	}
+	return errors.Join(errs...)
+}
+
 // DataDirVariable changes the default of data_dir. It is also the origin of such a value.
 const DataDirVariable = "CLEW_DATA_DIR"
 
@@ -100,9 +105,10 @@ func (c *Config) fromEnvironment(lookup conf.Lookup) {
 }
 
 // Report prints the result of --verify-config: the source of each non-default value, and warnings about
-// values that are valid but risky. It fails for the doubtful values that a server would replace.
+// values that are valid but risky. It fails for the doubtful values that a server would replace or ignore.
 func (c *Config) Report(w io.Writer, m MemoryLimit) error {
-	if err := errors.Join(slices.Concat(c.Doubtful(), c.doubtfulFiles())...); err != nil {
+	slips := slices.Concat([]error{c.CheckSizeLimits()}, c.Doubtful(), c.doubtfulFiles())
+	if err := errors.Join(slips...); err != nil {
 		return err
 	}
 	fmt.Fprintln(w, "configuration is valid")

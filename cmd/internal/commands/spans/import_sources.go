@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/clewtrace/clew/cmd/internal/conf"
 	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/loadgen/drive"
@@ -84,10 +83,8 @@ func (o *tempoImport) openSource(own *config.Config, where string) (backend.Stor
 			return nil, fmt.Errorf("--from-config: %w", err)
 		}
 	}
-	for _, s := range o.from.Sets {
-		if _, err := conf.Set(c, s); err != nil {
-			return nil, fmt.Errorf("--from-set: %w", err)
-		}
+	if err := applyFromSets(c, o.from.Sets); err != nil {
+		return nil, err
 	}
 	s := &c.Storage
 	if !s.UseBucket(scheme, rest) {

@@ -63,8 +63,8 @@ differs. Clew does not start with an unfinished copy. No data is deleted from th
 source. Spans that are only in the WAL reach the destination after the next start.
 
 The command lists what is missing and exits with status 1 if --merge has to
-leave data out, a block of the source is incomplete, or a process with another
-data directory is running on the source.
+leave data out, a block or a deletion of the source is incomplete, or a process
+with another data directory is running on the source.
 
 ` + config.Help,
 		Example: `  clew store copy --config s3.yaml
@@ -210,10 +210,8 @@ func (o *copyFlags) source(ctx context.Context, dst *config.Config) (*config.Con
 		return nil, fmt.Errorf("the data directory %s does not record which store it used: name the source with --from-config, --from-set or --from-data-dir", c.DataDir)
 	}
 	c.Storage = previous.Config
-	for _, s := range o.from.Sets {
-		if _, err := conf.Set(c, s); err != nil {
-			return nil, fmt.Errorf("--from-set: %w", err)
-		}
+	if err := applyFromSets(c, o.from.Sets); err != nil {
+		return nil, err
 	}
 	if !c.Storage.Shared() {
 		c.Storage.Prefix = "" // that of the destination
@@ -223,6 +221,17 @@ func (o *copyFlags) source(ctx context.Context, dst *config.Config) (*config.Con
 		errs = append(errs, fmt.Errorf("source: storage.%w", v))
 	}
 	return c, errors.Join(errs...)
+}
+
+// applyFromSets applies each --from-set to c, and reports the errors of all of them.
+func applyFromSets(c *config.Config, sets []string) error {
+	var errs []error
+	for _, s := range sets {
+		if _, err := conf.Set(c, s); err != nil {
+			errs = append(errs, fmt.Errorf("--from-set: %w", err))
+		}
+	}
+	return errors.Join(errs...)
 }
 
 // refuseRunningCluster fails if a member of a store's ring answers. The lock of a data
