@@ -1,15 +1,19 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/clewtrace/clew/cmd/internal/commands/checkrollback"
 	"github.com/clewtrace/clew/cmd/internal/rollback"
+	"github.com/clewtrace/clew/frontend/deletions"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 func TestCheckRollback(t *testing.T) {
@@ -50,6 +54,28 @@ func TestCheckRollback(t *testing.T) {
 	}
 	if _, err := os.Stat(absent); err == nil {
 		t.Error("the check has created a data directory")
+	}
+}
+
+// TestConversionWarnsOfRedaction starts a process that converts its blocks for an earlier release.
+func TestConversionWarnsOfRedaction(t *testing.T) {
+	c := testConfig(t)
+	c.Deletion.Enabled, c.SelfTracing.Enabled = true, false
+	runFor(t, c, func(addr map[string]string) {
+		f := furnish(t, addr)
+		f.must("POST", f.ui+deletions.Path+"?wait=1m", `{"all": true, "attribute": "user"}`)
+	})
+	c.Deletion.Enabled, c.Storage.BlockFormat = false, 3
+	ctx, stop := context.WithCancel(t.Context())
+	var log lockedBuffer
+	done := make(chan error, 1)
+	go func() { done <- run(ctx, c, &log, nil) }()
+	warning := regexp.MustCompile(`converting the blocks is not enough.*kind=manifest_format`)
+	testwait.Until(t, "the process warns or ends", func() bool { return warning.MatchString(log.String()) || len(done) > 0 })
+	stop()
+	err := <-done
+	if !warning.MatchString(log.String()) {
+		t.Errorf("%v\n%s", err, log.String())
 	}
 }
 
