@@ -6,6 +6,7 @@ import { readdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { run } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { buildClew } from './lib/clew.mjs';
 
 const dir = fileURLToPath(new URL('.', import.meta.url));
 const args = process.argv.slice(2);
@@ -19,8 +20,18 @@ const [slash, alike] = ['/', '\u2215'];
 // A file that hangs fails after this many milliseconds, and the other files still run.
 const timeout = 10 * 60_000;
 
-let failed = false;
-for (const file of names.length ? names : readdirSync(dir).filter((f) => f.endsWith('.test.mjs'))) {
+// A file keeps about one processor busy, so two run at a time.
+const workers = 2;
+
+const waiting = names.length ? names : readdirSync(dir).filter((f) => f.endsWith('.test.mjs'));
+buildClew(); // or the first files would write the program at the same time
+await Promise.all(Array.from({ length: workers }, work));
+
+async function work() {
+  while (waiting.length > 0) await runFile(waiting.shift());
+}
+
+async function runFile(file) {
   const began = performance.now();
   const seconds = (ms) => `${(ms / 1000).toFixed(2)}s`;
   let ok = true;
@@ -44,11 +55,10 @@ for (const file of names.length ? names : readdirSync(dir).filter((f) => f.endsW
     if (Action === 'fail') say({ Action: 'output', Package, Test, Output: `${reason(data.details.error)}\n` });
     say({ Action, Package, Test });
   }
-  failed ||= !ok;
+  if (!ok) process.exitCode = 1;
   say({ Action: 'output', Package: file, Output: `${ok ? 'ok  ' : 'FAIL'}\t${file}\t${seconds(performance.now() - began)}\n` });
   say({ Action: ok ? 'pass' : 'fail', Package: file });
 }
-process.exitCode = Number(failed);
 
 function reason(error) {
   const cause = error.cause ?? error;

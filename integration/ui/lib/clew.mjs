@@ -10,13 +10,21 @@ const root = fileURLToPath(new URL('../../..', import.meta.url));
 /** Where a door is that is also served at the root. */
 export const basePath = '/team/clew';
 
+/** Builds Clew and returns its path. The processes that the caller starts from then on do not build it again. */
+export function buildClew() {
+  const binary = join(root, 'build', 'ui-tests', 'clew');
+  if (process.env.CLEW_UI_BUILT) return binary;
+  const built = spawnSync('go', ['build', '-ldflags=-s', '-o', binary, './cmd/clew'], { cwd: root, stdio: 'inherit' });
+  if (built.status !== 0) throw new Error('go build failed');
+  process.env.CLEW_UI_BUILT = 'true';
+  return binary;
+}
+
 /** Builds and starts Clew on free ports; settings are more keys of its configuration.
  * stop() ends it and removes its data. */
 export async function startClew(settings = {}) {
   const dir = mkdtempSync(join(tmpdir(), 'clew-ui-'));
-  const binary = join(root, 'build', 'ui-tests', 'clew'); // linked again only if something has changed
-  const built = spawnSync('go', ['build', '-ldflags=-s', '-o', binary, './cmd/clew'], { cwd: root, stdio: 'inherit' });
-  if (built.status !== 0) throw new Error('go build failed');
+  const binary = buildClew();
   const args = ['run', '--data-dir', join(dir, 'data'), '--set', 'self_tracing.enabled=false', '--set', `ui.base_path=${basePath}`];
   const keys = spawnSync(binary, ['config'], { encoding: 'utf8' }).stdout.match(/^ports:\n((?: .*|#.*)?\n)+/m)[0];
   for (const [, door] of keys.matchAll(/^ {2}(\w+):/gm)) args.push('--set', `ports.${door}=0`);
