@@ -179,6 +179,28 @@ func TestExpiryAfterRestore(t *testing.T) {
 	})
 }
 
+// TestTimedRemovalsAfterRestore restores in the middle of each age. That may start the age again, and no more.
+func TestTimedRemovalsAfterRestore(t *testing.T) {
+	for _, r := range timedRemovals {
+		t.Run(r.name, func(t *testing.T) {
+			l := newClockLab(t)
+			gone := r.create(l)
+			b := l.backup()
+			l.now = l.now.Add(r.age / 2)
+			b.unpack(t, l.store)
+			l.start()
+			l.run(r.age/2 - time.Minute)
+			if gone() {
+				t.Fatal("it is gone before its time")
+			}
+			l.run(r.age/2 + 3*time.Hour)
+			if !gone() {
+				t.Error("it is still there, a whole age after the restore")
+			}
+		})
+	}
+}
+
 func TestSizeLimitAfterRestore(t *testing.T) {
 	afterEachRestore(t, func(t *testing.T, how restoreFunc) {
 		for _, earlier := range []bool{false, true} {

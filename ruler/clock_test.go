@@ -11,10 +11,14 @@ import (
 )
 
 // TestStateWithWrongClock starts with a state that is old by one clock, or by both. Only then may the history, an
-// unused ledger and the old counts of an objective be removed.
+// unused ledger and the old counts of an objective be removed. A restore does not change their age.
 func TestStateWithWrongClock(t *testing.T) {
 	const old = 40 * 24 * time.Hour
-	for _, c := range []struct{ byMachine, byStore time.Duration }{{old, 2 * time.Hour}, {2 * time.Hour, old}, {old, old}} {
+	const young = 2 * time.Hour
+	for _, c := range []struct {
+		byMachine, byStore time.Duration
+		restored           bool
+	}{{old, young, false}, {young, old, false}, {old, old, false}, {young, young, true}, {old, old, true}} {
 		testwait.Bubble(t, func(t *testing.T) {
 			l := newLab(t)
 			l.cfg.Path = ""
@@ -34,7 +38,11 @@ func TestStateWithWrongClock(t *testing.T) {
 			l.until(3)
 			stop()
 
+			restore := l.store.Backup()
 			time.Sleep(c.byMachine)
+			if c.restored {
+				restore()
+			}
 			l.spans.do(func() { clear(l.spans.of) })
 			r, _ = l.start(nil)
 			l.until(int(c.byMachine/time.Minute) + 8)

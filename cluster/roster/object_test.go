@@ -267,3 +267,38 @@ func TestExpireWithWrongClock(t *testing.T) {
 		})
 	}
 }
+
+// TestExpireAfterRestore checks that a loss keeps its date, and that one which the backup lacks gets a new one.
+func TestExpireAfterRestore(t *testing.T) {
+	const day = 24 * time.Hour
+	synctest.Test(t, func(t *testing.T) {
+		store, ctx := &backendtest.Memory{}, t.Context()
+		check := func(_ *List, err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		r := open(store)
+		check(r.Join(ctx, id("a", 1), ""))
+		check(r.Join(ctx, id("b", 1), ""))
+		check(r.MarkLost(ctx, id("a", 1)))
+		restore := store.Backup()
+		check(r.MarkLost(ctx, id("b", 1)))
+
+		time.Sleep(10 * day)
+		restore()
+		r = open(store)
+		check(r.MarkLost(ctx, id("b", 1)))
+		for _, step := range []struct {
+			after time.Duration
+			left  int
+		}{{3 * day, 2}, {2 * day, 1}, {8 * day, 1}, {2 * day, 0}} {
+			time.Sleep(step.after)
+			l, err := r.Expire(ctx, storeclock.New(store, storeclock.Options{}), 14*day)
+			if err != nil || len(l.Entries) != step.left {
+				t.Fatalf("%+v: %+v, %v", step, l, err)
+			}
+		}
+	})
+}

@@ -164,6 +164,61 @@ func TestExpiry(t *testing.T) {
 	})
 }
 
+// TestExpiryWithWrongClock sets the clock forward or back between a flush and a start. No clock removes an entry
+// whose records could still be replayed.
+func TestExpiryWithWrongClock(t *testing.T) {
+	const wrong = 30 * 24 * time.Hour
+	for _, c := range []struct{ flush, start time.Duration }{{0, wrong}, {wrong, 0}} {
+		mem := newDisk(t)
+		synctest.Test(t, func(t *testing.T) { // each bubble begins at the same time
+			time.Sleep(c.flush)
+			j := open(t, mem, &positions{1, 100})
+			add(t, j, set("built", 1), Builder)
+			add(t, j, set("kept", 1), Replica)
+		})
+		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(c.start)
+			j := open(t, mem, &positions{99, 200})
+			if !j.Has(id("built", 1)) || !j.Has(id("kept", 1)) {
+				t.Errorf("%+v, with the segments: the journal has %v", c, j.index)
+			}
+			j = open(t, mem, &positions{100, 200})
+			if j.Has(id("built", 1)) != (c.start < c.flush) || j.Has(id("kept", 1)) {
+				t.Errorf("%+v, without the segments: the journal has %v", c, j.index)
+			}
+		})
+	}
+}
+
+// TestFlushJournalAfterRestore puts an older journal beside its WAL, or beside a new one. A later flush is then left
+// to the manifest, and the age of an entry does not start again.
+func TestFlushJournalAfterRestore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		mem := newDisk(t)
+		j := open(t, mem, &positions{1, 100})
+		add(t, j, set("a", 1), Builder)
+		backup, err := statefile.Read(mem, file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		add(t, j, set("a", 2), Builder)
+		for _, c := range []struct {
+			after time.Duration
+			log   positions
+			kept  bool
+		}{{time.Hour, positions{1, 200}, true}, {0, positions{1, 1}, true}, {keepBuilt, positions{1, 200}, true}, {0, positions{1, 1}, false}} {
+			time.Sleep(c.after)
+			if err := statefile.Replace(mem, file, backup); err != nil {
+				t.Fatal(err)
+			}
+			j = open(t, mem, &c.log)
+			if j.Has(id("a", 1)) != c.kept || j.Has(id("a", 2)) {
+				t.Errorf("%+v: the journal has %v", c, j.index)
+			}
+		}
+	})
+}
+
 // TestSize flushes for long while the WAL moves on. Neither the file nor the memory grows.
 func TestSize(t *testing.T) {
 	mem, log := newDisk(t), &positions{}

@@ -35,7 +35,7 @@ func TestScanRecent(t *testing.T) {
 // TestScanWithWrongClock has a dry run and a request without a record, which are old by one clock, or by both.
 func TestScanWithWrongClock(t *testing.T) {
 	const old = 30 * 24 * time.Hour
-	for _, c := range []struct{ byMachine, byStore time.Duration }{{old, 0}, {0, old}, {old, old}} {
+	for _, c := range []struct{ byMachine, byStore time.Duration }{{0, 0}, {old, 0}, {0, old}, {old, old}} {
 		l := labOn(t, &backendtest.Memory{Now: func() time.Time { return time.Now().Add(c.byStore - c.byMachine) }})
 		p, ctx := l.start(nil), t.Context()
 		kept := min(c.byMachine, c.byStore) < old
@@ -43,10 +43,17 @@ func TestScanWithWrongClock(t *testing.T) {
 		l.check(deletion.MarkRecent(ctx, l.store, acme, r.ID))
 		l.check(deletion.Create(ctx, l.store, r))
 		l.check(deletion.MarkMatched(ctx, l.store, acme, r.ID))
-		l.check(p.scanRecent(ctx))
-		_, err := deletion.Get(ctx, l.store, acme, r.ID)
-		if marks := must(deletion.Recent(ctx, l.store)); (err == nil) != kept || (len(marks) > 0) != kept {
-			t.Errorf("%+v: the marks are %v, and the dry run gives %v", c, marks, err)
+		restore := l.store.Backup() // it has no manifest
+		for _, restored := range []bool{false, true} {
+			if restored {
+				restore()
+			}
+			l.check(p.scanRecent(ctx))
+			_, err := deletion.Get(ctx, l.store, acme, r.ID)
+			marks := must(deletion.Recent(ctx, l.store))
+			if (err == nil) != kept || (len(marks) > 0) != kept {
+				t.Errorf("%+v, restored %t: the marks are %v, and the dry run gives %v", c, restored, marks, err)
+			}
 		}
 
 		r.ID, r.DryRun = ulid.MustNewDefault(r.ID.Timestamp()), false

@@ -33,6 +33,23 @@ func (m *Memory) Client(around func(op, key string, do func() error) error) *Mem
 	return &Memory{Around: around, Now: m.Now, of: m}
 }
 
+// Backup copies all objects. restore replaces the store's objects with the copies, which get new modification
+// times and tags.
+func (m *Memory) Backup() (restore func()) {
+	m = m.home()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	saved := maps.Clone(m.objects)
+	return func() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		clear(m.objects)
+		for key, o := range saved {
+			m.put(key, o.data)
+		}
+	}
+}
+
 // home returns the store that holds the objects.
 func (m *Memory) home() *Memory {
 	if m.of != nil {
