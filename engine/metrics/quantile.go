@@ -206,35 +206,54 @@ func (t *seriesCounter) quantile(q float64, buckets []int, point int) (float64, 
 
 // appendSlices encodes the slices of the cells that have spans, for wire.CounterPart.Slices. Each cell has a
 // bitmap of the slices with spans, with a further bit if it is large, and then their counts.
-func (t *seriesCounter) appendSlices(check *storage.CancelCheck) (b []byte, err error) {
+func (t *seriesCounter) appendSlices(check *storage.CancelCheck) ([]byte, error) {
+	// The result is allocated once. Growing it would copy many megabytes without a check for cancellation.
+	var b, cell []byte
+	size := 0
 	for _, s := range t.slices {
-		if s == nil {
-			continue
-		}
 		if err := check.Step(1); err != nil {
 			return nil, err
 		}
-		var present uint64
-		for i := range slicesPerBucket {
-			if s.count(i) != 0 {
-				present |= 1 << i
-			}
+		cell = s.appendTo(cell[:0])
+		size += len(cell)
+	}
+	if size > 0 {
+		b = make([]byte, 0, size)
+	}
+	for _, s := range t.slices {
+		if err := check.Step(1); err != nil {
+			return nil, err
 		}
-		if s.large != nil {
-			present |= largeBit
-		}
-		b = binary.AppendUvarint(b, present)
-		for i := range slicesPerBucket {
-			switch {
-			case present>>i&1 == 0:
-			case s.large == nil:
-				b = append(b, s.small[i])
-			default:
-				b = binary.LittleEndian.AppendUint64(b, math.Float64bits(s.large[i]))
-			}
-		}
+		b = s.appendTo(b)
 	}
 	return b, nil
+}
+
+// appendTo encodes one cell. A cell without spans is nil, and takes no bytes.
+func (s *sliceCounts) appendTo(b []byte) []byte {
+	if s == nil {
+		return b
+	}
+	var present uint64
+	for i := range slicesPerBucket {
+		if s.count(i) != 0 {
+			present |= 1 << i
+		}
+	}
+	if s.large != nil {
+		present |= largeBit
+	}
+	b = binary.AppendUvarint(b, present)
+	for i := range slicesPerBucket {
+		switch {
+		case present>>i&1 == 0:
+		case s.large == nil:
+			b = append(b, s.small[i])
+		default:
+			b = binary.LittleEndian.AppendUint64(b, math.Float64bits(s.large[i]))
+		}
+	}
+	return b
 }
 
 const largeBit = 1 << slicesPerBucket
