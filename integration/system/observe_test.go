@@ -357,6 +357,11 @@ func clusterInTrouble(t *testing.T, all *harness.Prometheus) {
 		}
 		open = left
 	}
+	// rises reports whether a counter of this cluster is rising. Other tests share the Prometheus.
+	rises := func(counter string) bool {
+		ok, err := p.Has(fmt.Sprintf(`sum(rate(%s{namespace=%q}[10s])) > 0`, counter, p.Namespace))
+		return ok && err == nil
+	}
 
 	step("started")
 	harness.AwaitRing(t, "a ACTIVE, b ACTIVE, c ACTIVE", o.all...)
@@ -369,10 +374,7 @@ func clusterInTrouble(t *testing.T, all *harness.Prometheus) {
 	for _, tenant := range []string{"slow", "lost"} {
 		o.push(tenant, other.Request(0))
 	}
-	o.blocksUntil("a merge", func() bool {
-		merged, err := p.Has(`sum(rate(clew_compactor_merges_total[10s])) > 0`)
-		return merged && err == nil
-	})
+	o.blocksUntil("a merge", func() bool { return rises("clew_compactor_merges_total") })
 	again() // at once, while that rate is there
 	o.exemplar(p)
 	step(fmt.Sprintf("all is well, and %d of %d queries have data", total-len(open), total))
@@ -432,10 +434,7 @@ func clusterInTrouble(t *testing.T, all *harness.Prometheus) {
 	o.blocksUntil("ClewCompactionBehind", func() bool { return p.Firing(t)["ClewCompactionBehind"] })
 	p.Await(t, "ClewQueriesFailing")
 	// Only one process has this series, and it may be the one that is stopped next.
-	testwait.Until(t, "a failed merge has a rate", func() bool {
-		failed, err := p.Has(`rate(clew_compactor_merge_failures_total[10s])`)
-		return failed && err == nil
-	})
+	o.blocksUntil("a failed merge", func() bool { return rises("clew_compactor_merge_failures_total") })
 	again()
 	step("merges fail")
 
