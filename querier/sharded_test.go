@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -265,6 +266,7 @@ func TestShardsSeeOtherLiveSpans(t *testing.T) {
 			var seen querier.Recent = append(slices.Clone(f.live.sets), setOf(t, slices.Concat(retried...)))
 			if n == 0 && len(f.inLive[0]) > 0 { // its own ingester has built a block, which is not in the manifest yet
 				disk := newMemoryBlocks(nil)
+				disk.files = maps.Clone(f.blocks.files) // so that its block gets an ID that no other block has
 				b, err := disk.Open(tenant.Single, disk.write(t, f.rng, setOf(t, slices.Concat(f.inLive[0]...))))
 				if err != nil {
 					t.Fatal(err)
