@@ -165,8 +165,13 @@ func printedErrors(t *testing.T, a *errorcount.Answer) string {
 // TestShardedOracle is TestCombinedOracle for queries that several queriers share. Queriers come and go, so
 // their caches hold the results of other shards. One of them fails at random.
 func TestShardedOracle(t *testing.T) {
-	seed, shards := testseed.New(t), 0.0
-	for round := range max(minutesRounds(t)/10, 1) {
+	seed, rounds := testseed.New(t), max(minutesRounds(t)/10, 1)
+	shards := 0.0 // per query, in the round that had the most
+	// A round may have too few blocks to share, so the test goes on until one had enough.
+	for round := 0; round < rounds || shards < 2; round++ {
+		if round == rounds+5 {
+			t.Fatalf("the queries had at most %.1f shards", shards)
+		}
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		f := newFleet(t, rng)
 		withRestartsAndRareNames(f)
@@ -208,10 +213,7 @@ func TestShardedOracle(t *testing.T) {
 		if n := sumOf(t, s.metrics, "clew_frontend_unsharded_queries_total", ""); n > 0 {
 			t.Fatalf("round %d: %v queries were not sharded", round, n)
 		}
-		shards += sumOf(t, s.metrics, "clew_frontend_query_shards", "") / float64(6*len(probes))
-	}
-	if shards < 2 {
-		t.Errorf("the queries had %.1f shards", shards)
+		shards = max(shards, sumOf(t, s.metrics, "clew_frontend_query_shards", "")/float64(6*len(probes)))
 	}
 }
 
