@@ -7,8 +7,10 @@ LINT_VERSION = v2.15.0
 # Everything is built like a release: without cgo, local paths or DWARF. Tests, lint and releases
 # then share one build cache. Only the race detector needs cgo.
 export CGO_ENABLED = 0
-PLAIN = -trimpath -gcflags=all=-dwarf=false
-export GOFLAGS := $(filter-out $(PLAIN),$(GOFLAGS)) $(PLAIN)
+# arrow-go's Parquet package links its compute kernels, which Clew never runs. Without inlining they
+# are 5 MB smaller. cmd/internal/release/build.go has the same flags.
+PLAIN = -trimpath -gcflags=all=-dwarf=false '-gcflags=github.com/apache/arrow-go/v18/arrow/compute/...=-l -dwarf=false'
+export GOFLAGS := $(strip $(subst $(PLAIN),,$(GOFLAGS)) $(PLAIN))
 
 # The compiler and the linker are short-lived, so they skip garbage collection below 2 GiB.
 TOOLS = env GOGC=off GOMEMLIMIT=2GiB

@@ -81,6 +81,9 @@ func goCommand(ctx context.Context, p platform, args ...string) ([]byte, error) 
 	return out, nil
 }
 
+// unusedKernels compiles a part of arrow-go that Clew never runs without inlining, as the Makefile does.
+const unusedKernels = "-gcflags=github.com/apache/arrow-go/v18/arrow/compute/...=-l -dwarf=false"
+
 // build compiles a static binary that contains no paths of this machine.
 func (s *source) build(ctx context.Context, p platform, file string) (*debug.BuildInfo, error) {
 	file, err := filepath.Abs(file)
@@ -88,7 +91,9 @@ func (s *source) build(ctx context.Context, p platform, file string) (*debug.Bui
 		return nil, err
 	}
 	fmt.Fprintln(os.Stderr, "building for", p)
-	if _, err := goCommand(ctx, p, "build", "-trimpath", "-gcflags=all=-dwarf=false", "-buildvcs=auto", "-ldflags", "-s -w -X main.version="+s.version, "-o", file, program); err != nil {
+	args := []string{"build", "-trimpath", "-gcflags=all=-dwarf=false", unusedKernels, "-buildvcs=auto"}
+	args = append(args, "-ldflags", "-s -w -X main.version="+s.version, "-o", file, program)
+	if _, err := goCommand(ctx, p, args...); err != nil {
 		return nil, err
 	}
 	return buildinfo.ReadFile(file)
