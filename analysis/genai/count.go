@@ -90,6 +90,7 @@ func undoRunningTotals(spans []Span) {
 		if s.Parent == before.Parent && s.Tokens.Input >= before.Tokens.Input && s.Tokens.Output >= before.Tokens.Output {
 			s.Tokens = s.Tokens.beyond(before.Tokens)
 			s.unexplained = max(0, s.unexplained-before.unexplained)
+			s.counts = min(s.counts, s.stateOfReported())
 		}
 	}
 }
@@ -107,7 +108,7 @@ func dropForeignTotals(spans []Span) {
 	}
 }
 
-// markCovered sets hasCounts for the calls whose tokens an ancestor counts, such as their agent.
+// markCovered sets countsKnown for the calls whose tokens an ancestor counts, such as their agent.
 func markCovered(spans []Span) {
 	by := make([]Kind, len(spans)) // of the nearest such ancestor
 	for i := range spans {
@@ -116,7 +117,7 @@ func markCovered(spans []Span) {
 			by[i] = by[s.Parent]
 		}
 		if by[i] != "" && (by[i] == Embedding) == (s.Kind == Embedding) {
-			s.hasCounts = true
+			s.counts = countsKnown
 		}
 		if !s.Call && s.Tokens.Total() > 0 {
 			by[i] = s.Kind
@@ -138,7 +139,7 @@ func (s *Span) countBeyond(below *subtree) *subtree {
 		// Two instrumentations have recorded the same call. The inner span gets what only the outer one knows.
 		inner.Tokens, inner.reportedCost = inner.Tokens.combine(s.Tokens, plus).clamped(), inner.reportedCost+s.reportedCost
 		inner.Provider, inner.RequestModel, inner.ResponseModel = cmp.Or(inner.Provider, s.Provider), cmp.Or(inner.RequestModel, s.RequestModel), cmp.Or(inner.ResponseModel, s.ResponseModel)
-		inner.hasCounts = inner.hasCounts || s.hasCounts
+		inner.counts = max(inner.counts, s.counts)
 		inner.unexplained = max(0, inner.unexplained-s.Tokens.Total(), reported.Total()+s.unexplained-inner.Tokens.Total())
 		if len(inner.Unknown) == 0 {
 			inner.Unknown = s.Unknown
@@ -177,9 +178,11 @@ type Usage struct {
 	// Cost leaves out UnpricedTokens, whose model has no price.
 	Cost           float64 `json:"cost"`
 	UnpricedTokens float64 `json:"unpricedTokens,omitempty"`
-	// Both Tokens and Cost lack what the next three stand for. CallsWithoutUsage have not failed, and have no count
-	// of their input or their output.
+	// Both Tokens and Cost may lack what the next four stand for. CallsWithoutUsage have not failed, and have no
+	// count of their input or their output.
 	CallsWithoutUsage float64 `json:"callsWithoutUsage,omitempty"`
+	// CallsWithZeroTokens have not failed, and report 0 for both. That may mean that the model has reported nothing.
+	CallsWithZeroTokens float64 `json:"callsWithZeroTokens,omitempty"`
 	// CallsWithUnknownUsage have attributes about usage that Clew does not know.
 	CallsWithUnknownUsage float64 `json:"callsWithUnknownUsage,omitempty"`
 	// UnexplainedTokens are in the totals that calls report, but in none of their other counts.
@@ -191,15 +194,22 @@ func (u *Usage) Add(o *Usage, weight float64) {
 	add := func(a, b float64) float64 { return a + weight*b }
 	*u = Usage{
 		add(u.Calls, o.Calls), add(u.Errors, o.Errors), u.Tokens.combine(o.Tokens, add), add(u.Cost, o.Cost), add(u.UnpricedTokens, o.UnpricedTokens),
-		add(u.CallsWithoutUsage, o.CallsWithoutUsage), add(u.CallsWithUnknownUsage, o.CallsWithUnknownUsage), add(u.UnexplainedTokens, o.UnexplainedTokens),
+		add(u.CallsWithoutUsage, o.CallsWithoutUsage), add(u.CallsWithZeroTokens, o.CallsWithZeroTokens),
+		add(u.CallsWithUnknownUsage, o.CallsWithUnknownUsage), add(u.UnexplainedTokens, o.UnexplainedTokens),
 	}
 }
 
+// mayLackTokens reports whether the calls may have used more than Tokens.
+func (u *Usage) mayLackTokens() bool {
+	return u.CallsWithoutUsage+u.CallsWithZeroTokens+u.CallsWithUnknownUsage+u.UnexplainedTokens > 0
+}
+
 // LacksUsage reports whether the span counts in Usage.CallsWithoutUsage.
-func (s *Span) LacksUsage() bool { return s.Call && !s.Failed && !s.hasCounts }
+func (s *Span) LacksUsage() bool { return s.Call && !s.Failed && s.counts == countsMissing }
 
 // Usage returns what the span adds to the totals, without its weight. If the list has no price for its
-// model, or the call has no counts, the cost is what the span has reported, provided that the currency is the same.
+// model, or the call has no counts or only zeros, the cost is what the span has reported, provided that the currency
+// is the same.
 func (s *Span) Usage(list *Prices) Usage {
 	u := Usage{Tokens: s.Tokens}
 	if s.Call {
@@ -210,6 +220,9 @@ func (s *Span) Usage(list *Prices) Usage {
 		if s.LacksUsage() {
 			u.CallsWithoutUsage = 1
 		}
+		if !s.Failed && s.counts == countsZero {
+			u.CallsWithZeroTokens = 1
+		}
 		if len(s.Unknown) > 0 {
 			u.CallsWithUnknownUsage = 1
 		}
@@ -217,7 +230,7 @@ func (s *Span) Usage(list *Prices) Usage {
 	t := s.Tokens
 	p, priced := list.of(s)
 	switch {
-	case s.reportedCost > 0 && list.Currency() == prices.DefaultCurrency && (!priced || u.CallsWithoutUsage > 0):
+	case s.reportedCost > 0 && list.Currency() == prices.DefaultCurrency && (!priced || u.CallsWithoutUsage+u.CallsWithZeroTokens > 0):
 		u.Cost = s.reportedCost
 	case priced:
 		u.Cost = t.UncachedInput()*p.Input + t.CacheRead*p.CacheRead + t.CacheWrite*p.CacheWrite + (t.Output-t.Reasoning)*p.Output + t.Reasoning*p.Reasoning

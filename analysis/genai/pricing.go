@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant/prices"
 )
 
-// Prices finds the prices of the spans of one request, and remembers them. It is not safe for concurrent use.
+// Prices finds the prices of the spans of one request, and caches them. It is not safe for concurrent use.
 type Prices struct {
 	*prices.List
 	known map[priceKey]minutePrice

@@ -40,7 +40,7 @@ func TestPriceOfTheRequestedModel(t *testing.T) {
 	}
 }
 
-func TestRememberedPricesFollowAChange(t *testing.T) {
+func TestCachedPricesFollowAChange(t *testing.T) {
 	list, err := prices.Parse([]byte(`models: [{model: m, input: 1e6, output: 0}, {model: m, from: "2026-03-01T08:00:30Z", input: 2e6, output: 0}]`))
 	if err != nil {
 		t.Fatal(err)

@@ -98,7 +98,7 @@ func byMinute(sums map[modelMinute]*Usage) (all []promeval.ModelUsage) {
 			Calls: u.Calls, Errors: u.Errors,
 			Input: t.UncachedInput(), CacheRead: t.CacheRead, CacheWrite: t.CacheWrite, Output: t.Output - t.Reasoning, Reasoning: t.Reasoning,
 			Cost: u.Cost, SomeUnpriced: u.UnpricedTokens > 0, AllUnpriced: u.UnpricedTokens == t.Total(),
-			SomeUncounted: u.CallsWithoutUsage+u.CallsWithUnknownUsage+u.UnexplainedTokens > 0,
+			SomeUncounted: u.mayLackTokens(),
 		})
 	}
 	listsort.Sort(all, func(a, b promeval.ModelUsage) int {

@@ -46,8 +46,7 @@ type Span struct {
 	Unknown []string
 
 	reportedCost float64
-	// hasCounts says that the call's tokens are known, even if they are 0.
-	hasCounts bool
+	counts       countsState
 	// unexplained is what the reported total has beyond Tokens.
 	unexplained float64
 	scope       string

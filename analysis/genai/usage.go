@@ -33,6 +33,17 @@ func (t Tokens) beyond(o Tokens) Tokens {
 	return t.combine(o, func(a, b float64) float64 { return max(0, a-b) })
 }
 
+// countsState says what is known about the tokens of a call. A higher state knows more.
+type countsState uint8
+
+const (
+	countsMissing countsState = iota
+	// countsZero is right for an answer from a cache. But many senders also write 0 if the model has reported nothing.
+	countsZero
+	// countsKnown also holds if the tokens count for another span.
+	countsKnown
+)
+
 // maxCount is more than any call uses. A larger number is a fault of the sender, and would ruin every sum.
 const maxCount = 1e12
 
@@ -107,15 +118,25 @@ func (s *Span) readUsage(f *fields) {
 	s.Tokens = t.combine(beside, plus)
 	s.unexplained = max(0, total-s.Tokens.Total())
 	s.reportedCost, _ = f.number(f.cost)
-	s.hasCounts = hasInput && (hasOutput || s.Kind != Chat || hasTotal)
-	if s.Tokens.Total() == 0 && s.isFrom(semconv.SendZeroForUnknown) {
-		s.hasCounts = false
+	if hasInput && (hasOutput || s.Kind != Chat || hasTotal) {
+		s.counts = s.stateOfReported()
 	}
 	for _, name := range f.unknown {
 		if strings.ContainsAny(f.get(name), "123456789") {
 			s.Unknown = append(s.Unknown, name)
 		}
 	}
+}
+
+// stateOfReported returns the state of a span that has reported its counts.
+func (s *Span) stateOfReported() countsState {
+	switch {
+	case s.Tokens.Total() > 0:
+		return countsKnown
+	case s.isFrom(semconv.SendZeroForUnknown):
+		return countsMissing
+	}
+	return countsZero
 }
 
 const (

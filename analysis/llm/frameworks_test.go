@@ -85,7 +85,11 @@ func TestUsageOfFrameworks(t *testing.T) {
 		{"the outer span explains the total", "", []node{span(plus(call, reasoning, 5, total, 125), span(plus(call, total, 125)))}, "1 {100 25 0 0 5} 0 0 0"},
 
 		{"no counts", "", []node{span(silent)}, "1 {0 0 0 0 0} 1 0 0"},
-		{"no tokens", "", []node{span(chat("m", 0, 0))}, "1 {0 0 0 0 0} 0 0 0"},
+		{"no tokens", "", []node{span(chat("m", 0, 0))}, "1 {0 0 0 0 0} 0 0 0, 1 with zeros"},
+		{"an empty answer", "", []node{span(chat("m", 7, 0))}, "1 {7 0 0 0 0} 0 0 0"},
+		{"only the outer span has zeros", "", []node{span(chat("m", 0, 0), span(silent))}, "1 {0 0 0 0 0} 0 0 0, 1 with zeros"},
+		{"the outer span has better counts than zeros", "", []node{span(call, span(chat("m", 0, 0)))}, "1 {100 20 0 0 0} 0 0 0"},
+		{"the agent has better counts than zeros", "", []node{span(agent(100, 20), span(chat("m", 0, 0)), span(chat("m", 0, 0)))}, "2 {100 20 0 0 0} 0 0 0"},
 		{"no count of the output", "", []node{span(plus(silent, "gen_ai.usage.input_tokens", 9))}, "1 {9 0 0 0 0} 1 0 0"},
 		{"the outer span has the counts", "", []node{span(call, span(silent))}, "1 {100 20 0 0 0} 0 0 0"},
 		{"the agent has the counts, but not an embedding's", "", []node{span(agent(100, 20), span(silent), span(silent), span(attributes{"gen_ai.operation.name": "embeddings"}))}, "3 {100 20 0 0 0} 1 0 0"},
@@ -113,6 +117,7 @@ func TestUsageOfFrameworks(t *testing.T) {
 		{"ADK's thoughts without content", "", []node{span(plus(call, "gen_ai.usage.experimental.reasoning_tokens", 5, "gen_ai.usage.experimental.reasoning_tokens_limit", 99))}, "1 {100 25 0 0 5} 0 0 0"},
 		{"ADK transfers to another agent", "", []node{adk(100, "{}", span(call), span(attributes{"gen_ai.operation.name": "invoke_agent"}, adk(70, "{}")))}, "2 {170 40 0 0 0} 0 0 0"},
 		{"Spring AI's running totals", spring, []node{advisor("call", span(call), span(attributes{"gen_ai.operation.name": "framework", "spring.ai.kind": "tool_call"}), span(chat("m", 250, 30)), span(chat("m", 450, 35)))}, "3 {450 35 0 0 0} 0 0 0"},
+		{"Spring AI's total does not grow", spring, []node{advisor("call", span(call), span(call))}, "2 {100 20 0 0 0} 1 0 0"},
 		{"Spring AI's separate calls", spring, []node{advisor("own", span(call), span(chat("m", 250, 30))), advisor("call", span(call)), advisor("call", span(call))}, "4 {550 90 0 0 0} 0 0 0"},
 		{"Spring AI with Anthropic", spring, []node{span(plus(call, system, "anthropic", read, "40", total, "120"))}, "1 {140 20 40 0 0} 0 0 0"},
 		{"Spring AI's stream without usage", spring, []node{span(plus(chat("m", 0, 0), total, "0"))}, "1 {0 0 0 0 0} 1 0 0"},
@@ -130,6 +135,9 @@ func TestUsageOfFrameworks(t *testing.T) {
 	for i, tt := range cases {
 		u := rows[tt.name]
 		got := fmt.Sprint(u.Calls, u.Tokens, u.CallsWithoutUsage, u.CallsWithUnknownUsage, u.UnexplainedTokens)
+		if u.CallsWithZeroTokens > 0 {
+			got += fmt.Sprintf(", %v with zeros", u.CallsWithZeroTokens)
+		}
 		if whole := l.transcript("trace", roots[i].TraceID().String()); got != tt.want || whole.Total != u {
 			t.Errorf("%s: %s, want %s; the trace has %+v", tt.name, got, tt.want, whole.Total)
 		}
@@ -145,10 +153,12 @@ func TestShortCostsSaySo(t *testing.T) {
 	unknown.TraceState().FromRaw("ot=th:8")
 	l.root(time.Minute, attributes{"gen_ai.request.model": "gpt-4o-mini", "gen_ai.usage.cost": 0.5})
 	l.root(time.Minute, attributes{"gen_ai.request.model": "failing"}).Status().SetCode(ptrace.StatusCodeError)
+	l.root(time.Minute, chat("failing", 0, 0)).Status().SetCode(ptrace.StatusCodeError)
+	l.root(time.Minute, plus(chat("zeros/gpt-4o-mini", 0, 0), "gen_ai.usage.cost", 0.25))
 	l.Push("a", false)
 
 	_, body := l.ask()
-	for _, want := range []string{`"cost":60.5,"callsWithoutUsage":1,"callsWithUnknownUsage":2,`, `"unknownAttributes":{"llm.token_count.prompt_details.audio":2}`} {
+	for _, want := range []string{`"cost":60.75,"callsWithoutUsage":1,"callsWithZeroTokens":1,"callsWithUnknownUsage":2,`, `"unknownAttributes":{"llm.token_count.prompt_details.audio":2}`} {
 		if !strings.Contains(body, want) {
 			t.Errorf("%s is not in %.400s", want, body)
 		}
@@ -158,7 +168,7 @@ func TestShortCostsSaySo(t *testing.T) {
 	}
 	for query, warns := range map[string]bool{
 		`traces_llm_cost_total{model="gpt-4o-mini"}`: true, `traces_llm_tokens_total{model="other/gpt-4o-mini"}`: true,
-		`traces_llm_cost_total{model="failing"}`: false, `traces_llm_calls_total`: false,
+		`traces_llm_cost_total{model="zeros/gpt-4o-mini"}`: true, `traces_llm_cost_total{model="failing"}`: false, `traces_llm_calls_total`: false,
 	} {
 		if _, notes := l.promQL("increase(" + query + "[1h])"); strings.Contains(notes, "may be too low") != warns {
 			t.Errorf("%s: %q", query, notes)

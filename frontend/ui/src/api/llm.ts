@@ -21,6 +21,7 @@ export interface Usage {
   unpricedTokens?: number;
   unexplainedTokens?: number;
   callsWithoutUsage?: number;
+  callsWithZeroTokens?: number;
   callsWithUnknownUsage?: number;
 }
 

@@ -17,6 +17,7 @@ test('a cost says if tokens were not counted', () => {
   const usage = { calls: 3, errors: 0, tokens: { input: 0, output: 0 }, cost: 0 };
   assert.equal(costWords(usage, 'USD'), '$0.00');
   assert.equal(costWords({ ...usage, callsWithoutUsage: 3 }, 'USD'), 'unknown');
+  assert.equal(costWords({ ...usage, cost: 2, callsWithZeroTokens: 1 }, 'USD'), '≥ $2.00');
   assert.equal(costWords({ ...usage, cost: 2, unexplainedTokens: 5 }, 'USD'), '≥ $2.00');
   assert.deepEqual(costGaps({ ...usage, callsWithUnknownUsage: 1 }, { 'usage.a': 1, 'usage.b': 1 }), ['1 call with usage that Clew does not know: usage.a, usage.b.']);
 });

@@ -15,6 +15,7 @@ export function costGaps(u: Usage, unknownAttributes: Record<string, number> = {
   const names = Object.keys(unknownAttributes).join(', ');
   const gaps: [number | undefined, string, string][] = [
     [u.callsWithoutUsage, 'call', 'without token counts. A stream often has them only on request, as with stream_options.include_usage'],
+    [u.callsWithZeroTokens, 'call', 'with 0 tokens. That is right for an answer from a cache, but some instrumentations write 0 if the model reports no counts'],
     [u.callsWithUnknownUsage, 'call', `with usage that Clew does not know${names && `: ${names}`}`],
     [u.unexplainedTokens, 'token', 'that calls report only in their total, so that their type is unknown'],
     [u.unpricedTokens, 'token', 'of models without a price. An operator can add prices to limits.prices_file'],

@@ -74,6 +74,7 @@ function StepView({ step: s, lookup }: { step: Step; lookup: Lookup }) {
         {used && <span>{tokenWords(used.tokens)}{details && ` (including ${details})`}</span>}
         {used && <span>{costWords(used, lookup.currency)}</span>}
         {s.usage?.callsWithoutUsage && <span>token counts are missing</span>}
+        {s.usage?.callsWithZeroTokens && <span>reports 0 tokens</span>}
         {s.repeats && <span>{used ? 'in addition to its calls' : 'tokens are counted in its calls'}</span>}
         {s.error && <bdi class="bad">{s.error}</bdi>}
         <SpanLink trace={s.trace} span={s.span} of={title} />
