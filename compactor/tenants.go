@@ -115,7 +115,7 @@ func (c *Compactor) withDeletions(context.Context) ([]*tenantJobs, error) {
 
 // recentlyActive selects the own tenants of the store that may have something to sweep.
 func (c *Compactor) recentlyActive(ctx context.Context) (due []*tenantJobs, err error) {
-	ids, err := c.env.Manifests.Tenants(ctx)
+	ids, err := c.env.Manifests.TenantsAndCompanions(ctx)
 	for _, id := range ids {
 		if t := c.tenant(id); t.Owned() && t.sweeper.RecentlyActive() {
 			due = append(due, t)

@@ -2,6 +2,7 @@
 // acknowledges a request only when the spans are durable. A request passes through these steps:
 //
 //	otlp_grpc.go, otlp_http.go, …   authorize, reserve memory, read, translate to OTLP
+//	logs.go                         convert log records to the spans that store them
 //	push.go                         apply limits, and call the next two
 //	otlpwire                        check IDs, and split into one part per list of owners
 //	replicate                       send each part to its owners, until a quorum has it on disk
@@ -46,23 +47,26 @@ type Options struct {
 	Limits *limits.Source
 	// Distributors returns the number of distributors that share the global limits. nil means one.
 	Distributors func() int
+	// AcceptsRecords reports whether every process of the cluster can handle log records. nil means yes.
+	AcceptsRecords func() bool
 	// Trace starts a span for a push, if that push is to be traced. nil disables tracing.
 	Trace func(context.Context) (context.Context, oteltrace.Span)
 }
 
 // Distributor is safe for concurrent use.
 type Distributor struct {
-	cfg        Config
-	opts       Options
-	ingesters  *replicate.Replicator
-	m          *metrics
-	tracker    *usagetracker.Tracker
-	inFlight   *semaphore.Weighted // bytes of Config.MaxInFlightBytes
-	waiting    *semaphore.Weighted // bytes of requests that have been read, and wait for inFlight
-	recentSize atomic.Int64        // estimated size of the next request
-	scratch    sync.Pool           // *scratch
-	buffers    bufferPool
-	logLimit   loglimit.Limiter
+	cfg         Config
+	opts        Options
+	ingesters   *replicate.Replicator
+	m           *metrics
+	tracker     *usagetracker.Tracker
+	inFlight    *semaphore.Weighted // bytes of Config.MaxInFlightBytes
+	waiting     *semaphore.Weighted // bytes of requests that have been read, and wait for inFlight
+	recordBytes atomic.Int64        // the part of inFlight that requests with log records hold
+	recentSize  atomic.Int64        // estimated size of the next request
+	scratch     sync.Pool           // *scratch
+	buffers     bufferPool
+	logLimit    loglimit.Limiter
 
 	pushes pushRecord
 	outage atomic.Pointer[Outage] // nil while spans can be written
@@ -76,7 +80,7 @@ type Distributor struct {
 // tenantState holds a Distributor's state for one tenant.
 type tenantState struct {
 	id           tenant.ID
-	spans, bytes prometheus.Counter
+	spans, bytes prometheus.Counter // nil for a companion
 	rate         bucket
 
 	mu        sync.Mutex // guards what follows
@@ -118,7 +122,10 @@ func (d *Distributor) tenant(id tenant.ID) *tenantState {
 	defer d.mu.Unlock()
 	t := d.tenants[id]
 	if t == nil {
-		t = &tenantState{id: id, spans: d.m.spans.WithLabelValues(string(id)), bytes: d.m.bytes.WithLabelValues(string(id))}
+		t = &tenantState{id: id}
+		if !id.IsLogs() {
+			t.spans, t.bytes = d.m.spans.WithLabelValues(string(id)), d.m.bytes.WithLabelValues(string(id))
+		}
 		d.tenants[id] = t
 	}
 	return t
@@ -126,6 +133,11 @@ func (d *Distributor) tenant(id tenant.ID) *tenantState {
 
 // countThrottled counts and logs a push that the client should retry.
 func (d *Distributor) countThrottled(id tenant.ID, r *portion.Refusal) {
+	if id.IsLogs() {
+		d.m.recordsThrottled.WithLabelValues(string(id.Owner()), r.Reason).Inc()
+		d.logLimited(string(id)+r.Reason, "push of log records refused", "tenant", id.Owner(), "reason", r.Reason, "detail", r.Detail)
+		return
+	}
 	d.m.throttled.WithLabelValues(string(id), r.Reason).Inc()
 	d.logLimited(string(id)+r.Reason, "push refused", "tenant", id, "reason", r.Reason, "detail", r.Detail)
 }

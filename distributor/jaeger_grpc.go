@@ -12,7 +12,7 @@ import (
 func (d *Distributor) RegisterJaeger(s *grpc.Server) {
 	d.register(s, &method{
 		receiver: "jaeger_grpc", service: "jaeger.api_v2.CollectorService", name: "PostSpans", file: "collector.proto",
-		translate: translationOf(formats.JaegerProto), noPartialSuccess: true,
+		signal: spansSignal, translate: translationOf(formats.JaegerProto), noPartialSuccess: true,
 		answer: func(*Outcome) any { return new(emptypb.Empty) }, // PostSpansResponse is empty too
 	})
 }

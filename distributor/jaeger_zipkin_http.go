@@ -46,7 +46,7 @@ func (d *Distributor) receiverOf(receiver string, by map[string]formats.Translat
 			http.Error(w, fmt.Sprintf("415 unsupported media type, supported: [%s]", strings.TrimPrefix(strings.Join(known, ", "), ", ")), http.StatusUnsupportedMediaType)
 			return http.StatusUnsupportedMediaType
 		}
-		out, err := d.receive(r, translationOf(t))
+		out, err := d.receive(r, spansSignal, translationOf(t))
 		if err == nil {
 			err = out.allDropped()
 		}

@@ -14,8 +14,9 @@ import (
 
 // reservation is the share of Config.MaxInFlightBytes that one request holds.
 type reservation struct {
-	d *Distributor
-	n int64
+	d       *Distributor
+	n       int64
+	records bool // the request has log records
 
 	mu    sync.Mutex // guards all fields while the request is being read
 	read  bool
@@ -25,7 +26,7 @@ type reservation struct {
 // reserveMemory waits until n bytes are free, as reservation.resize does. It refuses a tenant that is over
 // its rate limit. The error is context.Canceled or a *portion.Refusal.
 func (d *Distributor) reserveMemory(ctx context.Context, id tenant.ID, n int64) (*reservation, error) {
-	r := &reservation{d: d}
+	r := &reservation{d: d, records: id.IsLogs()}
 	if err := d.throttle(id, d.opts.Limits.Of(id), 0); err != nil {
 		return r, err
 	}
@@ -37,6 +38,11 @@ func (d *Distributor) reserveMemory(ctx context.Context, id tenant.ID, n int64) 
 // memory, and the total for all waiting requests is limited. After an error, r holds nothing.
 func (r *reservation) resize(ctx context.Context, id tenant.ID, n, read int64) error {
 	d := r.d
+	if r.records && n > r.n {
+		if err := r.admitRecords(id, n); err != nil {
+			return err
+		}
+	}
 	switch {
 	case n == r.n:
 		return nil
@@ -60,15 +66,22 @@ func (r *reservation) resize(ctx context.Context, id tenant.ID, n, read int64) e
 			return d.memoryFull(id)
 		}
 	}
-	d.m.inFlight.Add(float64(n - r.n))
-	r.n = n
+	r.hold(n)
 	return nil
 }
 
 func (r *reservation) release() {
 	r.d.inFlight.Release(r.n)
-	r.d.m.inFlight.Sub(float64(r.n))
-	r.n = 0
+	r.hold(0)
+}
+
+// hold records that r has n bytes of Distributor.inFlight.
+func (r *reservation) hold(n int64) {
+	r.d.m.inFlight.Add(float64(n - r.n))
+	if r.records {
+		r.d.recordBytes.Add(n - r.n)
+	}
+	r.n = n
 }
 
 // memoryFull returns a retryable refusal for a request that got no memory.
@@ -76,7 +89,9 @@ func (d *Distributor) memoryFull(id tenant.ID) error {
 	r := &portion.Refusal{Reason: reasons.InFlightBytes, RetryAfter: time.Second,
 		Detail: fmt.Sprintf("requests of %d bytes are already waiting for the ingesters (distributor.max_in_flight_bytes)", d.cfg.MaxInFlightBytes)}
 	d.countThrottled(id, r)
-	d.pushes.failed(d.pushes.successes.Load(), r)
+	if !id.IsLogs() {
+		d.pushes.failed(d.pushes.successes.Load(), r)
+	}
 	return r
 }
 

@@ -11,6 +11,9 @@ type metrics struct {
 	spans, bytes         *prometheus.CounterVec // of accepted requests
 	dropped              *prometheus.CounterVec // permanently rejected spans
 	throttled            *prometheus.CounterVec // requests refused with a retryable error
+	records, recordBytes *prometheus.CounterVec // the same four for log records
+	recordsDropped       *prometheus.CounterVec
+	recordsThrottled     *prometheus.CounterVec
 	requests, packets    *prometheus.CounterVec
 	misdirected          *prometheus.CounterVec
 	unread               *prometheus.CounterVec // fields of stored spans that were not understood
@@ -53,6 +56,11 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 			Buckets: prometheus.ExponentialBuckets(0.001, 2, 14)}, []string{"door"}),
 		seconds: f.NewHistogram(prometheus.HistogramOpts{Name: "clew_distributor_push_seconds", Help: "Time from receiving a request until its spans are durable.",
 			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 15)}),
+
+		records:          counter("log_records_total", "Log records accepted and durable.", "tenant"),
+		recordBytes:      counter("log_bytes_total", "Bytes of the log records that were kept, uncompressed.", "tenant"),
+		recordsDropped:   counter("log_records_rejected_total", "Log records that were not kept, by reason.", "tenant", "reason"),
+		recordsThrottled: counter("log_requests_refused_total", "Requests with log records that the client should retry, by reason.", "tenant", "reason"),
 	}
 	m.writable.Set(1)
 	return m

@@ -25,7 +25,7 @@ func (d *Distributor) misdirected(receiver, what, msg string, args ...any) {
 	d.logLimited(receiver+what, "request sent to the wrong place", append([]any{"receiver", receiver, "answer", msg}, args...)...)
 }
 
-// serveOtherPaths handles requests to any path other than OTLP's traces path. It responds with the correct
+// serveOtherPaths handles requests to any path other than OTLP's for traces and logs. It responds with the correct
 // address, in a form that the client will print.
 func (d *Distributor) serveOtherPaths(w http.ResponseWriter, r *http.Request) int {
 	what, msg := wrongPath(r.URL.Path)
@@ -58,10 +58,13 @@ func (d *Distributor) ToHTTP1(path string) string {
 // wrongPath infers what a client that sent to path intended, and returns advice on what to configure
 // instead.
 func wrongPath(path string) (what, msg string) {
-	for _, signal := range []string{"metrics", "logs", "profiles"} {
+	for _, signal := range []string{"metrics", "profiles"} {
 		if strings.HasSuffix(strings.TrimRight(path, "/"), "/"+signal) {
 			return otherSignal, fmt.Sprintf("Clew accepts only traces, at %s: switch the exporter of %s off (OTEL_%s_EXPORTER=none), or give it the endpoint of another backend", tracesPath, signal, strings.ToUpper(signal))
 		}
+	}
+	if strings.HasSuffix(strings.TrimRight(path, "/"), "/logs") {
+		return otherPath, fmt.Sprintf("log records go to %s, not to %.200q: set OTEL_EXPORTER_OTLP_ENDPOINT to just http://HOST:PORT, to which SDKs add that path", logsPath, path)
 	}
 	if strings.HasSuffix(path, "/api/v2/spans") || strings.HasSuffix(path, "/api/v1/spans") {
 		return otherProtocol, "this port takes OTLP; Zipkin spans use ports.zipkin, 9411 by default"

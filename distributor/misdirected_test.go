@@ -23,7 +23,7 @@ func TestWrongAddress(t *testing.T) {
 		"/otlp/v1/traces":         "traces go to /v1/traces, not to",
 		"/":                       "end it with that path",
 		"/v1/metrics":             "OTEL_METRICS_EXPORTER=none",
-		"/v1/logs/":               "OTEL_LOGS_EXPORTER=none",
+		"/v1/logs/":               "log records go to /v1/logs, not to",
 		"/v1development/profiles": "only traces",
 		"/api/v2/spans":           "ports.zipkin",
 		"/api/traces":             "ports.jaeger_http",
@@ -56,7 +56,7 @@ func TestWrongAddress(t *testing.T) {
 	if g := w.Header(); w.Code != http.StatusOK || g.Get("Grpc-Status") != "12" || !strings.Contains(g.Get("Grpc-Message"), "ports.otlp_grpc") {
 		t.Errorf("gRPC: %d, %v", w.Code, g)
 	}
-	for what, want := range map[string]float64{otherPath: 8, otherSignal: 6, otherProtocol: 5} {
+	for what, want := range map[string]float64{otherPath: 10, otherSignal: 4, otherProtocol: 5} {
 		if got := testutil.ToFloat64(d.m.misdirected.WithLabelValues("otlp_http", what)); got != want {
 			t.Errorf("%v requests are counted as %s, want %v", got, what, want)
 		}

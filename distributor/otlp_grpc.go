@@ -17,12 +17,16 @@ const serviceName = "opentelemetry.proto.collector.trace.v1.TraceService"
 // the returned context. Its errors carry a gRPC status.
 type Authorize func(context.Context) (context.Context, error)
 
-// RegisterOTLP registers the OTLP trace service with s, which must have been created with GRPCOptions.
+// RegisterOTLP registers the OTLP services for traces and logs with s, which must have been created with GRPCOptions.
 // authorize may be nil.
 func (d *Distributor) RegisterOTLP(s *grpc.Server, authorize Authorize) {
 	d.register(s, &method{
 		receiver: "otlp_grpc", service: serviceName, name: "Export", file: "opentelemetry/proto/collector/trace/v1/trace_service.proto",
-		authorize: authorize, answer: func(out *Outcome) any { return out.response() },
+		signal: spansSignal, authorize: authorize, answer: func(out *Outcome) any { return out.response() },
+	})
+	d.register(s, &method{
+		receiver: "otlp_grpc_logs", service: logsServiceName, name: "Export", file: "opentelemetry/proto/collector/logs/v1/logs_service.proto",
+		signal: logsSignal, authorize: authorize, answer: func(out *Outcome) any { return logsResponse(out) },
 	})
 }
 
@@ -30,6 +34,7 @@ func (d *Distributor) RegisterOTLP(s *grpc.Server, authorize Authorize) {
 type method struct {
 	receiver            string // label value in metrics
 	service, name, file string
+	signal              *signal
 	authorize           Authorize   // may be nil
 	translate           translation // nil if the method receives OTLP
 	noPartialSuccess    bool        // its responses cannot report dropped spans
@@ -68,6 +73,7 @@ func (d *Distributor) handle(ctx context.Context, m *method, decode func(any) er
 	if err != nil {
 		return nil, err
 	}
+	id = m.signal.storedIn(id)
 	mem, err := d.reserveMemory(ctx, id, d.expectedSize())
 	if err != nil {
 		return nil, toStatus(err).Err()

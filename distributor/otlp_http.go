@@ -14,10 +14,11 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// NewHTTPHandler serves OTLP over HTTP: POST /v1/traces.
+// NewHTTPHandler serves OTLP over HTTP: POST /v1/traces and /v1/logs.
 func (d *Distributor) NewHTTPHandler() http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("/v1/traces", d.instrument("otlp_http", d.serveTraces))
+	mux.Handle("/v1/traces", d.instrument("otlp_http", func(w http.ResponseWriter, r *http.Request) int { return d.serveOTLP(w, r, spansSignal) }))
+	mux.Handle("/v1/logs", d.instrument("otlp_http_logs", func(w http.ResponseWriter, r *http.Request) int { return d.serveOTLP(w, r, logsSignal) }))
 	mux.Handle("/", d.instrument("otlp_http", d.serveOtherPaths))
 	h := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// An endpoint with a trailing slash results in //v1/traces. The mux would redirect that, and
@@ -42,8 +43,8 @@ const (
 	typeJSON  = "application/json"
 )
 
-// serveTraces answers in the encoding of the request.
-func (d *Distributor) serveTraces(w http.ResponseWriter, r *http.Request) int {
+// serveOTLP answers in the encoding of the request.
+func (d *Distributor) serveOTLP(w http.ResponseWriter, r *http.Request, of *signal) int {
 	if code := onlyPost(w, r); code != 0 {
 		return code
 	}
@@ -52,16 +53,16 @@ func (d *Distributor) serveTraces(w http.ResponseWriter, r *http.Request) int {
 	switch kind {
 	case typeProto:
 	case typeJSON:
-		translate = ofJSON
+		translate = of.ofJSON
 	default:
 		http.Error(w, "415 unsupported media type, supported: [application/json, application/x-protobuf]", http.StatusUnsupportedMediaType)
 		return http.StatusUnsupportedMediaType
 	}
-	out, err := d.receive(r, translate)
+	out, err := d.receive(r, of, translate)
 	if err != nil {
 		return writeError(w, kind, err)
 	}
-	writeMessage(w, kind, http.StatusOK, out.response())
+	writeMessage(w, kind, http.StatusOK, of.response(&out))
 	return http.StatusOK
 }
 

@@ -21,8 +21,10 @@ type Outcome struct {
 
 // limitOf maps a reason for dropping spans to the key of its limit.
 var limitOf = map[string]string{
-	reasons.TooOld:      "limits.ingest.max_span_age",
-	reasons.TooFarAhead: "limits.ingest.max_span_ahead",
+	reasons.TooOld:       "limits.ingest.max_span_age",
+	reasons.TooFarAhead:  "limits.ingest.max_span_ahead",
+	reasons.LowSeverity:  "limits.logs.min_severity",
+	reasons.LogsDisabled: "limits.logs.mode",
 }
 
 // DroppedSpans returns the number of permanently rejected spans.
@@ -35,7 +37,10 @@ func (o *Outcome) DroppedSpans() (n int64) {
 
 // Message says why spans were dropped and what else the sender should change. It is empty if
 // there is nothing to say.
-func (o *Outcome) Message() string {
+func (o *Outcome) Message() string { return o.message("spans refused") }
+
+// message is Message with the given words before the reasons.
+func (o *Outcome) message(refused string) string {
 	if len(o.Dropped) == 0 {
 		return strings.Join(o.Warnings, "; ")
 	}
@@ -47,7 +52,7 @@ func (o *Outcome) Message() string {
 		}
 		parts = append(parts, text)
 	}
-	return strings.Join(append([]string{"spans refused: " + strings.Join(parts, ", ")}, o.Warnings...), "; ")
+	return strings.Join(append([]string{refused + ": " + strings.Join(parts, ", ")}, o.Warnings...), "; ")
 }
 
 // response returns the OTLP response.

@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/distributor/otlpwire"
 	"github.com/clewtrace/clew/distributor/replicate"
 	"github.com/clewtrace/clew/internal/exemplar"
+	"github.com/clewtrace/clew/storage/record"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
@@ -33,12 +34,13 @@ func (d *Distributor) Push(ctx context.Context, id tenant.ID, req []byte) (Outco
 
 // scratch holds buffers that successive pushes reuse for the edited and split request.
 type scratch struct {
+	records  record.Converter
 	editor   otlpwire.Editor
 	splitter otlpwire.Splitter
 }
 
 // push is the common path for requests from all receivers. mem is the memory that was reserved before the
-// request's size was known.
+// request's size was known. If id is a companion, the request has log records.
 func (d *Distributor) push(ctx context.Context, id tenant.ID, in otlpjson.Request, mem *reservation) (Outcome, error) {
 	start, size := time.Now(), len(in.OTLP)
 	d.observeSize(size)
@@ -46,10 +48,19 @@ func (d *Distributor) push(ctx context.Context, id tenant.ID, in otlpjson.Reques
 		return Outcome{}, err
 	}
 	of := d.opts.Limits.Of(id)
-	if err := d.throttle(id, of, size); err != nil {
+	s := d.scratch.Get().(*scratch)
+	var err error
+	if id.IsLogs() {
+		in, err = d.recordsAsSpans(ctx, s, id, of, in, mem)
+		size = len(in.OTLP) // records that are not kept are not charged
+	}
+	if err == nil {
+		err = d.throttle(id, of, size)
+	}
+	if err != nil {
+		d.scratch.Put(s)
 		return Outcome{}, err
 	}
-	s := d.scratch.Get().(*scratch)
 	in = d.applyLimits(s, id, of, in)
 
 	// Detach from the client, so that a started push runs to completion.
@@ -59,9 +70,11 @@ func (d *Distributor) push(ctx context.Context, id tenant.ID, in otlpjson.Reques
 	defer span.End()
 	successes := d.pushes.successes.Load()
 	out, err := d.sendToIngesters(ctx, s, id, in.OTLP)
-	if err != nil {
+	switch {
+	case id.IsLogs(): // a flood of records must not make the distributor look unwritable
+	case err != nil:
 		d.pushes.failed(successes, err)
-	} else if out.Spans > 0 {
+	case out.Spans > 0:
 		d.pushes.successes.Add(1)
 	}
 	exemplar.Observe(ctx, d.m.seconds, time.Since(start).Seconds())
@@ -80,7 +93,6 @@ func (d *Distributor) push(ctx context.Context, id tenant.ID, in otlpjson.Reques
 	} else if err == nil {
 		out.Dropped = addCounts(out.Dropped, in.Dropped)
 		d.countAccepted(id, of, in.OTLP, &out)
-		d.opts.Forward.Forward(id, in.OTLP, out.Spans)
 	}
 	d.scratch.Put(s) // skipped after a panic, because s may still be in use
 	return out, err
@@ -96,7 +108,7 @@ func (d *Distributor) applyLimits(s *scratch, id tenant.ID, of *limits.Limits, i
 	out, edits := s.editor.Edit(in.OTLP, rules, time.Now())
 	for action, n := range map[string]int{"dropped": edits.DroppedAttributes, "hashed": edits.HashedAttributes, "cut": edits.CutAttributes} {
 		if n > 0 {
-			d.m.attributes.WithLabelValues(string(id), action).Add(float64(n))
+			d.m.attributes.WithLabelValues(string(id.Owner()), action).Add(float64(n))
 		}
 	}
 	return otlpjson.Request{OTLP: out, Dropped: addCounts(in.Dropped, edits.DroppedSpans), Warning: in.Warning}
@@ -144,8 +156,13 @@ func (d *Distributor) sendToIngesters(ctx context.Context, s *scratch, id tenant
 	return out, nil
 }
 
-// countAccepted updates the metrics for the accepted and dropped spans of a request.
+// countAccepted updates the metrics for the accepted and dropped spans of a request, and forwards it.
 func (d *Distributor) countAccepted(id tenant.ID, of *limits.Limits, req []byte, out *Outcome) {
+	if id.IsLogs() {
+		d.countRecords(id, len(req), out)
+		return
+	}
+	d.opts.Forward.Forward(id, req, out.Spans)
 	t := d.tenant(id)
 	if attribute := of.Ingest.UsageAttribute; attribute != "" {
 		d.countUsage(t, attribute, req)

@@ -27,8 +27,12 @@ func (d *Distributor) throttle(id tenant.ID, l *limits.Limits, n int) error {
 	if l.Ingest.RateStrategy == "global" {
 		share = fmt.Sprintf(", %s of it here", setting.Bytes(perSecond))
 	}
+	key := "limits.ingest.rate_bytes"
+	if id.IsLogs() {
+		key = "limits.logs.rate_bytes"
+	}
 	r := &portion.Refusal{Reason: reasons.RateBytes, RetryAfter: wait,
-		Detail: fmt.Sprintf("tenant %s sends more than %s a second (limits.ingest.rate_bytes%s): send less, or have the limit raised", id, l.Ingest.RateBytes, share)}
+		Detail: fmt.Sprintf("tenant %s sends more than %s a second (%s%s): send less, or have the limit raised", id.Owner(), l.Ingest.RateBytes, key, share)}
 	d.countThrottled(id, r)
 	return r
 }

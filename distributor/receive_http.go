@@ -13,11 +13,12 @@ import (
 
 // receive serves one request. It reserves memory before reading the request. The remaining steps are in
 // push.go.
-func (d *Distributor) receive(r *http.Request, t translation) (Outcome, error) {
+func (d *Distributor) receive(r *http.Request, of *signal, t translation) (Outcome, error) {
 	id, err := d.tenantOfHTTP(r)
 	if err != nil {
 		return Outcome{}, err
 	}
+	id = of.storedIn(id)
 	mem, err := d.reserveMemory(r.Context(), id, d.expectBody(r))
 	if err != nil {
 		return Outcome{}, err

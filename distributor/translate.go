@@ -53,7 +53,7 @@ func (d *Distributor) reportTranslation(id tenant.ID, req *otlpjson.Request, out
 // countUnread counts and logs the fields of accepted spans that could not be interpreted.
 func (d *Distributor) countUnread(id tenant.ID, report *lenient.Report) {
 	for reason, n := range report.Counts {
-		d.m.unread.WithLabelValues(string(id), reason).Add(float64(n))
+		d.m.unread.WithLabelValues(string(id.Owner()), reason).Add(float64(n))
 		d.logLimited(string(id)+reason, "spans stored, but fields not understood", "tenant", id, "reason", reason, "fields", n, "example", report.Example(reason))
 	}
 }

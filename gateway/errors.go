@@ -25,7 +25,7 @@ func writeError(w http.ResponseWriter, r *http.Request, code int, msg string) {
 		return
 	}
 	h.Set("X-Content-Type-Options", "nosniff")
-	if r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/v1/traces") {
+	if r.Method == http.MethodPost && (strings.HasSuffix(r.URL.Path, "/v1/traces") || strings.HasSuffix(r.URL.Path, "/v1/logs")) {
 		writeOTLPError(w, r, code, msg)
 		return
 	}

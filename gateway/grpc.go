@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
@@ -36,7 +37,11 @@ func (g *Gateway) AuthorizeExport(ctx context.Context) (context.Context, error) 
 			state = &t.State
 		}
 	}
-	p, err := g.authorizePush(ctx, md, state)
+	method := exportMethod
+	if called, _ := grpc.Method(ctx); called == exportLogsMethod {
+		method = called
+	}
+	p, err := g.authorizePush(ctx, method, md, state)
 	if err != nil {
 		return nil, err
 	}
@@ -50,10 +55,11 @@ func (g *Gateway) AuthorizeRelayedExport(ctx context.Context, c *relay.Call) ([]
 	for _, f := range c.Fields {
 		md.Append(f.Name, f.Value)
 	}
-	if got := md.Get(":path"); len(got) != 1 || got[0] != exportMethod {
-		return nil, status.Errorf(codes.Unimplemented, "this port only accepts spans: %s", exportMethod)
+	path := md.Get(":path")
+	if len(path) != 1 || path[0] != exportMethod && path[0] != exportLogsMethod {
+		return nil, status.Errorf(codes.Unimplemented, "this port only accepts spans and their log records: %s, %s", exportMethod, exportLogsMethod)
 	}
-	p, err := g.authorizePush(ctx, md, c.TLS)
+	p, err := g.authorizePush(ctx, path[0], md, c.TLS)
 	if err != nil {
 		return nil, err
 	}
@@ -69,12 +75,12 @@ func (g *Gateway) AuthorizeRelayedExport(ctx context.Context, c *relay.Call) ([]
 }
 
 // authorizePush decides on a push by its metadata and the client's certificates. Errors have a status.
-func (g *Gateway) authorizePush(ctx context.Context, md metadata.MD, state *tls.ConnectionState) (*access.Grant, error) {
+func (g *Gateway) authorizePush(ctx context.Context, method string, md metadata.MD, state *tls.ConnectionState) (*access.Grant, error) {
 	names := grpctenant.Names(md.Get)
 	if len(names) != 1 {
 		return nil, status.Error(codes.InvalidArgument, tenant.MetadataKey+": must name exactly one tenant")
 	}
-	a := access.Request{Tenant: names[0], Route: "otlp_grpc", Permission: authz.Write, Path: exportMethod}
+	a := access.Request{Tenant: names[0], Route: "otlp_grpc", Permission: authz.Write, Path: method}
 	a.Credentials.Header = http.Header{}
 	for _, name := range []string{"authorization", "x-forwarded-access-token"} {
 		if v := md.Get(name); len(v) > 0 {
@@ -91,7 +97,10 @@ func (g *Gateway) authorizePush(ctx context.Context, md metadata.MD, state *tls.
 	return p, nil
 }
 
-const exportMethod = "/opentelemetry.proto.collector.trace.v1.TraceService/Export"
+const (
+	exportMethod     = "/opentelemetry.proto.collector.trace.v1.TraceService/Export"
+	exportLogsMethod = "/opentelemetry.proto.collector.logs.v1.LogsService/Export"
+)
 
 // statusOf returns the gRPC status of a refusal. Exporters retry if it has a RetryInfo.
 func statusOf(err error) error {

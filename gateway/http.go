@@ -170,6 +170,7 @@ func (g *Gateway) serveRoot(w http.ResponseWriter, r *http.Request) {
 // grpcRoutes has the gRPC services that clients may call.
 var grpcRoutes = map[string]route{
 	"opentelemetry.proto.collector.trace.v1.TraceService": {authz.Write, func(u *Upstreams) http.Handler { return u.OTLPGRPC }, "", "otlp_grpc"},
+	"opentelemetry.proto.collector.logs.v1.LogsService":   {authz.Write, func(u *Upstreams) http.Handler { return u.OTLPGRPC }, "", "otlp_grpc"},
 	"tempopb.StreamingQuerier":                            {authz.Read, toTempo, "", "tempo_grpc"},
 	"tempopb.BackendScheduler":                            {authz.Delete, toTempo, "", deletionsRoute},
 	"jaeger.api_v2.QueryService":                          {authz.Read, toJaegerGRPC, "", "jaeger_grpc"},

@@ -62,7 +62,7 @@ func routeOf(method, p string) (route, bool) {
 		return route{authz.Delete, toTempo, "/tempo", deletionsRoute}, true
 	case strings.Contains(p, deletionsPath): // components also serve their API below a configured prefix
 		return route{}, false
-	case method == http.MethodPost && p == "/v1/traces":
+	case method == http.MethodPost && (p == "/v1/traces" || p == "/v1/logs"):
 		return route{authz.Write, toOTLP, "", "otlp"}, true
 	case get && below("/tempo/api"), get && p == "/tempo/status/services", method == http.MethodPost && p == "/tempo/api/mcp":
 		return route{authz.Read, toTempo, "/tempo", "tempo"}, true

@@ -15,7 +15,7 @@ import (
 // Upstreams are the handlers of the components, either in this process or proxied by Remote. A nil handler
 // means that the component is not available.
 type Upstreams struct {
-	OTLPHTTP   http.Handler // POST /v1/traces
+	OTLPHTTP   http.Handler // POST /v1/traces and /v1/logs
 	OTLPGRPC   http.Handler // the trace service of OTLP, over HTTP/2
 	Jaeger     http.Handler // the UI, Jaeger's API below /api/, Zipkin's below /zipkin/api/, and Prometheus's
 	JaegerGRPC http.Handler // Jaeger's query services, over HTTP/2

@@ -41,6 +41,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/blocklist"
+	"github.com/clewtrace/clew/storage/record"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/storage/versions"
@@ -118,7 +119,8 @@ func Open(fs vfs.FS, dir string, cfg Config, blocks *blocklist.List, opts Option
 	if err := i.openJournal(log); err != nil {
 		return nil, errors.Join(err, log.Close())
 	}
-	i.log = &portionlog.Log{WAL: log, MaxTenantBytes: int64(cfg.Log.MaxTenantBytes), MaxPortionBytes: int64(cfg.MaxPortionBytes)}
+	i.log = &portionlog.Log{WAL: log, MaxTenantBytes: int64(cfg.Log.MaxTenantBytes), MaxPortionBytes: int64(cfg.MaxPortionBytes),
+		MaxCompanionBytes: int64(cfg.Log.MaxBytes) / record.Share}
 	i.ledger = ledger.New(i.self)
 	i.spans, err = live.Open(fs, dir, live.Options{
 		MaxBytes: int64(cfg.MaxLiveBytes), Block: cfg.Block,

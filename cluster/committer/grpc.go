@@ -126,7 +126,7 @@ func (t *Transport) commit(ctx context.Context, manifests *manifest.Manifests, i
 	var r request
 	err := json.Unmarshal(in, &r)
 	if err == nil {
-		_, err = tenant.Parse(string(r.Tenant))
+		_, err = tenant.ParseStored(string(r.Tenant))
 	}
 	if err != nil {
 		return status.Error(codes.InvalidArgument, err.Error())

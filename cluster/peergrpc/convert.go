@@ -67,7 +67,7 @@ func fromStream(s *portion.Stream) *peerpb.Stream {
 }
 
 func toStream(m *peerpb.Stream) (s portion.Stream, err error) {
-	if s.Tenant, err = tenant.Parse(m.GetTenant()); err != nil {
+	if s.Tenant, err = tenant.ParseStored(m.GetTenant()); err != nil {
 		return s, fmt.Errorf("%w: %w", errMessage, err)
 	}
 	if s.Boot, err = toUUID("boot", m.GetBoot()); err != nil {

@@ -24,7 +24,7 @@ func (s *Server) Recent(m *peerpb.RecentRequest, stream grpc.ServerStreamingServ
 	}
 	ask := &peer.RecentRequest{Version: m.GetVersion(), Since: time.Duration(min(m.GetSinceNanos(), math.MaxInt64))}
 	var err error
-	if ask.Tenant, err = tenant.Parse(m.GetTenant()); err != nil {
+	if ask.Tenant, err = tenant.ParseStored(m.GetTenant()); err != nil {
 		return invalidArgument(err)
 	}
 	if ask.Asked, err = toIdentities(m.GetAsked()); err != nil {

@@ -83,7 +83,7 @@ func Parse(b []byte) (*Portion, error) {
 	if !r.End() {
 		return nil, ErrRecord
 	}
-	id, err := tenant.Parse(name)
+	id, err := tenant.ParseStored(name)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrRecord, err)
 	}

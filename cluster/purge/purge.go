@@ -73,7 +73,7 @@ func (p *Process) Register(s grpc.ServiceRegistrar, name string) {
 		var r request
 		err := json.Unmarshal(in.(*wrapperspb.BytesValue).Value, &r)
 		if err == nil {
-			_, err = tenant.Parse(string(r.Tenant))
+			_, err = tenant.ParseStored(string(r.Tenant))
 		}
 		switch {
 		case err != nil:

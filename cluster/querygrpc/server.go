@@ -100,7 +100,7 @@ func handle(ctx context.Context, stream grpc.ServerStream, kind call.AnyKind, q 
 	if len(values) != 1 {
 		return status.Error(codes.InvalidArgument, "one tenant is needed in "+tenantKey)
 	}
-	id, err := tenant.ParseMany(values[0])
+	id, err := tenant.ParseManyStored(values[0])
 	if err != nil {
 		return status.Error(codes.InvalidArgument, err.Error())
 	}

@@ -24,9 +24,9 @@ func (p *process) allPeersNotify(of ring.Topic) func() bool {
 }
 
 // spansArrived wakes the duties of a tenant, in this process and in the other frontends. Without multitenancy,
-// duties never pause.
+// duties never pause. Companions have none.
 func (p *process) spansArrived(id tenant.ID) {
-	if !p.c.Multitenancy {
+	if !p.c.Multitenancy || id.IsLogs() {
 		return
 	}
 	p.notified(ring.SpansArrived, string(id))
@@ -37,7 +37,7 @@ func (p *process) spansArrived(id tenant.ID) {
 
 // notified passes a notification from another member to the component that it concerns.
 func (p *process) notified(of ring.Topic, name string) {
-	id, err := tenant.Parse(name)
+	id, err := tenant.ParseStored(name)
 	switch {
 	case err != nil: // a later version may allow this tenant name
 	case of == ring.LimitsChanged && p.limits != nil:

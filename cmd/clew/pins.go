@@ -17,7 +17,7 @@ func (o *ops) pins(change func(name string) manifest.Op) http.Handler {
 			return
 		}
 		var out bytes.Buffer
-		ids, err := o.manifests.Tenants(r.Context())
+		ids, err := o.manifests.TenantsAndCompanions(r.Context())
 		if err == nil {
 			err = inspect.Pin(r.Context(), &out, o.manifests, ids, change(r.PathValue("name")))
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/distributor"
 	"github.com/clewtrace/clew/distributor/replicate"
+	"github.com/clewtrace/clew/storage/record"
 )
 
 // buildDistributor builds the distributor and opens its receivers.
@@ -27,6 +28,7 @@ func (p *process) buildDistributor(context.Context) error {
 	p.distributor, err = distributor.New(p.c.Distributor, to, distributor.Options{
 		Logger: p.component("distributor"), Registerer: p.reg, Multitenancy: p.c.Multitenancy, Forward: forwarder,
 		Limits: p.limits, Distributors: distributors, Trace: p.tracePushes(),
+		AcceptsRecords: func() bool { return p.writes.Allows(record.Format) },
 	})
 	if err != nil {
 		return err

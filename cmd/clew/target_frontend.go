@@ -15,8 +15,10 @@ import (
 	"github.com/clewtrace/clew/frontend/dispatch"
 	"github.com/clewtrace/clew/frontend/jaegerapi"
 	"github.com/clewtrace/clew/frontend/promapi"
+	"github.com/clewtrace/clew/frontend/records"
 	"github.com/clewtrace/clew/frontend/tempoapi"
 	"github.com/clewtrace/clew/frontend/zipkinapi"
+	"github.com/clewtrace/clew/storage/record"
 )
 
 // fullQuerier returns the local querier or, in a cluster, a dispatcher to all queriers.
@@ -36,7 +38,8 @@ func (p *process) buildFrontend(context.Context) error {
 	o := frontend.Options{Logger: p.component("frontend"), Metrics: frontend.NewMetrics(p.reg), Queries: p.queries, Multitenancy: p.c.Multitenancy, Limits: p.limits, Memory: p.queryMemory(), MaxMetricsRange: p.c.Querier.MaxMetricsRange,
 		Ready: (&ops{process: p}).readiness, Version: build.Version, Revision: build.Revision, Time: build.Time}
 	kept := p.withArchive(p.fullQuerier())
-	q := frontend.WithLimits(kept, o)
+	withRecords := records.Attach(kept, func() bool { return p.writes.NoneOlderThan(record.Format) })
+	q := frontend.WithLimits(withRecords, o)
 	o.Archive = kept.Archive
 	deletionAPI := p.deletionAPI()
 	o.Own = deletionAPI.Mount(p.clewAPI(q, kept, o))

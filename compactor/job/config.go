@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/storage/record"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -138,14 +139,18 @@ func (c *Config) LongestRetention() time.Duration {
 
 // RetentionOf returns the retention of a tenant's traces that match no rule. 0 means forever.
 func (c *Config) RetentionOf(id tenant.ID) time.Duration {
-	if r, ok := c.TenantRetention[string(id)]; ok {
+	if r, ok := c.TenantRetention[string(id.Owner())]; ok {
 		return r
 	}
 	return c.Retention
 }
 
-// RetentionBytesOf returns the byte limit of a tenant. 0 means unlimited.
+// RetentionBytesOf returns the byte limit of a tenant. 0 means unlimited. A companion gets a share of its tenant's
+// limit, in addition to it.
 func (c *Config) RetentionBytesOf(id tenant.ID) int64 {
+	if id.IsLogs() {
+		return c.RetentionBytesOf(id.Owner()) / record.Share
+	}
 	if n, ok := c.TenantRetentionBytes[string(id)]; ok {
 		return n.Bytes()
 	}

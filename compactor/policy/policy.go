@@ -33,7 +33,20 @@ func New(t *job.Tenant) *Keeper { return &Keeper{Tenant: t, updating: make(job.L
 
 // configured returns the rules as they are in the configuration.
 func (k *Keeper) configured() retention.Rules {
+	if k.ID.IsLogs() {
+		return k.ofCompanion()
+	}
 	return retention.Rules{List: k.RulesFile.Of(k.ID), Rollups: k.Config.RollupRetentionOf(k.ID)}
+}
+
+// ofCompanion returns the rules for log records. The queries of the tenant's rules are about spans, so one rule
+// keeps all records as long as any trace may be kept.
+func (k *Keeper) ofCompanion() retention.Rules {
+	owner := retention.Policy{Default: k.byDefault(), Lists: []retention.Rules{{List: k.RulesFile.Of(k.ID.Owner())}}}
+	if owner.Longest() == owner.Default {
+		return retention.Rules{}
+	}
+	return retention.Rules{List: []retention.Rule{{Name: "log records", Query: "{}", Retention: owner.Longest(), Share: retention.All}}}
 }
 
 // byDefault returns the retention of the traces that match no rule.

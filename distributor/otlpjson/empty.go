@@ -16,7 +16,10 @@ func whyEmpty(body []byte) string {
 		return ""
 	}
 	nothing := func(what string) string { return "nothing was kept: " + what }
-	for name, signal := range map[string]string{"resourceLogs": "logs", "resourceMetrics": "metrics", "resourceProfiles": "profiles"} {
+	if _, ok := doc["resourceLogs"]; ok {
+		return nothing("the request has logs: send them to /v1/logs")
+	}
+	for name, signal := range map[string]string{"resourceMetrics": "metrics", "resourceProfiles": "profiles"} {
 		if _, ok := doc[name]; ok {
 			return nothing(fmt.Sprintf("the request has %s, and Clew accepts only traces: switch their exporter off, or send them elsewhere", signal))
 		}

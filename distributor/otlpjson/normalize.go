@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	logspb "go.opentelemetry.io/proto/otlp/logs/v1"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -160,10 +161,14 @@ func (r *reader) normalizeValue(v any, f protoreflect.FieldDescriptor) (any, err
 	return v, nil
 }
 
-// enum reads a kind or a status code. It keeps any number, as protobuf does.
+// enum reads a kind, a status code or a severity. It keeps any number, as protobuf does.
 func enum(text string, f protoreflect.FieldDescriptor, report *lenient.Report) int32 {
 	if n, err := strconv.ParseFloat(strings.TrimSpace(text), 64); err == nil && n == float64(int32(n)) {
 		return int32(n)
+	}
+	if f.JSONName() == "severityNumber" {
+		const prefix = "SEVERITY_NUMBER_"
+		return logspb.SeverityNumber_value[prefix+strings.TrimPrefix(strings.ToUpper(strings.TrimSpace(text)), prefix)]
 	}
 	if f.JSONName() == "kind" {
 		return int32(report.Kind(text))

@@ -16,7 +16,6 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
 
 	"github.com/clewtrace/clew/distributor/lenient"
-	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // Request is a decoded request.
@@ -71,10 +70,10 @@ func mayBeSeveral(body []byte) bool {
 	return bytes.Count(body, []byte(`"resourceSpans"`))+bytes.Count(body, []byte(`"resource_spans"`)) > 1
 }
 
-// refuse counts a span that cannot be read.
-func (r *Request) refuse(why error) {
+// refuse counts a span or a log record that cannot be read.
+func (r *Request) refuse(reason string, why error) {
 	if r.Dropped == nil {
 		r.Dropped, r.WhyDropped = map[string]int{}, why
 	}
-	r.Dropped[reasons.MalformedSpan]++
+	r.Dropped[reason]++
 }

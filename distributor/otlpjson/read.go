@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/clewtrace/clew/distributor/lenient"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // object is a JSON object whose values are not decoded yet.
@@ -124,7 +125,7 @@ func (r *reader) scopeSpans(raw json.RawMessage) (*tracepb.ScopeSpans, error) {
 	for _, raw := range spans {
 		s := new(tracepb.Span)
 		if err := r.decode(raw, s); err != nil {
-			r.refuse(fmt.Errorf("span: %w", err))
+			r.refuse(reasons.MalformedSpan, fmt.Errorf("span: %w", err))
 			continue
 		}
 		r.Unread.CheckSpan(ptrace.SpanKind(s.Kind), ptrace.StatusCode(s.Status.GetCode()), s.StartTimeUnixNano, s.EndTimeUnixNano, timeUnit)

@@ -109,11 +109,17 @@ func (s *Spans) decode(h *Head, p *portion.Portion, raw []byte) (rejected map[st
 		}
 		size, rows := h.set.Bytes(), int64(h.set.Len())
 		s.bytes.Add(size - h.size)
+		if p.Stream.Tenant.IsLogs() {
+			s.recordBytes.Add(size - h.recordBytes)
+			h.recordBytes, rows = size, 0 // records are not counted as spans
+		}
 		s.rows.Add(rows - h.rows)
 		h.size, h.rows = size, rows
 	}()
 	res, err := h.set.Append(raw, p.ReceivedUnixNano)
-	s.m.spans.Add(float64(res.Spans))
+	if !p.Stream.Tenant.IsLogs() {
+		s.m.spans.Add(float64(res.Spans))
+	}
 	if err != nil {
 		s.logger.Error("portion is malformed", "tenant", p.Stream.Tenant, "seq", p.Seq, "err", err)
 		rejected = map[string]int{reasons.MalformedSpan: p.Spans - res.Spans}

@@ -24,6 +24,8 @@ type Head struct {
 	commit   *wal.Commit    // commit of the last pushed portion
 	promoted int64          // bytes of promoted portions, as counted in Spans.promoted
 
+	recordBytes int64 // size, if the tenant is a companion
+
 	readers readers // has a lock of its own
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/storage/record"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
@@ -21,6 +22,9 @@ func (s *Spans) UsesMoreThan(n int64) bool { return s.bytes.Load() > n || s.Byte
 func (s *Spans) checkTenant(p *portion.Portion) error {
 	id := p.Stream.Tenant
 	most := int64(s.opts.Limits.Of(id).Ingest.MaxLiveBytes)
+	if id.IsLogs() {
+		return s.checkRecords(p, most)
+	}
 	if most == 0 {
 		return nil
 	}
@@ -37,6 +41,28 @@ func (s *Spans) checkTenant(p *portion.Portion) error {
 	t.mu.Unlock()
 	return &portion.Refusal{Reason: reasons.TenantLiveBytes, RetryAfter: time.Second,
 		Detail: fmt.Sprintf("spans of tenant %s that are in no block yet would take %d bytes of at most %d (limits.ingest.max_live_bytes): send less, or have the limit raised", id, have, most)}
+}
+
+// checkRecords is checkTenant for a companion, whose own limit may be 0. All companions together get only a share
+// of the budget, so that a flood of log records leaves the rest to spans.
+func (s *Spans) checkRecords(p *portion.Portion, own int64) error {
+	t, size, mine := s.tenant(p.Stream.Tenant), int64(p.RawSize), int64(0)
+	for _, h := range t.view.Load().heads {
+		mine += h.set.Bytes()
+	}
+	all, most := s.recordBytes.Load(), s.opts.MaxBytes/record.Share
+	overOwn := own > 0 && mine > 0 && mine+size > own
+	if !overOwn && (all == 0 || all+size <= most) {
+		return nil
+	}
+	t.mu.Lock()
+	s.cut(t, "memory")
+	t.mu.Unlock()
+	detail := fmt.Sprintf("log records that are in no block yet take %d bytes of at most %d, their share of ingester.max_live_bytes", all, most)
+	if overOwn {
+		detail = fmt.Sprintf("log records of tenant %s that are in no block yet take %d bytes of at most %d (limits.ingest.max_live_bytes)", t.id.Owner(), mine, own)
+	}
+	return &portion.Refusal{Reason: reasons.TenantLiveBytes, RetryAfter: time.Second, Detail: detail}
 }
 
 // reserve reserves n bytes of the memory budget for a portion's wire form until the portion is decoded. It
@@ -92,6 +118,7 @@ func (s *Spans) Release(h *Head) {
 	s.bytes.Add(-h.size) // subtract first (Bytes reads it last), or the head could count twice and refuse pushes
 	s.changeReaders(&h.readers, 0, h.size)
 	s.rows.Add(-h.rows)
+	s.recordBytes.Add(-h.recordBytes)
 	s.promoted.Add(-h.promoted)
 	s.freed.signal()
 }

@@ -98,6 +98,8 @@ type Spans struct {
 	promoted atomic.Int64 // decompressed bytes of promoted portions in heads
 	freed    broadcast    // signaled when a head's memory is freed
 
+	recordBytes atomic.Int64 // the part of bytes that the heads of companions take
+
 	builds      *queue[*sealedHead]
 	adds        *queue[*stagedBlock]
 	quarantines *queue[*poisonPortion]

@@ -108,7 +108,7 @@ func (s *Spans) loadStaged(ctx context.Context) error {
 		return err
 	}
 	for _, name := range tenants {
-		id, err := tenant.Parse(name)
+		id, err := tenant.ParseStored(name)
 		if err != nil {
 			continue
 		}

@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/klauspost/compress/s2"
 
@@ -37,10 +38,13 @@ type Log struct {
 	WAL *wal.Log
 	// MaxTenantBytes limits the total size of one tenant's records. 0 means no limit.
 	MaxTenantBytes int64
+	// MaxCompanionBytes limits the total size of the records of all companions. 0 means no limit.
+	MaxCompanionBytes int64
 	// MaxPortionBytes limits the decompressed size of a portion.
 	MaxPortionBytes int64
 
-	roles roles
+	roles          roles
+	companionBytes atomic.Int64 // the sum of bytes over all companions
 
 	mu    sync.Mutex
 	bytes map[tenant.ID]int64 // total size of each tenant's durable portion records
@@ -55,6 +59,10 @@ func (l *Log) Append(p *portion.Portion) (pos wal.Position, size int64, c *wal.C
 	if have := l.tenantBytes(id); l.MaxTenantBytes > 0 && have+size > l.MaxTenantBytes {
 		return 0, 0, nil, &wal.Full{Reason: reasons.TenantLogBytes,
 			Detail: fmt.Sprintf("the WAL has %d bytes of tenant %s that are in no block yet, of at most %d; it shrinks as blocks are stored, or raise ingester.log.max_tenant_bytes", have, id, l.MaxTenantBytes)}
+	}
+	if have := l.companionBytes.Load(); id.IsLogs() && l.MaxCompanionBytes > 0 && have > 0 && have+size > l.MaxCompanionBytes {
+		return 0, 0, nil, &wal.Full{Reason: reasons.TenantLogBytes,
+			Detail: fmt.Sprintf("the WAL has %d bytes of log records that are in no block yet, of at most %d, their share of ingester.log.max_bytes", have, l.MaxCompanionBytes)}
 	}
 	pos, c, err = l.WAL.Append(KindPortion, header, p.Payload)
 	return pos, size, c, err
@@ -74,6 +82,9 @@ func (l *Log) AddBytes(id tenant.ID, size int64) {
 		l.bytes = map[tenant.ID]int64{}
 	}
 	l.bytes[id] += size
+	if id.IsLogs() {
+		l.companionBytes.Add(size)
+	}
 }
 
 // Drop drops portion records of a tenant, together with their role records.

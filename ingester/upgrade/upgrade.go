@@ -36,6 +36,8 @@ type Choice struct {
 	maxBlock    int // 0 if the operator has not limited the block format
 	metric      *prometheus.GaugeVec
 	rulesFormat atomic.Int64
+	commonBlock atomic.Int64 // the newest block format that all known processes read
+	knowsAll    atomic.Bool  // every process has been known at some time
 
 	// Only Follow uses these fields.
 	seen  versions.Set
@@ -61,6 +63,8 @@ func New(alone bool, maxBlock int, log *slog.Logger, reg prometheus.Registerer) 
 		s.Writes = c.allowed(s.Reads)
 	}
 	c.set(s)
+	c.commonBlock.Store(int64(s.Reads.Block))
+	c.knowsAll.Store(alone)
 	c.rulesFormat.Store(int64(c.allowed(s.Reads).Block))
 	return c
 }
@@ -90,6 +94,15 @@ func (c *Choice) Writes() versions.Set { return c.now.Load().Writes }
 // after a start, when it is the newest until an older process is seen. Otherwise every restart of a querier would
 // change its answers twice, and have it scan all blocks in between.
 func (c *Choice) RulesFormat() int { return int(c.rulesFormat.Load()) }
+
+// NoneOlderThan reports whether no process is known that cannot read a block format.
+func (c *Choice) NoneOlderThan(format int) bool { return int(c.commonBlock.Load()) >= format }
+
+// Allows reports whether data that came with a block format may be accepted. Unlike Writes, it does not wait for
+// stableFor, because clients would be refused for that long after every restart. The roster names all ingesters.
+func (c *Choice) Allows(format int) bool {
+	return c.knowsAll.Load() && c.NoneOlderThan(format) && (c.maxBlock == 0 || c.maxBlock >= format)
+}
 
 // Follow keeps the choice in line with the versions that the ring's members and the roster's ingesters can
 // read. The roster may be nil. Follow returns when ctx ends.
@@ -136,6 +149,12 @@ func common(v *ring.View, list *roster.List) (reads versions.Set, older []string
 func (c *Choice) step(now time.Time, reads versions.Set, older []string, all bool) {
 	if !all || reads != c.seen {
 		c.seen, c.since = reads, now
+	}
+	if all || int64(reads.Block) < c.commonBlock.Load() {
+		c.commonBlock.Store(int64(reads.Block))
+	}
+	if all {
+		c.knowsAll.Store(true)
 	}
 	old := c.now.Load()
 	next := Status{Writes: old.Writes.Common(reads), Reads: old.Reads, Older: older}

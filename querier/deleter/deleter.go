@@ -260,7 +260,7 @@ func (d *Deleter) scanRegularly(ctx context.Context) {
 }
 
 func (d *Deleter) scan(ctx context.Context) error {
-	tenants, err := d.o.Manifests.Tenants(ctx)
+	tenants, err := d.o.Manifests.TenantsAndCompanions(ctx)
 	for i := 0; i < len(tenants) && err == nil; i++ {
 		_, err = d.scanTenant(ctx, tenants[i])
 	}

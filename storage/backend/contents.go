@@ -51,7 +51,7 @@ func Classify(key string) (class Class, mutable bool) {
 		}
 		return Foreign, true
 	}
-	if _, err := tenant.Parse(path[0]); err != nil {
+	if _, err := tenant.ParseStored(path[0]); err != nil {
 		return Foreign, true
 	}
 	switch kind, depth := path[1], len(path); {

@@ -204,7 +204,7 @@ func (l *List) Cover(ctx context.Context, id tenant.ID, of []block.Coverage) (ui
 func (l *List) Load(ctx context.Context) {
 	backoff := wait.Backoff{First: time.Second, Max: time.Minute}
 	for first := true; ; first = false {
-		ids, err := l.manifests.Tenants(ctx)
+		ids, err := l.manifests.TenantsAndCompanions(ctx)
 		for _, id := range ids {
 			if _, err := l.manifests.Read(ctx, id, maxAge); err != nil && ctx.Err() == nil {
 				l.opts.Logger.Error("cannot read a tenant's manifest; query results will report this", "tenant", id, "err", err)

@@ -33,7 +33,7 @@ func Recent(ctx context.Context, store backend.Store) (map[tenant.ID][]ulid.ULID
 	err := store.List(ctx, recentPrefix, func(o backend.Object) error {
 		first, rest, _ := strings.Cut(strings.TrimPrefix(o.Key, recentPrefix), "-")
 		if request, err := ulid.ParseStrict(first); err == nil {
-			if id, err := tenant.Parse(rest); err == nil {
+			if id, err := tenant.ParseStored(rest); err == nil {
 				found[id] = append(found[id], request)
 			}
 		}

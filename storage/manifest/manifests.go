@@ -56,7 +56,7 @@ type Manifests struct {
 	tenants map[tenant.ID]*tenantManifest
 
 	namesMu     sync.Mutex // guards tenantNames; held during reads and writes of TenantsKey
-	tenantNames document.Version[[]tenant.ID]
+	tenantNames [len(nameKeys)]document.Version[[]tenant.ID]
 }
 
 // Open returns the manifests in a store. It reads nothing yet.

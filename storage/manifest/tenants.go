@@ -18,15 +18,22 @@ import (
 // processes created without a LIST. It contains only the tenants created since the store became shared.
 const TenantsKey = "tenants.json"
 
-// namesDoc returns the document at TenantsKey. A conflict is retried without a pause, because namesMu is held.
-func (m *Manifests) namesDoc() document.Doc[[]tenant.ID] {
+// CompanionsKey is TenantsKey for companions. They have their own object, because earlier releases take a list
+// with such a name for damaged.
+const CompanionsKey = "~companions.json"
+
+// nameKeys has the keys of Manifests.tenantNames.
+var nameKeys = [2]string{TenantsKey, CompanionsKey}
+
+// namesDoc returns the document at one of nameKeys. A conflict is retried without a pause, because namesMu is held.
+func (m *Manifests) namesDoc(key string) document.Doc[[]tenant.ID] {
 	return document.Doc[[]tenant.ID]{
-		Key:    TenantsKey,
+		Key:    key,
 		Encode: func(ids []tenant.ID) ([]byte, error) { return encodeNames(ids), nil },
 		Decode: func(raw []byte) ([]tenant.ID, error) {
 			ids, err := decodeNames(raw)
 			if err != nil {
-				return nil, fmt.Errorf("%s in %s: %w: delete it", TenantsKey, m.store, err)
+				return nil, fmt.Errorf("%s in %s: %w: delete it", key, m.store, err)
 			}
 			return ids, nil
 		},
@@ -35,32 +42,47 @@ func (m *Manifests) namesDoc() document.Doc[[]tenant.ID] {
 	}
 }
 
-// Tenants returns the sorted IDs of all tenants that have objects in the store. It costs a LIST, so use it
-// only at startup and in infrequent sweeps.
+// Tenants is TenantsAndCompanions without the companions.
 func (m *Manifests) Tenants(ctx context.Context) ([]tenant.ID, error) {
+	ids, err := m.TenantsAndCompanions(ctx)
+	return slices.DeleteFunc(ids, tenant.ID.IsLogs), err
+}
+
+// TenantsAndCompanions returns the sorted IDs of all tenants that have objects in the store. It costs a LIST, so
+// use it only at startup and in infrequent sweeps.
+func (m *Manifests) TenantsAndCompanions(ctx context.Context) ([]tenant.ID, error) {
 	names, err := m.store.Folders(ctx, "")
 	if err != nil {
 		return nil, fmt.Errorf("list tenants: %w", err)
 	}
 	var out []tenant.ID
 	for _, n := range names {
-		if id, err := tenant.Parse(n); err == nil {
+		if id, err := tenant.ParseStored(n); err == nil {
 			out = append(out, id)
 		}
 	}
 	return out, nil
 }
 
-// DiscoverTenants reads the manifests of the tenants in TenantsKey that this process does not know yet.
+// DiscoverTenants reads the manifests of the tenants in nameKeys that this process does not know yet.
 // Afterwards, the method Each includes them.
 func (m *Manifests) DiscoverTenants(ctx context.Context) error {
 	m.namesMu.Lock()
 	defer m.namesMu.Unlock()
-	names, err := m.namesDoc().Refresh(ctx, m.store, m.tenantNames)
+	var errs []error
+	for list := range nameKeys {
+		errs = append(errs, m.discover(ctx, list))
+	}
+	return errors.Join(errs...)
+}
+
+// discover is DiscoverTenants for one of nameKeys. The caller holds namesMu.
+func (m *Manifests) discover(ctx context.Context, list int) error {
+	names, err := m.namesDoc(nameKeys[list]).Refresh(ctx, m.store, m.tenantNames[list])
 	if err != nil {
 		return fmt.Errorf("read the list of tenants: %w", err)
 	}
-	m.tenantNames = names
+	m.tenantNames[list] = names
 	var errs []error
 	for _, id := range names.Value {
 		if m.forTenant(id).cached().state.Version == 0 {
@@ -71,20 +93,24 @@ func (m *Manifests) DiscoverTenants(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// nameTenant registers a tenant in TenantsKey before its manifest is created.
+// nameTenant registers a tenant in one of nameKeys before its manifest is created.
 func (m *Manifests) nameTenant(ctx context.Context, id tenant.ID) error {
 	m.namesMu.Lock()
 	defer m.namesMu.Unlock()
-	names, err := m.namesDoc().Update(ctx, m.store, func(ids []tenant.ID) ([]tenant.ID, bool, error) {
+	list := 0
+	if id.IsLogs() {
+		list = 1
+	}
+	names, err := m.namesDoc(nameKeys[list]).Update(ctx, m.store, func(ids []tenant.ID) ([]tenant.ID, bool, error) {
 		if slices.Contains(ids, id) {
 			return ids, false, nil
 		}
 		return append(ids, id), true, nil
 	})
 	if err != nil {
-		return fmt.Errorf("register tenant %s in %s: %w", id, TenantsKey, err)
+		return fmt.Errorf("register tenant %s in %s: %w", id, nameKeys[list], err)
 	}
-	m.tenantNames = names
+	m.tenantNames[list] = names
 	return nil
 }
 
@@ -110,7 +136,7 @@ func decodeNames(raw []byte) ([]tenant.ID, error) {
 	if err := json.Unmarshal(raw, &all); err != nil {
 		return nil, err
 	}
-	ids := slices.DeleteFunc(slices.Clone(all), func(id tenant.ID) bool { _, err := tenant.Parse(string(id)); return err != nil })
+	ids := slices.DeleteFunc(slices.Clone(all), func(id tenant.ID) bool { _, err := tenant.ParseStored(string(id)); return err != nil })
 	// Early versions of the object have no checksum, and contain only valid tenant IDs.
 	if len(ids) < len(all) && !bytes.Equal(raw, encodeNames(ids)) {
 		return nil, errors.New("it is damaged: its checksum does not match")

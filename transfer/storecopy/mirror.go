@@ -136,7 +136,7 @@ func readManifest(ctx context.Context, s backend.Store, id tenant.ID) (*manifest
 func tenantsOf(ctx context.Context, s backend.Store) (ids []tenant.ID, err error) {
 	names, err := s.Folders(ctx, "")
 	for _, name := range names {
-		if id, err := tenant.Parse(name); err == nil {
+		if id, err := tenant.ParseStored(name); err == nil {
 			ids = append(ids, id)
 		}
 	}

@@ -115,7 +115,9 @@ func (p *Process) tenantsPage(*http.Request) (*status.View, error) {
 	}
 	data := make([]*TenantStatus, 0, len(all))
 	for _, t := range all {
-		data = append(data, t)
+		if !t.Tenant.IsLogs() {
+			data = append(data, t)
+		}
 	}
 	slices.SortFunc(data, func(a, b *TenantStatus) int { return cmp.Compare(a.Tenant, b.Tenant) })
 	var reads errgroup.Group // each tenant may need a read from the store

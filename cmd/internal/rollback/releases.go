@@ -34,6 +34,7 @@ const (
 	flushJournal
 	sizeLimits
 	environments
+	logRecords
 )
 
 var (
@@ -111,3 +112,6 @@ func (r *Release) has(f feature) bool { return r.features&f != 0 }
 // HasFlushJournal reports whether the release knows which portions in the WAL were flushed, when the manifest
 // does not say so.
 func (r *Release) HasFlushJournal() bool { return r.has(flushJournal) }
+
+// HasLogRecords reports whether the release knows companions.
+func (r *Release) HasLogRecords() bool { return r.has(logRecords) }

@@ -35,6 +35,7 @@ const (
 	RemovedSpans   Kind = "removed_spans"
 	Slip           Kind = "slip"
 	DiskLimit      Kind = "disk_limit"
+	LogRecords     Kind = "log_records"
 )
 
 // Finding is something that the release would not handle as this version does.
@@ -73,7 +74,7 @@ func (c *Checker) Check(ctx context.Context) ([]Finding, error) {
 	if err != nil {
 		return nil, err
 	}
-	ids, err := c.Manifests.Tenants(ctx)
+	ids, err := c.Manifests.TenantsAndCompanions(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -82,6 +83,10 @@ func (c *Checker) Check(ctx context.Context) ([]Finding, error) {
 	g.SetLimit(tenantsAtOnce)
 	for i, id := range ids {
 		if c.Includes != nil && !c.Includes(id) {
+			continue
+		}
+		if id.IsLogs() && !c.Release.HasLogRecords() {
+			byTenant[i] = []Finding{recordsInStore(id)}
 			continue
 		}
 		g.Go(func() (err error) {
@@ -138,4 +143,18 @@ func Unjournaled(id tenant.ID, spans int) Finding {
 	return Finding{Kind: RemovedSpans, Tenant: id,
 		Problem: fmt.Sprintf("The WAL has flushed spans that the manifest does not cover (%d). The release stores them again, even if you have removed their blocks.", spans),
 		Remedy:  "If they must not return, run this version until clew inspect wal shows no removed spans."}
+}
+
+// RecordsInWAL returns the finding for a WAL that has portions of a companion, whether they are flushed or not.
+func RecordsInWAL(companion tenant.ID) Finding {
+	return Finding{Kind: LogRecords, Tenant: companion.Owner(), Prevents: true,
+		Problem: "The WAL has log records. The release cannot read a WAL that has any.",
+		Remedy:  "Run this version with storage.block_format set, which refuses new records. POST to /flush, and wait until clew inspect wal no longer lists " + string(companion) + "."}
+}
+
+// recordsInStore returns the finding for a companion's folder, which the release ignores.
+func recordsInStore(companion tenant.ID) Finding {
+	return Finding{Kind: LogRecords, Tenant: companion.Owner(),
+		Problem: "The tenant has log records. The release does not show them, and neither its retention nor its deletions remove them.",
+		Remedy:  "Unless you will upgrade again soon, delete the folder " + string(companion) + " from the store after the rollback."}
 }

@@ -144,7 +144,7 @@ func (m *Meta) validate() error {
 	if m.Format < 1 || m.MinReader < 1 {
 		return fmt.Errorf("format %d, min_reader %d", m.Format, m.MinReader)
 	}
-	if _, err := tenant.Parse(string(m.Tenant)); err != nil {
+	if _, err := tenant.ParseStored(string(m.Tenant)); err != nil {
 		return err
 	}
 	if m.Rows != m.Normal.Rows+m.Wild.Rows || m.Traces != m.Normal.Traces+m.Wild.Traces || m.Rows < m.Traces || m.Rows > 0 && m.Traces == 0 {

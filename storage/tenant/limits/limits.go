@@ -25,11 +25,15 @@ type Limits struct {
 	Links Links `yaml:"links"`
 	// Findings says whether findings are kept and sent to Alertmanager.
 	Findings Findings `yaml:"findings"`
+	// Logs says which log records are kept.
+	Logs Logs `yaml:"logs"`
 
 	rules   *Rules           // compiled from Ingest; nil if there are no rules
 	derived *derived.Rules   // compiled from Metrics; nil for the defaults
 	usage   []UsageDimension // parsed from Ingest
 	doubts  []error          // about the overrides that were replaced by safe values
+
+	companion *Limits // of the tenant's companion; nil in those
 }
 
 // Ingest are limits for the spans that a tenant sends.
@@ -116,12 +120,14 @@ type Config struct {
 	Links Links `yaml:"links"`
 	// Findings says whether findings are kept and sent to Alertmanager.
 	Findings Findings `yaml:"findings"`
+	// Logs says which log records are kept.
+	Logs Logs `yaml:"logs"`
 }
 
 // DefaultConfig limits nothing, and looks for changes every 10 s.
 func DefaultConfig() Config {
 	return Config{Reload: 10 * time.Second, Ingest: Ingest{RateStrategy: "local"}, Metrics: Metrics{WeightAttributeIs: derived.OneInN},
-		Findings: Findings{Retention: 14 * 24 * time.Hour, MinSeverity: "major"}}
+		Findings: Findings{Retention: 14 * 24 * time.Hour, MinSeverity: "major"}, Logs: Logs{Mode: "auto", MinSeverity: "warn"}}
 }
 
 // Check reports, by key, the invalid values that struct tags cannot detect.

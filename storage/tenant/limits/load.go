@@ -17,9 +17,12 @@ func Load(ctx context.Context, cfg Config, store backend.Store, id tenant.ID) (*
 	if err != nil {
 		return nil, err
 	}
-	l, err := s.withStored(ctx, id)
+	l, err := s.withStored(ctx, id.Owner())
 	if err != nil {
 		return nil, fmt.Errorf("read the overrides of tenant %s: %w", id, err)
+	}
+	if id.IsLogs() {
+		return l.companion, nil
 	}
 	return l, nil
 }

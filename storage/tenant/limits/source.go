@@ -129,6 +129,9 @@ func (s *Source) Of(id tenant.ID) *Limits {
 		}
 		return &l
 	}
+	if id.IsLogs() {
+		return s.Of(id.Owner()).companion
+	}
 	e := s.entry(id)
 	s.refreshIfStale(e)
 	return e.limits.Load()
@@ -138,6 +141,9 @@ func (s *Source) Of(id tenant.ID) *Limits {
 func (s *Source) Known(id tenant.ID) *Limits {
 	if s == nil {
 		return none
+	}
+	if id.IsLogs() {
+		return s.Known(id.Owner()).companion
 	}
 	return s.entry(id).limits.Load()
 }
@@ -183,7 +189,7 @@ func (s *Source) compute(e *entry) {
 
 // merged returns the default limits with the documents applied in order.
 func (s *Source) merged(documents ...layer) (*Limits, error) {
-	l := &Limits{Ingest: s.cfg.Ingest, Query: s.cfg.Query, Metrics: s.cfg.Metrics, Links: s.cfg.Links, Findings: s.cfg.Findings}
+	l := &Limits{Ingest: s.cfg.Ingest, Query: s.cfg.Query, Metrics: s.cfg.Metrics, Links: s.cfg.Links, Findings: s.cfg.Findings, Logs: s.cfg.Logs}
 	for _, d := range documents {
 		if err := apply(l, d); err != nil {
 			return nil, err
@@ -203,6 +209,7 @@ func (s *Source) merged(documents ...layer) (*Limits, error) {
 		return nil, bad
 	}
 	l.rules = rules
+	l.companion = l.forCompanion()
 	return l, nil
 }
 

@@ -22,7 +22,7 @@ type Group struct {
 
 // Groups are all reasons, in the order of their declaration.
 func Groups() []*Group {
-	return []*Group{pushes, spans, fields, packets, forwarded, queries, logins}
+	return []*Group{pushes, spans, records, fields, packets, forwarded, queries, logins}
 }
 
 // add declares a reason, and returns its name.
@@ -52,6 +52,7 @@ var (
 	Starting        = pushes.add("starting", "the ingester has just started", "wait")
 	Stopping        = pushes.add("stopping", "the process is shutting down", "wait until it restarts or another process takes over")
 	Leaving         = pushes.add("leaving", "the ingester is leaving the cluster permanently", "wait")
+	OlderRelease    = pushes.add("older_release", "log records cannot be stored while the cluster has a process of an earlier release, or `storage.block_format` is set", "finish the upgrade, or set `limits.logs.mode` to `disabled`")
 )
 
 var spans = &Group{
@@ -73,6 +74,19 @@ var (
 	TooOld              = spans.add("too_old", "the span ended longer ago than `limits.ingest.max_span_age`", "fix the sender's clock, or raise the limit")
 	TooFarAhead         = spans.add("too_far_ahead", "the span starts further in the future than `limits.ingest.max_span_ahead`", "fix the sender's clock, or raise the limit")
 	Quarantined         = spans.add("quarantined", "the spans triggered a bug in Clew; they are kept as received, and query answers say that they are missing", "report the error from the log")
+)
+
+var records = &Group{
+	What:    "a log record; do not retry",
+	Metrics: []string{"clew_distributor_log_records_rejected_total"},
+}
+
+// Reasons for not keeping a log record. Those for spans apply too.
+var (
+	NoTrace         = records.add("no_trace", "the record has no valid trace ID", "nothing: Clew keeps only the records of traces")
+	LowSeverity     = records.add("low_severity", "the record is below `limits.logs.min_severity`, and is no named event or exception", "lower that limit to keep it")
+	LogsDisabled    = records.add("logs_disabled", "`limits.logs.mode` is `disabled`, or is `auto` and the tenant drops or hashes attributes", "set it to `enabled`, or switch the exporter off")
+	MalformedRecord = records.add("malformed_record", "a field of the record cannot be decoded", "fix the sender")
 )
 
 var fields = &Group{

@@ -135,7 +135,7 @@ func readSettings(c *config.Config, store backend.Store) rollback.Settings {
 // checkRollbackOfWAL checks the WAL, if this machine has one. All releases read its format.
 func checkRollbackOfWAL(ctx context.Context, c *config.Config, release *rollback.Release) (found []rollback.Finding, err error) {
 	_, err = os.Stat(filepath.Join(c.IngesterDir(), "log"))
-	if release.HasFlushJournal() || errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	wal, err := inspect.ReadWAL(ctx, c, false)
@@ -143,7 +143,10 @@ func checkRollbackOfWAL(ctx context.Context, c *config.Config, release *rollback
 		return nil, err
 	}
 	for _, t := range wal.Tenants {
-		if t.RecoverableSpans > 0 {
+		switch {
+		case t.Tenant.IsLogs() && !release.HasLogRecords():
+			found = append(found, rollback.RecordsInWAL(t.Tenant))
+		case t.RecoverableSpans > 0 && !release.HasFlushJournal():
 			found = append(found, rollback.Unjournaled(t.Tenant, t.RecoverableSpans))
 		}
 	}

@@ -82,7 +82,7 @@ func (o *flags) openBlock(cmd *cobra.Command, name, of string) (*storedBlock, er
 	id, err := ulid.ParseStrict(name)
 	if err == nil {
 		var t tenant.ID
-		if t, err = tenant.Parse(of); err != nil {
+		if t, err = tenant.ParseStored(of); err != nil {
 			return nil, err
 		}
 		prefix = backend.BlockPrefix(t, id)

@@ -131,7 +131,7 @@ func (r *StoreReport) sort(found map[tenant.ID]*listed, o backend.Object) {
 	r.Objects++
 	r.Bytes += o.Size
 	part := strings.Split(o.Key, "/")
-	id, err := tenant.Parse(part[0])
+	id, err := tenant.ParseStored(part[0])
 	if class, _ := backend.Classify(o.Key); class == backend.State || class == backend.Archive || err == nil && o.Key == duplicates.TableKey(id) {
 		return
 	}

@@ -82,7 +82,7 @@ func (o *flags) changeManifests(cmd *cobra.Command, of string, w *manifestChange
 
 // requireTenant keeps a rebuild from creating a tenant whose name was mistyped.
 func requireTenant(ctx context.Context, manifests *manifest.Manifests, id tenant.ID) error {
-	ids, err := manifests.Tenants(ctx)
+	ids, err := manifests.TenantsAndCompanions(ctx)
 	if err != nil || slices.Contains(ids, id) {
 		return err
 	}

@@ -114,9 +114,9 @@ func readManifests(ctx context.Context, store backend.Store, of string, verify b
 // tenants returns the named tenant, or all tenants if of is empty.
 func tenants(ctx context.Context, manifests *manifest.Manifests, of string) ([]tenant.ID, error) {
 	if of == "" {
-		return manifests.Tenants(ctx)
+		return manifests.TenantsAndCompanions(ctx)
 	}
-	id, err := tenant.Parse(of)
+	id, err := tenant.ParseStored(of)
 	return []tenant.ID{id}, err
 }
 

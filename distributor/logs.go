@@ -1,0 +1,88 @@
+package distributor
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	collectorlogs "go.opentelemetry.io/proto/otlp/collector/logs/v1"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/distributor/otlpjson"
+	"github.com/clewtrace/clew/distributor/otlpwire"
+	"github.com/clewtrace/clew/storage/record"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
+)
+
+// Log records take the path of spans, as a push to their tenant's companion. This file has what differs.
+
+const (
+	logsPath        = "/v1/logs"
+	logsServiceName = "opentelemetry.proto.collector.logs.v1.LogsService"
+)
+
+// signal is what an OTLP request carries.
+type signal struct {
+	storedIn func(tenant.ID) tenant.ID
+	ofJSON   translation
+	response func(*Outcome) proto.Message
+}
+
+var (
+	spansSignal = &signal{func(id tenant.ID) tenant.ID { return id }, ofJSON, func(o *Outcome) proto.Message { return o.response() }}
+	logsSignal  = &signal{tenant.ID.Logs, otlpjson.ReadLogs, logsResponse}
+)
+
+func logsResponse(o *Outcome) proto.Message {
+	r := &collectorlogs.ExportLogsServiceResponse{}
+	if text := o.message("log records not kept"); text != "" {
+		r.PartialSuccess = &collectorlogs.ExportLogsPartialSuccess{RejectedLogRecords: o.DroppedSpans(), ErrorMessage: strings.ToValidUTF8(text, "\uFFFD")}
+	}
+	return r
+}
+
+// recordsAsSpans converts a request with log records, and adds the result to mem. The result points into s.
+func (d *Distributor) recordsAsSpans(ctx context.Context, s *scratch, id tenant.ID, of *limits.Limits, in otlpjson.Request, mem *reservation) (otlpjson.Request, error) {
+	keep := record.Selection{Off: !of.KeepsLogs(), MinSeverity: of.Logs.Severity()}
+	spans, dropped, err := s.records.Convert(in.OTLP, keep, uint64(time.Now().UnixNano()))
+	if err != nil {
+		return in, fmt.Errorf("%w: %w", otlpwire.ErrMalformed, err)
+	}
+	if len(spans) > 0 && d.opts.AcceptsRecords != nil && !d.opts.AcceptsRecords() {
+		r := &portion.Refusal{Reason: reasons.OlderRelease, RetryAfter: 2 * time.Second,
+			Detail: "log records are accepted once every process of the cluster runs this release, and storage.block_format is not set: see /status/ring"}
+		d.countThrottled(id, r)
+		return in, r
+	}
+	held := min(int64(len(in.OTLP)+len(spans)), int64(d.cfg.MaxInFlightBytes))
+	return otlpjson.Request{OTLP: spans, Dropped: addCounts(dropped, in.Dropped)}, mem.resize(ctx, id, held, held)
+}
+
+// admitRecords refuses to let a request with log records grow to n bytes if such requests would then hold more
+// than their share of the memory. A request that is alone may have any size.
+func (r *reservation) admitRecords(id tenant.ID, n int64) error {
+	others, most := r.d.recordBytes.Load()-r.n, int64(r.d.cfg.MaxInFlightBytes)/record.Share
+	if others == 0 || others+n <= most {
+		return nil
+	}
+	r.release()
+	refusal := &portion.Refusal{Reason: reasons.InFlightBytes, RetryAfter: time.Second,
+		Detail: fmt.Sprintf("requests with log records already hold %d bytes of at most %d, their share of distributor.max_in_flight_bytes", others, most)}
+	r.d.countThrottled(id, refusal)
+	return refusal
+}
+
+// countRecords updates the metrics for an accepted request. It logs nothing, because most applications write
+// records that are not kept.
+func (d *Distributor) countRecords(id tenant.ID, bytes int, out *Outcome) {
+	owner := string(id.Owner())
+	d.m.records.WithLabelValues(owner).Add(float64(out.Spans))
+	d.m.recordBytes.WithLabelValues(owner).Add(float64(bytes))
+	for reason, n := range out.Dropped {
+		d.m.recordsDropped.WithLabelValues(owner, reason).Add(float64(n))
+	}
+}

@@ -1,0 +1,189 @@
+package record
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/clewtrace/clew/internal/protofield"
+	"github.com/clewtrace/clew/storage/semconv"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// Selection says which records are kept.
+type Selection struct {
+	Off bool // none
+	// MinSeverity is the lowest OTLP severity number of a record of the kind Log.
+	MinSeverity int
+}
+
+// Converter turns OTLP logs into the spans that store them. The zero Converter is ready to use. It is not safe
+// for concurrent use.
+type Converter struct {
+	keep    Selection
+	now     uint64
+	out     []byte
+	dropped map[string]int
+	record  sent
+	counts  map[uint64]uint32 // of the request's records, by the hash of their span and time
+}
+
+// Convert returns an ExportLogsServiceRequest as an ExportTraceServiceRequest, and counts the records that it
+// leaves out by reason. The result is valid until the next call. Equal requests give equal spans, so a retry is
+// a duplicate, unless a record has no time at all and gets now. An error means that the request is malformed.
+func (c *Converter) Convert(req []byte, keep Selection, now uint64) (spans []byte, dropped map[string]int, err error) {
+	if c.counts == nil {
+		c.counts = map[uint64]uint32{}
+	}
+	clear(c.counts)
+	c.keep, c.now, c.out, c.dropped = keep, now, c.out[:0], nil
+	_, err = c.envelope(req, 0)
+	return c.out, c.dropped, err
+}
+
+// envelopes are the messages around the records, outermost first, each with the field of its children. Their
+// counterparts for spans have the same field numbers.
+var envelopes = []struct {
+	name     string
+	children byte
+}{{"ExportLogsServiceRequest", 1}, {"ResourceLogs", 2}, {"ScopeLogs", 2}}
+
+// envelope copies the fields of a message, converts its children, and reports whether it has kept any.
+func (c *Converter) envelope(b []byte, depth int) (kept bool, err error) {
+	name, children := envelopes[depth].name, envelopes[depth].children
+	for i := 0; i < len(b); {
+		f, next := trace.NextField(b, i)
+		switch {
+		case next < 0, f.Num == uint32(children) && f.Wire != wireBytes:
+			return false, fmt.Errorf("%s: byte %d of %d cannot be read", name, i, len(b))
+		case f.Num == uint32(children):
+			keptChild, err := c.child(f.Data, depth)
+			if err != nil {
+				return false, err
+			}
+			kept = kept || keptChild
+		default:
+			c.out = append(c.out, b[i:next]...)
+		}
+		i = next
+	}
+	return kept, nil
+}
+
+// child writes a child of the envelope at a depth, unless nothing in it is kept.
+func (c *Converter) child(b []byte, depth int) (kept bool, err error) {
+	before := len(c.out)
+	var start int
+	c.out, start = open(c.out, envelopes[depth].children)
+	if depth+1 < len(envelopes) {
+		kept, err = c.envelope(b, depth+1)
+	} else {
+		kept = c.convertRecord(b)
+	}
+	if kept {
+		c.out = trace.CloseField(c.out, start)
+	} else {
+		c.out = c.out[:before]
+	}
+	return kept, err
+}
+
+// convertRecord writes the fields of a record's span, or counts why the record is not kept.
+func (c *Converter) convertRecord(b []byte) (kept bool) {
+	r := &c.record
+	wellFormed := r.read(b)
+	id, hasTrace := trace.IDFromBytes(r.traceID)
+	kind := r.kind()
+	switch {
+	case c.keep.Off:
+		c.drop(reasons.LogsDisabled)
+	case !wellFormed, len(r.spanID) != 0 && len(r.spanID) != len(trace.SpanID{}):
+		c.drop(reasons.MalformedRecord)
+	case !hasTrace:
+		c.drop(reasons.NoTrace)
+	case kind == Log && !r.hasException && int(r.severity) < c.keep.MinSeverity:
+		c.drop(reasons.LowSeverity)
+	default:
+		c.writeSpan(r, id, kind)
+		return true
+	}
+	return false
+}
+
+func (c *Converter) drop(reason string) {
+	if c.dropped == nil {
+		c.dropped = map[string]int{}
+	}
+	c.dropped[reason]++
+}
+
+// The kind of every record's span is internal, which keeps it out of the service graph.
+const kindInternal = 1
+
+// statusError is a Status with the code for errors.
+var statusError = []byte{3<<3 | wireVarint, 2}
+
+func (c *Converter) writeSpan(r *sent, id trace.ID, kind Kind) {
+	var parent trace.SpanID
+	copy(parent[:], r.spanID)
+	at := r.timeOr(c.now)
+	own := c.nextID(id, parent, at)
+
+	b := appendField(c.out, spanTraceID, id[:])
+	b = appendField(b, spanID, own[:])
+	if !parent.IsZero() {
+		b = appendField(b, spanParent, parent[:])
+	}
+	b = appendField(b, spanName, string(kind))
+	b = protofield.AppendNumber(b, spanKind, kindInternal)
+	b = appendTime(b, spanStart, at)
+	b = appendTime(b, spanEnd, at)
+	b, event := open(b, spanEvents)
+	b = trace.CloseField(appendEvent(b, r, kind, at), event)
+	if kind == Exception {
+		b = appendField(b, spanStatus, statusError)
+	}
+	c.out = b
+}
+
+// nextID returns the span ID of a record. Its first half counts the records of one span and time, which keeps
+// equal records apart and all in their order. It does not depend on the content, or it would let somebody test
+// guesses of a value that was dropped or redacted.
+func (c *Converter) nextID(id trace.ID, parent trace.SpanID, at uint64) (own trace.SpanID) {
+	var key [32]byte
+	copy(key[:], id[:])
+	copy(key[16:], parent[:])
+	binary.LittleEndian.PutUint64(key[24:], at)
+	hash := xxhash.Sum64(key[:])
+	c.counts[hash]++
+	binary.BigEndian.PutUint32(own[:], c.counts[hash])
+	binary.BigEndian.PutUint32(own[4:], uint32(hash))
+	return own
+}
+
+func appendEvent(b []byte, r *sent, kind Kind, at uint64) []byte {
+	b = appendTime(b, eventTime, at)
+	if kind == Message || kind == Event {
+		b = appendField(b, eventName, r.name)
+	} else {
+		b = appendField(b, eventName, string(kind))
+	}
+	if kind == Exception && len(r.name) > 0 && len(r.nameInAttribute) == 0 {
+		b = appendText(b, semconv.EventName, r.name)
+	}
+	if r.severity > 0 {
+		b = appendInt(b, semconv.LogSeverity, r.severity)
+	}
+	if len(r.severityText) > 0 {
+		b = appendText(b, semconv.LogSeverityText, r.severityText)
+	}
+	if len(r.body) > 0 {
+		b = appendAttribute(b, semconv.LogBody, r.body)
+	}
+	for _, kv := range r.attributes {
+		b = appendField(b, eventAttributes, kv)
+	}
+	return protofield.AppendNumber(b, eventDropped, r.dropped)
+}

@@ -1,0 +1,73 @@
+// Package record defines how a log record is stored: as a span without duration in its tenant's companion
+// (tenant.ID.Logs). See docs/components/records.md, and storage/FORMAT.md for the fields.
+//
+//	Converter.Convert   OTLP logs ─► the spans that are stored
+//	List                those spans ─► records
+//	Attach              records ─► events of the spans of their trace
+package record
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// Format is the block format of the first release that knows companions. Records are accepted only while every
+// process of the cluster reads it.
+const Format = 5
+
+// Share is the part of a shared budget that records may use: one in Share bytes.
+const Share = 4
+
+// ErrUnavailable is the error of a query of a companion while the cluster has processes that know none. An
+// analysis should go on without records.
+var ErrUnavailable = errors.New("log records cannot be read while the cluster has processes of an earlier release")
+
+// Kind is the name of the span that stores a record, so that a query can select records by it.
+type Kind string
+
+// The kinds of records.
+const (
+	Exception Kind = "exception" // its span has the status error, and its event is named "exception"
+	Message   Kind = "message"   // of a language model
+	Event     Kind = "event"     // any other record with a name
+	Log       Kind = "log"
+)
+
+// Record is a stored log record. It points into the trace that it was read from.
+type Record struct {
+	Kind Kind
+	Span trace.SpanID // zero if the record names no span
+	Time uint64       // nanoseconds since the Unix epoch
+	// Service and Scope name the service and its logger.
+	Service, Scope string
+	// Event is the wire form of a Span.Event with the record's name, severity, body and attributes.
+	Event []byte
+
+	id trace.SpanID // orders the records of one time
+}
+
+// List returns the records in a trace of a companion, oldest first. It leaves out those that are hidden from a
+// namespace-restricted user. stored may be nil.
+func List(stored *trace.Trace) []Record {
+	if stored == nil {
+		return nil
+	}
+	list := make([]Record, 0, len(stored.Spans))
+	for _, scope := range stored.Scopes {
+		logger := string(field(field(scope.Raw, 1), 1))
+		for i := scope.First; i < scope.End; i++ {
+			s := &stored.Spans[i]
+			event := field(s.Raw, spanEvents)
+			if event != nil {
+				list = append(list, Record{Kind: Kind(s.Name()), Span: s.Parent, Time: s.Start, Service: stored.Service(s), Scope: logger, Event: event, id: s.ID})
+			}
+		}
+	}
+	slices.SortStableFunc(list, func(a, b Record) int {
+		return cmp.Or(cmp.Compare(a.Time, b.Time), slices.Compare(a.id[:], b.id[:]))
+	})
+	return list
+}

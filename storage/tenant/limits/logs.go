@@ -1,0 +1,66 @@
+package limits
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/storage/semconv"
+)
+
+// Logs says which of a tenant's log records are kept. Records without a trace ID never are.
+type Logs struct {
+	// Mode says whether log records are kept. auto keeps them unless the tenant has ingest.drop_attributes,
+	// ingest.hash_attributes or ingest.keep_attributes, which may not cover the body, event.log.body.
+	Mode string `yaml:"mode" oneof:"auto enabled disabled"`
+	// MinSeverity is the lowest severity that is kept. Named events and exceptions are kept at any severity.
+	MinSeverity string `yaml:"min_severity" oneof:"all debug info warn error"`
+	// RateBytes is how many bytes of kept records a tenant may send per second, in addition to its spans. 0
+	// means as many as ingest.rate_bytes.
+	RateBytes setting.Bytes `yaml:"rate_bytes" min:"0"`
+}
+
+// lowestSeverity has the OTLP severity number at which each value of Logs.MinSeverity begins.
+var lowestSeverity = map[string]int{"all": 0, "debug": 5, "info": 9, "warn": 13, "error": 17}
+
+// Severity returns MinSeverity as an OTLP severity number.
+func (l *Logs) Severity() int { return lowestSeverity[cmp.Or(l.MinSeverity, "warn")] }
+
+// KeepsLogs reports whether the tenant keeps new log records.
+func (l *Limits) KeepsLogs() bool {
+	switch l.Logs.Mode {
+	case "enabled":
+		return true
+	case "disabled":
+		return false
+	}
+	return len(l.Ingest.DropAttributes)+len(l.Ingest.HashAttributes)+len(l.Ingest.KeepAttributes) == 0
+}
+
+// forCompanion derives the limits of a tenant's companion. The companion has no settings of its own. Equal
+// numbers are still separate budgets, because every component counts by tenant ID.
+func (l *Limits) forCompanion() *Limits {
+	c := &Limits{Ingest: l.Ingest, Query: l.Query, Metrics: l.Metrics, Logs: l.Logs, derived: l.derived, rules: l.rules.forRecords()}
+	if l.Logs.RateBytes > 0 {
+		c.Ingest.RateBytes, c.Ingest.BurstBytes = l.Logs.RateBytes, 0
+	}
+	c.Ingest.MaxTraceBytes = 0
+	c.Ingest.UsageAttribute, c.Ingest.UsageDimensions = "", nil
+	c.Metrics.Weighted = false // a record has the weight of its span
+	return c
+}
+
+// forRecords returns the rules for log records, whose attributes are stored on an event. What is dropped from
+// spans or hashed there must not get in through a record. r may be nil.
+func (r *Rules) forRecords() *Rules {
+	if r == nil {
+		return nil
+	}
+	out := *r
+	out.drop[Event] = slices.Concat(r.drop[Event], r.drop[Span])
+	out.hash[Event] = slices.Concat(r.hash[Event], r.hash[Span])
+	if len(r.keep[Event]) > 0 {
+		out.keep[Event] = append(slices.Clone(r.keep[Event]), pattern{text: semconv.LogSeverity}, pattern{text: semconv.LogSeverityText})
+	}
+	return &out
+}
