@@ -1,0 +1,182 @@
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	collectorlogs "go.opentelemetry.io/proto/otlp/collector/logs/v1"
+	logspb "go.opentelemetry.io/proto/otlp/logs/v1"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
+)
+
+const (
+	loggedTrace = "01010101010101010101010101010101"
+	loggedSpan  = "0202020202020202"
+)
+
+// logsClient sends the spans and records of loggedTrace to a process with multitenancy.
+type logsClient struct {
+	*testing.T
+	addr map[string]string
+	at   int64
+}
+
+func (c logsClient) post(id, path, body string) (int, string) {
+	c.Helper()
+	r, err := http.NewRequestWithContext(c.Context(), http.MethodPost, "http://"+c.addr["ports.otlp_http"]+path, strings.NewReader(body))
+	if err != nil {
+		c.Fatal(err)
+	}
+	r.Header.Set("Content-Type", "application/json")
+	r.Header.Set("X-Scope-OrgID", id)
+	return do(c.T, r)
+}
+
+func resourceIn(namespace string) string {
+	return `"resource":{"attributes":[{"key":"service.name","value":{"stringValue":"shop"}},{"key":"k8s.namespace.name","value":{"stringValue":"` + namespace + `"}}]}`
+}
+
+// log sends one record. severity is JSON.
+func (c logsClient) log(id, namespace, span, severity, text string) (int, string) {
+	c.Helper()
+	return c.post(id, "/v1/logs", fmt.Sprintf(`{"resourceLogs":[{%s,"scopeLogs":[{"logRecords":[{"traceId":%q,"spanId":%q,"timeUnixNano":"%d","severityNumber":%s,"body":{"stringValue":%q}}]}]}]}`,
+		resourceIn(namespace), loggedTrace, span, c.at, severity, text))
+}
+
+func (c logsClient) span(id string) {
+	c.Helper()
+	code, body := c.post(id, "/v1/traces", fmt.Sprintf(`{"resourceSpans":[{%s,"scopeSpans":[{"spans":[{"traceId":%q,"spanId":%q,"name":"pay","startTimeUnixNano":"%d","endTimeUnixNano":"%[4]d"}]}]}]}`,
+		resourceIn("front"), loggedTrace, loggedSpan, c.at))
+	if code != http.StatusOK {
+		c.Fatalf("span: %d %s", code, body)
+	}
+}
+
+// expect checks how often some texts are in the answer of a port.
+func (c logsClient) expect(id, namespaces, port, path string, code int, counts map[string]int) {
+	c.Helper()
+	r, err := http.NewRequestWithContext(c.Context(), http.MethodGet, "http://"+c.addr[port]+path, nil)
+	if err != nil {
+		c.Fatal(err)
+	}
+	r.Header.Set("X-Scope-OrgID", id)
+	if namespaces != "" {
+		r.Header.Set("Clew-Namespaces", namespaces)
+	}
+	got, body := do(c.T, r)
+	if got != code {
+		c.Fatalf("%s of %s: %d %.2000s, want %d", path, id, got, body, code)
+	}
+	for text, n := range counts {
+		if strings.Count(body, text) != n {
+			c.Errorf("%s of %s: want %q %d times in %.2000s", path, id, text, n, body)
+		}
+	}
+}
+
+func TestLogRecordsReachTheirTrace(t *testing.T) {
+	cfg := testConfig(t)
+	cfg.Multitenancy, cfg.SelfTracing.Enabled = true, false
+	const path = "/api/traces/" + loggedTrace
+	check := func(c logsClient) {
+		all := map[string]int{"card declined": 1, "span is lost": 1, "clew.log.span_id": 1, "of the bank": 1, "over.grpc": 1, "chatter": 0}
+		c.expect("a", "", "ports.tempo", path, http.StatusOK, all)
+		c.expect("a", "", "ports.jaeger", path, http.StatusOK, all)
+		c.expect("a|b", "", "ports.tempo", path, http.StatusOK, all)
+		c.expect("a", "front", "ports.tempo", path, http.StatusOK, map[string]int{"card declined": 1, "of the bank": 0, `"clew.log"`: 2})
+		c.expect("b", "", "ports.tempo", path, http.StatusOK, map[string]int{"clew.log": 0})
+		c.expect("a~logs", "", "ports.tempo", path, http.StatusBadRequest, nil)
+		c.expect("a", "", "ports.tempo", "/status/tenants", http.StatusOK, map[string]int{"~logs": 0})
+	}
+	runFor(t, cfg, func(addr map[string]string) {
+		c := logsClient{t, addr, time.Now().UnixNano()}
+		for _, r := range [][4]string{
+			{"front", loggedSpan, "17", "card declined"},
+			{"front", loggedSpan, `"error"`, "card declined"}, // a retry, as a person would spell it
+			{"front", "0303030303030303", "13", "span is lost"},
+			{"bank", loggedSpan, "13", "of the bank"},
+		} {
+			if code, body := c.log("a", r[0], r[1], r[2], r[3]); code != http.StatusOK || body != "{}" {
+				t.Fatalf("%v: %d %s", r, code, body)
+			}
+		}
+		if _, body := c.log("a", "front", loggedSpan, "9", "chatter"); !strings.Contains(body, "rejectedLogRecords") || !strings.Contains(body, "limits.logs.min_severity") {
+			t.Errorf("a record below the severity: %s", body)
+		}
+		if code, _ := c.log("a~logs", "front", loggedSpan, "17", "direct"); code != http.StatusBadRequest {
+			t.Errorf("a push to the companion: %d", code)
+		}
+		c.exportOverGRPC("a", "over.grpc")
+		c.expect("a", "", "ports.tempo", path, http.StatusNotFound, nil)
+		c.span("a")
+		c.span("b")
+		check(c)
+		c.expect("a", "", "ports.tempo", "/metrics", http.StatusOK, map[string]int{"clew_ingester_live_spans 2\n": 1, `clew_distributor_spans_total{tenant="a"} 1` + "\n": 1})
+	})
+	runFor(t, cfg, func(addr map[string]string) {
+		c := logsClient{T: t, addr: addr}
+		check(c)
+		if code, body, _ := ask(t, http.MethodPost, "http://"+addr["ports.tempo"]+"/flush", "a", "", ""); code >= 300 {
+			t.Fatalf("flush: %d %s", code, body)
+		}
+		check(c)
+	})
+}
+
+func (c logsClient) exportOverGRPC(id, name string) {
+	conn, err := grpc.NewClient(c.addr["ports.otlp_grpc"], grpc.WithTransportCredentials(insecure.NewCredentials()))
+	if err != nil {
+		c.Fatal(err)
+	}
+	defer conn.Close()
+	r := &logspb.LogRecord{TraceId: []byte(strings.Repeat("\x01", 16)), SpanId: []byte(strings.Repeat("\x02", 8)), ObservedTimeUnixNano: uint64(c.at), EventName: name}
+	req := &collectorlogs.ExportLogsServiceRequest{ResourceLogs: []*logspb.ResourceLogs{{ScopeLogs: []*logspb.ScopeLogs{{LogRecords: []*logspb.LogRecord{r, {}}}}}}}
+	resp, err := collectorlogs.NewLogsServiceClient(conn).Export(metadata.AppendToOutgoingContext(c.Context(), "x-scope-orgid", id), req)
+	if err != nil || resp.GetPartialSuccess().GetRejectedLogRecords() != 1 {
+		c.Fatalf("one record with a trace ID and one without: %v, %v", resp, err)
+	}
+}
+
+func TestLogRecordsObeyLimits(t *testing.T) {
+	cfg := testConfig(t)
+	cfg.Multitenancy, cfg.SelfTracing.Enabled = true, false
+	runFor(t, cfg, func(addr map[string]string) {
+		c := logsClient{t, addr, time.Now().UnixNano()}
+		set := func(id, patch string) {
+			if code, body, _ := ask(t, http.MethodPatch, "http://"+addr["ports.tempo"]+"/api/overrides", id, "", patch); code != http.StatusOK {
+				t.Fatalf("%s: %d %s", patch, code, body)
+			}
+		}
+		set("careful", `{"ingest":{"drop_attributes":["event.log.body"]}}`)
+		if _, body := c.log("careful", "front", loggedSpan, "17", "secret"); !strings.Contains(body, "logs_disabled") {
+			t.Errorf("a tenant that drops attributes: %s", body)
+		}
+		set("careful", `{"logs":{"mode":"enabled","min_severity":"all"}}`)
+		c.log("careful", "front", loggedSpan, "1", "secret")
+		c.span("careful")
+		c.expect("careful", "", "ports.tempo", "/api/traces/"+loggedTrace, http.StatusOK, map[string]int{`"clew.log"`: 1, "secret": 0})
+
+		set("flood", `{"ingest":{"rate_bytes":"1KiB"}}`)
+		c.log("flood", "front", loggedSpan, "17", strings.Repeat("x", 1<<20))
+		if code, body := c.log("flood", "front", loggedSpan, "17", "more"); code != http.StatusTooManyRequests {
+			t.Errorf("after a flood: %d %s", code, body)
+		}
+		c.span("flood")
+	})
+}
+
+func TestLogRecordsWaitForTheNewFormat(t *testing.T) {
+	cfg := testConfig(t)
+	cfg.Storage.BlockFormat = 4
+	runFor(t, cfg, func(addr map[string]string) {
+		c := logsClient{t, addr, time.Now().UnixNano()}
+		if code, body := c.log("a", "front", loggedSpan, "17", "early"); code != http.StatusServiceUnavailable || !strings.Contains(body, "storage.block_format") {
+			t.Errorf("%d %s", code, body)
+		}
+	})
+}
