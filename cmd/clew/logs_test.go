@@ -82,6 +82,7 @@ func (c logsClient) expect(id, namespaces, port, path string, code int, counts m
 func TestLogRecordsReachTheirTrace(t *testing.T) {
 	cfg := testConfig(t)
 	cfg.Multitenancy, cfg.SelfTracing.Enabled = true, false
+	cfg.Frontend.MultiTenantQueries = true
 	const path = "/api/traces/" + loggedTrace
 	check := func(c logsClient) {
 		all := map[string]int{"card declined": 1, "span is lost": 1, "clew.log.span_id": 1, "of the bank": 1, "over.grpc": 1, "chatter": 0}
