@@ -201,14 +201,16 @@ func (d *Differences) shift(attribute string) (shift float64) {
 }
 
 // newValue returns the value or range, if any, that nearly all selected calls have and that few earlier calls had.
-// before compares the two halves of the earlier time. A release is preferred, because it explains other changes.
-func (d *Differences) newValue(before *Differences) []Cause {
+// before compares the two halves of the earlier time, and now has all calls of the finding's time. A release is
+// preferred, because it explains other changes.
+func (d *Differences) newValue(before, now *Differences) []Cause {
 	var found []candidate
 	for i := range d.Attributes {
 		a := &d.Attributes[i]
 		c := candidateOf(a, a.typical[:1])
 		switch {
 		case !d.mayExplain(a) || c.Others > maxEarlierShare*c.Affected:
+		case c.count(now.compared[a.Attribute]).both() < 2*c.Others*now.spans.both(): // it is as frequent as ever
 		case isRelease(a.Attribute) && c.Affected >= minReleased:
 			found = append(found, c)
 		case isInstance(a.Attribute) || c.Affected < minEverywhere || c.evidence < minCauseEvidence:

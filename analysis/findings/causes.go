@@ -19,6 +19,8 @@ const (
 	minShownGap = 0.05
 	// maxChecked limits the candidates for a cause that are checked with further queries.
 	maxChecked = 3
+	// An attribute with at most maxKinds values may name kinds of calls, whose latencies are compared one by one.
+	maxKinds = 30
 	// minEarlier is the shortest time before a finding whose calls are read.
 	minEarlier = 6 * time.Minute
 )
@@ -152,19 +154,60 @@ func (s *causeSearch) among(ctx context.Context) ([]Cause, error) {
 // firstValid returns the first candidate that does not merely accompany the problem.
 func (s *causeSearch) firstValid(ctx context.Context, candidates []candidate) (Cause, bool, error) {
 	for _, c := range candidates[:min(len(candidates), maxChecked)] {
-		var spurious bool
-		var err error
-		if c.interval != (interval{}) || isID(c.Attribute) && !isInstance(c.Attribute) {
-			spurious, err = s.drifts(ctx, &c)
-		}
-		if !spurious && err == nil && strings.HasPrefix(s.bad, "duration") && !strings.HasPrefix(c.Attribute, "resource.") {
-			spurious, err = s.wasAlwaysSlower(ctx, &c)
-		}
+		spurious, err := s.isSpurious(ctx, &c)
 		if !spurious || err != nil {
 			return c.Cause, err == nil, err
 		}
 	}
 	return Cause{}, false, nil
+}
+
+// isSpurious reports whether one of the checks of a candidate rules it out.
+func (s *causeSearch) isSpurious(ctx context.Context, c *candidate) (bool, error) {
+	for _, check := range []func(context.Context, *candidate) (bool, error){s.marksKind, s.drifts, s.wasAlwaysBad, s.wasAlwaysSlower} {
+		is, err := check(ctx, c)
+		if is || err != nil {
+			return is, err
+		}
+	}
+	return false, nil
+}
+
+// marksKind reports whether a candidate is the only value of an attribute that some kinds of spans always have, and
+// others never: the port in the spans of queries, but not in those of a pool. It tells no calls of one kind apart.
+func (s *causeSearch) marksKind(ctx context.Context, c *candidate) (bool, error) {
+	of, names := s.now.compared[c.Attribute], s.now.compared["name"]
+	if of == nil || names == nil || len(of.values) != 1 || len(names.values) < 2 {
+		return false, nil
+	}
+	with, err := s.count(ctx, s.calls+" && "+c.Condition)
+	if err != nil || with.compared["name"] == nil {
+		return false, err
+	}
+	var alike float64
+	for name := range with.compared["name"].values {
+		alike += names.count(name).both()
+	}
+	return with.spans.both() >= (1-minShownGap)*alike, nil
+}
+
+// wasAlwaysBad reports whether too few of the affected calls with a candidate are new. The calls of a large model may
+// always have been slow, and those of a crawler may always have failed.
+func (s *causeSearch) wasAlwaysBad(ctx context.Context, c *candidate) (bool, error) {
+	bad, all := s.now.spans[selected], s.now.spans.both()
+	areFew := func(usual float64) bool { return c.Affected*bad-usual*all < minCovered*(bad-s.usual*all) }
+	if s.bad == "" || !areFew(s.usual) { // even if all usual bad calls had it
+		return false, nil
+	}
+	comparison, err := s.comparison(s.calls+" && "+s.bad, c.Condition, s.earlier(), period{})
+	if err != nil {
+		return false, err
+	}
+	earlier, err := s.countCalls(ctx, comparison, false)
+	if err != nil {
+		return false, err
+	}
+	return areFew(s.usual * earlier.spans[selected] / max(earlier.spans.both(), 1)), nil
 }
 
 // readEarlier sets s.before.
@@ -188,6 +231,9 @@ func (s *causeSearch) readEarlier(ctx context.Context) error {
 // drifts reports whether a candidate's values are new, and its attribute was already changing before the finding,
 // as a counter or the ID of a batch does. Such values coincide with any change in time.
 func (s *causeSearch) drifts(ctx context.Context, c *candidate) (bool, error) {
+	if c.interval == (interval{}) && (!isID(c.Attribute) || isInstance(c.Attribute)) {
+		return false, nil
+	}
 	if err := s.readEarlier(ctx); err != nil {
 		return false, err
 	}
@@ -198,25 +244,67 @@ func (s *causeSearch) drifts(ctx context.Context, c *candidate) (bool, error) {
 	return s.before.shift(c.Attribute) >= minDrift, nil
 }
 
-// wasAlwaysSlower reports whether the calls without a candidate have slowed down about as much as those with it.
-// If all calls take longer, the slowest are those that were always slower, such as large requests.
+// wasAlwaysSlower reports whether many calls without a candidate have slowed down about as much as those with it.
+// If all calls take longer, the slowest are those that were always slower, such as large requests. Each other value
+// is judged by itself: a small model may have slowed down with the large one, while embeddings have not.
 func (s *causeSearch) wasAlwaysSlower(ctx context.Context, c *candidate) (bool, error) {
-	var medians [2][2]float64 // with and without it; before and now
-	for i, condition := range []string{c.Condition, "!(" + c.Condition + ")"} {
-		for j, p := range []period{s.earlier(), s.during} {
-			q, err := traceql.Parse(spansOf(s.service, s.calls+" && "+condition) + " | quantile_over_time(duration, 0.5)")
-			if err != nil {
-				return false, err
-			}
-			a, err := s.source.QueryMetrics(ctx, s.tenant, &traceql.MetricsRequest{Query: q, Start: p.from, End: p.to, Instant: true})
-			if err != nil || len(a.Series) == 0 || len(a.Series[0].Points) == 0 || a.Series[0].Points[0].Value <= 0 {
-				return false, err
-			}
-			medians[i][j] = a.Series[0].Points[0].Value
+	if !strings.HasPrefix(s.bad, "duration") || strings.HasPrefix(c.Attribute, "resource.") {
+		return false, nil
+	}
+	with, err := s.slowdowns(ctx, c.Condition, "")
+	if err != nil || with[""] == 0 {
+		return false, err
+	}
+	isAlike := func(slowdown float64) bool { return slowdown >= minFactor && slowdown >= math.Sqrt(with[""]) }
+	without, err := s.slowdowns(ctx, "!("+c.Condition+")", "")
+	of := s.now.compared[c.Attribute]
+	if err != nil || isAlike(without[""]) || c.literals == nil || of == nil || len(of.values) < 3 || len(of.values) > maxKinds {
+		return isAlike(without[""]), err
+	}
+	byValue, err := s.slowdowns(ctx, "!("+c.Condition+")", c.Attribute)
+	var alike float64
+	for value, slowdown := range byValue {
+		if n := of.count(value).both(); n >= minBaselineCalls/2 && isAlike(slowdown) {
+			alike += n
 		}
 	}
-	with, without := medians[0][1]/medians[0][0], medians[1][1]/medians[1][0]
-	return without >= 1.5 && without >= math.Sqrt(with), nil
+	return alike >= c.count(of).both()/2, err
+}
+
+// slowdowns returns the factor by which the median of the calls that match a condition has risen. It has one for each
+// literal of the attribute by, or else one for "".
+func (s *causeSearch) slowdowns(ctx context.Context, condition, by string) (map[string]float64, error) {
+	text := spansOf(s.service, s.calls+" && "+condition) + " | quantile_over_time(duration, 0.5)"
+	if by != "" {
+		text += " by (" + by + ")"
+	}
+	q, err := traceql.Parse(text)
+	if err != nil {
+		return nil, err
+	}
+	medians := [2]map[string]float64{{}, {}}
+	for i, p := range []period{s.earlier(), s.during} {
+		a, err := s.source.QueryMetrics(ctx, s.tenant, &traceql.MetricsRequest{Query: q, Start: p.from, End: p.to, Instant: true})
+		if err != nil {
+			return nil, err
+		}
+		for _, series := range a.Series {
+			value := ""
+			if at := slices.IndexFunc(series.Labels, func(l traceql.Attribute) bool { return l.Name == by }); at >= 0 {
+				value = series.Labels[at].Value.String()
+			}
+			if len(series.Points) > 0 {
+				medians[i][value] = series.Points[0].Value
+			}
+		}
+	}
+	factors := map[string]float64{}
+	for value, before := range medians[0] {
+		if before > 0 {
+			factors[value] = medians[1][value] / before
+		}
+	}
+	return factors, nil
 }
 
 // frequentValues looks for a cause in the attributes that have too many values to be compared, such as IDs. The
@@ -264,7 +352,7 @@ func (s *causeSearch) changed(ctx context.Context) ([]Cause, *Differences, error
 		d.Completeness = s.before.Completeness
 	}
 	d.rank(c.Selection)
-	return d.newValue(s.before), d, nil
+	return d.newValue(s.before, s.now), d, nil
 }
 
 // recount returns a cause with its fractions among all calls.

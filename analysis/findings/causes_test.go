@@ -90,6 +90,7 @@ func TestCauses(t *testing.T) {
 	for _, c := range []struct {
 		name, bad, want string
 		perMinute       int
+		usual           float64
 		part            part
 		shape           func(c *testCall)
 	}{
@@ -155,6 +156,37 @@ func TestCauses(t *testing.T) {
 				c.ms *= 8
 			}
 		}},
+		{name: "a port that only queries have", bad: slow, want: `name = "query"`, shape: func(c *testCall) {
+			if c.n%2 == 0 {
+				c.name, c.attributes["a.port"], c.ms = "query", 5432, c.ms*pick(c.during(), 10.0, 1)
+			}
+		}},
+		{name: "a port that two kinds of queries have", bad: slow, want: `(name = "q0" || name = "q2")`, shape: func(c *testCall) {
+			if c.n%2 == 0 {
+				c.name, c.attributes["server.port"], c.ms = fmt.Sprint("q", c.n%4), 5432, c.ms*pick(c.during(), 10.0, 1)
+			}
+		}},
+		{name: "a coupon that only some calls have", bad: failed, want: `span.coupon = "x"`, shape: func(c *testCall) {
+			if c.name = fmt.Sprint("op", c.n%2); c.n%5 == 0 {
+				c.attributes["coupon"], c.failed = "x", c.during()
+			}
+		}},
+		{name: "the large model is as slow as ever", bad: slow, usual: 0.4, want: none, shape: func(c *testCall) {
+			c.attributes["model"] = pick(c.n%5 < 2, "large", "small")
+			if c.n%5 < 2 || sometimes(c, 0.15) {
+				c.ms *= 10
+			}
+		}},
+		{name: "both models have slowed down, and embeddings have not", bad: slow, want: none, shape: func(c *testCall) {
+			model := min(c.n%5, 2)
+			c.attributes["model"] = []string{"large", "small", "embedding"}[model]
+			c.ms *= []float64{1.5, 0.3, 0.1}[model] * pick(c.during() && model < 2, 5.0, 1)
+		}},
+		{name: "only the large model has slowed down", bad: slow, want: `span.model = "large"`, shape: func(c *testCall) {
+			model := min(c.n%5, 2)
+			c.attributes["model"] = []string{"large", "small", "embedding"}[model]
+			c.ms *= []float64{1.5, 0.3, 0.1}[model] * pick(c.during() && model == 0, 5.0, 1)
+		}},
 		{name: "an attribute that repeats the duration", bad: slow, want: none, shape: func(c *testCall) {
 			if sometimes(c, 0.3) {
 				c.ms *= 10
@@ -187,7 +219,7 @@ func TestCauses(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			source := callsWith(t, max(c.perMinute, 200), c.shape)
-			q := &causeQuery{service: traffic.Service{Name: "pay"}, calls: "kind = server", bad: c.bad, part: c.part,
+			q := &causeQuery{service: traffic.Service{Name: "pay"}, calls: "kind = server", bad: c.bad, part: c.part, usual: c.usual,
 				since: faultStart, until: faultStart.Add(ofFault), during: periodOf(faultStart, faultStart.Add(ofFault))}
 			found := &Finding{Operation: "charge"}
 			if _, err := (&finder{source: source, tenant: tenant.Single, Answer: &Answer{}}).findCauses(t.Context(), found, q); err != nil {

@@ -33,7 +33,7 @@ func (g *group) finding() *Finding {
 	if len(own) == 1 && f.Dependency == "" && lead.what() != Calls {
 		f.Operation = own[0].operation
 	}
-	if lead.isCount() {
+	if lead.isCount() || lead.ownPool {
 		f.Peer = dependencyLabel(lead.dependency)
 	}
 	blamed, dependency := lead.service, dependencyLabel(lead.blamed())
@@ -53,8 +53,8 @@ func (g *group) finding() *Finding {
 	default:
 		f.Incident = hashOf(dependencyLabel(lead.node()))
 	}
-	for _, e := range slices.Concat(g.members, g.symptoms) {
-		if e.service != blamed && nodeOf(e.service) != lead.node() && !e.isCount() && !slices.Contains(f.Suffering, e.service.Name) {
+	for _, e := range g.episodes() {
+		if e.service != blamed && nodeOf(e.service) != lead.node() && g.suffers(e) && !slices.Contains(f.Suffering, e.service.Name) {
 			f.Suffering = append(f.Suffering, e.service.Name)
 		}
 	}
@@ -73,6 +73,16 @@ func (g *group) finding() *Finding {
 		f.Only = lead.part.condition()
 	}
 	return f
+}
+
+// suffers reports whether an episode is about calls that fail or are slow in the time of a group. Other callers of
+// a slow database do not suffer if their latency merely drifts.
+func (g *group) suffers(e *episode) bool {
+	from, to := g.stepsOf(e)
+	if e.isCount() || from == to {
+		return false
+	}
+	return e == g.lead() || e.cause != nil && e.root().service == g.lead().service || e.isStriking() || e.ownHarm().delay() >= noticeable
 }
 
 // countedSpans returns the TraceQL for the spans that an episode counts.
@@ -102,7 +112,7 @@ func (g *group) origin() Origin {
 		return Wait
 	case lead.blamed().Name != "":
 		return Dependency
-	case lead.verdict != nil && lead.verdict.Origin == Own:
+	case lead.ownPool || lead.verdict != nil && lead.verdict.Origin == Own:
 		return Own
 	}
 	return ""
@@ -140,6 +150,9 @@ func isUnnamed(n rollups.Node) bool {
 func (g *group) own() (own []*episode) {
 	for _, e := range g.members {
 		if e != g.lead() && cmp.Or(e.stage, g.lead().stage) != derived.NoStage { // stages repeat each other, and their calls
+			continue
+		}
+		if !e.isCount() && e.isEntry() != g.lead().isEntry() { // an inner operation repeats the requests that it is in
 			continue
 		}
 		same := func(o *episode) bool { return o.operation == e.operation && o.kind == e.kind }

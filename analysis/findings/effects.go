@@ -104,6 +104,10 @@ func (e *episode) isUnanswered() bool {
 // found: more calls for each request, or the only callee that has gone silent.
 func (g *graph) countAsCause(e *episode, all []*episode) (cause *episode) {
 	for _, o := range all {
+		// A statement that is repeated shifts the durations of all calls to its database, though none is slower.
+		if o.what() == Calls && e.what() == Slow && o.subject == e.subject && max(o.from-e.from, e.from-o.from) <= 1 && o.root() != e {
+			return o
+		}
 		if !o.isCount() || !e.beginsWith(o) || o.root() == e || e.dependency.Name != "" {
 			continue
 		}

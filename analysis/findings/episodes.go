@@ -73,13 +73,18 @@ type episode struct {
 	partFactor float64 // the largest factor of any part of the subject
 	began      int     // for Creep: the step in which the rise began
 
-	// verdict is set if traces have shown where the episode arises. harm is set by traces too, and for counts.
+	// verdict is set if traces have shown where the episode arises. sampled has affected calls from those traces.
+	// harm is set for counts.
 	verdict   *verdict
+	sampled   []*span
+	elsewhere float64 // the share of those whose trouble does not arise in the place of the verdict
 	harm      *Harm
 	outer     bool // traces have shown that its calls are the first of their requests in the service
 	calling   bool // or that they do nothing but call another service
 	sameSpeed bool // or that nothing in them is slower, so that they must consist of more or other spans
 	suspect   bool // see confirm.go
+	nested    bool // traces have shown that a call has two client spans, one inside the other
+	ownPool   bool // the calls wait for their service's pool, and its database is not to blame
 	// callee is set if the calls wait for that service, or fail on the way to it.
 	callee rollups.Node
 	wait   *Change // of answered calls

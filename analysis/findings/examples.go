@@ -61,7 +61,7 @@ func (g *group) beforehand() period {
 }
 
 // countExamples finds the examples of a finding about counts. Silence has only a call from before it.
-func (f *finder) countExamples(ctx context.Context, found *Finding) (err error) {
+func (f *finder) countExamples(ctx context.Context, found *Finding, during period) (err error) {
 	g := found.group
 	lead := g.lead()
 	affected := found.Query
@@ -69,7 +69,7 @@ func (f *finder) countExamples(ctx context.Context, found *Finding) (err error) 
 		affected = fmt.Sprintf("%s | count() > %.0f", found.Query, max(math.Floor(lead.now-0.5), 1))
 	}
 	if found.Kind != Silent {
-		if found.Example, err = f.example(ctx, affected, periodOf(g.fleet.readable(g.from, g.to, g.ongoing))); err != nil {
+		if found.Example, err = f.example(ctx, affected, during); err != nil {
 			return err
 		}
 	}

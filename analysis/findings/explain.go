@@ -19,8 +19,8 @@ const (
 	// The search for causes reads at most comparedMinutes of an episode. It reads fewer minutes if they
 	// hold more than comparedSpans spans of all services.
 	comparedMinutes, comparedSpans = 30, 1e6
-	// maxMessageBytes is the maximum length of Finding.Message in bytes.
-	maxMessageBytes = 300
+	// maxTextBytes is the maximum length of Finding.Message and Finding.Statement.
+	maxTextBytes = 300
 )
 
 // period selects the spans that start in (from, to], in nanoseconds since the Unix epoch.
@@ -45,16 +45,27 @@ func (fl *fleet) readable(first, last int, latest bool) (from, to time.Time) {
 	}
 }
 
+// readableOf returns the part of an episode whose spans are read. For a job, that has its last runs.
+func (fl *fleet) readableOf(e *episode) (from, to time.Time) {
+	if e.isFailingJob() {
+		return fl.line.time(max(e.from, e.to-minJudgedCalls*e.period)), fl.line.time(e.to)
+	}
+	return fl.readable(e.from, e.to, e.ongoing)
+}
+
 // explain reads spans to find the causes, error message and examples of a finding. It looks only at the
 // operation with the strongest evidence: with several operations, any attribute that distinguishes them
 // would look like a cause.
 func (f *finder) explain(ctx context.Context, found *Finding) error {
 	g := found.group
 	lead := g.lead()
+	during, since := periodOf(g.fleet.readableOf(lead)), g.line.time(g.since())
 	if lead.isCount() {
-		return f.countExamples(ctx, found)
+		if err := f.findStatement(ctx, found, during); err != nil {
+			return err
+		}
+		return f.countExamples(ctx, found, during)
 	}
-	during, since := periodOf(g.fleet.readable(g.from, g.to, g.ongoing)), g.line.time(g.since())
 	bad := lead.badCalls()
 	d, err := f.compare(ctx, lead, lead.calls(), bad, during, period{})
 	if err != nil {
@@ -71,6 +82,13 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 		}
 		found.Query, found.Selection = spansOf(lead.spanService(), lead.calls()), spansOf(lead.spanService(), lead.calls()+" && "+bad)
 	}
+	if lead.nested && lead.dependency.Name != "" { // the outer span says more about the call
+		lead.peerFilter = lead.calls() + " && !(parent.span:kind = client)"
+		found.Query, found.Selection = spansOf(lead.spanService(), lead.calls()), spansOf(lead.spanService(), lead.calls()+" && "+bad)
+		if d, err = f.compare(ctx, lead, lead.calls(), bad, during, period{}); err != nil {
+			return err
+		}
+	}
 	calls, err := f.findCauses(ctx, found, &causeQuery{
 		service: lead.spanService(), calls: lead.calls(), bad: bad, since: since, until: g.line.time(g.to), during: during,
 		usual: lead.usual.share(lead.test), part: lead.part, weighted: lead.during.Estimated() || lead.usual.Estimated(), compared: d,
@@ -86,6 +104,9 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 			}
 		}
 		found.Message, failure = d.message()
+	}
+	if err := f.findStatement(ctx, found, during); err != nil {
+		return err
 	}
 	return f.examples(ctx, found, calls, failure, during)
 }
@@ -138,8 +159,13 @@ func (d *Differences) message() (best, condition string) {
 			best, condition, most = text, attribute+" = "+strconv.Quote(text), n
 		}
 	}
-	if len(best) > maxMessageBytes {
-		return strings.ToValidUTF8(best[:maxMessageBytes], "") + "…", condition
+	return shortened(best), condition
+}
+
+// shortened cuts a text from spans to maxTextBytes.
+func shortened(text string) string {
+	if len(text) > maxTextBytes {
+		return strings.ToValidUTF8(text[:maxTextBytes], "") + "…"
 	}
-	return best, condition
+	return text
 }

@@ -84,8 +84,10 @@ type Finding struct {
 	Wait   *Change `json:"wait,omitempty"`
 	// Down is set if the blamed service sends no spans at all.
 	Down bool `json:"down,omitempty"`
-	// Peer is the queue of a Lag, or what a service calls more often.
+	// Peer is the queue of a Lag, what a service calls more often, or the database of a pool that it waits for.
 	Peer string `json:"peer,omitempty"`
+	// Statement is what most of the affected calls to a database or a cache run, without its values.
+	Statement string `json:"statement,omitempty"`
 	// StatusCode is the code of a Status.
 	StatusCode string `json:"statusCode,omitempty"`
 	Harm       *Harm  `json:"harm,omitempty"`
@@ -120,6 +122,10 @@ type Finding struct {
 	Normal    *Example `json:"normal,omitempty"`
 
 	group *group
+	// statementShare is the share of the added bad calls that run Statement.
+	statementShare float64
+	// onlyTail is set if the median has changed far less than the percentile in Measure.
+	onlyTail bool
 }
 
 // Services returns the names of all services that the text of a finding may name.

@@ -29,6 +29,7 @@ type group struct {
 	harm     Harm
 	traced   bool // traces have shown the harm
 	severity Severity
+	noticed  bool // somebody would notice it, even if it is Minor
 	standing
 }
 
@@ -40,7 +41,7 @@ func (g *group) since() int { return min(g.from, g.lead().start()) }
 // blamed returns the dependency or the callee that an episode blames. It has no name if the episode blames its own
 // service.
 func (e *episode) blamed() rollups.Node {
-	if e.isCount() {
+	if e.isCount() || e.ownPool {
 		return rollups.Node{}
 	}
 	return cmp.Or(e.callee, e.dependency)
@@ -104,6 +105,7 @@ func (fl *fleet) fold(episodes []*episode) []*group {
 	graph := &graph{fl, map[rollups.Node]map[rollups.Node]bool{}}
 	episodes = fl.anchor(fl.withoutCallersWaits(episodes))
 	graph.link(episodes)
+	fl.markPoolWaits(episodes)
 	groups := fl.group(episodes)
 	for _, g := range groups {
 		g.weigh()
@@ -182,20 +184,22 @@ func (fl *fleet) group(episodes []*episode) (groups []*group) {
 // precedence orders the kinds of change in one place. The first describes the incident best.
 func (g *group) precedence() int {
 	switch e := g.lead(); {
-	case e.isUnanswered() && e.what() == Errors:
+	case e.isUnanswered() && e.what() == Errors && e.during.share(failed) >= largeErrorShare: // more than a restart
 		return 0
-	case e.what() == Silent && e.role == whole:
+	case g.fleet.isMute(e):
 		return 1
-	case e.what() == Calls && g.severity != Minor:
+	case e.what() == Calls && g.noticed, e.what() == Errors && e.during.share(failed) >= outageShare: // timeouts are slow too
 		return 2
 	case !e.isCount():
 		return 3
-	case e.what() == Silent:
+	case e.what() == Lag: // it tells why a consumer is silent
 		return 4
+	case e.what() == Silent:
+		return 5
 	case e.what() == Traffic:
-		return 6
+		return 7
 	}
-	return 5
+	return 6
 }
 
 // merged joins the groups that are different kinds of change in one place at one time.
@@ -312,7 +316,7 @@ func (g *graph) causeOf(e *episode, all []*episode) (cause *episode) {
 // waited returns the excess time or errors on each outgoing edge of e's service during the episode.
 func (g *graph) waited(e *episode) (lost []float64) {
 	for _, c := range g.calls[nodeOf(e.service)] {
-		usual := g.sumOf(c.points, func(step int) bool { _, ok := slices.BinarySearch(e.baselineSteps, step); return ok })
+		usual := g.sumOf(c.points, e.inBaseline)
 		during := g.sumOf(c.points, e.includes)
 		lost = append(lost, during.excess(&usual, e.what()))
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/clewtrace/clew/analysis/traffic"
 )
 
-// Harm is what a finding has cost at the entry points: the root spans of traces, and the consumers of messages.
-// The numbers are estimates, and count only what exceeds the baseline.
+// Harm is what a finding has cost in its time at the entry points: the root spans of traces, and the consumers of
+// messages. The numbers are estimates, and count only what exceeds the baseline.
 type Harm struct {
 	// Lost counts the requests that failed, and Delayed those that were slow. Waited is the sum of their delays
 	// in seconds.
@@ -21,36 +21,22 @@ type Harm struct {
 	background float64
 }
 
-// Severity is the class by which findings are ranked first.
-type Severity string
-
-// The severities.
-const (
-	Critical Severity = "critical" // a service is dead, or most calls of an operation fail
-	Major    Severity = "major"
-	Minor    Severity = "minor" // no request is lost, and none waits noticeably
-)
-
 const (
 	// A request that waits patience seconds longer counts as lost.
 	patience = 5.0
-	// A delay of a request below noticeable seconds is Minor. It is no finding unless the calls have become
-	// strikingFactor times slower, which warns of worse. Once it is over, it must also have added up to patience.
-	noticeable, strikingFactor = 0.025, 2.5
-	// backgroundWeight is the weight of messages and of work that nobody waits for. unseenWeight is that of a
-	// change in a service whose entry points show none.
+	// backgroundWeight is the weight of messages and of the runs of jobs. unseenWeight is that of a change in a
+	// service whose entry points show none.
 	backgroundWeight, unseenWeight = 0.1, 0.25
-	// outageShare is the share of failed calls that makes a finding Critical.
-	outageShare = 0.5
 )
 
 // delay returns the mean delay of the delayed requests.
 func (h *Harm) delay() float64 { return h.Waited / max(h.Delayed, 1) }
 
+// weight returns how many requests of users one of the harmed requests is worth.
+func (h *Harm) weight() float64 { return 1 - (1-backgroundWeight)*h.background }
+
 // score converts harm to a number of lost requests.
-func (h *Harm) score() float64 {
-	return (h.Lost + min(h.Waited/patience, h.Delayed)) * (1 - (1-backgroundWeight)*h.background)
-}
+func (h *Harm) score() float64 { return (h.Lost + min(h.Waited/patience, h.Delayed)) * h.weight() }
 
 func (h *Harm) add(o *Harm) {
 	if all := h.Lost + h.Delayed + o.Lost + o.Delayed; all > 0 {
@@ -60,13 +46,20 @@ func (h *Harm) add(o *Harm) {
 }
 
 // ownHarm returns the harm of an episode if each of its calls were a request.
-func (e *episode) ownHarm() *Harm {
-	added := max(e.during.bad[e.test]-e.during.Calls*e.usual.share(e.test), 0)
-	h := &Harm{Lost: added}
-	if e.what() == Slow {
+func (e *episode) ownHarm() *Harm { return e.harmIn(&e.during) }
+
+// harmIn is ownHarm for some of the calls of an episode.
+func (e *episode) harmIn(during *tally) *Harm {
+	bad := during.bad[e.test]
+	added := max(bad-during.Calls*e.usual.share(e.test), 0)
+	if e.verdict != nil {
+		bad *= 1 - e.elsewhere
+	}
+	h := &Harm{Lost: min(added, bad)}
+	if e.what() == Slow && during.bad[e.test] > 0 {
 		// The median of the slow calls keeps a few unrelated outliers from adding to the harm.
-		before, now := slowCalls(e.test, &e.usual, &e.during)
-		h = &Harm{Delayed: added, Waited: max(min(e.during.excess(&e.usual, Slow), e.during.bad[e.test]*(now-before)), 0)}
+		before, now := slowCalls(e.test, &e.usual, during)
+		h = &Harm{Delayed: min(added, bad), Waited: max(min(during.excess(&e.usual, Slow), bad*(now-before)), 0)}
 	}
 	if e.kind == kindConsumer {
 		h.background = 1
@@ -74,27 +67,155 @@ func (e *episode) ownHarm() *Harm {
 	return h
 }
 
-// harmOf follows a sample of the affected calls of an episode up to their entry points.
-func harmOf(e *episode, calls []*span) *Harm {
-	var entries []*span
-	var lost, background, took float64
+// episodes returns the members and the symptoms of a group.
+func (g *group) episodes() []*episode { return slices.Concat(g.members, g.symptoms) }
+
+// stepsOf returns the steps in which an episode can be harm of a group. A caller's episode may have begun with an
+// earlier fault, or go on with a later one.
+func (g *group) stepsOf(e *episode) (from, to int) {
+	from = max(e.from, g.since())
+	if g.ongoing {
+		return min(from, e.to), e.to
+	}
+	to = min(e.to, g.to)
+	return min(from, to), to
+}
+
+// sampleOf returns the sampled calls of an episode in the time of a group.
+func (g *group) sampleOf(e *episode) []*span {
+	from, to := g.stepsOf(e)
+	return those(e.sampled, func(s *span) bool { return s.step >= from && s.step < to })
+}
+
+// harmOf returns the harm that an episode shows in the time of a group. It is nil if that is not known.
+func (g *group) harmOf(e *episode) *Harm {
+	if e.isCount() {
+		if g.traced && e.what() != Lag { // calls that were not made have neither failed nor waited
+			return nil
+		}
+		return e.harm
+	}
+	calls := g.sampleOf(e)
+	if g.traced && len(calls) == 0 {
+		return nil
+	}
+	from, to := g.stepsOf(e)
+	during := sum(g.line.tallies(nil, e.points)[from:to])
+	h := e.harmIn(&during)
+	switch {
+	case g.traced && e.what() == Slow:
+		return g.fleet.delaysAtEntries(h, calls)
+	case g.traced:
+		return g.lossesAtEntries(h, e, calls)
+	case !g.isAtEntryPoint(e):
+		h.Lost, h.Delayed, h.Waited = unseenWeight*h.Lost, unseenWeight*h.Delayed, unseenWeight*h.Waited
+	}
+	return h
+}
+
+// isAtEntryPoint guesses without traces whether the calls of an episode are requests from outside.
+func (g *group) isAtEntryPoint(e *episode) bool {
+	return e.dependency.Name == "" && g.fleet.services[e.service].isEntryPoint()
+}
+
+// entriesOf returns the entry points of the calls that reach theirs, each once, and the number of those calls.
+func entriesOf(calls []*span, reaches func(*span) bool) (entries []*span, reaching int) {
 	for _, call := range calls {
 		entry := call.entry()
-		if slices.Contains(entries, entry) {
+		if !entry.isRequest() || !reaches(call) {
 			continue
 		}
-		entries, took = append(entries, entry), took+float64(entry.duration)/1e9
-		if entry.wentWrong() || entry == call {
-			lost++
-		}
-		if entry.parent != nil || entry.kind == kindConsumer {
-			background++
+		reaching++
+		if !slices.Contains(entries, entry) {
+			entries = append(entries, entry)
 		}
 	}
-	h, n := e.ownHarm(), float64(len(calls))
-	h.Lost, h.Delayed, h.background = h.Lost*lost/n, h.Delayed*float64(len(entries))/n, background/float64(len(entries))
-	h.Waited = min(h.Waited, h.Delayed*took/float64(len(entries))) // parallel calls wait at the same time
-	return h
+	return entries, reaching
+}
+
+func requestsOf(calls []*span) []*span {
+	entries, _ := entriesOf(calls, func(*span) bool { return true })
+	return entries
+}
+
+// backgroundShare returns the share of entry points that are messages or runs of a job.
+func (fl *fleet) backgroundShare(entries []*span) float64 {
+	n := countOf(entries, func(s *span) bool {
+		if s.kind != kindInternal {
+			return s.kind == kindConsumer
+		}
+		// The root spans of a browser or an app are internal too.
+		sv := fl.services[s.owner]
+		return sv == nil || sv.hasIncoming || !slices.ContainsFunc(sv.peers, func(p *subject) bool { return p.role == answered })
+	})
+	return float64(n) / float64(max(len(entries), 1))
+}
+
+// delaysAtEntries converts the harm of slow calls to that of their requests, by a sample of the calls.
+func (fl *fleet) delaysAtEntries(h *Harm, calls []*span) *Harm {
+	entries, reaching := entriesOf(calls, (*span).holdsUpEntry)
+	var took float64
+	for _, entry := range entries {
+		took += float64(entry.duration) / 1e9
+	}
+	n := float64(len(calls))
+	return &Harm{
+		Delayed:    h.Delayed * float64(len(entries)) / n,
+		Waited:     min(h.Waited*float64(reaching)/n, h.Delayed*took/n),
+		background: fl.backgroundShare(entries),
+	}
+}
+
+// lossesAtEntries converts the harm of failed calls to that of their requests, by a sample of the calls. Some
+// requests fail anyway, so no more are lost than the rollups of the entry points have in excess.
+func (g *group) lossesAtEntries(h *Harm, e *episode, calls []*span) *Harm {
+	entries, _ := entriesOf(calls, (*span).failsEntry)
+	requests := requestsOf(calls)
+	lost := h.Lost * float64(len(entries)) / float64(len(calls))
+	failures := those(entries, func(s *span) bool { return s.failed })
+	// Rollups do not count a status such as 404, and a few of those are normal.
+	if refused := len(entries) - len(failures); float64(refused) < largeErrorShare*float64(len(requests)) {
+		lost = min(lost, g.excessFailures(e, failures))
+	}
+	return &Harm{Lost: lost, background: g.fleet.backgroundShare(entries)}
+}
+
+// excessFailures returns how many more calls than usual have failed in the operations of some spans, while an
+// episode harmed a group. An excess that may be chance does not count.
+func (g *group) excessFailures(e *episode, spans []*span) (excess float64) {
+	from, to := g.stepsOf(e)
+	seen := map[identity]bool{}
+	for _, s := range spans {
+		if seen[s.identity] {
+			continue
+		}
+		seen[s.identity] = true
+		operation := g.fleet.operation(s.identity)
+		if operation == nil { // a sidecar, or a service whose rollups were not read
+			return math.Inf(1)
+		}
+		usual := g.fleet.sumOf(operation.points, e.inBaseline)
+		during := g.fleet.sumOf(operation.points, func(step int) bool { return step >= from && step < to })
+		if usual.Calls == 0 || usual.exceededBy(failed, &during.Sample, during.bad[failed]) >= minLikeEvidence {
+			excess += during.excess(&usual, Errors)
+		}
+	}
+	return excess
+}
+
+func (e *episode) inBaseline(step int) bool {
+	_, found := slices.BinarySearch(e.baselineSteps, step)
+	return found
+}
+
+// fatality returns the share of the requests with a failed call of an episode that fail themselves.
+func (g *group) fatality(e *episode) float64 {
+	if !g.traced && g.isAtEntryPoint(e) {
+		return 1
+	}
+	calls := g.sampleOf(e)
+	lost, _ := entriesOf(calls, (*span).failsEntry)
+	return float64(len(lost)) / float64(max(len(requestsOf(calls)), 1))
 }
 
 // weigh sets the harm and the severity of a group.
@@ -111,20 +232,21 @@ func (g *group) weigh() {
 		identity
 		Kind
 	}
-	all := slices.Concat(g.members, g.symptoms)
-	g.traced = slices.ContainsFunc(all, func(e *episode) bool { return !e.isCount() && e.harm != nil })
+	all := g.episodes()
+	g.traced = slices.ContainsFunc(all, func(e *episode) bool { return len(g.sampleOf(e)) > 0 })
 	sums, seen := map[level]*Harm{}, map[one]bool{}
 	var levels []*Harm
 	for _, e := range all {
-		h, id := e.harm, one{e.identity, e.reported()}
-		if id.part = (part{}); seen[id] || h == nil && g.traced || e.isCount() && g.traced && e.what() != Lag {
+		id := one{e.identity, e.reported()}
+		id.part = part{}
+		if seen[id] {
 			continue
 		}
-		if seen[id] = true; h == nil {
-			if h = e.ownHarm(); e.dependency.Name != "" || !g.fleet.services[e.service].isEntryPoint() {
-				h.Lost, h.Delayed, h.Waited = unseenWeight*h.Lost, unseenWeight*h.Delayed, unseenWeight*h.Waited
-			}
+		h := g.harmOf(e)
+		if h == nil {
+			continue
 		}
+		seen[id] = true
 		l := level{e.service, e.reported(), e.isEntry(), e.dependency.Name != ""}
 		if sums[l] == nil || !l.entry || e.role == whole { // inner operations may enclose each other
 			sums[l] = new(Harm)
@@ -137,101 +259,7 @@ func (g *group) weigh() {
 		g.harm = *slices.MaxFunc(levels, func(a, b *Harm) int { return cmp.Compare(a.score(), b.score()) })
 		g.harm.Lost = slices.MaxFunc(levels, func(a, b *Harm) int { return cmp.Compare(a.Lost, b.Lost) }).Lost
 	}
-	switch lead := g.lead(); {
-	case g.isDead(), lead.what() == Errors && g.harm.Lost >= minBadCalls && lead.during.share(failed) >= outageShare && lead.part == part{}:
-		g.severity = Critical
-	case g.harm.Lost >= 1 || g.harm.delay() >= noticeable || lead.what() == Silent || lead.what() == Traffic:
-		g.severity = Major
-	default:
-		g.severity = Minor
-	}
-}
-
-// isDead reports whether the service of a group has stopped altogether.
-func (g *group) isDead() bool {
-	e := g.silence()
-	return e != nil && e.period <= 1 && !e.everything && !e.stillCalled && g.line.step == 1
-}
-
-// silence returns the episode in which the blamed service sends no spans at all, or nil.
-func (g *group) silence() *episode {
-	for _, e := range slices.Concat(g.members, g.symptoms) {
-		if e.what() == Silent && e.role == whole && e.node() == g.lead().node() && (e.ongoing || !g.ongoing) {
-			return e
-		}
-	}
-	return nil
-}
-
-// isFelt reports whether a group is worth a finding.
-func (g *group) isFelt() bool {
-	return g.severity != Minor || slices.ContainsFunc(g.members, func(e *episode) bool {
-		striking := max(e.factor(), e.partFactor) >= strikingFactor || e.as == Creep && e.factor() >= 2
-		return e.what() != Slow || striking && (g.ongoing || g.harm.Waited >= patience)
-	})
-}
-
-const minorRank = 4
-
-// rank orders the classes of groups. An outage that has ended is worse than a small delay that goes on.
-func (g *group) rank() int {
-	switch {
-	case g.severity == Minor && g.ongoing:
-		return minorRank
-	case g.severity == Minor, !g.ongoing && g.lead().what() == Slow && g.harm.Lost == 0 && g.harm.Waited < patience:
-		return minorRank + 1
-	case !g.ongoing:
-		return 3
-	case g.isDead():
-		return 0
-	case g.lead().what() == Silent && (g.lead().everything || g.line.step > 1): // the harm is unknown, or old news
-		return 2
-	}
-	return 1
-}
-
-// standing is the position of a group in an answer.
-type standing struct {
-	rank  int
-	score float64
-	// above counts the groups that may be its cause.
-	above int
-}
-
-func (s standing) compare(o standing) int {
-	return cmp.Or(cmp.Compare(s.rank, o.rank), cmp.Compare(o.score, s.score), cmp.Compare(s.above, o.above))
-}
-
-// setStandings ranks groups by their harm. If no traces have shown where a group arises, its possible causes
-// come before it.
-func (g *graph) setStandings(groups []*group) {
-	var worstMinor float64
-	for _, o := range groups {
-		if o.severity == Minor && o.ongoing {
-			worstMinor = max(worstMinor, o.harm.score())
-		}
-	}
-	own := func(o *group) standing {
-		s := standing{rank: o.rank(), score: o.harm.score()}
-		// A few noticeable delays matter less than very many small ones.
-		if o.ongoing && o.lead().what() == Slow && o.harm.Lost == 0 && s.score < min(worstMinor/10, 1) {
-			s.rank = minorRank
-		}
-		return s
-	}
-	for _, o := range groups {
-		o.standing = own(o)
-	}
-	for _, o := range groups {
-		for _, below := range groups {
-			if o == below || o.lead().verdict != nil || o.lead().isCount() || below.lead().isCount() || !g.mayFollow(o.lead(), below.lead()) {
-				continue
-			}
-			if o.above++; own(o).compare(below.standing) < 0 && (below.severity != Minor || o.severity != Critical) {
-				below.standing.rank, below.score = own(o).rank, own(o).score
-			}
-		}
-	}
+	g.judge()
 }
 
 // reportedHarm returns the harm in whole requests. It is nil unless traces have shown it.

@@ -145,7 +145,7 @@ func (f *finder) longView(ctx context.Context, recent *fleet, withSpans bool) ([
 	episodes = slices.DeleteFunc(episodes, func(e *episode) bool {
 		// A service that is silent for a day has more likely been retired, and so has an endpoint after hours.
 		silent := e.as == Silent && e.to-e.from <= 24 && (e.role == whole || e.period > 0 || e.kind == kindConsumer)
-		return !e.ongoing || e.as != Creep && !silent
+		return !e.ongoing || e.as != Creep && !silent && !e.isFailingJob()
 	})
 	return f.groupsOf(ctx, fl, episodes, withSpans), nil
 }

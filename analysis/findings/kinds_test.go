@@ -25,7 +25,6 @@ func repeated(n int, one func() *step) (all []*step) {
 }
 
 func TestKinds(t *testing.T) {
-	named := func(name string, s *step) *step { s.name = name; return s }
 	for name, c := range map[string]struct {
 		root        func(m, i int) *step // for 30 minutes, and i up to 60
 		want, title string
@@ -39,6 +38,9 @@ func TestKinds(t *testing.T) {
 				return pick(m >= -6, nil, server("web", 5, client(1, server("cart", 5, client(1, server("stock", 5))))))
 			}
 			return server("pay", 5).failing(m >= -3 && i%3 == 0, "no key")
+		}},
+		"a service that nobody calls any more": {want: "silent cart -6..", severity: Major, root: func(m, i int) *step {
+			return pick(i < 20, server("web", 5, pick(m >= -6, nil, []*step{client(1, server("cart", 5))})...), nil)
 		}},
 		"a service that sends no spans, but answers": {want: "silent cart -6..", severity: Major, root: func(m, i int) *step {
 			return pick(i < 20, server("web", 5, pick(m >= -6, peer("cart", 6), client(1, server("cart", 5)))), nil)

@@ -37,9 +37,8 @@ func (f *finder) measure(ctx context.Context) {
 // measured returns the episodes that a finding's statistics cover: those that are affected in the same way
 // as the lead.
 func (g *group) measured() []*episode {
-	// Mixing inner and entry operations would count the same requests twice.
 	return slices.DeleteFunc(slices.Clone(g.own()), func(e *episode) bool {
-		return e.part != g.lead().part || e.isEntry() != g.lead().isEntry() || e.as != g.lead().as
+		return e.part != g.lead().part || e.as != g.lead().as
 	})
 }
 
@@ -73,6 +72,7 @@ func (g *group) measure(f *Finding, fine *latency) {
 		}
 		q := quantileToReport(before, now, during.StoredCalls)
 		f.Measure, f.Before, f.Now = fmt.Sprintf("p%.0f", 100*q), before(q), now(q)
+		f.onlyTail = now(0.5)/before(0.5) < math.Sqrt(f.Now/f.Before)
 		valueAt = func(step int) float64 { return at(step, q) }
 	}
 	g.setSeries(f, func(step int) float64 {
@@ -85,12 +85,17 @@ func (g *group) measure(f *Finding, fine *latency) {
 
 var countMeasures = map[Kind]string{Silent: "rate", Traffic: "rate", Lag: "lag", Calls: "perRequest"}
 
-// measureCount fills in the statistics of a finding about counts. They are those of its operation, if it has one.
-func (g *group) measureCount(f *Finding) {
-	e := g.lead()
-	if f.Operation != "" {
-		e = g.own()[0]
+// counted returns the episode whose figures a finding about counts has: that of its only operation, or else the lead.
+func (g *group) counted() *episode {
+	if own := g.own(); len(own) == 1 && g.lead().what() != Calls {
+		return own[0]
 	}
+	return g.lead()
+}
+
+// measureCount fills in the statistics of a finding about counts.
+func (g *group) measureCount(f *Finding) {
+	e := g.counted()
 	f.Measure, f.Before, f.Now, f.Calls = countMeasures[f.Kind], e.before, e.now, wholeCalls(e.during.Calls)
 	if e.during.Estimated() {
 		f.EstimatedFrom = int64(e.during.StoredCalls)

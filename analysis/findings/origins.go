@@ -36,6 +36,8 @@ type verdict struct {
 	// unanswered is set if the callee has no spans for the calls.
 	unanswered bool
 	wait       *Change
+	// share is the share of the affected calls in which the place matters.
+	share float64
 }
 
 // trace sets the verdict and the harm of as many episodes as the limits allow. Episodes must be sorted by
@@ -75,7 +77,15 @@ func (f *finder) trace(ctx context.Context, fl *fleet, episodes []*episode) erro
 		if e.dependency.Name == "" || e.role == answered {
 			e.verdict = j.verdictOn(calls)
 		}
-		e.harm = harmOf(e, calls)
+		if e.verdict != nil {
+			e.elsewhere = 1 - e.verdict.share
+		}
+		// A library's span around that of its HTTP client is the same call.
+		e.sampled = those(calls, func(s *span) bool { return s.kind != kindClient || !slices.Contains(calls, s.parent) })
+		e.nested = len(e.sampled) < len(calls)
+		if e.isFailingJob() && sm.fleet.backgroundShare(requestsOf(calls)) < 0.5 { // it is a part of a regular request
+			e.period, e.suspect = 0, e.evidence < thresholdFor(fl.size).evidence
+		}
 		e.outer = 2*countOf(calls, (*span).isOuter) > len(calls)
 		e.calling = 2*countOf(calls, func(s *span) bool { return s.place.Origin == Wait }) > len(calls)
 	}
@@ -103,7 +113,7 @@ func (f *finder) readEpisode(ctx context.Context, sm *sample, e *episode) ([]*sp
 		all, bad = callee+" << "+spansOf(e.spanService(), "kind = client"), callee+" << "+spansOf(e.spanService(), "kind = client && "+e.badCalls())
 	}
 	line := sm.fleet.line
-	from, to := sm.fleet.readable(e.from, e.to, e.ongoing)
+	from, to := sm.fleet.readableOf(e)
 	stored := e.during.storedBad(e.test) * to.Sub(from).Minutes() / line.time(e.to).Sub(line.time(e.from)).Minutes()
 	affected, err := f.read(ctx, sm, bad, periodOf(from, to), stored)
 	if err != nil || len(affected) == 0 || len(sm.usualCalls(e)) >= sampledTraces/2 {
@@ -179,6 +189,7 @@ type ballot struct {
 type option struct {
 	verdict
 	votes, largest float64
+	voters         int // the votes of at least comparable
 }
 
 func (b *ballot) vote(v verdict, weight float64) {
@@ -187,6 +198,9 @@ func (b *ballot) vote(v verdict, weight float64) {
 		i, b.options = len(b.options), append(b.options, new(option))
 	}
 	o := b.options[i]
+	if weight >= comparable {
+		o.voters++
+	}
 	if o.votes += weight; weight > o.largest {
 		o.verdict, o.largest = v, weight
 	}
@@ -201,6 +215,13 @@ func (b *ballot) winner(calls int) *verdict {
 	if best.votes < minVotes*float64(calls) {
 		return nil
 	}
+	voters := 0
+	for _, o := range b.options {
+		if o.mayShareFault(best.place) {
+			voters += o.voters
+		}
+	}
+	best.share = min(float64(voters)/float64(calls), 1)
 	return &best.verdict
 }
 
@@ -234,6 +255,7 @@ func (j *judge) failureIn(call *span) (v verdict, ok bool) {
 	if deepest == nil {
 		return v, false
 	}
+	deepest = deepest.failedCall()
 	v = verdict{place: deepest.place, what: Errors, at: deepest, call: call}
 	if callee := deepest.callee(); callee != nil && callee.duration >= deepest.duration-deepest.duration/10 {
 		v.place, v.what, v.at = place{Origin: Own, service: callee.owner}, Slow, callee

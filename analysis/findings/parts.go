@@ -181,14 +181,37 @@ func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least
 			}
 			for _, d := range detectors {
 				if found := d.part(one, partSteps, p.from, least); len(found) > 0 {
-					sure = append(sure, slices.DeleteFunc(found, known)...)
+					sure = append(sure, ownOrWhole(slices.DeleteFunc(found, known), s, steps)...)
 				} else if s.isEntry() { // inner operations are not independent evidence
-					hints = append(hints, slices.DeleteFunc(d.part(one, partSteps, p.from, hint), known)...)
+					weak := slices.DeleteFunc(d.part(one, partSteps, p.from, hint), known)
+					hints = append(hints, slices.DeleteFunc(weak, func(e *episode) bool { return !e.standsOut(steps) })...)
 				}
 			}
 		}
 	}
 	return strongestOfEach(append(sure, corroborated(hints, least)...)), nil
+}
+
+// standsOut reports whether the part of an episode explains it: the rest of its operation has calls at the same
+// time, and they are clearly better. steps are those of the whole operation.
+func (e *episode) standsOut(steps []tally) bool {
+	others := sum(steps[e.from:e.to])
+	others.add(&e.during, -1)
+	usual := e.usual.share(e.test)
+	return others.StoredCalls >= 1 && others.exceededBy(e.test, &e.during.Sample, e.during.bad[e.test]) >= minLikeEvidence &&
+		e.during.share(e.test)-usual >= minContrast*(others.share(e.test)-usual)
+}
+
+// ownOrWhole gives the episodes that their parts do not explain to the whole operation, whose steps are given. It
+// drops those that are too small there.
+func ownOrWhole(episodes []*episode, operation *subject, steps []tally) []*episode {
+	return slices.DeleteFunc(episodes, func(e *episode) bool {
+		if e.standsOut(steps) {
+			return false
+		}
+		e.subject, e.during = operation, sum(steps[e.from:e.to])
+		return !matters(e.test, &e.usual, &e.during)
+	})
 }
 
 // corroborated returns the hints that reach a threshold when they are combined with other hints of the

@@ -171,6 +171,24 @@ func (fl *fleet) allSilent() (found []*episode) {
 	return found
 }
 
+// isMute reports whether a service sends no spans at all during an episode. One that gets no calls or takes no
+// messages may still run its jobs.
+func (fl *fleet) isMute(e *episode) bool {
+	if e.what() != Silent || e.role != whole {
+		return false
+	}
+	during := e.isWithin // requests from before it may end in its first step
+	if e.to-e.from <= maxGapSteps {
+		during = e.includes
+	}
+	return e.everything || !slices.ContainsFunc(fl.services[e.service].operations, func(s *subject) bool {
+		return !fl.isStage(s) && fl.sumOf(s.points, during).Calls > 0
+	})
+}
+
+// isWithin reports whether a step belongs to an episode, and is not one in which it began or ended.
+func (e *episode) isWithin(step int) bool { return step > e.from && (e.ongoing || step < e.to-1) }
+
 // isStillCalled reports whether the callers of a silent service go on calling it, and succeed.
 func (fl *fleet) isStillCalled(e *episode) bool {
 	var calls tally

@@ -73,5 +73,63 @@ func (fl *fleet) isStage(s *subject) bool {
 // connects reports whether a subject is the wait for a connection to its dependency.
 func (s *subject) connects() bool { return s.stage != derived.NoStage && s.stage != derived.Part }
 
+// failedCall returns the failed call for which a stage tried to connect, or else the span itself. Some libraries
+// record the stage below the call, and others beside it.
+func (s *span) failedCall() *span {
+	isFailedCall := func(o *span) bool { return o.kind == kindClient && !o.isStage && o.wentWrong() }
+	for stage := s; stage.isStage && stage.awaited; stage = stage.parent {
+		if isFailedCall(stage.parent) {
+			return stage.parent
+		}
+		for _, o := range stage.parent.children {
+			if isFailedCall(o) && o.start <= stage.start && stage.start <= o.end() {
+				return o
+			}
+		}
+	}
+	return s
+}
+
+// markPoolWaits blames a service for the waits for its own pool, unless the database keeps the connections busy or
+// hands out no new ones.
+func (fl *fleet) markPoolWaits(episodes []*episode) {
+	for _, e := range episodes {
+		if e.stage != derived.PoolWait {
+			continue
+		}
+		cannotConnect := slices.ContainsFunc(episodes, func(o *episode) bool {
+			return o.dependency == e.dependency && o.connects() && o.stage != derived.PoolWait && o.overlaps(e) && o.isStriking()
+		})
+		e.ownPool = !cannotConnect && fl.answersAsUsual(e)
+	}
+}
+
+// answersAsUsual reports whether the database of a pool answers queries during an episode, and takes less than twice
+// its usual time for those of the pool's service.
+func (fl *fleet) answersAsUsual(e *episode) bool {
+	answers := false
+	for _, s := range fl.callsTo(e.dependency, derived.NoStage) {
+		usual, during := fl.sumOf(s.points, e.inBaseline), fl.sumOf(s.points, e.includes)
+		if s.service == e.service && (during.excess(&usual, Slow) > during.seconds/2 || during.share(failed)-usual.share(failed) >= largeErrorShare) {
+			return false
+		}
+		inner := fl.sumOf(s.points, e.isWithin)
+		answers = answers || inner.Calls > 2*inner.bad[failed]
+	}
+	return answers || e.during.share(failed) < largeErrorShare && e.what() == Slow
+}
+
+// callsTo returns the subjects of all services for one stage of their calls to a dependency.
+func (fl *fleet) callsTo(dependency rollups.Node, stage derived.Stage) (found []*subject) {
+	for _, sv := range fl.ordered {
+		for _, s := range sv.peers {
+			if s.dependency == dependency && s.stage == stage {
+				found = append(found, s)
+			}
+		}
+	}
+	return found
+}
+
 // waitsForPool reports whether an episode is about connections that are slow to get from a pool.
 func (e *episode) waitsForPool() bool { return e.stage == derived.PoolWait && e.what() == Slow }

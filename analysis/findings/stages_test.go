@@ -33,6 +33,9 @@ func TestBlameForConnections(t *testing.T) {
 		move := func(s *step) *step { return s.with("server.address", "localhost").with("db.name", "shop") }
 		return func() []*step { return []*step{move(checkout(0.1)), move(query(ms))} }
 	}
+	opening := func(ms float64) func() []*step {
+		return func() []*step { return []*step{checkout(0.1, named("pg.connect", query(ms))), query(3)} }
+	}
 	const failing, slow = "errors stock pg dependency -4..", "slow stock pg dependency -4.."
 	for name, c := range map[string]struct {
 		usual, faulty func() []*step
@@ -45,7 +48,10 @@ func TestBlameForConnections(t *testing.T) {
 			failing, "100 % of the attempts to get a connection to pg fail", "HikariDataSource.getConnection"},
 		"queries to a local database are slow": {local(3), local(200), "slow stock postgresql/shop dependency -4..", "postgresql/shop is ", "SELECT"},
 		"a pool is slow": {node, func() []*step { return []*step{checkout(200), query(3)} },
-			slow, "Getting a connection to pg takes longer", "pg-pool.connect"},
+			"slow stock pg own -4..", "stock waits longer for its pool of connections to pg", "pg-pool.connect"},
+		"a pool is slow while the queries drift": {node, func() []*step { return []*step{checkout(200), query(5.5)} },
+			"slow stock pg own -4..", "stock waits longer for its pool", "pg-pool.connect"},
+		"new connections are slow": {opening(2), opening(200), slow, "Getting a connection to pg takes longer", "pg.connect"},
 		"slow queries fill the pool": {node, func() []*step { return []*step{checkout(100), query(200)} },
 			slow, "pg is ", "SELECT"},
 	} {

@@ -452,7 +452,7 @@ func (fl *fleet) episodes(ctx context.Context) (all []*episode, err error) {
 		}
 		steps = fl.line.tallies(steps, s.points)
 		if s.role == plain {
-			all = append(all, d.whole(s, Errors, steps, least)...)
+			all = append(all, withFailedRuns(s, steps, d.whole(s, Errors, steps, least))...)
 		}
 		if s.role == answered || s.dependency.Name == "" || s.dependency.Kind != rollups.Service {
 			slow := withCreep(d.whole(s, Slow, steps, least), fl.creep(s, steps, least))

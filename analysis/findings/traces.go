@@ -73,6 +73,41 @@ func (s *span) entry() *span {
 	return s
 }
 
+// isRequest reports whether an entry span stands for a request, a message or the run of a job. Work that its parent
+// has left running does not, and nor does a connection that is opened for later use.
+func (s *span) isRequest() bool {
+	return s.kind == kindConsumer || !s.isStage && (s.parent == nil || s.parent.kind == kindProducer)
+}
+
+// failsEntry reports whether the failure of a span has reached its entry point: no service on the way has answered
+// in spite of it.
+func (s *span) failsEntry() bool {
+	for s.awaited {
+		s = s.parent
+		if s.isOuter() && !s.proxy && !s.wentWrong() {
+			return false
+		}
+	}
+	return s.wentWrong()
+}
+
+// holdsUpEntry reports whether the end of a span decides when its entry point ends: no call that runs beside it, or
+// beside one of its ancestors, ends later.
+func (s *span) holdsUpEntry() bool {
+	for ; s.awaited; s = s.parent {
+		outlasts := func(o *span) bool {
+			return o.awaited && o.isCall() && o.start < s.start+s.duration/2 && o.end() > s.end()
+		}
+		if !s.isStage && len(s.parent.children) <= maxSiblings && slices.ContainsFunc(s.parent.children, outlasts) {
+			return false
+		}
+	}
+	return true
+}
+
+// isCall reports whether a span is known to wait for something. Any other span may only enclose its siblings.
+func (s *span) isCall() bool { return len(s.children) > 0 || s.kind == kindClient }
+
 // below yields s and the spans that it waited for, parents first.
 func (s *span) below(yield func(*span) bool) {
 	for next := []*span{s}; len(next) > 0 && yield(next[0]); next = next[1:] {
@@ -91,6 +126,15 @@ type place struct {
 	service, callee traffic.Service
 }
 
+// mayShareFault reports whether one fault can show in two places. Several services may wait for one database or
+// callee, and a service that is short of CPU also makes others wait on the way.
+func (p place) mayShareFault(o place) bool {
+	if p.Origin == Dependency || o.Origin == Dependency {
+		return p.Origin == o.Origin
+	}
+	return p.service == o.service || cmp.Or(p.callee, p.service) == cmp.Or(o.callee, o.service)
+}
+
 // sample holds the traces that were read for one timeline.
 type sample struct {
 	fleet   *fleet
@@ -100,25 +144,28 @@ type sample struct {
 	waits   []place // the keys of ofPlace between two services
 }
 
-// read adds traces with spans that match a query, and returns the matching spans. expected is about how many
-// spans match. The traces are chosen by a hash of their IDs, because the newest ones are often incomplete.
+// searchSample returns a page of the traces of a selection. expected is about how many spans match. The traces are
+// chosen by a hash of their IDs, because the newest ones are often incomplete.
+func (f *finder) searchSample(ctx context.Context, p period, s spans.Selection, expected float64) ([]traceql.TraceMatch, error) {
+	if share := 2 * float64(s.Page) / expected; share < 1 {
+		hashed := s
+		hashed.Sample = spans.ByHash(share, 0)
+		listed, err := f.search(ctx, p, hashed)
+		if err != nil || len(listed) >= s.Page/4 {
+			return listed, err
+		}
+	}
+	return f.search(ctx, p, s)
+}
+
+// read adds a sample of the traces with spans that match a query, and returns the matching spans. expected is about
+// how many spans match.
 func (f *finder) read(ctx context.Context, into *sample, query string, p period, expected float64) ([]*span, error) {
 	ctx, done := memory.Step(ctx)
 	defer done()
-	var listed []traceql.TraceMatch
-	for _, share := range []float64{2 * sampledTraces / expected, 1} {
-		s := spans.Selection{Query: query, Page: sampledTraces, SpansOfTrace: maxJudgedCalls}
-		if share < 1 {
-			s.Sample = spans.ByHash(share, 0)
-		}
-		var err error
-		listed, err = f.search(ctx, p, s)
-		if err != nil {
-			return nil, err
-		}
-		if s.Sample == nil || len(listed) >= sampledTraces/4 {
-			break
-		}
+	listed, err := f.searchSample(ctx, p, spans.Selection{Query: query, Page: sampledTraces, SpansOfTrace: maxJudgedCalls}, expected)
+	if err != nil {
+		return nil, err
 	}
 	if err := f.readWhole(ctx, into, listed, p); err != nil {
 		return nil, err
@@ -240,7 +287,7 @@ func (s *span) ownTime() int64 {
 	others, counts := s.children, func(o *span) bool { return o.awaited }
 	if len(s.children) == 0 && !s.isOuter() && s.kind != kindClient && !s.isStage && len(s.parent.children) <= maxSiblings {
 		// The span of a filter or a middleware often encloses the work that is recorded as its sibling.
-		others, counts = s.parent.children, func(o *span) bool { return len(o.children) > 0 || o.kind == kindClient }
+		others, counts = s.parent.children, (*span).isCall
 	}
 	own, now := s.duration, s.start
 	for _, o := range others {

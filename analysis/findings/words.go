@@ -26,28 +26,7 @@ func dependencyLabel(n rollups.Node) string {
 	return traffic.Service{Name: n.Name, Namespace: n.Namespace}.String()
 }
 
-func operationWords(name string) string {
-	if name == rollups.OtherOperations {
-		return "its rare operations"
-	}
-	return name
-}
-
-// who returns the subject of a finding's title. A peer that has only an address is named with its caller.
-func (g *group) who() string {
-	lead := g.lead()
-	if isUnnamed(lead.blamed()) {
-		return fmt.Sprintf("%s (%s of %s)", lead.blamed().Name, roleOf(lead.blamed()), lead.service)
-	}
-	return dependencyLabel(lead.node())
-}
-
-func title(f *Finding) string {
-	if f.Operation != "" && f.group.lead().isCount() && f.group.lead().role != whole {
-		return headline(f, fmt.Sprintf("%s (%s)", f.group.who(), operationWords(f.Operation)))
-	}
-	return headline(f, f.group.who())
-}
+func title(f *Finding) string { return headline(f, f.group.naming()) }
 
 // tense returns the first word while a finding is ongoing, and the second once it is over.
 func (f *Finding) tense(ongoing, over string) string {
@@ -57,26 +36,34 @@ func (f *Finding) tense(ongoing, over string) string {
 	return ongoing
 }
 
-// headline describes a finding in one clause, with who as its subject.
-func headline(f *Finding, who string) string {
+// headline describes a finding in one clause.
+func headline(f *Finding, n naming) string {
 	g := f.group
 	lead := g.lead()
-	is, where := f.tense("is", "was"), lead.part.words()
+	who, is, fail, where := n.who, f.tense("is", "was"), f.tense("fail", "failed"), lead.part.words()
 	switch {
+	case lead.ownPool && f.Kind == Errors:
+		return fmt.Sprintf("%s of the attempts of %s to get a connection to %s from its pool %s", percent(f.Now), who, f.Peer, fail)
+	case lead.ownPool:
+		return fmt.Sprintf("%s %s longer for its pool of connections to %s", who, f.tense("waits", "waited"), f.Peer)
 	case f.Kind == Errors && lead.connects():
-		return fmt.Sprintf("%s of the attempts to get a connection to %s %s", percent(f.Now), who, f.tense("fail", "failed"))
+		return fmt.Sprintf("%s of the attempts to get a connection%s to %s %s", percent(f.Now), n.from(), who, fail)
 	case lead.connects():
-		return fmt.Sprintf("Getting a connection to %s %s longer", who, f.tense("takes", "took"))
-	case f.Kind == Errors && g.isDead():
-		return fmt.Sprintf("%s %s down: %s of the calls to it %s", who, is, percent(f.Now), f.tense("fail", "failed"))
+		return fmt.Sprintf("Getting a connection%s to %s %s longer", n.from(), who, f.tense("takes", "took"))
+	case lead.isFailingJob() && f.Dependency == "":
+		return fmt.Sprintf("%s %s run after run", who, f.tense("fails", "failed"))
+	case f.Kind == Errors && g.isDead() && f.Dependency != "":
+		return fmt.Sprintf("%s %s down: %s", who, is, n.share(f.Now, "it", fail))
 	case f.Kind == Errors:
-		return fmt.Sprintf("%s of the calls to %s %s%s", percent(f.Now), who, f.tense("fail", "failed"), where)
+		return n.share(f.Now, who, fail) + where
 	case f.Kind == Status:
-		return fmt.Sprintf("%s of the calls to %s %s status %s", percent(f.Now), who, f.tense("get", "got"), f.StatusCode)
+		return n.share(f.Now, who, f.tense("get", "got")+" status "+f.StatusCode)
 	case lead.everything:
 		return "All services " + f.tense("are", "were") + " silent"
 	case f.Kind == Silent && lead.period > 1:
 		return who + f.tense(" has not run", " did not run")
+	case f.Kind == Silent && lead.role == whole && !f.Down:
+		return fmt.Sprintf("%s %s no calls", who, f.tense("gets", "got"))
 	case f.Kind == Silent:
 		return fmt.Sprintf("%s %s silent", who, is)
 	case f.Kind == Traffic && f.Now < f.Before:
@@ -88,15 +75,20 @@ func headline(f *Finding, who string) string {
 	case f.Kind == Calls:
 		return fmt.Sprintf("%s %s %s %s as often for each request", who, f.tense("calls", "called"), cmp.Or(f.Peer, lead.operation), times(f.Now/f.Before))
 	case f.Wait != nil:
-		return fmt.Sprintf("Calls to %s %s %s longer on the way", who, f.tense("wait", "waited"), roughDuration(f.Wait.Now-f.Wait.Before))
+		return fmt.Sprintf("Calls%s to %s %s %s longer on the way", n.from(), who, f.tense("wait", "waited"), roughDuration(f.Wait.Now-f.Wait.Before))
 	case f.Origin == Wait:
-		return fmt.Sprintf("Calls to %s %s delayed on the way", who, f.tense("are", "were"))
+		return fmt.Sprintf("Calls%s to %s %s delayed on the way", n.from(), who, f.tense("are", "were"))
 	case f.Before == 0 || f.Now < 1.15*f.Before:
-		return fmt.Sprintf("%s %s slower at times%s", who, is, where)
-	case f.Kind == Creep:
-		return fmt.Sprintf("%s has gradually become %s slower", who, times(f.Now/f.Before))
+		return fmt.Sprintf("%s %s slower at times%s%s", who, is, n.forCaller(), where)
 	}
-	return fmt.Sprintf("%s %s %s slower%s", who, is, times(f.Now/f.Before), where)
+	slower := times(f.Now/f.Before) + " slower"
+	if f.onlyTail {
+		slower += " at the " + f.Measure
+	}
+	if f.Kind == Creep {
+		return fmt.Sprintf("%s %s gradually become %s%s", who, f.tense("has", "had"), slower, n.forCaller())
+	}
+	return fmt.Sprintf("%s %s %s%s%s", who, is, slower, n.forCaller(), where)
 }
 
 func times(factor float64) string {
@@ -117,25 +109,29 @@ func summary(f *Finding, now time.Time) string {
 		return t.Format("2006-01-02 15:04")
 	}
 	lead := f.group.lead()
-	who, when := f.group.who(), "since "+clock(f.Since)
+	n, when := f.group.naming(), "since "+clock(f.Since)
 	switch {
-	case f.Dependency != "":
-		who = fmt.Sprintf("%s (%s of %s)", dependencyLabel(lead.blamed()), roleOf(lead.blamed()), lead.service)
-	case f.Operation != "":
-		who = fmt.Sprintf("%s (%s)", who, operationWords(f.Operation))
+	case f.Dependency != "" && n.caller == "":
+		n.who = fmt.Sprintf("%s (%s of %s)", dependencyLabel(lead.blamed()), roleOf(lead.blamed()), lead.service)
+	case f.Operation != "" && !lead.ownPool && (lead.role != whole || f.Kind != Silent):
+		n.who = fmt.Sprintf("%s (%s)", dependencyLabel(lead.node()), operationWords(f.Operation))
 	}
 	if f.Until != 0 {
 		when = "from " + clock(f.Since) + " to " + clock(f.Until)
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s %s UTC%s", headline(f, who), when, figures(f))
+	fmt.Fprintf(&b, "%s %s UTC%s", headline(f, n), when, figures(f))
 	if f.EstimatedFrom > 0 {
 		fmt.Fprintf(&b, " The traffic is sampled, so these are estimates from %d stored spans.", f.EstimatedFrom)
 	}
-	if n := len(f.group.own()); n > 1 && lead.role != whole && f.Kind != Calls {
-		fmt.Fprintf(&b, " It shows in %d operations, most clearly in %s.", n, operationWords(lead.operation))
+	if own := len(f.group.own()); own > 1 && lead.operation != "" && f.Kind != Calls {
+		count := strconv.Itoa(own)
+		if own == maxOperations {
+			count = "at least " + count
+		}
+		fmt.Fprintf(&b, " It shows in %s operations, most clearly in %s.", count, operationWords(lead.operation))
 	}
-	b.WriteString(causeSentences(f, cmp.Or(map[Kind]string{Errors: "failed", Slow: "slow", Creep: "slow"}[f.Kind], "affected")))
+	b.WriteString(causeSentences(f, adjectiveOf(f.Kind)))
 	if f.Message != "" {
 		fmt.Fprintf(&b, " The most common error is %q.", f.Message)
 	}
@@ -146,6 +142,11 @@ func summary(f *Finding, now time.Time) string {
 		fmt.Fprintf(&b, " Callers that suffer from it: %s.", listOf(f.Suffering))
 	}
 	return b.String()
+}
+
+// adjectiveOf returns the word for the affected calls of a kind of finding.
+func adjectiveOf(k Kind) string {
+	return cmp.Or(map[Kind]string{Errors: "failed", Slow: "slow", Creep: "slow"}[k], "affected")
 }
 
 func listOf(names []string) string {
@@ -161,6 +162,9 @@ func figures(f *Finding) string {
 	calls := "calls"
 	if lead.stage != derived.NoStage {
 		calls = lead.operation + " spans"
+	}
+	if lead.isFailingJob() && f.Dependency == "" {
+		return fmt.Sprintf(": %.0f of %d runs failed; before it was %s.", f.Now*float64(f.Calls), f.Calls, percent(f.Before))
 	}
 	switch f.Kind {
 	case Errors, Status:
@@ -197,19 +201,26 @@ func details(f *Finding) (sentences []string) {
 		add("They fail between %s and %s, whose own spans do not fail.", listOf(g.callers()), callee)
 	case f.Origin == Wait:
 		add("The time is lost between the spans of %s and those of %s: in the network, in a proxy, or before %s accepts the call.", listOf(g.callers()), callee, callee)
+	case lead.ownPool:
+		add("The queries to %s do not explain it: the pool may be too small, or %s may hold its connections too long.", f.Peer, lead.service)
 	case lead.stage == derived.PoolWait:
 		add("They take a connection from the pool of %s: either all are in use, or it has trouble opening new ones.", lead.service)
 	case lead.everything:
 		add("No spans %s at all, so look at the collector and at the way to Clew first.", f.tense("arrive", "arrived"))
 	case lead.stillCalled:
 		add("Calls to it still %s, so probably only its spans %s missing.", f.tense("succeed", "succeeded"), f.tense("are", "were"))
-	case f.Kind == Silent && lead.period > 1:
+	case f.Kind == Silent && lead.role == whole && !f.Down:
+		add("It still %s other spans.", f.tense("sends", "sent"))
+	case lead.period > 1:
 		add("It usually runs every %s.", roughDuration(float64(lead.period)*g.line.seconds()))
+	}
+	if f.Statement != "" && !slices.ContainsFunc(f.Causes, namesStatement) {
+		sentences = append(sentences, statementSentence(f))
 	}
 	if h := f.Harm; h != nil {
 		what := "requests"
 		if g.harm.background > 0.5 {
-			what = "messages or background tasks"
+			what = "messages or runs of jobs"
 		}
 		if h.Lost > 1 {
 			add("About %s %s failed because of it.", rounded(h.Lost, 2), what)
@@ -231,27 +242,30 @@ const maxEffects = 3
 func (g *group) effects() (clauses []string) {
 	seen := []Kind{g.lead().what()}
 	for _, e := range g.symptoms {
-		if slices.Contains(seen, e.what()) || len(clauses) == maxEffects || e.what() == Silent && e.node() == g.lead().node() {
+		from, to := g.stepsOf(e)
+		if from == to || slices.Contains(seen, e.what()) || len(clauses) == maxEffects || e.what() == Silent && e.node() == g.lead().node() {
 			continue
 		}
 		seen = append(seen, e.what())
-		who := (&group{members: []*episode{e}}).who()
-		if e.operation != "" && e.blamed().Name == "" && e.what() != Calls {
-			who = fmt.Sprintf("%s (%s)", who, operationWords(e.operation))
+		n := g.fleet.nameOf(e)
+		who := n.who + e.part.words()
+		failing := func() float64 {
+			during := g.fleet.sumOf(e.points, func(step int) bool { return step >= from && step < to })
+			return during.share(failed)
 		}
-		switch who += e.part.words(); {
+		switch {
 		case e.connects() && e.what() == Errors:
-			clauses = append(clauses, fmt.Sprintf("%s of the attempts to get a connection to %s failed", percent(e.during.share(failed)), who))
+			clauses = append(clauses, fmt.Sprintf("%s of the attempts of %s to get a connection to %s failed", percent(failing()), e.service, e.dependency.Name))
 		case e.connects():
-			clauses = append(clauses, fmt.Sprintf("getting a connection to %s took longer", who))
+			clauses = append(clauses, fmt.Sprintf("%s took longer to get a connection to %s", e.service, e.dependency.Name))
 		case e.as == Status:
-			clauses = append(clauses, fmt.Sprintf("%s of the calls to %s got status %s", percent(e.during.share(failed)), who, e.code.value))
+			clauses = append(clauses, n.share(failing(), who, "got status "+e.code.value))
 		case e.what() == Errors:
-			clauses = append(clauses, fmt.Sprintf("%s of the calls to %s failed", percent(e.during.share(failed)), who))
+			clauses = append(clauses, n.share(failing(), who, "failed"))
 		case e.what() == Slow:
-			clauses = append(clauses, fmt.Sprintf("calls to %s became slower", who))
+			clauses = append(clauses, fmt.Sprintf("calls%s to %s became slower", n.from(), who))
 		case e.what() == Silent:
-			clauses = append(clauses, who+" went silent")
+			clauses = append(clauses, who+" got no calls")
 		case e.what() == Traffic:
 			clauses = append(clauses, fmt.Sprintf("%s went from %s to %s", who, rateText(e.before), rateText(e.now)))
 		case e.what() == Lag:

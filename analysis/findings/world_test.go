@@ -30,6 +30,7 @@ type step struct {
 	version       string
 	children      []*step
 	late          time.Duration // a consumer starts this much later
+	detached      bool          // its parent goes on without waiting for it
 }
 
 func server(service string, ms float64, children ...*step) *step {
@@ -70,6 +71,11 @@ func istio(caller string, ms float64, callee *step) *step {
 	out := client(ms, server(callee.service+".prod", 0.1, callee))
 	out.service = caller + ".prod"
 	return client(0.1, out)
+}
+
+func named(name string, s *step) *step {
+	s.name = name
+	return s
 }
 
 func (s *step) with(key string, value any) *step {
@@ -149,7 +155,7 @@ func (w *world) add(s *step, service string, parent pcommon.SpanID, spans *uint6
 		Status: testspans.ErrorIf(s.message != ""), Message: s.message, Attributes: s.attributes})
 	end = start.Add(time.Duration(s.ms * 1e6 * math.Exp(w.rng.NormFloat64()/4)))
 	for _, c := range s.children {
-		if after := w.add(c, service, out.SpanID(), spans, end); c.kind != ptrace.SpanKindConsumer {
+		if after := w.add(c, service, out.SpanID(), spans, end); c.kind != ptrace.SpanKindConsumer && !c.detached {
 			end = after
 		}
 	}
@@ -165,7 +171,7 @@ func (w *world) find(causes bool) []*Finding {
 		w.t.Fatal(err, a)
 	}
 	for i, f := range a.Findings {
-		if w.t.Log(f.Summary); causes && i < maxExplained && f.Example == nil && f.Kind != Silent {
+		if w.t.Log(f.Summary); causes && i < maxExplained && f.Example == nil && f.Kind != Silent && f.Calls > 0 {
 			w.t.Errorf("no example: %s", f.Selection)
 		}
 		if causes && len(w.search(f.Query)) == 0 {

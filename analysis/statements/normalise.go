@@ -67,6 +67,15 @@ func Normalise(query string) string {
 	return text
 }
 
+// Fields are the TraceQL fields that Of reads.
+var Fields = "span:operation, " + textFields(rollups.Database)
+
+// Of returns the statement of a call to a database or a cache, as Find lists it.
+func Of(call *spans.Span, rules *derived.Rules) string {
+	text, _ := sourceOf(rollups.Database, call).normalise(rules)
+	return text
+}
+
 // normalise returns a statement without the values that change from call to call.
 func (s source) normalise(rules *derived.Rules) (string, form) {
 	s.query = strings.Trim(s.query, whiteSpace+"\uFEFF")

@@ -1,0 +1,111 @@
+package findings
+
+import (
+	"math"
+	"testing"
+	"time"
+
+	"go.opentelemetry.io/collector/pdata/ptrace"
+)
+
+func cache(name string, ms float64) *step {
+	return named(name, peer("redis", ms).with("db.system.name", "redis"))
+}
+
+func inner(name string, ms float64, children ...*step) *step {
+	return &step{name: name, kind: ptrace.SpanKindInternal, ms: ms, children: children}
+}
+
+func detached(s *step) *step {
+	s.detached = true
+	return s
+}
+
+// Each fault lasts for the last four minutes, in which there are 120 requests.
+func TestHarmIsThatOfRequests(t *testing.T) {
+	read := func(broken bool) *step { return cache("get", pick(broken, 300.0, 1)).failing(broken, "timeout") }
+	for name, c := range map[string]struct {
+		root          func(broken bool, m, i int) *step
+		want          string
+		lost, delayed float64
+		severity      Severity
+	}{
+		"a cache is out, and nobody waits for the writes": {want: "errors web redis dependency -4..", delayed: 120, severity: Major, root: func(broken bool, _, _ int) *step {
+			return server("web", 5, read(broken), detached(named("set", read(broken))))
+		}},
+		"a cache is out, and requests fail as they always did": {want: "errors web redis dependency -4..", delayed: 120, severity: Major, root: func(broken bool, _, i int) *step {
+			return server("web", 5, read(broken)).failing(i%10 == 0, "bug").with("http.response.status_code", pick(i%10 == 1, 404, 200))
+		}},
+		"a cache is out, and its requests fail": {want: "errors web redis dependency -4..", lost: 120, severity: Critical, root: func(broken bool, _, _ int) *step {
+			return server("web", 5, read(broken)).passing()
+		}},
+		"retries save most requests": {want: "errors web bank dependency -4..", lost: 24, severity: Major, root: func(broken bool, _, i int) *step {
+			attempt := func(fails bool) *step { return peer("bank", 0.1).failing(fails, "busy") }
+			if !broken {
+				return server("web", 50, attempt(false))
+			}
+			return server("web", 50, attempt(true), attempt(true), attempt(i%5 == 0)).failing(i%5 == 0, "gave up")
+		}},
+		"a slow call runs beside a slower one": {want: "slow web pg dependency -4..", severity: Minor, root: func(broken bool, _, _ int) *step {
+			return server("web", 5, detached(query(pick(broken, 200.0, 2))), peer("model", 2000))
+		}},
+		"an earlier fault has delayed the same requests": {want: "slow web pay wait -4..; slow web pg dependency -8..-5", delayed: 120, severity: Major, root: func(broken bool, m, _ int) *step {
+			return server("web", 5, client(pick(broken, 400.0, 1), server("pay", 5)), query(pick(m >= -8 && m < -5, 400.0, 2)))
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newWorld(t).run(20, 30, func(m, i int) *step { return c.root(m >= -4, m, i) }).expect(true, c.want)[0]
+			if math.Abs(f.Harm.Lost-c.lost) > c.lost/5 || math.Abs(f.Harm.Delayed-c.delayed) > c.delayed/10 || f.Severity != c.severity {
+				t.Errorf("%s, %+v", f.Severity, *f.Harm)
+			}
+		})
+	}
+}
+
+func TestSeverityFollowsHarm(t *testing.T) {
+	slower := func(before, now float64, of int) func(m, i int) *step {
+		return func(m, i int) *step { return server("web", pick(m >= -5 && i%of == 0, now, before)) }
+	}
+	quiet := func(perMinute, from int) func(m, i int) *step {
+		return func(m, i int) *step {
+			return pick(i >= 50, server("web", 5), pick(i < perMinute && (m < from || m >= -3), server("desk", 5), nil))
+		}
+	}
+	for name, c := range map[string]struct {
+		root func(m, i int) *step
+		want Severity
+	}{
+		"all requests drift by 30 ms":      {slower(10, 40, 1), Minor},
+		"a few requests take 120 ms more":  {slower(10, 130, 10), Minor},
+		"all requests take 120 ms more":    {slower(10, 130, 1), Major},
+		"a few requests take a second":     {slower(10, 1000, 10), Major},
+		"a quiet minute, two calls missed": {quiet(2, -4), Minor},
+		"eight quiet minutes":              {quiet(2, -11), Major},
+		"a quiet minute, 40 calls missed":  {quiet(40, -4), Critical},
+		"a surge that harms nobody":        {func(m, i int) *step { return pick(m >= -6 || i < 12, server("web", 5), nil) }, Minor},
+	} {
+		t.Run(name, func(t *testing.T) {
+			found := newWorld(t).run(40, 60, c.root).find(true)
+			if len(found) != 1 || found[0].Severity != c.want {
+				t.Errorf("%s, want %s: %+v", outline(found), c.want, found)
+			}
+		})
+	}
+}
+
+func TestConsumerThatSendsSpansIsNotDown(t *testing.T) {
+	for want, queue := range map[string]string{"lag worker scans -6..": "scans", "silent worker -6..": ""} {
+		f := newWorld(t).run(30, 21, func(m, i int) *step {
+			switch {
+			case i == 0:
+				return job("worker")
+			case queue == "":
+				return pick(m < -6, consumer("worker", 0), nil)
+			}
+			return server("web", 5, publish(queue, pick(m >= -6, nil, []*step{consumer("worker", time.Millisecond)})...))
+		}).expect(true, want)[0]
+		if f.Down || f.Severity != Major || queue == "" && f.Title != "worker gets no calls" {
+			t.Errorf("%s, down %v: %s", f.Severity, f.Down, f.Title)
+		}
+	}
+}

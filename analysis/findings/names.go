@@ -1,0 +1,156 @@
+package findings
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+// A figure is true only of the calls that were measured. A sentence therefore names a service or a dependency alone
+// only if those are all its calls, and otherwise says which they are.
+
+// maxUnnamedShare is the share of its calls that a figure about a service or a dependency may leave out.
+const maxUnnamedShare = 0.02
+
+// naming has the words for the calls that some episodes measure.
+type naming struct {
+	// who is the blamed service or dependency. It includes the operations, if those are not all.
+	who string
+	// caller is set if others call who too.
+	caller string
+	// spans is set if the calls to who cannot be told from others. It names the caller's spans that were measured.
+	spans string
+}
+
+// from returns the words that go between "calls" and "to".
+func (n naming) from() string {
+	if n.caller == "" {
+		return ""
+	}
+	return " from " + n.caller
+}
+
+// forCaller returns the words that follow a statement about who.
+func (n naming) forCaller() string {
+	if n.caller == "" {
+		return ""
+	}
+	return " for " + n.caller
+}
+
+// share returns a clause about a share of the calls. to names their callee, and verb says what they do.
+func (n naming) share(share float64, to, verb string) string {
+	if n.spans != "" {
+		return fmt.Sprintf("%s of the %s %s on the way to %s", percent(share), n.spans, verb, to)
+	}
+	return fmt.Sprintf("%s of the calls%s to %s %s", percent(share), n.from(), to, verb)
+}
+
+// naming returns the words for the calls of a finding.
+func (g *group) naming() naming {
+	switch lead := g.lead(); {
+	case lead.what() == Silent && lead.role == whole:
+		return g.fleet.nameOf(lead)
+	case lead.isCount():
+		return g.fleet.nameOf(g.counted())
+	}
+	n := g.fleet.nameOf(g.measured()...)
+	if g.origin() == Wait && g.lead().what() == Slow && len(g.callers()) > 1 { // a later sentence lists the callers
+		n.caller = ""
+	}
+	return n
+}
+
+// nameOf returns the words for the calls of some episodes of one service and place.
+func (fl *fleet) nameOf(episodes ...*episode) naming {
+	lead := episodes[0]
+	n := naming{who: dependencyLabel(lead.node())}
+	switch {
+	case isUnnamed(lead.blamed()):
+		n.who = fmt.Sprintf("%s (%s of %s)", lead.blamed().Name, roleOf(lead.blamed()), lead.service)
+	case lead.role == whole || lead.ownPool || lead.what() == Calls || lead.what() == Lag:
+	case lead.blamed().Name == "":
+		if !fl.areAll(episodes, fl.requestsTo(lead.node(), lead)) || !lead.isEntry() && fl.services[lead.service].hasIncoming {
+			n.who += " (" + operationsWords(episodes) + ")"
+		}
+	default:
+		n.caller, n.spans = fl.callerOf(episodes)
+	}
+	return n
+}
+
+// callerOf returns the fields of a naming for episodes that blame a dependency or a callee.
+func (fl *fleet) callerOf(episodes []*episode) (caller, spans string) {
+	lead := episodes[0]
+	var all, own float64
+	for _, s := range fl.callsTo(lead.blamed(), lead.stage) {
+		// The calls that a service has not answered are a subject that repeats the answered ones.
+		if s.role == answered && fl.find(s.identity, plain) != nil {
+			continue
+		}
+		calls := fl.sumOf(s.points, lead.inBaseline).Calls
+		all += calls
+		if s.service == lead.service {
+			own += calls
+		}
+	}
+	requests := fl.requestsTo(lead.blamed(), lead)
+	if own == 0 && fl.areAll(episodes, requests) { // the edges lead to a proxy
+		own = requests
+	}
+	switch {
+	case lead.dependency.Name == "" && !fl.areAll(episodes, own):
+		return lead.service.String(), fmt.Sprintf("spans of %s (%s)", lead.service, operationsWords(episodes))
+	case fl.line.services != nil: // the other callers have not been read
+		return lead.service.String(), ""
+	case own < (1-maxUnnamedShare)*max(all, requests):
+		return lead.service.String(), ""
+	}
+	return "", ""
+}
+
+// requestsTo returns the requests that a service got in the baseline of an episode. It is 0 for other nodes.
+func (fl *fleet) requestsTo(n rollups.Node, e *episode) (requests float64) {
+	sv := fl.services[fl.serviceOf(n)]
+	if n.Kind != rollups.Service || sv == nil {
+		return 0
+	}
+	calls := sv.received()
+	if calls == nil {
+		calls = sv.requests.calls
+	}
+	for _, step := range e.baselineSteps {
+		requests += calls[step]
+	}
+	return requests
+}
+
+// areAll reports whether the operations of some episodes had about the given number of calls in the first one's
+// baseline.
+func (fl *fleet) areAll(episodes []*episode, all float64) bool {
+	var calls float64
+	for _, e := range episodes {
+		id := e.identity
+		id.part = part{}
+		if s := fl.operation(id); s != nil {
+			calls += fl.sumOf(s.points, episodes[0].inBaseline).Calls
+		}
+	}
+	return math.Abs(calls-all) <= maxUnnamedShare*all
+}
+
+func operationsWords(episodes []*episode) string {
+	if slices.ContainsFunc(episodes, func(e *episode) bool { return e.operation != episodes[0].operation }) {
+		return fmt.Sprintf("%d of its operations", len(episodes))
+	}
+	return operationWords(episodes[0].operation)
+}
+
+func operationWords(name string) string {
+	if name == rollups.OtherOperations {
+		return "its rare operations"
+	}
+	return name
+}

@@ -1,0 +1,168 @@
+package findings
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Severity says how urgently somebody should look at a finding. It follows from the harm.
+type Severity string
+
+// The severities.
+const (
+	Critical Severity = "critical" // a service is dead, or most requests of some kind fail
+	Major    Severity = "major"    // requests fail or wait long, or work is not done
+	Minor    Severity = "minor"    // nobody needs to be woken
+)
+
+const (
+	// A delay of a request below noticeable seconds is no finding, unless the calls have become strikingFactor times
+	// slower, which warns of worse. Once it is over, it must also have added up to patience.
+	noticeable, strikingFactor = 0.025, 2.5
+	// A delay of painful seconds is Major. One of annoying seconds, or half of that if it is striking, is Major if
+	// all requests together lose minWaitedPerMinute seconds a minute. Each must have added up to patience.
+	painful, annoying, minWaitedPerMinute = 0.25, 0.1, 2
+	// minLost is the number of failed requests that is Major.
+	minLost = 2
+	// outageShare is the share of failed requests that is Critical.
+	outageShare = 0.5
+	// A silence is Minor until minMissed calls are missing, or it has lasted minSilentMinutes.
+	minMissed, minSilentMinutes = 20, 5
+)
+
+// judge sets the severity of a group whose harm is known.
+func (g *group) judge() {
+	lead := g.lead()
+	switch {
+	case g.isOutage():
+		g.severity = Critical
+	case lead.what() == Silent && g.isLull():
+		g.severity = Minor
+	case lead.isFall() || lead.what() == Lag || g.harm.Lost >= minLost || g.hasCostlyDelay() || slices.ContainsFunc(g.episodes(), (*episode).isFailingJob):
+		g.severity = Major
+	default:
+		g.severity = Minor
+	}
+	g.noticed = g.severity != Minor || lead.what() != Silent && (g.harm.Lost >= 1 || g.harm.delay() >= noticeable || lead.isSurge())
+}
+
+// isOutage reports whether many requests are lost, and a service is dead or they are most of their kind.
+func (g *group) isOutage() bool {
+	lead := g.lead()
+	// The callers of any other service would fail if they needed it.
+	if g.isDead() && g.silence().harm.Lost >= minMissed && g.fleet.services[g.silence().service].isEntryPoint() {
+		return true
+	}
+	if lead.what() != Errors || lead.part != (part{}) || g.harm.Lost*g.harm.weight() < minBadCalls {
+		return false
+	}
+	// A retry or a fallback saves the request of a failed call.
+	return g.isDead() || lead.during.share(failed) >= outageShare && slices.ContainsFunc(g.episodes(), func(e *episode) bool {
+		return e.what() == Errors && e.during.share(failed)*g.fatality(e) >= outageShare
+	})
+}
+
+// isLull reports whether a silence has kept so few calls away that it may be a pause of their senders.
+func (g *group) isLull() bool {
+	lead := g.lead()
+	return lead.period <= 1 && lead.harm.Lost < minMissed && g.minutes() < minSilentMinutes && (!g.traced || g.harm.Lost < minLost)
+}
+
+func (g *group) minutes() float64 { return float64(g.to-g.from) * float64(g.line.step) }
+
+func (g *group) hasCostlyDelay() bool {
+	delay := g.harm.delay()
+	annoys := delay >= annoying || delay >= annoying/2 && slices.ContainsFunc(g.members, (*episode).isStriking)
+	return g.harm.Waited >= patience && (delay >= painful || annoys && g.harm.Waited >= minWaitedPerMinute*g.minutes())
+}
+
+// isStriking reports whether an episode is more than latency that drifts.
+func (e *episode) isStriking() bool {
+	return e.what() != Slow || max(e.factor(), e.partFactor) >= strikingFactor || e.as == Creep && e.factor() >= 2
+}
+
+// isFelt reports whether a group is worth a finding.
+func (g *group) isFelt() bool {
+	return g.noticed || slices.ContainsFunc(g.members, func(e *episode) bool {
+		return e.what() != Slow || e.isStriking() && (g.ongoing || g.harm.Waited >= patience)
+	})
+}
+
+// isDead reports whether the service of a group has stopped altogether.
+func (g *group) isDead() bool {
+	e := g.silence()
+	return e != nil && e.period <= 1 && !e.everything && !e.stillCalled && g.line.step == 1
+}
+
+// silence returns the episode in which the blamed service sends no spans at all, or nil.
+func (g *group) silence() *episode {
+	for _, e := range g.episodes() {
+		if g.fleet.isMute(e) && e.node() == g.lead().node() && (e.ongoing || !g.ongoing) {
+			return e
+		}
+	}
+	return nil
+}
+
+const minorRank = 4
+
+// rank orders the classes of groups. An outage that has ended is worse than a small delay that goes on.
+func (g *group) rank() int {
+	switch {
+	case !g.noticed && g.ongoing:
+		return minorRank
+	case !g.noticed, !g.ongoing && g.lead().what() == Slow && g.harm.Lost == 0 && g.harm.Waited < patience:
+		return minorRank + 1
+	case !g.ongoing:
+		return 3
+	case g.isDead():
+		return 0
+	case g.lead().what() == Silent && (g.lead().everything || g.line.step > 1): // the harm is unknown, or old news
+		return 2
+	}
+	return 1
+}
+
+// standing is the position of a group in an answer.
+type standing struct {
+	rank  int
+	score float64
+	// above counts the groups that may be its cause.
+	above int
+}
+
+func (s standing) compare(o standing) int {
+	return cmp.Or(cmp.Compare(s.rank, o.rank), cmp.Compare(o.score, s.score), cmp.Compare(s.above, o.above))
+}
+
+// setStandings ranks groups by their harm. If no traces have shown where a group arises, its possible causes
+// come before it.
+func (g *graph) setStandings(groups []*group) {
+	var worstMinor float64
+	for _, o := range groups {
+		if !o.noticed && o.ongoing {
+			worstMinor = max(worstMinor, o.harm.score())
+		}
+	}
+	own := func(o *group) standing {
+		s := standing{rank: o.rank(), score: o.harm.score()}
+		// A few noticeable delays matter less than very many small ones.
+		if o.ongoing && o.lead().what() == Slow && o.harm.Lost == 0 && s.score < min(worstMinor/10, 1) {
+			s.rank = minorRank
+		}
+		return s
+	}
+	for _, o := range groups {
+		o.standing = own(o)
+	}
+	for _, o := range groups {
+		for _, below := range groups {
+			if o == below || o.lead().verdict != nil || o.lead().isCount() || below.lead().isCount() || !g.mayFollow(o.lead(), below.lead()) {
+				continue
+			}
+			if o.above++; own(o).compare(below.standing) < 0 && (below.noticed || o.severity != Critical) {
+				below.standing.rank, below.score = own(o).rank, own(o).score
+			}
+		}
+	}
+}

@@ -1,0 +1,166 @@
+package findings
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestTitleNamesWhatWasMeasured(t *testing.T) {
+	route := func(i int, ms float64, fails bool) *step {
+		name := []string{"/ask", "/buy", "/list"}[min(i%5, 2)]
+		return named("GET "+name, server("web", 1, inner("handle "+name, ms).failing(fails, "bug"))).passing()
+	}
+	// A title's factor is an estimate, so titles are compared without it.
+	for want, root := range map[string]func(broken bool, i int) *step{
+		"100 % of the calls to web (handle /ask) fail":         func(broken bool, i int) *step { return route(i, 5, broken && i%5 == 0) },
+		"100 % of the calls to web (2 of its operations) fail": func(broken bool, i int) *step { return route(i, 5, broken && i%5 < 2) },
+		"100 % of the calls to web fail":                       func(broken bool, i int) *step { return route(i, 5, broken) },
+		"web (handle /ask) is * times slower":                  func(broken bool, i int) *step { return route(i, pick(broken && i%5 == 0, 500.0, 5), false) },
+		"web is * times slower at the p95":                     func(broken bool, i int) *step { return server("web", pick(broken && i%5 == 0, 500.0, 5)) },
+		"100 % of the calls from cart to pg fail": func(broken bool, i int) *step {
+			return server(pick(i%5 == 0, "cart", "stock"), 5, query(3).failing(broken && i%5 == 0, "denied")).passing()
+		},
+		"pg is * times slower for cart": func(broken bool, i int) *step {
+			return server(pick(i%5 == 0, "cart", "stock"), 5, query(pick(broken && i%5 == 0, 300.0, 3)))
+		},
+		"50 % of the spans of web (GET) fail on the way to pay": func(broken bool, _ int) *step {
+			return server("web", 5, client(1, server("cart", 5)), client(3, server("pay", 5)).failing(broken, "reset")).passing()
+		},
+		"web (*) is silent": func(broken bool, i int) *step { return pick(broken && i%5 < 2, nil, route(i, 5, false)) },
+	} {
+		t.Run(want, func(t *testing.T) {
+			found := newWorld(t).run(20, 50, func(m, i int) *step { return root(m >= -4, i) }).find(true)
+			start, end, open := strings.Cut(want, "*")
+			if len(found) != 1 || !open && found[0].Title != want || !strings.HasPrefix(found[0].Title, start) || !strings.HasSuffix(found[0].Title, end) {
+				t.Error(outline(found))
+			}
+		})
+	}
+}
+
+// The socket's span is beside that of the call, and the address does not name the service.
+func TestRefusedConnectionIsTheCallees(t *testing.T) {
+	f := newWorld(t).run(20, 30, func(m, i int) *step {
+		call := client(1, server("stock", 5)).with("server.address", "10.0.0.7")
+		if m >= -4 {
+			call = peer("10.0.0.7", 5).failing(true, "refused")
+		}
+		socket := detached(inner("tcp.connect", 0.5).with("server.address", "10.0.0.7").failing(m >= -4, "refused"))
+		return server("web", 5, pick(m >= -4 || i%10 == 0, []*step{socket, call}, []*step{call})...).passing()
+	}).expect(true, "errors web stock wait -4..")[0]
+	if f.Title != "stock is down: 100 % of the calls to it fail" {
+		t.Error(f.Title)
+	}
+}
+
+func TestJobThatFailsRunAfterRun(t *testing.T) {
+	for name, c := range map[string]struct {
+		period int
+		fails  func(run int) bool // the last run is -1
+		want   string
+	}{
+		"every ten minutes": {10, func(run int) bool { return run >= -3 }, "errors backup own -30.."},
+		"every minute":      {1, func(run int) bool { return run >= -3 }, "errors backup own -3.."},
+		"it has recovered":  {10, func(run int) bool { return run >= -4 && run < -1 }, "errors backup own -40..-19"},
+		"twice":             {10, func(run int) bool { return run >= -2 }, ""},
+		"it often fails":    {5, func(run int) bool { return run >= -3 || run%2 != 0 }, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			found := newWorld(t).run(110, 3, func(m, i int) *step {
+				return pick(i > 0, server("web", 5), pick(m%c.period == 0, job("backup", query(5)).failing(c.fails(m/c.period), "disk full"), nil))
+			}).expect(true, c.want)
+			if c.want != "" && (!strings.HasSuffix(found[0].Title, "run after run") || found[0].Severity != Major || found[0].Message != "disk full") {
+				t.Errorf("%s: %s", found[0].Severity, found[0].Summary)
+			}
+		})
+	}
+}
+
+func TestPartMustExplainItsFinding(t *testing.T) {
+	steady := func(failing float64) func(int) (int, float64, float64) {
+		return func(m int) (int, float64, float64) { return 100, pick(m >= -8, failing, 0.01), 10 }
+	}
+	line := timelineOf(100, time.Unix(140*60, 0), 1)
+	tallies := func(at ...func(int) (int, float64, float64)) []tally {
+		steps := make([]tally, line.steps)
+		for step := range steps {
+			for _, one := range at {
+				calls, failing, _ := one(step - line.steps)
+				steps[step].Calls += float64(calls)
+				steps[step].StoredCalls += float64(calls)
+				steps[step].bad[failed] += failing * float64(calls)
+			}
+		}
+		return steps
+	}
+	pod, operation := &subject{identity: identity{part: part{"k8s.pod.name", "a"}}}, &subject{}
+	for name, c := range map[string]struct {
+		whole []tally
+		want  *subject
+	}{
+		"the others are well":     {tallies(steady(0.2), steady(0.01)), pod},
+		"the others fail as well": {tallies(steady(0.2), steady(0.15)), operation},
+		"it is the only pod":      {tallies(steady(0.2)), operation},
+	} {
+		e := &episode{subject: pod, from: line.steps - 8, to: line.steps, test: failed}
+		e.usual, e.during = sum(c.whole[:e.from]), sum(tallies(steady(0.2))[e.from:])
+		if found := ownOrWhole([]*episode{e}, operation, c.whole); len(found) != 1 || found[0].subject != c.want {
+			t.Errorf("%s: %+v", name, e.identity)
+		}
+	}
+}
+
+func TestFindingNamesItsStatement(t *testing.T) {
+	run := func(text string, ms float64) *step { return query(ms).with("db.query.text", text) }
+	byID := func(i int, ms float64) *step { return run(fmt.Sprint("SELECT * FROM items WHERE id = ", i), ms) }
+	const want = "SELECT * FROM items WHERE id = ?"
+	for kind, calls := range map[Kind]func(broken bool, i int) []*step{
+		Slow: func(broken bool, i int) []*step { // the reports were always slow
+			return []*step{run("SELECT * FROM report", 300), run("SELECT * FROM report", 300), byID(i, pick(broken, 300.0, 2))}
+		},
+		Errors: func(broken bool, i int) []*step {
+			return []*step{run("BEGIN", 1), byID(i, 2).failing(broken, "no such table")}
+		},
+		Calls: func(broken bool, i int) []*step {
+			return append(repeated(pick(broken, 12, 1), func() *step { return byID(i, 8) }), run("BEGIN", 1), run("COMMIT", 1))
+		},
+	} {
+		t.Run(string(kind), func(t *testing.T) {
+			found := newWorld(t).run(20, 30, func(m, i int) *step { return server("cart", 5, calls(m >= -5, i)...).passing() }).find(true)
+			if len(found) != 1 {
+				t.Fatal(outline(found))
+			}
+			if f := found[0]; f.Kind != kind || f.Statement != want || !strings.Contains(f.Summary, want[:20]) {
+				t.Error(f.Summary)
+			}
+		})
+	}
+}
+
+// A library's span encloses that of its HTTP client, and both name the address.
+func TestCallWithTwoSpansCountsOnce(t *testing.T) {
+	call := func(model string, ms float64) *step {
+		outer := named(model, peer("models", 0.1)).with("model", model)
+		outer.children = []*step{peer("models", ms)}
+		return outer
+	}
+	f := newWorld(t).run(20, 30, func(m, _ int) *step {
+		return server("web", 5, call("embed", 10), call("chat", pick(m >= -4, 2000.0, 10)))
+	}).expect(true, "slow web models dependency -4..")[0]
+	if len(f.Causes) != 1 || f.Causes[0].Value != "chat" || f.Causes[0].Affected != 1 || f.Harm.Delayed < 110 {
+		t.Error(f.Summary)
+	}
+}
+
+// A few calls go unanswered while a bad release is rolled back.
+func TestRestartDoesNotTakeOverAFinding(t *testing.T) {
+	newWorld(t).run(20, 100, func(m, i int) *step {
+		broken := m >= -6 && m < -2
+		if broken && i < 6 {
+			return named("restart", server("web", 5, peer("pay", 1).failing(true, "refused"))).passing()
+		}
+		return server("web", 5, client(1, server("pay", 5).failing(broken && i%3 == 0, "bug")).with("server.address", "pay")).passing()
+	}).expect(true, "errors pay own -6..-2")
+}
