@@ -20,8 +20,7 @@ func (f *finder) examples(ctx context.Context, found *Finding, calls, failure st
 	case failure != "":
 		choices = []string{affected + " && " + failure}
 	case v != nil && calls == lead.calls() && v.spanOf(lead) != nil:
-		s := v.spanOf(lead)
-		found.Example = &Example{hex.EncodeToString(s.trace[:]), hex.EncodeToString(s.id[:])}
+		found.Example = v.spanOf(lead).example()
 	case lead.what() == Slow: // prefer a call that is clearly slow
 		choices = []string{affected + " && duration > " + durationText(lead.during.quantile(1-lead.during.share(lead.test)/2)*0.9), affected}
 	default:
@@ -37,6 +36,10 @@ func (f *finder) examples(ctx context.Context, found *Finding, calls, failure st
 	normal := " && !(" + lead.failedCalls() + ") && duration >= " + durationText(lead.usual.quantile(0.25)/1.5) + " && duration <= " + durationText(lead.usual.quantile(0.75)*1.2)
 	found.Normal, err = f.example(ctx, spansOf(lead.spanService(), lead.calls()+normal), found.group.beforehand())
 	return err
+}
+
+func (s *span) example() *Example {
+	return &Example{hex.EncodeToString(s.trace[:]), hex.EncodeToString(s.id[:])}
 }
 
 // spanOf returns the call of an episode that belongs to a verdict, or nil if the verdict came from other calls.

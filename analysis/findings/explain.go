@@ -108,7 +108,10 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 	if err := f.findStatement(ctx, found, during); err != nil {
 		return err
 	}
-	return f.examples(ctx, found, calls, failure, during)
+	if err := f.examples(ctx, found, calls, failure, during); err != nil || found.Kind != Errors || d.haveMessages() {
+		return err
+	}
+	return f.findLoggedException(ctx, found, spansOf(lead.spanService(), calls+" && "+bad), during)
 }
 
 // callsByRules returns the TraceQL condition for the calls to a dependency whose name is in no attribute.
@@ -160,6 +163,14 @@ func (d *Differences) message() (best, condition string) {
 		}
 	}
 	return shortened(best), condition
+}
+
+// haveMessages reports whether most selected spans say why they failed. An error type such as "500" does not.
+func (d *Differences) haveMessages() bool {
+	return slices.ContainsFunc([]string{"event." + semconv.ExceptionMessage, "statusMessage"}, func(attribute string) bool {
+		of := d.compared[attribute]
+		return of != nil && (of.overflowed() || 2*(of.total[selected]-of.count(`""`)[selected]) > d.spans[selected])
+	})
 }
 
 // shortened cuts a text from spans to maxTextBytes.

@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"github.com/clewtrace/clew/analysis/traffic"
-	"github.com/clewtrace/clew/storage/trace"
 )
 
 // Rollups show which operations changed, but a caller changes with its callee. A sample of the traces of an
@@ -43,7 +42,7 @@ type verdict struct {
 // trace sets the verdict and the harm of as many episodes as the limits allow. Episodes must be sorted by
 // evidence.
 func (f *finder) trace(ctx context.Context, fl *fleet, episodes []*episode) error {
-	sm := &sample{fleet: fl, traces: map[trace.ID][]span{}, ofCalls: map[identity][]*span{}, ofPlace: map[place][]*span{}}
+	sm := newSample(fl)
 	todo := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return e.isCount() })
 	// An operation's traces also show its dependencies. What is still going on matters most.
 	slices.SortStableFunc(todo, func(a, b *episode) int {
@@ -82,7 +81,7 @@ func (f *finder) trace(ctx context.Context, fl *fleet, episodes []*episode) erro
 		}
 		// A library's span around that of its HTTP client is the same call.
 		e.sampled = those(calls, func(s *span) bool { return s.kind != kindClient || !slices.Contains(calls, s.parent) })
-		e.nested = len(e.sampled) < len(calls)
+		e.nested = e.role == plain && len(e.sampled) < len(calls)
 		if e.isFailingJob() && sm.fleet.backgroundShare(requestsOf(calls)) < 0.5 { // it is a part of a regular request
 			e.period, e.suspect = 0, e.evidence < thresholdFor(fl.size).evidence
 		}

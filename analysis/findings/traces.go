@@ -144,6 +144,10 @@ type sample struct {
 	waits   []place // the keys of ofPlace between two services
 }
 
+func newSample(fl *fleet) *sample {
+	return &sample{fleet: fl, traces: map[trace.ID][]span{}, ofCalls: map[identity][]*span{}, ofPlace: map[place][]*span{}}
+}
+
 // searchSample returns a page of the traces of a selection. expected is about how many spans match. The traces are
 // chosen by a hash of their IDs, because the newest ones are often incomplete.
 func (f *finder) searchSample(ctx context.Context, p period, s spans.Selection, expected float64) ([]traceql.TraceMatch, error) {

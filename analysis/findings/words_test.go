@@ -1,10 +1,20 @@
 package findings
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
+
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/plog"
+
+	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage/record"
+	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
 func TestTitleNamesWhatWasMeasured(t *testing.T) {
@@ -163,4 +173,59 @@ func TestRestartDoesNotTakeOverAFinding(t *testing.T) {
 		}
 		return server("web", 5, client(1, server("pay", 5).failing(broken && i%3 == 0, "bug")).with("server.address", "pay")).passing()
 	}).expect(true, "errors pay own -6..-2")
+}
+
+// withRecords answers the queries of a tenant's log records from another querier.
+type withRecords struct {
+	*querier.Querier
+	records *querier.Querier
+}
+
+func (q withRecords) SearchTraceQL(ctx context.Context, id tenant.ID, r *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+	return pick(id.IsLogs(), q.records, q.Querier).SearchTraceQL(ctx, id, r)
+}
+
+// Every other request fails with a bare 500. Another span of each trace logs an exception that does no harm.
+func TestFindingQuotesTheLoggedException(t *testing.T) {
+	for want, message := range map[string]func(n uint64) string{
+		"no coupon": func(uint64) string { return "no coupon" },
+		"TypeError": func(n uint64) string { return fmt.Sprint("no coupon in order ", n) },
+	} {
+		logs, n := plog.NewLogs(), uint64(0)
+		records := logs.ResourceLogs().AppendEmpty().ScopeLogs().AppendEmpty().LogRecords()
+		log := func(span uint64, minute int, kind, text string) {
+			r := records.AppendEmpty()
+			r.SetTraceID(testspans.TraceID(n))
+			r.SetSpanID(testspans.ID(span))
+			r.SetTimestamp(pcommon.NewTimestampFromTime(now.Add(time.Duration(minute)*time.Minute + time.Second)))
+			r.SetSeverityNumber(plog.SeverityNumberError)
+			r.Attributes().PutStr("exception.type", kind)
+			r.Attributes().PutStr("exception.message", text)
+		}
+		w := newWorld(t).run(15, 20, func(m, i int) *step {
+			n++
+			broken := m >= -4 && i%2 == 0
+			if broken {
+				log(1, m, "TypeError", message(n))
+			}
+			log(3, m, "Miss", "not cached")
+			return server("web", 5, client(1, server("cart", 5))).with("http.response.status_code", pick(broken, 500, 200))
+		})
+		sent, _ := new(plog.ProtoMarshaler).MarshalLogs(logs)
+		stored, _, err := new(record.Converter).Convert(sent, record.Selection{}, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		companion := newWorld(t)
+		if _, err := companion.live.Append(stored, uint64(now.UnixNano())); err != nil {
+			t.Fatal(err)
+		}
+		a, err := Find(t.Context(), withRecords{w.querier, companion.querier}, tenant.Single, Request{Start: now.Add(-time.Hour), End: now, Causes: true})
+		if err != nil || len(a.Findings) != 1 || len(a.Lacks) > 0 {
+			t.Fatal(a, err)
+		}
+		if a.Findings[0].Message != want {
+			t.Errorf("%s, want %q", a.Findings[0].Summary, want)
+		}
+	}
 }
