@@ -30,7 +30,7 @@ func (r *Rules) Operation(s ptrace.Span) string {
 		return v.Str()
 	}
 	better := w.improve(text, w.classify(text), get)
-	if better != nil && !w.overrules(text, new(claim), better) {
+	if better != nil && !w.overrules(text, new(matchKind), better) {
 		text = string(better)
 	}
 	rewritten := w.rewrite(text)
@@ -135,7 +135,7 @@ func computeOperations(ctx context.Context, b storage.Batch, rows storage.Bitmap
 		}
 		attributes.row, attributes.anyColumn = row, false
 		better := n.improve(name, k.class, get)
-		if better != nil && !n.overrules(name, &k.claim, better) {
+		if better != nil && !n.overrules(name, &k.matched, better) {
 			byRow[row] = n.ofImproved(better, get)
 			continue
 		}
@@ -161,7 +161,7 @@ type rewriting struct {
 type knownName struct {
 	rewriting
 	class   nameClass
-	claim   claim
+	matched matchKind
 	settled bool // no span of the batch has an attribute that could change the operation of this name
 }
 
@@ -188,7 +188,7 @@ type numbering struct {
 var seed = maphash.MakeSeed()
 
 // of returns the number of the operation for a text in the span that get reads. It may retain the text, and
-// remembers in known what holds for all spans.
+// caches in known what holds for all spans.
 func (n *numbering) of(text string, known *rewriting, get getter) int32 {
 	var rewritten []byte
 	if !known.examined {
@@ -245,13 +245,13 @@ func (n *numbering) grow() {
 	}
 }
 
-// maxRemembered limits byImproved and byDeclared, which help only while texts repeat.
-const maxRemembered = 4096
+// maxCached limits byImproved and byDeclared, which help only while texts repeat.
+const maxCached = 4096
 
 // ofImproved is like of, for a text that was made of attributes.
 func (n *numbering) ofImproved(better []byte, get getter) int32 {
 	known := n.byImproved[string(better)]
-	if known == nil && len(n.byImproved) == maxRemembered {
+	if known == nil && len(n.byImproved) == maxCached {
 		return n.of(string(better), &rewriting{}, get)
 	}
 	if known == nil {
@@ -274,7 +274,7 @@ func (n *numbering) ofDeclared(d declaredText) (number int32, ok bool) {
 	if n.byDeclared == nil {
 		n.byDeclared = map[declaredText]int32{}
 	}
-	if len(n.byDeclared) < maxRemembered {
+	if len(n.byDeclared) < maxCached {
 		n.byDeclared[d] = number
 	}
 	return number, true

@@ -128,40 +128,40 @@ func (w *rewriter) addMatch(m match) {
 	}
 }
 
-// claim says which of the tenant's patterns match a span name.
-type claim uint8
+// matchKind says which of the tenant's patterns match a span name.
+type matchKind uint8
 
 const (
-	unknownClaim claim = iota
-	unclaimed
-	claimedByTemplates
-	claimedByRegexp
+	notYetMatched matchKind = iota
+	matchedByNone
+	matchedByTemplates
+	matchedByRegexp
 )
 
-func (w *rewriter) claimOn(name string) claim {
+func (w *rewriter) matchedBy(name string) matchKind {
 	matches := w.match(name)
 	switch {
 	case len(matches) == 0:
-		return unclaimed
+		return matchedByNone
 	case slices.ContainsFunc(matches, func(m match) bool { return !m.pattern.isTemplate }):
-		return claimedByRegexp
+		return matchedByRegexp
 	}
-	return claimedByTemplates
+	return matchedByTemplates
 }
 
 // overrules reports whether the tenant's patterns keep a name that attributes would replace with a better
-// text. It remembers the claim on the name in c.
+// text. It caches in matched which patterns match the name.
 //
 // A template that also matches the better text gets its way there, and the rest of that text may have
 // placeholders that the name lacks.
-func (w *rewriter) overrules(name string, c *claim, better []byte) bool {
+func (w *rewriter) overrules(name string, matched *matchKind, better []byte) bool {
 	if w.earlier || len(w.patterns) == 0 {
 		return false
 	}
-	if *c == unknownClaim {
-		*c = w.claimOn(name)
+	if *matched == notYetMatched {
+		*matched = w.matchedBy(name)
 	}
-	return *c == claimedByRegexp || *c == claimedByTemplates && len(w.match(string(better))) == 0
+	return *matched == matchedByRegexp || *matched == matchedByTemplates && len(w.match(string(better))) == 0
 }
 
 func splitsWord(text string, at int) bool {

@@ -153,7 +153,7 @@ load-abc → loadax \\1 \3
 	check(t, rules.ForFormat(4), examplesOf(`import a.csv → \1 {file}`))
 }
 
-// TestBatchesAgreeWithSingleSpans checks what Operations remembers about names and texts.
+// TestBatchesAgreeWithSingleSpans checks what Operations caches about names and texts.
 func TestBatchesAgreeWithSingleSpans(t *testing.T) {
 	own, err := Compile(Config{OperationPatterns: mixedPatterns})
 	if err != nil {

@@ -1,6 +1,9 @@
 package derived
 
-import "strings"
+import (
+	"bytes"
+	"strings"
+)
 
 // KeepsOperation reports whether every span that has a name, and an operation under the earlier generation, is known
 // to have the same operation under r, which is of the newest. Rollups that have only such pairs need no new count.
@@ -21,5 +24,12 @@ func (r *Rules) KeepsOperation(name, operation string) bool {
 	case class == meaningless || class == bareMethod || class == rawPath: // a route that has changed the name may be broad
 		return operation == name && len(name) < maxOperationBytes/2
 	}
-	return true
+	// The newest generation knows more literals, and the operation may have been made of an attribute that has one.
+	return hasSameLiterals(name) && string(w.rewrite(operation)) == operation
+}
+
+// hasSameLiterals reports whether both generations find the same literals in a statement.
+func hasSameLiterals(s string) bool {
+	earlier, newest := rewriter{earlier: true}, rewriter{}
+	return bytes.Equal(earlier.appendSQL(nil, s), newest.appendSQL(nil, s))
 }

@@ -2,6 +2,7 @@ package derived
 
 import (
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -35,6 +36,23 @@ func TestKeepsOperation(t *testing.T) {
 		}
 		if kept < 300 || changed < 300 {
 			t.Errorf("%d operations are kept and %d change: too few to show anything", kept, changed)
+		}
+	}
+}
+
+func TestLiteralsOfDialectsAreCountedAgain(t *testing.T) {
+	all := newSpans()
+	for _, e := range []example{
+		{name: "SELECT a FROM t WHERE b = $$ann$$"},
+		{name: "SELECT q'[ann]' FROM dual"},
+		{name: "SAVEPOINT trx7"},
+		{name: "SELECT " + strings.Repeat("a, ", maxOperationBytes/3) + "$$ann$$ FROM t", attributes: attrs{"db.query.summary": "SELECT t"}},
+		{name: "SELECT a FROM t WHERE b = 5", attributes: attrs{"db.query.summary": "SELECT $$ann$$ FROM t"}},
+	} {
+		s := all.add(t, e.name, e.attributes, nil)
+		earlier, newest := defaults.ForFormat(4).Operation(s), defaults.Operation(s)
+		if earlier == newest || defaults.KeepsOperation(e.name, earlier) {
+			t.Errorf("%.80q had the operation %.80q, has %.80q, and is not counted again", e.name, earlier, newest)
 		}
 	}
 }
