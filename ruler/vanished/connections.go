@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -65,13 +66,27 @@ func (r reading) readConnectors(ctx context.Context, list []Name, from, to rollu
 		if !isStore || k.Stage == derived.Part || k.Operation == rollups.OtherOperations {
 			continue
 		}
-		l, c := link{k.Service, peer.Name}, connector{k.Stage, k.Operation}
-		if !slices.Contains(r.connectors[l], c) {
-			r.connectors[l] = append(r.connectors[l], c)
+		l := link{k.Service, peer.Name}
+		if r.connectors[l] == nil {
+			r.connectors[l] = map[connector]rollups.Minute{}
 		}
+		r.connectors[l][connector{k.Stage, k.Operation}] = to
 	}
+	r.forgetConnectors(to - longSilence)
 	return nil
 }
+
+// forgetConnectors removes those that were last seen before a time, so that a database that is gone loses its warning.
+func (w *Watch) forgetConnectors(before rollups.Minute) {
+	for l, connectors := range w.connectors {
+		maps.DeleteFunc(connectors, func(_ connector, seen rollups.Minute) bool { return seen < before })
+		if len(connectors) == 0 {
+			delete(w.connectors, l)
+		}
+	}
+}
+
+func (w *Watch) connectorsOf(l link) []connector { return slices.Collect(maps.Keys(w.connectors[l])) }
 
 // connectionsWarning returns the warning for a name of the kind FailedCalls, or "". A link counts as watched if some
 // rule names one of its connectors.
@@ -82,7 +97,7 @@ func (w *Watch) connectionsWarning(n Name) string {
 			return w.names[Name{Operation, l.service, c.operation}] != nil || w.names[Name{Operation, "", c.operation}] != nil
 		}
 		isMeant := cmp.Or(n.Service, l.service) == l.service && cmp.Or(n.Value, l.peer) == l.peer
-		if isMeant && !slices.ContainsFunc(w.connectors[l], isWatched) {
+		if isMeant && !slices.ContainsFunc(w.connectorsOf(l), isWatched) {
 			unwatched = append(unwatched, l)
 		}
 	}
@@ -91,7 +106,7 @@ func (w *Watch) connectionsWarning(n Name) string {
 	}
 	listsort.Stable(unwatched, func(a, b link) int { return cmp.Or(cmp.Compare(a.peer, b.peer), cmp.Compare(a.service, b.service)) })
 	l := unwatched[0]
-	c := slices.MinFunc(w.connectors[l], compareConnectors)
+	c := slices.MinFunc(w.connectorsOf(l), compareConnectors)
 	return fmt.Sprintf("the rule may not fire while %.200q is down, because failed connections are not failed calls: "+
 		`add the alert "Failed connections" from the page of that dependency, or a rule for `+
 		`sum(rate(%s{service=%.200q, operation=%.200q, status_code="STATUS_CODE_ERROR"}[5m])) > 0`,

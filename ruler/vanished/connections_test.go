@@ -103,3 +103,17 @@ func TestRuleThatMissesFailedConnections(t *testing.T) {
 		}
 	}
 }
+
+func TestWarningEndsAfterItsDatabase(t *testing.T) {
+	db, name := rollups.Node{Name: "db", Kind: rollups.Database}, Name{Kind: FailedCalls}
+	src := steady([]rollups.Key{{Service: "api", Operation: "connect", Stage: derived.Connect, Server: db}}, []rollups.Key{{Client: rollups.Node{Name: "api"}, Server: db}})
+	w := NewWatch([]Name{name})
+	for after := rollups.Minute(0); after < longSilence+2*hour; after += hour {
+		_, err := w.Update(t.Context(), src, nil, start+after, func() bool { return true })
+		warning, _ := w.Warning(name)
+		if err != nil || (warning != "") != (after <= longSilence) {
+			t.Fatalf("after %d minutes: %q, %v", after, warning, err)
+		}
+		src = steady(nil, nil)
+	}
+}

@@ -34,8 +34,8 @@ type Source func(context.Context, *rollups.Request) (*rollups.Answer, error)
 // Watch follows the calls of some names. It is not safe for concurrent use.
 type Watch struct {
 	names map[Name]*history
-	// connectors is filled only for names of the kind FailedCalls.
-	connectors map[link][]connector
+	// connectors says when each was last seen. It is filled only for names of the kind FailedCalls.
+	connectors map[link]map[connector]rollups.Minute
 	// The hours in [from, to) were read. Those before the last two were read only for the names without calls.
 	from, to rollups.Minute
 	// complete is set if there is no reason to read older hours.
@@ -78,7 +78,7 @@ func (w *Watch) restart(at rollups.Minute) {
 	for _, h := range w.names {
 		*h = history{}
 	}
-	w.connectors = map[link][]connector{}
+	w.connectors = map[link]map[connector]rollups.Minute{}
 	w.from, w.to, w.complete, w.piece = at, at, false, hour
 }
 
