@@ -108,6 +108,9 @@ func (s *Span) isFrom(senders []semconv.Sender) bool {
 // read sets the fields that come from attributes.
 func (s *Span) read(f *fields) {
 	s.Conversation, s.User = f.text(f.conversation), f.text(f.user)
+	if f.name == semconv.MergedTools {
+		return
+	}
 	s.Kind = f.statedKind()
 	if s.Kind == "" && f.text(f.markers) == "" {
 		return

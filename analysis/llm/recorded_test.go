@@ -88,8 +88,8 @@ func TestRealInstrumentations(t *testing.T) {
 }
 
 // TestRealFrameworks reads one question with two tool calls as each framework records it. The model has answered with
-// 300 tokens in and 70 out. OpenAI's API calls 64 of them cached and 10 reasoning, and Anthropic's has read 40 from its
-// cache and written 40. Some instrumentations record fewer of these details.
+// 300 tokens in and 70 out. The APIs of OpenAI and Google call 64 of them cached and 10 reasoning, and Anthropic's has
+// read 40 from its cache and written 40. Some instrumentations record fewer of these details.
 func TestRealFrameworks(t *testing.T) {
 	const (
 		question = "system: You help travellers.\nuser: How is the weather in Oslo and Rome?\n"
@@ -99,6 +99,7 @@ func TestRealFrameworks(t *testing.T) {
 		results  = "\ntool: <tool_result {\"celsius\":4,\"sky\":\"rain\"}>\ntool: <tool_result {\"celsius\":19,\"sky\":\"sun\"}>"
 		dialogue = question + calls + "\n[1 2 3]" + answer
 	)
+	complete := genai.Tokens{Input: 300, Output: 70, CacheRead: 64, Reasoning: 10}
 	withEmbedding := genai.Tokens{Input: 305, Output: 70, CacheRead: 64, Reasoning: 10}
 	anthropic := genai.Tokens{Input: 300, Output: 70, CacheRead: 40, CacheWrite: 40}
 	for name, tt := range map[string]struct {
@@ -113,7 +114,10 @@ func TestRealFrameworks(t *testing.T) {
 		"vercel6-anthropic":              {2, anthropic, dialogue},
 		"strands-openai":                 {2, genai.Tokens{Input: 300, Output: 70, CacheRead: 64}, strings.Replace(dialogue, oslo, "", 1)}, // it runs only the last tool of a stream
 		"openllmetry-openai":             {2, genai.Tokens{Input: 300, Output: 70}, strings.ReplaceAll(dialogue, " linked", "")},
-		"langchain-openinference-openai": {2, genai.Tokens{Input: 300, Output: 70, CacheRead: 64, Reasoning: 10}, question + calls + "\n[1 2 3]" + results + answer},
+		"langchain-openinference-openai": {2, complete, question + calls + "\n[1 2 3]" + results + answer},
+		"agents-openai":                  {2, complete, dialogue},
+		"agents-responses":               {2, complete, strings.NewReplacer(oslo, oslo+"\nassistant:", "3]", "3 4]").Replace(dialogue)},
+		"adk-gemini":                     {2, complete, strings.Replace(dialogue, "You help", "You are an agent. Your internal name is \"travel\".\n\nYou help", 1)},
 		"langchain-openllmetry-openai":   {2, genai.Tokens{Input: 300, Output: 70}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -126,7 +130,7 @@ func TestRealFrameworks(t *testing.T) {
 				t.Errorf("%+v, want %+v; the trace has %+v; unknown are %v", o.Total.Usage, want, whole.Total, o.UnknownAttributes)
 			}
 			got := script(whole)
-			if tt.script != "" && got != tt.script || strings.Count(got, question) != 1 || !strings.HasSuffix(got, answer) {
+			if tt.script != "" && got != tt.script || tt.script == "" && strings.Count(got, question) != 1 || !strings.HasSuffix(got, answer) {
 				t.Errorf("the conversation is\n%s\nwant\n%s", got, tt.script)
 			}
 		})

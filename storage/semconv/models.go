@@ -109,6 +109,9 @@ var OperationOfSpan = map[string]string{"claude_code.interaction": "invoke_agent
 // another is a call of its own.
 const OutermostCall = "call_llm"
 
+// MergedTools names the span of Google's ADK that repeats the results of parallel tool calls. It has run no tool.
+const MergedTools = "execute_tool (merged)"
+
 // In Spring AI 1, each call directly below one of AccumulatingAdvisors adds the counts of the call before to its own.
 var (
 	Advisor              = Fact{"spring.ai.advisor.name"}

@@ -1,5 +1,5 @@
 // Asks one question that needs two tool calls through a framework, and prints its spans as OTLP JSON.
-// The arguments are a key of frameworks, and the API of the model: openai or anthropic.
+// The arguments are a key of frameworks, and the API of the model: openai, responses, anthropic or gemini.
 import { trace } from '@opentelemetry/api';
 import { JsonTraceSerializer } from '@opentelemetry/otlp-transformer';
 import { resourceFromAttributes } from '@opentelemetry/resources';
@@ -14,7 +14,7 @@ provider.register();
 
 const server = await start();
 const connection = { baseURL: `http://127.0.0.1:${server.address().port}/v1`, apiKey: 'none' };
-const modelId = api === 'openai' ? 'gpt-4o-mini' : 'claude-haiku-4-5';
+const modelId = { anthropic: 'claude-haiku-4-5', gemini: 'gemini-2.5-flash' }[api] ?? 'gpt-4o-mini';
 const system = 'You help travellers.', prompt = 'How is the weather in Oslo and Rome?';
 const schema = z.object({ city: z.string() });
 const weather = async ({ city }) => (city === 'Oslo' ? { celsius: 4, sky: 'rain' } : { celsius: 19, sky: 'sun' });
@@ -61,8 +61,29 @@ async function langchain(Instrumentation, wrap) {
   }).invoke(prompt);
 }
 
+async function openaiAgents() {
+  const agents = await import('@openai/agents');
+  agents.setTraceProcessors([]); // the default one sends traces to OpenAI
+  new (await import('@arizeai/openinference-instrumentation-openai-agents')).OpenAIAgentsInstrumentation().manuallyInstrument(agents);
+  const modelProvider = new agents.OpenAIProvider({ ...connection, useResponses: api === 'responses' });
+  const tools = [agents.tool({ name: 'get_weather', description: 'The weather', parameters: schema, execute: weather })];
+  await new agents.Runner({ modelProvider }).run(new agents.Agent({ name: 'travel', model: modelId, instructions: system, tools }), prompt);
+}
+
+async function adk() {
+  process.env.GOOGLE_GEMINI_BASE_URL = connection.baseURL;
+  const { FunctionTool, Gemini, InMemoryRunner, LlmAgent, setLogger } = await import('@google/adk');
+  setLogger(null); // it writes to standard output
+  const tools = [new FunctionTool({ name: 'get_weather', description: 'The weather', parameters: schema, execute: weather })];
+  const agent = new LlmAgent({ name: 'travel', model: new Gemini({ model: modelId, apiKey: 'none' }), instruction: system, tools });
+  const runner = new InMemoryRunner({ agent, appName: 'app' });
+  const session = { userId: 'user-7', sessionId: 'trip-1' };
+  await runner.sessionService.createSession({ appName: 'app', ...session });
+  for await (const event of runner.runAsync({ ...session, newMessage: { role: 'user', parts: [{ text: prompt }] } })) void event;
+}
+
 const frameworks = {
-  vercel5: () => vercel(5), vercel6: () => vercel(6), vercel7: () => vercel(7), openllmetry, strands,
+  vercel5: () => vercel(5), vercel6: () => vercel(6), vercel7: () => vercel(7), openllmetry, strands, adk, agents: openaiAgents,
   'langchain-openinference': async () => langchain((await import('@arizeai/openinference-instrumentation-langchain')).LangChainInstrumentation, (m) => m),
   'langchain-openllmetry': async () => langchain((await import('@traceloop/instrumentation-langchain')).LangChainInstrumentation, (callbackManagerModule) => ({ callbackManagerModule })),
 };

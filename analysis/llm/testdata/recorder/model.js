@@ -1,4 +1,4 @@
-// A stand-in for the APIs of OpenAI and Anthropic on 127.0.0.1, with fixed answers and token counts.
+// A stand-in for the APIs of OpenAI, Anthropic and Google on 127.0.0.1, with fixed answers and token counts.
 const http = require('node:http');
 
 const model = 'gpt-4o-mini-2024-07-18';
@@ -26,6 +26,28 @@ function anthropic({ model, messages }) {
   return { ...head, content: [{ type: 'text', text: 'Oslo has 4 °C and rain. Rome has 19 °C and sun.' }], stop_reason: 'end_turn', usage };
 }
 
+// The same two answers from Gemini's API, which counts thoughts beside the output.
+function gemini({ contents }) {
+  const reply = (parts, usageMetadata) => ({ candidates: [{ content: { role: 'model', parts }, finishReason: 'STOP' }], usageMetadata });
+  const call = (id, city) => ({ functionCall: { id, name: 'get_weather', args: { city } } });
+  if (contents.length === 1) return reply([call('call_1', 'Oslo'), call('call_2', 'Rome')], { promptTokenCount: 100, candidatesTokenCount: 40, totalTokenCount: 140 });
+  const usage = { promptTokenCount: 200, cachedContentTokenCount: 64, candidatesTokenCount: 20, thoughtsTokenCount: 10, totalTokenCount: 230 };
+  return reply([{ text: 'Oslo has 4 °C and rain. Rome has 19 °C and sun.' }], usage);
+}
+
+// OpenAI's Responses API gives the same two answers to a request with tools, and a title to any other.
+function responses({ input, instructions, tools }) {
+  const reply = (output, input_tokens, cached_tokens, output_tokens, reasoning_tokens) => ({
+    id: 'resp_1', object: 'response', status: 'completed', model, output, ...(tools && { instructions }),
+    usage: { input_tokens, output_tokens, total_tokens: input_tokens + output_tokens, input_tokens_details: { cached_tokens }, output_tokens_details: { reasoning_tokens } },
+  });
+  const say = (text) => [{ type: 'message', id: 'msg_1', role: 'assistant', status: 'completed', content: [{ type: 'output_text', text, annotations: [] }] }];
+  const call = (call_id, city) => ({ type: 'function_call', id: `fc_${call_id}`, call_id, status: 'completed', ...weather(call_id, city).function });
+  if (!tools) return reply(say('Weather in two cities'), 50, 0, 6, 0);
+  if (input.length === 1) return reply([call('call_1', 'Oslo'), call('call_2', 'Rome')], 100, 0, 40, 0);
+  return reply(say('Oslo has 4 °C and rain. Rome has 19 °C and sun.'), 200, 64, 30, 10);
+}
+
 function answer(path, request, res) {
   const json = (status, value) => res.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(value));
   if (request.model === 'gpt-busy') return json(429, { error: { message: 'Rate limit reached', type: 'requests', code: 'rate_limit_exceeded' } });
@@ -33,13 +55,8 @@ function answer(path, request, res) {
     return json(200, { object: 'list', model: request.model, data: [{ object: 'embedding', index: 0, embedding: [0.25, 0.5] }], usage: { prompt_tokens: 5, total_tokens: 5 } });
   }
   if (path.endsWith('/messages')) return json(200, anthropic(request));
-  if (path.endsWith('/responses')) {
-    return json(200, {
-      id: 'resp_1', object: 'response', status: 'completed', model,
-      output: [{ type: 'message', id: 'msg_1', role: 'assistant', status: 'completed', content: [{ type: 'output_text', text: 'Weather in two cities', annotations: [] }] }],
-      usage: { input_tokens: 50, output_tokens: 6, total_tokens: 56, input_tokens_details: { cached_tokens: 0 }, output_tokens_details: { reasoning_tokens: 0 } },
-    });
-  }
+  if (path.endsWith('/responses')) return json(200, responses(request));
+  if (path.endsWith(':generateContent')) return json(200, gemini(request));
   const [message, used] = chat(request);
   const head = { id: `chatcmpl-${request.messages.length}`, created: 1, model };
   const finish_reason = message.tool_calls ? 'tool_calls' : 'stop';

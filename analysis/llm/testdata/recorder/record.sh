@@ -12,6 +12,6 @@ for mode in opentelemetry opentelemetry-events openinference; do
 done
 cp opentelemetry.json opentelemetry-events.json openinference.json "$here/.."
 for run in vercel5:openai vercel5:anthropic vercel6:openai vercel6:anthropic vercel7:openai openllmetry:openai strands:openai \
-  langchain-openinference:openai langchain-openllmetry:openai; do
+  langchain-openinference:openai langchain-openllmetry:openai agents:openai agents:responses adk:gemini; do
   node frameworks.mjs "${run%:*}" "${run#*:}" >"$here/../${run%:*}-${run#*:}.json"
 done
