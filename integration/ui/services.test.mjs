@@ -75,7 +75,7 @@ describe('services', () => {
     const slow = card(page, /checkout is .* slower since \d\d:\d\d/);
     await slow.getByText(/of the slow calls have service.version 5.2.0/).waitFor();
     assert.match(await slow.innerText(), /PlaceOrder/);
-    await slow.getByRole('img', { name: /checkout 5.2.0 in production deployed at/ }).waitFor();
+    await slow.getByRole('img', { name: /checkout 5.2.0 deployed at/ }).waitFor();
     await card(page, 'payment').getByText(/of the failed calls have cloud.region us-east-1/).waitFor();
     assert.equal(await page.locator('.finding').count(), 2);
 
@@ -84,7 +84,7 @@ describe('services', () => {
     const worse = services.filter((s) => s.change?.worse).map((s) => s.name);
     assert.ok(worse.includes('checkout'), `worse: ${worse}`);
     assert.deepEqual((await names(page)).slice(0, worse.length).sort(), worse.sort());
-    await panel(page, 'Services').locator('tr', { hasText: 'checkout' }).getByText(/5.2.0 in production since \d\d:\d\d/).waitFor();
+    await panel(page, 'Services').locator('tr', { hasText: 'checkout' }).getByText(/5.2.0 since \d\d:\d\d/).waitFor();
 
     await slow.getByRole('link', { name: 'What is different?' }).click();
     await page.locator('.different-list > li', { hasText: 'service.version' }).getByText('5.2.0', { exact: true }).waitFor();
@@ -103,7 +103,7 @@ describe('services', () => {
     await panel(page, 'Callees').getByRole('link', { name: 'payment' }).waitFor();
     await panel(page, 'Versions').locator('.differences li', { hasText: /PlaceOrder (p95|mean) [\d.]+×/ }).waitFor();
     await panel(page, 'Slowest traces').getByRole('link').first().waitFor();
-    for (const title of ['Calls', 'Errors', 'Duration']) await panel(page, title).getByRole('img', { name: /5.2.0 in production deployed/ }).waitFor();
+    for (const title of ['Calls', 'Errors', 'Duration']) await panel(page, title).getByRole('img', { name: /5.2.0 deployed/ }).waitFor();
 
     // The keys read a chart, and dragging in it chooses the time for all pages.
     const chart = panel(page, 'Duration').locator('.plot');

@@ -4,7 +4,7 @@ import { useAnswer } from '../api/use-answer';
 import { severalEnvironments } from '../app/environments';
 import { useRange } from '../app/range';
 import { setEnvironment, useEnvironment } from '../app/router';
-import { environmentWords } from '../model/environments';
+import { environmentWords, noEnvironment } from '../model/environments';
 import { plural } from '../model/format';
 import { Combobox } from './combobox';
 import { Field } from './field';
@@ -25,7 +25,8 @@ export function EnvironmentPicker() {
   const known = useRef<Environments>({ environments: [] });
   if (got.state === 'loaded') known.current = got.answer.value;
   const names = known.current.environments.map((e) => e.name);
-  useEffect(() => severalEnvironments.set(names.length > 1), [names.length]);
+  const named = names.filter((name) => name !== noEnvironment).length;
+  useEffect(() => severalEnvironments.set(named > 1), [named]);
   if (names.length < 2 && !selected) return null;
 
   const choose = (select: HTMLSelectElement) => {
