@@ -2,8 +2,10 @@ package mcpapi
 
 import (
 	"bytes"
+	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"testing"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
@@ -46,5 +48,41 @@ func TestBroken(t *testing.T) {
 				t.Errorf("got %q, want %q", text, tt.want)
 			}
 		})
+	}
+}
+
+// TestToolsPassTheEnvironmentOn leaves it to TestEnvironmentsOracle of package clewapi what the routes make of it.
+func TestToolsPassTheEnvironmentOn(t *testing.T) {
+	const name = `pr-7 "a&b" <ü>`
+	coversAll := []string{"get-trace", "get-environments", "get-past-findings", "docs-traceql"}
+	echo := func(w http.ResponseWriter, r *http.Request) {
+		io.WriteString(w, r.FormValue(frontend.EnvironmentParam))
+	}
+	s := httptest.NewServer(New(http.HandlerFunc(echo), "1", frontend.DefaultConfig()))
+	defer s.Close()
+	client, err := mcp.NewClient(&mcp.Implementation{Name: "test", Version: "1"}, nil).
+		Connect(t.Context(), &mcp.StreamableClientTransport{Endpoint: s.URL, DisableStandaloneSSE: true}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	for _, tool := range tools {
+		arguments := map[string]any{"environment": name}
+		for _, a := range tool.arguments {
+			if a.required {
+				arguments[a.name] = "1"
+			}
+		}
+		got, err := client.CallTool(t.Context(), &mcp.CallToolParams{Name: tool.name, Arguments: arguments})
+		if err != nil {
+			t.Fatal(err)
+		}
+		want := name
+		if slices.Contains(coversAll, tool.name) {
+			want = `argument "environment" is not known to ` + tool.name
+		}
+		if text := got.Content[0].(*mcp.TextContent).Text; text != want {
+			t.Errorf("%s: got %q, want %q", tool.name, text, want)
+		}
 	}
 }

@@ -57,12 +57,18 @@ func traceID(n int) (id trace.ID) {
 	return id
 }
 
+// environmentOf returns the same for all spans of a service. The service of bob has none.
+func environmentOf(s span) string {
+	return map[string]string{"service of alice": "prod", "service of carol": "prod", "service of dave": "test"}[s.service]
+}
+
 func encode(spans []span) []byte {
 	td, scopes := ptrace.NewTraces(), map[string]ptrace.SpanSlice{}
 	for _, s := range spans {
 		if _, ok := scopes[s.service]; !ok {
 			rs := td.ResourceSpans().AppendEmpty()
 			rs.Resource().Attributes().PutStr("service.name", s.service)
+			rs.Resource().Attributes().PutStr("deployment.environment.name", environmentOf(s))
 			scopes[s.service] = rs.ScopeSpans().AppendEmpty().Spans()
 		}
 		out := scopes[s.service].AppendEmpty()

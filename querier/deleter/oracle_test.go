@@ -58,7 +58,7 @@ func (w *world) request() (r deletion.Record, ids []int, selects func([]span) bo
 	to := from + 1 + w.IntN(1000)
 	has := func(spans []span, ok func(span) bool) bool { return slices.ContainsFunc(spans, ok) }
 	isUser := func(s span) bool { return s.user == user }
-	switch r = byQuery(fmt.Sprintf(`{ span.user = %q }`, user)); w.IntN(8) {
+	switch r = byQuery(fmt.Sprintf(`{ span.user = %q }`, user)); w.IntN(10) {
 	case 0, 1:
 		ids = w.Perm(w.traces + 5)[:1+w.IntN(w.traces/2)]
 		return deletion.Record{Kind: deletion.ByIDs}, ids, func(spans []span) bool { return slices.Contains(ids, spans[0].trace) }
@@ -82,6 +82,11 @@ func (w *world) request() (r deletion.Record, ids []int, selects func([]span) bo
 		}
 	case 6:
 		return byQuery(`{ } | count() = 1`), nil, func(spans []span) bool { return len(spans) == 1 }
+	case 7, 8:
+		name := []string{"prod", "test", ""}[w.IntN(3)]
+		return byQuery(fmt.Sprintf(`{ span:environment = %q }`, name)), nil, func(spans []span) bool {
+			return has(spans, func(s span) bool { return environmentOf(s) == name })
+		}
 	}
 	return deletion.Record{Kind: deletion.All}, nil, func([]span) bool { return true }
 }

@@ -67,7 +67,7 @@ func functionText(rng *rand.Rand) string {
 	if oneIn(rng, 2) {
 		text += " by (" + fieldText(rng)
 		if oneIn(rng, 3) {
-			text += ", " + pick(rng, "name", "resource.service.name", attributeText(rng))
+			text += ", " + pick(rng, "name", "resource.service.name", "span:environment", attributeText(rng))
 		}
 		text += ")"
 	}

@@ -106,7 +106,7 @@ func fieldText(rng *rand.Rand) string {
 	if oneIn(rng, 2) {
 		return attributeText(rng)
 	}
-	return pick(rng, "name", "span:operation", "span:weight", "status", "kind", "duration", "statusMessage", "span:id", "span:parentID", "span:childCount",
+	return pick(rng, "name", "span:operation", "span:environment", "span:weight", "status", "kind", "duration", "statusMessage", "span:id", "span:parentID", "span:childCount",
 		"traceDuration", "rootName", "rootServiceName", "trace:id", "event:name", "event:timeSinceStart", "link:spanID", "link:traceID",
 		"instrumentation:name", "instrumentation:version", "nestedSetLeft", "nestedSetRight", "nestedSetParent",
 		"resource.service.name", ".service.name", "resource.k8s.namespace.name", "parent.span:name", "parent.span:duration")
@@ -132,7 +132,9 @@ func conditionText(rng *rand.Rand, depth int) string {
 		}
 	}
 	a := attributeText(rng)
-	switch rng.IntN(29) {
+	switch rng.IntN(31) {
+	case 29, 30:
+		return pick(rng, "", "", "", "parent.") + "span:environment" + pick(rng, " = ", " = ", " != ", " =~ ", " > ") + pick(rng, `"x"`, `"x"`, `"y"`, `""`, `"(none)"`, `"x|"`)
 	case 28:
 		return pick(rng, "resource.", ".", "parent.resource.") + "k8s.namespace.name" + equality() + pick(rng, `"n1"`, `"n2"`, "nil")
 	case 27:

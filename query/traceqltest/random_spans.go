@@ -53,6 +53,11 @@ func oneIn(rng *rand.Rand, n int) bool { return rng.IntN(n) == 0 }
 var (
 	keys  = []string{"a", "b", "c"}
 	texts = []string{"x", "y", "xy", ""}
+	// environments are x, y, a reserved name, and none.
+	environments = [][]Attribute{
+		{{environmentKey, "x"}}, {{environmentKey, "x"}, {olderEnvironmentKey, "y"}}, {{environmentKey, ""}, {olderEnvironmentKey, "x"}},
+		{{environmentKey, int64(1)}, {olderEnvironmentKey, "y"}}, {{environmentKey, "<none>"}}, {{olderEnvironmentKey, true}},
+	}
 	// traceStates have whole, fractional and large weights, or are malformed.
 	traceStates = []string{"", "ot=th:c", "ot=th:e666", "", "a=b, ot=rv:0123456789abcd;th:4", "ot=th:0", "ot=th:C", "ot=th:8,a=b", "ot=th:ffffd", "ot=th:c;th:8", "a=th:c"}
 )
@@ -92,6 +97,9 @@ func randomAttributes(rng *rand.Rand, oftenness int) (list []Attribute) {
 func RandomSet(rng *rand.Rand) Set {
 	var all []*Span
 	resources := [][]Attribute{{{"service.name", "s1"}}, {{"service.name", "s2"}, {"a", "x"}}, {{"b", int64(1)}}}
+	for _, r := range resources[:rng.IntN(4)] { // these also run in another environment
+		resources = append(resources, slices.Concat(r, pick(rng, environments...)))
+	}
 	traces := 1 + rng.IntN(10)
 	if oneIn(rng, 20) {
 		traces = 60

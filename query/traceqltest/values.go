@@ -51,6 +51,8 @@ func (s *span) field(f *traceql.Field) traceql.Value {
 		return text(s.name)
 	case traceql.SpanOperation:
 		return text(s.operation)
+	case traceql.SpanEnvironment:
+		return text(s.environment())
 	case traceql.SpanWeight:
 		return traceql.Value{Type: traceql.Float, F: weightOf(s.traceState)}
 	case traceql.SpanStatus:
@@ -93,6 +95,20 @@ func (s *span) field(f *traceql.Field) traceql.Value {
 		return s.attribute(f)
 	}
 	return s.perEvent(f)
+}
+
+// The attributes of a resource that name its environment.
+const environmentKey, olderEnvironmentKey = "deployment.environment.name", "deployment.environment"
+
+// environment follows docs/environments.md for the values that random spans have.
+func (s *span) environment() string {
+	for _, key := range []string{environmentKey, olderEnvironmentKey} {
+		v := s.attributes[traceql.ScopeResource][key]
+		if v.Type == traceql.String && v.S != "" {
+			return strings.Replace(v.S, "<none>", "(none)", 1)
+		}
+	}
+	return ""
 }
 
 func (s *span) attribute(f *traceql.Field) traceql.Value {
