@@ -1,7 +1,6 @@
 package clewapi_test
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,6 +8,8 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,10 +17,13 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/frontend/clewapi"
 	"github.com/clewtrace/clew/integration/lab"
+	"github.com/clewtrace/clew/integration/lab/compaction"
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
@@ -51,6 +55,7 @@ var environmentRequests = []string{
 	"/api/clew/services?service=pay",
 	"/api/clew/statements",
 	"/api/clew/statements?name=bank;lines=true",
+	"/api/clew/statements?name=receipts;lines=true",
 	"/api/clew/totals",
 	"/api/clew/versions?service=pay",
 	"/api/search?q={ status = error } | count() > 1",
@@ -74,15 +79,42 @@ func TestEveryEndpointIsAskedForAnEnvironment(t *testing.T) {
 
 const newerKey, olderKey, ownKey = "deployment.environment.name", "deployment.environment", "k8s.cluster.name"
 
-// namings are the ways to name an environment, each with attributes that must not count.
-var namings = []struct {
+// naming is a way to name an environment, with attributes that must not count.
+type naming struct {
 	tenantsKey string
 	resource   func(name string) spans.Attributes
 	none       spans.Attributes
-}{
+}
+
+var namings = []naming{
 	{"", func(name string) spans.Attributes { return spans.Attributes{newerKey: name, olderKey: "production"} }, spans.Attributes{ownKey: "production"}},
 	{"", func(name string) spans.Attributes { return spans.Attributes{newerKey: 7, olderKey: name} }, spans.Attributes{newerKey: ""}},
 	{ownKey, func(name string) spans.Attributes { return spans.Attributes{ownKey: name, newerKey: "production"} }, spans.Attributes{newerKey: "production"}},
+}
+
+// pushShops sends three shops to the tenant "all", and each also to a tenant of its own. Of their two pushes, flushes
+// says how many go into blocks. The second shop is broken.
+func pushShops(l *lab.Lab, rng *rand.Rand, by naming, flushes int) []*shop {
+	odd := []struct{ sent, name string }{
+		{`pr-7 "new" \ ü`, `pr-7 "new" \ ü`}, {strings.Repeat("é", 70), strings.Repeat("é", 64) + "…"}, {"<other>", "(other)"}, {"<none>", "(none)"},
+	}[rng.IntN(4)]
+	shops := []*shop{
+		{environment: "production", resource: by.resource("production"), deployed: 25 + rng.IntN(10), broken: shopMinutes, perMinute: 4, firstTrace: 1e6},
+		{environment: odd.name, resource: by.resource(odd.sent), deployed: 15 + rng.IntN(5), broken: 30, perMinute: 6, firstTrace: 2e6},
+		{resource: by.none, deployed: 0, broken: shopMinutes, perMinute: 1, firstTrace: 3e6},
+	}
+	l.Received = shopStart.Add(shopMinutes * time.Minute)
+	cut := 1 + rng.IntN(shopMinutes-1)
+	for i, minutes := range [][2]int{{0, cut}, {cut, shopMinutes}} {
+		all := spans.New()
+		for _, s := range shops {
+			own := spans.New()
+			s.add(rng, minutes[0], minutes[1], all, own)
+			l.PushOTLP(s.tenant(), own.OTLP(), false)
+		}
+		l.PushOTLP("all", all.OTLP(), flushes > i)
+	}
+	return shops
 }
 
 // TestEnvironmentsOracle compares the answers for each environment with those of a tenant that has only its traces.
@@ -90,59 +122,114 @@ func TestEnvironmentsOracle(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	first := rng.IntN(len(namings))
 	for round := range effort.Rounds(t, 3, 9, 90) {
-		naming := namings[(first+round)%len(namings)]
-		odd := []string{`pr-7 "new" \ ü`, strings.Repeat("é", 70), "<other>", "<none>"}[rng.IntN(4)]
-		// Names are those of TraceQL. The parameter has another one for no environment.
-		oddName := cmp.Or(map[string]string{"<other>": "(other)", "<none>": "(none)", strings.Repeat("é", 70): strings.Repeat("é", 64) + "…"}[odd], odd)
-		names := []string{"production", oddName, ""}
-		shops := []*shop{
-			{resource: naming.resource("production"), deployed: 25 + rng.IntN(10), broken: shopMinutes, perMinute: 4, firstTrace: 1e6},
-			{resource: naming.resource(odd), deployed: 15 + rng.IntN(5), broken: 30, perMinute: 6, firstTrace: 2e6},
-			{resource: naming.none, deployed: 0, broken: shopMinutes, perMinute: 1, firstTrace: 3e6},
-		}
-		l := lab.New(t)
-		l.Received = shopStart.Add(shopMinutes * time.Minute)
-		// All spans are live, or all are in blocks, or the newer ones are live.
-		layout, cut := (round+round/3)%3, 1+rng.IntN(shopMinutes-1)
-		for i, minutes := range [][2]int{{0, cut}, {cut, shopMinutes}} {
-			all := spans.New()
-			for n, s := range shops {
-				own := spans.New()
-				s.add(rng, minutes[0], minutes[1], all, own)
-				l.PushOTLP(tenant.ID(fmt.Sprint("only-", n)), own.OTLP(), false)
-			}
-			l.PushOTLP("all", all.OTLP(), layout > i)
-		}
-		api := newShopAPI(t, l, naming.tenantsKey)
-		if naming.tenantsKey == "" && rng.IntN(2) == 0 {
+		by, l := namings[(first+round)%len(namings)], lab.New(t)
+		shops := pushShops(l, rng, by, (round+round/3)%3)
+		api := newShopAPI(t, l, by.tenantsKey)
+		if by.tenantsKey == "" && rng.IntN(2) == 0 {
 			api = shopAPIOver(t, clusterOver(t, l), nil)
 		}
-		for n, name := range names {
-			api.compareWithTenant(tenant.ID(fmt.Sprint("only-", n)), name, shops[n])
+		for _, s := range shops {
+			api.compareWithTenant(s)
+			api.checkStagesAndLag(s)
 		}
-		api.checkVersionsOfAll(len(shops))
-		broken, healthy := api.ask("all", "/api/clew/findings", oddName)["findings"], api.ask("all", "/api/clew/findings", "production")["findings"]
+		api.checkVersionsOfAll(shops)
+		broken, healthy := api.ask("all", "/api/clew/findings", shops[1].parameter())["findings"], api.ask("all", "/api/clew/findings", "production")["findings"]
 		if len(broken.([]any)) == 0 || len(healthy.([]any)) > 0 {
 			t.Errorf("findings of the broken environment: %v, of production: %v", broken, healthy)
 		}
 	}
 }
 
-func (a shopAPI) compareWithTenant(only tenant.ID, name string, s *shop) {
+// TestThinnedEnvironmentsOracle is the same comparison after retention rules have removed most traces.
+func TestThinnedEnvironmentsOracle(t *testing.T) {
+	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+	cfg := compactor.DefaultConfig()
+	cfg.Interval, cfg.RetentionRulesDelay, cfg.RetentionRulesFile = 10*time.Minute, 0, filepath.Join(t.TempDir(), "rules.yaml")
+	const rules = `rules: [{query: '{ status = error }', retention: 7d}, {query: '{}', retention: 7d, share: 25%}, {query: '{}', retention: 1h}]`
+	err := os.WriteFile(cfg.RetentionRulesFile, []byte(rules), 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	lab.At(t, shopStart.Add(shopMinutes*time.Minute), func(t *testing.T) {
+		l := lab.New(t)
+		shops := pushShops(l, rng, namings[rng.IntN(2)], 2) // the compactor has the default attributes
+		api := newShopAPI(t, l, "")
+		exact := api.exactAnswers(shops)
+		manifests, err := manifest.Open(l.Blocks.Store(), manifest.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		compaction.Run(t, l.Blocks.Store(), manifests, cfg, 6*time.Hour)
+
+		api = newShopAPI(t, l, "") // without cached answers
+		api.thinned = true
+		for _, s := range shops {
+			if len(api.storedTraces(s)) == s.perMinute*shopMinutes {
+				t.Fatalf("environment %q has lost no trace", s.environment)
+			}
+			api.compareWithTenant(s)
+		}
+		api.checkVersionsOfAll(shops)
+		for key, got := range api.exactAnswers(shops) {
+			if got != exact[key] {
+				t.Errorf("%s:\n got %s\nwant %s", key, got, exact[key])
+			}
+		}
+	})
+}
+
+// exactAnswers returns TraceQL metrics by environment that the removal of spans must not change.
+func (a shopAPI) exactAnswers(shops []*shop) map[string]string {
 	a.t.Helper()
+	answers := map[string]string{}
+	add := func(query, environment string) {
+		series := a.ask("all", "/api/metrics/query_range?step=5m;exemplars=0;q="+query, environment)["series"]
+		if series == nil || len(series.([]any)) == 0 {
+			a.t.Fatalf("%s has no series in %q", query, environment)
+		}
+		answers[query+" in "+environment] = jsonOf(series)
+	}
+	add("{ } | count_over_time() by (span:environment, resource.service.name)", "")
+	add(`{ span:environment != "production" } | quantile_over_time(duration, 0.9) by (span:environment)`, "")
+	for _, s := range shops {
+		add("{ kind = server } | rate() by (span:operation)", s.parameter())
+		add(fmt.Sprintf("{ span:environment = %q } | histogram_over_time(duration)", s.environment), "")
+	}
+	return answers
+}
+
+// checkStagesAndLag makes sure that the comparison has covered them.
+func (a shopAPI) checkStagesAndLag(s *shop) {
+	a.t.Helper()
+	bank, queue := a.ask("all", "/api/clew/statements?name=bank", s.parameter()), a.ask("all", "/api/clew/statements?name=receipts", s.parameter())
+	if !strings.Contains(jsonOf(bank["stages"]), `"stage":"pool"`) || !strings.Contains(jsonOf(queue["lag"]), `"service":"mail"`) {
+		a.t.Errorf("environment %q has the stages %v, and the lag %v", s.environment, bank["stages"], queue["lag"])
+	}
+}
+
+// storedTraces returns the search results for all requests to a shop.
+func (a shopAPI) storedTraces(s *shop) []any {
+	a.t.Helper()
+	return a.ask("all", `/api/search?q={ name = "GET /cart" };limit=1000`, s.parameter())["traces"].([]any)
+}
+
+func (a shopAPI) compareWithTenant(s *shop) {
+	a.t.Helper()
+	stored := a.storedTraces(s)
+	middle := stored[len(stored)/2].(map[string]any)["traceID"].(string)
 	for _, request := range environmentRequests {
-		request = strings.Replace(request, "TRACE", fmt.Sprintf("%x", spans.TraceID(s.firstTrace+uint64(20*s.perMinute))), 1)
-		got, want := a.ask("all", request, cmp.Or(name, "<none>")), a.ask(only, request, "")
+		request = strings.Replace(request, "TRACE", middle, 1)
+		got, want := a.ask("all", request, s.parameter()), a.ask(s.tenant(), request, "")
 		delete(got, "metrics") // what Tempo's API has read
 		delete(want, "metrics")
-		a.asIfSelected(want, name)
+		a.asIfSelected(want, s.environment)
 		if g, w := jsonOf(got), jsonOf(want); g != w {
 			at := 0
 			for g[at] == w[at] {
 				at++
 			}
 			at = max(at-200, 0)
-			a.t.Errorf("environment %q, %s:\n got …%.400s\nwant …%.400s", name, request, g[at:], w[at:])
+			a.t.Errorf("environment %q, %s:\n got …%.400s\nwant …%.400s", s.environment, request, g[at:], w[at:])
 		}
 	}
 }
@@ -171,7 +258,7 @@ func (a shopAPI) asIfSelected(answer any, name string) {
 }
 
 // checkVersionsOfAll checks that markers and versions are those of each environment, also if none is selected.
-func (a shopAPI) checkVersionsOfAll(tenants int) {
+func (a shopAPI) checkVersionsOfAll(shops []*shop) {
 	a.t.Helper()
 	for field, request := range map[string]string{"deployments": "/api/clew/deployments", "versions": "/api/clew/versions?service=pay"} {
 		list := func(id tenant.ID) (texts []string) {
@@ -181,8 +268,8 @@ func (a shopAPI) checkVersionsOfAll(tenants int) {
 			return texts
 		}
 		got, want := list("all"), []string{}
-		for n := range tenants {
-			want = append(want, list(tenant.ID(fmt.Sprint("only-", n)))...)
+		for _, s := range shops {
+			want = append(want, list(s.tenant())...)
 		}
 		slices.Sort(got)
 		slices.Sort(want)

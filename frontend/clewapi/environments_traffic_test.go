@@ -1,6 +1,7 @@
 package clewapi_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -29,14 +30,22 @@ var shopStart = time.Date(2024, 5, 6, 10, 0, 0, 0, time.UTC)
 
 const shopMinutes = 40
 
-// shop describes the traces of one environment: web calls pay, which asks a database and a language model.
+// shop describes the traces of one environment: web calls pay, which asks a database or a language model, and
+// sends some messages to mail.
 type shop struct {
-	resource spans.Attributes
+	environment string // as TraceQL names it
+	resource    spans.Attributes
 	// From these minutes on, pay has version 2, and is slow and fails.
 	deployed, broken int
 	perMinute        int
 	firstTrace       uint64
 }
+
+// parameter returns the value that selects the shop's environment in the API.
+func (s *shop) parameter() string { return cmp.Or(s.environment, "<none>") }
+
+// tenant returns the tenant that has only this shop's traces.
+func (s *shop) tenant() tenant.ID { return tenant.ID(fmt.Sprint("only-", s.firstTrace)) }
 
 // add adds the traces of some minutes to all batches.
 func (s *shop) add(rng *rand.Rand, from, to int, batches ...*spans.Batch) {
@@ -75,10 +84,41 @@ func (s *shop) add(rng *rand.Rand, from, to int, batches ...*spans.Batch) {
 		if failed {
 			last.Message = "connection refused"
 		}
+		all := []spans.Span{web, call, pay, last}
+		if n%4 == 0 {
+			pool := child(pay, 5, "pg-pool.connect", ptrace.SpanKindClient, spans.Attributes{"db.system": "postgresql", "db.name": "bank"})
+			all = append(all, pool, child(pool, 6, "tcp.connect", ptrace.SpanKindInternal, spans.Attributes{"server.address": "db"}))
+		}
 		for _, b := range batches {
-			for _, span := range []spans.Span{web, call, pay, last} {
+			for _, span := range all {
 				b.Join(span)
 			}
+		}
+		if n%3 == 0 {
+			lag := time.Duration(1+rng.IntN(300)) * time.Millisecond
+			addMessage(child(pay, 7, "send receipts", ptrace.SpanKindProducer, nil), lag, n%2 == 0, batches)
+		}
+	}
+}
+
+// addMessage adds a producer's span and its consumer, which is its child or has only a link to it.
+func addMessage(producer spans.Span, lag time.Duration, linked bool, batches []*spans.Batch) {
+	producer.Status = ptrace.StatusCodeUnset
+	producer.Attributes = spans.Attributes{"messaging.system": "kafka", "messaging.destination.name": "receipts"}
+	consumer := producer
+	consumer.Service, consumer.Name, consumer.Kind = "mail", "process receipts", ptrace.SpanKindConsumer
+	consumer.ID, consumer.Parent, consumer.Start = spans.ID(8), producer.ID, producer.Start.Add(producer.Duration+lag)
+	if linked {
+		consumer.Trace[0]++
+		consumer.Parent = spans.ID(0)
+	}
+	for _, b := range batches {
+		b.Join(producer)
+		added := b.Join(consumer)
+		if linked {
+			link := added.Links().AppendEmpty()
+			link.SetTraceID(producer.Trace)
+			link.SetSpanID(producer.ID)
 		}
 	}
 }
@@ -87,6 +127,8 @@ func (s *shop) add(rng *rand.Rand, from, to int, batches ...*spans.Batch) {
 type shopAPI struct {
 	t *testing.T
 	http.Handler
+	// thinned lets ask accept answers that are estimated from the traces that retention rules have kept.
+	thinned bool
 }
 
 // newShopAPI names environments by an attribute, or by the default ones if that is empty.
@@ -104,7 +146,7 @@ func shopAPIOver(t *testing.T, q frontend.FullQuerier, source *limits.Source) sh
 	o := frontend.Options{Multitenancy: true, Limits: source}
 	q = frontend.WithLimits(q, o)
 	o.Own = clewapi.New(frontend.DefaultConfig(), q, o, append(clewapi.Usage(nil), clewapi.Incidents(nil)...)...)
-	return shopAPI{t, tempoapi.New(frontend.DefaultConfig(), q, q, o)}
+	return shopAPI{t: t, Handler: tempoapi.New(frontend.DefaultConfig(), q, q, o)}
 }
 
 // get asks for a path with unescaped parameters, in the time of a shop's traffic.
@@ -127,7 +169,9 @@ func (a shopAPI) ask(id tenant.ID, request, environment string) (answer map[stri
 	a.t.Helper()
 	w := a.get(id, request, environment)
 	err := json.Unmarshal(w.Body.Bytes(), &answer)
-	if err != nil || w.Code != http.StatusOK || answer["incomplete"] != nil {
+	gap, _ := answer["incomplete"].(string)
+	isExpected := gap == "" || a.thinned && strings.HasPrefix(gap, "estimated answer: retention rules")
+	if err != nil || w.Code != http.StatusOK || !isExpected {
 		a.t.Fatalf("tenant %s, environment %q, %s: status %d, %s", id, environment, request, w.Code, w.Body)
 	}
 	return answer
