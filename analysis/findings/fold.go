@@ -26,7 +26,9 @@ type group struct {
 	// symptoms are the episodes that the members cause, strongest evidence first.
 	symptoms []*episode
 
-	harm     Harm
+	// harm is the sum of the other two.
+	harm, ofUsers, inBackground Harm
+
 	traced   bool // traces have shown the harm
 	severity Severity
 	noticed  bool // somebody would notice it, even if it is Minor

@@ -1,23 +1,25 @@
 package findings
 
 import (
-	"cmp"
 	"math"
 	"slices"
 
 	"github.com/clewtrace/clew/analysis/traffic"
 )
 
-// Harm is what a finding has cost in its time at the entry points: the root spans of traces, and the consumers of
-// messages. The numbers are estimates, and count only what exceeds the baseline.
+// Harm is what a finding has cost in its time at the entry points, which are the root spans of traces. The numbers are
+// estimates, and count only what exceeds the baseline.
 type Harm struct {
 	// Lost counts the requests that failed, and Delayed those that were slow. Waited is the sum of their delays
 	// in seconds.
 	Lost    float64 `json:"lost"`
 	Delayed float64 `json:"delayed"`
 	Waited  float64 `json:"waited"`
+	// Background has the same for messages and runs of jobs, for which no user waits. Only the harm of a Finding has
+	// it. Any other includes them in its own numbers.
+	Background *Harm `json:"background,omitempty"`
 
-	// background is the share of those requests for which no user waits.
+	// background is the share of those in the numbers.
 	background float64
 }
 
@@ -43,6 +45,11 @@ func (h *Harm) add(o *Harm) {
 		h.background = (h.background*(h.Lost+h.Delayed) + o.background*(o.Lost+o.Delayed)) / all
 	}
 	h.Lost, h.Delayed, h.Waited = h.Lost+o.Lost, h.Delayed+o.Delayed, h.Waited+o.Waited
+}
+
+// times returns a share of the harm.
+func (h *Harm) times(share float64) *Harm {
+	return &Harm{Lost: share * h.Lost, Delayed: share * h.Delayed, Waited: share * h.Waited, background: h.background}
 }
 
 // ownHarm returns the harm of an episode if each of its calls were a request.
@@ -108,7 +115,7 @@ func (g *group) harmOf(e *episode) *Harm {
 	case g.traced:
 		return g.lossesAtEntries(h, e, calls)
 	case !g.isAtEntryPoint(e):
-		h.Lost, h.Delayed, h.Waited = unseenWeight*h.Lost, unseenWeight*h.Delayed, unseenWeight*h.Waited
+		return h.times(unseenWeight)
 	}
 	return h
 }
@@ -254,22 +261,42 @@ func (g *group) weigh() {
 		}
 		sums[l].add(h)
 	}
-	g.harm = Harm{}
-	if len(levels) > 0 {
-		g.harm = *slices.MaxFunc(levels, func(a, b *Harm) int { return cmp.Compare(a.score(), b.score()) })
-		g.harm.Lost = slices.MaxFunc(levels, func(a, b *Harm) int { return cmp.Compare(a.Lost, b.Lost) }).Lost
-	}
+	g.ofUsers = worstOf(levels, func(h *Harm) float64 { return 1 - h.background })
+	g.inBackground = worstOf(levels, func(h *Harm) float64 { return h.background })
+	g.inBackground.background = 1
+	g.harm = g.ofUsers
+	g.harm.add(&g.inBackground)
 	g.judge()
 }
 
-// reportedHarm returns the harm in whole requests. It is nil unless traces have shown it.
+// worstOf returns the most losses and the longest wait among some shares of harms.
+func worstOf(harms []*Harm, share func(*Harm) float64) (worst Harm) {
+	for _, h := range harms {
+		part := h.times(share(h))
+		worst.Lost = max(worst.Lost, part.Lost)
+		if part.Waited > worst.Waited {
+			worst.Delayed, worst.Waited = part.Delayed, part.Waited
+		}
+	}
+	return worst
+}
+
+// reportedHarm returns the harm of a finding. It is nil unless traces have shown it.
 func (g *group) reportedHarm() *Harm {
 	if !g.traced {
 		return nil
 	}
-	h := &Harm{Lost: math.Round(g.harm.Lost), Delayed: math.Round(g.harm.Delayed)}
-	if h.Delayed > 0 {
-		h.Waited = g.harm.Waited
+	h := g.ofUsers.inWholeRequests()
+	if other := g.inBackground.inWholeRequests(); other.Lost+other.Delayed > 0 {
+		h.Background = other
 	}
 	return h
+}
+
+func (h *Harm) inWholeRequests() *Harm {
+	whole := &Harm{Lost: math.Round(h.Lost), Delayed: math.Round(h.Delayed)}
+	if whole.Delayed > 0 {
+		whole.Waited = h.Waited
+	}
+	return whole
 }

@@ -2,6 +2,7 @@ package findings
 
 import (
 	"math"
+	"strings"
 	"testing"
 	"time"
 
@@ -36,7 +37,7 @@ func TestHarmIsThatOfRequests(t *testing.T) {
 		"a cache is out, and requests fail as they always did": {want: "errors web redis dependency -4..", delayed: 120, severity: Major, root: func(broken bool, _, i int) *step {
 			return server("web", 5, read(broken)).failing(i%10 == 0, "bug").with("http.response.status_code", pick(i%10 == 1, 404, 200))
 		}},
-		"a cache is out, and its requests fail": {want: "errors web redis dependency -4..", lost: 120, severity: Critical, root: func(broken bool, _, _ int) *step {
+		"a cache is out, and its requests fail": {want: "errors web redis dependency -4..", lost: 120, delayed: 120, severity: Critical, root: func(broken bool, _, _ int) *step {
 			return server("web", 5, read(broken)).passing()
 		}},
 		"retries save most requests": {want: "errors web bank dependency -4..", lost: 24, severity: Major, root: func(broken bool, _, i int) *step {
@@ -59,6 +60,18 @@ func TestHarmIsThatOfRequests(t *testing.T) {
 				t.Errorf("%s, %+v", f.Severity, *f.Harm)
 			}
 		})
+	}
+}
+
+// The database fails for requests and for messages alike.
+func TestMessagesAreNoRequests(t *testing.T) {
+	f := newWorld(t).run(20, 30, func(m, i int) *step {
+		root := pick(i < 10, server("web", 5), consumer("mailer", 0))
+		root.children = []*step{query(3).failing(m >= -4, "read only")}
+		return root.passing()
+	}).find(true)[0]
+	if f.Harm.Lost != 40 || f.Harm.Background == nil || f.Harm.Background.Lost != 80 || !strings.Contains(f.Summary, "About 80 messages") {
+		t.Error(f.Summary)
 	}
 }
 
@@ -91,6 +104,13 @@ func TestSeverityFollowsHarm(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The drift has cost more seconds than the failed runs are worth.
+func TestMajorComesBeforeMinor(t *testing.T) {
+	newWorld(t).run(20, 60, func(m, i int) *step {
+		return pick(i == 0, job("backup").failing(m >= -4, "disk full"), server("web", pick(m >= -8, 45.0, 10)))
+	}).expect(true, "errors backup own -4..; slow web own -8..")
 }
 
 func TestConsumerThatSendsSpansIsNotDown(t *testing.T) {

@@ -53,7 +53,7 @@ func (g *group) isOutage() bool {
 	if g.isDead() && g.silence().harm.Lost >= minMissed && g.fleet.services[g.silence().service].isEntryPoint() {
 		return true
 	}
-	if lead.what() != Errors || lead.part != (part{}) || g.harm.Lost*g.harm.weight() < minBadCalls {
+	if lead.what() != Errors || lead.part != (part{}) || g.ofUsers.Lost+backgroundWeight*g.inBackground.Lost < minBadCalls {
 		return false
 	}
 	// A retry or a fallback saves the request of a failed call.
@@ -70,10 +70,15 @@ func (g *group) isLull() bool {
 
 func (g *group) minutes() float64 { return float64(g.to-g.from) * float64(g.line.step) }
 
+// hasCostlyDelay reports whether users wait too long, or work in the background takes far longer.
 func (g *group) hasCostlyDelay() bool {
-	delay := g.harm.delay()
+	return g.isCostly(&g.ofUsers) || g.isCostly(&g.inBackground) && g.inBackground.delay() >= painful
+}
+
+func (g *group) isCostly(h *Harm) bool {
+	delay := h.delay()
 	annoys := delay >= annoying || delay >= annoying/2 && slices.ContainsFunc(g.members, (*episode).isStriking)
-	return g.harm.Waited >= patience && (delay >= painful || annoys && g.harm.Waited >= minWaitedPerMinute*g.minutes())
+	return h.Waited >= patience && (delay >= painful || annoys && h.Waited >= minWaitedPerMinute*g.minutes())
 }
 
 // isStriking reports whether an episode is more than latency that drifts.
@@ -104,23 +109,34 @@ func (g *group) silence() *episode {
 	return nil
 }
 
-const minorRank = 4
+// The classes by which groups are ranked before their harm, worst first. An outage that has ended is worse than a
+// delay that goes on and that nobody notices.
+const (
+	deadRank = iota
+	ongoingRank
+	vagueRank // a silence whose harm is unknown, or old news
+	noticedRank
+	endedRank
+	minorRank
+	endedMinorRank
+)
 
-// rank orders the classes of groups. An outage that has ended is worse than a small delay that goes on.
 func (g *group) rank() int {
 	switch {
-	case !g.noticed && g.ongoing:
-		return minorRank
-	case !g.noticed, !g.ongoing && g.lead().what() == Slow && g.harm.Lost == 0 && g.harm.Waited < patience:
-		return minorRank + 1
+	case !g.ongoing && g.severity == Minor:
+		return endedMinorRank
 	case !g.ongoing:
-		return 3
+		return endedRank
+	case !g.noticed:
+		return minorRank
+	case g.severity == Minor:
+		return noticedRank
 	case g.isDead():
-		return 0
-	case g.lead().what() == Silent && (g.lead().everything || g.line.step > 1): // the harm is unknown, or old news
-		return 2
+		return deadRank
+	case g.lead().what() == Silent && (g.lead().everything || g.line.step > 1):
+		return vagueRank
 	}
-	return 1
+	return ongoingRank
 }
 
 // standing is the position of a group in an answer.
@@ -147,7 +163,7 @@ func (g *graph) setStandings(groups []*group) {
 	own := func(o *group) standing {
 		s := standing{rank: o.rank(), score: o.harm.score()}
 		// A few noticeable delays matter less than very many small ones.
-		if o.ongoing && o.lead().what() == Slow && o.harm.Lost == 0 && s.score < min(worstMinor/10, 1) {
+		if s.rank == noticedRank && o.lead().what() == Slow && o.harm.Lost == 0 && s.score < min(worstMinor/10, 1) {
 			s.rank = minorRank
 		}
 		return s

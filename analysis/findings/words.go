@@ -214,23 +214,28 @@ func details(f *Finding) (sentences []string) {
 	case lead.period > 1:
 		add("It usually runs every %s.", roughDuration(float64(lead.period)*g.line.seconds()))
 	}
+	if at := slices.IndexFunc(g.symptoms, (*episode).isFailingJob); at >= 0 && !lead.isFailingJob() {
+		add("The job %s %s run after run.", g.fleet.nameOf(g.symptoms[at]).who, f.tense("fails", "failed"))
+	}
 	if f.Statement != "" && !slices.ContainsFunc(f.Causes, namesStatement) {
 		sentences = append(sentences, statementSentence(f))
 	}
-	if h := f.Harm; h != nil {
-		what := "requests"
-		if g.harm.background > 0.5 {
-			what = "messages or runs of jobs"
-		}
-		if h.Lost > 1 {
-			add("About %s %s failed because of it.", rounded(h.Lost, 2), what)
-		}
-		if h.Delayed > 1 && h.delay() >= minDelay {
-			add("About %s %s took %s longer.", rounded(h.Delayed, 2), what, roughDuration(h.delay()))
-		}
+	if f.Harm != nil {
+		sentences = slices.Concat(sentences, harmSentences(f.Harm, "requests"), harmSentences(f.Harm.Background, "messages or runs of jobs"))
 	}
 	if effects := g.effects(); len(effects) > 0 {
 		add("At the same time, %s.", strings.Join(effects, "; "))
+	}
+	return sentences
+}
+
+// harmSentences describes a harm, which may be nil. what names the things that it counts.
+func harmSentences(h *Harm, what string) (sentences []string) {
+	if h != nil && h.Lost > 1 {
+		sentences = append(sentences, fmt.Sprintf("About %s %s failed because of it.", rounded(h.Lost, 2), what))
+	}
+	if h != nil && h.Delayed > 1 && h.delay() >= minDelay {
+		sentences = append(sentences, fmt.Sprintf("About %s %s took %s longer.", rounded(h.Delayed, 2), what, roughDuration(h.delay())))
 	}
 	return sentences
 }

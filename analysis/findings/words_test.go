@@ -88,6 +88,15 @@ func TestJobThatFailsRunAfterRun(t *testing.T) {
 	}
 }
 
+func TestJobWhoseQueryFails(t *testing.T) {
+	f := newWorld(t).run(60, 3, func(m, i int) *step {
+		return pick(i > 0, server("web", 5), pick(m%5 == 0, job("backup", query(5).failing(m >= -15, "no table")).passing(), nil))
+	}).expect(true, "errors backup pg dependency -15..")[0]
+	if f.Severity != Major || !strings.Contains(f.Summary, "The job backup fails run after run.") {
+		t.Errorf("%s: %s", f.Severity, f.Summary)
+	}
+}
+
 func TestPartMustExplainItsFinding(t *testing.T) {
 	steady := func(failing float64) func(int) (int, float64, float64) {
 		return func(m int) (int, float64, float64) { return 100, pick(m >= -8, failing, 0.01), 10 }

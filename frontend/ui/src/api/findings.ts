@@ -34,7 +34,7 @@ export interface Finding extends Estimate {
   wait?: { before: number; now: number };
   /** The blamed service sends no spans at all. */
   down?: boolean;
-  /** The queue of a lag, or what the service calls more often. */
+  /** The queue of a lag, what the service calls more often, or the database of a pool that it waits for. */
   peer?: string;
   statusCode?: string;
   /** Sentences about the origin, the harm and the other effects. */
