@@ -48,6 +48,13 @@ roleBindings:
 		{"saver", "POST", "a" + rulesPath + "/preview", nil, 403, "", ""},
 		{"saver", "PUT", "a" + rulesPath + "/7", nil, 403, "", ""},
 		{"saver", "DELETE", "a" + rulesPath + "/7", nil, 403, "", ""},
+		{"sre", "GET", "a" + notificationsPath, nil, 200, `{"user":"sre"}`, ""},
+		{"sre", "POST", "a" + notificationsPath + "/test", nil, 200, `{"user":"sre"}`, ""},
+		{"sre", "DELETE", "a" + notificationsPath + "/mutes/7", nil, 200, `{"user":"sre"}`, ""},
+		{"sre", "POST", "b" + notificationsPath + "/mutes", nil, 403, "", ""},
+		{"saver", "POST", "a" + notificationsPath + "/test", nil, 403, "", ""},
+		{"saver", "POST", "a" + notificationsPath + "/mutes", nil, 403, "", ""},
+		{"saver", "DELETE", "a" + notificationsPath + "/mutes/7", nil, 403, "", ""},
 		{"blind", "POST", "a" + rulesPath + "/preview", nil, 403, "", ""},
 		{"some", "POST", "a" + rulesPath + "/preview", nil, 200, `{"user":"some"}`, "x"}, // which the frontend refuses
 	} {

@@ -143,6 +143,12 @@ func (e *examples) try(example string) error {
 		}
 		_, err := forward.Read(name, strings.Contains(example, "tenants:"))
 		return err
+	case has("receivers", "routes"):
+		if err := errors.Join(file("receivers.yaml", example), file("slack-url", "http://127.0.0.1:1"), file("pagerduty-key", strings.Repeat("k", 32))); err != nil {
+			return err
+		}
+		e.clew("run", "--verify-config", "--set", "ruler.receivers_file=receivers.yaml")
+		return nil
 	case has("groups"):
 		if err := file("rules.yaml", example); err != nil {
 			return err
@@ -168,7 +174,7 @@ func (e *examples) try(example string) error {
 	case ours:
 		e.read["configuration"]++
 		somebody := "tenants: [{name: acme, tokens: [{subject: somebody, sha256: " + strings.Repeat("0", 64) + "}]}]"
-		if err := errors.Join(file("limits.yaml", "{}"), file("tenants.yaml", somebody), file("rbac.yaml", "roles: []"), file("clew.yaml", example)); err != nil {
+		if err := errors.Join(file("limits.yaml", "{}"), file("tenants.yaml", somebody), file("rbac.yaml", "roles: []"), file("receivers.yaml", "receivers: []"), file("clew.yaml", example)); err != nil {
 			return err
 		}
 		e.clew("run", "--verify-config", "--config", "clew.yaml")

@@ -16,7 +16,7 @@ var floors = [][]string{
 	{"cmd", "integration"},
 	{"transfer", "loadgen"},
 	{"gateway", "distributor", "ingester", "querier", "frontend", "compactor", "remotewrite", "ruler"},
-	{"analysis"},
+	{"analysis", "notify"},
 	{"cluster"},
 	{"engine"},
 	{"query"},

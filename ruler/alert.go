@@ -29,6 +29,9 @@ type alert struct {
 	// Held is how long the alert is known to have been active, and Absent how long it has been kept firing.
 	// Both are sums of gaps, so clock skew between processes does not matter.
 	Held, Absent time.Duration
+	// Nonce is random, and set when the alert fires. A rule that is removed and added again can fire twice at one
+	// evaluation time.
+	Nonce uint64 `cbor:",omitempty"`
 	// Unconfirmed is set from a deletion until an evaluation finds the alert again.
 	Unconfirmed bool `cbor:",omitempty"`
 }

@@ -29,7 +29,7 @@ type overviewJSON struct {
 	Removed []episodeJSON `json:"removed"`
 	MayEdit bool          `json:"mayEdit"`
 	Reason  string        `json:"reason,omitempty"` // why MayEdit is false
-	// Notifies is false if no Alertmanager is configured.
+	// Notifies is false if the tenant has neither an Alertmanager nor a receiver.
 	Notifies   bool     `json:"notifies"`
 	Restricted bool     `json:"restricted,omitempty"`
 	Warnings   []string `json:"warnings,omitempty"`
@@ -218,7 +218,7 @@ func (a *WebAPI) Rules(ctx context.Context, id tenant.ID, readOnly string) (any,
 	if id.Many() {
 		return nil, errManyTenants
 	}
-	out := overviewJSON{Reason: readOnly, Notifies: len(a.cfg.Alertmanager.URLs) > 0}
+	out := overviewJSON{Reason: readOnly, Notifies: a.o.Notifier.Notifies(id)}
 	if err := a.mayWrite(ctx, id); err != nil {
 		out.Reason = err.Error()
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/setting"
-	"github.com/clewtrace/clew/ruler/alertmanager"
+	"github.com/clewtrace/clew/notify/alertmanager"
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -39,11 +39,13 @@ type Config struct {
 	// TenantNames maps tenant IDs to their names in the gateway. A name replaces {tenant}, and may be used for
 	// the tenant's folder. A process that runs the gateway does not need it.
 	TenantNames map[string]string `yaml:"tenant_names"`
-	// ExternalLabels are added to every alert that is sent to Alertmanager, unless the alert has a label of
-	// that name.
+	// ExternalLabels are added to every alert that is sent, unless the alert has a label of that name.
 	ExternalLabels map[string]string `yaml:"external_labels"`
 	// Alertmanager gets the alerts.
 	Alertmanager alertmanager.Config `yaml:"alertmanager"`
+	// ReceiversFile lists Slack channels, PagerDuty services and webhooks, and routes alerts to them without an
+	// Alertmanager. It is checked for changes as often as the rule files.
+	ReceiversFile string `yaml:"receivers_file" path:"file"`
 	// Stored configures the alerts and objectives that users create in the web app.
 	Stored StoredConfig `yaml:"stored"`
 	// History configures the list of resolved alerts.

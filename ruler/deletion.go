@@ -30,7 +30,7 @@ const (
 	// confirmWithin is how long an alert may stay unconfirmed, for example because its rule fails or has
 	// keep_firing_for. It is then resolved.
 	confirmWithin = 2 * time.Minute
-	// resolveWithin is how long the senders get to resolve an unconfirmed alert. After that it is dropped, and an
+	// resolveWithin is how long the feed gets to resolve an unconfirmed alert. After that it is dropped, and an
 	// Alertmanager that was down lets it expire.
 	resolveWithin = 5 * time.Second
 	// maxDeletions is how many applied deletions the state lists. Applying one again does no harm.

@@ -11,7 +11,8 @@ import (
 
 	"github.com/clewtrace/clew/internal/reload"
 	"github.com/clewtrace/clew/internal/wait"
-	"github.com/clewtrace/clew/ruler/alertmanager"
+	"github.com/clewtrace/clew/notify/alertmanager"
+	"github.com/clewtrace/clew/notify/receivers"
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -20,11 +21,18 @@ import (
 // before it writes it, and that must not resolve alerts.
 const settle = 250 * time.Millisecond
 
-// CheckFiles validates the configured rule files without loading them. It returns a summary line for each
+// CheckFiles validates the configured rule files and receivers without loading them. It returns a summary line for each
 // tenant, and warnings. It uses only the settings and Limits from o.
 func (c *Config) CheckFiles(o Options) (report []string, err error) {
 	if _, err := alertmanager.New(c.Alertmanager); err != nil {
 		return nil, fmt.Errorf("ruler.alertmanager.%w", err)
+	}
+	if c.ReceiversFile != "" {
+		f, err := receivers.Read(c.ReceiversFile, o.Multitenancy)
+		if err != nil {
+			return nil, fmt.Errorf("ruler.receivers_file: %w", err)
+		}
+		report = append(report, fmt.Sprintf("notifications: receivers %d, routes %d", len(f.Receivers), len(f.Routes)))
 	}
 	read, err := c.read(o.Multitenancy)
 	if err != nil {

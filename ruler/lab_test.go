@@ -27,8 +27,9 @@ import (
 	"github.com/clewtrace/clew/cluster/duty"
 	enginemetrics "github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/engine/promeval"
+	"github.com/clewtrace/clew/notify"
+	"github.com/clewtrace/clew/notify/alertmanager"
 	"github.com/clewtrace/clew/query/traceql"
-	"github.com/clewtrace/clew/ruler/alertmanager"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/columns"
@@ -234,8 +235,6 @@ type receiver struct {
 	alerts map[string]alertmanager.Alert
 }
 
-func (*receiver) Close() {}
-
 func (r *receiver) Post(_ context.Context, _ string, _ tenant.ID, alerts []alertmanager.Alert) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -277,6 +276,7 @@ type lab struct {
 	spans    *spans
 	store    *backendtest.Memory
 	receiver *receiver
+	webhook  *webhook
 
 	mu       sync.Mutex
 	recorded []string
@@ -304,10 +304,13 @@ func (l *lab) start(owns func(tenant.ID) bool) (r *Ruler, stop func()) {
 	cfg.Metrics.Weighted = l.weighted
 	tenantLimits, err := limits.New(cfg, limits.Options{})
 	must(l, err)
-	r, err = New(l.cfg, Options{Limits: tenantLimits, Querier: l.spans, PromQL: promeval.DefaultConfig(), Store: l.store, Multitenancy: l.many,
+	notifier, err := notify.New(notify.Options{Alertmanagers: l.cfg.Alertmanager.URLs, Poster: l.receiver, Multitenancy: l.many,
+		File: l.cfg.ReceiversFile, Transport: l.webhook, Store: l.store, UIOf: l.cfg.UIOf})
+	must(l, err)
+	r, err = New(l.cfg, Options{Notifier: notifier, Limits: tenantLimits, Querier: l.spans, PromQL: promeval.DefaultConfig(), Store: l.store, Multitenancy: l.many,
 		Record: l.record, InEnvironment: inEnvironment, JaegerUI: l.jaegerUI})
 	must(l, err)
-	if r.client = l.receiver; l.cluster {
+	if l.cluster {
 		r.o.Notify = l.notify
 	}
 	l.mu.Lock()

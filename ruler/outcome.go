@@ -3,6 +3,7 @@ package ruler
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -47,6 +48,7 @@ func (w *worker) enter(o outcome) (good bool) {
 		if grown := bytesOf(active) - bytesOf(old.Alerts); grown > 0 && w.alertBytes+grown > int64(w.cfg.MaxAlertBytes) {
 			o.err = w.tooManyAlerts()
 		} else {
+			setNonces(active, now)
 			rs.Alerts, rs.Good, rs.Lapsed = active, o.at, false
 			w.alertBytes += grown
 			w.resolve(o.key, resolved)
@@ -69,6 +71,15 @@ func (w *worker) enter(o outcome) (good bool) {
 	w.m.evaluations.WithLabelValues(string(w.id), result).Inc()
 	w.logChanges(&o, &old, &rs)
 	return o.err == nil
+}
+
+// setNonces gives the alerts that have just fired their Nonce.
+func setNonces(alerts []alert, now time.Time) {
+	for i := range alerts {
+		if alerts[i].Nonce == 0 && alerts[i].FiredAt.Equal(now) {
+			alerts[i].Nonce = rand.Uint64()
+		}
+	}
 }
 
 func (r *Ruler) tooManyAlerts() error {
@@ -99,7 +110,7 @@ func (w *worker) logChanges(o *outcome, old, rs *ruleState) {
 	}
 }
 
-// resolve adds alerts of a rule to the history and to the list for the senders. Entries of that list that are
+// resolve adds alerts of a rule to the history and to the list for the feed. Entries of that list that are
 // too old or exceed the size limit are dropped, and expire in Alertmanager. stateMu is held.
 func (w *worker) resolve(key string, alerts []alert) {
 	w.addToHistory(key, alerts)

@@ -1,8 +1,8 @@
-// Package ruler evaluates the rules and objectives of tenants, and sends their alerts to Alertmanager.
+// Package ruler evaluates the rules and objectives of tenants, and hands their alerts to package notify.
 // Frontends run it.
 //
 //	files, stored rules ─► rulefile.Set ─► worker of the tenant's frontend ─► state ─► store ─► API of any frontend
-//	                            │                                               └───► sender ─► Alertmanager
+//	                            │                                               └───► notify.Feed
 //	                            └► recorded series, computed when PromQL reads them
 //
 // docs/rules.md describes the behaviour, and docs/components/ruler.md the design.
@@ -10,7 +10,6 @@ package ruler
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -23,8 +22,8 @@ import (
 	"github.com/clewtrace/clew/internal/fairqueue"
 	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/notify"
 	"github.com/clewtrace/clew/query/traceql"
-	"github.com/clewtrace/clew/ruler/alertmanager"
 	"github.com/clewtrace/clew/ruler/stored"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -57,6 +56,8 @@ type Options struct {
 	// Record, if not nil, gets the samples of recording rules and objectives, and reports whether the tenant
 	// has remote write targets. It must not wait for them.
 	Record func(context.Context, tenant.ID, duty.Recorded) bool
+	// Notifier gets the alerts. If it is nil, they are not sent.
+	Notifier *notify.Notifier
 	// Notify, if not nil, makes the other frontends call Changed.
 	Notify func(tenant.ID)
 	// InEnvironment returns a context that restricts the queries of Querier, and of the querier of WebAPI, to the
@@ -72,19 +73,12 @@ type Options struct {
 	Registerer prometheus.Registerer // may be nil
 }
 
-// notifier is an *alertmanager.Client.
-type notifier interface {
-	Post(ctx context.Context, url string, id tenant.ID, alerts []alertmanager.Alert) error
-	Close()
-}
-
 // Ruler is safe for concurrent use.
 type Ruler struct {
 	cfg      Config
 	o        Options
 	m        metrics
 	own      *evaluator // for rules; client queries use another one
-	client   notifier
 	turns    *fairqueue.Queue
 	logLimit loglimit.Limiter
 	rules    atomic.Pointer[map[tenant.ID]*tenantRules]
@@ -115,6 +109,9 @@ func New(cfg Config, o Options) (*Ruler, error) {
 	if o.Clock == nil {
 		o.Clock = storeclock.New(o.Store, storeclock.Options{})
 	}
+	if o.Notifier == nil {
+		o.Notifier, _ = notify.New(notify.Options{}) // only a file can be invalid
+	}
 	r := &Ruler{cfg: cfg, o: o, m: newMetrics(o.Registerer), workers: map[tenant.ID]*worker{}, states: map[tenant.ID]*loaded{}, orphans: map[tenant.ID]time.Time{},
 		turns: fairqueue.New(func() int { return cfg.Concurrency }, func(string) int { return 0 })}
 	r.fromStore, r.index, r.noticed, r.notice = map[tenant.ID]storedVersion{}, stored.NewIndex(o.Store), map[tenant.ID]bool{}, make(chan struct{}, 1)
@@ -123,10 +120,6 @@ func New(cfg Config, o Options) (*Ruler, error) {
 		r.storedLocks[i] = make(chan struct{}, 1)
 	}
 	r.own = r.newEvaluator(o.Querier)
-	var err error
-	if r.client, err = alertmanager.New(cfg.Alertmanager); err != nil {
-		return nil, fmt.Errorf("ruler.alertmanager.%w", err)
-	}
 	read, err := cfg.read(o.Multitenancy)
 	if err != nil {
 		return nil, err
@@ -142,9 +135,8 @@ func New(cfg Config, o Options) (*Ruler, error) {
 
 // Run follows the files and the stored rules, and evaluates the rules of the tenants that this process owns, until ctx ends.
 func (r *Ruler) Run(ctx context.Context, duties *duty.Runner) {
-	defer r.client.Close()
-	if r.cfg.Path != "" && len(r.cfg.Alertmanager.URLs) == 0 {
-		r.o.Logger.Info("alerts are not sent to any Alertmanager: ruler.alertmanager.urls is empty")
+	if r.cfg.Path != "" && !r.o.Notifier.Configured() {
+		r.o.Logger.Info("alerts are not sent to any Alertmanager or receiver: ruler.alertmanager.urls and ruler.receivers_file are empty")
 	}
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -155,7 +147,7 @@ func (r *Ruler) Run(ctx context.Context, duties *duty.Runner) {
 	if r.usesStore() && r.o.Multitenancy {
 		wg.Go(func() { r.readAllStored(ctx, duties) })
 	}
-	if r.o.Record != nil {
+	if r.o.Record != nil || r.cfg.ReceiversFile != "" {
 		wg.Go(func() { r.findOrphans(ctx, duties) })
 	}
 	duties.Run(ctx, duty.Duty{Name: dutyName, Work: r.work, Tenants: r.tenants})

@@ -14,6 +14,7 @@ import (
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/internal/wait"
+	"github.com/clewtrace/clew/notify"
 	"github.com/clewtrace/clew/ruler/stored"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -37,6 +38,7 @@ type worker struct {
 	// changed signals that there is something to save, and urgent that the save must not wait.
 	changed, urgent chan struct{}
 	recorder        recorder
+	feed            *notify.Feed
 	idle            atomic.Bool // see watchIdle
 	sampled         atomic.Bool // the tenant has had sampled spans in the last minutes
 
@@ -72,6 +74,9 @@ func (r *Ruler) work(ctx context.Context, id tenant.ID, saved *duty.State) error
 	}}
 	w.recorder.load(w.state.Recorded)
 	w.state.Recorded = nil
+	// The previous owner may have ended between saving this state and offering it.
+	w.feed = w.newFeed()
+	w.feed.Offer(notify.Offer{Alerts: w.toOffer(w.state), Quiet: true})
 	r.mu.Lock()
 	r.workers[id] = w
 	r.mu.Unlock()
@@ -88,19 +93,14 @@ func (r *Ruler) work(ctx context.Context, id tenant.ID, saved *duty.State) error
 		r.m.unweighted.DeleteLabelValues(string(id))
 		r.m.silent.DeleteLabelValues(string(id))
 	}()
-	var senders []*sender
-	for _, url := range r.cfg.Alertmanager.URLs {
-		s := &sender{worker: w, url: url, wake: make(chan struct{}, 1)}
-		senders = append(senders, s)
-		wg.Go(func() { s.run(ctx) })
-	}
+	wg.Go(func() { w.feed.Run(ctx) })
 	wg.Go(func() { w.watchIdle(ctx) })
 	wg.Go(func() {
 		for ctx.Err() == nil {
 			w.evaluateAll(ctx, r.rulesOf(id))
 		}
 	})
-	return w.keepSaved(ctx, saved, senders)
+	return w.keepSaved(ctx, saved)
 }
 
 // evaluateAll evaluates rules until they are replaced or ctx ends.
@@ -243,9 +243,8 @@ func signal(c chan struct{}) {
 	}
 }
 
-// keepSaved saves the state after changes, and then hands it to the senders. They also get it if the store is
-// down: a duplicate alert is better than a missing one.
-func (w *worker) keepSaved(ctx context.Context, saved *duty.State, senders []*sender) error {
+// keepSaved saves the state after changes, and then offers its alerts. It also offers them if the store is down.
+func (w *worker) keepSaved(ctx context.Context, saved *duty.State) error {
 	failures := loglimit.Streak{Log: w.log, Level: slog.LevelError, Failed: "cannot save the state of the rules; evaluation continues", Recovered: "the state of the rules is saved again"}
 	var savedAt time.Time
 	for failing, pause := false, time.Duration(0); ; pause = savePause {
@@ -280,11 +279,7 @@ func (w *worker) keepSaved(ctx context.Context, saved *duty.State, senders []*se
 			}
 		}
 		w.measure(s)
-		for _, to := range senders {
-			if to.state.Store(s); urgent {
-				signal(to.wake)
-			}
-		}
+		w.feed.Offer(notify.Offer{Alerts: w.toOffer(s), Quiet: !urgent, Unsaved: failing})
 		w.expireHistory(ctx)
 	}
 }

@@ -16,6 +16,7 @@ import (
 func (p *process) clewAPI(q frontend.FullQuerier, kept *archived.Service, o frontend.Options) http.Handler {
 	routes := clewapi.SavedQueries(p.savedQueries(), o.Logger)
 	routes = append(routes, clewapi.RuleRoutes(p.ruler.WebAPI(frontend.InEnvironment(call.To(q))))...)
+	routes = append(routes, clewapi.NotificationRoutes(p.notifications)...)
 	routes = append(routes, clewapi.Archive(kept)...)
 	routes = append(routes, clewapi.Usage(p.usage())...)
 	routes = append(routes, clewapi.Incidents(p.storedFindings)...)

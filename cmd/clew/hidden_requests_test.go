@@ -173,6 +173,7 @@ func hiddenRequests(at time.Time, spans *told) map[string][]string {
 	own("queries", "")
 	own("incidents", "", "service=service-1")
 	own("alerts", "", "service=service-1")
+	own("notifications", "")
 	own("rules", "")
 	own("rules/export", "")
 	own("differences", "selection="+q("{ status = error }"), "q="+q("{ .http.route != nil }")+"&selection="+q("{ duration > 100ms }"))
@@ -301,6 +302,7 @@ func TestHiddenRequests(t *testing.T) {
 		for route := range registeredRoutes(t, api) {
 			changes := strings.HasPrefix(route, "PUT ") || strings.HasPrefix(route, "DELETE ") // refused to such readers: TestSavedQueries
 			changes = changes || strings.HasPrefix(route, "POST /api/clew/rules")              // TestStoredRulesOverHTTP
+			changes = changes || strings.HasPrefix(route, "POST /api/clew/notifications")      // TestNotificationsOverHTTP
 			if len(asked[api+" "+route]) == 0 && !changes && route != "GET /health" {          // which the gateway does not pass on
 				t.Errorf("no request of TestHidden for %s of %s: add some to hiddenRequests", route, api)
 			}

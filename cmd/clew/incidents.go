@@ -2,32 +2,24 @@ package main
 
 import (
 	"context"
-	"errors"
-	"fmt"
 
 	"github.com/clewtrace/clew/frontend/incidents"
-	"github.com/clewtrace/clew/ruler/alertmanager"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// buildIncidents keeps the findings of tenants, and sends them to the ruler's Alertmanagers.
+// buildIncidents keeps the findings of tenants, and hands their alerts to the notifier.
 func (p *process) buildIncidents(context.Context) error {
 	if p.store == nil {
 		return nil
 	}
 	cfg := p.c.RulerConfig()
-	client, err := alertmanager.New(cfg.Alertmanager)
-	if err != nil {
-		return fmt.Errorf("ruler.alertmanager.%w", err)
-	}
-	p.atEnd(func() error { client.Close(); return nil })
 	page := "/findings?id="
 	if p.c.UI.Path != "" { // Jaeger's UI has no page for findings
 		page = "/api/clew/incidents?id="
 	}
 	p.incidents = incidents.New(p.c.Findings, incidents.Options{
 		Querier: p.duties.querier, Store: p.store, Clock: p.clock, Limits: p.limits.Of, Multitenancy: p.c.Multitenancy, QueryOffset: cfg.QueryOffset,
-		Alertmanagers: cfg.Alertmanager.URLs, ExternalLabels: cfg.ExternalLabels, Logger: p.component("findings"), Registerer: p.reg,
+		Notifier: p.notifications, ExternalLabels: cfg.ExternalLabels, Logger: p.component("findings"), Registerer: p.reg,
 		OlderFrontend: func() bool { return p.olderFrontend() != nil },
 		Link:          func(id tenant.ID, incident string) string { return cfg.UIOf(id) + page + incident },
 		Tombstones: func(ctx context.Context, id tenant.ID) (out []incidents.Tombstone, _ error) {
@@ -39,14 +31,6 @@ func (p *process) buildIncidents(context.Context) error {
 				out = append(out, incidents.Tombstone{Seq: t.Seq, ID: t.ID, WholeTenant: t.StoredBefore != 0})
 			}
 			return out, nil
-		},
-		Post: func(ctx context.Context, url string, id tenant.ID, alerts []incidents.Alert) (bool, error) {
-			converted := make([]alertmanager.Alert, len(alerts))
-			for i, a := range alerts {
-				converted[i] = alertmanager.Alert(a)
-			}
-			err := client.Post(ctx, url, id, converted)
-			return !errors.Is(err, alertmanager.ErrInvalid), err
 		},
 	})
 	p.places.Erase.Add("findings", p.incidents.Purge)

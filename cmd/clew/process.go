@@ -34,6 +34,7 @@ import (
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/ingester/upgrade"
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/notify"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/deleter"
 	"github.com/clewtrace/clew/remotewrite"
@@ -82,14 +83,15 @@ type process struct {
 	ingester    *ingester.Ingester
 	distributor *distributor.Distributor
 	// zipkinSpans receives Zipkin spans when the frontend opens the Zipkin port.
-	zipkinSpans http.Handler
-	querier     *querier.Querier
-	deleter     *deleter.Deleter
-	queries     *frontend.Queries
-	duties      *duties
-	remoteWrite *remotewrite.Writer // nil without targets
-	ruler       *ruler.Ruler
-	incidents   *incidents.Keeper
+	zipkinSpans   http.Handler
+	querier       *querier.Querier
+	deleter       *deleter.Deleter
+	queries       *frontend.Queries
+	duties        *duties
+	remoteWrite   *remotewrite.Writer // nil without targets
+	ruler         *ruler.Ruler
+	notifications *notify.Notifier
+	incidents     *incidents.Keeper
 	// runningRuler is ruler, and runningDuties is duties, for notifications, which can arrive during startup.
 	runningRuler  atomic.Pointer[ruler.Ruler]
 	runningDuties atomic.Pointer[duties]

@@ -20,6 +20,7 @@ type intendedDifference struct {
 var unreleasedRoutes = []string{
 	"GET /api/clew/environments", "MCP get-environments",
 	"GET /api/clew/instrumentation", "MCP check-instrumentation",
+	"GET /api/clew/notifications",
 }
 
 const (

@@ -194,6 +194,7 @@ func recordedRequests() []recordedRequest {
 	jaeger("/api/clew/deletions", "")
 	jaeger("/api/clew/deletions/{id}", "/api/clew/deletions/01MB1Q2SDH827EX6SSNGKCN6WV", "/api/clew/deletions/$PREVIEW")
 	jaeger("/api/clew/alerts", "service=none")
+	jaeger("/api/clew/notifications", "")
 	jaeger("/api/clew/rules", "")
 	jaeger("/api/clew/rules/export", "")
 

@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/frontend/incidents"
 	"github.com/clewtrace/clew/frontend/savedqueries"
 	"github.com/clewtrace/clew/ingester/upgrade"
+	"github.com/clewtrace/clew/notify"
 	"github.com/clewtrace/clew/querier/deleter"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
@@ -43,7 +44,8 @@ func (p *process) buildDeleter(context.Context) error {
 		return deletion.Preview{Place: place, Notes: func(ctx context.Context, r *deletion.Record) ([]string, error) { return notes(ctx, p.store, r) }}
 	}
 	o.Previews = []deletion.Preview{inStore("the archive", kept.Preview), {Place: "saved queries", Notes: queries.Preview},
-		{Place: "rules and alerts", Notes: p.previewRulesDeletion}, inStore("findings", incidents.PreviewDeletion)}
+		{Place: "rules and alerts", Notes: p.previewRulesDeletion}, inStore("findings", incidents.PreviewDeletion),
+		inStore("notifications", notify.PreviewDeletion)}
 	if p.cluster != nil {
 		name, err := p.c.Ring.MemberName()
 		if err != nil {

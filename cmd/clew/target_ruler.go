@@ -20,7 +20,7 @@ func (p *process) buildRuler(context.Context) (err error) {
 	cfg := p.c.RulerConfig()
 	o := ruler.Options{Querier: frontend.InEnvironment(call.To(p.duties.querier)), InEnvironment: inEnvironment,
 		PromQL: p.c.Frontend.PromQL, Memory: p.queryMemory(), Limits: p.limits, Store: p.store, Clock: p.clock, Multitenancy: p.c.Multitenancy,
-		MaxMetricsRange: p.c.Querier.MaxMetricsRange, JaegerUI: p.c.UI.Path != "", Logger: p.component("ruler"), Registerer: p.reg,
+		MaxMetricsRange: p.c.Querier.MaxMetricsRange, JaegerUI: p.c.UI.Path != "", Notifier: p.notifications, Logger: p.component("ruler"), Registerer: p.reg,
 		// Stored rules share the topic of limits, which frontends of every release can receive.
 		Notify: p.notifier(ring.LimitsChanged), StoreProblem: func() error { return p.storeProblem("rules") }, ClusterProblem: p.frontendWithoutRules}
 	if p.remoteWrite != nil {

@@ -58,6 +58,7 @@ tests:
       - {series: 'clew_duty_restarts_total{duty="remote_write.mimir"}', values: 0+1x60}
       - {series: 'clew_ruler_failing_rules{tenant="t"}', values: 0x40 1x20}
       - {series: 'clew_ruler_files_stale{instance="a"}', values: 0x60}
+      - {series: 'clew_notify_dropped_total{reason="muted"}', values: 0+1x60}
       - {series: 'clew_ruler_notifications_total{alertmanager="a",result="failed"}', values: 0+1x60}
       - {series: 'clew_ruler_notifications_total{alertmanager="b",result="ok"}', values: 0+1x60}
     promql_expr_test:
@@ -130,6 +131,7 @@ tests:
       - {series: 'clew_duty_restarts_total{duty="remote_write.thanos"}', values: 0+12x60}
       - {series: 'clew_ruler_failing_rules{tenant="t"}', values: 1x60}
       - {series: 'clew_ruler_files_stale{instance="a"}', values: 1x60}
+      - {series: 'clew_notify_pending{instance="a"}', values: 1x60}
       - {series: 'clew_ruler_notifications_total{alertmanager="a",result="failed"}', values: 0+1x60}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"}) # the alerts without a "for" duration
@@ -160,6 +162,7 @@ tests:
           - {labels: '{alertname="ClewLogNearlyFull"}', value: 1}
           - {labels: '{alertname="ClewMemoryNearlyFull"}', value: 1}
           - {labels: '{alertname="ClewNoWrites"}', value: 1}
+          - {labels: '{alertname="ClewNotificationsNotDelivered"}', value: 1}
           - {labels: '{alertname="ClewQueriesFailing"}', value: 1}
           - {labels: '{alertname="ClewQueriesSlow"}', value: 1}
           - {labels: '{alertname="ClewRemoteWriteBehind"}', value: 2}

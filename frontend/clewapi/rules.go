@@ -99,7 +99,7 @@ func ruleBody(r *http.Request) ([]byte, error) {
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxRuleBody))
 	if errors.As(err, new(*http.MaxBytesError)) {
-		return nil, &frontend.Error{Code: http.StatusRequestEntityTooLarge, Msg: "the body is larger than 256 KiB: shorten the rule"}
+		return nil, &frontend.Error{Code: http.StatusRequestEntityTooLarge, Msg: "the body is larger than 256 KiB: shorten it"}
 	} else if err != nil {
 		return nil, &frontend.Error{Code: http.StatusBadRequest, Msg: "cannot read the body: " + err.Error()}
 	}

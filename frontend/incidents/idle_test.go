@@ -1,7 +1,10 @@
 package incidents
 
 import (
+	"cmp"
 	"context"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +14,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/notify"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -41,7 +45,7 @@ func TestIdleTenant(t *testing.T) {
 		l.limits.Notify, l.limits.Retention = false, 3*day
 		began := time.Now()
 		spans, k, rounds := &lastSpan{l, began}, l.keeper(), 0
-		k.o.Querier, k.o.Alertmanagers = spans, nil
+		k.o.Querier, k.o.Notifier = spans, l.notifier()
 		k.find = func(context.Context, tenant.ID, findings.Request) (*findings.Answer, error) {
 			l.set(func() { rounds++ })
 			if idle := time.Since(began); idle < day || idle > 2*day {
@@ -88,6 +92,13 @@ func TestIdleTenant(t *testing.T) {
 func TestPauseOfIdleTenant(t *testing.T) {
 	now := time.Now()
 	const none, forever = -1, 0
+	file := filepath.Join(t.TempDir(), "receivers.yaml")
+	os.WriteFile(file, []byte("receivers: []"), 0o600)
+	withFile, err := notify.New(notify.Options{File: file})
+	if err != nil {
+		t.Fatal(err)
+	}
+	unread := withFile.Feed(acme, notify.Source{})
 	for name, c := range map[string]struct {
 		worker
 		notify bool
@@ -101,10 +112,12 @@ func TestPauseOfIdleTenant(t *testing.T) {
 		"notifications":               {worker: worker{idle: time.Hour}, notify: true, want: none},
 		"notifications, idle for 16h": {worker: worker{idle: 16 * time.Hour}, notify: true, want: time.Hour},
 		"firing alert":                {worker: worker{idle: 16 * time.Hour, alerts: []Alert{{}}}, notify: true, want: none},
+		"outbox not read yet":         {worker: worker{idle: dormantAfter, feed: unread}, want: none},
 		"dormant":                     {worker: worker{idle: dormantAfter}, want: forever},
 		"dormant, with history":       {worker: worker{idle: dormantAfter, expiry: now.Add(3 * time.Hour)}, want: 3 * time.Hour},
 	} {
 		c.Keeper = &Keeper{cfg: DefaultConfig()}
+		c.feed = cmp.Or(c.feed, &notify.Feed{})
 		got := time.Duration(none)
 		if until, ok := c.pauseUntil(now, c.notify); ok {
 			got = max(until.Sub(now), forever)

@@ -1,9 +1,9 @@
-// Package incidents keeps the findings of each tenant in the store, and sends them to Alertmanager. Frontends
+// Package incidents keeps the findings of each tenant in the store, and hands their alerts to package notify. Frontends
 // run it.
 //
 //	findings.Find ─► worker of the tenant's frontend ─► state ─► store ─► List, in any frontend
 //	                 worker.go, track.go                state.go     │      list.go, erase.go
-//	                                                                 └────► Alertmanager (notify.go)
+//	                                                                 └────► notify.Feed (notify.go)
 //
 // An incident is a finding followed over time. Its ID and the labels of its alert are saved before anything is
 // sent, and never change. So whichever process owns the tenant sends the same alert, which Alertmanager opens and
@@ -23,6 +23,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/internal/wait"
+	"github.com/clewtrace/clew/notify"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -68,10 +69,8 @@ type Options struct {
 	// QueryOffset delays the computation so that spans have time to arrive.
 	QueryOffset time.Duration
 
-	// Alertmanagers lists the URLs that Post is called with. The tenant is empty without multitenancy. retry says
-	// whether trying again may help.
-	Alertmanagers  []string
-	Post           func(ctx context.Context, url string, id tenant.ID, alerts []Alert) (retry bool, err error)
+	// Notifier gets the alerts.
+	Notifier       *notify.Notifier
 	ExternalLabels map[string]string
 	// OlderFrontend, if not nil, reports whether the cluster has a frontend of a release without this package.
 	OlderFrontend func() bool
@@ -161,7 +160,7 @@ func outcomeOf(err error) string {
 // Run follows the findings of the tenants that this process owns, until ctx ends.
 func (k *Keeper) Run(ctx context.Context, duties *duty.Runner) {
 	// Without notifications nothing is urgent, and a process that has just started has other work.
-	if len(k.o.Alertmanagers) == 0 && !wait.Sleep(ctx, k.cfg.HistoryInterval) {
+	if !k.o.Notifier.Configured() && !wait.Sleep(ctx, k.cfg.HistoryInterval) {
 		return
 	}
 	tenants := duties.AllTenants

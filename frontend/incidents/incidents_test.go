@@ -18,6 +18,8 @@ import (
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/notify"
+	"github.com/clewtrace/clew/notify/alertmanager"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
@@ -45,15 +47,15 @@ type lab struct {
 	stones     []Tombstone
 	storeDown  bool
 	postsFail  bool
-	firing     map[string]Alert // in Alertmanager, by labels
-	events     []string         // what Alertmanager would tell a person
+	firing     map[string]alertmanager.Alert // in Alertmanager, by labels
+	events     []string                      // what Alertmanager would tell a person
 }
 
 const acme = tenant.ID("acme")
 
 func inLab(t *testing.T, test func(*testing.T, *lab)) {
 	testwait.Bubble(t, func(t *testing.T) {
-		l := &lab{t: t, cfg: DefaultConfig(), store: &backendtest.Memory{}, firing: map[string]Alert{},
+		l := &lab{t: t, cfg: DefaultConfig(), store: &backendtest.Memory{}, firing: map[string]alertmanager.Alert{},
 			limits:     limits.Findings{Retention: 14 * 24 * time.Hour, Notify: true, MinSeverity: "major"},
 			namespaces: map[string][]string{"pay": {"money"}, "web": {"front"}, "cart": {"front"}, "both": {"front", "money"}, "plain": {""}}}
 		if err := l.store.Put(t.Context(), "acme/manifest", nil); err != nil {
@@ -81,7 +83,7 @@ func (l *lab) set(change func()) {
 
 func (l *lab) keeper() *Keeper {
 	k := New(l.cfg, Options{
-		Querier: l, Store: l.store, Multitenancy: true, Alertmanagers: []string{"am"}, Post: l.post, ExternalLabels: map[string]string{"cluster": "eu"},
+		Querier: l, Store: l.store, Multitenancy: true, Notifier: l.notifier("am"), ExternalLabels: map[string]string{"cluster": "eu"},
 		Link: func(id tenant.ID, incident string) string {
 			return "https://clew/" + string(id) + "/findings?id=" + incident
 		},
@@ -147,11 +149,16 @@ func (l *lab) QueryMetrics(context.Context, tenant.ID, *traceql.MetricsRequest) 
 	return a, nil
 }
 
-func (l *lab) post(_ context.Context, _ string, id tenant.ID, alerts []Alert) (bool, error) {
+func (l *lab) notifier(alertmanagers ...string) *notify.Notifier {
+	n, _ := notify.New(notify.Options{Alertmanagers: alertmanagers, Poster: l, Multitenancy: true})
+	return n
+}
+
+func (l *lab) Post(_ context.Context, _ string, id tenant.ID, alerts []alertmanager.Alert) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.postsFail {
-		return true, errors.New("Alertmanager is down")
+		return errors.New("Alertmanager is down")
 	}
 	l.expireAlerts()
 	for _, a := range alerts {
@@ -166,7 +173,7 @@ func (l *lab) post(_ context.Context, _ string, id tenant.ID, alerts []Alert) (b
 		}
 	}
 	l.expireAlerts()
-	return false, nil
+	return nil
 }
 
 func (l *lab) expireAlerts() {
@@ -315,7 +322,7 @@ func TestFailuresResolveNothing(t *testing.T) {
 		l.set(func() { l.storeDown, l.postsFail = false, true })
 		l.after(5 * time.Minute)
 		l.set(func() { l.postsFail = false })
-		l.after(lastRetry, "fired pay")
+		l.after(15*time.Second, "fired pay")
 		l.set(func() { l.storeDown = true })
 		l.after(30 * time.Minute)
 		l.set(func() {

@@ -31,7 +31,7 @@ type History struct {
 	Incidents []Incident `json:"incidents"`
 	// More counts the incidents that the limit has left out.
 	More int `json:"more,omitempty"`
-	// Retention is for how many seconds incidents are kept. Notify says whether they are sent to Alertmanager. With
+	// Retention is for how many seconds incidents are kept. Notify says whether they are sent to anybody. With
 	// several tenants they are the shortest retention, and whether all have notifications.
 	Retention float64 `json:"retention"`
 	Notify    bool    `json:"notify"`
@@ -45,13 +45,13 @@ func (k *Keeper) List(ctx context.Context, tenants tenant.ID, q *Query) (*Histor
 		return nil, err
 	}
 	defer func() { <-k.listTurns }()
-	h := &History{Incidents: []Incident{}, Notify: len(k.o.Alertmanagers) > 0}
+	h := &History{Incidents: []Incident{}, Notify: true}
 	if k.o.OlderFrontend != nil && k.o.OlderFrontend() {
 		h.Incomplete = "a frontend runs an earlier release, which neither stores nor sends the findings of its tenants; upgrade all frontends"
 	}
 	for i, id := range tenants.Each() {
 		l := k.o.Limits(id).Findings
-		if h.Notify = h.Notify && l.Notify; i == 0 || l.Retention.Seconds() < h.Retention {
+		if h.Notify = h.Notify && l.Notify && k.o.Notifier.Notifies(id); i == 0 || l.Retention.Seconds() < h.Retention {
 			h.Retention = l.Retention.Seconds()
 		}
 		s, err := load(ctx, duty.NewState(k.o.Store, id, dutyName))

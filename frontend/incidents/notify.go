@@ -2,36 +2,29 @@ package incidents
 
 import (
 	"cmp"
-	"context"
-	"log/slog"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/clewtrace/clew/analysis/findings"
-	"github.com/clewtrace/clew/internal/loglimit"
-	"github.com/clewtrace/clew/internal/wait"
-	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/notify"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
-const (
-	alertName, incidentLabel = "ClewFinding", "incident"
-	// validity is how long Alertmanager keeps an alert firing without an update. It outlasts a restart of Clew,
-	// which must not resolve alerts. A resolved alert is sent for as long, in case Alertmanager was down.
-	validity = 15 * time.Minute
-	// A failed request is retried after firstRetry, and then after twice as long each time, up to lastRetry.
-	firstRetry, lastRetry = time.Second, 15 * time.Second
-)
+const alertName, incidentLabel = "ClewFinding", "incident"
 
-// Alert is an alert in Alertmanager's format. It is resolved once EndsAt has passed, and fires while EndsAt is
-// zero: the sender then sets it.
-type Alert struct {
-	Labels       map[string]string
-	Annotations  map[string]string
-	StartsAt     time.Time
-	EndsAt       time.Time
-	GeneratorURL string
+// validity is how long a resolved alert is offered, in case Alertmanager was down.
+const validity = notify.Validity
+
+// Alert is the alert of an incident.
+type Alert = notify.Alert
+
+func (w *worker) newFeed() *notify.Feed {
+	// Each round offers the alerts again. They are sent without a round only once one is overdue, as it is while the
+	// store is down: another owner may have resolved them meanwhile.
+	resend := w.cfg.Interval + w.cfg.Timeout
+	posted := func(_ string, err error) { w.posts.WithLabelValues(outcomeOf(err)).Inc() }
+	return w.o.Notifier.Feed(w.id, notify.Source{Name: dutyName, Resend: resend, Posted: posted, Logger: w.log})
 }
 
 // isSent reports whether an incident has an alert that fires or was recently resolved.
@@ -65,10 +58,10 @@ func (s *state) notify(now time.Time, l limits.Findings) {
 // alertsOf returns the alerts to send for a state.
 func (w *worker) alertsOf(s *state, now time.Time) (alerts []Alert) {
 	for _, r := range s.Incidents {
-		if !r.isSent(now) || len(w.senders) == 0 {
+		if !r.isSent(now) || !w.o.Notifier.Configured() {
 			continue
 		}
-		a := Alert{Labels: map[string]string{}, StartsAt: time.UnixMilli(r.Since), GeneratorURL: w.o.Link(w.id, r.ID)}
+		a := Alert{ID: r.ID, Labels: map[string]string{}, StartsAt: time.UnixMilli(r.Since), GeneratorURL: w.o.Link(w.id, r.ID)}
 		maps.Copy(a.Labels, w.o.ExternalLabels)
 		maps.Copy(a.Labels, r.Labels)
 		if w.o.Multitenancy {
@@ -86,67 +79,7 @@ func (w *worker) alertsOf(s *state, now time.Time) (alerts []Alert) {
 		if slices.ContainsFunc(alerts, func(a Alert) bool { return a.Labels[incidentLabel] == old.Labels[incidentLabel] }) || !old.EndsAt.IsZero() {
 			continue
 		}
-		alerts = append(alerts, Alert{Labels: old.Labels, StartsAt: old.StartsAt, EndsAt: now, GeneratorURL: old.GeneratorURL})
+		alerts = append(alerts, Alert{ID: old.ID, Labels: old.Labels, StartsAt: old.StartsAt, EndsAt: now, GeneratorURL: old.GeneratorURL})
 	}
 	return alerts
-}
-
-// sender sends a tenant's alerts to one Alertmanager. It has no queue: each attempt sends all firing and recently
-// resolved alerts, so nothing piles up while Alertmanager is down.
-type sender struct {
-	worker *worker
-	url    string
-	next   chan []Alert
-}
-
-// offer replaces the alerts to send. Only the worker calls it, and nobody may modify alerts afterwards.
-func (s *sender) offer(alerts []Alert) {
-	select {
-	case <-s.next:
-	default:
-	}
-	s.next <- alerts
-}
-
-func (s *sender) run(ctx context.Context) {
-	w, id := s.worker, tenant.ID("")
-	if w.o.Multitenancy {
-		id = w.id
-	}
-	failures := loglimit.Streak{Log: w.log.With("url", s.url), Level: slog.LevelError, Failed: "Alertmanager does not accept findings; retrying", Recovered: "Alertmanager accepts findings again"}
-	var alerts []Alert
-	var again <-chan time.Time
-	backoff := wait.Backoff{First: firstRetry, Max: lastRetry}
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case alerts = <-s.next:
-		case <-again:
-		}
-		again = nil
-		if len(alerts) == 0 {
-			continue
-		}
-		dated := slices.Clone(alerts)
-		for i := range dated {
-			if dated[i].EndsAt.IsZero() {
-				dated[i].EndsAt = time.Now().Add(validity)
-			}
-		}
-		retry, err := w.o.Post(ctx, s.url, id, dated)
-		if ctx.Err() != nil {
-			return
-		}
-		failures.Note(err)
-		w.posts.WithLabelValues(outcomeOf(err)).Inc()
-		if err != nil && retry {
-			again = time.After(backoff.Next())
-		} else {
-			// Each round offers the alerts again. They are sent without a round only once one is overdue, as it is
-			// while the store is down: another owner may have resolved them meanwhile.
-			again = time.After(w.cfg.Interval + w.cfg.Timeout)
-			backoff.Reset()
-		}
-	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/internal/wait"
+	"github.com/clewtrace/clew/notify"
 	"github.com/clewtrace/clew/storage/storeclock"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
@@ -39,10 +40,10 @@ var errNewDeletion = errors.New("data was deleted while the findings were comput
 // reads the state, which a deletion may have changed, and replaces it with a conditional write.
 type worker struct {
 	*Keeper
-	id      tenant.ID
-	object  *duty.State
-	log     *slog.Logger
-	senders []*sender
+	id     tenant.ID
+	object *duty.State
+	log    *slog.Logger
+	feed   *notify.Feed
 
 	// idleUntil is when the state must be read again even if there is no finding.
 	idleUntil time.Time
@@ -64,25 +65,22 @@ func (k *Keeper) work(ctx context.Context, id tenant.ID, object *duty.State) err
 	defer wg.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	for _, url := range k.o.Alertmanagers {
-		s := &sender{worker: w, url: url, next: make(chan []Alert, 1)}
-		w.senders = append(w.senders, s)
-		wg.Go(func() { s.run(ctx) })
-	}
+	w.feed = w.newFeed()
+	wg.Go(func() { w.feed.Run(ctx) })
 	defer func() { k.open.Sub(float64(w.opened)) }()
 
 	failures := loglimit.Streak{Log: w.log, Level: slog.LevelError, Failed: "cannot compute or store findings; retrying", Recovered: "findings are computed and stored again"}
 	var due time.Time // of the next round without notifications
-	if len(w.senders) > 0 {
+	if k.o.Notifier.Configured() {
 		due = time.Now().Add(rand.N(k.cfg.HistoryInterval)) // spreads the tenants
 	}
 	for warned := false; ; {
 		began, l := time.Now(), k.o.Limits(id).Findings
-		if l.Notify && len(w.senders) == 0 && !warned {
-			w.log.Warn("findings are not sent to any Alertmanager: limits.findings.notify is set, but ruler.alertmanager.urls is empty")
+		if l.Notify && !k.o.Notifier.Notifies(id) && !warned {
+			w.log.Warn("findings are not sent to any Alertmanager or receiver: limits.findings.notify is set, but ruler.alertmanager.urls is empty, and ruler.receivers_file has no route for the tenant")
 			warned = true
 		}
-		l.Notify = l.Notify && len(w.senders) > 0
+		l.Notify = l.Notify && k.o.Notifier.Notifies(id)
 		if l.Notify || len(w.alerts) > 0 || !began.Before(due) {
 			due = began.Add(k.cfg.HistoryInterval)
 			err := w.round(ctx, l)
@@ -99,7 +97,7 @@ func (k *Keeper) work(ctx context.Context, id tenant.ID, object *duty.State) err
 			}
 		}
 		pause := k.cfg.HistoryInterval
-		if len(w.senders) > 0 { // the tenant may turn notifications on
+		if k.o.Notifier.Configured() { // the tenant may turn notifications on
 			pause = min(pause, k.cfg.Interval)
 		}
 		if !wait.Sleep(ctx, pause-time.Since(began)) {
@@ -108,7 +106,7 @@ func (k *Keeper) work(ctx context.Context, id tenant.ID, object *duty.State) err
 	}
 }
 
-// round computes the findings once, saves the incidents, and then hands their alerts to the senders. If the
+// round computes the findings once, saves the incidents, and then offers their alerts. If the
 // findings cannot be computed, the incidents stay as they are.
 func (w *worker) round(ctx context.Context, l limits.Findings) error {
 	turns := w.otherTurns
@@ -247,7 +245,5 @@ func (w *worker) publish(s *state) {
 	if open == 0 && len(w.alerts) == 0 {
 		w.idleUntil = time.Now().Add(expireInterval)
 	}
-	for _, s := range w.senders {
-		s.offer(w.alerts)
-	}
+	w.feed.Offer(notify.Offer{Alerts: w.alerts})
 }

@@ -42,6 +42,13 @@ properties:
       type: [object, string]
       additionalProperties: false
       properties: {groups: {$ref: "#/definitions/objects"}, objectives: {$ref: "#/definitions/objects"}}
+  notifications:
+    type: object
+    additionalProperties: false
+    properties:
+      receivers: {$ref: "#/definitions/objects"}
+      routes: {$ref: "#/definitions/objects"}
+      secretName: {$ref: "#/definitions/text"}
   remoteWrite:
     type: object
     additionalProperties: false

@@ -122,6 +122,7 @@ func TestRefused(t *testing.T) {
 		{"metrics for nobody", bucket + "networkPolicy: {enabled: true}\nmonitoring: {serviceMonitor: {enabled: true}}", "networkPolicy.monitoring: "},
 		{"a data source for no tenant", bucket + "multitenancy: true\nmonitoring: {datasource: {enabled: true}}", "monitoring.datasource.tenant: "},
 		{"a data source that is not let in", secure + "monitoring: {datasource: {enabled: true}}", "monitoring.datasource: "},
+		{"receivers without routes", bucket + "notifications: {receivers: [{name: a}]}", "notifications: "},
 		{"targets in two places", bucket + "remoteWrite: {targets: [{name: a}], secretName: targets}", "remoteWrite: "},
 		{"rules without a name", bucket + "rules: {groups: []}", "got array, want "},
 		{"a console without the service CA", gateway + "openshiftConsole: {enabled: true}", "openshiftConsole: the console calls"},

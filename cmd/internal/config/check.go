@@ -196,7 +196,7 @@ func (c *Config) checkForwarding(log *slog.Logger) error {
 // checkDuties refuses remote write, rules and notifications on a frontend without a store.
 func (c *Config) checkDuties() error {
 	var errs []error
-	for _, d := range [][2]string{{"remote_write.file", c.RemoteWrite.File}, {"ruler.path", c.Ruler.Path}} {
+	for _, d := range [][2]string{{"remote_write.file", c.RemoteWrite.File}, {"ruler.path", c.Ruler.Path}, {"ruler.receivers_file", c.Ruler.ReceiversFile}} {
 		if d[1] != "" && c.Roles()&BlockRoles == 0 && !c.Storage.Shared() {
 			errs = append(errs, c.NeedsBucket(d[0]))
 		}

@@ -47,6 +47,7 @@ func reads() *board {
 			{title: "Evaluation duration", unit: "s", lines: quantiles("clew_ruler_evaluation_seconds", "@", "", "")},
 			{title: "Alerts", unit: "short", lines: []line{gauge("clew_ruler_alerts", "state", "{{state}}")}},
 			{title: "Alertmanager requests", unit: "reqps", lines: []line{rate("clew_ruler_notifications_total", "alertmanager, result", "{{alertmanager}} {{result}}")}},
+			{title: "Requests to receivers", unit: "reqps", lines: []line{rate("clew_notify_requests_total", "receiver, result", "{{receiver}} {{result}}")}},
 		}},
 	}}
 }

@@ -35,6 +35,7 @@ const (
 	sizeLimits
 	environments
 	logRecords
+	receivers
 )
 
 var (

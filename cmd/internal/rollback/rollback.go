@@ -31,6 +31,7 @@ const (
 	RemoteWrite    Kind = "remote_write"
 	Archive        Kind = "archive"
 	StoredRules    Kind = "stored_rules"
+	Notifications  Kind = "notifications"
 	TraceIndex     Kind = "trace_index"
 	RemovedSpans   Kind = "removed_spans"
 	Slip           Kind = "slip"

@@ -183,6 +183,9 @@ func TestFindings(t *testing.T) {
 			rule := &stored.Rule{Name: "slow", Alert: &stored.Alert{Query: "up", Op: ">", Threshold: new(1.0)}}
 			at.Must(stored.Change(t.Context(), l.Store, "b", func([]*stored.Rule) ([]*stored.Rule, error) { return []*stored.Rule{rule}, nil }))
 		}, before030("(stored_rules)")},
+		"open notification": {func(l *lab) {
+			l.must(duty.NewState(l.Store, "a", "notifications").Save(t.Context(), 1, []byte(`{"entries":[{"key":"k","to":{"pager":{"opened":true}}}]}`)))
+		}, [3]string{"(notifications)", "(notifications)", "(notifications)"}},
 		"stored rule with an environment": {func(l *lab) {
 			rule := &stored.Rule{Name: "shop", Environment: "prod", Objective: &stored.Objective{Service: "shop", Target: 0.9}}
 			at.Must(stored.Change(t.Context(), l.Store, "a", func([]*stored.Rule) ([]*stored.Rule, error) { return []*stored.Rule{rule}, nil }))

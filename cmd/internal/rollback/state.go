@@ -14,6 +14,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/internal/plural"
+	"github.com/clewtrace/clew/notify"
 	"github.com/clewtrace/clew/ruler/stored"
 	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/backend"
@@ -120,6 +121,19 @@ func (t *tenantCheck) checkStoredRules(ctx context.Context) error {
 		t.add(Finding{Kind: StoredRules, Prevents: true,
 			Problem: fmt.Sprintf("The release evaluates none of the alerts and objectives that were created in the UI (%d), because these name an environment: %.1000s.", len(list.Rules), strings.Join(names, ", ")),
 			Remedy:  "Delete those rules, or save them for all environments and with queries that name none."})
+	}
+	return err
+}
+
+func (t *tenantCheck) checkNotifications(ctx context.Context) error {
+	if t.Release.has(receivers) {
+		return nil
+	}
+	alerts, err := notify.Unfinished(ctx, t.Store, t.id, "")
+	if alerts > 0 {
+		t.add(Finding{Kind: Notifications,
+			Problem: fmt.Sprintf("The release notifies only through Alertmanager. It does not send the resolution of %s to the receivers of ruler.receivers_file, and its deletions do not reach their stored text.", plural.Of(alerts, "alert")),
+			Remedy:  "Wait until they are resolved, or close them in PagerDuty and delete " + path.Join(string(t.id), duty.Folder, notify.Object) + "."})
 	}
 	return err
 }

@@ -34,6 +34,13 @@ tenantLimits: {}
 # that contains remote-write.yaml and the files that it refers to. Changes need no restart.
 #   remoteWrite: {targets: [{name: prometheus, endpoint: "http://prometheus:9090/api/v1/write"}]}
 #   remoteWrite: {secretName: clew-targets}
+# Notifications without Alertmanager (docs/notifications.md). secretName is a Secret whose keys the
+# receivers can name as files. Without receivers and routes, it must also contain receivers.yaml.
+# Changes need no restart.
+#   notifications:
+#     secretName: clew-receivers
+#     receivers: [{name: team, slack: {url_file: slack-url}}]
+#     routes: [{receivers: [team]}]
 
 storage:
   # Identifies this cluster as the bucket's owner. Empty: derived from the namespace and release.

@@ -19,4 +19,7 @@ rules:
       - name: shop
         rules:
           - {alert: Errors, expr: '{ status = error } | rate() > 1', annotations: {summary: '{{ $value }}'}}
+notifications:
+  receivers: [{name: team, webhook: {url: "http://127.0.0.1:1/hook"}}]
+  routes: [{receivers: [team]}]
 remoteWrite: {targets: [{name: prometheus, endpoint: "http://prometheus.monitoring:9090/api/v1/write"}]}

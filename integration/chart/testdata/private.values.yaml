@@ -7,4 +7,5 @@ gateway:
   authDelegator: true
   tls: {certManager: {issuerRef: {name: internal}}}
   tenants: [{name: shop, tokenReview: {}}]
+notifications: {secretName: clew-receivers}
 remoteWrite: {secretName: clew-targets}

@@ -320,3 +320,14 @@ groups:
         annotations:
           summary: Clew's ruler cannot deliver alerts to any Alertmanager.
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewalertsnotsent
+      - alert: ClewNotificationsNotDelivered
+        expr: |
+          max by (namespace) (min_over_time(clew_notify_pending[10m])) > 0
+            or sum by (namespace) (increase(clew_notify_dropped_total{reason!="muted"}[30m])) > 0
+            or sum by (namespace) (rate(clew_notify_store_failures_total[2m])) > 0
+            or max by (namespace) (clew_notify_file_stale) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Clew cannot deliver notifications to Slack, PagerDuty or a webhook.
+          runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewnotificationsnotdelivered

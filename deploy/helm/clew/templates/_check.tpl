@@ -55,6 +55,9 @@
 {{- if and $v.monitoring.datasource.enabled (include "clew.tls" .) -}}
 {{- fail "monitoring.datasource: with tls, Grafana needs gateway credentials, which the chart does not have: see docs/connect.md to create the data source" -}}
 {{- end -}}
+{{- if ne (empty ($v.notifications).receivers) (empty ($v.notifications).routes) -}}
+{{- fail "notifications: set both receivers and routes, or put both into the receivers.yaml of secretName" -}}
+{{- end -}}
 {{- if and ($v.remoteWrite).targets ($v.remoteWrite).secretName -}}
 {{- fail "remoteWrite: set either targets or secretName, not both" -}}
 {{- end -}}

@@ -32,6 +32,7 @@
 {{- if has .name (list "single" "frontend") -}}
 {{- $ruler := dict "external_url" (include "clew.uiURL" $root) -}}
 {{- if include "clew.rules" . -}}{{- $_ := set $ruler "path" "/etc/clew/rules" -}}{{- end -}}
+{{- if include "clew.notifications" . -}}{{- $_ := set $ruler "receivers_file" "/etc/clew/notifications/receivers.yaml" -}}{{- end -}}
 {{- range $tenant := $v.gateway.tenants -}}
 {{- if and $v.gateway.enabled $tenant.id -}}{{- $ruler = merge $ruler (dict "tenant_names" (dict (toString $tenant.id) $tenant.name)) -}}{{- end -}}
 {{- end -}}
@@ -96,6 +97,12 @@
 {{/* Whether a component evaluates the rules of the values. */}}
 {{- define "clew.rules" -}}
 {{- if and .root.Values.rules (has .name (list "single" "frontend")) -}}yes{{- end -}}
+{{- end -}}
+
+{{/* Whether a component has a receivers file. */}}
+{{- define "clew.notifications" -}}
+{{- $n := .root.Values.notifications | default dict -}}
+{{- if and (or $n.receivers $n.secretName) (has .name (list "single" "frontend")) -}}yes{{- end -}}
 {{- end -}}
 
 {{/* The Secret with the targets of a component's remote write, if it has any. */}}

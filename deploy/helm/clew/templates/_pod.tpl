@@ -177,6 +177,9 @@ spec:
         {{- if include "clew.rules" . }}
         - {name: rules, mountPath: /etc/clew/rules, readOnly: true}
         {{- end }}
+        {{- if include "clew.notifications" . }}
+        - {name: notifications, mountPath: /etc/clew/notifications, readOnly: true}
+        {{- end }}
         {{- if include "clew.remoteWrite" . }}
         - {name: remote-write, mountPath: /etc/clew/remote-write, readOnly: true}
         {{- end }}
@@ -223,6 +226,17 @@ spec:
           - {key: {{ $tenant }}.yaml, path: {{ $tenant }}/rules.yaml}
           {{- end }}
         {{- end }}
+    {{- end }}
+    {{- if include "clew.notifications" . }}
+    - name: notifications
+      projected:
+        sources:
+          {{- if $v.notifications.receivers }}
+          - secret: {name: {{ include "clew.fullname" $root }}-notifications}
+          {{- end }}
+          {{- with $v.notifications.secretName }}
+          - secret: {name: {{ . | quote }}}
+          {{- end }}
     {{- end }}
     {{- with include "clew.remoteWrite" . }}
     - name: remote-write

@@ -46,6 +46,18 @@ data:
   {{- dict (printf "%s.yaml" $name) (ternary $file (toYaml $file) (kindIs "string" $file)) | toYaml | nindent 2 }}
   {{- end }}
 {{- end }}
+{{- if (.Values.notifications).receivers }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ include "clew.fullname" . }}-notifications
+  labels:
+    {{- include "clew.labels" . | nindent 4 }}
+stringData:
+  receivers.yaml: |
+    {{- pick .Values.notifications "receivers" "routes" | toYaml | nindent 4 }}
+{{- end }}
 {{- with (.Values.remoteWrite).targets }}
 ---
 apiVersion: v1

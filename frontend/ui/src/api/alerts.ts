@@ -84,7 +84,7 @@ export interface Rules {
   removed: Episode[];
   mayEdit: boolean;
   reason?: string;
-  /** False if no Alertmanager is configured. */
+  /** False if the tenant has neither an Alertmanager nor a receiver. */
   notifies: boolean;
   restricted?: boolean;
   warnings?: string[];

@@ -118,7 +118,7 @@ function Editor({ rules, old, params }: { rules: Rules; old?: StoredRule; params
         {step === 1 && <When form={form} query={text} />}
         {step === 1 && (valid ? <PreviewPanel of={condition} /> : <p class="alert-preview nothing">Complete the fields to see when this would have fired.</p>)}
         {step === 2 && <Name form={form} name={name} />}
-        {step === 2 && !rules.notifies && <Banner>Clew will show this alert, but notify nobody. An operator can set <code>ruler.alertmanager.urls</code>.</Banner>}
+        {step === 2 && !rules.notifies && <Banner>Clew will show this alert, but notify nobody. An operator can set <code>ruler.receivers_file</code> or <code>ruler.alertmanager.urls</code>.</Banner>}
         {saving?.error && <p class="bad" role="alert">Not saved. {saving.error}</p>}
         <div class="actions">
           <a href={href('/alerts')}>Cancel</a>

@@ -158,7 +158,7 @@ export function Name({ form, name }: { form: Form; name: string }) {
         {form.draft.choice !== 'objective' && <Choice form={form} of="severity" label="Severity" choices={{ critical: 'critical', warning: 'warning', info: 'info', '': 'none' }} />}
       </div>
       <Text form={form} of="summary" label="Summary" hint="Optional. Plain text for the person who is notified." />
-      <Text form={form} of="labels" label="Labels" rows={2} hint="Optional. Alertmanager routes by them. One on each line, such as team=payments." />
+      <Text form={form} of="labels" label="Labels" rows={2} hint="Optional. Notifications can be routed by them. One on each line, such as team=payments." />
     </>
   );
 }

@@ -12,6 +12,7 @@ import { useVisibleRows } from '../../components/use-visible-rows';
 import { labelWords } from '../../model/alerts';
 import { plural } from '../../model/format';
 import { Export } from './export';
+import { NotificationsPanel } from './notifications';
 import { Episodes, RuleRow } from './row';
 
 /** The Alerts page: all alerting rules and objectives, with their state and history. */
@@ -32,6 +33,7 @@ export default function AlertsPage() {
         </div>
       </header>
       <Answered of={got} what="alerts">{(rules) => <Lists of={rules} changed={got.again} />}</Answered>
+      <NotificationsPanel names={all?.rules.map((r) => r.name) ?? []} />
       {exporting && <Export close={() => setExporting(false)} />}
     </div>
   );
@@ -48,7 +50,7 @@ function Lists({ of, changed }: { of: Rules; changed: () => void }) {
   return (
     <>
       {of.warnings?.map((w) => <Banner key={w}>{w}</Banner>)}
-      {of.rules.length > 0 && !of.notifies && <Banner>Alerts are shown here, but nobody is notified. An operator can set <code>ruler.alertmanager.urls</code>.</Banner>}
+      {of.rules.length > 0 && !of.notifies && <Banner>Alerts are shown here, but nobody is notified. An operator can set <code>ruler.receivers_file</code> or <code>ruler.alertmanager.urls</code>.</Banner>}
       {of.restricted ? <p class="quiet">Your access is restricted to some namespaces, so you see only objectives and cannot change them.</p>
         : of.reason && <p class="quiet">You cannot change alerts: {of.reason}.</p>}
       {of.rules.length === 0

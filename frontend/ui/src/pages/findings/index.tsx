@@ -72,7 +72,7 @@ function Days({ history: h, id, filter }: { history: History; id: string; filter
       <p class="quiet">
         {h.more ? `${plural(h.more, 'earlier finding')} not shown: choose a day. ` : ''}
         {h.retention > 0 ? `Findings are kept for ${kept}` : 'Findings are not kept (limits.findings.retention)'}
-        {h.notify ? ', and sent to Alertmanager.' : '. To have them sent to Alertmanager, set limits.findings.notify.'}
+        {h.notify ? ', and sent as alerts.' : '. To have them sent as alerts, set limits.findings.notify.'}
       </p>
     </>
   );

@@ -1,4 +1,4 @@
-package ruler
+package notify
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/ruler/alertmanager"
+	"github.com/clewtrace/clew/notify/alertmanager"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
@@ -46,16 +46,17 @@ func TestEveryRefusalIsLogged(t *testing.T) {
 	defer client.Close()
 
 	var log strings.Builder
-	firing := &ruleState{}
+	var firing []Alert
 	for i := range 300 {
-		firing.Alerts = append(firing.Alerts, alert{Labels: map[string]string{"n": fmt.Sprint(i)}, FiredAt: time.Now()})
+		firing = append(firing, Alert{Labels: map[string]string{"n": fmt.Sprint(i)}, StartsAt: time.Now()})
 	}
-	s := &sender{url: server.URL, wake: make(chan struct{}, 1), worker: &worker{Ruler: &Ruler{client: client, m: newMetrics(nil)}, log: slog.New(slog.NewTextHandler(&log, nil))}}
-	s.state.Store(&state{Rules: map[string]*ruleState{"rule": firing}})
+	n, err := New(Options{Alertmanagers: []string{server.URL}, Poster: client})
+	must(t, err)
+	feed := n.Feed("acme", Source{Name: "alerts", Resend: time.Minute, Posted: func(string, error) {}, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan struct{})
-	go func() { defer close(ended); s.run(ctx) }()
-	testwait.Until(t, "the alerts were accepted and sent again", func() bool { signal(s.wake); return int(requests.Load()) > len(script)+2 })
+	go func() { defer close(ended); feed.Run(ctx) }()
+	testwait.Until(t, "the alerts were accepted and sent again", func() bool { feed.Offer(Offer{Alerts: firing}); return int(requests.Load()) > len(script)+2 })
 	stop()
 	<-ended
 	want := []string{"starting", "wrong password", "start time", "invalid annotations", "too many alerts", "accepts alerts again"}

@@ -1,0 +1,140 @@
+package notify
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+)
+
+func (l *lab) mute(f *frontend, body string) Mute {
+	l.Helper()
+	m, err := f.Mute(l.Context(), acme, "ann", []byte(body))
+	must(l, err)
+	return m.(Mute)
+}
+
+func (l *lab) wantStatus(f *frontend, part string) {
+	l.Helper()
+	status, err := f.Status(l.Context(), acme, "")
+	if must(l, err); !strings.Contains(asJSON(status), part) {
+		l.Errorf("the status is %s, want %s in it", asJSON(status), part)
+	}
+}
+
+func statusOf(_ any, err error) int {
+	if own, ok := errors.AsType[*apiError](err); ok {
+		return own.HTTPStatus()
+	}
+	if err != nil {
+		return http.StatusInternalServerError
+	}
+	return http.StatusOK
+}
+
+func TestMute(t *testing.T) {
+	inLab(t, func(l *lab) {
+		f, before := l.start(), firing("Before", "service", "cart")
+		f.offer(before)
+		l.want(time.Second, "chat firing Before")
+		l.mute(f, `{"for": "1h", "service": " cart "}`)
+		short, long, other := firing("Short", "service", "cart"), firing("Long", "server", "cart"), firing("Other", "service", "pay")
+		f.offer(before, short, long, other)
+		l.want(time.Minute, "chat firing Other")
+		l.wantStatus(f, `"name":"chat","type":"webhook","pending":0,"muted":2`)
+		state := []Alert{resolved(before), resolved(short), long, other}
+		f.offer(state...)
+		l.want(time.Minute, "chat resolved Before")
+		l.wantDropped(f, droppedMuted, 1)
+		f.stop()
+		f = l.start()
+		f.offer(state...)
+		l.want(57 * time.Minute)
+		l.want(2*time.Minute, "chat firing Long")
+		l.wantStatus(f, `"mutes":[]`)
+	})
+}
+
+func TestMuteThroughAnotherFrontend(t *testing.T) {
+	inLab(t, func(l *lab) {
+		owner, other := l.start(), l.start()
+		m := l.mute(other, `{"for": "30d"}`)
+		owner.offer(firing("A"))
+		l.want(time.Hour)
+		for _, want := range []int{200, 404} {
+			if got := statusOf(other.Unmute(l.Context(), acme, m.ID, "")); got != want {
+				l.Errorf("ending the mute: %d, want %d", got, want)
+			}
+		}
+		l.want(pollInterval+time.Second, "chat firing A")
+	})
+}
+
+// The failed request may have arrived, and would then stay open for ever.
+func TestMuteKeepsTheResolutionOfAnAttemptedOpening(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.respondWith(always(http.StatusGatewayTimeout))
+		f, a := l.start(), firing("A")
+		f.offer(a)
+		l.want(time.Minute)
+		l.wantStatus(f, `"error":"it answered 504 Gateway Timeout"`)
+		l.mute(f, `{"for": "1h"}`)
+		l.respondWith(nil)
+		l.want(5 * time.Minute)
+		f.offer(resolved(a))
+		l.want(time.Minute, "chat resolved A")
+	})
+}
+
+func TestMuteConditions(t *testing.T) {
+	a := firing("ErrorBudgetBurningFast", "objective", "checkout", "service", "shop", "severity", "critical", "environment", "prod")
+	for body, want := range map[string]bool{
+		`"name": "checkout"`: true, `"name": "ErrorBudgetBurningFast"`: true, `"name": "shop"`: false, `"severity": "Critical"`: true,
+		`"service": "shop", "environment": "prod"`: true, `"service": "shop", "environment": "test"`: false, `"severity": "major"`: false,
+	} {
+		m, err := parseMute([]byte(`{"for": "1h", `+body+`}`), "")
+		if must(t, err); m.matches(a.details()) != want {
+			t.Errorf("%s: want %v", body, want)
+		}
+	}
+}
+
+func TestInvalidMutes(t *testing.T) {
+	inLab(t, func(l *lab) {
+		f := l.start()
+		for _, body := range []string{``, `{}`, `{"for": 5}`, `{"for": "-1h"}`, `{"for": "31d"}`, `{"for": "1h", "services": "a"}`, `{"for": "1h", "service": null}`,
+			`{"for": "1h", "comment": "` + strings.Repeat("x", 501) + `"}`} {
+			if got := statusOf(f.Mute(l.Context(), acme, "", []byte(body))); got != http.StatusBadRequest {
+				l.Errorf("%.50s: %d", body, got)
+			}
+		}
+		for range maxMutes {
+			l.mute(f, `{"for": "1h"}`)
+		}
+		if got := statusOf(f.Mute(l.Context(), acme, "", []byte(`{"for": "1h"}`))); got != http.StatusConflict {
+			l.Errorf("one mute too many: %d", got)
+		}
+		time.Sleep(2 * time.Hour)
+		l.mute(f, `{"for": "1h"}`)
+	})
+}
+
+func TestTestButton(t *testing.T) {
+	inLab(t, func(l *lab) {
+		f := l.start()
+		l.mute(f, `{"for": "1h"}`)
+		press := func(receiver string, want int) {
+			l.Helper()
+			if got := statusOf(f.Test(l.Context(), acme, "ann", []byte(`{"receiver": "`+receiver+`"}`))); got != want {
+				l.Errorf("%s: %d, want %d", receiver, got, want)
+			}
+		}
+		press("pager", http.StatusOK)
+		press("pager", http.StatusTooManyRequests)
+		press("http://127.0.0.1:1/chat", http.StatusNotFound)
+		l.want(testInterval, "pager firing ClewTest", "pager resolved ClewTest")
+		l.respondWith(always(http.StatusForbidden))
+		press("pager", http.StatusBadGateway)
+	})
+}

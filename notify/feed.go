@@ -1,0 +1,137 @@
+package notify
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/clewtrace/clew/internal/wait"
+	"github.com/clewtrace/clew/notify/receivers"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Validity is how long Alertmanager keeps an alert firing without an update. It outlasts a restart of Clew,
+// which must not resolve alerts. A source offers a resolved alert for as long.
+const Validity = 15 * time.Minute
+
+// Alert is one period in which an alert fires.
+type Alert struct {
+	// ID identifies the period among those of the source and the tenant, in every process. The source saves it
+	// before it offers the alert. If it is empty, the labels identify the period.
+	ID string
+	// Labels never change.
+	Labels      map[string]string
+	Annotations map[string]string
+	// EndsAt is zero while the alert fires.
+	StartsAt, EndsAt time.Time
+	// GeneratorURL is a page of Clew's UI.
+	GeneratorURL string
+	// Service and Environment are for routes, if the labels do not have them.
+	Service, Environment string
+	// Lapsed is set if the source does not know whether the alert still fires. It is neither opened nor resolved.
+	Lapsed bool
+}
+
+func (a *Alert) resolved() bool { return !a.EndsAt.IsZero() }
+
+func (a *Alert) details() *receivers.Details {
+	return &receivers.Details{Labels: a.Labels, Annotations: a.Annotations, Link: a.GeneratorURL, Service: a.Service, Environment: a.Environment}
+}
+
+// Source describes what produces alerts.
+type Source struct {
+	// Name is "alerts" or "findings". It appears in logs, and is stored.
+	Name string
+	// Resend is how long after its last request an Alertmanager gets the alerts again. It loses them when it restarts.
+	Resend time.Duration
+	// Posted gets the outcome of each request to an Alertmanager.
+	Posted func(url string, err error)
+	Logger *slog.Logger
+}
+
+// Offer is the state of a source.
+type Offer struct {
+	// Alerts has all that fire, and those resolved within Validity. Nobody may modify them afterwards.
+	Alerts []Alert
+	// Quiet is set if no alert has opened or resolved, so that Alertmanagers can wait for the next Resend.
+	Quiet bool
+	// Unsaved is set if the source could not save this state, so that another process may own the tenant and have
+	// other IDs. Alertmanagers get it anyway, because they recognize alerts by their labels.
+	Unsaved bool
+}
+
+// Feed carries the alerts of one source and tenant, while this process owns the tenant.
+type Feed struct {
+	*Notifier
+	id     tenant.ID
+	source Source
+
+	latest    atomic.Pointer[Offer]
+	resenders []chan struct{} // wake the sender of each Alertmanager
+	courier   *courier        // nil without a receivers file
+}
+
+// Feed returns a feed, which sends nothing before Run.
+func (n *Notifier) Feed(id tenant.ID, source Source) *Feed {
+	f := &Feed{Notifier: n, id: id, source: source}
+	f.latest.Store(&Offer{})
+	for range n.o.Alertmanagers {
+		f.resenders = append(f.resenders, make(chan struct{}, 1))
+	}
+	if n.o.File != "" {
+		f.courier = newCourier(f)
+	}
+	return f
+}
+
+// Run sends alerts until ctx ends. It then waits for the requests to receivers, and records their outcomes, so
+// that the next owner does not repeat them.
+func (f *Feed) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for i, url := range f.o.Alertmanagers {
+		wg.Go(func() { f.resend(ctx, url, f.resenders[i]) })
+	}
+	if f.courier == nil {
+		return
+	}
+	f.mu.Lock()
+	f.feeds[f] = true
+	f.mu.Unlock()
+	f.courier.run(ctx)
+	f.mu.Lock()
+	delete(f.feeds, f)
+	f.mu.Unlock()
+}
+
+// Offer replaces the alerts of the source. It never waits for a request.
+func (f *Feed) Offer(o Offer) {
+	f.latest.Store(&o)
+	if !o.Quiet {
+		for _, c := range f.resenders {
+			wait.Wake(c)
+		}
+	}
+	if f.courier != nil {
+		f.courier.inbox.put(o, f.keyOf)
+	}
+}
+
+// Busy reports whether notifications may still have to be delivered, so that the feed should keep running.
+func (f *Feed) Busy() bool {
+	return f.courier != nil && (f.courier.busy.Load() || f.courier.inbox.hasUnrecorded())
+}
+
+// keyOf returns the key of an alert in the outbox and in PagerDuty.
+func (f *Feed) keyOf(a *Alert) string {
+	id := a.ID
+	if id == "" {
+		id = receivers.Fingerprint(a.Labels)
+	}
+	sum := sha256.Sum256([]byte(string(f.id) + "\n" + f.source.Name + "\n" + id))
+	return hex.EncodeToString(sum[:16])
+}

@@ -1,0 +1,144 @@
+package notify
+
+import (
+	"context"
+	"crypto/rand"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/internal/strict"
+	"github.com/clewtrace/clew/notify/receivers"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+const (
+	maxMutes, maxMuteBytes = 100, 500
+	// longestMute keeps a forgotten mute from hiding alerts for ever.
+	longestMute = 30 * 24 * time.Hour
+)
+
+// Mute holds back the openings of the alerts that meet all its conditions. Times are Unix milliseconds.
+type Mute struct {
+	ID string `json:"id"`
+	// Name is the name of a rule or an objective, or ClewFinding.
+	Name        string `json:"name,omitempty"`
+	Service     string `json:"service,omitempty"`
+	Environment string `json:"environment,omitempty"`
+	Severity    string `json:"severity,omitempty"`
+
+	Comment string `json:"comment,omitempty"`
+	By      string `json:"by,omitempty"`
+	At      int64  `json:"at"`
+	Until   int64  `json:"until"`
+}
+
+func (m *Mute) isActive(now time.Time) bool { return now.UnixMilli() < m.Until }
+
+func (m *Mute) matches(d *receivers.Details) bool {
+	if m.Name != "" && m.Name != d.Labels[receivers.NameLabel] && m.Name != d.Labels["objective"] {
+		return false
+	}
+	listOf := func(value string) []string {
+		if value == "" {
+			return nil
+		}
+		return []string{value}
+	}
+	route := receivers.Route{Services: listOf(m.Service), Environments: listOf(m.Environment), Severities: listOf(m.Severity)}
+	return route.Matches(d)
+}
+
+// parseMute reads a new mute from the body of a request.
+func parseMute(body []byte, user string) (Mute, error) {
+	var req struct {
+		For         string `json:"for"`
+		Name        string `json:"name"`
+		Service     string `json:"service"`
+		Environment string `json:"environment"`
+		Severity    string `json:"severity"`
+		Comment     string `json:"comment"`
+	}
+	if err := strict.JSON(body, &req); err != nil {
+		return Mute{}, errorf(http.StatusBadRequest, `want JSON such as {"for": "2h", "service": "checkout"}: %.200v`, err)
+	}
+	length, err := setting.ParseDuration(strings.TrimSpace(req.For))
+	if err != nil || length < time.Second || length > longestMute {
+		return Mute{}, errorf(http.StatusBadRequest, "for: want a duration from 1s to 30d, such as 2h")
+	}
+	now := time.Now()
+	m := Mute{ID: strings.ToLower(rand.Text()), Name: req.Name, Service: req.Service, Environment: req.Environment, Severity: req.Severity,
+		Comment: req.Comment, By: receivers.Cut(user, maxMuteBytes), At: now.UnixMilli(), Until: now.Add(length).UnixMilli()}
+	for _, text := range []*string{&m.Name, &m.Service, &m.Environment, &m.Severity, &m.Comment} {
+		*text = strings.TrimSpace(*text)
+		if len(*text) > maxMuteBytes {
+			return Mute{}, errorf(http.StatusBadRequest, "a text is longer than %d bytes: shorten it", maxMuteBytes)
+		}
+	}
+	return m, nil
+}
+
+// Mute adds the mute in body, and returns it.
+func (n *Notifier) Mute(ctx context.Context, id tenant.ID, user string, body []byte) (any, error) {
+	if err := n.mayChange(ctx, id); err != nil {
+		return nil, err
+	}
+	m, err := parseMute(body, user)
+	if err != nil {
+		return nil, err
+	}
+	err = n.changeMutes(ctx, id, func(o *outbox) error {
+		if slices.Contains(o.Mutes, m) { // only the response of the store was lost
+			return nil
+		}
+		if len(o.Mutes) >= maxMutes {
+			o.removeExpiredMutes(time.Now().Add(-n.o.Clock.Lag(ctx)))
+		}
+		if len(o.Mutes) >= maxMutes {
+			return errorf(http.StatusConflict, "the tenant has %d mutes, which is the limit: end one first", maxMutes)
+		}
+		o.Mutes = append(o.Mutes, m)
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	n.o.Logger.Info("notifications muted", "tenant", id, "id", m.ID, "until", time.UnixMilli(m.Until), "by", m.By)
+	return m, nil
+}
+
+// Unmute ends a mute.
+func (n *Notifier) Unmute(ctx context.Context, id tenant.ID, muteID, user string) (any, error) {
+	if err := n.mayChange(ctx, id); err != nil {
+		return nil, err
+	}
+	found := false
+	err := n.changeMutes(ctx, id, func(o *outbox) error {
+		before := len(o.Mutes)
+		o.Mutes = slices.DeleteFunc(o.Mutes, func(m Mute) bool { return m.ID == muteID })
+		found = found || len(o.Mutes) < before
+		if !found {
+			return errorf(http.StatusNotFound, "there is no mute with this ID: it has already ended")
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	n.o.Logger.Info("mute ended", "tenant", id, "id", muteID, "by", user)
+	return struct{}{}, nil
+}
+
+func (n *Notifier) changeMutes(ctx context.Context, id tenant.ID, change func(*outbox) error) error {
+	var refusal error
+	_, err := n.update(ctx, id, func(o *outbox) error {
+		refusal = change(o)
+		return refusal
+	})
+	if err != nil && refusal == nil {
+		return errorf(http.StatusServiceUnavailable, "the store did not confirm the change; check the list of mutes before you try again: %v", err)
+	}
+	return err
+}

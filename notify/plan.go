@@ -1,0 +1,219 @@
+package notify
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/notify/receivers"
+)
+
+const (
+	// absenceLimit is how long an open alert must be missing from the offers before it counts as resolved. For a few
+	// seconds, the outbox may have alerts of a new owner that the old one does not know.
+	absenceLimit = 2 * time.Minute
+	// giveUpAfter is for how long after the end of an alert its notifications are tried.
+	giveUpAfter = 72 * time.Hour
+	// rememberFor is how long a finished entry is kept after its end. A new owner may offer it for Validity.
+	rememberFor = time.Hour
+)
+
+// plan is one attempt of a courier to bring the entries of its source up to date.
+type plan struct {
+	*courier
+	box    *outbox
+	file   *file
+	routes receivers.Routes
+	offer  *offered // may be nil
+	now    time.Time
+	lag    func() time.Duration // storeclock.Clock.Lag, which may ask the store
+
+	// wakeAt is when the plan may have another result without a new offer. Zero means never.
+	wakeAt time.Time
+	// missing and claims are the next values of courier.missingSince and courier.claimedSince.
+	missing map[string]time.Time
+	claims  map[claim]time.Time
+	// leftOut is the next value of courier.withoutRoom, and dropped has the reason for each delivery that was given up.
+	leftOut map[string]bool
+	dropped []string
+}
+
+func (p *plan) wakeIn(d time.Duration) {
+	if p.wakeAt.IsZero() || d < p.wakeAt.Sub(p.now) {
+		p.wakeAt = p.now.Add(d)
+	}
+}
+
+// passed reports whether a stored time is longer ago than age by both the machine's and the store's clock.
+func (p *plan) passed(millis int64, age time.Duration) bool {
+	over := p.now.Sub(time.UnixMilli(millis)) - age
+	return over > 0 && over > p.lag()
+}
+
+// entries returns those of the source.
+func (p *plan) entries() []*entry {
+	return slices.DeleteFunc(slices.Clone(p.box.Entries), func(e *entry) bool { return e.Source != p.source.Name })
+}
+
+// alert returns the offered form of an entry, or nil.
+func (p *plan) alert(e *entry) *Alert {
+	if p.offer == nil {
+		return nil
+	}
+	return p.offer.alerts[e.Key]
+}
+
+// detailsOf returns the newest details of an entry, or nil if a deletion has removed them.
+func (p *plan) detailsOf(e *entry) *receivers.Details {
+	if a := p.alert(e); a != nil {
+		return a.details()
+	}
+	return e.Details
+}
+
+// apply changes the outbox, except for new claims.
+func (p *plan) apply() {
+	p.record()
+	p.box.Mutes = slices.DeleteFunc(p.box.Mutes, func(m Mute) bool { return p.passed(m.Until, 0) })
+	saved := p.offer != nil && !p.offer.unsaved
+	if saved {
+		p.addNew()
+		for _, e := range p.entries() {
+			p.follow(e)
+		}
+	}
+	for _, e := range p.entries() {
+		p.applyMutes(e)
+		p.giveUp(e)
+	}
+	p.box.Entries = slices.DeleteFunc(p.box.Entries, func(e *entry) bool {
+		finished := e.Source == p.source.Name && e.ended() && len(e.To) == 0
+		return finished && saved && p.alert(e) == nil && p.passed(e.End, rememberFor)
+	})
+	maps.DeleteFunc(p.box.Attempts, func(name string, _ Attempt) bool { return p.file.Receiver(name) == nil })
+}
+
+// addNew adds the offered alerts that have a route and no entry, the oldest first.
+func (p *plan) addNew() {
+	known, room := map[string]bool{}, maxSourceBytes
+	for _, e := range p.entries() {
+		known[e.Key] = true
+		room -= e.bytes()
+	}
+	var added []*entry
+	for key, a := range p.offer.alerts {
+		if known[key] || a.Lapsed {
+			continue
+		}
+		e := &entry{Key: key, Source: p.source.Name, Start: a.StartsAt.UnixMilli(), Details: a.details()}
+		if p.route(e, e.Details) {
+			added = append(added, e)
+		}
+	}
+	// Resolved alerts come first, whatever the clocks say, because a firing one may succeed them.
+	rank := func(e *entry) int { return slices.Index([]bool{true, false}, p.alert(e).resolved()) }
+	listsort.Stable(added, func(a, b *entry) int {
+		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Start, b.Start), cmp.Compare(a.Key, b.Key))
+	})
+	firing := map[string]bool{}
+	for _, e := range added {
+		e.Fingerprint, e.Details = receivers.Fingerprint(e.Details.Labels), shortened(e.Details)
+		if e.bytes() > room {
+			p.leftOut[e.Key] = p.alert(e).resolved()
+			continue
+		}
+		room -= e.bytes()
+		firing[e.Fingerprint] = !p.alert(e).resolved()
+		p.box.Entries = append(p.box.Entries, e)
+	}
+	// A webhook knows an alert by its labels, so a late resolution of an earlier period would end the new one.
+	for _, e := range p.entries() {
+		if !e.ended() && firing[e.Fingerprint] && p.alert(e) == nil {
+			p.end(e, p.now)
+		}
+	}
+}
+
+// route adds the missing deliveries of an entry, and reports whether it has any.
+func (p *plan) route(e *entry, d *receivers.Details) bool {
+	for _, name := range p.routes.Receivers(d) {
+		if e.To == nil {
+			e.To = map[string]*delivery{}
+		}
+		if e.To[name] == nil {
+			e.To[name] = &delivery{}
+		}
+	}
+	return len(e.To) > 0
+}
+
+// follow applies the offer to an entry.
+func (p *plan) follow(e *entry) {
+	a := p.alert(e)
+	switch {
+	case e.ended():
+	case a == nil:
+		since := cmp.Or(p.missingSince[e.Key], p.now)
+		p.missing[e.Key] = since
+		left := absenceLimit - p.now.Sub(since)
+		if left > 0 {
+			p.wakeIn(left)
+		} else {
+			p.end(e, p.now)
+		}
+	case a.resolved():
+		p.end(e, a.EndsAt)
+	case !a.Lapsed:
+		p.route(e, a.details()) // the file may have a new route
+	}
+}
+
+func (p *plan) end(e *entry, at time.Time) { e.End = max(at.UnixMilli(), e.Start, 1) }
+
+// applyMutes holds back the opening of a muted alert, and drops it if the alert ends meanwhile.
+func (p *plan) applyMutes(e *entry) {
+	details := p.detailsOf(e)
+	e.Muted = len(e.To) > 0 && slices.ContainsFunc(p.box.Mutes, func(m Mute) bool {
+		if details == nil { // so it stays as it was while there is any mute
+			return e.Muted && m.isActive(p.now)
+		}
+		return m.isActive(p.now) && m.matches(details)
+	})
+	for name, d := range e.To {
+		switch {
+		case !e.Muted || d.Opened:
+		case !e.ended():
+			p.wakeIn(pollInterval) // any frontend can end the mute
+		case d.Attempts == 0:
+			p.drop(e, name, droppedMuted)
+		case d.Claim == "": // the opening may have arrived, and must not stay open
+			*d = delivery{Opened: true}
+		}
+	}
+}
+
+// giveUp drops the deliveries of an ended alert that cannot succeed, and the texts that are no longer needed.
+func (p *plan) giveUp(e *entry) {
+	if !e.ended() {
+		return
+	}
+	for name, d := range e.To {
+		switch {
+		case p.sending[name] == e.Key:
+		case p.passed(e.End, giveUpAfter):
+			p.drop(e, name, droppedExpired)
+		case p.refused[step{e.Key, name, d.Opened}]:
+			p.drop(e, name, droppedRefused)
+		}
+	}
+	if len(e.To) == 0 {
+		e.Details, e.Fingerprint = nil, ""
+	}
+}
+
+func (p *plan) drop(e *entry, receiver, reason string) {
+	delete(e.To, receiver)
+	p.dropped = append(p.dropped, reason)
+}

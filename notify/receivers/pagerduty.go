@@ -1,0 +1,77 @@
+package receivers
+
+import (
+	"cmp"
+	"errors"
+	"net/http"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/clewtrace/clew/internal/setting"
+)
+
+// PagerDuty is an integration of the type Events API v2.
+type PagerDuty struct {
+	RoutingKey     setting.Secret `yaml:"routing_key"`
+	RoutingKeyFile string         `yaml:"routing_key_file"`
+	// URL is for accounts in another service region, and for proxies.
+	URL setting.Secret `yaml:"url"`
+}
+
+const (
+	pagerDutyURL = "https://events.pagerduty.com/v2/enqueue"
+	// pagerDutySummaryLimit is PagerDuty's. With the limits of the other texts, an event stays far below its 512 KB.
+	pagerDutySummaryLimit, pagerDutyDescriptionLimit = 1024, 8 << 10
+)
+
+var routingKey = regexp.MustCompile(`^[!-~]{32}$`)
+
+// pagerDutySeverities maps severities to the four that PagerDuty accepts. Any other becomes error, which pages.
+var pagerDutySeverities = map[string]string{"critical": "critical", "warning": "warning", "minor": "warning", "info": "info"}
+
+// An integration accepts about 120 events a minute.
+func (p *PagerDuty) traits() traits { return traits{"pagerduty", 600 * time.Millisecond} }
+
+func (p *PagerDuty) load(from string) error {
+	if err := loadSecret(&p.RoutingKey, "routing_key", p.RoutingKeyFile, from); err != nil {
+		return err
+	}
+	if !routingKey.MatchString(string(p.RoutingKey)) {
+		return errors.New("routing_key: want the 32 characters of the integration key of an Events API v2 integration")
+	}
+	p.URL = cmp.Or(p.URL, pagerDutyURL)
+	return loadURL(&p.URL, "", from)
+}
+
+func (p *PagerDuty) request(_ string, m *Message) (setting.Secret, http.Header, any) {
+	event := object{"routing_key": string(p.RoutingKey), "dedup_key": m.Key, "event_action": "resolve"}
+	if m.resolved() {
+		return p.URL, nil, event
+	}
+	details := object{}
+	names, values := m.labelTexts()
+	for i, name := range names {
+		details[name] = values[i]
+	}
+	if description := m.description(); description != "" {
+		details["description"] = Cut(description, pagerDutyDescriptionLimit)
+	}
+	short := func(text string) string { return strings.TrimSpace(Cut(inert(text), maxLabelBytes)) }
+	payload := object{
+		"summary":        Cut(m.title(), pagerDutySummaryLimit),
+		"source":         cmp.Or(short(cmp.Or(m.services()...)), "Clew"),
+		"severity":       cmp.Or(pagerDutySeverities[strings.ToLower(m.Labels[SeverityLabel])], "error"),
+		"timestamp":      m.StartsAt.UTC().Format(time.RFC3339),
+		"custom_details": details,
+	}
+	for field, value := range map[string]string{"group": m.environment(), "class": m.Labels[NameLabel]} {
+		if short(value) != "" {
+			payload[field] = short(value)
+		}
+	}
+	event["event_action"], event["payload"] = "trigger", payload
+	event["client"], event["client_url"] = "Clew", m.link()
+	event["links"] = []object{{"href": m.link(), "text": "Open in Clew"}}
+	return p.URL, nil, event
+}

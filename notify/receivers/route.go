@@ -1,0 +1,118 @@
+package receivers
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// allTenants is the wildcard in Route.Tenants.
+const allTenants = "*"
+
+// The labels that have a meaning here.
+const (
+	NameLabel        = "alertname"
+	SeverityLabel    = "severity"
+	serviceLabel     = "service"
+	environmentLabel = "environment"
+)
+
+// Route sends the alerts that meet all its conditions to some receivers. An empty condition is always met.
+type Route struct {
+	Receivers []string `yaml:"receivers"`
+	// Tenants are IDs, or names in the gateway.
+	Tenants      []string          `yaml:"tenants"`
+	Severities   []string          `yaml:"severities"`
+	Services     []string          `yaml:"services"`
+	Environments []string          `yaml:"environments"`
+	Labels       map[string]string `yaml:"labels"`
+}
+
+// Details is all the text of an alert. Any of it may come from spans. It is stored as JSON.
+type Details struct {
+	Labels      map[string]string `json:"labels"`
+	Annotations map[string]string `json:"annotations,omitempty"`
+	// Link is a URL of Clew's UI.
+	Link string `json:"link,omitempty"`
+	// Service and Environment are those that the alert's query selects. Its labels need not have them.
+	Service     string `json:"service,omitempty"`
+	Environment string `json:"environment,omitempty"`
+}
+
+// services returns the services that an alert is about, the main one first. It may include empty names.
+func (d *Details) services() []string {
+	return []string{d.Labels[serviceLabel], d.Service, d.Labels["server"], d.Labels["dependency"], d.Labels["client"]}
+}
+
+func (d *Details) environment() string { return cmp.Or(d.Labels[environmentLabel], d.Environment) }
+
+func (f *File) checkRoute(r *Route, multitenancy bool) error {
+	switch {
+	case len(r.Receivers) == 0:
+		return errors.New("it has no receivers")
+	case !multitenancy && len(r.Tenants) > 0:
+		return errors.New("it has tenants, but multitenancy is off: leave them out, or set multitenancy=true")
+	case multitenancy && len(r.Tenants) == 0:
+		return errors.New(`it has no tenants: list those whose alerts it gets, or ["*"] for all`)
+	case slices.Contains(slices.Concat(r.Tenants, r.Severities, r.Services, r.Environments), ""):
+		return errors.New("one of its lists has an empty item")
+	case slices.Contains(slices.Concat(r.Severities, r.Services, r.Environments), "*"):
+		return errors.New("* works only for tenants: to match everything, leave the key out")
+	}
+	for i, name := range r.Receivers {
+		if f.Receiver(name) == nil {
+			return fmt.Errorf("item %d of its receivers is not the name of a receiver", i+1)
+		}
+	}
+	return nil
+}
+
+// Matches reports whether an alert meets the conditions, apart from Tenants.
+func (r *Route) Matches(d *Details) bool {
+	for name, value := range r.Labels {
+		if d.Labels[name] != value {
+			return false
+		}
+	}
+	isSeverity := func(s string) bool { return strings.EqualFold(s, d.Labels[SeverityLabel]) }
+	isService := func(s string) bool { return slices.Contains(d.services(), s) }
+	isEnvironment := func(s string) bool { return s == d.environment() }
+	return allows(r.Severities, isSeverity) && allows(r.Services, isService) && allows(r.Environments, isEnvironment)
+}
+
+func allows(list []string, matches func(string) bool) bool {
+	return len(list) == 0 || slices.ContainsFunc(list, matches)
+}
+
+// Routes are the routes of one tenant.
+type Routes []*Route
+
+// RoutesOf returns the routes of a tenant. names maps the IDs of tenants to their names in the gateway. A name
+// that is also an ID stands for the tenant with that ID.
+func (f *File) RoutesOf(id tenant.ID, names map[string]string) (out Routes) {
+	isTenant := func(s string) bool {
+		_, isID := names[s]
+		return s == allTenants || s == string(id) || !isID && s == names[string(id)]
+	}
+	for i := range f.Routes {
+		if allows(f.Routes[i].Tenants, isTenant) {
+			out = append(out, &f.Routes[i])
+		}
+	}
+	return out
+}
+
+// Receivers returns the sorted names of the receivers that get an alert, or that can get any if d is nil.
+func (routes Routes) Receivers(d *Details) (names []string) {
+	for _, r := range routes {
+		if d == nil || r.Matches(d) {
+			names = append(names, r.Receivers...)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}

@@ -1,0 +1,91 @@
+package receivers
+
+import (
+	"cmp"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+const (
+	// wordJoiner is invisible, but ends a name for the programs that look for mentions and host names.
+	wordJoiner = "\u2060"
+	// maxLabels is how many labels a person is shown, and maxLabelBytes limits each name and each value.
+	maxLabels, maxLabelBytes = 50, 255
+	// maxLinkBytes leaves room for the link in one of Slack's texts.
+	maxLinkBytes = 2500
+)
+
+var (
+	// These match what apps turn into links and mentions even in plain text.
+	wwwHost      = regexp.MustCompile(`(?i)\b(www)\.`)
+	hostWithPath = regexp.MustCompile(`([\pL\pN])\.([\pL\pN-]{2,}(:\d+)?/)`)
+	mention      = regexp.MustCompile(`[@#]\pL`)
+)
+
+// inert returns a text in which an app finds no URL and no mention. It also drops the characters that change the
+// direction of a text or that cannot be printed.
+func inert(text string) string {
+	text = strings.Map(func(r rune) rune {
+		if r != '\n' && r != '\t' && unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {
+			return -1
+		}
+		return r
+	}, text)
+	text = strings.ReplaceAll(text, "://", "[:]//")
+	text = wwwHost.ReplaceAllString(text, "$1[.]")
+	text = hostWithPath.ReplaceAllString(text, "$1[.]$2")
+	return mention.ReplaceAllStringFunc(text, func(m string) string { return m[:1] + wordJoiner + m[1:] })
+}
+
+// Cut shortens a text to at most limit bytes, which is within a limit of as many characters however they are
+// counted.
+func Cut(text string, limit int) string {
+	if len(text) <= limit {
+		return text
+	}
+	end := limit - len("…")
+	for end > 0 && !utf8.RuneStart(text[end]) {
+		end--
+	}
+	return text[:end] + "…"
+}
+
+// title returns an inert line that says what an alert is about. It is never empty.
+func (m *Message) title() string {
+	line := func(text string) string { return strings.Join(strings.Fields(inert(text)), " ") }
+	name := cmp.Or(line(m.Labels[NameLabel]), "Alert")
+	if service := line(cmp.Or(m.services()...)); service != "" {
+		name += " in " + service
+	}
+	return cmp.Or(line(m.Annotations["summary"]), name)
+}
+
+// description returns the inert description, unless it only repeats the title.
+func (m *Message) description() string {
+	if m.Annotations["description"] == m.Annotations["summary"] {
+		return ""
+	}
+	return strings.TrimSpace(inert(m.Annotations["description"]))
+}
+
+// labelTexts returns the inert labels, sorted by name.
+func (m *Message) labelTexts() (names, values []string) {
+	all := slices.Sorted(maps.Keys(m.Labels))
+	for _, name := range all[:min(len(all), maxLabels)] {
+		names = append(names, Cut(inert(name), maxLabelBytes))
+		values = append(values, Cut(inert(m.Labels[name]), maxLabelBytes))
+	}
+	return names, values
+}
+
+// link returns the only URL that a person is offered. It leads to Clew's UI.
+func (m *Message) link() string {
+	if len(m.Link) > maxLinkBytes || !strings.HasPrefix(m.Link, m.UI+"/") {
+		return m.UI + "/"
+	}
+	return m.Link
+}

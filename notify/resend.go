@@ -1,0 +1,80 @@
+package notify
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/clewtrace/clew/internal/loglimit"
+	"github.com/clewtrace/clew/internal/wait"
+	"github.com/clewtrace/clew/notify/alertmanager"
+	"github.com/clewtrace/clew/notify/receivers"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// resend sends the alerts to one Alertmanager until ctx ends. It has no queue: each attempt sends all firing and
+// recently resolved alerts, so nothing piles up while Alertmanager is down.
+func (f *Feed) resend(ctx context.Context, url string, wake <-chan struct{}) {
+	id := tenant.ID("")
+	if f.o.Multitenancy {
+		id = f.id
+	}
+	outcome := loglimit.Streak{Log: f.source.Logger.With("url", url), Level: slog.LevelError,
+		Failed: "Alertmanager does not accept " + f.source.Name + "; retrying", Recovered: "Alertmanager accepts " + f.source.Name + " again"}
+	backoff := wait.Backoff{First: time.Second, Max: 15 * time.Second}
+	pause := f.source.Resend
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-wake:
+		case <-time.After(pause):
+		}
+		pause = f.source.Resend
+		alerts := forAlertmanager(f.latest.Load().Alerts, time.Now())
+		if len(alerts) == 0 {
+			continue
+		}
+		err := f.o.Poster.Post(ctx, url, id, alerts)
+		if ctx.Err() != nil {
+			return
+		}
+		errs := alertmanager.Errors{err}
+		errors.As(err, &errs)
+		outcome.Note(errs...)
+		f.source.Posted(url, err)
+		if err == nil {
+			backoff.Reset()
+		} else if !errors.Is(err, alertmanager.ErrInvalid) {
+			pause = backoff.Next()
+		}
+	}
+}
+
+// forAlertmanager returns the alerts to send now. Among those with the same labels the last one wins, unless it
+// is resolved and another one fires.
+func forAlertmanager(alerts []Alert, now time.Time) (out []alertmanager.Alert) {
+	places, fires := map[string]int{}, map[string]bool{}
+	for i := range alerts {
+		a := &alerts[i]
+		labels := receivers.Fingerprint(a.Labels)
+		if a.Lapsed || a.resolved() && (fires[labels] || now.Sub(a.EndsAt) > Validity) {
+			continue
+		}
+		sent := alertmanager.Alert{Labels: a.Labels, Annotations: a.Annotations, StartsAt: a.StartsAt, EndsAt: a.EndsAt, GeneratorURL: a.GeneratorURL}
+		if !a.resolved() {
+			sent.EndsAt, fires[labels] = now.Add(Validity), true
+		}
+		if sent.StartsAt.After(sent.EndsAt) { // the previous owner's clock was ahead; Alertmanager would reject this
+			sent.StartsAt = sent.EndsAt
+		}
+		if at, seen := places[labels]; seen {
+			out[at] = sent
+			continue
+		}
+		places[labels] = len(out)
+		out = append(out, sent)
+	}
+	return out
+}

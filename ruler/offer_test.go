@@ -1,0 +1,134 @@
+package ruler
+
+import (
+	"encoding/json"
+	"errors"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// webhook is a receiver in memory.
+type webhook struct {
+	mu   sync.Mutex
+	away bool
+	got  []string
+}
+
+func (h *webhook) RoundTrip(r *http.Request) (*http.Response, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.away {
+		return nil, errors.New("away")
+	}
+	var m struct {
+		Status       string
+		CommonLabels map[string]string
+	}
+	err := json.NewDecoder(r.Body).Decode(&m)
+	h.got = append(h.got, m.Status+" "+m.CommonLabels["alertname"])
+	return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, err
+}
+
+func (h *webhook) setAway(away bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.away = away
+}
+
+// withWebhook runs a test in a lab whose alerts go to a webhook if they meet the conditions of a route.
+func withWebhook(t *testing.T, conditions string, test func(*lab)) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
+		l.webhook, l.cfg.ReceiversFile = &webhook{}, filepath.Join(t.TempDir(), "receivers.yaml")
+		text := "receivers: [{name: a, webhook: {url: 'http://127.0.0.1:1'}}]\nroutes: [{receivers: [a], " + conditions + "}]"
+		must(t, os.WriteFile(l.cfg.ReceiversFile, []byte(text), 0o600))
+		test(l)
+	})
+}
+
+// wantMessages lets time pass, and checks what the webhook has had since the last call.
+func (l *lab) wantMessages(after time.Duration, want string) {
+	l.Helper()
+	time.Sleep(after)
+	l.webhook.mu.Lock()
+	defer l.webhook.mu.Unlock()
+	if got := strings.Join(l.webhook.got, ", "); got != want {
+		l.Errorf("after %s the webhook has had %q, want %q", time.Since(l.began), got, want)
+	}
+	l.webhook.got = nil
+}
+
+const alwaysRule = "groups: [{name: g, interval: 1h, rules: [{alert: Always, expr: vector(1)}]}]"
+
+// The alert lapses during the long outage, and Alertmanager lets it expire.
+func TestReceiversHearNothingOfRestarts(t *testing.T) {
+	withWebhook(t, "", func(l *lab) {
+		l.write("a.yaml", alwaysRule)
+		_, stop := l.start(nil)
+		l.wantMessages(time.Minute, "firing Always")
+		for _, outage := range []time.Duration{time.Second, 2 * time.Hour} {
+			stop()
+			time.Sleep(outage)
+			l.cfg.ExternalLabels = map[string]string{"outage": outage.String()}
+			_, stop = l.start(nil)
+			l.wantMessages(10*time.Minute, "")
+		}
+	})
+}
+
+func TestRuleFiresTwiceAtOneEvaluationTime(t *testing.T) {
+	withWebhook(t, "", func(l *lab) {
+		l.until(1)
+		l.write("a.yaml", alwaysRule)
+		l.start(nil)
+		l.wantMessages(time.Minute, "firing Always")
+		l.write("a.yaml", "groups: []")
+		l.wantMessages(time.Minute, "resolved Always")
+		l.write("a.yaml", alwaysRule)
+		l.wantMessages(time.Minute, "firing Always")
+	})
+}
+
+func TestLastRuleIsRemovedWhileClewAndTheReceiverAreDown(t *testing.T) {
+	withWebhook(t, "", func(l *lab) {
+		l.write("a.yaml", alwaysRule)
+		_, stop := l.start(nil)
+		l.wantMessages(time.Minute, "firing Always")
+		stop()
+		must(l, os.Remove(filepath.Join(l.cfg.Path, "a.yaml")))
+		l.webhook.setAway(true)
+		l.start(nil)
+		l.wantMessages(time.Hour, "")
+		l.webhook.setAway(false)
+		l.wantMessages(2*time.Minute, "resolved Always")
+	})
+}
+
+func TestRoutesKnowTheServiceOfRulesAndObjectives(t *testing.T) {
+	withWebhook(t, "services: [shop], severities: [critical]", func(l *lab) {
+		l.write("a.yaml", `
+objectives: [{service: shop, target: 99%}]
+groups:
+  - name: g
+    rules:
+      - {alert: Sum, expr: 'sum(rate(traces_spanmetrics_calls_total{service="shop"}[5m])) > 0', labels: {severity: critical}}
+      - {alert: Other, expr: 'vector(1)', labels: {severity: critical}}`)
+		l.calls(tenant.Single, 0, 10, 100, failed)
+		l.start(nil)
+		time.Sleep(10 * time.Minute)
+		l.webhook.mu.Lock()
+		defer l.webhook.mu.Unlock()
+		got := strings.Join(l.webhook.got, ", ")
+		if len(l.webhook.got) != 2 || !strings.Contains(got, "firing Sum") || !strings.Contains(got, "Fast") {
+			l.Errorf("the webhook has had %q, want the sum and the fast burn", got)
+		}
+	})
+}
