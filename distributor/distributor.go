@@ -55,18 +55,18 @@ type Options struct {
 
 // Distributor is safe for concurrent use.
 type Distributor struct {
-	cfg         Config
-	opts        Options
-	ingesters   *replicate.Replicator
-	m           *metrics
-	tracker     *usagetracker.Tracker
-	inFlight    *semaphore.Weighted // bytes of Config.MaxInFlightBytes
-	waiting     *semaphore.Weighted // bytes of requests that have been read, and wait for inFlight
-	recordBytes atomic.Int64        // the part of inFlight that requests with log records hold
-	recentSize  atomic.Int64        // estimated size of the next request
-	scratch     sync.Pool           // *scratch
-	buffers     bufferPool
-	logLimit    loglimit.Limiter
+	cfg        Config
+	opts       Options
+	ingesters  *replicate.Replicator
+	m          *metrics
+	tracker    *usagetracker.Tracker
+	inFlight   *semaphore.Weighted // bytes of Config.MaxInFlightBytes
+	waiting    *semaphore.Weighted // bytes of requests that have been read, and wait for inFlight
+	records    recordShare
+	recentSize atomic.Int64 // estimated size of the next request with spans
+	scratch    sync.Pool    // *scratch
+	buffers    bufferPool
+	logLimit   loglimit.Limiter
 
 	pushes pushRecord
 	outage atomic.Pointer[Outage] // nil while spans can be written

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	collectorlogs "go.opentelemetry.io/proto/otlp/collector/logs/v1"
@@ -54,7 +56,7 @@ func (d *Distributor) recordsAsSpans(ctx context.Context, s *scratch, id tenant.
 	}
 	if len(spans) > 0 && d.opts.AcceptsRecords != nil && !d.opts.AcceptsRecords() {
 		r := &portion.Refusal{Reason: reasons.OlderRelease, RetryAfter: 2 * time.Second,
-			Detail: "log records are accepted once every process of the cluster runs this release, and storage.block_format is not set: see /status/ring"}
+			Detail: "log records are accepted once every process of the cluster is known to run this release, and storage.block_format is not set: see /status/ring"}
 		d.countThrottled(id, r)
 		return in, r
 	}
@@ -62,14 +64,42 @@ func (d *Distributor) recordsAsSpans(ctx context.Context, s *scratch, id tenant.
 	return otlpjson.Request{OTLP: spans, Dropped: addCounts(dropped, in.Dropped)}, mem.resize(ctx, id, held, held)
 }
 
-// admitRecords refuses to let a request with log records grow to n bytes if such requests would then hold more
-// than their share of the memory. A request that is alone may have any size.
+// recordShare counts the memory that requests with log records hold or wait for.
+type recordShare struct {
+	recentSize atomic.Int64 // estimated size of the next such request
+
+	mu    sync.Mutex
+	bytes int64
+}
+
+// resize changes a request's part, unless it grows and all would then have more than most. A request that is alone
+// may have any size.
+func (s *recordShare) resize(from, to, most int64) (others int64, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	others = s.bytes - from
+	if to > from && others > 0 && others+to > most {
+		return others, false
+	}
+	s.bytes = others + to
+	return others, true
+}
+
+func (s *recordShare) release(n int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.bytes -= n
+}
+
+// admitRecords gives a request with log records n bytes of their share of the memory, or refuses it. It does not
+// wait, because waiting requests take memory too.
 func (r *reservation) admitRecords(id tenant.ID, n int64) error {
-	others, most := r.d.recordBytes.Load()-r.n, int64(r.d.cfg.MaxInFlightBytes)/record.Share
-	if others == 0 || others+n <= most {
+	most := int64(r.d.cfg.MaxInFlightBytes) / record.Share
+	others, ok := r.d.records.resize(r.share, n, most)
+	if ok {
+		r.share = n
 		return nil
 	}
-	r.release()
 	refusal := &portion.Refusal{Reason: reasons.InFlightBytes, RetryAfter: time.Second,
 		Detail: fmt.Sprintf("requests with log records already hold %d bytes of at most %d, their share of distributor.max_in_flight_bytes", others, most)}
 	r.d.countThrottled(id, refusal)

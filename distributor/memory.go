@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/clewtrace/clew/cluster/portion"
@@ -14,9 +15,9 @@ import (
 
 // reservation is the share of Config.MaxInFlightBytes that one request holds.
 type reservation struct {
-	d       *Distributor
-	n       int64
-	records bool // the request has log records
+	d     *Distributor
+	n     int64
+	share int64 // of Distributor.records: n, or what the request waits for
 
 	mu    sync.Mutex // guards all fields while the request is being read
 	read  bool
@@ -26,7 +27,7 @@ type reservation struct {
 // reserveMemory waits until n bytes are free, as reservation.resize does. It refuses a tenant that is over
 // its rate limit. The error is context.Canceled or a *portion.Refusal.
 func (d *Distributor) reserveMemory(ctx context.Context, id tenant.ID, n int64) (*reservation, error) {
-	r := &reservation{d: d, records: id.IsLogs()}
+	r := &reservation{d: d}
 	if err := d.throttle(id, d.opts.Limits.Of(id), 0); err != nil {
 		return r, err
 	}
@@ -37,19 +38,30 @@ func (d *Distributor) reserveMemory(ctx context.Context, id tenant.ID, n int64) 
 // while it waits, because requests could otherwise deadlock. read is how much of the request is already in
 // memory, and the total for all waiting requests is limited. After an error, r holds nothing.
 func (r *reservation) resize(ctx context.Context, id tenant.ID, n, read int64) error {
-	d := r.d
-	if r.records && n > r.n {
-		if err := r.admitRecords(id, n); err != nil {
-			return err
-		}
+	var err error
+	if id.IsLogs() {
+		err = r.admitRecords(id, n)
 	}
+	if err == nil {
+		err = r.acquire(ctx, id, n, read)
+	}
+	if err != nil {
+		r.release()
+	}
+	return err
+}
+
+// acquire is resize without the share of log records.
+func (r *reservation) acquire(ctx context.Context, id tenant.ID, n, read int64) error {
+	d := r.d
 	switch {
 	case n == r.n:
 		return nil
 	case n < r.n:
 		d.inFlight.Release(r.n - n)
 	case !d.inFlight.TryAcquire(n - r.n):
-		r.release()
+		d.inFlight.Release(r.n)
+		r.hold(0)
 		if !d.waiting.TryAcquire(read) {
 			return d.memoryFull(id)
 		}
@@ -73,14 +85,15 @@ func (r *reservation) resize(ctx context.Context, id tenant.ID, n, read int64) e
 func (r *reservation) release() {
 	r.d.inFlight.Release(r.n)
 	r.hold(0)
+	if r.share > 0 {
+		r.d.records.release(r.share)
+		r.share = 0
+	}
 }
 
 // hold records that r has n bytes of Distributor.inFlight.
 func (r *reservation) hold(n int64) {
 	r.d.m.inFlight.Add(float64(n - r.n))
-	if r.records {
-		r.d.recordBytes.Add(n - r.n)
-	}
 	r.n = n
 }
 
@@ -96,18 +109,28 @@ func (d *Distributor) memoryFull(id tenant.ID) error {
 }
 
 // expectedSize returns how much to reserve for a request whose size is unknown until it has been read. It
-// is the size of the largest recent request.
-func (d *Distributor) expectedSize() int64 {
-	return min(max(d.recentSize.Load(), minExpected), int64(d.cfg.MaxRequestBytes))
+// is the size of the largest recent request of its signal.
+func (d *Distributor) expectedSize(id tenant.ID) int64 {
+	return min(max(d.recentSizeOf(id).Load(), minExpected), int64(d.cfg.MaxRequestBytes))
+}
+
+// recentSizeOf keeps the signals apart, or large requests with log records would make every request with spans
+// reserve as much.
+func (d *Distributor) recentSizeOf(id tenant.ID) *atomic.Int64 {
+	if id.IsLogs() {
+		return &d.records.recentSize
+	}
+	return &d.recentSize
 }
 
 const minExpected = 16 << 10
 
 // observeSize updates expectedSize with the size of a request. The estimate decays slowly.
-func (d *Distributor) observeSize(n int) {
-	was := d.recentSize.Load()
+func (d *Distributor) observeSize(id tenant.ID, n int) {
+	recent := d.recentSizeOf(id)
+	was := recent.Load()
 	now := max(int64(n), was-(was-int64(n))/64)
 	if now != was {
-		d.recentSize.CompareAndSwap(was, now) // losing the race to another request is harmless
+		recent.CompareAndSwap(was, now) // losing the race to another request is harmless
 	}
 }

@@ -74,7 +74,7 @@ func (d *Distributor) handle(ctx context.Context, m *method, decode func(any) er
 		return nil, err
 	}
 	id = m.signal.storedIn(id)
-	mem, err := d.reserveMemory(ctx, id, d.expectedSize())
+	mem, err := d.reserveMemory(ctx, id, d.expectedSize(id))
 	if err != nil {
 		return nil, toStatus(err).Err()
 	}

@@ -43,7 +43,7 @@ type scratch struct {
 // request's size was known. If id is a companion, the request has log records.
 func (d *Distributor) push(ctx context.Context, id tenant.ID, in otlpjson.Request, mem *reservation) (Outcome, error) {
 	start, size := time.Now(), len(in.OTLP)
-	d.observeSize(size)
+	d.observeSize(id, size)
 	if err := mem.resize(ctx, id, int64(size), int64(size)); err != nil {
 		return Outcome{}, err
 	}

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/clewtrace/clew/cluster/rpc"
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // receive serves one request. It reserves memory before reading the request. The remaining steps are in
@@ -19,7 +20,7 @@ func (d *Distributor) receive(r *http.Request, of *signal, t translation) (Outco
 		return Outcome{}, err
 	}
 	id = of.storedIn(id)
-	mem, err := d.reserveMemory(r.Context(), id, d.expectBody(r))
+	mem, err := d.reserveMemory(r.Context(), id, d.expectBody(id, r))
 	if err != nil {
 		return Outcome{}, err
 	}
@@ -43,11 +44,11 @@ func (d *Distributor) receive(r *http.Request, of *signal, t translation) (Outco
 
 // expectBody returns how much to reserve before reading a request. Content-Length is used only if it is
 // below the usual estimate, because the client may never send that much.
-func (d *Distributor) expectBody(r *http.Request) int64 {
+func (d *Distributor) expectBody(id tenant.ID, r *http.Request) int64 {
 	if r.Header.Get("Content-Encoding") == "" && r.ContentLength >= 0 {
-		return min(r.ContentLength, d.expectedSize())
+		return min(r.ContentLength, d.expectedSize(id))
 	}
-	return d.expectedSize()
+	return d.expectedSize(id)
 }
 
 // readBody reads the whole body into a pooled buffer and then decompresses it. The decompressed size is

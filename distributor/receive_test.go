@@ -210,22 +210,22 @@ func TestRefusedBeforeItIsRead(t *testing.T) {
 
 func TestExpect(t *testing.T) {
 	d := newDistributor(t, nullPusher{}, false)
-	if got := d.expectedSize(); got != minExpected {
+	if got := d.expectedSize("a"); got != minExpected {
 		t.Errorf("at first: %d", got)
 	}
-	d.observeSize(300_000)
-	d.observeSize(1000)
-	if got := d.expectedSize(); got < 290_000 || got > 300_000 {
+	d.observeSize("a", 300_000)
+	d.observeSize("a", 1000)
+	if got := d.expectedSize("a"); got < 290_000 || got > 300_000 {
 		t.Errorf("after a large one: %d", got)
 	}
 	for range 1000 {
-		d.observeSize(1000)
+		d.observeSize("a", 1000)
 	}
-	if got := d.expectedSize(); got != minExpected {
+	if got := d.expectedSize("a"); got != minExpected {
 		t.Errorf("after many small ones: %d", got)
 	}
-	d.observeSize(1 << 40)
-	if got := d.expectedSize(); got != int64(d.cfg.MaxRequestBytes) {
+	d.observeSize("a", 1<<40)
+	if got := d.expectedSize("a"); got != int64(d.cfg.MaxRequestBytes) {
 		t.Errorf("at most: %d", got)
 	}
 }

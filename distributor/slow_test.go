@@ -35,7 +35,7 @@ func slowClients(t *testing.T, maxReading time.Duration) (web *httptest.Server, 
 		t.Fatal(err)
 	}
 	d.slowBodyGrace, d.readTimeout = 50*time.Millisecond, maxReading
-	d.observeSize(1 << 20) // each is taken for a large one
+	d.observeSize("a", 1<<20) // each is taken for a large one
 	web, conn = httptest.NewServer(d.NewHTTPHandler()), dialWire(t, d)
 	t.Cleanup(func() { web.CloseClientConnections(); web.Close() })
 	for range 8 {

@@ -23,11 +23,13 @@ func TestRefusedExports(t *testing.T) {
 	}
 	for kind, read := range map[string]func([]byte, proto.Message) error{"application/x-protobuf": proto.Unmarshal, "application/json": protojson.Unmarshal} {
 		for who, want := range map[string]codes.Code{"": codes.Unauthenticated, "some": codes.PermissionDenied, "ann": codes.Unavailable} {
-			w := httptest.NewRecorder()
-			g.ServeHTTP(w, request("POST", "/api/traces/v1/a/v1/traces", who, "Content-Type", kind))
-			var st statuspb.Status
-			if err := read(w.Body.Bytes(), &st); err != nil || codes.Code(st.Code) != want || st.Message == "" || w.Header().Get("Content-Type") != kind {
-				t.Errorf("%s as %q: %d %s %q, %v, want %s", kind, who, w.Code, w.Header().Get("Content-Type"), w.Body, err, want)
+			for _, signal := range []string{"traces", "logs"} {
+				w := httptest.NewRecorder()
+				g.ServeHTTP(w, request("POST", "/api/traces/v1/a/v1/"+signal, who, "Content-Type", kind))
+				var st statuspb.Status
+				if err := read(w.Body.Bytes(), &st); err != nil || codes.Code(st.Code) != want || st.Message == "" || w.Header().Get("Content-Type") != kind {
+					t.Errorf("%s in %s as %q: %d %s %q, %v, want %s", signal, kind, who, w.Code, w.Header().Get("Content-Type"), w.Body, err, want)
+				}
 			}
 		}
 	}

@@ -42,6 +42,10 @@ func TestAuthorizeRelayedExport(t *testing.T) {
 		{exportMethod, []string{"x-scope-orgid", "a", "x-scope-orgid", "b", "authorization", "Bearer ann"}, codes.InvalidArgument},
 		{exportMethod, []string{"x-scope-orgid", "b", "authorization", "Bearer ann"}, codes.Unauthenticated},
 		{exportMethod, []string{"x-scope-orgid", "a", "authorization", "Bearer some"}, codes.PermissionDenied},
+		{exportLogsMethod, []string{"x-scope-orgid", "a", "authorization", "Bearer ann"}, codes.OK},
+		{exportLogsMethod, []string{"x-scope-orgid", "a", "authorization", "Bearer some"}, codes.PermissionDenied},
+		{exportLogsMethod, []string{"x-scope-orgid", "a"}, codes.Unauthenticated},
+		{"/opentelemetry.proto.collector.metrics.v1.MetricsService/Export", []string{"x-scope-orgid", "a", "authorization", "Bearer ann"}, codes.Unimplemented},
 	} {
 		if _, err := push(c.method, c.md...); status.Code(err) != c.want {
 			t.Errorf("%s with %v: %v, want %s", c.method, c.md, err, c.want)

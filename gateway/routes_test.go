@@ -22,7 +22,7 @@ func TestRoutes(t *testing.T) {
 		gets         string // empty: the same path
 		writes       bool
 	}{
-		{"POST", "/v1/traces", otlp, "", true},
+		{"POST", "/v1/traces", otlp, "", true}, {"POST", "/v1/logs", otlp, "", true},
 		{"GET", "/search", jaeger, "", false}, {"GET", "/trace/7", jaeger, "", false}, {"GET", "/dependencies", jaeger, "", false}, {"GET", "/monitor", jaeger, "", false},
 		{"GET", "/static/main.js", jaeger, "", false}, {"GET", "/assets/main.js", jaeger, "", false}, {"GET", "/favicon.ico", jaeger, "", false},
 		{"GET", "/api/traces", jaeger, "", false}, {"GET", "/api/traces/7", jaeger, "", false}, {"GET", "/api/services", jaeger, "", false}, {"GET", "/api/services/shop/operations", jaeger, "", false},

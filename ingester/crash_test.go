@@ -135,7 +135,7 @@ func cutPower(t *testing.T, seed uint64, histories int) {
 	}
 }
 
-var tenants = []tenant.ID{"a", "b"}
+var tenants = []tenant.ID{"a", "b", tenant.ID("a").Logs()}
 
 type key struct {
 	tenant tenant.ID

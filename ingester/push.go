@@ -33,7 +33,7 @@ func (i *Ingester) Push(ctx context.Context, p *portion.Portion) (portion.Receip
 	commit, logged, err := log(a, p)
 	if err != nil {
 		if errors.As(err, new(*wal.Full)) {
-			i.spans.CutUnder("log")
+			i.spans.CutFor(p.Stream.Tenant, "log")
 		}
 		return portion.Receipt{}, i.fail(a, err)
 	}

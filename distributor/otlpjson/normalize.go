@@ -2,6 +2,7 @@ package otlpjson
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
@@ -16,6 +17,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/clewtrace/clew/distributor/lenient"
+	"github.com/clewtrace/clew/storage/record"
 )
 
 // decode reads a span, a resource or a scope. It first rewrites what has one possible meaning
@@ -168,7 +170,8 @@ func enum(text string, f protoreflect.FieldDescriptor, report *lenient.Report) i
 	}
 	if f.JSONName() == "severityNumber" {
 		const prefix = "SEVERITY_NUMBER_"
-		return logspb.SeverityNumber_value[prefix+strings.TrimPrefix(strings.ToUpper(strings.TrimSpace(text)), prefix)]
+		name := strings.TrimPrefix(strings.ToUpper(strings.TrimSpace(text)), prefix)
+		return cmp.Or(logspb.SeverityNumber_value[prefix+name], int32(record.SeverityOf(name)))
 	}
 	if f.JSONName() == "kind" {
 		return int32(report.Kind(text))

@@ -196,6 +196,7 @@ func (d *delivery) observe(a response) {
 	}
 	o := &d.acks.owners[a.rank]
 	switch r := refusal(a.err); {
+	case errors.Is(a.err, errShareFull):
 	case r != nil && localReasons[r.Reason]:
 		d.unavailable(o.Identity, r.Reason)
 	case a.err != nil && r == nil:
@@ -273,10 +274,10 @@ func (d *delivery) abort(ctx context.Context) {
 
 // send sends a portion to one owner.
 func (r *Replicator) send(ctx context.Context, id portion.Identity, p *portion.Portion) (portion.Receipt, error) {
-	if err := r.reserve(id, len(p.Payload)); err != nil {
+	if err := r.reserve(id, p.Stream.Tenant, len(p.Payload)); err != nil {
 		return portion.Receipt{}, err
 	}
-	defer r.sent(id, len(p.Payload))
+	defer r.sent(id, p.Stream.Tenant, len(p.Payload))
 	to, err := r.to.peer(id)
 	if err != nil {
 		return portion.Receipt{}, err

@@ -9,6 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/storage/record"
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
 const (
@@ -21,6 +23,7 @@ const (
 // ingester tracks the health of an ingester that spans were sent to.
 type ingester struct {
 	sending      int64     // bytes in flight
+	records      int64     // the part of sending that is log records
 	misses       int       // misses since its last timely response
 	suspectUntil time.Time // others build until then
 	suspect      bool      // it has been logged as a suspect
@@ -29,6 +32,9 @@ type ingester struct {
 
 // errFull reports an ingester that already has Config.MaxSendingBytes in flight.
 var errFull = errors.New("too many bytes are in flight to it")
+
+// errShareFull is errFull for log records that have used up their share. It says nothing about the ingester's health.
+var errShareFull = errors.New("too many bytes of log records are in flight to it")
 
 // ingester returns the state of an ingester. The caller holds r.mu.
 func (r *Replicator) ingester(id portion.Identity) *ingester {
@@ -40,26 +46,36 @@ func (r *Replicator) ingester(id portion.Identity) *ingester {
 	return i
 }
 
-// reserve reserves n bytes of an ingester's in-flight limit (R6).
-func (r *Replicator) reserve(id portion.Identity, n int) error {
+// reserve reserves n bytes of an ingester's in-flight limit (R6) for a tenant. All companions together get only a
+// share of it.
+func (r *Replicator) reserve(id portion.Identity, of tenant.ID, n int) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	i := r.ingester(id)
-	if most := int64(r.cfg.MaxSendingBytes); i.sending > 0 && i.sending+int64(n) > most {
+	most := int64(r.cfg.MaxSendingBytes)
+	if of.IsLogs() && i.records > 0 && i.records+int64(n) > most/record.Share {
+		return fmt.Errorf("%w: %d bytes of at most %d, their share of distributor.replication.max_sending_bytes", errShareFull, i.records, most/record.Share)
+	}
+	if i.sending > i.records && i.sending+int64(n) > most { // records alone never keep a portion of spans back
 		return fmt.Errorf("%w: %d bytes of at most %d (distributor.replication.max_sending_bytes)", errFull, i.sending, most)
 	}
-	i.sending += int64(n)
-	i.gauge.Set(float64(i.sending))
+	i.addSending(of, int64(n))
 	return nil
 }
 
+func (i *ingester) addSending(of tenant.ID, n int64) {
+	i.sending += n
+	if of.IsLogs() {
+		i.records += n
+	}
+	i.gauge.Set(float64(i.sending))
+}
+
 // sent releases the bytes that reserve reserved.
-func (r *Replicator) sent(id portion.Identity, n int) {
+func (r *Replicator) sent(id portion.Identity, of tenant.ID, n int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	i := r.ingester(id)
-	i.sending -= int64(n)
-	i.gauge.Set(float64(i.sending))
+	r.ingester(id).addSending(of, -int64(n))
 }
 
 // missed records, once per portion, that an owner did not respond in time. why is used in the log message.

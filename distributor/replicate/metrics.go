@@ -48,7 +48,7 @@ func (m *metrics) decided(err error, took time.Duration) {
 func (m *metrics) promoted(builder *owner) {
 	reason := "failed"
 	switch {
-	case errors.Is(builder.err, errFull):
+	case errors.Is(builder.err, errFull), errors.Is(builder.err, errShareFull):
 		reason = "full"
 	case builder.push == waiting:
 		reason = "late"

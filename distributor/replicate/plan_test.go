@@ -240,12 +240,47 @@ func TestBytesUnderWay(t *testing.T) {
 		if asked.Load() != 2 || freed.Load() != 8 {
 			t.Errorf("the hung one has %d portions, and %d are done", asked.Load(), freed.Load())
 		}
-		if err := c.reserve(c.ingesters[2].id, 7); !errors.Is(err, errFull) || !strings.Contains(err.Error(), "max_sending_bytes") {
+		if err := c.reserve(c.ingesters[2].id, "t", 7); !errors.Is(err, errFull) || !strings.Contains(err.Error(), "max_sending_bytes") {
 			t.Errorf("got %v", err)
 		}
 		c.Wait()
 		if freed.Load() != 10 {
 			t.Errorf("%d of 10 are done at the end", freed.Load())
 		}
+	})
+}
+
+// TestRecordsUnderWay floods a hung ingester with log records. They stop at their share, and spans get the rest.
+func TestRecordsUnderWay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := DefaultConfig()
+		cfg.MaxSendingBytes = 8 * 7
+		c := newCluster(t, cfg, 3, 3)
+		var records, spans, freed atomic.Int64
+		c.ingesters[2].push = func(p *portion.Portion) (time.Duration, error) {
+			if p.Stream.Tenant.IsLogs() {
+				records.Add(1)
+			} else {
+				spans.Add(1)
+			}
+			return time.Hour, nil
+		}
+		for n := range 20 {
+			d := c.delivery(&freed, 0, 1, 2) // 7 bytes
+			if n < 10 {
+				d.Stream.Tenant = d.Stream.Tenant.Logs()
+			}
+			if _, err := c.Replicate(t.Context(), d); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+			if n == 9 && c.rank(c.ingesters[2].id, time.Now()) != 0 {
+				t.Error("the flood has made the ingester a suspect")
+			}
+		}
+		if records.Load() != 2 || spans.Load() != 6 {
+			t.Errorf("the hung one has %d portions of records and %d of spans, want 2 and 6", records.Load(), spans.Load())
+		}
+		c.Wait()
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/ingester/ledger"
 	"github.com/clewtrace/clew/ingester/wal"
+	"github.com/clewtrace/clew/storage/record"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
@@ -22,7 +23,7 @@ func (s *Spans) Append(a *ledger.Arrival, p *portion.Portion) (c *wal.Commit, lo
 	defer s.reserved.Add(-int64(p.RawSize))
 	if !ok {
 		s.refused.Store(int64(p.RawSize))
-		s.CutUnder("memory")
+		s.CutFor(p.Stream.Tenant, "memory")
 		return nil, nil, s.noMemory(have)
 	}
 	s.refused.Store(0)
@@ -53,9 +54,13 @@ const promotedPart = 10
 // AppendPromoted is Append for a kept portion. The portion is already in the WAL, so only its new role is
 // written.
 func (s *Spans) AppendPromoted(a *ledger.Arrival, id portion.ID, k ledger.Kept) (c *wal.Commit, logged func(), err error) {
-	if have, most := s.promoted.Load(), s.opts.MaxBytes/promotedPart; have >= most {
+	have, most, part := s.promoted.Load(), s.opts.MaxBytes/promotedPart, "a tenth"
+	if id.Tenant.IsLogs() {
+		most, part = most/record.Share, "for log records a fortieth"
+	}
+	if have >= most {
 		return nil, nil, &portion.Refusal{Reason: reasons.Promotions, RetryAfter: time.Second,
-			Detail: fmt.Sprintf("spans that other ingesters should build take %d bytes of at most %d, a tenth of ingester.max_live_bytes", have, most)}
+			Detail: fmt.Sprintf("spans that other ingesters should build take %d bytes of at most %d, %s of ingester.max_live_bytes", have, most, part)}
 	}
 	p, err := s.log.Read(k.At)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/internal/failpoint"
 	"github.com/clewtrace/clew/internal/wait"
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // sealedHead is a head that waits to become a block.
@@ -37,12 +38,20 @@ func (s *Spans) CutAll(why string) {
 	}
 }
 
-// CutUnder cuts all heads because a budget is exhausted. It does nothing while builds are pending, because
-// those will free space. Without it, many tenants whose heads are each too small to be cut could block all
-// pushes.
-func (s *Spans) CutUnder(why string) {
-	if len(s.builds.pending()) == 0 {
-		s.CutAll(why)
+// CutFor cuts all heads because a budget had no room for a push of a tenant. It does nothing while builds are
+// pending, because those will free space. Without it, many tenants whose heads are each too small to be cut could
+// block all pushes. For a companion it cuts only the heads of companions, or a flood of log records would put spans
+// into tiny blocks.
+func (s *Spans) CutFor(id tenant.ID, why string) {
+	if len(s.builds.pending()) > 0 {
+		return
+	}
+	for _, t := range s.allTenants() {
+		if t.id.IsLogs() || !id.IsLogs() {
+			t.mu.Lock()
+			s.cut(t, why)
+			t.mu.Unlock()
+		}
 	}
 }
 

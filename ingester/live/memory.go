@@ -7,15 +7,25 @@ import (
 
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/storage/record"
+	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // Bytes returns the memory of all live columns, including columns that only queries still retain.
 func (s *Spans) Bytes() int64 { return s.retained.Load() + s.bytes.Load() }
 
-// UsesMoreThan reports whether live columns use more than n bytes, or exceed their memory budget. Memory
-// that queries retain is freed soon, so it counts only toward the budget.
-func (s *Spans) UsesMoreThan(n int64) bool { return s.bytes.Load() > n || s.Bytes() > s.opts.MaxBytes }
+// UsesMoreThan reports whether the live columns of spans use more than n bytes, or all exceed their memory budget.
+// For a companion it compares those of log records with their share of n. Memory that queries retain is freed soon,
+// so it counts only toward the budget.
+func (s *Spans) UsesMoreThan(id tenant.ID, n int64) bool {
+	used := s.recordBytes.Load()
+	if id.IsLogs() {
+		n /= record.Share
+	} else {
+		used = s.bytes.Load() - used
+	}
+	return used > n || s.Bytes() > s.opts.MaxBytes
+}
 
 // checkTenant refuses a portion if its tenant is over its memory limit. It also cuts the tenant's head, so
 // that memory is freed soon.
@@ -55,9 +65,7 @@ func (s *Spans) checkRecords(p *portion.Portion, own int64) error {
 	if !overOwn && (all == 0 || all+size <= most) {
 		return nil
 	}
-	t.mu.Lock()
-	s.cut(t, "memory")
-	t.mu.Unlock()
+	s.CutFor(t.id, "memory")
 	detail := fmt.Sprintf("log records that are in no block yet take %d bytes of at most %d, their share of ingester.max_live_bytes", all, most)
 	if overOwn {
 		detail = fmt.Sprintf("log records of tenant %s that are in no block yet take %d bytes of at most %d (limits.ingest.max_live_bytes)", t.id.Owner(), mine, own)

@@ -192,3 +192,6 @@ func (s *Spans) allTenants() []*tenantState {
 	defer s.mu.Unlock()
 	return slices.Collect(maps.Values(s.tenants))
 }
+
+// Opened returns when the live spans were opened.
+func (s *Spans) Opened() time.Time { return s.opened }

@@ -33,7 +33,7 @@ type standbyHead struct {
 
 const (
 	// No more standby portions are decoded once live spans use more than
-	// ingester.max_live_bytes/standbyPart.
+	// ingester.max_live_bytes/standbyPart. Log records have their share of that, in addition.
 	standbyPart = 2
 	// standbyFor is how long unused standby columns are kept.
 	standbyFor = 30 * time.Second
@@ -130,7 +130,7 @@ func (f *Follower) readMissing(ctx context.Context, id tenant.ID, answers func(p
 			missing = missing.Without(h.PortionsOf(g.Stream))
 		}
 		for n, k := range f.ledger.Undecoded(g.Stream, missing) {
-			if ctx.Err() != nil || f.spans.UsesMoreThan(f.opts.MaxBytes/standbyPart) {
+			if ctx.Err() != nil || f.spans.UsesMoreThan(id, f.opts.MaxBytes/standbyPart) {
 				break
 			}
 			f.readStandby(id, &g, k.At)

@@ -37,7 +37,7 @@ type Choice struct {
 	metric      *prometheus.GaugeVec
 	rulesFormat atomic.Int64
 	commonBlock atomic.Int64 // the newest block format that all known processes read
-	knowsAll    atomic.Bool  // every process has been known at some time
+	accepts     atomic.Int64 // the newest block format whose data is accepted; 0 until every process is known
 
 	// Only Follow uses these fields.
 	seen  versions.Set
@@ -64,7 +64,9 @@ func New(alone bool, maxBlock int, log *slog.Logger, reg prometheus.Registerer) 
 	}
 	c.set(s)
 	c.commonBlock.Store(int64(s.Reads.Block))
-	c.knowsAll.Store(alone)
+	if alone {
+		c.accepts.Store(int64(s.Reads.Block))
+	}
 	c.rulesFormat.Store(int64(c.allowed(s.Reads).Block))
 	return c
 }
@@ -99,9 +101,10 @@ func (c *Choice) RulesFormat() int { return int(c.rulesFormat.Load()) }
 func (c *Choice) NoneOlderThan(format int) bool { return int(c.commonBlock.Load()) >= format }
 
 // Allows reports whether data that came with a block format may be accepted. Unlike Writes, it does not wait for
-// stableFor, because clients would be refused for that long after every restart. The roster names all ingesters.
+// stableFor after a start, because clients would be refused for that long after every restart. It does after the
+// last older process has gone, so that all processes read the data before any is accepted.
 func (c *Choice) Allows(format int) bool {
-	return c.knowsAll.Load() && c.NoneOlderThan(format) && (c.maxBlock == 0 || c.maxBlock >= format)
+	return int(c.accepts.Load()) >= format && (c.maxBlock == 0 || c.maxBlock >= format)
 }
 
 // Follow keeps the choice in line with the versions that the ring's members and the roster's ingesters can
@@ -153,9 +156,11 @@ func (c *Choice) step(now time.Time, reads versions.Set, older []string, all boo
 	if all || int64(reads.Block) < c.commonBlock.Load() {
 		c.commonBlock.Store(int64(reads.Block))
 	}
-	if all {
-		c.knowsAll.Store(true)
+	accepts := min(c.accepts.Load(), int64(reads.Block))
+	if all && accepts == 0 || now.Sub(c.since) >= stableFor {
+		accepts = int64(reads.Block)
 	}
+	c.accepts.Store(accepts)
 	old := c.now.Load()
 	next := Status{Writes: old.Writes.Common(reads), Reads: old.Reads, Older: older}
 	rulesFormat := min(c.RulesFormat(), reads.Block)

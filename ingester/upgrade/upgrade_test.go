@@ -117,3 +117,28 @@ func TestRulesFormat(t *testing.T) {
 		t.Errorf("with storage.block_format 4, the rules are those of format %d", c.RulesFormat())
 	}
 }
+
+// TestAllows goes through a start, the arrival of an older process, and its upgrade.
+func TestAllows(t *testing.T) {
+	newest, now := versions.Newest(), time.Unix(1000, 0)
+	c := New(false, 0, slog.New(slog.DiscardHandler), nil)
+	for n, s := range []struct {
+		after            time.Duration
+		reads            versions.Set
+		all              bool
+		allows, readable bool
+	}{
+		{0, newest, false, false, true},
+		{time.Second, newest, true, true, true},
+		{time.Second, newest, false, true, true}, // the roster cannot be read
+		{time.Second, versions.Oldest, true, false, false},
+		{time.Second, newest, true, false, true},
+		{stableFor, newest, true, true, true},
+	} {
+		now = now.Add(s.after)
+		c.step(now, s.reads, nil, s.all)
+		if allows, readable := c.Allows(newest.Block), c.NoneOlderThan(newest.Block); allows != s.allows || readable != s.readable {
+			t.Errorf("step %d: accepted %t, read %t, want %t, %t", n, allows, readable, s.allows, s.readable)
+		}
+	}
+}

@@ -9,6 +9,9 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/plog"
+	logspb "go.opentelemetry.io/proto/otlp/logs/v1"
+	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 	"github.com/clewtrace/clew/storage/trace"
@@ -101,14 +104,49 @@ func TestRetriesAndOrder(t *testing.T) {
 	}
 }
 
+// FuzzConvert checks that the result has the structure of a request with spans. Where OTLP's own decoder reads the
+// request, the result must be readable too, and each record must be either in it or counted.
 func FuzzConvert(f *testing.F) {
 	f.Add(request(f, warning("a"), warning("b")))
+	f.Add(request(f, func(r plog.LogRecord) {
+		r.SetEventName("gen_ai.choice")
+		r.Body().SetEmptyMap().PutEmptySlice("parts").AppendEmpty().SetInt(1)
+		r.Attributes().PutStr("exception.type", "E")
+	}, func(r plog.LogRecord) { r.SetTraceID(pcommon.TraceID{}) }))
 	f.Fuzz(func(t *testing.T, req []byte) {
-		spans, _, err := new(Converter).Convert(req, Selection{}, 1)
-		for i := 0; err == nil && i < len(spans); {
+		spans, dropped, err := new(Converter).Convert(req, Selection{MinSeverity: 13}, 1)
+		if err != nil {
+			return
+		}
+		for i := 0; i < len(spans); {
 			if _, i = trace.NextField(spans, i); i < 0 {
 				t.Fatalf("malformed result %x", spans)
 			}
+		}
+		var in logspb.LogsData
+		if proto.Unmarshal(req, &in) != nil {
+			return
+		}
+		var out tracepb.TracesData
+		if err := proto.Unmarshal(spans, &out); err != nil {
+			t.Fatalf("result %x: %v", spans, err)
+		}
+		missing := 0
+		for _, resource := range in.ResourceLogs {
+			for _, scope := range resource.ScopeLogs {
+				missing += len(scope.LogRecords)
+			}
+		}
+		for _, resource := range out.ResourceSpans {
+			for _, scope := range resource.ScopeSpans {
+				missing -= len(scope.Spans)
+			}
+		}
+		for _, n := range dropped {
+			missing -= n
+		}
+		if missing != 0 {
+			t.Fatalf("%d records are neither kept nor counted", missing)
 		}
 	})
 }

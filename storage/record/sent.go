@@ -72,7 +72,7 @@ func (r *sent) read(b []byte) bool {
 		r.name = r.nameInAttribute
 	}
 	if r.severity == 0 || r.severity > maxSeverity {
-		r.severity = severityOf(r.severityText)
+		r.severity = SeverityOf(string(r.severityText))
 	}
 	return true
 }
@@ -113,6 +113,7 @@ var severities = map[string]uint64{
 	"err": 17, "error": 17, "severe": 17, "crit": 21, "critical": 21, "alert": 21, "fatal": 21, "panic": 21, "emergency": 21,
 }
 
-func severityOf(text []byte) uint64 {
-	return severities[strings.ToLower(strings.TrimSpace(string(text)))]
+// SeverityOf returns the OTLP severity number of a logger's level, or 0 if it is unknown.
+func SeverityOf(level string) uint64 {
+	return severities[strings.ToLower(strings.TrimSpace(level))]
 }

@@ -1,0 +1,108 @@
+package distributor
+
+import (
+	"bytes"
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/plog"
+	"go.opentelemetry.io/collector/pdata/plog/plogotlp"
+
+	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
+)
+
+// TestLogsOverHTTP sends a warning and a record that is not kept, as protobuf.
+func TestLogsOverHTTP(t *testing.T) {
+	logs := plog.NewLogs()
+	records := logs.ResourceLogs().AppendEmpty().ScopeLogs().AppendEmpty().LogRecords()
+	for _, severity := range []plog.SeverityNumber{plog.SeverityNumberWarn, plog.SeverityNumberInfo} {
+		r := records.AppendEmpty()
+		r.SetTraceID(pcommon.TraceID{1})
+		r.SetSeverityNumber(severity)
+	}
+	good, err := plogotlp.NewExportRequestFromLogs(logs).MarshalProto()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		body     []byte
+		refusal  error
+		code     int
+		rejected int64
+		stored   []string
+	}{
+		"accepted":  {body: good, code: http.StatusOK, rejected: 1, stored: []string{"log"}},
+		"empty":     {code: http.StatusOK},
+		"truncated": {body: good[:len(good)-3], code: http.StatusBadRequest},
+		"no room":   {body: good, refusal: &portion.Refusal{Reason: reasons.TenantLiveBytes, RetryAfter: 1}, code: http.StatusTooManyRequests},
+	} {
+		t.Run(name, func(t *testing.T) {
+			to := &recorder{}
+			if c.refusal != nil {
+				to.err = []error{c.refusal}
+			}
+			d := newDistributor(t, to, false)
+			r, w := httptest.NewRequest(http.MethodPost, logsPath, bytes.NewReader(c.body)), httptest.NewRecorder()
+			r.Header.Set("Content-Type", typeProto)
+			d.NewHTTPHandler().ServeHTTP(w, r)
+			if w.Code != c.code || !slices.Equal(to.names, c.stored) || c.stored != nil && to.tenant != tenant.Single.Logs() {
+				t.Fatalf("%d %q; tenant %s has %q", w.Code, w.Body, to.tenant, to.names)
+			}
+			if d.records.bytes != 0 || !d.inFlight.TryAcquire(int64(d.cfg.MaxInFlightBytes)) {
+				t.Errorf("memory is still held, %d bytes of it by records", d.records.bytes)
+			}
+			if w.Code != http.StatusOK {
+				return
+			}
+			answer := plogotlp.NewExportResponse()
+			if err := answer.UnmarshalProto(w.Body.Bytes()); err != nil || answer.PartialSuccess().RejectedLogRecords() != c.rejected {
+				t.Errorf("%q, %v: want %d rejected", w.Body, err, c.rejected)
+			}
+		})
+	}
+}
+
+// TestFloodOfRecords checks that requests with log records hold at most their share of the memory, also while they
+// wait for it, and do not raise what requests with spans reserve.
+func TestFloodOfRecords(t *testing.T) {
+	d := newDistributor(t, &recorder{}, false)
+	const size = 256 << 10
+	all, logs := int64(d.cfg.MaxInFlightBytes), tenant.Single.Logs()
+	spans, err := d.reserveMemory(t.Context(), tenant.Single, all)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const requests, fit = 20, 4
+	results := make(chan error)
+	for range requests {
+		go func() {
+			_, err := d.reserveMemory(t.Context(), logs, size)
+			results <- err
+		}()
+	}
+	for range requests - fit {
+		if r, ok := errors.AsType[*portion.Refusal](<-results); !ok || !strings.Contains(r.Detail, "their share") {
+			t.Fatalf("beyond the share: %v", r)
+		}
+	}
+	spans.release()
+	for range fit {
+		if err := <-results; err != nil {
+			t.Fatalf("within the share: %v", err)
+		}
+	}
+	if _, err := d.reserveMemory(t.Context(), tenant.Single, all-fit*size); err != nil {
+		t.Errorf("spans during the flood: %v", err)
+	}
+	d.observeSize(logs, 1<<20)
+	if n := d.expectedSize(tenant.Single); n != minExpected {
+		t.Errorf("a request with spans reserves %d bytes", n)
+	}
+}
