@@ -16,6 +16,9 @@ import (
 // sqlWriter writes the chunks that only SQL engines read: readable copies, and the columns for SQL. They
 // follow the row-group index, so that trace lookups and merges do not have to read them.
 type sqlWriter struct {
+	// withoutEvents leaves events_json null. The event of a log record is most of its bytes, and no view reads it.
+	withoutEvents bool
+
 	m         *chunkWriter
 	pageBytes int
 
@@ -54,7 +57,10 @@ type jsonEncoder func(add func(row int, value func(dst []byte) []byte))
 
 // encoders returns an encoder for each of parquet.SQLColumns.
 func (s *sqlWriter) encoders(l *indexer.Layout, g *indexer.RowGroup) map[string]jsonEncoder {
-	f, t := &s.m.fields, &l.Tables
+	f, t, events := &s.m.fields, &l.Tables, &g.Events
+	if s.withoutEvents {
+		events = new(indexer.Blobs)
+	}
 	return map[string]jsonEncoder{
 		"resource_json": firstUses(f.resources, &s.resources, len(t.Resources), func(dst []byte, n uint32) []byte {
 			return spanjson.AppendResource(dst, t.Resources[n].Raw)
@@ -63,7 +69,7 @@ func (s *sqlWriter) encoders(l *indexer.Layout, g *indexer.RowGroup) map[string]
 			return spanjson.AppendScope(dst, t.Scopes[n])
 		}),
 		"attrs_json": s.attributes(t.Shapes, &g.Rest),
-		"events_json": eachBlob(&g.Events, func(dst []byte, row int, raw []byte) []byte {
+		"events_json": eachBlob(events, func(dst []byte, row int, raw []byte) []byte {
 			return spanjson.AppendEvents(dst, raw, f.starts[row])
 		}),
 		"links_json": eachBlob(&g.Links, func(dst []byte, _ int, raw []byte) []byte { return spanjson.AppendLinks(dst, raw) }),

@@ -181,7 +181,7 @@ func NewWriter(out object.Output, opts *Options, l *indexer.Layout) (*Writer, er
 	}
 	w.chunks = &chunkWriter{file: w.file, remap: make([]uint32, l.MaxDict), forSQL: forSQL}
 	if forSQL {
-		w.sql = &sqlWriter{m: w.chunks, pageBytes: opts.PageBytes}
+		w.sql = &sqlWriter{m: w.chunks, pageBytes: opts.PageBytes, withoutEvents: opts.Tenant.IsLogs()}
 	}
 	return w, nil
 }
