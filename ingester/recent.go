@@ -3,10 +3,12 @@ package ingester
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/clewtrace/clew/cluster/peer"
 	"github.com/clewtrace/clew/ingester/standby"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // Recent implements peer.Peer.
@@ -15,6 +17,7 @@ func (i *Ingester) Recent(ctx context.Context, ask *peer.RecentRequest) (*peer.R
 	r.Replaying = i.Replaying()
 	if !r.Replaying {
 		r.Failed = slices.Clip(i.damage)
+		r.NoRecords = i.hasHadNoRecords(ask.Tenant)
 	}
 	if err := i.spans.LearnDropped(ctx, ask.Tenant); err != nil {
 		r.Failed = append(r.Failed, storage.FailedSource{Name: "list of blocks", Reason: "cannot tell which spans this ingester dropped before it started: " + err.Error()})
@@ -33,4 +36,14 @@ func (i *Ingester) Recent(ctx context.Context, ask *peer.RecentRequest) (*peer.R
 		r.Failed = append(r.Failed, standby.UnreadGaps(v, gaps)...)
 	}
 	return r, nil
+}
+
+// manifestsFreshAfter is how long after an ingester's start every querier knows the manifests that the ingester
+// wrote before. It is twice the age at which they are read again.
+const manifestsFreshAfter = 10 * time.Second
+
+// hasHadNoRecords reports whether this ingester has no log records of a tenant that a querier could miss if it
+// knows no manifest of the companion. The WAL must have been replayed.
+func (i *Ingester) hasHadNoRecords(id tenant.ID) bool {
+	return !id.IsLogs() && !i.log.HasHad(id.Logs()) && time.Since(i.spans.Opened()) > manifestsFreshAfter
 }

@@ -35,10 +35,14 @@ func (q *Querier) Traces(ctx context.Context, id tenant.ID, ids []trace.ID, with
 		defer leave()
 	}
 	err = q.turns.Do(ctx, string(id), func(ctx context.Context) (err error) {
-		caller := memory.Of(ctx)
+		caller, noRecords := memory.Of(ctx), false
 		out, c, err = run(ctx, q, snapshot.Request{Tenant: id, Kind: "trace"}, func(ctx context.Context, s *view.Set) ([]*trace.Trace, error) {
-			return s.LookUp(ctx, ids, within, caller)
+			wait := s.NoRecords(ctx)
+			found, err := s.LookUp(ctx, ids, within, caller)
+			noRecords = err == nil && wait()
+			return found, err
 		})
+		c.NoRecords = noRecords
 		return err
 	})
 	return out, c, err

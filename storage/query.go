@@ -138,6 +138,8 @@ type Recent struct {
 	Replaying bool
 	// Failed lists the sources that cannot be searched. It must not be modified.
 	Failed []FailedSource
+	// NoRecords means that the tenant's companion has no log records either, unless it has a manifest.
+	NoRecords bool
 }
 
 // Location is where a source holds a trace.
@@ -176,6 +178,8 @@ type Completeness struct {
 	// Estimated is true if the answer needs spans that retention rules have removed. Its counts are then
 	// estimated from the traces that were kept. Such an answer can still be Complete.
 	Estimated bool `json:",omitempty"`
+	// NoRecords is true if a lookup has found that the tenant has no log records, which saves looking them up.
+	NoRecords bool `json:"-" cbor:",omitempty"`
 }
 
 // Complete reports whether nothing is missing from the answer.

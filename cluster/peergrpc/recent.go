@@ -74,7 +74,7 @@ const (
 
 // fromRecent converts a response, except for its sources.
 func fromRecent(r *peer.Recent) *peerpb.RecentResponse {
-	out := &peerpb.RecentResponse{Replaying: r.Replaying, Newer: r.Newer, Owners: fromIdentities(r.Owners), Roster: r.Roster}
+	out := &peerpb.RecentResponse{Replaying: r.Replaying, Newer: r.Newer, Owners: fromIdentities(r.Owners), Roster: r.Roster, NoRecords: r.NoRecords}
 	for _, f := range r.Failed {
 		out.Failed = append(out.Failed, &peerpb.Failed{Name: validUTF8(f.Name), Reason: validUTF8(f.Reason)})
 	}
@@ -85,7 +85,7 @@ func fromRecent(r *peer.Recent) *peerpb.RecentResponse {
 // process.
 func toRecent(m *peerpb.RecentResponse, process string) (r *peer.Recent, err error) {
 	r = &peer.Recent{Newer: m.GetNewer(), Roster: m.GetRoster()}
-	r.Replaying = m.GetReplaying()
+	r.Replaying, r.NoRecords = m.GetReplaying(), m.GetNoRecords()
 	for _, f := range m.GetFailed() {
 		r.Failed = append(r.Failed, storage.FailedSource{Name: process + ": " + f.GetName(), Reason: f.GetReason()})
 	}

@@ -76,6 +76,7 @@ func liveSources(t *testing.T) []storage.Source {
 func TestRecent(t *testing.T) {
 	s := &searched{open: make(chan int, 100)}
 	s.answer.Owners, s.answer.Roster = []portion.Identity{anyIdentity("o")}, 8
+	s.answer.NoRecords = true
 	s.answer.Replaying, s.answer.Failed = true, []storage.FailedSource{{Name: "log", Reason: "damaged \xff"}}
 	n := newNet()
 	p := serve(t, n, anyIdentity("ingester-0"), "", s)

@@ -56,7 +56,7 @@ func TestAllTravels(t *testing.T) {
 		reflect.TypeFor[portion.Portion](): 8, // Raw stays here
 		reflect.TypeFor[portion.Stream]():  3, reflect.TypeFor[portion.Identity](): 2, reflect.TypeFor[portion.Set](): 2,
 		reflect.TypeFor[portion.Receipt](): 2, reflect.TypeFor[portion.Refusal](): 3, reflect.TypeFor[peer.Held](): 4,
-		reflect.TypeFor[peer.RecentRequest](): 4, reflect.TypeFor[peer.Recent](): 4, reflect.TypeFor[storage.Recent](): 3,
+		reflect.TypeFor[peer.RecentRequest](): 4, reflect.TypeFor[peer.Recent](): 4, reflect.TypeFor[storage.Recent](): 4,
 		reflect.TypeFor[storage.FailedSource](): 4, // the querier sets Kind and Block
 	} {
 		if typ.NumField() != fields {

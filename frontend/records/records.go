@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/record"
+	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -23,6 +24,7 @@ type traces = call.List[*trace.Trace]
 // records.
 func Attach(querier any, readable func() bool) call.Methods {
 	next := call.To(querier)
+	lookups := &lookups{next: next}
 	run := func(ctx context.Context, c call.Call) (any, error) {
 		switch {
 		case c.Tenant.IsLogs() && !readable():
@@ -30,7 +32,7 @@ func Attach(querier any, readable func() bool) call.Methods {
 		case c.Kind != call.Traces, c.Tenant.IsLogs(), ctx.Value(withoutKey{}) != nil, !readable():
 			return next.Run(ctx, c)
 		}
-		return lookUp(ctx, next, c)
+		return lookups.lookUp(ctx, c)
 	}
 	return call.Methods{Runner: call.RunnerFunc(run)}
 }
@@ -42,21 +44,42 @@ func Without(ctx context.Context) context.Context {
 	return context.WithValue(ctx, withoutKey{}, true)
 }
 
-// lookUp reads spans and records side by side, so that a trace without records takes no longer.
-func lookUp(ctx context.Context, next call.Runner, c call.Call) (any, error) {
-	pending := startReading(ctx, next, c)
-	defer pending.close()
-	answer, err := next.Run(ctx, c)
-	if errors.As(err, new(*memory.FullError)) && pending.close() { // the records may have taken what the spans need
+// lookups looks up traces with their records.
+type lookups struct {
+	next call.Runner
+	// withRecords has the tenants that may have had records at their last lookup. It only decides in which order
+	// spans and records are read.
+	withRecords sync.Map
+}
+
+// lookUp reads spans and records side by side, so that a trace without records takes no longer. For a tenant that
+// had no records, it reads the spans first, and their answer says whether that is still so.
+func (l *lookups) lookUp(ctx context.Context, c call.Call) (any, error) {
+	var pending *reading
+	if _, ok := l.withRecords.Load(c.Tenant); ok {
+		pending = startReading(ctx, l.next, c)
+		defer pending.close()
+	}
+	answer, err := l.next.Run(ctx, c)
+	if errors.As(err, new(*memory.FullError)) && pending != nil && pending.close() { // the records may have taken what the spans need
 		pending.err = err
-		answer, err = next.Run(ctx, c)
+		answer, err = l.next.Run(ctx, c)
 	}
 	if err != nil {
 		return answer, err
 	}
 	found := answer.(*traces)
+	if found.Completeness.NoRecords {
+		l.withRecords.Delete(c.Tenant)
+		return found, nil
+	}
 	if !slices.ContainsFunc(found.List, func(t *trace.Trace) bool { return t != nil }) { // records alone make no trace
 		return found, nil
+	}
+	if pending == nil {
+		l.remember(c.Tenant)
+		pending = startReading(ctx, l.next, c)
+		defer pending.close()
 	}
 	<-pending.done
 	err = pending.err
@@ -71,6 +94,13 @@ func lookUp(ctx context.Context, next call.Runner, c call.Call) (any, error) {
 		found.Completeness.AddFailed([]storage.FailedSource{failed})
 	}
 	return found, nil
+}
+
+// remember notes that a tenant has records. Combinations of tenants are left out, because their number has no bound.
+func (l *lookups) remember(id tenant.ID) {
+	if len(id.Each()) == 1 {
+		l.withRecords.Store(id, true)
+	}
 }
 
 // reading is a lookup of records in the background.

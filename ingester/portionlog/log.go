@@ -74,6 +74,14 @@ func (l *Log) tenantBytes(id tenant.ID) int64 {
 	return l.bytes[id]
 }
 
+// HasHad reports whether the WAL has had a durable portion of a tenant since it was opened.
+func (l *Log) HasHad(id tenant.ID) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, had := l.bytes[id]
+	return had
+}
+
 // AddBytes adds the size of durable records to a tenant's total.
 func (l *Log) AddBytes(id tenant.ID, size int64) {
 	l.mu.Lock()

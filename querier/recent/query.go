@@ -124,7 +124,7 @@ func (q *query) recordRosterFailure(err error) {
 
 // result combines the answers of the last round and reports what is missing from them.
 func (q *query) result(ctx context.Context, answers []answer, r round) storage.Recent {
-	out := storage.Recent{Failed: q.failed}
+	out := storage.Recent{Failed: q.failed, NoRecords: true}
 	needed, unsettled := q.members, r.askAgain()
 	if q.rosterErr == nil && len(q.ingesters.failures(needed, unsettled)) > 0 { // some may have left since the roster was read
 		needed = q.ingesters.withoutGone(ctx, needed)
@@ -136,11 +136,13 @@ func (q *query) result(ctx context.Context, answers []answer, r round) storage.R
 			out.Replaying = out.Replaying || a.Replaying && (!q.members[k].replaying || !whole)
 			out.Sources = append(out.Sources, a.Sources...)
 			out.Failed = append(out.Failed, a.Failed...)
+			out.NoRecords = out.NoRecords && a.NoRecords
 		}
 	}
 	out.Failed = append(out.Failed, q.ingesters.failures(needed, unsettled)...)
 	if unsettled && len(out.Failed) == 0 {
 		out.Failed = append(out.Failed, storage.FailedSource{Name: "ingesters", Reason: fmt.Sprintf("the set of ingesters to query grew in each of %d rounds", maxRounds)})
 	}
+	out.NoRecords = out.NoRecords && len(out.Failed) == 0
 	return out
 }

@@ -87,6 +87,7 @@ type Snapshot struct {
 	// Everything else refers to a source by its index in this list.
 	Sources      []Source
 	Completeness storage.Completeness
+	liveRecords  bool                     // an ingester may have log records of the tenant
 	reader       *redact.Reader           // nil: the user sees everything
 	entries      []*manifest.Entry        // of several manifests; nil until Entries is called
 	added        map[*manifest.Part]int32 // index in Sources of the parts that Add has added
@@ -262,6 +263,7 @@ func (s *Snapshot) pin(ctx context.Context, id tenant.ID) error {
 func (s *Snapshot) addLive(r *storage.Recent, stale error) {
 	c := &s.Completeness
 	c.Replaying = c.Replaying || r.Replaying
+	s.liveRecords = s.liveRecords || !r.NoRecords
 	for _, f := range r.Failed {
 		f.Kind = storage.FailureOther // ingesters report damage and outages
 		c.Failed = slices.Insert(c.Failed, s.logged, f)

@@ -891,6 +891,7 @@ type RecentResponse struct {
 	Newer         uint64                 `protobuf:"varint,4,opt,name=newer,proto3" json:"newer,omitempty"`
 	Owners        []*Identity            `protobuf:"bytes,5,rep,name=owners,proto3" json:"owners,omitempty"`
 	Roster        uint64                 `protobuf:"varint,6,opt,name=roster,proto3" json:"roster,omitempty"`
+	NoRecords     bool                   `protobuf:"varint,7,opt,name=no_records,json=noRecords,proto3" json:"no_records,omitempty"` // the ingester has had no log records of the tenant
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -965,6 +966,13 @@ func (x *RecentResponse) GetRoster() uint64 {
 		return x.Roster
 	}
 	return 0
+}
+
+func (x *RecentResponse) GetNoRecords() bool {
+	if x != nil {
+		return x.NoRecords
+	}
+	return false
 }
 
 type Failed struct {
@@ -1082,14 +1090,16 @@ const file_cluster_peergrpc_peerpb_peer_proto_rawDesc = "" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12,\n" +
 	"\x05asked\x18\x03 \x03(\v2\x16.clew.peer.v1.IdentityR\x05asked\x12\x1f\n" +
 	"\vsince_nanos\x18\x04 \x01(\x04R\n" +
-	"sinceNanos\"\xed\x01\n" +
+	"sinceNanos\"\x8c\x02\n" +
 	"\x0eRecentResponse\x121\n" +
 	"\asources\x18\x01 \x01(\v2\x17.clew.remote.v1.SessionR\asources\x12\x1c\n" +
 	"\treplaying\x18\x02 \x01(\bR\treplaying\x12,\n" +
 	"\x06failed\x18\x03 \x03(\v2\x14.clew.peer.v1.FailedR\x06failed\x12\x14\n" +
 	"\x05newer\x18\x04 \x01(\x04R\x05newer\x12.\n" +
 	"\x06owners\x18\x05 \x03(\v2\x16.clew.peer.v1.IdentityR\x06owners\x12\x16\n" +
-	"\x06roster\x18\x06 \x01(\x04R\x06roster\"4\n" +
+	"\x06roster\x18\x06 \x01(\x04R\x06roster\x12\x1d\n" +
+	"\n" +
+	"no_records\x18\a \x01(\bR\tnoRecords\"4\n" +
 	"\x06Failed\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason2\x82\x03\n" +
