@@ -58,15 +58,16 @@ const anytime = "any time"
 
 // tally holds the results of a campaign, by step.
 type tally struct {
-	mu     sync.Mutex
-	rounds map[string]int
-	spans  int
-	asked  int // traces asked for
+	mu      sync.Mutex
+	rounds  map[string]int
+	spans   int
+	records int
+	asked   int // traces asked for
 	harness.Verdict
 }
 
 // TestKills repeatedly kills clew with SIGKILL at every failpoint, under load and on the same data. Every
-// acknowledged span must be found exactly once, both while the next process runs and at the end.
+// acknowledged span and log record must be found exactly once, both while the next process runs and at the end.
 func TestKills(t *testing.T) {
 	t.Parallel()
 	histories, patience := 1, 5*time.Second
@@ -97,8 +98,8 @@ func TestKills(t *testing.T) {
 	})
 	t.Logf("seed %d, %v\n%s", seed, time.Since(began).Round(time.Second), report(results))
 	for where, sum := range results {
-		if sum.spans == 0 || sum.asked == 0 || len(sum.rounds) == 0 || sum.Verdict != (harness.Verdict{}) {
-			t.Errorf("on %s: %d rounds, %d spans acknowledged, %d traces asked for, %v", where, len(sum.rounds), sum.spans, sum.asked, sum.Verdict)
+		if sum.spans == 0 || sum.records == 0 || sum.asked == 0 || len(sum.rounds) == 0 || sum.Verdict != (harness.Verdict{}) {
+			t.Errorf("on %s: %d rounds, %d spans and %d log records acknowledged, %d traces asked for, %v", where, len(sum.rounds), sum.spans, sum.records, sum.asked, sum.Verdict)
 		}
 	}
 }
@@ -112,6 +113,7 @@ func report(results map[string]*tally) string {
 		fmt.Fprintf(&b, "| `%s` | %d | %d |\n", s.name, local.rounds[s.name], s3.rounds[s.name])
 	}
 	fmt.Fprintf(&b, "| spans acknowledged | %d | %d |\n| lost, doubled | %d, %d | %d, %d |\n", local.spans, s3.spans, local.Lost, local.Duplicated, s3.Lost, s3.Duplicated)
+	fmt.Fprintf(&b, "| log records acknowledged | %d | %d |\n| lost, doubled | %d, %d | %d, %d |\n", local.records, s3.records, local.LostRecords, local.DuplicatedRecords, s3.LostRecords, s3.DuplicatedRecords)
 	return b.String()
 }
 
@@ -137,7 +139,7 @@ func (h *history) live(patience time.Duration) {
 	}
 	for _, i := range order {
 		_, acked := h.Pushes() // on a busy machine the patience may be over before any is
-		if s := steps[i]; (h.s3 || !s.s3) && (time.Since(began) < patience || acked == 0) {
+		if s := steps[i]; (h.s3 || !s.s3) && (time.Since(began) < patience || acked == 0 || h.AckedRecords() == 0) {
 			h.round(s.name, 1+h.rng.IntN(max(s.within/times, 1)))
 		}
 	}
@@ -150,6 +152,7 @@ func (h *history) live(patience time.Duration) {
 	begun, acked := h.Pushes()
 	h.sum.add(v, begun)
 	h.sum.spans += acked * harness.SpansPerPush
+	h.sum.records += h.AckedRecords() * harness.SpansPerPush
 	p.Stop(h.t, syscall.SIGTERM)
 }
 
@@ -167,6 +170,7 @@ func (h *history) round(step string, n int) {
 		for range 2 {
 			wg.Go(func() { h.Push(ctx, time.Millisecond, p.Send) })
 		}
+		wg.Go(func() { h.PushRecords(ctx, time.Millisecond, p.SendRecords) })
 		wg.Go(func() { p.FlushOn(ctx, 20*time.Millisecond) })
 		seed := h.rng.Uint64()
 		wg.Go(func() { h.ask(ctx, p, rand.New(rand.NewPCG(seed, 0))) })
@@ -196,7 +200,7 @@ func (h *history) ask(ctx context.Context, p *harness.Process, rng *rand.Rand) {
 			time.Sleep(time.Millisecond)
 			continue
 		}
-		owed := h.Owed(k)
+		owed, records := h.Owed(k), h.OwedRecords(k)
 		spans, said, err := p.Ask(ctx, h.ID(k))
 		replaying := strings.HasSuffix(said, "failed=0; replaying")
 		switch {
@@ -205,9 +209,9 @@ func (h *history) ask(ctx context.Context, p *harness.Process, rng *rand.Rand) {
 			h.t.Errorf("trace %d: %v; answer says %q", k, err, said)
 		case err == nil:
 			if replaying {
-				owed = [harness.Parts]bool{}
+				owed, records = [harness.Parts]bool{}, [harness.Parts]bool{}
 			}
-			v := harness.Judge(owed, spans)
+			v := harness.Judge(owed, spans).And(harness.JudgeRecords(records, spans))
 			h.sum.add(v, 1)
 			if v != (harness.Verdict{}) {
 				h.t.Errorf("trace %d: %v", k, v)

@@ -45,12 +45,14 @@ type Traffic struct {
 	// padded push, because a retry must be identical.
 	weight  int
 	Weights map[int]int
+	// records tracks the pushes of log records, which are acknowledged apart from their spans.
+	records *Traffic
 }
 
 // NewTraffic returns traffic that starts a minute ago, so that a search up to now finds everything,
 // however fast it was sent.
 func NewTraffic() *Traffic {
-	return &Traffic{Began: uint64(time.Now().Add(-time.Minute).UnixNano()), Weights: map[int]int{}}
+	return &Traffic{Began: uint64(time.Now().Add(-time.Minute).UnixNano()), Weights: map[int]int{}, records: new(Traffic)}
 }
 
 // Weigh pads each push that starts from now on with n bytes.
@@ -119,6 +121,11 @@ func SpanID(number int) []byte { return binary.BigEndian.AppendUint64(nil, uint6
 
 // Push sends pushes, with a pause after each, until ctx ends or a push fails.
 func (tr *Traffic) Push(ctx context.Context, pause time.Duration, export func(context.Context, *collectortrace.ExportTraceServiceRequest) error) error {
+	return tr.push(ctx, pause, func(n int) error { return export(ctx, tr.Request(n)) })
+}
+
+// push is Push for a function that sends push n.
+func (tr *Traffic) push(ctx context.Context, pause time.Duration, send func(n int) error) error {
 	for ctx.Err() == nil {
 		tr.mu.Lock()
 		n := len(tr.Acked)
@@ -131,7 +138,7 @@ func (tr *Traffic) Push(ctx context.Context, pause time.Duration, export func(co
 			}
 		}
 		tr.mu.Unlock()
-		err := export(ctx, tr.Request(n))
+		err := send(n)
 		tr.mu.Lock()
 		if err == nil {
 			tr.Acked[n] = true
@@ -185,11 +192,11 @@ func (tr *Traffic) Any(rng *rand.Rand) (k int, ok bool) {
 	return rng.IntN(len(tr.Acked)), true
 }
 
-// Verdict counts the lost and the duplicated spans in responses.
-type Verdict struct{ Lost, Duplicated int }
+// Verdict counts the lost and the duplicated spans and log records in responses.
+type Verdict struct{ Lost, Duplicated, LostRecords, DuplicatedRecords int }
 
 func (v Verdict) String() string {
-	return fmt.Sprintf("%d spans lost, %d doubled", v.Lost, v.Duplicated)
+	return fmt.Sprintf("%d spans lost, %d doubled; %d log records lost, %d doubled", v.Lost, v.Duplicated, v.LostRecords, v.DuplicatedRecords)
 }
 
 // Judge compares the spans of a response with the parts that were acknowledged before the query.
@@ -208,7 +215,9 @@ func Judge(owed [Parts]bool, spans []*tracepb.Span) (v Verdict) {
 	return v
 }
 
-func (v Verdict) And(o Verdict) Verdict { return Verdict{v.Lost + o.Lost, v.Duplicated + o.Duplicated} }
+func (v Verdict) And(o Verdict) Verdict {
+	return Verdict{v.Lost + o.Lost, v.Duplicated + o.Duplicated, v.LostRecords + o.LostRecords, v.DuplicatedRecords + o.DuplicatedRecords}
+}
 
 // Count returns the number of spans in the acknowledged parts.
 func Count(owed [Parts]bool) (n int) {
@@ -234,7 +243,8 @@ func (tr *Traffic) Check(t *testing.T, p *Process, when string) (v Verdict) {
 	t.Helper()
 	begun, acked := tr.Pushes()
 	for k := range begun {
-		v = v.And(Judge(tr.Owed(k), p.SpansOf(t, tr.ID(k))))
+		spans := p.SpansOf(t, tr.ID(k))
+		v = v.And(Judge(tr.Owed(k), spans)).And(JudgeRecords(tr.OwedRecords(k), spans))
 	}
 	if v != (Verdict{}) || acked == 0 {
 		t.Errorf("%s: %d spans acknowledged, %v", when, acked*SpansPerPush, v)
