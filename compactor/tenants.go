@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -105,11 +106,15 @@ func (c *Compactor) withDeletions(context.Context) ([]*tenantJobs, error) {
 		return nil, nil
 	}
 	due := slices.DeleteFunc(c.seenTenants(), func(t *tenantJobs) bool { return !t.purger.IsDue() })
-	c.env.Manifests.Each(func(id tenant.ID, s *manifest.State) {
-		if len(s.Tombstones) > 0 && c.tenant(id).Owned() {
+	states := map[tenant.ID]*manifest.State{}
+	c.env.Manifests.Each(func(id tenant.ID, s *manifest.State) { states[id] = s })
+	for id, s := range states {
+		owner := states[id.Owner()]
+		isDue := len(s.Tombstones) > 0 || owner != nil && len(deletion.Unfollowed(owner, s)) > 0
+		if isDue && c.tenant(id).Owned() {
 			due = append(due, c.tenant(id))
 		}
-	})
+	}
 	return due, nil
 }
 

@@ -2,6 +2,7 @@ package integration
 
 import (
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -67,6 +68,14 @@ func (m markedTrace) request(part byte) *collectortrace.ExportTraceServiceReques
 	return r
 }
 
+// records returns a log record of the trace as OTLP JSON, with the same markers.
+func (m markedTrace) records(part byte) string {
+	return fmt.Sprintf(`{"resourceLogs":[{"resource":{"attributes":[{"key":"service.name","value":{"stringValue":%[1]q}}]},"scopeLogs":[{"scope":{"name":%[1]q},"logRecords":[
+		{"traceId":%[2]q,"spanId":"010000000000%02[3]x00","timeUnixNano":"%[4]d","eventName":%[1]q,"severityText":%[1]q,"body":{"stringValue":%[1]q},
+		"attributes":[{"key":"key.%[1]s","value":{"stringValue":"x"}},{"key":"password","value":{"stringValue":%[5]q}}]}]}]}]}`,
+		string(m), m.id().String(), part, time.Now().Add(-3*time.Minute).UnixNano(), m.secret())
+}
+
 // purgeSite is a data directory, its store, and the process that runs on them.
 type purgeSite struct {
 	*testing.T
@@ -121,7 +130,16 @@ func (s *purgeSite) push(tenant string, part byte, traces ...markedTrace) {
 		testwait.NoError(s.T, "a push is accepted", func() error {
 			return s.p.Send(metadata.AppendToOutgoingContext(s.Context(), "x-scope-orgid", tenant), r)
 		})
+		s.log(tenant, part, m)
 	}
+}
+
+func (s *purgeSite) log(tenant string, part byte, m markedTrace) {
+	s.Helper()
+	records := json.RawMessage(m.records(part))
+	testwait.NoError(s.T, "log records are accepted", func() error {
+		return harness.API{Address: s.p.OTLPHTTP, Tenant: tenant}.Call(http.MethodPost, "/v1/logs", records, nil)
+	})
 }
 
 // spans returns how many spans a trace has.
@@ -191,6 +209,7 @@ func TestPurgeLeavesNoByte(t *testing.T) {
 			for part := range byte(3) { // two blocks, and live spans
 				s.push("acme", part, byID, byQuery, redacted, kept)
 				s.push("leaver", part, ofLeaver)
+				s.log("leaver", part, markedTrace(fmt.Sprint(ofLeaver, "-without-spans-", part)))
 				if part < 2 {
 					s.p.Flush(t)
 				}
@@ -199,7 +218,7 @@ func TestPurgeLeavesNoByte(t *testing.T) {
 				s.must(harness.API{Address: s.p.Jaeger, Tenant: tenant}.Call(http.MethodPut, "/api/clew/archive/"+m.id().String(), nil, nil))
 			}
 			// A query fills the disk cache once the ingester no longer serves its own copy of the blocks.
-			places := []string{"/ingester/log/", "/blocks/", "/archive/", "/state/remote_write.main", "/state/rules"}
+			places := []string{"/ingester/log/", "/blocks/", "/archive/", "~logs/blocks/", "~logs/archive/", "/state/remote_write.main", "/state/rules"}
 			if onS3 {
 				places = append(places, "/stage/", "/cache/")
 			}

@@ -55,6 +55,34 @@ type Archive struct {
 	MonthlyCost float64 `json:"monthlyCost,omitempty"`
 }
 
+// LogRecords is the size of all of a tenant's blocks of log records.
+type LogRecords struct {
+	Records     uint64  `json:"records"`
+	StoredBytes int64   `json:"storedBytes"`
+	MonthlyCost float64 `json:"monthlyCost,omitempty"`
+}
+
+// addRecords adds the tenant's log records to a report, in blocks and in the archive.
+func (s *Service) addRecords(ctx context.Context, t tenant.ID, r *Report) error {
+	state, err := s.o.Manifest(ctx, t.Logs())
+	if err != nil {
+		return err
+	}
+	var sum LogRecords
+	for _, e := range state.Blocks {
+		sum.Records, sum.StoredBytes = sum.Records+e.Rows(), sum.StoredBytes+int64(e.Bytes())
+	}
+	if len(state.Blocks) > 0 {
+		sum.MonthlyCost = s.cost(sum.StoredBytes)
+		r.LogRecords = &sum
+	}
+	entries, err := s.o.Archive.List(ctx, t.Logs())
+	for i := range entries {
+		r.Archive.StoredBytes += entries[i].Bytes
+	}
+	return err
+}
+
 // addLifecycle adds retention, deletions and the archive to a report. It returns what the rules keep, and
 // false if that is unknown.
 func (s *Service) addLifecycle(ctx context.Context, t tenant.ID, state *manifest.State, r *Report, c *storage.Completeness) (rules []retention.RuleUsage, known bool) {
@@ -84,6 +112,9 @@ func (s *Service) addLifecycle(ctx context.Context, t tenant.ID, state *manifest
 	read("the archive", err)
 	for i := range entries {
 		r.Archive.Traces, r.Archive.StoredBytes = r.Archive.Traces+1, r.Archive.StoredBytes+entries[i].Bytes
+	}
+	if err := s.addRecords(ctx, t, r); err != nil {
+		read("the log records", err)
 	}
 	r.Archive.MonthlyCost = s.cost(r.Archive.StoredBytes)
 	return rules, known

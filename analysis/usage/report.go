@@ -32,6 +32,8 @@ type Report struct {
 	Retention []Retention `json:"retention"`
 	Deletions []Deletion  `json:"deletions"`
 	Archive   Archive     `json:"archive"`
+	// LogRecords is nil if the tenant has none. No other field counts them, except for the bytes of Archive.
+	LogRecords *LogRecords `json:"logRecords,omitempty"`
 }
 
 // Size is the size of some spans, or of one attribute.

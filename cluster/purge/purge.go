@@ -155,6 +155,8 @@ func (c *Cluster) call(ctx context.Context, m *ring.Member, r *request) (waiting
 	var answer response
 	if err := c.invoke(ctx, m.Address, r, &answer); status.Code(err) == codes.Unimplemented {
 		return []string{m.Name + " runs a release that cannot delete data: upgrade it"}
+	} else if status.Code(err) == codes.InvalidArgument && r.Tenant.IsLogs() {
+		return []string{m.Name + " runs a release that knows no log records: upgrade it"}
 	} else if err != nil {
 		return []string{fmt.Sprintf("%s cannot be reached: %v", m.Name, rpc.Reason(err))}
 	}

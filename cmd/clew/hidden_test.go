@@ -48,9 +48,7 @@ func TestHidden(t *testing.T) {
 		})
 	}
 	push := func(p *pair, way, n int) {
-		if code, answer := send(t, "POST", p.base[way]+"/v1/traces", string(spans.portions[way][n]), "Content-Type", "application/x-protobuf", "Authorization", "Bearer writer-b"); code != 200 {
-			t.Fatalf("push: %d %s", code, answer)
-		}
+		pushWithRecords(t, p.base[way], "writer-b", spans.portions[way][n])
 	}
 	flush := func(p *pair, way int) {
 		if code, answer := send(t, "POST", "http://"+p.addr[way]["ports.tempo"]+"/flush", ""); code != 200 {

@@ -19,10 +19,14 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
+	commonpb "go.opentelemetry.io/proto/otlp/common/v1"
+	logspb "go.opentelemetry.io/proto/otlp/logs/v1"
+	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/clewtrace/clew/frontend/tempoapi"
@@ -85,6 +89,46 @@ func marked(marker string) ptraceotlp.ExportRequest {
 	return ptraceotlp.NewExportRequestFromTraces(td)
 }
 
+// recordsFor returns, as OTLP logs, an exception or a message for each span of some OTLP traces. They say what the
+// span, its scope and its resource say.
+func recordsFor(t *testing.T, otlp []byte) string {
+	t.Helper()
+	var traces tracepb.TracesData
+	if err := proto.Unmarshal(otlp, &traces); err != nil {
+		t.Fatal(err)
+	}
+	var logs logspb.LogsData
+	for _, rs := range traces.ResourceSpans {
+		rl := &logspb.ResourceLogs{Resource: rs.Resource, SchemaUrl: rs.SchemaUrl}
+		logs.ResourceLogs = append(logs.ResourceLogs, rl)
+		for _, ss := range rs.ScopeSpans {
+			sl := &logspb.ScopeLogs{Scope: ss.Scope, SchemaUrl: ss.SchemaUrl}
+			rl.ScopeLogs = append(rl.ScopeLogs, sl)
+			for _, s := range ss.Spans {
+				text := &commonpb.AnyValue{Value: &commonpb.AnyValue_StringValue{StringValue: s.GetStatus().GetMessage()}}
+				sl.LogRecords = append(sl.LogRecords, &logspb.LogRecord{TraceId: s.TraceId, SpanId: s.SpanId, TimeUnixNano: s.StartTimeUnixNano,
+					EventName: []string{"exception", "gen_ai.user.message"}[s.SpanId[7]%2], SeverityText: text.GetStringValue(), Body: text,
+					Attributes: append(s.Attributes, &commonpb.KeyValue{Key: "exception.message", Value: text})})
+			}
+		}
+	}
+	b, err := proto.Marshal(&logs)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(b)
+}
+
+// pushWithRecords sends spans and their recordsFor to a tenant's address at the gateway.
+func pushWithRecords(t *testing.T, base, token string, otlp []byte) {
+	t.Helper()
+	for path, body := range map[string]string{"/v1/traces": string(otlp), "/v1/logs": recordsFor(t, otlp)} {
+		if code, answer := send(t, "POST", base+path, body, "Content-Type", "application/x-protobuf", "Authorization", "Bearer "+token); code != 200 {
+			t.Fatalf("%s: %d %s", path, code, answer)
+		}
+	}
+}
+
 // TestMarker sends random requests through the gateway as one tenant, and searches every response byte for
 // another tenant's data. It does the same for a namespace-restricted user and hidden data. The same
 // requests from the other tenant prove that the data can be found.
@@ -128,7 +172,7 @@ func TestMarker(t *testing.T) {
 				continue
 			}
 			method, path, header := g.request()
-			code, answer := odd(t, method, base+strings.ReplaceAll(path, "TENANT", g.of("a", "a", "a", "a", "a", "a", "a", "a", "a", "a", "a", "a", "a", "a", "a", "b", "id-of-b", "a%7Cb", "b%7Ca", "a|b", "A", "a%2f..%2fb", "a/../b", "a%00b", "a;b", "a,b", "")), "reader-a", header)
+			code, answer := odd(t, method, base+strings.ReplaceAll(path, "TENANT", g.of("a", "a", "a", "a", "a", "a", "a", "a", "a", "a", "a", "a", "a", "a", "a", "b", "id-of-b", "a%7Cb", "b%7Ca", "a|b", "A", "a%2f..%2fb", "a/../b", "a%00b", "a;b", "a,b", "b~logs", "")), "reader-a", header)
 			if found(answer) {
 				t.Errorf("%s %s %v tells of another tenant: %d %.500q", method, path, header, code, answer)
 			}
@@ -158,10 +202,7 @@ func TestMarker(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if code, answer := send(t, "POST", "http://"+addr["ports.gateway"]+"/api/traces/v1/"+tenant+"/v1/traces", string(body),
-				"Content-Type", "application/x-protobuf", "Authorization", "Bearer writer-"+tenant); code != 200 {
-				t.Fatalf("push: %d %s", code, answer)
-			}
+			pushWithRecords(t, "http://"+addr["ports.gateway"]+"/api/traces/v1/"+tenant, "writer-"+tenant, body)
 		}
 		push("a", "Okapi3a")
 		push("b", marker)
@@ -292,7 +333,7 @@ func (g *oddRequests) request() (method, path string, header http.Header) {
 	header = http.Header{}
 	for range g.IntN(4) { // as they are, whatever the spelling
 		name := g.of("X-Scope-OrgID", "x-scope-orgid", "X-SCOPE-ORGID", "X-Scope-Orgid", "X-Tenant", "Clew-Namespaces", "clew-namespaces", "Clew-Account", "X-Forwarded-Prefix", "X-Forwarded-Host", "X-Forwarded-User", "X-Original-URL", "X-Rewrite-URL", "X-HTTP-Method-Override", "Connection", "Forwarded")
-		header[name] = append(header[name], g.of("b", "id-of-b", "a|b", "id-of-a|id-of-b", "id-of-b,id-of-a", "*", "", "/api/traces/v1/b/api/services", "GET", "x-scope-orgid, authorization", "clew-namespaces", "clew-namespaces"))
+		header[name] = append(header[name], g.of("b", "id-of-b", "id-of-b~logs", "a|b", "id-of-a|id-of-b", "id-of-b,id-of-a", "*", "", "/api/traces/v1/b/api/services", "GET", "x-scope-orgid, authorization", "clew-namespaces", "clew-namespaces"))
 	}
 	if g.IntN(3) == 0 {
 		header["Accept"] = []string{g.of("application/protobuf", "application/vnd.grafana.llm", "text/html", "application/json", "*/*")}

@@ -24,7 +24,7 @@ type places struct {
 // purgeOptions connects the compactor to the places. Its functions are called only after startup.
 func (p *process) purgeOptions() *compactor.PurgeOptions {
 	p.places.inStore.Add("saved queries", savedqueries.New(p.stores.Store).Purge)
-	p.places.inStore.Add("archive", p.archive.Purge)
+	p.places.inStore.AddWithRecords("archive", p.archive.Purge)
 	return &compactor.PurgeOptions{
 		Places: &p.places.inStore, QueryTimeout: p.c.Frontend.QueryTimeout, Unreachable: p.unreachable, Expected: p.c.Deletion.Enabled,
 		Ask: p.askPlaces,
@@ -80,19 +80,19 @@ func (p *process) buildPurge(context.Context) error {
 		p.places.Erase.Add("usage metrics", p.distributor.PurgeUsage)
 	}
 	if p.ingester != nil {
-		p.places.Flush.Add("ingester", func(ctx context.Context, id tenant.ID, r *deletion.Record) (bool, string, error) {
+		p.places.Flush.AddWithRecords("ingester", func(ctx context.Context, id tenant.ID, r *deletion.Record) (bool, string, error) {
 			return doneUnless(p.ingester.FlushTenant(ctx, id, r.Purge.Round), nil)
 		})
-		p.places.Erase.Add("ingester", func(ctx context.Context, id tenant.ID, r *deletion.Record) (bool, string, error) {
+		p.places.Erase.AddWithRecords("ingester", func(ctx context.Context, id tenant.ID, r *deletion.Record) (bool, string, error) {
 			return doneUnless(p.ingester.EraseTenant(ctx, id, r.Purge.Round))
 		})
 	}
 	if p.compactor != nil {
-		p.places.Flush.Add("compactor", p.compactor.AwaitMerge)
-		p.places.Erase.Add("compactor", p.compactor.AwaitMerge)
+		p.places.Flush.AddWithRecords("compactor", p.compactor.AwaitMerge)
+		p.places.Erase.AddWithRecords("compactor", p.compactor.AwaitMerge)
 	}
 	if p.stores != nil && p.stores.DiskCache != nil {
-		p.places.Erase.Add("disk cache", p.purgeDiskCache)
+		p.places.Erase.AddWithRecords("disk cache", p.purgeDiskCache)
 	}
 	if p.cluster == nil {
 		return nil

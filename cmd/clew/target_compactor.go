@@ -18,7 +18,7 @@ import (
 
 // buildCompactor builds the compactor. In a local store it treats objects that are older than itself as
 // leftovers of a crash, so it must be built before anything writes to the store.
-func (p *process) buildCompactor(context.Context) error {
+func (p *process) buildCompactor(ctx context.Context) error {
 	var owns func(string) bool
 	informed := p.allPeersNotify(ring.BlocksChanged)
 	if informed == nil {
@@ -48,6 +48,11 @@ func (p *process) buildCompactor(context.Context) error {
 	})
 	if err != nil {
 		return err
+	}
+	if p.stores.Store.Local() { // a bucket may be down, and must not delay the start
+		if err := p.followDeletions(ctx); err != nil {
+			p.component("compactor").Warn("log records may show deleted data until the compactor has retried", "err", err)
+		}
 	}
 	p.warnOfRollback(owns)
 	p.background(func(ctx context.Context) error {

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/compactor/retentionfile"
@@ -21,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/deletion"
+	"github.com/clewtrace/clew/storage/record"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -31,7 +33,7 @@ const deletionFormat = 4
 // buildDeleter builds the part of a querier that finds the traces of deletion requests.
 func (p *process) buildDeleter(context.Context) error {
 	o := deleter.Options{Store: p.store, Clock: p.clock, Manifests: p.manifests, Querier: p.querier, Limits: p.limits, Logger: p.component("deletion"), Registerer: p.reg}
-	o.BeforeHide = p.eraseStoredRules
+	o.BeforeHide, o.ReadsRecords = p.eraseStoredRules, p.readsRecords
 	o.Announce = func(ctx context.Context, r *deletion.Record) []string {
 		return p.askPlaces(ctx, deletion.Hiding, r.Tenant, []*deletion.Record{r})
 	}
@@ -56,6 +58,21 @@ func (p *process) buildDeleter(context.Context) error {
 	}
 	p.deleter = deleter.New(p.c.Deletion, o)
 	return p.runDuty("deletion.enabled", p.deleter.Run)
+}
+
+// readsRecords reports whether every process of the cluster knows log records.
+func (p *process) readsRecords() bool { return p.writes.NoneOlderThan(record.Format) }
+
+// followDeletions applies to log records what an earlier release has deleted. The compactor would do so too, but
+// only after the first queries.
+func (p *process) followDeletions(ctx context.Context) error {
+	ids, err := p.manifests.TenantsAndCompanions(ctx)
+	for _, id := range ids {
+		if id.IsLogs() {
+			err = errors.Join(err, deletion.FollowAll(ctx, p.store, p.manifests, id.Owner(), time.Minute))
+		}
+	}
+	return err
 }
 
 // retentionPolicy returns the rules that the compactor has recorded for a tenant, and those in the file of this

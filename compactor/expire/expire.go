@@ -31,6 +31,7 @@ type Expirer struct {
 	sweeper *sweep.Sweeper
 
 	shortened time.Time    // when blocks were last removed for size, on the local clock
+	released  time.Time    // when releaseRecords last ran
 	lacking   int64        // bytes by which the tenant still exceeds its limit
 	warned    bool         // that it does
 	retention atomic.Int64 // see Retention
@@ -47,7 +48,7 @@ func (ex *Expirer) Expire(ctx context.Context) error {
 		ex.Metrics.Forget(ex.ID) // the owner exports the tenant's gauges
 		return nil
 	}
-	return cmp.Or(ex.byAge(ctx), ex.bySize(ctx))
+	return cmp.Or(ex.byAge(ctx), ex.bySize(ctx), ex.releaseRecords(ctx))
 }
 
 // byAge deletes the objects of blocks whose grace period has passed, and then removes expired blocks from

@@ -87,6 +87,15 @@ func (ex *Expirer) bySize(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if ex.ID.IsLogs() {
+		old, err := ex.outlived(ctx, s, youngest)
+		if err == nil {
+			s, err = ex.expireForSize(ctx, s, old, now, "the limit that has removed their spans")
+		}
+		if err != nil {
+			return err
+		}
+	}
 	if limit > 0 {
 		blocks := ex.Inventory(s)
 		excess := int64(blocks.Totals().Bytes) - limit
@@ -145,6 +154,9 @@ func (ex *Expirer) reportSize(s *manifest.State, diskIsFull bool, now time.Time)
 		}
 	}
 	ex.retention.Store(int64(resulting))
+	if ex.ID.IsLogs() { // the gauges and their alerts are about spans
+		return
+	}
 	ex.Metrics.Retention.WithLabelValues(string(ex.ID)).Set(secondsOrForever(resulting))
 	ex.Metrics.ConfiguredRetention.WithLabelValues(string(ex.ID)).Set(secondsOrForever(configured))
 	ex.Metrics.Excess.WithLabelValues(string(ex.ID)).Set(float64(ex.lacking))

@@ -16,6 +16,7 @@ type Metrics struct {
 	Compared, LeftOpen, Corrections, Upgraded        prometheus.Counter
 	Failures                                         *prometheus.CounterVec
 	OldestSpan, BlockBytes, BlockSpans               *prometheus.GaugeVec
+	OldestRecord, RecordBytes, Records               *prometheus.GaugeVec
 	ExpiredForSize                                   prometheus.Counter
 	Retention, ConfiguredRetention, Excess, DiskFull *prometheus.GaugeVec
 	OthersExcess                                     *prometheus.GaugeVec
@@ -55,6 +56,9 @@ func newMetrics(reg prometheus.Registerer) *Metrics {
 	vector := func(name, help string, labels ...string) *prometheus.GaugeVec {
 		return f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_compactor_" + name, Help: help}, labels)
 	}
+	m.RecordBytes = vector("log_record_bytes", "Total size of a tenant's blocks of log records, reported by the compactor that owns them.", "tenant")
+	m.Records = vector("log_records", "Log records in a tenant's blocks, reported by the compactor that owns them.", "tenant")
+	m.OldestRecord = vector("oldest_log_record_timestamp_seconds", "Time of the oldest log record in a tenant's blocks.", "tenant")
 	m.ExpiredForSize = counter("size_expired_blocks_total", "Blocks that were removed before their retention ended, to stay within a size limit.")
 	m.Retention = vector("retention_seconds", "The retention that results for a tenant from the limits on age and size. It is reported only if a size limit applies.", "tenant")
 	m.ConfiguredRetention = vector("configured_retention_seconds", "A tenant's retention by age, or +Inf. It is reported only if a size limit applies.", "tenant")
@@ -74,18 +78,28 @@ func newMetrics(reg prometheus.Registerer) *Metrics {
 
 // Stored updates the gauges that describe a tenant's blocks.
 func (m *Metrics) Stored(id tenant.ID, t inventory.Totals) {
-	m.BlockBytes.WithLabelValues(string(id)).Set(float64(t.Bytes))
-	m.BlockSpans.WithLabelValues(string(id)).Set(float64(t.Spans))
+	bytes, rows, oldest := m.storedGauges(id)
+	name := string(id.Owner())
+	bytes.WithLabelValues(name).Set(float64(t.Bytes))
+	rows.WithLabelValues(name).Set(float64(t.Spans))
 	if t.FirstStart == 0 {
-		m.OldestSpan.DeleteLabelValues(string(id))
+		oldest.DeleteLabelValues(name)
 		return
 	}
-	m.OldestSpan.WithLabelValues(string(id)).Set(float64(t.FirstStart) / 1e9)
+	oldest.WithLabelValues(name).Set(float64(t.FirstStart) / 1e9)
+}
+
+// storedGauges returns those of spans, or for a companion those of log records. Both name the tenant.
+func (m *Metrics) storedGauges(id tenant.ID) (bytes, rows, oldest *prometheus.GaugeVec) {
+	if id.IsLogs() {
+		return m.RecordBytes, m.Records, m.OldestRecord
+	}
+	return m.BlockBytes, m.BlockSpans, m.OldestSpan
 }
 
 // SetDue records how many of a tenant's blocks wait for thinning.
 func (m *Metrics) SetDue(id tenant.ID, p *retention.Policy, blocks int) {
-	if p.Shortest() == p.Longest() {
+	if p.Shortest() == p.Longest() || id.IsLogs() {
 		m.ThinningDue.DeleteLabelValues(string(id))
 	} else {
 		m.ThinningDue.WithLabelValues(string(id)).Set(float64(blocks))
@@ -94,7 +108,11 @@ func (m *Metrics) SetDue(id tenant.ID, p *retention.Policy, blocks int) {
 
 // Forget deletes the gauges of a tenant that another compactor owns.
 func (m *Metrics) Forget(id tenant.ID) {
-	for _, g := range []*prometheus.GaugeVec{m.OldestSpan, m.BlockBytes, m.BlockSpans, m.Retention, m.ConfiguredRetention, m.Excess, m.RulesPending, m.ThinningDue} {
+	bytes, rows, oldest := m.storedGauges(id)
+	for _, g := range []*prometheus.GaugeVec{bytes, rows, oldest} {
+		g.DeleteLabelValues(string(id.Owner()))
+	}
+	for _, g := range []*prometheus.GaugeVec{m.Retention, m.ConfiguredRetention, m.Excess, m.RulesPending, m.ThinningDue} {
 		g.DeleteLabelValues(string(id))
 	}
 }

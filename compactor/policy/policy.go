@@ -33,20 +33,10 @@ func New(t *job.Tenant) *Keeper { return &Keeper{Tenant: t, updating: make(job.L
 
 // configured returns the rules as they are in the configuration.
 func (k *Keeper) configured() retention.Rules {
-	if k.ID.IsLogs() {
-		return k.ofCompanion()
+	if k.ID.IsLogs() { // log records are judged whenever spans are, and leave no rollups
+		return retention.Rules{List: k.RulesFile.Of(k.ID.Owner())}
 	}
 	return retention.Rules{List: k.RulesFile.Of(k.ID), Rollups: k.Config.RollupRetentionOf(k.ID)}
-}
-
-// ofCompanion returns the rules for log records. The queries of the tenant's rules are about spans, so one rule
-// keeps all records as long as any trace may be kept.
-func (k *Keeper) ofCompanion() retention.Rules {
-	owner := retention.Policy{Default: k.byDefault(), Lists: []retention.Rules{{List: k.RulesFile.Of(k.ID.Owner())}}}
-	if owner.Longest() == owner.Default {
-		return retention.Rules{}
-	}
-	return retention.Rules{List: []retention.Rule{{Name: "log records", Query: "{}", Retention: owner.Longest(), Share: retention.All}}}
 }
 
 // byDefault returns the retention of the traces that match no rule.
@@ -133,7 +123,7 @@ func (k *Keeper) updateHistory(ctx context.Context, clock storeclock.Reading) (*
 		return &next, nil
 	}
 	k.warned = time.Time{}
-	if len(next.Earlier) == 0 {
+	if len(next.Earlier) == 0 && !k.ID.IsLogs() {
 		k.Logger.Info("the configured retention rules are in effect", "tenant", k.ID, "rules", len(rules.List))
 	}
 	return &next, nil
@@ -141,7 +131,7 @@ func (k *Keeper) updateHistory(ctx context.Context, clock storeclock.Reading) (*
 
 // reportPending warns of shorter rules that are not in effect yet. h may be nil.
 func (k *Keeper) reportPending(h *retention.History) {
-	if h == nil || len(h.Earlier) == 0 {
+	if h == nil || len(h.Earlier) == 0 || k.ID.IsLogs() {
 		k.Metrics.RulesPending.DeleteLabelValues(string(k.ID))
 		return
 	}

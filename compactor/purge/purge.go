@@ -79,6 +79,7 @@ func (pg *Purger) Advance(ctx context.Context) error {
 		pg.deletions, pg.rounds, pg.version = nil, nil, 0
 		return nil
 	}
+	errs := []error{pg.catchUp(ctx)}
 	age := pg.MaxManifestAge()
 	if pg.Purge.Expected {
 		age = min(age, max(noticeWithin, time.Since(pg.Seen().Notified)))
@@ -91,7 +92,7 @@ func (pg *Purger) Advance(ctx context.Context) error {
 		pg.WakeMerges()
 	}
 	pg.version = s.Version
-	errs := []error{pg.startRound(ctx, s)}
+	errs = append(errs, pg.startRound(ctx, s))
 	for _, r := range pg.rounds {
 		errs = append(errs, r.advance(ctx))
 	}
@@ -105,7 +106,7 @@ func (pg *Purger) publish() {
 	defer pg.mu.Unlock()
 	pg.active, pg.open = len(pg.deletions)+len(pg.rounds) > 0, nil
 	for _, d := range pg.deletions {
-		if d.record != nil && d.record.State.Open() {
+		if d.record != nil && d.record.State.Open() && (!pg.ID.IsLogs() || d.record.Belated) { // other twins would count twice
 			pg.open = append(pg.open, d.record)
 		}
 	}
@@ -172,7 +173,7 @@ func (pg *Purger) startRound(ctx context.Context, s *manifest.State) error {
 		if d.settled && !large || d.inRound || pg.Now().Before(d.next) || len(r.deletions) == maxRoundRecords {
 			continue
 		}
-		record, err := deletion.Get(ctx, pg.Store, pg.ID, t.ID)
+		record, err := pg.read(ctx, t.ID)
 		d.next = pg.Now().Add(pauseAfter(pg.Now().Sub(d.seen)))
 		switch {
 		case errors.Is(err, backend.ErrNotFound): // merges still apply the tombstone

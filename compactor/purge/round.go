@@ -125,6 +125,10 @@ func (r *round) attempt(ctx context.Context) (waitingFor []string, err error) {
 		if _, waitingFor, err = r.unappliedBlocks(ctx); err != nil || len(waitingFor) > 0 {
 			return waitingFor, err
 		}
+		waitingFor, err = r.awaitRecords(ctx)
+		if err != nil || len(waitingFor) > 0 {
+			return waitingFor, err
+		}
 		return nil, r.finish(ctx)
 	}
 	return nil, nil
@@ -260,7 +264,7 @@ func (r *round) readCounts(ctx context.Context) error {
 // reread reads the current records.
 func (r *round) reread(ctx context.Context) error {
 	for _, d := range r.deletions {
-		record, err := deletion.Get(ctx, r.pg.Store, r.pg.ID, d.record.ID)
+		record, err := r.pg.read(ctx, d.record.ID)
 		if err != nil {
 			return err
 		}
@@ -326,7 +330,7 @@ func (r *round) finish(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if wasOpen && d.record.State == deletion.Finished {
+		if wasOpen && d.record.State == deletion.Finished && !pg.ID.IsLogs() {
 			pg.Logger.Info("deletion finished", "tenant", r.pg.ID, "deletion", d.record.ID, "blocks", d.record.Purge.Blocks, "took", d.record.Finished.Sub(d.record.Created).Round(time.Second))
 		}
 	}

@@ -58,9 +58,11 @@ func (p *Progress) Track(id tenant.ID, j *plan.Job, run func() (*block.Merged, e
 		counts := p.env.Metrics
 		counts.Merges.Inc()
 		counts.Blocks.Add(float64(m.Inputs))
-		counts.Spans.Add(float64(m.Spans))
-		counts.Equal.Add(float64(done.Equal))
-		counts.Hidden.Add(float64(done.Hidden))
+		if !m.Tenant.IsLogs() {
+			counts.Spans.Add(float64(m.Spans))
+			counts.Equal.Add(float64(done.Equal))
+			counts.Hidden.Add(float64(done.Hidden))
+		}
 		counts.Seconds.Observe(m.Seconds)
 	}
 	p.mu.Lock()

@@ -39,7 +39,7 @@ func (sw *Sweeper) ExpiredTombstones(ctx context.Context, s *manifest.State, ret
 		for i := 0; i < len(s.Blocks) && !needed; i++ {
 			needed = s.Blocks[i].AppliedTombstones < m.Seq && s.Blocks[i].Committed < end.UnixNano()
 		}
-		if needed {
+		if needed || sw.ownerMayHave(ctx, m.ID) {
 			continue
 		}
 		// The ID has the time of a machine, whose clock may have been behind.
@@ -53,6 +53,15 @@ func (sw *Sweeper) ExpiredTombstones(ctx context.Context, s *manifest.State, ret
 		}
 	}
 	return out
+}
+
+// ownerMayHave reports whether a companion's tombstone would be made again from that of its tenant.
+func (sw *Sweeper) ownerMayHave(ctx context.Context, id ulid.ULID) bool {
+	if !sw.ID.IsLogs() {
+		return false
+	}
+	owner, err := sw.Manifests.Read(ctx, sw.ID.Owner(), time.Hour)
+	return err != nil || owner.Tombstone(id) != nil
 }
 
 // sweepTombstones deletes the trace IDs and the backups of tombstones that expired at least an hour ago, so

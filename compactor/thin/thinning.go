@@ -24,6 +24,12 @@ func (th *Thinner) Thin(ctx context.Context, s *manifest.State, order retention.
 		return nil, err
 	}
 	defer cache.Close()
+	if th.ID.IsLogs() {
+		order.Owner, err = th.Manifests.Read(ctx, th.ID.Owner(), 0)
+		if err != nil {
+			return nil, err
+		}
+	}
 	format := max(th.Writes().Block, job.FirstFormatWithThinning)
 	ctx = derived.NewContext(ctx, th.Rules(th.ID).ForFormat(format))
 	budget := memory.NewForRequests(setting.Bytes(memory.Fit(thinBytes)), "memory_limit_bytes", nil, nil)
@@ -45,6 +51,10 @@ func (th *Thinner) Thin(ctx context.Context, s *manifest.State, order retention.
 	}
 	if err := t.commitWithRollups(ctx); err != nil {
 		return nil, err
+	}
+	if th.ID.IsLogs() {
+		th.Logger.Info("the log records of traces that are no longer stored were removed", "tenant", th.ID.Owner(), "blocks", len(t.Inputs), "kept_records", t.sum.Spans)
+		return &t.sum, nil
 	}
 	th.Metrics.ThinnedSpans.Add(float64(t.sum.Removed))
 	th.Metrics.ThinningRewrote.Add(float64(t.sum.Spans))
@@ -134,6 +144,9 @@ func (t *thinning) rebase(ctx context.Context) error {
 }
 
 func (t *thinning) writeRollups(ctx context.Context) error {
+	if t.th.ID.IsLogs() {
+		return nil
+	}
 	removed := t.operations.WithEdges(byPart(t.loss.Edges, t.Inputs))
 	record := &block.Thinning{Share: retention.All, Weight: 1, At: t.order.Policy.LastEnded(t.order.Now.Sub(retention.HourOf(t.order.Blocks[0])))}
 	return t.add(ctx, nil, t.Inputs, block.MergeOptions{Level: int(levelOf(t.Inputs)), Removed: removed, Thinning: record})

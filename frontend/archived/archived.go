@@ -37,9 +37,11 @@ type Options struct {
 	// Store is nil if the process has no store.
 	Store *archive.Store
 	// Ready explains to users why the store cannot be used, or not yet. It returns nil otherwise.
-	Ready      func() error
-	Logger     *slog.Logger
-	Registerer prometheus.Registerer // may be nil
+	Ready func() error
+	// ReadsRecords, if not nil, reports whether every process knows log records.
+	ReadsRecords func() bool
+	Logger       *slog.Logger
+	Registerer   prometheus.Registerer // may be nil
 }
 
 // Service is a querier whose lookups by ID include the archive. It is safe for concurrent use.
@@ -113,9 +115,27 @@ func (s *Service) Add(ctx context.Context, t tenant.ID, id trace.ID, by, reason 
 	if errors.Is(err, archive.ErrNoTrace) {
 		return e, c, frontend.NotFoundError(&c)
 	} else if err == nil {
+		c.AddFailed(s.addRecords(ctx, t, id, note.At))
 		s.o.Logger.Info("trace archived", "tenant", t, "trace", e.TraceID, "spans", e.Spans, "by", note.By)
 	}
 	return e, c, withStatus(err)
+}
+
+// addRecords archives the log records of an archived trace, and returns what it could not read. Records that it
+// misses are added like late spans.
+func (s *Service) addRecords(ctx context.Context, t tenant.ID, id trace.ID, at int64) []storage.FailedSource {
+	if s.o.ReadsRecords == nil || !s.o.ReadsRecords() {
+		return nil
+	}
+	var c storage.Completeness
+	_, err := s.o.Store.Add(ctx, t.Logs(), id, archive.Note{At: at}, func(ctx context.Context) (stored *trace.Trace, err error) {
+		stored, c, err = s.blocks.Trace(ctx, t.Logs(), id, storage.TimeRange{})
+		return stored, err
+	})
+	if err != nil && !errors.Is(err, archive.ErrNoTrace) {
+		return append(c.Failed, storage.Failure("log records", err))
+	}
+	return c.Failed
 }
 
 // Archive is Add as a frontend.ArchiveFunc.

@@ -67,6 +67,9 @@ type Removed struct {
 	LateSpans uint64 `json:"lateSpans,omitempty"`
 	// Blocks counts the blocks that were rewritten.
 	Blocks int `json:"blocks"`
+	// LogRecords and LogBlocks are Spans and Blocks for log records. They are set when the deletion is finished.
+	LogRecords uint64 `json:"logRecords,omitempty"`
+	LogBlocks  int    `json:"logBlocks,omitempty"`
 }
 
 // List is the response of GET /api/clew/deletions.
@@ -93,7 +96,7 @@ func ReceiptOf(r *deletion.Record, now time.Time) *Receipt {
 		Now: r.Now, Overdue: r.State.Open() && !r.DryRun && now.After(r.Deadline), Error: r.Error,
 		Matched: Matched{Traces: m.Traces, Estimated: m.Estimated, Sample: m.Sample, Progress: 1, Spans: m.Spans, Blocks: m.Blocks, Bytes: m.Bytes,
 			Rollups: m.Rollups.Changed, RollupSpans: m.Rollups.Spans},
-		Removed:    Removed{Spans: r.Purge.Spans, LateSpans: r.Purge.LateSpans, Blocks: r.Purge.Blocks},
+		Removed:    Removed{Spans: r.Purge.Spans, LateSpans: r.Purge.LateSpans, Blocks: r.Purge.Blocks, LogRecords: r.Purge.Records, LogBlocks: r.Purge.RecordBlocks},
 		WaitingFor: m.WaitingFor, Notes: slices.Concat(m.Notes, r.Purge.Notes), Unreachable: r.Unreachable,
 	}
 	if r.NeedsPurge() {
@@ -113,7 +116,7 @@ func ReceiptOf(r *deletion.Record, now time.Time) *Receipt {
 	if r.DeletesTenant() && m.Estimated && !r.DryRun {
 		out.Notes = append([]string{"All blocks were deleted. Late spans stay out only for the tenant's newest traces."}, out.Notes...)
 	}
-	if r.Attribute != "" && r.State == deletion.Finished && !r.DryRun && r.Purge.Blocks == 0 {
+	if r.Attribute != "" && r.State == deletion.Finished && !r.DryRun && r.Purge.Blocks+r.Purge.RecordBlocks == 0 {
 		out.Notes = append([]string{"No block had this attribute in the selected traces, or an earlier deletion has removed it. Check its key and its scope."}, out.Notes...)
 	}
 	if r.State != deletion.Failed && r.State != deletion.Canceled {

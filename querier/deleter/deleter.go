@@ -6,6 +6,7 @@
 //	job.go           takes one request from the state Matching to the next
 //	match.go         finds its traces, and saves the progress
 //	tenant.go        deletes all blocks of a tenant
+//	records.go       does the same for its log records
 //	preview.go       tells a dry run what else would go
 //	rollups.go       finds its rows in the rollups of spans that retention rules have removed
 //	rollup_query.go  evaluates a query on those rows
@@ -75,6 +76,8 @@ type Options struct {
 	Also func(ctx context.Context, id tenant.ID, query string, start, end uint64) ([]trace.ID, error)
 	// Archived, if not nil, lists the traces of those places.
 	Archived func(context.Context, tenant.ID) ([]trace.ID, error)
+	// ReadsRecords, if not nil, reports whether every process knows log records.
+	ReadsRecords func() bool
 	// Previews describe, for a dry run, the places that other components keep.
 	Previews []deletion.Preview
 	// Retention, if not nil, returns the retention rules of a tenant, for the dry run of a redaction.
@@ -260,7 +263,7 @@ func (d *Deleter) scanRegularly(ctx context.Context) {
 }
 
 func (d *Deleter) scan(ctx context.Context) error {
-	tenants, err := d.o.Manifests.TenantsAndCompanions(ctx)
+	tenants, err := d.o.Manifests.Tenants(ctx)
 	for i := 0; i < len(tenants) && err == nil; i++ {
 		_, err = d.scanTenant(ctx, tenants[i])
 	}

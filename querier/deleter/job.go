@@ -236,7 +236,10 @@ func (j *job) commit(ctx context.Context, add manifest.AddTombstone) (*manifest.
 	failpoint.Reach("deletion-matched")
 	s, err := j.o.Manifests.AddTombstone(ctx, j.tenant, add)
 	failpoint.Reach("deletion-committed")
-	return s, err
+	if err != nil {
+		return nil, err
+	}
+	return s, j.follow(ctx)
 }
 
 // hide waits until every process knows the tombstone, and hands the request over to the compactor.

@@ -25,7 +25,7 @@ const previewTimeout = 15 * time.Second
 // preview returns what the deletion of a dry run would do besides removing the matched spans, and the places that
 // could not tell. someUnread means that matching could not read all sources.
 func (j *job) preview(ctx context.Context, someUnread bool) (notes, unread []string) {
-	own := []deletion.Preview{{Place: "retention rules", Notes: j.previewRetention}, {Place: "rollups", Notes: j.previewRollups},
+	own := []deletion.Preview{{Place: "log records", Notes: j.previewRecords}, {Place: "retention rules", Notes: j.previewRetention}, {Place: "rollups", Notes: j.previewRollups},
 		{Place: "the quarantine", Notes: j.previewQuarantine}}
 	for _, p := range slices.Concat(j.o.Previews, own) {
 		limited, cancel := context.WithTimeout(ctx, previewTimeout)

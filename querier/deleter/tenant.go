@@ -1,11 +1,13 @@
 package deleter
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
 
 	"github.com/clewtrace/clew/querier/search"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
 )
@@ -35,12 +37,14 @@ func (j *job) matchAll(ctx context.Context) error {
 		if err := j.deleteDocuments(ctx); err != nil {
 			return err
 		}
+		before := storage.TimeRange{End: uint64(j.record.Created.UnixNano())}
 		if !j.record.Match.Complete { // an ingester was missing; its later spans must stay
-			err = j.matchQuery(ctx, everyTrace, 0, uint64(j.record.Created.UnixNano()))
+			err = j.matchQuery(ctx, everyTrace, 0, before.End)
 		}
-		return j.commitAfter(ctx, err)
+		return j.commitAfter(ctx, cmp.Or(err, j.listRecentRecords(ctx, before)))
 	}
 	searchErr := j.listRecent(ctx, s)
+	searchErr = cmp.Or(searchErr, j.listRecentRecords(ctx, storage.TimeRange{}))
 	switch {
 	case j.record.DryRun || searchErr != nil && !errors.As(searchErr, new(incomplete)):
 		return j.commitAfter(ctx, searchErr)

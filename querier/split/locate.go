@@ -29,6 +29,26 @@ func (f *Finder) Locate(ctx context.Context, list []Trace) error {
 	return f.addFragments(ctx, list, found)
 }
 
+// nowhere is the source of a trace that was not found in the snapshot.
+const nowhere = -1
+
+// EachHolder calls yield with the index of each of some ascending traces, and each source that has spans of it.
+func (f *Finder) EachHolder(ctx context.Context, ids []trace.ID, yield func(k int, source int32)) error {
+	list := make([]Trace, len(ids))
+	for k, id := range ids {
+		list[k] = Trace{ID: id, Found: Fragment{Source: nowhere}}
+	}
+	asks, err := f.whomToAsk(ctx, list)
+	if err != nil {
+		return err
+	}
+	found, err := f.ask(ctx, list, asks)
+	for i := range found {
+		yield(int(found[i].trace), found[i].Source)
+	}
+	return err
+}
+
 // whomToAsk returns, for each source, the indexes in list of the traces that it may have.
 func (f *Finder) whomToAsk(ctx context.Context, list []Trace) ([][]int32, error) {
 	s, hasIndex := f.s, f.loadIndex(ctx)
@@ -88,7 +108,8 @@ func (f *Finder) askIndex(ctx context.Context, list []Trace, add func(source int
 		if err := check.Step(1); err != nil {
 			return nil, err
 		}
-		if hash := traceindex.Hash(&list[k].ID); f.unindexed != nil || f.indexed.Has(int(list[k].Found.Source)) {
+		hash, in := traceindex.Hash(&list[k].ID), list[k].Found.Source
+		if f.unindexed != nil || in != nowhere && f.indexed.Has(int(in)) {
 			f.EachSource(hash, func(source int32) { add(source, k) })
 		} else if unknown = append(unknown, k); f.table != nil {
 			hashes, byHash[hash] = append(hashes, hash), append(byHash[hash], k)

@@ -7,6 +7,7 @@
 //	edges.go    what the service graph loses by that
 //	links.go    the part of that loss which depends on other traces
 //	rebase.go   how other thinnings change that part
+//	records.go  which log records go with them
 //	try.go      what rules would keep
 package thin
 
@@ -65,6 +66,9 @@ const (
 
 // New returns a Judge of a tenant's blocks. budget may be nil.
 func New(blocks *blocklist.List, budget *memory.Budget, id tenant.ID) retention.Judge {
+	if id.IsLogs() {
+		return &recordsJudge{records: &Judge{blocks: blocks, budget: budget, tenant: id}, spans: &Judge{blocks: blocks, budget: budget, tenant: id.Owner()}}
+	}
 	return &Judge{blocks: blocks, budget: budget, tenant: id}
 }
 

@@ -34,7 +34,7 @@ type Config struct {
 	// those that are archived already.
 	MaxTraces int `yaml:"max_traces" min:"0" max:"10000"`
 	// MaxBytes limits the compressed size of each tenant's archive. Late spans of archived traces are kept
-	// even above it.
+	// even above it. Their log records count toward it.
 	MaxBytes setting.Bytes `yaml:"max_bytes" min:"1"`
 }
 
@@ -205,7 +205,7 @@ func (s *Store) Add(ctx context.Context, t tenant.ID, id trace.ID, note Note, fe
 		switch {
 		case whole == nil && r.old == nil:
 			return ErrNoTrace
-		case r.old == nil && len(x.Traces) >= s.cfg.MaxTraces:
+		case r.old == nil && !t.IsLogs() && len(x.Traces) >= s.cfg.MaxTraces:
 			return s.errTooMany()
 		case whole != nil && whole.WireSize() > MaxTraceBytes:
 			return tooLarge(whole.WireSize())
@@ -216,6 +216,13 @@ func (s *Store) Add(ctx context.Context, t tenant.ID, id trace.ID, note Note, fe
 			return errStale
 		case whole != nil:
 			r.more = whole.Wire()
+		}
+		if r.old == nil && !t.IsLogs() {
+			records, err := s.readIndex(ctx, t.Logs(), nil)
+			if err != nil {
+				return err
+			}
+			r.recordBytes = records.bytes()
 		}
 		out, err = s.rewrite(ctx, t, &r)
 		return err
@@ -234,7 +241,7 @@ func tooLarge(bytes int) error {
 	return fmt.Errorf("%w: it has %d bytes, and the limit is %s: download it instead", ErrTooLarge, bytes, setting.Bytes(MaxTraceBytes))
 }
 
-// Release removes a trace from the archive, and reports whether it was there. Its spans in blocks stay
+// Release removes a trace and its log records from the archive, and reports whether it was there. Its spans in blocks stay
 // until their retention ends.
 func (s *Store) Release(ctx context.Context, t tenant.ID, id trace.ID) (found bool, err error) {
 	e, err := s.Entry(ctx, t, id)
@@ -244,7 +251,7 @@ func (s *Store) Release(ctx context.Context, t tenant.ID, id trace.ID) (found bo
 	if err := s.remove(ctx, t, []Entry{*e}); err != nil {
 		return true, err
 	}
-	return true, s.sweep(ctx, t)
+	return true, errors.Join(s.sweep(ctx, t), s.ReleaseRecords(ctx, t))
 }
 
 // remove drops entries and starts a new epoch, so that sweep can delete their objects.

@@ -18,7 +18,7 @@ import (
 // logged: waiting would not repair it, and would stop retention.
 func (s *Store) KeepLateSpans(ctx context.Context, t tenant.ID, blocks []*manifest.Entry, log *slog.Logger) error {
 	tolerate := func(err error) error {
-		if errors.Is(err, ErrDamaged) || errors.Is(err, block.ErrCorrupt) || errors.Is(err, backend.ErrNotFound) {
+		if errors.Is(err, ErrDamaged) || errors.Is(err, ErrTooLarge) || errors.Is(err, block.ErrCorrupt) || errors.Is(err, backend.ErrNotFound) {
 			log.Error("cannot copy late spans into the archive, so archived traces may lack them", "tenant", t, "err", err)
 			return nil
 		} else if err != nil {
@@ -29,14 +29,15 @@ func (s *Store) KeepLateSpans(ctx context.Context, t tenant.ID, blocks []*manife
 	if len(blocks) == 0 {
 		return nil
 	}
-	x, err := s.readIndex(ctx, t, nil)
-	if err != nil || len(x.Traces) == 0 {
+	archived, err := s.readIndex(ctx, t.Owner(), nil)
+	if err != nil || len(archived.Traces) == 0 {
 		return tolerate(err)
 	}
-	ids, err := idsOf(x.Traces)
+	ids, err := idsOf(archived.Traces)
 	if err != nil {
 		return tolerate(err)
 	}
+	var x *index
 	for _, e := range blocks {
 		b, found, err := s.locate(ctx, t, e, ids)
 		if err := tolerate(err); err != nil {
@@ -97,14 +98,19 @@ func (s *Store) locate(ctx context.Context, t tenant.ID, e *manifest.Entry, ids 
 // addFragment adds the spans that a block has of a trace to the trace's entry in x.
 func (s *Store) addFragment(ctx context.Context, t tenant.ID, x *index, id trace.ID, b *block.Block) error {
 	r := rewrite{id: id, epoch: x.Epoch, old: x.entry(id.String())}
-	if r.old == nil {
+	if r.old == nil && !t.IsLogs() {
 		return nil
 	}
 	var err error
 	if r.deletions, err = s.deletions(ctx, t); err != nil {
 		return err
 	}
-	if hidden, err := r.deletions.hides(ctx, r.old); hidden {
+	if r.old == nil {
+		r.note, err = s.noteForRecords(ctx, t, id, r.deletions)
+		if r.note == nil {
+			return err
+		}
+	} else if hidden, err := r.deletions.hides(ctx, r.old); hidden {
 		return err
 	}
 	if r.more, _, err = b.Fragment(ctx, nil, id); err != nil {

@@ -104,6 +104,8 @@ type rewrite struct {
 	// note is set if a user asked for the change. Only such changes are refused at a limit.
 	note     *Note
 	keepNote bool // an existing note stays
+	// recordBytes is the size of the tenant's archived log records, which counts toward Config.MaxBytes.
+	recordBytes int64
 }
 
 // rewrite stores the union of the archived and the new spans, without deleted data. It writes no object if
@@ -203,9 +205,10 @@ func (s *Store) commit(ctx context.Context, t tenant.ID, r *rewrite, e Entry) er
 			return nil
 		case x.Epoch != r.epoch || now != before:
 			return errStale
+		case t.IsLogs():
 		case r.old == nil && len(x.Traces) >= s.cfg.MaxTraces:
 			return s.errTooMany()
-		case r.old == nil && x.bytes()+e.Bytes > int64(s.cfg.MaxBytes):
+		case r.old == nil && x.bytes()+r.recordBytes+e.Bytes > int64(s.cfg.MaxBytes):
 			return fmt.Errorf("%w: it holds %s at most: release a trace, or raise archive.max_bytes", ErrFull, s.cfg.MaxBytes)
 		}
 		x.put(e)

@@ -43,8 +43,32 @@ type Purge struct {
 	LastBlock ulid.ULID `json:"last_block,omitzero"`
 	// Erased is the value of Blocks that the last complete round has covered.
 	Erased int `json:"erased,omitempty"`
+	// RecordBlocks and Records are Blocks and Spans of the tenant's log records, when the deletion was finished.
+	RecordBlocks int    `json:"record_blocks,omitempty"`
+	Records      uint64 `json:"records,omitempty"`
 	// Notes describe other data that the deletion had to remove.
 	Notes []string `json:"notes,omitempty"`
+}
+
+// RecordsNotSearched tells users the limit of a deletion by query.
+const RecordsNotSearched = "A query does not search log records, so it misses a value that only they have, and records whose spans are not stored. Select those by trace IDs, or redact the attribute in all traces."
+
+// AddTwin adds the results of a deletion's finished twin to its record. recordsRemain says whether the tenant still
+// has blocks of log records. Calling it again changes nothing.
+func (r *Record) AddTwin(twin *Record, recordsRemain bool) {
+	p := &r.Purge
+	p.RecordBlocks, p.Records = twin.Purge.Blocks, twin.Purge.Spans
+	note := func(text string) {
+		if !slices.Contains(p.Notes, text) {
+			p.Notes = append(p.Notes, text)
+		}
+	}
+	for _, text := range twin.Purge.Notes {
+		note("Log records: " + text)
+	}
+	if r.Kind == ByQuery && recordsRemain {
+		note(RecordsNotSearched)
+	}
 }
 
 // NeedsPurge reports whether bytes remain to be removed.
@@ -61,22 +85,33 @@ func (r *Record) NeedsPurge() bool {
 type Place func(ctx context.Context, id tenant.ID, r *Record) (done bool, waitingFor string, err error)
 
 // Places is a list of places. The zero value is empty. Add must not be called once Purge may be.
-type Places struct {
-	names  []string
-	places []Place
+type Places struct{ list []namedPlace }
+
+type namedPlace struct {
+	name       string
+	purge      Place
+	hasRecords bool
 }
 
 // Add adds a place. name, such as "archive", appears in receipts.
 func (p *Places) Add(name string, place Place) {
-	p.names, p.places = append(p.names, name), append(p.places, place)
+	p.list = append(p.list, namedPlace{name, place, false})
+}
+
+// AddWithRecords is Add for a place that also holds log records. Only such places are called for companions.
+func (p *Places) AddWithRecords(name string, place Place) {
+	p.list = append(p.list, namedPlace{name, place, true})
 }
 
 // Purge calls every place for every record, and returns what they wait for. A place that fails does not keep
 // the others from being called.
 func (p *Places) Purge(ctx context.Context, id tenant.ID, records []*Record) (waitingFor []string) {
-	for i, place := range p.places {
+	for _, place := range p.list {
+		if id.IsLogs() && !place.hasRecords {
+			continue
+		}
 		for _, r := range records {
-			done, reason, err := place(ctx, id, r)
+			done, reason, err := place.purge(ctx, id, r)
 			if err != nil {
 				reason = err.Error()
 			} else if done {
@@ -84,7 +119,7 @@ func (p *Places) Purge(ctx context.Context, id tenant.ID, records []*Record) (wa
 			} else if reason == "" {
 				reason = "not done yet"
 			}
-			if line := fmt.Sprintf("%s: %s", p.names[i], reason); !slices.Contains(waitingFor, line) {
+			if line := fmt.Sprintf("%s: %s", place.name, reason); !slices.Contains(waitingFor, line) {
 				waitingFor = append(waitingFor, line)
 			}
 			break

@@ -12,6 +12,7 @@
 //	record.go   the record
 //	records.go  reads and writes records
 //	preview.go  lets a dry run say what else the deletion would change
+//	follow.go   applies a deletion to the tenant's log records
 //	secret.go   keeps the values of a query out of receipts and logs
 //	run.go      the object that holds up to a million trace IDs
 //	builder.go  writes a set of trace IDs of any size
@@ -94,6 +95,8 @@ type Record struct {
 	Purge  Purge `json:"purge"`
 	// Unreachable names the places that may hold the data and that Clew cannot change.
 	Unreachable []string `json:"unreachable,omitempty"`
+	// Belated marks a twin (see Follow) that was made after its deletion had finished. No receipt waits for it.
+	Belated bool `json:"belated,omitempty"`
 }
 
 // Match is the progress and the result of matching.

@@ -108,8 +108,7 @@ func Get(ctx context.Context, store backend.Store, id tenant.ID, deletion ulid.U
 	})
 }
 
-// withRecord calls use for each place where a record can be, until it exists there.
-func withRecord(id tenant.ID, deletion ulid.ULID, use func(document.Doc[*Record]) (document.Version[*Record], error)) (*Record, error) {
+func recordDoc(id tenant.ID, folder string, deletion ulid.ULID) document.Doc[*Record] {
 	decode := func(b []byte) (*Record, error) {
 		r, err := decodeRecord(b)
 		if err == nil && (r.Tenant != id || r.ID != deletion) {
@@ -120,8 +119,13 @@ func withRecord(id tenant.ID, deletion ulid.ULID, use func(document.Doc[*Record]
 		}
 		return r, nil
 	}
+	return document.Doc[*Record]{Key: keyOf(id, folder, deletion), Encode: (*Record).encode, Decode: decode, Retry: recordRetry}
+}
+
+// withRecord calls use for each place where a record can be, until it exists there.
+func withRecord(id tenant.ID, deletion ulid.ULID, use func(document.Doc[*Record]) (document.Version[*Record], error)) (*Record, error) {
 	for _, folder := range []string{recordsFolder, dryRunsFolder} {
-		v, err := use(document.Doc[*Record]{Key: keyOf(id, folder, deletion), Encode: (*Record).encode, Decode: decode, Retry: recordRetry})
+		v, err := use(recordDoc(id, folder, deletion))
 		if err != nil || v.Exists {
 			return v.Value, err
 		}

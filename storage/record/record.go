@@ -11,6 +11,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -70,4 +71,13 @@ func List(stored *trace.Trace) []Record {
 		return cmp.Or(cmp.Compare(a.Time, b.Time), slices.Compare(a.id[:], b.id[:]))
 	})
 	return list
+}
+
+// Describe names a tenant for people. A companion appears as the log records of its tenant, so that nobody takes it
+// for a tenant, or its rows for spans.
+func Describe(id tenant.ID) string {
+	if id.IsLogs() {
+		return string(id.Owner()) + " (log records)"
+	}
+	return string(id)
 }

@@ -100,6 +100,8 @@ type Job struct {
 	// Blocks are due, and have the same HourOf. Select adds blocks that are not younger if they have parts
 	// of the traces that end. It may leave all but the first block to a later job.
 	Blocks []*manifest.Entry
+	// Owner is the newest manifest of the tenant whose log records the blocks hold. It is nil for spans.
+	Owner *manifest.State
 	// Alone forbids Select to add blocks, because other compactors are thinning them.
 	Alone bool
 	// LinkBytes limits the memory for the span links that lead into and out of the blocks.

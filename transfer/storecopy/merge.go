@@ -7,6 +7,7 @@ import (
 	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/record"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -61,7 +62,7 @@ func (j *job) eachTenant(ctx context.Context, do func(*tenantMerge, context.Cont
 			err = do(m, ctx)
 		}
 		if err != nil {
-			return fmt.Errorf("tenant %s: %w", id, err)
+			return fmt.Errorf("tenant %s: %w", record.Describe(id), err)
 		}
 	}
 	return nil
@@ -107,7 +108,10 @@ func (m *tenantMerge) run(ctx context.Context) error {
 func (j *job) omitOf(id tenant.ID, cause Cause, format string, args ...any) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.omitted = append(j.omitted, Omission{id, cause, fmt.Sprintf(format, args...)})
+	if id.IsLogs() {
+		format = "log records: " + format
+	}
+	j.omitted = append(j.omitted, Omission{id.Owner(), cause, fmt.Sprintf(format, args...)})
 }
 
 func (m *tenantMerge) omit(cause Cause, format string, args ...any) {

@@ -214,7 +214,9 @@ func (m *tenantMerge) mergeTombstones(ctx context.Context) error {
 		if _, err := m.lists.AddTombstone(ctx, m.id, add); err != nil {
 			return err
 		}
-		m.deletions++
+		if !m.id.IsLogs() { // a twin is no deletion of its own
+			m.deletions++
+		}
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/record"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -26,7 +27,7 @@ func (p *Process) blocksPage(r *http.Request) (*status.View, error) {
 	sort.Slice(data, func(i, j int) bool { return data[i].Tenant < data[j].Tenant })
 	table := &status.Table{Columns: []string{"Tenant", "Blocks", "Spans", "Size"}, Empty: "There are no blocks yet."}
 	for _, t := range data {
-		table.Rows = append(table.Rows, []status.Cell{status.Link(string(t.Tenant), "blocks?tenant="+url.QueryEscape(string(t.Tenant))),
+		table.Rows = append(table.Rows, []status.Cell{status.Link(record.Describe(t.Tenant), "blocks?tenant="+url.QueryEscape(string(t.Tenant))),
 			status.Count(t.Blocks), status.Count(t.Spans), status.Bytes(t.Bytes)})
 	}
 	return &status.View{Data: data, Sections: []status.Section{{Table: table}}}, nil
@@ -54,7 +55,7 @@ const (
 // tenantBlocksPage lists a tenant's blocks, newest first. The parameters limit and before (a block ID)
 // select the page.
 func (p *Process) tenantBlocksPage(ctx context.Context, q url.Values) (*status.View, error) {
-	id, err := tenant.Parse(q.Get("tenant"))
+	id, err := tenant.ParseStored(q.Get("tenant"))
 	if err != nil {
 		return nil, badParameter("tenant", err)
 	}

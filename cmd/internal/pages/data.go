@@ -8,6 +8,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/record"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -103,7 +104,7 @@ func (p *Process) livePage(*http.Request) (*status.View, error) {
 	table := &status.Table{Columns: []string{"Tenant", "Spans", "Memory", "Open heads", "Sealed heads"}, Empty: "All spans are in blocks."}
 	for _, t := range st.Tenants {
 		data.Tenants = append(data.Tenants, row{t.Tenant, t.Spans, t.Bytes, t.Heads - t.Sealed, t.Sealed})
-		table.Rows = append(table.Rows, []status.Cell{status.Code(string(t.Tenant)), status.Count(t.Spans), status.Bytes(t.Bytes), status.Count(t.Heads - t.Sealed), status.Count(t.Sealed)})
+		table.Rows = append(table.Rows, []status.Cell{status.Code(record.Describe(t.Tenant)), status.Count(t.Spans), status.Bytes(t.Bytes), status.Count(t.Heads - t.Sealed), status.Count(t.Sealed)})
 	}
 	return &status.View{Data: data, Sections: []status.Section{
 		{Facts: []status.Fact{

@@ -4,6 +4,7 @@ package rollback
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -86,12 +87,12 @@ func (c *Checker) Check(ctx context.Context) ([]Finding, error) {
 		if c.Includes != nil && !c.Includes(id) {
 			continue
 		}
+		check := c.checkTenant
 		if id.IsLogs() && !c.Release.HasLogRecords() {
-			byTenant[i] = []Finding{recordsInStore(id)}
-			continue
+			check = c.checkIgnoredRecords
 		}
 		g.Go(func() (err error) {
-			byTenant[i], err = c.checkTenant(groupCtx, id)
+			byTenant[i], err = check(groupCtx, id)
 			if err != nil {
 				return fmt.Errorf("tenant %s: %w", id, err)
 			}
@@ -153,9 +154,26 @@ func RecordsInWAL(companion tenant.ID) Finding {
 		Remedy:  "Run this version with storage.block_format set, which refuses new records. POST to /flush, and wait until clew inspect wal no longer lists " + string(companion) + "."}
 }
 
-// recordsInStore returns the finding for a companion's folder, which the release ignores.
-func recordsInStore(companion tenant.ID) Finding {
-	return Finding{Kind: LogRecords, Tenant: companion.Owner(),
-		Problem: "The tenant has log records. The release does not show them, and neither its retention nor its deletions remove them.",
-		Remedy:  "Unless you will upgrade again soon, delete the folder " + string(companion) + " from the store after the rollback."}
+// checkIgnoredRecords checks a companion's folder, which the release ignores. A deletion makes one even for a
+// tenant without log records.
+func (c *Checker) checkIgnoredRecords(ctx context.Context, companion tenant.ID) ([]Finding, error) {
+	hasRecords := false
+	for _, folder := range []string{"/blocks/", "/archive/"} {
+		err := c.Store.List(ctx, string(companion)+folder, func(backend.Object) error {
+			hasRecords = true
+			return errEnough
+		})
+		if err != nil && !errors.Is(err, errEnough) {
+			return nil, err
+		}
+	}
+	if !hasRecords {
+		return nil, nil
+	}
+	return []Finding{{Kind: LogRecords, Tenant: companion.Owner(),
+		Problem: "The tenant has log records. The release does not show them, and its retention and its deletions reach them only after the next upgrade.",
+		Remedy:  "Unless you will upgrade again soon, delete the folder " + string(companion) + " from the store after the rollback."}}, nil
 }
+
+// errEnough ends a listing.
+var errEnough = errors.New("enough")

@@ -5,6 +5,7 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/internal/plural"
+	"github.com/clewtrace/clew/storage/record"
 )
 
 func (r *StoreReport) sections() []status.Section {
@@ -15,7 +16,7 @@ func (r *StoreReport) sections() []status.Section {
 	}
 	tenants := &status.Table{Columns: []string{"Tenant", "Blocks", "Spans", "Size", "Removed", "Not in manifest", "Oldest span"}, Empty: "No tenants."}
 	for _, t := range r.Tenants {
-		tenants.Rows = append(tenants.Rows, []status.Cell{status.Code(string(t.Tenant)), status.Count(t.Live.Blocks), status.Count(t.Spans), status.Bytes(t.Live.Bytes),
+		tenants.Rows = append(tenants.Rows, []status.Cell{status.Code(record.Describe(t.Tenant)), status.Count(t.Live.Blocks), status.Count(t.Spans), status.Bytes(t.Live.Bytes),
 			t.Removed.cell(), t.Unlisted.cell(), status.Time(t.OldestSpan)})
 	}
 	out := []status.Section{{Facts: facts}, {Table: tenants}}
@@ -26,7 +27,7 @@ func (r *StoreReport) sections() []status.Section {
 			if b.Whole {
 				state = "whole"
 			}
-			t.Rows = append(t.Rows, []status.Cell{status.Code(b.Block.String()), status.Code(string(b.Tenant)), status.Bytes(b.Bytes), status.Time(b.Modified), status.Text(state)})
+			t.Rows = append(t.Rows, []status.Cell{status.Code(b.Block.String()), status.Code(record.Describe(b.Tenant)), status.Bytes(b.Bytes), status.Time(b.Modified), status.Text(state)})
 		}
 		out = append(out, status.Section{Table: t})
 	}

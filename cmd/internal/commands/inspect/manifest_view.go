@@ -5,6 +5,7 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/internal/plural"
+	"github.com/clewtrace/clew/storage/record"
 )
 
 // view shows one row for each tenant, or the details of the tenant that of names.
@@ -15,7 +16,7 @@ func (r ManifestsReport) view(of string) *status.View {
 	t := &status.Table{Columns: []string{"Tenant", "Version", "Blocks", "Spans", "Size", "Removed", "Pins", "Root", "Chunks"}, Empty: "No tenants."}
 	var damage []string
 	for _, m := range r {
-		t.Rows = append(t.Rows, []status.Cell{status.Code(string(m.Tenant)), status.Count(m.Version), status.Count(len(m.Blocks)), status.Count(m.Spans), status.Bytes(m.Bytes),
+		t.Rows = append(t.Rows, []status.Cell{status.Code(record.Describe(m.Tenant)), status.Count(m.Version), status.Count(len(m.Blocks)), status.Count(m.Spans), status.Bytes(m.Bytes),
 			status.Count(len(m.Removed)), status.Count(len(m.Pins)), status.Bytes(m.RootBytes), status.Count(m.Chunks)})
 		for _, d := range m.Damage {
 			damage = append(damage, string(m.Tenant)+": "+d)
@@ -26,7 +27,7 @@ func (r ManifestsReport) view(of string) *status.View {
 
 func (m *manifestReport) sections() []status.Section {
 	facts := []status.Fact{
-		{Name: "Tenant", Value: status.Text(fmt.Sprintf("%s, version %s", m.Tenant, status.Count(m.Version).Text))},
+		{Name: "Tenant", Value: status.Text(fmt.Sprintf("%s, version %s", record.Describe(m.Tenant), status.Count(m.Version).Text))},
 		{Name: "Blocks", Value: status.Text(fmt.Sprintf("%s of %s, %s", status.Count(len(m.Blocks)).Text, plural.Of(m.Spans, "span"), status.Bytes(m.Bytes).Text))},
 		{Name: "Manifest", Value: status.Text(fmt.Sprintf("root of %s, %s of %s", status.Bytes(m.RootBytes).Text, plural.Of(m.Chunks, "chunk"), status.Bytes(m.ChunkBytes).Text))},
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/record"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -217,7 +218,7 @@ func (r *WALReport) sections() []status.Section {
 	tenants := &status.Table{Columns: []string{"Tenant", "Portions", "Spans", "Size", "Not in a block", "Since"}, Empty: "No portions."}
 	for _, t := range r.Tenants {
 		portions, waiting, bytes = portions+t.Portions, waiting+t.WaitingPortions, bytes+t.WaitingBytes
-		tenants.Rows = append(tenants.Rows, []status.Cell{status.Code(string(t.Tenant)), status.Count(t.Portions), status.Count(t.Spans), status.Bytes(t.Bytes),
+		tenants.Rows = append(tenants.Rows, []status.Cell{status.Code(record.Describe(t.Tenant)), status.Count(t.Portions), status.Count(t.Spans), status.Bytes(t.Bytes),
 			{Text: status.Count(t.WaitingSpans).Text + " spans", Number: true}, status.Time(t.WaitingSince)})
 	}
 	facts := []status.Fact{

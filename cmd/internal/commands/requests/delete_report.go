@@ -196,6 +196,17 @@ func removedOf(r *deletions.Receipt) string {
 	return what + " from " + plural.Of(m.Blocks, "rewritten block")
 }
 
+// removedRecordsOf is removedOf for log records.
+func removedRecordsOf(r *deletions.Receipt) string {
+	switch m := &r.Removed; {
+	case m.LogRecords > 0:
+		return plural.Of(m.LogRecords, "log record")
+	case m.LogBlocks > 0 && r.Attribute != "":
+		return "the attribute from " + plural.Of(m.LogBlocks, "block") + " of log records"
+	}
+	return ""
+}
+
 func printReceipt(w io.Writer, r *deletions.Receipt) {
 	row := func(name string, lines ...string) {
 		for _, line := range lines {
@@ -220,7 +231,7 @@ func printReceipt(w io.Writer, r *deletions.Receipt) {
 	}
 	row("Query hash", r.QueryHash)
 	row("Found", foundOf(r))
-	row("Removed", removedOf(r))
+	row("Removed", removedOf(r), removedRecordsOf(r))
 	row("Requested by", r.User)
 	row("Reason", r.Reason)
 	at("Requested", r.Created, "")

@@ -76,6 +76,7 @@ export interface UsageReport {
   retention: RetentionRow[];
   deletions: OpenDeletion[];
   archive: { traces: number; storedBytes: number; monthlyCost?: number };
+  logRecords?: { records: number; storedBytes: number; monthlyCost?: number };
 }
 
 export const getUsage = (params: Record<string, string>, signal: AbortSignal): Promise<Answer<UsageReport>> => getJSON('api/clew/usage', params, signal);

@@ -55,7 +55,7 @@ export default function UsagePage() {
   );
 }
 
-function Totals({ of: { total, blocks, sample, price, archive } }: { of: UsageReport }) {
+function Totals({ of: { total, blocks, sample, price, archive, logRecords } }: { of: UsageReport }) {
   return (
     <>
       <dl class="facts">
@@ -64,6 +64,14 @@ function Totals({ of: { total, blocks, sample, price, archive } }: { of: UsageRe
         <div><dt>Received</dt><dd>{formatSize(total.receivedBytes)}</dd></div>
         <div><dt>Spans</dt><dd>{groupDigits(total.spans)}</dd></div>
         {total.spans > 0 && <div><dt>Stored per span</dt><dd>{formatSize(total.storedBytes / total.spans)}</dd></div>}
+        {logRecords && (
+          <div>
+            <dt>Log records</dt>
+            <dd title="All stored log records, whatever the time range and the filters. The other numbers do not include them.">
+              {groupDigits(logRecords.records)}, {formatSize(logRecords.storedBytes)}{price && `, ${formatCost(logRecords.monthlyCost ?? 0, price.currency)} per month`}
+            </dd>
+          </div>
+        )}
         <div><dt>Archive</dt><dd><a href={href('/archive')}>{plural(archive.traces, 'trace')}</a>{archive.traces > 0 && `, ${formatSize(archive.storedBytes)}`}</dd></div>
       </dl>
       <p class="quiet usage-note">
