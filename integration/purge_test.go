@@ -259,11 +259,16 @@ func TestPurgeLeavesNoByte(t *testing.T) {
 				s.must(err)
 				deletions[i].id = r.ID
 			}
+			var receipt struct{ Removed struct{ LogRecords int } }
 			for _, d := range deletions {
 				r := s.api(d.tenant).AwaitFinished(t, d.id)
 				if s.wantNowhere(r, d.markers...); strings.Contains(fmt.Sprint(r.Unreachable), "versioning") != onS3 || !strings.Contains(fmt.Sprint(r.Unreachable), "remote write") {
 					t.Errorf("Clew cannot reach %q", r.Unreachable)
 				}
+			}
+			s.must(s.api("acme").Call(http.MethodGet, "/api/clew/deletions/"+deletions[0].id, nil, &receipt))
+			if receipt.Removed.LogRecords != 3 {
+				t.Errorf("the receipt counts %d log records, want 3", receipt.Removed.LogRecords)
 			}
 			if s.spans("acme", kept) != 6 || s.spans("acme", redacted) != 6 || len(s.files().With(kept.secret())) == 0 {
 				t.Error("data is gone that was not deleted")

@@ -149,6 +149,7 @@ func TestLogRecordsAreCopiedAndArchived(t *testing.T) {
 		c.call(http.MethodPut, "archived", "/api/clew/archive/"+loggedTrace, "")
 		flushAll(t, addr)
 		c.expect("plain", "", "ports.jaeger", "/api/clew/usage", http.StatusOK, map[string]int{`"logRecords":{"records":1,`: 1, `"blocks":{"count":1,"spans":1,`: 1})
+		c.expect("plain", "", "ports.tempo", "/metrics", http.StatusOK, map[string]int{"clew_storage_block_spans 2\n": 1, "clew_storage_block_written_spans_total 2\n": 1})
 		c.expect("plain", "", "ports.tempo", "/status/blocks?format=html", http.StatusOK, map[string]int{">plain~logs<": 0, "plain (log records)": 1})
 	})
 	runFor(t, merged, func(addr map[string]string) {
@@ -179,7 +180,7 @@ func TestLogRecordsAreCopiedAndArchived(t *testing.T) {
 			return strings.Contains(usage, `"blocks":{"count":0`) && !strings.Contains(usage, "logRecords")
 		})
 		c.shows("archived", map[string]int{"body-a": 1})
-		c.expect("archived", "bank", "ports.tempo", loggedPath, http.StatusNotFound, nil)
+		c.expect("archived", "bank", "ports.tempo", loggedPath, http.StatusOK, map[string]int{"body-": 0, "clew.log": 0})
 		c.call(http.MethodDelete, "archived", "/api/clew/archive/"+loggedTrace, "")
 	})
 	if left, err := filepath.Glob(filepath.Join(merged.DataDir, "*", "archived~logs", "archive", "*.zst")); len(left) > 0 || err != nil {

@@ -36,17 +36,24 @@ func newMetrics(reg prometheus.Registerer, l *List) *metrics {
 		})
 	}
 	sum("clew_storage_blocks", "Blocks in the manifests that this process has read.", func(t *TenantStats) float64 { return float64(t.Blocks) })
-	sum("clew_storage_block_spans", "Spans in blocks.", func(t *TenantStats) float64 { return float64(t.Spans) })
+	sum("clew_storage_block_spans", "Spans in blocks.", func(t *TenantStats) float64 {
+		if t.Tenant.IsLogs() {
+			return 0
+		}
+		return float64(t.Spans)
+	})
 	sum("clew_storage_block_bytes", "Bytes of blocks in the store.", func(t *TenantStats) float64 { return float64(t.Bytes) })
 	return m
 }
 
 func (m *metrics) written(b *block.Meta, took time.Duration) {
 	m.blocks.Inc()
-	m.spans.Add(float64(b.Rows))
+	if !b.Tenant.IsLogs() {
+		m.spans.Add(float64(b.Rows))
+		m.duplicates.Add(float64(b.Duplicates))
+	}
 	for i := range b.Objects {
 		m.bytes.Add(float64(b.Objects[i].Size))
 	}
-	m.duplicates.Add(float64(b.Duplicates))
 	m.seconds.Observe(took.Seconds())
 }

@@ -252,7 +252,8 @@ func TestEveryDocumentedKeyHasAClass(t *testing.T) {
 		t.Fatalf("storage/FORMAT.md lists %d keys", len(rows))
 	}
 	for _, row := range rows {
-		if class, _ := backend.Classify(strings.ReplaceAll(row[1], "…", "x")); class == backend.Foreign {
+		key := strings.Replace(row[1], "~logs/…", "~logs/manifest/…", 1) // a companion has the keys of a tenant
+		if class, _ := backend.Classify(strings.ReplaceAll(key, "…", "x")); class == backend.Foreign {
 			t.Errorf("backend.Classify does not know %s", row[1])
 		}
 	}
