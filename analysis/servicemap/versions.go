@@ -84,9 +84,9 @@ type Version struct {
 	First int64 `json:"first"`
 	Last  int64 `json:"last"`
 	Figures
-	// Against names the baseline version: the oldest version of the environment, or the busiest of several equally old ones.
-	// Differences lists the operations in which this version differs from the baseline. The baseline
-	// itself has neither.
+	// Against names the baseline: the version that this one has replaced in its environment. Versions that ran from
+	// the start have the busiest of them as their baseline, and that one has none. Differences lists the operations
+	// in which this version differs from its baseline.
 	Against     *string      `json:"against,omitempty"`
 	Differences []Difference `json:"differences"`
 }
@@ -108,6 +108,7 @@ type versionsByName map[string]*versionCalls
 
 type versionCalls struct {
 	first, last rollups.Minute
+	activity    Activity
 	spans       traffic.Spans[total]
 	operations  map[rollups.Key]*total
 }
@@ -122,10 +123,11 @@ func (all Versions) Add(series []rollups.Series) {
 		vs := all[s.Environment]
 		name := cmp.Or(s.AttributeValues()...)
 		if vs[name] == nil {
-			vs[name] = &versionCalls{first: s.Points[0].Minute, operations: map[rollups.Key]*total{}}
+			vs[name] = &versionCalls{first: s.Points[0].Minute, activity: Activity{}, operations: map[rollups.Key]*total{}}
 		}
 		v := vs[name]
 		v.first, v.last = min(v.first, s.Points[0].Minute), max(v.last, s.Points[len(s.Points)-1].Minute)
+		v.activity.Add(s.Points)
 		calls, operation := v.spans.Of(s.Kind), entry(v.operations, rollups.Key{Operation: s.Operation, Kind: s.Kind})
 		for j := range s.Points {
 			if operation.addSpans(&s.Key, &s.Points[j]); calls != nil {
@@ -160,10 +162,12 @@ func (all Versions) List(w Window, mostEnvironments, most int) (list []Version, 
 	return list, omitted
 }
 
-// list returns a limited number of versions, oldest first: the baseline version and the newest ones.
+// list returns a limited number of versions, oldest first: the oldest version and the newest ones.
 func (vs versionsByName) list(w Window, environment string, most int) (list []Version, omitted int) {
+	timeline := Timeline{}
 	for _, name := range slices.Sorted(maps.Keys(vs)) {
 		v := vs[name]
+		timeline[name] = v.activity
 		calls, _ := v.spans.Calls()
 		seen := Window{From: v.first, To: min(v.last+rollups.Minute(w.Step), w.To), Now: w.Now}
 		list = append(list, Version{Name: name, Environment: environment, First: v.first.Time().UnixMilli(), Last: v.last.Time().UnixMilli(), Figures: figuresOf(calls, seen.since(v.first)), Differences: []Difference{}})
@@ -173,7 +177,12 @@ func (vs versionsByName) list(w Window, environment string, most int) (list []Ve
 		list = slices.Delete(list, 1, 1+omitted)
 	}
 	for i := 1; i < len(list); i++ {
-		list[i].Against, list[i].Differences = &list[0].Name, differences(vs[list[i].Name], vs[list[0].Name])
+		v := &list[i]
+		against, found := timeline.Replaced(v.Name, vs[v.Name].first)
+		if !found {
+			against = list[0].Name
+		}
+		v.Against, v.Differences = &against, differences(vs[v.Name], vs[against])
 	}
 	return list, omitted
 }

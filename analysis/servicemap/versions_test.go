@@ -1,6 +1,7 @@
 package servicemap
 
 import (
+	"maps"
 	"testing"
 
 	"github.com/clewtrace/clew/storage/rollups"
@@ -17,5 +18,34 @@ func TestMarkerNeedsEarlierSpansOfItsEnvironment(t *testing.T) {
 		if len(marks) != want {
 			t.Errorf("after %v spans: %+v", earlier, marks)
 		}
+	}
+}
+
+func TestVersionsAreComparedWithTheOneReplaced(t *testing.T) {
+	versions := Versions{}
+	serve := func(version string, from, to rollups.Minute, calls float64) {
+		s := rollups.Series{Key: rollups.Key{Service: "shop", Attributes: rollups.JoinAttributes(version)}}
+		for m := from; m < to; m++ {
+			s.Points = append(s.Points, rollups.Point{Minute: m, Calls: calls})
+		}
+		versions.Add([]rollups.Series{s})
+	}
+	serve("first", 100, 110, 100)
+	serve("small", 100, 110, 10)
+	serve("second", 110, 120, 100)
+	serve("undone", 120, 125, 100)
+	serve("second", 125, 140, 100)
+	serve("canary", 130, 140, 5)
+	serve("third", 140, 150, 100)
+	want := map[string]string{"small": "first", "second": "first", "undone": "second", "canary": "second", "third": "second"}
+	list, _ := versions.List(Window{From: 100, To: 150, Step: 1}, 1, 20)
+	got := map[string]string{}
+	for _, v := range list {
+		if v.Against != nil {
+			got[v.Name] = *v.Against
+		}
+	}
+	if !maps.Equal(got, want) {
+		t.Errorf("baselines %v, want %v", got, want)
 	}
 }

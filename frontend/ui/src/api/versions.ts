@@ -42,7 +42,7 @@ export interface Version extends Figures {
   environment?: string;
   first: number;
   last: number;
-  /** The baseline version. Absent for the baseline itself. */
+  /** The version that this one has replaced. Absent for the oldest. */
   against?: string;
   differences: (Change & { name: string; kind: string })[];
 }

@@ -10,12 +10,12 @@ import { serviceParams, type ServiceID } from '../../model/services';
 import { quote, spanset } from '../../model/traceql';
 import { callsOf } from './charts';
 
-/** The versions of a service, and where they differ. With an operation, only its differences are listed. */
+/** The versions of a service, and where each differs from the one before it. With an operation, only its differences are listed. */
 export function VersionsPanel({ service, operation, range }: { service: ServiceID; operation?: string; range: ShownRange }) {
   const got = useCached(`versions ${range.name} ${JSON.stringify(service)}`, range.version, (signal) => getVersions(range, service, signal));
   return (
     <section class="panel" aria-label="Versions">
-      <div class="panel-head"><h2>Versions</h2>{operation !== undefined && <p class="quiet">The numbers cover the whole service</p>}{got.state === 'loaded' && <Estimated from={got.answer.value.estimatedFrom} />}</div>
+      <div class="panel-head"><h2 title="Each version is compared with the one that it replaced">Versions</h2>{operation !== undefined && <p class="quiet">The numbers cover the whole service</p>}{got.state === 'loaded' && <Estimated from={got.answer.value.estimatedFrom} />}</div>
       <Answered of={got} what="versions">{(all) => <List service={service} operation={operation} all={all} />}</Answered>
     </section>
   );
@@ -27,7 +27,7 @@ function List({ service, operation, all }: { service: ServiceID; operation?: str
   if (all.versions.every((v) => v.name === '')) return <p class="nothing">No spans with <code>service.version</code> in this time range.</p>;
   const differencesOf = (v: Version) => v.differences.filter((d) => operation === undefined || d.name === operation);
   const none = operation === undefined ? ', no operation differs significantly.' : ', this operation is not among those that differ most.';
-  // Each environment has its own versions and baseline. The links of a row then select its environment.
+  // Each environment has its own versions. The links of a row then select its environment.
   const environments = [...new Set(all.versions.map((v) => v.environment))];
   const placeOf = (v: Version): { environment?: string } => (environments.length > 1 ? { environment: v.environment ?? noEnvironment } : {});
   const rows = environments.flatMap((name) => all.versions.filter((v) => v.environment === name).reverse());
