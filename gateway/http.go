@@ -81,7 +81,7 @@ func (g *Gateway) serveTenant(w http.ResponseWriter, r *http.Request) {
 	if to.permission == authz.Delete {
 		g.access.Audit("allowed", a, p.Caller)
 	} else if to.permission != authz.Write && to.name != "ui" {
-		if r.Method == http.MethodPost && (to.name == "tempo" || isJaegerSearch("/"+rest) || to.permission.Changes() != "") || r.Method == http.MethodPut {
+		if r.Method == http.MethodPost && (to.name == "tempo" || to.name == "clew" || isJaegerSearch("/"+rest) || to.permission.Changes() != "") || r.Method == http.MethodPut {
 			a.Query = bodyText(r)
 		} else if r.Method == http.MethodPost && to.name == "prometheus" {
 			a.Query = formText(r)

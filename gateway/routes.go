@@ -30,6 +30,9 @@ const archivePath, archiveRoute, archiveMethod = "/api/clew/archive", "archive",
 // the secret that is to be deleted, so the audit log gets neither its parameters nor its body.
 const deletionsPath, deletionsRoute = "/api/clew/deletions", "deletions"
 
+// checkPath is the path of the release check, which is read-only even with POST.
+const checkPath = "/api/clew/check"
+
 // startPage is a tenant's landing page. With Jaeger's UI, it redirects to the search page.
 const startPage = "/services"
 
@@ -83,7 +86,7 @@ func routeOf(method, p string) (route, bool) {
 		return route{authz.Read, toJaeger, "", archiveRoute}, true
 	case (method == http.MethodPut || method == http.MethodDelete) && below(archivePath), method == http.MethodPost && below("/api/archive"):
 		return route{authz.Archive, toJaeger, "", archiveRoute}, true
-	case get && below("/api/clew"):
+	case get && below("/api/clew"), method == http.MethodPost && p == checkPath:
 		return route{authz.Read, toJaeger, "", "clew"}, true
 	case get && below("/zipkin/api", "/zipkin/config.json"):
 		return route{authz.Read, toJaeger, "", "zipkin"}, true

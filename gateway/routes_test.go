@@ -29,6 +29,7 @@ func TestRoutes(t *testing.T) {
 		{"GET", "/api/operations", jaeger, "", false}, {"GET", "/api/dependencies", jaeger, "", false}, {"GET", "/api/metrics/calls", jaeger, "", false},
 		{"GET", "/api/v3/services", jaeger, "", false}, {"GET", "/api/v3/operations", jaeger, "", false}, {"GET", "/api/v3/trace-summaries", jaeger, "", false}, {"GET", "/api/v3/traces/7", jaeger, "", false},
 		{"POST", "/api/v3/spans", jaeger, "", false}, {"POST", "/api/v3/traces", jaeger, "", false}, {"POST", "/api/v3/trace-summaries", jaeger, "", false},
+		{"GET", "/api/clew/check", jaeger, "", false}, {"POST", "/api/clew/check", jaeger, "", false},
 		{"POST", "/api/transform", jaeger, "", false}, {"POST", "/api/archive/7", jaeger, "", true},
 		{"GET", "/zipkin/api/v2/traces", jaeger, "", false}, {"GET", "/zipkin/config.json", jaeger, "", false},
 		{"GET", "/prometheus/api/v1/query", jaeger, "", false}, {"GET", "/prometheus/api/v1/rules", jaeger, "", false},

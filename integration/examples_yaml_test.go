@@ -25,7 +25,7 @@ import (
 // that reads them.
 var foreign = map[string]string{
 	"exporters":  "TestDocumentedExporters of integration/otlpclients",
-	"apiVersion": "TestObjects of integration/chart, and TestDocs of integration/mesh",
+	"apiVersion": "TestObjects of integration/chart, TestDocs of integration/mesh, and TestDocumentedCallers of frontend/clewapi",
 	"tracing":    "TestDocs of integration/mesh",
 	"clusters":   "TestDocs of integration/mesh",
 }

@@ -8,6 +8,7 @@
 //	critical.go  computes the critical path and the own times of a request
 //	tree.go      adds each span to the node of its call path
 //	patterns.go  finds loops, retries, sequential calls and gaps
+//	observed.go  describes single requests, if the caller asks for them
 //	report.go    keeps the most important nodes, and turns sums into means
 package breakdown
 
@@ -55,6 +56,8 @@ type Request struct {
 	// MaxRange and MaxResults are the tenant's limits on one search. 0 means no limit.
 	MaxRange   time.Duration
 	MaxResults int
+	// OnRequest, if not nil, gets each request that is read, for what means cannot tell. WholeTraces must be false.
+	OnRequest func(*Observed)
 }
 
 // The two sides of a comparison.

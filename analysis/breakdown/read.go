@@ -205,6 +205,9 @@ func (j *job) addTrace(side int, t *listedTrace, spans *spanTree) {
 		s := &spans.list[i]
 		if at, ok := slices.BinarySearchFunc(t.requests, request{span: s.id, start: s.start, duration: s.duration}, order); ok {
 			add([]int32{i}, &t.requests[at])
+			if j.OnRequest != nil {
+				j.OnRequest(spans.observe(side, t.id, i))
+			}
 		} else {
 			visit = append(visit, s.children...)
 		}

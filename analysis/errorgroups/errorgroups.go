@@ -45,6 +45,8 @@ type Request struct {
 	Service, Group string
 	// Namespace, if not nil, filters by service.namespace.
 	Namespace *string
+	// Where, if not empty, is a TraceQL condition that the spans must meet too. It must be an operand of &&.
+	Where string
 	// Stacks asks for the stack traces of examples.
 	Stacks bool
 	// Echoes asks for Group.EchoOf.
@@ -174,8 +176,9 @@ func (f *finder) step() time.Duration {
 	return ((f.End.Sub(f.Start)-1)/errorcount.MaxPoints/time.Millisecond + 1) * time.Millisecond
 }
 
-// narrowed adds the service of the request to a condition.
+// narrowed adds the filters of the request to a condition.
 func (f *finder) narrowed(where string) string {
+	where = errorkind.And(where, f.Where)
 	if f.Namespace != nil {
 		where = errorkind.And(where, traffic.InNamespace(*f.Namespace))
 	}

@@ -159,6 +159,8 @@ func hiddenRequests(at time.Time, spans *told) map[string][]string {
 	}
 	own("versions", "service=service-1", "service=service-2")
 	own("instrumentation", "service=service-1", "service=service-2")
+	own("check", "service=service-1&version=1", "service=service-1&by=http.route&version=value-1&warmup=0&timeout=1m", "service=service-2&by=k8s.namespace.name&version=bank&warmup=0&timeout=1m")
+	to("frontend/clewapi")("POST /api/clew/check", "/api/clew/check") // the same check as for GET
 	own("operations", "service=service-1", "service=service-2")
 	own("totals", "", "service=service-1")
 	own("errors", "stacks=true")
@@ -209,6 +211,7 @@ func hiddenModels(at time.Time, spans *told) map[string][]string {
 		"get-differences":       {`{"q":"{}","selection":"{ status = error }",` + within + "}"},
 		"find-traces-by-value":  {`{"text":"value-1",` + within + "}"},
 		"compare-traces":        {`{"a":"` + spans.ids[0] + `"}`},
+		"check-release":         {`{"service":"service-1","version":"value-1","by":"http.route"}`},
 		"check-instrumentation": {`{"service":"service-1",` + within + "}"},
 	}
 	add := func(tool, format string, values ...any) {

@@ -42,11 +42,19 @@ func main() {
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "clew:", strings.ReplaceAll(setting.HideURLs(err.Error()), "\n", "\nclew: "))
-		if errors.Is(err, checkrollback.ErrObstacle) {
-			os.Exit(2)
-		}
-		os.Exit(1)
+		os.Exit(exitStatus(err))
 	}
+}
+
+// exitStatus is 1 for an error, unless a command documents another status.
+func exitStatus(err error) int {
+	switch {
+	case err == nil:
+		return 0
+	case errors.Is(err, checkrollback.ErrObstacle), errors.Is(err, requests.ErrNoVerdict):
+		return 2
+	}
+	return 1
 }
 
 // libraryLog forwards a library's log lines to the default logger as errors.
@@ -75,7 +83,7 @@ process, stores its data in ./clew-data and listens on localhost only.`,
 	root.AddCommand(
 		run, configure.NewCommand(), hash.NewCommand(), leave.NewCommand(), rollout.NewCommand(),
 		traffic.NewLoadCommand(), traffic.NewVerifyCommand(), requests.NewArchiveCommand(), requests.NewDeleteCommand(),
-		inspect.NewCommand(), checkrollback.NewCommand(), trial.NewCommand(),
+		requests.NewCheckCommand(), inspect.NewCommand(), checkrollback.NewCommand(), trial.NewCommand(),
 		spans.NewImportCommand(), spans.NewExportCommand(), spans.NewSQLCommand(), spans.NewStoreCommand(),
 		newVersionCommand(), help.NewManCommand(build),
 	)

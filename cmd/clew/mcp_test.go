@@ -81,6 +81,7 @@ func TestModels(t *testing.T) {
 			{"a", "get-llm-usage", map[string]any{"trace": id}, `"steps":[]`, false},
 			{"a", "get-statements", nil, `"dependencies":[`, false},
 			{"a", "check-instrumentation", map[string]any{"service": "none"}, `"notices":[]`, false},
+			{"a", "check-release", map[string]any{"service": "none", "version": "2"}, `"verdict":"unknown"`, false},
 			{"a", "get-errors", nil, `"groups":[`, false},
 			{"a", "find-traces-by-value", map[string]any{"text": telling}, "resource.service.name", false},
 			{"b", "compare-traces", map[string]any{"a": id}, "status 404", true},

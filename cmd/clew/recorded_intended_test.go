@@ -21,6 +21,7 @@ var unreleasedRoutes = []string{
 	"GET /api/clew/environments", "MCP get-environments",
 	"GET /api/clew/instrumentation", "MCP check-instrumentation",
 	"GET /api/clew/notifications",
+	"GET /api/clew/check", "MCP check-release",
 }
 
 const (
@@ -62,7 +63,7 @@ var intendedDifferences = []intendedDifference{
 	},
 	{
 		releases: "f494173 bf2859b0 1f598f6c", request: `^POST /api/mcp`,
-		what: `added \.body\.result\.tools\[check-instrumentation\]`, reason: "The MCP tool is new.",
+		what: `added \.body\.result\.tools\[check-(instrumentation|release)\]`, reason: "The MCP tool is new.",
 	},
 	{
 		releases: "bf2859b0", request: `^GET /api/clew/compare |^MCP compare-traces`,

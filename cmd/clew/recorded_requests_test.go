@@ -173,6 +173,7 @@ func recordedRequests() []recordedRequest {
 	jaeger("/api/clew/breakdown", "$HOUR&service=payment&slowest=5")
 	jaeger("/api/clew/deployments", "$HOUR")
 	jaeger("/api/clew/versions", "$HOUR&service=payment")
+	jaeger("/api/clew/check", "$HOUR&service=payment&version=none")
 	jaeger("/api/clew/instrumentation", "$HOUR&service=payment")
 	jaeger("/api/clew/statements", "$LATE&name=paid")
 	jaeger("/api/clew/operations", "$HOUR&service=payment")
@@ -229,6 +230,7 @@ func recordedRequests() []recordedRequest {
 		{"get-past-findings", `"service":"none"`},
 		{"get-statements", `"name":"bank.example.com",$JSONLATE`},
 		{"check-instrumentation", `"service":"payment",$JSONHOUR`},
+		{"check-release", `"service":"payment","version":"none"`},
 		{"get-breakdown", `"service":"payment",$JSONHOUR`},
 		{"compare-traces", `"a":"$FAILED","b":"$LIVE"`}, {"get-errors", `"service":"billing",$JSONLATE`}, {"find-traces-by-value", `"text":"order-00007",$JSONHOUR`},
 	} {

@@ -10,6 +10,7 @@
 package clewapi
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"time"
@@ -37,6 +38,7 @@ type endpoint func(a *api, r *http.Request, t tenant.ID) (answerer, error)
 // routes are the endpoints by their patterns for http.ServeMux.
 var routes = map[string]endpoint{
 	"GET /api/clew/breakdown":       (*api).breakdown,
+	"GET /api/clew/check":           (*api).check,
 	"GET /api/clew/compare":         (*api).compareTraces,
 	"GET /api/clew/deployments":     (*api).deployments,
 	"GET /api/clew/differences":     (*api).differences,
@@ -78,22 +80,24 @@ func (a *api) handler(more []Route) http.Handler {
 	for _, route := range more {
 		mux.HandleFunc(route.Pattern, a.fe.Route(route.Pattern, func(w http.ResponseWriter, r *http.Request) { a.serve(w, r, route) }))
 	}
+	mux.HandleFunc("POST /api/clew/check", a.webhook())
 	return a.fe.Wrap("clew", mux)
 }
 
 func (a *api) serve(w http.ResponseWriter, r *http.Request, route Route) {
 	value, err := route.Answer(r, frontend.TenantOf(r))
 	var body []byte
+	code := http.StatusOK
 	if err == nil {
 		if v, ok := value.(answerer); ok {
 			v.base().finish(w.Header())
+			code = cmp.Or(v.base().status, code)
 		}
 		body, err = json.Marshal(value)
 	}
 	if err == nil {
 		err = memory.Of(r.Context()).Keep(int64(cap(body)))
 	}
-	code := http.StatusOK
 	if err != nil {
 		var msg string
 		code, msg = a.fe.Status(r, err)
@@ -108,6 +112,7 @@ func (a *api) serve(w http.ResponseWriter, r *http.Request, route Route) {
 type answer struct {
 	Incomplete   string `json:"incomplete,omitempty"`
 	completeness storage.Completeness
+	status       int // 0 means 200
 }
 
 // answerer is a pointer to a struct that embeds answer.

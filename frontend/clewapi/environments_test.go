@@ -35,6 +35,7 @@ import (
 var environmentRequests = []string{
 	"/api/clew/breakdown?service=web;kind=server;slowest=20",
 	"/api/clew/breakdown?q={ kind = server } >> { status = error };baseline={ resource.service.version = \"1\" };wholeTraces=true",
+	"/api/clew/check?service=pay;version=2;timeout=1m",
 	"/api/clew/compare?a=TRACE",
 	"/api/clew/deployments",
 	"/api/clew/deployments?service=pay",

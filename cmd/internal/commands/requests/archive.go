@@ -120,10 +120,7 @@ func printArchive(out io.Writer, entries []archive.Entry) error {
 		_, err := fmt.Fprintln(out, "the archive is empty")
 		return err
 	}
-	// Names come from spans, and must not control the terminal.
-	cell := func(s string) string {
-		return cmp.Or(strings.TrimSpace(strings.Join(strings.FieldsFunc(s, unicode.IsControl), " ")), "-")
-	}
+	cell := func(s string) string { return cmp.Or(strings.TrimSpace(printable(s)), "-") }
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "TRACE\tROOT\tSPANS\tARCHIVED\tBY\tREASON")
 	for _, e := range entries {

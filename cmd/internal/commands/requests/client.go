@@ -1,4 +1,4 @@
-// Package requests has the commands that ask a running Clew to delete or to archive traces.
+// Package requests has the commands that ask a running Clew to delete or to archive traces, or to check a release.
 package requests
 
 import (

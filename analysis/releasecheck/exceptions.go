@@ -1,0 +1,154 @@
+package releasecheck
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"strings"
+
+	"github.com/clewtrace/clew/analysis/errorgroups"
+	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/internal/plural"
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+// newError is a kind of error that the baseline does not have.
+type newError struct {
+	// The first group is the largest.
+	groups []*errorgroups.Group
+	stored int
+}
+
+// signature is what errors must share to be the same in two versions. It has less than the ID of a group, because a
+// release moves code, and its pods may have other peers.
+func signature(g *errorgroups.Group) [4]string {
+	s := [4]string{g.Type, g.Message, g.Cause.Type}
+	if g.Message == "" {
+		s[3] = g.Place.Function
+	}
+	return s
+}
+
+// newErrors returns the kinds that only the version has, the most frequent first, and the number of all its kinds.
+func newErrors(now, before []*errorgroups.Group) (found []*newError, kinds int) {
+	// One type with many messages may be a single group on one side, and several on the other.
+	known, knownTypes, mixedTypes := map[[4]string]bool{}, map[string]bool{}, map[string]bool{}
+	for _, g := range before {
+		known[signature(g)], knownTypes[g.Type] = true, true
+		mixedTypes[g.Type] = mixedTypes[g.Type] || g.Mixed
+	}
+	bySignature := map[[4]string]*newError{}
+	for _, g := range now {
+		s := signature(g)
+		saysNothing := g.Type == "" && g.Message == "" // only the error ratio can judge it
+		if known[s] || mixedTypes[g.Type] || g.Mixed && knownTypes[g.Type] || saysNothing {
+			continue
+		}
+		if bySignature[s] == nil {
+			bySignature[s] = &newError{}
+			found = append(found, bySignature[s])
+		}
+		e := bySignature[s]
+		e.groups = append(e.groups, g)
+		e.stored += cmp.Or(g.StoredCount, g.Count)
+	}
+	listsort.Stable(found, func(a, b *newError) int { return b.stored - a.stored })
+	return found, len(now)
+}
+
+// chanceOf returns the probability that one error is the version's, if both sides are alike. It takes the highest
+// of the ways to count, because a sampler may keep all errors, and the sides may serve different operations.
+func (all *comparison) chanceOf(e *newError) float64 {
+	now, before := &all.total.now, &all.total.before
+	chance := max(now.Calls/(now.Calls+before.Calls), now.StoredCalls/(now.StoredCalls+before.StoredCalls))
+	for _, o := range all.shared {
+		if shares := e.groups[0].Operations; len(shares) > 0 && shares[0].Name == o.name {
+			chance = max(chance, o.total.now.Calls/(o.total.now.Calls+o.total.before.Calls))
+		}
+	}
+	return chance
+}
+
+// judgeNew returns the verdict on a new error that has occurred in so many traces, as one of some kinds.
+func (all *comparison) judgeNew(e *newError, traces, kinds int) Verdict {
+	if traces < minBad {
+		return Pass
+	}
+	verdict := verdictAt(-float64(traces)*math.Log(all.chanceOf(e)), convincingAmong(kinds))
+	var share estimate
+	share.add(1, min(float64(traces)/all.total.now.StoredCalls, 1), all.total.now.StoredCalls)
+	if verdict == Pass && share.bound(ruledOutAt) >= maxRise {
+		return Unknown
+	}
+	return verdict
+}
+
+func (c *check) compareExceptions(ctx context.Context, all *comparison) error {
+	if all.total.now.Calls == 0 || all.total.before.Calls == 0 {
+		return nil // the other reasons say so
+	}
+	now, err := c.readErrors(ctx, c.now, c.now.measured)
+	if err != nil {
+		return err
+	}
+	// Whatever the baseline has thrown lately is known, also in its warm-up.
+	lately := period{min(c.before.whole.from, hourBefore(c.now.whole.from)), c.before.whole.to}
+	if c.MaxRange > 0 {
+		lately = lately.since(rollups.Of(lately.to.Time().Add(-c.MaxRange)))
+	}
+	before, err := c.readErrors(ctx, c.before, lately)
+	if err != nil {
+		return err
+	}
+	found, kinds := newErrors(now.Groups, before.Groups)
+	if len(now.Cut) > 0 || len(found) > 0 && (len(before.Cut) > 0 || !before.Completeness.Complete()) {
+		c.add(Reason{Verdict: Unknown, Of: "exceptions", Text: "Not all errors could be grouped, so it is not known whether some are new."})
+		return nil
+	}
+	if len(found) == 0 {
+		c.add(Reason{Verdict: Pass, Of: "exceptions", Text: "The version has no exception that the baseline lacks."})
+	}
+	for _, e := range found[:min(len(found), maxNamed)] {
+		r := Reason{Of: "exceptions", where: e.condition()}
+		traces, err := c.findExamples(ctx, &r)
+		if err != nil {
+			return err
+		}
+		r.Verdict = all.judgeNew(e, min(cmp.Or(traces, e.stored), e.stored), kinds)
+		r.Text = fmt.Sprintf("The error %s is in %s of the version, and in none of the baseline.", e.name(), plural.Of(e.stored, "stored span"))
+		if r.Verdict != Fail {
+			r.Text += " That may still be chance."
+		}
+		c.add(r)
+	}
+	return nil
+}
+
+func (c *check) readErrors(ctx context.Context, s *Side, p period) (*errorgroups.Answer, error) {
+	found, err := errorgroups.Find(ctx, c.q, c.tenant, errorgroups.Request{Start: p.from.Time(), End: p.to.Time(), Where: c.spansOf(s), MaxTraces: c.MaxResults})
+	if err == nil {
+		c.addCompleteness(&found.Completeness)
+	}
+	return found, err
+}
+
+// condition selects the errors of the largest groups.
+func (e *newError) condition() string {
+	var conditions []string
+	for _, g := range e.groups[:min(len(e.groups), maxGroups)] {
+		conditions = append(conditions, "("+g.Where+")")
+	}
+	return "(" + strings.Join(conditions, " || ") + ")"
+}
+
+// maxGroups keeps the query of a reason readable.
+const maxGroups = 8
+
+func (e *newError) name() string {
+	g := e.groups[0]
+	if g.Type == "" || g.Message == "" {
+		return quoted(g.Type + g.Message)
+	}
+	return quoted(g.Type + ": " + g.Message)
+}

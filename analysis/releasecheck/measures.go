@@ -1,0 +1,231 @@
+package releasecheck
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/engine/errorkind"
+	"github.com/clewtrace/clew/internal/listsort"
+)
+
+// The limits. The reasons and docs/release-check.md state them too.
+const (
+	// A pass rules out that a share of bad calls has risen by maxRise, and a typical value by maxFactor.
+	maxRise, maxFactor = 0.05, 2
+	// A typical value fails if it has risen by leastFactor, and certainly by more than driftFactor.
+	leastFactor, driftFactor = 1.5, 1.2
+	// leastRise is the smallest rise of the error ratio that can fail.
+	leastRise = 0.001
+	// The nanoseconds by which the calls of the service, or of a single operation, may always be slower.
+	serviceSlack, operationSlack = 1e6, 5e6
+	// maxUncompared is the share of a side's calls that may belong to operations that the other side lacks.
+	maxUncompared = 0.2
+	// maxNamed limits the operations or exceptions that get a reason for one measure.
+	maxNamed = 3
+)
+
+// measure is a way in which a version can be worse.
+type measure struct {
+	of string
+	// test runs over the whole service, or over one of several operations.
+	test func(parts []part, isOperation bool) outcome
+	// say describes an outcome, without a capital or a full stop.
+	say func(outcome) string
+	// limit is the worsening that a pass rules out. If it is empty, a pass does not depend on the measure.
+	limit string
+	// where returns the TraceQL condition for the calls of an operation that show the worsening. It may be nil.
+	where func(*operation) string
+}
+
+// verdictAt returns the verdict on some evidence, before limits are looked at.
+func verdictAt(evidence, needed float64) Verdict {
+	switch {
+	case evidence >= needed:
+		return Fail
+	case evidence >= needed-doubt:
+		return Unknown
+	}
+	return Pass
+}
+
+// judge tests the service as a whole, and each operation. The operations in apart are tested only by themselves.
+func (m measure) judge(operations, apart []*operation) (reasons []Reason) {
+	type tested struct {
+		*operation
+		outcome
+	}
+	var each []tested
+	for _, o := range slices.Concat(operations, apart) {
+		each = append(each, tested{o, m.test(partsOf(versionsMix, o), true)})
+	}
+	harm := func(t tested) float64 { return (t.now - t.before) * t.total.now.Calls }
+	listsort.Stable(each, func(a, b tested) int {
+		return cmp.Or(cmp.Compare(b.evidence, a.evidence), cmp.Compare(harm(b), harm(a)))
+	})
+	for _, t := range each[:min(len(each), maxNamed)] {
+		verdict := verdictAt(t.evidence, convincingAmong(len(each)))
+		if verdict != Pass {
+			r := m.worse(verdict, "In "+quoted(t.name), t.outcome, t.operation)
+			r.Operation = t.name
+			reasons = append(reasons, r)
+		}
+	}
+	var whole outcome
+	if len(operations) > 0 {
+		whole = m.test(partsOf(versionsMix, operations...), false)
+	}
+	verdict := verdictAt(whole.evidence, convincing)
+	switch {
+	case len(reasons) > 0 && reasons[0].Verdict.rank() <= verdict.rank():
+		return reasons
+	case verdict != Pass:
+		return append(reasons, m.worse(verdict, "Over all operations", whole, each[0].operation))
+	case m.limit == "":
+		return nil
+	case !whole.ruledOut || !m.test(partsOf(baselinesMix, operations...), false).ruledOut:
+		// The version will get the baseline's calls, so it must have served enough of each sort.
+		return []Reason{{Verdict: Unknown, Of: m.of, Text: "More calls are needed to rule out " + m.limit + "."}}
+	}
+	return []Reason{{Verdict: Pass, Of: m.of, Text: "Over all operations, " + m.say(whole) + ". That rules out " + m.limit + "."}}
+}
+
+// worse returns the reason for a worsening. clearest is the operation that shows it best.
+func (m measure) worse(verdict Verdict, place string, o outcome, clearest *operation) Reason {
+	r := Reason{Verdict: verdict, Of: m.of, Text: place + ", " + m.say(o) + ".", clearest: clearest}
+	if verdict == Unknown {
+		r.Text += " That may still be chance."
+	}
+	if m.where != nil {
+		r.where = m.where(clearest)
+	}
+	return r
+}
+
+// judgeFailures compares the error ratios. It returns at least one reason.
+func (all *comparison) judgeFailures() []Reason {
+	// A new operation has no counterpart, so it is held to the baseline's error ratio over all calls.
+	var added []*operation
+	for _, o := range all.added {
+		s := stratum{now: o.total.now, before: sample{Sample: all.total.before}}
+		if s.hasBoth() {
+			added = append(added, &operation{o.name, s, []*stratum{&s}})
+		}
+	}
+	test := shareTest{
+		bad:   func(_ *operation, s *sample) float64 { return s.Errors },
+		scale: traffic.ErrorScale,
+		least: func(before float64) float64 { return min(max(before/2, leastRise), maxRise/2) },
+	}
+	return measure{
+		of:    "errors",
+		test:  func(parts []part, _ bool) outcome { return test.run(parts) },
+		say:   func(o outcome) string { return percent(o.now) + " of the calls fail, against " + percent(o.before) },
+		limit: "5 more failures in 100 calls",
+		where: func(*operation) string { return spans.Failed },
+	}.judge(all.shared, added)
+}
+
+// judgeLatency compares the typical durations, and then the shares of slow calls.
+func (all *comparison) judgeLatency() []Reason {
+	longer := func(limit func(*operation) float64) func(*operation) string {
+		return func(o *operation) string { return fmt.Sprintf("duration > %.0fus", limit(o)/1e3) }
+	}
+	typical := measure{
+		of: "latency",
+		test: func(parts []part, isOperation bool) outcome {
+			if isOperation {
+				return typicalTest(parts, operationSlack)
+			}
+			return typicalTest(parts, serviceSlack)
+		},
+		say: func(o outcome) string {
+			return "a typical call takes " + duration(o.now) + ", against " + duration(o.before)
+		},
+		limit: "that calls take twice as long",
+		where: longer(func(o *operation) float64 { return leastFactor * o.total.before.quantile(.5) }),
+	}.judge(all.shared, nil)
+	if verdictOf(typical) == Fail {
+		return typical
+	}
+	return append(typical, measure{
+		of:   "latency",
+		test: tailTest(operationSlack),
+		say: func(o outcome) string {
+			return percent(o.now) + " of the calls take over twice the baseline's p95, against " + percent(o.before)
+		},
+		limit: "5 more slow calls in 100",
+		where: longer(func(o *operation) float64 { return o.tail(operationSlack) }),
+	}.judge(all.shared, nil)...)
+}
+
+// tail returns the value above which a call is far out.
+func (o *operation) tail(slack float64) float64 {
+	return enlarged(o.total.before.quantile(.95), maxFactor, slack)
+}
+
+// tailTest finds a worsening that affects too few calls to move the typical value.
+func tailTest(slack float64) func([]part, bool) outcome {
+	tails := map[*operation]float64{}
+	test := shareTest{
+		bad: func(o *operation, s *sample) float64 {
+			if tails[o] == 0 {
+				tails[o] = o.tail(slack)
+			}
+			return s.above(tails[o])
+		},
+		scale: traffic.CallScale,
+		least: func(float64) float64 { return maxRise / 2 },
+	}
+	return func(parts []part, _ bool) outcome {
+		o := test.run(parts)
+		// The baseline's own calls set the threshold, so they exceed it less often than those of an identical version.
+		o.evidence = max(o.evidence-doubt, 0)
+		return o
+	}
+}
+
+// judgeCoverage keeps a version from passing by a part of the work, such as its health checks.
+func (all *comparison) judgeCoverage() (reasons []Reason) {
+	note := func(operations []*operation, total float64, whose, other string) {
+		var calls, most float64
+		busiest := ""
+		for _, o := range operations {
+			own := o.total.now.Calls + o.total.before.Calls
+			calls += own
+			if own > most {
+				busiest, most = o.name, own
+			}
+		}
+		if calls > maxUncompared*total {
+			reasons = append(reasons, lacking("%s of the %s's calls belong to operations that the %s has not served, such as %s.", percent(calls/total), whose, other, quoted(busiest)))
+		}
+	}
+	note(all.missing, all.total.before.Calls, "baseline", "version")
+	note(all.added, all.total.now.Calls, "version", "baseline")
+	return reasons
+}
+
+// quoted sets off a text that comes from spans or from the request.
+func quoted(text string) string {
+	return "“" + errorkind.Clip(strings.Join(strings.Fields(text), " "), errorkind.MaxText) + "”"
+}
+
+// rounded keeps three significant digits, and writes no exponent.
+func rounded(x float64) string {
+	x, _ = strconv.ParseFloat(strconv.FormatFloat(x, 'e', 2, 64), 64) // it parses what it has formatted
+	return strconv.FormatFloat(x, 'f', -1, 64)
+}
+
+func percent(share float64) string { return rounded(100*share) + " %" }
+
+func duration(nanoseconds float64) string {
+	if nanoseconds >= 1e9 {
+		return rounded(nanoseconds/1e9) + " s"
+	}
+	return rounded(nanoseconds/1e6) + " ms"
+}

@@ -1,0 +1,160 @@
+package releasecheck
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/clewtrace/clew/analysis/servicemap"
+	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+const (
+	// steps is the number of points that a period is read in. It bounds the memory of an operation.
+	steps = 12
+	// minStratum is the number of stored calls that both sides need in a stratum, unless it is the only one.
+	minStratum = 30
+)
+
+// sample is some calls of one side, with their durations or another value.
+type sample struct {
+	traffic.Sample
+	values rollups.Histogram
+}
+
+func (s *sample) addPoint(p *rollups.Point) {
+	s.AddPoint(p)
+	s.values.Add(&p.Durations)
+}
+
+// independent returns how many observations the sample is worth. A sampled span is one, whatever its weight.
+func (s *sample) independent() float64 { return s.Calls / s.Weight() }
+
+// stratum holds the calls of both sides that would be alike if the versions were.
+type stratum struct{ now, before sample }
+
+func (s *stratum) add(o *stratum) {
+	s.now.Add(&o.now.Sample, 1)
+	s.now.values.Add(&o.now.values)
+	s.before.Add(&o.before.Sample, 1)
+	s.before.values.Add(&o.before.values)
+}
+
+func (s *stratum) hasBoth() bool { return s.now.Calls > 0 && s.before.Calls > 0 }
+
+// operation has the calls of one operation. If both versions ran at the same time, its strata are consecutive
+// times: a dependency that fails while a canary has most of its calls then counts against neither.
+type operation struct {
+	name   string
+	total  stratum
+	strata []*stratum
+}
+
+// comparison has the calls of both sides.
+type comparison struct {
+	// shared has the operations that both sides have, added those of only the version, and missing those of only the
+	// baseline.
+	shared, added, missing []*operation
+	total                  struct{ now, before traffic.Sample }
+}
+
+// readCalls compares the calls of the version in one period with those of the baseline in another.
+func (c *check) readCalls(ctx context.Context, now, before period) (*comparison, error) {
+	series, err := c.readPeriod(ctx, now)
+	if err != nil {
+		return nil, err
+	}
+	earlier := series
+	if before != now {
+		earlier, err = c.readPeriod(ctx, before)
+		if err != nil {
+			return nil, err
+		}
+	}
+	of := func(s *Side, all []rollups.Series) []rollups.Series {
+		return slices.DeleteFunc(slices.Clone(all), func(one rollups.Series) bool { return versionOf(&one) != s.Name })
+	}
+	return newComparison(of(c.now, series), of(c.before, earlier), c.out.SameTime), nil
+}
+
+func (c *check) readPeriod(ctx context.Context, p period) (all []rollups.Series, err error) {
+	w := servicemap.Window{From: p.from, To: p.to, Step: 1}.Divided(steps)
+	for _, req := range w.Requests(c.rollupRequest(rollups.Request{By: traffic.ByOperation, Percentiles: true})) {
+		series, err := c.read(ctx, req)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, slices.DeleteFunc(series, func(s rollups.Series) bool { return !c.hasCalls(&s) })...)
+	}
+	return all, nil
+}
+
+// timedStrata collects the calls of each operation by time.
+type timedStrata map[string]map[rollups.Minute]*stratum
+
+func (t timedStrata) at(operation string, m rollups.Minute) *stratum {
+	if t[operation] == nil {
+		t[operation] = map[rollups.Minute]*stratum{}
+	}
+	if t[operation][m] == nil {
+		t[operation][m] = &stratum{}
+	}
+	return t[operation][m]
+}
+
+func newComparison(now, before []rollups.Series, sameTime bool) *comparison {
+	strata := timedStrata{}
+	each := func(series []rollups.Series, side func(*stratum) *sample) {
+		for i := range series {
+			for k := range series[i].Points {
+				p, at := &series[i].Points[k], rollups.Minute(0)
+				if sameTime {
+					at = p.Minute
+				}
+				side(strata.at(series[i].Operation, at)).addPoint(p)
+			}
+		}
+	}
+	each(now, func(s *stratum) *sample { return &s.now })
+	each(before, func(s *stratum) *sample { return &s.before })
+	return strata.comparison()
+}
+
+func (t timedStrata) comparison() *comparison {
+	all := &comparison{}
+	for _, name := range slices.Sorted(maps.Keys(t)) {
+		o := newOperation(name, t[name])
+		all.total.now.Add(&o.total.now.Sample, 1)
+		all.total.before.Add(&o.total.before.Sample, 1)
+		switch {
+		case o.total.hasBoth():
+			all.shared = append(all.shared, o)
+		case o.total.now.Calls > 0:
+			all.added = append(all.added, o)
+		default:
+			all.missing = append(all.missing, o)
+		}
+	}
+	return all
+}
+
+// newOperation joins consecutive times until each stratum has enough calls.
+func newOperation(name string, byTime map[rollups.Minute]*stratum) *operation {
+	o, open := &operation{name: name}, &stratum{}
+	for _, m := range slices.Sorted(maps.Keys(byTime)) {
+		open.add(byTime[m])
+		if min(open.now.StoredCalls, open.before.StoredCalls) >= minStratum {
+			o.strata = append(o.strata, open)
+			open = &stratum{}
+		}
+	}
+	if len(o.strata) == 0 {
+		o.strata = append(o.strata, &stratum{})
+	}
+	o.strata[len(o.strata)-1].add(open)
+	for _, s := range o.strata {
+		o.total.add(s)
+	}
+	return o
+}

@@ -1,0 +1,230 @@
+// Package releasecheck says whether a version of a service is worse than the one that it replaces.
+//
+//	sides.go       finds the version and its baseline, and the spans of each
+//	periods.go     chooses the baseline, and the minutes that are compared
+//	operations.go  reads their calls, and divides them by operation and time
+//	statistics.go  tests a share or a typical value
+//	measures.go    states the limits, and turns tests into reasons
+//	exceptions.go  finds the errors that only the version has
+//	calls.go       compares the calls for each request
+//
+// A version fails if it is worse beyond chance and by enough to matter. It passes if a stated, larger worsening is
+// ruled out. Otherwise the verdict is unknown. The check keeps no state, so any frontend can answer any poll.
+package releasecheck
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/errorgroups"
+	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/engine/errorkind"
+	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/derived"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Querier is the source of the spans.
+type Querier interface {
+	errorgroups.Querier
+	rollups.Source
+}
+
+// Request asks whether Version is worse than Baseline.
+type Request struct {
+	Service traffic.Service
+	// By is the resource attribute that has the versions. If Baseline is empty, the check chooses it.
+	By, Version, Baseline string
+	// The versions are looked for from Start to End. If the baseline is not found, it is looked for from Earliest.
+	Earliest, Start, End time.Time
+	// WarmUp is how long a version may be slow after its first call.
+	WarmUp time.Duration
+	Rules  *derived.Rules
+	// MaxRange and MaxResults are the tenant's limits on one search. 0 means no limit.
+	MaxRange   time.Duration
+	MaxResults int
+}
+
+// Verdict is the result of a check, or of a part of it.
+type Verdict string
+
+// The verdicts.
+const (
+	Fail    Verdict = "fail"
+	Unknown Verdict = "unknown"
+	Pass    Verdict = "pass"
+)
+
+func (v Verdict) rank() int { return slices.Index([]Verdict{Fail, Unknown, Pass}, v) }
+
+// Answer is the result of a check.
+type Answer struct {
+	// Verdict is that of the first reason.
+	Verdict Verdict `json:"verdict"`
+	// Reasons has those that fail first, and those that pass last.
+	Reasons  []Reason `json:"reasons"`
+	Version  *Side    `json:"version,omitempty"`
+	Baseline *Side    `json:"baseline,omitempty"`
+	// SameTime is set if both versions are compared in the same minutes.
+	SameTime bool `json:"sameTime"`
+	// Environment is set if the service runs in several, and the version in only this one.
+	Environment string `json:"environment,omitempty"`
+
+	Completeness storage.Completeness `json:"-"`
+}
+
+// Reason is the verdict on one figure.
+type Reason struct {
+	Verdict Verdict `json:"verdict"`
+	// Of is "errors", "latency", "exceptions", "calls" or "data".
+	Of string `json:"of"`
+	// Operation is set if the reason is about only one.
+	Operation string `json:"operation,omitempty"`
+	Text      string `json:"text"`
+	// Query is a TraceQL search for the spans in question, and Examples has the IDs of some of their traces.
+	Query    string   `json:"query,omitempty"`
+	Examples []string `json:"examples,omitempty"`
+
+	// where narrows the spans of the version to those of Query. clearest is the operation that shows a worsening best.
+	where    string
+	clearest *operation
+}
+
+// ofOperation returns the TraceQL condition for the reason's operation. The failed calls of the whole service need none.
+func (r *Reason) ofOperation() string {
+	if r.Operation == "" && r.Of == "errors" {
+		return ""
+	}
+	return traffic.OfOperation(r.clearest.name)
+}
+
+// NoVerdict returns the answer of a check that could not be made.
+func NoVerdict(why string) *Answer {
+	return &Answer{Verdict: Unknown, Reasons: []Reason{lacking("%s", why)}}
+}
+
+// lacking returns a reason why the data does not allow a pass.
+func lacking(format string, args ...any) Reason {
+	return Reason{Verdict: Unknown, Of: "data", Text: fmt.Sprintf(format, args...)}
+}
+
+// check is one call of Check.
+type check struct {
+	Request
+	q      Querier
+	tenant tenant.ID
+	// environment is nil unless the check has had to choose one.
+	environment *string
+	// incoming is set if the service's calls are its incoming spans.
+	incoming bool
+	// now and before are the version and its baseline. They are nil until they are found.
+	now, before *Side
+	out         Answer
+}
+
+// Check compares a version with its baseline.
+func Check(ctx context.Context, q Querier, t tenant.ID, r Request) (*Answer, error) {
+	c := &check{Request: r, q: q, tenant: t}
+	err := c.findSides(ctx)
+	if err == nil && c.before != nil {
+		err = c.compare(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if !c.out.Completeness.Complete() || c.out.Completeness.Estimated {
+		c.add(lacking("Some spans could not be read, or are no longer stored."))
+	}
+	c.out.Verdict, c.out.Version, c.out.Baseline = verdictOf(c.out.Reasons), c.now, c.before
+	return &c.out, nil
+}
+
+// verdictOf sorts reasons, and returns the worst verdict.
+func verdictOf(reasons []Reason) Verdict {
+	listsort.Stable(reasons, func(a, b Reason) int { return a.Verdict.rank() - b.Verdict.rank() })
+	return reasons[0].Verdict
+}
+
+func (c *check) add(reasons ...Reason) { c.out.Reasons = append(c.out.Reasons, reasons...) }
+
+func (c *check) compare(ctx context.Context) error {
+	if c.now.measured.isEmpty() || c.before.measured.isEmpty() {
+		c.add(lacking("One of the versions has no calls after its warm-up. For a short run, set warmup to 0."))
+		return c.compareCalls(ctx)
+	}
+	all, err := c.readCalls(ctx, c.now.measured, c.before.measured)
+	if err != nil {
+		return err
+	}
+	c.now.Calls = int(all.total.now.StoredCalls + .5)
+	c.before.Calls = int(all.total.before.StoredCalls + .5)
+	failures, err := c.judgeFailures(ctx, all)
+	if err != nil {
+		return err
+	}
+	for _, r := range slices.Concat(failures, all.judgeLatency(), all.judgeCoverage()) {
+		if r.where != "" {
+			r.where = errorkind.And(c.isCall(), r.ofOperation(), r.where)
+			if _, err := c.findExamples(ctx, &r); err != nil {
+				return err
+			}
+		}
+		c.add(r)
+	}
+	if err := c.compareExceptions(ctx, all); err != nil {
+		return err
+	}
+	return c.compareCalls(ctx)
+}
+
+// judgeFailures lets the calls of the warm-up confirm a suspicion, but never raise one.
+func (c *check) judgeFailures(ctx context.Context, all *comparison) ([]Reason, error) {
+	reasons := all.judgeFailures()
+	isSuspected := verdictOf(reasons) == Unknown && reasons[0].clearest != nil
+	if !isSuspected || c.now.whole == c.now.measured {
+		return reasons, nil
+	}
+	more, err := c.readCalls(ctx, c.now.whole, c.before.whole)
+	if err != nil {
+		return nil, err
+	}
+	confirmed := more.judgeFailures()
+	if verdictOf(confirmed) == Fail {
+		return confirmed, nil
+	}
+	return reasons, nil
+}
+
+// maxExamples is the number of traces that a reason names, and tracesCounted the number that a search counts.
+const maxExamples, tracesCounted = 3, 100
+
+// findExamples sets the query and the examples of a reason. It returns the number of traces that have such spans,
+// or 0 if there are more than it counts.
+func (c *check) findExamples(ctx context.Context, r *Reason) (traces int, err error) {
+	r.Query = "{ " + c.spansOf(c.now) + " && " + r.where + " }"
+	reader := spans.Reader{Source: c.q, Tenant: c.tenant, MaxTraces: c.MaxResults, OnRead: c.addCompleteness}
+	found, err := reader.First(ctx, spans.Selection{Query: r.Query, Within: c.now.measured.within(), Page: tracesCounted, SpansOfTrace: 1})
+	if err != nil {
+		return 0, err
+	}
+	for i := range min(len(found.Traces), maxExamples) {
+		r.Examples = append(r.Examples, found.Traces[i].ID.String())
+	}
+	if found.Next != nil {
+		return 0, nil
+	}
+	if r.Verdict == Fail && len(found.Traces) < minBad { // the calls of one trace are not independent
+		r.Verdict = Unknown
+		r.Text += " These calls are in too few traces to tell."
+	}
+	return len(found.Traces), nil
+}
+
+func (c *check) addCompleteness(o *storage.Completeness) {
+	c.out.Completeness = storage.MergeCompleteness(&c.out.Completeness, o)
+}

@@ -1,0 +1,175 @@
+package clewapi
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/releasecheck"
+	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/storage/semconv"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+const (
+	// Without a start, a check looks for the version in checkRange, and for its baseline in up to baselineRange.
+	checkRange, baselineRange = 2 * time.Hour, 24 * time.Hour
+	// maxCheckRange bounds the minutes that a check holds in memory.
+	maxCheckRange            = 7 * 24 * time.Hour
+	defaultWarmUp, maxWarmUp = time.Minute, time.Hour
+	// defaultCheckTimeout is below the 10 seconds after which Argo Rollouts and Flagger give up.
+	defaultCheckTimeout = 8 * time.Second
+	maxWebhookBytes     = 64 << 10
+	maxCheckName        = 1024
+)
+
+type checkAnswer struct {
+	answer
+	*releasecheck.Answer
+}
+
+// check says whether a version is worse than its baseline. Only a wrong request is an error: Argo Rollouts counts
+// other statuses than 2xx as errors of measurement, and aborts a rollout after a few.
+func (a *api) check(r *http.Request, t tenant.ID) (answerer, error) {
+	v := r.URL.Query()
+	req, err := a.checkRequest(v, t)
+	if err != nil {
+		return nil, err
+	}
+	timeout, err := frontend.DurationParam(v, "timeout")
+	if err != nil {
+		return nil, err
+	}
+	timeout = cmp.Or(timeout, defaultCheckTimeout)
+	ctx, cancel := context.WithTimeout(r.Context(), timeout)
+	defer cancel()
+	found, err := releasecheck.Check(ctx, a.q, t, req)
+	switch {
+	case err != nil && ctx.Err() != nil && r.Context().Err() == nil:
+		found = releasecheck.NoVerdict("The check took longer than " + timeout.String() + ". Ask again, or raise timeout.")
+	case err != nil:
+		_, msg := a.fe.Status(r, err)
+		found = releasecheck.NoVerdict("The spans could not be read: " + msg)
+	}
+	for i := range found.Reasons {
+		if found.Reasons[i].Query != "" {
+			restrictQuery(ctx, &found.Reasons[i].Query)
+		}
+	}
+	out := &checkAnswer{Answer: found}
+	out.addCompleteness(&found.Completeness)
+	return out, nil
+}
+
+func (a *api) checkRequest(v url.Values, t tenant.ID) (req releasecheck.Request, err error) {
+	for _, name := range []string{"service", "version", "baseline", "by"} {
+		if len(v.Get(name)) > maxCheckName {
+			return req, frontend.BadParam(name, "has %d bytes: want %d at most", len(v.Get(name)), maxCheckName)
+		}
+	}
+	get := func(name string) string { return strings.TrimSpace(v.Get(name)) }
+	req = releasecheck.Request{
+		Service: traffic.Service{Name: get("service"), Namespace: v.Get(namespaceParam), Ambiguous: v.Has(namespaceParam)},
+		By:      cmp.Or(strings.TrimPrefix(get("by"), "resource."), semconv.ServiceVersion),
+		Version: get("version"), Baseline: get("baseline"), Rules: a.fe.Derived(t),
+	}
+	req.MaxRange, req.MaxResults = a.fe.SearchLimits(t)
+	switch {
+	case req.Service.Name == "":
+		return req, frontend.BadParam("service", "is required")
+	case req.Version == "":
+		return req, frontend.BadParam("version", "is required: give the new value of %.80s", req.By)
+	case req.Version == req.Baseline:
+		return req, frontend.BadParam("baseline", "is the same as version: name another one, or leave it out")
+	}
+	req.WarmUp, err = frontend.DurationParam(v, "warmup")
+	switch {
+	case err != nil:
+		return req, err
+	case req.WarmUp > maxWarmUp:
+		return req, frontend.BadParam("warmup", "is %s: want an hour at most", req.WarmUp)
+	case v.Get("warmup") == "":
+		req.WarmUp = defaultWarmUp
+	}
+	req.Start, req.End, err = a.timeRange(v)
+	if req.Start.Before(a.now()) && req.End.After(a.now()) { // the version is not silent in the future
+		req.End = a.now()
+	}
+	req.Earliest = req.Start
+	if v.Get("start") == "" {
+		req.Start, req.Earliest = req.End.Add(-checkRange), req.End.Add(-baselineRange)
+	}
+	// Rounding to minutes must not take a query beyond a limit of the tenant.
+	longest := min(maxCheckRange, req.End.Sub(time.Unix(0, 0)))
+	for _, limit := range []time.Duration{req.MaxRange, a.fe.MaxMetricsRange(t), a.fe.MaxRollupRange(t)} {
+		if limit > 0 {
+			longest = min(longest, max(limit-2*time.Minute, time.Second))
+		}
+	}
+	for _, start := range []*time.Time{&req.Start, &req.Earliest} {
+		if req.End.Sub(*start) > longest {
+			*start = req.End.Add(-longest)
+		}
+	}
+	return req, err
+}
+
+// webhookStatus is all that Flagger reads of an answer. It retries after 429 or 5xx, and then drops the body.
+var webhookStatus = map[releasecheck.Verdict]int{
+	releasecheck.Pass:    http.StatusOK,
+	releasecheck.Fail:    http.StatusPreconditionFailed,
+	releasecheck.Unknown: http.StatusTooEarly,
+}
+
+// webhook serves the check to Flagger. It cannot send headers, so the URL may name the tenant. A header wins, because
+// a gateway has set it.
+func (a *api) webhook() http.HandlerFunc {
+	route := Route{"POST " + Prefix + "/check", a.checkCanary}
+	serve := a.fe.Route(route.Pattern, func(w http.ResponseWriter, r *http.Request) { a.serve(w, r, route) })
+	return func(w http.ResponseWriter, r *http.Request) {
+		named := r.URL.Query().Get("tenant")
+		if named != "" && r.Header.Get(tenant.Header) == "" {
+			r = r.Clone(r.Context())
+			r.Header.Set(tenant.Header, named)
+		}
+		serve(w, r)
+	}
+}
+
+// checkCanary takes the parameters of a check from the metadata of Flagger's payload too.
+func (a *api) checkCanary(r *http.Request, t tenant.ID) (any, error) {
+	var canary struct {
+		Name     string
+		Metadata map[string]string
+	}
+	err := json.NewDecoder(io.LimitReader(r.Body, maxWebhookBytes)).Decode(&canary)
+	if err != nil {
+		return nil, frontend.BadParam("body", "want the JSON of a Flagger webhook, with name and metadata, in up to 64 KiB: %v", err)
+	}
+	v := r.URL.Query()
+	for name, value := range canary.Metadata {
+		v.Set(name, value)
+	}
+	if !v.Has("service") {
+		v.Set("service", canary.Name)
+	}
+	// The payload has no version, but Flagger keeps the old one in a Deployment of its own.
+	if !v.Has("version") && !v.Has("by") {
+		v.Set("by", "k8s.deployment.name")
+		v.Set("version", canary.Name)
+		v.Set("baseline", cmp.Or(v.Get("baseline"), canary.Name+"-primary"))
+	}
+	r = r.Clone(r.Context())
+	r.URL.RawQuery = v.Encode()
+	found, err := a.inEnvironment((*api).check)(r, t)
+	if out, ok := found.(*checkAnswer); ok {
+		out.status = webhookStatus[out.Verdict]
+	}
+	return found, err
+}
