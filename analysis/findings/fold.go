@@ -194,9 +194,9 @@ func (g *group) precedence() int {
 		return 2
 	case !e.isCount():
 		return 3
-	case e.what() == Lag: // it tells why a consumer is silent
+	case e.what() == Silent && e.role != whole:
 		return 4
-	case e.what() == Silent:
+	case e.what() == Lag: // it tells why a service that still sends spans takes no messages
 		return 5
 	case e.what() == Traffic:
 		return 7
