@@ -287,7 +287,7 @@ func (g *group) reportedHarm() *Harm {
 		return nil
 	}
 	h := g.ofUsers.inWholeRequests()
-	if other := g.inBackground.inWholeRequests(); other.Lost+other.Delayed > 0 {
+	if other := g.inBackground.inWholeRequests(); other.Lost > 0 || other.delay() >= noticeable {
 		h.Background = other
 	}
 	return h
