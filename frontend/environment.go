@@ -37,7 +37,12 @@ func SelectEnvironment(ctx context.Context, v url.Values) (context.Context, erro
 		name = ""
 	}
 	// A long value is cut as it is in spans.
-	return context.WithValue(ctx, environmentKey{}, new(derived.EnvironmentNamed(name))), nil
+	return WithEnvironment(ctx, derived.EnvironmentNamed(name)), nil
+}
+
+// WithEnvironment returns a context that selects an environment by the name that it has in rollups.
+func WithEnvironment(ctx context.Context, name string) context.Context {
+	return context.WithValue(ctx, environmentKey{}, &name)
 }
 
 // AllEnvironments returns a context whose queries are not restricted.

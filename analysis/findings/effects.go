@@ -113,7 +113,11 @@ func (g *graph) countAsCause(e *episode, all []*episode) (cause *episode) {
 		}
 		switch {
 		case o.what() == Calls && e.what() == Slow && g.reaches(e.node(), o.node()):
-			if e.sameSpeed || o.during.seconds/float64(o.to-o.from) >= minExplained*e.during.excess(&e.usual, Slow)/float64(e.to-e.from) {
+			added := o.during.seconds * float64(e.to-e.from) / float64(o.to-o.from)
+			if o.service != e.service { // it may have other callers
+				added = min(added, g.waitedFor(e, g.waited(e), o.node()))
+			}
+			if e.sameSpeed || added >= minExplained*e.during.excess(&e.usual, Slow) {
 				return o
 			}
 		case e.sameSpeed && o.what() != Lag && g.reaches(e.node(), o.node()): // the mix of requests has changed

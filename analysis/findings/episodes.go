@@ -59,8 +59,11 @@ type episode struct {
 	*subject
 	from, to int // the steps [from, to)
 	ongoing  bool
-	test     test // the test that shows the change most clearly
-	evidence float64
+	noticed  int // the step by which it was significant
+	// superseded is set if it has ended by becoming sharply worse.
+	superseded bool
+	test       test // the test that shows the change most clearly
+	evidence   float64
 	// usual sums the steps in baselineSteps, and during sums the steps [from, to). The baseline of a part
 	// is that of its whole operation.
 	usual, during tally
@@ -120,7 +123,15 @@ func (e *episode) includes(step int) bool { return step >= e.from && step < e.to
 func (e *episode) isEntry() bool { return e.subject.isEntry() || e.outer && e.dependency.Name == "" }
 
 // overlaps reports whether two episodes overlap, with a tolerance of one step.
-func (e *episode) overlaps(o *episode) bool { return e.start() <= o.to && o.start() <= e.to }
+func (e *episode) overlaps(o *episode) bool { return e.start() <= o.reach() && o.start() <= e.reach() }
+
+// reach returns the last step in which another episode may begin, and still belong with e.
+func (e *episode) reach() int {
+	if e.superseded {
+		return e.to - 2
+	}
+	return e.to
+}
 
 // detector finds episodes. It scans the steps in order, so later data does not undo what it has found. It
 // reuses its buffers from one subject to the next.
@@ -140,6 +151,10 @@ func (d *detector) whole(s *subject, k Kind, steps []tally, least threshold) (fo
 	for now, after := 0, 0; now < len(steps); now++ {
 		d.usual, d.known = append(d.usual, usual), append(d.known, len(d.baselineSteps))
 		if e := d.detect(s, steps, after, now, least); e != nil {
+			if worse := d.worsening(e, least); worse > 0 {
+				e = d.detect(s, steps[:worse], after, now, least)
+				e.to, e.during, e.ongoing, e.superseded = worse, sum(steps[e.from:worse]), false, true
+			}
 			// The episode's first steps were counted as normal. Remove them from the baseline.
 			usual, d.baselineSteps = d.usual[e.from], d.baselineSteps[:d.known[e.from]]
 			for d.usual, d.known = d.usual[:e.from], d.known[:e.from]; len(d.usual) < e.to; {
@@ -187,7 +202,11 @@ func join(found []*episode, e *episode, steps []tally) []*episode {
 		return append(found, e)
 	}
 	last := found[len(found)-1]
-	last.to, last.ongoing, last.during = e.to, e.ongoing, sum(steps[last.from:e.to])
+	if last.superseded || last.to-last.from >= minMildSteps && last.isSharplyWorse(&e.during, &last.during) {
+		last.ongoing, last.superseded = false, true
+		return append(found, e)
+	}
+	last.to, last.ongoing, last.superseded, last.during = e.to, e.ongoing, e.superseded, sum(steps[last.from:e.to])
 	last.evidence = max(last.evidence, e.evidence) // a sum would turn two chance events into a significant one
 	return found
 }
@@ -211,7 +230,7 @@ func (d *detector) detect(s *subject, steps []tally, after, now int, least thres
 		if sure < least.evidence || best != nil && sure <= best.evidence {
 			continue
 		}
-		e := &episode{subject: s, from: from, to: now + 1, test: t, usual: d.usual[from], during: sum(steps[from : now+1])}
+		e := &episode{subject: s, from: from, to: now + 1, noticed: now, test: t, usual: d.usual[from], during: sum(steps[from : now+1])}
 		e.evidence = sure / d.overdispersion(t, from)
 		if e.evidence >= least.evidence && e.during.storedBad(t) >= least.bad && matters(t, &e.usual, &e.during) && (best == nil || e.evidence > best.evidence) {
 			best = e

@@ -8,8 +8,11 @@
 //
 // A subject is a set of calls: an operation, the calls to a dependency, or the part of an operation that runs in
 // one version, region or pod. An episode is a period in which a subject differs from before. A sample of its
-// traces shows where it arises, and an episode that another explains is folded into the finding of that one. The
-// package keeps no state between requests. docs/analyses.md lists the thresholds.
+// traces shows where it arises, and an episode that another explains is folded into the finding of that one.
+//
+// These steps run on a timeline of minutes. windows.go chooses the timelines so that a finding does not depend on
+// the range of the request, and gaps.go screens long ranges for the times that are worth one. The package keeps no
+// state: package incidents records what it finds. docs/analyses.md lists the thresholds.
 package findings
 
 import (
@@ -21,6 +24,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -64,7 +68,11 @@ type Finding struct {
 	ID string `json:"id"`
 	// Incident is the same for the same blamed service or dependency. It stays when an incident spreads to
 	// more operations or callers, or changes its kind.
-	Incident string   `json:"incident"`
+	Incident string `json:"incident"`
+	// IncidentID identifies this one occurrence, and Environment is that of its spans. Package incidents sets both.
+	IncidentID  string `json:"incidentId,omitempty"`
+	Environment string `json:"environment,omitempty"`
+
 	Severity Severity `json:"severity"`
 	Kind     Kind     `json:"kind"`
 	Service  string   `json:"service"`
@@ -121,16 +129,47 @@ type Finding struct {
 	Example   *Example `json:"example,omitempty"`
 	Normal    *Example `json:"normal,omitempty"`
 
+	Standing Standing `json:"-"`
+	// Hourly is set if only steps of an hour show the finding.
+	Hourly bool `json:"-"`
+
 	group *group
 	// statementShare is the share of the added bad calls that run Statement.
 	statementShare float64
 	// onlyTail is set if the median has changed far less than the percentile in Measure.
 	onlyTail bool
+	named    []string // of a copy, the result of Services
+}
+
+// Standing is the position of a finding in a list. It is comparable between answers.
+type Standing struct {
+	Rank  int     `json:"rank"`
+	Score float64 `json:"score"`
+	Above int     `json:"above,omitempty"`
+}
+
+// Ended returns the standing of a finding that has ended without being measured again.
+func (s Standing) Ended() Standing {
+	s.Rank = max(s.Rank, endedRank)
+	return s
+}
+
+// ByHarm orders findings, the most harmful first.
+func ByHarm(a, b *Finding) int {
+	of := func(s Standing) standing { return standing{rank: s.Rank, score: s.Score, above: s.Above} }
+	return of(a.Standing).compare(of(b.Standing))
+}
+
+// Copy returns a shallow copy that does not keep the rollups and traces of the finding in memory.
+func (f *Finding) Copy() *Finding {
+	c := *f
+	c.group, c.named = nil, f.Services()
+	return &c
 }
 
 // Services returns the names of all services that the text of a finding may name.
 func (f *Finding) Services() []string {
-	names := append([]string{f.Service}, f.Suffering...)
+	names := slices.Concat([]string{f.Service}, f.Suffering, f.named)
 	if f.group != nil {
 		for _, e := range slices.Concat(f.group.members, f.group.symptoms) {
 			for _, n := range []rollups.Node{nodeOf(e.service), e.callee, e.dependency} {
@@ -157,14 +196,30 @@ type Example struct {
 	SpanID  string `json:"spanId"`
 }
 
-// Request asks for the findings that overlap the time from Start to End.
+// Period is the time from Start up to End.
+type Period struct{ Start, End time.Time }
+
+// Request asks for the findings that overlap the time from Start to End. One that goes on after End is reported
+// as ongoing, as it was then.
 type Request struct {
 	Start, End time.Time
+	// Now is the time up to which spans may exist, if that is after End.
+	Now time.Time
 	// Service, if set, keeps only the findings that are about this service or affect it.
 	Service string
 	// Causes enables reading spans, which is needed for causes, examples, harm, status codes, the origin of a
 	// change without span kinds, and changes that show only in one version, region or pod.
 	Causes bool
+
+	// The other fields are for a caller that knows some of the findings already.
+
+	// Gaps, if not empty, are the only parts of the range in which findings are looked for. They are sorted, and do
+	// not overlap. A finding is followed beyond its gap.
+	Gaps []Period
+	// Ongoing are findings that may still go on at End. They would otherwise become their own baseline.
+	Ongoing []*Finding
+	// SkipHourly leaves out the ongoing findings that only steps of an hour show.
+	SkipHourly bool
 }
 
 // Answer lists the most harmful findings first; see group.rank.
@@ -175,73 +230,56 @@ type Answer struct {
 	Lacks []string
 }
 
-const (
-	// analyzedSteps is how many steps of a request are analyzed. The last analyzedSteps minutes are analyzed
-	// minute by minute. A longer range is analyzed a second time, in analyzedSteps longer steps.
-	analyzedSteps = 120
-	// An answer has at most maxFindings findings. The first maxExplained get causes and examples.
-	maxFindings  = 20
-	maxExplained = 5
-)
+// MaxFindings limits the findings of an Answer.
+const MaxFindings = 20
+
+// Lack adds a clause to Lacks, unless it is there.
+func (a *Answer) Lack(text string) {
+	if !slices.Contains(a.Lacks, text) {
+		a.Lacks = append(a.Lacks, text)
+	}
+}
+
+// Cut keeps the first MaxFindings findings.
+func (a *Answer) Cut() {
+	if len(a.Findings) > MaxFindings {
+		a.Findings = a.Findings[:MaxFindings]
+		a.Lack(fmt.Sprintf("there are more than these %d findings: ask for one service, or a shorter range", MaxFindings))
+	}
+}
 
 // finder answers one request.
 type finder struct {
 	source spans.Counter
 	tenant tenant.ID
 	*Answer
+
+	request  Request
+	from, to rollups.Minute // of the request
+	looked   map[window][]*group
 }
 
-// Find answers a request. It fails only if the rollups cannot be read. Other failures are reported in
+// Find answers a request. It fails only if the newest rollups cannot be read. Other failures are reported in
 // Answer.Lacks.
 func Find(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*Answer, error) {
-	f := &finder{source, id, &Answer{Findings: []*Finding{}}}
-	from, to := rollups.Of(r.Start), rollups.Of(r.End.Add(-1))+1
-	recent := max(from, to-min(to, analyzedSteps))
-	fleet, groups, err := f.detect(ctx, timelineOf(recent, r.End, 1), r.Causes, r.Causes)
+	all := minutesOf(Period{r.Start, r.End})
+	f := &finder{source: source, tenant: id, Answer: &Answer{Findings: []*Finding{}}, request: r, from: all.from, to: all.to, looked: map[window][]*group{}}
+	groups, err := f.incidents(ctx)
 	if err != nil {
 		return nil, err
 	}
-	// The long view goes first, because a long range may use up most of the time.
-	lasting, err := f.longView(ctx, fleet, r.Causes)
-	if err != nil {
-		f.reportMissing("creep and silence that last for hours were not looked for: %s", reason(ctx, err))
-	}
-	if from < recent {
-		step := (uint32(to-from) + analyzedSteps - 1) / analyzedSteps
-		if fleet.size > largeFleet && to-from >= minutesPerDay { // its rollups by the minute take ten times as long
-			step = max(step, 60)
-		}
-		earlier, err := f.detectEarlier(ctx, timelineOf(from, r.End, step), recent, r.Causes)
-		if err != nil {
-			return nil, err
-		}
-		groups = append(groups, slices.DeleteFunc(earlier, func(g *group) bool { return slices.ContainsFunc(groups, g.isSame) })...)
-	}
-	groups = append(groups, slices.DeleteFunc(lasting, func(g *group) bool {
-		return slices.ContainsFunc(groups, func(o *group) bool { return o.ongoing && o.includes(g.lead()) })
-	})...)
-	slices.SortStableFunc(groups, func(a, b *group) int { return a.compare(b.standing) })
+	listsort.Stable(groups, func(a, b *group) int { return a.compare(b.standing) })
 	for _, g := range groups {
-		if r.Service != "" && !g.concerns(r.Service) {
-			continue
-		}
-		if len(f.Findings) == maxFindings {
-			f.reportMissing("there are more than these %d findings: ask for one service", maxFindings)
-			break
-		}
-		// Report a recurring fault once: the ongoing occurrence, or else the one with the strongest
-		// evidence.
-		if found := g.finding(); !slices.ContainsFunc(f.Findings, func(o *Finding) bool { return o.ID == found.ID }) {
+		if f.wants(g) {
+			found := g.finding()
+			found.Standing, found.Hourly = Standing{g.standing.rank, g.standing.score, g.above}, g.line.step > 1
 			f.Findings = append(f.Findings, found)
 		}
 	}
+	f.Cut()
 	f.measure(ctx)
-	for i, found := range f.Findings {
-		switch {
-		case !r.Causes:
-		case i >= maxExplained:
-			f.reportMissing("only the first %d findings have causes and examples: ask for one service", maxExplained)
-		default:
+	for _, found := range f.Findings {
+		if r.Causes {
 			if err := f.explain(ctx, found); err != nil {
 				f.reportMissing("causes or examples are missing: %s", reason(ctx, err))
 			}
@@ -252,9 +290,8 @@ func Find(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*
 	return f.Answer, nil
 }
 
-// detect returns the incidents in a timeline. withTraces lets it read a sample of traces, and withAttributes all
-// spans of the last steps.
-func (f *finder) detect(ctx context.Context, line *timeline, withTraces, withAttributes bool) (*fleet, []*group, error) {
+// detect returns the episodes in a timeline. withAttributes lets it read all spans of the last steps.
+func (f *finder) detect(ctx context.Context, line *timeline, withAttributes bool) (*fleet, []*episode, error) {
 	fleet, err := f.readScreened(ctx, line, withAttributes)
 	if err != nil {
 		return nil, nil, err
@@ -274,37 +311,7 @@ func (f *finder) detect(ctx context.Context, line *timeline, withTraces, withAtt
 		}
 		episodes = slices.Concat(episodes, more, codes)
 	}
-	return fleet, f.groupsOf(ctx, fleet, episodes, withTraces), nil
-}
-
-// detectEarlier returns the incidents of a long range that began before the minute recent, in long steps. For a
-// large fleet that may exceed the time or the memory of a query, and the later findings are then still returned.
-func (f *finder) detectEarlier(ctx context.Context, line *timeline, recent rollups.Minute, withTraces bool) ([]*group, error) {
-	limited := ctx
-	if deadline, ok := ctx.Deadline(); ok {
-		var cancel context.CancelFunc
-		limited, cancel = context.WithTimeout(ctx, time.Until(deadline)*3/4)
-		defer cancel()
-	}
-	var episodes []*episode
-	fleet, err := f.readScreened(limited, line, false)
-	if err == nil {
-		episodes, err = fleet.episodes(limited)
-	}
-	if err != nil && ctx.Err() == nil && (limited.Err() != nil || errors.As(err, new(*traceql.RequestError))) {
-		why := "the query ran out of time (frontend.query_timeout)"
-		if limited.Err() == nil {
-			why = reason(limited, err)
-		}
-		f.reportMissing("only the last %d minutes were analyzed, so choose a shorter time range for earlier findings: %s", analyzedSteps, why)
-		return nil, nil
-	}
-	// Comparing episodes with earlier days reads the whole range twice more, which is not worth it for recent ones.
-	isEarlier := func(step int) bool { return line.minute(step+1) <= recent }
-	if err != nil || !slices.ContainsFunc(episodes, func(e *episode) bool { return isEarlier(min(e.from, e.start())) }) {
-		return nil, err
-	}
-	return slices.DeleteFunc(f.groupsOf(limited, fleet, episodes, withTraces), func(g *group) bool { return !isEarlier(g.since()) }), nil
+	return fleet, episodes, nil
 }
 
 // groupsOf folds episodes into incidents.
@@ -340,9 +347,7 @@ func (f *finder) addCompleteness(c *storage.Completeness) {
 }
 
 func (f *finder) reportMissing(format string, args ...any) {
-	if text := fmt.Sprintf(format, args...); !slices.Contains(f.Lacks, text) {
-		f.Lacks = append(f.Lacks, text)
-	}
+	f.Lack(fmt.Sprintf(format, args...))
 }
 
 // reason returns an error text that is safe to show to any user. Only errors that reject the request are

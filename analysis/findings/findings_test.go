@@ -169,7 +169,7 @@ func TestFindInSampledTraffic(t *testing.T) {
 
 // In the first minute the sampler keeps a trace that calls the operation 70 times.
 func TestLargeSampledTraceIsNoBaseline(t *testing.T) {
-	line := timelineOf(100, rollups.Minute(140).Time(), 1)
+	line := timelineOf(100, rollups.Minute(140).Time(), 1, maxBaselineSteps)
 	var points []rollups.Point
 	for step := line.asked; step < line.steps; step++ {
 		errors, kept := 6.0, 8.0
@@ -281,7 +281,7 @@ func TestMuchIsWrong(t *testing.T) {
 		t.Fatal(err)
 	}
 	lacks := strings.Join(a.Lacks, "; ")
-	if len(a.Findings) != maxFindings || !strings.Contains(lacks, "500 clearest") || !strings.Contains(lacks, "these 20") || !strings.Contains(lacks, "first 5") {
+	if len(a.Findings) != MaxFindings || !strings.Contains(lacks, "500 clearest") || !strings.Contains(lacks, "these 20") {
 		t.Errorf("%d findings; %s", len(a.Findings), lacks)
 	}
 }

@@ -71,10 +71,6 @@ func (e *episode) isOfSame(o *episode) bool {
 	return e.isInPlaceOf(o) && e.blamed() == o.blamed()
 }
 
-func (g *group) isSame(o *group) bool {
-	return g.lead().what() == o.lead().what() && g.lead().isInPlaceOf(o.lead())
-}
-
 // includes reports whether a group has an episode of the same kind and service as e.
 func (g *group) includes(e *episode) bool {
 	return slices.ContainsFunc(slices.Concat(g.members, g.symptoms), func(o *episode) bool {
@@ -167,7 +163,8 @@ func (fl *fleet) group(episodes []*episode) (groups []*group) {
 	})
 	for _, e := range roots {
 		i := slices.IndexFunc(groups, func(g *group) bool {
-			return e.isOfSame(g.lead()) && e.overlaps(g.lead()) && (g.ongoing || !e.ongoing)
+			lead := g.lead()
+			return e.isOfSame(lead) && e.overlaps(lead) && (g.ongoing || !e.ongoing) && !e.escalates(lead) && !lead.escalates(e)
 		})
 		if i < 0 {
 			i, groups = len(groups), append(groups, &group{fleet: fl, line: fl.line, from: e.from, to: e.to, ongoing: e.ongoing})
@@ -300,13 +297,7 @@ func (g *graph) causeOf(e *episode, all []*episode) (cause *episode) {
 		// Skip this check for a part: edges are not broken down by part, so the other calls would mask it.
 		// Nor do they have status codes.
 		if e.part == (part{}) && e.dependency.Name == "" && e.as != Status {
-			var on float64
-			for i, c := range g.calls[nodeOf(e.service)] {
-				if g.reaches(c.to, p.Node) {
-					on += max(waited[i], 0)
-				}
-			}
-			explained = min(explained, on)
+			explained = min(explained, g.waitedFor(e, waited, p.Node))
 		}
 		if explained > most {
 			cause, most = clearest[p], explained
@@ -321,6 +312,16 @@ func (g *graph) waited(e *episode) (lost []float64) {
 		usual := g.sumOf(c.points, e.inBaseline)
 		during := g.sumOf(c.points, e.includes)
 		lost = append(lost, during.excess(&usual, e.what()))
+	}
+	return lost
+}
+
+// waitedFor adds up the results of waited for the edges that lead to a node.
+func (g *graph) waitedFor(e *episode, waited []float64, n rollups.Node) (lost float64) {
+	for i, c := range g.calls[nodeOf(e.service)] {
+		if g.reaches(c.to, n) {
+			lost += max(waited[i], 0)
+		}
 	}
 	return lost
 }

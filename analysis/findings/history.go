@@ -3,7 +3,6 @@ package findings
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -23,10 +22,7 @@ const (
 // forHistory returns a context for reading earlier days. They must not take all the time of a request: they
 // may be in blocks of an earlier format, whose spans have to be scanned.
 func forHistory(ctx context.Context) (context.Context, context.CancelFunc) {
-	if deadline, ok := ctx.Deadline(); ok {
-		return context.WithTimeout(ctx, time.Until(deadline)/4)
-	}
-	return context.WithCancel(ctx)
+	return withShareOfTime(ctx, 0.25)
 }
 
 // withoutUsual drops the episodes that also happened at the same time yesterday or last week. Failures are

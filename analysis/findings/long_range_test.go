@@ -32,30 +32,6 @@ func TestRangeThatIsTooLong(t *testing.T) {
 	}
 }
 
-// longReads counts the requests for more than ten days.
-type longReads struct {
-	flows
-	n *int
-}
-
-func (q longReads) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
-	if r.To-r.From > 10*minutesPerDay {
-		*q.n++
-	}
-	return q.flows.Rollups(ctx, id, r)
-}
-
-// A long range is read again, to compare it with earlier days, only if it has an incident that is not recent.
-func TestRecentIncidentInLongRange(t *testing.T) {
-	for began, again := range map[int]bool{-30: false, -600: true} {
-		q := longReads{flows{list: []flow{{Key: operation("shop", "GET /"), at: change(began, began+30, 0.5, 10)}}, minutes: 3 * minutesPerDay}, new(int)}
-		a, err := Find(t.Context(), q, tenant.Single, Request{Start: now.Add(-14 * 24 * time.Hour), End: now})
-		if err != nil || len(a.Findings) != 1 || len(a.Lacks) > 0 || (*q.n > 2) != again {
-			t.Errorf("an incident from minute %d: %d long reads, %+v, %v", began, *q.n, a, err)
-		}
-	}
-}
-
 // slowHours has no time for rollups by the hour.
 type slowHours struct{ *querier.Querier }
 
@@ -74,27 +50,24 @@ func TestStepOutOfTimeSaysWhatToDo(t *testing.T) {
 	}
 }
 
-// minuteReads records the longest request that needs rollups by the minute.
-type minuteReads struct {
-	flows
-	longest *rollups.Minute
-}
+// pointLimit refuses answers with more points than a few hours of a large fleet have.
+type pointLimit struct{ flows }
 
-func (q minuteReads) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
-	if r.Step%60 != 0 {
-		*q.longest = max(*q.longest, r.To-r.From)
+func (q pointLimit) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+	if r.Step%60 != 0 && r.To-r.From > 5*60 {
+		return nil, &storage.RequestError{Field: "query", Reason: "has too many points"}
 	}
 	return q.flows.Rollups(ctx, id, r)
 }
 
-func TestDayOfLargeFleetIsReadByTheHour(t *testing.T) {
-	for operations, byMinute := range map[int]bool{10: true, largeFleet + 1: false} {
-		q := minuteReads{flows{minutes: 2}, new(rollups.Minute)}
-		for i := range operations {
-			q.list = append(q.list, flow{Key: operation(fmt.Sprint("shop", i%100), fmt.Sprint("GET /", i)), at: func(int) (int, float64, float64) { return 1, 0, 10 }})
-		}
-		if _, err := Find(t.Context(), q, tenant.Single, Request{Start: now.Add(-24 * time.Hour), End: now}); err != nil || (*q.longest >= minutesPerDay) != byMinute {
-			t.Errorf("%d operations: reads %d minutes by the minute: %v", operations, *q.longest, err)
-		}
+// A large fleet is screened by the hour, and what stands out is measured by the minute.
+func TestDaysOfLargeFleet(t *testing.T) {
+	q := pointLimit{flows{minutes: 2 * minutesPerDay, list: []flow{{Key: operation("pay", "charge"), at: change(-607, -592, 1, 10)}}}}
+	for i := range 800 { // these have calls in one hour
+		q.list = append(q.list, flow{Key: operation("shop", fmt.Sprint("GET /", i)), at: func(m int) (int, float64, float64) { return pick(m == -2000, 1, 0), 0, 10 }})
+	}
+	a, err := Find(t.Context(), q, tenant.Single, Request{Start: now.Add(-48 * time.Hour), End: now})
+	if err != nil || outline(a.Findings) != "errors pay -607..-592" || a.Findings[0].Now != 1 || !strings.Contains(fmt.Sprint(a.Lacks), "in steps of 60 minutes") {
+		t.Errorf("%s, %q, %v", outline(a.Findings), a.Lacks, err)
 	}
 }

@@ -43,7 +43,7 @@ func (f *finder) partEpisodes(ctx context.Context, fl *fleet, whole []*episode) 
 		f.reportMissing("versions, regions and pods were not judged one by one: %d minutes have more than %d spans", minPartSteps, int(examinedSpans))
 		return nil, nil
 	}
-	parts, err := f.readParts(ctx, fl, last-max(fl.stepsWith(last, screeningSteps, screeningSpans), minPartSteps), nil)
+	parts, err := f.readParts(ctx, fl, last-max(fl.stepsWith(last, max(screeningSteps, last-fl.line.screened), screeningSpans), minPartSteps), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -64,10 +64,17 @@ func (f *finder) partEpisodes(ctx context.Context, fl *fleet, whole []*episode) 
 		services = append(services, e.service.Name)
 	}
 	slices.Sort(services)
-	if parts, err = f.readParts(ctx, fl, last-fl.stepsWith(last, examinedSteps, examinedSpans), services); err != nil {
+	if parts, err = f.readParts(ctx, fl, fl.firstExamined(), services); err != nil {
 		return nil, err
 	}
 	return parts.episodes(ctx, fl, whole, least, true)
+}
+
+// firstExamined returns the step from which attributes of spans are read. If the limit on spans allows, that
+// leaves a baseline before the first step that is screened.
+func (fl *fleet) firstExamined() int {
+	last := fl.line.steps
+	return last - fl.stepsWith(last, max(examinedSteps, last-fl.line.screened+maxOnsetSteps), examinedSpans)
 }
 
 // stepsWith returns how many steps before end hold no more than the given number of spans in total, up to

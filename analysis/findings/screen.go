@@ -12,7 +12,9 @@ import (
 // steps first, with lenient tests, and only the services that stand out are read minute by minute.
 const (
 	minScreenedServices = 300
-	screeningMinutes    = 10
+	// A timeline of minScreenedSteps is screened if it has a tenth of those services.
+	minScreenedSteps = 10 * minSteps
+	screeningMinutes = 10
 	// The evidence for more bad calls, and the standard deviations of a count, from which a service stands out.
 	screeningEvidence, screeningSigmas = 7, 3.5
 )
@@ -26,7 +28,7 @@ func (f *finder) screen(ctx context.Context, line *timeline, withAttributes bool
 	r := line.coarser(60).request(rollups.Operations, rollups.ByService, 0)
 	r.Durations = false
 	services, err := f.minutes(ctx, r)
-	if err != nil || len(services) < minScreenedServices {
+	if err != nil || len(services) < minScreenedServices && (line.steps < minScreenedSteps || len(services) < minScreenedServices/10) {
 		return nil, nil, err
 	}
 	fl, err := f.readFleet(ctx, line.coarser(screeningMinutes), nil)

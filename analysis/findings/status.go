@@ -52,7 +52,7 @@ func (l *timeline) statusRequest(by rollups.Fields, from int) *rollups.Request {
 // statusEpisodes returns the episodes in which an operation answers with a status code more often than before,
 // in calls that do not count as failed.
 func (f *finder) statusEpisodes(ctx context.Context, fl *fleet) (found []*episode, err error) {
-	from := fl.line.steps - fl.stepsWith(fl.line.steps, examinedSteps, examinedSpans)
+	from := fl.firstExamined()
 	if fl.line.steps-from <= minBaselineSteps {
 		f.reportMissing("status codes were not checked: %d minutes have more than %d spans", minBaselineSteps+1, int(examinedSpans))
 		return nil, nil

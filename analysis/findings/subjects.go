@@ -11,29 +11,32 @@ import (
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// timeline covers the steps to analyze, preceded by up to maxBaselineSteps baseline steps.
+// timeline covers the steps to analyze, preceded by steps that serve only as a baseline.
 type timeline struct {
 	first rollups.Minute
 	step  uint32 // minutes
-	asked int    // the first step of the request
+	asked int    // the first step to analyze
 	steps int
-	end   time.Time // of the request; later spans may not exist yet
+	// screened is the first step to analyze for status codes, versions, regions and pods, which needs spans.
+	screened int
+	end      time.Time // of the request; later spans may not exist yet
 	// services, if not empty, are the only ones whose rollups are read.
 	services []string
 }
 
-// timelineOf aligns steps to multiples of their length, so that successive requests hit the querier's
-// cache.
-func timelineOf(from rollups.Minute, end time.Time, step uint32) *timeline {
+// minSteps is the least length of a timeline. Creep and periodic jobs need it.
+const minSteps = 120
+
+// timelineOf returns a timeline with at least baseline steps before the minute from. It aligns steps to multiples
+// of their length, so that successive requests hit the querier's cache.
+func timelineOf(from rollups.Minute, end time.Time, step, baseline uint32) *timeline {
 	to := rollups.Of(end.Add(-1)) + 1
-	if step > 30 { // blocks have a small rollup by the hour
-		step = (step + 59) / 60 * 60
-	}
 	first, last := uint32(from)/step, (uint32(to)+step-1)/step
-	before := min(first, maxBaselineSteps)
-	return &timeline{first: rollups.Minute((first - before) * step), step: step, asked: int(before), steps: int(last - first + before), end: end}
+	before := min(first, max(baseline, minSteps-min(last-first, minSteps)))
+	return &timeline{first: rollups.Minute((first - before) * step), step: step, asked: int(before), screened: int(before), steps: int(last - first + before), end: end}
 }
 
 func (l *timeline) minute(step int) rollups.Minute {
@@ -267,6 +270,22 @@ func (f *finder) minutes(ctx context.Context, r *rollups.Request) ([]rollups.Ser
 	return a.Series, nil
 }
 
+// OwnService is the service of the spans that Clew makes about its own work.
+const OwnService = "clew"
+
+// withoutOwn drops the series of OwnService, unless it has a tenant to itself. Its calls come and go with the
+// people who look at Clew, and would hide that all other services are silent.
+func (f *finder) withoutOwn(operations, edges []rollups.Series) (_, _ []rollups.Series) {
+	isOwn := func(s rollups.Series) bool {
+		return s.Service == OwnService || s.Client.Name == OwnService || s.Server.Kind == rollups.Service && s.Server.Name == OwnService
+	}
+	own := countOf(operations, isOwn)
+	if own == 0 || own == len(operations) && f.tenant != tenant.Single {
+		return operations, edges
+	}
+	return slices.DeleteFunc(operations, isOwn), slices.DeleteFunc(edges, isOwn)
+}
+
 // readFleet reads the rollups of a timeline. If like is not nil, services are named as in it.
 func (f *finder) readFleet(ctx context.Context, line *timeline, like *fleet) (*fleet, error) {
 	stageFields := traffic.StageFields(derived.FromContext(ctx))
@@ -280,6 +299,7 @@ func (f *finder) readFleet(ctx context.Context, line *timeline, like *fleet) (*f
 			return nil, err
 		}
 	}
+	operations, edges = f.withoutOwn(operations, edges)
 	fl := &fleet{line: line, stageFields: stageFields, producers: map[rollups.Node][]*subject{}, services: map[traffic.Service]*service{},
 		byRole: make(map[subjectKey]*subject, len(operations)+len(edges)), calls: map[rollups.Node][]call{}, spans: make([]float64, line.steps), covered: make([]float64, line.steps)}
 	if like != nil {

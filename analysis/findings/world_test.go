@@ -167,11 +167,11 @@ func (w *world) add(s *step, service string, parent pcommon.SpanID, spans *uint6
 func (w *world) find(causes bool) []*Finding {
 	w.t.Helper()
 	a, err := Find(w.t.Context(), w.querier, tenant.Single, Request{Start: now.Add(-time.Hour), End: now, Causes: causes})
-	if err != nil || len(a.Lacks) > 0 && len(a.Findings) <= maxExplained {
+	if err != nil || len(a.Lacks) > 0 {
 		w.t.Fatal(err, a)
 	}
-	for i, f := range a.Findings {
-		if w.t.Log(f.Summary); causes && i < maxExplained && f.Example == nil && f.Kind != Silent && f.Calls > 0 {
+	for _, f := range a.Findings {
+		if w.t.Log(f.Summary); causes && f.Example == nil && f.Kind != Silent && f.Calls > 0 {
 			w.t.Errorf("no example: %s", f.Selection)
 		}
 		if causes && len(w.search(f.Query)) == 0 {

@@ -19,8 +19,7 @@ func (p *process) clewAPI(q frontend.FullQuerier, kept *archived.Service, o fron
 	routes = append(routes, clewapi.NotificationRoutes(p.notifications)...)
 	routes = append(routes, clewapi.Archive(kept)...)
 	routes = append(routes, clewapi.Usage(p.usage())...)
-	routes = append(routes, clewapi.Incidents(p.storedFindings)...)
-	return clewapi.New(p.c.Frontend, q, o, routes...)
+	return clewapi.NewWithRecord(p.storedFindings, p.c.Frontend, q, o, routes...)
 }
 
 // savedQueries returns an accessor for the saved queries. The accessor fails until the store is known to

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 
+	"github.com/clewtrace/clew/engine/call"
+	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/incidents"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -18,7 +20,7 @@ func (p *process) buildIncidents(context.Context) error {
 		page = "/api/clew/incidents?id="
 	}
 	p.incidents = incidents.New(p.c.Findings, incidents.Options{
-		Querier: p.duties.querier, Store: p.store, Clock: p.clock, Limits: p.limits.Of, Multitenancy: p.c.Multitenancy, QueryOffset: cfg.QueryOffset,
+		Querier: frontend.InEnvironment(call.To(p.duties.querier)), Store: p.store, Clock: p.clock, Limits: p.limits.Of, Multitenancy: p.c.Multitenancy, QueryOffset: cfg.QueryOffset,
 		Notifier: p.notifications, ExternalLabels: cfg.ExternalLabels, Logger: p.component("findings"), Registerer: p.reg,
 		OlderFrontend: func() bool { return p.olderFrontend() != nil },
 		Link:          func(id tenant.ID, incident string) string { return cfg.UIOf(id) + page + incident },

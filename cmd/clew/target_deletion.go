@@ -34,6 +34,7 @@ const deletionFormat = 4
 func (p *process) buildDeleter(context.Context) error {
 	o := deleter.Options{Store: p.store, Clock: p.clock, Manifests: p.manifests, Querier: p.querier, Limits: p.limits, Logger: p.component("deletion"), Registerer: p.reg}
 	o.BeforeHide, o.ReadsRecords = p.eraseStoredRules, p.readsRecords
+	o.Search = p.querier.SearchTraceQL
 	o.Announce = func(ctx context.Context, r *deletion.Record) []string {
 		return p.askPlaces(ctx, deletion.Hiding, r.Tenant, []*deletion.Record{r})
 	}

@@ -25,10 +25,11 @@ import (
 const Prefix = "/api/clew"
 
 type api struct {
-	cfg frontend.Config
-	fe  *frontend.Frontend
-	q   frontend.FullQuerier
-	now func() time.Time
+	cfg    frontend.Config
+	fe     *frontend.Frontend
+	q      frontend.FullQuerier
+	now    func() time.Time
+	record Record // may be nil
 }
 
 // endpoint handles a tenant's request. It returns a value that embeds answer and is encoded with
@@ -66,9 +67,17 @@ type Route struct {
 	Answer  func(*http.Request, tenant.ID) (any, error)
 }
 
-// New returns the API over q, with more routes.
+// New returns the API over q, with more routes, and without stored findings.
 func New(cfg frontend.Config, q frontend.FullQuerier, o frontend.Options, more ...Route) http.Handler {
-	a := &api{cfg, frontend.New(cfg, o), withOlderQueriers(frontend.InEnvironment(frontend.Instrument(q))), time.Now}
+	return NewWithRecord(nil, cfg, q, o, more...)
+}
+
+// NewWithRecord is New with stored findings.
+func NewWithRecord(record Record, cfg frontend.Config, q frontend.FullQuerier, o frontend.Options, more ...Route) http.Handler {
+	a := &api{cfg, frontend.New(cfg, o), withOlderQueriers(frontend.InEnvironment(frontend.Instrument(q))), time.Now, record}
+	if record != nil {
+		more = append(more, Route{"GET /api/clew/incidents", a.incidents})
+	}
 	return a.handler(more)
 }
 

@@ -333,7 +333,7 @@ func TestMetricsOfAnEnvironmentComeFromRollups(t *testing.T) {
 
 func TestEnvironmentIsNeverIgnored(t *testing.T) {
 	api := newShopAPI(t, previewLab(t), "")
-	for request, name := range map[string]string{"/api/clew/usage": "production", "/api/clew/incidents": "<none>", "/api/clew/services": "<other>", "/api/search?q={}": "<unknown>"} {
+	for request, name := range map[string]string{"/api/clew/usage": "production", "/api/clew/services": "<other>", "/api/search?q={}": "<unknown>"} {
 		if w := api.get("all", request, name); w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "parameter environment") {
 			t.Errorf("%s for %s: status %d, %s", request, name, w.Code, w.Body)
 		}

@@ -145,7 +145,7 @@ func newShopAPI(t *testing.T, l *lab.Lab, attribute string) shopAPI {
 func shopAPIOver(t *testing.T, q frontend.FullQuerier, source *limits.Source) shopAPI {
 	o := frontend.Options{Multitenancy: true, Limits: source}
 	q = frontend.WithLimits(q, o)
-	o.Own = clewapi.New(frontend.DefaultConfig(), q, o, append(clewapi.Usage(nil), clewapi.Incidents(nil)...)...)
+	o.Own = clewapi.New(frontend.DefaultConfig(), q, o, clewapi.Usage(nil)...)
 	return shopAPI{t: t, Handler: tempoapi.New(frontend.DefaultConfig(), q, q, o)}
 }
 

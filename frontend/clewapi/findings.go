@@ -30,12 +30,10 @@ func (a *api) findings(r *http.Request, t tenant.ID) (answerer, error) {
 	if err != nil {
 		return nil, err
 	}
-	found, err := findings.Find(r.Context(), a.q, t, findings.Request{Start: start, End: end, Service: strings.TrimSpace(v.Get("service")), Causes: causes || v.Get("causes") == ""})
+	request := findings.Request{Start: start, End: end, Now: a.now(), Service: strings.TrimSpace(v.Get("service")), Causes: causes || v.Get("causes") == ""}
+	found, err := a.record.keeper().Findings(r.Context(), a.q, t, request)
 	if err != nil {
 		return nil, err
-	}
-	for _, f := range found.Findings {
-		restrictQuery(r.Context(), &f.Query)
 	}
 	out := &findingsAnswer{Findings: found.Findings}
 	out.addCompleteness(&found.Completeness)

@@ -15,35 +15,43 @@ import (
 // These constants are the default and the maximum number of incidents in a response.
 const defaultIncidents, mostIncidents = 100, 1000
 
-// Incidents returns the route for stored findings. An error from open is shown to users, and must explain why
-// this process has no store for them, or none yet.
-func Incidents(open func() (*incidents.Keeper, error)) []Route {
-	return []Route{
-		{"GET /api/clew/incidents", pastFindings(open).list},
+// Record returns the keeper of stored findings. Its error is shown to users, and must explain why this process has
+// no store for them, or none yet.
+type Record func() (*incidents.Keeper, error)
+
+// keeper returns nil if there is no record. Findings are then detected on demand.
+func (record Record) keeper() *incidents.Keeper {
+	if record == nil {
+		return nil
 	}
+	keeper, err := record()
+	if err != nil {
+		return nil
+	}
+	return keeper
 }
 
-type pastFindings func() (*incidents.Keeper, error)
-
-func (open pastFindings) list(r *http.Request, t tenant.ID) (any, error) {
-	if err := refuseEnvironment(r, "past findings"); err != nil {
+// incidents returns past findings.
+func (a *api) incidents(r *http.Request, t tenant.ID) (any, error) {
+	ctx, err := frontend.SelectEnvironment(r.Context(), r.URL.Query())
+	if err != nil {
 		return nil, err
 	}
 	v := r.URL.Query()
 	q := &incidents.Query{ID: strings.ToLower(strings.TrimSpace(v.Get("id"))), Service: strings.TrimSpace(v.Get("service"))}
-	var err error
-	if q.Start, q.End, err = (&api{now: time.Now}).timeRange(v); err != nil {
+	if q.Start, q.End, err = a.timeRange(v); err != nil {
 		return nil, err
 	}
-	if v.Get("start") == "" {
+	q.Examine = v.Get("start") != ""
+	if !q.Examine {
 		q.Start = time.Unix(0, 0)
 	}
 	if q.Limit, err = strconv.Atoi(cmp.Or(v.Get("limit"), strconv.Itoa(defaultIncidents))); err != nil || q.Limit < 1 || q.Limit > mostIncidents {
 		return nil, frontend.BadParam("limit", "%.40q: want a number from 1 to %d", v.Get("limit"), mostIncidents)
 	}
-	keeper, err := open()
+	keeper, err := a.record()
 	if err != nil {
 		return nil, &frontend.Error{Code: http.StatusServiceUnavailable, Msg: err.Error()}
 	}
-	return keeper.List(r.Context(), t, q)
+	return keeper.List(ctx, a.q, t, q)
 }

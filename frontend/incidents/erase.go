@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/deletion"
@@ -21,15 +23,18 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// A finding sums up many spans, and nothing records which. So every deletion removes from every earlier finding
+// A finding sums up many spans, and nothing records which. So a deletion removes from every finding of its time
 // all that spans may have contributed in words: attribute values, messages, trace IDs and queries. The names of
 // services, operations, dependencies and namespaces stay only if spans that were not deleted still have them.
+// The finding is then computed again from what remains.
 
 const (
 	// nameHours is how far back remaining spans are searched for names. namespaceRange is the same for namespaces,
 	// which requires reading spans, and covers the findings of an hour and their baseline.
 	nameHours, namespaceRange = 24, 2 * time.Hour
 	maxNameBytes              = 256
+	// A finding reads traces up to traceReach around its own time. Its example of a normal call is from before.
+	traceReach = 10 * time.Minute
 )
 
 var errIncomplete = errors.New("some spans could not be read")
@@ -69,18 +74,34 @@ func (k *Keeper) erase(ctx context.Context, id tenant.ID, s *state, stones []Tom
 	if slices.ContainsFunc(stones, func(t Tombstone) bool { return t.WholeTenant && !s.Applied.has(&t) }) {
 		*s = state{Applied: s.Applied}
 	}
-	s.Applied = s.Applied.with(stones)
-	if len(s.Incidents) == 0 {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(ctx, k.cfg.Timeout)
 	defer cancel()
-	remaining, err := k.remainingNames(ctx, id, s)
+	var stripped []*record
+	for i := range stones {
+		if s.Applied.has(&stones[i]) || len(s.Incidents) == 0 {
+			continue
+		}
+		request, _ := deletion.Get(ctx, k.o.Store, id, stones[i].ID) // without it, all time is affected
+		deleted := timeOf(request)
+		for _, r := range s.Incidents {
+			if r.mayQuote(deleted) && !slices.Contains(stripped, r) {
+				stripped = append(stripped, r)
+			} else if r.Finding.Since > deleted.Start.UnixMilli() && r.Finding.Since < deleted.End.Add(24*time.Hour).UnixMilli() {
+				r.Finding.Normal = nil
+			}
+		}
+	}
+	s.Applied = s.Applied.with(stones)
+	if len(stripped) == 0 {
+		return nil
+	}
+	remaining, err := k.remainingNames(frontend.AllEnvironments(ctx), id, stripped)
 	known := func(name string) bool { return name == "" || remaining[shortName(name)] }
-	for _, r := range s.Incidents {
+	for _, r := range stripped {
+		r.Recompute = true
 		r.reduce(Deleted)
 		f := r.Finding
-		for _, name := range []*string{&f.Service, &f.Operation, &f.Dependency, f.ServiceNamespace} {
+		for _, name := range []*string{&f.Service, &f.Operation, &f.Dependency, f.ServiceNamespace, &f.Environment} {
 			if name != nil && !known(*name) {
 				*name = ""
 			}
@@ -89,15 +110,41 @@ func (k *Keeper) erase(ctx context.Context, id tenant.ID, s *state, stones []Tom
 		maps.DeleteFunc(r.Namespaces, func(service string, in []string) bool {
 			return !known(service) || slices.ContainsFunc(in, func(name string) bool { return !known(name) })
 		})
-		if !known(r.Labels["service"]) || !known(r.Labels["dependency"]) || !known(r.Labels["namespace"]) || !known(r.Labels["service_namespace"]) {
-			r.Labels = nil
+		for _, label := range []string{"service", "dependency", "namespace", "service_namespace", "environment"} {
+			if !known(r.Labels[label]) {
+				r.Labels = nil
+			}
 		}
 	}
 	return err
 }
 
+// timeOf returns a period with all spans that a deletion removes or changes. request may be nil.
+func timeOf(request *deletion.Record) findings.Period {
+	p := findings.Period{Start: time.Unix(0, 0), End: time.Unix(0, math.MaxInt64)}
+	if request == nil {
+		return p
+	}
+	from, to := request.Extent()
+	p.Start = time.Unix(0, int64(min(from, math.MaxInt64)))
+	if to != 0 {
+		p.End = time.Unix(0, int64(min(to, math.MaxInt64)))
+	}
+	return p
+}
+
+// mayQuote reports whether the words of a finding may come from the spans of a period. Those of one about silence
+// come from the calls before it.
+func (r *record) mayQuote(p findings.Period) bool {
+	before := traceReach
+	if r.Finding.Kind == findings.Silent || r.Hourly {
+		before = 24 * time.Hour
+	}
+	return r.overlaps(findings.Period{Start: p.Start.Add(-traceReach), End: p.End.Add(before)})
+}
+
 // remainingNames returns the names that recent spans have, as shortName cuts them.
-func (k *Keeper) remainingNames(ctx context.Context, id tenant.ID, s *state) (map[string]bool, error) {
+func (k *Keeper) remainingNames(ctx context.Context, id tenant.ID, stripped []*record) (map[string]bool, error) {
 	names, now := map[string]bool{}, time.Now()
 	to := (rollups.Of(now)/60 + 1) * 60 // whole hours are cheapest
 	for subject, by := range map[rollups.Subject]rollups.Fields{
@@ -114,8 +161,18 @@ func (k *Keeper) remainingNames(ctx context.Context, id tenant.ID, s *state) (ma
 			}
 		}
 	}
+	if slices.ContainsFunc(stripped, func(r *record) bool { return r.Finding.Environment != "" }) {
+		first := slices.MinFunc(stripped, func(a, b *record) int { return cmp.Compare(a.Since, b.Since) })
+		environments, err := (&detector{q: k.o.Querier, id: id}).environments(ctx, findings.Period{Start: time.UnixMilli(first.Since), End: now})
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range environments {
+			names[name] = true
+		}
+	}
 	var services []string
-	for _, r := range s.Incidents {
+	for _, r := range stripped {
 		if names[r.Finding.Service] && !slices.Contains(services, r.Finding.Service) {
 			services = append(services, r.Finding.Service)
 		}
@@ -173,6 +230,7 @@ func (r *record) reduce(why Reason) {
 	f := r.Finding
 	r.Finding = &findings.Finding{
 		ID: f.ID, Incident: f.Incident, Severity: f.Severity, Kind: f.Kind, Since: f.Since, Until: f.Until,
+		IncidentID: f.IncidentID, Environment: f.Environment, Standing: f.Standing, Hourly: f.Hourly,
 		Service: shortName(f.Service), Operation: shortName(f.Operation), Dependency: shortName(f.Dependency),
 		Measure: f.Measure, Before: f.Before, Now: f.Now, Calls: f.Calls, EstimatedFrom: f.EstimatedFrom, Series: f.Series,
 		Causes: []findings.Cause{}, Suffering: []string{},
@@ -225,7 +283,7 @@ func (k *Keeper) Purge(ctx context.Context, id tenant.ID, _ *deletion.Record) (d
 	}
 	data, err := s.encode(time.Now(), int(k.cfg.MaxBytes))
 	if err == nil {
-		err = object.Save(ctx, version, data)
+		err = object.Save(ctx, s.version(), data)
 	}
 	if errors.Is(err, duty.ErrTakenOver) {
 		return false, "another process is changing them", nil
@@ -239,5 +297,6 @@ func PreviewDeletion(ctx context.Context, store backend.Store, r *deletion.Recor
 	if r.DeletesTenant() {
 		return deletion.CountNote("Past findings that would be deleted", len(s.Incidents)), err
 	}
-	return deletion.CountNote("Past findings that would lose their details", len(s.Incidents)), err
+	s.Incidents = slices.DeleteFunc(s.Incidents, func(stored *record) bool { return !stored.mayQuote(timeOf(r)) })
+	return deletion.CountNote("Past findings that would be computed again, or lose their details", len(s.Incidents)), err
 }

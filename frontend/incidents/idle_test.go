@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/analysis/findings"
+	analysisspans "github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/notify"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -46,7 +47,7 @@ func TestIdleTenant(t *testing.T) {
 		began := time.Now()
 		spans, k, rounds := &lastSpan{l, began}, l.keeper(), 0
 		k.o.Querier, k.o.Notifier = spans, l.notifier()
-		k.find = func(context.Context, tenant.ID, findings.Request) (*findings.Answer, error) {
+		k.find = func(context.Context, analysisspans.Counter, tenant.ID, findings.Request) (*findings.Answer, error) {
 			l.set(func() { rounds++ })
 			if idle := time.Since(began); idle < day || idle > 2*day {
 				return &findings.Answer{}, nil

@@ -1,9 +1,12 @@
 // Package incidents keeps the findings of each tenant in the store, and hands their alerts to package notify. Frontends
 // run it.
 //
-//	findings.Find ─► worker of the tenant's frontend ─► state ─► store ─► List, in any frontend
-//	                 worker.go, track.go                state.go     │      list.go, erase.go
+//	findings.Find ─► worker of the tenant's frontend ─► state ─► store ─► Findings and List, in any frontend
+//	detect.go        worker.go, track.go, match.go      state.go     │      read.go, list.go, coverage.go, erase.go
 //	                                                                 └────► notify.Feed (notify.go)
+//
+// The state is the record of what was found, and of which spans were examined. Readers run the same detection
+// only for what it does not cover.
 //
 // An incident is a finding followed over time. Its ID and the labels of its alert are saved before anything is
 // sent, and never change. So whichever process owns the tenant sends the same alert, which Alertmanager opens and
@@ -13,6 +16,7 @@ package incidents
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -56,7 +60,7 @@ func DefaultConfig() Config {
 
 // Options are the dependencies of a Keeper.
 type Options struct {
-	// Querier should be exempt from the query limits of tenants.
+	// Querier must obey frontend.WithEnvironment, and should be exempt from the query limits of tenants.
 	Querier frontend.Counter
 	// Store must be the store of the duty.Runner that is passed to Run.
 	Store backend.Store
@@ -98,6 +102,8 @@ type Incident struct {
 	Finding *findings.Finding `json:"finding"`
 	// Reduced is set if Finding lacks its details, and says why.
 	Reduced Reason `json:"reduced,omitempty"`
+	// OnDemand is set if the incident is not stored, and was detected for this answer.
+	OnDemand bool `json:"onDemand,omitempty"`
 }
 
 // Reason says why a finding lacks its details.
@@ -105,7 +111,7 @@ type Reason string
 
 // The reasons.
 const (
-	Deleted    Reason = "deletion"   // data of the tenant was deleted after the finding was computed
+	Deleted    Reason = "deletion"   // spans of its time were deleted, and it was not found in those that remain
 	Restricted Reason = "namespaces" // it involves namespaces that the user may not see
 	TooLarge   Reason = "size"
 )
@@ -114,11 +120,13 @@ const (
 type Keeper struct {
 	cfg Config
 	o   Options
-	// find is findings.Find over Options.Querier.
-	find func(context.Context, tenant.ID, findings.Request) (*findings.Answer, error)
+	// find is findings.Find, except in tests.
+	find finder
+	// newest has the answers for the minutes after the record, by newestKey.
+	newest sync.Map
 	// Tenants with notifications have their own turns, so that they never wait for the others.
 	urgentTurns, otherTurns chan struct{}
-	// listTurns bounds the memory of List, which holds one state at a time.
+	// listTurns bounds the memory of readers, which hold a whole state only while they have a turn.
 	listTurns chan struct{}
 
 	evaluations, posts *prometheus.CounterVec
@@ -136,9 +144,7 @@ func New(cfg Config, o Options) *Keeper {
 	f := promauto.With(o.Registerer)
 	k := &Keeper{
 		cfg: cfg, o: o, urgentTurns: make(chan struct{}, cfg.Concurrency), otherTurns: make(chan struct{}, 1), listTurns: make(chan struct{}, 4),
-		find: func(ctx context.Context, id tenant.ID, r findings.Request) (*findings.Answer, error) {
-			return findings.Find(ctx, o.Querier, id, r)
-		},
+		find:        findings.Find,
 		evaluations: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_frontend_findings_evaluations_total", Help: "Times that the findings of a tenant were computed and stored in the background, by outcome: ok or failed."}, []string{"outcome"}),
 		posts:       f.NewCounterVec(prometheus.CounterOpts{Name: "clew_frontend_findings_notifications_total", Help: "Attempts to send the findings of a tenant to an Alertmanager, by outcome: ok or failed."}, []string{"outcome"}),
 		open:        f.NewGauge(prometheus.GaugeOpts{Name: "clew_frontend_findings_open_incidents", Help: "Unresolved incidents of the tenants that this process owns, except for idle tenants without notifications."}),

@@ -16,6 +16,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/notify"
@@ -96,12 +97,13 @@ func (l *lab) keeper() *Keeper {
 			return stones, nil
 		},
 	})
-	k.find = func(_ context.Context, _ tenant.ID, r findings.Request) (a *findings.Answer, err error) {
+	k.find = func(_ context.Context, _ spans.Counter, _ tenant.ID, r findings.Request) (a *findings.Answer, err error) {
 		l.set(func() {
 			a = &findings.Answer{}
 			for _, f := range l.found {
 				// As in package findings, what began more than an hour before the range is the baseline.
-				if f.Since >= r.Start.Add(-time.Hour).UnixMilli() && (f.Until == 0 || f.Until > r.Start.UnixMilli()) {
+				known := slices.ContainsFunc(r.Ongoing, func(o *findings.Finding) bool { return o.Incident == f.Incident })
+				if (known || f.Since >= r.Start.Add(-time.Hour).UnixMilli()) && (f.Until == 0 || f.Until > r.Start.UnixMilli()) {
 					a.Findings = append(a.Findings, &f)
 				}
 			}
@@ -220,7 +222,7 @@ func (l *lab) list(ctx context.Context, q Query) *History {
 	if q.Limit == 0 {
 		q.Limit = 1000
 	}
-	h, err := l.keeper().List(ctx, acme, &q)
+	h, err := l.keeper().List(ctx, l, acme, &q)
 	if err != nil {
 		l.t.Fatal(err)
 	}
@@ -406,7 +408,7 @@ func TestRetentionAndBounds(t *testing.T) {
 		if got := titles(l.list(t.Context(), Query{})); !slices.Equal(got, []string{"11"}) {
 			t.Errorf("near the end of the retention: %q", got)
 		}
-		l.after(time.Hour + expireInterval)
+		l.after(2 * time.Hour)
 		if got := l.stored(); strings.Contains(got, "pay") {
 			t.Errorf("after the retention, the store has %d bytes", len(got))
 		}
@@ -509,8 +511,8 @@ func TestNamespaceRestrictions(t *testing.T) {
 				t.Errorf("%q: %d more", namespaces, more)
 			}
 		}
-		other, err := l.keeper().List(t.Context(), "other", &Query{End: time.Now(), Limit: 10})
-		both, _ := l.keeper().List(t.Context(), "acme|other", &Query{End: time.Now(), Limit: 10})
+		other, err := l.keeper().List(t.Context(), l, "other", &Query{End: time.Now(), Limit: 10})
+		both, _ := l.keeper().List(t.Context(), l, "acme|other", &Query{End: time.Now(), Limit: 10})
 		if err != nil || len(other.Incidents) > 0 || len(both.Incidents) != 5 || both.Incidents[0].Tenant != acme {
 			t.Errorf("%v: another tenant has %+v, and both have %+v", err, other, both)
 		}

@@ -8,7 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -20,6 +21,8 @@ type Query struct {
 	ID string
 	// Start and End select the incidents that were present at any time between them.
 	Start, End time.Time
+	// Examine detects incidents in the parts of that time that the record does not cover. An ID always does.
+	Examine bool
 	// Service, if set, selects the incidents of this service and those that affected it.
 	Service string
 	Limit   int
@@ -39,12 +42,9 @@ type History struct {
 	Incomplete string `json:"incomplete,omitempty"`
 }
 
-// List returns the stored incidents of one or more tenants, as the user in the context may see them.
-func (k *Keeper) List(ctx context.Context, tenants tenant.ID, q *Query) (*History, error) {
-	if err := take(ctx, k.listTurns); err != nil {
-		return nil, err
-	}
-	defer func() { <-k.listTurns }()
+// List returns the incidents of one or more tenants, as the user in the context may see them. source is the querier
+// for that user.
+func (k *Keeper) List(ctx context.Context, source frontend.Counter, tenants tenant.ID, q *Query) (*History, error) {
 	h := &History{Incidents: []Incident{}, Notify: true}
 	if k.o.OlderFrontend != nil && k.o.OlderFrontend() {
 		h.Incomplete = "a frontend runs an earlier release, which neither stores nor sends the findings of its tenants; upgrade all frontends"
@@ -54,29 +54,12 @@ func (k *Keeper) List(ctx context.Context, tenants tenant.ID, q *Query) (*Histor
 		if h.Notify = h.Notify && l.Notify && k.o.Notifier.Notifies(id); i == 0 || l.Retention.Seconds() < h.Retention {
 			h.Retention = l.Retention.Seconds()
 		}
-		s, err := load(ctx, duty.NewState(k.o.Store, id, dutyName))
+		found, lacks, err := k.list(ctx, &detector{source, k.find, id}, q)
 		if err != nil {
 			return nil, err
 		}
-		s.expire(time.Now(), l.Retention)
-		if q.ID == "" && s.Dropped > q.Start.UnixMilli() {
-			h.Incomplete = fmt.Sprintf("incidents that ended before %s may have been removed (findings.max_bytes)", time.UnixMilli(s.Dropped+1000).UTC().Format(time.RFC3339))
-		}
-		if s.Incidents = slices.DeleteFunc(s.Incidents, func(r *record) bool { return !q.hasTimeOf(r) }); len(s.Incidents) == 0 {
-			continue
-		}
-		// The tombstones are read after the state, so they include all that were in effect when the request began.
-		stones, err := k.o.Tombstones(ctx, id)
-		if err != nil {
-			return nil, err
-		}
-		if k.erase(redact.NewContext(ctx, nil), id, s, stones) != nil {
-			h.Incomplete = "data was deleted, and the names of services that remain could not be read; try again"
-		}
-		for _, r := range s.Incidents {
-			if !r.restrict(redact.FromContext(ctx)) || q.Service != "" && !r.concerns(q.Service) {
-				continue
-			}
+		h.Incomplete = cmp.Or(strings.Join(lacks, "; "), h.Incomplete)
+		for _, r := range found {
 			if tenants.Many() {
 				r.Tenant = id
 			}
@@ -90,15 +73,74 @@ func (k *Keeper) List(ctx context.Context, tenants tenant.ID, q *Query) (*Histor
 	return h, nil
 }
 
-func (q *Query) hasTimeOf(r *record) bool {
+// list returns the incidents of one tenant, and what they lack.
+func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*record, lacks []string, err error) {
+	user := redact.FromContext(ctx)
+	s, lacks, err := k.read(ctx, d.id, func(r *record) bool { return r.isOpen() || q.selects(r) })
+	if err != nil {
+		return nil, nil, err
+	}
+	if q.ID == "" && s.Dropped > q.Start.UnixMilli() {
+		lacks = append(lacks, fmt.Sprintf("incidents that ended before %s may have been removed (findings.max_bytes)", time.UnixMilli(s.Dropped+1000).UTC().Format(time.RFC3339)))
+	}
+	s.Incidents = slices.DeleteFunc(s.Incidents, func(r *record) bool { return !r.restrict(user) })
+	now := time.Now()
+	var gaps []findings.Period
+	since, isID := sinceOf(q.ID)
+	stored := s.find(q.selects)
+	isLookup := isID && stored == nil && since.Before(now)
+	switch {
+	case isLookup:
+		s = &state{}
+		gaps = []findings.Period{{Start: since.Add(-sameStart), End: since.Add(3 * sameStart)}, {Start: now.Add(-time.Minute), End: now}}
+	case user != nil:
+	case q.ID != "" && stored != nil && stored.isOpen():
+		gaps = k.gapAfter(s, findings.Period{Start: now.Add(-time.Hour), End: now})
+	case q.ID == "" && q.Examine:
+		asked := findings.Period{Start: q.Start, End: earlier(q.End, now)}
+		if gaps, err = s.Examined.gapsIn(ctx, d, asked); err != nil {
+			return nil, nil, err
+		}
+		gaps = append(gaps, k.gapAfter(s, asked)...)
+	}
+	if user == nil {
+		gaps = append(gaps, s.stripped(now, q.selects)...)
+	}
+	if request := s.request(gaps, now); len(request.Gaps) > 0 {
+		request.Causes = true
+		a, err := k.examine(ctx, d, s, request)
+		if err != nil {
+			return nil, nil, err
+		}
+		s.merge(a, nil)
+		lacks = append(lacks, a.Lacks...)
+		if !a.Completeness.Complete() {
+			lacks = append(lacks, frontend.IncompleteMessage(&a.Completeness))
+		}
+	}
+	if isLookup {
+		s.rename(q.ID)
+	}
+	return slices.DeleteFunc(s.Incidents, func(r *record) bool {
+		return r.PartOf != "" || !q.selects(r) || !r.concerns(ctx, q.Service)
+	}), lacks, nil
+}
+
+func (q *Query) selects(r *record) bool {
 	if q.ID != "" {
 		return r.ID == q.ID
 	}
 	return r.Since < q.End.UnixMilli() && (r.isOpen() || r.Until > q.Start.UnixMilli())
 }
 
-func (r *record) concerns(service string) bool {
-	return r.Finding.Service == service || r.Finding.Dependency == service || slices.Contains(r.Finding.Suffering, service)
+// concerns reports whether an incident is in the environment of a context, and affects a service unless that is "".
+func (r *record) concerns(ctx context.Context, service string) bool {
+	f := r.Finding
+	if environment, selected := frontend.EnvironmentOf(ctx); selected && f.Environment != environment {
+		return false
+	}
+	_, names := r.Namespaces[service]
+	return service == "" || names || f.Service == service || f.Dependency == service || slices.Contains(f.Suffering, service)
 }
 
 // restrict reports whether a user may see an incident: only if all spans of its service are in their namespaces. It

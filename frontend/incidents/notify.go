@@ -39,7 +39,7 @@ func (s *state) notify(now time.Time, l limits.Findings) {
 		case r.Notified == 0 && l.Notify && r.isOpen() && r.Reduced != Deleted && rankOf(f.Severity) >= rankOf(findings.Severity(l.MinSeverity)):
 			r.Notified = now.UnixMilli()
 			r.Labels = map[string]string{"alertname": alertName, incidentLabel: r.ID, "severity": string(f.Severity), "kind": string(f.Kind),
-				"service": shortName(f.Service), "dependency": shortName(f.Dependency)}
+				"service": shortName(f.Service), "dependency": shortName(f.Dependency), "environment": f.Environment}
 			if f.ServiceNamespace != nil {
 				r.Labels["service_namespace"] = shortName(*f.ServiceNamespace)
 			}

@@ -1,19 +1,21 @@
 package incidents
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/cluster/duty"
 )
 
 const (
-	// dutyName is also the name of the tenant's state object, and version is the version of its format.
+	// dutyName is also the name of the tenant's state object, and version is the newest version of its format.
 	dutyName = "findings"
-	version  = 1
+	version  = 2
 
 	// maxRecordBytes limits one incident. Error messages and attribute values can be long.
 	maxRecordBytes = 16 << 10
@@ -26,7 +28,17 @@ type state struct {
 	// Applied covers the deletions of whose data the incidents have nothing.
 	Applied mark `json:"applied,omitzero"`
 	// Dropped is the latest end of an incident that was removed because of the limit on bytes.
-	Dropped int64 `json:"dropped,omitempty"`
+	Dropped  int64    `json:"dropped,omitempty"`
+	Examined coverage `json:"examined,omitzero"`
+}
+
+// version returns the oldest version that can express the state. A release that reads only version 1 would take
+// the incidents of different environments for one. It may ignore and drop all other new fields.
+func (s *state) version() uint32 {
+	if slices.ContainsFunc(s.Incidents, func(r *record) bool { return r.Finding.Environment != "" }) {
+		return 2
+	}
+	return 1
 }
 
 // record is a stored Incident.
@@ -44,6 +56,23 @@ type record struct {
 	// Labels are those of its alert, without the external ones. AlertEnd is when the alert was resolved.
 	Labels   map[string]string `json:"labels,omitempty"`
 	AlertEnd int64             `json:"alertEnd,omitempty"`
+	// Standing and Hourly are those of Finding, whose JSON lacks them.
+	Standing *findings.Standing `json:"standing,omitempty"`
+	Hourly   bool               `json:"hourly,omitempty"`
+	// PartOf is set if this is an earlier spell of the incident with that ID, which returned before it was resolved.
+	PartOf string `json:"partOf,omitempty"`
+	// Retracted is set if the calls that the finding missed have arrived since.
+	Retracted bool `json:"retracted,omitempty"`
+	// Recompute is set from a deletion until the remaining spans of its time have been examined.
+	Recompute bool `json:"recompute,omitempty"`
+}
+
+// end returns when the problem ended, or 0 if it goes on. It may have ended before the incident is resolved.
+func (r *record) end() int64 { return cmp.Or(r.Finding.Until, r.Until) }
+
+// overlaps reports whether the finding of an incident was present at any time in a period.
+func (r *record) overlaps(p findings.Period) bool {
+	return r.Finding.Since < p.End.UnixMilli() && (r.end() == 0 || r.end() > p.Start.UnixMilli())
 }
 
 func (r *record) isOpen() bool { return r.Until == 0 }
@@ -68,6 +97,13 @@ func load(ctx context.Context, object *duty.State) (*state, error) {
 	if err := json.Unmarshal(data, s); err != nil || slices.ContainsFunc(s.Incidents, func(r *record) bool { return r == nil || r.Finding == nil }) {
 		return &state{}, fmt.Errorf("read the stored findings: %w", duty.ErrDamaged) // JSON errors may quote the data
 	}
+	for _, r := range s.Incidents {
+		r.Finding.IncidentID, r.Finding.Hourly = cmp.Or(r.PartOf, r.ID), r.Hourly
+		r.Finding.Standing = findings.Standing{}.Ended() // release 0.3.0 has stored none
+		if r.Standing != nil {
+			r.Finding.Standing = *r.Standing
+		}
+	}
 	return s, nil
 }
 
@@ -88,8 +124,9 @@ func (s *state) encode(now time.Time, maxBytes int) ([]byte, error) {
 		data, _ := json.Marshal(r) // the final Marshal reports errors
 		return len(data) + 1
 	}
-	size := 200
+	size := 200 + len(s.Examined.Spans)*bytesOfHour
 	for _, r := range s.Incidents {
+		r.Finding.Series = shortened(r.Finding.Series)
 		n := sizeOf(r)
 		if n > maxRecordBytes {
 			r.reduce(TooLarge)

@@ -1,9 +1,7 @@
 package incidents
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
-	"fmt"
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -13,15 +11,12 @@ import (
 )
 
 const (
-	// lookback is the time range for which findings are computed. It grows up to maxLookback to include the start
-	// of the open incidents, which would otherwise become their own baseline.
-	lookback, maxLookback = time.Hour, 23 * time.Hour
-	// sameStart is how far apart two findings about related services may begin, and still be one incident.
-	sameStart = 10 * time.Minute
 	// unsureFor is how long an incident stays open if it is missing only from answers that may have left it out.
 	unsureFor = time.Hour
 	// maxOpen limits the open incidents of a tenant, and so its alerts.
 	maxOpen = 100
+	// maxValues limits the series of a stored finding.
+	maxValues = 360
 )
 
 // observation is the result of one computation.
@@ -32,60 +27,46 @@ type observation struct {
 	namespaces map[string][]string
 	// partial is set if some spans could not be read, and cut if the list has only the first findings.
 	partial, cut bool
-}
-
-// start returns the start of the time range for the next computation.
-func (s *state) start(now time.Time) time.Time {
-	start := now.Add(-lookback)
-	for _, r := range s.Incidents {
-		if since := time.UnixMilli(r.Since); r.isOpen() && since.Before(start) {
-			start = since
-		}
-	}
-	if earliest := now.Add(-maxLookback); start.Before(earliest) {
-		return earliest
-	}
-	return start
+	// examined is empty if the observation is partial.
+	examined coverage
+	// late are the periods that were examined again because spans had arrived in them, and recomputed the incidents
+	// that were because of a deletion.
+	late       []findings.Period
+	recomputed []*record
 }
 
 // track updates, opens and resolves incidents.
 func (s *state) track(o *observation, resolveAfter time.Duration) {
 	now := o.at.UnixMilli()
-	// An incident follows the first finding with its key, and an ongoing one before one that is over.
-	found := slices.Clone(o.found)
-	slices.SortStableFunc(found, func(a, b *findings.Finding) int { return int(min(a.Until, 1) - min(b.Until, 1)) })
-	current := map[*record]*findings.Finding{}
-	var others []*findings.Finding
-	for _, f := range found {
-		r := s.find(func(r *record) bool { return r.isOpen() && r.Key == f.Incident && (f.Until == 0 || f.Until > r.Since) })
-		if r == nil {
-			others = append(others, f)
-		} else if current[r] == nil {
-			current[r] = f
-		}
+	current, others := s.match(o.found, now)
+	for r, f := range current {
+		r.follow(f, o)
 	}
 	for _, f := range others {
-		// With more data, the blame can move between a caller and its callee.
-		r := s.find(func(r *record) bool {
-			return r.isOpen() && current[r] == nil && r.isRelated(f) && time.UnixMilli(f.Since).Sub(time.UnixMilli(r.Since)).Abs() <= sameStart
-		})
-		if r == nil && s.isNew(f, o) {
+		r := s.find(func(r *record) bool { return r.returnsAs(f) })
+		switch {
+		case r != nil:
+			s.keepSpell(r)
+		case s.admits(f, o):
 			r = s.add(f, now)
 			if f.Until != 0 && f.Until < o.at.Add(-resolveAfter).UnixMilli() { // too late for a notification
-				r.follow(f, o)
 				r.Until = f.Until
-				continue
 			}
+		default:
+			continue
 		}
-		if r != nil {
-			r.Key, current[r] = f.Incident, f
-		}
+		r.replace(f, o)
+		current[r] = f
+	}
+	for _, r := range o.recomputed {
+		r.Recompute = r.Recompute && o.partial
+	}
+	if !o.partial && !o.cut {
+		s.retract(o.late, current)
 	}
 	for _, r := range s.Incidents {
 		f, wait := current[r], resolveAfter
-		if f != nil {
-			r.follow(f, o)
-		} else if o.partial || o.cut {
+		if f == nil && (o.partial || o.cut) && r.Finding.Until == 0 {
 			wait = unsureFor
 		}
 		switch {
@@ -93,9 +74,7 @@ func (s *state) track(o *observation, resolveAfter time.Duration) {
 		case f != nil && f.Until == 0:
 			r.Quiet = 0
 		default:
-			if r.Quiet == 0 {
-				r.Quiet = now
-			}
+			r.Quiet = cmp.Or(r.Quiet, now)
 			if now-r.Quiet >= wait.Milliseconds() {
 				r.resolve()
 			}
@@ -103,7 +82,13 @@ func (s *state) track(o *observation, resolveAfter time.Duration) {
 	}
 }
 
-func (r *record) resolve() { r.Until = max(r.Lasted, r.Since+1) }
+func (r *record) resolve() {
+	r.Until = max(r.Lasted, r.Since+1)
+	if r.Finding.Until == 0 { // it has vanished rather than ended
+		r.Finding.Until, r.Finding.Standing = r.Until, r.Finding.Standing.Ended()
+		r.Standing = &r.Finding.Standing
+	}
+}
 
 // find returns the newest incident that matches, or nil.
 func (s *state) find(matches func(*record) bool) *record {
@@ -115,48 +100,71 @@ func (s *state) find(matches func(*record) bool) *record {
 	return nil
 }
 
-// isRelated reports whether a finding names the service of an incident, or the other way round.
-func (r *record) isRelated(f *findings.Finding) bool {
-	_, names := r.Namespaces[f.Service]
-	return r.Key == f.Incident || names || slices.Contains(f.Services(), r.Finding.Service)
+// missesCalls reports whether a finding is about calls that did not happen. It may also come from missing spans.
+func missesCalls(f *findings.Finding) bool {
+	return f.Kind == findings.Silent || f.Kind == findings.Lag || f.Kind == findings.Traffic
 }
 
-// isNew reports whether a finding that continues no open incident gets one of its own.
-func (s *state) isNew(f *findings.Finding, o *observation) bool {
-	switch {
-	case s.open() >= maxOpen:
-		return false
-	case o.partial && (f.Kind == findings.Silent || f.Kind == findings.Traffic): // the calls may be in the missing spans
-		return false
-	case f.Until == 0:
-		return s.find(func(r *record) bool { return r.isOpen() && r.Key == f.Incident }) == nil
+// admits reports whether a finding that continues no incident gets one of its own.
+func (s *state) admits(f *findings.Finding, o *observation) bool {
+	return s.open() < maxOpen && (!o.partial || !missesCalls(f)) && (f.Until == 0 || f.Until > s.Dropped)
+}
+
+// retract marks the incidents about missing calls that were not found again, after spans of their time had arrived.
+func (s *state) retract(late []findings.Period, found map[*record]*findings.Finding) {
+	for _, r := range s.Incidents {
+		began := func(p findings.Period) bool {
+			return r.Finding.Since >= p.Start.UnixMilli() && r.Finding.Since < p.End.UnixMilli()
+		}
+		if found[r] == nil && missesCalls(r.Finding) && !r.Hourly && slices.ContainsFunc(late, began) {
+			r.Retracted = true
+		}
 	}
-	// A finding that is over stays in the answers for an hour, and its limits and its blame can shift.
-	const slack = int64(2 * time.Minute / time.Millisecond)
-	return f.Until > max(o.at.Add(-lookback).UnixMilli(), s.Dropped+slack) && s.find(func(r *record) bool {
-		return r.isRelated(f) && f.Until+slack > r.Since && (r.isOpen() || f.Since < r.Until+slack)
-	}) == nil
 }
 
 // add opens an incident.
 func (s *state) add(f *findings.Finding, now int64) *record {
-	id := sha256.Sum256(fmt.Appendf(nil, "%s %d %d", f.Incident, f.Since, now))
-	r := &record{Incident: Incident{ID: hex.EncodeToString(id[:8]), Since: f.Since, Opened: now, Finding: f}, Key: f.Incident}
-	if last := s.find(func(o *record) bool { return o.Key == r.Key }); last != nil && f.Until == 0 {
+	r := &record{Incident: Incident{ID: s.newID(f), Since: f.Since, Opened: now, Finding: f}, Key: f.Incident}
+	last := s.find(func(o *record) bool {
+		return o.Key == r.Key && o.Finding.Kind == f.Kind && o.Finding.Environment == f.Environment
+	})
+	if last != nil && f.Until == 0 {
 		r.Since = max(r.Since, last.Until) // a finding can include its earlier occurrence
 	}
 	s.Incidents = append(s.Incidents, r)
 	return r
 }
 
-// follow records the latest form of an incident's finding.
-func (r *record) follow(f *findings.Finding, o *observation) {
-	if r.Lasted = f.Until; f.Until == 0 {
-		r.Lasted = o.at.UnixMilli()
+// keepSpell stores the finding of an incident apart, before that of its return replaces it.
+func (s *state) keepSpell(r *record) {
+	spell := *r
+	spell.ID, spell.PartOf = s.newID(r.Finding), r.ID
+	spell.Since, spell.Until = r.Finding.Since, r.Finding.Until
+	spell.Notified, spell.Labels = 0, nil
+	s.Incidents = append(s.Incidents, &spell)
+}
+
+// follow records the latest form of an incident's finding, unless that would make its card worse. It reports
+// whether it did.
+func (r *record) follow(f *findings.Finding, o *observation) bool {
+	r.Lasted, r.Retracted = cmp.Or(f.Until, o.at.UnixMilli()), false
+	old := r.Finding
+	isSettled := r.Seen-old.Since > settlesAfter.Milliseconds()
+	switch {
+	case r.Reduced == Deleted:
+	case old.Example != nil && f.Example == nil && f.Kind != findings.Silent && f.Normal == nil: // its spans were not read
+		return false
+	case f.Until == 0 && old.Until == 0 && f.Incident != r.Key && isSettled: // another sample of traces is no reason to move the blame
+		return false
+	case f.ID != old.ID && f.Since > old.Since && rankOf(f.Severity) < rankOf(old.Severity): // the aftermath of an outage
+		return false
 	}
-	if r.Reduced != Deleted && rankOf(f.Severity) < rankOf(r.Finding.Severity) && f.ID != r.Finding.ID {
-		return // the aftermath of an outage must not replace it
-	}
+	r.replace(f, o)
+	return true
+}
+
+// replace sets the finding of an incident.
+func (r *record) replace(f *findings.Finding, o *observation) {
 	earlier := r.Namespaces
 	r.Namespaces = map[string][]string{}
 	for _, name := range f.Services() {
@@ -164,15 +172,31 @@ func (r *record) follow(f *findings.Finding, o *observation) {
 			r.Namespaces[name] = earlier[name]
 		}
 	}
-	stored := *f
-	stored.Series.Values = slices.Clone(f.Series.Values)
-	for i, v := range stored.Series.Values {
-		if v != nil { // a chart needs no more digits, which would double the size
-			short, _ := strconv.ParseFloat(strconv.FormatFloat(*v, 'g', 3, 64), 64)
-			stored.Series.Values[i] = &short
-		}
+	r.Finding, r.Key = f.Copy(), f.Incident
+	r.Finding.IncidentID = cmp.Or(r.PartOf, r.ID)
+	r.Standing, r.Hourly = &r.Finding.Standing, f.Hourly
+	r.Seen, r.Lasted = o.at.UnixMilli(), cmp.Or(f.Until, o.at.UnixMilli())
+	r.Reduced, r.Recompute = "", false
+	if !r.isOpen() && f.Until != 0 {
+		r.Until = f.Until
 	}
-	r.Finding, r.Seen, r.Reduced = &stored, o.at.UnixMilli(), ""
+}
+
+// shortened returns a series with no more values and digits than a chart needs. It keeps the peaks.
+func shortened(s findings.Series) findings.Series {
+	stride := max((len(s.Values)+maxValues-1)/maxValues, 1)
+	out := findings.Series{Start: s.Start, Step: s.Step * int64(stride), Values: []*float64{}}
+	for values := range slices.Chunk(s.Values, stride) {
+		var peak *float64
+		for _, v := range values {
+			if v != nil && (peak == nil || *v > *peak) {
+				short, _ := strconv.ParseFloat(strconv.FormatFloat(*v, 'g', 3, 64), 64)
+				peak = &short
+			}
+		}
+		out.Values = append(out.Values, peak)
+	}
+	return out
 }
 
 func rankOf(s findings.Severity) int {

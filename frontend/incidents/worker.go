@@ -25,12 +25,12 @@ import (
 const (
 	// settleTime is how long it takes until every querier hides what a new tombstone has deleted.
 	settleTime = 6 * time.Second
-	// expireInterval is how often the state of a tenant without findings is checked for expired incidents.
-	expireInterval = 6 * time.Hour
 	// lateSpans is how late spans may arrive and still add a namespace to a service.
 	lateSpans = 10 * time.Minute
-	// cutAt is the number of findings at which an answer of package findings is cut.
-	cutAt = 20
+	// hourlyInterval is how often findings are looked for that only steps of an hour show.
+	hourlyInterval = 15 * time.Minute
+	// maxRecomputed limits the incidents that one round computes again after a deletion.
+	maxRecomputed = 5
 )
 
 // errNewDeletion reports findings that may have been computed from data that is now deleted.
@@ -45,8 +45,10 @@ type worker struct {
 	log    *slog.Logger
 	feed   *notify.Feed
 
-	// idleUntil is when the state must be read again even if there is no finding.
-	idleUntil time.Time
+	// hourlyDue is when the next round looks at steps of an hour.
+	hourlyDue time.Time
+	// recomputing is set while incidents wait to be computed again.
+	recomputing bool
 	// settled covers the deletions that the queriers are known to obey.
 	settled mark
 	// namespaces is as in record, for the services of the findings at namespacesAt.
@@ -117,46 +119,41 @@ func (w *worker) round(ctx context.Context, l limits.Findings) error {
 		return err
 	}
 	defer func() { <-turns }()
-	var s *state
-	var err error
 	w.idle = w.idleTime(ctx)
-	start, idle := time.Now().Add(-lookback), time.Now().Before(w.idleUntil)
-	if !idle {
-		if s, err = w.load(ctx); err != nil {
+	s, err := w.load(ctx)
+	if err != nil {
+		return err
+	}
+	before, err := json.Marshal(s)
+	if err != nil {
+		return err
+	}
+	wanted := (l.Notify || l.Retention > 0) && w.idle < dormantAfter
+	if wanted || len(s.Incidents) > 0 {
+		if err := w.applyDeletions(ctx, s); err != nil {
 			return err
 		}
-		start = s.start(time.Now())
 	}
-	o, wanted := &observation{at: time.Now()}, (l.Notify || l.Retention > 0) && w.idle < dormantAfter
 	var findErr error
 	if wanted {
-		o, findErr = w.observe(ctx, start)
-	}
-	if idle && (findErr != nil || len(o.found) == 0) {
-		return findErr
-	}
-	if idle {
-		if s, err = w.load(ctx); err != nil {
-			return err
+		var o *observation
+		if o, findErr = w.observe(ctx, s); findErr == nil {
+			s.track(o, w.cfg.ResolveAfter)
+			s.Examined.update(o.examined, time.Now().Add(-l.Retention))
 		}
+	} else {
+		s.track(&observation{at: time.Now()}, 0)
+		s.Examined = coverage{}
 	}
-	if len(s.Incidents) > 0 || findErr == nil && len(o.found) > 0 {
-		err = w.update(ctx, s, func() {
-			switch {
-			case !wanted:
-				s.track(o, 0)
-			case findErr == nil:
-				s.track(o, w.cfg.ResolveAfter)
-			}
-			s.notify(time.Now(), l)
-			w.expire(ctx, s, l.Retention)
-		})
+	s.notify(time.Now(), l)
+	w.expire(ctx, s, l.Retention)
+	if err := w.save(ctx, s, before); err != nil {
+		return err
 	}
-	if err == nil {
-		w.expiry = s.nextExpiry(l.Retention)
-		w.publish(s)
-	}
-	return cmp.Or(err, findErr)
+	w.expiry = s.nextExpiry(l.Retention)
+	w.recomputing = wanted && slices.ContainsFunc(s.Incidents, func(r *record) bool { return r.Recompute })
+	w.publish(s)
+	return findErr
 }
 
 // expire removes the incidents whose retention has ended by both the machine's and the store's clock.
@@ -172,21 +169,49 @@ func (w *worker) load(ctx context.Context) (*state, error) {
 	s, err := load(ctx, w.object)
 	if errors.Is(err, duty.ErrDamaged) {
 		w.log.Error("the stored findings are damaged; starting with none", "err", err)
-		err = w.object.Save(ctx, version, []byte("{}"))
+		err = w.object.Save(ctx, s.version(), []byte("{}"))
 	}
 	return s, err
 }
 
-// observe computes the findings since a time.
-func (w *worker) observe(ctx context.Context, start time.Time) (*observation, error) {
+// observe computes the findings that a state may lack: those of the newest minutes, of the last hours if spans
+// have arrived late, and some that a deletion has stripped.
+func (w *worker) observe(ctx context.Context, s *state) (*observation, error) {
 	ctx, cancel := context.WithTimeout(ctx, w.cfg.Timeout)
 	defer cancel()
 	now := time.Now()
-	a, err := w.find(ctx, w.id, findings.Request{Start: start.Add(-w.o.QueryOffset), End: now.Add(-w.o.QueryOffset), Causes: true})
+	d, end := &detector{w.o.Querier, w.find, w.id}, now.Add(-w.o.QueryOffset)
+	recent := findings.Period{Start: end.Truncate(time.Hour).Add(-time.Hour), End: end}
+	// Spans that arrive after they are counted make a gap, so the count goes first.
+	examined, err := d.coverageOf(ctx, recent)
+	if err != nil {
+		return nil, err
+	}
+	o := &observation{at: now}
+	if o.late, err = s.Examined.gapsIn(ctx, d, recent); err != nil {
+		return nil, err
+	}
+	gaps := append(slices.Clone(o.late), s.Examined.newest(recent))
+	for _, r := range slices.Backward(s.Incidents) {
+		if r.Recompute && len(o.recomputed) < maxRecomputed {
+			o.recomputed, gaps = append(o.recomputed, r), append(gaps, r.period(end))
+		}
+	}
+	request := s.request(gaps, end)
+	request.Causes = true
+	request.SkipHourly = request.SkipHourly && now.Before(w.hourlyDue)
+	a, err := d.detect(ctx, request)
 	if err = cmp.Or(err, ctx.Err()); err != nil { // after a timeout, some kinds of findings were not looked for
 		return nil, err
 	}
-	o := &observation{at: now, found: a.Findings, partial: !a.Completeness.Complete(), cut: len(a.Findings) >= cutAt}
+	if !request.SkipHourly {
+		w.hourlyDue = now.Add(hourlyInterval)
+	}
+	o.found, o.partial, o.cut = a.Findings, !a.Completeness.Complete(), len(a.Findings) >= findings.MaxFindings
+	if !o.partial {
+		o.examined = examined
+		o.examined.Omitted = a.omitted
+	}
 	if err := w.findNamespaces(ctx, services(o.found), now); err != nil && ctx.Err() == nil {
 		w.log.Warn("cannot find the namespaces of services; namespace-restricted users may not see their findings", "err", err)
 	}
@@ -211,8 +236,8 @@ func (w *worker) findNamespaces(ctx context.Context, services []string, now time
 	return nil
 }
 
-// update applies new deletions to a state, changes it, and saves it if it differs.
-func (w *worker) update(ctx context.Context, s *state, change func()) error {
+// applyDeletions waits until the queriers obey all deletions, and applies the new ones to a state.
+func (w *worker) applyDeletions(ctx context.Context, s *state) error {
 	stones, err := w.o.Tombstones(ctx, w.id)
 	if err != nil {
 		return err
@@ -220,30 +245,30 @@ func (w *worker) update(ctx context.Context, s *state, change func()) error {
 	if !w.settled.covers(stones) {
 		wait.Sleep(ctx, settleTime)
 		w.settled, w.namespaces = w.settled.with(stones), nil
-		return errNewDeletion
 	}
-	before, err := json.Marshal(s)
-	if err != nil {
-		return err
-	}
-	if err := w.erase(ctx, w.id, s, stones); err != nil {
-		return err
-	}
-	change()
+	return w.erase(ctx, w.id, s, stones)
+}
+
+// save stores a state, unless it is the same as before, or data was deleted while it was computed.
+func (w *worker) save(ctx context.Context, s *state, before []byte) error {
 	data, err := s.encode(time.Now(), int(w.cfg.MaxBytes))
 	if err != nil || bytes.Equal(data, before) {
 		return err
 	}
-	return w.object.Save(ctx, version, data)
+	stones, err := w.o.Tombstones(ctx, w.id)
+	if err != nil {
+		return err
+	}
+	if len(s.Incidents) > 0 && !w.settled.covers(stones) {
+		return errNewDeletion
+	}
+	return w.object.Save(ctx, s.version(), data)
 }
 
 // publish acts on a state that is saved.
 func (w *worker) publish(s *state) {
 	open := s.open()
 	w.open.Add(float64(open - w.opened))
-	w.opened, w.alerts, w.idleUntil = open, w.alertsOf(s, time.Now()), time.Time{}
-	if open == 0 && len(w.alerts) == 0 {
-		w.idleUntil = time.Now().Add(expireInterval)
-	}
+	w.opened, w.alerts = open, w.alertsOf(s, time.Now())
 	w.feed.Offer(notify.Offer{Alerts: w.alerts})
 }

@@ -63,6 +63,8 @@ type Options struct {
 	Store     backend.Store
 	Manifests *manifest.Manifests
 	Querier   Querier
+	// Search, if not nil, finds out when the traces of a request took place; see deletion.Record.Extent.
+	Search func(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error)
 	// Limits say which attributes name environments. They may be nil.
 	Limits *limits.Source
 	// Clock is the clock of Store. If it is nil, the Deleter has its own.

@@ -230,7 +230,8 @@ func (j *job) tombstone() manifest.AddTombstone {
 
 // commit adds the tombstone. The record says so first, because a request cannot be canceled afterwards.
 func (j *job) commit(ctx context.Context, add manifest.AddTombstone) (*manifest.State, error) {
-	if err := j.update(ctx, func(r *deletion.Record) { r.Match.Committing = true }); err != nil {
+	from, to := j.extent(ctx)
+	if err := j.update(ctx, func(r *deletion.Record) { r.Match.Committing, r.Match.From, r.Match.To = true, from, to }); err != nil {
 		return nil, err
 	}
 	failpoint.Reach("deletion-matched")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -23,6 +24,8 @@ const (
 	// is given up after countTimeout.
 	countTime, countTimeout = time.Second, 3 * time.Second
 	sampleSize              = 10
+	// maxDated limits the traces whose times are looked up.
+	maxDated = 10_000
 )
 
 func (j *job) round(ctx context.Context, query *traceql.Query, e *search.Enumeration) (*search.Round, error) {
@@ -106,6 +109,31 @@ func (j *job) countIDs(ctx context.Context) error {
 		return missing
 	}
 	return nil
+}
+
+// extent returns times that enclose the traces of the request, or zeros unless all of them are found quickly. That
+// includes the case that an earlier tombstone of the request hides some.
+func (j *job) extent(ctx context.Context) (from, to uint64) {
+	count := j.record.Traces.Count()
+	if j.o.Search == nil || count == 0 || count > maxDated {
+		return 0, 0
+	}
+	ctx, cancel := context.WithTimeout(ctx, countTime)
+	defer cancel()
+	ids, err := j.record.Traces.ReadAll(ctx, j.o.Store, j.tenant, j.id)
+	if err != nil {
+		return 0, 0
+	}
+	all, _ := traceql.Parse("{ }") // it is valid
+	a, err := j.o.Search(ctx, j.tenant, &traceql.SearchRequest{Query: all, Limit: count, SpansPerSpanset: 1, Only: &traceql.TraceFilter{IDs: ids, MaxHash: math.MaxUint64}})
+	if err != nil || !a.Complete() || len(a.Traces) < len(ids) {
+		return 0, 0
+	}
+	from = math.MaxUint64
+	for i := range a.Traces {
+		from, to = min(from, a.Traces[i].Start), max(to, a.Traces[i].End)
+	}
+	return from, to
 }
 
 // archivedAmong returns those of some traces that are archived. An error only lowers a count, and a dry run

@@ -1,0 +1,280 @@
+package findings
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/storage/rollups"
+)
+
+// What a timeline shows of an incident depends on where it begins and ends, and on which other incidents share its
+// sample of traces. So the range of a request only yields leads: groups that say when something has happened. An
+// incident that has ended is described from its own window, which is the same in every range.
+const (
+	// recentMinutes is the end of a range that is analyzed together with the ongoing incidents.
+	recentMinutes = 60
+	// Aftermath is how much a window reads after its incident. By then even thin traffic shows that it is over.
+	Aftermath = (maxSilentSteps + 1) * time.Minute
+	// maxWindows limits the windows that one request reads.
+	maxWindows = 3 * MaxFindings
+)
+
+// window is the minutes [from, to) of an incident.
+type window struct {
+	from, to rollups.Minute
+	// rough is set if the incident is only known to lie within them. No traces are read then.
+	rough bool
+}
+
+func minutesOf(p Period) window {
+	return window{from: rollups.Of(p.Start), to: rollups.Of(p.End.Add(-1)) + 1}
+}
+
+// isLong reports whether a window is analyzed by the hour, because its minutes would take too much memory.
+func (w window) isLong() bool { return w.to-w.from > minutesPerDay+2*60 }
+
+// windowOf returns the window of a group, or a longer one if the group outlasts its timeline.
+func (f *finder) windowOf(g *group) window {
+	w := window{from: g.line.minute(g.since()), to: g.line.minute(g.to)}
+	if g.ongoing {
+		end := g.line.minute(g.line.steps)
+		w.to = end + max(3*(end-w.from), recentMinutes)
+	}
+	w.rough = g.ongoing && w.to < f.to
+	w.to = min(w.to, f.to)
+	if g.line.step > 1 && !w.isLong() { // a step in which it has only begun or ended may look normal
+		step := rollups.Minute(g.line.step)
+		w = window{w.from - min(w.from, step), min(w.to+step, f.to), true}
+	}
+	return w
+}
+
+// wants reports whether a group is in the range of the request, and concerns its service.
+func (f *finder) wants(g *group) bool {
+	inRange := g.line.minute(g.since()) < f.to && (g.ongoing || g.line.minute(g.to) > f.from)
+	return inRange && (f.request.Service == "" || g.concerns(f.request.Service))
+}
+
+// incidents returns the groups that become findings.
+func (f *finder) incidents(ctx context.Context) (found []*group, err error) {
+	gaps := []window{{from: f.from, to: f.to}}
+	if len(f.request.Gaps) > 0 {
+		gaps = nil
+		for _, p := range f.request.Gaps {
+			gaps = append(gaps, minutesOf(p))
+		}
+	}
+	var leads, hourly []*group
+	if last := &gaps[len(gaps)-1]; last.to >= f.to {
+		last.to = max(last.from, f.to-min(f.to, recentMinutes))
+		fl, episodes, err := f.detectRecent(ctx, last.to)
+		if err != nil {
+			return nil, err
+		}
+		found, leads = f.splitRecent(ctx, fl, episodes, last.to)
+		if !f.request.SkipHourly { // it goes first, because a long range may use up most of the time
+			if hourly, err = f.longView(ctx, fl, f.request.Causes); err != nil {
+				f.reportMissing("creep and silence that last for hours were not looked for: %s", reason(ctx, err))
+			}
+		}
+	}
+	// Some of the time must be left for what has been found.
+	screening, cancel := withShareOfTime(ctx, 0.5)
+	defer cancel()
+	for _, gap := range slices.Backward(gaps) {
+		leads = append(leads, f.screenGap(screening, gap)...)
+	}
+	following, cancel := withShareOfTime(ctx, 0.75)
+	defer cancel()
+	found = f.follow(following, found, leads)
+	return append(found, slices.DeleteFunc(hourly, func(g *group) bool {
+		return slices.ContainsFunc(found, func(o *group) bool { return o.ongoing && o.includes(g.lead()) })
+	})...), nil
+}
+
+// withShareOfTime returns a context with a share of the time that is left.
+func withShareOfTime(ctx context.Context, share float64) (context.Context, context.CancelFunc) {
+	if deadline, ok := ctx.Deadline(); ok {
+		return context.WithTimeout(ctx, time.Duration(share*float64(time.Until(deadline))))
+	}
+	return context.WithCancel(ctx)
+}
+
+// detectRecent returns the episodes from a minute up to the end of the request. The ongoing ones have a whole
+// baseline, so that they stay the same as time passes.
+func (f *finder) detectRecent(ctx context.Context, recent rollups.Minute) (*fleet, []*episode, error) {
+	from, screened := recent, recent
+	for _, known := range f.request.Ongoing {
+		if known.Hourly {
+			continue
+		}
+		since := max(rollups.Of(time.UnixMilli(known.Since)), f.to-min(f.to, minutesPerDay)) // then it is the new normal
+		from = min(from, since)
+		if known.Kind == Status || known.Only != "" {
+			screened = min(screened, since)
+		}
+	}
+	detect := func(ctx context.Context, from rollups.Minute) (*fleet, []*episode, error) {
+		line := timelineOf(from, f.request.End, 1, maxBaselineSteps)
+		line.screened = line.stepOf(max(screened, from))
+		return f.detect(ctx, line, f.request.Causes)
+	}
+	if from+maxBaselineSteps < recent { // so many minutes may exceed the time or the memory of a query
+		limited, cancel := withShareOfTime(ctx, 0.5)
+		defer cancel()
+		fl, episodes, err := detect(limited, from)
+		if err == nil {
+			return fl, episodes, nil
+		}
+		f.reportMissing("findings that began hours ago were not measured: %s", reason(limited, err))
+		from = recent
+	}
+	fl, episodes, err := detect(ctx, from)
+	if err != nil {
+		return nil, nil, err
+	}
+	first := fl.line.steps
+	for _, e := range episodes {
+		if e.ongoing {
+			first = min(first, e.from)
+		}
+	}
+	if first >= maxBaselineSteps-maxGapSteps {
+		return fl, episodes, nil
+	}
+	return detect(ctx, fl.line.minute(first))
+}
+
+// splitRecent returns the ongoing incidents among the recent episodes, and leads for those that ended after a minute.
+func (f *finder) splitRecent(ctx context.Context, fl *fleet, episodes []*episode, recent rollups.Minute) (ongoing, leads []*group) {
+	var current, past []*episode
+	lasting := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return !e.ongoing || e.suspect })
+	for _, e := range episodes {
+		if e.ongoing || slices.ContainsFunc(lasting, e.overlaps) {
+			current = append(current, e)
+		} else if fl.line.minute(e.to) > recent {
+			past = append(past, e)
+		}
+	}
+	for _, g := range f.groupsOf(ctx, fl, current, f.request.Causes) {
+		if ended := f.endOf(ctx, g); ended == nil {
+			ongoing = append(ongoing, g)
+		} else if ended.line.minute(ended.to) > recent {
+			leads = append(leads, ended)
+		}
+	}
+	return ongoing, append(leads, f.leadsOf(ctx, fl, past)...)
+}
+
+// endOf returns the form of a recent group that has ended within the range, or nil if it goes on. If its last
+// minutes are too few to tell, those after the range decide.
+func (f *finder) endOf(ctx context.Context, g *group) *group {
+	if !g.ongoing {
+		return g
+	}
+	if g.to == g.line.steps || f.request.Now.Sub(f.request.End) < time.Minute {
+		return nil
+	}
+	later, _ := f.look(ctx, window{g.line.minute(g.since()), g.line.minute(g.to), true}) // without them it stays ongoing
+	for _, o := range later {
+		if !o.ongoing && o.line.minute(o.to) < f.to && o.has(g) {
+			return o
+		}
+	}
+	return nil
+}
+
+// leadsOf folds episodes without reading traces.
+func (f *finder) leadsOf(ctx context.Context, fl *fleet, episodes []*episode) []*group {
+	episodes, cut := fl.relevant(withFewSuspects(episodes, 0))
+	if cut {
+		f.reportMissing("so much is wrong that only the %d clearest changes were looked at", maxEpisodes)
+	}
+	return fl.fold(f.withoutUsual(ctx, fl, episodes))
+}
+
+// look returns the groups that overlap a window.
+func (f *finder) look(ctx context.Context, w window) ([]*group, error) {
+	if groups, known := f.looked[w]; known {
+		return groups, nil
+	}
+	end, step := f.request.End, uint32(1)
+	if w.to < f.to {
+		end = w.to.Time().Add(Aftermath)
+		if end.After(f.request.End) && end.After(f.request.Now) {
+			end = slices.MaxFunc([]time.Time{f.request.End, f.request.Now}, time.Time.Compare)
+		}
+	}
+	if w.isLong() {
+		step = 60
+	}
+	// The first half of the baseline is for telling whether the second half is normal.
+	fl, episodes, err := f.detect(ctx, timelineOf(w.from, end, step, 2*maxBaselineSteps), f.request.Causes && step == 1)
+	if err != nil {
+		return nil, err
+	}
+	episodes = slices.DeleteFunc(episodes, func(e *episode) bool { return fl.line.minute(e.start()) >= w.to })
+	if w.rough {
+		f.looked[w] = f.leadsOf(ctx, fl, episodes)
+	} else {
+		f.looked[w] = f.groupsOf(ctx, fl, episodes, f.request.Causes)
+	}
+	return f.looked[w], ctx.Err()
+}
+
+// follow adds the incidents behind some leads to those that are found, the most harmful first. A window that shows
+// an incident at another time is in turn a lead.
+func (f *finder) follow(ctx context.Context, found, leads []*group) []*group {
+	listsort.Stable(leads, func(a, b *group) int { return a.compare(b.standing) })
+	isFound := func(g *group) bool {
+		isExact := g.line.step == 1 || g.ongoing || f.windowOf(g).isLong() // a long step may hold another incident too
+		return isExact && slices.ContainsFunc(found, func(o *group) bool { return o.has(g) || g.among(g.members, o) })
+	}
+	followed := map[window]bool{}
+	for len(leads) > 0 && countOf(found, f.wants) <= MaxFindings {
+		lead, w := leads[0], f.windowOf(leads[0])
+		leads = leads[1:]
+		if followed[w] || !f.wants(lead) || isFound(lead) {
+			continue
+		}
+		if len(followed) == maxWindows {
+			f.reportMissing("%d smaller changes were not measured, so choose a shorter time range", len(leads)+1)
+			break
+		}
+		followed[w] = true
+		groups, err := f.look(ctx, w)
+		if err != nil {
+			f.reportMissing("the change at %s and %d smaller ones were not measured, so choose a shorter time range: %s", clockOf(w.from), len(leads), reason(ctx, err))
+			break
+		}
+		var next []*group
+		for _, g := range groups {
+			// Two windows may point to each other. The later one then stands.
+			own := f.windowOf(g)
+			if isSettled := !w.rough && (own == w || followed[own] && g.has(lead)); !isSettled {
+				next = append(next, g)
+			} else if !isFound(g) {
+				found = append(found, g)
+			}
+		}
+		leads = append(next, leads...)
+	}
+	return found
+}
+
+// has reports whether a group has the leading episode of another group, which may be of another timeline.
+func (g *group) has(o *group) bool { return g.among(g.members, o) || g.among(g.symptoms, o) }
+
+// among is like has for some episodes of g.
+func (g *group) among(episodes []*episode, o *group) bool {
+	lead := o.lead()
+	return slices.ContainsFunc(episodes, func(e *episode) bool {
+		together := g.line.minute(e.start()) < o.line.minute(lead.to) && o.line.minute(lead.start()) < g.line.minute(e.to)
+		return together && e.what() == lead.what() && e.code == lead.code && e.service == lead.service && e.operation == lead.operation &&
+			e.kind == lead.kind && e.dependency == lead.dependency
+	})
+}
+
+func clockOf(m rollups.Minute) string { return m.Time().UTC().Format("2006-01-02 15:04 UTC") }

@@ -1,0 +1,145 @@
+package incidents
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// maxEnvironments limits the environments that are examined unless one is selected. Previews have no bound.
+const maxEnvironments = 16
+
+var omittedEnvironments = fmt.Sprintf("only the %d busiest environments were examined: select one of the others", maxEnvironments)
+
+type finder func(context.Context, spans.Counter, tenant.ID, findings.Request) (*findings.Answer, error)
+
+// detector runs the detection for a tenant, in the background or on demand.
+type detector struct {
+	q    frontend.Counter
+	find finder
+	id   tenant.ID
+}
+
+// detection has the findings of all environments that were examined. omitted is set if there are others.
+type detection struct {
+	findings.Answer
+	omitted bool
+}
+
+// detect finds what a request asks for in each environment, or in the one that the context selects.
+func (d *detector) detect(ctx context.Context, r findings.Request) (*detection, error) {
+	names, err := d.environmentsFor(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	all := &detection{omitted: len(names) > maxEnvironments}
+	if all.omitted {
+		names = names[:maxEnvironments]
+		all.Lack(omittedEnvironments)
+	}
+	for _, name := range names {
+		one, within := r, ctx
+		one.Ongoing = slices.DeleteFunc(slices.Clone(r.Ongoing), func(f *findings.Finding) bool { return f.Environment != name })
+		if len(names) > 1 {
+			within = frontend.WithEnvironment(ctx, name)
+		}
+		a, err := d.find(within, d.q, d.id, one)
+		if err != nil {
+			return nil, err
+		}
+		for _, f := range a.Findings {
+			f.Environment = name
+			if len(names) > 1 {
+				f.Query = queryIn(f.Query, name)
+			}
+		}
+		all.Findings = append(all.Findings, a.Findings...)
+		all.Completeness = storage.MergeCompleteness(&all.Completeness, &a.Completeness)
+		for _, text := range a.Lacks {
+			all.Lack(text)
+		}
+	}
+	return all, nil
+}
+
+// queryIn restricts TraceQL to an environment, unless it names one.
+func queryIn(text, environment string) string {
+	q, err := traceql.Parse(text)
+	if err != nil || strings.Contains(text, traceql.SpanEnvironment.String()) {
+		return text
+	}
+	return q.InEnvironment(environment).String()
+}
+
+// environmentsFor returns at least one environment: those in which a request may have findings.
+func (d *detector) environmentsFor(ctx context.Context, r findings.Request) ([]string, error) {
+	if name, selected := frontend.EnvironmentOf(ctx); selected {
+		return []string{name}, nil
+	}
+	// An environment may have fallen silent before the range.
+	from := r.Start
+	for _, f := range r.Ongoing {
+		from = earlier(from, time.UnixMilli(f.Since))
+	}
+	if !r.SkipHourly {
+		from = earlier(from, r.End.Add(-48*time.Hour))
+	}
+	names, err := d.environments(ctx, findings.Period{Start: from.Add(-2 * time.Hour), End: r.End})
+	if err != nil && ctx.Err() == nil { // the range may exceed a limit, which the detection then names
+		names, err = d.environments(ctx, findings.Period{Start: r.End.Add(-time.Hour), End: r.End})
+	}
+	if err != nil && !strings.Contains(err.Error(), rollups.ErrNoEnvironments.Error()) {
+		return nil, err
+	}
+	if len(names) == 0 {
+		return []string{""}, nil
+	}
+	return names, nil
+}
+
+// environments returns those that have spans in the hours of a period, the busiest first.
+func (d *detector) environments(ctx context.Context, p findings.Period) ([]string, error) {
+	from, to := hourOf(rollups.Of(p.Start)), hourOf(rollups.Of(p.End.Add(-1)))+60
+	a, err := d.q.Rollups(ctx, d.id, &rollups.Request{From: from, To: to, Step: uint32(to - from), By: rollups.ByEnvironment | rollups.ByService})
+	if err != nil {
+		return nil, err
+	}
+	calls := map[string]float64{}
+	for i := range a.Series {
+		if s := &a.Series[i]; s.Service != findings.OwnService && rollups.IsOneEnvironment(s.Environment) {
+			calls[s.Environment] += s.Total().Calls
+		}
+	}
+	names := slices.Sorted(maps.Keys(calls))
+	listsort.Stable(names, func(a, b string) int { return cmp.Compare(calls[b], calls[a]) })
+	return names, nil
+}
+
+func hourOf(m rollups.Minute) rollups.Minute { return m / 60 * 60 }
+
+func earlier(a, b time.Time) time.Time {
+	if b.Before(a) {
+		return b
+	}
+	return a
+}
+
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}

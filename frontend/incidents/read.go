@@ -1,0 +1,201 @@
+package incidents
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/redact"
+)
+
+// Findings answers a request from the record, and detects what that does not cover. source is the querier for the
+// user in the context. k may be nil, and everything is then detected.
+func (k *Keeper) Findings(ctx context.Context, source frontend.Counter, id tenant.ID, r findings.Request) (*findings.Answer, error) {
+	d, asked := &detector{source, findings.Find, id}, findings.Period{Start: r.Start, End: r.End}
+	if k != nil {
+		d.find = k.find
+	}
+	s, late := k.usable(ctx, d, asked)
+	gaps := slices.Concat(late, k.gapAfter(s, asked), s.stripped(r.End, func(stored *record) bool { return stored.overlaps(asked) }))
+	// The record has what became of an incident, and a range that ends inside it needs the form that it had then.
+	outlasts := func(stored *record) bool {
+		return s.Examined.Until > r.End.UnixMilli() && stored.overlaps(findings.Period{Start: r.End, End: r.End})
+	}
+	if slices.ContainsFunc(s.Incidents, outlasts) {
+		gaps = append(gaps, findings.Period{Start: r.End.Add(-time.Minute), End: r.End})
+	}
+	out := &findings.Answer{Findings: []*findings.Finding{}}
+	var measured map[*record]bool
+	if request := s.request(gaps, r.End); len(request.Gaps) > 0 {
+		request.Now, request.Causes = r.Now, r.Causes
+		if s.Examined.Until == 0 {
+			request.Service = r.Service
+		}
+		a, err := k.examine(ctx, d, s, request)
+		if err != nil {
+			return nil, err
+		}
+		measured = s.merge(a, late)
+		out.Completeness, out.Lacks = a.Completeness, slices.Clone(a.Lacks)
+	}
+	if s.Examined.Omitted {
+		out.Lack(omittedEnvironments)
+	}
+	environment, selected := frontend.EnvironmentOf(ctx)
+	for _, stored := range s.Incidents {
+		if !stored.overlaps(asked) || stored.Retracted || stored.Reduced == Deleted || !stored.concerns(ctx, r.Service) {
+			continue
+		}
+		f := stored.Finding
+		if outlasts(stored) && !measured[stored] { // too few calls had shown it by then, or they have expired
+			f.Until, f.Harm, f.Details, f.Summary = 0, nil, nil, f.Title
+		}
+		if selected {
+			f.Environment, f.Query = "", queryIn(f.Query, environment)
+		}
+		out.Findings = append(out.Findings, f)
+	}
+	listsort.Stable(out.Findings, findings.ByHarm)
+	out.Cut()
+	return out, nil
+}
+
+// usable returns the record for a period, and its gaps before the newest minutes. It is empty if the user may not
+// read all of it, or if it cannot be read: the spans then answer.
+func (k *Keeper) usable(ctx context.Context, d *detector, p findings.Period) (*state, []findings.Period) {
+	if k == nil || d.id.Many() || redact.FromContext(ctx) != nil {
+		return &state{}, nil
+	}
+	s, lacks, err := k.read(ctx, d.id, func(r *record) bool { return r.isOpen() || r.overlaps(p) })
+	if err != nil || len(lacks) > 0 {
+		return &state{}, nil
+	}
+	gaps, err := s.Examined.gapsIn(ctx, d, p)
+	if err != nil {
+		s.Examined = coverage{}
+	}
+	return s, gaps
+}
+
+// read returns some incidents of a tenant's record, without what has expired or was deleted, and what they lack.
+func (k *Keeper) read(ctx context.Context, id tenant.ID, wanted func(*record) bool) (s *state, lacks []string, err error) {
+	if err := take(ctx, k.listTurns); err != nil {
+		return nil, nil, err
+	}
+	defer func() { <-k.listTurns }()
+	if s, err = load(ctx, duty.NewState(k.o.Store, id, dutyName)); err != nil {
+		return nil, nil, err
+	}
+	retention := k.o.Limits(id).Findings.Retention
+	s.expire(time.Now(), retention)
+	s.Examined.forget(later(time.Now().Add(-retention), time.UnixMilli(s.Dropped)))
+	if _, selected := frontend.EnvironmentOf(ctx); selected && s.Examined.Omitted {
+		s.Examined = coverage{}
+	}
+	s.Incidents = slices.DeleteFunc(s.Incidents, func(r *record) bool { return !wanted(r) })
+	if len(s.Incidents) == 0 && s.Examined.Until == 0 {
+		return s, nil, nil
+	}
+	// The tombstones are read after the state, so they include all that were in effect when the request began.
+	stones, err := k.o.Tombstones(ctx, id)
+	if err != nil {
+		return nil, nil, err
+	}
+	if k.erase(redact.NewContext(ctx, nil), id, s, stones) != nil {
+		lacks = append(lacks, "data was deleted, and the names of services that remain could not be read; try again")
+	}
+	return s, lacks, nil
+}
+
+// freshFor is how long a computation stands for the newest minutes.
+func (k *Keeper) freshFor() time.Duration { return min(k.cfg.Interval, time.Minute) }
+
+// gapAfter returns the part of a period that is newer than the record, unless the record is fresh.
+func (k *Keeper) gapAfter(s *state, p findings.Period) []findings.Period {
+	if s.Examined.Until == 0 {
+		return []findings.Period{p}
+	}
+	if p.End.Sub(time.UnixMilli(s.Examined.Until)) <= k.freshFor()+min(k.o.QueryOffset, 30*time.Second) {
+		return nil
+	}
+	return []findings.Period{s.Examined.newest(p)}
+}
+
+// stripped returns the times of the newest incidents that wait to be computed again after a deletion.
+func (s *state) stripped(end time.Time, wanted func(*record) bool) (gaps []findings.Period) {
+	for _, r := range slices.Backward(s.Incidents) {
+		if r.Recompute && wanted(r) && len(gaps) < findings.MaxFindings {
+			gaps = append(gaps, r.period(end))
+		}
+	}
+	return gaps
+}
+
+// newestKey identifies a detection in the minutes after a record.
+type newestKey struct {
+	id          tenant.ID
+	environment string
+	selected    bool
+	applied     mark
+	from        int64
+	minute      rollups.Minute
+}
+
+// examine runs a detection on demand. All readers of the minutes after the record share one.
+func (k *Keeper) examine(ctx context.Context, d *detector, s *state, r findings.Request) (*observed, error) {
+	until := time.UnixMilli(s.Examined.Until)
+	isNewest := s.Examined.Until != 0 && r.Start.Equal(until.Add(-overlap)) && r.Gaps[0].End.Equal(r.End) && r.End.After(until)
+	key := newestKey{id: d.id, applied: s.Applied, from: s.Examined.Until, minute: rollups.Of(r.End.Add(-1))}
+	key.environment, key.selected = frontend.EnvironmentOf(ctx)
+	if isNewest {
+		if known, ok := k.newest.Load(key); ok {
+			return known.(*observed), nil
+		}
+		r.Causes = true // without them its findings could not replace those of the record
+	}
+	a, err := d.detect(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	o := &observed{Answer: a.Answer, at: r.End}
+	for i, f := range o.Findings {
+		o.Findings[i] = f.Copy()
+	}
+	if isNewest && ctx.Err() == nil && o.Completeness.Complete() {
+		k.newest.Store(key, o)
+		time.AfterFunc(k.freshFor(), func() { k.newest.Delete(key) })
+	}
+	return o, nil
+}
+
+// observed is the result of a detection on demand. Nobody may modify it.
+type observed struct {
+	findings.Answer
+	at time.Time
+}
+
+// merge adds findings to a reader's copy of the record, and returns the incidents that now have one of them. late
+// are the gaps in which spans have arrived since the record examined them.
+func (s *state) merge(a *observed, late []findings.Period) (measured map[*record]bool) {
+	o, measured := &observation{at: a.at}, map[*record]bool{}
+	current, others := s.match(a.Findings, a.at.UnixMilli())
+	if a.Completeness.Complete() && len(a.Findings) < findings.MaxFindings {
+		s.retract(late, current)
+	}
+	for r, f := range current {
+		measured[r] = r.follow(f, o)
+	}
+	for _, f := range others {
+		r := s.add(f, a.at.UnixMilli())
+		r.replace(f, o)
+		r.Since, r.Until, r.OnDemand = f.Since, f.Until, true
+		measured[r] = true
+	}
+	return measured
+}
