@@ -72,7 +72,7 @@ func (k *Keeper) erase(ctx context.Context, id tenant.ID, s *state, stones []Tom
 		return nil
 	}
 	if slices.ContainsFunc(stones, func(t Tombstone) bool { return t.WholeTenant && !s.Applied.has(&t) }) {
-		*s = state{Applied: s.Applied}
+		*s = state{Applied: s.Applied, unsettled: s.unsettled}
 	}
 	ctx, cancel := context.WithTimeout(ctx, k.cfg.Timeout)
 	defer cancel()

@@ -383,7 +383,7 @@ func TestRetentionAndBounds(t *testing.T) {
 		began := time.Now()
 		for i := range 12 {
 			f := outage("pay", "web")
-			f.Title, f.Summary = fmt.Sprint(i), strings.Repeat("x", 10_000)
+			f.Title, f.Summary = fmt.Sprint(i), strings.Repeat("x", 9_900)
 			if i == 10 {
 				f.Message = strings.Repeat("y", 1<<20)
 			}
@@ -440,6 +440,7 @@ func TestDeletion(t *testing.T) {
 				t.Errorf("the preview of the kind %s: %q, %v", kind, notes, err)
 			}
 		}
+		l.finds()
 		l.delete(Tombstone{}, "cart")
 		h := l.list(t.Context(), Query{})
 		answer, _ := json.Marshal(h)

@@ -67,6 +67,7 @@ func (s *state) match(found []*findings.Finding, at int64) (current map[*record]
 		found *findings.Finding
 	}
 	var pairs []pair
+	found = slices.DeleteFunc(slices.Clone(found), s.isHole)
 	for _, r := range slices.Backward(s.Incidents) {
 		for _, f := range found {
 			if r.continuesAs(f, at) {
@@ -85,13 +86,30 @@ func (s *state) match(found []*findings.Finding, at int64) (current map[*record]
 		return d
 	}
 	listsort.Stable(pairs, func(a, b pair) int { return cmp.Compare(distance(a), distance(b)) })
-	current, others = map[*record]*findings.Finding{}, slices.Clone(found)
+	current, others = map[*record]*findings.Finding{}, found
 	for _, p := range pairs {
 		if i := slices.Index(others, p.found); i >= 0 && current[p.record] == nil {
 			current[p.record], others = p.found, slices.Delete(others, i, i+1)
 		}
 	}
 	return current, others
+}
+
+// isHole reports whether a finding only shows that the spans of another incident were deleted.
+func (s *state) isHole(f *findings.Finding) (is bool) {
+	if f.Until == 0 || !missesCalls(f) {
+		return false
+	}
+	for _, r := range s.Incidents {
+		if !r.overlaps(findings.Period{Start: time.UnixMilli(f.Since), End: time.UnixMilli(f.Until)}) {
+			continue
+		}
+		if r.Key == f.Incident && missesCalls(r.Finding) {
+			return false
+		}
+		is = is || r.Reduced == Deleted
+	}
+	return is
 }
 
 func (r *record) startsApart(f *findings.Finding) time.Duration {

@@ -107,6 +107,7 @@ func (k *Keeper) read(ctx context.Context, id tenant.ID, wanted func(*record) bo
 	if err != nil {
 		return nil, nil, err
 	}
+	s.unsettled = !s.Applied.covers(stones)
 	if k.erase(redact.NewContext(ctx, nil), id, s, stones) != nil {
 		lacks = append(lacks, "data was deleted, and the names of services that remain could not be read; try again")
 	}
@@ -150,7 +151,7 @@ type newestKey struct {
 // examine runs a detection on demand. All readers of the minutes after the record share one.
 func (k *Keeper) examine(ctx context.Context, d *detector, s *state, r findings.Request) (*observed, error) {
 	until := time.UnixMilli(s.Examined.Until)
-	isNewest := s.Examined.Until != 0 && r.Start.Equal(until.Add(-overlap)) && r.Gaps[0].End.Equal(r.End) && r.End.After(until)
+	isNewest := s.Examined.Until != 0 && !s.unsettled && r.Start.Equal(until.Add(-overlap)) && r.Gaps[0].End.Equal(r.End) && r.End.After(until)
 	key := newestKey{id: d.id, applied: s.Applied, from: s.Examined.Until, minute: rollups.Of(r.End.Add(-1))}
 	key.environment, key.selected = frontend.EnvironmentOf(ctx)
 	if isNewest {

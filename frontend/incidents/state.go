@@ -30,6 +30,9 @@ type state struct {
 	// Dropped is the latest end of an incident that was removed because of the limit on bytes.
 	Dropped  int64    `json:"dropped,omitempty"`
 	Examined coverage `json:"examined,omitzero"`
+
+	// unsettled is set in a reader's copy that has newer deletions than the stored state. Queriers may not obey them yet.
+	unsettled bool
 }
 
 // version returns the oldest version that can express the state. A release that reads only version 1 would take

@@ -33,6 +33,7 @@ const (
 	Archive        Kind = "archive"
 	StoredRules    Kind = "stored_rules"
 	Notifications  Kind = "notifications"
+	Incidents      Kind = "incidents"
 	TraceIndex     Kind = "trace_index"
 	RemovedSpans   Kind = "removed_spans"
 	Slip           Kind = "slip"

@@ -138,6 +138,22 @@ func (t *tenantCheck) checkNotifications(ctx context.Context) error {
 	return err
 }
 
+func (t *tenantCheck) checkIncidents(ctx context.Context) error {
+	if t.Release.incidents == 0 {
+		return nil
+	}
+	_, _, err := duty.NewState(t.Store, t.id, "findings").Load(ctx, t.Release.incidents)
+	switch {
+	case errors.Is(err, duty.ErrLaterVersion):
+		t.add(Finding{Kind: Incidents, Prevents: true,
+			Problem: "The release cannot read the stored findings, because some have an environment. It would send no findings, and finish no deletion.",
+			Remedy:  fmt.Sprintf("Stop the frontends, and delete the object %s/%s/findings.", t.id, duty.Folder)})
+	case !errors.Is(err, duty.ErrDamaged): // the release replaces it
+		return err
+	}
+	return nil
+}
+
 func (t *tenantCheck) checkTraceIndex(ctx context.Context) error {
 	if t.Release.has(segmentedIndex) {
 		return nil

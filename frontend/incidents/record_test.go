@@ -1,0 +1,368 @@
+package incidents
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/storage/deletion"
+	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+func countCalls(find finder, n *int) finder {
+	return func(ctx context.Context, q spans.Counter, id tenant.ID, r findings.Request) (*findings.Answer, error) {
+		*n++
+		return find(ctx, q, id, r)
+	}
+}
+
+func blamed(f *findings.Finding) string { return cmp.Or(f.Dependency, f.Service) }
+
+func minuteOf(ms int64) float64 { return time.UnixMilli(ms).Sub(opening).Minutes() }
+
+// outline has the blame and the minutes of each finding, sorted.
+func outline(found []*findings.Finding) string {
+	var lines []string
+	for _, f := range found {
+		line := fmt.Sprintf("%s %g..", blamed(f), minuteOf(f.Since))
+		if f.Until != 0 {
+			line += fmt.Sprint(minuteOf(f.Until))
+		}
+		lines = append(lines, strings.TrimSpace(line+" "+f.Environment))
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, "; ")
+}
+
+func (s *shop) expect(found []*findings.Finding, want string) {
+	s.t.Helper()
+	if got := outline(found); got != want {
+		s.t.Fatalf("at minute %g: got %q, want %q", time.Since(opening).Minutes(), got, want)
+	}
+}
+
+// cardOf returns the only finding that blames a fault, and checks that it has that fault's text.
+func (s *shop) cardOf(found []*findings.Finding, of fault) *findings.Finding {
+	s.t.Helper()
+	cards := slices.DeleteFunc(slices.Clone(found), func(f *findings.Finding) bool { return blamed(f) != of.place })
+	if len(cards) != 1 {
+		s.t.Fatalf("at minute %g, %+v has %d cards: %s", time.Since(opening).Minutes(), of, len(cards), outline(found))
+	}
+	if f := cards[0]; f.Message != of.message || f.Example == nil || f.Harm == nil {
+		s.t.Fatalf("%+v has the card %+v", of, f)
+	}
+	return cards[0]
+}
+
+func withSeed(t *testing.T, test func(*testing.T, *shop, *rand.Rand)) {
+	seed := testseed.New(t)
+	inShop(t, seed, func(t *testing.T, s *shop) { test(t, s, rand.New(rand.NewPCG(seed, 0))) })
+}
+
+func TestEndedIncidentIsTheSameInEveryRange(t *testing.T) {
+	withSeed(t, func(t *testing.T, s *shop, rng *rand.Rand) {
+		const length = 190
+		faults := randomFaults(rng, 3, 70, 25, 5, 20)
+		s.send(traffic{to: length, faults: faults})
+		for m := 65.0; m <= length; m += 5 {
+			s.roundAt(m)
+		}
+		for _, of := range faults {
+			facts := func(k *Keeper, start, end time.Time) string {
+				f := s.cardOf(s.ask(k, start, end), of)
+				if since, until := minuteOf(f.Since), minuteOf(f.Until); max(since-of.from, of.from-since, until-of.to, of.to-until) > 1.5 {
+					t.Errorf("%+v lasts from %g to %g", of, since, until)
+				}
+				return fmt.Sprint(f.Title, f.Since, f.Until, f.Now, *f.Harm, f.Severity)
+			}
+			now := time.Now()
+			want := facts(nil, now.Add(-7*24*time.Hour), now)
+			for _, back := range []time.Duration{30 * time.Minute, 3 * time.Hour, 24 * time.Hour} {
+				end := minute(of.to + 2 + 6*rng.Float64())
+				if back > time.Hour {
+					end = minute(of.to + 2 + 60*rng.Float64())
+				}
+				for name, k := range map[string]*Keeper{"on demand": nil, "recorded": s.Keeper} {
+					if got := facts(k, end.Add(-back), end); got != want {
+						t.Errorf("%s, in %v up to %v:\n got %s\nwant %s", name, back, end, got, want)
+					}
+				}
+			}
+		}
+	})
+}
+
+// The start page is read between the rounds of the worker too.
+func TestCardsStayWhileFaultsDo(t *testing.T) {
+	withSeed(t, func(t *testing.T, s *shop, rng *rand.Rand) {
+		faults := randomFaults(rng, 3, 30, 8, 60, 60)
+		s.send(traffic{to: 60, faults: faults})
+		ids := map[string]string{}
+		for m := 28.0; m < 60; m += 1 + rng.Float64() {
+			if rng.IntN(3) == 0 {
+				s.roundAt(m)
+			}
+			time.Sleep(time.Until(minute(m)))
+			found := s.page()
+			for _, of := range faults {
+				if m < of.from+3 {
+					continue
+				}
+				f := s.cardOf(found, of)
+				ids[of.place] = cmp.Or(ids[of.place], f.IncidentID+f.ID)
+				if f.Until != 0 || ids[of.place] != f.IncidentID+f.ID {
+					t.Fatalf("at minute %g, %+v has the card %+v, and had %s", m, of, f, ids[of.place])
+				}
+			}
+			if m > 42 && len(found) != len(faults) {
+				t.Fatalf("at minute %g: %s, for %+v", m, outline(found), faults)
+			}
+		}
+	})
+}
+
+func TestIndependentFaultsEachGetACard(t *testing.T) {
+	withSeed(t, func(t *testing.T, s *shop, rng *rand.Rand) {
+		faults := randomFaults(rng, 1+rng.IntN(backends), 25, 6, 60, 60)
+		// The caller loses far more in its own code than in a callee that has also become slower.
+		both := []fault{{place: "web", from: 25 + 6*rng.Float64(), to: 60, ms: 600}, {place: "s0", from: 25 + 6*rng.Float64(), to: 60, ms: 80}}
+		time.Sleep(time.Until(minute(40)))
+		for _, faults := range [][]fault{faults, both} {
+			s.empty()
+			s.send(traffic{to: 40, faults: faults})
+			found := s.page()
+			for _, of := range faults {
+				s.cardOf(found, of)
+			}
+			if len(found) != len(faults) {
+				t.Errorf("%s, for %+v", outline(found), faults)
+			}
+		}
+	})
+}
+
+// Faults follow each other closely behind the same caller, and the last is in the place of the first.
+func TestNoIncidentTakesOverAnother(t *testing.T) {
+	withSeed(t, func(t *testing.T, s *shop, rng *rand.Rand) {
+		faults := randomFaults(rng, 3, 0, 0, 5, 8)
+		faults[2].place = faults[0].place
+		next := 25 + rng.Float64()
+		for i := range faults {
+			faults[i].from, faults[i].to = next, next+faults[i].to
+			next = faults[i].to + 1 + 2*rng.Float64()
+		}
+		s.send(traffic{to: 75, faults: faults})
+		for m := 24.0; m <= 75; m += 2 {
+			s.roundAt(m)
+		}
+		past := s.history(Query{})
+		if len(past) != len(faults) {
+			t.Fatalf("%s, for %+v", outline(s.page()), faults)
+		}
+		for i, of := range faults {
+			got := past[len(past)-1-i]
+			s.cardOf([]*findings.Finding{got.Finding}, of)
+			if since := minuteOf(got.Since); max(since-of.from, of.from-since) > 1.5 || got.Notified == 0 || got.Until != got.Finding.Until {
+				t.Errorf("%+v is %+v", of, got)
+			}
+		}
+	})
+}
+
+func TestSharpWorseningOpensAnIncident(t *testing.T) {
+	for _, faults := range [][]fault{
+		{{place: "s1", from: 30, to: 60, ms: 120}, {place: "s1", from: 40, to: 60, ms: 2000}},
+		{{place: "db2", from: 30, to: 60, failing: 0.25, message: "busy"}, {place: "db2", from: 40, to: 60, failing: 1, message: "gone"}},
+	} {
+		inShop(t, 1, func(t *testing.T, s *shop) {
+			s.limits.MinSeverity = "minor"
+			s.send(traffic{to: 50, faults: faults})
+			for m := 35.0; m <= 50; m++ {
+				s.roundAt(m)
+			}
+			place := faults[0].place
+			s.expect(s.page(), place+" 30..40; "+place+" 40..")
+			s.expect(s.ask(nil, opening, time.Now()), place+" 30..40; "+place+" 40..")
+			if past := s.history(Query{}); len(past) != 2 || minuteOf(past[0].Notified) > 43 || past[0].Notified == 0 || past[0].Until != 0 || past[1].Until == 0 {
+				t.Errorf("%+v", past)
+			}
+		})
+	}
+}
+
+func TestReturnKeepsItsAlertAndBothCards(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		s.send(traffic{to: 60, faults: []fault{{place: "s1", from: 30, to: 40, failing: 1, message: "first"}, {place: "s1", from: 44, to: 46, failing: 1, message: "second"}}})
+		for m := 35.0; m <= 60; m++ {
+			s.roundAt(m)
+		}
+		s.expect(s.page(), "s1 30..40; s1 44..46")
+		if past := s.history(Query{}); len(past) != 1 || minuteOf(past[0].Since) != 30 || minuteOf(past[0].Until) != 46 {
+			t.Errorf("%+v", past)
+		}
+	})
+}
+
+func TestRecordAndItsGaps(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		faults := []fault{{place: "s0", from: 30, to: 40, failing: 1, message: "early"}, {place: "db2", from: 170, to: 180, ms: 500}, {place: "s3", from: 201, to: 300, ms: 500}}
+		s.send(traffic{from: 120, to: 210, faults: faults})
+		for m := 165.0; m <= 200; m += 5 {
+			s.roundAt(m)
+		}
+		day := func() []*findings.Finding { return s.ask(s.Keeper, time.Now().Add(-24*time.Hour), time.Now()) }
+		s.detections = 0
+		recorded := day()
+		s.expect(recorded, "db2 170..180")
+		if s.detections != 0 {
+			t.Errorf("a fresh record takes %d detections", s.detections)
+		}
+
+		inside := s.ask(s.Keeper, minute(150), minute(175))
+		s.expect(inside, "db2 170..")
+		if f := inside[0]; f.IncidentID != recorded[0].IncidentID || f.Harm.Delayed != 5*perMinute {
+			t.Errorf("halfway: %+v, %+v", f, f.Harm)
+		}
+
+		time.Sleep(4 * time.Minute)
+		s.detections = 0
+		s.expect(day(), "db2 170..180; s3 201..")
+		s.expect(s.page(), "db2 170..180; s3 201..")
+		if s.detections != 1 {
+			t.Errorf("two readers of the newest minutes take %d detections", s.detections)
+		}
+
+		s.send(traffic{to: 120, faults: faults}) // an import
+		found := day()
+		s.expect(found, "db2 170..180; s0 30..40; s3 201..")
+		for _, f := range found {
+			if past := s.history(Query{ID: f.IncidentID}); len(past) != 1 || past[0].Finding.Title != f.Title || past[0].OnDemand != (blamed(f) != "db2") {
+				t.Errorf("%s is found as %+v", f.Title, past)
+			}
+		}
+		if stored, all := s.history(Query{}), s.history(Query{Start: opening, Examine: true}); len(stored) != 1 || len(all) != 3 {
+			t.Errorf("%d incidents are stored, and %d are listed for their time", len(stored), len(all))
+		}
+
+		s.limits.Retention = 0
+		s.expect(day(), "db2 170..180; s0 30..40; s3 201..")
+	})
+}
+
+func TestLateSpansRetractSilence(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		s.send(traffic{to: 30})
+		s.roundAt(38)
+		s.expect(s.page(), "web 30..")
+		s.send(traffic{from: 30, to: 50})
+		s.expect(s.page(), "")
+		s.roundAt(39)
+		s.expect(s.page(), "")
+	})
+}
+
+func TestEachEnvironmentHasItsIncidents(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		s.send(traffic{to: 40, environment: "production", faults: []fault{{place: "s1", from: 30, to: 60, failing: 1, message: "a"}}})
+		s.send(traffic{to: 40, environment: "staging", faults: []fault{{place: "s1", from: 31, to: 60, failing: 1, message: "b"}}})
+		s.send(traffic{to: 40})
+		s.roundAt(39)
+		s.roundAt(40)
+		for _, k := range []*Keeper{nil, s.Keeper} {
+			found := s.ask(k, opening, time.Now())
+			s.expect(found, "s1 30.. production; s1 31.. staging")
+			if f := found[0]; f.Now != 1 || !strings.Contains(f.Query, `"production"`) {
+				t.Errorf("%+v", f)
+			}
+			a, err := k.Findings(frontend.WithEnvironment(t.Context(), "staging"), s.o.Querier, tenant.Single, findings.Request{Start: opening, End: time.Now()})
+			if err != nil || outline(a.Findings) != "s1 31.." || a.Findings[0].IncidentID != found[1].IncidentID {
+				t.Errorf("in staging: %+v, %v", a, err)
+			}
+		}
+		stored := s.stored()
+		if got := stored.Incidents; len(got) != 2 || got[0].Labels["environment"] != "production" || got[1].Labels["environment"] != "staging" || stored.version() != 2 {
+			t.Errorf("%+v", got)
+		}
+	})
+}
+
+func TestOwnSpansRaiseNoFindings(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		own := testspans.New()
+		for n := range 40 * 20 {
+			own.Join(testspans.Span{Trace: testspans.TraceID(uint64(1e9 + n)), ID: testspans.ID(1), Service: findings.OwnService, Name: "GET clew", Kind: ptrace.SpanKindServer,
+				Start: minute(float64(n) / 20), Status: testspans.ErrorIf(n > 30*20)})
+		}
+		s.add(own)
+		time.Sleep(40 * time.Minute)
+		s.expect(s.page(), "")
+		s.send(traffic{to: 32})
+		if found := s.page(); len(found) != 1 || found[0].Title != "All services are silent" {
+			t.Error(outline(found))
+		}
+	})
+}
+
+func TestDeletionStripsOnlyItsTime(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		faults := []fault{{place: "s0", from: 25, to: 35, failing: 0.4, message: "kept"}, {place: "s0", from: 25, to: 35, failing: 0.6, message: "marker-a"},
+			{place: "db2", from: 30, to: 35, failing: 1, message: "marker-a"}, {place: "s3", from: 60, to: 70, failing: 1, message: "marker-b"}}
+		s.send(traffic{to: 90, faults: faults})
+		for m := 30.0; m <= 85; m += 5 {
+			s.roundAt(m)
+		}
+		text := func(v any) string { data, _ := json.Marshal(v); return string(data) }
+		before := s.history(Query{})
+		if len(before) != 3 || before[0].Finding.Message != "marker-b" || before[1].Finding.Message != "marker-a" || before[2].Finding.Message != "marker-a" {
+			t.Fatal(text(before))
+		}
+
+		// The spans of the later incident have expired, so its details could not be computed again.
+		s.empty()
+		s.send(traffic{to: 55, faults: faults, without: "marker-a"})
+		s.send(traffic{from: 55, to: 90})
+		request := &deletion.Record{ID: ulid.Make(), Tenant: tenant.Single, Kind: deletion.ByIDs, State: deletion.Purging,
+			Match: deletion.Match{From: uint64(minute(25).UnixNano()), To: uint64(minute(35).UnixNano())}}
+		if err := deletion.Create(t.Context(), s.o.Store, request); err != nil {
+			t.Fatal(err)
+		}
+		s.stones = []Tombstone{{Seq: 1, ID: request.ID}}
+		check := func(when string) {
+			after := s.history(Query{})
+			byID := func(i int) Incident {
+				return after[slices.IndexFunc(after, func(o Incident) bool { return o.ID == before[i].ID })]
+			}
+			if all := text(after) + text(s.ask(s.Keeper, opening, time.Now())); strings.Contains(all, "marker-a") || byID(0).Finding.Summary != before[0].Finding.Summary ||
+				byID(1).Reduced != Deleted || byID(2).Reduced != "" || byID(2).Finding.Message != "kept" {
+				t.Errorf("%s: %s", when, all)
+			}
+		}
+		check("at once")
+		if done, _, err := s.Purge(t.Context(), tenant.Single, request); !done || err != nil || strings.Contains(text(s.stored()), "marker-a") {
+			t.Errorf("after the purge: %v, %s", err, text(s.stored()))
+		}
+		s.roundAt(86)
+		s.detections = 0
+		if got := text(s.stored()); !strings.Contains(got, "kept") || !strings.Contains(got, "marker-b") || strings.Contains(got, "marker-a") {
+			t.Errorf("after a round: %s", got)
+		}
+		if s.history(Query{}); s.detections != 0 {
+			t.Error("the incidents are computed again and again")
+		}
+		check("after a round")
+	})
+}
