@@ -54,7 +54,7 @@ func TestStepOutOfTimeSaysWhatToDo(t *testing.T) {
 type pointLimit struct{ flows }
 
 func (q pointLimit) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
-	if r.Step%60 != 0 && r.To-r.From > 5*60 {
+	if r.Step%60 != 0 && r.To-r.From > 8*60 {
 		return nil, &storage.RequestError{Field: "query", Reason: "has too many points"}
 	}
 	return q.flows.Rollups(ctx, id, r)
