@@ -11,7 +11,7 @@
 // traces shows where it arises, and an episode that another explains is folded into the finding of that one.
 //
 // These steps run on a timeline of minutes. windows.go chooses the timelines so that a finding does not depend on
-// the range of the request, and gaps.go screens long ranges for the times that are worth one. The package keeps no
+// the range of the request, and screen.go screens long ranges for the times that are worth one. The package keeps no
 // state: package incidents records what it finds. docs/analyses.md lists the thresholds.
 package findings
 
@@ -210,6 +210,8 @@ type Request struct {
 	// Causes enables reading spans, which is needed for causes, examples, harm, status codes, the origin of a
 	// change without span kinds, and changes that show only in one version, region or pod.
 	Causes bool
+	// OnlyOwnFaults leaves out the changes that arise in services whose rollups the source does not have.
+	OnlyOwnFaults bool
 
 	// The other fields are for a caller that knows some of the findings already.
 
@@ -328,6 +330,11 @@ func (f *finder) groupsOf(ctx context.Context, fl *fleet, episodes []*episode, w
 		if err := f.trace(ctx, fl, episodes); err != nil {
 			f.reportMissing("no traces show where the findings arise: %s", reason(ctx, err))
 		}
+	}
+	if f.request.OnlyOwnFaults && fl.line.services == nil {
+		episodes = slices.DeleteFunc(episodes, func(e *episode) bool {
+			return e.verdict != nil && len(fl.service(e.verdict.service).operations) == 0
+		})
 	}
 	return fl.fold(withFewSuspects(episodes, 0))
 }

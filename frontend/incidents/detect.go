@@ -52,6 +52,7 @@ func (d *detector) detect(ctx context.Context, r findings.Request) (*detection, 
 	}
 	for _, name := range names {
 		one, within := r, ctx
+		one.OnlyOwnFaults = name == "" // a proxy without an environment must not repeat the incidents behind it
 		one.Ongoing = slices.DeleteFunc(slices.Clone(r.Ongoing), func(f *findings.Finding) bool { return f.Environment != name })
 		if len(names) > 1 {
 			within = frontend.WithEnvironment(ctx, name)

@@ -300,6 +300,15 @@ func TestEachEnvironmentHasItsIncidents(t *testing.T) {
 	})
 }
 
+func TestCallerWithoutEnvironmentRepeatsNoIncident(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		faults := []fault{{place: "db1", from: 30, to: 60, failing: 1, message: "a"}, {place: "s2", from: 32, to: 60, ms: 500}}
+		s.send(traffic{to: 40, environment: "production", bare: "web", faults: faults})
+		time.Sleep(40 * time.Minute)
+		s.expect(s.page(), "db1 30.. production; s2 32.. production")
+	})
+}
+
 func TestOwnSpansRaiseNoFindings(t *testing.T) {
 	inShop(t, 1, func(t *testing.T, s *shop) {
 		own := testspans.New()

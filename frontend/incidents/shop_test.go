@@ -98,6 +98,8 @@ type traffic struct {
 	from, to    int
 	faults      []fault
 	environment string
+	// bare is a service whose spans have no environment.
+	bare string
 	// without, if set, leaves out the traces with this error message.
 	without string
 }
@@ -108,7 +110,7 @@ func (s *shop) send(tr traffic) {
 		number := uint64(1+n) + uint64(len(tr.environment))<<32
 		for _, span := range tr.request(rand.New(rand.NewPCG(s.seed, number)), n) {
 			span.Trace = testspans.TraceID(number)
-			if tr.environment != "" {
+			if tr.environment != "" && span.Service != tr.bare {
 				span.Resource = testspans.Attributes{"deployment.environment.name": tr.environment}
 			}
 			batch.Join(span.Span).SetEndTimestamp(pcommon.NewTimestampFromTime(span.end))

@@ -43,6 +43,8 @@ export interface Finding extends Estimate {
   serviceNamespace?: string;
   operation?: string;
   dependency?: string;
+  /** The stable ID of its incident. */
+  incidentId?: string;
   since: number;
   /** Absent while the finding is ongoing. */
   until?: number;

@@ -63,7 +63,7 @@ export function Findings({ found, range, marks, service, operation }: Props) {
     <section class="findings" aria-label="Findings">
       {lacks}
       <div class="finding-cards">
-        {(all ? list : list.slice(0, first)).map((f) => <Card key={f.id} finding={f} marks={marks.filter((m) => m.service === blamedService(f).name)} pending={pending} range={range} />)}
+        {(all ? list : list.slice(0, first)).map((f) => <Card key={`${f.incidentId} ${f.since}`} finding={f} marks={marks.filter((m) => m.service === blamedService(f).name)} pending={pending} range={range} />)}
       </div>
       {list.length > first && (
         <button type="button" class="button" aria-expanded={all} onClick={() => setAll(!all)}>{all ? 'Fewer findings' : `${list.length - first} more`}</button>
