@@ -101,7 +101,7 @@ func TestPartMustExplainItsFinding(t *testing.T) {
 	steady := func(failing float64) func(int) (int, float64, float64) {
 		return func(m int) (int, float64, float64) { return 100, pick(m >= -8, failing, 0.01), 10 }
 	}
-	line := timelineOf(100, time.Unix(140*60, 0), 1)
+	line := timelineOf(100, time.Unix(140*60, 0), 1, maxBaselineSteps)
 	tallies := func(at ...func(int) (int, float64, float64)) []tally {
 		steps := make([]tally, line.steps)
 		for step := range steps {
