@@ -171,7 +171,7 @@ func TestNoIncidentTakesOverAnother(t *testing.T) {
 		}
 		past := s.history(Query{})
 		if len(past) != len(faults) {
-			t.Fatalf("%s, for %+v", outline(s.page()), faults)
+			t.Fatalf("%+v, for %+v", past, faults)
 		}
 		for i, of := range faults {
 			got := past[len(past)-1-i]
