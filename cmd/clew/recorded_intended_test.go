@@ -37,6 +37,11 @@ const (
 
 // intendedDifferences lists how answers have changed. docs/compatibility.md has the same for users.
 var intendedDifferences = []intendedDifference{
+	{
+		releases: "bf2859b0 1f598f6c", request: findingsRoutes, what: `added \.body\..*findings\[\w+\]\.incidentId`,
+		reason: "A finding has the ID of its incident.",
+	},
+
 	// New routes.
 	{
 		releases: "f494173", request: `^GET (/api/clew/|/prometheus/|/api/metrics/(calls|errors|latencies|minstep)|/api/services/\{rest|/config\.json|/health)`,

@@ -18,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/frontend"
 	testlab "github.com/clewtrace/clew/integration/lab"
+	"github.com/clewtrace/clew/notify"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/columns"
@@ -75,13 +76,15 @@ func inShop(t *testing.T, seed uint64, test func(*testing.T, *shop)) {
 	testlab.At(t, opening, func(t *testing.T) {
 		s := &shop{t: t, seed: seed, limits: limits.Findings{Retention: 14 * 24 * time.Hour, Notify: true, MinSeverity: "major"}}
 		store := &backendtest.Memory{}
+		notifier, _ := notify.New(notify.Options{})
 		s.Keeper = New(DefaultConfig(), Options{
-			Store: store, Link: func(tenant.ID, string) string { return "" },
+			Store: store, Notifier: notifier, Link: func(tenant.ID, string) string { return "" },
 			Limits:     func(tenant.ID) *limits.Limits { return &limits.Limits{Findings: s.limits} },
 			Tombstones: func(context.Context, tenant.ID) ([]Tombstone, error) { return s.stones, nil },
 		})
 		s.find = countCalls(s.find, &s.detections)
 		s.worker = &worker{Keeper: s.Keeper, id: tenant.Single, object: duty.NewState(store, tenant.Single, dutyName), log: slog.New(slog.DiscardHandler)}
+		s.worker.feed = s.worker.newFeed()
 		s.empty()
 		test(t, s)
 	})

@@ -111,7 +111,7 @@ func (w *shopWorld) ask(now time.Time, causes bool) []*findings.Finding {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	if !a.Completeness.Complete() || len(a.Lacks) > 0 && len(a.Findings) <= 5 {
+	if !a.Completeness.Complete() || len(a.Lacks) > 0 {
 		w.t.Errorf("incomplete: %v %+v", a.Lacks, a.Completeness)
 	}
 	return a.Findings
