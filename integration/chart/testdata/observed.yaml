@@ -223,6 +223,7 @@ data:
         - http://alertmanager.monitoring:9093
       external_url: http://localhost:16686
       path: /etc/clew/rules
+      receivers_file: /etc/clew/notifications/receivers.yaml
     self_tracing:
       endpoint: traces-clew-distributor:4317
     storage:
@@ -307,6 +308,26 @@ data:
       - name: shop
         rules:
           - {alert: Errors, expr: '{ status = error } | rate() > 1', annotations: {summary: '{{ $value }}'}}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  name: traces-clew-notifications
+  labels:
+    app.kubernetes.io/name: "clew"
+    app.kubernetes.io/instance: "traces"
+    app.kubernetes.io/version: "0.4.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.4.0-dev
+stringData:
+  receivers.yaml: |
+    receivers:
+    - name: team
+      webhook:
+        url: http://127.0.0.1:1/hook
+    routes:
+    - receivers:
+      - team
 ---
 apiVersion: v1
 kind: Secret
@@ -469,7 +490,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: a0bbeca06059ff5010e201a8627f238e8c12e0db9b1c0fb3e3d6700acc2c2027
+        checksum/config: 9171633bd5faf3a5d850955c31f90d418e1a5689f06d8eedd90757072b444864
       labels:
         app.kubernetes.io/name: "clew"
         app.kubernetes.io/instance: "traces"
@@ -556,6 +577,7 @@ spec:
             - {name: config, mountPath: /etc/clew/config, readOnly: true}
             - {name: data, mountPath: /var/lib/clew}
             - {name: rules, mountPath: /etc/clew/rules, readOnly: true}
+            - {name: notifications, mountPath: /etc/clew/notifications, readOnly: true}
             - {name: remote-write, mountPath: /etc/clew/remote-write, readOnly: true}
       volumes:
         - name: config
@@ -565,6 +587,10 @@ spec:
         - name: rules
           configMap:
             name: traces-clew-rules
+        - name: notifications
+          projected:
+            sources:
+              - secret: {name: traces-clew-notifications}
         - name: remote-write
           secret: {secretName: "traces-clew-remote-write"}
 ---
@@ -1303,6 +1329,18 @@ spec:
       expr: |
         sum by (namespace) (rate(clew_ruler_notifications_total{result="failed"}[5m])) > 0
           unless sum by (namespace) (rate(clew_ruler_notifications_total{result="ok"}[5m])) > 0
+      for: 5m
+      labels:
+        severity: critical
+    - alert: ClewNotificationsNotDelivered
+      annotations:
+        runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewnotificationsnotdelivered
+        summary: Clew cannot deliver notifications to Slack, PagerDuty or a webhook.
+      expr: |
+        max by (namespace) (min_over_time(clew_notify_pending[10m])) > 0
+          or sum by (namespace) (increase(clew_notify_dropped_total{reason!="muted"}[30m])) > 0
+          or sum by (namespace) (rate(clew_notify_store_failures_total[2m])) > 0
+          or max by (namespace) (clew_notify_file_stale) > 0
       for: 5m
       labels:
         severity: critical

@@ -69,6 +69,7 @@ data:
       file: /etc/clew/remote-write/remote-write.yaml
     ruler:
       external_url: https://localhost:8080/api/traces/v1/{tenant}
+      receivers_file: /etc/clew/notifications/receivers.yaml
     storage:
       cluster_id: observability-traces
     target: all
@@ -208,7 +209,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 85988c4a0a4ae15dbdb2bbf10ca8e6652b8488e76cb8140b8e3fca484eab5fe4
+        checksum/config: 97a1ca95d0044820fd193051c9b8f96f73cac6c1d03783ee83b6c0b35a4ba12f
       labels:
         app.kubernetes.io/name: "clew"
         app.kubernetes.io/instance: "traces"
@@ -301,6 +302,7 @@ spec:
             - {name: data, mountPath: /var/lib/clew}
             - {name: gateway, mountPath: /etc/clew/gateway, readOnly: true}
             - {name: gateway-tls, mountPath: /etc/clew/gateway-tls, readOnly: true}
+            - {name: notifications, mountPath: /etc/clew/notifications, readOnly: true}
             - {name: remote-write, mountPath: /etc/clew/remote-write, readOnly: true}
       volumes:
         - name: config
@@ -309,6 +311,10 @@ spec:
           secret: {secretName: "traces-clew-gateway"}
         - name: gateway-tls
           secret: {secretName: "traces-clew-gateway-tls"}
+        - name: notifications
+          projected:
+            sources:
+              - secret: {name: "clew-receivers"}
         - name: remote-write
           secret: {secretName: "clew-targets"}
   volumeClaimTemplates:
