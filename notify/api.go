@@ -124,18 +124,18 @@ func (n *Notifier) Test(ctx context.Context, id tenant.ID, user string, body []b
 		return nil, errorf(http.StatusNotFound, "receiver: want one of %s", strings.Join(own, ", "))
 	}
 	if left := f.tests[name].pass(); left > 0 {
-		return nil, errorf(http.StatusTooManyRequests, "%s was tested just now: try again in %d seconds", name, left/time.Second+1)
+		return nil, errorf(http.StatusTooManyRequests, "receiver %s was tested just now: try again in %d seconds", name, left/time.Second+1)
 	}
 	n.o.Logger.Info("testing a receiver", "tenant", id, "receiver", name, "by", user)
 	ctx = context.WithoutCancel(ctx) // an opening must get its resolution
 	m := n.testMessage(id, user)
 	if failure := n.send(ctx, f, name, m); failure != nil {
-		return nil, errorf(http.StatusBadGateway, "%s did not accept the test: %v", name, failure)
+		return nil, errorf(http.StatusBadGateway, "receiver %s did not accept the test: %v", name, failure)
 	}
 	wait.Sleep(ctx, f.Receiver(name).Interval())
 	m.EndsAt = time.Now()
 	if failure := n.send(ctx, f, name, m); failure != nil {
-		return nil, errorf(http.StatusBadGateway, "%s accepted the test, but not its resolution: %v", name, failure)
+		return nil, errorf(http.StatusBadGateway, "receiver %s accepted the test, but not its resolution: %v", name, failure)
 	}
 	return struct{}{}, nil
 }

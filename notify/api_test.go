@@ -123,7 +123,7 @@ func TestInvalidMutes(t *testing.T) {
 func TestTestButton(t *testing.T) {
 	inLab(t, func(l *lab) {
 		f := l.start()
-		l.mute(f, `{"for": "1h"}`)
+		l.mute(f, `{"for": "1h", "name": "ClewTest"}`)
 		press := func(receiver string, want int) {
 			l.Helper()
 			if got := statusOf(f.Test(l.Context(), acme, "ann", []byte(`{"receiver": "`+receiver+`"}`))); got != want {
@@ -135,6 +135,10 @@ func TestTestButton(t *testing.T) {
 		press("http://127.0.0.1:1/chat", http.StatusNotFound)
 		l.want(testInterval, "pager firing ClewTest", "pager resolved ClewTest")
 		l.respondWith(always(http.StatusForbidden))
-		press("pager", http.StatusBadGateway)
+		press("chat", http.StatusBadGateway)
+		// A failed test delays no alert.
+		l.respondWith(nil)
+		f.offer(firing("A"))
+		l.want(time.Second, "chat firing A")
 	})
 }

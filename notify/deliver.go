@@ -198,6 +198,9 @@ func (c *courier) newPlan(ctx context.Context, box *outbox) *plan {
 
 func (c *courier) post(ctx context.Context, f *file, receiver string, m *receivers.Message) {
 	failure := c.send(ctx, f, receiver, m)
+	if failure != nil {
+		f.gates[receiver].hold(failure.Pause)
+	}
 	c.finished <- outcome{step{m.Key, receiver, !m.EndsAt.IsZero()}, time.Now(), failure}
 }
 

@@ -147,12 +147,11 @@ func (n *Notifier) routesOf(f *file, id tenant.ID) receivers.Routes {
 	return f.RoutesOf(id, n.o.TenantNames)
 }
 
-// send posts a message once, and applies the response to the receiver's gate.
+// send posts a message once, and counts the result.
 func (n *Notifier) send(ctx context.Context, f *file, receiver string, m *receivers.Message) *receivers.Failure {
 	failure := f.Receiver(receiver).Send(ctx, n.o.Transport, m)
 	result := resultOK
 	if failure != nil {
-		f.gates[receiver].hold(failure.Pause)
 		result = resultFailed
 	}
 	if failure != nil && failure.Refused {
