@@ -25,7 +25,7 @@ func (s *Service) Run(ctx context.Context, c call.Call) (any, error) {
 	}
 	ids, found := c.Request.(*call.Lookup).IDs, answer.(*call.List[*trace.Trace])
 	for _, one := range c.Tenant.Each() {
-		err := s.addCopies(ctx, one, ids, found.List, found.Completeness.Complete())
+		err := s.addCopies(ctx, one, ids, found.List, &found.Completeness)
 		if ctx.Err() != nil || errors.As(err, new(*memory.FullError)) {
 			found.List = nil
 			return found, cmp.Or(ctx.Err(), err)
@@ -39,11 +39,11 @@ func (s *Service) Run(ctx context.Context, c call.Call) (any, error) {
 
 // addCopies merges a tenant's archived copies into the traces in out. It continues after an error, and
 // returns the last one.
-func (s *Service) addCopies(ctx context.Context, t tenant.ID, ids []trace.ID, out []*trace.Trace, complete bool) error {
+func (s *Service) addCopies(ctx context.Context, t tenant.ID, ids []trace.ID, out []*trace.Trace, c *storage.Completeness) error {
 	// Only the archive can say whether a missing trace exists. Waiting for it gains nothing if the answer is
 	// incomplete already, or if every trace was found.
 	missing := slices.Contains(out, nil)
-	has, failed := s.o.Store.Has(ctx, t, ids, missing && complete)
+	has, failed := s.o.Store.Has(ctx, t, ids, missing && c.Complete())
 	if !missing {
 		failed = nil
 	} else if failed != nil {
@@ -53,6 +53,7 @@ func (s *Service) addCopies(ctx context.Context, t tenant.ID, ids []trace.ID, ou
 		if !has[i] {
 			continue
 		}
+		c.NoRecords = false // the companion may have only an archive, which queriers do not know
 		whole, err := s.o.Store.WithCopy(ctx, t, ids[i], out[i])
 		if s.count("read", err); err != nil {
 			failed = err
