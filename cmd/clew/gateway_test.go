@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"go.opentelemetry.io/collector/pdata/plog"
+	"go.opentelemetry.io/collector/pdata/plog/plogotlp"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
 	"google.golang.org/grpc"
@@ -78,6 +80,17 @@ func oneSpan(id byte, service string) ptraceotlp.ExportRequest {
 	return ptraceotlp.NewExportRequestFromTraces(td)
 }
 
+// oneRecord returns a warning in the trace of oneSpan.
+func oneRecord(id byte, text string) plogotlp.ExportRequest {
+	logs := plog.NewLogs()
+	r := logs.ResourceLogs().AppendEmpty().ScopeLogs().AppendEmpty().LogRecords().AppendEmpty()
+	r.SetTraceID([16]byte{15: id})
+	r.SetTimestamp(1e18)
+	r.SetSeverityNumber(plog.SeverityNumberWarn)
+	r.Body().SetStr(text)
+	return plogotlp.NewExportRequestFromLogs(logs)
+}
+
 // TestGateway pushes and asks through the gateway of one process, and tries what is not
 // allowed.
 func TestGateway(t *testing.T) {
@@ -113,6 +126,10 @@ func throughGateway(t *testing.T, addr map[string]string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	logs, err := oneRecord(1, "logged by a").MarshalProto()
+	if err != nil {
+		t.Fatal(err)
+	}
 	conn, err := grpc.NewClient(addr["ports.gateway_grpc"], grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
@@ -121,6 +138,9 @@ func throughGateway(t *testing.T, addr map[string]string) {
 	export := func(tenant, token string) codes.Code {
 		ctx := metadata.AppendToOutgoingContext(t.Context(), "x-scope-orgid", tenant, "authorization", "Bearer "+token)
 		_, err := ptraceotlp.NewGRPCClient(conn).Export(ctx, oneSpan(2, "bank-of-b"))
+		if _, ofLogs := plogotlp.NewGRPCClient(conn).Export(ctx, oneRecord(2, "logged by b")); status.Code(ofLogs) != status.Code(err) {
+			t.Errorf("export to %s as %.20s: of spans %v, of log records %v", tenant, token, err, ofLogs)
+		}
 		return status.Code(err)
 	}
 	for _, c := range []struct {
@@ -133,6 +153,10 @@ func throughGateway(t *testing.T, addr map[string]string) {
 		{"POST", "a/v1/traces", "writer-b", push, 401, "credentials"},
 		{"POST", "a/v1/traces", "reader-a", push, 403, "write"},
 		{"POST", "a/v1/traces", "writer-a", push, 200, ""},
+		{"POST", "a/v1/logs", "", logs, 401, "log in first"},
+		{"POST", "a/v1/logs", "reader-a", logs, 403, "write"},
+		{"POST", "a/v1/logs", "writer-a", logs, 200, ""},
+		{"GET", "a/tempo/api/traces/1", "reader-a", nil, 200, "logged by a"},
 		{"POST", "b/v1/traces", longToken, push[:0], 200, ""},
 		{"POST", "b/v1/traces", longToken + "x", push, 401, "49153 bytes"},
 		{"GET", "a/api/services", "reader-a", nil, 200, "shop-of-a"},
@@ -160,6 +184,9 @@ func throughGateway(t *testing.T, addr map[string]string) {
 		if got := export(c.tenant, c.token); got != c.want {
 			t.Errorf("export to %s as %.20s: %s, want %s", c.tenant, c.token, got, c.want)
 		}
+	}
+	if code, body := do("GET", "b/tempo/api/traces/2", "reader-b", nil); strings.Count(body, "logged by b") != 1 {
+		t.Errorf("a log record that was exported twice: %d %.500s", code, body)
 	}
 	twice := metadata.AppendToOutgoingContext(t.Context(), "x-scope-orgid", "b", "x-scope-orgid", "a", "authorization", "Bearer writer-b")
 	if _, err := ptraceotlp.NewGRPCClient(conn).Export(twice, oneSpan(3, "bank-of-b")); status.Code(err) != codes.InvalidArgument {

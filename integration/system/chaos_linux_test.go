@@ -18,8 +18,8 @@ import (
 
 // TestChaos is TestFaults with faults of random kind, length and order. Some begin before the cluster has
 // recovered from the previous one, and some while the bucket is failing too. In the soak tier, half of the
-// processes run the previous release for the first half of the time. CLEW_FAULT, a regular expression,
-// selects among the faults other than those of the bucket.
+// processes run the previous release for the first half of the time, so log records are accepted only in the
+// second. CLEW_FAULT, a regular expression, selects among the faults other than those of the bucket.
 func TestChaos(t *testing.T) {
 	effort.Require(t, effort.Full)
 	t.Parallel()
@@ -39,6 +39,7 @@ func TestChaos(t *testing.T) {
 	}
 	c.begin()
 	w := c.watch(seed)
+	w.logs()
 	w.recovers()
 	ofBucket, ofOthers := deck{all: bucketFaults}, deck{all: c.faults()}
 	only := regexp.MustCompile(os.Getenv("CLEW_FAULT"))
@@ -49,7 +50,7 @@ func TestChaos(t *testing.T) {
 	began := time.Now()
 	for time.Since(began) < long {
 		if updated == "no" && time.Since(began) > long/2 {
-			c.update()
+			c.update(mixedAfter)
 			updated = "after " + time.Since(began).Round(time.Second).String()
 			t.Logf("all are updated: %v", w.since())
 		}
@@ -70,7 +71,12 @@ func TestChaos(t *testing.T) {
 			w.recovers()
 		}
 	}
+	if updated == "no" { // a long fault took all of the second half
+		c.update(mixedAfter)
+		updated = "in the end"
+	}
 	w.recovers()
+	w.awaitRecords()
 	w.ends()
 	if t.Failed() {
 		return
@@ -87,8 +93,9 @@ func TestChaos(t *testing.T) {
 		row("half are of the release before, until all are updated", updated)
 	}
 	row("spans acknowledged", acked*harness.SpansPerPush)
+	row("log records acknowledged", w.AckedRecords()*harness.SpansPerPush)
 	row("answers: whole, said to be incomplete, none", fmt.Sprintf("%d, %d, %d", w.all.whole, w.all.partial, w.all.unheard))
-	t.Logf("0 spans lost or doubled, 0 answers wrong in silence\n%s", &table)
+	t.Logf("0 spans or log records lost or doubled, 0 answers wrong in silence\n%s", &table)
 }
 
 // deck deals faults in random order, and repeats none until all have been dealt.

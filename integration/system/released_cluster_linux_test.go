@@ -27,7 +27,8 @@ import (
 // TestReleasedCluster does a rolling upgrade of a cluster from the released program, and a rollback, under
 // pushes and queries. While queriers and ingesters run different releases, results for the shop's traffic
 // must equal those of a single process of the queriers' release. The first upgrade keeps the old block
-// format, so that the rollback works. After the second, the compactors must upgrade all blocks.
+// format, so that the rollback works. After the second, the compactors must upgrade all blocks. Log records
+// are sent throughout: they must be refused as retryable until then, and kept afterwards.
 func TestReleasedCluster(t *testing.T) {
 	effort.Require(t, effort.Full)
 	old, present := bothReleases(t)
@@ -38,6 +39,7 @@ func TestReleasedCluster(t *testing.T) {
 	}
 	c.begin()
 	r := &rollingUpdate{witness: c.watch(testseed.New(t)), present: present, at: time.Now().Add(-time.Hour).Truncate(time.Hour)}
+	r.logs()
 	r.recovers()
 	readers, ingesters := slices.Concat(c.of("querier"), c.of("frontend")), c.of("ingester")
 	others := slices.Concat(c.of("distributor"), c.of("compactor"))
@@ -58,8 +60,12 @@ func TestReleasedCluster(t *testing.T) {
 	if blocks := c.blocks(); blocks[newest] > 0 && releasedFormat != 0 {
 		t.Errorf("while a compactor runs the earlier release, the blocks have these formats: %v", blocks)
 	}
+	if n := r.AckedRecords(); n > 0 && releasedFormat != 0 {
+		t.Errorf("%d pushes of log records were accepted while the way back was open", n)
+	}
 	r.roll(present, others[3])
 	c.awaitWrites(versions.Newest())
+	r.awaitRecords()
 	testwait.NoError(t, "all blocks are upgraded", func() error {
 		if blocks := c.blocks(); len(blocks) != 1 || blocks[newest] == 0 {
 			return fmt.Errorf("blocks by format: %v", blocks)

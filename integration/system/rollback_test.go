@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -76,5 +77,59 @@ func TestReleasedAgreesWithCheckRollback(t *testing.T) {
 				t.Errorf("the release finds %d of %d spans (%q, %v), and the verdict is\n%s", len(spans), want, said, err, report)
 			}
 		})
+	}
+}
+
+// TestReleasedAfterLogRecords follows the advice of clew check-rollback about log records in the WAL. The release
+// must then find all spans, and this version all records again.
+func TestReleasedAfterLogRecords(t *testing.T) {
+	effort.Require(t, effort.Full)
+	old, present := bothReleases(t)
+	dir, tr := t.TempDir(), harness.NewTraffic()
+	start := func(bin string, args ...string) *harness.Process {
+		p, err := harness.Launch(t, bin, nil, dir, append(args, "--set", "compactor.interval=1s", "--set", "self_tracing.enabled=false")...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.AwaitReady(t)
+		return p
+	}
+	check := func() (string, error) {
+		report, err := exec.CommandContext(t.Context(), present, "check-rollback", releasedCommit, "--data-dir", dir).CombinedOutput()
+		return string(report), err
+	}
+	all := [harness.Parts]bool{true, true, true}
+
+	p := start(present)
+	harness.SendRange(t, p, tr, 0, harness.Parts)
+	for n := range harness.Parts {
+		if err := p.SendRecords(t.Context(), tr.Records(n)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	p.Stop(t, syscall.SIGKILL)
+	if report, err := check(); err == nil || !strings.Contains(report, "The WAL has log records") {
+		t.Fatalf("with records in the WAL: %v\n%s", err, report)
+	}
+
+	p = start(present, "--set", fmt.Sprint("storage.block_format=", releasedFormat))
+	p.Flush(t)
+	testwait.NoError(t, "the way back is open", func() error {
+		report, err := check()
+		if err != nil || !strings.Contains(report, "The tenant has log records") {
+			return errors.Join(err, errors.New(report))
+		}
+		return nil
+	})
+	p.Stop(t, syscall.SIGTERM)
+
+	p = start(old)
+	if v := harness.Judge(all, p.SpansOf(t, tr.ID(0))); v != (harness.Verdict{}) {
+		t.Errorf("rolled back: %v", v)
+	}
+	p.Stop(t, syscall.SIGTERM)
+	spans := start(present).SpansOf(t, tr.ID(0))
+	if v := harness.Judge(all, spans).And(harness.JudgeRecords(all, spans)); v != (harness.Verdict{}) {
+		t.Errorf("upgraded again: %v", v)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/record"
 	"github.com/clewtrace/clew/storage/storagetest/effort"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
@@ -33,11 +34,17 @@ func buildVersions(name, newest string, flags ...string) (string, error) {
 	return harness.BuildWith(name, "storage/versions.newest="+newest, flags...)
 }
 
+// The versions of the releases of mix. Only the newer one has log records.
+var (
+	mixedBefore = versions.Set{RPC: 1, Log: 1, Block: record.Format - 1}
+	mixedAfter  = versions.Set{RPC: 2, Log: 2, Block: record.Format}
+)
+
 // mix assigns the previous release to half of a fleet that has not started yet.
 func (c *fleet) mix() {
 	c.t.Helper()
-	for _, newest := range []string{"1 1 1", "2 2 2"} {
-		bin, err := buildVersions("clew-mixed-"+newest[:1], newest, c.flags...)
+	for _, newest := range []versions.Set{mixedBefore, mixedAfter} {
+		bin, err := buildVersions(fmt.Sprint("clew-mixed-", newest.RPC), fmt.Sprint(newest.RPC, newest.Log, newest.Block), c.flags...)
 		if err != nil {
 			c.t.Fatal(err)
 		}
@@ -51,8 +58,8 @@ func (c *fleet) mix() {
 	}
 }
 
-// update switches all processes to the newer release.
-func (c *fleet) update() {
+// update switches all processes to the newer release, and waits until they write its versions.
+func (c *fleet) update(to versions.Set) {
 	c.t.Helper()
 	c.releases = nil
 	for _, m := range c.members {
@@ -64,7 +71,7 @@ func (c *fleet) update() {
 		m.start()
 		c.awaitReady(c.members...)
 	}
-	c.awaitWrites(after)
+	c.awaitWrites(to)
 }
 
 // TestUpdate runs half of the processes of each role on the previous release, under pushes and queries,

@@ -17,12 +17,14 @@ import (
 	"sync"
 	"time"
 
+	collectorlogs "go.opentelemetry.io/proto/otlp/collector/logs/v1"
 	collectortrace "go.opentelemetry.io/proto/otlp/collector/trace/v1"
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // witness continuously pushes to a cluster and queries it. It checks each result against the spans that
@@ -132,6 +134,41 @@ func (w *witness) crowd() {
 			}
 		})
 	}
+}
+
+// logs adds clients that push log records. Their refusals are not in the account, because records are refused for
+// as long as the cluster has an earlier release. Its distributors do not know the service.
+func (w *witness) logs() {
+	ctx, cancel := context.WithCancel(w.t.Context())
+	stopped := w.stopped
+	w.stopped = func() { cancel(); stopped() }
+	service, hasReleased := collectorlogs.NewLogsServiceClient(w.dialAll()), w.released != ""
+	export := func(ctx context.Context, r *collectorlogs.ExportLogsServiceRequest) error {
+		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+		defer cancel()
+		res, err := service.Export(ctx, r)
+		if n := res.GetPartialSuccess().GetRejectedLogRecords(); n > 0 {
+			w.wrong("%d log records of a push are rejected: %s", n, res.PartialSuccess.ErrorMessage)
+		}
+		if code := status.Code(err); err != nil && !again[code] && (code != codes.Unimplemented || !hasReleased) {
+			w.wrong("log records are refused for good: %v", err)
+		}
+		return err
+	}
+	for range 2 {
+		w.running.Go(func() {
+			for ; ctx.Err() == nil; time.Sleep(200 * time.Millisecond) {
+				_ = w.PushRecords(ctx, 50*time.Millisecond, export) // which has judged the error
+			}
+		})
+	}
+}
+
+// awaitRecords waits until more pushes of log records are acknowledged.
+func (w *witness) awaitRecords() {
+	w.t.Helper()
+	before := w.AckedRecords()
+	testwait.Until(w.t, "log records are accepted", func() bool { return w.AckedRecords() > before+10 })
 }
 
 type exporter func(context.Context, *collectortrace.ExportTraceServiceRequest) (*collectortrace.ExportTraceServiceResponse, error)
@@ -264,13 +301,13 @@ func (w *witness) get(ctx context.Context, url, accept string) (body []byte, who
 
 // byID looks up trace k, and returns what is wrong with the result.
 func (w *witness) byID(ctx context.Context, base string, k int) (problem string, whole bool, err error) {
-	owed := w.Owed(k)
+	owed, records := w.Owed(k), w.OwedRecords(k)
 	body, whole, err := w.get(ctx, base+"/api/v2/traces/"+w.ID(k).String(), "application/protobuf")
 	if err != nil {
 		return "", whole, err
 	}
 	spans, err := harness.ParseV2(body)
-	if v := harness.Judge(owed, spans); v != (harness.Verdict{}) {
+	if v := harness.Judge(owed, spans).And(harness.JudgeRecords(records, spans)); v != (harness.Verdict{}) {
 		problem = fmt.Sprintf("trace %d (%s) by ID: %v", k, w.ID(k), v)
 	}
 	return problem, whole, err
