@@ -1,5 +1,5 @@
 // Package otlpclients sends to Clew with clients that others have made: the OpenTelemetry
-// Collector's exporters, and the libraries of Jaeger and Zipkin
+// Collector's exporters, the SDKs for Go and Node, and the libraries of Jaeger and Zipkin
 // for Go. It is a module of its own so that their dependencies are not Clew's.
 package otlpclients
 
@@ -48,6 +48,13 @@ func (p *pusher) Push(_ context.Context, q *portion.Portion) (portion.Receipt, e
 	p.got = append(p.got, td)
 	p.tenants[string(q.Stream.Tenant)] = true
 	return portion.Receipt{}, err
+}
+
+// has reports whether a push of a tenant has arrived.
+func (p *pusher) has(tenant string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.tenants[tenant]
 }
 
 func traces() ptrace.Traces {

@@ -28,6 +28,7 @@ import (
 	"go.opentelemetry.io/collector/exporter/otlpexporter"
 	"go.opentelemetry.io/collector/exporter/otlphttpexporter"
 	"go.opentelemetry.io/collector/extension"
+	"go.opentelemetry.io/collector/pdata/pcommon"
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
 	"google.golang.org/grpc"
@@ -125,7 +126,7 @@ func bearer(t *testing.T, token string) component.Component {
 	return e
 }
 
-// TestLogins sends through a gateway with the Collector's exporters, which log in with a
+// TestLogins sends spans and a log record through a gateway with the Collector's exporters, which log in with a
 // token, by OAuth2 and with a certificate. With a wrong one nothing arrives.
 func TestLogins(t *testing.T) {
 	ca, others := certstest.New(t), certstest.New(t)
@@ -216,6 +217,20 @@ func TestLogins(t *testing.T) {
 					t.Errorf("%v, %d spans arrived", err, len(got.names()))
 				}
 				if err := e.Shutdown(context.WithoutCancel(t.Context())); err != nil {
+					t.Error(err)
+				}
+				logs, err := f.CreateLogs(t.Context(), settingsOf(f), c)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if err := logs.Start(t.Context(), host{componenttest.NewNopHost(), way.login}); err != nil {
+					t.Fatal(err)
+				}
+				err = logs.ConsumeLogs(t.Context(), warning(pcommon.TraceID{1}, 1))
+				if (err == nil) != way.let || got.has("acme~logs") != way.let {
+					t.Errorf("a log record: %v; it arrived: %t", err, got.has("acme~logs"))
+				}
+				if err := logs.Shutdown(context.WithoutCancel(t.Context())); err != nil {
 					t.Error(err)
 				}
 			})
