@@ -63,11 +63,11 @@ func EnvironmentOf(ctx context.Context) (name string, selected bool) {
 // call.Fields give it no way to do so.
 //
 // Traces that are asked for by their IDs stay whole, because a call can cross environments, and a tree with gaps
-// would put the blame on the wrong spans.
+// would put the blame on the wrong spans. Log records are in the environment of their spans, whatever their resource says.
 func InEnvironment(next call.Runner) call.Methods {
 	run := func(ctx context.Context, c call.Call) (any, error) {
 		name, selected := EnvironmentOf(ctx)
-		if !selected || readsWholeTraces(c) {
+		if !selected || readsWholeTraces(c) || c.Tenant.IsLogs() {
 			return next.Run(ctx, c)
 		}
 		asked := c.Kind.FieldsOf(c.Request)

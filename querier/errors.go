@@ -18,7 +18,7 @@ func (q *Querier) CountErrors(ctx context.Context, id tenant.ID, req *errorcount
 	if err := req.Check(); err != nil {
 		return nil, err
 	}
-	reader, err := errorcount.NewReader(req.Where)
+	reader, err := errorcount.NewReader(req)
 	if err != nil {
 		return nil, err
 	}

@@ -31,10 +31,10 @@ type node struct {
 }
 
 // nodesOf returns the spans of a trace with their origins.
-func nodesOf(id trace.ID, matches []traceql.SpanMatch, classifier *errorkind.Worker) []*node {
+func (t *tracer) nodesOf(id trace.ID, matches []traceql.SpanMatch) []*node {
 	nodes, byLeft := make([]*node, len(matches)), map[int64]*node{}
 	for i := range matches {
-		n := nodeOf(id, &matches[i], classifier)
+		n := t.nodeOf(id, &matches[i])
 		nodes[i], byLeft[n.left] = n, n
 	}
 	for _, n := range nodes { // in the order of their starts
@@ -50,16 +50,14 @@ func nodesOf(id trace.ID, matches []traceql.SpanMatch, classifier *errorkind.Wor
 	return nodes
 }
 
-func nodeOf(id trace.ID, m *traceql.SpanMatch, classifier *errorkind.Worker) *node {
+func (t *tracer) nodeOf(id trace.ID, m *traceql.SpanMatch) *node {
 	const maxTime = 1 << 61 // so that sums of absurd timestamps do not overflow
 	of := spans.Of(m)
 	n := &node{span: spanOf(id, m), namespace: of.Namespace, status: of.Number(semconv.HTTPStatus), left: of.Left, parentLeft: of.ParentLeft}
 	n.work = spans.Work{Kind: of.Kind, Start: int64(min(m.Start, 2*maxTime)), Duration: min(trace.Duration(m.Start, m.End), maxTime)}
-	if n.failed && len(n.Exceptions) == 0 {
-		n.classes = append(n.classes, classifier.OfFailure(&n.Span.Span))
-	}
-	for i := range n.Exceptions {
-		n.classes = append(n.classes, classifier.OfException(&n.Span.Span, &n.Exceptions[i]))
+	n.classes = t.joined[n.key()]
+	if n.classes == nil {
+		n.classes = n.span.classes(t.classifier)
 	}
 	// To Awaits, a failed span has waited for a child of any length. That is true only if it has given up.
 	n.work.Failed = n.failed && n.gaveUp()

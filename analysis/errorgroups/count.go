@@ -4,19 +4,17 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/query/traceql"
-	"github.com/clewtrace/clew/storage/trace"
 )
 
 // counter counts errors with TraceQL searches, for queriers of earlier releases.
 type counter struct {
 	*finder
-	end   uint64
+	req   *errorcount.Request
 	table *errorcount.Table
 	// skipped counts the spans beyond bounds.spansOfTrace, and guessed those left unpaired because of
 	// bounds.wholeTraces.
@@ -26,7 +24,7 @@ type counter struct {
 // countBySearching reads the errors of a request, newest first. It leaves half of the time for the rest of the
 // request.
 func (f *finder) countBySearching(ctx context.Context, req *errorcount.Request) (_ *errorcount.Answer, cut []string, err error) {
-	c := &counter{finder: f, end: req.End, table: errorcount.NewTable(req)}
+	c := &counter{finder: f, req: req, table: errorcount.NewTable(req)}
 	began := time.Now()
 	deadline, hasDeadline := ctx.Deadline()
 	selection := spans.Selection{
@@ -43,7 +41,11 @@ func (f *finder) countBySearching(ctx context.Context, req *errorcount.Request) 
 	if err != nil {
 		return nil, nil, err
 	}
-	a := c.table.Answer()
+	answer := c.table.Answer
+	if len(req.Except) > 0 {
+		answer = c.table.Part
+	}
+	a := answer()
 	if read.Truncated != "" || read.Stopped {
 		a.Stopped = cmp.Or(read.Truncated, "more would take too long (frontend.query_timeout)")
 		a.CountedFrom = int64(read.From / 1e6)
@@ -66,14 +68,17 @@ func (c *counter) add(ctx context.Context, page []traceql.TraceMatch) error {
 	if err := c.pair(ctx, list); err != nil {
 		return err
 	}
-	list = slices.DeleteFunc(list, func(s span) bool { return !s.hasError() })
+	var counted []*span
 	for i := range list {
-		if list[i].unpaired {
+		s := &list[i]
+		if !s.hasError() || c.req.Except.Has(s.key()) {
+			continue
+		}
+		counted = append(counted, s)
+		if s.unpaired {
 			c.guessed++
 		}
 	}
-	b := errorcount.NewBuilder(c.end)
-	b.Add(len(list), func(i int) *errorcount.Span { return &list[i].Span }, func(i int) (trace.ID, trace.SpanID) { return list[i].trace, list[i].id })
-	c.table.Add(b.List())
+	c.table.Add(listOf(counted, c.req.End))
 	return nil
 }

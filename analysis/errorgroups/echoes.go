@@ -142,7 +142,7 @@ func (t *tracer) judge(match *traceql.TraceMatch, found map[string]*votes) {
 	if len(match.Spansets) != 1 || match.Spansets[0].Matched > len(match.Spansets[0].Spans) {
 		return
 	}
-	for _, n := range nodesOf(match.ID, match.Spansets[0].Spans, t.classifier) {
+	for _, n := range t.nodesOf(match.ID, match.Spansets[0].Spans) {
 		if !n.hasError() || !t.isCounted(n) {
 			continue
 		}

@@ -3,9 +3,11 @@
 //
 // A querier counts the errors of the time range (package errorcount). This package then asks for the lookback
 // period before the range, to tell new groups from known ones, and reads some traces to tell where errors arose.
+// It also adds the exceptions of log records to their spans.
 package errorgroups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,12 +55,17 @@ type Request struct {
 	Echoes bool
 	// MaxTraces limits the traces that one search returns. 0 means unlimited.
 	MaxTraces int
+	// MaxRange limits the time range of one search. 0 means unlimited.
+	MaxRange time.Duration
 }
 
 // Answer lists the groups: new and returned groups first, and by descending frequency within each class.
 // Times are Unix milliseconds.
 type Answer struct {
 	Groups []*Group `json:"groups"`
+	// Handled has the exceptions that were logged in successful requests, the most frequent first. They are in no other
+	// count, and their state is Unknown. One may have the ID of one of Groups.
+	Handled []*Group `json:"handled,omitempty"`
 	// Spans is the number of spans with errors that were read.
 	Spans int `json:"spans"`
 	// EstimatedSpans is the number of spans that those stand for. It is set only if some were sampled.
@@ -88,6 +95,10 @@ type bounds struct {
 	listed   int // groups in the result
 	traced   int // errors whose traces one round of findEchoes aims to read
 
+	// joinedTraces and joinedSpans limit what is read for the logged exceptions of one time range, and joinedOfTrace
+	// the spans and the records of one trace.
+	joinedTraces, joinedSpans, joinedOfTrace int
+
 	// The rest applies to searches.
 	firstPage    int // traces in the first search
 	largestPage  int // traces in each later search
@@ -95,7 +106,8 @@ type bounds struct {
 	wholeTraces  int // full traces read to resolve span.unpaired
 }
 
-var defaultBounds = bounds{groups: errorcount.MaxGroups, messages: 200, listed: 300, traced: 500, firstPage: 5000, largestPage: 20_000, spansOfTrace: 2000, wholeTraces: 200}
+var defaultBounds = bounds{groups: errorcount.MaxGroups, messages: 200, listed: 300, traced: 500, firstPage: 5000, largestPage: 20_000, spansOfTrace: 2000, wholeTraces: 200,
+	joinedTraces: 50_000, joinedSpans: 500_000, joinedOfTrace: 20_000}
 
 // anyError is the TraceQL condition for the spans to group.
 var anyError = spans.Failed + " || " + errorkind.HasException
@@ -109,6 +121,8 @@ type finder struct {
 	out    Answer
 	// regrouped is set if the IDs of the lookback period cannot be compared with those of the range.
 	regrouped bool
+	// joined has the kinds of the errors of those spans in the range that have exceptions from log records.
+	joined map[errorcount.SpanKey][]*errorkind.Class
 }
 
 // Find groups the errors for a request. If the deadline of ctx is too close, it returns a partial result
@@ -120,13 +134,25 @@ func Find(ctx context.Context, q Querier, t tenant.ID, r Request) (*Answer, erro
 func (f *finder) find(ctx context.Context) (*Answer, error) {
 	f.Before = max(min(f.Before, time.Duration(f.Start.UnixNano()-1)), 0) // a querier treats a start of 0 as unbounded
 	f.out = Answer{Start: f.Start.UnixMilli(), End: f.End.UnixMilli(), Step: f.step().Seconds(), BeforeStart: f.Start.Add(-f.Before).UnixMilli()}
-	counted, cut, err := f.count(ctx, &errorcount.Request{Where: f.narrowed("(" + anyError + ")"), Start: uint64(f.Start.UnixNano()), End: uint64(f.End.UnixNano()),
-		Step: f.step(), Stacks: f.Stacks, Groups: f.groups, Messages: f.messages, Listed: f.listed, Group: f.Group})
+	req := &errorcount.Request{Where: f.narrowed("(" + anyError + ")"), Start: uint64(f.Start.UnixNano()), End: uint64(f.End.UnixNano()),
+		Step: f.step(), Stacks: f.Stacks, Groups: f.groups, Messages: f.messages, Listed: f.listed, Group: f.Group}
+	j, err := f.joinLogged(ctx, req, "")
+	if err != nil {
+		return nil, err
+	}
+	f.joined = j.classes
+	counted, cut, err := f.countWith(ctx, j)
 	if err != nil {
 		return nil, err
 	}
 	f.report(counted, cut)
 	groups := append([]*Group{}, counted.Groups...)
+	for _, g := range groups {
+		if j.logged[g.ID] {
+			g.Logged, g.Where = true, alternatives([]string{g.Where, errorkind.And(spans.Failed, atSitesOf(g))})
+		}
+	}
+	f.reportHandled(j.handled.Answer())
 	if err := f.classify(ctx, groups, counted); err != nil {
 		return nil, err
 	}
@@ -142,6 +168,30 @@ func (f *finder) find(ctx context.Context) (*Answer, error) {
 		}
 	}
 	return &f.out, nil
+}
+
+// countWith counts the errors of a joiner's request: those that it has joined, and all others.
+func (f *finder) countWith(ctx context.Context, j *joiner) (_ *errorcount.Answer, cut []string, err error) {
+	req := *j.req
+	req.Except = j.except()
+	a, cut, err := f.count(ctx, &req)
+	if err == nil && len(req.Except) > 0 {
+		a, err = errorcount.Merge(&req, append(a.Parts(), j.failed.Part()))
+	}
+	return a, append(cut, j.cut...), err
+}
+
+// reportHandled sets Answer.Handled.
+func (f *finder) reportHandled(a *errorcount.Answer) {
+	for _, g := range a.Groups {
+		g.Logged, g.State, g.Since = true, Unknown, g.First
+		g.Query = "{ " + f.narrowed(cmp.Or(atSitesOf(g), "true")) + " }"
+		g.Finish()
+	}
+	f.out.Handled = a.Groups
+	if a.Unlisted+a.Ungrouped > 0 {
+		f.out.Cut = append(f.out.Cut, fmt.Sprintf("Of the exceptions in successful requests, only %d groups are listed. Ask for less time, or for one service.", len(a.Groups)))
+	}
 }
 
 // count has a querier count errors. If it runs an earlier release, count searches for them, and cut has a

@@ -144,7 +144,7 @@ type refusing struct {
 }
 
 func (q refusing) SearchTraceQL(ctx context.Context, id tenant.ID, r *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
-	if r.Start < uint64(q.from.UnixNano()) {
+	if r.Start < uint64(q.from.UnixNano()) && !id.IsLogs() {
 		return nil, &traceql.RequestError{Field: "q", Reason: "too much to read"}
 	}
 	return q.Querier.SearchTraceQL(ctx, id, r)

@@ -153,8 +153,8 @@ type changedManifest struct {
 
 func (b *changedManifest) View(ctx context.Context, id tenant.ID, atLeast uint64) (*manifest.State, error) {
 	s, err := b.Blocks.View(ctx, id, atLeast)
-	if err != nil {
-		return nil, err
+	if err != nil || id.IsLogs() {
+		return s, err
 	}
 	changed := *s
 	b.change(&changed)

@@ -2,6 +2,7 @@ package errorgroups
 
 import (
 	"context"
+	"encoding/hex"
 	"slices"
 	"strings"
 
@@ -58,6 +59,7 @@ type span struct {
 	errorcount.Span
 	trace  trace.ID
 	id     trace.SpanID
+	parent trace.SpanID // if the search has selected it
 	failed bool
 	// unpaired is set if some exceptions lack a field that others have. A search result does not show
 	// which exception each value belongs to.
@@ -65,6 +67,28 @@ type span struct {
 }
 
 func (s *span) hasError() bool { return s.failed || len(s.Exceptions) > 0 }
+
+func (s *span) key() errorcount.SpanKey {
+	return errorcount.SpanKey{Start: s.Start, Trace: s.trace, Span: s.id}
+}
+
+// classes returns the kinds of the span's errors, the last one last.
+func (s *span) classes(classifier *errorkind.Worker) (classes []*errorkind.Class) {
+	if s.failed && len(s.Exceptions) == 0 {
+		classes = append(classes, classifier.OfFailure(&s.Span.Span))
+	}
+	for i := range s.Exceptions {
+		classes = append(classes, classifier.OfException(&s.Span.Span, &s.Exceptions[i]))
+	}
+	return classes
+}
+
+// listOf returns the errors of some spans, with examples that start before a time.
+func listOf(list []*span, examplesBefore uint64) *errorcount.List {
+	b := errorcount.NewBuilder(examplesBefore)
+	b.Add(len(list), func(i int) *errorcount.Span { return &list[i].Span }, func(i int) (trace.ID, trace.SpanID) { return list[i].trace, list[i].id })
+	return b.List()
+}
 
 func spanOf(id trace.ID, m *traceql.SpanMatch) span {
 	of := spans.Of(m)
@@ -84,6 +108,9 @@ func spanOf(id trace.ID, m *traceql.SpanMatch) span {
 		switch v := &m.Attributes[i].Value; m.Attributes[i].Name {
 		case "statusMessage":
 			s.StatusMessage = v.S
+		case "span:parentID":
+			parent, _ := hex.DecodeString(v.S) // a root has none
+			copy(s.parent[:], parent)
 		case semconv.ErrorType:
 			s.ErrorType = *v
 		case semconv.ServiceVersion:
@@ -149,6 +176,9 @@ func (s *span) pairBy(t *trace.Trace) {
 	}
 	s.Exceptions, s.unpaired = nil, false
 	for _, event := range decoded.Events().All() {
+		if _, isRecord := event.Attributes().Get(semconv.LogKind); isRecord {
+			continue
+		}
 		text := func(name string) (string, bool) {
 			v, ok := event.Attributes().Get(name)
 			if !ok || v.Type() != pcommon.ValueTypeStr {

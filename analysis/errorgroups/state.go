@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/analysis/spans"
@@ -148,7 +147,7 @@ func (f *finder) searchBefore(ctx context.Context, open map[string]*Group, all *
 			req.Where, req.Start = anyOf(open)+" && "+req.Where, within.Start
 		}
 		req.Where = f.narrowed(req.Where)
-		a, cut, err := f.count(ctx, req)
+		a, cut, err := f.countBefore(ctx, req, open)
 		if err != nil {
 			return false, err
 		}
@@ -169,12 +168,24 @@ func (f *finder) searchBefore(ctx context.Context, open map[string]*Group, all *
 	return whole || len(open) == 0, nil
 }
 
+// countBefore counts a part of the lookback period, with the logged exceptions that may be of the open groups.
+func (f *finder) countBefore(ctx context.Context, req *errorcount.Request, open map[string]*Group) (_ *errorcount.Answer, cut []string, err error) {
+	where, mayBeLogged := resembling(open)
+	if !mayBeLogged {
+		return f.count(ctx, req)
+	}
+	j, err := f.joinLogged(ctx, req, where)
+	if err != nil {
+		return nil, nil, err
+	}
+	return f.countWith(ctx, j)
+}
+
 // anyOf returns the condition for the errors of some groups.
 func anyOf(groups map[string]*Group) string {
 	var conditions []string
 	for _, g := range groups {
 		conditions = append(conditions, g.Where)
 	}
-	slices.Sort(conditions)
-	return "((" + strings.Join(conditions, ") || (") + "))"
+	return alternatives(conditions)
 }

@@ -1,6 +1,7 @@
 package llm_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -12,15 +13,18 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/analysis/llm"
+	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/clewapi"
 	"github.com/clewtrace/clew/frontend/promapi"
+	"github.com/clewtrace/clew/frontend/records"
 	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -41,6 +45,8 @@ type fixture struct {
 	header http.Header
 	start  time.Time
 	spans  uint64
+	// recordCalls counts the queries of log records.
+	recordCalls atomic.Int64
 }
 
 func newLab(t testing.TB) *fixture {
@@ -84,7 +90,13 @@ func (l *fixture) get(path string, v url.Values) (int, string) {
 	source, err := limits.New(l.limits, limits.Options{})
 	l.must(err)
 	o := frontend.Options{Multitenancy: true, Limits: source}
-	q := frontend.WithLimits(l.Querier, o)
+	counting := call.RunnerFunc(func(ctx context.Context, c call.Call) (any, error) {
+		if c.Tenant.IsLogs() {
+			l.recordCalls.Add(1)
+		}
+		return call.To(l.Querier).Run(ctx, c)
+	})
+	q := frontend.WithLimits(records.Attach(counting, func() bool { return true }), o)
 	h := clewapi.New(l.cfg, q, o)
 	if strings.HasPrefix(path, promapi.Prefix) {
 		h = promapi.New(l.cfg, q, o, promapi.Options{})

@@ -170,10 +170,17 @@ func valueOf(s ptrace.Span, f semconv.Fact) any {
 		return nil
 	}
 	v := in(s.Attributes())
-	for i := 0; v == nil && i < s.Events().Len(); i++ {
-		v = in(s.Events().At(i).Attributes())
+	if v != nil {
+		return v
 	}
-	return v
+	for _, event := range s.Events().All() {
+		for _, facts := range factsOf(event) {
+			if v := in(facts); v != nil {
+				return v
+			}
+		}
+	}
+	return nil
 }
 
 // messagesOf returns what a model or an agent was given, and what it answered.
@@ -194,23 +201,9 @@ func messagesOf(s ptrace.Span, kind genai.Kind) (input, output []*Message) {
 		}
 		input, output = input[:answer:answer], append(output, input[answer:]...)
 	}
-	hasInput, hasOutput := len(input) > 0, len(output) > 0
-	for _, event := range s.Events().All() {
-		role, ok := semconv.MessageEvents[event.Name()]
-		if !ok {
-			continue
-		}
-		body := event.Attributes().AsRaw()
-		if inner, ok := decoded(body[semconv.EventContent]).(object); ok {
-			body = inner
-		}
-		switch m := readMessage(body, role); {
-		case m == nil:
-		case event.Name() != semconv.OutputEvent && !hasInput:
-			input = append(input, m)
-		case event.Name() == semconv.OutputEvent && !hasOutput:
-			output = append(output, m)
-		}
+	if len(input) == 0 || len(output) == 0 {
+		asked, answered := eventMessages(s)
+		input, output = orElse(input, asked), orElse(output, answered)
 	}
 	system := &Message{Role: "system", Parts: readParts(valueOf(s, semconv.LLMInstructions))}
 	if len(system.Parts) > 0 && (len(input) == 0 || input[0].Role != "system" || fingerprintOf(input[0]) != fingerprintOf(system)) {

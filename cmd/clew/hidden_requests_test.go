@@ -167,6 +167,7 @@ func hiddenRequests(at time.Time, spans *told) map[string][]string {
 	own("statements", "", "name=value-0&lines=true", "name=value-1&kind=external", "name=value-2&kind=queue&lines=true")
 	own("breakdown", "q="+q("{}"), "service=service-1&slowest=20", "wholeTraces=true&q="+q("{ .http.route != nil }")+"&baseline="+q("{ status = error }"))
 	own("links", "")
+	own("log-settings", "")
 	own("usage", "", "service=service-1")
 	own("archive", "")
 	to("frontend/clewapi")("GET /api/clew/archive/{id}", "/api/clew/archive/"+spans.ids[0])

@@ -22,6 +22,7 @@ var unreleasedRoutes = []string{
 	"GET /api/clew/instrumentation", "MCP check-instrumentation",
 	"GET /api/clew/notifications",
 	"GET /api/clew/check", "MCP check-release",
+	"GET /api/clew/log-settings",
 }
 
 const (

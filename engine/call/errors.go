@@ -15,6 +15,9 @@ var CountErrors = Define(Kind[errorcount.Request, errorcount.Answer]{
 	Basis:   func(a *errorcount.Answer) Basis { return Inspected(&a.Completeness, nil) },
 	Split: func(r *errorcount.Request, _ Limits) (Split, error) {
 		merge := func(_ context.Context, parts []*errorcount.Answer, all traceql.Completeness) (*errorcount.Answer, error) {
+			if len(r.Except) > 0 {
+				return &errorcount.Answer{Shards: parts, Completeness: all}, nil
+			}
 			out, err := errorcount.Merge(r, parts)
 			if err != nil {
 				return nil, err

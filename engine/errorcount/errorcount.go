@@ -52,6 +52,9 @@ type Request struct {
 	Group  string
 	// If Known is not empty, the answer has Last instead of groups. Known has the IDs of an earlier answer.
 	Known []string
+	// Except has spans that the caller counts itself. If there are any, the answer is left unmerged, so that the
+	// caller can pass Answer.Parts to Merge together with its own.
+	Except SpanSet `cbor:",omitempty"`
 }
 
 // Limits of a Request.
@@ -108,7 +111,19 @@ type Answer struct {
 	// Part replaces Groups, Unlisted, Known and Oldest in the answer of a shard.
 	Part *Part `cbor:",omitempty"`
 
+	// Shards has the answers of several shards to a request with Except. The other fields are then empty, apart from
+	// Completeness. Only frontends set it.
+	Shards []*Answer `cbor:"-"`
+
 	Completeness traceql.Completeness
+}
+
+// Parts returns the shards of an answer to a request with Except.
+func (a *Answer) Parts() []*Answer {
+	if a.Shards == nil {
+		return []*Answer{a}
+	}
+	return a.Shards
 }
 
 // MixedGroupings is the Grouping of an answer whose shards differ in theirs, as during a rolling update.

@@ -40,6 +40,9 @@ type Group struct {
 	EchoOf     []Origin `json:"echoOf,omitempty"`
 	EchoSample int      `json:"echoSample,omitempty"`
 
+	// Logged is set if some of the group's spans have exceptions from log records. Package errorgroups sets it.
+	Logged bool `json:"logged,omitempty" cbor:"-"`
+
 	// Example is the newest error.
 	Example Example `json:"example"`
 	// Query is a TraceQL spanset that finds all errors of the group. It may also find similar errors.

@@ -19,12 +19,13 @@ import (
 // Reader finds the errors in batches. It is safe for concurrent use.
 type Reader struct {
 	filter     *engine.Program
+	except     SpanSet
 	classifier errorkind.Classifier
 }
 
 // NewReader compiles Request.Where. The Reader finds errors of any time.
-func NewReader(where string) (*Reader, error) {
-	q, err := traceql.Parse("{ " + where + " }")
+func NewReader(req *Request) (*Reader, error) {
+	q, err := traceql.Parse("{ " + req.Where + " }")
 	if err != nil {
 		return nil, err
 	}
@@ -32,7 +33,7 @@ func NewReader(where string) (*Reader, error) {
 	if err == nil && !filter.PerSpan() {
 		err = &traceql.RequestError{Field: "q", Reason: "must be a condition on single spans"}
 	}
-	return &Reader{filter: filter}, err
+	return &Reader{filter: filter, except: req.Except}, err
 }
 
 // Indexes of fields.
@@ -113,6 +114,9 @@ func (r *Reader) Read(ctx context.Context, b storage.Batch, traces, except stora
 	}
 	c, err := readColumns(ctx, b, rows)
 	if err != nil {
+		return err
+	}
+	if err := c.leaveOut(ctx, b, r.except); err != nil {
 		return err
 	}
 	slots := storage.ComputeSlotsOf(ctx)
@@ -270,18 +274,27 @@ func (c *columns) appendExceptions(list []errorkind.Exception, row int) []errork
 
 // resolve reads the IDs of the spans that may become examples.
 func (c *columns) resolve(ctx context.Context, b storage.Batch, found candidates) error {
-	traces, err := storage.TraceIDsOf(ctx, b)
+	idsOf, err := readIDs(ctx, b)
 	if err != nil {
 		return err
+	}
+	found.resolve(func(i int) (trace.ID, trace.SpanID) { return idsOf(c.rows[i]) })
+	return nil
+}
+
+// readIDs returns a function that gives the IDs of the span in a row.
+func readIDs(ctx context.Context, b storage.Batch) (func(row int) (trace.ID, trace.SpanID), error) {
+	traces, err := storage.TraceIDsOf(ctx, b)
+	if err != nil {
+		return nil, err
 	}
 	spans, err := b.Column(ctx, spanIDField)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	found.resolve(func(i int) (_ trace.ID, span trace.SpanID) {
-		next, _ := slices.BinarySearch(traces.First, uint32(c.rows[i])+1)
-		copy(span[:], valueAt(spans, c.rows[i]).Text)
+	return func(row int) (_ trace.ID, span trace.SpanID) {
+		next, _ := slices.BinarySearch(traces.First, uint32(row)+1)
+		copy(span[:], valueAt(spans, row).Text)
 		return traces.IDs[next-1], span
-	})
-	return nil
+	}, nil
 }

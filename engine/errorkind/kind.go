@@ -132,6 +132,17 @@ func (k Kind) Where() string {
 	return And(failed, ofService(k.Service), operation, k.typeIs, message, k.Cause.is, k.Place.where, k.peerIs, typeField+" = nil && "+messageField+" = nil")
 }
 
+// WhereLogged returns a condition for the log records that may have an exception of this Kind. It needs only the
+// exported fields, and leaves out what depends on the span.
+func (k Kind) WhereLogged() string {
+	return cmp.Or(And(matchesIfAny(typeField, k.Type), matchesIfAny(messageField, k.Message)), HasException)
+}
+
+// At returns a condition for the spans of a service and an operation. An empty name stands for any.
+func At(service, operation string) string {
+	return And(ofService(service), matchesIfAny("span:operation", operation))
+}
+
 // The TraceQL fields of errors.
 const (
 	typeField      = "event." + semconv.ExceptionType
@@ -143,11 +154,13 @@ const (
 // HasException is the TraceQL condition for a span with an exception.
 const HasException = typeField + " != nil || " + messageField + " != nil"
 
-func ofService(name string) string {
-	if name == "" {
+func ofService(name string) string { return matchesIfAny("resource.service.name", name) }
+
+func matchesIfAny(field, text string) string {
+	if text == "" {
 		return ""
 	}
-	return matches("resource.service.name", name)
+	return matches(field, text)
 }
 
 // And joins the conditions that are not empty.

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/records"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -51,6 +52,7 @@ var routes = map[string]endpoint{
 	"GET /api/clew/instrumentation": (*api).instrumentation,
 	"GET /api/clew/links":           (*api).links,
 	"GET /api/clew/llm":             (*api).languageModels,
+	"GET /api/clew/log-settings":    (*api).logSettings,
 	"GET /api/clew/operations":      (*api).operations,
 	"GET /api/clew/search":          (*api).search,
 	"GET /api/clew/services":        (*api).services,
@@ -94,6 +96,7 @@ func (a *api) handler(more []Route) http.Handler {
 }
 
 func (a *api) serve(w http.ResponseWriter, r *http.Request, route Route) {
+	r = r.WithContext(records.Without(r.Context())) // the few routes that need log records ask for them
 	value, err := route.Answer(r, frontend.TenantOf(r))
 	var body []byte
 	code := http.StatusOK

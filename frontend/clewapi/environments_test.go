@@ -46,6 +46,7 @@ var environmentRequests = []string{
 	"/api/clew/findings",
 	"/api/clew/graph",
 	"/api/clew/links",
+	"/api/clew/log-settings",
 	"/api/clew/llm",
 	"/api/clew/llm?conversation=talk-3",
 	"/api/clew/operations?service=pay",

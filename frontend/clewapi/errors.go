@@ -2,6 +2,7 @@ package clewapi
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -42,15 +43,15 @@ func (a *api) errorGroups(r *http.Request, t tenant.ID) (answerer, error) {
 	if v.Get("before") == "" {
 		req.Before = defaultErrorsBefore
 	}
-	var longest time.Duration
-	if longest, req.MaxTraces = a.fe.SearchLimits(t); longest > 0 {
-		req.Before = min(req.Before, longest)
+	req.MaxRange, req.MaxTraces = a.fe.SearchLimits(t)
+	if req.MaxRange > 0 {
+		req.Before = min(req.Before, req.MaxRange)
 	}
 	found, err := errorgroups.Find(r.Context(), a.q, t, req)
 	if err != nil {
 		return nil, err
 	}
-	for _, g := range found.Groups {
+	for _, g := range slices.Concat(found.Groups, found.Handled) {
 		restrictQuery(r.Context(), &g.Query)
 	}
 	out := &errorsAnswer{Answer: found}

@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/analysis/llm"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/pasted"
+	"github.com/clewtrace/clew/frontend/records"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -56,11 +57,11 @@ func (a *api) languageModels(r *http.Request, t tenant.ID) (answerer, error) {
 	case text != "" && conversation != "":
 		return nil, frontend.BadParam("conversation", "cannot be combined with trace")
 	case text != "":
-		found, err := a.traceTranscript(ctx, source, text, limits, out)
+		found, err := a.traceTranscript(records.With(ctx), source, text, limits, out)
 		return llmTranscriptAnswer{out, found}, err
 	case conversation != "":
 		start, end = widen(start, end, conversationMargin, longest)
-		found, err := source.Conversation(ctx, conversation, start, end, limits)
+		found, err := source.Conversation(records.With(ctx), conversation, start, end, limits)
 		return llmTranscriptAnswer{out, found}, err
 	case exists:
 		if longest > 0 && end.Sub(start) > longest {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/records"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -91,7 +92,7 @@ func (a *api) searchPage(ctx context.Context, id tenant.ID, r request) (found []
 	var last *traceql.Key
 	if r.filter != nil {
 		ask.Query = r.filter.Superset()
-		c, err = a.fe.SearchFiltered(ctx, a.q, a.ql, id, ask, r.filter.Matches, func(_ *trace.Trace, s *storage.Summary) error {
+		c, err = a.fe.SearchFiltered(records.Without(ctx), a.q, a.ql, id, ask, r.filter.Matches, func(_ *trace.Trace, s *storage.Summary) error {
 			found = append(found, *s)
 			return nil
 		})

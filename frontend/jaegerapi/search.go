@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/records"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -54,7 +55,7 @@ func (a *api) find(ctx context.Context, id tenant.ID, req request) ([]*trace.Tra
 // search returns the summaries of the traces that match a request.
 func (a *api) search(ctx context.Context, id tenant.ID, req request) (found []storage.Summary, c storage.Completeness, err error) {
 	if req.filter != nil {
-		c, err = a.searchFiltered(ctx, id, req, func(_ *trace.Trace, s *storage.Summary) error {
+		c, err = a.searchFiltered(records.Without(ctx), id, req, func(_ *trace.Trace, s *storage.Summary) error {
 			found = append(found, *s)
 			return nil
 		})

@@ -8,6 +8,7 @@ import (
 	"sort"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/records"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -212,7 +213,7 @@ func (s *spanSearch) read(ctx context.Context, batch []traceql.TraceMatch) error
 	step, done := memory.Step(ctx)
 	defer done()
 	ids, within := frontend.IDsAndRange(batch)
-	whole, c, err := s.q.Traces(step, s.tenant, ids, within)
+	whole, c, err := s.q.Traces(records.Without(step), s.tenant, ids, within)
 	if err != nil {
 		return err
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/records"
 )
 
 // maxAnswer limits the response that one tool call buffers. No model can read more.
@@ -97,7 +98,13 @@ func (t *tool) call(r *http.Request, tempo http.Handler, call *mcp.CallToolReque
 	if text := given["trace_id"]; text != "" {
 		given["trace_id"] = resolveTrace(text, get)
 	}
-	return get(t.request(given))
+	path, v := t.request(given)
+	text, err := get(path, v)
+	if errors.Is(err, errTooLong) && t.hasRecords { // a flood of records must not hide the spans
+		text, err = ask(r.WithContext(records.Without(r.Context())), tempo, path, v)
+		text += "\nThe trace's log records are left out, because they are too many. To see some, select their spans with the argument query."
+	}
+	return text, err
 }
 
 // ask sends a GET request to the API on behalf of the client of r, and returns the response body.

@@ -29,7 +29,7 @@ func Attach(querier any, readable func() bool) call.Methods {
 		switch {
 		case c.Tenant.IsLogs() && !readable():
 			return nil, record.ErrUnavailable
-		case c.Kind != call.Traces, c.Tenant.IsLogs(), ctx.Value(withoutKey{}) != nil, !readable():
+		case c.Kind != call.Traces, c.Tenant.IsLogs(), ctx.Value(withoutKey{}) == true, !readable():
 			return next.Run(ctx, c)
 		}
 		return lookups.lookUp(ctx, c)
@@ -42,6 +42,11 @@ type withoutKey struct{}
 // Without returns a context whose lookups return only spans, for a caller that needs no records.
 func Without(ctx context.Context) context.Context {
 	return context.WithValue(ctx, withoutKey{}, true)
+}
+
+// With undoes Without.
+func With(ctx context.Context) context.Context {
+	return context.WithValue(ctx, withoutKey{}, false)
 }
 
 // lookups looks up traces with their records.

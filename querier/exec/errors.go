@@ -59,7 +59,7 @@ func Errors(ctx context.Context, s *view.Set, req *errorcount.Request, reader *e
 		return nil, err
 	}
 	answer := q.table.Answer
-	if s.IsShard() {
+	if s.IsShard() || len(req.Except) > 0 {
 		answer = q.table.Part
 	}
 	out := answer()
@@ -164,9 +164,14 @@ func observeErrors(ctx context.Context, to *errorFork, b *view.Batch) error {
 }
 
 // keyOf returns the key of a view's list whose examples start before a time. 0 stands for a list whose examples
-// are its newest errors, which serves most requests.
+// are its newest errors, which serves most requests. Of the spans that are left out, only those in the view's time
+// count, so the key of a block stays the same while the range moves.
 func (q *errorQuery) keyOf(v view.View, examplesBefore uint64) cache.Key {
 	inputs, _ := v.Digest()
+	bounds := &q.set.Sources[v.Source].Bounds
+	for _, span := range q.req.Except.Between(bounds.MinStart, bounds.MaxStart) {
+		inputs.Add(cache.DigestOf(span))
+	}
 	return cache.Key{Tenant: q.set.Tenant, Query: cache.With(cache.DigestOf(q.req.Where), examplesBefore), Inputs: inputs}
 }
 

@@ -1,0 +1,20 @@
+package clewapi
+
+import (
+	"cmp"
+	"net/http"
+
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// logSettingsAnswer says which new log records a tenant keeps. Nothing in a trace shows that some were left out.
+type logSettingsAnswer struct {
+	answer
+	Kept        bool   `json:"kept"`
+	MinSeverity string `json:"minSeverity"`
+}
+
+func (a *api) logSettings(_ *http.Request, t tenant.ID) (answerer, error) {
+	kept, logs := a.fe.LogLimits(t)
+	return &logSettingsAnswer{Kept: kept, MinSeverity: cmp.Or(logs.MinSeverity, "warn")}, nil
+}
