@@ -19,7 +19,10 @@ type oneFailure struct {
 	asked []time.Duration
 }
 
-func (q *oneFailure) SearchTraceQL(_ context.Context, _ tenant.ID, r *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+func (q *oneFailure) SearchTraceQL(_ context.Context, id tenant.ID, r *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+	if id.IsLogs() {
+		return &traceql.SearchAnswer{}, nil
+	}
 	q.asked = append(q.asked, time.Duration(r.End-r.Start))
 	span := traceql.SpanMatch{Name: "get", Start: r.Start, Attributes: []traceql.Attribute{{Name: "status", Value: traceql.Value{Type: traceql.Status, N: 2}}}}
 	return &traceql.SearchAnswer{Traces: []traceql.TraceMatch{{Spansets: []traceql.Spanset{{Matched: 1, Spans: []traceql.SpanMatch{span}}}}}, Completeness: ft.Partial()}, nil
