@@ -181,3 +181,47 @@ func TestLogRecordsWaitForTheNewFormat(t *testing.T) {
 		}
 	})
 }
+
+// mcpTrace returns the answer of the MCP tool get-trace for loggedTrace.
+func (c logsClient) mcpTrace(id string) string {
+	c.Helper()
+	call := `{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"get-trace","arguments":{"trace_id":"` + loggedTrace + `"}}}`
+	r, err := http.NewRequestWithContext(c.Context(), http.MethodPost, "http://"+c.addr["ports.tempo"]+"/api/mcp", strings.NewReader(call))
+	if err != nil {
+		c.Fatal(err)
+	}
+	r.Header.Set("Content-Type", "application/json")
+	r.Header.Set("Accept", "application/json, text/event-stream")
+	r.Header.Set("X-Scope-OrgID", id)
+	_, body := do(c.T, r)
+	return strings.ReplaceAll(body, `\"`, `"`)
+}
+
+func TestLogRecordsAreReadable(t *testing.T) {
+	cfg := testConfig(t)
+	cfg.Multitenancy, cfg.SelfTracing.Enabled = true, false
+	runFor(t, cfg, func(addr map[string]string) {
+		c := logsClient{t, addr, time.Now().UnixNano()}
+		c.post("a", "/v1/logs", fmt.Sprintf(`{"resourceLogs":[{%s,"scopeLogs":[{"logRecords":[{"traceId":%q,"spanId":%q,"timeUnixNano":"%d","severityText":"WARN",
+			"body":{"kvlistValue":{"values":[{"key":"order","value":{"intValue":"7"}}]}}}]}]}]}`, resourceIn("front"), loggedTrace, loggedSpan, c.at))
+		c.span("a")
+		const path = "/api/traces/" + loggedTrace
+		c.expect("a", "", "ports.jaeger", path, http.StatusOK, map[string]int{`"value":"{\"order\":7}"`: 1, `"WARN"`: 1})
+		c.expect("a", "", "ports.tempo", path, http.StatusOK, map[string]int{`{"key":"order","value":{"intValue":"7"}}`: 1, `"WARN"`: 1})
+		if got := c.mcpTrace("a"); !strings.Contains(got, `"log.body":{"order":7}`) {
+			t.Errorf("over MCP: %s", got)
+		}
+		for i := range 5 {
+			c.at++
+			c.log("a", "front", loggedSpan, "17", strings.Repeat(fmt.Sprint(i), 1<<20))
+		}
+		if got := c.mcpTrace("a"); !strings.Contains(got, `"name":"pay"`) || !strings.Contains(got, "log records are left out") {
+			t.Errorf("with a flood of records: %.1000s", got)
+		}
+
+		const settings = "/api/clew/log-settings"
+		c.expect("a", "", "ports.jaeger", settings, http.StatusOK, map[string]int{`{"kept":true,"minSeverity":"warn"}`: 1})
+		ask(t, http.MethodPatch, "http://"+addr["ports.tempo"]+"/api/overrides", "a", "", `{"logs":{"mode":"disabled","min_severity":"all"}}`)
+		c.expect("a", "", "ports.jaeger", settings, http.StatusOK, map[string]int{`{"kept":false,"minSeverity":"all"}`: 1})
+	})
+}

@@ -42,6 +42,7 @@ type grpcReplay struct {
 	meter  *Meter
 	conn   *grpc.ClientConn
 	md     metadata.MD
+	method string
 }
 
 // credentialsOf chooses between TLS and plain text.
@@ -60,21 +61,21 @@ func callOptions(t *Target) []grpc.CallOption {
 	return []grpc.CallOption{grpc.UseCompressor(t.Compression)}
 }
 
-func newGRPCReplay(t *Target, m *Meter) (Sender, error) {
+func newGRPCReplay(t *Target, m *Meter, method string) (Sender, error) {
 	opts := append(callOptions(t), grpc.ForceCodecV2(rawCodec{}))
 	conn, err := grpc.NewClient(t.Endpoint, grpc.WithTransportCredentials(credentialsOf(t)),
 		grpc.WithDefaultCallOptions(opts...), grpc.WithWriteBufferSize(256<<10))
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", t.Endpoint, err)
 	}
-	return &grpcReplay{target: t, meter: m, conn: conn, md: metadata.New(t.Headers)}, nil
+	return &grpcReplay{target: t, meter: m, conn: conn, md: metadata.New(t.Headers), method: method}, nil
 }
 
 func (s *grpcReplay) Send(ctx context.Context, r loadgen.Request) error {
 	ctx = metadata.NewOutgoingContext(ctx, s.md)
 	return retrying(ctx, s.target, s.meter, func(ctx context.Context) (int64, string, error) {
 		var answer []byte
-		if err := s.conn.Invoke(ctx, exportMethod, r.Body, &answer); err != nil {
+		if err := s.conn.Invoke(ctx, s.method, r.Body, &answer); err != nil {
 			return 0, "", refusedGRPC(err)
 		}
 		return partial(answer)
@@ -83,7 +84,7 @@ func (s *grpcReplay) Send(ctx context.Context, r loadgen.Request) error {
 
 func (s *grpcReplay) Close() error { return s.conn.Close() }
 
-// partial reads the partial success of an encoded ExportTraceServiceResponse.
+// partial reads the partial success of an encoded ExportTraceServiceResponse. That for logs has the same fields.
 func partial(answer []byte) (rejected int64, message string, err error) {
 	if len(answer) == 0 {
 		return 0, "", nil

@@ -87,7 +87,7 @@ func Open(ctx context.Context, t *Target, m *Meter, n int, replay bool) ([]Sende
 		case !replay:
 			s, err = newSDKSender(ctx, t, m)
 		case t.Protocol == GRPC:
-			s, err = newGRPCReplay(t, m)
+			s, err = newGRPCReplay(t, m, exportMethod)
 		default:
 			s, err = newHTTPReplay(t, m)
 		}

@@ -36,7 +36,7 @@ type loadFlags struct {
 	retried         float64
 	faults          []string
 	regions, daily  bool
-	assistant       bool
+	assistant, logs bool
 
 	sample                      loadSampleFlags
 	idsInNames, idsWithoutRoute float64
@@ -133,6 +133,10 @@ time by one with a new name, k8s.pod.uid and service.instance.id.
 Its spans come on top of --rate, about 1 %, and the shop's spans stay the same. It
 is on by default, except with --replay, --out, --spans, --traces or --sample.
 
+--logs also sends log records: warnings, exceptions and the assistant's messages.
+The spans stay the same. If the server refuses records, they are dropped and
+counted. The default is that of --assistant, but off with --rate 0.
+
 Progress goes to standard error once a second, and the report to standard output.`,
 		Example: `  clew load                                     # 1,000 spans a second until ctrl-C
   clew load --rate 200 --duration 10m --tenant acme
@@ -152,8 +156,12 @@ Progress goes to standard error once a second, and the report to standard output
 			if !cmd.Flags().Changed("seed") {
 				o.seed = uint64(rand.Uint32())
 			}
+			isDemo := !slices.ContainsFunc([]string{"replay", "out", "spans", "traces", "sample"}, cmd.Flags().Changed)
 			if !cmd.Flags().Changed("assistant") {
-				o.assistant = !slices.ContainsFunc([]string{"replay", "out", "spans", "traces", "sample"}, cmd.Flags().Changed)
+				o.assistant = isDemo
+			}
+			if !cmd.Flags().Changed("logs") {
+				o.logs = isDemo && o.rate > 0
 			}
 			o.given = cmd.Flags().Changed
 			return o.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
@@ -179,6 +187,7 @@ Progress goes to standard error once a second, and the report to standard output
 	f.BoolVar(&o.regions, "regions", false, "put the pods into four regions, as any --fault does")
 	f.BoolVar(&o.daily, "daily", false, "follow a daily curve: 60 % more than the mean at 15:00 UTC, 60 % less at 03:00")
 	f.BoolVar(&o.assistant, "assistant", false, "add a service that calls a language model (default true, but see above)")
+	f.BoolVar(&o.logs, "logs", false, "also send log records (default true, but see above)")
 	o.sample.register(f)
 	f.Float64Var(&o.idsInNames, "ids-in-names", 0, "share of spans with a unique ID in their name, from 0 to 1")
 	f.Float64Var(&o.idsWithoutRoute, "ids-without-route", 0.5, "with --ids-in-names, the share of the renamed HTTP server spans that lack http.route, from 0 to 1")
@@ -211,6 +220,8 @@ func (o *loadFlags) complete() error {
 		return errors.New("--ids-without-route requires --ids-in-names")
 	case o.assistant && o.given("sample"):
 		return errors.New("--assistant cannot be combined with --sample")
+	case o.logs && o.out != "":
+		return errors.New("--logs cannot be combined with --out, whose file has only spans")
 	case o.podRestarts != 0 && (o.podRestarts < loadgen.MinPodLifetime || o.podRestarts > loadgen.MaxPodLifetime):
 		return fmt.Errorf("--pod-restarts %v: want a duration from 1m to 365d, or 0 for no restarts", o.podRestarts)
 	}
@@ -304,8 +315,8 @@ func (o *loadFlags) run(ctx context.Context, stdout, stderr io.Writer) (err erro
 	if err != nil {
 		return err
 	}
-	meter := drive.NewMeter()
-	senders, err := o.open(ctx, meter)
+	meter, logMeter := drive.NewMeter(), drive.NewMeter()
+	senders, err := o.open(ctx, meter, logMeter)
 	if err != nil {
 		return err
 	}
@@ -320,6 +331,9 @@ func (o *loadFlags) run(ctx context.Context, stdout, stderr io.Writer) (err erro
 		return err
 	}
 	full := loadReport{Seed: o.seed, At: o.at, Mode: o.mode(), Protocol: o.target.Protocol, Endpoint: o.target.Endpoint, Report: rep, Faults: gen.Truth()}
+	if o.logs {
+		full.Logs = logMeter.LogCounts()
+	}
 	if made := gen.Stats(); made.Spans+made.RetriedSpans == rep.Spans.Sent {
 		full.Made = &madeReport{
 			Traces: made.Traces, Spans: made.Spans, Errors: made.Errors, Late: made.Late, Resumed: made.Resumed, Exceptions: made.Exceptions,
@@ -337,15 +351,35 @@ func (o *loadFlags) run(ctx context.Context, stdout, stderr io.Writer) (err erro
 }
 
 // open returns the senders: one for each connection, or one that writes to --out.
-func (o *loadFlags) open(ctx context.Context, m *drive.Meter) ([]drive.Sender, error) {
+func (o *loadFlags) open(ctx context.Context, m, logMeter *drive.Meter) ([]drive.Sender, error) {
 	if o.out == "" {
-		return drive.Open(ctx, &o.target, m, o.connections, o.replay)
+		senders, err := drive.Open(ctx, &o.target, m, o.connections, o.replay)
+		if err == nil && o.logs {
+			err = o.addLogs(senders, logMeter)
+		}
+		return senders, err
 	}
 	f, err := os.Create(o.out)
 	if err != nil {
 		return nil, fmt.Errorf("--out: %w", err)
 	}
 	return []drive.Sender{drive.NewFileSender(f, m)}, nil
+}
+
+// addLogs has each sender send log records too. Unless --logs is given, it turns them off if their URL is not known.
+func (o *loadFlags) addLogs(senders []drive.Sender, m *drive.Meter) error {
+	for i := range senders {
+		both, err := drive.WithLogs(senders[i], o.target, m)
+		if errors.Is(err, drive.ErrNoLogsURL) && !o.given("logs") {
+			o.logs = false
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("--logs: %w", err)
+		}
+		senders[i] = both
+	}
+	return nil
 }
 
 func (o *loadFlags) mode() string {
@@ -372,6 +406,8 @@ type loadReport struct {
 	Faults []loadgen.Truth `json:"faults,omitempty"`
 	// Sampling is omitted without --sample.
 	Sampling *samplingReport `json:"sampling,omitempty"`
+	// Logs is omitted without --logs.
+	Logs *drive.LogCounts `json:"logs,omitempty"`
 }
 
 type madeReport struct {
@@ -417,6 +453,12 @@ func (r *loadReport) print(w io.Writer, form string) error {
 		}
 	}
 	fmt.Fprintf(&b, "\naccepted   %d spans; %d rejected, %d given up; %d attempts refused\n", r.Spans.Acked, r.Spans.Rejected, r.Spans.GivenUp, r.Refused)
+	if l := r.Logs; l != nil {
+		fmt.Fprintf(&b, "logs       %d records accepted; %d rejected, %d dropped\n", l.Acked, l.Rejected, l.Dropped)
+		if l.LastError != "" {
+			fmt.Fprintf(&b, "           %s\n", l.LastError)
+		}
+	}
 	fmt.Fprintf(&b, "took       %.2f s: %.0f spans/s\n", r.Seconds, r.SpansPerSecond)
 	fmt.Fprintf(&b, "ack ms     p50 %.2f, p90 %.2f, p99 %.2f, max %.2f\n", r.AckMS.P50, r.AckMS.P90, r.AckMS.P99, r.AckMS.Max)
 	fmt.Fprintf(&b, "load's CPU %.2f s, of which %.2f s to make the requests\n", r.CPU.Process, r.CPU.Generator)
