@@ -185,6 +185,7 @@ func testLoggedOracle(t *testing.T, l *fixture) {
 		"small pages": {t.Context(), func(f *finder) { f.MaxTraces = 17 }, every},
 		"shards":      {t.Context(), func(f *finder) { f.q = call.Methods{Runner: inShards(l.Querier)} }, every},
 		"service":     {t.Context(), func(f *finder) { f.Service = "pay" }, func(m *modelSpan) bool { return m.service == "pay" }},
+		"condition":   {t.Context(), func(f *finder) { f.Where = `resource.service.name = "cart"` }, func(m *modelSpan) bool { return m.service == "cart" }},
 		"environment": {inTest, func(f *finder) { f.q = frontend.InEnvironment(call.To(l.Querier)) }, func(m *modelSpan) bool { return m.environment == "test" }},
 	} {
 		l.compareWithModel(name, l.find(c.ctx, c.change), expectedErrors(all, c.counts))

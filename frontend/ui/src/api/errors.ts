@@ -49,12 +49,16 @@ export interface ErrorGroup {
   echoOf?: ErrorOrigin[];
   /** Present only if echoOf is an estimate from the traces of so many spans. */
   echoSample?: number;
+  /** Set if some of its spans have exceptions from log records. */
+  logged?: boolean;
   example: { trace: string; span: string; message?: string; stack?: string };
   query: string;
 }
 
 export interface ErrorGroups {
   groups: ErrorGroup[];
+  /** The exceptions that were logged in successful requests. One may have the ID of one of groups. */
+  handled?: ErrorGroup[];
   spans: number;
   start: number;
   end: number;

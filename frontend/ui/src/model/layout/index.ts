@@ -14,12 +14,15 @@ const longest = 100_000;
 /** JSON this short is read more easily in one line. */
 const shortest = 24;
 
+/** Many loggers print a stack trace into the body of a record. */
+const mayBeStack = (key: string, text: string): boolean => /stack|traceback|backtrace/i.test(key) || (key === 'log.body' && /\n[ \t]+(?:at |File ")/.test(text));
+
 /** Formats an attribute value if it is JSON, SQL or a stack trace. */
 export function layOut(key: string, text: string): LaidOut | null {
   if (text.length > longest) return null;
   const as = (language: LaidOut['language'], pieces: Piece[] | null | false): LaidOut | null => (pieces ? { language, pieces } : null);
   return as('JSON', text.length >= shortest && layOutJSON(text))
-    ?? as('stack trace', /stack|traceback|backtrace/i.test(key) && layOutStack(text))
+    ?? as('stack trace', mayBeStack(key, text) && layOutStack(text))
     ?? as('SQL', /sql|statement|^db\.query(\.text)?$/i.test(key) && layOutSQL(text));
 }
 

@@ -19,7 +19,7 @@ import { fixedRange } from '../../model/time-range';
 import { Gapped, GroupLink, GroupMessage, PartCount, StateBadge } from './parts';
 
 /** Shows one error group: its chart, versions, operations and an example. */
-export function GroupView({ group: g, all, range }: { group: ErrorGroup; all: ErrorGroups; range: ShownRange }) {
+export function GroupView({ group: g, handled, all, range }: { group: ErrorGroup; handled: boolean; all: ErrorGroups; range: ShownRange }) {
   useTitle(titleOf(g));
   const head = useRef<HTMLHeadingElement>(null);
   useEffect(() => {
@@ -38,17 +38,18 @@ export function GroupView({ group: g, all, range }: { group: ErrorGroup; all: Er
           <p class="error-message"><GroupMessage group={g} /></p>
           {causeOf(g) && <p class="error-message"><Gapped text={causeOf(g)} /></p>}
           {g.place && <p class="quiet"><code><Gapped text={placeOf(g)} /></code></p>}
+          {handled && <p class="quiet">Logged in successful requests.</p>}
         </div>
         <div class="error-actions">
-          <a class="button primary" href={rangeHref('/explore', { q: peersOf(g), diff: g.query }, searched)}>What do they have in common?</a>
-          <a class="button" href={href(`/trace/${g.example.trace}`, { span: g.example.span })}>Example trace</a>
+          {!handled && <a class="button primary" href={rangeHref('/explore', { q: peersOf(g), diff: g.query }, searched)}>What do they have in common?</a>}
+          <a class="button" href={href(`/trace/${g.example.trace}`, { span: g.example.span, ...(g.logged && { view: 'logs' }) })}>Example trace</a>
           <a class="button" href={rangeHref('/explore', { q: g.query }, searched)}>Open in Explore</a>
         </div>
       </div>
       <section class="panel error-chart">
         <div class="panel-head"><h2>{plural(g.count, 'span')}</h2><Estimated from={g.storedCount} /><p class="quiet">{historyOf(g, all)} The latest was at {clockTime(g.last)}.</p></div>
         <TimeChart label={`${each}, over time`} start={all.start} step={all.step * 1000} marks={marks} format={(n) => (Number.isInteger(n) ? groupDigits(n) : '')}
-          lines={[{ name: each, values: countedPoints(g, all), color: 'var(--error)', filled: true }]} alert={alertHref({ of: 'spans', q: g.query, name: titleOf(g) }, 'count')} />
+          lines={[{ name: each, values: countedPoints(g, all), color: 'var(--error)', filled: true }]} alert={g.logged ? undefined : alertHref({ of: 'spans', q: g.query, name: titleOf(g) }, 'count')} />
       </section>
       {details}
     </>
@@ -65,6 +66,7 @@ function Details({ group: g, all }: { group: ErrorGroup; all: ErrorGroups }) {
         <section class="panel">
           <div class="panel-head"><h2>TraceQL</h2><CopyButton text={g.query} what="the query" /></div>
           <pre class="error-text">{g.query}</pre>
+          {g.logged && <p class="error-text quiet">TraceQL does not see log records, so this also finds other spans of the same operations.</p>}
         </section>
       </div>
       <div>

@@ -13,10 +13,11 @@ import { clockTime } from '../../model/figures';
 import { plural } from '../../model/format';
 import { serviceLabel, type ServiceID } from '../../model/services';
 import { rangeWords } from '../../model/time-range';
-import { FailureRows } from './row';
+import { FailureRows, OriginRow } from './row';
 
 /** The number of rows shown initially, and added by each "Show more". */
 const batch = 30;
+const handledAtFirst = 10;
 
 export function ListHead({ all, service: id }: { all?: ErrorGroups; service: ServiceID }) {
   const service = serviceLabel(id);
@@ -25,7 +26,7 @@ export function ListHead({ all, service: id }: { all?: ErrorGroups; service: Ser
   const box = useRef<HTMLInputElement>(null);
   useShortcuts('Errors', [{ keys: ['f'], what: 'Filter the errors', run: () => box.current?.focus() }]);
   const groups = all?.groups ?? [];
-  const services = [...new Set([service, ...groups.flatMap((g) => g.services.map((s) => s.service))])].filter(Boolean).sort();
+  const services = [...new Set([service, ...[...groups, ...(all?.handled ?? [])].flatMap((g) => g.services.map((s) => s.service))])].filter(Boolean).sort();
   const choose = (name: string): void => navigate(rangeHref('/errors', { ...(name && { service: name }), ...(filter && { filter }) }), { replace: true });
   const [fresh, back] = ['new', 'returned'].map((state) => groups.filter((g) => g.state === state).length);
   return (
@@ -66,12 +67,7 @@ export function GroupList({ all, service, range }: { all: ErrorGroups; service: 
   return (
     <section class="panel">
       <table class="figures errors-list">
-        <thead>
-          <tr>
-            <th scope="col">Error</th><th scope="col" class="wide errors-where">Services and versions</th><th scope="col" class="wide errors-line">Over time</th>
-            <th scope="col" class="number errors-count">Spans</th><th scope="col" class="number wide errors-since">Since</th><th scope="col" class="number wide errors-last">Last</th>
-          </tr>
-        </thead>
+        <Columns since="Since" />
         <tbody aria-busy={drawn !== rows}>{drawn}</tbody>
       </table>
       <div class="errors-foot">
@@ -85,6 +81,38 @@ export function GroupList({ all, service, range }: { all: ErrorGroups; service: 
           {all.untraced && ` Too few traces were read to tell whether ${plural(all.untraced, 'group')} could be folded.`}
         </p>
       </div>
+    </section>
+  );
+}
+
+function Columns({ since }: { since: string }) {
+  return (
+    <thead>
+      <tr>
+        <th scope="col">Error</th><th scope="col" class="wide errors-where">Services and versions</th><th scope="col" class="wide errors-line">Over time</th>
+        <th scope="col" class="number errors-count">Spans</th><th scope="col" class="number wide errors-since">{since}</th><th scope="col" class="number wide errors-last">Last</th>
+      </tr>
+    </thead>
+  );
+}
+
+/** Lists the exceptions that were logged in successful requests. */
+export function HandledList({ all, range }: { all: ErrorGroups; range: ShownRange }) {
+  const filter = useLocation().query.get('filter') ?? '';
+  const marks = useDeployments(range);
+  const [shown, setShown] = useState(handledAtFirst);
+  const groups = (all.handled ?? []).filter((g) => fits(g, filter));
+  if (groups.length === 0) return null;
+  return (
+    <section class="panel" aria-labelledby="errors-handled">
+      <div class="panel-head"><h2 id="errors-handled">Logged in successful requests</h2><p class="quiet">These are in no total, because the service coped with them.</p></div>
+      <table class="figures errors-list">
+        <Columns since="First" />
+        <tbody>
+          {groups.slice(0, shown).map((g) => <OriginRow key={g.id} failure={{ group: g, count: g.count, echoes: [], elsewhere: [] }} all={all} marks={marks} handled />)}
+        </tbody>
+      </table>
+      {groups.length > shown && <div class="errors-foot"><button type="button" class="button" onClick={() => setShown(shown + batch)}>Show more of {groups.length}</button></div>}
     </section>
   );
 }

@@ -6,9 +6,9 @@ import { gap, titleOf } from '../../model/error-groups';
 import { groupDigits, plural } from '../../model/format';
 
 /** Returns this page's URL for another group, or for the list, with the same service and filter. */
-export function groupHref(group: string): string {
+export function groupHref(group: string, handled = false): string {
   const { query } = currentLocation();
-  const all = { service: query.get('service'), filter: query.get('filter'), group };
+  const all = { service: query.get('service'), filter: query.get('filter'), group, handled: handled ? 'true' : '' };
   const serviceNamespace = query.get('serviceNamespace');
   const given = Object.entries(all).filter((e): e is [string, string] => Boolean(e[1]));
   return rangeHref('/errors', { ...Object.fromEntries(given), ...(serviceNamespace !== null && { serviceNamespace }) });
@@ -26,9 +26,9 @@ export function GroupMessage({ group: g }: { group: ErrorGroup }) {
   return <><span class="error-peer"><span class="quiet">calling</span> <Gapped text={g.peer} /></span> {g.message && <Gapped text={g.message} />}</>;
 }
 
-export function GroupLink({ group: g }: { group: ErrorGroup }) {
+export function GroupLink({ group: g, handled }: { group: ErrorGroup; handled?: boolean }) {
   return (
-    <a class="errors-what" href={groupHref(g.id)}>
+    <a class="errors-what" href={groupHref(g.id, handled)}>
       <StateBadge state={g.state} /> <strong><Gapped text={titleOf(g)} /></strong> <GroupMessage group={g} />
     </a>
   );

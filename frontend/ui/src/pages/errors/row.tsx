@@ -37,7 +37,7 @@ export function FailureRows({ failure, all, marks }: { failure: Failure; all: Er
   );
 }
 
-function OriginRow({ failure, all, marks }: { failure: Failure; all: ErrorGroups; marks: readonly Deployment[] }) {
+export function OriginRow({ failure, all, marks, handled }: { failure: Failure; all: ErrorGroups; marks: readonly Deployment[]; handled?: boolean }) {
   const g = failure.group;
   const main = g.services[0].service;
   const versions = g.versions.filter((v) => v.service === main);
@@ -46,11 +46,12 @@ function OriginRow({ failure, all, marks }: { failure: Failure; all: ErrorGroups
   return (
     <tr class="errors-origin">
       <th scope="row">
-        <GroupLink group={g} />
+        <GroupLink group={g} handled={handled} />
         {causeOf(g) && <div class="errors-what"><Gapped text={causeOf(g)} /></div>}
         <div class="errors-below">
           <bdi class="narrow">{main}{more(g.services, 1)} · </bdi>
           {g.place ? <code><Gapped text={placeOf(g)} /></code> : <bdi>{g.operations[0]?.name}{more(g.operations, 1)}</bdi>}
+          {g.logged && !handled && ' · logged'}
           {failure.count < g.count && <> · {plural(g.count, 'span')} with those that are echoes</>}
           {elsewhere && <> · <a href={rangeHref('/errors', { group: elsewhere.group })}>{groupDigits(elsewhere.count)} arose in <bdi>{elsewhere.service}</bdi></a></>}
         </div>

@@ -1,12 +1,14 @@
 import { readFolds, writeFolds } from '../../model/folds';
+import { severities, type Severity } from '../../model/records';
 import type { Trace } from '../../model/trace';
 import { clampWindow, isWhole, type Window } from './timeline/window';
 
 // The first entry of each list is the default when the URL omits the parameter.
-export const views = ['timeline', 'flame', 'table', 'json', 'related', 'conversation'] as const;
+export const views = ['timeline', 'flame', 'table', 'json', 'related', 'conversation', 'logs'] as const;
 export const groupings = ['operation', 'service', 'span'] as const;
 export const forms = ['otlp', 'jaeger'] as const;
 export const reaches = ['hour', 'day', 'week'] as const;
+const severityNames = Object.keys(severities) as Severity[];
 
 /** The view state of the trace page. Spans are indexes into the Trace, and -1 means none. */
 export interface Shown {
@@ -32,6 +34,9 @@ export interface Shown {
   form: (typeof forms)[number];
   /** How far before and after the trace to search for traces that link to it. */
   reach: (typeof reaches)[number];
+  /** What the Logs tab is filtered by, and the lowest severity that it shows. */
+  logFilter: string;
+  severity: Severity;
 }
 
 /** Updates part of the view state. */
@@ -63,6 +68,8 @@ export function readShown(t: Trace, q: URLSearchParams): Shown {
     focus: span('focus'),
     form: oneOf('form', forms),
     reach: oneOf('reach', reaches),
+    logFilter: text('logs'),
+    severity: oneOf('severity', severityNames),
   };
 }
 
@@ -91,5 +98,7 @@ export function writeShown(t: Trace, s: Shown): Record<string, string> {
     focus: id(s.focus),
     form: unless(forms, s.form),
     reach: unless(reaches, s.reach),
+    logs: s.logFilter,
+    severity: unless(severityNames, s.severity),
   };
 }

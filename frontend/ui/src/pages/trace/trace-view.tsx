@@ -9,7 +9,9 @@ import { Tabs, type Tab } from '../../components/tabs';
 import { useRemembered } from '../../components/use-remembered';
 import { useTitle } from '../../components/use-title';
 import { alignClocks, wrongClocks } from '../../model/clocks';
+import { groupDigits } from '../../model/format';
 import type { LinkPatterns } from '../../model/link-patterns';
+import { countRecords } from '../../model/records';
 import { matchingRows, reveal, visibleSpans } from '../../model/rows';
 import { mainRoot, nameOf, serviceOf } from '../../model/trace';
 import type { Shown } from './address';
@@ -18,6 +20,7 @@ import { DetailPanel } from './detail/panel';
 import { FindBar } from './find-bar';
 import { FlameGraph } from './flame/flame-graph';
 import { JSONView } from './json/json-view';
+import { LogsView } from './logs/logs-view';
 import { ConversationView, useModels } from './models';
 import { RelatedView } from './related/related-view';
 import type { Source } from './source';
@@ -48,6 +51,9 @@ export function TraceView({ source }: { source: Source }) {
   const models = useModels(source, sent.t);
   const analysis = useMemo(() => (models.notes ? { ...timed, notes: models.notes } : timed), [timed, models.notes]);
   const tabs = allTabs.filter((tab) => tab.id !== 'conversation' || models.present);
+  const records = useMemo(() => countRecords(sent.t), [sent]);
+  const hasLogs = records > 0 || !source.file; // without records, the tab says how to get them
+  if (hasLogs) tabs.push({ id: 'logs', label: records > 0 ? `Logs (${groupDigits(records)})` : 'Logs' });
   const { t } = analysis;
   useDistinctColors(t.services);
   const { shown, show, noteTop, write, visit } = useShown(t);
@@ -107,6 +113,7 @@ export function TraceView({ source }: { source: Source }) {
     { keys: ['Shift+N'], what: 'Previous match', run: () => step(-1) },
     { keys: ['1', '2', '3', '4', '5'], what: 'Timeline, flame graph, table, JSON, related traces', run: (key) => setView(tabs[Number(key) - 1].id) },
     ...(models.present ? [{ keys: ['6'], what: 'Conversation', run: () => setView('conversation') }] : []),
+    ...(hasLogs ? [{ keys: ['7'], what: 'Logs', run: () => setView('logs') }] : []),
     { keys: ['Escape'], what: 'Close the details', run: () => show({ open: false }) },
   ]);
 
@@ -142,6 +149,7 @@ export function TraceView({ source }: { source: Source }) {
           {view === 'json' && <JSONView source={source} form={shown.form} onForm={(form) => show({ form })} />}
           {view === 'related' && <RelatedView source={source} t={t} reach={shown.reach} onReach={(reach) => show({ reach })} onSpan={details} />}
           {view === 'conversation' && <ConversationView models={models} t={t} onSpan={details} />}
+          {view === 'logs' && <LogsView source={source} t={t} filter={shown.logFilter} severity={shown.severity} show={show} onSpan={details} />}
         </div>
         {open && <Splitter label="Width of the details" side="right" value={panelWidth} min={300} max={900} onChange={setPanelWidth} />}
         {panel}

@@ -23,8 +23,9 @@ export const SpanContext = createContext<{
 /** The number of attributes shown initially. */
 const shownAtFirst = 60;
 
-/** Attributes with their types. Each can be copied, and searched for in all traces. */
-export function Attributes({ list, scope }: { list: OTLPKeyValue[]; scope: Scope }) {
+/** Attributes with their types. Each can be copied, and searched for in all traces. Those of log
+ * records have no scope, because no search sees them. */
+export function Attributes({ list, scope }: { list: OTLPKeyValue[]; scope?: Scope }) {
   const [all, setAll] = useState(false);
   const links = useContext(SpanContext).links(list);
   const sorted = sortedByKey(list);
@@ -39,10 +40,11 @@ export function Attributes({ list, scope }: { list: OTLPKeyValue[]; scope: Scope
   );
 }
 
-function Attribute({ a, scope, links }: { a: OTLPKeyValue; scope: Scope; links: PatternLink[] }) {
+function Attribute({ a, scope, links }: { a: OTLPKeyValue; scope?: Scope; links: PatternLink[] }) {
   const text = a.value?.stringValue;
   const laid = useMemo(() => (text ? layOut(a.key, text) : null), [a]);
-  const query = exploreQuery(scope, a, useContext(SpanContext).at, Date.now());
+  const { at } = useContext(SpanContext);
+  const query = scope && exploreQuery(scope, a, at, Date.now());
   const label = `Search for traces with this ${a.key}`;
   return (
     <div class={laid || isLong(a.value) ? 'long' : ''}>

@@ -1,4 +1,5 @@
 import type { ComponentChildren } from 'preact';
+import { useMemo } from 'preact/hooks';
 import type { OTLPKeyValue } from '../../../api/otlp';
 import { href } from '../../../app/router';
 import { CopyButton } from '../../../components/copy-button';
@@ -8,16 +9,18 @@ import { ServiceName } from '../../../components/service-name';
 import type { Clock } from '../../../model/clocks';
 import { patternLinks, type LinkPattern } from '../../../model/link-patterns';
 import { formatDuration, formatExact, formatShare, formatTimeExact, groupDigits, plural } from '../../../model/format';
+import { isRecord, recordsOfSpan, searchedText } from '../../../model/records';
 import { durationOf, kindOf, nameOf, serviceOf } from '../../../model/trace';
 import { namespaces } from '../../../app/login';
 import { isHidden, namespaceWords } from '../../../model/hidden';
 import type { Analysis } from '../analysis';
 import { shiftWords } from '../clock-note';
+import { RecordList } from '../logs/record-list';
 import { OutsideLinks } from '../outside-links';
 import type { Source } from '../source';
 import { Attributes, SpanContext } from './attributes';
 import { Events } from './events';
-import { filtered, filteredWithin } from './filter';
+import { filtered, filteredWithin, fits } from './filter';
 import { Links } from './links';
 import { Section } from './section';
 
@@ -52,7 +55,10 @@ export function DetailPanel({ source, analysis, span: i, width, patterns, clock,
   const links = (near: OTLPKeyValue[]) => patternLinks(patterns, t, i, near, clock?.shift);
   const attributes = [s, resource, scope, ...(s.events ?? []), ...(s.links ?? [])].reduce((n, x) => n + (x.attributes?.length ?? 0), 0);
   const [ofSpan, ofResource, ofScope] = [s, resource, scope].map((x) => filtered(x.attributes, filter));
-  const events = filteredWithin(s.events, filter);
+  const ownEvents = s.events?.filter((e) => !isRecord(e));
+  const events = filteredWithin(ownEvents, filter);
+  const allRecords = useMemo(() => recordsOfSpan(t, i), [t, i]);
+  const records = filter.trim() ? allRecords.filter((r) => fits(searchedText(t, r), filter)) : allRecords;
   const spanLinks = filteredWithin(s.links, filter);
   return (
     <aside class="detail" style={{ width: `${width}px` }} aria-label="Span details">
@@ -110,13 +116,18 @@ export function DetailPanel({ source, analysis, span: i, width, patterns, clock,
               <Section title="Attributes" count={ofSpan.length} of={s.attributes?.length}>
                 <Attributes list={ofSpan} scope="span" />
               </Section>
-              <Section title="Events" count={events.length} of={s.events?.length}>
+              <Section title="Events" count={events.length} of={ownEvents?.length}>
                 <Events list={events} traceStart={t.start} spanStart={start} />
               </Section>
               <Section title="Links" count={spanLinks.length} of={s.links?.length}>
                 <Links list={spanLinks} source={source} trace={t} onSpan={onSpan} />
               </Section>
             </>
+          )}
+          {allRecords.length > 0 && (
+            <Section title="Logs" count={records.length} of={allRecords.length}>
+              <RecordList t={t} list={records} since={start} />
+            </Section>
           )}
           <Section title="Resource" count={ofResource.length} of={resource.attributes.length}>
             <Attributes list={ofResource} scope="resource" />

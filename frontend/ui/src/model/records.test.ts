@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { OTLPEvent, OTLPValue } from '../api/otlp';
+import { countRecords, recordsOf, severityOf } from './records';
+import { testTraces } from './testing';
+import { buildTrace } from './trace';
+
+function record(at: number, kind: string, name: string, more: Record<string, string | OTLPValue>): OTLPEvent {
+  const attributes = Object.entries({ 'clew.log': kind, ...more }).map(([key, v]) => ({ key, value: typeof v === 'string' ? { stringValue: v } : v }));
+  return { timeUnixNano: String(at), name, attributes };
+}
+
+test('records are listed by time, each with one line and a level', () => {
+  const t = buildTrace(testTraces([['root', '', 0, 100], ['child', 'root', 1, 50]]));
+  const said = { kvlistValue: { values: [{ key: 'content', value: { stringValue: 'Hi' } }] } };
+  t.spans[0].events = [
+    { name: 'own', timeUnixNano: '1' },
+    record(5, 'log', 'log', { 'log.body': 'x'.repeat(400), 'log.severity_number': { intValue: '16' }, 'clew.log.span_id': '' }),
+    record(9, 'exception', 'exception', { 'log.body': 'gone', 'exception.type': 'E', 'exception.message': 'gone' }),
+  ];
+  t.spans[1].events = [
+    record(2, 'message', 'gen_ai.user.message', { 'log.body': said, 'log.severity_text': 'chat' }),
+    record(2, 'log', 'log', { 'log.body': { kvlistValue: { values: [{ key: 'n', value: { intValue: '1' } }] } }, 'log.severity_number': { intValue: '21' } }),
+  ];
+  assert.equal(countRecords(t), 4);
+  assert.deepEqual(recordsOf(t).map((r) => [r.span, r.stray, r.level, severityOf(r), r.summary]), [
+    [1, false, 'chat', 0, 'gen_ai.user.message · Hi'],
+    [1, false, 'FATAL', 21, '{"n": 1}'],
+    [0, true, 'WARN', 16, `${'x'.repeat(300)}…`],
+    [0, false, '', 17, 'E: gone'],
+  ]);
+});

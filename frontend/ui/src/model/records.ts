@@ -1,0 +1,85 @@
+// The server attaches log records to their spans as events. See docs/logs.md for the attributes.
+import type { OTLPEvent, OTLPKeyValue, OTLPValue } from '../api/otlp';
+import { nameOf, serviceOf, type Trace } from './trace';
+import { textOf } from './values';
+
+export interface LogRecord {
+  /** The span that shows it. */
+  span: number;
+  /** Whether that is only the root, because the record's own span is missing. */
+  stray: boolean;
+  service: string;
+  /** Nanoseconds since 1970. */
+  time: bigint;
+  /** OTLP's severity number, or 0, and its name. */
+  severity: number;
+  level: string;
+  /** One line that says what it is about. */
+  summary: string;
+  isException: boolean;
+  /** Its body and attributes, without those that the fields above show. */
+  details: OTLPKeyValue[];
+  dropped: number;
+}
+
+/** The choices of the filter, each with its lowest severity number. */
+export const severities = { all: 0, info: 9, warn: 13, error: 17 } as const;
+export type Severity = keyof typeof severities;
+
+const levels = ['TRACE', 'DEBUG', 'INFO', 'WARN', 'ERROR', 'FATAL'];
+const ownKeys = new Set(['clew.log', 'clew.log.service', 'log.severity_number', 'log.severity_text']);
+
+/** A summary has at most so many characters. */
+const longest = 300;
+
+const valueIn = (list: OTLPKeyValue[] | undefined, key: string): OTLPValue | undefined => list?.find((a) => a.key === key)?.value;
+
+export const isRecord = (e: OTLPEvent): boolean => valueIn(e.attributes, 'clew.log') !== undefined;
+
+/** Returns the text of a body. A structured one often has it in a field. */
+function bodyText(body: OTLPValue | undefined): string {
+  const fields = body?.kvlistValue?.values;
+  const named = ['message', 'msg', 'content'].map((key) => valueIn(fields, key)).find((v) => v !== undefined);
+  return named ? bodyText(named) : textOf(body);
+}
+
+function summaryOf(e: OTLPEvent, kind: string): string {
+  const text = (key: string): string => textOf(valueIn(e.attributes, key));
+  const body = bodyText(valueIn(e.attributes, 'log.body'));
+  const name = kind === 'event' || kind === 'message' ? e.name : '';
+  const exception = [text('exception.type'), text('exception.message')].filter(Boolean).join(': ');
+  const all = [name, exception.includes(body) ? '' : body, exception].filter(Boolean).join(' · ');
+  return all.length > longest ? `${all.slice(0, longest)}…` : all;
+}
+
+function recordOf(t: Trace, span: number, e: OTLPEvent): LogRecord {
+  const text = (key: string): string => textOf(valueIn(e.attributes, key));
+  const severity = Number(text('log.severity_number')) || 0;
+  return {
+    span,
+    stray: valueIn(e.attributes, 'clew.log.span_id') !== undefined,
+    service: text('clew.log.service') || serviceOf(t, span),
+    time: BigInt(e.timeUnixNano ?? 0),
+    severity,
+    level: levels[Math.ceil(severity / 4) - 1] ?? text('log.severity_text'),
+    summary: summaryOf(e, text('clew.log')),
+    isException: text('clew.log') === 'exception',
+    details: (e.attributes ?? []).filter((a) => !ownKeys.has(a.key)),
+    dropped: e.droppedAttributesCount ?? 0,
+  };
+}
+
+/** Returns the records that one span shows, oldest first, as the server sends them. */
+export const recordsOfSpan = (t: Trace, span: number): LogRecord[] => (t.spans[span].events ?? []).filter(isRecord).map((e) => recordOf(t, span, e));
+
+/** Returns all records, oldest first. Those of one span and time keep their order. */
+export const recordsOf = (t: Trace): LogRecord[] => t.spans.flatMap((_, i) => recordsOfSpan(t, i)).sort((a, b) => Number(a.time - b.time));
+
+export const countRecords = (t: Trace): number => t.spans.reduce((n, s) => n + (s.events?.filter(isRecord).length ?? 0), 0);
+
+/** Returns the text that a filter looks at. */
+export const searchedText = (t: Trace, r: LogRecord): string =>
+  [r.level, r.service, r.stray ? '' : nameOf(t, r.span), r.summary, ...r.details.map((a) => `${a.key}=${textOf(a.value)}`)].join('\n');
+
+/** An exception without a severity counts as an error. */
+export const severityOf = (r: LogRecord): number => r.severity || (r.isException ? severities.error : 0);
