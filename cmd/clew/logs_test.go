@@ -199,6 +199,7 @@ func (c logsClient) mcpTrace(id string) string {
 
 func TestLogRecordsAreReadable(t *testing.T) {
 	cfg := testConfig(t)
+	cfg.Frontend.MCP = true
 	cfg.Multitenancy, cfg.SelfTracing.Enabled = true, false
 	runFor(t, cfg, func(addr map[string]string) {
 		c := logsClient{t, addr, time.Now().UnixNano()}
