@@ -57,6 +57,8 @@ func TestLogRecords(t *testing.T) {
 						t.Errorf("%s: records %q, want %q", where, got, records)
 					}
 				}
+				expectTexts(t, from, "/api/clew/llm?trace="+node.String(), "Is the blue kettle in stock?", "Two are left.")
+				expectTexts(t, from, "/api/clew/errors", "RangeError", "card declined")
 			}
 			check("live")
 			for _, p := range all {
@@ -106,6 +108,16 @@ func recordsOf(t *testing.T, p *harness.Process, id trace.ID) (records []string)
 	}
 	slices.Sort(records)
 	return records
+}
+
+func expectTexts(t *testing.T, p *harness.Process, path string, texts ...string) {
+	t.Helper()
+	code, body := harness.Get(t, "http://"+p.Jaeger+path)
+	for _, text := range texts {
+		if code != http.StatusOK || !strings.Contains(string(body), text) {
+			t.Errorf("%s lacks %q: %d %.3000s", path, text, code, body)
+		}
+	}
 }
 
 // sendFromNode runs testdata/shop.js against a stand-in for a language model.
