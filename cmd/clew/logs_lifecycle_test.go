@@ -179,6 +179,20 @@ func TestLogRecordsAreCopiedAndArchived(t *testing.T) {
 			usage := c.call(http.MethodGet, "archived", "/api/clew/usage", "")
 			return strings.Contains(usage, `"blocks":{"count":0`) && !strings.Contains(usage, "logRecords")
 		})
+	})
+	onlyArchive := recordsConfig(t)
+	runFor(t, onlyArchive, func(addr map[string]string) {
+		logsClient{t, addr, at}.span("other")
+		flushAll(t, addr)
+	})
+	if out, err := clew(t, "store", "copy", "--merge", "--from-data-dir", merged.DataDir, "--data-dir", onlyArchive.DataDir); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	runFor(t, onlyArchive, func(addr map[string]string) {
+		logsClient{T: t, addr: addr}.shows("archived", map[string]int{"body-a": 1})
+	})
+	runFor(t, merged, func(addr map[string]string) {
+		c := logsClient{T: t, addr: addr}
 		c.shows("archived", map[string]int{"body-a": 1})
 		c.expect("archived", "bank", "ports.tempo", loggedPath, http.StatusOK, map[string]int{"body-": 0, "clew.log": 0})
 		c.call(http.MethodDelete, "archived", "/api/clew/archive/"+loggedTrace, "")
