@@ -7,7 +7,7 @@ type Findings struct {
 	// Retention is how long a finding is kept after it has ended. 0 keeps none, and without notify none are
 	// computed in the background.
 	Retention time.Duration `yaml:"retention" min:"0s" max:"9600h" months:"true"`
-	// Notify sends findings to the Alertmanagers in ruler.alertmanager.urls.
+	// Notify sends findings to the receivers in ruler.receivers_file and to ruler.alertmanager.urls.
 	Notify bool `yaml:"notify"`
 	// MinSeverity is the lowest severity that is sent.
 	MinSeverity string `yaml:"min_severity" oneof:"minor major critical"`
