@@ -16,7 +16,7 @@ func (fl *fleet) anchor(episodes []*episode) []*episode {
 		}
 		to := fl.anchorOf(e, episodes)
 		switch {
-		case to == nil || to != e && to.root() == e:
+		case to == nil || to != e && to.root() == e || fl.dropPast(e, to, episodes):
 			e.verdict = nil
 			continue
 		case to != e:
@@ -37,6 +37,32 @@ func (fl *fleet) anchor(episodes []*episode) []*episode {
 		}
 	}
 	return episodes
+}
+
+// dropPast cuts off the part of an ongoing episode that its anchor explains, if the anchor's subject has recovered
+// since. The episode then goes on for another reason, and must not keep the first incident alive. It reports
+// whether it has cut.
+func (fl *fleet) dropPast(e, anchor *episode, all []*episode) bool {
+	rest := *e
+	for _, o := range all {
+		if o.subject == anchor.subject && o.what() == anchor.what() && !o.ongoing && o.overlaps(e) {
+			rest.from = max(rest.from, o.to)
+		}
+	}
+	if !e.ongoing || rest.from == e.from || e.to <= rest.from+maxGapSteps {
+		return false
+	}
+	since := fl.episodeLike(&rest, anchor.subject)
+	if since != nil && since.evidence >= hint.evidence && matters(since.test, &since.usual, &since.during) {
+		return false
+	}
+	steps := fl.line.tallies(nil, e.points)
+	for steps[rest.from].bad[e.test] == 0 && rest.from < e.to-1 {
+		rest.from++
+	}
+	e.from, e.during = rest.from, sum(steps[rest.from:e.to])
+	e.elsewhere = 0
+	return true
 }
 
 // caller returns the span that made the call of which s is a part, before any proxies.

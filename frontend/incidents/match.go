@@ -143,8 +143,9 @@ func (r *record) isOutdoneBy(f *findings.Finding) bool {
 
 // returnsAs reports whether a finding is the problem of an incident that has ended, but is not resolved yet. After
 // a shorter pause the detection itself continues a finding, unless it has become sharply worse.
-func (r *record) returnsAs(f *findings.Finding) bool {
+func (r *record) returnsAs(f *findings.Finding, within time.Duration) bool {
 	old := r.Finding
+	pause := time.UnixMilli(f.Since).Sub(time.UnixMilli(old.Until))
 	return r.isOpen() && old.Until != 0 && f.ID == old.ID && f.Environment == old.Environment &&
-		f.Since-old.Until >= settlesAfter.Milliseconds() && rankOf(f.Severity) <= rankOf(old.Severity)
+		pause >= settlesAfter && pause <= within && rankOf(f.Severity) <= rankOf(old.Severity)
 }

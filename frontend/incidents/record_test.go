@@ -168,6 +168,14 @@ func TestNoIncidentTakesOverAnother(t *testing.T) {
 		s.send(traffic{to: 75, faults: faults})
 		for m := 24.0; m <= 75; m += 2 {
 			s.roundAt(m)
+			for _, r := range s.stored().Incidents {
+				explains := func(of fault) bool {
+					return blamed(r.Finding) == of.place && minuteOf(r.Finding.Since) > of.from-2 && (r.Finding.Until != 0 || m < of.to+3)
+				}
+				if !slices.ContainsFunc(faults, explains) {
+					t.Fatalf("at minute %g: %s, for %+v", m, outline([]*findings.Finding{r.Finding}), faults)
+				}
+			}
 		}
 		past := s.history(Query{})
 		if len(past) != len(faults) {

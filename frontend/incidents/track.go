@@ -43,7 +43,7 @@ func (s *state) track(o *observation, resolveAfter time.Duration) {
 		r.follow(f, o)
 	}
 	for _, f := range others {
-		r := s.find(func(r *record) bool { return r.returnsAs(f) })
+		r := s.find(func(r *record) bool { return r.returnsAs(f, resolveAfter) })
 		switch {
 		case r != nil:
 			s.keepSpell(r)
