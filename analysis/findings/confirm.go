@@ -20,9 +20,13 @@ const (
 var suspicion = threshold{evidence: 4, bad: 4}
 
 // suspects returns the ongoing episodes of a subject that are large, but not significant. d must have just looked
-// for its Slow episodes, and found none that lasts.
-func (d *detector) suspects(s *subject, steps []tally) []*episode {
-	return slices.DeleteFunc(d.part(s, steps, max(len(steps)-suspectSteps, 0), suspicion), func(e *episode) bool {
+// for its Slow episodes, and found only some that have ended. A suspect begins after those.
+func (d *detector) suspects(s *subject, steps []tally, ended []*episode) []*episode {
+	after := max(len(steps)-suspectSteps, 0)
+	for _, e := range ended {
+		after = max(after, e.to)
+	}
+	return slices.DeleteFunc(d.part(s, steps, after, suspicion), func(e *episode) bool {
 		before, now := slowCalls(e.test, &e.usual, &e.during)
 		e.suspect = true
 		return !e.ongoing || now-before < suspectDelay

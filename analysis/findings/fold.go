@@ -90,10 +90,8 @@ func (e *episode) root() *episode {
 	return e
 }
 
-// relevant returns the episodes that overlap the requested time range, strongest evidence first. cut reports that
-// some were dropped because there were too many.
+// relevant sorts episodes, strongest evidence first. cut reports that some were dropped because there were too many.
 func (fl *fleet) relevant(episodes []*episode) (_ []*episode, cut bool) {
-	episodes = slices.DeleteFunc(episodes, func(e *episode) bool { return e.to <= fl.line.asked && !e.ongoing })
 	slices.SortStableFunc(episodes, func(a, b *episode) int { return cmp.Compare(b.evidence, a.evidence) })
 	return episodes[:min(len(episodes), maxEpisodes)], len(episodes) > maxEpisodes
 }

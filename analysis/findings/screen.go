@@ -223,7 +223,7 @@ func (f *finder) screenGap(ctx context.Context, gap window) (leads []*group) {
 			giveUp(to, err)
 			break
 		}
-		leads = append(leads, f.leadsOf(ctx, fl, episodes)...)
+		leads = append(leads, f.leadsOf(ctx, fl, slices.DeleteFunc(episodes, fl.isBefore))...)
 	}
 	return leads
 }

@@ -477,7 +477,7 @@ func (fl *fleet) episodes(ctx context.Context) (all []*episode, err error) {
 		if s.role == answered || s.dependency.Name == "" || s.dependency.Kind != rollups.Service {
 			slow := withCreep(d.whole(s, Slow, steps, least), fl.creep(s, steps, least))
 			if s.dependency.Name == "" && fl.line.step == 1 && (len(slow) == 0 || !slow[len(slow)-1].ongoing) {
-				slow = append(slow, d.suspects(s, steps)...)
+				slow = append(slow, d.suspects(s, steps, slow)...)
 			}
 			all = append(all, slices.DeleteFunc(slow, func(e *episode) bool { return s.role == answered && !e.setWait() })...)
 		}

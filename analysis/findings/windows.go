@@ -186,6 +186,9 @@ func (f *finder) endOf(ctx context.Context, g *group) *group {
 	return nil
 }
 
+// isBefore reports whether an episode has ended before the steps to analyze.
+func (fl *fleet) isBefore(e *episode) bool { return e.to <= fl.line.asked && !e.ongoing }
+
 // leadsOf folds episodes without reading traces.
 func (f *finder) leadsOf(ctx context.Context, fl *fleet, episodes []*episode) []*group {
 	episodes, cut := fl.relevant(withFewSuspects(episodes, 0))
@@ -215,7 +218,9 @@ func (f *finder) look(ctx context.Context, w window) ([]*group, error) {
 	if err != nil {
 		return nil, err
 	}
-	episodes = slices.DeleteFunc(episodes, func(e *episode) bool { return fl.line.minute(e.start()) >= w.to })
+	// A caller's episode may last through several incidents, and the others explain the rest of it.
+	within := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return fl.isBefore(e) || fl.line.minute(e.start()) >= w.to })
+	episodes = slices.DeleteFunc(episodes, func(e *episode) bool { return !slices.ContainsFunc(within, e.overlaps) })
 	if w.rough {
 		f.looked[w] = f.leadsOf(ctx, fl, episodes)
 	} else {
@@ -253,7 +258,8 @@ func (f *finder) follow(ctx context.Context, found, leads []*group) []*group {
 		for _, g := range groups {
 			// Two windows may point to each other. The later one then stands.
 			own := f.windowOf(g)
-			if isSettled := !w.rough && (own == w || followed[own] && g.has(lead)); !isSettled {
+			isSettled := !w.rough && (own == w || followed[own] && g.has(lead))
+			if !isSettled {
 				next = append(next, g)
 			} else if !isFound(g) {
 				found = append(found, g)

@@ -60,6 +60,9 @@ func (s *shop) cardOf(found []*findings.Finding, of fault) *findings.Finding {
 	s.t.Helper()
 	cards := slices.DeleteFunc(slices.Clone(found), func(f *findings.Finding) bool { return blamed(f) != of.place })
 	if len(cards) != 1 {
+		for _, f := range cards {
+			s.t.Log(f.Summary)
+		}
 		s.t.Fatalf("at minute %g, %+v has %d cards: %s", time.Since(opening).Minutes(), of, len(cards), outline(found))
 	}
 	if f := cards[0]; f.Message != of.message || f.Example == nil || f.Harm == nil {
