@@ -52,6 +52,7 @@ func (fl *fleet) dropPast(e, anchor *episode, all []*episode) bool {
 	if !e.ongoing || rest.from == e.from || e.to <= rest.from+maxGapSteps {
 		return false
 	}
+	rest.from++ // the first step may have the last seconds of the anchor's trouble
 	since := fl.episodeLike(&rest, anchor.subject)
 	if since != nil && since.evidence >= hint.evidence && matters(since.test, &since.usual, &since.during) {
 		return false
