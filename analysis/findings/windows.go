@@ -68,7 +68,10 @@ func (f *finder) incidents(ctx context.Context) (found []*group, err error) {
 	}
 	var leads, hourly []*group
 	if last := &gaps[len(gaps)-1]; last.to >= f.to {
-		last.to = max(last.from, f.to-min(f.to, recentMinutes))
+		last.to = last.from
+		if f.to-last.from > recentMinutes+1 { // an hour that begins inside a minute touches one more
+			last.to = f.to - recentMinutes
+		}
 		fl, episodes, err := f.detectRecent(ctx, last.to)
 		if err != nil {
 			return nil, err
