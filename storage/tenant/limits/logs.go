@@ -59,8 +59,18 @@ func (r *Rules) forRecords() *Rules {
 	out := *r
 	out.drop[Event] = slices.Concat(r.drop[Event], r.drop[Span])
 	out.hash[Event] = slices.Concat(r.hash[Event], r.hash[Span])
-	if len(r.keep[Event]) > 0 {
-		out.keep[Event] = append(slices.Clone(r.keep[Event]), pattern{text: semconv.LogSeverity}, pattern{text: semconv.LogSeverityText})
+	switch {
+	case len(r.keep[Event]) > 0:
+		out.keep[Event] = slices.Concat(r.keep[Event], severity)
+	case len(r.keep[Span]) > 0:
+		out.keep[Event] = slices.Concat(r.keep[Span], severity, content)
 	}
 	return &out
 }
+
+var (
+	// severity passes every allowlist.
+	severity = patterns{{text: semconv.LogSeverity}, {text: semconv.LogSeverityText}}
+	// content passes an allowlist for spans, which has no reason to name what only records and events have.
+	content = patterns{{text: semconv.LogBody}, {text: semconv.EventName}, {text: "exception.", prefix: true}}
+)
