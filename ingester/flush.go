@@ -45,7 +45,7 @@ func (i *Ingester) openJournal(log *wal.Log) (err error) {
 }
 
 func (i *Ingester) isRecovering(id tenant.ID) bool {
-	return slices.Contains(i.recover, string(id)) || slices.Contains(i.recover, allTenants)
+	return slices.Contains(i.recover, string(id.Owner())) || slices.Contains(i.recover, allTenants)
 }
 
 // RecordFlushed adds what a manifest covers to the flush journal of the stopped ingester in dir.

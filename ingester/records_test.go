@@ -11,9 +11,33 @@ import (
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/ingester/ingestertest"
 	"github.com/clewtrace/clew/internal/vfs"
+	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
 )
+
+// TestRecoveryIncludesRecords loses a tenant's blocks of log records. No setting can name the companion.
+func TestRecoveryIncludesRecords(t *testing.T) {
+	companion := tenant.ID("a").Logs()
+	for recovered, want := range map[string]bool{"a": true, "b": false} {
+		mem, store := vfs.NewMemory(), &backendtest.Memory{}
+		in := openOn(t, mem, store)
+		must(t, newClient(in, companion).push(t, in, payload(1, 0, 5), 5))
+		must(t, in.Flush(t.Context()))
+		mem = mem.Crash(nil)
+		in.Kill()
+		restore(t, store, string(companion)+"/", nil)
+
+		cfg := smallConfig()
+		cfg.RecoverFromWAL = []string{recovered}
+		in, err := ingestertest.OpenOn(t, mem, "data", cfg, store)
+		must(t, err)
+		if got := has(t, in, companion, 1); got != want {
+			t.Errorf("tenant %s is recovered, and the records of a are back: %t", recovered, got)
+		}
+		in.Stop()
+	}
+}
 
 // TestFloodOfRecords has many companions push while no block can be written. They must be refused at their share of
 // a budget, spans must still fit, and the flood must not cut the head of the spans.

@@ -59,7 +59,8 @@ func (r *Replicator) Plan(of tenant.ID) (*Plan, error) {
 // shard is a tenant's subset of a ring view.
 type shard struct{ view, part *ring.View }
 
-// shard returns the ingesters that a tenant may use.
+// shard returns the ingesters that a tenant may use. A companion has those of its tenant, so that a flood of log
+// records reaches no further than one of spans.
 func (r *Replicator) shard(of tenant.ID) *ring.View {
 	view := r.to.view()
 	if r.cfg.IngestersPerTenant == 0 {
@@ -69,7 +70,7 @@ func (r *Replicator) shard(of tenant.ID) *ring.View {
 	defer r.mu.Unlock()
 	s := r.shards[of]
 	if s.view != view {
-		s = shard{view, view.Shard(string(of), max(r.cfg.IngestersPerTenant, r.to.replicas))}
+		s = shard{view, view.Shard(string(of.Owner()), max(r.cfg.IngestersPerTenant, r.to.replicas))}
 		r.shards[of] = s
 	}
 	return s.part

@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
+	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -71,20 +72,23 @@ func TestPlan(t *testing.T) {
 	}
 }
 
-// TestTenantsHaveTheirOwn checks that each tenant is restricted to its shard of the ingesters.
+// TestTenantsHaveTheirOwn checks that each tenant, with its log records, is restricted to its shard of the
+// ingesters.
 func TestTenantsHaveTheirOwn(t *testing.T) {
 	cfg := DefaultConfig()
 	cfg.IngestersPerTenant = 3
 	c := newCluster(t, cfg, 9, 3)
-	plan, err := c.Plan("t")
-	if err != nil {
-		t.Fatal(err)
-	}
 	used := map[portion.Identity]bool{}
-	for _, id := range randomTraces(t, 500) {
-		p := plan.Portion(plan.groupOf(id))
-		for _, o := range append(p.Owners, p.Stream.Builder) {
-			used[o] = true
+	for _, of := range []tenant.ID{"t", tenant.ID("t").Logs()} {
+		plan, err := c.Plan(of)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, id := range randomTraces(t, 500) {
+			p := plan.Portion(plan.groupOf(id))
+			for _, o := range append(p.Owners, p.Stream.Builder) {
+				used[o] = true
+			}
 		}
 	}
 	if len(used) != 3 {
