@@ -3,12 +3,15 @@ package distributor
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	collectorlogs "go.opentelemetry.io/proto/otlp/collector/logs/v1"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/clewtrace/clew/cluster/portion"
@@ -53,6 +56,10 @@ func (d *Distributor) recordsAsSpans(ctx context.Context, s *scratch, id tenant.
 	spans, dropped, err := s.records.Convert(in.OTLP, keep, uint64(time.Now().UnixNano()))
 	if err != nil {
 		return in, fmt.Errorf("%w: %w", otlpwire.ErrMalformed, err)
+	}
+	if limit := int(d.cfg.MaxRequestBytes); len(spans) > limit { // an ingester could not read such a portion from its WAL
+		return in, &httpError{http.StatusRequestEntityTooLarge, status.Newf(codes.ResourceExhausted,
+			"the log records take %d bytes as they are stored, more than %d (distributor.max_request_bytes): send smaller batches", len(spans), limit)}
 	}
 	if len(spans) > 0 && d.opts.AcceptsRecords != nil && !d.opts.AcceptsRecords() {
 		r := &portion.Refusal{Reason: reasons.OlderRelease, RetryAfter: 2 * time.Second,

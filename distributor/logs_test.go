@@ -41,6 +41,7 @@ func TestLogsOverHTTP(t *testing.T) {
 		"accepted":  {body: good, code: http.StatusOK, rejected: 1, stored: []string{"log"}},
 		"empty":     {code: http.StatusOK},
 		"truncated": {body: good[:len(good)-3], code: http.StatusBadRequest},
+		"too large": {body: bytes.Repeat(good, (1<<20)/len(good)), code: http.StatusRequestEntityTooLarge}, // only once it is converted
 		"no room":   {body: good, refusal: &portion.Refusal{Reason: reasons.TenantLiveBytes, RetryAfter: 1}, code: http.StatusTooManyRequests},
 	} {
 		t.Run(name, func(t *testing.T) {
