@@ -43,7 +43,7 @@ func (i *Ingester) Recent(ctx context.Context, ask *peer.RecentRequest) (*peer.R
 const manifestsFreshAfter = 10 * time.Second
 
 // hasHadNoRecords reports whether this ingester has no log records of a tenant that a querier could miss if it
-// knows no manifest of the companion. The WAL must have been replayed.
+// knows no block of the companion. The WAL must have been replayed.
 func (i *Ingester) hasHadNoRecords(id tenant.ID) bool {
 	return !id.IsLogs() && !i.log.HasHad(id.Logs()) && time.Since(i.spans.Opened()) > manifestsFreshAfter
 }

@@ -11,14 +11,18 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/zstd"
+	"github.com/oklog/ulid/v2"
 	"go.opentelemetry.io/collector/pdata/plog"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/engine/call"
+	"github.com/clewtrace/clew/frontend/archived"
 	"github.com/clewtrace/clew/frontend/records"
 	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/loadgen"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/archive"
+	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/record"
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -152,6 +156,16 @@ func TestTenantWithoutRecordsIsAskedOnce(t *testing.T) {
 		expect("the lookup that finds out", "a", 2, false)
 		expect("without records", "a", 1, false)
 		expect("several tenants without records", "a|b", 1, false)
+		manifests, err := manifest.Open(l.Blocks.Store(), manifest.Options{Cluster: "test"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		twin := manifest.AddTombstone{ID: ulid.Make(), Traces: []trace.ID{{1}}}
+		if _, err := manifests.AddTombstone(t.Context(), tenant.ID("a").Logs(), twin); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute) // until the querier has read that manifest
+		expect("after a deletion", "a", 1, false)
 
 		s.pushRecords(l, "a", false)
 		expect("live records", "a", 2, true)
@@ -169,6 +183,39 @@ func TestTenantWithoutRecordsIsAskedOnce(t *testing.T) {
 		l.Next = spans.From(batch)
 		l.AddBlock(tenant.ID("b").Logs(), 1000)
 		expect("records that this ingester never had", "b", 2, true)
+	})
+}
+
+// TestRecordsOnlyInTheArchive looks up an archived trace of a tenant for which queriers know no records.
+func TestRecordsOnlyInTheArchive(t *testing.T) {
+	lab.At(t, time.Date(2040, 1, 1, 0, 0, 0, 0, time.UTC), func(t *testing.T) {
+		l, s := lab.New(t), newShop(t, 1)
+		s.pushSpans(l, "a")
+		stored, _, err := new(record.Converter).Convert(s.logs[len(s.logs)-1], record.Selection{}, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		kept := archive.New(l.Blocks.Store(), archive.DefaultConfig(), func(ctx context.Context, id tenant.ID) (*manifest.State, error) {
+			return l.Blocks.View(ctx, id, 0)
+		})
+		for id, otlp := range map[tenant.ID][]byte{"a": s.spans[len(s.spans)-1], tenant.ID("a").Logs(): stored} {
+			fetch := func(context.Context) (*trace.Trace, error) { return trace.Assemble(otlp) }
+			if _, err := kept.Add(t.Context(), id, s.trace, archive.Note{At: time.Now().UnixMilli()}, fetch); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(time.Minute)
+		if _, c, err := l.Querier.Traces(t.Context(), "a", []trace.ID{s.trace}, storage.TimeRange{}); err != nil || !c.NoRecords {
+			t.Fatalf("the querier should know no records: %+v, %v", c, err)
+		}
+		withArchive := archived.New(l.Querier, archived.Options{Store: kept, Ready: func() error { return nil }})
+		found, _, err := records.Attach(withArchive, func() bool { return true }).Trace(t.Context(), "a", s.trace, storage.TimeRange{})
+		if err != nil || found == nil {
+			t.Fatal(found, err)
+		}
+		if !bytes.Contains(found.Wire(), []byte("is tried again")) {
+			t.Error("the archived records are missing")
+		}
 	})
 }
 

@@ -6,8 +6,9 @@ import (
 	"github.com/clewtrace/clew/internal/memory"
 )
 
-// NoRecords starts finding out whether the tenant has never had log records, and returns a function that waits for
-// the answer. The ingesters have already said their part, so at most the manifests of the companions are read.
+// NoRecords starts finding out whether the tenant has no log records outside the archive, and returns a function that
+// waits for the answer. The ingesters have already said their part, so at most the manifests of the companions are
+// read. A deletion gives a companion a manifest too, so only blocks count.
 func (s *Snapshot) NoRecords(ctx context.Context) (wait func() bool) {
 	if s.liveRecords || !s.Completeness.Complete() {
 		return func() bool { return false }
@@ -22,7 +23,7 @@ func (s *Snapshot) noStoredRecords(ctx context.Context) bool {
 	defer cancel()
 	for _, id := range s.Tenant.Each() {
 		state, err := s.Blocks.View(ctx, id.Logs(), 0)
-		if err != nil || state != nil && state.Version > 0 {
+		if err != nil || state != nil && len(state.Blocks) > 0 {
 			return false
 		}
 	}

@@ -148,7 +148,7 @@ func (m *tenantMerge) mergeArchive(ctx context.Context) error {
 	if len(otherReason) > 0 {
 		m.omit(Differs, "the reason for archiving %s: the destination keeps its own", some("trace", otherReason))
 	}
-	if m.id.IsLogs() && len(wanted) > 0 { // lookups skip a companion that has no manifest
+	if m.id.IsLogs() && len(wanted) > 0 { // compactors and receipts skip a companion that has no manifest
 		if _, err := m.lists.Commit(ctx, m.id); err != nil {
 			return err
 		}
