@@ -83,6 +83,9 @@ func order(t *testing.T) *trace.Trace {
 		e.SetTimestamp(epoch + pcommon.Timestamp(1+i*100_000))
 		e.Attributes().PutStr("type", []string{"Timeout", "Backoff"}[i])
 	}
+	record := s.Events().AppendEmpty() // which no filter may see
+	record.SetName("log")
+	record.Attributes().PutStr("clew.log", "log")
 	l := s.Links().AppendEmpty()
 	l.SetTraceID(pcommon.TraceID{15: 7})
 	l.SetSpanID(pcommon.SpanID{7: 8})
@@ -194,6 +197,7 @@ func TestFilters(t *testing.T) {
 			write("eq", scalar("1"), scalar("1")),
 		},
 		false: {
+			write("some", event, write("exists", attr("clew.log", "event"))),
 			write("eq", attr("code"), scalar("500", "string")),
 			write("eq", attr("size"), scalar("9", "int")),
 			write("eq", attr("both", "resource"), scalar("of the span")),

@@ -56,7 +56,7 @@ func (p exists) matches(s *span) bool { return len(p.l.values(s)) > 0 }
 func (p anyElement) matches(s *span) bool {
 	own := *s
 	if p.event {
-		for _, e := range s.Events().All() {
+		for _, e := range s.ownEvents() {
 			if own.boundEvent = &e; p.p.matches(&own) {
 				return true
 			}

@@ -8,6 +8,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage/semconv"
 )
 
 // span is a span with its scope and resource. Predicates are evaluated on it.
@@ -25,9 +26,15 @@ func (s *span) events() []ptrace.SpanEvent {
 	if s.boundEvent != nil {
 		return []ptrace.SpanEvent{*s.boundEvent}
 	}
+	return s.ownEvents()
+}
+
+func (s *span) ownEvents() []ptrace.SpanEvent {
 	var out []ptrace.SpanEvent
 	for _, e := range s.Events().All() {
-		out = append(out, e)
+		if _, isRecord := e.Attributes().Get(semconv.LogKind); !isRecord { // no search sees log records
+			out = append(out, e)
+		}
 	}
 	return out
 }
