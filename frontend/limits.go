@@ -42,7 +42,7 @@ type limitedQuerier struct {
 func (l *limitedQuerier) Run(ctx context.Context, c call.Call) (any, error) {
 	f := c.Kind.FieldsOf(c.Request)
 	if f.Start != nil {
-		if err := l.limitRange(c.Tenant, f.Start, f.End); err != nil {
+		if err := l.limitRange(c.Tenant.Owner(), f.Start, f.End, marginsOf(c)); err != nil {
 			return nil, err
 		}
 	}
@@ -55,9 +55,20 @@ func (l *limitedQuerier) Run(ctx context.Context, c call.Call) (any, error) {
 	return l.next.Run(ctx, c)
 }
 
-// limitRange refuses a time range longer than limits.query.max_range. A range without a start is cut to
-// its newest part.
-func (l *limitedQuerier) limitRange(id tenant.ID, start, end *uint64) error {
+// marginsOf returns by how much a query may exceed limits.query.max_range. A trace in the user's range may have
+// log records and further spans outside it. Only analyses can ask for those.
+func marginsOf(c call.Call) time.Duration {
+	search, isSearch := c.Request.(*traceql.SearchRequest)
+	byID := isSearch && search.Only != nil && len(search.Only.IDs) > 0
+	if byID || c.Tenant.IsLogs() {
+		return 30 * time.Minute
+	}
+	return 0
+}
+
+// limitRange refuses a time range longer than limits.query.max_range and some margins. A range without a start is
+// cut to its newest part.
+func (l *limitedQuerier) limitRange(id tenant.ID, start, end *uint64, margins time.Duration) error {
 	most := l.opts.Limits.Of(id).Query.MaxRange
 	if most == 0 {
 		return nil
@@ -72,7 +83,7 @@ func (l *limitedQuerier) limitRange(id tenant.ID, start, end *uint64) error {
 		return nil
 	}
 	asked := storage.TimeRange{Start: *start, End: *end}.Length(now)
-	if asked <= uint64(most) {
+	if asked <= uint64(most)+uint64(margins) {
 		return nil
 	}
 	l.opts.countRefusal(id, reasons.QueryRange, "limits.query.max_range")

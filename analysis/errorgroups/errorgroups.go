@@ -55,8 +55,6 @@ type Request struct {
 	Echoes bool
 	// MaxTraces limits the traces that one search returns. 0 means unlimited.
 	MaxTraces int
-	// MaxRange limits the time range of one search. 0 means unlimited.
-	MaxRange time.Duration
 }
 
 // Answer lists the groups: new and returned groups first, and by descending frequency within each class.
@@ -84,6 +82,10 @@ type Answer struct {
 	Untraced int `json:"untraced,omitempty"`
 	// Cut has one sentence for each limit that was reached. If it is empty, counts and states are exact.
 	Cut []string `json:"cut,omitempty"`
+
+	// LoggedIn has, by group ID, the trace of each span that has exceptions from log records, about the newest first.
+	// No query can select those spans.
+	LoggedIn map[string][]trace.ID `json:"-"`
 
 	Completeness storage.Completeness `json:"-"`
 }
@@ -123,6 +125,8 @@ type finder struct {
 	regrouped bool
 	// joined has the kinds of the errors of those spans in the range that have exceptions from log records.
 	joined map[errorcount.SpanKey][]*errorkind.Class
+	// unlike is joiner.unlike of the range.
+	unlike map[string]bool
 }
 
 // Find groups the errors for a request. If the deadline of ctx is too close, it returns a partial result
@@ -140,7 +144,7 @@ func (f *finder) find(ctx context.Context) (*Answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.joined = j.classes
+	f.joined, f.unlike, f.out.LoggedIn = j.classes, j.unlike, j.logged
 	counted, cut, err := f.countWith(ctx, j)
 	if err != nil {
 		return nil, err
@@ -148,7 +152,7 @@ func (f *finder) find(ctx context.Context) (*Answer, error) {
 	f.report(counted, cut)
 	groups := append([]*Group{}, counted.Groups...)
 	for _, g := range groups {
-		if j.logged[g.ID] {
+		if len(j.logged[g.ID]) > 0 {
 			g.Logged, g.Where = true, alternatives([]string{g.Where, errorkind.And(spans.Failed, atSitesOf(g))})
 		}
 	}

@@ -27,12 +27,13 @@ import (
 // The spans alone decide about time, service, environment and weight. A logger often has another resource.
 const (
 	// clockMargin is how long before the range a record may be written, by a clock that is behind. spanMargin is
-	// how far beyond the range the records and the other spans of a request are looked for.
+	// how far beyond the range the records and the other spans of a request are looked for. The frontend lets such
+	// searches exceed limits.query.max_range by twice as much.
 	clockMargin, spanMargin = time.Minute, 15 * time.Minute
 	// loggedPage is the number of traces that are joined at a time.
 	loggedPage = 1000
-	// joinedBytes is the memory of an entry of joiner.classes, with its copy in a request.
-	joinedBytes = 200
+	// joinedBytes is the memory of an entry of joiner.classes, with its copies in joiner.logged and in a request.
+	joinedBytes = 250
 	// maxResembled is the number of groups up to which the lookback asks only for records that resemble them.
 	maxResembled = 32
 	// maxListedSites is the number of operations up to which the query of a logged group names them.
@@ -50,8 +51,10 @@ type joiner struct {
 	failed, handled *errorcount.Table
 	// classes has the kinds of the errors of each span in failed.
 	classes map[errorcount.SpanKey][]*errorkind.Class
-	// logged has the IDs of the groups in failed that have exceptions from records.
-	logged map[string]bool
+	// logged has the trace of each span in failed, by the IDs of its groups.
+	logged map[string][]trace.ID
+	// unlike has the IDs of the groups whose type and message do not find all their records.
+	unlike map[string]bool
 	// cut has a sentence for each limit that was reached.
 	cut []string
 
@@ -63,7 +66,7 @@ type joiner struct {
 // spans are still counted.
 func (f *finder) joinLogged(ctx context.Context, req *errorcount.Request, where string) (*joiner, error) {
 	j := &joiner{finder: f, req: req, classifier: new(errorkind.Classifier).Worker(), failed: errorcount.NewTable(req), handled: errorcount.NewTable(req),
-		classes: map[errorcount.SpanKey][]*errorkind.Class{}, logged: map[string]bool{}}
+		classes: map[errorcount.SpanKey][]*errorkind.Class{}, logged: map[string][]trace.ID{}, unlike: map[string]bool{}}
 	half, cancel := memory.WithHalfTheTime(ctx)
 	defer cancel()
 	read, err := j.read(half, where)
@@ -106,13 +109,8 @@ func (j *joiner) addGaps(of *storage.Completeness) {
 	c.AddFailed(of.Failed)
 }
 
-// widened returns the range of the request with margins, as far as Request.MaxRange allows.
+// widened returns the range of the request with margins.
 func (j *joiner) widened(before, after time.Duration) storage.TimeRange {
-	if j.MaxRange > 0 {
-		room := max(j.MaxRange-time.Duration(j.req.End-j.req.Start), 0)
-		after = min(after, room/2)
-		before = min(before, room/2)
-	}
 	return storage.TimeRange{Start: j.req.Start - min(uint64(before), max(j.req.Start, 1)-1), End: j.req.End + uint64(after)}
 }
 
@@ -214,8 +212,11 @@ func (j *joiner) add(ctx context.Context, failed, handled []*span) error {
 	for _, s := range failed {
 		classes := s.classes(j.classifier)
 		j.classes[s.key()] = classes
-		for _, c := range classes {
-			j.logged[c.ID], j.logged[c.FamilyID] = true, true
+		for _, id := range groupIDs(classes) {
+			j.logged[id] = append(j.logged[id], s.trace)
+			if s.unlikeRecord {
+				j.unlike[id] = true
+			}
 		}
 	}
 	held := j.failed.Bytes() + j.handled.Bytes() + int64(len(j.classes)+len(j.logged))*joinedBytes
@@ -224,15 +225,27 @@ func (j *joiner) add(ctx context.Context, failed, handled []*span) error {
 	return memory.Of(ctx).Query().Charge(more)
 }
 
+// groupIDs returns the IDs of the groups in which some errors may be counted, each once.
+func groupIDs(classes []*errorkind.Class) (ids []string) {
+	for _, c := range classes {
+		ids = append(ids, c.ID, c.FamilyID)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
 // except returns the spans that the queriers must leave out.
 func (j *joiner) except() errorcount.SpanSet {
 	return slices.SortedFunc(maps.Keys(j.classes), errorcount.SpanKey.Compare)
 }
 
 // resembling returns a condition for the records that may belong to some groups. ok is false if none can.
-func resembling(groups map[string]*Group) (where string, ok bool) {
+func (f *finder) resembling(groups map[string]*Group) (where string, ok bool) {
 	conditions := map[string]bool{}
 	for _, g := range groups {
+		if f.unlike[g.ID] {
+			return "", true
+		}
 		if g.Exception {
 			conditions[g.WhereLogged()] = true
 		}

@@ -23,6 +23,7 @@ import (
 	"github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
@@ -140,7 +141,7 @@ func inShards(q Querier) call.Runner {
 		if !isCount || len(req.Except) == 0 {
 			return call.To(q).Run(ctx, c)
 		}
-		var parts []*errorcount.Answer
+		var parts []any
 		for _, is := range []string{"=", "!="} {
 			own := *req
 			own.Where = fmt.Sprintf(`(%s) && resource.service.name %s "cart"`, req.Where, is)
@@ -150,7 +151,11 @@ func inShards(q Querier) call.Runner {
 			}
 			parts = append(parts, part)
 		}
-		return &errorcount.Answer{Shards: parts}, nil
+		split, err := c.Kind.SplitOf(req, call.Limits{})
+		if err != nil {
+			return nil, err
+		}
+		return split.Merge(ctx, parts, traceql.Completeness{})
 	})
 }
 
@@ -254,16 +259,48 @@ func summary(groups []*Group) string {
 	return strings.Join(all, ", ")
 }
 
+const priceStack = "E\n\tat com.shop.Price.run(Price.java:4)\n"
+
+func TestEachAttemptGetsItsLoggedStack(t *testing.T) {
+	l := newLab(t)
+	request := l.span(1, 0, "cart", "", "get")
+	for range 3 {
+		attempt := l.span(1, time.Second, "cart", "", "ask")
+		attempt.SetParentSpanID(request.SpanID())
+		throw(attempt, "E", "gone", "")
+		l.log(false, logged(attempt, "E", "gone", priceStack))
+	}
+	l.Push("a", false)
+	if got := summary(l.find(t.Context(), nil).Groups); got != "E|gone|Price.java 3" {
+		t.Error(got)
+	}
+}
+
+func TestLookbackFindsRecordsInOtherWords(t *testing.T) {
+	l := newLab(t)
+	for _, at := range []time.Duration{-5 * time.Hour, time.Minute} {
+		s := l.span(0, at, "cart", "", "get")
+		throw(s, "ENOENT", "gone", "")
+		l.log(false, logged(s, "Error", "gone", priceStack))
+	}
+	l.Push("a", false)
+	a := l.find(t.Context(), nil)
+	if summary(a.Groups) != "ENOENT|gone|Price.java 1" || a.Groups[0].State == New || a.Groups[0].LastBefore == 0 {
+		t.Errorf("%s: %s", summary(a.Groups), states(a))
+	}
+}
+
 func TestLoggedAndRecordedCountOnce(t *testing.T) {
-	const stack = "E\n\tat com.shop.Price.run(Price.java:4)\n"
 	for name, c := range map[string]struct {
 		event, record [3]string
 		want          string
 	}{
-		"alike":                   {[3]string{"E", "gone", stack}, [3]string{"E", "gone", stack}, "E|gone|Price.java 1"},
+		"alike":                   {[3]string{"E", "gone", priceStack}, [3]string{"E", "gone", priceStack}, "E|gone|Price.java 1"},
 		"Node's code as the type": {[3]string{"ENOENT", "gone"}, [3]string{"Error", "gone"}, "ENOENT|gone| 1"},
 		"causes in the message":   {[3]string{"E", "gone"}, [3]string{"E", "gone: disk full"}, "E|gone| 1"},
-		"a stack only in the log": {[3]string{"E", "gone"}, [3]string{"E", "gone", stack}, "E|gone|Price.java 1"},
+		"colons before causes":    {[3]string{"E", "open: gone"}, [3]string{"E", "open: gone: disk: full"}, "E|open: gone| 1"},
+		"only the same beginning": {[3]string{"E", "open: gone"}, [3]string{"E", "open: late"}, "E|open: gone| 1, E|open: late| 1"},
+		"a stack only in the log": {[3]string{"E", "gone"}, [3]string{"E", "gone", priceStack}, "E|gone|Price.java 1"},
 		"no message on the span":  {[3]string{"E"}, [3]string{"E", "gone"}, "E|| 1"},
 		"no message in the log":   {[3]string{"E", "gone"}, [3]string{"E"}, "E|gone| 1"},
 		"another exception":       {[3]string{"E", "gone"}, [3]string{"E", "late"}, "E|gone| 1, E|late| 1"},
@@ -345,9 +382,6 @@ func TestLoggedBounds(t *testing.T) {
 		{func(f *finder) { f.joinedOfTrace = 1 }, "E|gone| 9, |unexplained| 1", "The logged exceptions of 1 traces are left out"},
 		{func(f *finder) { f.q = withoutRecords(f.q, record.ErrUnavailable) }, "|unexplained| 10", ""},
 		{func(f *finder) { f.q = withoutRecords(f.q, &traceql.MemoryError{}) }, "|unexplained| 10", "Some logged exceptions could not be read"},
-		{func(f *finder) {
-			f.q, f.Before, f.MaxRange = withMaxRange(f.q, time.Hour), time.Hour, time.Hour
-		}, "E|gone| 10", ""},
 	} {
 		a := l.find(t.Context(), c.change)
 		if cut := strings.Join(a.Cut, ""); summary(a.Groups) != c.want || !strings.HasPrefix(cut, c.cut) || (cut == "") != (c.cut == "") {
@@ -356,14 +390,62 @@ func TestLoggedBounds(t *testing.T) {
 	}
 }
 
-// withMaxRange refuses longer searches.
-func withMaxRange(q Querier, most time.Duration) Querier {
-	return call.Methods{Runner: call.RunnerFunc(func(ctx context.Context, c call.Call) (any, error) {
-		if r, ok := c.Request.(*traceql.SearchRequest); ok && time.Duration(r.End-r.Start) > most {
-			return nil, &traceql.RequestError{Field: "start", Reason: "is too early"}
+func TestLongestRangeKeepsItsMargins(t *testing.T) {
+	l := newLab(t)
+	s := l.span(0, 59*time.Minute, "cart", "", "get")
+	fail(s, "unexplained")
+	late := logged(s, "E", "gone", "")
+	late.Time = l.start.Add(time.Hour + time.Second)
+	l.log(false, late)
+	l.Push("a", false)
+	cfg := limits.DefaultConfig()
+	cfg.Query.MaxRange = time.Hour
+	source, err := limits.New(cfg, limits.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	l.via = frontend.WithLimits(call.Methods{Runner: call.To(l.Querier)}, frontend.Options{Limits: source})
+	a := l.find(t.Context(), func(f *finder) { f.Before = time.Hour })
+	if summary(a.Groups) != "E|gone| 1" || len(a.Cut) > 0 {
+		t.Errorf("%s; %q", summary(a.Groups), a.Cut)
+	}
+	for _, id := range []tenant.ID{"a", tenant.ID("a").Logs()} {
+		tooLong := &traceql.SearchRequest{Start: uint64(l.start.Add(-time.Hour).UnixNano()), End: uint64(l.start.Add(time.Hour).UnixNano())}
+		if _, err := l.via.SearchTraceQL(t.Context(), id, tooLong); err == nil || !strings.Contains(err.Error(), "max_range") {
+			t.Errorf("two hours of %s: %v", id, err)
 		}
-		return call.To(q).Run(ctx, c)
-	})}
+	}
+}
+
+// BenchmarkLogged asks for the errors of 10,000 failed traces of five spans.
+func BenchmarkLogged(b *testing.B) {
+	l := newLab(b)
+	var records []recordtest.Record
+	for i := range uint64(10_000) {
+		at := time.Duration(i) * 300 * time.Millisecond
+		s := l.span(i+1, at, "cart", "", "get")
+		fail(s, "")
+		throw(s, "E", "gone", "")
+		records = append(records, logged(s, "E", "gone", priceStack))
+		for range 4 {
+			l.span(i+1, at, "cart", "", "ask").SetParentSpanID(s.SpanID())
+		}
+	}
+	l.Push("a", true)
+	run := func(b *testing.B) {
+		l.find(b.Context(), nil) // fills the caches
+		for b.Loop() {
+			l.find(b.Context(), nil)
+		}
+	}
+	b.Run("without searching for records", func(b *testing.B) {
+		l.via = withoutRecords(l.Querier, record.ErrUnavailable)
+		run(b)
+	})
+	l.via = l.Querier
+	b.Run("no records", run)
+	l.log(true, records...)
+	b.Run("all logged", run)
 }
 
 func TestLoggedExceptionsOfOtherNamespacesAreHidden(t *testing.T) {

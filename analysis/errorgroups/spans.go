@@ -64,6 +64,8 @@ type span struct {
 	// unpaired is set if some exceptions lack a field that others have. A search result does not show
 	// which exception each value belongs to.
 	unpaired bool
+	// unlikeRecord is set if an exception has its stack trace from a log record with another type or message.
+	unlikeRecord bool
 }
 
 func (s *span) hasError() bool { return s.failed || len(s.Exceptions) > 0 }

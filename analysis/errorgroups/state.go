@@ -170,7 +170,7 @@ func (f *finder) searchBefore(ctx context.Context, open map[string]*Group, all *
 
 // countBefore counts a part of the lookback period, with the logged exceptions that may be of the open groups.
 func (f *finder) countBefore(ctx context.Context, req *errorcount.Request, open map[string]*Group) (_ *errorcount.Answer, cut []string, err error) {
-	where, mayBeLogged := resembling(open)
+	where, mayBeLogged := f.resembling(open)
 	if !mayBeLogged {
 		return f.count(ctx, req)
 	}

@@ -1,6 +1,7 @@
 package errorgroups
 
 import (
+	"slices"
 	"strings"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
@@ -17,8 +18,8 @@ import (
 type tree struct {
 	members []member
 	byID    map[trace.SpanID]*member
-	// events has the exceptions that spans have recorded themselves.
-	events map[mention]event
+	// ofSpans and ofRequests have the exceptions that spans have recorded themselves.
+	ofSpans, ofRequests events
 }
 
 // member is a span of a tree.
@@ -32,12 +33,15 @@ type member struct {
 	handled []errorkind.Exception
 }
 
-// mention is a way to recognize an exception within a request. Loggers and tracers often name its type differently,
-// so the type counts only if one of them has no message.
+// events finds exceptions by how a record may mention them.
+type events map[mention]event
+
+// mention is a way to recognize an exception within a span or a request. Loggers and tracers often name its type
+// differently, so the type counts only if one of them has no message.
 type mention struct {
-	request *member
-	by      mentionKind
-	text    string
+	within *member
+	by     mentionKind
+	text   string
 }
 
 type mentionKind int
@@ -55,7 +59,7 @@ type event struct {
 }
 
 func newTree(list []span) *tree {
-	t := &tree{members: make([]member, len(list)), byID: make(map[trace.SpanID]*member, len(list)), events: map[mention]event{}}
+	t := &tree{members: make([]member, len(list)), byID: make(map[trace.SpanID]*member, len(list)), ofSpans: events{}, ofRequests: events{}}
 	for i := range list {
 		t.members[i].span = &list[i]
 		t.byID[list[i].id] = &t.members[i]
@@ -63,13 +67,9 @@ func newTree(list []span) *tree {
 	for i := range t.members {
 		m := &t.members[i]
 		t.link(m)
-		for k, e := range m.Exceptions {
-			t.events[mention{m.request, byType, e.Type}] = event{m, k}
-			if e.Message != "" {
-				t.events[mention{m.request, byMessage, e.Message}] = event{m, k}
-			} else {
-				t.events[mention{m.request, byTypeWithoutMessage, e.Type}] = event{m, k}
-			}
+		for k := range m.Exceptions {
+			t.ofSpans.add(m, event{m, k})
+			t.ofRequests.add(m.request, event{m, k})
 		}
 	}
 	return t
@@ -99,12 +99,16 @@ func (t *tree) place(id trace.SpanID, e errorkind.Exception) {
 	if m == nil {
 		return
 	}
-	same, isRecorded := t.find(m.request, e)
+	same, isRecorded := t.ofSpans.find(m, e) // the attempts of a call often have the same message
+	if !isRecorded {
+		same, isRecorded = t.ofRequests.find(m.request, e)
+	}
 	switch {
 	case isRecorded:
 		own := &same.of.Exceptions[same.index]
 		if own.Stack == "" && e.Stack != "" {
 			own.Stack, same.of.changed = e.Stack, true
+			same.of.unlikeRecord = same.of.unlikeRecord || own.Type != e.Type || own.Message != e.Message
 		}
 	case m.owner != nil:
 		m.owner.Exceptions = append(m.owner.Exceptions, e)
@@ -114,17 +118,47 @@ func (t *tree) place(id trace.SpanID, e errorkind.Exception) {
 	}
 }
 
-// find returns the event that reports the same exception as a record.
-func (t *tree) find(request *member, e errorkind.Exception) (event, bool) {
-	outer, _, _ := strings.Cut(e.Message, ": ") // some loggers append the messages of the causes
-	ways := []mention{{request, byMessage, e.Message}, {request, byMessage, outer}, {request, byTypeWithoutMessage, e.Type}}
-	if e.Message == "" {
-		ways = []mention{{request, byType, e.Type}}
+func (all events) add(within *member, ev event) {
+	e := &ev.of.Exceptions[ev.index]
+	all[mention{within, byType, e.Type}] = ev
+	if e.Message != "" {
+		all[mention{within, byMessage, e.Message}] = ev
+	} else {
+		all[mention{within, byTypeWithoutMessage, e.Type}] = ev
 	}
-	for _, way := range ways {
-		if same, ok := t.events[way]; ok {
+}
+
+// find returns the event that reports the same exception as a record.
+func (all events) find(within *member, e errorkind.Exception) (event, bool) {
+	if e.Message == "" {
+		same, ok := all[mention{within, byType, e.Type}]
+		return same, ok
+	}
+	for _, message := range withoutCauses(e.Message) {
+		if same, ok := all[mention{within, byMessage, message}]; ok {
 			return same, true
 		}
 	}
-	return event{}, false
+	same, ok := all[mention{within, byTypeWithoutMessage, e.Type}]
+	return same, ok
+}
+
+// maxColons is the number of places in a message at which causes may begin.
+const maxColons = 16
+
+// withoutCauses returns what a logged message may have been, the longest first. Some loggers append the message of
+// each cause after a colon, and a message may have colons of its own.
+func withoutCauses(message string) []string {
+	var all []string
+	for from := 0; len(all) < maxColons; {
+		at := strings.Index(message[from:], ": ")
+		if at < 0 {
+			break
+		}
+		all = append(all, message[:from+at])
+		from += at + 1
+	}
+	all = append(all, message)
+	slices.Reverse(all)
+	return all
 }

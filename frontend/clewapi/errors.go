@@ -43,9 +43,10 @@ func (a *api) errorGroups(r *http.Request, t tenant.ID) (answerer, error) {
 	if v.Get("before") == "" {
 		req.Before = defaultErrorsBefore
 	}
-	req.MaxRange, req.MaxTraces = a.fe.SearchLimits(t)
-	if req.MaxRange > 0 {
-		req.Before = min(req.Before, req.MaxRange)
+	longest, maxTraces := a.fe.SearchLimits(t)
+	req.MaxTraces = maxTraces
+	if longest > 0 {
+		req.Before = min(req.Before, longest)
 	}
 	found, err := errorgroups.Find(r.Context(), a.q, t, req)
 	if err != nil {
