@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // newError is a kind of error that the baseline does not have.
@@ -115,6 +116,9 @@ func (c *check) compareExceptions(ctx context.Context, all *comparison) error {
 		if err != nil {
 			return err
 		}
+		if logged := e.loggedIn(now); len(logged) > 0 { // the query has found other failures too
+			traces, r.Examples = len(logged), logged[:min(len(logged), maxExamples)]
+		}
 		r.Verdict = all.judgeNew(e, min(cmp.Or(traces, e.stored), e.stored), kinds)
 		r.Text = fmt.Sprintf("The error %s is in %s of the version, and in none of the baseline.", e.name(), plural.Of(e.stored, "stored span"))
 		if r.Verdict != Fail {
@@ -131,6 +135,24 @@ func (c *check) readErrors(ctx context.Context, s *Side, p period) (*errorgroups
 		c.addCompleteness(&found.Completeness)
 	}
 	return found, err
+}
+
+// loggedIn returns the IDs of the traces with an error, if all its spans have it from log records.
+func (e *newError) loggedIn(a *errorgroups.Answer) (traces []string) {
+	spans, seen := 0, map[trace.ID]bool{}
+	for _, g := range e.groups {
+		for _, id := range a.LoggedIn[g.ID] {
+			spans++
+			if !seen[id] {
+				seen[id] = true
+				traces = append(traces, id.String())
+			}
+		}
+	}
+	if spans < e.stored {
+		return nil
+	}
+	return traces
 }
 
 // condition selects the errors of the largest groups.
