@@ -19,8 +19,9 @@ const queriesPath, queriesRoute = "/api/clew/queries", "queries"
 // rulesPath is the path of stored alerts and objectives, and rulesRoute is the name of their route.
 const rulesPath, rulesRoute = "/api/clew/rules", "rules"
 
-// notificationsPath is the path of receivers and mutes. They share the route of rules.
-const notificationsPath = "/api/clew/notifications"
+// notificationsPath is the path of receivers and mutes, and incidentsPath that of incidents and their reviews. They
+// share the route of rules.
+const notificationsPath, incidentsPath = "/api/clew/notifications", "/api/clew/incidents"
 
 // archivePath is the path of the archive, and archiveRoute is the name of its route. archiveMethod is its
 // method in Jaeger's gRPC API.
@@ -78,9 +79,11 @@ func routeOf(method, p string) (route, bool) {
 		return route{authz.Read, toJaeger, "", queriesRoute}, true
 	case method == http.MethodPut && p == queriesPath, method == http.MethodDelete && strings.HasPrefix(p, queriesPath+"/"):
 		return route{authz.Save, toJaeger, "", queriesRoute}, true
-	case get && (p == rulesPath || p == notificationsPath):
+	case get && (p == rulesPath || p == notificationsPath || p == incidentsPath):
 		return route{authz.Read, toJaeger, "", rulesRoute}, true
 	case (method == http.MethodPost || method == http.MethodPut || method == http.MethodDelete) && below(rulesPath, notificationsPath):
+		return route{authz.Alert, toJaeger, "", rulesRoute}, true
+	case (method == http.MethodPut || method == http.MethodDelete) && strings.HasPrefix(p, incidentsPath+"/"):
 		return route{authz.Alert, toJaeger, "", rulesRoute}, true
 	case get && below(archivePath):
 		return route{authz.Read, toJaeger, "", archiveRoute}, true

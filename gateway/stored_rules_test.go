@@ -55,6 +55,12 @@ roleBindings:
 		{"saver", "POST", "a" + notificationsPath + "/test", nil, 403, "", ""},
 		{"saver", "POST", "a" + notificationsPath + "/mutes", nil, 403, "", ""},
 		{"saver", "DELETE", "a" + notificationsPath + "/mutes/7", nil, 403, "", ""},
+		{"sre", "GET", "a" + incidentsPath, nil, 200, `{"user":"sre"}`, ""},
+		{"sre", "PUT", "a" + incidentsPath + "/7/review", nil, 200, `{"user":"sre"}`, ""},
+		{"sre", "PUT", "b" + incidentsPath + "/7/review", nil, 403, "", ""},
+		{"some", "DELETE", "a" + incidentsPath + "/7/review", nil, 200, `{"user":"some"}`, "x"},
+		{"saver", "PUT", "a" + incidentsPath + "/7/review", nil, 403, "", ""},
+		{"saver", "DELETE", "a" + incidentsPath + "/7/review", nil, 403, "", ""},
 		{"blind", "POST", "a" + rulesPath + "/preview", nil, 403, "", ""},
 		{"some", "POST", "a" + rulesPath + "/preview", nil, 200, `{"user":"some"}`, "x"}, // which the frontend refuses
 	} {

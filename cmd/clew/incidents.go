@@ -15,7 +15,7 @@ func (p *process) buildIncidents(context.Context) error {
 		return nil
 	}
 	cfg := p.c.RulerConfig()
-	page := "/findings?id="
+	page := "/incident/"
 	if p.c.UI.Path != "" { // Jaeger's UI has no page for findings
 		page = "/api/clew/incidents?id="
 	}

@@ -41,7 +41,7 @@ func (p *process) buildDeleter(context.Context) error {
 	kept, queries := archived.New(p.querier, archived.Options{Store: p.archive}), savedqueries.New(p.store)
 	o.Also, o.Archived, o.Retention = kept.Match, kept.IDs, p.retentionPolicy
 	o.DeleteDocuments = func(ctx context.Context, r *deletion.Record) error {
-		return errors.Join(queries.DeleteAll(ctx, r.Tenant), p.eraseStoredRules(ctx, r))
+		return errors.Join(queries.DeleteAll(ctx, r.Tenant), p.eraseStoredRules(ctx, r), incidents.DeleteReviews(ctx, p.store, r.Tenant))
 	}
 	inStore := func(place string, notes func(context.Context, backend.Store, *deletion.Record) ([]string, error)) deletion.Preview {
 		return deletion.Preview{Place: place, Notes: func(ctx context.Context, r *deletion.Record) ([]string, error) { return notes(ctx, p.store, r) }}

@@ -79,6 +79,7 @@ func NewWithRecord(record Record, cfg frontend.Config, q frontend.FullQuerier, o
 	a := &api{cfg, frontend.New(cfg, o), withOlderQueriers(frontend.InEnvironment(frontend.Instrument(q))), time.Now, record}
 	if record != nil {
 		more = append(more, Route{"GET /api/clew/incidents", a.incidents})
+		more = append(more, a.reviewRoutes()...)
 	}
 	return a.handler(more)
 }

@@ -6,11 +6,14 @@ import (
 
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/incidents"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
 type findingsAnswer struct {
 	Findings []*findings.Finding `json:"findings"`
+	// Reviews are by the IDs of incidents.
+	Reviews map[string]*incidents.Review `json:"reviews,omitempty"`
 	partialAnswer
 }
 
@@ -36,6 +39,10 @@ func (a *api) findings(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, err
 	}
 	out := &findingsAnswer{Findings: found.Findings}
+	out.Reviews, err = a.record.keeper().Reviews(r.Context(), t, found.Findings)
+	if err != nil {
+		found.Lacks = append(found.Lacks, incidents.ReviewsUnread)
+	}
 	out.addCompleteness(&found.Completeness)
 	out.setIncomplete(found.Lacks...)
 	return out, nil

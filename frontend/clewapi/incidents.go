@@ -53,5 +53,9 @@ func (a *api) incidents(r *http.Request, t tenant.ID) (any, error) {
 	if err != nil {
 		return nil, &frontend.Error{Code: http.StatusServiceUnavailable, Msg: err.Error()}
 	}
-	return keeper.List(ctx, a.q, t, q)
+	h, err := keeper.List(ctx, a.q, t, q)
+	if err == nil && q.ID != "" && len(h.Incidents) > 0 {
+		h.ReadOnly = whyNoReview(r, &h.Incidents[0])
+	}
+	return h, err
 }

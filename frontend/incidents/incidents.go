@@ -96,8 +96,11 @@ type Incident struct {
 	// Opened is when Clew noticed the problem, and Seen is when it computed Finding.
 	Opened int64 `json:"opened"`
 	Seen   int64 `json:"seen"`
-	// Notified is when its alert was opened, if it has one.
+	// Notified is when its alert was opened, if it has one, and AlertEnd when that was resolved.
 	Notified int64 `json:"notified,omitempty"`
+	AlertEnd int64 `json:"alertEnd,omitempty"`
+	// Review is only set in answers.
+	Review *Review `json:"review,omitempty"`
 	// Finding is the latest form of the finding, unless that was less severe than an earlier form.
 	Finding *findings.Finding `json:"finding"`
 	// Reduced is set if Finding lacks its details, and says why.

@@ -38,6 +38,8 @@ type History struct {
 	// several tenants they are the shortest retention, and whether all have notifications.
 	Retention float64 `json:"retention"`
 	Notify    bool    `json:"notify"`
+	// ReadOnly says why the user cannot review the incident that was selected by its ID.
+	ReadOnly string `json:"readOnly,omitempty"`
 	// Incomplete says what is missing.
 	Incomplete string `json:"incomplete,omitempty"`
 }
@@ -58,6 +60,7 @@ func (k *Keeper) List(ctx context.Context, source frontend.Counter, tenants tena
 		if err != nil {
 			return nil, err
 		}
+		lacks = append(lacks, k.addReviews(ctx, id, found)...)
 		h.Incomplete = cmp.Or(strings.Join(lacks, "; "), h.Incomplete)
 		for _, r := range found {
 			if tenants.Many() {

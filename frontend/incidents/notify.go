@@ -32,11 +32,11 @@ func (r *record) isSent(now time.Time) bool {
 	return r.Labels != nil && (r.AlertEnd == 0 || now.Sub(time.UnixMilli(r.AlertEnd)) <= validity)
 }
 
-// notify opens and resolves the alerts of incidents. An incident gets at most one.
+// notify opens and resolves the alerts of incidents. An incident gets at most one, unless a dismissal ends.
 func (s *state) notify(now time.Time, l limits.Findings) {
 	for _, r := range s.Incidents {
 		switch f := r.Finding; {
-		case r.Notified == 0 && l.Notify && r.isOpen() && r.Reduced != Deleted && rankOf(f.Severity) >= rankOf(findings.Severity(l.MinSeverity)):
+		case r.Notified == 0 && l.Notify && r.isOpen() && !r.Dismissed && r.Reduced != Deleted && rankOf(f.Severity) >= rankOf(findings.Severity(l.MinSeverity)):
 			r.Notified = now.UnixMilli()
 			r.Labels = map[string]string{"alertname": alertName, incidentLabel: r.ID, "severity": string(f.Severity), "kind": string(f.Kind),
 				"service": shortName(f.Service), "dependency": shortName(f.Dependency), "environment": f.Environment}
@@ -61,7 +61,7 @@ func (w *worker) alertsOf(s *state, now time.Time) (alerts []Alert) {
 		if !r.isSent(now) || !w.o.Notifier.Configured() {
 			continue
 		}
-		a := Alert{ID: r.ID, Labels: map[string]string{}, StartsAt: time.UnixMilli(r.Since), GeneratorURL: w.o.Link(w.id, r.ID)}
+		a := Alert{ID: r.alertID(), Labels: map[string]string{}, StartsAt: time.UnixMilli(r.Since), GeneratorURL: w.o.Link(w.id, r.ID)}
 		maps.Copy(a.Labels, w.o.ExternalLabels)
 		maps.Copy(a.Labels, r.Labels)
 		if w.o.Multitenancy {

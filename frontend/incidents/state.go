@@ -56,9 +56,11 @@ type record struct {
 	Lasted int64 `json:"lasted"`
 	// Quiet is the first of the latest computations that did not find the problem to be ongoing.
 	Quiet int64 `json:"quiet,omitempty"`
-	// Labels are those of its alert, without the external ones. AlertEnd is when the alert was resolved.
-	Labels   map[string]string `json:"labels,omitempty"`
-	AlertEnd int64             `json:"alertEnd,omitempty"`
+	// Labels are those of its alert, without the external ones.
+	Labels map[string]string `json:"labels,omitempty"`
+	// Dismissed is set while a review holds back its alert. Reopened counts how often that has ended.
+	Dismissed bool `json:"dismissed,omitempty"`
+	Reopened  int  `json:"reopened,omitempty"`
 	// Standing and Hourly are those of Finding, whose JSON lacks them.
 	Standing *findings.Standing `json:"standing,omitempty"`
 	Hourly   bool               `json:"hourly,omitempty"`

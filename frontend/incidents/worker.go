@@ -145,6 +145,7 @@ func (w *worker) round(ctx context.Context, l limits.Findings) error {
 		s.track(&observation{at: time.Now()}, 0)
 		s.Examined = coverage{}
 	}
+	w.applyReviews(ctx, s, time.Now())
 	s.notify(time.Now(), l)
 	w.expire(ctx, s, l.Retention)
 	if err := w.save(ctx, s, before); err != nil {

@@ -64,15 +64,17 @@ test('past findings are listed by day, and the link of an alert opens one', asyn
   });
   const page = await open(t, '/services');
   await page.getByRole('link', { name: 'Past findings' }).click();
-  const entry = page.locator('.past .finding', { hasText: 'customer.id = "c-001"' });
-  await entry.getByText(/^Resolved: /).waitFor();
+  const entry = page.locator('.past').getByRole('listitem').filter({ has: page.locator(`a[href$="${basePath}/incident/${past.id}"]`) });
+  await entry.getByText(/\d\d:\d\d for \d+ min/).waitFor();
   assert.deepEqual(await axe(page), []);
+  if (process.env.PICTURES) await page.screenshot({ path: `${process.env.PICTURES}/past.png` });
   await page.getByLabel('Day', { exact: true }).fill('2020-01-07');
   await page.getByText('No stored findings match').waitFor();
 
-  await page.goto(`${clew.ui}${basePath}/findings?id=${past.id}`);
-  await entry.getByRole('link', { name: 'An example trace' }).waitFor();
-  assert.equal(await page.locator('.finding').count(), 1);
-  await entry.getByRole('link', { name: 'accounts at that time' }).click();
-  await page.getByRole('heading', { level: 1, name: 'accounts' }).waitFor();
+  await page.goto(`${clew.ui}${basePath}/findings?id=${past.id}`); // as release 0.3.0 has sent it
+  await page.getByText(/of the failed calls.* have customer.id c-001/).waitFor();
+  assert.equal(new URL(page.url()).pathname, `${basePath}/incident/${past.id}`);
+  await page.getByRole('region', { name: 'Timeline' }).getByText('Clew noticed it').waitFor();
+  await page.getByRole('link', { name: 'The service at that time' }).click();
+  await page.getByRole('heading', { level: 1, name: 'accounts', exact: true }).waitFor();
 });

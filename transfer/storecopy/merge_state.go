@@ -17,6 +17,7 @@ var documents = map[string]string{
 	"state/queries":      "the saved queries",
 	"state/stored_rules": "the alerts and objectives that were created in the UI",
 	"state/findings":     "the stored findings",
+	"state/reviews":      "the reviews of incidents",
 	"state/rules":        "the alert history and the counts of objectives",
 }
 

@@ -37,6 +37,7 @@ const (
 	environments
 	logRecords
 	receivers
+	incidentReviews
 )
 
 var (

@@ -34,6 +34,7 @@ const (
 	StoredRules    Kind = "stored_rules"
 	Notifications  Kind = "notifications"
 	Incidents      Kind = "incidents"
+	Reviews        Kind = "reviews"
 	TraceIndex     Kind = "trace_index"
 	RemovedSpans   Kind = "removed_spans"
 	Slip           Kind = "slip"

@@ -185,6 +185,9 @@ func TestFindings(t *testing.T) {
 			rule := &stored.Rule{Name: "slow", Alert: &stored.Alert{Query: "up", Op: ">", Threshold: new(1.0)}}
 			at.Must(stored.Change(t.Context(), l.Store, "b", func([]*stored.Rule) ([]*stored.Rule, error) { return []*stored.Rule{rule}, nil }))
 		}, before030("(stored_rules)")},
+		"review of an incident": {func(l *lab) {
+			l.must(duty.NewState(l.Store, "a", "reviews").Save(t.Context(), 1, []byte(`{"reviews":[{"id":"1","status":"dismissed"}]}`)))
+		}, [3]string{"(reviews)", "(reviews)", "(reviews)"}},
 		"open notification": {func(l *lab) {
 			l.must(duty.NewState(l.Store, "a", "notifications").Save(t.Context(), 1, []byte(`{"entries":[{"key":"k","to":{"pager":{"opened":true}}}]}`)))
 		}, [3]string{"(notifications)", "(notifications)", "(notifications)"}},

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/frontend/incidents"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/notify"
 	"github.com/clewtrace/clew/ruler/stored"
@@ -152,6 +153,19 @@ func (t *tenantCheck) checkIncidents(ctx context.Context) error {
 		return err
 	}
 	return nil
+}
+
+func (t *tenantCheck) checkReviews(ctx context.Context) error {
+	if t.Release.has(incidentReviews) {
+		return nil
+	}
+	n, err := incidents.CountReviews(ctx, t.Store, t.id)
+	if n > 0 {
+		t.add(Finding{Kind: Reviews,
+			Problem: fmt.Sprintf("The release ignores which incidents are acknowledged or no problem (%d), and may send alerts for them.", n),
+			Remedy:  "Silence those in Alertmanager. The marks stay in the store for the next upgrade."})
+	}
+	return err
 }
 
 func (t *tenantCheck) checkTraceIndex(ctx context.Context) error {

@@ -1,6 +1,7 @@
 import { rangeParams } from '../model/time-range';
 import type { Estimate } from './graph';
 import { getJSON, type Answer } from './http';
+import type { Review } from './incidents';
 
 /** A value, a few values or a range of an attribute that the affected calls have in common. */
 export interface Cause {
@@ -24,6 +25,15 @@ export interface SpanRef {
   spanId: string;
 }
 
+/** What users' requests have suffered. waited is the sum of the delays. */
+export interface Harm {
+  lost: number;
+  delayed: number;
+  waited: number;
+  /** The same for messages and runs of jobs. */
+  background?: Harm;
+}
+
 /** One incident. Times are Unix milliseconds, and durations are seconds. */
 export interface Finding extends Estimate {
   id: string;
@@ -37,6 +47,12 @@ export interface Finding extends Estimate {
   /** The queue of a lag, what the service calls more often, or the database of a pool that it waits for. */
   peer?: string;
   statusCode?: string;
+  statement?: string;
+  harm?: Harm;
+  /** The condition for the one version, region or pod that the numbers cover. */
+  only?: string;
+  /** Absent if the request selects an environment, or if the spans name none. */
+  environment?: string;
   /** Sentences about the origin, the harm and the other effects. */
   details?: string[];
   service: string;
@@ -69,6 +85,8 @@ export interface Finding extends Estimate {
 
 export interface Findings {
   findings: Finding[];
+  /** By incidentId. */
+  reviews?: Record<string, Review>;
   /** What the analysis has left out, in clauses that are separated by semicolons. */
   incomplete?: string;
 }

@@ -21,12 +21,14 @@ export interface Deployment {
 /** Names the version of a deployment, and its environment if that needs saying. */
 export const deployedWords = (m: Deployment): string => (m.environment ? `${m.version} in ${m.environment}` : m.version);
 
+export const getDeployments = (range: { from: number; to: number }, signal: AbortSignal, params: Record<string, string> = {}): Promise<Answer<{ deployments: Deployment[] }>> =>
+  getJSON('api/clew/deployments', { ...rangeParams(range), ...params }, signal);
+
 const none: Deployment[] = [];
 
 /** Returns the deployments in the range, oldest first, or none until they are loaded. All pages share one response. */
 export function useDeployments(range: ShownRange, service?: string): Deployment[] {
-  const got = useCached(`deployments ${range.name}`, range.version, (signal) =>
-    getJSON<{ deployments: Deployment[] }>('api/clew/deployments', rangeParams(range), signal));
+  const got = useCached(`deployments ${range.name}`, range.version, (signal) => getDeployments(range, signal));
   const all = got.state === 'loaded' ? got.answer.value.deployments : none;
   const several = useStore(severalEnvironments);
   return useMemo(() => {

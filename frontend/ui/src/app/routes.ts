@@ -30,6 +30,7 @@ export const routes: Route[] = [
   { pattern: '/services', nav: 'Services', key: 'v', prefetch: true, timed: true, load: () => import('../pages/services') },
   { pattern: '/service', within: '/services', timed: true, load: () => import('../pages/service') },
   { pattern: '/findings', within: '/services', coversAll: 'Past findings cover all environments.', load: () => import('../pages/findings') },
+  { pattern: '/incident/:id', within: '/services', load: () => import('../pages/incident') },
   { pattern: '/breakdown', within: '/services', timed: true, load: () => import('../pages/breakdown') },
   { pattern: '/errors', nav: 'Errors', key: 'e', timed: true, load: () => import('../pages/errors') },
   { pattern: '/explore', nav: 'Explore', key: 'x', prefetch: true, timed: true, load: () => import('../pages/explore') },

@@ -1,8 +1,10 @@
 import { useEffect, useState } from 'preact/hooks';
 import { announce } from '../app/announce';
+import { Icon } from './icon';
 import { IconButton } from './icon-button';
 
-export function CopyButton({ text, what }: { text: string | (() => string); what: string }) {
+/** Without a caption, the button has only an icon. */
+export function CopyButton({ text, what, caption }: { text: string | (() => string); what: string; caption?: string }) {
   const [done, setDone] = useState(false);
   useEffect(() => {
     if (!done) return;
@@ -14,6 +16,7 @@ export function CopyButton({ text, what }: { text: string | (() => string); what
     setDone(ok);
     announce(ok ? `Copied ${what}` : 'The browser does not allow copying');
   };
+  if (caption) return <button type="button" class="button" onClick={copy}><Icon name={done ? 'check' : 'copy'} />{caption}</button>;
   return <IconButton icon={done ? 'check' : 'copy'} label={`Copy ${what}`} onClick={copy} />;
 }
 

@@ -26,3 +26,15 @@ export function withSilence(rows: readonly Row[], findings: readonly Finding[], 
   });
   return [...marked.filter((r) => r.silentSince), ...marked.filter((r) => !r.silentSince)];
 }
+
+/** The name of each kind's measure, and the adjective for its affected calls. */
+export function wordsOf(f: Finding): { measure: string; word?: string } {
+  switch (f.kind) {
+    case 'errors': return { measure: 'Errors', word: 'failed' };
+    case 'status': return { measure: `Status ${f.statusCode}`, word: 'affected' };
+    case 'silent': case 'traffic': return { measure: 'Calls' };
+    case 'lag': return { measure: 'Lag' };
+    case 'calls': return { measure: 'Calls for each request' };
+    default: return { measure: f.measure, word: 'slow' };
+  }
+}

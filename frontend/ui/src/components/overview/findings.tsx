@@ -1,14 +1,16 @@
-import { useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import { getFindings, type Finding } from '../../api/findings';
+import type { Review } from '../../api/incidents';
 import { useCached } from '../../api/use-cached';
 import type { Deployment } from '../../api/versions';
+import { severalEnvironments } from '../../app/environments';
 import { rangeHref, type ShownRange } from '../../app/range';
-import { href } from '../../app/router';
 import { serviceColor } from '../../app/service-colors';
+import { useStore } from '../../app/store';
+import { inEnvironment } from '../../model/alerts';
 import { changeValues, clockTime, formatFigure } from '../../model/figures';
-import { blamedService, concerns } from '../../model/findings';
+import { blamedService, concerns, wordsOf } from '../../model/findings';
 import { serviceLabel, serviceParams, type ServiceID } from '../../model/services';
-import { fixedRange } from '../../model/time-range';
 import { otherOperations } from '../../model/traceql';
 import { alertHref } from '../alert-link';
 import { Answered } from '../answered';
@@ -16,6 +18,8 @@ import { Banner, IncompleteBanner } from '../banner';
 import { Estimated } from '../estimated';
 import { TimeChart } from '../time-chart';
 import { Causes } from './causes';
+import { callLinks, incidentHref, Links, rangeAround, traceLinks } from './finding-links';
+import { ReviewTag } from './incident-line';
 
 interface Props {
   found: ReturnType<typeof useFindings>;
@@ -29,8 +33,6 @@ interface Props {
 /** The number of findings shown initially. */
 const first = 3;
 
-const none: Finding[] = [];
-
 /** Loads the findings of a time range. pageLoads is true while the page is loading its own metrics. */
 export function useFindings(range: ShownRange, pageLoads: boolean) {
   // The findings themselves load quickly. Their common attributes require reading spans.
@@ -42,7 +44,10 @@ export function useFindings(range: ShownRange, pageLoads: boolean) {
     return getFindings(range, true, signal);
   });
   const best = whole.state === 'loaded' || quick.state === 'failed' ? whole : quick;
-  return { best, whole, list: best.state === 'loaded' ? best.answer.value.findings : none };
+  const value = best.state === 'loaded' ? best.answer.value : null;
+  // What is marked as no problem stays on the time line only.
+  const list = useMemo(() => value?.findings.filter((f) => value.reviews?.[f.incidentId ?? '']?.status !== 'dismissed') ?? [], [value]);
+  return { best, whole, value, list };
 }
 
 /** Lists the findings. It renders nothing if there are none. */
@@ -63,7 +68,7 @@ export function Findings({ found, range, marks, service, operation }: Props) {
     <section class="findings" aria-label="Findings">
       {lacks}
       <div class="finding-cards">
-        {(all ? list : list.slice(0, first)).map((f) => <Card key={`${f.incidentId} ${f.since}`} finding={f} marks={marks.filter((m) => m.service === blamedService(f).name)} pending={pending} range={range} />)}
+        {(all ? list : list.slice(0, first)).map((f) => <Card key={`${f.incidentId} ${f.since}`} finding={f} review={best.answer.value.reviews?.[f.incidentId ?? '']} marks={marks.filter((m) => m.service === blamedService(f).name)} pending={pending} range={range} />)}
       </div>
       {list.length > first && (
         <button type="button" class="button" aria-expanded={all} onClick={() => setAll(!all)}>{all ? 'Fewer findings' : `${list.length - first} more`}</button>
@@ -72,61 +77,51 @@ export function Findings({ found, range, marks, service, operation }: Props) {
   );
 }
 
-/** The name of each kind's measure, and the adjective for its affected calls. */
-function wordsOf(f: Finding): { measure: string; word?: string } {
-  switch (f.kind) {
-    case 'errors': return { measure: 'Errors', word: 'failed' };
-    case 'status': return { measure: `Status ${f.statusCode}`, word: 'affected' };
-    case 'silent': case 'traffic': return { measure: 'Calls' };
-    case 'lag': return { measure: 'Lag' };
-    case 'calls': return { measure: 'Calls for each request' };
-    default: return { measure: f.measure, word: 'slow' };
-  }
-}
-
-export function Card({ finding: f, marks, pending, range }: { finding: Finding; marks: Deployment[]; pending: string; range: ShownRange }) {
+function Card({ finding: f, review, marks, pending, range }: { finding: Finding; review?: Review; marks: Deployment[]; pending: string; range: ShownRange }) {
   const service = blamedService(f);
   const { measure, word } = wordsOf(f);
   const slow = word === 'slow';
-  const tone = f.until || f.severity === 'minor' ? 'var(--warn)' : 'var(--error)';
-  // The Explore link covers the finding and an equally long period before it.
-  const to = f.until ?? range.to;
-  const around = fixedRange(f.since - Math.max(to - f.since, 5 * 60e3), to);
-  // The selection repeats the query's conditions, which Explore already has in its query field.
-  const repeated = f.query.replace(/ }$/, ' && ');
-  const diff = f.selection.startsWith(repeated) ? `{ ${f.selection.slice(repeated.length)}` : f.selection;
+  const several = useStore(severalEnvironments);
+  const links = [...callLinks(f, rangeAround(f, range.to)), ...traceLinks(f), { text: 'Map', to: rangeHref('/map', { service: serviceLabel(service) }) }];
+  if (f.kind !== 'status' && f.kind !== 'lag' && f.kind !== 'calls') {
+    const operation = f.operation === otherOperations ? undefined : f.operation || undefined;
+    links.push({ text: 'Create alert', to: alertHref({ of: 'service', service: { name: f.service, serviceNamespace: f.serviceNamespace }, operation }, f.measure) });
+  }
   return (
     <article class={`finding ${f.until ? 'over' : f.severity ?? ''}`}>
       <div class="finding-words">
         <h2>
           <span class="swatch" style={{ background: serviceColor(service.name) }} />
-          <a href={rangeHref('/service', serviceParams(service, 'name'))}>
-            <bdi>{f.title}</bdi> {f.until ? `from ${clockTime(f.since)} to ${clockTime(f.until)}` : `since ${clockTime(f.since)}`}
+          <a href={f.incidentId ? incidentHref(f.incidentId) : rangeHref('/service', serviceParams(service, 'name'))}>
+            <bdi>{f.title}</bdi>{several && <bdi>{inEnvironment(f.environment)}</bdi>} {f.until ? `from ${clockTime(f.since)} to ${clockTime(f.until)}` : `since ${clockTime(f.since)}`}
           </a>
         </h2>
+        {review && <p><ReviewTag of={review} /></p>}
         <p>
           {measure}{f.origin === 'wait' && slow && ' at the caller'}{f.operation && <> of <b><bdi>{f.operation === otherOperations ? 'rare operations' : f.operation}</bdi></b></>}{f.dependency && <> {f.origin === 'wait' ? `from ${f.service} to` : 'in'} <b><bdi>{f.dependency}</bdi></b></>}:{' '}
           {f.kind === 'lag' ? formatFigure(f.measure, f.now) : changeValues({ ...f, of: f.measure })}.{f.message && <> Most common error: <q><bdi>{f.message}</bdi></q>.</>}
         </p>
+        {f.statement && <p class="finding-statement"><code>{f.statement}</code></p>}
         {f.estimatedFrom ? <p><Estimated from={f.estimatedFrom} /></p> : null}
         {word && <Causes finding={f} word={word} pending={pending} />}
         {f.details?.length ? <p><bdi>{f.details.join(' ')}</bdi></p> : null}
         {f.suffering?.length ? <p class="quiet">Affected callers: <bdi>{f.suffering.slice(0, 4).join(', ')}</bdi>{f.suffering.length > 4 && ` and ${f.suffering.length - 4} more`}.</p> : null}
       </div>
-      <TimeChart bare label={`${measure} over time`} height={104} start={f.series.start} step={f.series.step} marks={marks} top={slow ? 2 * f.now : undefined}
-        lines={[{ name: measure, values: f.series.values, color: tone, filled: true }]} format={(v) => formatFigure(f.measure, v)} />
-      <div class="next-steps">
-        {word ? <a href={rangeHref('/explore', { q: f.query, diff }, around)}>{slow ? 'What is different?' : 'What do they have in common?'}</a>
-          : <a href={rangeHref('/explore', { q: f.query }, around)}>Explore the calls</a>}
-        {f.kind === 'errors' && <a href={rangeHref('/errors', serviceParams({ name: f.service, serviceNamespace: f.serviceNamespace }))}>View errors</a>}
-        {f.example && <a href={href('/trace/' + f.example.traceId, { span: f.example.spanId })}>{slow || f.kind === 'errors' ? `A ${word} trace` : 'An example trace'}</a>}
-        {!f.example && f.normal && <a href={href('/trace/' + f.normal.traceId, { span: f.normal.spanId })}>A trace from before</a>}
-        {f.example && <a href={href('/compare', { a: f.example.traceId, span: f.example.spanId, ...(f.normal && { b: f.normal.traceId, bSpan: f.normal.spanId }) })}>Compare with a normal trace</a>}
-        <a href={rangeHref('/map', { service: serviceLabel(service) })}>Map</a>
-        {f.kind !== 'status' && f.kind !== 'lag' && f.kind !== 'calls' && (
-          <a href={alertHref({ of: 'service', service: { name: f.service, serviceNamespace: f.serviceNamespace }, operation: f.operation === otherOperations ? undefined : f.operation || undefined }, f.measure)}>Create alert</a>
-        )}
-      </div>
+      <FindingChart finding={f} marks={marks} />
+      <Links list={links} />
     </article>
+  );
+}
+
+/** The measure of a finding over time. The large form shades the finding's time, and has no time range to set. */
+export function FindingChart({ finding: f, marks, large }: { finding: Finding; marks: Deployment[]; large?: boolean }) {
+  const { measure, word } = wordsOf(f);
+  const { start, step, values } = f.series;
+  const tone = f.until || f.severity === 'minor' ? 'var(--warn)' : 'var(--error)';
+  const isDuring = (at: number): boolean => at + step > f.since && at < (f.until ?? Infinity);
+  return (
+    <TimeChart bare label={`${measure} over time`} height={large ? 180 : 104} start={start} step={step} marks={marks} still={large}
+      top={word === 'slow' && !large ? 2 * f.now : undefined} shaded={large ? values.map((_, i) => isDuring(start + i * step)) : undefined}
+      lines={[{ name: measure, values, color: tone, filled: true }]} format={(v) => formatFigure(f.measure, v)} />
   );
 }

@@ -11,10 +11,12 @@ function select(path: Path): void {
   document.querySelector('.breakdown-sides')?.scrollIntoView({ block: 'nearest' });
 }
 
+export const changesOf = (scene: Scene): Path[] => largestChanges(scene.paths, scene.duration, changesShown);
+
 /** Names the call paths that explain the difference between two sides. */
-export function Differences({ scene }: { scene: Scene }) {
+export function Differences({ scene, onSelect = select }: { scene: Scene; onSelect?: (path: Path) => void }) {
   const { selection, baseline } = scene.breakdown;
-  const list = largestChanges(scene.paths, scene.duration, changesShown);
+  const list = changesOf(scene);
   return (
     <section class="panel" aria-label="What differs">
       <div class="panel-head">
@@ -31,7 +33,7 @@ export function Differences({ scene }: { scene: Scene }) {
           return (
             <li key={p.key}>
               <Change seconds={p.change} />
-              <button type="button" class="breakdown-name" title="Select in the flame graph" onClick={() => select(p)}><PathName path={p} /></button>
+              <button type="button" class="breakdown-name" title="Select in the flame graph" onClick={() => onSelect(p)}><PathName path={p} /></button>
               <span class="quiet">
                 {formatSeconds(p.baseline?.critical ?? 0)} → {formatSeconds(p.selection?.critical ?? 0)} in the span itself
                 {Math.abs(now - before) > 0.1 * Math.max(now, before) && `, ${formatNumber(before)} → ${formatNumber(now)} calls per request`}

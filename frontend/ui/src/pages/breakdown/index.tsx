@@ -10,11 +10,11 @@ import { useTitle } from '../../components/use-title';
 import { serviceParams, type ServiceID } from '../../model/services';
 import { rangeWords } from '../../model/time-range';
 import '../../styles/breakdown.css';
-import { readView, requestOf, sideTitles, versionNames, withVersions, type View } from './address';
+import { readView, requestOf, versionNames, withVersions, type View } from './address';
 import { Controls } from './controls';
 import { Differences, Patterns } from './findings';
 import { Graphs } from './graphs';
-import type { Scene } from './parts';
+import { sceneOf } from './parts';
 import { PathsTable } from './table';
 import { buildPaths } from './tree';
 
@@ -61,12 +61,9 @@ function Result({ view, request, range }: { view: View; request: Record<string, 
 
 function Panels({ view, breakdown, range }: { view: View; breakdown: Breakdown; range: ShownRange }) {
   const paths = useMemo(() => buildPaths(breakdown.nodes), [breakdown]);
-  const sides = (['selection', 'baseline'] as const).filter((side) => breakdown[side]?.requests);
+  const scene = sceneOf(view, breakdown, paths);
+  const { sides } = scene;
   if (sides.length === 0 && !breakdown.selection.tooLarge) return <p class="panel nothing">No spans match in this time range: {rangeWords(range)}.</p>;
-  const scene: Scene = {
-    view, breakdown, paths, sides, titles: sideTitles(view), compared: sides.length > 1,
-    duration: Math.max(breakdown.selection.duration, breakdown.baseline?.duration ?? 0),
-  };
   return (
     <>
       {scene.compared && <Differences scene={scene} />}

@@ -2,7 +2,7 @@ import type { Breakdown, Example, SideName } from '../../api/breakdown';
 import { href } from '../../app/router';
 import { ServiceName } from '../../components/service-name';
 import { formatSeconds } from '../../model/figures';
-import type { View } from './address';
+import { sideTitles, type View } from './address';
 import type { Path } from './tree';
 
 /** What all panels show. */
@@ -17,6 +17,12 @@ export interface Scene {
   compared: boolean;
   /** The longer of the mean durations. */
   duration: number;
+}
+
+export function sceneOf(view: View, breakdown: Breakdown, paths: Path[]): Scene {
+  const sides = (['selection', 'baseline'] as const).filter((side) => breakdown[side]?.requests);
+  const duration = Math.max(breakdown.selection.duration, breakdown.baseline?.duration ?? 0);
+  return { view, breakdown, paths, sides, titles: sideTitles(view), compared: sides.length > 1, duration };
 }
 
 export const operationName = (p: Path): string => (p.other ? 'Other calls' : p.operation || '(no name)');

@@ -13,6 +13,7 @@ import { NoSpansYet, onlyClew } from '../../components/no-spans';
 import { Budget, useObjectives } from '../../components/overview/budget';
 import { Findings, useFindings } from '../../components/overview/findings';
 import { Firing } from '../../components/overview/firing';
+import { IncidentsOfRange } from '../../components/overview/incident-line';
 import { RowsTable } from '../../components/overview/rows-table';
 import { ServiceName } from '../../components/service-name';
 import { useRefreshing } from '../../components/use-refreshing';
@@ -38,6 +39,7 @@ export default function ServicesPage() {
       <h1 class="sr-only">Services</h1>
       <Firing range={range} />
       <Findings found={found} range={range} marks={marks} />
+      {found.value && <IncidentsOfRange found={found.value} range={range} />}
       <Answered of={overview} what="services">{(o) => <List overview={o} findings={found.list} range={range} marks={marks} />}</Answered>
     </div>
   );

@@ -1,0 +1,258 @@
+package incidents
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/document"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/redact"
+)
+
+// Reviews have an object of their own: any frontend changes them, and an incident that is not in the record can
+// have one. They hold nothing that spans have contributed in words.
+const (
+	reviewsObject, reviewsVersion = "reviews", 1
+	// maxReviews is about as many as the record has incidents.
+	maxReviews = 2000
+)
+
+// Status is what a person has said about an incident.
+type Status string
+
+// The statuses.
+const (
+	Acknowledged Status = "acknowledged" // somebody works on it
+	Dismissed    Status = "dismissed"    // it is no problem, and has no alert
+)
+
+// Review is the status of an incident, and who set it at which Unix millisecond.
+type Review struct {
+	Status Status `json:"status"`
+	By     string `json:"by,omitempty"`
+	At     int64  `json:"at"`
+}
+
+type storedReview struct {
+	Review
+	ID string `json:"id"`
+	// Severity is that of the incident at the time. A dismissal does not hold for a higher one.
+	Severity findings.Severity `json:"severity"`
+	// Kind is set if the incident was not in the record, which may yet give it the ID of a minute nearby.
+	Kind findings.Kind `json:"kind,omitempty"`
+}
+
+// reviews is the JSON content of a tenant's object. The oldest is first.
+type reviews struct {
+	List []storedReview `json:"reviews"`
+}
+
+func (r *storedReview) isAbout(f *findings.Finding) bool {
+	if r.ID == f.IncidentID {
+		return true
+	}
+	if r.Kind == "" || r.Kind != f.Kind {
+		return false
+	}
+	own, isOwnID := sinceOf(r.ID)
+	other, isOtherID := sinceOf(f.IncidentID)
+	return isOwnID && isOtherID && r.ID[idDigits/2:] == f.IncidentID[idDigits/2:] && own.Sub(other).Abs() < settlesAfter
+}
+
+// of returns the review that holds for a finding, or nil.
+func (all reviews) of(f *findings.Finding) *Review {
+	for _, r := range slices.Backward(all.List) {
+		if !r.isAbout(f) {
+			continue
+		}
+		if r.Status == Dismissed && rankOf(f.Severity) > rankOf(r.Severity) {
+			return nil
+		}
+		return &r.Review
+	}
+	return nil
+}
+
+func reviewsDocument(id tenant.ID) document.Doc[reviews] {
+	marshal := func(all reviews) ([]byte, uint32, error) {
+		data, err := json.Marshal(all)
+		return data, reviewsVersion, err
+	}
+	unmarshal := func(data []byte) (all reviews, err error) {
+		err = json.Unmarshal(data, &all)
+		return all, err
+	}
+	doc := duty.Document(id, reviewsObject, reviewsVersion, marshal, unmarshal)
+	doc.Recover = func(err error) (reviews, bool) { return reviews{}, errors.Is(err, duty.ErrDamaged) }
+	return doc
+}
+
+// readReviews takes a damaged object for an empty one, so that it holds back no alert.
+func readReviews(ctx context.Context, store backend.Store, id tenant.ID) (reviews, error) {
+	v, err := reviewsDocument(id).Read(ctx, store)
+	if errors.Is(err, duty.ErrDamaged) {
+		return reviews{}, nil
+	}
+	return v.Value, err
+}
+
+// Reviews returns the reviews of some findings of a tenant, by their IncidentID. A namespace-restricted user gets
+// only those of the stored incidents that they may see. k may be nil.
+func (k *Keeper) Reviews(ctx context.Context, id tenant.ID, found []*findings.Finding) (map[string]*Review, error) {
+	out := map[string]*Review{}
+	if k == nil || id.Many() || len(found) == 0 {
+		return out, nil
+	}
+	all, err := readReviews(ctx, k.o.Store, id)
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range found {
+		if review := all.of(f); review != nil {
+			out[f.IncidentID] = review
+		}
+	}
+	user := redact.FromContext(ctx)
+	if user == nil || len(out) == 0 {
+		return out, nil
+	}
+	s, _, err := k.read(ctx, id, func(r *record) bool { return out[r.ID] != nil })
+	if err != nil {
+		return nil, err
+	}
+	visible := map[string]*Review{}
+	for _, r := range s.Incidents {
+		if r.restrict(user) {
+			visible[r.ID] = out[r.ID]
+		}
+	}
+	return visible, nil
+}
+
+// addReviews sets the reviews of a tenant's incidents, and returns what they lack.
+func (k *Keeper) addReviews(ctx context.Context, id tenant.ID, records []*record) (lacks []string) {
+	var found []*findings.Finding
+	for _, r := range records {
+		found = append(found, r.Finding)
+	}
+	byID, err := k.Reviews(ctx, id, found)
+	if err != nil {
+		return []string{ReviewsUnread}
+	}
+	for _, r := range records {
+		r.Review = byID[r.ID]
+	}
+	return nil
+}
+
+// ReviewsUnread is what an answer lacks after an error of Reviews.
+const ReviewsUnread = "the store did not say which incidents are acknowledged or no problem"
+
+// MayReview returns why the user in the context cannot review an incident that List has returned to them, or nil.
+func MayReview(ctx context.Context, i *Incident) error {
+	switch {
+	case i.Tenant != "":
+		return errManyTenants
+	case redact.FromContext(ctx) != nil && (i.OnDemand || i.Reduced != ""):
+		return &frontend.Error{Code: http.StatusForbidden, Msg: "namespace-restricted users can mark an incident only once it is stored, and if all its services are in their namespaces"}
+	}
+	return nil
+}
+
+var errManyTenants = &frontend.Error{Code: http.StatusBadRequest, Msg: "an incident belongs to one tenant: open only that tenant to mark it"}
+
+// SetReview replaces the review of an incident, or removes it if review is nil. source is as for List.
+func (k *Keeper) SetReview(ctx context.Context, source frontend.Counter, id tenant.ID, incident string, review *Review) error {
+	if id.Many() {
+		return errManyTenants
+	}
+	found, _, err := k.list(ctx, &detector{source, k.find, id}, &Query{ID: incident})
+	if err != nil {
+		return err
+	}
+	if len(found) == 0 {
+		return &frontend.Error{Code: http.StatusNotFound, Msg: "there is no incident with this ID: use the incidentId of a finding"}
+	}
+	if err := MayReview(ctx, &found[0].Incident); err != nil {
+		return err
+	}
+	f := found[0].Finding
+	_, err = reviewsDocument(id).Update(ctx, k.o.Store, func(all reviews) (reviews, bool, error) {
+		before := len(all.List)
+		all.List = slices.DeleteFunc(all.List, func(r storedReview) bool { return r.isAbout(f) })
+		if review == nil {
+			return all, len(all.List) < before, nil
+		}
+		stored := storedReview{Review: *review, ID: incident, Severity: f.Severity}
+		stored.By = shortName(stored.By)
+		if found[0].OnDemand {
+			stored.Kind = f.Kind
+		}
+		all.List = append(all.List, stored)
+		all.List = all.List[max(len(all.List)-maxReviews, 0):]
+		return all, true, nil
+	})
+	if err != nil {
+		return &frontend.Error{Code: http.StatusServiceUnavailable, Msg: fmt.Sprintf("the store did not confirm the change, so try again: %v", err)}
+	}
+	return nil
+}
+
+// applyReviews resolves the alerts of dismissed incidents, and lets those that are no longer dismissed have a new
+// one. If the reviews cannot be read, the last known ones hold, so that other alerts are not delayed.
+func (w *worker) applyReviews(ctx context.Context, s *state, now time.Time) {
+	if s.open() == 0 {
+		return
+	}
+	all, err := readReviews(ctx, w.o.Store, w.id)
+	if err != nil {
+		w.log.Warn("cannot read which incidents are marked as no problem", "err", err)
+		return
+	}
+	for _, r := range s.Incidents {
+		if !r.isOpen() {
+			continue
+		}
+		review := all.of(r.Finding)
+		switch {
+		case review != nil && review.Status == Dismissed:
+			r.Dismissed = true
+			if r.Labels != nil && r.AlertEnd == 0 {
+				r.AlertEnd = now.UnixMilli()
+			}
+		case r.Dismissed && r.Finding.Until == 0:
+			r.Dismissed = false
+			r.Notified, r.AlertEnd, r.Labels = 0, 0, nil
+			r.Reopened++
+		}
+	}
+}
+
+// alertID tells the alerts of one incident apart. A receiver gets the opening of each only once.
+func (r *record) alertID() string {
+	if r.Reopened == 0 {
+		return r.ID
+	}
+	return fmt.Sprintf("%s.%d", r.ID, r.Reopened)
+}
+
+// CountReviews returns the number of a tenant's reviews.
+func CountReviews(ctx context.Context, store backend.Store, id tenant.ID) (int, error) {
+	all, err := readReviews(ctx, store, id)
+	return len(all.List), err
+}
+
+// DeleteReviews removes all reviews of a tenant.
+func DeleteReviews(ctx context.Context, store backend.Store, id tenant.ID) error {
+	_, err := reviewsDocument(id).Update(ctx, store, func(all reviews) (reviews, bool, error) { return reviews{}, len(all.List) > 0, nil })
+	return err
+}

@@ -1,0 +1,91 @@
+// What the page and its Markdown say about an incident.
+import type { Episode } from '../../api/alerts';
+import type { Finding, Harm } from '../../api/findings';
+import type { Incident } from '../../api/incidents';
+import type { Deployment } from '../../api/versions';
+import { lengthWords, titleOf } from '../../model/alerts';
+import { formatFigure, formatSeconds } from '../../model/figures';
+import { blamedService, wordsOf } from '../../model/findings';
+import { groupDigits } from '../../model/format';
+import { endOf, reviewWords } from '../../model/incidents';
+import { fixedRange, type TimeRange } from '../../model/time-range';
+
+/** A line of the page. Only subject may have text from spans or users. */
+export interface Fact {
+  name: string;
+  value?: string;
+  subject?: string;
+}
+
+export interface Moment {
+  at: number;
+  what: string;
+  subject?: string;
+}
+
+/** The time in which deployments and alerts may belong to an incident. */
+export const surroundings = (i: Incident, now: number): TimeRange => fixedRange(i.since - 3600e3, Math.min((endOf(i) ?? now) + 15 * 60e3, now));
+
+/** Formats with more digits than a card has. */
+function exactFigure(measure: string, v: number): string {
+  return measure === 'errors' || measure === 'status' ? `${Number((v * 100).toFixed(2))} %` : formatFigure(measure, v);
+}
+
+const count = (n: number): string => groupDigits(Math.round(n));
+
+function harmFacts(harm: Harm | undefined, what: string): Fact[] {
+  if (!harm) return [];
+  const facts = [{ name: `${what} that failed`, value: count(harm.lost) }, { name: `${what} that waited`, value: count(harm.delayed) }];
+  return harm.waited > 0 ? [...facts, { name: `${what}’ added time in all`, value: formatSeconds(harm.waited) }] : facts;
+}
+
+export function factsOf(i: Incident): Fact[] {
+  const f = i.finding;
+  const measure = f.kind === 'status' ? 'Share of the status' : wordsOf(f).measure;
+  const end = endOf(i);
+  const named = (name: string, subject?: string): Fact[] => (subject ? [{ name, subject }] : []);
+  return [
+    ...named('Service', f.service), ...named('Operation', f.operation), ...named('Dependency', f.dependency),
+    ...named('Environment', f.environment), ...named('Only', f.only), ...named('Status code', f.statusCode),
+    { name: end ? 'Duration' : 'Duration so far', value: lengthWords((end ?? i.seen) - i.since) },
+    { name: `${measure} before`, value: exactFigure(f.measure, f.before) },
+    { name: `${measure} during it`, value: exactFigure(f.measure, f.now) },
+    { name: f.estimatedFrom ? 'Calls, estimated from a sample' : 'Calls', value: count(f.calls) },
+    ...harmFacts(f.harm, 'Requests'), ...harmFacts(f.harm?.background, 'Messages and jobs'),
+    ...named('Affected callers', f.suffering?.join(', ')),
+  ];
+}
+
+/** The statement and the error message of a finding, with their headings. */
+export const quotesOf = (f: Finding): [string, string][] =>
+  Object.entries({ Statement: f.statement ?? '', 'Most common error': f.message ?? '' }).filter(([, text]) => text);
+
+/** Keeps the deployments and alerts of the services that an incident involves, in its environment. */
+export function involves(f: Finding, service: string, environment?: string): boolean {
+  const services = [f.service, blamedService(f).name, ...(f.suffering ?? [])];
+  return services.includes(service) && (!environment || !f.environment || environment === f.environment);
+}
+
+/** Returns what happened around an incident, in order. An alert that names no service may be about any. */
+export function momentsOf(i: Incident, deployments: Deployment[], alerts: Episode[], now: number): Moment[] {
+  const f = i.finding;
+  const end = endOf(i);
+  const around = surroundings(i, now);
+  const moments: Moment[] = deployments.map((d) => ({ at: d.at, what: 'Deployed', subject: `${d.service} ${d.version}` }));
+  const add = (at: number | undefined, what: string, subject?: string): void => {
+    if (at) moments.push({ at, what, subject });
+  };
+  add(i.since, 'The problem began');
+  if (!i.onDemand) add(i.opened, 'Clew noticed it');
+  add(i.notified, 'Its alert was opened');
+  add(end, 'The problem ended');
+  add(i.alertEnd, 'Its alert was resolved');
+  if (i.review) add(i.review.at, reviewWords[i.review.status] + (i.review.by ? ' by' : ''), i.review.by);
+  for (const a of alerts) {
+    const overlaps = a.state !== 'pending' && a.since < around.to && (a.resolvedAt ?? now) >= i.since;
+    if (!overlaps || !(a.services ?? [f.service]).some((service) => involves(f, service, a.environment))) continue;
+    add(a.since, 'Alert fired:', titleOf(a));
+    add(a.resolvedAt, 'Alert resolved:', titleOf(a));
+  }
+  return moments.sort((a, b) => a.at - b.at);
+}

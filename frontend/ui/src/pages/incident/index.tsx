@@ -1,0 +1,136 @@
+import { getRules } from '../../api/alerts';
+import { getIncidents, type Incident } from '../../api/incidents';
+import { useCached } from '../../api/use-cached';
+import { getDeployments } from '../../api/versions';
+import { rangeHref, useRange } from '../../app/range';
+import { href, useLocation } from '../../app/router';
+import type { PageProps } from '../../app/routes';
+import { Answered } from '../../components/answered';
+import { Banner } from '../../components/banner';
+import { CopyButton } from '../../components/copy-button';
+import { Message } from '../../components/message';
+import { Causes } from '../../components/overview/causes';
+import { callLinks, environmentOf, Links, rangeAround, traceLinks, type Link } from '../../components/overview/finding-links';
+import { FindingChart } from '../../components/overview/findings';
+import { ReviewTag } from '../../components/overview/incident-line';
+import { useRefreshing } from '../../components/use-refreshing';
+import { useTitle } from '../../components/use-title';
+import { timeWords } from '../../model/alerts';
+import { clockTime } from '../../model/figures';
+import { blamedService, wordsOf } from '../../model/findings';
+import { endOf } from '../../model/incidents';
+import { serviceParams } from '../../model/services';
+import type { TimeRange } from '../../model/time-range';
+import { Difference, useDifference } from './difference';
+import { factsOf, involves, momentsOf, quotesOf, surroundings } from './facts';
+import { markdownOf } from './markdown';
+import { ReviewButtons } from './review';
+
+const reasons = {
+  deletion: 'Its details were removed because spans of its time were deleted.',
+  namespaces: 'Its details are hidden because they involve namespaces that you may not see.',
+  size: 'Its details were too large to keep.',
+};
+
+/** The page of one incident, whatever the time range and the environment. */
+export default function IncidentPage({ params: { id } }: PageProps) {
+  const tenant = useLocation().query.get('tenant');
+  const got = useCached(`incident ${id}`, useRange().version, (signal) => getIncidents({ id, environment: '' }, signal));
+  const incident = got.state === 'loaded' ? got.answer.value.incidents.find((i) => !tenant || !i.tenant || i.tenant === tenant) : undefined;
+  useTitle(incident?.finding.title ?? 'Incident');
+  useRefreshing(got.stale || !incident || incident.until ? 0 : 60_000);
+  return (
+    <div class="page incident">
+      <Answered of={got} what="the incident">
+        {(h) => (
+          <>
+            {h.incomplete && <Banner>This may be incomplete: {h.incomplete}.</Banner>}
+            {incident ? <Details key={id} incident={incident} readOnly={h.readOnly} /> : (
+              <Message title="No such incident">
+                It has expired, was deleted, or is in a namespace that you may not see.
+                <div class="actions"><a class="button" href={href('/findings')}>Past findings</a></div>
+              </Message>
+            )}
+          </>
+        )}
+      </Answered>
+    </div>
+  );
+}
+
+function placeLinks({ finding: f }: Incident, around: TimeRange): Link[] {
+  const service = blamedService(f);
+  const all = { text: 'All services at that time', to: rangeHref('/services', environmentOf(f), around) };
+  if (!service.name) return [all];
+  return [{ text: 'The service at that time', to: rangeHref('/service', { ...serviceParams(service, 'name'), ...environmentOf(f) }, around) }, all];
+}
+
+/** Loads the deployments and alerts around an incident. missing names what could not be loaded. */
+function useTimeline(i: Incident, now: number) {
+  const deployed = useCached(`deployments around ${i.id}`, String(now), (signal) => getDeployments(surroundings(i, now), signal, environmentOf(i.finding)));
+  const ruled = useCached('rules of incidents', String(now), async (signal) => (i.tenant ? { value: null, incomplete: null } : getRules(signal)));
+  const marks = deployed.state === 'loaded' ? deployed.answer.value.deployments.filter((d) => involves(i.finding, d.service, d.environment)) : [];
+  const rules = ruled.state === 'loaded' ? ruled.answer.value : null;
+  const alerts = rules ? [...rules.rules.flatMap((r) => [...r.alerts, ...r.history]), ...rules.removed] : [];
+  const missing = [
+    deployed.state === 'failed' && `Deployments cannot be shown. ${deployed.error.message}`,
+    ruled.state === 'failed' && `The alerts of rules cannot be shown. ${ruled.error.message}`,
+  ].filter(Boolean).join(' ');
+  return { marks, moments: momentsOf(i, marks, alerts, now), missing };
+}
+
+function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: string }) {
+  const f = i.finding;
+  const now = Number(useRange().version);
+  const { marks, moments, missing } = useTimeline(i, now);
+  const difference = useDifference(i);
+  const { word } = wordsOf(f);
+  const end = endOf(i);
+  const around = rangeAround(f, now);
+  const breakdown = difference.hrefOf ? [{ text: 'Breakdown', to: difference.hrefOf() }] : [];
+  const links = [...traceLinks(f), ...callLinks(f, around), ...breakdown, ...placeLinks(i, around)];
+  return (
+    <>
+      <header class="page-head">
+        <h1><bdi>{f.title}</bdi></h1>
+        <ReviewButtons incident={i} readOnly={readOnly} />
+        <CopyButton text={() => markdownOf(i, moments, difference.changes, links)} what="the incident" caption="Copy as Markdown" />
+      </header>
+      <section class={`finding ${end ? 'over' : f.severity}`} aria-label="Summary">
+        <div class="finding-words">
+          <p>
+            <b>{end ? 'Ended' : 'Ongoing'}</b> · {timeWords(i.since, end)} · {f.severity}{i.tenant && <> · <bdi>{i.tenant}</bdi></>} <ReviewTag of={i.review} />
+          </p>
+          {i.reduced && <p class="quiet">{reasons[i.reduced]}</p>}
+          {word && <Causes finding={f} word={word} pending="" />}
+          {f.details?.map((sentence) => <p key={sentence}><bdi>{sentence}</bdi></p>)}
+          {quotesOf(f).map(([heading, text]) => (
+            <div key={heading}>
+              <b>{heading}</b>
+              <div class="lines-to-copy"><pre dir="ltr">{text}</pre><CopyButton text={text} what={heading.toLowerCase()} /></div>
+            </div>
+          ))}
+        </div>
+        <FindingChart finding={f} marks={marks} large />
+        <Links list={links} />
+      </section>
+      <div class="panels">
+        <section class="panel" aria-label="Timeline">
+          <div class="panel-head"><h2>Timeline</h2>{missing && <p class="quiet">{missing}</p>}</div>
+          <ol class="incident-facts">
+            {moments.map((m, k) => (
+              <li key={k}><time class="quiet" dateTime={new Date(m.at).toISOString()}>{clockTime(m.at)}</time><span>{m.what} <b><bdi>{m.subject}</bdi></b></span></li>
+            ))}
+          </ol>
+        </section>
+        <section class="panel" aria-label="Numbers">
+          <div class="panel-head"><h2>Numbers</h2>{!end && <p class="quiet">As of {clockTime(i.seen)}</p>}</div>
+          <dl class="incident-facts">
+            {factsOf(i).map((fact) => <div key={fact.name}><dt class="quiet">{fact.name}</dt><dd><bdi>{fact.value ?? fact.subject}</bdi></dd></div>)}
+          </dl>
+        </section>
+      </div>
+      <Difference of={difference} />
+    </>
+  );
+}

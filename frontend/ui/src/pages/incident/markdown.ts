@@ -1,0 +1,33 @@
+import type { Incident } from '../../api/incidents';
+import { incidentHref, type Link } from '../../components/overview/finding-links';
+import { formatSeconds } from '../../model/figures';
+import { endOf } from '../../model/incidents';
+import { codeBlock, inlineCode } from '../../model/markdown';
+import { formatChange, operationName } from '../breakdown/parts';
+import type { Path } from '../breakdown/tree';
+import { factsOf, quotesOf, type Moment } from './facts';
+
+/** A reader may be in any time zone. */
+const utc = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+
+const item = (text: string, subject?: string): string => `- ${text}${subject ? ` ${inlineCode(subject)}` : ''}`;
+
+const section = (heading: string, lines: string[]): string[] => (lines.length > 0 ? [`### ${heading}`, lines.join('\n')] : []);
+
+/** Returns an incident as Markdown. All text from spans and users is in code. */
+export function markdownOf(i: Incident, moments: Moment[], changes: Path[], links: Link[]): string {
+  const f = i.finding;
+  const end = endOf(i);
+  const change = (p: Path): string =>
+    item(`${formatChange(p.change)} per request (now ${formatSeconds(p.selection?.critical ?? 0)}) in`, `${p.service} ${operationName(p)}`);
+  return [
+    `## ${inlineCode(f.title)}`,
+    `[Incident](${incidentHref(i.id, i.tenant)}), ${f.severity}, ${end ? `from ${utc(i.since)} to ${utc(end)}` : `ongoing since ${utc(i.since)}`}`,
+    ...(f.summary ? [inlineCode(f.summary)] : []),
+    ...section('Numbers', factsOf(i).map((fact) => item(`${fact.name}:${fact.value ? ` ${fact.value}` : ''}`, fact.subject))),
+    ...quotesOf(f).flatMap(([heading, text]) => section(heading, [codeBlock(text)])),
+    ...section('Timeline', moments.map((m) => item(`${utc(m.at)}: ${m.what}`, m.subject))),
+    ...section('What differs from before', changes.map(change)),
+    ...section('Links', links.map((l) => `- [${l.text}](${l.to})`)),
+  ].join('\n\n') + '\n';
+}

@@ -1,0 +1,176 @@
+// The time line of the start page and the page of an incident, behind the gateway.
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, afterEach, before, test } from 'node:test';
+import { axe } from './lib/axe.mjs';
+import { newPage, startBrowser } from './lib/browser.mjs';
+import { startClew } from './lib/clew.mjs';
+import { withPassword } from './lib/people.mjs';
+import { until } from './lib/until.mjs';
+
+const message = 'no key for @team [x](http://example.com) <b>y</b> ```';
+let dir, clew, browser, page, complaints, app, start, outage, release;
+
+async function api(route, init = {}) {
+  const res = await fetch(`${clew.ui}/api/clew/${route}`, { ...init, headers: { 'X-Scope-OrgID': 'shop', ...init.headers } });
+  return { status: res.status, ...await res.json() };
+}
+
+before(async () => {
+  dir = mkdtempSync(join(tmpdir(), 'clew-incident-'));
+  const file = (name, content) => {
+    writeFileSync(join(dir, name), JSON.stringify(content));
+    return join(dir, name);
+  };
+  const roles = { ann: { permissions: ['read', 'alert'] }, bob: { permissions: ['read'] }, cat: { permissions: ['read', 'alert'], namespaces: ['x'] } };
+  const users = Object.keys(roles);
+  clew = await startClew({
+    multitenancy: true,
+    'ruler.evaluation_interval': '2s',
+    'gateway.tenants_file': file('tenants', { tenants: [{ name: 'shop', users: users.map(withPassword) }] }),
+    'gateway.rbac_file': file('rbac', {
+      roles: users.map((name) => ({ name, resources: ['traces'], tenants: ['shop'], ...roles[name] })),
+      roleBindings: users.map((name) => ({ name, roles: [name], subjects: [{ kind: 'user', name }] })),
+    }),
+  });
+  await api('rules', { method: 'POST', body: JSON.stringify({ name: 'Always', alert: { query: 'vector(1)', op: '>', threshold: 0 } }) });
+  const end = Date.now();
+  clew.load(200_000, '--tenant', 'shop', '--window', '1h',
+    '--fault', 'slow service=checkout operation=PlaceOrder version=5.2.0 factor=6 from=-10m',
+    '--fault', `errors service=payment share=0.9 from=-32m until=-20m message="${message}"`);
+  const { findings } = await api(`findings?end=${end}&start=${end - 3600e3}`);
+  outage = findings.find((f) => f.service === 'payment');
+  release = findings.find((f) => f.service === 'checkout' && f.kind === 'slow');
+  assert.ok(outage?.until && release, JSON.stringify(findings.map((f) => f.title)));
+  await until('the rule fires', async () => (await api('alerts')).alerts.length > 0);
+  app = `${clew.gateway}/api/traces/v1/shop`;
+  // A fixed range, so that the traffic does not seem to stop while the test runs.
+  start = `/services?start=${(end - 3600e3) * 1000}&end=${end * 1000}`;
+  browser = await startBrowser();
+  ({ page, complaints } = await newPage(browser, clew.gateway, { permissions: ['clipboard-read', 'clipboard-write'] }));
+});
+
+afterEach(() => assert.deepEqual(complaints.splice(0), []));
+
+after(async () => {
+  await browser?.close();
+  await clew?.stop();
+  rmSync(dir, { recursive: true, force: true });
+});
+
+const button = (name) => page.getByRole('button', { name, exact: true });
+const panel = (name) => page.getByRole('region', { name, exact: true });
+const row = (f) => panel('Incidents').getByRole('listitem').filter({ has: page.locator(`a[href$="/incident/${f.incidentId}"]`) });
+const card = (f) => panel('Findings').locator(`h2 a[href$="/incident/${f.incidentId}"]`);
+
+async function logIn(user, path) {
+  await page.goto('about:blank'); // otherwise the requests of the previous page get a 401
+  await page.context().clearCookies();
+  await page.goto(app + path);
+  await page.getByLabel('Name').fill(user);
+  await page.getByLabel('Password').fill('open sesame');
+  await page.keyboard.press('Enter');
+  await page.getByRole('navigation', { name: 'Main' }).waitFor();
+}
+
+async function inspect(what) {
+  if (process.env.PICTURES) await page.screenshot({ path: `${process.env.PICTURES}/incident-${what}.png`, fullPage: true });
+  assert.deepEqual(await axe(page), []);
+  assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), 'the page scrolls sideways');
+}
+
+test('the start page shows when each incident happened', async () => {
+  await logIn('ann', start);
+  await card(outage).waitFor();
+  await row(outage).getByText(/\d\d:\d\d for 1\d min/).waitFor();
+  const [track, bar] = [await row(outage).locator('.incident-track').boundingBox(), await row(outage).locator('i').boundingBox()];
+  const minutes = [bar.x - track.x, bar.width].map((px) => 60 * px / track.width);
+  assert.ok(Math.abs(minutes[0] - 28) < 3 && Math.abs(minutes[1] - 12) < 3, `${minutes}`);
+  await inspect('start');
+});
+
+test('a card leads to the deployment, the alerts and the difference from before', async () => {
+  await card(release).click();
+  await panel('Timeline').getByText('Deployed checkout 5.2.0').waitFor();
+  await panel('Timeline').getByText('Alert fired: Always').waitFor();
+  const change = panel('What differs').getByRole('listitem').first();
+  assert.match(await change.innerText(), /^\+.*PlaceOrder/s);
+  await inspect('slow');
+  await change.getByRole('button').click();
+  await page.getByRole('heading', { level: 1, name: 'Breakdown' }).waitFor();
+  assert.ok(new URL(page.url()).searchParams.get('path'));
+  await page.goBack();
+  await page.getByRole('link', { name: 'A slow trace' }).click();
+  await page.locator('.row.selected', { hasText: 'PlaceOrder' }).waitFor();
+});
+
+test('the address alone gives the numbers and the exception, also as Markdown', async () => {
+  await page.goto(`${app}/incident/${outage.incidentId}`);
+  await page.getByRole('heading', { level: 1, name: outage.title }).waitFor();
+  assert.equal(await panel('Summary').locator('pre').innerText(), message);
+  const numbers = (await panel('Numbers').innerText()).replaceAll('\u2009', '');
+  assert.match(numbers, new RegExp(`Errors during it\\s+${Number((outage.now * 100).toFixed(2))} %\\s+Calls\\s+${outage.calls}\\s+Requests that failed\\s+${Math.round(outage.harm.lost)}\\s`));
+  await panel('What differs').waitFor();
+  await button('Copy as Markdown').click();
+  await page.getByText('Copied the incident').waitFor();
+  const markdown = await page.evaluate(() => navigator.clipboard.readText());
+  const block = `\n\`\`\`\`\n${message}\n\`\`\`\`\n`;
+  for (const part of [block, `[Incident](${page.url()})`, 'UTC: The problem ended', `/trace/${outage.example.traceId}`]) assert.ok(markdown.includes(part), `${part} is not in ${markdown}`);
+  const outsideCode = markdown.replace(block, '').replace(/(?<!`)(`+)(?!`).*?(?<!`)\1(?!`)/g, '');
+  assert.doesNotMatch(outsideCode, /@team|example\.com|<b>/);
+  if (process.env.PICTURES) writeFileSync(`${process.env.PICTURES}/incident.md`, markdown);
+});
+
+test('the page quotes a statement', async () => {
+  await page.route('**/api/clew/incidents?*', async (route) => {
+    const answer = await (await route.fetch()).json();
+    answer.incidents[0].finding.statement = 'SELECT * FROM cards WHERE id < ?';
+    await route.fulfill({ json: answer });
+  }, { times: 1 });
+  await page.reload();
+  await panel('Summary').getByText('SELECT * FROM cards WHERE id < ?').waitFor();
+});
+
+test('marks are set with the keyboard, and others see them', async () => {
+  await button('Acknowledge').press('Enter');
+  await panel('Timeline').getByText('Acknowledged by ann').waitFor();
+  await page.keyboard.press('Tab');
+  await page.keyboard.press('Space');
+  await panel('Summary').getByText('Marked as no problem by ann').waitFor();
+
+  await logIn('bob', start);
+  await row(outage).getByText('Marked as no problem by ann').waitFor();
+  await card(release).waitFor();
+  assert.equal(await card(outage).count(), 0);
+  await row(outage).getByRole('link').click();
+  await page.getByText(/You cannot mark this incident: no role allows "bob"/).waitFor();
+  assert.equal(await page.evaluate(async (url) => (await fetch(url, { method: 'DELETE' })).status, `${app}/api/clew/incidents/${outage.incidentId}/review`), 403);
+  assert.match(complaints.splice(0).join(), /^console: [^,]*status of 403[^,]*$/);
+
+  await logIn('cat', `/incident/${outage.incidentId}`);
+  await page.getByRole('heading', { name: 'No such incident' }).waitFor();
+});
+
+test('a mark is undone, on a phone in the dark', async () => {
+  await page.setViewportSize({ width: 390, height: 844 });
+  await page.emulateMedia({ colorScheme: 'dark' });
+  await logIn('ann', `/incident/${outage.incidentId}`);
+  await panel('What differs').waitFor();
+  await inspect('phone');
+  await page.getByRole('button', { name: 'No problem', pressed: true }).click();
+  await page.getByRole('button', { name: 'No problem', pressed: false }).waitFor();
+  await page.goto(app + start);
+  await card(outage).waitFor();
+  await inspect('phone-start');
+});
+
+test('the API refuses what it cannot mark', async () => {
+  const put = async (id, body, headers) => (await api(`incidents/${id}/review`, { method: 'PUT', body, headers })).status;
+  const good = '{"status": "dismissed"}';
+  assert.deepEqual([
+    await put(outage.incidentId, '{"status": "fine"}'), await put(outage.incidentId, good, { Origin: 'http://example.com' }),
+    await put(outage.incidentId, good, { 'X-Scope-OrgID': 'other' }), await put('7', good),
+  ], [400, 403, 404, 404]);
+});
