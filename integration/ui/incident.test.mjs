@@ -111,7 +111,7 @@ test('the address alone gives the numbers and the exception, also as Markdown', 
   await page.getByRole('heading', { level: 1, name: outage.title }).waitFor();
   assert.equal(await panel('Summary').locator('pre').innerText(), message);
   const numbers = (await panel('Numbers').innerText()).replaceAll('\u2009', '');
-  assert.match(numbers, new RegExp(`Errors during it\\s+${Number((outage.now * 100).toFixed(2))} %\\s+Calls\\s+${outage.calls}\\s+Requests that failed\\s+${Math.round(outage.harm.lost)}\\s`));
+  assert.match(numbers, new RegExp(`Errors during it\\s+${Number((outage.now * 100).toFixed(2))} %\\s+Calls\\s+${outage.calls}\\s+Requests that failed .estimate.\\s+${Math.round(outage.harm.lost)}\\s`));
   await panel('What differs').waitFor();
   await button('Copy as Markdown').click();
   await page.getByText('Copied the incident').waitFor();

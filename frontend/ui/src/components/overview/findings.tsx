@@ -82,7 +82,9 @@ function Card({ finding: f, review, marks, pending, range }: { finding: Finding;
   const { measure, word } = wordsOf(f);
   const slow = word === 'slow';
   const several = useStore(severalEnvironments);
-  const links = [...callLinks(f, rangeAround(f, range.to)), ...traceLinks(f), { text: 'Map', to: rangeHref('/map', { service: serviceLabel(service) }) }];
+  // A link should not select the only environment.
+  const linked = several ? f : { ...f, environment: undefined };
+  const links = [...callLinks(linked, rangeAround(f, range.to)), ...traceLinks(f), { text: 'Map', to: rangeHref('/map', { service: serviceLabel(service) }) }];
   if (f.kind !== 'status' && f.kind !== 'lag' && f.kind !== 'calls') {
     const operation = f.operation === otherOperations ? undefined : f.operation || undefined;
     links.push({ text: 'Create alert', to: alertHref({ of: 'service', service: { name: f.service, serviceNamespace: f.serviceNamespace }, operation }, f.measure) });

@@ -35,8 +35,8 @@ const count = (n: number): string => groupDigits(Math.round(n));
 
 function harmFacts(harm: Harm | undefined, what: string): Fact[] {
   if (!harm) return [];
-  const facts = [{ name: `${what} that failed`, value: count(harm.lost) }, { name: `${what} that waited`, value: count(harm.delayed) }];
-  return harm.waited > 0 ? [...facts, { name: `${what}’ added time in all`, value: formatSeconds(harm.waited) }] : facts;
+  const facts = [{ name: `${what} that failed (estimate)`, value: count(harm.lost) }, { name: `${what} that waited (estimate)`, value: count(harm.delayed) }];
+  return harm.waited > 0 ? [...facts, { name: 'Their added time in all', value: formatSeconds(harm.waited) }] : facts;
 }
 
 export function factsOf(i: Incident): Fact[] {

@@ -23,7 +23,7 @@ export function markdownOf(i: Incident, moments: Moment[], changes: Path[], link
   return [
     `## ${inlineCode(f.title)}`,
     `[Incident](${incidentHref(i.id, i.tenant)}), ${f.severity}, ${end ? `from ${utc(i.since)} to ${utc(end)}` : `ongoing since ${utc(i.since)}`}`,
-    ...(f.summary ? [inlineCode(f.summary)] : []),
+    ...(f.summary ? [`Summary: ${inlineCode(f.summary)}`] : []),
     ...section('Numbers', factsOf(i).map((fact) => item(`${fact.name}:${fact.value ? ` ${fact.value}` : ''}`, fact.subject))),
     ...quotesOf(f).flatMap(([heading, text]) => section(heading, [codeBlock(text)])),
     ...section('Timeline', moments.map((m) => item(`${utc(m.at)}: ${m.what}`, m.subject))),
