@@ -78,8 +78,7 @@ func New(cfg frontend.Config, q frontend.FullQuerier, o frontend.Options, more .
 func NewWithRecord(record Record, cfg frontend.Config, q frontend.FullQuerier, o frontend.Options, more ...Route) http.Handler {
 	a := &api{cfg, frontend.New(cfg, o), withOlderQueriers(frontend.InEnvironment(frontend.Instrument(q))), time.Now, record}
 	if record != nil {
-		more = append(more, Route{"GET /api/clew/incidents", a.incidents})
-		more = append(more, a.reviewRoutes()...)
+		more = append(more, a.incidentRoutes()...)
 	}
 	return a.handler(more)
 }

@@ -10,8 +10,9 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-func (a *api) reviewRoutes() []Route {
+func (a *api) incidentRoutes() []Route {
 	return []Route{
+		{"GET /api/clew/incidents", a.incidents},
 		{"PUT /api/clew/incidents/{id}/review", a.putReview},
 		{"DELETE /api/clew/incidents/{id}/review", a.deleteReview},
 	}
