@@ -101,6 +101,10 @@ func (g *Gateway) serveTenant(w http.ResponseWriter, r *http.Request) {
 		account = authorJSON(r, p, to.permission, authz.Delete)
 	case rulesRoute:
 		account = authorJSON(r, p, to.permission, authz.Alert)
+	case "clew":
+		if "/"+rest == incidentsPath { // the answer says whether the caller may review them
+			account = authorJSON(r, p, to.permission, authz.Alert)
+		}
 	}
 	g.forward(w, r, p, to, at, account)
 }

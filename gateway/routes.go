@@ -20,7 +20,7 @@ const queriesPath, queriesRoute = "/api/clew/queries", "queries"
 const rulesPath, rulesRoute = "/api/clew/rules", "rules"
 
 // notificationsPath is the path of receivers and mutes, and incidentsPath that of incidents and their reviews. They
-// share the route of rules.
+// share the route of rules, except that reading incidents stays in the route clew, under which metrics count it.
 const notificationsPath, incidentsPath = "/api/clew/notifications", "/api/clew/incidents"
 
 // archivePath is the path of the archive, and archiveRoute is the name of its route. archiveMethod is its
@@ -79,7 +79,7 @@ func routeOf(method, p string) (route, bool) {
 		return route{authz.Read, toJaeger, "", queriesRoute}, true
 	case method == http.MethodPut && p == queriesPath, method == http.MethodDelete && strings.HasPrefix(p, queriesPath+"/"):
 		return route{authz.Save, toJaeger, "", queriesRoute}, true
-	case get && (p == rulesPath || p == notificationsPath || p == incidentsPath):
+	case get && (p == rulesPath || p == notificationsPath):
 		return route{authz.Read, toJaeger, "", rulesRoute}, true
 	case (method == http.MethodPost || method == http.MethodPut || method == http.MethodDelete) && below(rulesPath, notificationsPath):
 		return route{authz.Alert, toJaeger, "", rulesRoute}, true

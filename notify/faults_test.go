@@ -53,8 +53,8 @@ func (w *world) draw(n int) int {
 // fails reports whether a request or a reply of the process is lost.
 func (p *process) fails(oneIn int) bool {
 	lost := p.draw(oneIn) == 0
-	p.world.mu.Lock()
-	defer p.world.mu.Unlock()
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	return p.crashed || lost && !p.calm
 }
 

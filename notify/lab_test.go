@@ -156,7 +156,7 @@ func (l *lab) startWith(store backend.Store, transport http.RoundTripper) *front
 	ctx, cancel := context.WithCancel(l.Context())
 	f := &frontend{Feed: n.Feed(acme, Source{Name: "alerts", Logger: slog.New(slog.DiscardHandler)}), cancel: cancel}
 	f.ended.Go(func() { n.Run(ctx) })
-	f.ended.Go(func() { f.Feed.Run(ctx) })
+	f.ended.Go(func() { f.Run(ctx) })
 	l.Cleanup(f.stop)
 	return f
 }

@@ -274,7 +274,7 @@ func Find(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*
 	for _, g := range groups {
 		if f.wants(g) {
 			found := g.finding()
-			found.Standing, found.Hourly = Standing{g.standing.rank, g.standing.score, g.above}, g.line.step > 1
+			found.Standing, found.Hourly = Standing{g.standing.rank, g.score, g.above}, g.line.step > 1
 			f.Findings = append(f.Findings, found)
 		}
 	}

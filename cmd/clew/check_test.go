@@ -59,7 +59,7 @@ func TestCheckCommand(t *testing.T) {
 			{"reader-b", "--service cart --version=", "--version is empty", 2},
 			{"reader-b", "--service cart --version good --warmup soon", "warmup", 2},
 			{"reader-b", "--service cart --version good --wait soon", "is not a flag", 2},
-			{"reader-b", "--service cart --verison good", "unknown flag", 2},
+			{"reader-b", "--service cart --variant good", "unknown flag", 2},
 		} {
 			out, err := clew(t, append([]string{"check", "--url", gateway + "b", "--header", "Authorization=Bearer " + c.who}, strings.Fields(c.args)...)...)
 			if err != nil {
