@@ -70,7 +70,7 @@ func TestCheckCommand(t *testing.T) {
 			}
 		}
 
-		// The parameter cannot lead to another tenant than the one that the gateway has authorized.
+		// A parameter cannot lead to another tenant than the one that the gateway has authorized.
 		const payload = `{"name":"cart","metadata":{"version":"bad"}}`
 		for name, want := range map[string]int{"a": http.StatusTooEarly, "b": http.StatusPreconditionFailed} {
 			if code, body := send(t, "POST", gateway+name+"/api/clew/check?tenant=id-of-b", payload, "Authorization", "Bearer reader-"+name); code != want {

@@ -98,6 +98,9 @@ func (a *api) checkRequest(v url.Values, t tenant.ID) (req releasecheck.Request,
 		req.WarmUp = defaultWarmUp
 	}
 	req.Start, req.End, err = a.timeRange(v)
+	if err != nil {
+		return req, err
+	}
 	if req.Start.Before(a.now()) && req.End.After(a.now()) { // the version is not silent in the future
 		req.End = a.now()
 	}
@@ -117,7 +120,7 @@ func (a *api) checkRequest(v url.Values, t tenant.ID) (req releasecheck.Request,
 			*start = req.End.Add(-longest)
 		}
 	}
-	return req, err
+	return req, nil
 }
 
 // webhookStatus is all that Flagger reads of an answer. It retries after 429 or 5xx, and then drops the body.
@@ -127,22 +130,8 @@ var webhookStatus = map[releasecheck.Verdict]int{
 	releasecheck.Unknown: http.StatusTooEarly,
 }
 
-// webhook serves the check to Flagger. It cannot send headers, so the URL may name the tenant. A header wins, because
-// a gateway has set it.
-func (a *api) webhook() http.HandlerFunc {
-	route := Route{"POST " + Prefix + "/check", a.checkCanary}
-	serve := a.fe.Route(route.Pattern, func(w http.ResponseWriter, r *http.Request) { a.serve(w, r, route) })
-	return func(w http.ResponseWriter, r *http.Request) {
-		named := r.URL.Query().Get("tenant")
-		if named != "" && r.Header.Get(tenant.Header) == "" {
-			r = r.Clone(r.Context())
-			r.Header.Set(tenant.Header, named)
-		}
-		serve(w, r)
-	}
-}
-
-// checkCanary takes the parameters of a check from the metadata of Flagger's payload too.
+// checkCanary serves the check to Flagger, and takes parameters from the metadata of its payload too. The tenant is
+// not among them: a proxy that separates tenants controls only the header.
 func (a *api) checkCanary(r *http.Request, t tenant.ID) (any, error) {
 	var canary struct {
 		Name     string

@@ -93,7 +93,7 @@ func TestDocumentedCallers(t *testing.T) {
 		if code != 200 || (holds == metric.Success) != (verdict == "pass") || (holds == metric.Failure) != (verdict == "fail") {
 			t.Errorf("Argo Rollouts, want %s: %d %v", verdict, code, answer)
 		}
-		code, answer = api.send("POST", hook.URL+"?tenant="+verdict, "", payload)
+		code, answer = api.send("POST", hook.URL, verdict, payload)
 		if code != status || answer["verdict"] != verdict || answer["sameTime"] != true {
 			t.Errorf("Flagger, want %s: %d %v", verdict, code, answer)
 		}
@@ -102,13 +102,12 @@ func TestDocumentedCallers(t *testing.T) {
 		query, header, body string
 		want                int
 	}{
-		{"", "", payload, 401},
+		{"?tenant=pass", "", payload, 401}, // a proxy has set no tenant
 		{"?tenant=pass", "fail", payload, 412},
-		{"?tenant=../pass", "", payload, 400},
-		{"?tenant=pass", "", "name=checkout", 400},
-		{"?tenant=pass", "", `{"name":"` + strings.Repeat("x", 70_000) + `"}`, 400},
-		{"?tenant=pass", "", strings.Replace(payload, "production", "staging", 1), 425},
-		{"?tenant=fail", "", `{"name":"other","metadata":{"service":"checkout","by":"k8s.replicaset.name","version":"checkout-7d4b"}}`, 412},
+		{"", "pass", "name=checkout", 400},
+		{"", "pass", `{"name":"` + strings.Repeat("x", 70_000) + `"}`, 400},
+		{"", "pass", strings.Replace(payload, "production", "staging", 1), 425},
+		{"", "fail", `{"name":"other","metadata":{"service":"checkout","by":"k8s.replicaset.name","version":"checkout-7d4b"}}`, 412},
 	} {
 		if code, answer := api.send("POST", hook.URL+c.query, c.header, c.body); code != c.want {
 			t.Errorf("%s with the header %q and %.80s: %d %v, want %d", c.query, c.header, c.body, code, answer, c.want)

@@ -88,10 +88,10 @@ func (a *api) handler(more []Route) http.Handler {
 	for pattern, e := range routes {
 		more = append(more, Route{pattern, a.inEnvironment(e)})
 	}
+	more = append(more, Route{"POST /api/clew/check", a.checkCanary})
 	for _, route := range more {
 		mux.HandleFunc(route.Pattern, a.fe.Route(route.Pattern, func(w http.ResponseWriter, r *http.Request) { a.serve(w, r, route) }))
 	}
-	mux.HandleFunc("POST /api/clew/check", a.webhook())
 	return a.fe.Wrap("clew", mux)
 }
 
