@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/clewtrace/clew/analysis/errorgroups"
@@ -46,17 +47,22 @@ func newErrors(now, before []*errorgroups.Group) (found []*newError, kinds int) 
 		if known[s] || mixedTypes[g.Type] || g.Mixed && knownTypes[g.Type] || saysNothing {
 			continue
 		}
+		if g.Type != "" && !knownTypes[g.Type] { // its messages may all differ, and each be too rare to count
+			s = [4]string{g.Type}
+		}
 		if bySignature[s] == nil {
 			bySignature[s] = &newError{}
 			found = append(found, bySignature[s])
 		}
 		e := bySignature[s]
 		e.groups = append(e.groups, g)
-		e.stored += cmp.Or(g.StoredCount, g.Count)
+		e.stored += storedOf(g)
 	}
 	listsort.Stable(found, func(a, b *newError) int { return b.stored - a.stored })
 	return found, len(now)
 }
+
+func storedOf(g *errorgroups.Group) int { return cmp.Or(g.StoredCount, g.Count) }
 
 // chanceOf returns the probability that one error is the version's, if both sides are alike. It takes the highest
 // of the ways to count, because a sampler may keep all errors, and the sides may serve different operations.
@@ -116,10 +122,11 @@ func (c *check) compareExceptions(ctx context.Context, all *comparison) error {
 		if err != nil {
 			return err
 		}
+		traces = e.traces(traces)
 		if logged := e.loggedIn(now); len(logged) > 0 { // the query has found other failures too
-			traces, r.Examples = len(logged), logged[:min(len(logged), maxExamples)]
+			traces, r.Examples = min(len(logged), e.stored), logged[:min(len(logged), maxExamples)]
 		}
-		r.Verdict = all.judgeNew(e, min(cmp.Or(traces, e.stored), e.stored), kinds)
+		r.Verdict = all.judgeNew(e, traces, kinds)
 		r.Text = fmt.Sprintf("The error %s is in %s of the version, and in none of the baseline.", e.name(), plural.Of(e.stored, "stored span"))
 		if r.Verdict != Fail {
 			r.Text += " That may still be chance."
@@ -155,20 +162,37 @@ func (e *newError) loggedIn(a *errorgroups.Answer) (traces []string) {
 	return traces
 }
 
+// maxGroups keeps the query of a reason readable.
+const maxGroups = 8
+
+func (e *newError) largest() []*errorgroups.Group { return e.groups[:min(len(e.groups), maxGroups)] }
+
 // condition selects the errors of the largest groups.
 func (e *newError) condition() string {
 	var conditions []string
-	for _, g := range e.groups[:min(len(e.groups), maxGroups)] {
+	for _, g := range e.largest() {
 		conditions = append(conditions, "("+g.Where+")")
 	}
 	return "(" + strings.Join(conditions, " || ") + ")"
 }
 
-// maxGroups keeps the query of a reason readable.
-const maxGroups = 8
+// traces estimates the traces of all groups from the result of findExamples for the largest.
+func (e *newError) traces(counted int) int {
+	if counted < minBad {
+		return min(cmp.Or(counted, e.stored), e.stored)
+	}
+	selected := 0
+	for _, g := range e.largest() {
+		selected += storedOf(g)
+	}
+	return min(counted, selected) * e.stored / selected
+}
 
 func (e *newError) name() string {
 	g := e.groups[0]
+	if slices.ContainsFunc(e.groups, func(other *errorgroups.Group) bool { return other.Message != g.Message }) {
+		return quoted(g.Type)
+	}
 	if g.Type == "" || g.Message == "" {
 		return quoted(g.Type + g.Message)
 	}

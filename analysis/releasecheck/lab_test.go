@@ -56,7 +56,7 @@ func (s *site) serve(version string, from, to, perMinute int, next func(n int) c
 		if c.thrown != "" {
 			e := added.Events().AppendEmpty()
 			e.SetName("exception")
-			spans.Put(e.Attributes(), spans.Attributes{"exception.type": c.thrown, "exception.message": fmt.Sprint("order ", n)})
+			spans.Put(e.Attributes(), spans.Attributes{"exception.type": c.thrown, "exception.message": cmp.Or(c.message, fmt.Sprint("order ", n))})
 		}
 		span.Parent, span.Name, span.Kind, span.Status, span.Duration = span.ID, "SELECT items", ptrace.SpanKindClient, 0, c.took/2
 		for i := range c.queries { // all at once, as with Promise.all
@@ -198,6 +198,12 @@ func TestCheck(t *testing.T) {
 		"bad baseline": {fill: replace(healthy, healthy), request: func(r *Request) { r.Baseline = "7" }, want: "unknown of data", says: "baseline “7”"},
 		"another exception at the same error ratio": {fill: replace(throwing(10, "Timeout"), throwing(10, "TypeError")),
 			want: "fail of exceptions against 1", says: "“TypeError: order <*>” is in 40 stored spans"},
+		"a new exception whose messages all differ": {want: "fail of exceptions against 1", says: "“KeyError” is in 40 stored spans",
+			fill: replace(throwing(10, "Timeout"), func(n int) call {
+				c := throwing(10, "KeyError")(n)
+				c.message = fmt.Sprintf("no user named jo%c%c", 'g'+n/100, 'g'+n/10%10)
+				return c
+			})},
 		"a rare new exception": {fill: replace(healthy, throwing(300, "TypeError")), want: "pass against 1", says: "TypeError"},
 		"an exception of the baseline's last hour": {want: "pass against 1 at the same time", fill: func(s *site) {
 			s.serve("1", 0, 10, 50, throwing(10, "Timeout"))

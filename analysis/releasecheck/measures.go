@@ -25,6 +25,8 @@ const (
 	serviceSlack, operationSlack = 1e6, 5e6
 	// maxUncompared is the share of a side's calls that may belong to operations that the other side lacks.
 	maxUncompared = 0.2
+	// maxUncomparedRise is how much the failures of such operations may add to the error ratio.
+	maxUncomparedRise = 0.01
 	// maxNamed limits the operations or exceptions that get a reason for one measure.
 	maxNamed = 3
 )
@@ -207,6 +209,18 @@ func (all *comparison) judgeCoverage() (reasons []Reason) {
 	}
 	note(all.missing, all.total.before.Calls, "baseline", "version")
 	note(all.added, all.total.now.Calls, "version", "baseline")
+
+	// Failures that are spread over many new operations show in no test of one of them.
+	var now, before float64
+	for _, o := range all.added {
+		now += o.total.now.Errors / all.total.now.Calls
+	}
+	for _, o := range all.missing {
+		before += o.total.before.Errors / all.total.before.Calls
+	}
+	if now-before >= maxUncomparedRise {
+		reasons = append(reasons, lacking("%s of the version's calls fail in operations that the baseline has not served.", percent(now)))
+	}
 	return reasons
 }
 

@@ -27,6 +27,7 @@ type endpoint struct {
 // call is one call of an endpoint. thrown is its exception, if it has failed.
 type call struct {
 	operation, thrown string
+	message           string // of the exception, if it is not the usual one
 	took              time.Duration
 	queries           int
 }
@@ -273,11 +274,18 @@ func TestTraps(t *testing.T) {
 		"renamed operations":        {fill: one(func(e *endpoint) { e.name = "other" }, 1000), want: Unknown},
 		"a rare operation is slow":  {fill: steady([]endpoint{quick, with(rare, func(e *endpoint) { e.median *= 5 })}, []endpoint{quick, rare}, 1000), want: Fail, of: "latency"},
 		"a new operation fails":     {fill: steady([]endpoint{quick, with(rare, func(e *endpoint) { e.errors = 1 })}, []endpoint{quick}, 500), want: Fail, of: "errors"},
-		"some calls stall":          {fill: one(func(e *endpoint) { e.stalls = .08 }, 1000), want: Fail, of: "latency"},
-		"a loop in a short run":     {fill: one(func(e *endpoint) { e.queries = 40 }, 30), want: Fail, of: "calls"},
-		"100 operations":            {fill: steady(many, many, 3000), want: Pass},
-		"weights are no evidence":   {fill: sampledAt(1000, 1000), want: Unknown, of: "errors"},
-		"another sampling rate":     {fill: sampledAt(1000, 1), want: Unknown, of: "errors"},
+		"many new operations fail": {want: Unknown, of: "data", fill: func(rng *rand.Rand, r *rollout) {
+			one(func(*endpoint) {}, 1000)(rng, r)
+			for _, e := range many {
+				r.add(0, 0, call{operation: e.name, thrown: "Error"}, 1)
+			}
+			r.groups[0] = nil // they have only a status
+		}},
+		"some calls stall":        {fill: one(func(e *endpoint) { e.stalls = .08 }, 1000), want: Fail, of: "latency"},
+		"a loop in a short run":   {fill: one(func(e *endpoint) { e.queries = 40 }, 30), want: Fail, of: "calls"},
+		"100 operations":          {fill: steady(many, many, 3000), want: Pass},
+		"weights are no evidence": {fill: sampledAt(1000, 1000), want: Unknown, of: "errors"},
+		"another sampling rate":   {fill: sampledAt(1000, 1), want: Unknown, of: "errors"},
 		"an outage as the canary grows": {want: Pass, fill: func(rng *rand.Rand, r *rollout) {
 			down := []endpoint{with(quick, func(e *endpoint) { e.errors, e.median = .2, 50e6 })}
 			r.run(rng, 0, []endpoint{quick}, []endpoint{quick}, 300, 6000)
