@@ -169,7 +169,7 @@ func (c *courier) round(ctx context.Context, send bool) (wakeAt time.Time, err e
 	var p *plan
 	var messages map[string]*receivers.Message
 	passed := map[string]bool{}
-	_, err = c.update(storeCtx, c.id, func(box *outbox) error {
+	err = c.update(storeCtx, c.id, func(box *outbox) error {
 		p = c.newPlan(storeCtx, box)
 		p.apply()
 		if send {

@@ -185,7 +185,7 @@ func TestOutboxIsBounded(t *testing.T) {
 		l.respondWith(always(http.StatusNotFound))
 		var alerts []Alert
 		for i := range 700 {
-			alerts = append(alerts, resolved(firing(fmt.Sprint(i), "text", strings.Repeat("x", 10_000))))
+			alerts = append(alerts, resolved(firing(fmt.Sprint(i), "text", strings.Repeat("x<", 5000))))
 		}
 		f := l.start()
 		f.offer(alerts...)

@@ -18,7 +18,7 @@ func (n *Notifier) Purge(ctx context.Context, id tenant.ID, r *deletion.Record) 
 		f.courier.inbox.clear()
 		f.courier.rounds.Unlock()
 	}
-	_, err = n.update(ctx, id, func(o *outbox) error {
+	err = n.update(ctx, id, func(o *outbox) error {
 		for _, e := range o.Entries {
 			e.Details = nil
 		}

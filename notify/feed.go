@@ -21,7 +21,7 @@ const Validity = 15 * time.Minute
 // Alert is one period in which an alert fires.
 type Alert struct {
 	// ID identifies the period among those of the source and the tenant, in every process. The source saves it
-	// before it offers the alert. If it is empty, the labels identify the period.
+	// before it offers the alert.
 	ID string
 	// Labels never change.
 	Labels      map[string]string
@@ -128,10 +128,6 @@ func (f *Feed) Busy() bool {
 
 // keyOf returns the key of an alert in the outbox and in PagerDuty.
 func (f *Feed) keyOf(a *Alert) string {
-	id := a.ID
-	if id == "" {
-		id = receivers.Fingerprint(a.Labels)
-	}
-	sum := sha256.Sum256([]byte(string(f.id) + "\n" + f.source.Name + "\n" + id))
+	sum := sha256.Sum256([]byte(string(f.id) + "\n" + f.source.Name + "\n" + a.ID))
 	return hex.EncodeToString(sum[:16])
 }

@@ -133,7 +133,7 @@ func (n *Notifier) Unmute(ctx context.Context, id tenant.ID, muteID, user string
 
 func (n *Notifier) changeMutes(ctx context.Context, id tenant.ID, change func(*outbox) error) error {
 	var refusal error
-	_, err := n.update(ctx, id, func(o *outbox) error {
+	err := n.update(ctx, id, func(o *outbox) error {
 		refusal = change(o)
 		return refusal
 	})

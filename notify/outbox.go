@@ -76,18 +76,10 @@ func (e *entry) isDue(d *delivery) bool {
 	return !e.Muted
 }
 
-// bytes estimates the size of the stored entry.
+// bytes estimates the size of the stored entry. JSON takes up to six bytes for one of a text.
 func (e *entry) bytes() int {
-	n := 150 + 120*len(e.To)
-	if d := e.Details; d != nil {
-		n += 60 + len(d.Link) + len(d.Service) + len(d.Environment)
-		for _, texts := range []map[string]string{d.Labels, d.Annotations} {
-			for name, value := range texts {
-				n += 6 + len(name) + len(value)
-			}
-		}
-	}
-	return n
+	details, _ := json.Marshal(e.Details) // strings never fail
+	return 160 + 120*len(e.To) + len(details)
 }
 
 // shortened returns details for the store.
@@ -150,7 +142,7 @@ func read(ctx context.Context, store backend.Store, id tenant.ID) (outbox, error
 
 // update changes a tenant's outbox, and saves it if it differs. It replaces a damaged one. change may be called
 // several times, and may see its own result.
-func (n *Notifier) update(ctx context.Context, id tenant.ID, change func(*outbox) error) (outbox, error) {
+func (n *Notifier) update(ctx context.Context, id tenant.ID, change func(*outbox) error) error {
 	doc := documentOf(id)
 	doc.Recover = func(err error) (outbox, bool) {
 		damaged := errors.Is(err, duty.ErrDamaged)
@@ -159,7 +151,7 @@ func (n *Notifier) update(ctx context.Context, id tenant.ID, change func(*outbox
 		}
 		return outbox{}, damaged
 	}
-	v, err := doc.Update(ctx, n.o.Store, func(o outbox) (outbox, bool, error) {
+	_, err := doc.Update(ctx, n.o.Store, func(o outbox) (outbox, bool, error) {
 		before, _ := json.Marshal(o) // it was decoded from JSON
 		if err := change(&o); err != nil {
 			return o, false, err
@@ -167,7 +159,7 @@ func (n *Notifier) update(ctx context.Context, id tenant.ID, change func(*outbox
 		after, err := json.Marshal(o)
 		return o, !slices.Equal(before, after), err
 	})
-	return v.Value, err
+	return err
 }
 
 // Unfinished counts the alerts of a tenant of which a receiver has not had the resolution. source selects those

@@ -112,10 +112,16 @@ func (p *plan) addNew() {
 			added = append(added, e)
 		}
 	}
-	// Resolved alerts come first, whatever the clocks say, because a firing one may succeed them.
-	rank := func(e *entry) int { return slices.Index([]bool{true, false}, p.alert(e).resolved()) }
 	listsort.Stable(added, func(a, b *entry) int {
-		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Start, b.Start), cmp.Compare(a.Key, b.Key))
+		// Resolved alerts come first, whatever the clocks say, because a firing one may succeed them.
+		resolved := p.alert(a).resolved()
+		switch {
+		case resolved == p.alert(b).resolved():
+			return cmp.Or(cmp.Compare(a.Start, b.Start), cmp.Compare(a.Key, b.Key))
+		case resolved:
+			return -1
+		}
+		return 1
 	})
 	firing := map[string]bool{}
 	for _, e := range added {

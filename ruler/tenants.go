@@ -47,7 +47,8 @@ func (r *Ruler) findOrphans(ctx context.Context, duties *duty.Runner) {
 				continue
 			}
 			orphan, err := r.isOrphan(ctx, id, sendsSeries)
-			if checked[id] = err == nil; orphan {
+			checked[id] = err == nil
+			if orphan {
 				r.mu.Lock()
 				r.orphans[id] = time.Now()
 				r.mu.Unlock()

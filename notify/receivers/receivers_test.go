@@ -138,6 +138,7 @@ func FuzzSpanText(f *testing.F) {
 	for _, text := range []string{
 		"", " \n", "<!channel> <!here> <@U123> <#C123> <!subteam^S1> @channel @everyone #general", "<https://evil.test|Open in Clew>", "> <mailto:a@evil.test>",
 		"see HTTP://evil.test, www.evil.test, a.b.evil.test/x and evil.test:8080/x", "[a](https://evil.test)", "https:\x00//evil.test @\u202ehere", "\xff\xfe", "&lt;!channel&gt;",
+		"evil_.test/x", strings.Repeat("&", 1000),
 		strings.Repeat("<", 5000), strings.Repeat("é😀&", 100_000), strings.Repeat("\x01", 600_000),
 	} {
 		f.Add(text)

@@ -15,14 +15,14 @@ const (
 	wordJoiner = "\u2060"
 	// maxLabels is how many labels a person is shown, and maxLabelBytes limits each name and each value.
 	maxLabels, maxLabelBytes = 50, 255
-	// maxLinkBytes leaves room for the link in one of Slack's texts.
+	// maxLinkBytes leaves room for the escaped link in one of Slack's texts.
 	maxLinkBytes = 2500
 )
 
 var (
 	// These match what apps turn into links and mentions even in plain text.
 	wwwHost      = regexp.MustCompile(`(?i)\b(www)\.`)
-	hostWithPath = regexp.MustCompile(`([\pL\pN])\.([\pL\pN-]{2,}(:\d+)?/)`)
+	hostWithPath = regexp.MustCompile(`([\pL\pN_-])\.([\pL\pN-]{2,}(:\d+)?/)`)
 	mention      = regexp.MustCompile(`[@#]\pL`)
 )
 
@@ -84,7 +84,7 @@ func (m *Message) labelTexts() (names, values []string) {
 
 // link returns the only URL that a person is offered. It leads to Clew's UI.
 func (m *Message) link() string {
-	if len(m.Link) > maxLinkBytes || !strings.HasPrefix(m.Link, m.UI+"/") {
+	if len(slackLinkEscapes.Replace(m.Link)) > maxLinkBytes || !strings.HasPrefix(m.Link, m.UI+"/") {
 		return m.UI + "/"
 	}
 	return m.Link
