@@ -85,11 +85,13 @@ func NewWithRecord(record Record, cfg frontend.Config, q frontend.FullQuerier, o
 
 func (a *api) handler(more []Route) http.Handler {
 	mux := http.NewServeMux()
-	for pattern, e := range routes {
-		more = append(more, Route{pattern, a.inEnvironment(e)})
+	own := []Route{
+		{"POST /api/clew/check", a.checkCanary},
 	}
-	more = append(more, Route{"POST /api/clew/check", a.checkCanary})
-	for _, route := range more {
+	for pattern, e := range routes {
+		own = append(own, Route{pattern, a.inEnvironment(e)})
+	}
+	for _, route := range append(own, more...) {
 		mux.HandleFunc(route.Pattern, a.fe.Route(route.Pattern, func(w http.ResponseWriter, r *http.Request) { a.serve(w, r, route) }))
 	}
 	return a.fe.Wrap("clew", mux)
