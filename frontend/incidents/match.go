@@ -121,7 +121,7 @@ func (r *record) continuesAs(f *findings.Finding, at int64) bool {
 	old := r.Finding
 	during := findings.Period{Start: time.UnixMilli(f.Since), End: time.UnixMilli(cmp.Or(f.Until, at))}
 	switch apart := r.startsApart(f); {
-	case old.Environment != f.Environment || !r.overlaps(during):
+	case !r.mayBeIn(f.Environment) || !r.overlaps(during):
 		return false
 	case f.Until == 0 && !r.isOpen() && r.Until < at: // it needs a new alert
 		return false
@@ -133,6 +133,12 @@ func (r *record) continuesAs(f *findings.Finding, at int64) bool {
 	default:
 		return apart <= sameStart || old.Kind == f.Kind || isSlow(old) && isSlow(f)
 	}
+}
+
+// mayBeIn reports whether an incident may be about the spans of an environment. Release 0.3.0 has stored neither
+// that nor a standing.
+func (r *record) mayBeIn(environment string) bool {
+	return r.Finding.Environment == environment || r.Finding.Environment == "" && r.Standing == nil
 }
 
 func isSlow(f *findings.Finding) bool { return f.Kind == findings.Slow || f.Kind == findings.Creep }

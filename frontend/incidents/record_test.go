@@ -21,6 +21,7 @@ import (
 	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 func countCalls(find finder, n *int) finder {
@@ -317,6 +318,50 @@ func TestCallerWithoutEnvironmentRepeatsNoIncident(t *testing.T) {
 		s.send(traffic{to: 40, environment: "production", bare: "web", faults: faults})
 		time.Sleep(40 * time.Minute)
 		s.expect(s.page(), "db1 30.. production; s2 32.. production")
+	})
+}
+
+// Release 0.3.0 has stored incidents without their environment, and no coverage.
+func TestIncidentsOfEarlierReleaseAreContinued(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		faults := []fault{{place: "s0", from: 25, to: 30, failing: 1, message: "over"}, {place: "s3", from: 40, to: 60, failing: 1, message: "on"}}
+		s.send(traffic{to: 60, environment: "production", faults: faults})
+		s.roundAt(28)
+		s.roundAt(38)
+		s.roundAt(45)
+		old := s.stored()
+		old.Examined = coverage{}
+		for _, r := range old.Incidents {
+			r.Finding.Environment, r.Standing = "", nil
+		}
+		data, _ := json.Marshal(old)
+		if err := s.worker.object.Save(t.Context(), 1, data); err != nil {
+			t.Fatal(err)
+		}
+		s.expect(s.page(), "s0 25..30 production; s3 40.. production")
+		s.roundAt(46)
+		s.roundAt(55)
+		got := s.stored().Incidents
+		if len(got) != 2 || got[1].ID != old.Incidents[1].ID || !got[1].isOpen() || got[1].Notified != old.Incidents[1].Notified {
+			t.Errorf("%+v", got)
+		}
+	})
+}
+
+func TestRestrictedUserSeesOwnServiceSuffer(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		s.send(traffic{to: 40, namespaces: true, faults: []fault{{place: "s1", from: 30, to: 60, failing: 1, message: "secret"}}})
+		s.roundAt(39)
+		s.roundAt(40)
+		ctx := redact.NewContext(t.Context(), redact.Parse("web"))
+		a, err := s.Findings(ctx, s.o.Querier, tenant.Single, findings.Request{Start: opening, End: time.Now(), Causes: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		byID, err := s.List(ctx, s.o.Querier, tenant.Single, &Query{ID: s.page()[0].IncidentID, Limit: 1})
+		if text, _ := json.Marshal([]any{a.Findings, byID}); err != nil || len(a.Findings) != 1 || strings.Contains(string(text), "secret") {
+			t.Errorf("%s, %v", text, err)
+		}
 	})
 }
 

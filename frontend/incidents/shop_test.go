@@ -103,6 +103,8 @@ type traffic struct {
 	environment string
 	// bare is a service whose spans have no environment.
 	bare string
+	// namespaces puts each service in a Kubernetes namespace of its own name, and in no environment.
+	namespaces bool
 	// without, if set, leaves out the traces with this error message.
 	without string
 }
@@ -115,6 +117,9 @@ func (s *shop) send(tr traffic) {
 			span.Trace = testspans.TraceID(number)
 			if tr.environment != "" && span.Service != tr.bare {
 				span.Resource = testspans.Attributes{"deployment.environment.name": tr.environment}
+			}
+			if tr.namespaces {
+				span.Resource = testspans.Attributes{"k8s.namespace.name": span.Service}
 			}
 			batch.Join(span.Span).SetEndTimestamp(pcommon.NewTimestampFromTime(span.end))
 		}

@@ -149,6 +149,7 @@ func (s *state) keepSpell(r *record) {
 func (r *record) follow(f *findings.Finding, o *observation) bool {
 	r.Lasted, r.Retracted = cmp.Or(f.Until, o.at.UnixMilli()), false
 	old := r.Finding
+	old.Environment = f.Environment // see mayBeIn
 	isSettled := r.Seen-old.Since > settlesAfter.Milliseconds()
 	switch {
 	case r.Reduced == Deleted:
