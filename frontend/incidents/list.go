@@ -107,7 +107,7 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 		gaps = append(gaps, k.gapAfter(s, asked)...)
 	}
 	if user == nil {
-		gaps = append(gaps, s.stripped(now, q.selects)...)
+		gaps = append(gaps, s.periodsOf(now, func(r *record) bool { return r.Recompute && q.selects(r) })...)
 	}
 	if request := s.request(gaps, now); len(request.Gaps) > 0 {
 		request.Causes = true

@@ -22,7 +22,14 @@ func (k *Keeper) Findings(ctx context.Context, source frontend.Counter, id tenan
 		d.find = k.find
 	}
 	s, late := k.usable(ctx, d, asked)
-	gaps := slices.Concat(late, k.gapAfter(s, asked), s.stripped(r.End, func(stored *record) bool { return stored.overlaps(asked) }))
+	crowded := s.isCrowded()
+	if crowded && r.Service != "" { // its findings may be among those that were left out
+		s, late = &state{}, nil
+	}
+	lacksDetails := func(stored *record) bool {
+		return stored.overlaps(asked) && (stored.Recompute || stored.Reduced == TooLarge)
+	}
+	gaps := slices.Concat(late, k.gapAfter(s, asked), s.periodsOf(r.End, lacksDetails))
 	// The record has what became of an incident, and a range that ends inside it needs the form that it had then.
 	outlasts := func(stored *record) bool {
 		return s.Examined.Until > r.End.UnixMilli() && stored.overlaps(findings.Period{Start: r.End, End: r.End})
@@ -62,8 +69,28 @@ func (k *Keeper) Findings(ctx context.Context, source frontend.Counter, id tenan
 		out.Findings = append(out.Findings, f)
 	}
 	listsort.Stable(out.Findings, findings.ByHarm)
+	if crowded && len(out.Findings) == findings.MaxFindings && len(out.Lacks) == 0 {
+		out.Lack("there may be more findings than these: ask for one service")
+	}
 	out.Cut()
 	return out, nil
+}
+
+// isCrowded reports whether so many incidents were present at once that a round may have left out others.
+func (s *state) isCrowded() bool {
+	for _, r := range s.Incidents {
+		since := time.UnixMilli(r.Finding.Since)
+		round, present := findings.Period{Start: since.Add(-overlap), End: since.Add(time.Minute)}, 0
+		for _, other := range s.Incidents {
+			if other.overlaps(round) {
+				present++
+			}
+		}
+		if present >= findings.MaxFindings {
+			return true
+		}
+	}
+	return false
 }
 
 // usable returns the record for a period, and its gaps before the newest minutes. It is empty if the user may not
@@ -128,10 +155,10 @@ func (k *Keeper) gapAfter(s *state, p findings.Period) []findings.Period {
 	return []findings.Period{s.Examined.newest(p)}
 }
 
-// stripped returns the times of the newest incidents that wait to be computed again after a deletion.
-func (s *state) stripped(end time.Time, wanted func(*record) bool) (gaps []findings.Period) {
+// periodsOf returns the times of the newest wanted incidents, up to an end.
+func (s *state) periodsOf(end time.Time, wanted func(*record) bool) (gaps []findings.Period) {
 	for _, r := range slices.Backward(s.Incidents) {
-		if r.Recompute && wanted(r) && len(gaps) < findings.MaxFindings {
+		if wanted(r) && len(gaps) < findings.MaxFindings {
 			gaps = append(gaps, r.period(end))
 		}
 	}

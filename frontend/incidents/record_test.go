@@ -334,10 +334,7 @@ func TestIncidentsOfEarlierReleaseAreContinued(t *testing.T) {
 		for _, r := range old.Incidents {
 			r.Finding.Environment, r.Standing = "", nil
 		}
-		data, _ := json.Marshal(old)
-		if err := s.worker.object.Save(t.Context(), 1, data); err != nil {
-			t.Fatal(err)
-		}
+		s.store(old)
 		s.expect(s.page(), "s0 25..30 production; s3 40.. production")
 		s.roundAt(46)
 		s.roundAt(55)
@@ -345,6 +342,42 @@ func TestIncidentsOfEarlierReleaseAreContinued(t *testing.T) {
 		if len(got) != 2 || got[1].ID != old.Incidents[1].ID || !got[1].isOpen() || got[1].Notified != old.Incidents[1].Notified {
 			t.Errorf("%+v", got)
 		}
+	})
+}
+
+func TestCardTooLargeToStoreKeepsItsDetails(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		of := fault{place: "s1", from: 30, to: 35, failing: 1, message: "long"}
+		s.send(traffic{to: 55, faults: []fault{of}})
+		s.roundAt(55)
+		stored := s.stored()
+		stored.Incidents[0].reduce(TooLarge)
+		s.store(stored)
+		s.cardOf(s.page(), of)
+	})
+}
+
+// A round records only the most harmful findings.
+func TestServiceHasItsFindingAmongMany(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		s.send(traffic{to: 40, faults: []fault{{place: "s1", from: 30, to: 60, ms: 500}}})
+		s.roundAt(40)
+		full := &state{Examined: s.stored().Examined}
+		for i := range findings.MaxFindings {
+			full.add(new(outage(fmt.Sprint("other", i))), time.Now().UnixMilli())
+		}
+		s.store(full)
+		r := findings.Request{Start: opening, End: time.Now(), Causes: true}
+		all, err := s.Findings(t.Context(), s.o.Querier, tenant.Single, r)
+		if err != nil || len(all.Findings) != findings.MaxFindings || len(all.Lacks) != 1 {
+			t.Errorf("%+v, %v", all, err)
+		}
+		r.Service = "s1"
+		own, err := s.Findings(t.Context(), s.o.Querier, tenant.Single, r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.expect(own.Findings, "s1 30..")
 	})
 }
 

@@ -2,6 +2,7 @@ package incidents
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"log/slog"
 	"math"
@@ -217,6 +218,14 @@ func (s *shop) history(q Query) []Incident {
 		s.t.Fatal(err)
 	}
 	return h.Incidents
+}
+
+// store replaces the record.
+func (s *shop) store(with *state) {
+	data, _ := json.Marshal(with)
+	if err := s.worker.object.Save(s.t.Context(), with.version(), data); err != nil {
+		s.t.Fatal(err)
+	}
 }
 
 func (s *shop) stored() *state {
