@@ -12,32 +12,44 @@ import (
 // MaxAttached is the most records that a lookup attaches to one trace.
 const MaxAttached = 10_000
 
-// Limit returns at most n of some records, in their order. It prefers exceptions and messages, and then the
-// oldest. It may modify list.
+// Limit returns at most n of some records, in their order. It prefers exceptions and messages, then the most severe,
+// and then the oldest. It may modify list.
 func Limit(list []Record, n int) []Record {
 	if len(list) <= n {
 		return list
 	}
-	others := n
+	var room [essential + 1]int // how many records of each rank are kept
 	for i := range list {
-		if list[i].essential() {
-			others--
-		}
+		room[list[i].rank()]++
+	}
+	for rank := essential; rank >= 0; rank-- {
+		room[rank] = min(room[rank], n)
+		n -= room[rank]
 	}
 	kept := list[:0]
 	for _, r := range list {
-		switch {
-		case r.essential():
+		rank := r.rank()
+		if room[rank] > 0 {
 			kept = append(kept, r)
-		case others > 0:
-			kept = append(kept, r)
-			others--
+			room[rank]--
 		}
 	}
-	return kept[:n]
+	return kept
 }
 
-func (r *Record) essential() bool { return r.Kind == Exception || r.Kind == Message }
+// essential is the rank of exceptions and messages. That of other records is their severity number.
+const essential = maxSeverity + 1
+
+func (r *Record) rank() uint64 {
+	if r.Kind == Exception || r.Kind == Message {
+		return essential
+	}
+	first := field(r.Event, eventAttributes) // see appendEvent
+	if string(field(first, 1)) != semconv.LogSeverity {
+		return 0
+	}
+	return min(intOf(field(first, 2)), maxSeverity)
+}
 
 // Attach returns a trace whose spans have records as events, after their own. A record whose span is missing
 // goes to the earliest root, and is marked with semconv.LogSpanID. t is not modified. The new spans are charged to
@@ -75,7 +87,7 @@ func Attach(ctx context.Context, t *trace.Trace, list []Record) (*trace.Trace, e
 // appendTo appends a record as an event of a span of some service. own says whether that is the record's span.
 func (r *Record) appendTo(b []byte, own bool, service string) []byte {
 	b, start := open(b, spanEvents)
-	b = append(b, r.Event...)
+	b = r.appendStored(b)
 	b = appendText(b, semconv.LogKind, string(r.Kind))
 	if r.Scope != "" {
 		b = appendText(b, semconv.LogScope, r.Scope)
@@ -88,6 +100,9 @@ func (r *Record) appendTo(b []byte, own bool, service string) []byte {
 	}
 	if r.Service != service {
 		b = appendText(b, semconv.LogService, r.Service)
+	}
+	if !own || r.Service != service {
+		b = append(b, r.origin...)
 	}
 	return trace.CloseField(b, start)
 }

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 
@@ -28,7 +29,12 @@ type Converter struct {
 	dropped map[string]int
 	record  sent
 	counts  map[uint64]uint32 // of the request's records, by the hash of their span and time
+	wrong   []uint64
 }
+
+// WrongTimes returns the times that were in a wrong unit among the records that the last Convert has kept. The result
+// is valid until the next call.
+func (c *Converter) WrongTimes() []uint64 { return c.wrong }
 
 // Convert returns an ExportLogsServiceRequest as an ExportTraceServiceRequest, and counts the records that it
 // leaves out by reason. The result is valid until the next call. Equal requests give equal spans, so a retry is
@@ -38,6 +44,7 @@ func (c *Converter) Convert(req []byte, keep Selection, now uint64) (spans []byt
 		c.counts = map[uint64]uint32{}
 	}
 	clear(c.counts)
+	c.wrong = c.wrong[:0]
 	c.keep, c.now, c.out, c.dropped = keep, now, c.out[:0], nil
 	_, err = c.envelope(req, 0)
 	return c.out, c.dropped, err
@@ -130,6 +137,9 @@ func (c *Converter) writeSpan(r *sent, id trace.ID, kind Kind) {
 	copy(parent[:], r.spanID)
 	at := r.timeOr(c.now)
 	own := c.nextID(id, parent, at)
+	if given := cmp.Or(r.time, r.observed); inWrongUnit(given) {
+		c.wrong = append(c.wrong, given)
+	}
 
 	b := appendField(c.out, spanTraceID, id[:])
 	b = appendField(b, spanID, own[:])

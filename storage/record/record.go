@@ -47,7 +47,8 @@ type Record struct {
 	// Event is the wire form of a Span.Event with the record's name, severity, body and attributes.
 	Event []byte
 
-	id trace.SpanID // orders the records of one time
+	id     trace.SpanID // orders the records of one time
+	origin []byte       // see originOf
 }
 
 // List returns the records in a trace of a companion, oldest first. It leaves out those that are hidden from a
@@ -57,13 +58,18 @@ func List(stored *trace.Trace) []Record {
 		return nil
 	}
 	list := make([]Record, 0, len(stored.Spans))
+	origins := make([][]byte, len(stored.Resources))
+	for i := range origins {
+		origins[i] = originOf(&stored.Resources[i])
+	}
 	for _, scope := range stored.Scopes {
 		logger := string(field(field(scope.Raw, 1), 1))
 		for i := scope.First; i < scope.End; i++ {
 			s := &stored.Spans[i]
 			event := field(s.Raw, spanEvents)
 			if event != nil {
-				list = append(list, Record{Kind: Kind(s.Name()), Span: s.Parent, Time: s.Start, Service: stored.Service(s), Scope: logger, Event: event, id: s.ID})
+				list = append(list, Record{Kind: Kind(s.Name()), Span: s.Parent, Time: s.Start, Service: stored.Service(s), Scope: logger, Event: event,
+					id: s.ID, origin: origins[scope.Resource]})
 			}
 		}
 	}

@@ -150,3 +150,72 @@ func FuzzConvert(f *testing.F) {
 		}
 	})
 }
+
+func TestLimitKeepsTheMostSevere(t *testing.T) {
+	var fill []func(plog.LogRecord)
+	for i, severity := range []plog.SeverityNumber{13, 13, 17, 13, 21, 17} {
+		fill = append(fill, func(r plog.LogRecord) {
+			r.SetSeverityNumber(severity)
+			r.SetTimestamp(pcommon.Timestamp(i + 1))
+		})
+	}
+	fill = append(fill, func(r plog.LogRecord) { r.SetEventName("gen_ai.choice") })
+	for n, want := range map[int][]uint64{1: {1000}, 3: {3, 5, 1000}, 5: {1, 3, 5, 6, 1000}} {
+		list, _ := stored(t, request(t, fill...))
+		var got []uint64
+		for _, r := range Limit(list, n) {
+			got = append(got, r.Time)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("the times of %d records are %v, want %v", n, got, want)
+		}
+	}
+}
+
+func TestTimesInAWrongUnit(t *testing.T) {
+	const right, seconds, millis = 1_800_000_000e9, 1_800_000_000, 1_800_000_000e3
+	var c Converter
+	for _, row := range []struct {
+		time, observed, want uint64
+		reported             []uint64
+	}{
+		{seconds, right, right, []uint64{seconds}},
+		{millis, 0, millis, []uint64{millis}},
+		{millis, seconds, millis, []uint64{millis}},
+		{0, millis, millis, []uint64{millis}},
+		{right, millis, right, nil},
+	} {
+		req := request(t, func(r plog.LogRecord) {
+			r.SetEventName("e")
+			r.SetTimestamp(pcommon.Timestamp(row.time))
+			r.SetObservedTimestamp(pcommon.Timestamp(row.observed))
+		})
+		list, _ := stored(t, req)
+		_, _, err := c.Convert(req, Selection{}, 0)
+		if err != nil || list[0].Time != row.want || !slices.Equal(c.WrongTimes(), row.reported) {
+			t.Errorf("%v: stored at %d, reported %v, %v", row, list[0].Time, c.WrongTimes(), err)
+		}
+	}
+}
+
+func TestOwnAttributesDoNotPassForClews(t *testing.T) {
+	list, _ := stored(t, request(t, func(r plog.LogRecord) {
+		warning("real")(r)
+		for _, key := range []string{"log.severity_text", "log.body", "event", "clew.log", "clew.log.service", "clew.login"} {
+			r.Attributes().PutStr(key, "own")
+		}
+	}))
+	var span tracepb.Span
+	if err := proto.Unmarshal(list[0].appendTo(nil, true, list[0].Service), &span); err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, a := range span.Events[0].Attributes {
+		got = append(got, a.Key+"="+a.Value.GetStringValue())
+	}
+	want := []string{"log.severity_number=", "log.body=real", "log.attribute.log.severity_text=own", "log.attribute.log.body=own", "log.attribute.event=own",
+		"log.attribute.clew.log=own", "log.attribute.clew.log.service=own", "clew.login=own", "clew.log=log"}
+	if !slices.Equal(got, want) {
+		t.Errorf("attributes %q, want %q", got, want)
+	}
+}

@@ -102,8 +102,18 @@ func (r *sent) kind() Kind {
 	return Log
 }
 
-// timeOr returns when the record was written, or else when it was collected, or else now.
-func (r *sent) timeOr(now uint64) uint64 { return cmp.Or(r.time, r.observed, now) }
+// timeOr returns when the record was written, or else when it was collected, or else now. A time in the wrong unit
+// is used only if there is no other.
+func (r *sent) timeOr(now uint64) uint64 {
+	if inWrongUnit(r.time) && r.observed != 0 && !inWrongUnit(r.observed) {
+		return r.observed
+	}
+	return cmp.Or(r.time, r.observed, now)
+}
+
+// inWrongUnit reports whether t looks like a time of today in seconds, milliseconds or microseconds. Spans have the
+// same bounds.
+func inWrongUnit(t uint64) bool { return t >= 1e9 && t < 1e17 }
 
 const maxSeverity = 24
 

@@ -33,6 +33,18 @@ func field(b []byte, num uint32) []byte {
 	return nil
 }
 
+// intOf returns the number in an AnyValue, or 0.
+func intOf(value []byte) uint64 {
+	if len(value) == 0 {
+		return 0
+	}
+	f, next := trace.NextField(value, 0)
+	if next < 0 || f.Num != 3 {
+		return 0
+	}
+	return f.Val
+}
+
 // open begins a message in a field up to 15. Pass start to trace.CloseField.
 func open(b []byte, num byte) (out []byte, start int) {
 	b = append(b, num<<3|wireBytes, 0)
