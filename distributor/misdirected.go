@@ -60,7 +60,7 @@ func (d *Distributor) ToHTTP1(path string) string {
 func wrongPath(path string) (what, msg string) {
 	for _, signal := range []string{"metrics", "profiles"} {
 		if strings.HasSuffix(strings.TrimRight(path, "/"), "/"+signal) {
-			return otherSignal, fmt.Sprintf("Clew accepts only traces, at %s: switch the exporter of %s off (OTEL_%s_EXPORTER=none), or give it the endpoint of another backend", tracesPath, signal, strings.ToUpper(signal))
+			return otherSignal, fmt.Sprintf("Clew accepts only traces, at %s, and their log records, at %s: switch the exporter of %s off (OTEL_%s_EXPORTER=none), or give it the endpoint of another backend", tracesPath, logsPath, signal, strings.ToUpper(signal))
 		}
 	}
 	if strings.HasSuffix(strings.TrimRight(path, "/"), "/logs") {

@@ -24,7 +24,7 @@ func TestWrongAddress(t *testing.T) {
 		"/":                       "end it with that path",
 		"/v1/metrics":             "OTEL_METRICS_EXPORTER=none",
 		"/v1/logs/":               "log records go to /v1/logs, not to",
-		"/v1development/profiles": "only traces",
+		"/v1development/profiles": "only traces, at /v1/traces, and their log records",
 		"/api/v2/spans":           "ports.zipkin",
 		"/api/traces":             "ports.jaeger_http",
 	} {

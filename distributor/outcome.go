@@ -19,12 +19,13 @@ type Outcome struct {
 	Warnings []string
 }
 
-// limitOf maps a reason for dropping spans to the key of its limit.
+// limitOf maps a reason for dropping spans to its limit, or the key of that.
 var limitOf = map[string]string{
-	reasons.TooOld:       "limits.ingest.max_span_age",
-	reasons.TooFarAhead:  "limits.ingest.max_span_ahead",
-	reasons.LowSeverity:  "limits.logs.min_severity",
-	reasons.LogsDisabled: "limits.logs.mode",
+	reasons.TooOld:         "limits.ingest.max_span_age",
+	reasons.TooFarAhead:    "limits.ingest.max_span_ahead",
+	reasons.LowSeverity:    "limits.logs.min_severity",
+	reasons.LogsDisabled:   "limits.logs.mode",
+	reasons.MalformedEvent: "a value cannot be decoded, or is nested more than 40 deep",
 }
 
 // DroppedSpans returns the number of permanently rejected spans.

@@ -93,6 +93,9 @@ func (d *Distributor) push(ctx context.Context, id tenant.ID, in otlpjson.Reques
 	} else if err == nil {
 		out.Dropped = addCounts(out.Dropped, in.Dropped)
 		d.countAccepted(id, of, in.OTLP, &out)
+		if id.IsLogs() {
+			d.reportWrongTimes(id, s.records.WrongTimes(), &out)
+		}
 	}
 	d.scratch.Put(s) // skipped after a panic, because s may still be in use
 	return out, err

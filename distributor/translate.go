@@ -8,6 +8,7 @@ import (
 	"github.com/clewtrace/clew/distributor/lenient"
 	"github.com/clewtrace/clew/distributor/otlpjson"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // translation converts a request in another format to OTLP protobuf. An error means that the request is
@@ -38,24 +39,46 @@ func (d *Distributor) translate(ctx context.Context, id tenant.ID, body []byte, 
 // reportTranslation adds warnings about untranslatable input to the outcome of an accepted request.
 func (d *Distributor) reportTranslation(id tenant.ID, req *otlpjson.Request, out *Outcome) {
 	if req.Warning != "" {
-		d.misdirected("otlp_http", otherJSON, req.Warning, "tenant", id)
+		d.misdirected("otlp_http", otherJSON, req.Warning, "tenant", id.Owner())
 		out.Warnings = append(out.Warnings, req.Warning)
 	}
 	if req.WhyDropped != nil {
 		out.Warnings = append(out.Warnings, fmt.Sprintf("first unreadable %.300s", req.WhyDropped))
 	}
-	if text := req.Unread.Message(); text != "" {
+	d.reportUnread(id, &req.Unread, out)
+}
+
+// reportWrongTimes warns of the times of accepted log records that are in a wrong unit.
+func (d *Distributor) reportWrongTimes(id tenant.ID, times []uint64, out *Outcome) {
+	var report lenient.Report
+	for _, t := range times {
+		report.Add(reasons.InvalidTime, "a record's time is %d: want nanoseconds since 1970", t)
+	}
+	d.reportUnread(id, &report, out)
+}
+
+// reportUnread is countUnread that also tells the sender.
+func (d *Distributor) reportUnread(id tenant.ID, report *lenient.Report, out *Outcome) {
+	if text := report.MessageAbout(contentOf(id)); text != "" {
 		out.Warnings = append(out.Warnings, text)
 	}
-	d.countUnread(id, &req.Unread)
+	d.countUnread(id, report)
 }
 
 // countUnread counts and logs the fields of accepted spans that could not be interpreted.
 func (d *Distributor) countUnread(id tenant.ID, report *lenient.Report) {
 	for reason, n := range report.Counts {
 		d.m.unread.WithLabelValues(string(id.Owner()), reason).Add(float64(n))
-		d.logLimited(string(id)+reason, "spans stored, but fields not understood", "tenant", id, "reason", reason, "fields", n, "example", report.Example(reason))
+		d.logLimited(string(id)+reason, contentOf(id)+" stored, but fields not understood", "tenant", id.Owner(), "reason", reason, "fields", n, "example", report.Example(reason))
 	}
+}
+
+// contentOf names what a push to a tenant or a companion carries.
+func contentOf(id tenant.ID) string {
+	if id.IsLogs() {
+		return "log records"
+	}
+	return "spans"
 }
 
 // translationOf returns the translation for a non-OTLP format.

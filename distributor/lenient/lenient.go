@@ -36,7 +36,10 @@ func (r *Report) Add(reason, format string, args ...any) {
 func (r *Report) Example(reason string) string { return r.examples[reason] }
 
 // Message is the report as a sentence for the sender, or empty.
-func (r *Report) Message() string {
+func (r *Report) Message() string { return r.MessageAbout("spans") }
+
+// MessageAbout is Message for a request that has stored something else than spans.
+func (r *Report) MessageAbout(stored string) string {
 	if len(r.Counts) == 0 {
 		return ""
 	}
@@ -44,7 +47,7 @@ func (r *Report) Message() string {
 	for _, reason := range slices.Sorted(maps.Keys(r.Counts)) {
 		parts = append(parts, fmt.Sprintf("%d %s (%s)", r.Counts[reason], reason, r.examples[reason]))
 	}
-	return "spans stored, but fields not understood: " + strings.Join(parts, ", ")
+	return stored + " stored, but fields not understood: " + strings.Join(parts, ", ")
 }
 
 // Fold returns a name in lower case without separators, so that its spellings compare equal.

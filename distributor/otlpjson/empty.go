@@ -21,7 +21,7 @@ func whyEmpty(body []byte) string {
 	}
 	for name, signal := range map[string]string{"resourceMetrics": "metrics", "resourceProfiles": "profiles"} {
 		if _, ok := doc[name]; ok {
-			return nothing(fmt.Sprintf("the request has %s, and Clew accepts only traces: switch their exporter off, or send them elsewhere", signal))
+			return nothing(fmt.Sprintf("the request has %s, and Clew accepts only traces and their log records: switch their exporter off, or send them elsewhere", signal))
 		}
 	}
 	if _, ok := doc["spanId"]; ok {

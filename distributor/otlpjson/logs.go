@@ -75,6 +75,7 @@ func (r *reader) logs(body []byte) error {
 	}
 	if r.kept == 0 && len(docs[0]) > 0 {
 		r.Warning = `nothing was kept: log records belong in {"resourceLogs":[{"scopeLogs":[{"logRecords":[…]}]}]}, and spans go to /v1/traces`
+		r.Unread = lenient.Report{} // the warning explains the problem better
 	}
 	r.OTLP, err = proto.Marshal(&req)
 	return err
