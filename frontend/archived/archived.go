@@ -20,6 +20,7 @@ import (
 
 	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -81,12 +82,42 @@ func (s *Service) Check(ctx context.Context, t tenant.ID) error {
 // Limits returns the limits of each tenant's archive. Call it only after Check has passed.
 func (s *Service) Limits() archive.Config { return s.o.Store.Config() }
 
-// List returns the archived traces, the most recently archived first.
+// List returns the archived traces, the most recently archived first. Here as in Entry and Add, their sizes include
+// their log records.
 func (s *Service) List(ctx context.Context, t tenant.ID) ([]archive.Entry, error) {
 	if err := s.Check(ctx, t); err != nil {
 		return nil, err
 	}
-	return s.o.Store.List(ctx, t)
+	entries, err := s.o.Store.List(ctx, t)
+	if err != nil || len(entries) == 0 {
+		return nil, err
+	}
+	records := s.archivedRecords(ctx, t)
+	for i := range entries {
+		addSize(&entries[i], records)
+	}
+	return entries, nil
+}
+
+// archivedRecords returns the entries of a tenant's log records by trace ID. They only add to sizes, so a failure
+// must not hide the traces.
+func (s *Service) archivedRecords(ctx context.Context, t tenant.ID) map[string]*archive.Entry {
+	entries, err := s.o.Store.List(ctx, t.Logs())
+	if err != nil {
+		s.o.Logger.Warn("the sizes of archived traces lack their log records", "tenant", t, "err", err)
+	}
+	byID := make(map[string]*archive.Entry, len(entries))
+	for i := range entries {
+		byID[entries[i].TraceID] = &entries[i]
+	}
+	return byID
+}
+
+func addSize(e *archive.Entry, records map[string]*archive.Entry) {
+	if own := records[e.TraceID]; own != nil {
+		e.Bytes += own.Bytes
+		e.RawBytes += own.RawBytes
+	}
 }
 
 // Entry returns the entry of a trace, or nil if it is not archived.
@@ -94,7 +125,11 @@ func (s *Service) Entry(ctx context.Context, t tenant.ID, id trace.ID) (*archive
 	if err := s.Check(ctx, t); err != nil {
 		return nil, err
 	}
-	return s.o.Store.Entry(ctx, t, id)
+	e, err := s.o.Store.Entry(ctx, t, id)
+	if e != nil {
+		addSize(e, s.archivedRecords(ctx, t))
+	}
+	return e, err
 }
 
 // Add archives a trace. If the lookup is incomplete, it archives the spans that it found: the others are
@@ -108,7 +143,7 @@ func (s *Service) Add(ctx context.Context, t tenant.ID, id trace.ID, by, reason 
 	if n := utf8.RuneCountInString(note.Reason); n > MaxReason {
 		return e, c, frontend.BadParam("reason", "has %d characters, and the maximum is %d", n, MaxReason)
 	}
-	e, err = s.o.Store.Add(ctx, t, id, note, func(ctx context.Context) (whole *trace.Trace, err error) {
+	e, err = s.o.Store.AddLeaving(ctx, t, id, note, s.bytesOfRecords(ctx, t, id), func(ctx context.Context) (whole *trace.Trace, err error) {
 		whole, c, err = s.blocks.Trace(ctx, t, id, storage.TimeRange{})
 		return whole, err
 	})
@@ -116,15 +151,33 @@ func (s *Service) Add(ctx context.Context, t tenant.ID, id trace.ID, by, reason 
 		return e, c, frontend.NotFoundError(&c)
 	} else if err == nil {
 		c.AddFailed(s.addRecords(ctx, t, id, note.At))
+		addSize(&e, s.archivedRecords(ctx, t))
 		s.o.Logger.Info("trace archived", "tenant", t, "trace", e.TraceID, "spans", e.Spans, "by", note.By)
 	}
 	return e, c, withStatus(err)
 }
 
+func (s *Service) readsRecords() bool { return s.o.ReadsRecords != nil && s.o.ReadsRecords() }
+
+// bytesOfRecords returns the size that the log records of a trace would have in the archive. Those that it cannot read
+// are like late ones, which are kept above the limit.
+func (s *Service) bytesOfRecords(ctx context.Context, t tenant.ID, id trace.ID) int64 {
+	if !s.readsRecords() {
+		return 0
+	}
+	ctx, done := memory.Step(ctx)
+	defer done()
+	stored, _, err := s.blocks.Trace(ctx, t.Logs(), id, storage.TimeRange{})
+	if err != nil {
+		return 0
+	}
+	return archive.BytesOf(stored)
+}
+
 // addRecords archives the log records of an archived trace, and returns what it could not read. Records that it
 // misses are added like late spans.
 func (s *Service) addRecords(ctx context.Context, t tenant.ID, id trace.ID, at int64) []storage.FailedSource {
-	if s.o.ReadsRecords == nil || !s.o.ReadsRecords() {
+	if !s.readsRecords() {
 		return nil
 	}
 	var c storage.Completeness

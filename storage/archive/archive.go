@@ -184,7 +184,12 @@ func (s *Store) Read(ctx context.Context, t tenant.ID, id trace.ID) ([]byte, red
 // Add archives a trace. fetch returns its spans outside the archive, or nil, and may be called several
 // times. If the trace is archived already, Add adds the new spans, and replaces the note only if the new
 // one has a reason.
-func (s *Store) Add(ctx context.Context, t tenant.ID, id trace.ID, note Note, fetch func(context.Context) (*trace.Trace, error)) (out Entry, err error) {
+func (s *Store) Add(ctx context.Context, t tenant.ID, id trace.ID, note Note, fetch func(context.Context) (*trace.Trace, error)) (Entry, error) {
+	return s.AddLeaving(ctx, t, id, note, 0, fetch)
+}
+
+// AddLeaving is Add that refuses a new trace unless it leaves some bytes free, for the log records that follow it.
+func (s *Store) AddLeaving(ctx context.Context, t tenant.ID, id trace.ID, note Note, free int64, fetch func(context.Context) (*trace.Trace, error)) (out Entry, err error) {
 	err = retry(ctx, func() error {
 		x, err := s.readIndex(ctx, t, nil)
 		if err != nil {
@@ -222,7 +227,7 @@ func (s *Store) Add(ctx context.Context, t tenant.ID, id trace.ID, note Note, fe
 			if err != nil {
 				return err
 			}
-			r.recordBytes = records.bytes()
+			r.recordBytes = records.bytes() + free
 		}
 		out, err = s.rewrite(ctx, t, &r)
 		return err

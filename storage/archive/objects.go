@@ -34,6 +34,14 @@ func compress(raw []byte) []byte {
 	return z.EncodeAll(raw, nil)
 }
 
+// BytesOf returns the size that a trace would have in the archive, or 0 if it is nil or too large.
+func BytesOf(t *trace.Trace) int64 {
+	if t == nil || t.WireSize() > MaxTraceBytes {
+		return 0
+	}
+	return int64(len(compress(t.Wire())))
+}
+
 func decompress(stored []byte, limit int64) ([]byte, error) {
 	z, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(uint64(limit)))
 	if err != nil {
@@ -104,7 +112,7 @@ type rewrite struct {
 	// note is set if a user asked for the change. Only such changes are refused at a limit.
 	note     *Note
 	keepNote bool // an existing note stays
-	// recordBytes is the size of the tenant's archived log records, which counts toward Config.MaxBytes.
+	// recordBytes is the size of the tenant's archived log records and of the new trace's. It counts toward Config.MaxBytes.
 	recordBytes int64
 }
 
