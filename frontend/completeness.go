@@ -3,6 +3,7 @@ package frontend
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/clewtrace/clew/storage"
@@ -54,7 +55,9 @@ func missingMessage(c *storage.Completeness) string {
 	if c.Replaying {
 		parts = append(parts, "the WAL is still being replayed after a restart, so recent spans may be missing")
 	}
-	if n := len(c.Failed); n > 0 {
+	if limit := limitText(c); limit != "" {
+		parts = append(parts, limit)
+	} else if n := len(c.Failed); n > 0 {
 		names := make([]string, 0, maxSourcesNamed)
 		for _, s := range named.Failed {
 			names = append(names, s.Name+" ("+s.Reason+")")
@@ -74,6 +77,20 @@ func missingMessage(c *storage.Completeness) string {
 		message += "; " + Advice(c)
 	}
 	return message
+}
+
+// limitText names the limit if a result lacks only parts of traces that are too large. Then no source has failed, and
+// another try would not help. Otherwise it returns "".
+func limitText(c *storage.Completeness) string {
+	isOther := func(f storage.FailedSource) bool { return f.Kind != storage.FailureLargeTrace }
+	if len(c.Failed) == 0 || slices.ContainsFunc(c.Failed, isOther) {
+		return ""
+	}
+	text := c.Failed[0].Name + ": " + c.Failed[0].Reason
+	if more := len(c.Failed) - 1; more > 0 {
+		text += fmt.Sprintf(" (and %d more)", more)
+	}
+	return text
 }
 
 // SetCompleteness sets ReadsHeader on a response, and CompletenessHeader if the result is incomplete or
@@ -109,6 +126,9 @@ func SetCompleteness(h http.Header, c *storage.Completeness) {
 	}
 	if advice := Advice(c); advice != "" {
 		v += fmt.Sprintf("; advice=%q", advice)
+	}
+	if limit := limitText(c); limit != "" {
+		v += fmt.Sprintf("; limit=%q", strings.ReplaceAll(limit, ";", ","))
 	}
 	h.Set(CompletenessHeader, v)
 }

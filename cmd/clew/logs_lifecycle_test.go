@@ -1,11 +1,13 @@
 package main
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -72,10 +74,17 @@ func TestRedactionReachesLogRecords(t *testing.T) {
 				t.Errorf("preview by %s: %+v", id, preview)
 			}
 			c.shows(id, map[string]int{"card-": 2, "body-": 2})
-			c.delete(id, `{`+selection+`,"attribute":"span.card"}`)
+			receipt := c.delete(id, `{`+selection+`,"attribute":"span.card"}`)
+			const remedy = "redact event.log.body"
+			if !strings.Contains(fmt.Sprint(preview.Notes), remedy) || !strings.Contains(fmt.Sprint(receipt.Notes), remedy) {
+				t.Errorf("the notes must say that bodies stay: %q, %q", preview.Notes, receipt.Notes)
+			}
 			c.logSecret(id, "late")
 			c.shows(id, map[string]int{"card-": 0, "body-": 3})
-			c.delete(id, `{`+selection+`,"attribute":"event.log.body"}`)
+			receipt = c.delete(id, `{`+selection+`,"attribute":"event.log.body"}`)
+			if strings.Contains(fmt.Sprint(receipt.Notes), remedy) {
+				t.Errorf("the bodies are gone, but the notes say %q", receipt.Notes)
+			}
 			c.shows(id, map[string]int{"body-": 0, `"clew.log"`: 3})
 		}
 
@@ -200,4 +209,61 @@ func TestLogRecordsAreCopiedAndArchived(t *testing.T) {
 	if left, err := filepath.Glob(filepath.Join(merged.DataDir, "*", "archived~logs", "archive", "*.zst")); len(left) > 0 || err != nil {
 		t.Errorf("after the release: %v, %v", left, err)
 	}
+}
+
+// logFromPod sends errors of the logged trace, each given as the JSON of its other fields, and returns the answer.
+func (c logsClient) logFromPod(id string, records ...string) string {
+	c.Helper()
+	start := fmt.Sprintf(`{"traceId":%q,"severityNumber":17,`, loggedTrace)
+	code, body := c.post(id, "/v1/logs", `{"resourceLogs":[{"resource":{"attributes":[{"key":"k8s.pod.name","value":{"stringValue":"pod-7"}}]},
+		"scopeLogs":[{"logRecords":[`+start+strings.Join(records, "},"+start)+`}]}]}]}`)
+	if code != http.StatusOK {
+		c.Fatalf("records: %d %s", code, body)
+	}
+	return body
+}
+
+func TestLogRecordsAtTheirLimits(t *testing.T) {
+	cfg := recordsConfig(t)
+	cfg.Archive.MaxBytes = 8 << 10
+	runFor(t, cfg, func(addr map[string]string) {
+		c := logsClient{t, addr, time.Now().UnixNano()}
+		const archived = "/api/clew/archive/" + loggedTrace
+		for id, texts := range map[string]int{"fits": 200, "heavy": 1000} { // of 16 random bytes each
+			var body strings.Builder
+			for range texts {
+				body.WriteString(rand.Text())
+			}
+			c.span(id)
+			c.logFromPod(id, fmt.Sprintf(`"body":{"stringValue":%q}`, body.String()))
+		}
+		c.shows("fits", map[string]int{"clew.log.resource.k8s.pod.name": 1, "pod-7": 1})
+		for _, answer := range []string{c.call(http.MethodPut, "fits", archived, ""), c.call(http.MethodGet, "fits", archived, ""), c.call(http.MethodGet, "fits", "/api/clew/archive", "")} {
+			var got struct{ Traces []struct{ Bytes int } }
+			if err := json.Unmarshal([]byte(answer), &got); err != nil || len(got.Traces) != 1 || got.Traces[0].Bytes < 200*16 {
+				t.Errorf("the size lacks the records: %s", answer)
+			}
+		}
+		if code, answer := send(t, http.MethodPut, "http://"+addr["ports.jaeger"]+archived, "", "X-Scope-OrgID", "heavy"); code != http.StatusConflict {
+			t.Errorf("records above archive.max_bytes: %d %s", code, answer)
+		}
+
+		c.span("many")
+		c.logFromPod("many", slices.Repeat([]string{`"flags":1`}, 10_001)...)
+		c.shows("many", map[string]int{`"clew.log"`: 10_000})
+		answer := c.call(http.MethodGet, "many", loggedPath, "")
+		if !strings.Contains(answer, "it has 10,001 records, and the limit is 10,000") || strings.Contains(answer, "could not be read") {
+			t.Errorf("the warning must name the limit: %s", answer[len(answer)-500:])
+		}
+
+		deep := strings.Repeat(`{"arrayValue":{"values":[`, 50) + strings.Repeat(`]}}`, 50)
+		for record, want := range map[string]string{`"timeUnixNano":"1800000000000"`: "log records stored, but fields not understood: 1 invalid_time", `"body":` + deep: "40 deep"} {
+			if got := c.logFromPod("odd", record); !strings.Contains(got, want) {
+				t.Errorf("answer %s, want %q", got, want)
+			}
+		}
+		if _, got := c.post("odd", "/v1/logs", `{"resourceSpans":[{}]}`); !strings.Contains(got, "spans go to /v1/traces") || strings.Contains(got, "stored") {
+			t.Errorf("answer to spans: %s", got)
+		}
+	})
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/storage/deletion"
+	"github.com/clewtrace/clew/storage/redaction"
+	"github.com/clewtrace/clew/storage/semconv"
 )
 
 // Receipt is what clients see of a deletion. It never has the query. Times are Unix milliseconds.
@@ -121,8 +123,20 @@ func ReceiptOf(r *deletion.Record, now time.Time) *Receipt {
 	}
 	if r.State != deletion.Failed && r.State != deletion.Canceled {
 		describeRollups(out, r)
+		if leavesBodies(r) {
+			out.Notes = append(out.Notes, bodiesStay)
+		}
 	}
 	return out
+}
+
+const bodiesStay = "If the traces have log records, their bodies stay as they are, also where they have the same key or value, or the messages of a language model. " +
+	"To remove the bodies, redact event.log.body in the same traces."
+
+// leavesBodies reports whether a deletion redacts something else than the bodies of log records.
+func leavesBodies(r *deletion.Record) bool {
+	a, err := redaction.ParseAttribute(r.Attribute)
+	return err == nil && a.Key != semconv.LogBody
 }
 
 // describeRollups says what the deletion does to the rollups of spans that retention rules had already removed.

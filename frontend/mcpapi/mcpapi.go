@@ -102,7 +102,7 @@ func (t *tool) call(r *http.Request, tempo http.Handler, call *mcp.CallToolReque
 	text, err := get(path, v)
 	if errors.Is(err, errTooLong) && t.hasRecords { // a flood of records must not hide the spans
 		text, err = ask(r.WithContext(records.Without(r.Context())), tempo, path, v)
-		text += "\nThe trace's log records are left out, because they are too many. To see some, select their spans with the argument query."
+		text += "\nThe trace's log records are left out, because the answer would be too long with them. To see some, select their spans with the argument query."
 	}
 	return text, err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/engine/call"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/record"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -161,7 +162,8 @@ func attachAll(ctx context.Context, found, stored *traces) error {
 		list := record.List(stored.List[i])
 		if len(list) > record.MaxAttached {
 			c.AddFailed([]storage.FailedSource{{Name: "log records of trace " + t.ID.String(), Kind: storage.FailureLargeTrace,
-				Reason: fmt.Sprintf("it has %d, and %d are shown: exceptions and messages, and then the oldest", len(list), record.MaxAttached)}})
+				Reason: fmt.Sprintf("it has %s, and the limit is %s. Exceptions and messages are shown first, then the most severe",
+					plural.Of(len(list), "record"), plural.Of(record.MaxAttached, "record"))}})
 		}
 		with, err := record.Attach(ctx, t, record.Limit(list, record.MaxAttached))
 		if err != nil {

@@ -102,7 +102,7 @@ func coverageJSON(c *traceql.Completeness) string {
 	short := tempopb.NewCoverage(c)
 	short.Failed = nil
 	for _, f := range c.Failed[:min(len(c.Failed), sources)] {
-		short.Failed = append(short.Failed, storage.FailedSource{Name: f.Name, Reason: f.Reason[:min(len(f.Reason), text)]})
+		short.Failed = append(short.Failed, storage.FailedSource{Name: f.Name, Kind: f.Kind, Reason: f.Reason[:min(len(f.Reason), text)]})
 	}
 	var b bytes.Buffer
 	tempopb.WriteJSON(&b, short)

@@ -36,7 +36,8 @@ func NewCommand() *cobra.Command {
 		Long: `Check a file of retention rules, and apply it to the blocks of the configured store
 without changing them. Clew may be running. For each rule, the report shows the traces
 that it matches, how much of them it would remove now, and how much it would keep in
-the long run at the current traffic. Spans that are not in a block yet are left out.`,
+the long run at the current traffic. Spans that are not in a block yet are left out.
+So are log records, which stay as long as their traces.`,
 		Example: `  clew retention try retention.yaml --config clew.yaml
   clew retention try retention.yaml --config clew.yaml --tenant acme --since 6h`,
 		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd, args[0]) },
@@ -212,7 +213,7 @@ func (t *Tenant) section() status.Section {
 	case *t.LongRun > *t.Without:
 		result += fmt.Sprintf(": they add %.0f %%", 100*(*t.LongRun / *t.Without - 1))
 	}
-	return status.Section{Title: "Tenant " + string(t.Tenant), Note: "Sizes are estimated from the numbers of spans. The rollups of removed spans come on top.", Table: table, Facts: []status.Fact{
+	return status.Section{Title: "Tenant " + string(t.Tenant), Note: "Sizes are estimated from the numbers of spans. The rollups of removed spans come on top, and so do the log records of kept traces.", Table: table, Facts: []status.Fact{
 		{Name: "Read", Value: status.Text(plural.Of(t.Blocks, "block") + ": " + amount(t.Stored))},
 		{Name: "Removed now", Value: status.Text(amount(t.Ended))},
 		{Name: "Traffic", Value: status.Text(size(&t.BytesPerDay).Text + " a day")},

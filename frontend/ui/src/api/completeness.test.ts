@@ -11,6 +11,7 @@ test('the header in words', () => {
   assert.match(said('incomplete; planned=168; read=40; pruned=0; failed=128; timeout'), /^128 of 168 .* choose a shorter time range\.$/);
   assert.equal(said('incomplete; timeout; advice="use a shorter time range, or raise frontend.query_timeout"'), 'The query ran out of time, so choose a shorter time range.');
   assert.match(said('incomplete; planned=9; failed=2; advice="use a shorter time range"'), /^2 of 9 .* reached a limit, so use a shorter time range\.$/);
+  assert.equal(said('incomplete; planned=1; failed=1; limit="trace 1: it has 12 records"'), 'Trace 1: it has 12 records.');
   assert.match(said('estimated'), /^Retention rules have removed traces/);
   assert.match(said('incomplete; estimated'), /^The server could not read everything; retention rules/);
   assert.equal(said('something new'), 'The server could not read everything.');

@@ -6,6 +6,8 @@ export interface Completeness {
   timeout?: boolean;
   /** What to narrow, if that would help. */
   advice?: string;
+  /** Set if only parts of traces that are too large are missing. It names the limit. */
+  limit?: string;
   /** The server has just started and is still replaying its WAL. */
   replaying: boolean;
   /** Retention rules have removed some of the traces. With 'only', nothing else is missing. */
@@ -23,14 +25,16 @@ export function parseCompleteness(header: string | null): Completeness | null {
   };
   const estimated = parts.includes('estimated') ? (parts.length === 1 ? 'only' : 'also') : undefined;
   const advice = /\badvice="([^"]*)"/.exec(header)?.[1];
-  return { planned: count('planned'), failed: count('failed'), timeout: parts.includes('timeout'), advice, replaying: parts.includes('replaying'), estimated };
+  const limit = /\blimit="([^"]*)"/.exec(header)?.[1];
+  return { planned: count('planned'), failed: count('failed'), timeout: parts.includes('timeout'), advice, limit, replaying: parts.includes('replaying'), estimated };
 }
 
 /** Describes the missing data for the user. */
 export function incompleteText(c: Completeness): string {
   const parts: string[] = [];
   if (c.replaying) parts.push('the server has just started and is still replaying its WAL, so recent spans may be missing');
-  if (c.failed > 0) parts.push(`${c.failed} of ${c.planned} sources (blocks or ingesters) could not be read`);
+  if (c.limit) parts.push(c.limit);
+  else if (c.failed > 0) parts.push(`${c.failed} of ${c.planned} sources (blocks or ingesters) could not be read`);
   if (c.timeout) parts.push('the query ran out of time, so choose a shorter time range');
   else if (c.advice) parts.push(`the query reached a limit, so ${c.advice}`);
   if (parts.length === 0 && c.estimated !== 'only') parts.push('the server could not read everything');

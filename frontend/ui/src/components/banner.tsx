@@ -17,5 +17,6 @@ export function Banner({ children, onRetry, retry = 'Try again' }: { children: C
 export function IncompleteBanner({ of, onRetry }: { of: Completeness | null; onRetry?: () => void }) {
   if (!of) return null;
   if (of.estimated === 'only') return <Banner><strong>This result is an estimate.</strong> {incompleteText(of)}</Banner>;
-  return <Banner onRetry={onRetry}><strong>This result is incomplete.</strong> {incompleteText(of)}</Banner>;
+  const mayChange = !of.limit || of.replaying;
+  return <Banner onRetry={mayChange ? onRetry : undefined}><strong>This result is incomplete.</strong> {incompleteText(of)}</Banner>;
 }

@@ -30,3 +30,12 @@ test('records are listed by time, each with one line and a level', () => {
     [0, false, '', 17, 'E: gone'],
   ]);
 });
+
+test('colour codes are left out, and no character reverses the text', () => {
+  const t = buildTrace(testTraces([['root', '', 0, 100]]));
+  const body = { kvlistValue: { values: [{ key: 'msg', value: { stringValue: '\u001b[1;31mfailed\u001b[0m [2m] \u202etxt' } }] } };
+  t.spans[0].events = [record(1, 'log', 'log', { 'log.body': body })];
+  const [r] = recordsOf(t);
+  assert.equal(r.summary, 'failed [2m] <U+202E>txt');
+  assert.equal(r.details[0].value?.kvlistValue?.values?.[0].value?.stringValue, r.summary);
+});

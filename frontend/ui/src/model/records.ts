@@ -36,6 +36,19 @@ const valueIn = (list: OTLPKeyValue[] | undefined, key: string): OTLPValue | und
 
 export const isRecord = (e: OTLPEvent): boolean => valueIn(e.attributes, 'clew.log') !== undefined;
 
+/** Removes the colour codes of a terminal, and spells out the characters that would reverse the text after them. */
+const plainText = (text: string): string =>
+  text.replace(/\u001b\[[0-9;:?]*[A-Za-z]/g, '').replaceAll('\u202d', '<U+202D>').replaceAll('\u202e', '<U+202E>');
+
+function plainValue(v: OTLPValue): OTLPValue {
+  if (v.stringValue !== undefined) return { stringValue: plainText(v.stringValue) };
+  if (v.arrayValue?.values) return { arrayValue: { values: v.arrayValue.values.map(plainValue) } };
+  if (v.kvlistValue?.values) return { kvlistValue: { values: v.kvlistValue.values.map(plainAttribute) } };
+  return v;
+}
+
+const plainAttribute = (a: OTLPKeyValue): OTLPKeyValue => ({ key: a.key, value: a.value && plainValue(a.value) });
+
 /** Returns the text of a body. A structured one often has it in a field. */
 function bodyText(body: OTLPValue | undefined): string {
   const fields = body?.kvlistValue?.values;
@@ -52,7 +65,8 @@ function summaryOf(e: OTLPEvent, kind: string): string {
   return all.length > longest ? `${all.slice(0, longest)}…` : all;
 }
 
-function recordOf(t: Trace, span: number, e: OTLPEvent): LogRecord {
+function recordOf(t: Trace, span: number, sent: OTLPEvent): LogRecord {
+  const e = { ...sent, name: plainText(sent.name ?? ''), attributes: sent.attributes?.map(plainAttribute) };
   const text = (key: string): string => textOf(valueIn(e.attributes, key));
   const severity = Number(text('log.severity_number')) || 0;
   return {

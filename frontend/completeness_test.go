@@ -1,0 +1,23 @@
+package frontend
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/clewtrace/clew/storage"
+)
+
+func TestLargeTraceIsNoUnreadSource(t *testing.T) {
+	large := storage.FailedSource{Name: "trace 1", Reason: "it is large", Kind: storage.FailureLargeTrace}
+	c, h := &storage.Completeness{SourcesPlanned: 3, Failed: []storage.FailedSource{large}}, http.Header{}
+	SetCompleteness(h, c)
+	if IncompleteMessage(c) != "incomplete answer: trace 1: it is large" || !strings.HasSuffix(h.Get(CompletenessHeader), `; limit="trace 1: it is large"`) {
+		t.Errorf("alone: %q, %v", IncompleteMessage(c), h)
+	}
+	c.Failed = append(c.Failed, storage.FailedSource{Name: "block 2", Reason: "gone", Kind: storage.FailureOther})
+	SetCompleteness(h, c)
+	if !strings.Contains(IncompleteMessage(c), "block 2") || strings.Contains(h.Get(CompletenessHeader), "limit") {
+		t.Errorf("with a failure that another try may avoid: %q, %v", IncompleteMessage(c), h)
+	}
+}
