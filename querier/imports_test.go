@@ -30,6 +30,8 @@ var redactionExceptions = map[string]string{
 	"analysis/findings/candidates.go":     "refuses a feature: the same claim",
 	"analysis/instrumentation/search.go":  "refuses a feature: the claim that a span lacks an attribute, if the span is redacted",
 	"frontend/incidents/list.go":          "refuses a feature: the details of stored findings, which were computed from all namespaces",
+	"frontend/incidents/read.go":          "refuses a feature: answers from the record of incidents, for the same reason",
+	"frontend/incidents/review.go":        "refuses a feature: marking an incident that reaches beyond the namespaces",
 	"cluster/querygrpc/older_queriers.go": "hides the statistics that the queriers of earlier releases send",
 }
 
