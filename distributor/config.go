@@ -17,7 +17,7 @@ type Config struct {
 	// MaxInFlightBytes limits the total size of requests that are being received or are waiting for
 	// ingesters. Above the limit, a request waits up to PushTimeout and is then refused with a retryable
 	// error. Waiting requests that were already read may use the same amount of memory again. The default
-	// is lowered to a sixteenth of the memory limit.
+	// is lowered to a sixteenth of the memory limit. Log records get a tenth as much in addition.
 	MaxInFlightBytes setting.Bytes `yaml:"max_in_flight_bytes" min:"max_request_bytes"`
 	// PushTimeout is the timeout for one push to the ingesters.
 	PushTimeout time.Duration `yaml:"push_timeout" min:"1ms"`

@@ -71,7 +71,7 @@ func (d *Distributor) recordsAsSpans(ctx context.Context, s *scratch, id tenant.
 	return otlpjson.Request{OTLP: spans, Dropped: addCounts(dropped, in.Dropped)}, mem.resize(ctx, id, held, held)
 }
 
-// recordShare counts the memory that requests with log records hold or wait for.
+// recordShare counts the memory that requests with log records hold. It is a budget beside that of spans.
 type recordShare struct {
 	recentSize atomic.Int64 // estimated size of the next such request
 
@@ -101,7 +101,7 @@ func (s *recordShare) release(n int64) {
 // admitRecords gives a request with log records n bytes of their share of the memory, or refuses it. It does not
 // wait, because waiting requests take memory too.
 func (r *reservation) admitRecords(id tenant.ID, n int64) error {
-	most := int64(r.d.cfg.MaxInFlightBytes) / record.Share
+	most := int64(r.d.cfg.MaxInFlightBytes) / record.MemoryShare
 	others, ok := r.d.records.resize(r.share, n, most)
 	if ok {
 		r.share = n

@@ -70,37 +70,31 @@ func TestLogsOverHTTP(t *testing.T) {
 	}
 }
 
-// TestFloodOfRecords checks that requests with log records hold at most their share of the memory, also while they
-// wait for it, and do not raise what requests with spans reserve.
+// TestFloodOfRecords checks that requests with log records hold at most their share of memory, and that spans have
+// their whole budget meanwhile.
 func TestFloodOfRecords(t *testing.T) {
 	d := newDistributor(t, &recorder{}, false)
-	const size = 256 << 10
+	const size = 100 << 10
 	all, logs := int64(d.cfg.MaxInFlightBytes), tenant.Single.Logs()
-	spans, err := d.reserveMemory(t.Context(), tenant.Single, all)
-	if err != nil {
-		t.Fatal(err)
-	}
 	const requests, fit = 20, 4
-	results := make(chan error)
-	for range requests {
-		go func() {
-			_, err := d.reserveMemory(t.Context(), logs, size)
-			results <- err
-		}()
-	}
-	for range requests - fit {
-		if r, ok := errors.AsType[*portion.Refusal](<-results); !ok || !strings.Contains(r.Detail, "their share") {
-			t.Fatalf("beyond the share: %v", r)
+	var last *reservation
+	for n := range requests {
+		held, err := d.reserveMemory(t.Context(), logs, size)
+		if n < fit {
+			if err != nil {
+				t.Fatalf("within the share: %v", err)
+			}
+			last = held
+		} else if r, ok := errors.AsType[*portion.Refusal](err); !ok || !strings.Contains(r.Detail, "their share") {
+			t.Fatalf("beyond the share: %v", err)
 		}
 	}
-	spans.release()
-	for range fit {
-		if err := <-results; err != nil {
-			t.Fatalf("within the share: %v", err)
-		}
-	}
-	if _, err := d.reserveMemory(t.Context(), tenant.Single, all-fit*size); err != nil {
+	if _, err := d.reserveMemory(t.Context(), tenant.Single, all); err != nil {
 		t.Errorf("spans during the flood: %v", err)
+	}
+	last.release()
+	if _, err := d.reserveMemory(t.Context(), logs, size); err != nil {
+		t.Errorf("records after one request has ended: %v", err)
 	}
 	d.observeSize(logs, 1<<20)
 	if n := d.expectedSize(tenant.Single); n != minExpected {

@@ -13,11 +13,11 @@ import (
 	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
-// reservation is the share of Config.MaxInFlightBytes that one request holds.
+// reservation is the memory that one request holds.
 type reservation struct {
 	d     *Distributor
-	n     int64
-	share int64 // of Distributor.records: n, or what the request waits for
+	n     int64 // of Distributor.inFlight, for spans
+	share int64 // of Distributor.records, for log records
 
 	mu    sync.Mutex // guards all fields while the request is being read
 	read  bool
@@ -36,13 +36,12 @@ func (d *Distributor) reserveMemory(ctx context.Context, id tenant.ID, n int64) 
 
 // resize changes the reservation to n bytes, and waits up to PushTimeout for the memory. It holds nothing
 // while it waits, because requests could otherwise deadlock. read is how much of the request is already in
-// memory, and the total for all waiting requests is limited. After an error, r holds nothing.
+// memory, and the total for all waiting requests is limited. Log records never wait. After an error, r holds nothing.
 func (r *reservation) resize(ctx context.Context, id tenant.ID, n, read int64) error {
 	var err error
 	if id.IsLogs() {
 		err = r.admitRecords(id, n)
-	}
-	if err == nil {
+	} else {
 		err = r.acquire(ctx, id, n, read)
 	}
 	if err != nil {
@@ -51,7 +50,7 @@ func (r *reservation) resize(ctx context.Context, id tenant.ID, n, read int64) e
 	return err
 }
 
-// acquire is resize without the share of log records.
+// acquire is resize for spans.
 func (r *reservation) acquire(ctx context.Context, id tenant.ID, n, read int64) error {
 	d := r.d
 	switch {
@@ -102,9 +101,7 @@ func (d *Distributor) memoryFull(id tenant.ID) error {
 	r := &portion.Refusal{Reason: reasons.InFlightBytes, RetryAfter: time.Second,
 		Detail: fmt.Sprintf("requests of %d bytes are already waiting for the ingesters (distributor.max_in_flight_bytes)", d.cfg.MaxInFlightBytes)}
 	d.countThrottled(id, r)
-	if !id.IsLogs() {
-		d.pushes.failed(d.pushes.successes.Load(), r)
-	}
+	d.pushes.failed(d.pushes.successes.Load(), r)
 	return r
 }
 

@@ -64,7 +64,7 @@ func (d *Distributor) readBody(r *http.Request, mem *reservation) (*[]byte, erro
 	limit := int(d.cfg.MaxRequestBytes)
 	hint := rpc.MinBuffer
 	if r.ContentLength > 0 {
-		hint = int(min(r.ContentLength, mem.n))
+		hint = int(min(r.ContentLength, mem.n+mem.share))
 	}
 	var buf *[]byte
 	err := mem.readWithin(nil, func() (err error) {

@@ -13,7 +13,7 @@ import (
 type Config struct {
 	// MaxLiveBytes limits the memory used by spans that are not in a block yet, including spans whose
 	// block is being built. Above the limit, pushes are refused with a retryable error. The default is
-	// lowered to a quarter of the memory limit.
+	// lowered to a quarter of the memory limit. Log records get a tenth as much in addition.
 	MaxLiveBytes setting.Bytes `yaml:"max_live_bytes" min:"1MiB"`
 	// MaxPortionBytes limits the decompressed size of one portion in the WAL. A portion comes from one
 	// request of at most distributor.max_request_bytes. Larger portions that are already in the WAL are
@@ -41,7 +41,8 @@ const allTenants = "*"
 type LogConfig struct {
 	// SegmentBytes is the size at which a segment file is sealed.
 	SegmentBytes setting.Bytes `yaml:"segment_bytes" min:"64KiB"`
-	// MaxBytes is the disk budget of the WAL. Above it, pushes are refused with a retryable error.
+	// MaxBytes is the disk budget of the WAL. Above it, pushes are refused with a retryable error. Log
+	// records get a quarter as much in addition.
 	MaxBytes setting.Bytes `yaml:"max_bytes" min:"2*segment_bytes"`
 	// MaxTenantBytes limits one tenant's WAL data that is not in a block yet, so that a tenant whose
 	// blocks cannot be stored does not block the others. 0 means no per-tenant limit.

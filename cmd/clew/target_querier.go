@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/idlecache"
 	"github.com/clewtrace/clew/querier/recent"
+	"github.com/clewtrace/clew/storage/record"
 )
 
 // buildQuerier builds the querier, which reads blocks and the live spans of ingesters.
@@ -47,10 +48,11 @@ func (p *process) queryMemory() *memory.Budget {
 	return p.held
 }
 
-// unusedMemory returns the part of the budget for live spans that is currently unused.
+// unusedMemory returns the part of the budgets for live spans and log records that is currently unused.
 func (p *process) unusedMemory() int64 {
 	if p.ingester == nil {
 		return 0
 	}
-	return int64(p.c.Ingester.MaxLiveBytes) - p.ingester.LiveBytes()
+	spans := int64(p.c.Ingester.MaxLiveBytes)
+	return spans + spans/record.MemoryShare - p.ingester.LiveBytes()
 }

@@ -96,7 +96,7 @@ func (dk *Disk) expire(ctx context.Context, of func(tenant.ID) *Expirer, states 
 	dk.DiskLimit.Store(limit)
 	// Removed blocks are deleted only after the grace period, and spans keep arriving meanwhile.
 	excess := used - limit + int64(growth(all, now, time.Hour)*(dk.Config.Grace+2*dk.Config.Interval).Seconds())
-	listsort.Sort(unpinned, func(a, b cohort) int { return cmp.Compare(a.committed, b.committed) })
+	sortForRemoval(unpinned, youngest)
 	old, lacking := oldest(unpinned, excess, youngest)
 	mayFill := lacking > 0
 	if dk.holdSize(all, d.Used-removed-bytesOf(all)-limit) {
@@ -119,6 +119,19 @@ func (dk *Disk) expire(ctx context.Context, of func(tenant.ID) *Expirer, states 
 		states[id] = s
 	}
 	return len(errs) > 0 || excess >= -bytesOf(all)/100*(100-nearlyFull), errors.Join(errs...)
+}
+
+// sortForRemoval sorts cohorts by age, but puts log records first unless they were stored after youngest.
+func sortForRemoval(list []cohort, youngest time.Time) {
+	turn := func(k cohort) int {
+		if k.tenant.IsLogs() && k.committed <= youngest.UnixNano() {
+			return 0
+		}
+		return 1
+	}
+	listsort.Sort(list, func(a, b cohort) int {
+		return cmp.Or(cmp.Compare(turn(a), turn(b)), cmp.Compare(a.committed, b.committed))
+	})
 }
 
 // holdSize reports whether other files alone exceed the limit, given by how much. Deleting cannot reach the limit

@@ -4,6 +4,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -62,6 +63,29 @@ func TestDiskForecastWithRules(t *testing.T) {
 		}
 		if got := netGrowth(of, all, now) * day.Seconds(); math.Abs(got-want) > 1 {
 			t.Errorf("after %d days the blocks grow by %v bytes a day, want %v", days, got, want)
+		}
+	}
+}
+
+func TestRecordsLeaveFullDiskFirst(t *testing.T) {
+	logs := tenant.ID("b").Logs()
+	list := []cohort{
+		{tenant: "a", committed: 1, bytes: 10},
+		{tenant: logs, committed: 9, bytes: 10}, // too young
+		{tenant: logs, committed: 4, bytes: 10},
+		{tenant: "b", committed: 2, bytes: 10},
+		{tenant: logs, committed: 3, bytes: 10},
+	}
+	youngest := time.Unix(0, 5)
+	sortForRemoval(list, youngest)
+	for excess, want := range map[int64][]int64{20: {3, 4}, 21: {3, 4, 1}, 50: {3, 4, 1, 2}} {
+		old, _ := oldest(list, excess, youngest)
+		var got []int64
+		for _, k := range old {
+			got = append(got, k.committed)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%d bytes too many remove %v, want %v", excess, got, want)
 		}
 	}
 }

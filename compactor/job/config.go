@@ -35,9 +35,9 @@ type Config struct {
 	// TenantRetentionBytes overrides RetentionBytes for individual tenants, by tenant name.
 	TenantRetentionBytes map[string]setting.SizeLimit `yaml:"tenant_retention_bytes"`
 	// RetentionDiskPercent is how full the disk of a local store may get, as df shows it. Above that, the
-	// oldest blocks of all tenants are deleted before their retention ends. If other files alone exceed the
-	// limit, the blocks keep their present size. 0 means that nothing is deleted, and that pushes are refused
-	// when the disk is full. It has no effect on a bucket.
+	// oldest blocks of all tenants are deleted before their retention ends, log records before any spans.
+	// If other files alone exceed the limit, the blocks keep their present size. 0 means that nothing is
+	// deleted, and that pushes are refused when the disk is full. It has no effect on a bucket.
 	RetentionDiskPercent int `yaml:"retention_disk_percent" min:"0" max:"95"`
 	// MinRetention is the age below which no data is deleted for RetentionBytes or RetentionDiskPercent.
 	MinRetention time.Duration `yaml:"min_retention" min:"0" months:"1h"`

@@ -15,7 +15,8 @@ type Config struct {
 	// client gets a retryable error.
 	Timeout time.Duration `yaml:"timeout" min:"10ms" max:"1m"`
 	// MaxSendingBytes limits the compressed bytes in flight to one ingester. Above the limit, that
-	// ingester is skipped and the other replicas must form the quorum.
+	// ingester is skipped and the other replicas must form the quorum. Log records get a quarter as much
+	// in addition.
 	MaxSendingBytes setting.Bytes `yaml:"max_sending_bytes" min:"1MiB"`
 	// IngestersPerTenant restricts each tenant to this many ingesters, spread across zones (shuffle
 	// sharding). A tenant that overloads its ingesters then affects few other tenants. At least as many

@@ -46,8 +46,8 @@ func (r *Replicator) ingester(id portion.Identity) *ingester {
 	return i
 }
 
-// reserve reserves n bytes of an ingester's in-flight limit (R6) for a tenant. All companions together get only a
-// share of it.
+// reserve reserves n bytes of an ingester's in-flight limit (R6) for a tenant. All companions together have a
+// smaller limit beside it.
 func (r *Replicator) reserve(id portion.Identity, of tenant.ID, n int) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -56,8 +56,9 @@ func (r *Replicator) reserve(id portion.Identity, of tenant.ID, n int) error {
 	if of.IsLogs() && i.records > 0 && i.records+int64(n) > most/record.Share {
 		return fmt.Errorf("%w: %d bytes of at most %d, their share of distributor.replication.max_sending_bytes", errShareFull, i.records, most/record.Share)
 	}
-	if i.sending > i.records && i.sending+int64(n) > most { // records alone never keep a portion of spans back
-		return fmt.Errorf("%w: %d bytes of at most %d (distributor.replication.max_sending_bytes)", errFull, i.sending, most)
+	spans := i.sending - i.records
+	if !of.IsLogs() && spans > 0 && spans+int64(n) > most {
+		return fmt.Errorf("%w: %d bytes of at most %d (distributor.replication.max_sending_bytes)", errFull, spans, most)
 	}
 	i.addSending(of, int64(n))
 	return nil

@@ -254,7 +254,7 @@ func TestBytesUnderWay(t *testing.T) {
 	})
 }
 
-// TestRecordsUnderWay floods a hung ingester with log records. They stop at their share, and spans get the rest.
+// TestRecordsUnderWay floods a hung ingester with log records. They stop at their share, and spans get their whole limit.
 func TestRecordsUnderWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := DefaultConfig()
@@ -282,8 +282,8 @@ func TestRecordsUnderWay(t *testing.T) {
 				t.Error("the flood has made the ingester a suspect")
 			}
 		}
-		if records.Load() != 2 || spans.Load() != 6 {
-			t.Errorf("the hung one has %d portions of records and %d of spans, want 2 and 6", records.Load(), spans.Load())
+		if records.Load() != 2 || spans.Load() != 8 {
+			t.Errorf("the hung one has %d portions of records and %d of spans, want 2 and 8", records.Load(), spans.Load())
 		}
 		c.Wait()
 	})

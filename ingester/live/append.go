@@ -19,14 +19,12 @@ func (s *Spans) Append(a *ledger.Arrival, p *portion.Portion) (c *wal.Commit, lo
 	if err := s.checkTenant(p); err != nil {
 		return nil, nil, err
 	}
-	have, ok := s.reserve(int64(p.RawSize))
-	defer s.reserved.Add(-int64(p.RawSize))
-	if !ok {
-		s.refused.Store(int64(p.RawSize))
+	refusal := s.reserve(p.Stream.Tenant, int64(p.RawSize))
+	defer s.usageOf(p.Stream.Tenant).reserved.Add(-int64(p.RawSize))
+	if refusal != nil {
 		s.CutFor(p.Stream.Tenant, "memory")
-		return nil, nil, s.noMemory(have)
+		return nil, nil, refusal
 	}
-	s.refused.Store(0)
 	raw, err := s.log.Decompress(p)
 	if err != nil {
 		return nil, nil, err
@@ -54,11 +52,12 @@ const promotedPart = 10
 // AppendPromoted is Append for a kept portion. The portion is already in the WAL, so only its new role is
 // written.
 func (s *Spans) AppendPromoted(a *ledger.Arrival, id portion.ID, k ledger.Kept) (c *wal.Commit, logged func(), err error) {
-	have, most, part := s.promoted.Load(), s.opts.MaxBytes/promotedPart, "a tenth"
+	u := s.usageOf(id.Tenant)
+	have, most, part := u.promoted.Load(), s.opts.MaxBytes/promotedPart, "a tenth"
 	if id.Tenant.IsLogs() {
 		most, part = most/record.Share, "for log records a fortieth"
 	}
-	if have >= most {
+	if have >= most || id.Tenant.IsLogs() && s.recordsAreFull() {
 		return nil, nil, &portion.Refusal{Reason: reasons.Promotions, RetryAfter: time.Second,
 			Detail: fmt.Sprintf("spans that other ingesters should build take %d bytes of at most %d, %s of ingester.max_live_bytes", have, most, part)}
 	}
@@ -79,7 +78,7 @@ func (s *Spans) AppendPromoted(a *ledger.Arrival, id portion.ID, k ledger.Kept) 
 	h := t.openHead()
 	h.promoted += int64(len(raw))
 	h.commit = c
-	s.promoted.Add(int64(len(raw)))
+	u.promoted.Add(int64(len(raw)))
 	rejected := s.appendToHead(t, p, k.At, raw)
 	return c, func() {
 		s.ledger.FinishBuilder(a, rejected)
@@ -99,7 +98,11 @@ func (s *Spans) appendToHead(t *tenantState, p *portion.Portion, pos wal.Positio
 	} else {
 		rejected = s.reportUndecodable(t, p, bug)
 	}
-	if h.size >= int64(s.opts.Block.MaxBytes) {
+	most := int64(s.opts.Block.MaxBytes)
+	if t.id.IsLogs() { // leave room for the records that arrive during the build
+		most = min(most, s.opts.MaxBytes/record.MemoryShare/2)
+	}
+	if h.size >= most {
 		s.cut(t, "size")
 	}
 	return rejected
@@ -113,10 +116,10 @@ func (s *Spans) decode(h *Head, p *portion.Portion, raw []byte) (rejected map[st
 			rejected, bug = nil, fmt.Errorf("bug: %v\n%s", v, debug.Stack())
 		}
 		size, rows := h.set.Bytes(), int64(h.set.Len())
-		s.bytes.Add(size - h.size)
+		h.usage = s.usageOf(p.Stream.Tenant)
+		h.usage.bytes.Add(size - h.size)
 		if p.Stream.Tenant.IsLogs() {
-			s.recordBytes.Add(size - h.recordBytes)
-			h.recordBytes, rows = size, 0 // records are not counted as spans
+			rows = 0 // records are not counted as spans
 		}
 		s.rows.Add(rows - h.rows)
 		h.size, h.rows = size, rows

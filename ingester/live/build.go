@@ -13,7 +13,7 @@ import (
 // WAL queryable after a restart matters more than building blocks. A goroutine that waits for memory
 // signals the builder.
 func (s *Spans) replayComesFirst() bool {
-	return s.Replaying() && s.bytes.Load() < s.opts.MaxBytes/2
+	return s.Replaying() && s.headBytes() < s.opts.MaxBytes/2 && !s.recordsAreFull()
 }
 
 // build turns a head into a block on the local disk and drops the head. From then on, queries read the

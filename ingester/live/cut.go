@@ -38,14 +38,20 @@ func (s *Spans) CutAll(why string) {
 	}
 }
 
-// CutFor cuts all heads because a budget had no room for a push of a tenant. It does nothing while builds are
-// pending, because those will free space. Without it, many tenants whose heads are each too small to be cut could
-// block all pushes. For a companion it cuts only the heads of companions, or a flood of log records would put spans
-// into tiny blocks.
+// CutFor cuts heads because a budget had no room for a push of a tenant. It does nothing while builds are pending
+// that will free space. Without it, many tenants whose heads are each too small to be cut could block all pushes.
 func (s *Spans) CutFor(id tenant.ID, why string) {
-	if len(s.builds.pending()) > 0 {
-		return
+	for _, b := range s.builds.pending() {
+		if id.IsLogs() || !b.tenant.IsLogs() { // blocks of log records free nothing for spans
+			return
+		}
 	}
+	s.cutHeadsFor(id, why)
+}
+
+// cutHeadsFor cuts all heads. For a companion it cuts only the heads of companions, or a flood of log records would
+// put spans into tiny blocks.
+func (s *Spans) cutHeadsFor(id tenant.ID, why string) {
 	for _, t := range s.allTenants() {
 		if t.id.IsLogs() || !id.IsLogs() {
 			t.mu.Lock()
@@ -118,7 +124,7 @@ func (s *Spans) due(h *Head, now time.Time) string {
 		return ""
 	case now.Sub(h.began) >= s.opts.Block.MaxAge:
 		return "age"
-	case now.Sub(h.grew) >= s.opts.maxIdle(h.size, s.bytes.Load()):
+	case now.Sub(h.grew) >= s.opts.maxIdle(h.size, s.headBytes()):
 		return "idle"
 	}
 	return ""

@@ -19,12 +19,12 @@ type Head struct {
 	records  []wal.Position // WAL positions of the portions
 	began    time.Time      // first append
 	grew     time.Time      // last append
-	size     int64          // size of set, as counted in Spans.bytes
+	size     int64          // size of set, as counted in usage.bytes
 	rows     int64          // as counted in Spans.rows
 	commit   *wal.Commit    // commit of the last pushed portion
-	promoted int64          // bytes of promoted portions, as counted in Spans.promoted
+	promoted int64          // bytes of promoted portions, as counted in usage.promoted
 
-	recordBytes int64 // size, if the tenant is a companion
+	usage *usage // where size and promoted are counted; nil until a portion is decoded
 
 	readers readers // has a lock of its own
 }

@@ -13,7 +13,7 @@ type metrics struct {
 func newMetrics(reg prometheus.Registerer, s *Spans) *metrics {
 	f := promauto.With(reg)
 	f.NewGaugeFunc(prometheus.GaugeOpts{Name: "clew_ingester_live_bytes", Help: "Memory used by live spans."}, func() float64 { return float64(s.Bytes()) })
-	f.NewGaugeFunc(prometheus.GaugeOpts{Name: "clew_ingester_retained_bytes", Help: "The part of clew_ingester_live_bytes that is already in blocks, but that running queries still read."}, func() float64 { return float64(s.retained.Load()) })
+	f.NewGaugeFunc(prometheus.GaugeOpts{Name: "clew_ingester_retained_bytes", Help: "The part of clew_ingester_live_bytes that is already in blocks, but that running queries still read."}, func() float64 { return float64(s.ofSpans.retained.Load() + s.ofRecords.retained.Load()) })
 	f.NewGauge(prometheus.GaugeOpts{Name: "clew_ingester_live_limit_bytes", Help: "Memory budget for live spans (ingester.max_live_bytes)."}).Set(float64(s.opts.MaxBytes))
 	f.NewGaugeFunc(prometheus.GaugeOpts{Name: "clew_ingester_live_spans", Help: "Spans that are in no block yet, duplicates included."}, func() float64 { return float64(s.rows.Load()) })
 	f.NewGaugeFunc(prometheus.GaugeOpts{Name: "clew_ingester_heads_waiting", Help: "Sealed heads whose blocks are queued or being built."}, func() float64 { return float64(s.Waiting()) })

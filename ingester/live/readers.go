@@ -28,12 +28,17 @@ func (r *readers) retained() int64 {
 
 // changeReaders adjusts the source count and the released bytes of a head. A query with an older View may
 // add a source after the head was released.
-func (s *Spans) changeReaders(r *readers, sources int, released int64) {
+func (s *Spans) changeReaders(h *Head, sources int, released int64) {
+	r := &h.readers
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	before := r.retained()
 	r.sources, r.released = r.sources+sources, r.released+released
-	if s.retained.Add(r.retained() - before); r.retained() < before {
+	change := r.retained() - before
+	if change != 0 { // the head is released, so h.usage no longer changes
+		h.usage.retained.Add(change)
+	}
+	if change < 0 {
 		s.freed.signal()
 	}
 }
@@ -41,10 +46,9 @@ func (s *Spans) changeReaders(r *readers, sources int, released int64) {
 // appendSources appends the sources of a head. They count as readers until they are released or ctx ends,
 // so that a stalled querier cannot block pushes.
 func (s *Spans) appendSources(ctx context.Context, out []storage.Source, h *Head) []storage.Source {
-	r := &h.readers
-	done := func() { s.changeReaders(r, -1, 0) }
+	done := func() { s.changeReaders(h, -1, 0) }
 	for _, p := range h.set.Parts() {
-		s.changeReaders(r, 1, 0)
+		s.changeReaders(h, 1, 0)
 		out = append(out, &countedPart{p.(*columns.Part), done, context.AfterFunc(ctx, done)})
 	}
 	return out

@@ -29,7 +29,7 @@ func (s *Spans) Decompress(p *portion.Portion, pos wal.Position) LoggedPortion {
 // Replay decodes a portion from the WAL that this ingester builds. It waits for memory, and returns an
 // error only if ctx ends.
 func (s *Spans) Replay(ctx context.Context, l *LoggedPortion) error {
-	if err := s.awaitMemory(ctx, l.p.RawSize); err != nil {
+	if err := s.awaitMemory(ctx, l.p.Stream.Tenant, l.p.RawSize); err != nil {
 		return err
 	}
 	t := s.tenant(l.p.Stream.Tenant)

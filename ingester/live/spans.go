@@ -90,15 +90,10 @@ type Spans struct {
 	mu      sync.Mutex // guards tenants
 	tenants map[tenant.ID]*tenantState
 
-	bytes    atomic.Int64 // memory of all heads, as of their last append
-	rows     atomic.Int64 // rows in all heads
-	reserved atomic.Int64 // wire size of portions that are not decoded yet
-	refused  atomic.Int64 // wire size of the last portion, if it was refused for lack of memory
-	retained atomic.Int64 // memory of heads that only queries still need; see readers
-	promoted atomic.Int64 // decompressed bytes of promoted portions in heads
-	freed    broadcast    // signaled when a head's memory is freed
-
-	recordBytes atomic.Int64 // the part of bytes that the heads of companions take
+	ofSpans, ofRecords usage
+	rows               atomic.Int64 // rows in all heads
+	refused            atomic.Int64 // wire size of the last portion of spans, if it was refused for lack of memory
+	freed              broadcast    // signaled when a head's memory is freed
 
 	builds      *queue[*sealedHead]
 	adds        *queue[*stagedBlock]

@@ -23,7 +23,7 @@ func (s *Spans) Rows() int64 { return s.rows.Load() }
 func (s *Spans) Waiting() int { return len(s.builds.pending()) }
 
 // IsBehind reports whether spans arrive faster than blocks are built.
-func (s *Spans) IsBehind() bool { return s.Waiting() > 1 || s.bytes.Load() > s.opts.MaxBytes/2 }
+func (s *Spans) IsBehind() bool { return s.Waiting() > 1 || s.headBytes() > s.opts.MaxBytes/2 }
 
 // Stats returns the current statistics of the tenants that have live spans, sorted by name.
 func (s *Spans) Stats() (out []TenantStats) {

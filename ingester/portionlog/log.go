@@ -38,7 +38,8 @@ type Log struct {
 	WAL *wal.Log
 	// MaxTenantBytes limits the total size of one tenant's records. 0 means no limit.
 	MaxTenantBytes int64
-	// MaxCompanionBytes limits the total size of the records of all companions. 0 means no limit.
+	// MaxCompanionBytes limits the total size of the records of all companions, which do not count toward the
+	// WAL's own budget. 0 means no limit.
 	MaxCompanionBytes int64
 	// MaxPortionBytes limits the decompressed size of a portion.
 	MaxPortionBytes int64
@@ -92,6 +93,7 @@ func (l *Log) AddBytes(id tenant.ID, size int64) {
 	l.bytes[id] += size
 	if id.IsLogs() {
 		l.companionBytes.Add(size)
+		l.WAL.Exempt(size)
 	}
 }
 

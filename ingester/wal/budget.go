@@ -16,10 +16,13 @@ type Full struct {
 
 func (e *Full) Error() string { return e.Detail }
 
+// Exempt changes by n the number of bytes that do not count toward Options.MaxBytes. The caller limits them.
+func (l *Log) Exempt(n int64) { l.exempt.Add(n) }
+
 // budgetLocked returns a Full if n more bytes do not fit.
 func (l *Log) budgetLocked(n int64) *Full {
 	var full *Full
-	if used := l.usedLocked() + l.queued; used+n > l.opts.MaxBytes {
+	if used := l.usedLocked() + l.queued - l.exempt.Load(); used+n > l.opts.MaxBytes {
 		full = &Full{reasons.LogBytes, fmt.Sprintf("WAL in %s holds %d bytes of at most %d; it shrinks as blocks are stored, or raise ingester.log.max_bytes", l.dir, used, l.opts.MaxBytes)}
 	} else {
 		if now := time.Now(); now.Sub(l.freeAt) > time.Second {

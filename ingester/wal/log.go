@@ -26,6 +26,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -129,6 +130,8 @@ type Log struct {
 	full   int64               // size of the last record, if it did not fit
 	fsyncs [1024]time.Duration // ring buffer of recent fsync durations
 	fsyncN int
+
+	exempt atomic.Int64 // see Exempt
 }
 
 func newLog(fs vfs.FS, dir string, opts Options, lock io.Closer) *Log {

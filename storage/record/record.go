@@ -19,8 +19,11 @@ import (
 // process of the cluster reads it.
 const Format = 5
 
-// Share is the part of a shared budget that records may use: one in Share bytes.
+// Share sizes the budgets of records: beside each budget of spans, they get one byte for every Share bytes.
 const Share = 4
+
+// MemoryShare is Share for the budgets that are derived from the memory limit, which has no room for more.
+const MemoryShare = 10
 
 // ErrUnavailable is the error of a query of a companion while the cluster has processes that know none. An
 // analysis should go on without records.

@@ -4,6 +4,7 @@ import (
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/storage/record"
 )
 
 const (
@@ -59,9 +60,11 @@ func (c *Config) nonQueryBudgets() (sum setting.Bytes) {
 		roles ring.Roles
 	}{
 		{c.Ingester.MaxLiveBytes, ring.Ingester},
+		{c.Ingester.MaxLiveBytes / record.MemoryShare, ring.Ingester},
 		{c.Storage.CacheBytes, BlockRoles},
 		{c.Querier.CountsCacheBytes, ring.Querier},
 		{c.Distributor.MaxInFlightBytes, ring.Distributor},
+		{c.Distributor.MaxInFlightBytes / record.MemoryShare, ring.Distributor},
 		{min(mergeBytes, c.Storage.CacheBytes), ring.Compactor},
 	} {
 		if c.Roles()&b.roles != 0 {
