@@ -1,1 +1,0 @@
-import{I as u,T as b,G as d}from"./index-D6OERAAi.js";function v(e,r=8){const[n,t]=u(r),s=b(null);return d(()=>{if(n>=e)return;const o=new IntersectionObserver(i=>i.some(c=>c.isIntersecting)&&t(n+r),{rootMargin:"600px"});return o.observe(s.current),()=>o.disconnect()},[n,e]),[Math.min(n,e),s]}export{v as u};
