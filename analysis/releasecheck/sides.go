@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/semconv"
 )
 
 // Side describes the calls of the version or of the baseline.
@@ -48,7 +49,7 @@ func (c *check) findSides(ctx context.Context) error {
 	case c.before == nil && c.Baseline != "":
 		c.add(lacking("No calls have the baseline %s. Check its name, or give an earlier start.", quoted(c.Baseline)))
 	case c.before == nil:
-		c.add(lacking("No earlier version has calls. Give an earlier start. If every release has the same %s, set by to an attribute that changes, such as k8s.replicaset.name.", c.By))
+		c.add(lacking("No earlier version has calls. Give an earlier start. If every release has the same %s, set by to an attribute that changes, such as %s.", c.By, semconv.K8sReplicaSet))
 	case hasEnded(timeline, c.now.Name, c.end()):
 		c.add(lacking("The version has had no calls since %s. To check an earlier rollout, set end.", c.now.whole.to.Time().UTC().Format("2006-01-02 15:04 UTC")))
 	}
