@@ -9,6 +9,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"maps"
 	"math/big"
 	"os"
 	"os/exec"
@@ -41,6 +42,8 @@ func secrets(t *testing.T) map[string]map[string]string {
 		"authorities":                   certs,
 		"clew-container":                {"container": "traces", "account_name": "shop", "account_key": "c2VjcmV0"},
 		"container":                     {"container": "traces", "connection_string": "AccountName=shop;AccountKey=c2VjcmV0"},
+		"clew-receivers":                {"slack-url": "http://127.0.0.1:1/hook"},
+		"receivers":                     {"receivers.yaml": "{receivers: [{name: team, slack: {url_file: url}}], routes: [{receivers: [team], tenants: [shop]}]}", "url": "http://127.0.0.1:1/hook"},
 		"clew-targets":                  {"remote-write.yaml": "targets: [{name: mimir, endpoint: 'https://mimir/api/v1/push', tenants: [shop], bearer_token_file: token}]", "token": "secret"},
 	}
 }
@@ -170,6 +173,22 @@ func (p *pods) check(name string, spec *corev1.PodSpec) {
 	}
 }
 
+// projected returns the files of the Secrets in a projected volume.
+func (p *pods) projected(v *corev1.ProjectedVolumeSource) map[string]string {
+	out := map[string]string{}
+	for _, source := range v.Sources {
+		if source.Secret == nil {
+			continue
+		}
+		files, ok := p.files[source.Secret.Name]
+		if !ok {
+			p.t.Errorf("there is no Secret %s", source.Secret.Name)
+		}
+		maps.Copy(out, files)
+	}
+	return out
+}
+
 // volume returns the files of a volume.
 func (p *pods) volume(spec *corev1.PodSpec, name string) map[string]string {
 	for _, v := range spec.Volumes {
@@ -183,6 +202,8 @@ func (p *pods) volume(spec *corev1.PodSpec, name string) map[string]string {
 			from, items = v.ConfigMap.Name, v.ConfigMap.Items
 		case v.Secret != nil:
 			from, items = v.Secret.SecretName, v.Secret.Items
+		case v.Projected != nil:
+			return p.projected(v.Projected)
 		default:
 			return nil
 		}

@@ -385,7 +385,8 @@ func clusterInTrouble(t *testing.T, all *harness.Prometheus) {
 		}
 	}
 
-	p.Await(t, "ClewSpansDiscarded", "ClewCopiesDropped", "ClewGatewayFilesStale", "ClewRemoteWriteBehind", "ClewRemoteWriteRefused", "ClewRulesFailing", "ClewAlertsNotSent")
+	p.Await(t, "ClewSpansDiscarded", "ClewCopiesDropped", "ClewGatewayFilesStale", "ClewRemoteWriteBehind", "ClewRemoteWriteRefused", "ClewRulesFailing", "ClewAlertsNotSent",
+		"ClewNotificationsNotDelivered")
 
 	// Two of three ingesters are paused repeatedly, so that spans wait for a quorum.
 	b, c := o.all[1], o.all[2]

@@ -66,7 +66,7 @@ func checkouts(first, n int, start time.Time) *collectortrace.ExportTraceService
 }
 
 // troubledDuties returns the flags for a receiver that rejects samples, an unavailable receiver, a failing
-// rule and an unavailable Alertmanager.
+// rule, and an unavailable Alertmanager and webhook.
 func troubledDuties(t *testing.T) []string {
 	answering := func(status int) string {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
@@ -79,7 +79,13 @@ func troubledDuties(t *testing.T) []string {
 		t.Fatal(err)
 	}
 	targets := fmt.Sprintf("{name: refuses, endpoint: %q, tenants: [acme], max_series: 500}, {name: away, endpoint: %q, tenants: [acme]}", answering(http.StatusBadRequest), away)
-	return append(harness.RemoteWriteTo(t, targets, 5*time.Second), "--set", "ruler.path="+rules, "--set", "ruler.alertmanager.urls=["+away+"]")
+	receivers := filepath.Join(t.TempDir(), "receivers.yaml")
+	text := fmt.Sprintf("{receivers: [{name: away, webhook: {url: %q}}], routes: [{receivers: [away], tenants: [acme]}]}", away)
+	if err := os.WriteFile(receivers, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return append(harness.RemoteWriteTo(t, targets, 5*time.Second), "--set", "ruler.path="+rules, "--set", "ruler.alertmanager.urls=["+away+"]",
+		"--set", "ruler.receivers_file="+receivers)
 }
 
 // checkExemplars checks that a selector has exemplars, and that each is a span of its series and bucket.

@@ -18,6 +18,12 @@ func writes() *board {
 				gauge("clew_distributor_in_flight_bytes", "", "in flight"), gauge("clew_distributor_in_flight_limit_bytes", "", "limit")}},
 			{title: "Waiting requests", unit: "short", about: "Requests that are waiting for the in-flight bytes to drop below the limit.", lines: []line{gauge("clew_distributor_waiting_requests", "", "waiting")}},
 		}},
+		{"Log records", []graph{
+			{title: "Records kept", unit: "cps", lines: []line{rate("clew_distributor_log_records_total", "", "kept")}},
+			{title: "Records not kept", unit: "cps", failuresOnly: true, about: "By reason. Records without a trace ID, or below the tenant's lowest severity, are normal.",
+				lines: []line{rate("clew_distributor_log_records_rejected_total", "reason", "{{reason}}")}},
+			{title: "Refused requests with records (retryable)", unit: "reqps", failuresOnly: true, lines: []line{rate("clew_distributor_log_requests_refused_total", "reason", "{{reason}}")}},
+		}},
 		{"Gateway", []graph{
 			{title: "Allowed requests", unit: "reqps", stacked: true, lines: []line{rate("clew_gateway_requests_total", "route", "{{route}}")}},
 			{title: "Request latency", unit: "s", about: "The response time of the components behind the gateway.", lines: quantiles("clew_gateway_request_seconds", "@", "route", "{{route}}")},

@@ -7,5 +7,5 @@ gateway:
   authDelegator: true
   tls: {certManager: {issuerRef: {name: internal}}}
   tenants: [{name: shop, tokenReview: {}}]
-notifications: {secretName: clew-receivers}
+notifications: {secretName: receivers}
 remoteWrite: {secretName: clew-targets}

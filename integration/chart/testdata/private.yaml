@@ -314,7 +314,7 @@ spec:
         - name: notifications
           projected:
             sources:
-              - secret: {name: "clew-receivers"}
+              - secret: {name: "receivers"}
         - name: remote-write
           secret: {secretName: "clew-targets"}
   volumeClaimTemplates:
