@@ -213,11 +213,8 @@ func (o *observed) mistakes() {
 	if _, err := p.Export(t.Context(), noID); err == nil {
 		t.Error("spans without a tenant are taken")
 	}
-	testwait.NoError(t, "a span with an unknown kind is accepted", func() error {
-		now := time.Now().UnixNano()
-		body := fmt.Sprintf(`{"resourceSpans":[{"scopeSpans":[{"spans":[{"traceId":"%032x","spanId":"%016x","name":"odd","kind":"rpc",`+
-			`"startTimeUnixNano":"%d","endTimeUnixNano":"%d"}]}]}]}`, now, now, now, now)
-		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+p.OTLPHTTP+"/v1/traces", strings.NewReader(body))
+	post := func(path, body string) error {
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+p.OTLPHTTP+path, strings.NewReader(body))
 		if err != nil {
 			return err
 		}
@@ -232,6 +229,14 @@ func (o *observed) mistakes() {
 			return errors.New(res.Status)
 		}
 		return nil
+	}
+	testwait.NoError(t, "a span with an unknown kind is accepted", func() error {
+		now := time.Now().UnixNano()
+		return post("/v1/traces", fmt.Sprintf(`{"resourceSpans":[{"scopeSpans":[{"spans":[{"traceId":"%032x","spanId":"%016x","name":"odd","kind":"rpc",`+
+			`"startTimeUnixNano":"%d","endTimeUnixNano":"%d"}]}]}]}`, now, now, now, now))
+	})
+	testwait.NoError(t, "a log record without a trace is answered", func() error {
+		return post("/v1/logs", `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"severityNumber":17}]}]}]}`)
 	})
 	conn, err := net.Dial("udp", p.Address(t, "Jaeger spans, UDP compact"))
 	if err != nil {

@@ -22,7 +22,6 @@ func writes() *board {
 			{title: "Records kept", unit: "cps", lines: []line{rate("clew_distributor_log_records_total", "", "kept")}},
 			{title: "Records not kept", unit: "cps", failuresOnly: true, about: "By reason. Records without a trace ID, or below the tenant's lowest severity, are normal.",
 				lines: []line{rate("clew_distributor_log_records_rejected_total", "reason", "{{reason}}")}},
-			{title: "Refused requests with records (retryable)", unit: "reqps", failuresOnly: true, lines: []line{rate("clew_distributor_log_requests_refused_total", "reason", "{{reason}}")}},
 		}},
 		{"Gateway", []graph{
 			{title: "Allowed requests", unit: "reqps", stacked: true, lines: []line{rate("clew_gateway_requests_total", "route", "{{route}}")}},
