@@ -13,6 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/clewtrace/clew/storage/backend"
@@ -116,6 +117,7 @@ func (l *lab) respondWith(respond func(arrival) int) {
 func (l *lab) want(after time.Duration, want ...string) {
 	l.Helper()
 	time.Sleep(after)
+	synctest.Wait() // a retry may be due at this very instant
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if got := strings.Join(l.accepted, ", "); got != strings.Join(want, ", ") {
