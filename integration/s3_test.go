@@ -85,6 +85,7 @@ func TestNoListsInSteadyState(t *testing.T) {
 		p.Flush(t)
 	}
 	push(0)
+	p.SpansOf(t, tr.ID(0)) // the first read of a missing manifest lists its folder, here that of the log records
 	// These are the LIST requests of startup. The sweep for leftovers of crashes lists the uploads last.
 	for uploads, lists := 0, 1; uploads == 0 || lists > 0; time.Sleep(2 * time.Second) {
 		n := proxy.Requests()
