@@ -83,7 +83,7 @@ func (l *lookups) lookUp(ctx context.Context, c call.Call) (any, error) {
 		return found, nil
 	}
 	if pending == nil {
-		l.remember(c.Tenant)
+		l.markHasRecords(c.Tenant)
 		pending = startReading(ctx, l.next, c)
 		defer pending.close()
 	}
@@ -102,8 +102,8 @@ func (l *lookups) lookUp(ctx context.Context, c call.Call) (any, error) {
 	return found, nil
 }
 
-// remember notes that a tenant has records. Combinations of tenants are left out, because their number has no bound.
-func (l *lookups) remember(id tenant.ID) {
+// markHasRecords stores that a tenant has records. Combinations of tenants are left out, because their number has no bound.
+func (l *lookups) markHasRecords(id tenant.ID) {
 	if len(id.Each()) == 1 {
 		l.withRecords.Store(id, true)
 	}
