@@ -17,6 +17,8 @@ const (
 	maxLabels, maxLabelBytes = 50, 255
 	// maxLinkBytes leaves room for the escaped link in one of Slack's texts.
 	maxLinkBytes = 2500
+	// maxTextBytes is more than any receiver shows of one text.
+	maxTextBytes = 10 << 10
 )
 
 var (
@@ -27,7 +29,7 @@ var (
 )
 
 // inert returns a text in which an app finds no URL and no mention. It also drops the characters that change the
-// direction of a text or that cannot be printed.
+// direction of a text or that cannot be printed, and the end of a very long text, on which the patterns are slow.
 func inert(text string) string {
 	text = strings.Map(func(r rune) rune {
 		if r != '\n' && r != '\t' && unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {
@@ -35,6 +37,7 @@ func inert(text string) string {
 		}
 		return r
 	}, text)
+	text = Cut(text, maxTextBytes)
 	text = strings.ReplaceAll(text, "://", "[:]//")
 	text = wwwHost.ReplaceAllString(text, "$1[.]")
 	text = hostWithPath.ReplaceAllString(text, "$1[.]$2")
