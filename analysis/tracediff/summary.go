@@ -141,7 +141,7 @@ func (m *merged) summary(e *explanation, shown []int, attributes []Attribute) st
 		sayQueue("But")
 		if e.ownTimeOutlier >= 0 {
 			c := &m.paths[e.ownTimeOutlier].calls
-			say("But %s has %s of own time in A, and %s in B.", m.words(e.ownTimeOutlier), duration(c[0].own), duration(c[1].own))
+			say("But %s has %s of self time in A, and %s in B.", m.words(e.ownTimeOutlier), duration(c[0].own), duration(c[1].own))
 			sayAttribute(e.ownTimeOutlier)
 		} else if e.failing < 0 && e.queue < 0 {
 			say("%s", m.shapes())

@@ -65,7 +65,7 @@ const tour = [
   ['a box', (p) => drag(p, 0), '.different-list li'],
   ['the editor', (p) => p.keyboard.press('q'), '.explore'],
   ['Map', (p) => go(p, 'Map'), '.map-box'],
-  ['Search', (p) => go(p, 'Search'), '.trace-row .trace-duration'],
+  ['Traces', (p) => go(p, 'Traces'), '.trace-row .trace-duration'],
   ['a trace', (p) => p.click('.trace-row'), '.row'],
 ];
 
@@ -75,7 +75,7 @@ try {
   for (const [name, what, selector] of [['Services', 'its list', '.health tbody tr'], ['Services', 'a finding with its cause', '.causes'], ['Explore', 'the heatmap', '.heat-spans'], ['Map', 'the map', '.map-box']]) {
     row(`${name}: ${what}, after the click`, await visits((page) => until(page, selector, () => go(page, name))), selector === '.causes' ? '' : '≤ 300 ms');
   }
-  row('"what is different here?" over all spans of the hour', await visits(async (page, round) => {
+  row('"what is different?" over all spans of the hour', await visits(async (page, round) => {
     await go(page, 'Explore');
     await there(page, '.heat-spans');
     await there(page, '.match-span');

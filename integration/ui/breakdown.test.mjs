@@ -45,7 +45,7 @@ async function check(page, name) {
 test('one click from an operation shows what differs for its slowest 5 %, and another an example', async (t) => {
   const page = await open(t, `${basePath}/service?name=checkout&operation=POST+/orders&lookback=30m`);
   await page.getByRole('link', { name: 'Slowest 5 %' }).click();
-  const first = panel(page, 'What differs').getByRole('listitem').first();
+  const first = panel(page, 'What is different?').getByRole('listitem').first();
   assert.match(await words(first), /^\+152 ms SELECT items stock 8 ms → 160 ms in the span itself, 1 → 20 calls per request/);
   assert.match(await words(panel(page, 'Flame graph')), /All 5 requests that took more than .* All 95 requests that took up to /);
   assert.match(await words(panel(page, 'Patterns')), /calls “SELECT items” in a loop.* WHERE note = '<b>' AND id = \d+ Slowest 5 %: 20 calls take 160 ms, in 100 % of the requests\. Example The others: in no request/);
@@ -68,7 +68,7 @@ test('parallel work counts once, a sample is named, and the keyboard and the add
   await flame.getByRole('button').first().focus();
   await page.keyboard.press('ArrowDown');
   await page.getByRole('button', { name: 'Zoom in' }).press('Enter');
-  await page.getByRole('button', { name: 'Own time' }).click();
+  await page.getByRole('button', { name: 'Self time' }).click();
   await page.reload();
   await page.getByRole('button', { name: 'Zoom out' }).waitFor();
   assert.match(await flame.getByRole('button', { pressed: true }).getAttribute('title'), /^Price /);
@@ -80,7 +80,7 @@ test('parallel work counts once, a sample is named, and the keyboard and the add
 
 test('versions, periods and queries are compared, also on a phone', async (t) => {
   const page = await open(t, `/breakdown?${operation}&lookback=2h`, { viewport: { width: 390, height: 800 } });
-  const differs = panel(page, 'What differs');
+  const differs = panel(page, 'What is different?');
   const shows = async (heading, change) => {
     await differs.getByText(heading).waitFor();
     assert.match(await words(differs.getByRole('listitem').first()), change);

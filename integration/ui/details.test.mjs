@@ -52,7 +52,7 @@ test('the page of an operation shows only that operation, and its charts stop wh
   await f.open(ofOperation('OrderService/PlaceOrder'));
   assert.match((await rows('Callers')).join('|'), /^storefront-gateway 100 % 1\d % (89|90)[\d.]* ms$/);
   assert.deepEqual(await rows('Callees'), ['payment-processor RemoteService/Invoke 1 0 % 50 ms', 'mail-dispatcher process confirmations 1 0 % 20 ms', 'INSERT order_lines 1 0 % 10 ms']);
-  await panel('Findings').getByText('no stock').first().waitFor();
+  await panel('Incidents').getByText('no stock').first().waitFor();
   await picture('operation');
   assert.deepEqual(await axe(f.page), []);
   // Grid lines are almost transparent.
@@ -65,15 +65,15 @@ test('the page of an operation shows only that operation, and its charts stop wh
   await panel('Operations').getByRole('link', { name: 'OrderService/ListOrders' }).click();
   await panel('Callers').getByText('reporting').waitFor();
   await panel('Callees').getByText('order-archive').waitFor();
-  assert.deepEqual([(await rows('Callers')).length, (await rows('Callees')).length, await panel('Findings').count()], [1, 1, 0]);
+  assert.deepEqual([(await rows('Callers')).length, (await rows('Callees')).length, await panel('Incidents').count()], [1, 1, 0]);
 
   // The failures reach only one operation of the caller.
   await f.page.goto(`${f.clew.ui}/service?name=storefront-gateway`);
-  await panel('Findings').waitFor();
+  await panel('Incidents').waitFor();
   await panel('Operations').getByRole('link', { name: 'GET /status' }).click();
   await panel('Callees').getByText('None in this time range').waitFor();
   await panel('Callers').getByText('No calling span').waitFor();
-  assert.equal(await panel('Findings').count(), 0);
+  assert.equal(await panel('Incidents').count(), 0);
 });
 
 test('Compare names the time in a queue', async () => {

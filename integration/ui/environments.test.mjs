@@ -92,7 +92,7 @@ test('every link and request keeps the environment, and no page shows the data o
     if (/\/(api\/clew|tempo\/api)\/(?!environments|queries|links)/.test(r.url()) && !/environment=production|start=1&end=2/.test(r.url())) lacking.push(r.url());
   });
   await page.getByText('no rates today').first().waitFor({ state: 'detached' });
-  for (const [name, shown] of [['Services', 'table a'], ['Map', 'main :text("rates")'], ['Explore', 'main a[href*="/trace/"]'], ['Search', 'main form']]) {
+  for (const [name, shown] of [['Services', 'table a'], ['Map', 'main :text("rates")'], ['Explore', 'main a[href*="/trace/"]'], ['Traces', 'main form']]) {
     await tab(page, name).click();
     await page.locator(shown).first().waitFor();
     const links = await page.locator('a[href^="http"]').evaluateAll((all) => all.map((a) => a.href));

@@ -88,7 +88,7 @@ test('"errors went up": the new one is first, and two steps say what the failed 
   await page.getByText(/New since .*: not seen from/).waitFor();
   await page.locator('.error-chart canvas').waitFor();
   await picture('group');
-  await page.getByRole('link', { name: 'What do they have in common?' }).click();
+  await page.getByRole('link', { name: 'What is different?' }).click();
   await page.locator('.different-list').getByText('us-east-1').first().waitFor();
   await picture('shared');
 });

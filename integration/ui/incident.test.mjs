@@ -62,8 +62,8 @@ after(async () => {
 
 const button = (name) => page.getByRole('button', { name, exact: true });
 const panel = (name) => page.getByRole('region', { name, exact: true });
-const row = (f) => panel('Incidents').getByRole('listitem').filter({ has: page.locator(`a[href$="/incident/${f.incidentId}"]`) });
-const card = (f) => panel('Findings').locator(`h2 a[href$="/incident/${f.incidentId}"]`);
+const row = (f) => panel('Time line').getByRole('listitem').filter({ has: page.locator(`a[href$="/incident/${f.incidentId}"]`) });
+const card = (f) => panel('Incidents').locator(`h2 a[href$="/incident/${f.incidentId}"]`);
 
 async function logIn(user, path) {
   await page.goto('about:blank'); // otherwise the requests of the previous page get a 401
@@ -95,7 +95,7 @@ test('a card leads to the deployment, the alerts and the difference from before'
   await card(release).click();
   await panel('Timeline').getByText('Deployed checkout 5.2.0').waitFor();
   await panel('Timeline').getByText('Alert fired: Always').waitFor();
-  const change = panel('What differs').getByRole('listitem').first();
+  const change = panel('What is different?').getByRole('listitem').first();
   assert.match(await change.innerText(), /^\+.*PlaceOrder/s);
   await inspect('slow');
   await change.getByRole('button').click();
@@ -112,7 +112,7 @@ test('the address alone gives the numbers and the exception, also as Markdown', 
   assert.equal(await panel('Summary').locator('pre').innerText(), message);
   const numbers = (await panel('Numbers').innerText()).replaceAll('\u2009', '');
   assert.match(numbers, new RegExp(`Errors during it\\s+${Number((outage.now * 100).toFixed(2))} %\\s+Calls\\s+${outage.calls}\\s+Requests that failed .estimate.\\s+${Math.round(outage.harm.lost)}\\s`));
-  await panel('What differs').waitFor();
+  await panel('What is different?').waitFor();
   await button('Copy as Markdown').click();
   await page.getByText('Copied the incident').waitFor();
   const markdown = await page.evaluate(() => navigator.clipboard.readText());
@@ -157,7 +157,7 @@ test('a mark is undone, on a phone in the dark', async () => {
   await page.setViewportSize({ width: 390, height: 844 });
   await page.emulateMedia({ colorScheme: 'dark' });
   await logIn('ann', `/incident/${outage.incidentId}`);
-  await panel('What differs').waitFor();
+  await panel('What is different?').waitFor();
   await inspect('phone');
   await page.getByRole('button', { name: 'No problem', pressed: true }).click();
   await page.getByRole('button', { name: 'No problem', pressed: false }).waitFor();

@@ -1,4 +1,4 @@
-// Causes on the cards, and past findings.
+// Causes on the cards, and past incidents.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { axe } from './lib/axe.mjs';
@@ -57,19 +57,19 @@ test('a card claims that no attribute explains it only if they were compared', a
   assert.doesNotMatch(await page.locator('.finding', { hasText: 'card 1' }).innerText(), /attribute|Looking/);
 });
 
-test('past findings are listed by day, and the link of an alert opens one', async (t) => {
+test('past incidents are listed by day, and the link of an alert opens one', async (t) => {
   const past = await until('the fault of accounts is stored with its cause', async () => {
     const { incidents } = await (await fetch(`${clew.ui}/api/clew/incidents?service=accounts`)).json();
     return incidents.find((i) => i.until && i.finding.service === 'accounts' && i.finding.causes.length);
   });
   const page = await open(t, '/services');
-  await page.getByRole('link', { name: 'Past findings' }).click();
+  await page.getByRole('link', { name: 'Past incidents' }).click();
   const entry = page.locator('.past').getByRole('listitem').filter({ has: page.locator(`a[href$="${basePath}/incident/${past.id}"]`) });
   await entry.getByText(/\d\d:\d\d for \d+ min/).waitFor();
   assert.deepEqual(await axe(page), []);
   if (process.env.PICTURES) await page.screenshot({ path: `${process.env.PICTURES}/past.png` });
   await page.getByLabel('Day', { exact: true }).fill('2020-01-07');
-  await page.getByText('No stored findings match').waitFor();
+  await page.getByText('No stored incidents match').waitFor();
 
   await page.goto(`${clew.ui}${basePath}/findings?id=${past.id}`); // as release 0.3.0 has sent it
   await page.getByText(/of the failed calls.* have customer.id c-001/).waitFor();

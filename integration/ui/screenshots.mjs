@@ -65,7 +65,7 @@ try {
       const slowest = page.getByRole('link', { name: 'Slowest 5 %' });
       await visit('/service?name=checkout&lookback=30m', slowest);
       await slowest.click();
-      await page.getByRole('region', { name: 'What differs' }).waitFor();
+      await page.getByRole('region', { name: 'What is different?' }).waitFor();
       await page.mouse.move(0, 0);
       await shoot('breakdown');
       await visit('/dependency?lookback=30m', page.getByRole('link', { name: /orders/ }));

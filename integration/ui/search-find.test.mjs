@@ -32,7 +32,7 @@ async function open(path, options) {
 }
 
 const box = () => page.getByRole('combobox', { name: 'Trace ID' });
-const tags = () => page.getByLabel('Tags', { exact: true });
+const tags = () => page.getByLabel('Attributes', { exact: true });
 const onlyRows = (...want) => page.waitForFunction((w) => [...document.querySelectorAll('.results:not(.stale) a.trace-row')].map((e) => e.dataset.trace).sort().join() === w, want.sort().join());
 const words = async (selector) => (await page.locator(selector).innerText()).replace(/\s+/g, ' ');
 const picture = (name) => process.env.PICTURES && page.screenshot({ path: `${process.env.PICTURES}/search-${name}.png` });

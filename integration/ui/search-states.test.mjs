@@ -130,7 +130,7 @@ describe('axe', () => {
       assert.deepEqual(await axe(page), []);
       await page.keyboard.press('Escape');
       await page.getByLabel('Time range').selectOption('custom');
-      await page.getByLabel('Tags', { exact: true }).fill('=wrong');
+      await page.getByLabel('Attributes', { exact: true }).fill('=wrong');
       await page.keyboard.press('Enter');
       await page.locator('.field.wrong').waitFor();
       assert.deepEqual(await axe(page), []);

@@ -79,13 +79,13 @@ describe('form', () => {
 
   test('tags are found, and errors only', async () => {
     await open();
-    await field('Tags').fill('http.status_code=500 user.id="a b"');
+    await field('Attributes').fill('http.status_code=500 user.id="a b"');
     await page.getByLabel('Errors only').check();
-    assert.equal(await field('Tags').inputValue(), 'http.status_code=500 user.id="a b" error=true');
-    await field('Tags').press('Enter');
+    assert.equal(await field('Attributes').inputValue(), 'http.status_code=500 user.id="a b" error=true');
+    await field('Attributes').press('Enter');
     await onlyRows(needle);
     assert.deepEqual(JSON.parse(query().tags), { 'http.status_code': '500', 'user.id': 'a b', error: 'true' });
-    await field('Tags').fill('0123456789abcdef0123456789abcdef');
+    await field('Attributes').fill('0123456789abcdef0123456789abcdef');
     assert.match(await page.getByRole('link', { name: 'open the trace' }).getAttribute('href'), /\/trace\/0123456789abcdef0123456789abcdef$/);
   });
 
@@ -103,15 +103,15 @@ describe('form', () => {
     await open();
     const before = page.url();
     await field('Min duration').fill('5');
-    await field('Tags').fill('=true');
+    await field('Attributes').fill('=true');
     await field('Limit').fill('some');
-    await field('Tags').press('Enter');
+    await field('Attributes').press('Enter');
     const wrong = page.locator('.field.wrong');
     assert.deepEqual(await wrong.locator('.field-message').allInnerTexts(), ['There is no key before =true: write key=value without spaces.', 'Add a unit: 5ms or 5s.', 'Enter a whole number, 1 or more.']);
     assert.equal(await focused(), 'tags');
-    assert.equal(await field('Tags').getAttribute('aria-describedby'), 'tags-message');
+    assert.equal(await field('Attributes').getAttribute('aria-describedby'), 'tags-message');
     assert.equal(page.url(), before);
-    await field('Tags').fill('error=true');
+    await field('Attributes').fill('error=true');
     assert.equal(await wrong.count(), 2);
     await page.goto(`${f.clew.ui}/search?service=cart&minDuration=fast`);
     await page.getByText('The search is invalid').waitFor();

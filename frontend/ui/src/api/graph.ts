@@ -55,7 +55,7 @@ export interface GraphNode extends Health {
   clientCalls?: string;
 }
 
-/** A service graph edge. Latency is measured at the caller. An edge with calls only in the previous period has 0
+/** A service graph edge. Duration is measured at the caller. An edge with calls only in the previous period has 0
  * calls now. */
 export interface GraphEdge extends Health {
   from: string;

@@ -29,7 +29,7 @@ export interface Route {
 export const routes: Route[] = [
   { pattern: '/services', nav: 'Services', key: 'v', prefetch: true, timed: true, load: () => import('../pages/services') },
   { pattern: '/service', within: '/services', timed: true, load: () => import('../pages/service') },
-  { pattern: '/findings', within: '/services', coversAll: 'Past findings cover all environments.', load: () => import('../pages/findings') },
+  { pattern: '/findings', within: '/services', coversAll: 'Past incidents cover all environments.', load: () => import('../pages/findings') },
   { pattern: '/incident/:id', within: '/services', load: () => import('../pages/incident') },
   { pattern: '/breakdown', within: '/services', timed: true, load: () => import('../pages/breakdown') },
   { pattern: '/errors', nav: 'Errors', key: 'e', timed: true, load: () => import('../pages/errors') },
@@ -41,7 +41,7 @@ export const routes: Route[] = [
   { pattern: '/dependency', within: '/map', timed: true, load: () => import('../pages/dependency') },
   { pattern: '/compare', load: () => import('../pages/compare') },
   { pattern: '/upload', load: () => import('../pages/upload') },
-  { pattern: '/search', nav: 'Search', key: 's', load: () => import('../pages/search') },
+  { pattern: '/search', nav: 'Traces', key: 's', load: () => import('../pages/search') },
   { pattern: '/usage', nav: 'Usage', key: 'u', coversAll: 'Usage covers all environments.', load: () => import('../pages/usage') },
   { pattern: '/archive', within: '/usage', coversAll: 'The archive has the traces of all environments.', load: () => import('../pages/archive') },
   { pattern: '/trace/:id', load: () => import('../pages/trace') },

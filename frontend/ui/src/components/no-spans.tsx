@@ -29,7 +29,7 @@ export function NoSpansYet({ again }: { again: () => void }) {
     <Message title="No spans yet">
       Send spans to this host over OTLP: gRPC on port 4317, or HTTP on port 4318. For an application with an OpenTelemetry SDK, set
       <Lines what="the settings" text={[`export OTEL_EXPORTER_OTLP_ENDPOINT=http://${host}:4318`, 'export OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf']} />
-      Or generate an hour of demo traces, with a latency regression to find:
+      Or generate an hour of demo traces, with a slowdown to find:
       <Lines what="the command" text={[`clew load --endpoint ${host}:4317 --replay --spans 400000 --window 1h \\`, "  --fault 'slow service=checkout version=5.2.0 factor=4 from=-10m'"]} />
       {look}
     </Message>

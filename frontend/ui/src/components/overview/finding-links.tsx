@@ -31,7 +31,7 @@ export function callLinks(f: Finding, around: TimeRange): Link[] {
   // The selection repeats the query's conditions, which Explore already has in its query field.
   const repeated = f.query.replace(/ }$/, ' && ');
   const diff = f.selection.startsWith(repeated) ? `{ ${f.selection.slice(repeated.length)}` : f.selection;
-  const links = [linkTo(word === 'slow' ? 'What is different?' : 'What do they have in common?', '/explore', { q: f.query, diff })];
+  const links = [linkTo('What is different?', '/explore', { q: f.query, diff })];
   if (f.kind === 'errors') links.push(linkTo('View errors', '/errors', serviceParams({ name: f.service, serviceNamespace: f.serviceNamespace })));
   return links;
 }

@@ -55,23 +55,23 @@ export function Findings({ found, range, marks, service, operation }: Props) {
   const [all, setAll] = useState(false);
   const { best, whole } = found;
   if (best.state === 'loading') return null;
-  if (best.state === 'failed') return <Answered of={best} what="findings">{() => null}</Answered>;
+  if (best.state === 'failed') return <Answered of={best} what="incidents">{() => null}</Answered>;
   const list = found.list.filter((f) => service === undefined || concerns(f, service, operation));
-  const pending = whole.state === 'loading' ? 'Looking for what these calls have in common…' : whole.state === 'failed' ? `Could not find what these calls have in common. ${whole.error.message}` : '';
+  const pending = whole.state === 'loading' ? 'Looking for what is different about these calls…' : whole.state === 'failed' ? `Could not find what is different about these calls. ${whole.error.message}` : '';
   // Other clauses name fixed limits, about which the user can do nothing here.
   const advice = best.answer.value.incomplete?.split('; ').find((clause) => clause.includes('shorter time range'));
   const lacks = advice && !best.answer.incomplete
-    ? <Banner onRetry={best.again}><strong>Findings may be missing:</strong> {advice}.</Banner>
+    ? <Banner onRetry={best.again}><strong>Incidents may be missing:</strong> {advice}.</Banner>
     : <IncompleteBanner of={best.answer.incomplete} onRetry={best.again} />;
   if (list.length === 0) return lacks;
   return (
-    <section class="findings" aria-label="Findings">
+    <section class="findings" aria-label="Incidents">
       {lacks}
       <div class="finding-cards">
         {(all ? list : list.slice(0, first)).map((f) => <Card key={`${f.incidentId} ${f.since}`} finding={f} review={best.answer.value.reviews?.[f.incidentId ?? '']} marks={marks.filter((m) => m.service === blamedService(f).name)} pending={pending} range={range} />)}
       </div>
       {list.length > first && (
-        <button type="button" class="button" aria-expanded={all} onClick={() => setAll(!all)}>{all ? 'Fewer findings' : `${list.length - first} more`}</button>
+        <button type="button" class="button" aria-expanded={all} onClick={() => setAll(!all)}>{all ? 'Fewer incidents' : `${list.length - first} more`}</button>
       )}
     </section>
   );

@@ -27,7 +27,7 @@ export function IncidentsOfRange({ found, range }: { found: Findings; range: Sho
   if (entries.length === 0) return null;
   const shown = showsAll ? entries : entries.slice(0, first);
   return (
-    <section class="panel" aria-label="Incidents">
+    <section class="panel" aria-label="Time line">
       <div class="panel-head">
         <h2>{isCut && (!stored || stored.more) ? 'At least ' : ''}{plural(entries.length, 'incident')}</h2>
         {entries.length > first && (

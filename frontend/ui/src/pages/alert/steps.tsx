@@ -104,7 +104,7 @@ export function What({ form, measures, query, offers }: { form: Form; measures: 
         <legend class="field-label">Measure</legend>
         {measures.map((m) => option(m.key, m.title, chosen(m)))}
         {offers.query && option('query', 'A query of your own', { query })}
-        {offers.objective && option('objective', 'An objective (SLO)', {})}
+        {offers.objective && option('objective', 'An objective', {})}
       </fieldset>
       {draft.choice === 'query' ? (
         <>

@@ -68,7 +68,7 @@ export function MuteDialog({ names, close, changed }: { names: string[]; close: 
     <Dialog title="Mute notifications" dismiss="Cancel" close={close} action={<button type="submit" form="mute" class="button primary">Mute</button>}>
       <form id="mute" class="alert-fields" onSubmit={save}>
         {choice('for', 'Duration', Object.entries(lengths))}
-        {choice('name', 'Alert', [['', 'All'], ['ClewFinding', 'Findings'], ...[...new Set(names)].map((name) => [name, name])])}
+        {choice('name', 'Alert', [['', 'All'], ['ClewFinding', 'Incidents'], ...[...new Set(names)].map((name) => [name, name])])}
         {text('service', 'Service', 'All')}
         {text('environment', 'Environment', 'All')}
         {text('severity', 'Severity', 'All')}

@@ -18,9 +18,9 @@ export function Differences({ scene, onSelect = select }: { scene: Scene; onSele
   const { selection, baseline } = scene.breakdown;
   const list = changesOf(scene);
   return (
-    <section class="panel" aria-label="What differs">
+    <section class="panel" aria-label="What is different?">
       <div class="panel-head">
-        <h2>What differs</h2>
+        <h2>What is different?</h2>
         <p class="headline">
           <bdi>{scene.titles.selection}</bdi>: <Change seconds={selection.duration - baseline!.duration} /> per request
           ({formatSeconds(baseline!.duration)} → {formatSeconds(selection.duration)})

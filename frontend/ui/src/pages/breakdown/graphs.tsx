@@ -20,7 +20,7 @@ export function Graphs({ scene }: { scene: Scene }) {
         <h2>Flame graph</h2>
         <Segmented label="Width of the boxes" value={view.width} onChange={(width) => setQuery({ width: width === 'critical' ? '' : width })} choices={[
           { value: 'critical', label: 'Critical path', what: 'The time that the request waited for each call. Parallel work counts once.' },
-          { value: 'own', label: 'All work', what: 'The own time of all calls, including parallel and asynchronous ones.' },
+          { value: 'own', label: 'All work', what: 'The self time of all calls, including parallel and asynchronous ones.' },
         ]} />
         {paths.some((p) => p.key === view.zoom) && <button type="button" class="button" onClick={() => setQuery({ zoom: '' })}>Zoom out</button>}
         {scene.compared && (
@@ -81,7 +81,7 @@ function Details({ scene, path }: { scene: Scene; path: Path }) {
             {f ? (
               <>
                 {formatNumber(f.calls)} {f.calls === 1 ? 'call' : 'calls'} per request{f.errors ? <>, <span class="bad">{formatPercent(f.errors / f.calls)} failed</span></> : null}.
-                Own time {formatSeconds(f.own)}, waiting {formatSeconds(f.waiting)}. With its calls, {formatPercent(f.share)} of the critical path.
+                Self time {formatSeconds(f.own)}, waiting {formatSeconds(f.waiting)}. With its calls, {formatPercent(f.share)} of the critical path.
                 Examples: <Examples list={f.examples} timed />
               </>
             ) : 'no such calls.'}

@@ -17,7 +17,7 @@ const columns: Column[] = [
   { name: 'share', title: 'Share', what: 'Share of the critical path, with the calls below it', format: formatPercent },
   { name: 'critical', title: 'Critical', what: 'Time on the critical path, without the calls below it. The column adds up to the duration of a request', format: formatSeconds },
   { name: 'calls', title: 'Calls', what: 'Calls per request', format: formatNumber },
-  { name: 'own', title: 'Own time', what: 'Time in which no child span ran', format: formatSeconds },
+  { name: 'own', title: 'Self time', what: 'Time in which no child span ran', format: formatSeconds },
   { name: 'waiting', title: 'Waiting', what: 'Time in which a child span ran', format: formatSeconds },
 ];
 

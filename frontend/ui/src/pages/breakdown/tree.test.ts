@@ -12,7 +12,7 @@ const nodes: PathNode[] = [
   { id: 2, parent: 0, service: 'cache', operation: 'get', selection: figures(0, 0, 2), baseline: figures(1, 1, 2) },
 ];
 
-test('parallel work has a width only when own time is shown', () => {
+test('parallel work has a width only when self time is shown', () => {
   const [root] = buildPaths(nodes);
   const shown = (...by: [Parameters<typeof layOut>[1], Parameters<typeof layOut>[2]]) => layOut([root], ...by).map((b) => [b.path.operation, b.left, b.width]);
   assert.deepEqual(shown('selection', 'critical'), [['GET', 0, 1], ['SELECT', 0, 0.75]]);

@@ -1,6 +1,6 @@
 import type { PathNode, SideName } from '../../api/breakdown';
 
-/** What sets the width of a box: time on the critical path, or all own time, in which parallel work adds up. */
+/** What sets the width of a box: time on the critical path, or all self time, in which parallel work adds up. */
 export const measures = ['critical', 'own'] as const;
 export type Measure = (typeof measures)[number];
 
@@ -11,7 +11,7 @@ export interface Path extends PathNode {
   children: Path[];
   /** How much more time the selection has on the critical path than the baseline, without descendants. */
   change: number;
-  /** The own time of the path and its descendants. */
+  /** The self time of the path and its descendants. */
   work: Record<SideName, number>;
 }
 

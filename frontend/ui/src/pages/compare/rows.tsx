@@ -68,7 +68,7 @@ export function Rows({ diff }: { diff: Diff }) {
             <thead>
               <tr>
                 <th scope="col">Service and operation</th>
-                {['Calls', ...(hasQueues(diff) ? ['Queued'] : []), 'Total', 'Self'].flatMap((name) => ['A', 'B'].map((side) => (
+                {['Calls', ...(hasQueues(diff) ? ['Queued'] : []), 'Total', 'Self time'].flatMap((name) => ['A', 'B'].map((side) => (
                   <th key={name + side} scope="col" class={`number of-${side} ${name === 'Calls' ? 'count' : ''}`}>{name} {side}</th>
                 )))}
                 <th scope="col" class="compare-more">Self time, A − B</th>

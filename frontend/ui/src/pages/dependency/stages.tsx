@@ -37,7 +37,7 @@ function Table({ of: d, title, rows, note }: { of: Dependency; title: string; ro
           <thead>
             <tr>
               <th scope="col">Caller</th><th scope="col">Spans</th>
-              {['Count', 'Failed', 'Total time', 'p50', 'p95', 'p95 before'].map((h) => <th key={h} scope="col" class="number">{h}</th>)}
+              {['Count', 'Errors', 'Total time', 'p50', 'p95', 'p95 before'].map((h) => <th key={h} scope="col" class="number">{h}</th>)}
               <th scope="col">Examples</th>
             </tr>
           </thead>

@@ -41,7 +41,7 @@ export function GroupView({ group: g, handled, all, range }: { group: ErrorGroup
           {handled && <p class="quiet">Logged in successful requests.</p>}
         </div>
         <div class="error-actions">
-          {!handled && <a class="button primary" href={rangeHref('/explore', { q: peersOf(g), diff: g.query }, searched)}>What do they have in common?</a>}
+          {!handled && <a class="button primary" href={rangeHref('/explore', { q: peersOf(g), diff: g.query }, searched)}>What is different?</a>}
           <a class="button" href={href(`/trace/${g.example.trace}`, { span: g.example.span, ...(g.logged && { view: 'logs' }) })}>Example trace</a>
           <a class="button" href={rangeHref('/explore', { q: g.query }, searched)}>Open in Explore</a>
         </div>

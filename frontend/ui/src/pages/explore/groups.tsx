@@ -61,7 +61,7 @@ function Table({ scene, of, marks }: { scene: Scene; of: Groups; marks: Deployme
           <thead>
             <tr>
               <th scope="col"><bdi>{name}</bdi></th><th scope="col" class="explore-wide">Spans over time</th>
-              <th scope="col" class="number">Spans</th><th scope="col" class="number">Failed</th>
+              <th scope="col" class="number">Spans</th><th scope="col" class="number">Errors</th>
               {['p50', 'p95'].map((h) => <th scope="col" class="number" key={h}>{h}</th>)}
             </tr>
           </thead>

@@ -40,16 +40,16 @@ function Past() {
   const { query } = useLocation();
   const [day, filter] = ['day', 'filter'].map((name) => query.get(name) ?? '');
   const got = useCached(`incidents on ${day}`, useRange().version, (signal) => getIncidents({ ...dayParams(day), environment: '' }, signal));
-  useTitle('Past findings');
+  useTitle('Past incidents');
   useRefreshing(got.stale ? 0 : 60_000);
   return (
     <div class="page past">
       <div class="page-head">
-        <h1>Past findings</h1>
+        <h1>Past incidents</h1>
         <input class="select" type="date" aria-label="Day" value={day} onChange={(e) => setQuery({ day: e.currentTarget.value })} />
         <input class="select" type="search" aria-label="Filter findings" placeholder="Filter" value={filter} onInput={(e) => setQuery({ filter: e.currentTarget.value })} />
       </div>
-      <Answered of={got} what="past findings">{(h) => <Days history={h} filter={filter.trim().toLowerCase()} />}</Answered>
+      <Answered of={got} what="past incidents">{(h) => <Days history={h} filter={filter.trim().toLowerCase()} />}</Answered>
     </div>
   );
 }
@@ -64,7 +64,7 @@ function Days({ history: h, filter }: { history: History; filter: string }) {
   return (
     <>
       {h.incomplete && <Banner>The list is incomplete: {h.incomplete}.</Banner>}
-      {days.size === 0 && <Message title="No stored findings match">A new finding is stored within a few minutes.</Message>}
+      {days.size === 0 && <Message title="No stored incidents match">A new incident is stored within a few minutes.</Message>}
       {[...days].map(([day, list]) => (
         <section key={day} class="panel" aria-label={day}>
           <div class="panel-head"><h2>{day}</h2></div>
@@ -72,8 +72,8 @@ function Days({ history: h, filter }: { history: History; filter: string }) {
         </section>
       ))}
       <p class="quiet">
-        {h.more ? `${plural(h.more, 'earlier finding')} not shown: choose a day. ` : ''}
-        {h.retention > 0 ? `Findings are kept for ${kept}` : 'Findings are not kept (limits.findings.retention)'}
+        {h.more ? `${plural(h.more, 'earlier incident')} not shown: choose a day. ` : ''}
+        {h.retention > 0 ? `Incidents are kept for ${kept}` : 'Incidents are not kept (limits.findings.retention)'}
         {h.notify ? ', and sent as alerts.' : '. To have them sent as alerts, set limits.findings.notify.'}
       </p>
     </>

@@ -48,7 +48,7 @@ export default function IncidentPage({ params: { id } }: PageProps) {
             {incident ? <Details key={id} incident={incident} readOnly={h.readOnly} /> : (
               <Message title="No such incident">
                 It has expired, was deleted, or is in a namespace that you may not see.
-                <div class="actions"><a class="button" href={href('/findings')}>Past findings</a></div>
+                <div class="actions"><a class="button" href={href('/findings')}>Past incidents</a></div>
               </Message>
             )}
           </>

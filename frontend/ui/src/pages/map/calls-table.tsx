@@ -17,7 +17,7 @@ export function CallsTable({ edges, links }: { edges: GraphEdge[]; links: Links 
     <section class="panel" aria-labelledby="map-calls">
       <div class="panel-head">
         <h2 id="map-calls">Calls between services</h2>
-        <span class="quiet">Unhealthy edges come first, then the busiest. Latency is measured at the caller, and errors count at either end.</span>
+        <span class="quiet">Unhealthy edges come first, then the busiest. Duration is measured at the caller, and errors count at either end.</span>
       </div>
       <div class="figures-frame">
         <table class="figures map-table" aria-labelledby="map-calls">

@@ -56,7 +56,7 @@ export function FleetMap({ fleet, links }: { fleet: Fleet; links: Links }) {
   };
   const px = (n: number): string => `${n}px`;
   return (
-    <section class="panel map-fleet" aria-label="Service graph">
+    <section class="panel map-fleet" aria-label="Map">
       <div ref={frame} class="map-frame" style={{ height: px(drawing.height * Math.max(readable, Math.min(1, room.width / drawing.width)) + 18) }} {...view.events} onKeyDown={onKeyDown}
         onMouseOver={(e) => { if (!(e.target as Element).closest('.map-label')) setPointed(placeOf(e)); }} onMouseLeave={() => setPointed(-1)}
         onFocusIn={(e) => setPointed(placeOf(e))} onFocusOut={() => setPointed(-1)}>

@@ -85,7 +85,7 @@ function Totals({ of }: { of: Overview }) {
     <>
       <dl class="facts">
         <UsageFacts usage={total} currency={currency} />
-        <div><dt>Latency</dt><dd>p50 {formatSeconds(total.p50)}, p95 {formatSeconds(total.p95)}</dd></div>
+        <div><dt>Duration</dt><dd>p50 {formatSeconds(total.p50)}, p95 {formatSeconds(total.p95)}</dd></div>
       </dl>
       <CostGaps of={of} />
     </>

@@ -18,7 +18,7 @@ interface Props {
 /** The empty state. It describes the search and suggests broader ones. */
 export function NothingFound({ found: { form, pasted }, byID, link }: Props) {
   if (byID) return <Message title="No traces found">None of these traces is stored. They may not have arrived yet, or may be past retention.</Message>;
-  const hidden = namespaces && form.tags && ` You can search tags only in ${namespaceWords(namespaces)}.`;
+  const hidden = namespaces && form.tags && ` You can search attributes only in ${namespaceWords(namespaces)}.`;
   if (pasted) {
     return (
       <Message title="No traces found">
@@ -31,7 +31,7 @@ export function NothingFound({ found: { form, pasted }, byID, link }: Props) {
   const wider = widerRange(form);
   const other: [string, Partial<SearchForm>][] = [];
   if (wider) other.push([`Search the ${lookbackWords(wider)}`, { lookback: wider, start: null, end: null }]);
-  if (form.tags) other.push(['Any tags', { tags: '' }]);
+  if (form.tags) other.push(['Any attributes', { tags: '' }]);
   if (form.minDuration || form.maxDuration) other.push(['Any duration', { minDuration: '', maxDuration: '' }]);
   if (form.operation) other.push(['Any operation', { operation: '' }]);
   if (form.service) other.push(['All services', { service: '', operation: '' }]);

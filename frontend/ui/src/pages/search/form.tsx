@@ -98,7 +98,7 @@ export function SearchFormPanel({ form, onSearch }: Props) {
             onChange={(operation) => change({ operation })} />
         )}
       </Field>
-      <Field id="tags" label="Tags" error={errors.tags}
+      <Field id="tags" label="Attributes" error={errors.tags}
         hint={traceID && <>This is a trace ID: <a href={href('/trace/' + traceID)}>open the trace</a></>}
         aside={(
           <label class="errors-only">

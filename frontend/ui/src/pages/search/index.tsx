@@ -25,7 +25,7 @@ export default function SearchPage(_: PageProps) {
   };
   return (
     <div class="search-page">
-      <h1 class="sr-only">Search for traces</h1>
+      <h1 class="sr-only">Traces</h1>
       <SearchFormPanel form={address.form} onSearch={submit} />
       <Results address={address} search={search} every={every} setEvery={setEvery}
         onView={(v) => setQuery({ sort: v.sort === 'slowest' ? v.sort : '', scale: v.scale === 'linear' ? v.scale : '' })}

@@ -13,7 +13,7 @@ export function BreakdownLinks({ service, operation, row }: { service: ServiceID
   return (
     <>
       <a class="button" title="Where the time of these calls goes" href={rangeHref('/breakdown', params)}>Breakdown</a>
-      <a class="button" title="What differs for the slowest calls" href={rangeHref('/breakdown', { ...params, compare: 'slowest' })}>Slowest 5 %</a>
+      <a class="button" title="What is different for the slowest calls?" href={rangeHref('/breakdown', { ...params, compare: 'slowest' })}>Slowest 5 %</a>
     </>
   );
 }

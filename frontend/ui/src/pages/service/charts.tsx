@@ -32,16 +32,16 @@ export function Charts({ service, row, points, marks }: { service: ServiceID; ro
       <TimeChart label={`${title} over time`} start={points.start} step={points.step} lines={drawn} format={format} marks={marks} alert={alertOn(service, row, measure)} />
     </section>
   );
-  const different = (diff: string, text: string) => <a class="next" href={countedHref('/explore', { q: callsOf(service, row), diff }, points)}>{text}</a>;
+  const different = (diff: string) => <a class="next" href={countedHref('/explore', { q: callsOf(service, row), diff }, points)}>What is different?</a>;
   // The threshold for slow calls is the lower of the previous and the current p95.
   const slow = Math.min(row.before?.p95 ?? Infinity, now.p95) * 1e9;
   return (
     <div class="charts">
       {chart('rate', 'Calls', `${formatNumber(now.rate)} per second`, lines('rate', 'calls per second', 'var(--accent)'), formatNumber)}
       {chart('errors', 'Errors', now.calls > 0 ? formatPercent(now.errors / now.calls) : '', lines('errors', 'errors', 'var(--error)'), formatPercent,
-        now.errors > 0 && different(spanset(failedCondition(Boolean(now.httpErrors))), 'What do they have in common?'))}
+        now.errors > 0 && different(spanset(failedCondition(Boolean(now.httpErrors)))))}
       {chart('p95', 'Duration', now.calls > 0 ? `p95 ${formatSeconds(now.p95)}` : '', [...lines('p95', 'p95', 'var(--warn)'), { name: 'p50', values: row.lines.p50, color: 'var(--accent)' }], formatSeconds,
-        now.calls > 0 && different(`{ duration > ${roundDuration(slow, 'floor')} }`, 'What do slow calls have in common?'))}
+        now.calls > 0 && different(`{ duration > ${roundDuration(slow, 'floor')} }`))}
     </div>
   );
 }

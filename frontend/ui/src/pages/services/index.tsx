@@ -62,7 +62,7 @@ function List({ overview, findings, range, marks }: { overview: Overview; findin
           {overview.omitted ? ` The ${overview.omitted} with the fewest calls are left out.` : ''}
         </p>
         <Estimated from={overview.estimatedFrom} />
-        <a href={href('/findings')}>Past findings</a>
+        <a href={href('/findings')}>Past incidents</a>
         <input class="select filter" type="search" aria-label="Filter services" placeholder="Filter" value={filter} onInput={(e) => setQuery({ filter: e.currentTarget.value })} />
       </div>
       <RowsTable of="Service" rows={rows} points={overview} marks={(s) => marksOf(s.name)} deps={[marks, objectives, range]}

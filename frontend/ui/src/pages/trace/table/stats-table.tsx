@@ -16,8 +16,8 @@ const columns: [NumberColumn, string, string][] = [
   ['total', 'Total', 'Sum of the durations'],
   ['self', 'Self time', 'Time in which no child ran'],
   ['critical', 'Critical', 'Time on the critical path'],
-  ['average', 'Average', 'Average duration'],
-  ['p50', 'Median', 'Median duration'],
+  ['average', 'Mean', 'Mean duration'],
+  ['p50', 'p50', 'Half of the spans take at most this long'],
   ['p95', 'p95', '95th percentile of the duration'],
   ['max', 'Longest', 'Maximum duration. Click a value to open that span'],
 ];

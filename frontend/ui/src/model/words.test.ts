@@ -1,0 +1,34 @@
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import test from 'node:test';
+
+/** Words that the pages do not use, each with the one that they use instead. */
+const dropped: [RegExp, string][] = [
+  [/\bown time\b/i, 'self time'],
+  [/\bLatency\b/, 'Duration'],
+  [/nav: 'Search'/, 'Traces'],
+  [/what differs|have in common|different here/i, 'What is different?'],
+  [/\b(past|stored|earlier|fewer|more|new|no|a) findings?\b(?![:.,)(]\S)|['">]Findings?[ '"<]/i, 'incident'],
+  [/['">]Tags['"<]/, 'Attributes'],
+  [/\bAverage\b/, 'Mean'],
+  [/\bMedian\b/, 'p50'],
+  [/>Failed<\/th>/, 'Errors'],
+  [/Service (graph|map)/, 'Map'],
+  [/\bSLOs?\b/, 'objective'],
+];
+
+// Tests run in the directory of package.json. src/api has the server's words.
+const sources = readdirSync('src', { recursive: true, encoding: 'utf8' })
+  .filter((name) => /(?<!\.test)\.tsx?$/.test(name) && !name.startsWith('api/'));
+
+/** Blanks out comments, class names and the names of things in the API, none of which a user reads. */
+const shown = (source: string): string => source.replace(/\/\*[^]*?\*\/|(^|\s)\/\/.*|class=("[^"]*"|\{`[^`]*`\})|'findings?'/g, '');
+
+test('the pages have one word for each thing', () => {
+  assert.ok(sources.length > 100);
+  const found = sources.flatMap((name) => {
+    const text = shown(readFileSync(`src/${name}`, 'utf8'));
+    return dropped.filter(([word]) => word.test(text)).map(([word, instead]) => `${name}: write “${instead}” for “${word.exec(text)?.[0]}”`);
+  });
+  assert.deepEqual(found, []);
+});
