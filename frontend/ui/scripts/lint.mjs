@@ -18,7 +18,7 @@ function scripts(folder) {
     const path = `${folder}/${entry.name}`;
     if (path === 'frontend/ui/dist' || entry.name === 'node_modules') return [];
     if (entry.isDirectory()) return scripts(path);
-    return /\.[cm]?[jt]sx?$/.test(path) ? [path] : [];
+    return /\.([cm]?ts|tsx|mjs)$/.test(path) ? [path] : [];
   });
 }
 
