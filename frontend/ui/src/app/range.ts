@@ -1,7 +1,7 @@
 import { useMemo } from 'preact/hooks';
 import { currentLocation, href, navigate, useLocation } from './router';
 import { createStore, useStore } from './store';
-import { fixedRange, rangeNames, rangeQuery, readRange, type Counted, type TimeRange } from '../model/time-range';
+import { countedParam, fixedRange, rangeNames, rangeQuery, readRange, type Counted, type TimeRange } from '../model/time-range';
 
 // "Now" stays fixed while the user navigates, so that all pages show the same range and their responses can be
 // cached.
@@ -34,7 +34,7 @@ export function useRange(): ShownRange {
 
 /** Returns an app URL with the current time range, or with the given one. */
 export function rangeHref(path: string, query: Record<string, string> = {}, range?: TimeRange): string {
-  return href(path, { ...query, ...rangeQuery(range ?? readRange(currentLocation().query, now.get())) });
+  return href(path, new URLSearchParams({ ...query, ...rangeQuery(range ?? readRange(currentLocation().query, now.get())) }));
 }
 
 /** Returns the URL of a search for spans that the current page has counted. A fixed range becomes the counted one, so
@@ -47,7 +47,7 @@ export function countedHref(path: string, query: Record<string, string>, counted
 /** Sets the time range of the current page. */
 export function setRange(r: TimeRange): void {
   const { path, query } = currentLocation();
-  const rest = [...query].filter(([name]) => !rangeNames.includes(name));
+  const rest = [...query].filter(([name]) => ![...rangeNames, countedParam].includes(name));
   refresh();
   navigate(href(path, new URLSearchParams([...rest, ...Object.entries(rangeQuery(r))])));
 }

@@ -1,5 +1,6 @@
 import { createStore, useStore } from './store';
 import { environmentParam } from '../model/environments';
+import { rangeNames } from '../model/time-range';
 
 // The app's base URL, from the <base> element that the server writes: "/", a prefix or a tenant's path. Links
 // inside the app are relative to it.
@@ -38,9 +39,13 @@ export function setEnvironment(name: string): void {
 }
 
 /** Returns an app URL for use in links. path begins with a slash. The link keeps the selected environment, unless
- * query has one of its own. An empty one selects all. */
+ * query has one of its own. An empty one selects all. It also keeps the time range, so that this survives a visit to
+ * a page that has none, unless query has a range or is a URLSearchParams, which is taken as a whole address. */
 export function href(path: string, query?: URLSearchParams | Record<string, string>): string {
   const params = new URLSearchParams(query);
+  if (!(query instanceof URLSearchParams) && !rangeNames.some((name) => params.has(name))) {
+    for (const [name, value] of location.get().query) if (rangeNames.includes(name)) params.set(name, value);
+  }
   const environment = params.get(environmentParam) ?? currentEnvironment();
   if (environment) params.set(environmentParam, environment);
   else params.delete(environmentParam);

@@ -16,6 +16,9 @@ export const defaultLookback = '1h';
 /** The URL parameters that hold the range. */
 export const rangeNames = ['lookback', 'start', 'end'];
 
+/** The URL parameter with the count that has led to a page, and its time. Choosing a range removes it. */
+export const countedParam = 'counted';
+
 const millis = (micros: string | null): number | null => (micros && /^\d{1,16}$/.test(micros) ? Math.floor(Number(micros) / 1000) : null);
 
 /** Reads the range from URL parameters, and ignores invalid values. */

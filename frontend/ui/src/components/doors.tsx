@@ -1,0 +1,34 @@
+// Links from names and counts to what they stand for.
+import type { ComponentChildren } from 'preact';
+import { rangeHref } from '../app/range';
+import { countedParams, type CountedSpans } from '../model/counted';
+import { groupDigits } from '../model/format';
+import { subjectAddress, type Subject, type Tab } from '../model/subject';
+import type { TimeRange } from '../model/time-range';
+
+/** Returns the URL of a subject's tab. It keeps the environment unless params has one, and the time range unless one is given. */
+export function subjectHref(subject: Subject | undefined, tab?: Tab, params?: Record<string, string>, range?: TimeRange): string {
+  const { path, query } = subjectAddress(subject, tab);
+  return rangeHref(path, { ...query, ...params }, range);
+}
+
+interface CountProps {
+  n: number;
+  of: CountedSpans;
+  /** Further URL parameters, such as an environment, and a time range to replace the current one. */
+  params?: Record<string, string>;
+  range?: TimeRange;
+  class?: string;
+  /** The text, if it is not the plain number: "2 %", "15 failed". */
+  children?: ComponentChildren;
+}
+
+/** A number of spans, linked to these spans. Its data-count equals the data-counted of the page that it opens. 0 is no link. */
+export function Count({ n, of, params, range, class: tone, children = groupDigits(Math.round(n)) }: CountProps) {
+  const count = Math.round(n);
+  if (count === 0) return <span class={tone}>{children}</span>;
+  return (
+    <a class={`count ${tone ?? ''}`} data-count={count} href={subjectHref(of.subject, 'traces', { ...countedParams(count, of), ...params }, range)}
+      title={`${of.failed ? 'Failed ' : ''}${of.what ?? 'calls'}: ${groupDigits(count)}. Show their traces`}>{children}</a>
+  );
+}

@@ -1,0 +1,62 @@
+// What a page can be about: a service, one of its operations, or a dependency. Each has one page with the same tabs.
+import { readService, serviceLabel, serviceOfNode, serviceParams, type ServiceID } from './services';
+
+export interface ServiceSubject {
+  of: 'service';
+  service: ServiceID;
+  /** Present if the subject is one operation. A span name is accepted too. */
+  operation?: string;
+  /** The operation's span kind. Without it, the page takes the first operation of that name. */
+  kind?: string;
+}
+
+export interface DependencySubject {
+  of: 'dependency';
+  name: string;
+  /** "database", "cache", "queue" or "external". Empty if it is not known. */
+  kind: string;
+}
+
+export type Subject = ServiceSubject | DependencySubject;
+
+export const tabs = ['overview', 'breakdown', 'errors', 'traces', 'alerts'] as const;
+export type Tab = (typeof tabs)[number];
+
+/** A path of the app, with its URL parameters. */
+export interface Address {
+  path: string;
+  query: Record<string, string>;
+}
+
+/** Returns the subject for a service, or for one of its operations. It accepts the rows of API responses. */
+export const serviceSubject = ({ name, serviceNamespace }: ServiceID, operation?: string, kind?: string): ServiceSubject =>
+  ({ of: 'service', service: { name, serviceNamespace }, operation, kind });
+
+/** Returns the subject for a node of the map. The external callers have none. */
+export function nodeSubject(n: { name: string; kind: string; peer?: string; serviceNamespace?: string }): Subject | undefined {
+  if (n.kind === 'user') return undefined;
+  return n.kind === 'service' ? serviceSubject(serviceOfNode(n)) : { of: 'dependency', name: n.peer ?? n.name, kind: n.kind };
+}
+
+/** Returns the address of a tab. Without a subject, it is the page that shows the same for all spans. */
+export function subjectAddress(s: Subject | undefined, tab: Tab = 'overview'): Address {
+  if (!s) return { path: tab === 'overview' ? '/services' : `/${tab}`, query: {} };
+  const rest = { ...(s.kind && { kind: s.kind }), ...(tab !== 'overview' && { tab }) };
+  if (s.of === 'dependency') return { path: '/dependency', query: { name: s.name, ...rest } };
+  return { path: '/service', query: { ...serviceParams(s.service, 'name'), ...(s.operation !== undefined && { operation: s.operation }), ...rest } };
+}
+
+/** Reads what subjectAddress wrote. */
+export function readSubject(path: string, query: URLSearchParams): Subject | undefined {
+  const kind = query.get('kind') ?? undefined;
+  if (path.startsWith('/dependency')) return { of: 'dependency', name: query.get('name') ?? '', kind: kind ?? '' };
+  return /^\/service\/?$/.test(path) ? serviceSubject(readService(query, 'name'), query.get('operation') ?? undefined, kind) : undefined;
+}
+
+export const readTab = (query: URLSearchParams): Tab => tabs.find((t) => t === query.get('tab')) ?? 'overview';
+
+/** "GET /cart · shop/cart", for the title of a page. */
+export function subjectLabel(s: Subject): string {
+  if (s.of === 'dependency') return s.name;
+  return s.operation ? `${s.operation} · ${serviceLabel(s.service)}` : serviceLabel(s.service);
+}
