@@ -23,24 +23,99 @@ const (
 	maxSearchTags   = 100
 )
 
-// search finds the same traces as Jaeger's search. It also accepts an operation in place of a span name
-// and values without keys, can return the slowest of all matching traces, and reports the span that matched in each trace.
+// search finds the same traces as Jaeger's search. It also accepts an operation in place of a span name, values
+// without keys and TraceQL, lets each condition hold in another span, can return the slowest of all matching traces,
+// and reports the span that matched in each trace.
 func (a *api) search(r *http.Request, t tenant.ID) (answerer, error) {
 	v := r.URL.Query()
 	list, err := a.listRequest(v, t)
 	if err != nil {
 		return nil, err
 	}
-	conditions, err := searchConditions(v, a.fe.Derived(t))
+	spans, err := searchPipeline(v, a.fe.Derived(t))
 	if err != nil {
 		return nil, err
 	}
 	out := &traceList{}
-	return out, a.listTraces(r.Context(), t, list, conditions, out)
+	return out, a.listSelected(r.Context(), t, list, spans, out)
 }
 
-// searchConditions returns the TraceQL conditions that a single span must satisfy.
-func searchConditions(v url.Values, rules *derived.Rules) (all []string, err error) {
+// searchPipeline returns a search as a TraceQL pipeline. It is empty if the search has no conditions.
+func searchPipeline(v url.Values, rules *derived.Rules) (string, error) {
+	match := v.Get("match")
+	if match != "" && match != "span" && match != "trace" {
+		return "", frontend.BadParam("match", "%.40q: want span or trace", match)
+	}
+	anywhere := match == "trace"
+	durations, err := durationConditions(v, anywhere)
+	if err != nil {
+		return "", err
+	}
+	attributes, err := attributeConditions(v, rules)
+	if err != nil {
+		return "", err
+	}
+	given, err := givenPipeline(v.Get("q"))
+	if err != nil {
+		return "", err
+	}
+	if !anywhere {
+		return pipelineOf(given, filterOf(slices.Concat(operationConditions(v), durations, attributes)...)), nil
+	}
+	sets := []string{given, filterOf(operationConditions(v)...)}
+	for _, condition := range attributes {
+		sets = append(sets, filterOf(condition))
+	}
+	// As a later stage, the durations do not make every span of a trace a match.
+	return pipelineOf(allInTrace(sets), filterOf(durations...)), nil
+}
+
+// filterOf returns the filter for the spans that meet all conditions, or "" if there are none.
+func filterOf(conditions ...string) string {
+	if len(conditions) == 0 {
+		return ""
+	}
+	return "{ " + strings.Join(conditions, " && ") + " }"
+}
+
+// allInTrace returns a pipeline for the traces in which each of some pipelines selects a span. It skips empty ones.
+func allInTrace(pipelines []string) string {
+	var enclosed []string
+	for _, p := range pipelines {
+		if p != "" {
+			enclosed = append(enclosed, "("+p+")")
+		}
+	}
+	return strings.Join(enclosed, " && ")
+}
+
+// pipelineOf joins the stages that are not empty.
+func pipelineOf(stages ...string) string {
+	return strings.Join(slices.DeleteFunc(stages, func(s string) bool { return s == "" }), " | ")
+}
+
+// givenPipeline checks the parameter q, and returns it without comments and hints, so that stages can follow it.
+func givenPipeline(text string) (string, error) {
+	if strings.TrimSpace(text) == "" {
+		return "", nil
+	}
+	q, err := traceql.Parse(text)
+	if err != nil {
+		return "", frontend.BadParam("q", "%v", err)
+	}
+	if q.Metrics != nil {
+		return "", frontend.BadParam("q", "is a metrics query: want only the part that selects spans")
+	}
+	_, ordered := q.Pipeline.Stages[len(q.Pipeline.Stages)-1].(*traceql.OrderBy)
+	if ordered {
+		return "", frontend.BadParam("q", "ends with order by: use the parameter sort")
+	}
+	return q.Pipeline.String(), nil
+}
+
+// operationConditions returns the conditions for the service and the operation. They are always about one span,
+// because an operation belongs to a service.
+func operationConditions(v url.Values) (all []string) {
 	if s := v.Get("service"); s != "" {
 		all = append(all, "("+traffic.OfService(s)+")")
 	}
@@ -50,6 +125,11 @@ func searchConditions(v url.Values, rules *derived.Rules) (all []string, err err
 	if v.Has(namespaceParam) {
 		all = append(all, traffic.InNamespace(v.Get(namespaceParam)))
 	}
+	return all
+}
+
+// durationConditions returns the conditions for the duration of a span, or with ofTrace of its whole trace.
+func durationConditions(v url.Values, ofTrace bool) (all []string, err error) {
 	least, err := frontend.DurationParam(v, "minDuration")
 	if err != nil {
 		return nil, err
@@ -58,15 +138,24 @@ func searchConditions(v url.Values, rules *derived.Rules) (all []string, err err
 	if err != nil {
 		return nil, err
 	}
+	field := "duration"
+	if ofTrace {
+		field = "trace:duration"
+	}
 	if least > 0 {
-		all = append(all, fmt.Sprintf("duration >= %dns", int64(least)))
+		all = append(all, fmt.Sprintf("%s >= %dns", field, int64(least)))
 	}
 	if most > 0 {
 		if most < least {
 			return nil, frontend.BadParam("maxDuration", "%s is less than minDuration, which is %s", most, least)
 		}
-		all = append(all, fmt.Sprintf("duration <= %dns", int64(most)))
+		all = append(all, fmt.Sprintf("%s <= %dns", field, int64(most)))
 	}
+	return all, nil
+}
+
+// attributeConditions returns one condition for each tag and each value. The tags of an edge make one together.
+func attributeConditions(v url.Values, rules *derived.Rules) ([]string, error) {
 	var tags map[string]string
 	if s := v.Get("tags"); s != "" && json.Unmarshal([]byte(s), &tags) != nil {
 		return nil, frontend.BadParam("tags", `%.100q: want a JSON object of strings, such as {"http.status_code":"500"}`, s)
@@ -74,11 +163,10 @@ func searchConditions(v url.Values, rules *derived.Rules) (all []string, err err
 	if len(tags) > maxSearchTags {
 		return nil, frontend.BadParam("tags", "has %d: want %d at most", len(tags), maxSearchTags)
 	}
-	edge, err := edgeConditions(tags, rules)
+	all, err := edgeConditions(tags, rules)
 	if err != nil {
 		return nil, err
 	}
-	all = append(all, edge...)
 	for _, key := range slices.Sorted(maps.Keys(tags)) {
 		all = append(all, (&traceql.Has{Key: &key, Value: tags[key]}).String())
 	}

@@ -110,9 +110,14 @@ func (a *api) listRequest(v url.Values, t tenant.ID) (l listRequest, err error) 
 
 // listTraces fills out with the traces in which one span satisfies all of the TraceQL conditions.
 func (a *api) listTraces(ctx context.Context, t tenant.ID, l listRequest, conditions []string, out *traceList) error {
+	return a.listSelected(ctx, t, l, filterOf(conditions...), out)
+}
+
+// listSelected fills out with the traces in which a TraceQL pipeline selects spans, or with all if it is empty.
+func (a *api) listSelected(ctx context.Context, t tenant.ID, l listRequest, pipeline string, out *traceList) error {
 	text, spans := "{ }", 1
-	if len(conditions) > 0 {
-		text, spans = "{ "+strings.Join(conditions, " && ")+" } | select(resource.service.name)", spansForKeys
+	if pipeline != "" {
+		text, spans = pipeline+" | select(resource.service.name)", spansForKeys
 	}
 	if l.slowest {
 		text += " | order by duration"
@@ -133,7 +138,7 @@ func (a *api) listTraces(ctx context.Context, t tenant.ID, l listRequest, condit
 	for i := range found.Traces {
 		m := &found.Traces[i]
 		out.Traces[i] = listedTraceOf(&m.Summary)
-		if set := &m.Spansets[0]; len(conditions) > 0 {
+		if set := &m.Spansets[0]; pipeline != "" {
 			s := &set.Spans[0]
 			service, places := placesOf(s)
 			out.Traces[i].Match = &listedSpan{s.ID.String(), service, s.Name, listedTime(s.Start), listedDuration(s.Start, s.End), set.Matched, places}

@@ -24,6 +24,10 @@ export interface SummaryQuery extends ListQuery {
   attributes?: Record<string, string>;
   /** Values to match under any key. */
   values?: string[];
+  /** TraceQL that selects spans, as one more condition. */
+  q?: string;
+  /** Lets each condition hold in another span, and makes the durations those of the whole trace. */
+  anywhere?: boolean;
 }
 
 /** The field in which a value was found, such as span.user.id, event.order or span:id. */
@@ -86,7 +90,7 @@ type Wire<T> = Omit<T, 'traces'> & { traces: (Timed<TraceSummary> & { match?: Ti
 /** The traces that match. */
 export function getSummaries(q: SummaryQuery, signal?: AbortSignal): Promise<Answer<Listing>> {
   const tags = q.attributes && Object.keys(q.attributes).length > 0 ? JSON.stringify(q.attributes) : '';
-  const asked = Object.entries({ service: q.service, operation: q.operation, minDuration: q.durationMin, maxDuration: q.durationMax, tags });
+  const asked = Object.entries({ service: q.service, operation: q.operation, minDuration: q.durationMin, maxDuration: q.durationMax, tags, q: q.q, match: q.anywhere ? 'trace' : '' });
   return getListing('api/clew/search', [...asked, ...(q.values ?? []).map((v) => ['value', v])], q, signal);
 }
 

@@ -1,6 +1,11 @@
 // What an alert can be about. A chart links to the editor with its subject in the URL.
 import type { Unit } from '../api/alerts';
-import { serviceParams, type ServiceID } from './services';
+import type { Finding } from '../api/findings';
+import { exact, inputUnits } from './alerts';
+import { noEnvironment } from './environments';
+import { serviceLabel, serviceParams, type ServiceID } from './services';
+import { otherOperations, quote, spanset } from './traceql';
+import { narrow } from './traceql-query';
 
 export type Subject =
   | { of: 'service'; service: ServiceID; operation?: string; kind?: string }
@@ -34,4 +39,26 @@ export function readSubject(p: URLSearchParams): Subject {
     default:
       return { of: 'service', service: { name: get('service') ?? '', serviceNamespace: get('serviceNamespace') }, operation: get('operation'), kind: get('kind') };
   }
+}
+
+/** Starts the names of the URL parameters that hold the fields of the editor's form. */
+export const fieldPrefix = 'set.';
+
+/** Removes the condition that the server adds to its queries while an environment is selected. The editor has a field for it. */
+export const withoutEnvironment = (q: string, name: string): string =>
+  (name ? q.replace(` && span:environment = ${quote(name === noEnvironment ? '' : name)} }`, ' }') : q);
+
+/** Returns the alert that watches the calls and the measure of a finding, or undefined if no query measures that.
+ * fields are URL parameters, which put the threshold halfway between the values before and during the finding. */
+export function alertOnFinding(f: Finding, environment: string): { subject: Subject; measure?: string; fields: Record<string, string> } | undefined {
+  if (f.kind === 'lag' || f.kind === 'calls') return undefined;
+  const unit: Unit = f.measure === 'rate' ? 'rate' : f.kind === 'errors' || f.kind === 'status' ? 'ratio' : 'seconds';
+  const threshold = exact(Number(((f.before + f.now) / 2).toPrecision(2)) * inputUnits[unit].factor);
+  const fields = { [`${fieldPrefix}op`]: f.now < f.before ? '<' : '>', [`${fieldPrefix}threshold`]: String(threshold) };
+  const [calls, affected] = [f.query, f.selection].map((q) => narrow(withoutEnvironment(q, environment), spanset(f.only ?? '')));
+  if (f.kind === 'status') return { subject: { of: 'query', q: `(${affected} | rate()) / (${calls} | rate())`, unit }, fields };
+  const service = { name: f.service, serviceNamespace: f.serviceNamespace };
+  const peer = f.dependency ?? f.peer;
+  if (f.operation && f.operation !== otherOperations && !peer && !f.only) return { subject: { of: 'service', service, operation: f.operation }, measure: f.measure, fields };
+  return { subject: { of: 'spans', q: calls, name: serviceLabel(service) + (peer ? ` to ${peer}` : '') }, measure: f.measure, fields };
 }

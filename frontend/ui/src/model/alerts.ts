@@ -1,7 +1,9 @@
 // Describes alerts in words.
-import type { Episode, Unit } from '../api/alerts';
+import type { Episode, Rule, Unit } from '../api/alerts';
 import { noEnvironment } from './environments';
 import { clockTime, formatNumber, formatPercent, formatSeconds } from './figures';
+import type { Subject } from './subject';
+import { quote } from './traceql';
 
 /** Formats a measured value. */
 export function formatValue(unit: Unit | undefined, v: number): string {
@@ -46,3 +48,16 @@ const kinds: Record<string, string> = {
 export const kindWords = (labels: Record<string, string>): string => (Object.hasOwn(kinds, labels.alertname) ? kinds[labels.alertname] : '');
 
 export const titleOf = (e: Episode): string => [e.rule, kindWords(e.labels)].filter(Boolean).join(': ');
+
+/** Reports whether a rule is about a subject: its query or objective names it, or one of its alerts does. A rule of
+ * another environment than the selected one is not. */
+export function watches(rule: Rule, s: Subject, environment: string): boolean {
+  if (environment && rule.environment && rule.environment !== environment) return false;
+  const [name, operation] = s.of === 'service' ? [s.service.name, s.operation] : [s.name];
+  const o = rule.objective;
+  if (o) return s.of === 'service' && o.service === name && (operation === undefined || [o.operation, o.normalizedOperation].includes(operation));
+  const query = rule.query ?? rule.stored?.alert?.query ?? '';
+  const isNamed = (text: string): boolean => query.includes(quote(text)) || query.includes(`'${text}'`);
+  if (isNamed(name) && (operation === undefined || isNamed(operation))) return true;
+  return rule.alerts.some((a) => a.services?.includes(name) && (operation === undefined || a.operation === operation));
+}

@@ -26,6 +26,12 @@ export const emptyForm: SearchForm = {
   lookback: defaultLookback, start: null, end: null, limit: '100',
 };
 
+/** The longest list that the server returns by default. */
+const mostTraces = 1500;
+
+/** Returns the next limit to offer for a full list, or null if there is none. */
+export const higherLimit = (limit: number): number | null => (limit < mostTraces ? Math.min(mostTraces, limit * 5) : null);
+
 /** Validation errors by field. */
 export type FormErrors = Partial<Record<keyof SearchForm, string>>;
 

@@ -1,28 +1,22 @@
 import { useState } from 'preact/hooks';
-import { getRules, type Rule, type Rules } from '../../api/alerts';
-import { useCached } from '../../api/use-cached';
-import { useRange } from '../../app/range';
+import type { Rules } from '../../api/alerts';
 import { href, setQuery, useLocation } from '../../app/router';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { Icon } from '../../components/icon';
-import { useRefreshing } from '../../components/use-refreshing';
 import { useTitle } from '../../components/use-title';
-import { useVisibleRows } from '../../components/use-visible-rows';
 import { labelWords } from '../../model/alerts';
-import { plural } from '../../model/format';
 import { Export } from './export';
 import { NotificationsPanel } from './notifications';
-import { Episodes, RuleRow } from './row';
+import { Episodes } from './row';
+import { RuleLists, useRules } from './rule-lists';
 
 /** The Alerts page: all alerting rules and objectives, with their state and history. */
 export default function AlertsPage() {
-  const got = useCached('rules', useRange().version, getRules);
+  const got = useRules();
   const [exporting, setExporting] = useState(false);
   const all = got.state === 'loaded' ? got.answer.value : undefined;
   useTitle('Alerts');
-  // A new rule is evaluated within seconds.
-  useRefreshing(all?.rules.some((r) => r.state === 'new') ? 2000 : 15_000);
   return (
     <div class="page alerts">
       <header class="page-head">
@@ -44,7 +38,6 @@ function Lists({ of, changed }: { of: Rules; changed: () => void }) {
   const fits = (...texts: (string | undefined)[]): boolean => texts.join('\n').toLowerCase().includes(filter.trim().toLowerCase());
   const rules = of.rules.filter((r) => fits(r.name, r.environment, r.query, r.objective?.service, r.file, ...r.alerts.flatMap((a) => labelWords(a.labels))));
   const removed = of.removed.filter((e) => fits(e.rule, ...labelWords(e.labels)));
-  const isObjective = (r: Rule): boolean => Boolean(r.objective ?? r.stored?.objective);
   const count = (state: string): number => of.rules.filter((r) => r.state === state).length;
   const warned = of.rules.filter((r) => r.warnings?.length).length;
   return (
@@ -65,8 +58,7 @@ function Lists({ of, changed }: { of: Rules; changed: () => void }) {
             <input class="select filter" type="search" aria-label="Filter alerts" placeholder="Filter" value={filter} onInput={(e) => setQuery({ filter: e.currentTarget.value })} />
           </div>
         )}
-      <List title="alert" rules={rules.filter((r) => !isObjective(r))} mayEdit={of.mayEdit} changed={changed} open={rules.length === 1} />
-      <List title="objective" rules={rules.filter(isObjective)} mayEdit={of.mayEdit} changed={changed} open={rules.length === 1} />
+      <RuleLists rules={rules} mayEdit={of.mayEdit} changed={changed} />
       {of.rules.length > 0 && rules.length === 0 && <p class="panel nothing">Nothing matches “<bdi>{filter}</bdi>”.</p>}
       {removed.length > 0 && (
         <section class="panel" aria-label="History of removed rules">
@@ -75,20 +67,5 @@ function Lists({ of, changed }: { of: Rules; changed: () => void }) {
         </section>
       )}
     </>
-  );
-}
-
-function List({ title, rules, ...row }: { title: string; rules: Rule[]; mayEdit: boolean; open: boolean; changed: () => void }) {
-  const [shown, end] = useVisibleRows(rules.length);
-  if (rules.length === 0) return null;
-  // Rule files may repeat a name.
-  const seen = new Map<string, number>();
-  const keyOf = (r: Rule): string => r.stored?.id ?? `${r.name} ${seen.set(r.name, (seen.get(r.name) ?? 0) + 1).get(r.name)}`;
-  return (
-    <section class="panel" aria-label={title === 'alert' ? 'Alerts' : 'Objectives'}>
-      <div class="panel-head"><h2>{plural(rules.length, title)}</h2></div>
-      {rules.slice(0, shown).map((r) => <RuleRow key={keyOf(r)} rule={r} {...row} />)}
-      <div ref={end} />
-    </section>
   );
 }

@@ -22,7 +22,7 @@ const rowsAtOnce = 6;
 // The last opened trace. Its row gets the focus again when the user returns.
 let opened: string | null = null;
 
-export function TraceList({ list, slowest, spans, pointed, onPoint }: Props) {
+export function TraceRows({ list, slowest, spans, pointed, onPoint }: Props) {
   const now = useNow(10_000);
   const element = useRef<HTMLUListElement>(null);
   const end = useRef<HTMLDivElement>(null);

@@ -13,7 +13,7 @@ import { rangeWords, type SearchForm } from '../../model/search-form';
 import { NothingFound, useNoSpans } from './empty';
 import { FoundAs } from './found-as';
 import { Head } from './head';
-import { TraceList } from './list';
+import { TraceRows } from './list';
 import { Scatter } from './scatter';
 import { Skeleton } from './skeleton';
 import { traceHref } from './trace-href';
@@ -124,7 +124,7 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
               <Scatter list={list} area={area} onArea={setArea} scale={address.scale} onScale={(scale) => onView({ ...address, scale })}
                 pointed={pointed} onPoint={setPointed} spans={address.spans} service={found.form.service} />
             )}
-            <TraceList key={found.key} list={shown} slowest={slowest} spans={address.spans} pointed={pointed} onPoint={setPointed} />
+            <TraceRows key={found.key} list={shown} slowest={slowest} spans={address.spans} pointed={pointed} onPoint={setPointed} />
           </>
         )}
     </section>
