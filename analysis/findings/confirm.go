@@ -5,6 +5,8 @@ import (
 	"context"
 	"math"
 	"slices"
+
+	"github.com/clewtrace/clew/analysis/significance"
 )
 
 // An operation such as "HTTP GET" or "/*" mixes many kinds of requests, so a fault that hits one of them shows only
@@ -124,7 +126,7 @@ func (t *placeTimes) evidence() float64 {
 	if len(slow) < int(suspicion.bad) || float64(len(slow)) < minSlowed*float64(len(t.during)) {
 		return 0
 	}
-	sure := evidence(float64(len(slow)), float64(len(t.during)), float64(len(bad(t.before))), float64(len(t.before)))
+	sure := significance.Evidence(float64(len(slow)), float64(len(t.during)), float64(len(bad(t.before))), float64(len(t.before)))
 	for _, time := range slow {
 		sure += max(math.Log(time/max(t.before[len(t.before)-1], limit)), 0) / 2
 	}

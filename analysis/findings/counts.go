@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/significance"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -186,7 +187,7 @@ func (u *usualRate) shiftFrom(from int, factor, least float64) (shift rateShift,
 	// The split of all calls between the two periods is binomial.
 	all, share := callsAtPeak+u.calls, exposedAtPeak/(exposedAtPeak+u.exposed)
 	noise = max(noise, u.burstiness(from, shift.to))
-	shift.evidence = (logLikelihood(callsAtPeak, all, callsAtPeak/all) - logLikelihood(callsAtPeak, all, share)) / noise
+	shift.evidence = (significance.LogLikelihood(callsAtPeak, all, callsAtPeak/all) - significance.LogLikelihood(callsAtPeak, all, share)) / noise
 	shift.baselineSteps = slices.Clone(u.steps)
 	return shift, shift.evidence >= least && (shift.now/rate-factor)*(factor-1) >= 0 && math.Abs(shift.now-rate)*exposedAtPeak >= minCountChange
 }

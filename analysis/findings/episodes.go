@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/significance"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -336,7 +337,7 @@ func (d *detector) follow(e *episode, steps []tally) {
 			return (x + 0.5) / (n + 1)
 		}
 		bad, calls := scale.Reduce(steps[s].bad[e.test], steps[s].Calls)
-		over += logLikelihood(bad, calls, share(&e.usual)) - logLikelihood(bad, calls, share(&e.during))
+		over += significance.LogLikelihood(bad, calls, share(&e.usual)) - significance.LogLikelihood(bad, calls, share(&e.during))
 		if over < 0 {
 			more := sum(steps[e.to : s+1])
 			e.during.add(&more, 1)

@@ -1,18 +1,16 @@
 package findings
 
 import (
-	"cmp"
 	"context"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/differences"
 	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/spanfilter"
-	"github.com/clewtrace/clew/storage/semconv"
 )
 
 const (
@@ -59,7 +57,7 @@ func (fl *fleet) readableOf(e *episode) (from, to time.Time) {
 func (f *finder) explain(ctx context.Context, found *Finding) error {
 	g := found.group
 	lead := g.lead()
-	during, since := periodOf(g.fleet.readableOf(lead)), g.line.time(g.since())
+	during := periodOf(g.fleet.readableOf(lead))
 	if lead.isCount() {
 		if err := f.findStatement(ctx, found, during); err != nil {
 			return err
@@ -67,16 +65,16 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 		return f.countExamples(ctx, found, during)
 	}
 	bad := lead.badCalls()
-	d, err := f.compare(ctx, lead, lead.calls(), bad, during, period{})
+	d, err := f.causeQuery(g, during).Compare(ctx)
 	if err != nil {
 		return err
 	}
 	if lead.dependency.Name != "" && lead.peerFilter == "" {
-		if key := d.keyWith(lead.peerKeys(), lead.address); key != "" {
+		if key := d.KeyWith(lead.peerKeys(), lead.address); key != "" {
 			lead.peerFilter = lead.callsByKeys(key)
 		} else if d.Selected+d.Rest == 0 { // the name of the dependency is derived, for example from a URL
 			lead.peerFilter = lead.callsByRules()
-			if d, err = f.compare(ctx, lead, lead.calls(), bad, during, period{}); err != nil {
+			if d, err = f.causeQuery(g, during).Compare(ctx); err != nil {
 				return err
 			}
 		}
@@ -85,30 +83,34 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 	if lead.nested && lead.dependency.Name != "" { // the outer span says more about the call
 		lead.peerFilter = lead.calls() + " && !(parent.span:kind = client)"
 		found.Query, found.Selection = spansOf(lead.spanService(), lead.calls()), spansOf(lead.spanService(), lead.calls()+" && "+bad)
-		if d, err = f.compare(ctx, lead, lead.calls(), bad, during, period{}); err != nil {
+		if d, err = f.causeQuery(g, during).Compare(ctx); err != nil {
 			return err
 		}
 	}
-	calls, err := f.findCauses(ctx, found, &causeQuery{
-		service: lead.spanService(), calls: lead.calls(), bad: bad, since: since, until: g.line.time(g.to), during: during,
-		usual: lead.usual.share(lead.test), part: lead.part, weighted: lead.during.Estimated() || lead.usual.Estimated(), compared: d,
-	})
+	q := f.causeQuery(g, during)
+	causes, compared, err := q.FindCauses(ctx, d)
+	found.setCauses(causes, during)
+	found.AttributesCompared = compared
 	if err != nil {
 		return err
 	}
-	var failure string
+	calls, failure := lead.calls(), ""
+	if len(causes) > 0 {
+		calls += " && " + causes[0].Condition
+	}
 	if found.Kind == Errors {
-		if calls != lead.calls() { // the calls with the cause may fail in another way than the rest
-			if d, err = f.compare(ctx, lead, calls, bad, during, period{}); err != nil {
+		if len(causes) > 0 { // the calls with the cause may fail in another way than the rest
+			if d, err = q.With(causes[0]).Compare(ctx); err != nil {
 				return err
 			}
 		}
-		found.Message, failure = d.message()
+		found.Message, failure = d.Message()
+		found.Message = shortened(found.Message)
 	}
 	if err := f.findStatement(ctx, found, during); err != nil {
 		return err
 	}
-	if err := f.examples(ctx, found, calls, failure, during); err != nil || found.Kind != Errors || d.haveMessages() {
+	if err := f.examples(ctx, found, calls, failure, during); err != nil || found.Kind != Errors || d.HaveMessages() {
 		return err
 	}
 	return f.findLoggedException(ctx, found, spansOf(lead.spanService(), calls+" && "+bad), during)
@@ -126,51 +128,34 @@ func (s *subject) callsByRules() string {
 	return named + " && " + s.clients()
 }
 
-// compare compares an episode's calls that match two conditions with those that match only the first.
-func (f *finder) compare(ctx context.Context, e *episode, calls, selection string, all, selected period) (*Differences, error) {
-	return f.compareCalls(ctx, &causeQuery{service: e.spanService(), weighted: e.during.Estimated() || e.usual.Estimated()}, calls, selection, all, selected)
-}
-
-// keyWith returns the first of keys whose span attribute equals text in all compared spans, or "".
-func (d *Differences) keyWith(keys []string, text string) string {
-	for _, key := range keys {
-		if of := d.compared["span."+key]; of != nil {
-			if n := of.values[strconv.Quote(text)]; n != nil && math.Abs(n[selected]+n[rest]-d.spans[selected]-d.spans[rest]) < 0.5 {
-				return key
-			}
-		}
+// causeQuery describes the calls of a group's lead, of which those in a period are read.
+func (f *finder) causeQuery(g *group, during period) *differences.Query {
+	lead := g.lead()
+	q := &differences.Query{
+		Source: f.source, Tenant: f.tenant, OnRead: f.addCompleteness,
+		Calls: lead.spanService().Condition() + " && " + lead.calls(), Bad: lead.badCalls(),
+		Since: g.line.time(g.since()), During: storage.TimeRange{Start: during.from, End: during.to},
+		Usual: lead.usual.share(lead.test), Weighted: lead.during.Estimated() || lead.usual.Estimated(),
 	}
-	return ""
-}
-
-// message returns the most common error message in the selection. It falls back to the error type if the
-// messages all differ. condition selects the spans that have the message.
-func (d *Differences) message() (best, condition string) {
-	most := 0.0
-	for _, attribute := range []string{"event." + semconv.ExceptionMessage, "statusMessage", "event." + semconv.ExceptionType, "span." + semconv.ErrorType} {
-		of := d.compared[attribute]
-		if of == nil {
-			continue
-		}
-		text, n := "", 0.0
-		for value, s := range of.texts {
-			if m := of.values[value][selected]; cmp.Or(cmp.Compare(m, n), cmp.Compare(text, s)) > 0 {
-				text, n = s, m
-			}
-		}
-		if n > 2*most {
-			best, condition, most = text, attribute+" = "+strconv.Quote(text), n
-		}
+	if lead.part != (part{}) {
+		q.PartAttribute, q.PartValue = lead.part.attribute(), lead.part.value
 	}
-	return shortened(best), condition
+	return q
 }
 
-// haveMessages reports whether most selected spans say why they failed. An error type such as "500" does not.
-func (d *Differences) haveMessages() bool {
-	return slices.ContainsFunc([]string{"event." + semconv.ExceptionMessage, "statusMessage"}, func(attribute string) bool {
-		of := d.compared[attribute]
-		return of != nil && (of.overflowed() || 2*(of.total[selected]-of.count(`""`)[selected]) > d.spans[selected])
-	})
+// setCauses sets the causes of a finding, and says which of its calls their fractions are about.
+func (f *Finding) setCauses(causes []Cause, during period) {
+	g := f.group
+	read := time.Duration(during.to - during.from)
+	for _, c := range causes {
+		if read+time.Minute <= g.line.time(g.to).Sub(g.line.time(g.since())) {
+			c.Minutes = int(read.Round(time.Minute).Minutes())
+		}
+		if f.Operation == "" && f.Dependency == "" {
+			c.Operation = g.lead().operation
+		}
+		f.Causes = append(f.Causes, c)
+	}
 }
 
 // shortened cuts a text from spans to maxTextBytes.

@@ -2,7 +2,7 @@
 //
 //	rollups ─► subjects ─► episodes ─► not usual ─► origins ─► incidents ─► findings ─► causes and examples
 //	          subjects.go  episodes.go  history.go  traces.go   fold.go     describe.go  explain.go
-//	          parts.go     creep.go                 origins.go  effects.go  measure.go   causes.go
+//	          parts.go     creep.go                 origins.go  effects.go  measure.go   statement.go
 //	          status.go    counts.go                anchors.go  harm.go     words.go     examples.go
 //	          stages.go    silence.go, lag.go, bursts.go
 //
@@ -23,6 +23,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/differences"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/query/traceql"
@@ -61,6 +62,9 @@ type Change struct {
 	Before float64 `json:"before"`
 	Now    float64 `json:"now"`
 }
+
+// Cause is what the affected calls of a finding have in common.
+type Cause = differences.Cause
 
 // Finding is one incident. Times are milliseconds since the Unix epoch, and durations are seconds.
 type Finding struct {

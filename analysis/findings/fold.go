@@ -357,3 +357,13 @@ func innerCause(e *episode, all []*episode) *episode {
 	}
 	return nil
 }
+
+func falseFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case b:
+		return -1
+	}
+	return 1
+}

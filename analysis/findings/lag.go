@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"github.com/clewtrace/clew/analysis/significance"
 )
 
 // The messages that went into a queue and have not come out are its backlog. Rollups count both sides, so this
@@ -59,7 +61,7 @@ func (fl *fleet) lagFrom(s *subject, u *usualRate, from int, settled []float64) 
 	sigma := max(measured, u.weight/2)
 	e := &episode{subject: s, as: Lag, from: from, to: from, baselineSteps: slices.Clone(u.steps), harm: &Harm{background: 1}}
 	e.values = make([]float64, len(in))
-	var backlog, peak, significance float64
+	var backlog, peak, sure float64
 	for e.ongoing = true; e.to < len(in) && settled[e.to] == 1; e.to++ {
 		if backlog += share*in[e.to] - out[e.to]; backlog < max(2*sigma, peak/10) {
 			e.ongoing = false
@@ -73,12 +75,12 @@ func (fl *fleet) lagFrom(s *subject, u *usualRate, from int, settled []float64) 
 		steps := float64(e.to - from + 1)
 		perStep := backlog / math.Sqrt(steps+steps*steps/n)
 		sigmas := perStep / sigma
-		significance = max(significance, min(sigmas*sigmas/2, studentEvidence(perStep/measured, n)))
+		sure = max(sure, min(sigmas*sigmas/2, significance.Student(perStep/measured, n)))
 		peak, e.values[e.to], e.evidence = max(peak, backlog), age*fl.line.seconds(), max(e.evidence, sigmas*sigmas/2)
 		e.backlog, e.now = backlog, e.values[e.to]
 		e.harm.Delayed, e.harm.Waited = e.harm.Delayed+share*in[e.to], e.harm.Waited+backlog*fl.line.seconds()
 	}
-	if peak < minBacklog*u.weight || significance < minLagSigmas*minLagSigmas/2 || slices.Max(e.values) < minLag {
+	if peak < minBacklog*u.weight || sure < minLagSigmas*minLagSigmas/2 || slices.Max(e.values) < minLag {
 		return nil
 	}
 	if e.during.Calls = total(out[e.from:e.to]); !e.ongoing {

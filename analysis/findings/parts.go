@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/clewtrace/clew/analysis/differences"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -206,7 +207,7 @@ func (e *episode) standsOut(steps []tally) bool {
 	others.add(&e.during, -1)
 	usual := e.usual.share(e.test)
 	return others.StoredCalls >= 1 && others.exceededBy(e.test, &e.during.Sample, e.during.bad[e.test]) >= minLikeEvidence &&
-		e.during.share(e.test)-usual >= minContrast*(others.share(e.test)-usual)
+		e.during.share(e.test)-usual >= differences.MinContrast*(others.share(e.test)-usual)
 }
 
 // ownOrWhole gives the episodes that their parts do not explain to the whole operation, whose steps are given. It

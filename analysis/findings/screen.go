@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/significance"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -144,7 +145,7 @@ func (f *finder) screenStatuses(ctx context.Context, fl *fleet, suspect map[stri
 				now, at = s.Points[at].Calls, at+1
 			}
 			calls, w := max(sv.requests.calls[step], now), sv.requests.weight
-			suspect[s.Service] = suspect[s.Service] || evidence(now/w, calls/w, with/w, before/w) >= screeningEvidence
+			suspect[s.Service] = suspect[s.Service] || significance.Evidence(now/w, calls/w, with/w, before/w) >= screeningEvidence
 			before, with = before+calls, with+now
 		}
 	}

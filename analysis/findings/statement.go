@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/clewtrace/clew/analysis/differences"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/statements"
 	"github.com/clewtrace/clew/storage/derived"
@@ -16,6 +17,9 @@ import (
 
 // A sample of statements has up to statementTraces traces, and statementsOfTrace calls of each.
 const statementTraces, statementsOfTrace = 100, 100
+
+// minUsualShare is the share of the selected calls from which it matters what the usual ones run.
+const minUsualShare = 0.05
 
 // findStatement sets the statement of a finding about a database or a cache: the one that has most of the added
 // slow, failed or repeated calls. A statement that was always slow or frequent has not added any.
@@ -39,7 +43,7 @@ func (f *finder) findStatement(ctx context.Context, found *Finding, during perio
 		return err
 	}
 	var before map[string]float64
-	if usual >= minShownGap {
+	if usual >= minUsualShare {
 		earlier := g.beforehand()
 		before, err = f.statementShares(ctx, query, earlier, usual*stored*float64(earlier.to-earlier.from)/float64(during.to-during.from))
 		if err != nil {
@@ -92,4 +96,6 @@ func statementSentence(f *Finding) string {
 }
 
 // namesStatement reports whether a cause is the text of a statement.
-func namesStatement(c Cause) bool { return slices.Contains(semconv.DBQuery, keyOf(c.Attribute)) }
+func namesStatement(c Cause) bool {
+	return slices.Contains(semconv.DBQuery, differences.KeyOf(c.Attribute))
+}

@@ -3,6 +3,7 @@ package findings
 import (
 	"math"
 
+	"github.com/clewtrace/clew/analysis/significance"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -98,14 +99,14 @@ func (t *tally) exceededBy(of test, sample *traffic.Sample, bad float64) float64
 	scale := scaleOf(of, &t.Sample, sample)
 	x, n := scale.Reduce(bad, sample.Calls)
 	x0, n0 := scale.Reduce(t.bad[of], t.Calls)
-	return evidence(x, n, x0, n0)
+	return significance.Evidence(x, n, x0, n0)
 }
 
 // against returns exceededBy, plus the evidence that more of the sample's bad calls are worse. The second
 // term is reduced by what chance alone would contribute.
 func (t *tally) against(of test, sample *traffic.Sample, bad, worse float64) float64 {
 	w := traffic.CallScale(&t.Sample, sample).Bad
-	return t.exceededBy(of, sample, bad) + max(evidence(worse/w, bad/w, t.worse(of)/w, t.bad[of]/w)-1, 0)
+	return t.exceededBy(of, sample, bad) + max(significance.Evidence(worse/w, bad/w, t.worse(of)/w, t.bad[of]/w)-1, 0)
 }
 
 // quantile estimates a quantile in seconds. The estimate is in the same bucket as the true value.
@@ -149,36 +150,4 @@ func (t *tally) cost(k Kind) float64 {
 // excess returns how much more the calls cost than the same number of baseline calls.
 func (t *tally) excess(usual *tally, k Kind) float64 {
 	return t.cost(k) - t.Calls*usual.cost(k)/max(usual.Calls, 1)
-}
-
-// evidence measures how significantly x/n exceeds x0/n0. It is the log-likelihood ratio of a model with
-// two proportions to a model with one. Chance alone reaches a value e with a probability below exp(-e).
-func evidence(x, n, x0, n0 float64) float64 {
-	x, x0 = min(max(x, 0), n), min(max(x0, 0), n0) // sums of weights are rounded
-	if n <= 0 || n0 <= 0 || x*n0 <= x0*n {
-		return 0
-	}
-	return logLikelihood(x, n, x/n) + logLikelihood(x0, n0, x0/n0) - logLikelihood(x+x0, n+n0, (x+x0)/(n+n0))
-}
-
-// logLikelihood returns the log-likelihood of x successes in n trials with success probability p. p may
-// be 0 or 1 only if x agrees with it, up to rounding.
-func logLikelihood(x, n, p float64) (l float64) {
-	if x > 0 && p > 0 {
-		l = x * math.Log(p)
-	}
-	if x < n && p < 1 {
-		l += (n - x) * math.Log1p(-p)
-	}
-	return l
-}
-
-// studentEvidence is the evidence of a deviation of t standard deviations, if the standard deviation is itself an
-// estimate from n values. It approaches t²/2 as n grows.
-func studentEvidence(t, n float64) float64 { return n / 2 * math.Log1p(t*t/(n-1)) }
-
-// atLeast returns the lower Wilson score bound for the proportion x/n, at two standard deviations.
-func atLeast(x, n float64) float64 {
-	const z = 2
-	return (x + z*z/2 - z*math.Sqrt(x*max(n-x, 0)/n+z*z/4)) / (n + z*z)
 }

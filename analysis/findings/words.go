@@ -144,6 +144,27 @@ func summary(f *Finding, now time.Time) string {
 	return b.String()
 }
 
+// causeSentences describes the causes of a finding, with a space before each sentence. adjective describes the
+// affected calls, as "slow" does.
+func causeSentences(f *Finding, adjective string) string {
+	var b strings.Builder
+	for _, c := range f.Causes {
+		calls, others, sample := "the "+adjective+" calls", "the others", ""
+		if c.Operation != "" {
+			calls += " to " + operationWords(c.Operation)
+		}
+		if c.Changed {
+			others = "the calls before"
+		}
+		if c.Minutes > 0 {
+			sample = fmt.Sprintf(", in a sample of %d minutes", c.Minutes)
+		}
+		share := percent(c.Affected) // may begin with a word
+		fmt.Fprintf(&b, " %s of %s have %s, and %s of %s%s.", strings.ToUpper(share[:1])+share[1:], calls, c.Condition, percent(c.Others), others, sample)
+	}
+	return b.String()
+}
+
 // adjectiveOf returns the word for the affected calls of a kind of finding.
 func adjectiveOf(k Kind) string {
 	return cmp.Or(map[Kind]string{Errors: "failed", Slow: "slow", Creep: "slow"}[k], "affected")

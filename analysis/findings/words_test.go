@@ -238,3 +238,33 @@ func TestFindingQuotesTheLoggedException(t *testing.T) {
 		}
 	}
 }
+
+// The only version fails for some minutes, and a new one then fixes it.
+func TestTheOnlyVersionIsNotBlamed(t *testing.T) {
+	w := newWorld(t).run(14, 300, func(m, i int) *step {
+		s := server("pay", 10).failing(m >= -8 && m < -2 && i%16 == 0, "bug")
+		s.version = pick(m >= -2, "2", "1")
+		return s
+	})
+	for _, early := range []time.Duration{2 * time.Minute, 90 * time.Second, time.Minute, 0} {
+		a, err := Find(t.Context(), w.querier, tenant.Single, Request{Start: now.Add(-time.Hour), End: now.Add(-early), Causes: true})
+		if err != nil || len(a.Findings) != 1 {
+			t.Fatal(a, err)
+		}
+		if f := a.Findings[0]; strings.Contains(f.Title+f.Only, "version") || len(f.Causes) > 0 || !f.AttributesCompared {
+			t.Errorf("%s before the end: %s", early, f.Summary)
+		}
+	}
+}
+
+func TestCauseSentencesNameTheirCalls(t *testing.T) {
+	f := &Finding{Causes: []Cause{
+		{Condition: "span.a >= 5", Affected: 0.9, Others: 0.1, Operation: "GET /", Minutes: 30},
+		{Condition: `span.b = "x"`, Affected: 1, Changed: true},
+	}}
+	want := ` 90 % of the slow calls to GET / have span.a >= 5, and 10 % of the others, in a sample of 30 minutes.` +
+		` 100 % of the slow calls have span.b = "x", and 0 % of the calls before.`
+	if got := causeSentences(f, "slow"); got != want {
+		t.Error(got)
+	}
+}

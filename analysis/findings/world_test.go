@@ -174,6 +174,9 @@ func (w *world) find(causes bool) []*Finding {
 		if w.t.Log(f.Summary); causes && f.Example == nil && f.Kind != Silent && f.Calls > 0 {
 			w.t.Errorf("no example: %s", f.Selection)
 		}
+		if !causes && f.AttributesCompared {
+			w.t.Error("no spans were read, so no attributes were compared")
+		}
 		if causes && len(w.search(f.Query)) == 0 {
 			w.t.Errorf("%s finds nothing", f.Query)
 		}

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/analysis/differences"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -22,7 +22,7 @@ const (
 
 type differencesAnswer struct {
 	partialAnswer
-	*findings.Differences
+	*differences.Differences
 	// More counts the differing attributes that the limit omitted.
 	More int `json:"more,omitempty"`
 }
@@ -56,7 +56,7 @@ func (a *api) differences(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, err
 	}
 	c.Weighted = totals.SampledSpans > 0
-	d, err := findings.Compare(r.Context(), a.q, t, c)
+	d, err := differences.Compare(r.Context(), a.q, t, c)
 	if err != nil {
 		return nil, err
 	}
@@ -67,12 +67,12 @@ func (a *api) differences(r *http.Request, t tenant.ID) (answerer, error) {
 	return out, nil
 }
 
-func (a *api) comparisonOf(v url.Values) (*findings.Comparison, error) {
+func (a *api) comparisonOf(v url.Values) (*differences.Comparison, error) {
 	start, end, err := a.timeRange(v)
 	if err != nil {
 		return nil, err
 	}
-	c := &findings.Comparison{Start: uint64(start.UnixNano()), End: uint64(end.UnixNano())}
+	c := &differences.Comparison{Start: uint64(start.UnixNano()), End: uint64(end.UnixNano())}
 	from, hasFrom, err := frontend.TimeParam(v, "selectionStart")
 	if err != nil {
 		return nil, err

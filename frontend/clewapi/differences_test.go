@@ -11,7 +11,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/analysis/differences"
 	"github.com/clewtrace/clew/frontend"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
 	"github.com/clewtrace/clew/integration/lab"
@@ -53,7 +53,7 @@ func TestDifferences(t *testing.T) {
 			v.Set(params[i], params[i+1])
 		}
 		w := ft.Get(h, "/api/clew/differences?"+v.Encode())
-		var d findings.Differences
+		var d differences.Differences
 		if err := json.Unmarshal(w.Body.Bytes(), &d); err != nil || w.Code != 200 || d.Attributes == nil {
 			return fmt.Sprint(w.Code, " ", w.Body)
 		}

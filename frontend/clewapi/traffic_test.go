@@ -18,6 +18,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/analysis/differences"
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/analysis/servicemap"
 	"github.com/clewtrace/clew/frontend"
@@ -316,7 +317,7 @@ func TestPagesWeighSampledSpans(t *testing.T) {
 		t.Errorf("finding: %s", f.Summary)
 	}
 	d := askSite[differencesAnswer](s, "differences", "q", "{ kind = server }", "selection", `{ span.customer = "acme" }`)
-	status := d.Attributes[slices.IndexFunc(d.Attributes, func(a findings.Difference) bool { return a.Attribute == "status" })].Values[0]
+	status := d.Attributes[slices.IndexFunc(d.Attributes, func(a differences.Difference) bool { return a.Attribute == "status" })].Values[0]
 	if uint64(d.Selected+d.Rest) != want.Calls || uint64(d.Stored.Selected+d.Stored.Rest) != stored.Calls || math.Abs(status.Rest-0.04) > 0.01 {
 		t.Errorf("differences: %+v, %+v", d.Differences, status)
 	}

@@ -1,6 +1,7 @@
-package findings
+package differences
 
 import (
+	"context"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -11,10 +12,10 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/integration/lab"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/columns"
 	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
@@ -63,13 +64,13 @@ func callsWith(t *testing.T, perMinute int, shape func(c *testCall)) *querier.Qu
 }
 
 // spansMatching counts the spans that match a TraceQL query.
-func spansMatching(t *testing.T, q *querier.Querier, spans string, p period) float64 {
+func spansMatching(t *testing.T, q *querier.Querier, spans string, p storage.TimeRange) float64 {
 	t.Helper()
 	query, err := traceql.Parse(spans + " | count_over_time()")
 	if err != nil {
 		t.Fatalf("%s: %v", spans, err)
 	}
-	a, err := q.QueryMetrics(t.Context(), tenant.Single, &traceql.MetricsRequest{Query: query, Start: p.from, End: p.to, Instant: true})
+	a, err := q.QueryMetrics(t.Context(), tenant.Single, &traceql.MetricsRequest{Query: query, Start: p.Start, End: p.End, Instant: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,13 +92,13 @@ func TestCauses(t *testing.T) {
 		name, bad, want string
 		perMinute       int
 		usual           float64
-		part            part
+		version         string // the problem was detected in it alone
 		shape           func(c *testCall)
 	}{
 		{name: "all calls alike", bad: failed, want: none, shape: func(c *testCall) { size(c); c.failed = sometimes(c, 0.3) }},
 		{name: "too few to tell", bad: failed, want: unknown, shape: func(c *testCall) { c.failed = c.during() && c.n%400 == 0 }},
 		{name: "all fail, and nothing has changed", bad: failed, want: none, shape: func(c *testCall) { c.failed = c.during() }},
-		{name: "the only version", bad: failed, want: none, part: part{"service.version", "1"}, shape: func(c *testCall) { c.failed = sometimes(c, 0.1) }},
+		{name: "the only version", bad: failed, want: none, version: "1", shape: func(c *testCall) { c.failed = sometimes(c, 0.1) }},
 		{name: "one customer", bad: failed, want: `span.customer.id = "c7"`, shape: func(c *testCall) {
 			id := c.rng.IntN(20)
 			c.attributes["customer.id"], c.failed = fmt.Sprint("c", id), id == 7 && c.during()
@@ -219,19 +220,19 @@ func TestCauses(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			source := callsWith(t, max(c.perMinute, 200), c.shape)
-			q := &causeQuery{service: traffic.Service{Name: "pay"}, calls: "kind = server", bad: c.bad, part: c.part, usual: c.usual,
-				since: faultStart, until: faultStart.Add(ofFault), during: periodOf(faultStart, faultStart.Add(ofFault))}
-			found := &Finding{Operation: "charge"}
-			if _, err := (&finder{source: source, tenant: tenant.Single, Answer: &Answer{}}).findCauses(t.Context(), found, q); err != nil {
-				t.Fatal(err)
+			q := queryOf(source, c.bad)
+			q.Usual = c.usual
+			if c.version != "" {
+				q.PartAttribute, q.PartValue = "resource.service.version", c.version
 			}
+			causes, compared := findCauses(t.Context(), t, q)
 			var got []string
-			for _, cause := range found.Causes {
+			for _, cause := range causes {
 				// The fractions are what a user gets by running the condition.
-				share := func(calls string, p period) float64 {
+				share := func(calls string, p storage.TimeRange) float64 {
 					return spansMatching(t, source, "{ "+calls+" && "+cause.Condition+" }", p) / spansMatching(t, source, "{ "+calls+" }", p)
 				}
-				affected, others, text := share(q.selection(), q.during), share("!("+q.selection()+")", q.during), cause.Condition
+				affected, others, text := share(q.selection(), q.During), share("!("+q.selection()+")", q.During), cause.Condition
 				if cause.Changed {
 					others, text = share("true", q.earlier()), text+" before"
 				}
@@ -240,68 +241,65 @@ func TestCauses(t *testing.T) {
 				}
 			}
 			if got == nil {
-				got = []string{map[bool]string{true: none, false: unknown}[found.AttributesCompared]}
+				got = []string{map[bool]string{true: none, false: unknown}[compared]}
 			}
 			if text := strings.Join(got, "; "); text != c.want {
-				t.Errorf("got %s, want %s.%s", text, c.want, causeSentences(found, "affected"))
+				t.Errorf("got %s, want %s: %+v", text, c.want, causes)
 			}
 		})
 	}
 }
 
-// The only version fails for some minutes, and a new one then fixes it.
-func TestTheOnlyVersionIsNotBlamed(t *testing.T) {
-	source := callsWith(t, 300, func(c *testCall) {
-		if c.failed = c.at > -4*time.Minute && c.at < 2*time.Minute && c.rng.Float64() < 0.06; c.at >= 2*time.Minute {
-			c.version = "2"
-		}
-	})
-	for _, end := range []time.Duration{2 * time.Minute, 150 * time.Second, 3 * time.Minute, ofFault} {
-		a, err := Find(t.Context(), source, tenant.Single, Request{Start: faultStart.Add(-time.Hour), End: faultStart.Add(end), Causes: true})
-		if err != nil || len(a.Findings) != 1 {
-			t.Fatal(a, err)
-		}
-		if f := a.Findings[0]; strings.Contains(f.Title+f.Only, "version") || len(f.Causes) > 0 || !f.AttributesCompared {
-			t.Errorf("after %s: %s", end, f.Summary)
-		}
-	}
+// queryOf asks about all calls of callsWith.
+func queryOf(source *querier.Querier, bad string) *Query {
+	return &Query{Source: source, Tenant: tenant.Single, OnRead: func(*storage.Completeness) {}, Calls: "kind = server", Bad: bad,
+		Since: faultStart, During: between(faultStart, faultStart.Add(ofFault))}
 }
 
-func TestNoClaimAboutAttributesThatWereNotCompared(t *testing.T) {
+func findCauses(ctx context.Context, t *testing.T, q *Query) ([]Cause, bool) {
+	t.Helper()
+	d, err := q.Compare(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	causes, compared, err := q.FindCauses(ctx, d)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return causes, compared
+}
+
+func between(start, end time.Time) storage.TimeRange {
+	return storage.TimeRange{Start: uint64(start.UnixNano()), End: uint64(end.UnixNano())}
+}
+
+func pick[T any](is bool, yes, no T) T {
+	if is {
+		return yes
+	}
+	return no
+}
+
+func TestNoClaimAboutAttributesThatWereHidden(t *testing.T) {
 	source := callsWith(t, 200, func(c *testCall) { c.failed = c.during() && c.rng.Float64() < 0.3 })
-	for _, c := range []struct {
-		user         *redact.Reader
-		causes, want bool
-	}{{nil, true, true}, {nil, false, false}, {redact.Parse("front,money"), true, true}, {redact.Parse("front"), true, false}} {
-		a, err := Find(redact.NewContext(t.Context(), c.user), source, tenant.Single, Request{Start: faultStart.Add(-time.Hour), End: faultStart.Add(ofFault), Causes: c.causes})
-		if err != nil || len(a.Findings) != 1 || a.Findings[0].AttributesCompared != c.want {
-			t.Errorf("%+v: %+v, %v", c, a.Findings, err)
+	for user, want := range map[*redact.Reader]bool{nil: true, redact.Parse("front,money"): true, redact.Parse("front"): false} {
+		_, compared := findCauses(redact.NewContext(t.Context(), user), t, queryOf(source, "status = error"))
+		if compared != want {
+			t.Errorf("%v: compared is %v", user, compared)
 		}
-	}
-}
-
-func TestCauseSentencesNameTheirCalls(t *testing.T) {
-	f := &Finding{Causes: []Cause{
-		{Condition: "span.a >= 5", Affected: 0.9, Others: 0.1, Operation: "GET /", Minutes: 30},
-		{Condition: `span.b = "x"`, Affected: 1, Changed: true},
-	}}
-	want := ` 90 % of the slow calls to GET / have span.a >= 5, and 10 % of the others, in a sample of 30 minutes.` +
-		` 100 % of the slow calls have span.b = "x", and 0 % of the calls before.`
-	if got := causeSentences(f, "slow"); got != want {
-		t.Error(got)
 	}
 }
 
 // checkDifferences compares the spans that match a condition with the others, and checks every reported fraction
 // against a query for its condition.
-func checkDifferences(t *testing.T, source *querier.Querier, selection string, p period, weighted bool) *Differences {
+func checkDifferences(t *testing.T, source *querier.Querier, selection string, p storage.TimeRange, weighted bool) *Differences {
 	t.Helper()
 	q, err := traceql.Parse("{ true } | { " + selection + " }")
 	if err != nil {
 		t.Fatal(err)
 	}
 	d, err := Compare(t.Context(), source, tenant.Single, &Comparison{Spans: &traceql.Pipeline{Stages: q.Pipeline.Stages[:1]},
-		Selection: q.Pipeline.Stages[1].(*traceql.Filter), Start: p.from, End: p.to, Weighted: weighted})
+		Selection: q.Pipeline.Stages[1].(*traceql.Filter), Start: p.Start, End: p.End, Weighted: weighted})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -329,7 +327,7 @@ func TestRangesInDifferences(t *testing.T) {
 		}
 	})
 	for _, weighted := range []bool{false, true} {
-		d := checkDifferences(t, source, "status = error", periodOf(faultStart.Add(-beforeFault), faultStart.Add(ofFault)), weighted)
+		d := checkDifferences(t, source, "status = error", between(faultStart.Add(-beforeFault), faultStart.Add(ofFault)), weighted)
 		var got []string
 		for _, a := range d.Attributes {
 			if a.Ranges {
@@ -346,7 +344,7 @@ func TestRangesInDifferences(t *testing.T) {
 func TestRangesInRecordedSpans(t *testing.T) {
 	source := querierOver(t, blocktest.RealSet(t, "capture-1.otlp.zst", "capture-2.otlp.zst"), columns.New("live", columns.DefaultOptions()))
 	for _, selection := range []string{"status = error", "duration > 20ms"} {
-		for _, a := range checkDifferences(t, source, selection, periodOf(time.Unix(1, 0), time.Unix(4e9, 0)), false).Attributes {
+		for _, a := range checkDifferences(t, source, selection, between(time.Unix(1, 0), time.Unix(4e9, 0)), false).Attributes {
 			if a.Ranges {
 				t.Logf("%s: %v %+v", selection, a.Restates, a.Values[0])
 			}

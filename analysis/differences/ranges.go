@@ -1,4 +1,4 @@
-package findings
+package differences
 
 import (
 	"maps"
@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clewtrace/clew/analysis/significance"
 	"github.com/clewtrace/clew/internal/listsort"
 )
 
@@ -115,7 +116,7 @@ func (of *compared) typicalRange() (r interval, choices float64, ok bool) {
 		return r, 0, false
 	}
 	sure := func(from, to int) float64 {
-		return evidence(below[to][selected]-below[from][selected], all[selected], below[to][rest]-below[from][rest], all[rest])
+		return significance.Evidence(below[to][selected]-below[from][selected], all[selected], below[to][rest]-below[from][rest], all[rest])
 	}
 	perLimit := math.Log(float64(len(xs)))
 	switch upwards, downwards := sure(from, len(xs)), sure(0, to); {
@@ -148,7 +149,9 @@ func (of *compared) rangeDifference(name string, spans sides, stored *compared, 
 	}
 	everything := interval{math.Inf(-1), math.Inf(1)}
 	n, all, seen, allSeen := r.count(of.numbers), everything.count(of.numbers), r.count(stored.numbers), everything.count(stored.numbers)
-	sure := func(n sides) float64 { return evidence(n[selected], allSeen[selected], n[rest], allSeen[rest]) }
+	sure := func(n sides) float64 {
+		return significance.Evidence(n[selected], allSeen[selected], n[rest], allSeen[rest])
+	}
 	value := func(r interval) Value {
 		v, n := r.value(name), r.count(of.numbers)
 		v.Selected, v.Rest = min(n[selected]/spans[selected], 1), min(n[rest]/spans[rest], 1) // spans arrive between the queries
@@ -159,7 +162,7 @@ func (of *compared) rangeDifference(name string, spans sides, stored *compared, 
 	if v.evidence < minEvidence {
 		return d
 	}
-	d.Score = math.Round(max(atLeast(v.Selected*storedSpans[selected], storedSpans[selected])-v.Rest, 0)*1000) / 1000
+	d.Score = math.Round(max(significance.AtLeast(v.Selected*storedSpans[selected], storedSpans[selected])-v.Rest, 0)*1000) / 1000
 	d.Values, d.typical, d.interval = []Value{v}, []Value{v}, r
 	for _, outside := range []interval{{everything.low, r.low}, {r.high, everything.high}} {
 		if outside.low < outside.high {

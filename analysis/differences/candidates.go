@@ -1,4 +1,4 @@
-package findings
+package differences
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clewtrace/clew/analysis/significance"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant/redact"
@@ -20,8 +21,8 @@ const (
 	// A cause must cover minCovered of the excess bad calls. Its share of the bad calls must exceed its
 	// share of the other calls by minShareGap.
 	minCovered, minShareGap = 0.4, 0.15
-	// Calls with the cause must have degraded minContrast times as much as calls without it.
-	minContrast = 3
+	// Calls with the cause must have degraded MinContrast times as much as calls without it.
+	MinContrast = 3
 	// maxCauseValues is how many values of one attribute a cause can have.
 	maxCauseValues = 5
 
@@ -116,7 +117,7 @@ func (d *Differences) candidates(usual float64) (all []candidate) {
 // evidenceFor returns the evidence that two fractions of the stored spans of d differ.
 func (d *Differences) evidenceFor(affected, others float64) float64 {
 	n := d.stored.spans
-	return evidence(affected*n[selected], n[selected], others*n[rest], n[rest])
+	return significance.Evidence(affected*n[selected], n[selected], others*n[rest], n[rest])
 }
 
 // explains reports whether a candidate is significant, and accounts for enough of the excess bad calls.
@@ -125,7 +126,7 @@ func (d *Differences) explains(c *candidate, usual float64) bool {
 	with := c.Affected*bad + c.Others*d.spans[rest]
 	added, covered := bad-usual*all, c.Affected*bad-usual*with
 	return c.evidence >= minCauseEvidence && c.Affected-c.Others >= minShareGap &&
-		covered >= minCovered*added && covered*(all-with) >= minContrast*(added-covered)*with
+		covered >= minCovered*added && covered*(all-with) >= MinContrast*(added-covered)*with
 }
 
 // complete reports whether all spans were counted.

@@ -1,4 +1,4 @@
-package findings
+package differences
 
 import (
 	"regexp"
@@ -32,8 +32,8 @@ func breadth(attribute string) int {
 	return len(broadest)
 }
 
-// keyOf returns an attribute without its scope.
-func keyOf(attribute string) string {
+// KeyOf returns an attribute without its scope.
+func KeyOf(attribute string) string {
 	if _, key, ok := strings.Cut(attribute, "."); ok {
 		return strings.Trim(key, `"`)
 	}
@@ -42,7 +42,7 @@ func keyOf(attribute string) string {
 
 // isID reports whether the name of an attribute suggests an identifier.
 func isID(attribute string) bool {
-	key := keyOf(attribute)
+	key := KeyOf(attribute)
 	last := strings.ToLower(key[strings.LastIndexAny(key, "._-:")+1:])
 	return slices.Contains([]string{"id", "uid", "uuid", "guid", "pid"}, last) || strings.HasSuffix(key, "Id") || strings.HasSuffix(key, "ID")
 }
@@ -52,7 +52,7 @@ func describesOutcome(attribute string) bool {
 	if attribute == "status" || attribute == "statusMessage" {
 		return true
 	}
-	key := keyOf(attribute)
+	key := KeyOf(attribute)
 	first, _, _ := strings.Cut(key, ".")
 	return first == "error" || first == "exception" || strings.HasSuffix(key, "status_code") || strings.HasSuffix(key, "error_code") ||
 		slices.Contains(semconv.Outcome, key)
@@ -61,7 +61,7 @@ func describesOutcome(attribute string) bool {
 // hasWord reports whether the key of an attribute has one of some lower-case words, in any spelling such as
 // took_ms, took-ms or tookMs.
 func hasWord(attribute string, words ...string) bool {
-	return slices.ContainsFunc(wordPattern.FindAllString(keyOf(attribute), -1), func(word string) bool {
+	return slices.ContainsFunc(wordPattern.FindAllString(KeyOf(attribute), -1), func(word string) bool {
 		return slices.Contains(words, strings.ToLower(word))
 	})
 }

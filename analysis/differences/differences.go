@@ -1,4 +1,6 @@
-package findings
+// Package differences compares the attributes of some spans with those of others, and finds the ones that explain why
+// calls are slow or fail. Compare ranks all that differ, and FindCauses keeps those that do not merely accompany a problem.
+package differences
 
 import (
 	"cmp"
@@ -7,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clewtrace/clew/analysis/significance"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/query/traceql"
@@ -109,7 +112,8 @@ func (d *Differences) hasBothSides() bool {
 func (d *Differences) rank(selection *traceql.Filter) {
 	restates := repeatsSelection(selection)
 	d.Attributes, d.outcome = []Difference{}, restates("status")
-	if d.Selected, d.Rest = wholeCalls(d.spans[selected]), wholeCalls(d.spans[rest]); d.spans != d.stored.spans {
+	d.Selected, d.Rest = whole(d.spans[selected]), whole(d.spans[rest])
+	if d.spans != d.stored.spans {
 		d.Stored = &StoredSides{int64(d.stored.spans[selected]), int64(d.stored.spans[rest])}
 	}
 	if !d.hasBothSides() {
@@ -138,6 +142,9 @@ func (d *Differences) rank(selection *traceql.Filter) {
 	})
 }
 
+// whole rounds a weighted number of spans.
+func whole(n float64) int64 { return int64(min(math.Round(n), 1<<62)) }
+
 // difference scores an attribute. The score is the mean of two gains in frequency from the rest to the
 // selection: the gain of the most typical value, and the total gain of all typical values. A version
 // therefore ranks above its five pods, and the pods rank above an attribute that explains only half of the
@@ -154,13 +161,15 @@ func (of *compared) difference(name string, spans sides, stored *compared, store
 		v := Value{Value: text, Selected: n[selected] / spans[selected], Rest: n[rest] / spans[rest]}
 		seen := stored.count(text)
 		scaled := sides{n[selected] * (storedSpans[selected] / spans[selected]), n[rest] * (storedSpans[rest] / spans[rest])}
-		sure := func(n sides) float64 { return evidence(n[selected], storedSpans[selected], n[rest], storedSpans[rest]) }
+		sure := func(n sides) float64 {
+			return significance.Evidence(n[selected], storedSpans[selected], n[rest], storedSpans[rest])
+		}
 		// A value that occurs in only one span is no evidence, however rare it is: that is true of any ID.
 		if seen[selected] >= min(2, storedSpans[selected]) {
 			v.evidence = min(sure(seen), sure(scaled)) - math.Log(float64(len(of.values)))
 		}
 		if v.evidence >= minEvidence {
-			gain := max(atLeast(scaled[selected], storedSpans[selected])-v.Rest, 0)
+			gain := max(significance.AtLeast(scaled[selected], storedSpans[selected])-v.Rest, 0)
 			best, gains = max(best, gain), append(gains, gain)
 		}
 		d.Values = append(d.Values, v)

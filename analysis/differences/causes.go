@@ -1,16 +1,17 @@
-package findings
+package differences
 
 import (
 	"context"
-	"fmt"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
@@ -21,6 +22,8 @@ const (
 	maxChecked = 3
 	// An attribute with at most maxKinds values may name kinds of calls, whose latencies are compared one by one.
 	maxKinds = 30
+	// A kind of call has slowed down if minCallsOfKind calls take minSlowdown times as long.
+	minCallsOfKind, minSlowdown = 10, 1.5
 	// minEarlier is the shortest time before a finding whose calls are read.
 	minEarlier = 6 * time.Minute
 )
@@ -43,90 +46,75 @@ type Cause struct {
 	Minutes int `json:"minutes,omitempty"`
 }
 
-// causeQuery describes the calls of a finding to findCauses.
-type causeQuery struct {
-	service traffic.Service
-	// calls is the TraceQL condition for the calls among the spans of service, and bad is the condition for the
-	// affected ones among them. If bad is empty, all calls count as affected.
-	calls, bad string
-	// since and until are the limits of the finding. during is the part of that time whose spans are read.
-	since, until time.Time
-	during       period
-	// usual is the share of calls that bad matches in the baseline.
-	usual float64
-	// part is set if the finding was detected in only one version, region or pod.
-	part part
-	// weighted is set if the traffic is sampled.
-	weighted bool
-	// compared is the comparison of bad with the other calls, if the caller has already made it.
-	compared *Differences
+// Query describes the calls of a problem.
+type Query struct {
+	Source spans.TraceQL
+	Tenant tenant.ID
+	// OnRead gets the completeness of each comparison.
+	OnRead func(*storage.Completeness)
+
+	// Calls is the TraceQL condition for the calls, and Bad is the condition for the affected ones among them. If Bad
+	// is empty, all calls count as affected.
+	Calls, Bad string
+	// Since is when the problem began. The spans that start in (During.Start, During.End] are read.
+	Since  time.Time
+	During storage.TimeRange
+	// Usual is the share of calls that Bad matches in the baseline.
+	Usual float64
+	// PartAttribute and PartValue are set if the problem was detected in only one version, region or pod.
+	PartAttribute, PartValue string
+	// Weighted is set if the traffic is sampled.
+	Weighted bool
 }
 
 // selection returns the TraceQL condition for the affected calls.
-func (q *causeQuery) selection() string {
-	if q.bad == "" {
+func (q *Query) selection() string {
+	if q.Bad == "" {
 		return "true"
 	}
-	return q.bad
+	return q.Bad
 }
 
 // earlier returns the time before the finding that is compared with it. It leaves out the last minute, in which
 // the problem may have begun unnoticed.
-func (q *causeQuery) earlier() period {
-	end := q.since.Add(-time.Minute)
-	return periodOf(end.Add(-max(time.Duration(q.during.to-q.during.from)/2, minEarlier)), end)
+func (q *Query) earlier() storage.TimeRange {
+	end := q.Since.Add(-time.Minute)
+	start := end.Add(-max(time.Duration(q.During.End-q.During.Start)/2, minEarlier))
+	return storage.TimeRange{Start: uint64(max(start.UnixNano(), 0)), End: uint64(max(end.UnixNano(), 0))}
 }
 
 // causeSearch looks for the causes of one finding.
 type causeSearch struct {
-	*finder
-	*causeQuery
+	*Query
 	now    *Differences // the affected calls against the others
 	before *Differences // the second half of the earlier time against the first; see readEarlier
 }
 
-// findCauses sets the Causes and AttributesCompared of a finding. It returns q.calls, narrowed to the calls
-// that have the first cause.
-func (f *finder) findCauses(ctx context.Context, found *Finding, q *causeQuery) (calls string, err error) {
-	s := &causeSearch{finder: f, causeQuery: q, now: q.compared}
-	if s.now == nil {
-		if s.now, err = f.compareCalls(ctx, q, q.calls, q.selection(), q.during, period{}); err != nil {
-			return q.calls, err
-		}
-	}
-	causes, err := s.among(ctx)
-	conclusive := s.now.conclusive()
+// FindCauses returns up to two causes. now is the result of q.Compare. compared reports whether the attributes could
+// be compared: only then does the lack of a cause mean that none distinguishes the affected calls.
+func (q *Query) FindCauses(ctx context.Context, now *Differences) (causes []Cause, compared bool, err error) {
+	s := &causeSearch{Query: q, now: now}
+	causes, err = s.among(ctx)
+	conclusive := now.conclusive()
 	if len(causes) == 0 && err == nil {
 		var change *Differences
-		if causes, change, err = s.changed(ctx); err == nil {
-			conclusive = conclusive || s.now.spans[rest] < minShareGap*s.now.spans[selected] && change.conclusive()
+		causes, change, err = s.changed(ctx)
+		if err == nil {
+			conclusive = conclusive || now.spans[rest] < minShareGap*now.spans[selected] && change.conclusive()
 		}
 	}
-	for _, c := range causes {
-		if read := time.Duration(q.during.to - q.during.from); read+time.Minute <= q.until.Sub(q.since) {
-			c.Minutes = int(read.Round(time.Minute).Minutes())
-		}
-		if found.Operation == "" && found.Dependency == "" && found.group != nil {
-			c.Operation = found.group.lead().operation
-		}
-		found.Causes = append(found.Causes, c)
-	}
-	found.AttributesCompared = len(causes) > 0 || conclusive && err == nil && s.now.isVisibleTo(redact.FromContext(ctx))
-	if len(causes) == 0 {
-		return q.calls, err
-	}
-	return q.calls + " && " + causes[0].Condition, err
+	return causes, len(causes) > 0 || conclusive && err == nil && now.isVisibleTo(redact.FromContext(ctx)), err
 }
 
 // among returns up to two causes that distinguish the affected calls from the other calls of the same time.
 func (s *causeSearch) among(ctx context.Context) ([]Cause, error) {
-	first, ok, err := s.firstValid(ctx, s.now.candidates(s.usual))
+	first, ok, err := s.firstValid(ctx, s.now.candidates(s.Usual))
 	if !ok && err == nil {
 		first, ok, err = s.frequentValues(ctx)
 	}
-	if !ok && err == nil && s.part != (part{}) {
+	if !ok && err == nil && s.PartAttribute != "" {
 		// The detection has already found this part to be significantly worse than before.
-		first = s.now.causeOf(s.part.attribute(), strconv.Quote(s.part.value))
+		first = s.now.causeOf(s.PartAttribute, strconv.Quote(s.PartValue))
 		if ok = first.Affected-first.Others >= minShownGap && s.now.hasBothSides(); ok {
 			return []Cause{first}, nil
 		}
@@ -136,12 +124,12 @@ func (s *causeSearch) among(ctx context.Context) ([]Cause, error) {
 	}
 	// Look for a second cause among the calls that have the first. That rules out attributes that are merely
 	// correlated with the first, such as the pods of a version.
-	within, err := s.compareCalls(ctx, s.causeQuery, s.calls+" && "+first.Condition, s.bad, s.during, period{})
+	within, err := s.With(first).Compare(ctx)
 	if err != nil {
 		return []Cause{first}, err
 	}
 	first.Affected, first.Others = s.now.fractions(within.spans) // exact, also where a list of values was cut
-	next, ok, err := s.firstValid(ctx, slices.DeleteFunc(within.candidates(s.usual), func(c candidate) bool { return c.Attribute == first.Attribute }))
+	next, ok, err := s.firstValid(ctx, slices.DeleteFunc(within.candidates(s.Usual), func(c candidate) bool { return c.Attribute == first.Attribute }))
 	if ok {
 		next, err = s.recount(ctx, next)
 	}
@@ -180,7 +168,7 @@ func (s *causeSearch) marksKind(ctx context.Context, c *candidate) (bool, error)
 	if of == nil || names == nil || len(of.values) != 1 || len(names.values) < 2 {
 		return false, nil
 	}
-	with, err := s.count(ctx, s.calls+" && "+c.Condition)
+	with, err := s.count(ctx, s.Calls+" && "+c.Condition)
 	if err != nil || with.compared["name"] == nil {
 		return false, err
 	}
@@ -195,11 +183,11 @@ func (s *causeSearch) marksKind(ctx context.Context, c *candidate) (bool, error)
 // always have been slow, and those of a crawler may always have failed.
 func (s *causeSearch) wasAlwaysBad(ctx context.Context, c *candidate) (bool, error) {
 	bad, all := s.now.spans[selected], s.now.spans.both()
-	areFew := func(usual float64) bool { return c.Affected*bad-usual*all < minCovered*(bad-s.usual*all) }
-	if s.bad == "" || !areFew(s.usual) { // even if all usual bad calls had it
+	areFew := func(usual float64) bool { return c.Affected*bad-usual*all < minCovered*(bad-s.Usual*all) }
+	if s.Bad == "" || !areFew(s.Usual) { // even if all usual bad calls had it
 		return false, nil
 	}
-	comparison, err := s.comparison(s.calls+" && "+s.bad, c.Condition, s.earlier(), period{})
+	comparison, err := s.comparison(s.Calls+" && "+s.Bad, c.Condition, s.earlier())
 	if err != nil {
 		return false, err
 	}
@@ -207,7 +195,7 @@ func (s *causeSearch) wasAlwaysBad(ctx context.Context, c *candidate) (bool, err
 	if err != nil {
 		return false, err
 	}
-	return areFew(s.usual * earlier.spans[selected] / max(earlier.spans.both(), 1)), nil
+	return areFew(s.Usual * earlier.spans[selected] / max(earlier.spans.both(), 1)), nil
 }
 
 // readEarlier sets s.before.
@@ -216,10 +204,11 @@ func (s *causeSearch) readEarlier(ctx context.Context) error {
 		return nil
 	}
 	p := s.earlier()
-	c, err := s.comparison(s.calls, "true", p, period{p.from + (p.to-p.from)/2, p.to})
+	c, err := s.comparison(s.Calls, "true", p)
 	if err != nil {
 		return err
 	}
+	c.SelectionStart, c.SelectionEnd = p.Start+(p.End-p.Start)/2, p.End
 	d, err := s.countCalls(ctx, c, true)
 	if err == nil {
 		d.rank(c.Selection)
@@ -248,14 +237,14 @@ func (s *causeSearch) drifts(ctx context.Context, c *candidate) (bool, error) {
 // If all calls take longer, the slowest are those that were always slower, such as large requests. Each other value
 // is judged by itself: a small model may have slowed down with the large one, while embeddings have not.
 func (s *causeSearch) wasAlwaysSlower(ctx context.Context, c *candidate) (bool, error) {
-	if !strings.HasPrefix(s.bad, "duration") || strings.HasPrefix(c.Attribute, "resource.") {
+	if !strings.HasPrefix(s.Bad, "duration") || strings.HasPrefix(c.Attribute, "resource.") {
 		return false, nil
 	}
 	with, err := s.slowdowns(ctx, c.Condition, "")
 	if err != nil || with[""] == 0 {
 		return false, err
 	}
-	isAlike := func(slowdown float64) bool { return slowdown >= minFactor && slowdown >= math.Sqrt(with[""]) }
+	isAlike := func(slowdown float64) bool { return slowdown >= minSlowdown && slowdown >= math.Sqrt(with[""]) }
 	without, err := s.slowdowns(ctx, "!("+c.Condition+")", "")
 	of := s.now.compared[c.Attribute]
 	if err != nil || isAlike(without[""]) || c.literals == nil || of == nil || len(of.values) < 3 || len(of.values) > maxKinds {
@@ -264,7 +253,7 @@ func (s *causeSearch) wasAlwaysSlower(ctx context.Context, c *candidate) (bool, 
 	byValue, err := s.slowdowns(ctx, "!("+c.Condition+")", c.Attribute)
 	var alike float64
 	for value, slowdown := range byValue {
-		if n := of.count(value).both(); n >= minBaselineCalls/2 && isAlike(slowdown) {
+		if n := of.count(value).both(); n >= minCallsOfKind && isAlike(slowdown) {
 			alike += n
 		}
 	}
@@ -274,7 +263,7 @@ func (s *causeSearch) wasAlwaysSlower(ctx context.Context, c *candidate) (bool, 
 // slowdowns returns the factor by which the median of the calls that match a condition has risen. It has one for each
 // literal of the attribute by, or else one for "".
 func (s *causeSearch) slowdowns(ctx context.Context, condition, by string) (map[string]float64, error) {
-	text := spansOf(s.service, s.calls+" && "+condition) + " | quantile_over_time(duration, 0.5)"
+	text := "{ " + s.Calls + " && " + condition + " } | quantile_over_time(duration, 0.5)"
 	if by != "" {
 		text += " by (" + by + ")"
 	}
@@ -283,8 +272,8 @@ func (s *causeSearch) slowdowns(ctx context.Context, condition, by string) (map[
 		return nil, err
 	}
 	medians := [2]map[string]float64{{}, {}}
-	for i, p := range []period{s.earlier(), s.during} {
-		a, err := s.source.QueryMetrics(ctx, s.tenant, &traceql.MetricsRequest{Query: q, Start: p.from, End: p.to, Instant: true})
+	for i, p := range []storage.TimeRange{s.earlier(), s.During} {
+		a, err := s.Source.QueryMetrics(ctx, s.Tenant, &traceql.MetricsRequest{Query: q, Start: p.Start, End: p.End, Instant: true})
 		if err != nil {
 			return nil, err
 		}
@@ -314,7 +303,7 @@ func (s *causeSearch) frequentValues(ctx context.Context) (best Cause, ok bool, 
 	if len(names) == 0 {
 		return best, false, nil
 	}
-	affected, err := s.count(ctx, s.calls+" && "+s.bad)
+	affected, err := s.count(ctx, s.Calls+" && "+s.Bad)
 	if err != nil {
 		return best, false, err
 	}
@@ -327,7 +316,7 @@ func (s *causeSearch) frequentValues(ctx context.Context) (best Cause, ok bool, 
 		if c.Cause, err = s.recount(ctx, c.Cause); err != nil {
 			return best, false, err
 		}
-		if c.evidence = s.now.evidenceFor(c.Affected, c.Others) - float64(len(c.literals))*math.Log(s.now.stored.spans.both()); s.now.explains(&c, s.usual) {
+		if c.evidence = s.now.evidenceFor(c.Affected, c.Others) - float64(len(c.literals))*math.Log(s.now.stored.spans.both()); s.now.explains(&c, s.Usual) {
 			candidates = append(candidates, c)
 		}
 	}
@@ -340,9 +329,9 @@ func (s *causeSearch) changed(ctx context.Context) ([]Cause, *Differences, error
 	if err := s.readEarlier(ctx); err != nil {
 		return nil, nil, err
 	}
-	c, err := s.comparison(s.calls, s.selection(), s.during, period{})
+	c, err := s.comparison(s.Calls, s.selection(), s.During)
 	if err == nil && !s.now.hasBothSides() { // Compare had no reason to count the numbers
-		err = s.now.countNumbers(ctx, s.source, s.tenant, c)
+		err = s.now.countNumbers(ctx, s.Source, s.Tenant, c)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -357,7 +346,7 @@ func (s *causeSearch) changed(ctx context.Context) ([]Cause, *Differences, error
 
 // recount returns a cause with its fractions among all calls.
 func (s *causeSearch) recount(ctx context.Context, c Cause) (Cause, error) {
-	with, err := s.count(ctx, s.calls+" && "+c.Condition)
+	with, err := s.count(ctx, s.Calls+" && "+c.Condition)
 	if err == nil {
 		c.Affected, c.Others = s.now.fractions(with.spans)
 	}
@@ -366,66 +355,51 @@ func (s *causeSearch) recount(ctx context.Context, c Cause) (Cause, error) {
 
 // count counts the values of some of the calls, with the affected ones as the selection.
 func (s *causeSearch) count(ctx context.Context, calls string) (*Differences, error) {
-	c, err := s.comparison(calls, s.bad, s.during, period{})
+	c, err := s.comparison(calls, s.Bad, s.During)
 	if err != nil {
 		return nil, err
 	}
 	return s.countCalls(ctx, c, false)
 }
 
-func (f *finder) countCalls(ctx context.Context, c *Comparison, withNumbers bool) (*Differences, error) {
-	d, err := countValues(ctx, f.source, f.tenant, c)
+func (q *Query) countCalls(ctx context.Context, c *Comparison, withNumbers bool) (*Differences, error) {
+	d, err := countValues(ctx, q.Source, q.Tenant, c)
 	if err == nil && withNumbers {
-		err = d.countNumbers(ctx, f.source, f.tenant, c)
+		err = d.countNumbers(ctx, q.Source, q.Tenant, c)
 	}
 	if err == nil {
-		f.addCompleteness(&d.Completeness.Completeness)
+		q.OnRead(&d.Completeness.Completeness)
 	}
 	return d, err
 }
 
 // comparison compares the calls that match two conditions with those that match only the first.
-func (q *causeQuery) comparison(calls, selection string, all, selected period) (*Comparison, error) {
-	parsed, err := traceql.Parse(spansOf(q.service, calls) + " | { " + selection + " }")
+func (q *Query) comparison(calls, selection string, in storage.TimeRange) (*Comparison, error) {
+	parsed, err := traceql.Parse("{ " + calls + " } | { " + selection + " }")
 	if err != nil {
 		return nil, err
 	}
 	stages := parsed.Pipeline.Stages
-	c := &Comparison{Spans: &traceql.Pipeline{Stages: stages[:1]}, Start: all.from, End: all.to, SelectionStart: selected.from, SelectionEnd: selected.to, Weighted: q.weighted}
+	c := &Comparison{Spans: &traceql.Pipeline{Stages: stages[:1]}, Start: in.Start, End: in.End, Weighted: q.Weighted}
 	c.Selection, _ = stages[1].(*traceql.Filter)
 	return c, nil
 }
 
-// compareCalls runs and ranks a comparison.
-func (f *finder) compareCalls(ctx context.Context, of *causeQuery, calls, selection string, all, selected period) (*Differences, error) {
-	c, err := of.comparison(calls, selection, all, selected)
+// Compare compares the affected calls with the others.
+func (q *Query) Compare(ctx context.Context) (*Differences, error) {
+	c, err := q.comparison(q.Calls, q.selection(), q.During)
 	if err != nil {
 		return nil, err
 	}
-	d, err := Compare(ctx, f.source, f.tenant, c)
+	d, err := Compare(ctx, q.Source, q.Tenant, c)
 	if err == nil {
-		f.addCompleteness(&d.Completeness.Completeness)
+		q.OnRead(&d.Completeness.Completeness)
 	}
 	return d, err
 }
 
-// causeSentences describes the causes of a finding, with a space before each sentence. adjective describes the
-// affected calls, as "slow" does.
-func causeSentences(f *Finding, adjective string) string {
-	var b strings.Builder
-	for _, c := range f.Causes {
-		calls, others, sample := "the "+adjective+" calls", "the others", ""
-		if c.Operation != "" {
-			calls += " to " + operationWords(c.Operation)
-		}
-		if c.Changed {
-			others = "the calls before"
-		}
-		if c.Minutes > 0 {
-			sample = fmt.Sprintf(", in a sample of %d minutes", c.Minutes)
-		}
-		share := percent(c.Affected) // may begin with a word
-		fmt.Fprintf(&b, " %s of %s have %s, and %s of %s%s.", strings.ToUpper(share[:1])+share[1:], calls, c.Condition, percent(c.Others), others, sample)
-	}
-	return b.String()
+// With returns the query for the calls that have a cause.
+func (q Query) With(c Cause) *Query {
+	q.Calls += " && " + c.Condition
+	return &q
 }
