@@ -20,10 +20,13 @@ RERUN = $(GO) run ./cmd/internal/rerun
 # TIMES=1 measures the CPU time of each package, for make test-times.
 RECORD = $(RERUN) $(if $(TIMES),-cpu) -to
 
-.PHONY: help run up build docs proto image release test test-full test-build test-integration test-packages test-fuzzed test-fuzzers test-system test-clusters test-beside test-race-build test-race test-released test-seeds test-summary test-times lint fuzz soak chaos bench steady microbench ui test-ui screenshots
+.PHONY: help demo run up build docs proto image release test test-full test-build test-integration test-packages test-fuzzed test-fuzzers test-system test-clusters test-beside test-race-build test-race test-released test-seeds test-summary test-times lint fuzz soak chaos bench steady microbench ui test-ui screenshots
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 15
+
+demo: ## run Clew with a simulated shop, on a temporary folder (DEMO="--help")
+	@$(GO) run '-toolexec=$(TOOLS)' ./cmd/clew demo $(DEMO)
 
 run: $(if $(S3),build) ## run Clew as one process, with data in ./clew-data (S3=1 also starts an S3 server and uses it; RUN="--help")
 	@$(GO) run '-toolexec=$(TOOLS)' $(if $(S3),./cmd/internal/withs3,./cmd/clew) $(RUN)

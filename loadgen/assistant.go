@@ -105,7 +105,7 @@ func (g *Generator) maybeAssist(now uint64) {
 	data := ptrace.NewTraces()
 	resource := data.ResourceSpans().AppendEmpty()
 	put(resource.Resource().Attributes(), "service.name", AssistantService, "service.version", "1.4.0", "service.instance.id", "assistant-0",
-		"k8s.namespace.name", "shop-support", "deployment.environment.name", "production")
+		"k8s.namespace.name", "shop-support", "deployment.environment.name", g.top.services[0].environment)
 	scope := resource.ScopeSpans().AppendEmpty()
 	scope.Scope().SetName("shop.assistant")
 	w := turnWriter{assistant: a, spans: scope.Spans(), now: now - longestTurn}

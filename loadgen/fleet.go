@@ -14,14 +14,19 @@ const (
 	// Mesh is a service for signing documents. It has Envoy sidecars, queue workers, cron jobs, and operations
 	// that are rarely called.
 	Mesh Fleet = "mesh"
+	// SmallShop is the Shop for a few requests a second, as clew demo needs it.
+	SmallShop Fleet = "small-shop"
 )
 
-// Fleets lists all fleets.
+// Fleets lists the fleets of clew load.
 var Fleets = []Fleet{Shop, Mesh}
 
 func (f Fleet) topology() *topology {
-	if f == Mesh {
+	switch f {
+	case Mesh:
 		return newMesh()
+	case SmallShop:
+		return newSmallShop()
 	}
 	return newShop()
 }

@@ -8,6 +8,7 @@
 package loadgen
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -20,6 +21,8 @@ import (
 type Config struct {
 	// Fleet is the simulated system. The zero value means Shop.
 	Fleet Fleet
+	// Environment is the deployment.environment.name of the fleet's pods. Empty means production.
+	Environment string
 	// Seed determines the traffic.
 	Seed uint64
 	// Origin is the virtual time at which the first trace is sent. All but a few of the slowest spans end
@@ -88,7 +91,7 @@ func DefaultConfig() Config {
 // Validate reports the first invalid value.
 func (c *Config) Validate() error {
 	switch {
-	case c.Fleet != "" && !slices.Contains(Fleets, c.Fleet):
+	case c.Fleet != "" && c.Fleet != SmallShop && !slices.Contains(Fleets, c.Fleet):
 		return fmt.Errorf("no fleet %q: want %s or %s", c.Fleet, Shop, Mesh)
 	case c.Origin.Unix() < 600:
 		return errors.New("origin must lie after 1970")
@@ -205,6 +208,9 @@ func New(cfg Config) (*Generator, error) {
 	g := &Generator{cfg: cfg, top: cfg.Fleet.topology(), rnd: newRandom(cfg.Seed), users: newZipf(cfg.Users, 1), lateTrace: chanceOf(cfg.LateTraces)}
 	g.pause, g.end = chanceOf(cfg.PausedTraces), endOf(&cfg)
 	g.retried, g.lost = chanceOf(cfg.Retried), newRandom(cfg.Seed^retriedSeed)
+	for i := range g.top.services {
+		g.top.services[i].environment = cmp.Or(cfg.Environment, "production")
+	}
 	g.pods = newPods(g.top.services, cfg.Regions, &g.rnd)
 	if err := g.injectAll(); err != nil {
 		return nil, err

@@ -18,9 +18,11 @@ const (
 type service struct {
 	name, language, version, team string
 	system                        string // the name of the product, as in host names and stack traces
-	gateway                       bool   // it only forwards requests from outside
-	sidecar                       bool   // it is the Envoy proxy in the pods of another service
-	kindless                      bool   // its spans have no kind
+	environment                   string
+	noCanary                      bool // all of its pods have the same version
+	gateway                       bool // it only forwards requests from outside
+	sidecar                       bool // it is the Envoy proxy in the pods of another service
+	kindless                      bool // its spans have no kind
 	scopes                        []scope
 	upstream                      *failure // the failure that it reports when one of its calls has failed
 }
@@ -146,7 +148,7 @@ func newPods(services []service, regions bool, rnd *random) []pod {
 		replicaSet := appendHex(nil, rnd.uint64(), 9)
 		for node := range int32(podsPerService) {
 			version := services[si].version
-			if node == podsPerService-1 { // a canary
+			if node == podsPerService-1 && !services[si].noCanary {
 				version += "-rc.1"
 			}
 			pods = append(pods, newPod(services, int32(si), node, version, replicaSet, regions, rnd))
@@ -176,7 +178,7 @@ func (p *pod) encodeResource(svc *service, uid string, regions bool, rnd *random
 	}
 	host := fmt.Sprintf("node-%02d.%s", p.node, region)
 	attributes = append(attributes,
-		str("deployment.environment.name", "production"),
+		plain("deployment.environment.name", svc.environment),
 		str("host.name", host),
 		str("k8s.deployment.name", svc.name),
 		str("k8s.namespace.name", svc.system+"-"+svc.team),

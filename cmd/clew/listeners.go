@@ -32,6 +32,15 @@ type socket interface {
 	Close() error
 }
 
+// portNumbers returns the ports that are open. They differ from the configuration where that has 0.
+func (p *process) portNumbers() config.OpenPorts {
+	open := config.OpenPorts{}
+	for _, l := range p.listeners {
+		_, open[l.key], _ = net.SplitHostPort(l.socket.Addr().String()) // a socket's address has a port
+	}
+	return open
+}
+
 // listen opens a TCP port. If the port is in use, the error names the key to change.
 func listen(host string, port int, name, key string) (net.Listener, error) {
 	addr := net.JoinHostPort(host, strconv.Itoa(port))

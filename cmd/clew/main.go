@@ -19,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/buildinfo"
 	"github.com/clewtrace/clew/cmd/internal/commands/checkrollback"
 	"github.com/clewtrace/clew/cmd/internal/commands/configure"
+	"github.com/clewtrace/clew/cmd/internal/commands/demo"
 	"github.com/clewtrace/clew/cmd/internal/commands/hash"
 	"github.com/clewtrace/clew/cmd/internal/commands/help"
 	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
@@ -81,6 +82,7 @@ process, stores its data in ./clew-data and listens on localhost only.`,
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.Flags().AddFlagSet(run.Flags())
 	root.AddCommand(
+		demo.NewCommand(runForDemo),
 		run, configure.NewCommand(), hash.NewCommand(), leave.NewCommand(), rollout.NewCommand(),
 		traffic.NewLoadCommand(), traffic.NewVerifyCommand(), requests.NewArchiveCommand(), requests.NewDeleteCommand(),
 		requests.NewCheckCommand(), inspect.NewCommand(), checkrollback.NewCommand(), trial.NewCommand(),

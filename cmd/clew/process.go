@@ -54,7 +54,6 @@ import (
 type process struct {
 	c      *config.Config
 	roles  ring.Roles
-	out    io.Writer
 	logs   *slog.Logger // the parent of all component loggers
 	log    *slog.Logger // the logger of this package
 	level  *slog.LevelVar
@@ -114,7 +113,7 @@ func newProcess(c *config.Config, out io.Writer) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &process{c: c, roles: c.Roles(), out: out, level: level, memory: config.ProcessMemoryLimit(c), reg: registry.New(buildinfo.Read(version)), bucketIsOwn: make(chan struct{})}
+	p := &process{c: c, roles: c.Roles(), level: level, memory: config.ProcessMemoryLimit(c), reg: registry.New(buildinfo.Read(version)), bucketIsOwn: make(chan struct{})}
 	p.logs = slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: level, ReplaceAttr: hideURLsInLog}))
 	p.log = p.component("clew")
 	p.writes = upgrade.New(!c.Ring.Enabled, c.Storage.BlockFormat, p.component("upgrade"), p.reg)
@@ -125,7 +124,7 @@ func newProcess(c *config.Config, out io.Writer) (*process, error) {
 			p.background(func(ctx context.Context) error { return heap.Keep(ctx, int64(p.memory.Bytes)) })
 		}
 	}
-	p.memory.Use(c, p.log)
+	p.memory.Use()
 	p.warnOfDoubts()
 	return p, nil
 }
@@ -155,15 +154,16 @@ func (p *process) close() error {
 	return errors.Join(errs...)
 }
 
-// serve runs the components until one fails or ctx ends, and then stops them. If ready is not nil, it is
-// called when the ports are open.
-func (p *process) serve(ctx context.Context, ready func(*process)) error {
+// serve runs the components until one fails or ctx ends, and then stops them. It prints its ports and the
+// directions to out. If ready is not nil, it is called when the ports are open.
+func (p *process) serve(ctx context.Context, out io.Writer, ready func(*process)) error {
 	for _, d := range p.listeners {
-		fmt.Fprintf(p.out, "%-30s %s\n", d.name, d.socket.Addr())
+		fmt.Fprintf(out, "%-30s %s\n", d.name, d.socket.Addr())
 	}
 	if p.cluster != nil {
-		fmt.Fprintf(p.out, "%-30s %s\n", "Gossip of the ring", p.cluster.ring.Address())
+		fmt.Fprintf(out, "%-30s %s\n", "Gossip of the ring", p.cluster.ring.Address())
 	}
+	p.memory.Log(p.c, p.log)
 	if host := p.c.ListenHost; p.certs == nil && !config.Loopback(host) {
 		p.log.Warn("listening on a non-loopback address without authentication: anyone who can reach these ports can read and write", "listen_host", host)
 	}
@@ -185,6 +185,7 @@ func (p *process) serve(ctx context.Context, ready func(*process)) error {
 		})
 	}
 	p.log.Info("started", "version", version, "target", p.c.Target, "data_dir", p.c.DataDir)
+	fmt.Fprint(out, "\n"+p.c.Directions(p.portNumbers()).String())
 	if ready != nil {
 		ready(p)
 	}

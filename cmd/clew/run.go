@@ -18,8 +18,8 @@ func newRunCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "run", Short: "Run all components in this process, or some as part of a cluster (default command)", Args: cobra.NoArgs,
 		Long: `Run all of Clew's components in this process until it gets Ctrl-C or SIGTERM.
-Clew prints its open ports at startup. http://localhost:3200/status shows them
-while it runs.
+At startup, Clew prints its ports, the address to open and where to send spans.
+http://localhost:3200/status shows the ports while it runs.
 
 With --target, it runs some components of a cluster: distributor (receives spans),
 ingester (stores them and builds blocks), frontend (UI and query APIs), querier,
@@ -59,7 +59,16 @@ ring and share a bucket: see docs/cluster.md.
 //
 // ready, if not nil, is called when the ports are open.
 func run(ctx context.Context, c *config.Config, out io.Writer, ready func(*process)) error {
-	p, err := newProcess(c, out)
+	return runWith(ctx, c, out, out, ready)
+}
+
+// runForDemo is run without the list of ports and the directions, in whose place the demo prints its own.
+func runForDemo(ctx context.Context, c *config.Config, log io.Writer, ready func(config.OpenPorts)) error {
+	return runWith(ctx, c, log, io.Discard, func(p *process) { ready(p.portNumbers()) })
+}
+
+func runWith(ctx context.Context, c *config.Config, log, out io.Writer, ready func(*process)) error {
+	p, err := newProcess(c, log)
 	if err != nil {
 		return err
 	}
@@ -78,7 +87,7 @@ func run(ctx context.Context, c *config.Config, out io.Writer, ready func(*proce
 	}
 	_, span := p.tracing.Tracer("clew").Start(context.WithoutCancel(ctx), "start", oteltrace.WithTimestamp(began))
 	span.End()
-	return p.serve(ctx, ready)
+	return p.serve(ctx, out, ready)
 }
 
 // build creates the components of the target and registers their background tasks.

@@ -113,17 +113,20 @@ func ProcessMemoryLimit(c *Config) MemoryLimit {
 	return m
 }
 
-// Use applies the limit and logs it.
-func (m MemoryLimit) Use(c *Config, log *slog.Logger) {
+// Use applies the limit.
+func (m MemoryLimit) Use() {
 	memory.SetLimit(int64(m.Bytes))
 	if m.apply {
 		debug.SetMemoryLimit(int64(m.Bytes))
 	}
-	switch {
-	case m.err != nil:
-		// Many containers cannot read their cgroup, so this is not a warning.
-		log.Info("the memory limit of the cgroup is not known: memory_limit_bytes or GOMEMLIMIT can set one", "limit", m.Bytes, "from", m.From, "cgroup", m.err)
-	case m.Bytes > 0:
+}
+
+// Log logs the limit, and warns if the budgets of c exceed it.
+func (m MemoryLimit) Log(c *Config, log *slog.Logger) {
+	if m.err != nil { // usual outside containers, and "from" already says that the limit is the machine's
+		log.Debug("the memory limit of the cgroup is not known: memory_limit_bytes or GOMEMLIMIT can set one", "cgroup", m.err)
+	}
+	if m.Bytes > 0 {
 		log.Info("memory limit", "limit", m.Bytes, "from", m.From, "live", c.Ingester.MaxLiveBytes, "cache", c.Storage.CacheBytes, "queries", c.Querier.MaxTotalMemoryBytes)
 	}
 	if warning := m.check(c); warning != "" {

@@ -106,17 +106,21 @@ func TestMemoryLimitInForce(t *testing.T) {
 	was := debug.SetMemoryLimit(-1)
 	defer debug.SetMemoryLimit(was)
 	var out strings.Builder
-	log := slog.New(slog.NewTextHandler(&out, nil))
+	log := slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	c := Default()
-	MemoryLimit{Bytes: 1 << 30, From: "test", apply: true}.Use(&c, log)
+	use := func(m MemoryLimit) {
+		m.Use()
+		m.Log(&c, log)
+	}
+	use(MemoryLimit{Bytes: 1 << 30, From: "test", apply: true})
 	if got := debug.SetMemoryLimit(-1); got != 1<<30 {
 		t.Errorf("limit %d in force", got)
 	}
-	MemoryLimit{Bytes: 3 << 30, From: "GOMEMLIMIT"}.Use(&c, log)
+	use(MemoryLimit{Bytes: 3 << 30, From: "GOMEMLIMIT"})
 	if got := debug.SetMemoryLimit(-1); got != 1<<30 {
 		t.Errorf("limit %d in force; the runtime had its own", got)
 	}
-	MemoryLimit{err: errors.New("garbage")}.Use(&c, log)
+	use(MemoryLimit{err: errors.New("garbage")})
 	for _, want := range []string{`msg="memory limit" limit=1GiB from=test`, "level=WARN msg=\"ingester.max_live_bytes (1GiB), ", "limit=3GiB from=GOMEMLIMIT", "cgroup=garbage"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("%s is not in\n%s", want, out.String())

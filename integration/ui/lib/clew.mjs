@@ -40,6 +40,34 @@ export async function startClew(settings = {}) {
     });
     ended.then((code) => reject(new Error(`clew ended with ${code}:\n${log}`)));
   });
+  return running(binary, dir, child, ended, doors);
+}
+
+/** Starts `clew demo` on free ports, and returns what startClew does. Its counts hold still unless `traffic` is set.
+ * settings are the keys that its --set takes. */
+export async function startDemo(settings = {}, { traffic = false } = {}) {
+  const dir = mkdtempSync(join(tmpdir(), 'clew-ui-'));
+  const binary = buildClew();
+  const args = ['demo', '--free-ports', `--no-traffic=${!traffic}`];
+  for (const [key, value] of Object.entries({ 'self_tracing.enabled': false, 'ui.base_path': basePath, ...settings })) args.push('--set', `${key}=${value}`);
+  const child = spawn(binary, args, { cwd: dir, env: { ...process.env, TMPDIR: dir }, stdio: ['ignore', 'pipe', 'inherit'] });
+  let out = '';
+  const ended = new Promise((resolve) => child.on('exit', resolve));
+  const doors = await new Promise((resolve, reject) => {
+    child.stdout.on('data', (b) => {
+      out += b;
+      const ports = /^Tempo API +\S+:(\d+)\nOpen +\S+?:(\d+).*\nSend OTLP to +\S+:(\d+) .*:(\d+) \(gRPC\)$/m.exec(out);
+      if (!ports) return;
+      const [tempo, ui, http, grpc] = ports.slice(1).map((port) => `127.0.0.1:${port}`);
+      resolve({ tempo, ui, http, grpc });
+    });
+    ended.then((code) => reject(new Error(`clew demo ended with ${code}:\n${out}`)));
+  });
+  return running(binary, dir, child, ended, doors);
+}
+
+/** What a test can do with a process that has started. */
+function running(binary, dir, child, ended, doors) {
   return {
     ui: `http://${doors.ui}`,
     otlp: `http://${doors.http}`,

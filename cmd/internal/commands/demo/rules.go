@@ -1,0 +1,62 @@
+package demo
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/clewtrace/clew/cmd/internal/config"
+	"github.com/clewtrace/clew/internal/wait"
+)
+
+// rules are stored as the UI stores them, so that the user can edit them.
+var rules = []string{
+	`{"name": "catalog is slow", "environment": "production", "labels": {"severity": "warning"}, "alert": {
+	  "query": "{ resource.service.name = \"catalog\" && kind = server } | quantile_over_time(duration, .95)",
+	  "op": ">", "threshold": 0.1, "unit": "seconds", "window": "5m"}}`,
+	`{"name": "storefront works", "environment": "production", "objective": {"service": "storefront", "target": 0.95, "window": "1d"}}`,
+}
+
+// storeRules waits until Clew has read its WAL, and then stores the rules.
+func storeRules(ctx context.Context, at config.Directions) error {
+	for {
+		state, err := call(ctx, http.MethodGet, at.Ops+"/ready", "")
+		if err != nil {
+			return err
+		}
+		if strings.TrimSpace(state) == "ready" {
+			break
+		}
+		wait.Sleep(ctx, 20*time.Millisecond)
+	}
+	for _, rule := range rules {
+		_, err := call(ctx, http.MethodPost, at.UI+"/api/clew/rules", rule)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// direct uses no proxy, whatever the environment says.
+var direct = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+
+func call(ctx context.Context, method, url, body string) (string, error) {
+	req, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
+	if err != nil {
+		return "", err
+	}
+	resp, err := direct.Do(req)
+	if err != nil {
+		return "", err
+	}
+	defer resp.Body.Close()
+	answer, err := io.ReadAll(resp.Body)
+	if err == nil && resp.StatusCode >= http.StatusMultipleChoices {
+		err = fmt.Errorf("%s %s: %s: %s", method, url, resp.Status, answer)
+	}
+	return string(answer), err
+}

@@ -1,0 +1,129 @@
+package demo
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"go.opentelemetry.io/collector/pdata/ptrace"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/clewtrace/clew/cmd/internal/config"
+	"github.com/clewtrace/clew/internal/wait"
+	"github.com/clewtrace/clew/loadgen"
+	"github.com/clewtrace/clew/loadgen/drive"
+)
+
+const (
+	// sendEvery is the interval of the flowing traffic. Each request costs an fsync, so there are few.
+	sendEvery = 2 * time.Second
+	// requestBytes is the size at which a request is full.
+	requestBytes = 1 << 20
+)
+
+// sendHistory sends the traffic until the story's now, and has Clew write it to blocks.
+func (s story) sendHistory(ctx context.Context, at config.Directions) error {
+	err := s.send(ctx, at, func(c *loadgen.Config) { c.Spans = int64(c.SpansPerSecond * history.Seconds()) })
+	if err != nil {
+		return err
+	}
+	_, err = call(ctx, http.MethodPost, at.Ops+"/flush", "")
+	return err
+}
+
+// flow sends the traffic from the story's now on, until ctx ends.
+func (s story) flow(ctx context.Context, at config.Directions) error {
+	return s.send(ctx, at, func(c *loadgen.Config) { c.Origin, c.Sequel, c.BatchTimeout = s.now, 1, sendEvery })
+}
+
+// send sends the traffic of all environments, after adjust has chosen its period.
+func (s story) send(ctx context.Context, at config.Directions, adjust func(*loadgen.Config)) error {
+	group, ctx := errgroup.WithContext(ctx)
+	for _, c := range s.environments() {
+		adjust(&c)
+		group.Go(func() error { return sendEnvironment(ctx, c, at.OTLPGRPC) })
+	}
+	return group.Wait()
+}
+
+func sendEnvironment(ctx context.Context, c loadgen.Config, endpoint string) (err error) {
+	gen, err := loadgen.New(c)
+	if err != nil {
+		return err
+	}
+	target := drive.Target{Endpoint: endpoint, Protocol: drive.GRPC, Compression: "none", Timeout: time.Minute, RetryFor: time.Minute}
+	senders, err := drive.Open(ctx, &target, drive.NewMeter(), 1, true)
+	if err != nil {
+		return err
+	}
+	sender, err := drive.WithLogs(withoutLoggedException{senders[0]}, target, drive.NewMeter())
+	if err != nil {
+		return errors.Join(err, senders[0].Close())
+	}
+	defer func() { err = errors.Join(err, sender.Close()) }()
+	return pace(ctx, gen, sender)
+}
+
+// pace sends no request before its time, and joins those that are due. It goes by the wall clock, so it catches
+// up when the machine has slept, though by no more than twice the length of the history.
+func pace(ctx context.Context, gen *loadgen.Generator, sender drive.Sender) error {
+	var joined, next loadgen.Request
+	for more := true; more && ctx.Err() == nil; {
+		next, more = gen.Next(next.Body)
+		due := time.Unix(0, next.Clock)
+		if joined.Spans > 0 && (!more || len(joined.Body) >= requestBytes || time.Until(due) > 0) {
+			err := sender.Send(ctx, joined)
+			if err != nil {
+				return fmt.Errorf("send the shop's spans: %w", err)
+			}
+			joined = loadgen.Request{Body: joined.Body[:0]}
+		}
+		for time.Until(due) > 0 && ctx.Err() == nil {
+			wait.Sleep(ctx, sendEvery)
+		}
+		if time.Since(due) < 2*history {
+			joined.Body = append(joined.Body, next.Body...) // protobuf messages merge like this
+			joined.Spans += next.Spans
+		}
+	}
+	return ctx.Err()
+}
+
+// withoutLoggedException removes loggedException from spans, after their log records have been made from it.
+type withoutLoggedException struct{ drive.Sender }
+
+func (s withoutLoggedException) Send(ctx context.Context, r loadgen.Request) error {
+	if !bytes.Contains(r.Body, []byte(loggedException)) {
+		return s.Sender.Send(ctx, r)
+	}
+	traces, err := new(ptrace.ProtoUnmarshaler).UnmarshalTraces(r.Body)
+	if err != nil {
+		return err
+	}
+	for _, resource := range traces.ResourceSpans().All() {
+		for _, scope := range resource.ScopeSpans().All() {
+			for _, span := range scope.Spans().All() {
+				removeLoggedException(span)
+			}
+		}
+	}
+	r.Body, err = new(ptrace.ProtoMarshaler).MarshalTraces(traces)
+	if err != nil {
+		return err
+	}
+	return s.Sender.Send(ctx, r)
+}
+
+func removeLoggedException(span ptrace.Span) {
+	span.Events().RemoveIf(func(event ptrace.SpanEvent) bool {
+		kind, ok := event.Attributes().Get("exception.type")
+		if !ok || kind.Str() != loggedException {
+			return false
+		}
+		span.Status().SetMessage("")
+		return true
+	})
+}
