@@ -32,8 +32,8 @@ func (d *demo) config() (*config.Config, error) {
 	// These bound a demo that is left running.
 	c.MemoryLimitBytes = 1 << 30
 	c.Compactor.Retention, c.Compactor.RetentionBytes = 24*time.Hour, 512<<20
-	c.Compactor.BlockBytes = 32 << 20
 	c.Ingester.Log.SegmentBytes = 8 << 20
+	c.Compactor.BlockBytes = 1 << 20 // minutes of the shop, as a block has in a real system
 
 	for _, assignment := range d.sets {
 		key, err := conf.Set(&c, assignment)

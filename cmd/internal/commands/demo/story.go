@@ -26,19 +26,19 @@ const (
 // story is what has happened to the shop by the time now.
 type story struct{ now time.Time }
 
-// environments returns the traffic of each environment from the start of the history.
+// environments returns the traffic of each environment, except for its period.
 func (s story) environments() []loadgen.Config {
 	ago := func(d time.Duration) time.Time { return s.now.Add(-d) }
 	production := loadgen.Config{
-		Fleet: loadgen.SmallShop, Origin: ago(history), Users: 200, SpansPerRequest: 1000,
+		Fleet: loadgen.SmallShop, Users: 200, SpansPerRequest: 1000,
 		Environment: "production", Seed: 1, SpansPerSecond: 36, Assistant: true,
 	}
 	staging := production
 	staging.Environment, staging.Seed, staging.SpansPerSecond, staging.Assistant = "staging", 2, 4, false
 	production.Faults = []loadgen.Fault{
 		{
-			Kind: loadgen.Errors, Service: "inventory", Dependency: "pg-inventory", Share: 0.9, From: ago(outageFrom), Until: ago(outageUntil),
-			Exception: "org.postgresql.util.PSQLException", Message: "FATAL: sorry, too many clients already",
+			Kind: loadgen.Errors, Service: "reviews", Dependency: "pg-reviews", Share: 0.9, From: ago(outageFrom), Until: ago(outageUntil),
+			Exception: "psycopg2.OperationalError", Message: "FATAL: sorry, too many clients already",
 		},
 		{Kind: loadgen.Deploy, Service: "pricing", Version: "2.21.0", Pods: 10, From: ago(goodRelease)},
 		{

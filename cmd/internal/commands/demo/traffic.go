@@ -18,25 +18,36 @@ import (
 )
 
 const (
+	// slice is the time that a block of the history covers.
+	slice = 10 * time.Minute
 	// sendEvery is the interval of the flowing traffic. Each request costs an fsync, so there are few.
 	sendEvery = 2 * time.Second
 	// requestBytes is the size at which a request is full.
 	requestBytes = 1 << 20
 )
 
-// sendHistory sends the traffic until the story's now, and has Clew write it to blocks.
+// sendHistory sends the traffic until the story's now. It has Clew write a block for each slice of time, as if the
+// spans had arrived then, so that a query reads only the blocks of its range.
 func (s story) sendHistory(ctx context.Context, at config.Directions) error {
-	err := s.send(ctx, at, func(c *loadgen.Config) { c.Spans = int64(c.SpansPerSecond * history.Seconds()) })
-	if err != nil {
-		return err
+	for before := history; before > 0; before -= slice {
+		err := s.send(ctx, at, func(c *loadgen.Config) {
+			c.Origin, c.Sequel = s.now.Add(-before), uint64(before)
+			c.Spans = int64(c.SpansPerSecond * slice.Seconds())
+		})
+		if err != nil {
+			return err
+		}
+		_, err = call(ctx, http.MethodPost, at.Ops+"/flush", "")
+		if err != nil {
+			return err
+		}
 	}
-	_, err = call(ctx, http.MethodPost, at.Ops+"/flush", "")
-	return err
+	return nil
 }
 
 // flow sends the traffic from the story's now on, until ctx ends.
 func (s story) flow(ctx context.Context, at config.Directions) error {
-	return s.send(ctx, at, func(c *loadgen.Config) { c.Origin, c.Sequel, c.BatchTimeout = s.now, 1, sendEvery })
+	return s.send(ctx, at, func(c *loadgen.Config) { c.Origin, c.BatchTimeout = s.now, sendEvery })
 }
 
 // send sends the traffic of all environments, after adjust has chosen its period.
