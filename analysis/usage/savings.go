@@ -14,14 +14,16 @@ import (
 
 	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/retention"
+	"github.com/clewtrace/clew/storage/rollups/naming"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 const (
-	// minSaving is the share of the bytes, or of the spans for health checks, from which a saving is named.
-	minSaving = 0.01
+	// A saving is named from minShare and minBytes on, and from largeShare on whatever its size. The share is
+	// that of the bytes, or of the spans for health checks.
+	minShare, largeShare, minBytes = 0.01, 0.2, 1e9
 	// maxDropped and maxConditions limit the suggested attributes, and the conditions for health checks.
 	maxDropped, maxConditions = 5, 12
 
@@ -42,6 +44,8 @@ type Saving struct {
 	MonthlyCost float64 `json:"monthlyCost,omitempty"`
 	// Effect says what the configuration does, and what is lost.
 	Effect string `json:"effect"`
+	// NeededFor says what Clew's pages lose without the attribute. It is absent if they do not read it.
+	NeededFor string `json:"neededFor,omitempty"`
 	// Config is YAML for File. It repeats the current entries of the list that it replaces.
 	File   string `json:"file"`
 	Config string `json:"config"`
@@ -63,6 +67,10 @@ func (s *Service) savings(t tenant.ID, all *sums, blocks []blockUsage, a axis, r
 	return out
 }
 
+func isWorthwhile(share, bytes float64) bool {
+	return share >= largeShare || share >= minShare && bytes >= minBytes
+}
+
 func percent(part, all float64) string { return fmt.Sprintf("%.0f %%", 100*ratio(part, all)) }
 
 // dropScopes maps the prefixes of attributes to the scopes of limits.Rules.
@@ -75,7 +83,7 @@ func (s *Service) dropAttributes(t tenant.ID, all *sums) []Saving {
 	out, own, rows, services := []Saving{}, s.o.Limits.Of(t), all.rows[ByAttribute], all.mainServices()
 	for _, k := range largestFirst(rows) {
 		bytes, name := rows[k].stored, k.name.name
-		if len(out) == maxDropped || bytes < minSaving*all.total.stored {
+		if len(out) == maxDropped || !isWorthwhile(ratio(bytes, all.total.stored), bytes) {
 			break
 		}
 		scope, key, _ := strings.Cut(name, ".")
@@ -91,12 +99,26 @@ func (s *Service) dropAttributes(t tenant.ID, all *sums) []Saving {
 		} else if ok && all.services[main].stored >= bytes/2 {
 			text += fmt.Sprintf(", and %s sends %s of it", main.service.name, percent(all.services[main].stored, bytes))
 		}
-		saving := Saving{Kind: "attribute", Text: text, StoredBytes: int64(math.Round(bytes)),
+		saving := Saving{Kind: "attribute", Text: text, StoredBytes: int64(math.Round(bytes)), NeededFor: neededFor(key),
 			Effect: "New spans of all services are stored without this attribute, so no query or page can use it. Stored spans keep it until their retention ends."}
+		if saving.NeededFor != "" {
+			saving.Effect = "Clew needs it for " + saving.NeededFor + ". " + saving.Effect
+		}
 		saving.File, saving.Config = s.dropConfig(t, append(slices.Clone(own.Ingest.DropAttributes), name))
 		out = append(out, saving)
 	}
 	return out
+}
+
+// neededFor returns what Clew shows with an attribute, or "".
+func neededFor(key string) string {
+	purpose := semconv.NeededFor(key)
+	for _, a := range naming.Attributes {
+		if purpose == "" && slices.Contains(a.Keys, key) {
+			return semconv.ForPeers
+		}
+	}
+	return purpose
 }
 
 // dropConfig returns the YAML that sets a tenant's drop_attributes, and where it belongs.
@@ -138,7 +160,7 @@ func (s *Service) expireHealthChecks(t tenant.ID, all *sums, rules []retention.R
 			sum.add(*all.healthChecks[k])
 		}
 	}
-	if len(conditions) == 0 || sum.spans < minSaving*all.total.spans {
+	if len(conditions) == 0 || !isWorthwhile(ratio(sum.spans, all.total.spans), sum.stored) {
 		return nil
 	}
 	condition := strings.Join(conditions, " || ")
@@ -168,11 +190,12 @@ func (s *Service) thin(t tenant.ID, all *sums, blocks []blockUsage, a axis) []Sa
 			}
 		}
 	}
-	if saved := old * (1 - thinShare); saved == 0 || saved < minSaving*all.total.stored {
+	saved := old * (1 - thinShare)
+	if !isWorthwhile(ratio(saved, all.total.stored), saved) {
 		return nil
 	}
 	return []Saving{{Kind: "thinning", Text: fmt.Sprintf("Traces without errors that are older than 3 days are %s of all bytes", percent(old, all.total.stored)),
-		StoredBytes: int64(math.Round(old * (1 - thinShare))),
+		StoredBytes: int64(math.Round(saved)),
 		Effect:      "After 3 days, only traces with errors and 10 % of the others are kept. Rates, errors, latencies and the service graph stay exact. The rules take effect a day after they are added.",
 		File:        rulesFile, Config: s.rulesConfig(t, []retention.RuleUsage{
 			{Name: "errors", Query: "{ status = error }", Retention: kept, Share: 1},

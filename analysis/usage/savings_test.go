@@ -81,6 +81,38 @@ func TestSuggestedAttributeIsDropped(t *testing.T) {
 	}
 }
 
+func TestAdviceSaysWhatPagesLose(t *testing.T) {
+	for key, want := range map[string]string{"db.query.text": "statements", "network.peer.address": "the Map", "http.request.body": ""} {
+		f := newFixture(t)
+		f.AddBlock(noon.Add(time.Hour), at.OTLP(without(shop(0, 300, noon), func(s *at.Span) bool {
+			body, ok := s.Attributes["http.request.body"]
+			if ok {
+				delete(s.Attributes, "http.request.body")
+				s.Attributes[key] = body
+			}
+			return false
+		})...))
+		s := savingOf(t, f.report(Request{}), "attribute")
+		if !strings.Contains(s.Text, key) || (s.NeededFor == "") != (want == "") || !strings.Contains(s.NeededFor, want) || !strings.Contains(s.Effect, want) {
+			t.Errorf("%s: got %+v, want it to name %q", key, s, want)
+		}
+	}
+}
+
+func TestAdviceSavesSomething(t *testing.T) {
+	for _, c := range []struct {
+		stored, share float64
+		want          int
+	}{{17e6, 0.07, 0}, {17e6, 0.4, 1}, {1e12, 0.02, 1}, {1e12, 0.005, 0}} {
+		rows := map[rowKey]*amount{{name: nameLabel("span.request.id")}: {stored: c.share * c.stored}}
+		all := &sums{total: amount{stored: c.stored}, rows: map[Dimension]map[rowKey]*amount{ByAttribute: rows}}
+		got := newFixture(t).s.dropAttributes(at.Tenant, all)
+		if len(got) != c.want {
+			t.Errorf("%+v: got %+v", c, got)
+		}
+	}
+}
+
 func TestSuggestedRuleMatchesOnlyHealthChecks(t *testing.T) {
 	var spans []at.Span
 	add := func(name, key, value string) {

@@ -29,6 +29,7 @@ export interface Saving {
   share: number;
   monthlyCost?: number;
   effect: string;
+  neededFor?: string;
   /** Where the lines of config belong. */
   file: string;
   config: string;

@@ -2,13 +2,13 @@ import { useState } from 'preact/hooks';
 import type { Points, SizeRow, UsageDimension, UsageReport } from '../../api/usage';
 import { useShortcuts } from '../../app/keyboard';
 import { currentLocation, href, setQuery, useLocation } from '../../app/router';
+import { serviceColor } from '../../app/service-colors';
 import { Segmented } from '../../components/segmented';
 import { TimeChart, type ChartLine } from '../../components/time-chart';
 import { formatSize } from '../../model/bytes';
 import { formatPercent } from '../../model/figures';
 import { formatShare, groupDigits } from '../../model/format';
-import { formatCost } from '../../model/llm';
-import { periodWords } from './period';
+import { formatMonthly, periodWords } from './period';
 
 export const filters = ['service', 'namespace'] as const;
 
@@ -24,7 +24,7 @@ export function usageHref(changes: Record<string, string | null>): string {
 /** How many rows the table has until the user asks for more. */
 const firstRows = 15;
 
-const colorOf = (row: number): string => `var(--service-${[1, 12, 14, 4, 9, 0][row]})`;
+const colorOf = (r: SizeRow, at: number, by: UsageDimension): string => (by === 'service' ? serviceColor(r.name) : `var(--service-${[1, 12, 14, 4, 9, 0][at]})`);
 
 const nameOf = (r: SizeRow, by: UsageDimension): string => (by === 'operation' && r.service ? `${r.service}: ${r.name}` : r.name || `no ${by}`);
 
@@ -38,7 +38,7 @@ export function Breakdown({ of }: { of: UsageReport }) {
   const [all, setAll] = useState(false);
   const shown = all || rows.length <= firstRows + 1 ? rows : rows.slice(0, firstRows);
   const chart = (title: string, what: keyof Points) => {
-    const lines = rows.flatMap((r, i): ChartLine[] => (r.points ? [{ name: nameOf(r, by), values: r.points[what], color: colorOf(i) }] : []));
+    const lines = rows.flatMap((r, i): ChartLine[] => (r.points ? [{ name: nameOf(r, by), values: r.points[what], color: colorOf(r, i, by) }] : []));
     return (
       <div>
         <h3>{title} <span class="quiet">per {periodWords(of.step).replace(/^1 /, '')}</span></h3>
@@ -87,9 +87,9 @@ function Line({ row: r, at, by, of }: { row: SizeRow; at: number; by: UsageDimen
           {r.service && <a href={usageHref({ service: r.service })}><bdi>{r.service}</bdi></a>} {r.serviceShare !== undefined && <span class="quiet">{formatShare(r.serviceShare)}</span>}
         </td>
       )}
-      <td class="usage-share"><div><span>{formatPercent(share)}</span><i style={{ width: `${share * 70}%`, background: r.points ? colorOf(at) : undefined }} /></div></td>
+      <td class="usage-share"><div><span>{formatPercent(share)}</span><i style={{ width: `${share * 70}%`, background: r.points || (by === 'service' && !r.summary) ? colorOf(r, at, by) : undefined }} /></div></td>
       <td class="number">{formatSize(r.storedBytes)}</td>
-      {of.price && <td class="number">{formatCost(r.monthlyCost ?? 0, of.price.currency)}</td>}
+      {of.price && <td class="number">{formatMonthly(r.monthlyCost ?? 0, of.price.currency)}</td>}
       <td class="number">{formatSize(r.receivedBytes)}</td>
       <td class="number">{groupDigits(r.spans)}</td>
       <td class="number quiet">{r.spans === 0 ? '–' : each < 10 ? `${each.toFixed(1)} B` : formatSize(each)}</td>

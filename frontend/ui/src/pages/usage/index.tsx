@@ -8,12 +8,12 @@ import { Segmented } from '../../components/segmented';
 import { useTitle } from '../../components/use-title';
 import { formatSize } from '../../model/bytes';
 import { groupDigits, plural } from '../../model/format';
-import { formatCost } from '../../model/llm';
 import { rangeNames, rangeParams, rangeWords } from '../../model/time-range';
 import '../../styles/usage.css';
 import { Breakdown, filters, usageHref } from './breakdown';
 import { Deletions, Retention } from './lifecycle';
 import { Savings } from './savings';
+import { formatMonthly } from './period';
 
 const lookbacks = [{ value: '', label: 'All stored' }, { value: '7d', label: '7 days' }, { value: '24h', label: '24 hours' }, { value: '1h', label: '1 hour' }];
 
@@ -60,7 +60,7 @@ function Totals({ of: { total, blocks, sample, price, archive, logRecords } }: {
     <>
       <dl class="facts">
         <div><dt>Stored</dt><dd><strong>{formatSize(total.storedBytes)}</strong>{total.storedBytes !== blocks.bytes && ` of ${formatSize(blocks.bytes)}`}</dd></div>
-        {price && <div><dt>Cost per month</dt><dd><strong>{formatCost(total.monthlyCost ?? 0, price.currency)}</strong> <span class="quiet">at {price.perGBMonth} {price.currency} per GB</span></dd></div>}
+        {price && <div><dt>Cost per month</dt><dd><strong>{formatMonthly(total.monthlyCost ?? 0, price.currency)}</strong> <span class="quiet">at {price.perGBMonth} {price.currency} per GB</span></dd></div>}
         <div><dt>Received</dt><dd>{formatSize(total.receivedBytes)}</dd></div>
         <div><dt>Spans</dt><dd>{groupDigits(total.spans)}</dd></div>
         {total.spans > 0 && <div><dt>Stored per span</dt><dd>{formatSize(total.storedBytes / total.spans)}</dd></div>}
@@ -68,7 +68,7 @@ function Totals({ of: { total, blocks, sample, price, archive, logRecords } }: {
           <div>
             <dt>Log records</dt>
             <dd title="All stored log records, whatever the time range and the filters. The other numbers do not include them.">
-              {groupDigits(logRecords.records)}, {formatSize(logRecords.storedBytes)}{price && `, ${formatCost(logRecords.monthlyCost ?? 0, price.currency)} per month`}
+              {groupDigits(logRecords.records)}, {formatSize(logRecords.storedBytes)}{price && `, ${formatMonthly(logRecords.monthlyCost ?? 0, price.currency)} per month`}
             </dd>
           </div>
         )}

@@ -2,8 +2,7 @@ import type { OpenDeletion, RetentionRow, UsageReport } from '../../api/usage';
 import { formatSize } from '../../model/bytes';
 import { clockTime, formatPercent } from '../../model/figures';
 import { formatShare, groupDigits, plural } from '../../model/format';
-import { formatCost } from '../../model/llm';
-import { periodWords } from './period';
+import { formatMonthly, periodWords } from './period';
 
 const retentionWords = ({ retention }: RetentionRow): string => (retention === undefined ? '–' : retention === 0 ? 'forever' : periodWords(retention));
 
@@ -32,7 +31,7 @@ export function Retention({ of: { retention, price } }: { of: UsageReport }) {
                 <td class="number">{r.kind === 'rollups' ? '–' : groupDigits(r.traces)}</td>
                 <td class="number">{groupDigits(r.spans)}{r.kind === 'rollups' && ' removed'}</td>
                 <td class="number">{formatSize(r.storedBytes)}</td>
-                {price && <td class="number">{formatCost(r.monthlyCost ?? 0, price.currency)}</td>}
+                {price && <td class="number">{formatMonthly(r.monthlyCost ?? 0, price.currency)}</td>}
               </tr>
             ))}
           </tbody>

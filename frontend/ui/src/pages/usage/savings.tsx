@@ -1,7 +1,7 @@
 import type { UsageReport } from '../../api/usage';
 import { CopyButton } from '../../components/copy-button';
 import { formatSize } from '../../model/bytes';
-import { formatCost } from '../../model/llm';
+import { formatMonthly } from './period';
 
 /** Shows the parts of a text that are in backticks as code. */
 const WithCode = ({ text }: { text: string }) => <>{text.split('`').map((part, i) => (i % 2 ? <code key={i}>{part}</code> : part))}</>;
@@ -13,9 +13,10 @@ export function Savings({ of: { savings, price } }: { of: UsageReport }) {
     <section class="panel" aria-label="What could be saved">
       <div class="panel-head"><h2>What could be saved</h2></div>
       {savings.map((s, i) => (
-        <details key={s.text} class="usage-saving" open={i === 0}>
+        <details key={s.text} class="usage-saving" open={i === 0 && !s.neededFor}>
           <summary>
-            <WithCode text={s.text} /> <span class="quiet">{formatSize(s.storedBytes)}{price && `, ${formatCost(s.monthlyCost ?? 0, price.currency)} per month`}</span>
+            <WithCode text={s.text} /> <span class="quiet">{formatSize(s.storedBytes)}{price && `, ${formatMonthly(s.monthlyCost ?? 0, price.currency)} per month`}</span>
+            {s.neededFor && <span class="bad"> Clew’s pages need it</span>}
           </summary>
           <p>{s.effect} Put this into <WithCode text={s.file} />:</p>
           <div class="lines-to-copy"><pre>{s.config}</pre><CopyButton text={s.config} what="the configuration" /></div>
