@@ -55,6 +55,10 @@ type Node struct {
 	ServiceNamespace *string `json:"serviceNamespace,omitempty"`
 	Operation        string  `json:"operation"`
 	Kind             string  `json:"kind,omitempty"`
+	// Peers are the hosts that were called, if the operation is only a word such as POST. They are the first few
+	// in alphabetical order, and MorePeers is set if there are others.
+	Peers     []string `json:"peers,omitempty"`
+	MorePeers bool     `json:"morePeers,omitempty"`
 	// IsStage marks spans that only prepare a call, or are a part of one.
 	IsStage bool `json:"isStage,omitempty"`
 	// Other marks the entry for the call paths that exceed the limit. All of its time is own time.

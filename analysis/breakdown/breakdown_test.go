@@ -197,3 +197,22 @@ func TestStagesAreNoCalls(t *testing.T) {
 		}
 	}
 }
+
+func TestCallsWithABareNameHaveTheirPeers(t *testing.T) {
+	l := newLab(t)
+	for i, host := range []string{"e", "b", "d", "b", "a", "c"} {
+		l.trace(time.Duration(i)*time.Second, at("root", "", 0, 40),
+			at("POST", "root", 0, 10, client, attr("server.address", host)),
+			at("HTTP GET", "root", 10, 20, client, attr("net.peer.name", "localhost"), attr("net.peer.port", 9001)),
+			at("SELECT items", "root", 20, 30, client, attr("server.address", "db")))
+	}
+	l.Push("a", false)
+	a := l.compute(l.request(`{ name = "root" }`))
+	for path, want := range map[string]string{"POST": "[a b c] true", "HTTP GET": "[localhost:9001] false", "SELECT items": "[] false"} {
+		n := byPath(a)["root > "+path]
+		got := fmt.Sprint(n.Peers, n.MorePeers)
+		if got != want {
+			t.Errorf("%s: got %s, want %s", path, got, want)
+		}
+	}
+}

@@ -47,6 +47,7 @@ func (t *tree) report(maxPaths int, samples []*sample) *Answer {
 			n := t.nodes[i]
 			ids[i] = len(out.Nodes)
 			shown := Node{ID: ids[i], Parent: ids[parent], Service: n.service, Operation: n.name(), Other: n.isOther, IsStage: n.isStage,
+				Peers: n.peers[:min(len(n.peers), maxPeers)], MorePeers: len(n.peers) > maxPeers,
 				Selection: t.figures(n, selection, critical[i]), Baseline: t.figures(n, baseline, critical[i])}
 			if ambiguous[n.service] {
 				shown.ServiceNamespace = &n.namespace
@@ -165,7 +166,13 @@ func (t *tree) occurrence(p *pattern, side int) *Occurrence {
 
 // describe names a pattern in one sentence.
 func (t *tree) describe(p *pattern) string {
-	name := func(i int32) string { return "“" + t.nodes[i].name() + "”" }
+	name := func(i int32) string {
+		n := t.nodes[i]
+		if len(n.peers) == 1 {
+			return "“" + n.name() + " → " + n.peers[0] + "”"
+		}
+		return "“" + n.name() + "”"
+	}
 	caller := func(i int32) string { return name(i) + " of " + t.nodes[i].service }
 	switch n := t.nodes[p.node]; {
 	case p.kind == Loop:

@@ -3,19 +3,23 @@ package breakdown
 import (
 	"bytes"
 	"cmp"
+	"net"
 	"slices"
+	"strconv"
+	"strings"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage/rollups/naming"
 	"github.com/clewtrace/clew/storage/semconv"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
 // allSpans selects the fields that a breakdown reads.
 var allSpans = "{ } | select(nestedSetLeft, nestedSetParent, resource.service.name, resource.service.namespace, span:operation, kind, status, " +
-	semconv.Fields(semconv.DBQuery, semconv.HTTPStatus, semconv.ResendCount) + ")"
+	semconv.Fields(semconv.DBQuery, semconv.HTTPStatus, semconv.ResendCount, semconv.Callee, semconv.CalledPort) + ")"
 
 // label is what distinguishes the call paths below one node.
 type label struct {
@@ -31,6 +35,7 @@ type span struct {
 	start     uint64
 	duration  int64
 	statement string
+	peer      string
 	failed    bool
 	resent    bool // an HTTP client has marked it as a repeated attempt
 	// left and parentLeft are nested set numbers, which identify the span and its parent.
@@ -102,8 +107,20 @@ func (s *span) read(m *traceql.SpanMatch) {
 		label: label{service: cmp.Or(of.Service, trace.UnknownService), namespace: of.Namespace, operation: of.Operation, kind: of.Kind},
 		id:    m.ID, start: m.Start, duration: trace.Duration(m.Start, m.End),
 		statement: of.Text(semconv.DBQuery), failed: of.Failed(), resent: of.Number(semconv.ResendCount) > 0,
-		left: int(of.Left), parentLeft: int(of.ParentLeft), children: s.children[:0],
+		left: int(of.Left), parentLeft: int(of.ParentLeft), children: s.children[:0], peer: peerOf(&of),
 	}
+}
+
+// peerOf returns whom a client span calls, if its operation does not tell.
+func peerOf(s *spans.Span) string {
+	if s.Kind != ptrace.SpanKindClient || strings.ContainsAny(strings.TrimPrefix(s.Operation, "HTTP "), " /.") {
+		return ""
+	}
+	host, port := s.Text(semconv.Callee), s.Number(semconv.CalledPort)
+	if port > 0 && naming.IsLocal(host) {
+		return net.JoinHostPort(host, strconv.Itoa(int(port)))
+	}
+	return host
 }
 
 // maxTime limits times within a request to 36 years, so that absurd timestamps cannot overflow.

@@ -2,6 +2,7 @@ package breakdown
 
 import (
 	"math"
+	"slices"
 	"strings"
 	"unsafe"
 
@@ -20,6 +21,8 @@ const (
 	maxDepth = 100
 	// maxText limits names and statements, in bytes.
 	maxText = 300
+	// maxPeers limits the peers that a call path names.
+	maxPeers = 3
 )
 
 // top is the node above the roots of all requests.
@@ -49,6 +52,7 @@ type node struct {
 	other   int32
 	isOther bool
 	sums    [sides]sums
+	peers   []string // sorted; one more than maxPeers shows that there are others
 }
 
 type path struct {
@@ -145,6 +149,7 @@ func (t *tree) add(side int, id trace.ID, spans *spanTree, roots []int32, weight
 			sum.addCall(id, s, s.end-s.begin, weight)
 		default:
 			sum.addCall(id, s, spans.ownTime(s), weight)
+			t.addPeer(n, shorten(s.peer))
 		}
 	}
 	for k := len(t.order) - 1; k >= 0; k-- {
@@ -164,6 +169,17 @@ func (t *tree) add(side int, id trace.ID, spans *spanTree, roots []int32, weight
 		all.skewed++
 	}
 	t.patterns.find(t, &inspected{side, all.requests, id, spans, duration, weight})
+}
+
+func (t *tree) addPeer(n *node, peer string) {
+	at, known := slices.BinarySearch(n.peers, peer)
+	if peer == "" || known || at > maxPeers {
+		return
+	}
+	if len(n.peers) <= maxPeers {
+		t.bytes += maxText
+	}
+	n.peers = slices.Insert(n.peers[:min(len(n.peers), maxPeers)], at, strings.Clone(peer))
 }
 
 func (m *sums) addCall(id trace.ID, s *span, own int64, weight float64) {

@@ -47,6 +47,8 @@ export interface PathNode extends Partial<Record<SideName, PathFigures>> {
   serviceNamespace?: string;
   operation: string;
   kind?: string;
+  peers?: string[];
+  morePeers?: boolean;
   /** True for spans that only prepare a call, or are a part of one. */
   isStage?: boolean;
   other?: boolean;

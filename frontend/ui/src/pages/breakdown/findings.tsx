@@ -2,7 +2,7 @@ import type { Occurrence, Pattern } from '../../api/breakdown';
 import { setQuery } from '../../app/router';
 import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
 import { Change, exampleHref, Examples, PathName, type Scene } from './parts';
-import { largestChanges, type Path } from './tree';
+import { isTelling, largestChanges, type Path } from './tree';
 
 const changesShown = 5;
 
@@ -12,6 +12,11 @@ function select(path: Path): void {
 }
 
 export const changesOf = (scene: Scene): Path[] => largestChanges(scene.paths, scene.duration, changesShown);
+
+function placeOfChange({ client, change }: Path): string {
+  const onTheWay = (client?.selection?.critical ?? 0) - (client?.baseline?.critical ?? 0);
+  return onTheWay / change > 0.5 ? 'between the caller and the span' : 'in the span itself';
+}
 
 /** Names the call paths that explain the difference between two sides. */
 export function Differences({ scene, onSelect = select }: { scene: Scene; onSelect?: (path: Path) => void }) {
@@ -33,9 +38,9 @@ export function Differences({ scene, onSelect = select }: { scene: Scene; onSele
           return (
             <li key={p.key}>
               <Change seconds={p.change} />
-              <button type="button" class="breakdown-name" title="Select in the flame graph" onClick={() => onSelect(p)}><PathName path={p} /></button>
+              <button type="button" class="breakdown-name" title="Select in the flame graph" onClick={() => onSelect(p)}><PathName path={p} alone /></button>
               <span class="quiet">
-                {formatSeconds(p.baseline?.critical ?? 0)} → {formatSeconds(p.selection?.critical ?? 0)} in the span itself
+                {formatSeconds(p.baseline?.critical ?? 0)} → {formatSeconds(p.selection?.critical ?? 0)} {placeOfChange(p)}
                 {Math.abs(now - before) > 0.1 * Math.max(now, before) && `, ${formatNumber(before)} → ${formatNumber(now)} calls per request`}
               </span>
               <Examples list={(p.selection ?? p.baseline)!.examples} />
@@ -49,6 +54,11 @@ export function Differences({ scene, onSelect = select }: { scene: Scene; onSele
 
 const kindNames: Record<Pattern['kind'], string> = { loop: 'Loop', retry: 'Retries', sequential: 'Sequential calls', gap: 'Gap' };
 
+/** What it means that a side lacks a pattern. Clew counts a pattern only from a certain size on. */
+const absences: Record<Pattern['kind'], string> = {
+  loop: 'never 5 or more calls in a row.', retry: 'no retries.', sequential: 'less than 10 % of any request could be saved.', gap: 'less than 10 % of any request.',
+};
+
 function occurrenceWords(kind: Pattern['kind'], o: Occurrence): string {
   const [calls, time] = [formatNumber(o.calls ?? 0), formatSeconds(o.time)];
   const what = { loop: `${calls} calls take ${time}`, retry: `${calls} ${calls === '1' ? 'retry costs' : 'retries cost'} ${time}`, sequential: `${time} could be saved at most`, gap: `${time} without a span` }[kind];
@@ -56,15 +66,15 @@ function occurrenceWords(kind: Pattern['kind'], o: Occurrence): string {
 }
 
 export function Patterns({ scene }: { scene: Scene }) {
-  const { patterns } = scene.breakdown;
+  const patterns = scene.breakdown.patterns.filter((p) => isTelling(p, scene.compared, scene.duration));
+  if (patterns.length === 0) return null;
   return (
     <section class="panel" aria-label="Patterns">
       <div class="panel-head"><h2>Patterns</h2></div>
-      {patterns.length === 0 && <p class="nothing">No loops, retries, sequential calls or gaps that take a noticeable time.</p>}
       <ul class="breakdown-patterns">
         {patterns.map((p, i) => (
           <li key={i}>
-            <button type="button" class="breakdown-name" title="Select in the flame graph" onClick={() => select(scene.paths[p.node])}>
+            <button type="button" class="breakdown-name" title="Select in the flame graph" onClick={() => select(scene.paths.find((path) => path.id === p.node || path.client?.id === p.node)!)}>
               <b class="breakdown-operation">{kindNames[p.kind]}</b>
             </button>
             <div>
@@ -75,7 +85,7 @@ export function Patterns({ scene }: { scene: Scene }) {
                 return (
                   <p key={side} class="quiet">
                     {scene.compared && <><bdi>{scene.titles[side]}</bdi>: </>}
-                    {o ? <>{occurrenceWords(p.kind, o)} <a href={exampleHref(o.example)}>Example</a></> : 'in no request.'}
+                    {o ? <>{occurrenceWords(p.kind, o)} <a href={exampleHref(o.example)}>Example</a></> : absences[p.kind]}
                   </p>
                 );
               })}

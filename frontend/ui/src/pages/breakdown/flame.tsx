@@ -2,22 +2,25 @@ import { useMemo, useRef } from 'preact/hooks';
 import type { SideName } from '../../api/breakdown';
 import { setQuery } from '../../app/router';
 import { serviceColor } from '../../app/service-colors';
+import { useSize } from '../../components/use-size';
 import { formatNumber, formatSeconds } from '../../model/figures';
 import { formatChange, operationName, type Scene } from './parts';
-import { isNoticeable, layOut, neighbour, sizeOf, type Box, type Path } from './tree';
+import { fitLabel, isNoticeable, layOut, neighbour, sizeOf, type Box, type Path } from './tree';
 
 const rowHeight = 25;
+/** The pixels that a letter takes, with some to spare. */
+const letterWidth = 7.2;
 
 /** The flame graph of one side. It is one tab stop, and the arrow keys move within it. */
 export function Flame({ scene, side }: { scene: Scene; side: SideName }) {
   const { view, paths, compared } = scene;
   const frame = useRef<HTMLDivElement>(null);
+  const { width } = useSize(frame);
   const boxes = useMemo(() => {
     const zoomed = paths.filter((p) => p.key === view.zoom);
-    return layOut(zoomed.length > 0 ? zoomed : paths.filter((p) => p.parent < 0), side, view.width);
+    return layOut(zoomed.length > 0 ? zoomed : paths.filter((p) => !p.caller), side, view.width);
   }, [paths, side, view.width, view.zoom]);
   const largest = useMemo(() => Math.max(...paths.map((p) => Math.abs(p.change))), [paths]);
-  if (boxes.length === 0) return <p class="nothing">No time {view.width === 'own' ? 'in these calls' : 'on the critical path'}.</p>;
 
   const current = boxes.find((b) => b.path.key === view.path) ?? boxes[0];
   const move = (e: KeyboardEvent, from: Box): void => {
@@ -35,20 +38,22 @@ export function Flame({ scene, side }: { scene: Scene; side: SideName }) {
   };
   return (
     <div ref={frame} class="breakdown-flame" role="group" aria-label={`Flame graph: ${scene.titles[side]}`}
-      style={{ height: `${(Math.max(...boxes.map((b) => b.row)) + 1) * rowHeight}px` }}>
+      style={{ minHeight: `${(Math.max(0, ...boxes.map((b) => b.row)) + 1) * rowHeight}px` }}>
+      {boxes.length === 0 && <p class="nothing">No time {view.width === 'own' ? 'in these calls' : 'on the critical path'}.</p>}
       {boxes.map((box) => {
         const { path } = box;
         const calls = path[side]?.calls ?? 0;
         const facts = [
           calls >= 1.05 && `${formatNumber(calls)} calls`, formatSeconds(sizeOf(path, side, view.width)),
           compared && side === 'selection' && isNoticeable(path, scene.duration) && `${formatChange(path.change)}${path.children.length > 0 ? ' in itself' : ''}`, path.service,
-        ].filter(Boolean).join(' · ');
-        const label = `${operationName(path)} ${facts}`;
+        ].flatMap((fact) => fact || []);
+        const label = `${operationName(path)} ${facts.join(' · ')}`;
+        const [name, rest] = fitLabel(operationName(path), facts, (box.width * width - 10) / letterWidth);
         return (
           <button type="button" key={path.key} title={label} aria-label={label} aria-pressed={path.key === view.path} tabIndex={box === current ? 0 : -1}
             style={{ top: `${box.row * rowHeight}px`, left: `${box.left * 100}%`, width: `calc(${box.width * 100}% - 1px)`, background: fill(path), borderColor: compared || path.other ? undefined : serviceColor(path.service) }}
             onClick={() => setQuery({ path: path.key })} onDblClick={() => setQuery({ zoom: path.key })} onKeyDown={(e) => move(e, box)}>
-            {box.width > 0.03 && <span><bdi>{operationName(path)}</bdi> {facts}</span>}
+            {name && <span><bdi>{name}</bdi> {rest}</span>}
           </button>
         );
       })}

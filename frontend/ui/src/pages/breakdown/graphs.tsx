@@ -7,7 +7,7 @@ import { plural } from '../../model/format';
 import { serviceParams } from '../../model/services';
 import { Flame } from './flame';
 import { Examples, operationName, PathName, type Scene } from './parts';
-import type { Path } from './tree';
+import { callersOf, type Path } from './tree';
 
 /** The flame graphs of all sides, and the details of the selected call path. */
 export function Graphs({ scene }: { scene: Scene }) {
@@ -62,8 +62,7 @@ function Coverage({ of, limits, bound }: { of: Side; limits: { maxTraces: number
 }
 
 function Details({ scene, path }: { scene: Scene; path: Path }) {
-  const callers: string[] = [];
-  for (let p = scene.paths[path.parent]; p; p = scene.paths[p.parent]) callers.unshift(operationName(p));
+  const callers = callersOf(path).map(operationName);
   return (
     <>
       <div class="breakdown-details-head">
@@ -75,13 +74,14 @@ function Details({ scene, path }: { scene: Scene; path: Path }) {
       {path.other && <p class="quiet">There are too many call paths to show each. This entry has the smaller ones, with all calls below them.</p>}
       {scene.sides.map((side) => {
         const f = path[side];
+        const onTheWay = path.client?.[side]?.own;
         return (
           <p key={side}>
             {scene.compared && <b><bdi>{scene.titles[side]}</bdi>: </b>}
             {f ? (
               <>
                 {formatNumber(f.calls)} {f.calls === 1 ? 'call' : 'calls'} per request{f.errors ? <>, <span class="bad">{formatPercent(f.errors / f.calls)} failed</span></> : null}.
-                Self time {formatSeconds(f.own)}, waiting {formatSeconds(f.waiting)}. With its calls, {formatPercent(f.share)} of the critical path.
+                Self time {formatSeconds(f.own)}{onTheWay ? `, of which ${formatSeconds(onTheWay)} between the caller and the span` : ''}, waiting {formatSeconds(f.waiting)}. With its calls, {formatPercent(f.share)} of the critical path.
                 Examples: <Examples list={f.examples} timed />
               </>
             ) : 'no such calls.'}

@@ -22,13 +22,23 @@ export interface Scene {
 export function sceneOf(view: View, breakdown: Breakdown, paths: Path[]): Scene {
   const sides = (['selection', 'baseline'] as const).filter((side) => breakdown[side]?.requests);
   const duration = Math.max(breakdown.selection.duration, breakdown.baseline?.duration ?? 0);
-  return { view, breakdown, paths, sides, titles: sideTitles(view), compared: sides.length > 1, duration };
+  // An address may name the client's side of a remote call.
+  const [path, zoom] = [view.path, view.zoom].map((key) => paths.find((p) => p.client?.key === key)?.key ?? key);
+  return { view: { ...view, path, zoom }, breakdown, paths, sides, titles: sideTitles(view), compared: sides.length > 1, duration };
 }
 
-export const operationName = (p: Path): string => (p.other ? 'Other calls' : p.operation || '(no name)');
+export function operationName(p: Path): string {
+  if (p.other) return 'Other calls';
+  return (p.operation || '(no name)') + (p.peers ? ` → ${p.peers.join(', ')}${p.morePeers ? ' and others' : ''}` : '');
+}
 
-export const PathName = ({ path }: { path: Path }) => (
-  <><bdi class="breakdown-operation">{operationName(path)}</bdi>{!path.other && <span class="quiet"><ServiceName name={path.service} serviceNamespace={path.serviceNamespace} /></span>}</>
+/** alone is for a list that does not show the callers. */
+export const PathName = ({ path, alone }: { path: Path; alone?: boolean }) => (
+  <>
+    <bdi class="breakdown-operation">{operationName(path)}</bdi>
+    {!path.other && <span class="quiet"><ServiceName name={path.service} serviceNamespace={path.serviceNamespace} /></span>}
+    {alone && path.within && <span class="quiet breakdown-within">under <bdi>{operationName(path.within)}</bdi></span>}
+  </>
 );
 
 export const formatChange = (seconds: number): string => (seconds === 0 ? '0' : `${seconds < 0 ? '−' : '+'}${formatSeconds(Math.abs(seconds))}`);

@@ -35,9 +35,9 @@ export function PathsTable({ scene }: { scene: Scene }) {
     const sorted = sortValue ? [...paths].sort((a, b) => sortValue(b) - sortValue(a)) : paths;
     return (all ? sorted : sortValue ? sorted.slice(0, firstRows) : largest(paths)).map((p) => (
       <tr key={p.key}>
-        <th scope="row" title={p.parent < 0 ? operationName(p) : `${operationName(p)}, called by ${operationName(paths[p.parent])}`}>
+        <th scope="row" title={p.caller ? `${operationName(p)}, called by ${operationName(p.caller)}` : operationName(p)}>
           <div class="breakdown-name" style={{ '--depth': sortValue ? 0 : Math.min(p.depth, deepestIndent) }}>
-            {!sortValue && <span class="sr-only">Level {p.depth + 1}: </span>}<PathName path={p} />
+            {!sortValue && <span class="sr-only">Level {p.depth + 1}: </span>}<PathName path={p} alone={Boolean(sortValue)} />
           </div>
         </th>
         {compared && <td class="number">{isNoticeable(p, scene.duration) ? <Change seconds={p.change} /> : <span class="quiet">{formatChange(p.change)}</span>}</td>}

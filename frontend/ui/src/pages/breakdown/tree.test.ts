@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { PathFigures, PathNode } from '../../api/breakdown';
+import type { PathFigures, PathNode, Pattern } from '../../api/breakdown';
 import { readView, withVersions } from './address';
-import { buildPaths, largestChanges, layOut, neighbour } from './tree';
+import { buildPaths, fitLabel, isTelling, largestChanges, layOut, neighbour } from './tree';
 
 const figures = (critical: number, criticalTotal: number, own: number): PathFigures => ({ calls: 1, own, waiting: 0, critical, criticalTotal, share: 0, examples: [] });
 
@@ -27,6 +27,43 @@ test('changes are ranked, and keys do not depend on the order of nodes', () => {
   assert.deepEqual(largestChanges(paths, 8, 5).map((p) => [p.operation, p.change]), [['SELECT', 6], ['get', -1]]);
   assert.equal(buildPaths([nodes[0], { ...nodes[2], id: 1 }])[1].key, paths[2].key);
   assert.equal(new Set(paths.map((p) => p.key)).size, 3);
+});
+
+/** Builds paths from rows of a parent, "service operation kind", self time and calls. */
+const pathsOf = (...rows: [number, string, number, number?][]) => buildPaths(rows.map(([parent, name, own, calls = 1], id) => {
+  const [service, operation, kind] = name.split(' ');
+  return { id, parent, service, operation, kind, selection: { ...figures(own, own, own), calls } };
+}));
+
+test('a remote call is one path, unless its client also calls others', () => {
+  const paths = pathsOf([-1, 'web GET server', 1], [0, 'web Charge client', 2], [1, 'pay Charge server', 4], [2, 'pay INSERT client', 8],
+    [0, 'web POST client', 16, 2], [4, 'mail /send server', 32]);
+  assert.deepEqual(paths.map((p) => [p.depth, p.service, p.operation, p.selection?.critical]),
+    [[0, 'web', 'GET', 1], [1, 'pay', 'Charge', 6], [2, 'pay', 'INSERT', 8], [1, 'web', 'POST', 16], [2, 'mail', '/send', 32]]);
+  assert.equal(paths[0].work.selection, 63);
+});
+
+test('paths of one name are told apart by the caller that differs', () => {
+  const paths = pathsOf([-1, 'a root', 1], [0, 'a /users', 1], [1, 'a router', 1], [2, 'a handler', 1], [0, 'a /login', 1], [4, 'a router', 1], [5, 'a handler', 1]);
+  assert.deepEqual(paths.map((p) => p.within?.operation), [undefined, undefined, '/users', '/users', undefined, '/login', '/login']);
+});
+
+test('a deep chain of thin boxes adds no rows', () => {
+  const chain = Array.from({ length: 20 }, (_, i): [number, string, number] => [i, `a ${i}`, 1]);
+  assert.deepEqual(layOut([pathsOf([-1, 'a root', 100], ...chain)[0]], 'selection', 'critical').map((b) => b.row), [0, 1]);
+});
+
+test('a label keeps the end of its name, and whole facts', () => {
+  const fitted = [60, 30, 20, 7, 3].map((letters) => fitLabel('shop.v1.Payment/Charge', ['92 ms', 'payment'], letters).join('|'));
+  assert.deepEqual(fitted, ['shop.v1.Payment/Charge|92 ms · payment', 'shop.v1.Payment/Charge|92 ms', '…v1.Payment/Charge|', '…Charge|', '|']);
+});
+
+test('patterns that every trace has are left out', () => {
+  const of = (share: number) => ({ share, time: 10, example: { why: 'slowest', traceId: '', spanId: '', duration: 0 } as const });
+  const tells = (kind: Pattern['kind'], selection: number, baseline?: number): boolean =>
+    isTelling({ kind, node: 0, text: '', selection: selection ? of(selection) : undefined, baseline: baseline ? of(baseline) : undefined }, baseline !== undefined, 100);
+  assert.deepEqual([tells('sequential', 1), tells('gap', 0.1), tells('loop', 1)], [false, true, true]);
+  assert.deepEqual([tells('loop', 1, 0.9), tells('sequential', 0, 0.9), tells('gap', 0.8, 0.1), tells('loop', 0, 1)], [false, false, true, true]);
 });
 
 test('a version is compared with the one before', () => {
