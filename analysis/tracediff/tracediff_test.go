@@ -84,7 +84,7 @@ func TestSummary(t *testing.T) {
 		"A took 200 ms, 2 times as long as B (100 ms). It spent 100 ms more in “GET /cart/7” of web. Also, only A fails in “SELECT” of pricing.": {
 			{0, "web", "GET /cart/7", 0, 200, ""}, usual[1], {2, "pricing", "SELECT", 20, 40, "error"},
 		},
-		"Both took about as long: 100 ms and 100 ms. But “send” of mail has 5 s of self time in A, and 0 ns in B.":         append(usual[:3:3], span{2, "mail", "send", 95, 5095, "consumer"}),
+		"Both took about as long: 100 ms and 100 ms. But “send” of mail has 5 s of self time in A, and 0 ns in B.":        append(usual[:3:3], span{2, "mail", "send", 95, 5095, "consumer"}),
 		"The traces begin with different operations: A with “tick” of cron (0 ns), B with “GET /cart/7” of web (100 ms).": {{0, "cron", "tick", 5, 0, ""}},
 	} {
 		if got := Compare(treeOf(t, 1, spans), treeOf(t, 2, usual), 100).Summary; got != want {

@@ -18,6 +18,8 @@ import { IconButton } from '../components/icon-button';
 import { RangePicker } from '../components/range-picker';
 import { zoneName } from '../model/local-time';
 
+const manual = 'https://github.com/clewtrace/clew/tree/main/docs#readme';
+
 /** The layout around every page: navigation, environment, time range, search box, theme and help. */
 export function Shell({ children }: { children: ComponentChildren }) {
   const { path } = useLocation();
@@ -46,12 +48,15 @@ export function Shell({ children }: { children: ComponentChildren }) {
             <a key={r.pattern} href={rangeHref(r.pattern)} aria-current={match(r.pattern, path) ? 'page' : r.pattern === within || undefined}>{r.nav}</a>
           ))}
         </nav>
-        <Zone />
-        {path !== '/upload' && <EnvironmentPicker /> /* the page for files promises to make no requests */}
-        {timed && <RangePicker />}
+        <div class="scope">
+          <Zone />
+          {path !== '/upload' && <EnvironmentPicker /> /* the page for files promises to make no requests */}
+          {timed && <RangePicker />}
+        </div>
         <PasteBox />
         <IconButton icon={theme === 'dark' ? 'sun' : 'moon'} label={theme === 'dark' ? 'Light theme' : 'Dark theme'} onClick={toggleTheme} />
         <IconButton icon="help" label="Keyboard shortcuts" onClick={() => setHelp(true)} />
+        <a class="icon-button" href={manual} target="_blank" rel="noreferrer" aria-label="Manual" title="Manual"><Icon name="book" /></a>
         <AccountMenu />
       </header>
       <LoginEnded />

@@ -29,8 +29,6 @@ interface Props {
   lines: readonly ChartLine[];
   format: (value: number) => string;
   marks?: readonly Deployment[];
-  /** The maximum for the top of the scale, so that one outlier does not flatten the rest. */
-  top?: number;
   height?: number;
   /** Hides the legend. */
   bare?: boolean;
@@ -43,7 +41,9 @@ interface Props {
 }
 
 /** A time series chart. The pointer or the arrow keys select a point, and dragging sets the page's time range. */
-export function TimeChart({ label, start, step, lines, format, marks = [], top, height = 150, bare, alert, shaded, still }: Props) {
+export function TimeChart({ label, start, step, lines: given, format, marks = [], height = 150, bare, alert, shaded, still }: Props) {
+  // Two services may have one colour.
+  const lines = given.map((l, i) => ({ ...l, dashed: l.dashed || given.slice(0, i).some((o) => o.color === l.color) }));
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
   const { width } = useSize(box);
@@ -51,7 +51,7 @@ export function TimeChart({ label, start, step, lines, format, marks = [], top, 
   const [at, setAt] = useState<number | null>(null);
   const count = Math.max(0, ...lines.map((l) => l.values.length));
   // Callers create new line objects on every render, so compare by value.
-  const drawn = JSON.stringify([start, step, lines, marks, top, shaded]);
+  const drawn = JSON.stringify([start, step, lines, marks, shaded]);
 
   useEffect(() => {
     if (width === 0) return undefined;
@@ -59,7 +59,7 @@ export function TimeChart({ label, start, step, lines, format, marks = [], top, 
     const timer = setTimeout(() => {
       if (!box.current) return; // already unmounted; effect cleanup runs only after the next frame
       const times = Array.from({ length: count }, (_, i) => start + i * step);
-      plot.current = new uPlot(options(box.current, { width, height, step, lines, format, marks, top, shaded, still, onPoint: setAt }), [times, ...lines.map((l) => [...l.values])], box.current);
+      plot.current = new uPlot(options(box.current, { width, height, step, lines, format, marks, shaded, still, onPoint: setAt }), [times, ...lines.map((l) => [...l.values])], box.current);
     });
     return () => {
       clearTimeout(timer);
@@ -96,7 +96,7 @@ export function TimeChart({ label, start, step, lines, format, marks = [], top, 
   );
 }
 
-interface Drawing extends Pick<Props, 'step' | 'lines' | 'format' | 'top' | 'shaded' | 'still'> {
+interface Drawing extends Pick<Props, 'step' | 'lines' | 'format' | 'shaded' | 'still'> {
   width: number;
   height: number;
   marks: readonly Deployment[];
@@ -111,10 +111,11 @@ function options(el: HTMLElement, d: Drawing): uPlot.Options {
   return {
     width: d.width, height: d.height, ms: 1, padding: [d.marks.length > 0 ? 16 : 8, 12, 0, 0], legend: { show: false },
     cursor: { y: false, drag: { x: !d.still, y: false, setScale: false }, points: { size: 6 } },
-    scales: { y: { range: (_u, low, high) => [Math.min(low ?? 0, 0), high > 0 ? Math.min(high * 1.05, d.top ?? Infinity) : 1] } },
+    scales: { y: { range: (_u, low, high) => [Math.min(low ?? 0, 0), high > 0 ? high * 1.05 : 1] } },
     axes: [
-      { ...axis, size: 20, space: 64, grid: { show: false }, values: (_u, at) => at.map((t) => clockTime(t, d.step < 60e3)) },
-      { ...axis, size: 52, space: 28, grid: { stroke: color('var(--grid)'), width: 1 }, values: (_u, at) => at.map((v) => (v === 0 ? '0' : d.format(v))) },
+      { ...axis, size: 22, gap: 6, space: 80, grid: { show: false }, values: (u, at) => at.map((t) => timeLabel(u, t, d)) },
+      { ...axis, size: (_u, labels) => Math.max(46, ...(labels ?? []).map((l) => textWidth(l) + 8)), space: 28,
+        grid: { stroke: color('var(--grid)'), width: 1 }, values: (_u, at) => at.map((v) => (v === 0 ? '0' : d.format(v))) },
     ],
     series: [{}, ...d.lines.map((l): uPlot.Series => ({
       stroke: color(l.color), width: l.dashed ? 1 : 1.5, dash: l.dashed ? [3, 3] : undefined, spanGaps: false,
@@ -131,6 +132,16 @@ function options(el: HTMLElement, d: Drawing): uPlot.Options {
       draw: [(u) => drawMarks(u, d.marks, color('var(--accent)'), style.fontFamily)],
     },
   };
+}
+
+/** The most pixels that the label of an axis takes. */
+const textWidth = (label: string): number => label.length * 6.5;
+
+/** Returns the label of a time, or none if the chart's edge would cut it. */
+function timeLabel(u: uPlot, at: number, d: Drawing): string {
+  const label = clockTime(at, d.step < 60e3);
+  const middle = u.valToPos(at, 'x', true) / uPlot.pxRatio;
+  return middle + textWidth(label) / 2 > d.width ? '' : label;
 }
 
 function drawShade(u: uPlot, shaded: readonly boolean[], step: number, color: string): void {

@@ -8,7 +8,7 @@ export function useTitle(title: string): void {
   useEffect(() => {
     const self = {};
     owner = self;
-    document.title = `${title} · Clew`;
+    document.title = `${title.replace(/[\u202a-\u202e]/g, '')} · Clew`; // without the characters that turn the text after them
     return () => { if (owner === self) document.title = 'Clew'; };
   }, [title]);
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { serviceColors, slotOfName, distinctSlots } from './colors';
+import { serviceColors, slotOfName } from './colors';
 
 // The colours must be told apart by people who see fewer of them, and must
 // stand out from the background. Distances are in OKLab, where 0.02 is about
@@ -79,15 +79,7 @@ test('slots are spread over names', () => {
   assert.ok(Math.min(...counts) > 60 && Math.max(...counts) < 140, counts.join(' '));
 });
 
-test('services that are seen together share no colour, in any order', () => {
-  const alike = ['pricing', 'profile', 'shipping', 'cart'];
-  assert.equal(new Set(alike.map(slotOfName)).size, 1);
-  for (let n = 0; n < 40; n++) {
-    const names = [...alike, ...Array.from({ length: n }, (_, i) => `service-${i}`)];
-    const slots = distinctSlots(names);
-    assert.equal(new Set(slots.values()).size, Math.min(names.length, serviceColors));
-    assert.deepEqual(distinctSlots([...names].reverse()), slots);
-    const alone = names.filter((a) => names.every((b) => a === b || slotOfName(a) !== slotOfName(b)));
-    for (const name of alone) assert.equal(slots.get(name), slotOfName(name));
-  }
+test('of the usual names of services, at most two share a colour', () => {
+  const names = 'orders checkout storefront edge identity pricing catalog inventory cart recommendation reviews search shipping fraud payment profile billing'.split(' ');
+  for (const name of names) assert.ok(names.filter((other) => slotOfName(other) === slotOfName(name)).length <= 2, name);
 });

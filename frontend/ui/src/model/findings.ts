@@ -1,6 +1,7 @@
 // Relates findings to the services and operations of a page.
 import type { Finding } from '../api/findings';
 import type { Row } from '../api/services';
+import { isolated } from './search-form';
 import type { ServiceID } from './services';
 
 const isOf = (f: Finding, s: ServiceID): boolean =>
@@ -25,6 +26,20 @@ export function withSilence(rows: readonly Row[], findings: readonly Finding[], 
     return f ? { ...row, silentSince: f.since } : row;
   });
   return [...marked.filter((r) => r.silentSince), ...marked.filter((r) => !r.silentSince)];
+}
+
+const longestName = 48;
+
+/** Makes a name safe within a sentence. It is cut if it is long, and cannot change the direction of the words around it. */
+export function nameInText(name: string): string {
+  const letters = [...name.replace(/\p{Bidi_Control}/gu, '')];
+  return isolated(letters.slice(0, longestName).join('') + (letters.length > longestName ? '…' : ''));
+}
+
+/** Applies nameInText to the names in a sentence about a finding. The default is its title. */
+export function withNames(f: Finding, text = f.title): string {
+  const names = [f.service, f.serviceNamespace, f.operation, f.dependency, f.peer, ...(f.suffering ?? [])].flatMap((name) => name || []);
+  return names.sort((a, b) => b.length - a.length).reduce((done, name) => done.replaceAll(name, () => nameInText(name)), text);
 }
 
 /** The name of each kind's measure, and the adjective for its affected calls. */

@@ -8,7 +8,7 @@ const dropped: [RegExp, string][] = [
   [/\bLatency\b/, 'Duration'],
   [/nav: 'Search'/, 'Traces'],
   [/what differs|have in common|different here/i, 'What is different?'],
-  [/\b(past|stored|earlier|fewer|more|new|no|a) findings?\b(?![:.,)(]\S)|['">]Findings?[ '"<]/i, 'incident'],
+  [/\b(filter|past|stored|earlier|fewer|more|new|no|a) findings?\b(?![:.,)(]\S)|['">]Findings?[ '"<]/i, 'incident'],
   [/['">]Tags['"<]/, 'Attributes'],
   [/\bAverage\b/, 'Mean'],
   [/\bMedian\b/, 'p50'],

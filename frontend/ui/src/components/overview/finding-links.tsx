@@ -1,9 +1,13 @@
 import type { Finding } from '../../api/findings';
 import { rangeHref } from '../../app/range';
 import { href } from '../../app/router';
-import { wordsOf } from '../../model/findings';
+import { blamedService, nameInText, wordsOf } from '../../model/findings';
 import { serviceParams } from '../../model/services';
+import { serviceSubject, type Subject } from '../../model/subject';
 import { fixedRange, type TimeRange } from '../../model/time-range';
+import { otherOperations } from '../../model/traceql';
+import { alertHref } from '../alert-link';
+import { subjectHref } from '../doors';
 
 export interface Link {
   text: string;
@@ -46,5 +50,31 @@ export function traceLinks(f: Finding): Link[] {
     { text: 'Compare with a normal trace', to: href('/compare', { a: example.traceId, span: example.spanId, ...(normal && { b: normal.traceId, bSpan: normal.spanId }) }) },
   ];
 }
+
+/** The page that a finding is about: its dependency, or else the service or operation that it blames. */
+export function subjectOf(f: Finding): Subject {
+  if (f.dependency && f.origin !== 'wait') return { of: 'dependency', name: f.dependency, kind: '' };
+  return serviceSubject(blamedService(f), f.operation && f.operation !== otherOperations ? f.operation : undefined);
+}
+
+/** The links of a card, with its main action first. The incident's page has all others. */
+export function cardLinks(f: Finding, now: number): Link[] {
+  const subject = subjectOf(f);
+  const during = fixedRange(f.since, Math.max(f.until ?? now, f.since + 60e3));
+  const around = rangeAround(f, now);
+  const isSlowdown = wordsOf(f).word === 'slow' || f.kind === 'calls';
+  const main: Link[] = [];
+  if (subject.of === 'dependency') main.push({ text: `Open ${nameInText(subject.name)}`, to: subjectHref(subject, 'overview', environmentOf(f), around) });
+  if (isSlowdown && f.query) main.push({ text: 'Breakdown', to: rangeHref('/breakdown', breakdownParams(f), during) });
+  if (main.length === 0 && f.kind === 'errors') main.push({ text: 'View errors', to: subjectHref(subject, 'errors', environmentOf(f), around) });
+  if (main.length === 0) main.push({ text: f.service ? 'Open the service' : 'Open all services', to: subjectHref(f.service ? subject : undefined, 'overview', environmentOf(f), around) });
+  const alert = f.kind === 'status' || f.kind === 'lag' || f.kind === 'calls' ? [] : [{ text: 'Create alert', to: alertHref(subject, f.measure) }];
+  return [...main, ...traceLinks(f).slice(0, 1), ...alert];
+}
+
+/** The parameters of Breakdown that compare the calls of a finding with those before. The spans of calls to a
+ * dependency have no children, so only their traces show what those calls cost. */
+export const breakdownParams = (f: Finding): Record<string, string> =>
+  ({ q: f.query, compare: 'before', ...((f.dependency || f.kind === 'calls') && { wholeTraces: 'true' }), ...environmentOf(f) });
 
 export const Links = ({ list }: { list: Link[] }) => <div class="next-steps">{list.map((l) => <a key={l.text} href={l.to}>{l.text}</a>)}</div>;

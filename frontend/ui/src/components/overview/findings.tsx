@@ -4,21 +4,21 @@ import type { Review } from '../../api/incidents';
 import { useCached } from '../../api/use-cached';
 import type { Deployment } from '../../api/versions';
 import { severalEnvironments } from '../../app/environments';
-import { rangeHref, type ShownRange } from '../../app/range';
+import type { ShownRange } from '../../app/range';
 import { serviceColor } from '../../app/service-colors';
 import { useStore } from '../../app/store';
 import { inEnvironment } from '../../model/alerts';
 import { changeValues, clockTime, formatFigure } from '../../model/figures';
-import { blamedService, concerns, wordsOf } from '../../model/findings';
-import { serviceLabel, serviceParams, type ServiceID } from '../../model/services';
+import { blamedService, concerns, nameInText, withNames, wordsOf } from '../../model/findings';
+import type { ServiceID } from '../../model/services';
 import { otherOperations } from '../../model/traceql';
-import { alertHref } from '../alert-link';
 import { Answered } from '../answered';
 import { Banner, IncompleteBanner } from '../banner';
+import { subjectHref } from '../doors';
 import { Estimated } from '../estimated';
 import { TimeChart } from '../time-chart';
 import { Causes } from './causes';
-import { callLinks, incidentHref, Links, rangeAround, traceLinks } from './finding-links';
+import { cardLinks, incidentHref, subjectOf } from './finding-links';
 import { ReviewTag } from './incident-line';
 
 interface Props {
@@ -84,46 +84,45 @@ function Card({ finding: f, review, marks, pending, range }: { finding: Finding;
   const several = useStore(severalEnvironments);
   // A link should not select the only environment.
   const linked = several ? f : { ...f, environment: undefined };
-  const links = [...callLinks(linked, rangeAround(f, range.to)), ...traceLinks(f), { text: 'Map', to: rangeHref('/map', { service: serviceLabel(service) }) }];
-  if (f.kind !== 'status' && f.kind !== 'lag' && f.kind !== 'calls') {
-    const operation = f.operation === otherOperations ? undefined : f.operation || undefined;
-    links.push({ text: 'Create alert', to: alertHref({ of: 'service', service: { name: f.service, serviceNamespace: f.serviceNamespace }, operation }, f.measure) });
-  }
+  const [main, ...others] = cardLinks(linked, range.to);
   return (
     <article class={`finding ${f.until ? 'over' : f.severity ?? ''}`}>
       <div class="finding-words">
         <h2>
-          <span class="swatch" style={{ background: serviceColor(service.name) }} />
-          <a href={f.incidentId ? incidentHref(f.incidentId) : rangeHref('/service', serviceParams(service, 'name'))}>
-            <bdi>{f.title}</bdi>{several && <bdi>{inEnvironment(f.environment)}</bdi>} {f.until ? `from ${clockTime(f.since)} to ${clockTime(f.until)}` : `since ${clockTime(f.since)}`}
+          {subjectOf(f).of === 'service' && <span class="swatch" style={{ background: serviceColor(service.name) }} />}
+          <a href={f.incidentId ? incidentHref(f.incidentId) : subjectHref(subjectOf(f))}>
+            {withNames(f)}{several && <bdi>{inEnvironment(f.environment)}</bdi>} {f.until ? `from ${clockTime(f.since)} to ${clockTime(f.until)}` : `since ${clockTime(f.since)}`}
           </a>
         </h2>
         {review && <p><ReviewTag of={review} /></p>}
         <p>
-          {measure}{f.origin === 'wait' && slow && ' at the caller'}{f.operation && <> of <b><bdi>{f.operation === otherOperations ? 'rare operations' : f.operation}</bdi></b></>}{f.dependency && <> {f.origin === 'wait' ? `from ${f.service} to` : 'in'} <b><bdi>{f.dependency}</bdi></b></>}:{' '}
+          {measure}{f.origin === 'wait' && slow && ' at the caller'}{f.operation && <> of <b>{f.operation === otherOperations ? 'rare operations' : nameInText(f.operation)}</b></>}{f.dependency && <> {f.origin === 'wait' ? `from ${nameInText(f.service)} to` : 'in'} <b>{nameInText(f.dependency)}</b></>}:{' '}
           {f.kind === 'lag' ? formatFigure(f.measure, f.now) : changeValues({ ...f, of: f.measure })}.{f.message && <> Most common error: <q><bdi>{f.message}</bdi></q>.</>}
         </p>
         {f.statement && <p class="finding-statement"><code>{f.statement}</code></p>}
         {f.estimatedFrom ? <p><Estimated from={f.estimatedFrom} /></p> : null}
         {word && <Causes finding={f} word={word} pending={pending} />}
-        {f.details?.length ? <p><bdi>{f.details.join(' ')}</bdi></p> : null}
-        {f.suffering?.length ? <p class="quiet">Affected callers: <bdi>{f.suffering.slice(0, 4).join(', ')}</bdi>{f.suffering.length > 4 && ` and ${f.suffering.length - 4} more`}.</p> : null}
+        {f.details?.length ? <p>{withNames(f, f.details.join(' '))}</p> : null}
+        {f.suffering?.length ? <p class="quiet">Affected callers: {f.suffering.slice(0, 4).map(nameInText).join(', ')}{f.suffering.length > 4 && ` and ${f.suffering.length - 4} more`}.</p> : null}
       </div>
       <FindingChart finding={f} marks={marks} />
-      <Links list={links} />
+      <div class="next-steps">
+        <a class="button primary" href={main.to}>{main.text}</a>
+        {others.map((l) => <a key={l.text} href={l.to}>{l.text}</a>)}
+      </div>
     </article>
   );
 }
 
 /** The measure of a finding over time. The large form shades the finding's time, and has no time range to set. */
 export function FindingChart({ finding: f, marks, large }: { finding: Finding; marks: Deployment[]; large?: boolean }) {
-  const { measure, word } = wordsOf(f);
+  const { measure } = wordsOf(f);
   const { start, step, values } = f.series;
   const tone = f.until || f.severity === 'minor' ? 'var(--warn)' : 'var(--error)';
   const isDuring = (at: number): boolean => at + step > f.since && at < (f.until ?? Infinity);
   return (
     <TimeChart bare label={`${measure} over time`} height={large ? 180 : 104} start={start} step={step} marks={marks} still={large}
-      top={word === 'slow' && !large ? 2 * f.now : undefined} shaded={large ? values.map((_, i) => isDuring(start + i * step)) : undefined}
+      shaded={large ? values.map((_, i) => isDuring(start + i * step)) : undefined}
       lines={[{ name: measure, values, color: tone, filled: true }]} format={(v) => formatFigure(f.measure, v)} />
   );
 }

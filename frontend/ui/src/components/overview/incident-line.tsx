@@ -8,6 +8,7 @@ import { useStore } from '../../app/store';
 import { inEnvironment, timeWords } from '../../model/alerts';
 import { clockTime } from '../../model/figures';
 import { clockTicks, lineEntries, reviewWords, type LineEntry } from '../../model/incidents';
+import { withNames } from '../../model/findings';
 import { plural } from '../../model/format';
 import { rangeParams } from '../../model/time-range';
 import { incidentHref } from './finding-links';
@@ -56,7 +57,7 @@ export function IncidentLine({ entries, from, to }: { entries: LineEntry[]; from
         {entries.map(({ finding: f, id, since, until, review, tenant }) => (
           <li key={`${tenant} ${id} ${since}`} class={`incident-row ${review?.status === 'dismissed' ? 'dismissed' : f.severity}`}>
             <p>
-              <a href={incidentHref(id, tenant)}><bdi>{f.title}</bdi></a>{' '}
+              <a href={incidentHref(id, tenant)}>{withNames(f)}</a>{' '}
               <span class="quiet">
                 {timeWords(since, until)} · {f.severity}{several && <bdi>{inEnvironment(f.environment)}</bdi>}{tenant && <> · <bdi>{tenant}</bdi></>}
               </span>{' '}

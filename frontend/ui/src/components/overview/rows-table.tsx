@@ -5,6 +5,8 @@ import type { Deployment } from '../../api/versions';
 import { setQuery, useLocation } from '../../app/router';
 import { changeValues, changeWords, clockTime, formatNumber, formatPercent, formatSeconds } from '../../model/figures';
 import { failsMore, readOrder, sortRows, type Order } from '../../model/row-order';
+import type { Subject } from '../../model/subject';
+import { Count } from '../doors';
 import { Sparkline } from '../sparkline';
 import { useVisibleRows } from '../use-visible-rows';
 
@@ -14,6 +16,8 @@ interface Props {
   rows: readonly Row[];
   points: Points;
   name: (row: Row) => ComponentChildren;
+  /** Whose calls a row counts. Without one, its counts are no links. */
+  subject?: (row: Row) => Subject | undefined;
   marks: (row: Row) => readonly Deployment[];
   /** An optional extra column at the end. */
   more?: { title: string; cell: (row: Row) => ComponentChildren };
@@ -21,7 +25,7 @@ interface Props {
   deps: unknown[];
 }
 
-/** A table of services or operations, with their metrics, sparklines and changes. The sort order is in the URL. */
+/** A table of services or operations, with their metrics and changes. The sort order is in the URL. */
 export function RowsTable(props: Props) {
   const order = readOrder(useLocation().query.get('sort'));
   const sorted = useMemo(() => sortRows(props.rows, order), [props.rows, order]);
@@ -49,27 +53,34 @@ export function RowsTable(props: Props) {
   );
 }
 
+/** The one measure of a row that is worth a chart: the one that has changed. */
+function changedMeasure(row: Row): keyof Row['lines'] | undefined {
+  if (row.silentSince) return 'rate';
+  if (row.change) return row.change.of === 'mean' ? 'p95' : row.change.of;
+  return failsMore(row) ? 'errors' : undefined;
+}
+
 function Line({ row, table }: { row: Row; table: Props }) {
   const { start, end, step } = table.points;
   const marks = table.marks(row).map((m) => (m.at - start) / Math.max(end - start - step, 1)).filter((x) => x >= 0).map((x) => Math.min(x, 1));
   const { now, change } = row;
-  const cell = (of: keyof Row['lines'], text: string, least?: number) => {
-    const bad = (of === 'rate' && row.silentSince) || (change?.worse && (change.of === of || (change.of === 'mean' && of === 'p95'))) || (of === 'errors' && failsMore(row));
-    return (
-      <td class={`number of-${of}`}>
-        <div class="figure">
-          <span class={bad ? 'bad' : ''}>{now.calls > 0 || of === 'rate' ? text : '–'}</span>
-          <Sparkline values={row.lines[of]} before={row.linesBefore?.[of]} tone={bad ? 'bad' : 'quiet'} marks={marks} least={least} />
-        </div>
-      </td>
-    );
-  };
+  const changed = changedMeasure(row);
+  const isBad = (of: keyof Row['lines']): boolean => (of === changed && Boolean(row.silentSince || change?.worse)) || (of === 'errors' && failsMore(row));
+  const subject = table.subject?.(row);
+  const cell = (of: keyof Row['lines'], figure: string, count = 0) => (
+    <td class={`number of-${of}`}>
+      <Count n={subject ? count : 0} of={{ subject, failed: of === 'errors', time: { start, end } }} class={isBad(of) ? 'bad' : ''}>{now.calls > 0 || of === 'rate' ? figure : '–'}</Count>
+    </td>
+  );
   return (
     <tr>
       <th scope="row">{table.name(row)}</th>
-      <td class="of-change">{row.silentSince ? <Silent since={row.silentSince} /> : change ? <Changed change={change} /> : <span class="quiet">{row.new ? 'new' : '–'}</span>}</td>
-      {cell('rate', formatNumber(now.rate))}
-      {cell('errors', formatPercent(now.errors / now.calls), 0.05)}
+      <td class="of-change">
+        {changed && <Sparkline values={row.lines[changed]} before={row.linesBefore?.[changed]} tone={isBad(changed) ? 'bad' : 'quiet'} marks={marks} />}
+        {row.silentSince ? <Silent since={row.silentSince} /> : change ? <Changed change={change} /> : changed ? <span class="bad">errors</span> : row.new && <span class="quiet">new</span>}
+      </td>
+      {cell('rate', formatNumber(now.rate), now.calls)}
+      {cell('errors', formatPercent(now.errors / now.calls), now.errors)}
       {cell('p50', formatSeconds(now.p50))}
       {cell('p95', formatSeconds(now.p95))}
       {table.more && <td class="of-more">{table.more.cell(row)}</td>}

@@ -73,7 +73,7 @@ function Chart({ of, marks }: { of: Drawn; marks: Deployment[] }) {
   const all = of.series.map((s) => ({ ...s, known: s.values.filter((v) => v !== null) })).filter((s) => s.known.length > 0);
   if (all.length === 0) return <p class="explore-nothing"><strong>No series.</strong> No span matches in this time range.</p>;
   const lines = all.map((s) => ({ ...s, size: sum(s.known.map(Math.abs)) })).sort((a, b) => b.size - a.size).slice(0, mostLines).map((s, i) => {
-    const service = s.labels.length === 1 && s.labels[0].key === 'resource.service.name';
+    const service = s.labels.length === 1 && /^(resource)?\.service\.name$/.test(s.labels[0].key);
     const color = service ? serviceColor(nameOf(s)) : all.length === 1 ? 'var(--accent)' : `var(--service-${(1 + i * 11) % serviceColors})`;
     return { name: nameOf(s), values: s.values, known: s.known, color };
   });

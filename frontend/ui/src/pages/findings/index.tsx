@@ -47,7 +47,7 @@ function Past() {
       <div class="page-head">
         <h1>Past incidents</h1>
         <input class="select" type="date" aria-label="Day" value={day} onChange={(e) => setQuery({ day: e.currentTarget.value })} />
-        <input class="select" type="search" aria-label="Filter findings" placeholder="Filter" value={filter} onInput={(e) => setQuery({ filter: e.currentTarget.value })} />
+        <input class="select" type="search" aria-label="Filter incidents" placeholder="Filter" value={filter} onInput={(e) => setQuery({ filter: e.currentTarget.value })} />
       </div>
       <Answered of={got} what="past incidents">{(h) => <Days history={h} filter={filter.trim().toLowerCase()} />}</Answered>
     </div>

@@ -4,7 +4,7 @@ import { useCached } from '../../api/use-cached';
 import { rangeHref } from '../../app/range';
 import { navigate } from '../../app/router';
 import { Answered } from '../../components/answered';
-import { environmentOf } from '../../components/overview/finding-links';
+import { breakdownParams } from '../../components/overview/finding-links';
 import { fixedRange } from '../../model/time-range';
 import '../../styles/breakdown.css';
 import { readView, requestOf } from '../breakdown/address';
@@ -18,8 +18,7 @@ const freshFor = 5 * 60e3;
 /** Loads the breakdown of an incident's calls, compared with an equally long time before. */
 export function useDifference({ id, finding: f, seen }: Incident) {
   const range = fixedRange(f.since, Math.max(f.until ?? seen, f.since + 60e3));
-  // The spans of calls to a dependency have no children, so only their traces show what those calls cost.
-  const query = { q: f.query, compare: 'before', ...((f.dependency || f.kind === 'calls') && { wholeTraces: 'true' }), ...environmentOf(f) };
+  const query = breakdownParams(f);
   const view = readView(new URLSearchParams(query));
   const request = f.kind === 'silent' ? null : requestOf(view, range);
   const loaded = useCached(`difference ${id} ${f.query}`, String(f.until ?? Math.floor(seen / freshFor)), async (signal) => {

@@ -17,7 +17,7 @@ import { useRefreshing } from '../../components/use-refreshing';
 import { useTitle } from '../../components/use-title';
 import { timeWords } from '../../model/alerts';
 import { clockTime } from '../../model/figures';
-import { blamedService, wordsOf } from '../../model/findings';
+import { blamedService, withNames, wordsOf } from '../../model/findings';
 import { endOf } from '../../model/incidents';
 import { serviceParams } from '../../model/services';
 import type { TimeRange } from '../../model/time-range';
@@ -37,7 +37,7 @@ export default function IncidentPage({ params: { id } }: PageProps) {
   const tenant = useLocation().query.get('tenant');
   const got = useCached(`incident ${id}`, useRange().version, (signal) => getIncidents({ id, environment: '' }, signal));
   const incident = got.state === 'loaded' ? got.answer.value.incidents.find((i) => !tenant || !i.tenant || i.tenant === tenant) : undefined;
-  useTitle(incident?.finding.title ?? 'Incident');
+  useTitle(incident ? withNames(incident.finding) : 'Incident');
   useRefreshing(got.stale || !incident || incident.until ? 0 : 60_000);
   return (
     <div class="page incident">
@@ -92,7 +92,7 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
   return (
     <>
       <header class="page-head">
-        <h1><bdi>{f.title}</bdi></h1>
+        <h1>{withNames(f)}</h1>
         <ReviewButtons incident={i} readOnly={readOnly} />
         <CopyButton text={() => markdownOf(i, moments, difference.changes, links)} what="the incident" caption="Copy as Markdown" />
       </header>
@@ -103,7 +103,7 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
           </p>
           {i.reduced && <p class="quiet">{reasons[i.reduced]}</p>}
           {word && <Causes finding={f} word={word} pending="" />}
-          {f.details?.map((sentence) => <p key={sentence}><bdi>{sentence}</bdi></p>)}
+          {f.details?.map((sentence) => <p key={sentence}>{withNames(f, sentence)}</p>)}
           {quotesOf(f).map(([heading, text]) => (
             <div key={heading}>
               <b>{heading}</b>

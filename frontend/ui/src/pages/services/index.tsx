@@ -22,6 +22,7 @@ import { clockTime } from '../../model/figures';
 import { withSilence } from '../../model/findings';
 import { plural } from '../../model/format';
 import { serviceLabel, serviceParams } from '../../model/services';
+import { serviceSubject } from '../../model/subject';
 import { fixedRange, rangeWords } from '../../model/time-range';
 
 /** The start page: the findings, and the metrics of each service. */
@@ -57,7 +58,7 @@ function List({ overview, findings, range, marks }: { overview: Overview; findin
       <div class="panel-head">
         <h2>{plural(overview.services.length + (overview.omitted ?? 0), 'service')}</h2>
         <p class="quiet">
-          {compared ? 'Compared with the previous period (pale line).' : 'The previous period has no spans to compare with.'}
+          {compared ? 'Compared with the previous period.' : 'The previous period has no spans to compare with.'}
           {overview.shortened && ` Since ${clockTime(overview.start)}: the time range exceeds this tenant’s limit.`}
           {overview.omitted ? ` The ${overview.omitted} with the fewest calls are left out.` : ''}
         </p>
@@ -65,7 +66,7 @@ function List({ overview, findings, range, marks }: { overview: Overview; findin
         <a href={href('/findings')}>Past incidents</a>
         <input class="select filter" type="search" aria-label="Filter services" placeholder="Filter" value={filter} onInput={(e) => setQuery({ filter: e.currentTarget.value })} />
       </div>
-      <RowsTable of="Service" rows={rows} points={overview} marks={(s) => marksOf(s.name)} deps={[marks, objectives, range]}
+      <RowsTable of="Service" rows={rows} points={overview} subject={(s) => serviceSubject(s)} marks={(s) => marksOf(s.name)} deps={[marks, objectives, range]}
         name={(s) => {
           const newest = marksOf(s.name).at(-1);
           return (

@@ -3,7 +3,6 @@ import { getLinkPatterns } from '../../api/links';
 import { useCached } from '../../api/use-cached';
 import { useShortcuts } from '../../app/keyboard';
 import { setQuery, useLocation } from '../../app/router';
-import { useDistinctColors } from '../../app/service-colors';
 import { Splitter } from '../../components/splitter';
 import { Tabs, type Tab } from '../../components/tabs';
 import { useRemembered } from '../../components/use-remembered';
@@ -55,7 +54,6 @@ export function TraceView({ source }: { source: Source }) {
   const hasLogs = records > 0 || !source.file; // without records, the tab says how to get them
   if (hasLogs) tabs.push({ id: 'logs', label: records > 0 ? `Logs (${groupDigits(records)})` : 'Logs' });
   const { t } = analysis;
-  useDistinctColors(t.services);
   const { shown, show, noteTop, write, visit } = useShown(t);
   const { folded, open } = shown;
   const view = tabs.some((tab) => tab.id === shown.view) ? shown.view : 'timeline';

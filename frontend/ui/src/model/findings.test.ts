@@ -1,0 +1,13 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import type { Finding } from '../api/findings';
+import { withNames } from './findings';
+
+const titleOf = (service: string): string => withNames({ service, title: `${service} is 4 times slower` } as Finding);
+
+test('a name neither turns nor fills a title', () => {
+  assert.equal(titleOf('cart $&'), 'cart $& is 4 times slower');
+  assert.equal(titleOf('cart\u2069\u202e'), 'cart is 4 times slower');
+  assert.equal(titleOf('خدمة'), '\u2068خدمة\u2069 is 4 times slower');
+  assert.equal(titleOf('🛒 '.repeat(140)), `${'🛒 '.repeat(24)}… is 4 times slower`);
+});
