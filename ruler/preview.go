@@ -157,15 +157,21 @@ func (e *evaluator) firstSpans(ctx context.Context, id tenant.ID, from, to time.
 	return first.Time(), nil
 }
 
-// backwards calls read for pieces [from, to) of n steps, newest first. It returns the first step that was read,
-// which is above 0 if the time ran out.
-func (e *evaluator) backwards(ctx context.Context, id tenant.ID, n int, step time.Duration, read func(ctx context.Context, from, to int) error) (int, error) {
+// longestRead returns the longest time range for one query of a preview or a chart.
+func (e *evaluator) longestRead(id tenant.ID) time.Duration {
 	longest, limit := longestPiece, &e.ruler.o.Limits.Of(id).Query
 	for _, most := range []time.Duration{limit.MaxRange, cmp.Or(limit.MaxMetricsRange, e.ruler.o.MaxMetricsRange)} {
 		if most > 0 {
 			longest = min(longest, most/2) // the rest is for the windows of the query
 		}
 	}
+	return longest
+}
+
+// backwards calls read for pieces [from, to) of n steps, newest first. It returns the first step that was read,
+// which is above 0 if the time ran out.
+func (e *evaluator) backwards(ctx context.Context, id tenant.ID, n int, step time.Duration, read func(ctx context.Context, from, to int) error) (int, error) {
+	longest := e.longestRead(id)
 	for to, piece := n, min(time.Hour, longest); to > 0; piece = min(2*piece, longest) {
 		from := max(0, to-max(1, int(piece/step)))
 		pieceCtx, release := e.ruler.o.Memory.Account(ctx)

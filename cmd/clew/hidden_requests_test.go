@@ -178,10 +178,11 @@ func hiddenRequests(at time.Time, spans *told) map[string][]string {
 	own("alerts", "", "service=service-1")
 	own("notifications", "")
 	own("rules", "")
+	own("rules/chart", "name=none")
 	own("rules/export", "")
 	own("differences", "selection="+q("{ status = error }"), "q="+q("{ .http.route != nil }")+"&selection="+q("{ duration > 100ms }"))
 	own("find", "text=value-1", "text=2&sort=slowest", "text="+q("http.route=value-1"), "text="+spans.ids[0], "text=op-1&limit=3")
-	own("search", "sort=slowest&limit=5", "service=service-1&tags="+q(`{"error":"true"}`), "value=value-2")
+	own("search", "sort=slowest&limit=5", "service=service-1&tags="+q(`{"error":"true"}`), "value=value-2", "match=trace&value=value-1&value=value-2", "q="+q("{ .http.route != nil }"))
 
 	for _, id := range append(spans.ids[:5:5], "abc", "none") {
 		own("compare", "a="+id, "a="+id+"&b="+spans.ids[6])

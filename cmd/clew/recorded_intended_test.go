@@ -23,6 +23,7 @@ var unreleasedRoutes = []string{
 	"GET /api/clew/notifications",
 	"GET /api/clew/check", "MCP check-release",
 	"GET /api/clew/log-settings",
+	"GET /api/clew/rules/chart",
 }
 
 const (

@@ -198,6 +198,7 @@ func recordedRequests() []recordedRequest {
 	jaeger("/api/clew/alerts", "service=none")
 	jaeger("/api/clew/notifications", "")
 	jaeger("/api/clew/rules", "")
+	jaeger("/api/clew/rules/chart", "name=none")
 	jaeger("/api/clew/rules/export", "")
 
 	// A namespace-restricted user.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"time"
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/strict"
@@ -22,6 +23,7 @@ type Rules interface {
 	Firing(ctx context.Context, t tenant.ID, service, environment string) (any, error)
 	Rules(ctx context.Context, t tenant.ID, readOnly string) (any, error)
 	Export(ctx context.Context, t tenant.ID) (any, error)
+	Chart(ctx context.Context, t tenant.ID, name, query string, start time.Time) (any, error)
 	Preview(ctx context.Context, t tenant.ID, body []byte) (any, error)
 	Save(ctx context.Context, t tenant.ID, id, user string, body []byte) (any, error)
 	Delete(ctx context.Context, t tenant.ID, id, user string) (any, error)
@@ -35,6 +37,7 @@ func RuleRoutes(rules Rules) []Route {
 	return []Route{
 		{"GET /api/clew/alerts", a.firing},
 		{"GET /api/clew/rules", a.list},
+		{"GET /api/clew/rules/chart", a.chart},
 		{"GET /api/clew/rules/export", a.export},
 		{"POST /api/clew/rules/preview", a.preview},
 		{"POST /api/clew/rules", a.save},
@@ -57,6 +60,18 @@ func (a rulesAPI) firing(r *http.Request, t tenant.ID) (any, error) {
 
 func (a rulesAPI) list(r *http.Request, t tenant.ID) (any, error) {
 	return a.rules.Rules(r.Context(), t, authorOf(r).ReadOnly)
+}
+
+func (a rulesAPI) chart(r *http.Request, t tenant.ID) (any, error) {
+	v := r.URL.Query()
+	if v.Get("name") == "" {
+		return nil, frontend.BadParam("name", "is required: the name of an alerting rule or an objective")
+	}
+	start, _, err := frontend.TimeParam(v, "start")
+	if err != nil {
+		return nil, err
+	}
+	return a.rules.Chart(r.Context(), t, v.Get("name"), v.Get("query"), time.Unix(0, int64(start)))
 }
 
 func (a rulesAPI) export(r *http.Request, t tenant.ID) (any, error) {

@@ -80,19 +80,19 @@ func filterOf(conditions ...string) string {
 
 // allInTrace returns a pipeline for the traces in which each of some pipelines selects a span. It skips empty ones.
 func allInTrace(pipelines []string) string {
-	var enclosed []string
-	for _, p := range pipelines {
-		if p != "" {
-			enclosed = append(enclosed, "("+p+")")
-		}
+	pipelines = slices.DeleteFunc(pipelines, isEmpty)
+	if len(pipelines) < 2 {
+		return strings.Join(pipelines, "")
 	}
-	return strings.Join(enclosed, " && ")
+	return "(" + strings.Join(pipelines, ") && (") + ")"
 }
 
 // pipelineOf joins the stages that are not empty.
 func pipelineOf(stages ...string) string {
-	return strings.Join(slices.DeleteFunc(stages, func(s string) bool { return s == "" }), " | ")
+	return strings.Join(slices.DeleteFunc(stages, isEmpty), " | ")
 }
+
+func isEmpty(s string) bool { return s == "" }
 
 // givenPipeline checks the parameter q, and returns it without comments and hints, so that stages can follow it.
 func givenPipeline(text string) (string, error) {

@@ -118,8 +118,23 @@ test('an alert is created from a chart in three steps, and fires on the start pa
   assert.equal(await page.getByLabel('Labels').inputValue(), `service=${service}`);
   await page.getByLabel('Labels').fill('team = payments');
   await picture('name');
+
+  // Back, Forward and a reload lose nothing, not even what was entered in a later step.
+  await page.goBack();
+  await page.reload();
+  assert.equal(await page.getByLabel('Threshold').inputValue(), '20,5 %');
+  await page.goBack();
+  assert.ok(await page.getByRole('radio', { name: 'Error ratio' }).isChecked());
+  await page.goBack();
+  await page.getByRole('heading', { level: 1, name: operation }).waitFor();
+  await page.goForward();
+  await button('Next').click();
+  await button('Next').click();
+  await page.reload();
+  assert.equal(await page.getByLabel('Labels').inputValue(), 'team = payments');
   await button('Save').click();
-  await row(name).getByText('Firing').waitFor();
+  await row(name).getByText('Firing').first().waitFor();
+  await row(name).getByRole('img', { name: `${name} over time` }).locator('canvas').waitFor();
 
   await link('Services').click();
   assert.match(await firing().innerText(), /\{\{ \$value \}\} <i>is text<\/i>\s+team=payments/);
@@ -138,6 +153,8 @@ test('an objective is created from an operation', async () => {
   await go('service', { name: service, operation, kind: 'server' });
   await link('Create objective').click();
   await button('Next').click();
+  await page.getByText(/^Proposed: 85 %, because 8[67]\.\d+ % of 5\d\d recent calls were good/).waitFor();
+  assert.equal(await page.getByLabel('Good calls').inputValue(), '85');
   await page.getByLabel('Good calls').fill('99');
   await page.getByLabel('Faster than').fill('0.3 s');
   await verdict(/would have fired \d times.* were good/);
@@ -147,11 +164,21 @@ test('an objective is created from an operation', async () => {
   await button('Save').click();
   await row('Charges').getByText('used up, alert firing').waitFor();
   await row('Charges').getByText('99 % good and within 300 ms over 30d').waitFor();
+  await row('Charges').getByText('burning fast').waitFor();
+  const { alerts } = await (await page.request.get(`${clew.gateway}/api/traces/v1/shop/api/clew/alerts`)).json();
+  assert.ok(alerts.some((a) => a.labels.alertname === 'ErrorBudgetBurningSlowly'));
+  assert.equal(await page.getByText('burning slowly').count(), 0);
+  await link('Services').click();
+  await link('Charges: error budget is burning fast', firing()).waitFor();
+  assert.equal(await page.getByText('burning slowly').count(), 0);
+  await link('Charges: error budget is burning fast', firing()).click();
+  await page.getByRole('img', { name: 'Error budget left over time' }).locator('canvas').waitFor();
+  await picture('objective-page');
 });
 
 test('the charts of queues and of Explore lead to queries that work', async () => {
   await go('dependency', { name: 'orders', kind: 'queue' });
-  await link('Create alert: Lag over time').click();
+  await link('Create alert on a growing backlog').click();
   await button('Next').click();
   await page.getByLabel('Threshold').fill('0.03');
   await verdict('would have fired once');
@@ -171,7 +198,7 @@ test('the charts of queues and of Explore lead to queries that work', async () =
 
 test('other users see alerts, but cannot change them', async () => {
   await logIn('bob');
-  await row(name).waitFor();
+  await row(name).locator('canvas').waitFor();
   assert.equal(await page.getByRole('link', { name: /^(Edit|Create)$/ }).count(), 0);
   await go('alert', { service });
   await page.getByText('that takes the permissions read and alert').waitFor();
@@ -184,6 +211,9 @@ test('other users see alerts, but cannot change them', async () => {
 test('stored rules are edited, exported and deleted, and rules from files are read-only', async () => {
   await logIn('ann');
   await link('Edit', row(name)).click();
+  assert.ok(await page.getByRole('radio', { name: 'Error ratio' }).isChecked());
+  assert.equal(await page.getByLabel('Service', { exact: true }).inputValue(), service);
+  assert.equal(await page.getByLabel('Operation').locator(':checked').innerText(), `${operation} (server)`);
   await button('Next').click();
   assert.equal(await page.getByLabel('Threshold').inputValue(), '20.5');
   await page.getByLabel('Threshold').fill('90');
@@ -237,8 +267,7 @@ test('rules take the selected environment, and warn about a name without calls',
   await button('Next').click();
   await button('Save').click();
   const inStaging = 'cart error ratio in staging';
-  await row(inStaging).getByText('Firing').waitFor();
-  await button(inStaging).click();
+  await row(inStaging).getByText('Firing').first().waitFor();
   await row(inStaging).getByText('environment=staging').waitFor();
   assert.match(await link('Traces', row(inStaging)).getAttribute('href'), /environment=staging/);
 

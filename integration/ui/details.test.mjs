@@ -85,13 +85,13 @@ test('Compare names the time in a queue', async () => {
 });
 
 test('a relative time range can be pinned, and every page names the time zone', async () => {
-  for (const [path, role] of [['/explore?q=%7B%7D', 'button'], ['/search?service=reporting', 'link']]) {
+  for (const [path, kept] of [['/explore?q=%7B%7D', '{}'], ['/search?service=reporting', 'reporting']]) {
     await f.open(path, { timezoneId: 'Asia/Kolkata' });
     await f.page.getByText('UTC+5:30').first().waitFor();
-    await f.page.getByRole(role, { name: 'Pin these times' }).click();
+    await f.page.getByRole('button', { name: 'Pin these times' }).click();
     await f.page.waitForURL(/start=/);
     const p = new URL(f.page.url()).searchParams;
-    assert.deepEqual([p.get('end') - p.get('start'), p.get('q') ?? p.get('service')], [3600e6, role === 'link' ? 'reporting' : '{}']);
+    assert.deepEqual([p.get('end') - p.get('start'), p.get('q') ?? p.get('service')], [3600e6, kept]);
   }
   await f.open('/services?start=1700000000000000&end=1700001800000000');
   await f.page.getByRole('button', { name: 'Unpin' }).click();

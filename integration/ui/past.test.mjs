@@ -68,8 +68,9 @@ test('past incidents are listed by day, and the link of an alert opens one', asy
   await entry.getByText(/\d\d:\d\d for \d+ min/).waitFor();
   assert.deepEqual(await axe(page), []);
   if (process.env.PICTURES) await page.screenshot({ path: `${process.env.PICTURES}/past.png` });
-  await page.getByLabel('Day', { exact: true }).fill('2020-01-07');
+  await page.goto(`${clew.ui}${basePath}/findings?day=2020-01-07`); // an address of release 0.3.0
   await page.getByText('No stored incidents match').waitFor();
+  await page.getByLabel('Time range').getByText('2020-01-07 00:00 to 2020-01-08 00:00').waitFor({ state: 'attached' });
 
   await page.goto(`${clew.ui}${basePath}/findings?id=${past.id}`); // as release 0.3.0 has sent it
   await page.getByText(/of the failed calls.* have customer.id c-001/).waitFor();

@@ -24,8 +24,8 @@ describe('states', () => {
     await open('?service=haystack&operation=nothing&lookback=15m&minDuration=1ms');
     const message = page.locator('.message');
     await message.waitFor();
-    assert.match(await message.innerText(), /No traces found\s+Searched: service haystack, operation nothing, at least 1ms, last 15 minutes\./);
-    assert.deepEqual(await message.locator('a').allInnerTexts(), ['Search the last 24 hours', 'Any duration', 'Any operation', 'All services']);
+    assert.match(await message.innerText(), /No traces found\s+Searched: service haystack, operation nothing, at least 1ms, in the same span, last 15 minutes\./);
+    assert.deepEqual(await message.locator('a').allInnerTexts(), ['Search the last 24 hours', 'In any spans of a trace', 'Any duration', 'Any operation', 'All services']);
     await page.getByRole('link', { name: 'Any operation' }).click();
     await page.locator('.trace-row').first().waitFor();
   });
@@ -44,7 +44,7 @@ describe('states', () => {
     await page.getByRole('button', { name: 'Try again' }).click();
     await page.locator('.trace-row .trace-duration').first().waitFor();
     fail = true; // a list that is there stays when a refresh fails
-    await page.getByRole('button', { name: 'Search again', exact: true }).click();
+    await page.getByRole('button', { name: 'Refresh', exact: true }).click();
     await page.getByText('The traces below are from an earlier search.').waitFor();
     assert.equal(await page.locator('.trace-row').count(), 2);
     // The browser logs answers of 503, which were meant to be.
@@ -129,7 +129,6 @@ describe('axe', () => {
       await page.locator('.combobox-list li').first().waitFor();
       assert.deepEqual(await axe(page), []);
       await page.keyboard.press('Escape');
-      await page.getByLabel('Time range').selectOption('custom');
       await page.getByLabel('Attributes', { exact: true }).fill('=wrong');
       await page.keyboard.press('Enter');
       await page.locator('.field.wrong').waitFor();

@@ -120,12 +120,11 @@ describe('form', () => {
 
   test('time ranges, relative and absolute', async () => {
     await open('?service=haystack');
+    await field('Limit').fill('50');
     await field('Time range').selectOption('15m');
-    await find();
     await onlyRows([needle, lost]);
-    assert.equal(query().lookback, '15m');
+    assert.deepEqual([query().lookback, await field('Limit').inputValue()], ['15m', '50']);
     await field('Time range').selectOption('custom');
-    assert.match(await page.locator('.moments').innerText(), /Local time: \S+/);
     const from = await field('From').inputValue();
     const to = await field('To').inputValue();
     assert.ok(Math.abs(new Date(to) - new Date(from) - 900e3) <= 2000, `${from} ${to}`);
@@ -134,14 +133,13 @@ describe('form', () => {
     const local = await page.evaluate((ms) => { const d = new Date(ms); return new Date(d - d.getTimezoneOffset() * 60e3).toISOString().slice(0, 19); }, start + 1000);
     // The browser drops seconds that are zero, and Playwright refuses a value that the browser changes.
     await field('From').fill(local.replace(/:00$/, ''));
-    await find();
+    await page.getByRole('button', { name: 'Show', exact: true }).click();
     await onlyRows(needle);
     assert.equal(query().start, String(Math.floor((start + 1000) / 1000) * 1e6));
     await page.reload();
     await onlyRows(needle);
-    await field('To').fill(await field('From').inputValue());
-    await find();
-    assert.match(await page.locator('.field.wrong').innerText(), /The end must be after the start/);
+    await open('?start=2000000&end=1000000', '.message');
+    await page.getByText('The end of the time range must be after its start.').waitFor();
   });
 });
 
@@ -223,7 +221,7 @@ describe('results', () => {
     await open('?service=haystack');
     let asked = 0;
     page.on('request', (r) => { asked += Number(r.url().includes('api/clew/search')); });
-    await page.getByRole('button', { name: 'Search again', exact: true }).click();
+    await page.getByRole('button', { name: 'Refresh', exact: true }).click();
     await page.waitForFunction(() => !document.querySelector('.progress'));
     assert.ok(asked >= 1); // one that is cancelled at once may not have been sent
     const before = asked;

@@ -89,7 +89,26 @@ func (l *Ledger) find(m rollups.Minute) int {
 
 // Count returns the calls of a window that ends before a minute: To, or one up to History earlier.
 func (l *Ledger) Count(to rollups.Minute, window time.Duration) Count {
-	from := start(to, window)
+	return l.Between(start(to, window), to)
+}
+
+// Steps divides the time from a minute, or from the first calls after it, up to To into at most n steps that split no
+// slot. It returns the start of the first step and their length.
+func (l *Ledger) Steps(from rollups.Minute, n int) (first, step rollups.Minute) {
+	first = from
+	if len(l.Slots) > 0 {
+		first = max(from, l.Slots[0].Start)
+	}
+	unit := rollups.Minute(1)
+	if first < l.Fine {
+		unit, first = hour, first-first%hour
+	}
+	reach := unit * rollups.Minute(n)
+	return first, unit * max(1, (l.To-min(first, l.To)+reach-1)/reach)
+}
+
+// Between returns the calls of the slots that start in a time range.
+func (l *Ledger) Between(from, to rollups.Minute) Count {
 	sum := l.sum(from, to)
 	stored := sum.Calls
 	if l.Weighted != nil {

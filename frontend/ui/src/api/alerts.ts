@@ -104,6 +104,17 @@ export interface Preview {
   warnings?: string[];
 }
 
+/** The values of an alerting rule, or an objective's share of good calls, over time. */
+export interface Chart {
+  start: number;
+  step: number;
+  series: { labels: Record<string, string>; values: (number | null)[] }[];
+  omittedSeries?: number;
+  threshold?: number;
+  budgetLeft?: number[];
+  warnings?: string[];
+}
+
 export interface RuleFile {
   name: string;
   text: string;
@@ -116,6 +127,10 @@ export const getFiring = (service: string | undefined, environment: string, sign
   getJSON('api/clew/alerts', { ...(service !== undefined && { service }), ...(environment && { environment }) }, signal);
 
 export const getRules = (signal: AbortSignal): Promise<Answer<Rules>> => getJSON(route, {}, signal);
+
+/** query tells the rules of one name apart. start is in milliseconds. */
+export const getChart = (name: string, query: string | undefined, start: number | undefined, signal: AbortSignal): Promise<Answer<Chart>> =>
+  getJSON(`${route}/chart`, { name, ...(query && { query }), ...(start && { start: new Date(start).toISOString() }) }, signal);
 
 export const getRuleFiles = (signal: AbortSignal): Promise<Answer<{ files: RuleFile[] }>> => getJSON(`${route}/export`, {}, signal);
 

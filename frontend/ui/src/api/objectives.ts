@@ -18,7 +18,22 @@ export interface Objective {
   /** The remaining error budget: 1 is all of it, and below 0 means that the SLO is missed. Absent until the first
    * evaluation. */
   budgetLeft?: number;
-  windows?: { window: string; burnRate: number }[];
+  kinds?: string[];
+  ignoreErrors?: boolean;
+  /** The end of all windows, in RFC 3339. */
+  until?: string;
+  total?: ObjectiveWindow;
+  windows?: ObjectiveWindow[];
+}
+
+export interface ObjectiveWindow {
+  window: string;
+  from: string;
+  calls: number;
+  failed: number;
+  slow: number;
+  burnRate: number;
+  incomplete?: string;
 }
 
 /** The objectives of the tenant's rules. */

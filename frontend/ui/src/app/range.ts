@@ -32,6 +32,13 @@ export function useRange(): ShownRange {
   return useMemo(() => ({ ...r, name: r.lookback || `${r.from}-${r.to}`, version: String(at) }), [r.from, r.to, r.lookback, at]);
 }
 
+/** Returns the time range in the URL, or undefined if it has none. */
+export function useChosenRange(): ShownRange | undefined {
+  const range = useRange();
+  const { query } = useLocation();
+  return rangeNames.some((name) => query.has(name)) ? range : undefined;
+}
+
 /** Returns an app URL with the current time range, or with the given one. */
 export function rangeHref(path: string, query: Record<string, string> = {}, range?: TimeRange): string {
   return href(path, new URLSearchParams({ ...query, ...rangeQuery(range ?? readRange(currentLocation().query, now.get())) }));
@@ -44,10 +51,10 @@ export function countedHref(path: string, query: Record<string, string>, counted
   return rangeHref(path, query, counted && !range.lookback ? fixedRange(counted.start, counted.end) : range);
 }
 
-/** Sets the time range of the current page. */
-export function setRange(r: TimeRange): void {
+/** Sets or removes the time range of the current page. The URL names even the default one, for useChosenRange. */
+export function setRange(r: TimeRange | undefined): void {
   const { path, query } = currentLocation();
   const rest = [...query].filter(([name]) => ![...rangeNames, countedParam].includes(name));
   refresh();
-  navigate(href(path, new URLSearchParams([...rest, ...Object.entries(rangeQuery(r))])));
+  navigate(href(path, new URLSearchParams([...rest, ...Object.entries(r ? { lookback: r.lookback, ...rangeQuery(r) } : {})])));
 }

@@ -16,6 +16,8 @@ export interface Route {
   key?: string;
   /** Whether the shell shows the time range picker. */
   timed?: boolean;
+  /** Names all time, for a page that shows that unless the URL has a time range. */
+  whole?: string;
   /** What a page that cannot show one environment says while one is selected. */
   coversAll?: string;
   /** Whether the entry appears only for tenants that have spans of language models. */
@@ -29,7 +31,7 @@ export interface Route {
 export const routes: Route[] = [
   { pattern: '/services', nav: 'Services', key: 'v', prefetch: true, timed: true, load: () => import('../pages/services') },
   { pattern: '/service', within: '/services', timed: true, load: () => import('../pages/service') },
-  { pattern: '/findings', within: '/services', coversAll: 'Past incidents cover all environments.', load: () => import('../pages/findings') },
+  { pattern: '/findings', within: '/services', timed: true, whole: 'All stored', coversAll: 'Past incidents cover all environments.', load: () => import('../pages/findings') },
   { pattern: '/incident/:id', within: '/services', load: () => import('../pages/incident') },
   { pattern: '/breakdown', within: '/services', timed: true, load: () => import('../pages/breakdown') },
   { pattern: '/errors', nav: 'Errors', key: 'e', timed: true, load: () => import('../pages/errors') },
@@ -38,11 +40,12 @@ export const routes: Route[] = [
   { pattern: '/models', nav: 'Models', key: 'l', timed: true, needsModels: true, load: () => import('../pages/models') },
   { pattern: '/alerts', nav: 'Alerts', key: 'a', coversAll: 'The rules and objectives of all environments are listed.', load: () => import('../pages/alerts') },
   { pattern: '/alert', within: '/alerts', load: () => import('../pages/alert') },
+  { pattern: '/objective', within: '/alerts', coversAll: 'An objective counts the spans of its own environment, or of all.', load: () => import('../pages/objective') },
   { pattern: '/dependency', within: '/map', timed: true, load: () => import('../pages/dependency') },
   { pattern: '/compare', load: () => import('../pages/compare') },
   { pattern: '/upload', load: () => import('../pages/upload') },
-  { pattern: '/search', nav: 'Traces', key: 's', load: () => import('../pages/search') },
-  { pattern: '/usage', nav: 'Usage', key: 'u', coversAll: 'Usage covers all environments.', load: () => import('../pages/usage') },
+  { pattern: '/search', nav: 'Traces', key: 's', timed: true, load: () => import('../pages/search') },
+  { pattern: '/usage', nav: 'Usage', key: 'u', timed: true, whole: 'All stored', coversAll: 'Usage covers all environments.', load: () => import('../pages/usage') },
   { pattern: '/archive', within: '/usage', coversAll: 'The archive has the traces of all environments.', load: () => import('../pages/archive') },
   { pattern: '/trace/:id', load: () => import('../pages/trace') },
 ];

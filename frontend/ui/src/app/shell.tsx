@@ -25,7 +25,7 @@ export function Shell({ children }: { children: ComponentChildren }) {
   const { path } = useLocation();
   const theme = useTheme();
   const [help, setHelp] = useState(false);
-  const { timed = false, within, coversAll } = routes.find((r) => match(r.pattern, path)) ?? {};
+  const { timed = false, whole, within, coversAll } = routes.find((r) => match(r.pattern, path)) ?? {};
   const environment = useEnvironment();
   const models = useHasModels();
   const listed = routes.filter((r) => r.nav && (!r.needsModels || models));
@@ -51,7 +51,7 @@ export function Shell({ children }: { children: ComponentChildren }) {
         <div class="scope">
           <Zone />
           {path !== '/upload' && <EnvironmentPicker /> /* the page for files promises to make no requests */}
-          {timed && <RangePicker />}
+          {timed && <RangePicker whole={whole} />}
         </div>
         <PasteBox />
         <IconButton icon={theme === 'dark' ? 'sun' : 'moon'} label={theme === 'dark' ? 'Light theme' : 'Dark theme'} onClick={toggleTheme} />

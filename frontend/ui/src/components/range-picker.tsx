@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { refresh, setRange, useRange } from '../app/range';
+import { refresh, setRange, useChosenRange, useRange } from '../app/range';
 import { lookbackWords, parseLookback } from '../model/durations';
 import { fromLocalInput, toLocalInput, zoneName } from '../model/local-time';
 import { fixedRange, rangeWords, type TimeRange } from '../model/time-range';
@@ -10,24 +10,26 @@ const lookbacks = ['5m', '15m', '30m', '1h', '3h', '6h', '12h', '24h', '2d', '7d
 
 const upper = (s: string): string => s[0].toUpperCase() + s.slice(1);
 
-/** The picker for the time range that all pages share. */
-export function RangePicker() {
+/** The picker for the time range that all pages share. whole names all time, if the page can show that. */
+export function RangePicker({ whole }: { whole?: string }) {
   const range = useRange();
+  const isWhole = !useChosenRange() && whole !== undefined;
   const [custom, setCustom] = useState(false);
-  const listed = lookbacks.includes(range.lookback);
+  const value = isWhole ? 'whole' : lookbacks.includes(range.lookback) ? range.lookback : '';
   const choose = (select: HTMLSelectElement) => {
-    if (select.value !== 'custom') return setRange({ ...range, lookback: select.value });
-    select.value = listed ? range.lookback : '';
+    if (select.value !== 'custom') return setRange(select.value === 'whole' ? undefined : { ...range, lookback: select.value });
+    select.value = value;
     setCustom(true);
   };
   return (
     <div class="range-picker">
-      <select class="select" aria-label="Time range" value={listed ? range.lookback : ''} onChange={(e) => choose(e.currentTarget)}>
-        {!listed && <option value="">{upper(rangeWords(range))}</option>}
+      <select class="select" aria-label="Time range" value={value} onChange={(e) => choose(e.currentTarget)}>
+        {value === '' && <option value="">{upper(rangeWords(range))}</option>}
+        {whole && <option value="whole">{whole}</option>}
         {lookbacks.map((l) => <option key={l} value={l}>{upper(lookbackWords(l))}</option>)}
         <option value="custom">Custom range…</option>
       </select>
-      <Pin range={range} />
+      {!isWhole && <Pin range={range} />}
       <IconButton icon="refresh" label="Refresh" onClick={refresh} />
       {custom && <CustomRange range={range} close={() => setCustom(false)} />}
     </div>

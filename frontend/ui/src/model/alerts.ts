@@ -47,6 +47,26 @@ const kinds: Record<string, string> = {
 /** Describes one of the alerts that Clew names itself. It is empty for other alerts. */
 export const kindWords = (labels: Record<string, string>): string => (Object.hasOwn(kinds, labels.alertname) ? kinds[labels.alertname] : '');
 
+/** Leaves out "burning slowly" where it ended, or still holds, while the same objective was burning fast. Both
+ * conditions are met then, and the slow one adds nothing. startOf returns when an alert fired. */
+export function withoutSlower<T extends Pick<Episode, 'labels' | 'resolvedAt'>>(list: T[], startOf: (alert: T) => number): T[] {
+  const fast = list.filter((e) => e.labels.alertname === 'ErrorBudgetBurningFast');
+  const covers = (f: T, e: T): boolean => f.labels.objective === e.labels.objective && startOf(f) <= (e.resolvedAt ?? Infinity) && (f.resolvedAt ?? Infinity) >= (e.resolvedAt ?? Infinity);
+  return list.filter((e) => e.labels.alertname !== 'ErrorBudgetBurningSlowly' || !fast.some((f) => covers(f, e)));
+}
+
+/** Returns the alerts of a rule that are shown: the active ones, and then the resolved ones. */
+export const episodesOf = (rule: Rule): Episode[] => withoutSlower([...rule.alerts, ...rule.history], (e) => e.since);
+
+/** Formats the share of good calls. It rounds down, so that a missed target never looks met. */
+export const goodPercent = (calls: number, bad: number): string => `${Math.floor(exact((1 - bad / calls) * 1e5)) / 1e3} %`;
+
+const usualTargets = [99.99, 99.95, 99.9, 99.5, 99, 98, 97, 95, 90, 85, 80, 70, 60, 50, 25, 10];
+
+/** Returns the highest usual target, in percent, at which some past calls would have left a tenth of the error budget.
+ * It assumes one more bad call, because 100 good calls are no evidence for 99.99 %. */
+export const proposedTarget = (calls: number, bad: number): number => usualTargets.find((t) => (bad + 1) / (calls + 1) <= 0.9 * (1 - t / 100)) ?? 1;
+
 export const titleOf = (e: Episode): string => [e.rule, kindWords(e.labels)].filter(Boolean).join(': ');
 
 /** Reports whether a rule is about a subject: its query or objective names it, or one of its alerts does. A rule of

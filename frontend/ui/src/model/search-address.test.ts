@@ -17,11 +17,13 @@ test('links of Jaeger', () => {
     ['service=driver&operation=%2Fdriver.DriverService%2FFindNearest&lookback=custom&start=1&end=2',
       { service: 'driver', operation: '/driver.DriverService/FindNearest', lookback: 'custom', start: 1, end: 2 }],
     ['service=a&tags=%7B%22error%22%3A%22true%22%2C%22user.id%22%3A%22a%20b%22%7D&minDuration=1.2s&maxDuration=3s',
-      { service: 'a', tags: 'error=true user.id="a b"', minDuration: '1.2s', maxDuration: '3s' }],
-    ['service=a&tag=error:true&tag=http.url:http://x', { service: 'a', tags: 'error=true http.url=http://x' }],
+      { service: 'a', tags: 'error=true user.id="a b"', minDuration: '1.2s', maxDuration: '3s', sameSpan: true }],
+    ['service=a&tag=error:true&tag=http.url:http://x', { service: 'a', tags: 'error=true http.url=http://x', sameSpan: true }],
     ['service=-&lookback=custom', {}],
     ['end=7200000000&lookback=1h', { lookback: 'custom', start: 3_600_000_000, end: 7_200_000_000 }],
     ['start=5000000', { lookback: 'custom', start: 5_000_000 }],
+    ['lookback=soon', {}],
+    ['service=a&tag=b:c&match=trace', { service: 'a', tags: 'b=c' }],
     ['start=yesterday&end=', {}],
     ['service=a&sort=slowest&scale=linear', { service: 'a' }],
   ];
@@ -43,7 +45,10 @@ test('addresses survive a round trip', () => {
     { lookback: 'custom', start: 1_699_996_400_123_456, end: 1_700_000_000_654_321 },
     { lookback: 'custom', start: 1_699_996_400_123_456 },
     { service: 'a', tags: 'ord-1 "a b" "user name"=x' },
-    { tags: 'half="written', minDuration: 'fast', limit: 'many', lookback: 'soon' },
+    { tags: 'half="written', minDuration: 'fast', limit: 'many' },
+    { service: 'a', sameSpan: true },
+    { service: 'a', q: '{ .b > 1 }', sameSpan: true },
+    { tags: 'ord-1', q: '{ .b > 1 }' },
   ];
   for (const f of forms) {
     for (const sort of ['newest', 'slowest'] as const) {
@@ -68,7 +73,7 @@ test('a pasted text', () => {
 });
 
 test('Jaeger reads what is written', () => {
-  const p = writeAddress({ ...emptyForm, service: 'a', tags: 'error=true', lookback: 'custom', start: 1, end: 2 });
+  const p = writeAddress({ ...emptyForm, service: 'a', tags: 'error=true', sameSpan: true, lookback: 'custom', start: 1, end: 2 });
   assert.equal(p.toString(), 'service=a&tags=%7B%22error%22%3A%22true%22%7D&lookback=custom&start=1&end=2&limit=100');
 });
 
@@ -93,7 +98,7 @@ test('a form is checked', () => {
 
 test('what is asked of the API', () => {
   assert.deepEqual(checkForm({ ...emptyForm, service: ' a ', tags: 'x=1', minDuration: '1 ms', lookback: '1h' }, now).query, {
-    service: 'a', operation: '', attributes: { x: '1' }, values: [], startMin: now - 3600e3, startMax: undefined, durationMin: '1ms', durationMax: '', limit: 100,
+    service: 'a', operation: '', attributes: { x: '1' }, values: [], startMin: now - 3600e3, startMax: undefined, durationMin: '1ms', durationMax: '', q: '', anywhere: true, limit: 100,
   });
   const fixed = checkForm({ ...emptyForm, lookback: 'custom', start: 1_600_000_000_000_999, end: 1_600_000_001_000_001 }, now).query!;
   assert.deepEqual([fixed.startMin, fixed.startMax], [1_600_000_000_000, 1_600_000_001_000]);

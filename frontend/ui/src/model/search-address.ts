@@ -1,13 +1,15 @@
 import type { Sort } from '../api/summaries';
 import { parseLookback } from './durations';
 import { parseTraceID } from './ids';
-import { defaultLookback, emptyForm, type SearchForm } from './search-form';
+import { emptyForm, sameSpanMatters, type SearchForm } from './search-form';
 import { formatTags, parseTags, tagsFromAddress, type Tags } from './tags';
+import { defaultLookback } from './time-range';
 
 export type Scale = 'log' | 'linear';
 
 /** The search page's URL state. Parameters have the same names as in the Jaeger UI, so that its links work here.
- * find, value, sort and scale are Clew's additions. */
+ * find, value, q, match, sort and scale are Clew's additions. Without match=trace, one span must meet all conditions,
+ * as in Jaeger. */
 export interface SearchAddress {
   form: SearchForm;
   /** Pasted text to look up instead of running a search. The form shows it in the tags field. */
@@ -20,7 +22,8 @@ export interface SearchAddress {
   scale: Scale;
 }
 
-export function readAddress(p: URLSearchParams): SearchAddress {
+/** usual is the lookback of a URL without a valid time range. */
+export function readAddress(p: URLSearchParams, usual = defaultLookback): SearchAddress {
   const text = (name: string): string => p.get(name)?.trim() ?? '';
   // Older UIs of Jaeger wrote "-" for no service and "all" for any operation.
   const unless = (none: string, v: string): string => (v === none ? '' : v);
@@ -34,9 +37,11 @@ export function readAddress(p: URLSearchParams): SearchAddress {
     tags: readTags(p),
     minDuration: text('minDuration'),
     maxDuration: text('maxDuration'),
+    q: text('q'),
+    sameSpan: false,
     // Jaeger writes both the lookback and the absolute times. The absolute times take precedence, so that a link
     // shows what its sender saw.
-    lookback: fixed ? 'custom' : unless('custom', lookback) || defaultLookback,
+    lookback: fixed ? 'custom' : parseLookback(lookback) ? lookback : usual,
     start, end,
     limit: text('limit') || emptyForm.limit,
   };
@@ -44,7 +49,9 @@ export function readAddress(p: URLSearchParams): SearchAddress {
     form.start = backFrom(end, lookback);
   }
   const find = text('find');
-  if (find) Object.assign(form, { service: '', operation: '', minDuration: '', maxDuration: '', tags: pastedAsTags(find) });
+  if (find) Object.assign(form, { service: '', operation: '', minDuration: '', maxDuration: '', q: '', tags: pastedAsTags(find) });
+  // Where the choice makes no difference yet, the conditions that the user adds may hold anywhere.
+  form.sameSpan = text('match') === 'span' || (text('match') !== 'trace' && sameSpanMatters(form));
   const { ids, spans } = readTraces(p);
   return {
     form, find, traceIDs: ids, spans,
@@ -104,7 +111,7 @@ export function writeAddress(form: SearchForm, view?: { sort: Sort; scale: Scale
   put('service', form.service.trim());
   put('operation', form.operation.trim());
   const tags = parseTags(form.tags);
-  const alone = ![form.service, form.operation, form.minDuration, form.maxDuration].some((v) => v.trim());
+  const alone = ![form.service, form.operation, form.minDuration, form.maxDuration, form.q].some((v) => v.trim());
   if (alone && view?.find && form.tags === pastedAsTags(view.find)) put('find', view.find);
   else if ('error' in tags) put('tags', form.tags);
   else if (Object.keys(tags.tags).length === 0 && tags.values.length === 1 && alone) put('find', tags.values[0]);
@@ -114,6 +121,8 @@ export function writeAddress(form: SearchForm, view?: { sort: Sort; scale: Scale
   }
   put('minDuration', form.minDuration.trim());
   put('maxDuration', form.maxDuration.trim());
+  put('q', form.q.trim());
+  if (form.sameSpan !== sameSpanMatters(form)) p.set('match', form.sameSpan ? 'span' : 'trace');
   p.set('lookback', form.lookback);
   if (form.lookback === 'custom') {
     if (form.start !== null) p.set('start', String(Math.round(form.start)));

@@ -2,6 +2,7 @@ import type { SummaryQuery } from '../api/summaries';
 import { apiDuration, lookbackWords, parseDuration, parseLookback } from './durations';
 import { formatTime } from './format';
 import { parseTags } from './tags';
+import { defaultLookback } from './time-range';
 
 /** A search as it appears in the form and the URL. All fields except the timestamps are unvalidated text. */
 export interface SearchForm {
@@ -11,6 +12,10 @@ export interface SearchForm {
   tags: string;
   minDuration: string;
   maxDuration: string;
+  /** TraceQL that selects spans, for the conditions from Explore that the other fields cannot express. */
+  q: string;
+  /** Whether one span must meet all conditions. Otherwise each may hold anywhere, and the durations are the trace's. */
+  sameSpan: boolean;
   /** "1h": relative to now; "custom": start and end. */
   lookback: string;
   /** Microseconds since 1970; null: open. */
@@ -19,12 +24,23 @@ export interface SearchForm {
   limit: string;
 }
 
-export const defaultLookback = '1h';
-
 export const emptyForm: SearchForm = {
-  service: '', operation: '', tags: '', minDuration: '', maxDuration: '',
+  service: '', operation: '', tags: '', minDuration: '', maxDuration: '', q: '', sameSpan: false,
   lookback: defaultLookback, start: null, end: null, limit: '100',
 };
+
+/** The fields that the app's time control sets. */
+export type SearchTime = Pick<SearchForm, 'lookback' | 'start' | 'end'>;
+
+export const timeOf = ({ lookback, start, end }: SearchTime): SearchTime => ({ lookback, start, end });
+
+/** Reports whether sameSpan can change the result. A service and its operation are one condition. */
+export function sameSpanMatters(f: SearchForm): boolean {
+  const tags = parseTags(f.tags);
+  const attributes = 'error' in tags ? 1 : Object.keys(tags.tags).length + tags.values.length;
+  const others = [f.service + f.operation, f.q].filter((text) => text.trim()).length;
+  return attributes + others > 1 || (f.minDuration + f.maxDuration).trim() !== '';
+}
 
 /** The longest list that the server returns by default. */
 const mostTraces = 1500;
@@ -54,8 +70,8 @@ export function checkForm(f: SearchForm, now: number): Checked {
 
   const range = timeRange(f, now);
   if (!range) errors.lookback = `“${f.lookback}” is not a time range: choose one from the list.`;
-  else if (range.from > now * 1000 + 60e6) errors.start = 'This is in the future.';
-  else if (range.from >= range.to) errors.end = 'The end must be after the start.';
+  else if (range.from > now * 1000 + 60e6) errors.start = 'The time range is in the future.';
+  else if (range.from >= range.to) errors.end = 'The end of the time range must be after its start.';
 
   if ('error' in tags || !range || Object.keys(errors).length > 0) return { errors, query: null };
   return {
@@ -70,6 +86,8 @@ export function checkForm(f: SearchForm, now: number): Checked {
       startMax: range.open ? undefined : Math.floor(range.to / 1000),
       durationMin: min ? apiDuration(f.minDuration) : '',
       durationMax: max ? apiDuration(f.maxDuration) : '',
+      q: f.q.trim(),
+      anywhere: !f.sameSpan,
       limit,
     },
   };
@@ -103,6 +121,8 @@ export function formWords(f: SearchForm): string {
   if (f.tags.trim()) parts.push(isolated(f.tags.trim()));
   if (f.minDuration) parts.push(`at least ${f.minDuration}`);
   if (f.maxDuration) parts.push(`at most ${f.maxDuration}`);
+  if (f.q) parts.push(isolated(f.q));
+  if (f.sameSpan && sameSpanMatters(f)) parts.push('in the same span');
   parts.push(rangeWords(f));
   return parts.join(', ');
 }

@@ -6,7 +6,7 @@ import { serviceParams } from '../../model/services';
 import { serviceSubject, type Subject } from '../../model/subject';
 import { fixedRange, type TimeRange } from '../../model/time-range';
 import { otherOperations } from '../../model/traceql';
-import { alertHref } from '../alert-link';
+import { findingAlertHref } from '../alert-link';
 import { subjectHref } from '../doors';
 
 export interface Link {
@@ -68,8 +68,8 @@ export function cardLinks(f: Finding, now: number): Link[] {
   if (isSlowdown && f.query) main.push({ text: 'Breakdown', to: rangeHref('/breakdown', breakdownParams(f), during) });
   if (main.length === 0 && f.kind === 'errors') main.push({ text: 'View errors', to: subjectHref(subject, 'errors', environmentOf(f), around) });
   if (main.length === 0) main.push({ text: f.service ? 'Open the service' : 'Open all services', to: subjectHref(f.service ? subject : undefined, 'overview', environmentOf(f), around) });
-  const alert = f.kind === 'status' || f.kind === 'lag' || f.kind === 'calls' ? [] : [{ text: 'Create alert', to: alertHref(subject, f.measure) }];
-  return [...main, ...traceLinks(f).slice(0, 1), ...alert];
+  const alert = findingAlertHref(f);
+  return [...main, ...traceLinks(f).slice(0, 1), ...(alert ? [{ text: 'Create alert', to: alert }] : [])];
 }
 
 /** The parameters of Breakdown that compare the calls of a finding with those before. The spans of calls to a

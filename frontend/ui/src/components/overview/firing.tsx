@@ -2,7 +2,7 @@ import { getFiring, type Episode } from '../../api/alerts';
 import { useCached } from '../../api/use-cached';
 import { rangeHref, type ShownRange } from '../../app/range';
 import { currentEnvironment, href } from '../../app/router';
-import { labelWords, timeWords, titleOf } from '../../model/alerts';
+import { labelWords, timeWords, titleOf, withoutSlower } from '../../model/alerts';
 import { Icon } from '../icon';
 
 /** The number of alerts shown. The Alerts page has all. */
@@ -15,7 +15,7 @@ export function Firing({ range, service, operation }: { range: ShownRange; servi
   if (got.state === 'failed' && got.error.status !== 404) return <p class="quiet">Firing alerts cannot be shown. {got.error.message}</p>;
   if (got.state !== 'loaded') return null;
   const { alerts, omitted = 0 } = got.answer.value;
-  const list = alerts.filter((a) => operation === undefined || a.operation === operation);
+  const list = withoutSlower(alerts, (a) => a.since).filter((a) => operation === undefined || a.operation === operation);
   if (list.length === 0) return null;
   const more = Math.max(0, list.length - first) + (operation === undefined ? omitted : 0);
   return (
@@ -25,7 +25,7 @@ export function Firing({ range, service, operation }: { range: ShownRange; servi
           <li key={i}>
             <Icon name="bell" />
             <p>
-              <a class="firing-name" href={rangeHref('/alerts', { filter: a.rule })}><bdi>{titleOf(a)}</bdi></a>{' '}
+              <a class="firing-name" href={a.labels.objective === a.rule ? href('/objective', { name: a.rule }) : href('/alerts', { filter: a.rule })}><bdi>{titleOf(a)}</bdi></a>{' '}
               <span class="quiet">{a.labels.severity && <><bdi>{a.labels.severity}</bdi>, </>}firing {timeWords(a.since)}</span>{' '}
               <EpisodeWords of={a} />
             </p>

@@ -31,8 +31,18 @@ export interface Draft {
 
 export const blank: Draft = {
   choice: 'errors', environment: '', query: '', unit: '', op: '>', threshold: '', window: '5m', wait: '5m',
-  target: '99.9', fasterThan: '', ignoreErrors: false, period: '30d', minCalls: '', severity: 'warning', summary: '', labels: '',
+  target: '', fasterThan: '', ignoreErrors: false, period: '30d', minCalls: '', severity: 'warning', summary: '', labels: '',
 };
+
+/** Reads the changed fields from their texts. It ignores values that no control offers. */
+export function readEdits(textOf: (name: string) => string | null): Partial<Draft> {
+  const texts = [...Object.keys(blank), 'name'].map((name) => [name, textOf(name)]).filter(([, text]) => text !== null);
+  const { unit, op, ignoreErrors, ...edits } = Object.fromEntries(texts);
+  if (Object.hasOwn(inputUnits, unit)) edits.unit = unit;
+  if (op === '>' || op === '<') edits.op = op;
+  if (ignoreErrors) edits.ignoreErrors = ignoreErrors === 'true';
+  return edits;
+}
 
 const inputText = (unit: Unit, v: number): string => String(exact(v * inputUnits[unit].factor));
 
@@ -96,6 +106,22 @@ export function conditionOf(d: Draft, query: string, calls: Omit<StoredObjective
   return { mistakes, condition: { environment, objective: { ...calls, target, fasterThan, ignoreErrors: d.ignoreErrors && seconds > 0, window: d.period, minCalls: Number(d.minCalls) || undefined } } };
 }
 
+/** Returns next with the stored value in each field that the user has not changed. The form rounds numbers, fills in
+ * defaults and spells durations in its own way. */
+export function keepUnchanged(next: Condition, old: StoredRule): Condition {
+  const opened = draftOf(old);
+  const { condition: unchanged } = conditionOf(opened, opened.query, old.objective ?? { service: '' });
+  const merge = <T extends object>(now: T, before?: T, stored?: T): T => {
+    const keys = Object.keys(now) as (keyof T)[];
+    return before && stored ? (Object.fromEntries(keys.map((key) => [key, now[key] === before[key] ? stored[key] : now[key]])) as T) : now;
+  };
+  return {
+    ...next,
+    ...(next.alert && { alert: merge(next.alert, unchanged.alert, old.alert) }),
+    ...(next.objective && { objective: merge(next.objective, unchanged.objective, old.objective) }),
+  };
+}
+
 /** Converts the fields of the last step. old is the rule that is being edited. */
 export function namingOf(d: Draft, name: string, old?: StoredRule): { naming: StoredRule; mistakes: Mistakes } {
   const mistakes: Mistakes = {};
@@ -104,5 +130,6 @@ export function namingOf(d: Draft, name: string, old?: StoredRule): { naming: St
   if (!labels) mistakes.labels = 'Write one label on each line, such as team=payments.';
   if (!name.trim()) mistakes.name = 'Enter a name.';
   const severity = d.choice === 'objective' ? old?.labels?.severity ?? '' : d.severity;
-  return { mistakes, naming: { id: old?.id, revision: old?.revision, name, labels: { ...labels, severity: labels?.severity || severity }, annotations: { ...old?.annotations, summary: d.summary.trim() } } };
+  const summary = d.summary === old?.annotations?.summary ? d.summary : d.summary.trim();
+  return { mistakes, naming: { id: old?.id, revision: old?.revision, name, labels: { ...labels, severity: labels?.severity || severity }, annotations: { ...old?.annotations, summary } } };
 }

@@ -1,10 +1,11 @@
-// The queries that the editor offers for a subject.
+// The queries that the editor offers for a subject. origin.ts recognizes a stored rule by the text of its query, so
+// a changed text needs its old form there.
 import type { Unit } from '../../api/alerts';
 import type { Row } from '../../api/services';
 import type { Subject } from '../../model/alert-subject';
 import { inService, serviceLabel } from '../../model/services';
-import { failedCondition, ofOperation, quote, spanset } from '../../model/traceql';
-import { narrow } from '../../model/traceql-query';
+import { ofOperation, quote, spanset } from '../../model/traceql';
+import { measureQuery } from '../../model/traceql-measure';
 
 export interface Measure {
   key: string;
@@ -49,7 +50,7 @@ const fromRollups = (all: (w: string) => string, failed: (w: string) => string, 
   quantile: (q, w) => `histogram_quantile(${q}, sum by (le) (rate(${buckets}{${matchers.join(', ')}}[${w}])))`,
 });
 
-const errorRatio = (spans: string, httpErrors: boolean): string => `(${narrow(spans, spanset(failedCondition(httpErrors)))} | rate()) / (${spans} | rate())`;
+const errorRatio = (spans: string): string => measureQuery({ spans, measure: 'errors', httpErrors: true });
 
 export const spanKinds = ['server', 'consumer', 'client', 'producer', 'internal', 'unspecified'];
 
@@ -60,16 +61,16 @@ export function kindsOf(s: Subject & { of: 'service' }, row?: Row): string[] | u
   return spanKinds.includes(kind) ? [kind] : undefined;
 }
 
-function ofService(s: Subject & { of: 'service' }, row?: Row): Measure[] {
-  const kinds = kindsOf(s, row);
+/** Returns the measures of the calls of some kinds. httpErrors says that some have failed only by their HTTP status. */
+export function ofService(s: Subject & { of: 'service' }, kinds: string[] | undefined, httpErrors: boolean, row?: Row): Measure[] {
   const matchers = equal({ service: s.service.name, service_namespace: s.service.serviceNamespace, operation: s.operation });
   if (kinds) matchers.push(`span_kind${kinds.length > 1 ? '=~' : '='}"${kinds.map((k) => `SPAN_KIND_${k.toUpperCase()}`).join('|')}"`);
   const calls = 'traces_spanmetrics_calls_total';
   const q = fromRollups((w) => rate(calls, matchers, w), (w) => rate(calls, [...matchers, 'status_code="STATUS_CODE_ERROR"'], w), 'traces_spanmetrics_latency_bucket', matchers);
   // The charts also count an HTTP status of 5xx as an error. PromQL knows only the span status.
-  if (row?.now.httpErrors || row?.before?.httpErrors) {
+  if (httpErrors) {
     const spans = spanset(inService(s.service), s.operation === undefined ? '' : ofOperation(s.operation), kinds ? `(${kinds.map((k) => `kind = ${k}`).join(' || ')})` : '');
-    q.errors = () => errorRatio(spans, true);
+    q.errors = () => errorRatio(spans);
   }
   return ofCalls(q, row);
 }
@@ -108,7 +109,7 @@ function ofModels({ model, service }: Subject & { of: 'models' }): Measure[] {
 export function measuresOf(s: Subject, row?: Row): Measure[] {
   switch (s.of) {
     case 'service':
-      return s.service.name ? ofService(s, row) : [];
+      return s.service.name ? ofService(s, kindsOf(s, row), Boolean(row?.now.httpErrors || row?.before?.httpErrors), row) : [];
     case 'dependency':
       return ofDependency(s);
     case 'models':
@@ -116,7 +117,7 @@ export function measuresOf(s: Subject, row?: Row): Measure[] {
     case 'spans':
       return [
         { key: 'count', title: 'Number of spans', unit: '', op: '>', threshold: 10, query: () => `${s.q} | count_over_time()` },
-        ...ofCalls({ calls: () => `${s.q} | rate()`, errors: () => errorRatio(s.q, true), quantile: (q) => `${s.q} | quantile_over_time(duration, ${q})` }, undefined, 'Spans per second'),
+        ...ofCalls({ calls: () => `${s.q} | rate()`, errors: () => errorRatio(s.q), quantile: (q) => `${s.q} | quantile_over_time(duration, ${q})` }, undefined, 'Spans per second'),
       ];
     case 'query':
       return [];

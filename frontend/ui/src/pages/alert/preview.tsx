@@ -3,13 +3,13 @@ import { useAnswer } from '../../api/use-answer';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { TimeChart } from '../../components/time-chart';
-import { formatValue, kindWords, labelWords, lengthWords, timeWords } from '../../model/alerts';
+import { formatValue, goodPercent, kindWords, labelWords, lengthWords, timeWords, withoutSlower } from '../../model/alerts';
 import { clockTime } from '../../model/figures';
 import { groupDigits, plural } from '../../model/format';
 import type { Condition } from './draft';
 
-/** How long typing must pause before a preview starts, in milliseconds. */
-const pause = 350;
+/** Waits for as long as typing must pause before a preview starts. */
+export const typingPause = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 350));
 
 /** The number of alerts that are listed. */
 const listed = 8;
@@ -17,7 +17,7 @@ const listed = 8;
 /** Shows when a rule would have fired in the last week. */
 export function PreviewPanel({ of }: { of: Condition }) {
   const got = useAnswer(JSON.stringify(of), async (signal) => {
-    await new Promise((resolve) => setTimeout(resolve, pause));
+    await typingPause();
     return getPreview({ name: '', ...of }, signal);
   });
   return (
@@ -31,13 +31,14 @@ function Result({ preview: p, of: { alert, objective } }: { preview: Preview; of
   const period = p.end - p.start > 6 * 86_400_000 + 22 * 3_600_000 ? 'In the last week' : `Since ${clockTime(p.start)}`;
   const level = alert ? alert.threshold : 1 - objective!.target;
   const name = !alert ? 'bad calls' : p.step > 60_000 ? (alert.op === '>' ? 'highest value' : 'lowest value') : 'value';
-  const good = p.calls ? Math.floor((1 - p.badCalls! / p.calls) * 1e5) / 1e3 : undefined;
+  const firings = withoutSlower(p.firings, (f) => f.firedAt);
+  const count = p.count - (p.firings.length - firings.length);
   return (
     <>
       {p.values.length > 0 && (
         <p class="alert-verdict" role="status">
-          {period}, this {p.count === 0 ? <b>would not have fired</b> : <>would have fired <b>{p.count === 1 ? 'once' : `${groupDigits(p.count)} times`}</b>, for {lengthWords(p.firingSeconds * 1000)} in total</>}.
-          {good !== undefined && ` Of ${plural(Math.round(p.calls!), 'call')}, ${good} % were good.`}
+          {period}, this {count === 0 ? <b>would not have fired</b> : <>would have fired <b>{count === 1 ? 'once' : `${groupDigits(count)} times`}</b>, for {lengthWords(p.firingSeconds * 1000)} in total</>}.
+          {p.calls ? ` Of ${plural(Math.round(p.calls), 'call')}, ${goodPercent(p.calls, p.badCalls ?? 0)} were good.` : ''}
         </p>
       )}
       {p.warnings?.map((w) => <Banner key={w}><bdi>{w[0].toUpperCase() + w.slice(1)}.</bdi></Banner>)}
@@ -47,7 +48,7 @@ function Result({ preview: p, of: { alert, objective } }: { preview: Preview; of
           lines={[{ name, values: p.values, color: 'var(--accent)' }, { name: alert ? 'threshold' : 'allowed on average', values: p.values.map(() => level), color: 'var(--error)', dashed: true }]} />
       )}
       <ul class="episodes">
-        {p.firings.slice(0, listed).map((f, i) => (
+        {firings.slice(0, listed).map((f, i) => (
           <li key={i}>
             <p>
               {timeWords(f.firedAt, f.resolvedAt)}{!f.resolvedAt && ', and still firing'} <span class="quiet">{kindWords(f.labels)}</span>
@@ -56,7 +57,7 @@ function Result({ preview: p, of: { alert, objective } }: { preview: Preview; of
           </li>
         ))}
       </ul>
-      {p.count > listed && <p class="quiet">These are the latest {listed}.</p>}
+      {count > listed && <p class="quiet">These are the latest {listed}.</p>}
     </>
   );
 }

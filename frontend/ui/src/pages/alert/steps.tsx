@@ -120,8 +120,8 @@ export function What({ form, measures, query, offers }: { form: Form; measures: 
 
 const minutes = { '1m': '1 minute', '5m': '5 minutes', '15m': '15 minutes', '30m': '30 minutes', '1h': '1 hour' };
 
-/** Step 2. */
-export function When({ form, query }: { form: Form; query: string }) {
+/** Step 2. proposal explains the target that is proposed for a new objective. */
+export function When({ form, query, proposal }: { form: Form; query: string; proposal?: string }) {
   const { draft, change } = form;
   if (draft.choice === 'objective') {
     return (
@@ -132,6 +132,7 @@ export function When({ form, query }: { form: Form; query: string }) {
           <Choice form={form} of="period" label="Over" choices={{ '1d': '1 day', '7d': '7 days', '28d': '28 days', '30d': '30 days', '90d': '90 days' }} />
           <Text form={form} of="minCalls" label="Minimum calls for an alert" hint="Optional" />
         </div>
+        {proposal && <p class="quiet">{proposal}</p>}
         {draft.fasterThan.trim() && <label class="alert-check"><input type="checkbox" checked={draft.ignoreErrors} onChange={(e) => change({ ignoreErrors: e.currentTarget.checked })} />Count only slow calls as bad, not errors</label>}
       </>
     );

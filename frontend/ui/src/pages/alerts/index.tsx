@@ -5,7 +5,7 @@ import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { Icon } from '../../components/icon';
 import { useTitle } from '../../components/use-title';
-import { labelWords } from '../../model/alerts';
+import { labelWords, withoutSlower } from '../../model/alerts';
 import { Export } from './export';
 import { NotificationsPanel } from './notifications';
 import { Episodes } from './row';
@@ -37,7 +37,7 @@ function Lists({ of, changed }: { of: Rules; changed: () => void }) {
   const filter = useLocation().query.get('filter') ?? '';
   const fits = (...texts: (string | undefined)[]): boolean => texts.join('\n').toLowerCase().includes(filter.trim().toLowerCase());
   const rules = of.rules.filter((r) => fits(r.name, r.environment, r.query, r.objective?.service, r.file, ...r.alerts.flatMap((a) => labelWords(a.labels))));
-  const removed = of.removed.filter((e) => fits(e.rule, ...labelWords(e.labels)));
+  const removed = withoutSlower(of.removed, (e) => e.since).filter((e) => fits(e.rule, ...labelWords(e.labels)));
   const count = (state: string): number => of.rules.filter((r) => r.state === state).length;
   const warned = of.rules.filter((r) => r.warnings?.length).length;
   return (

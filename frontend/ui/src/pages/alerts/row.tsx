@@ -1,21 +1,23 @@
 import { useState } from 'preact/hooks';
 import { deleteRule, type Episode, type Rule, type RuleState } from '../../api/alerts';
+import type { Objective } from '../../api/objectives';
 import { announce } from '../../app/announce';
 import { refresh } from '../../app/range';
 import { href } from '../../app/router';
 import { Icon } from '../../components/icon';
 import { Budget, objectiveWords } from '../../components/overview/budget';
 import { EpisodeWords, TracesLink } from '../../components/overview/firing';
-import { inEnvironment, kindWords, thresholdText, timeWords, titleOf } from '../../model/alerts';
-import { clockTime, formatNumber } from '../../model/figures';
+import { episodesOf, goodPercent, inEnvironment, kindWords, thresholdText, timeWords, titleOf } from '../../model/alerts';
+import { clockTime } from '../../model/figures';
 import { plural } from '../../model/format';
+import { RecentChart } from './chart';
 import { Dialog } from './dialog';
 
 const stateWords: Record<RuleState | Episode['state'], string> = {
   firing: 'Firing', pending: 'Pending', failing: 'Failing', ok: 'OK', new: 'Starting', unused: 'Unused', resolved: 'Resolved',
 };
 
-const State = ({ of }: { of: keyof typeof stateWords }) => <span class={`alert-state ${of}`}>{stateWords[of]}</span>;
+export const State = ({ of }: { of: keyof typeof stateWords }) => <span class={`alert-state ${of}`}>{stateWords[of]}</span>;
 
 function conditionOf({ stored, objective: o, query, for: wait, environment }: Rule): string {
   if (o) return `${[o.service, o.operation ?? o.normalizedOperation].filter(Boolean).join(' › ')}: ${objectiveWords(o)}`;
@@ -23,11 +25,14 @@ function conditionOf({ stored, objective: o, query, for: wait, environment }: Ru
   return (a ? `${a.op === '>' ? 'Above' : 'Below'} ${thresholdText(a.unit, a.threshold)}` : query ?? '') + (wait ? ` for ${wait}` : '') + inEnvironment(environment);
 }
 
-/** One rule or objective. It unfolds to its alerts and history. */
+const attainmentWords = ({ total: t }: Objective): string => (t?.calls ? `${goodPercent(t.calls, t.failed + t.slow)} good ` : '');
+
+/** One rule or objective. It unfolds to its chart, its alerts and history. */
 export function RuleRow({ rule, mayEdit, open, changed }: { rule: Rule; mayEdit: boolean; open: boolean; changed: () => void }) {
   const [toggled, setToggled] = useState<boolean>();
   const unfolded = toggled ?? open;
   const { stored, objective } = rule;
+  const episodes = episodesOf(rule);
   return (
     <article class="rule" aria-label={rule.name}>
       <div class="rule-head">
@@ -36,7 +41,7 @@ export function RuleRow({ rule, mayEdit, open, changed }: { rule: Rule; mayEdit:
           <h3><button type="button" aria-expanded={unfolded} onClick={() => setToggled(!unfolded)}><Icon name={unfolded ? 'down' : 'right'} /><bdi>{rule.name}</bdi></button></h3>
           <p class="quiet"><bdi>{conditionOf(rule)}</bdi></p>
         </div>
-        <div class="rule-budget">{objective && <Budget of={objective} />}</div>
+        <div class="rule-budget">{objective && <a href={href('/objective', { name: rule.name })}>{attainmentWords(objective)}<Budget of={objective} /></a>}</div>
         <Week rule={rule} />
         <div class="rule-actions">
           {rule.file && <span class="quiet" title={`Only the operator can change ${rule.file}`}>From a file</span>}
@@ -48,15 +53,14 @@ export function RuleRow({ rule, mayEdit, open, changed }: { rule: Rule; mayEdit:
       {rule.warnings?.map((w) => <p key={w} class="rule-problem"><Icon name="warning" /> <bdi>{w}</bdi></p>)}
       {unfolded && (
         <div class="rule-details">
-          {rule.query && <pre>{rule.query}</pre>}
-          {objective?.windows && <p>Burn rate: {objective.windows.map((w) => `${formatNumber(w.burnRate)} in ${w.window}`).join(', ')}</p>}
-          <p class="quiet">
-            {rule.file && <>Defined in <bdi>{rule.file}</bdi>, so it is read-only here. </>}
-            {stored && <>Last saved {clockTime(stored.at!)}{stored.by && <> by <bdi>{stored.by}</bdi></>}. </>}
-            {objective && <a href={href('/service', { name: objective.service, environment: objective.environment ?? '' })}>Open the service</a>}
-          </p>
-          {rule.alerts.length + rule.history.length > 0 ? <Episodes list={[...rule.alerts, ...rule.history]} /> : <p class="quiet">It has no history of firing.</p>}
+          {rule.state !== 'unused' && <RecentChart rule={rule} />}
+          {episodes.length > 0 ? <Episodes list={episodes} /> : <p class="quiet">It has no history of firing.</p>}
           {rule.omittedAlerts && <p class="quiet">{plural(rule.omittedAlerts, 'more active alert')} not shown.</p>}
+          {rule.query && <pre>{rule.query}</pre>}
+          <p class="quiet">
+            {rule.file && <>Defined in <bdi>{rule.file}</bdi>, so it is read-only here.</>}
+            {stored && <>Last saved {clockTime(stored.at!)}{stored.by && <> by <bdi>{stored.by}</bdi></>}.</>}
+          </p>
         </div>
       )}
     </article>
@@ -68,7 +72,7 @@ const week = 7 * 86_400_000;
 /** Shows when the rule fired in the last week. */
 function Week({ rule }: { rule: Rule }) {
   const now = Date.now();
-  const fired = [...rule.alerts, ...rule.history].filter((e) => e.state !== 'pending' && (e.resolvedAt ?? now) > now - week);
+  const fired = episodesOf(rule).filter((e) => e.state !== 'pending' && (e.resolvedAt ?? now) > now - week);
   const x = (at: number): number => Math.min(99, Math.max(0, 100 - ((now - at) / week) * 100));
   return (
     <div class="rule-week">

@@ -18,12 +18,14 @@ export function LagPanel({ queue, lag, consumed }: { queue: string; lag: Lag; co
         <h2>Lag from send to process</h2>
         {now.calls > 0 && <p class="headline">p50 {formatSeconds(now.p50)}, p95 {formatSeconds(now.p95)}{before && <span class="quiet"> (p95 before: {formatSeconds(before.p95)})</span>}</p>}
         <Estimated from={now.estimatedFrom} />
+        {/* No query measures the lag. */}
+        <a class="next" href={alertHref({ of: 'dependency', name: queue, kind: 'queue' }, 'backlog')}>Create alert on a growing backlog</a>
       </div>
       {now.calls === 0 ? (
         <p class="nothing">{consumed > 0 ? 'No consumer span leads to the span that sent its message. The lag needs that span as the parent or as a link.' : 'No messages were consumed in this time range.'}</p>
       ) : (
         <div class="panels">
-          <TimeChart label="Lag over time" start={lines.start} step={lines.step} format={formatSeconds} alert={alertHref({ of: 'dependency', name: queue, kind: 'queue' }, 'backlog')}
+          <TimeChart label="Lag over time" start={lines.start} step={lines.step} format={formatSeconds}
             lines={[{ name: 'p95', values: lines.p95, color: 'var(--warn)' }, { name: 'p50', values: lines.p50, color: 'var(--accent)' }]} />
           <div class="figures-frame">
             <table class="figures">

@@ -6,8 +6,9 @@ import { IconButton } from '../../components/icon-button';
 import { spanset } from '../../model/traceql';
 import { conditionsOf, plainValue, readComparison, readWithout, shortField } from '../../model/traceql-query';
 
-/** Shows the query's conditions as chips. The chips have no state: each change rewrites the query. */
-export function Filters({ scene, onChange }: { scene: Scene; onChange: (spans: string) => void }) {
+/** Shows the query's conditions as chips. The chips have no state: each change rewrites the query. tail is the
+ * rest of the query, if no other control shows it. */
+export function Filters({ scene, tail, onChange }: { scene: Scene; tail: string; onChange: (spans: string) => void }) {
   const { parts, query } = scene;
   const conditions = conditionsOf(parts.spans);
   /** The index of the chip being edited, or one past the last for a new chip. */
@@ -45,7 +46,7 @@ export function Filters({ scene, onChange }: { scene: Scene; onChange: (spans: s
       <button type="button" class="pill filter-add" ref={add} aria-expanded={index === conditions.length} onClick={() => edit(conditions.length)}>
         <Icon name="plus" />Filter
       </button>
-      {parts.tail && <span class="quiet filter-tail">then <code>{parts.tail.replace(/^\| ?/, '')}</code></span>}
+      {tail && <span class="quiet filter-tail">then <code>{tail.replace(/^\| ?/, '')}</code></span>}
       {index >= 0 && (
         <FilterForm key={index} condition={conditions[index] ?? ''} others={spanset(...conditions.filter((_, i) => i !== index))} time={scene.columns}
           onDone={(condition) => put(index, condition)} onCancel={close} />

@@ -1,6 +1,7 @@
 import { useEffect, useMemo } from 'preact/hooks';
 import { change, goLive, readView } from './address';
 import { Filters } from './filters';
+import { MeasurePicker } from './measure-picker';
 import { QueryLine } from './query-line';
 import { Results } from './results';
 import { remember } from './saved/history';
@@ -13,6 +14,7 @@ import { useLocation } from '../../app/router';
 import { useTitle } from '../../components/use-title';
 import { columnsOf } from '../../model/heatmap';
 import { spanset } from '../../model/traceql';
+import { measureQuery, readMeasure } from '../../model/traceql-measure';
 import { narrow, queryParts, withSpans } from '../../model/traceql-query';
 
 /** The refresh interval of the attribute ranking and the groups in live mode. */
@@ -23,7 +25,10 @@ export default function Page() {
   const view = readView(useLocation().query);
   const { query } = view;
   const live = view.live && range.lookback !== '';
-  const parts = useMemo(() => queryParts(query), [query]);
+  const measured = useMemo(() => readMeasure(query), [query]);
+  // An error ratio names its spans twice.
+  const ratio = measured?.measure === 'errors' ? measured : undefined;
+  const parts = useMemo(() => (ratio ? { spans: ratio.spans, tail: '', metrics: true } : queryParts(query)), [query, ratio]);
   const columns = useMemo(() => columnsOf(range), [range]);
   useTitle(query ? `Explore ${query.slice(0, 80)}` : 'Explore');
 
@@ -33,11 +38,12 @@ export default function Page() {
   useEffect(() => { if (right) remember(query); }, [query, right]);
 
   const show = (q: string): void => change({ q: q === spanset() ? '' : q, rows: '' });
+  const showSpans = (spans: string): void => show(ratio ? measureQuery({ ...ratio, spans }) : withSpans(parts, spans));
   const slowVersion = live ? String(Math.floor(range.to / slowRefreshEvery)) : range.version;
   const counting = useMemo(() => getCounting(columns), [range.name, slowVersion]);
   const scene: Scene = {
     ...view, live, parts, range, columns, slowVersion, counting,
-    filter: (condition) => show(withSpans(parts, narrow(parts.spans, spanset(condition)))),
+    filter: (condition) => showSpans(narrow(parts.spans, spanset(condition))),
   };
   return (
     <div class="explore">
@@ -48,7 +54,8 @@ export default function Page() {
       </QueryLine>
       {!mistake && (
         <div class="page">
-          <Filters scene={scene} onChange={(spans) => show(withSpans(parts, spans))} />
+          <Filters scene={scene} onChange={showSpans} tail={measured ? '' : parts.tail} />
+          {parts.spans && <MeasurePicker scene={scene} measured={measured} />}
           <Results scene={scene} />
         </div>
       )}

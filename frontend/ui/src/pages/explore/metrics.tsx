@@ -14,6 +14,7 @@ import { formatValue } from '../../model/alerts';
 import { serviceColors } from '../../model/colors';
 import { groupDigits, plural } from '../../model/format';
 import { sum, type Columns } from '../../model/heatmap';
+import { readMeasure } from '../../model/traceql-measure';
 import { isDuration } from '../../model/traceql-query';
 import { spell, splitAt, words } from '../../model/traceql-tokens';
 
@@ -45,8 +46,9 @@ function nameOf(s: Series): string {
   return parts.join(' · ') || 'value';
 }
 
-/** Returns the unit of a query's values. A result calculated from several queries has no known unit. */
+/** Returns the unit of a query's values. Any other result of several queries than an error ratio has no known unit. */
 function unitOf(query: string): Unit {
+  if (readMeasure(query)?.measure === 'errors') return 'ratio';
   const tokens = words(query);
   const calls = tokens.flatMap((t, i) => (t.kind === 'word' && /^rate$|_over_time$/.test(t.text) ? [[t.text, tokens[i + 2]?.text ?? '']] : []));
   if (calls.length !== 1 || tokens[0].text === '(') return '';

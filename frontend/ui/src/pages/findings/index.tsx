@@ -1,7 +1,7 @@
 import { useEffect } from 'preact/hooks';
 import { getIncidents, type History, type Incident } from '../../api/incidents';
 import { useCached } from '../../api/use-cached';
-import { useRange } from '../../app/range';
+import { useChosenRange, useRange } from '../../app/range';
 import { navigate, setQuery, useLocation } from '../../app/router';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
@@ -12,7 +12,7 @@ import { useRefreshing } from '../../components/use-refreshing';
 import { useTitle } from '../../components/use-title';
 import { plural } from '../../model/format';
 import { entryOf } from '../../model/incidents';
-import { rangeParams } from '../../model/time-range';
+import { rangeParams, rangeQuery } from '../../model/time-range';
 
 /** The limits of the local day of a time. */
 function dayOf(at: number): { from: number; to: number } {
@@ -21,32 +21,28 @@ function dayOf(at: number): { from: number; to: number } {
   return { from: midnight(0), to: midnight(1) };
 }
 
-/** The parameters for a day such as 2026-03-04, or nothing for any other text. */
-function dayParams(day: string): Record<string, string> {
-  const start = new Date(`${day}T00:00`).getTime();
-  return start > 0 ? rangeParams(dayOf(start)) : {};
-}
-
-/** The stored incidents, by day. The alerts of earlier releases link here with an ID. */
+/** The stored incidents, by day. Earlier releases link here with the ID of one, or with a day such as 2026-03-04. */
 export default function FindingsPage() {
-  const id = useLocation().query.get('id');
+  const { query } = useLocation();
+  const id = query.get('id');
+  const day = new Date(`${query.get('day')}T00:00`).getTime();
   useEffect(() => {
     if (id) navigate(incidentHref(id), { replace: true });
-  }, [id]);
-  return id ? null : <Past />;
+    else if (day > 0) setQuery({ day: '', ...rangeQuery({ ...dayOf(day), lookback: '' }) });
+  }, [id, day]);
+  return id || day > 0 ? null : <Past />;
 }
 
 function Past() {
-  const { query } = useLocation();
-  const [day, filter] = ['day', 'filter'].map((name) => query.get(name) ?? '');
-  const got = useCached(`incidents on ${day}`, useRange().version, (signal) => getIncidents({ ...dayParams(day), environment: '' }, signal));
+  const filter = useLocation().query.get('filter') ?? '';
+  const range = useChosenRange();
+  const got = useCached(`incidents of ${range?.name}`, useRange().version, (signal) => getIncidents({ ...(range && rangeParams(range)), environment: '' }, signal));
   useTitle('Past incidents');
   useRefreshing(got.stale ? 0 : 60_000);
   return (
     <div class="page past">
       <div class="page-head">
         <h1>Past incidents</h1>
-        <input class="select" type="date" aria-label="Day" value={day} onChange={(e) => setQuery({ day: e.currentTarget.value })} />
         <input class="select" type="search" aria-label="Filter incidents" placeholder="Filter" value={filter} onInput={(e) => setQuery({ filter: e.currentTarget.value })} />
       </div>
       <Answered of={got} what="past incidents">{(h) => <Days history={h} filter={filter.trim().toLowerCase()} />}</Answered>
@@ -72,7 +68,7 @@ function Days({ history: h, filter }: { history: History; filter: string }) {
         </section>
       ))}
       <p class="quiet">
-        {h.more ? `${plural(h.more, 'earlier incident')} not shown: choose a day. ` : ''}
+        {h.more ? `${plural(h.more, 'earlier incident')} not shown: choose a time range. ` : ''}
         {h.retention > 0 ? `Incidents are kept for ${kept}` : 'Incidents are not kept (limits.findings.retention)'}
         {h.notify ? ', and sent as alerts.' : '. To have them sent as alerts, set limits.findings.notify.'}
       </p>

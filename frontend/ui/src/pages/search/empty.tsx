@@ -6,7 +6,7 @@ import { Message } from '../../components/message';
 import { onlyClew } from '../../components/no-spans';
 import { lookbackWords, parseLookback } from '../../model/durations';
 import { namespaceWords } from '../../model/hidden';
-import { formWords, isolated, rangeWords, type SearchForm } from '../../model/search-form';
+import { formWords, isolated, rangeWords, sameSpanMatters, type SearchForm } from '../../model/search-form';
 import type { Found } from './use-search';
 
 interface Props {
@@ -31,6 +31,8 @@ export function NothingFound({ found: { form, pasted }, byID, link }: Props) {
   const wider = widerRange(form);
   const other: [string, Partial<SearchForm>][] = [];
   if (wider) other.push([`Search the ${lookbackWords(wider)}`, { lookback: wider, start: null, end: null }]);
+  if (form.sameSpan && sameSpanMatters(form)) other.push(['In any spans of a trace', { sameSpan: false }]);
+  if (form.q) other.push(['Without the TraceQL', { q: '' }]);
   if (form.tags) other.push(['Any attributes', { tags: '' }]);
   if (form.minDuration || form.maxDuration) other.push(['Any duration', { minDuration: '', maxDuration: '' }]);
   if (form.operation) other.push(['Any operation', { operation: '' }]);
@@ -54,7 +56,7 @@ function widerRange(form: SearchForm): string | null {
 
 /** Reports whether only Clew itself has sent spans so far. A search for Clew's own traces still shows them. */
 export function useNoSpans(found: Found | null, byID: boolean): boolean {
-  const asked = byID || Boolean(found?.form.service || found?.form.tags);
+  const asked = byID || Boolean(found?.form.service || found?.form.tags || found?.form.q);
   const may = found !== null && found.list.every((t) => !asked && onlyClew(t.services.map((s) => s.name)));
   const services = useAnswer(may ? String(found.at) : '', (signal) => (may ? getServices(signal) : new Promise<never>(() => {})));
   const last = useRef(false); // keeps the last value while the request is repeated

@@ -4,6 +4,7 @@ import { listNote } from '../../api/completeness';
 import { useAnswer, type Loaded } from '../../api/use-answer';
 import { announce } from '../../app/announce';
 import { useShortcuts } from '../../app/keyboard';
+import { useRange } from '../../app/range';
 import { href } from '../../app/router';
 import { Combobox } from '../../components/combobox';
 import { Field } from '../../components/field';
@@ -12,9 +13,8 @@ import { ServiceName } from '../../components/service-name';
 import type { Choice } from '../../model/complete';
 import { parseTraceID } from '../../model/ids';
 import { writeAddress } from '../../model/search-address';
-import { checkForm, timeRange, emptyForm, type FormErrors, type SearchForm } from '../../model/search-form';
+import { checkForm, emptyForm, timeOf, type FormErrors, type SearchForm } from '../../model/search-form';
 import { parseTags, withTag } from '../../model/tags';
-import { TimeRange } from './time-range';
 
 interface Props {
   /** The search in the URL. A new URL replaces what the user typed. */
@@ -22,7 +22,10 @@ interface Props {
   onSearch: (form: SearchForm) => void;
 }
 
-export function SearchFormPanel({ form, onSearch }: Props) {
+export function SearchFormPanel({ form: searched, onSearch }: Props) {
+  // The app's time control owns the time range, and changing it keeps what the user has typed.
+  const form = { ...searched, ...timeOf(emptyForm) };
+  const range = useRange();
   const address = writeAddress(form).toString();
   const [draft, setDraft] = useState(form);
   const [seen, setSeen] = useState(address);
@@ -39,11 +42,8 @@ export function SearchFormPanel({ form, onSearch }: Props) {
 
   const services = useAnswer('services', getServices);
   const known = services.state === 'loaded' && services.answer.value.includes(draft.service.trim());
-  const operations = useAnswer(known ? JSON.stringify([draft.service.trim(), draft.lookback, draft.start, draft.end]) : '', (signal) => {
-    const micros = timeRange(draft, Date.now());
-    if (!known || !micros || micros.from >= micros.to) return Promise.resolve({ value: [], incomplete: null });
-    return getOperations(draft.service.trim(), { from: Math.floor(micros.from / 1000), to: Math.ceil(micros.to / 1000) }, signal);
-  });
+  const operations = useAnswer(known ? JSON.stringify([draft.service.trim(), range.name]) : '', (signal) =>
+    (known ? getOperations(draft.service.trim(), range, signal) : Promise.resolve({ value: [], incomplete: null })));
 
   const serviceChoices = useMemo(() => (services.state === 'loaded' ? services.answer.value.map((value) => ({ value })) : []), [services.state]);
   const operationList = operations.state === 'loaded' ? operations.answer.value : null;
@@ -71,7 +71,7 @@ export function SearchFormPanel({ form, onSearch }: Props) {
     if (!checked.errors) {
       if (fold.current?.offsetParent) fold.current.focus();
       setUnfolded(false);
-      return onSearch(draft);
+      return onSearch({ ...draft, ...timeOf(searched) });
     }
     announce('The search is invalid: ' + Object.values(checked.errors)[0]);
     wrong.current = true;
@@ -126,7 +126,20 @@ export function SearchFormPanel({ form, onSearch }: Props) {
           )}
         </Field>
       </div>
-      <TimeRange form={draft} errors={errors} change={change} />
+      {(form.q || draft.q) && (
+        <Field id="traceql" label="TraceQL" hint="One more condition. Empty it to remove it.">
+          {(control) => <textarea {...control} rows={4} value={draft.q} spellcheck={false} onInput={(e) => change({ q: e.currentTarget.value })} />}
+        </Field>
+      )}
+      <div>
+        <label class="same-span">
+          <input type="checkbox" aria-describedby="same-span-note" checked={draft.sameSpan} onChange={(e) => change({ sameSpan: e.currentTarget.checked })} />
+          In the same span
+        </label>
+        <p class="search-note" id="same-span-note">
+          {draft.sameSpan ? 'One span must meet all conditions, including the duration.' : 'Each condition may hold in any span. The duration is that of the whole trace.'}
+        </p>
+      </div>
       <Field id="limit" label="Limit" error={errors.limit}>
         {(control) => (
           <input {...control} type="text" inputMode="numeric" value={draft.limit} autocomplete="off" onInput={(e) => change({ limit: e.currentTarget.value })} />
@@ -136,7 +149,6 @@ export function SearchFormPanel({ form, onSearch }: Props) {
         <button type="submit" class="button primary">Find traces</button>
         <button type="button" class="button" onClick={() => { setDraft(emptyForm); setShown(false); }}>Clear</button>
       </div>
-      <p class="search-note">A trace matches if one of its spans meets all conditions, including the duration.</p>
       <p class="search-note">A trace in a file? <a href={href('/upload')}>Upload it</a></p>
     </form>
   );

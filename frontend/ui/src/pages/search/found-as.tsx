@@ -1,7 +1,7 @@
 import { href } from '../../app/router';
 import { groupDigits } from '../../model/format';
 import { writeAddress } from '../../model/search-address';
-import { emptyForm, rangeWords, type SearchForm } from '../../model/search-form';
+import { emptyForm, rangeWords, timeOf, type SearchForm } from '../../model/search-form';
 import { formatTags, parseTags } from '../../model/tags';
 import type { Found } from './use-search';
 
@@ -19,7 +19,7 @@ export function FoundAs({ found }: { found: Found }) {
   const narrowed = (key: string, value: string): SearchForm | null => {
     const name = /^(?:span|resource|event|instrumentation)\.(.*)$/s.exec(key)?.[1];
     if (name === undefined) return null;
-    if (pasted || 'error' in asked) return { ...emptyForm, lookback: form.lookback, start: form.start, end: form.end, limit: form.limit, ...pasted?.covered, tags: formatTags({ [name]: value }) };
+    if (pasted || 'error' in asked) return { ...emptyForm, ...timeOf(form), limit: form.limit, ...pasted?.covered, tags: formatTags({ [name]: value }) };
     return { ...form, tags: formatTags({ ...asked.tags, [name]: value }, asked.values.filter((v) => v.toLowerCase() !== value.toLowerCase())) };
   };
   return (

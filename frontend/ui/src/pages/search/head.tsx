@@ -1,13 +1,11 @@
 import { rangeHref } from '../../app/range';
 import { href } from '../../app/router';
 import { alertHref, AlertLink } from '../../components/alert-link';
-import { Icon } from '../../components/icon';
-import { IconButton } from '../../components/icon-button';
 import { Segmented } from '../../components/segmented';
 import { formatTime, groupDigits, plural } from '../../model/format';
 import type { Area } from '../../model/results';
 import { writeAddress, type SearchAddress } from '../../model/search-address';
-import { formWords, isolated, rangeWords, timeRange, type SearchForm } from '../../model/search-form';
+import { formWords, higherLimit, isolated, rangeWords, type SearchForm } from '../../model/search-form';
 import { readRange } from '../../model/time-range';
 import type { Found } from './use-search';
 
@@ -19,7 +17,6 @@ interface Props {
   area: Area | null;
   every: number;
   setEvery: (seconds: number) => void;
-  again: () => void;
   onView: (view: Pick<SearchAddress, 'sort' | 'scale'>) => void;
   link: (change: Partial<SearchForm>) => string;
   /** Runs a search for the selected area. */
@@ -28,14 +25,13 @@ interface Props {
 }
 
 /** The results header, with the trace count and the view controls. */
-export function Head({ address, found, shown, area, every, setEvery, again, onView, link, onUse, onClear }: Props) {
+export function Head({ address, found, shown, area, every, setEvery, onView, link, onUse, onClear }: Props) {
   const { list, pasted } = found;
   const searched = { ...found.form, ...pasted?.covered };
   const limit = Number(found.form.limit);
   const byID = address.traceIDs.length > 0;
   const full = found.more && list.length > 0;
-  const covered = byID ? null : timeRange(searched, found.at);
-  const pinned = covered?.open && link({ lookback: 'custom', start: covered.from, end: covered.to });
+  const higher = full && list.length >= limit ? higherLimit(limit) : null;
   const time = formatTime(BigInt(found.at) * 1_000_000n).slice(11, 19);
   return (
     <header class="results-head">
@@ -53,7 +49,7 @@ export function Head({ address, found, shown, area, every, setEvery, again, onVi
           : (
             <p class="results-words" title={`Searched at ${time}`}>
               {byID ? <>listed by ID · <a href={href('/search')}>Search</a></> : pasted ? `with “${isolated(pasted.value)}”, ${rangeWords(searched)}` : formWords(searched)}
-              {full && list.length >= limit && limit < 1500 && <> · <a href={link({ limit: String(Math.min(1500, limit * 5)) })}>show up to {groupDigits(Math.min(1500, limit * 5))}</a></>}
+              {higher && <> · <a href={link({ limit: String(higher) })}>show up to {groupDigits(higher)}</a></>}
             </p>
           )}
       </div>
@@ -63,16 +59,12 @@ export function Head({ address, found, shown, area, every, setEvery, again, onVi
       {found.traceQL && <AlertLink to={alertHref({ of: 'spans', q: found.traceQL }, 'count')} what="the matching spans" />}
       <Segmented label="Order" value={address.sort} onChange={(sort) => onView({ ...address, sort })}
         choices={[{ value: 'newest', label: 'Newest' }, { value: 'slowest', label: 'Slowest', what: byID ? undefined : 'The slowest matching traces in the whole time range' }]} />
-      <div class="refresh">
-        {pinned && <a class="icon-button" href={pinned} aria-label="Pin these times, to share the link" title="Pin these times, to share the link"><Icon name="pin" /></a>}
-        <select class="select" aria-label="Auto-refresh" value={every} onChange={(e) => setEvery(Number(e.currentTarget.value))}>
-          <option value={0}>Refresh: off</option>
-          <option value={5}>every 5 s</option>
-          <option value={15}>every 15 s</option>
-          <option value={60}>every minute</option>
-        </select>
-        <IconButton icon="refresh" label="Search again" onClick={again} />
-      </div>
+      <select class="select" aria-label="Auto-refresh" value={every} onChange={(e) => setEvery(Number(e.currentTarget.value))}>
+        <option value={0}>Refresh: off</option>
+        <option value={5}>every 5 s</option>
+        <option value={15}>every 15 s</option>
+        <option value={60}>every minute</option>
+      </select>
     </header>
   );
 }

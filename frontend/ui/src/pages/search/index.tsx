@@ -1,4 +1,5 @@
 import { useMemo, useState } from 'preact/hooks';
+import { refresh, useRange } from '../../app/range';
 import type { PageProps } from '../../app/routes';
 import { href, navigate, setQuery, useLocation } from '../../app/router';
 import { useTitle } from '../../components/use-title';
@@ -8,20 +9,20 @@ import { SearchFormPanel } from './form';
 import { Results } from './results';
 import { useSearch } from './use-search';
 
-/** The search page. The URL holds the whole search, so that it can be shared. The default is all services in the
- * last hour. */
+/** The search page. The URL holds the whole search, so that it can be shared. The default is all services. */
 export default function SearchPage(_: PageProps) {
   const { query } = useLocation();
-  const address = useMemo(() => readAddress(query), [query]);
-  const search = useSearch(address);
+  const { lookback, version } = useRange();
+  const address = useMemo(() => readAddress(query, lookback || undefined), [query, lookback]);
+  const search = useSearch(address, version);
   const [every, setEvery] = useState(0);
 
   useTitle(address.traceIDs.length > 0 ? 'Traces by ID' : address.find || formWords(address.form));
 
   const submit = (form: SearchForm) => {
     const same = address.traceIDs.length === 0 && linkTo(address, form) === linkTo(address, address.form);
-    if (same) search.again();
-    else navigate(linkTo(address, form));
+    refresh();
+    if (!same) navigate(linkTo(address, form));
   };
   return (
     <div class="search-page">

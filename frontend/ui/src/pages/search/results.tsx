@@ -1,6 +1,7 @@
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { announce } from '../../app/announce';
 import { useShortcuts } from '../../app/keyboard';
+import { refresh } from '../../app/range';
 import { navigate } from '../../app/router';
 import { Banner, IncompleteBanner } from '../../components/banner';
 import { Message } from '../../components/message';
@@ -9,7 +10,7 @@ import { roundDuration } from '../../model/durations';
 import { formatDuration, plural } from '../../model/format';
 import { ahead, arrange, type Area } from '../../model/results';
 import type { SearchAddress } from '../../model/search-address';
-import { rangeWords, type SearchForm } from '../../model/search-form';
+import { checkForm, rangeWords, type SearchForm } from '../../model/search-form';
 import { NothingFound, useNoSpans } from './empty';
 import { FoundAs } from './found-as';
 import { Head } from './head';
@@ -53,11 +54,11 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
   const slowest = useMemo(() => Math.max(1, ...list.map((s) => s.duration)), [list]);
 
   useShortcuts('Results', [
-    { keys: ['r'], what: 'Search again', run: again },
+    { keys: ['r'], what: 'Search again', run: refresh },
     { keys: ['o'], what: 'Newest or slowest first', run: () => onView({ ...address, sort: address.sort === 'newest' ? 'slowest' : 'newest' }) },
     { keys: ['Escape'], what: 'Clear the selection', run: () => setArea(null), when: () => area !== null },
   ]);
-  useRefresh(every, running, again);
+  useRefresh(every, running);
   const announced = useRef(0);
   useEffect(() => {
     if (!found || !current || announced.current === found.at) return;
@@ -66,7 +67,8 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
   }, [found, current]);
 
   if (!search.valid) {
-    return <section class="results"><Message title="The search is invalid">Correct the errors shown in the form.</Message></section>;
+    const { errors } = checkForm(address.form, Date.now());
+    return <section class="results"><Message title="The search is invalid">{errors?.start ?? errors?.end ?? 'Correct the errors shown in the form.'}</Message></section>;
   }
   if (error && !current) {
     return (
@@ -113,7 +115,7 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
           The clock of {early.service || 'some senders'} runs ahead.
         </Banner>
       )}
-      <Head address={address} found={found} shown={shown.length} area={area} every={every} setEvery={setEvery} again={again} onView={onView} link={link}
+      <Head address={address} found={found} shown={shown.length} area={area} every={every} setEvery={setEvery} onView={onView} link={link}
         onUse={use} onClear={() => setArea(null)} />
       <FoundAs found={found} />
       {list.length === 0
@@ -137,15 +139,13 @@ const none: never[] = [];
 const worthAPlot = 5;
 
 /** Repeats the search `every` seconds after the last one, unless the tab is hidden. */
-function useRefresh(every: number, running: boolean, again: () => void): void {
-  const latest = useRef(again);
-  latest.current = again;
+function useRefresh(every: number, running: boolean): void {
   useEffect(() => {
     if (!every || running) return;
     let timer = 0;
     const plan = () => {
       clearTimeout(timer);
-      if (!document.hidden) timer = window.setTimeout(() => latest.current(), every * 1000);
+      if (!document.hidden) timer = window.setTimeout(refresh, every * 1000);
     };
     plan();
     document.addEventListener('visibilitychange', plan);

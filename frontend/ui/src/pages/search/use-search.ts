@@ -44,8 +44,8 @@ export interface Search {
 // although "the last hour" has moved since.
 let kept: Answer<Found> | null = null;
 
-/** Runs the search in the URL. A new search cancels the previous one. */
-export function useSearch(address: SearchAddress): Search {
+/** Runs the search in the URL. A new search cancels the previous one, and so does a new version of the time range. */
+export function useSearch(address: SearchAddress, version: string): Search {
   const key = address.traceIDs.length > 0 ? address.traceIDs.join() : `${JSON.stringify(currentEnvironment())} ${address.sort} ${writeAddress(address.form)} ${address.find}`;
   const valid = address.traceIDs.length > 0 || checkForm(address.form, Date.now()).errors === null;
   const last = useRef<Answer<Found> | null>(null);
@@ -57,7 +57,7 @@ export function useSearch(address: SearchAddress): Search {
     last.current = restored.current;
   }
 
-  const answer = useAnswer(valid ? key : '', (signal) => {
+  const answer = useAnswer(valid ? `${version} ${key}` : '', (signal) => {
     if (!valid) return new Promise<Answer<Found>>(() => {});
     const have = restored.current;
     restored.current = null;

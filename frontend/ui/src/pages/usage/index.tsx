@@ -1,32 +1,25 @@
 import { getUsage, type UsageReport } from '../../api/usage';
 import { useCached } from '../../api/use-cached';
-import { refresh, useRange } from '../../app/range';
-import { href, setQuery, useLocation } from '../../app/router';
+import { useChosenRange, useRange } from '../../app/range';
+import { href, useLocation } from '../../app/router';
 import { Answered } from '../../components/answered';
-import { IconButton } from '../../components/icon-button';
-import { Segmented } from '../../components/segmented';
 import { useTitle } from '../../components/use-title';
 import { formatSize } from '../../model/bytes';
 import { groupDigits, plural } from '../../model/format';
-import { rangeNames, rangeParams, rangeWords } from '../../model/time-range';
+import { rangeParams } from '../../model/time-range';
 import '../../styles/usage.css';
 import { Breakdown, filters, usageHref } from './breakdown';
 import { Deletions, Retention } from './lifecycle';
 import { Savings } from './savings';
 import { formatMonthly } from './period';
 
-const lookbacks = [{ value: '', label: 'All stored' }, { value: '7d', label: '7 days' }, { value: '24h', label: '24 hours' }, { value: '1h', label: '1 hour' }];
-
 /** The Usage page. Unlike other pages, it covers all stored data unless the URL has a time range. */
 export default function UsagePage() {
   useTitle('Usage');
   const { query } = useLocation();
-  const range = useRange();
-  const ranged = rangeNames.some((name) => query.has(name));
+  const range = useChosenRange();
   const only = filters.flatMap((name) => (query.has(name) ? [[name, query.get(name)!]] : []));
-  const got = useCached(`usage ${JSON.stringify([ranged && range.name, only])}`, range.version, (signal) => getUsage({ ...(ranged && rangeParams(range)), ...Object.fromEntries(only) }, signal));
-  const chosen = ranged ? range.name : '';
-  const choices = lookbacks.some((l) => l.value === chosen) ? lookbacks : [...lookbacks, { value: chosen, label: rangeWords(range) }];
+  const got = useCached(`usage ${JSON.stringify([range?.name, only])}`, useRange().version, (signal) => getUsage({ ...(range && rangeParams(range)), ...Object.fromEntries(only) }, signal));
   return (
     <div class="page usage">
       <div class="page-head">
@@ -34,10 +27,6 @@ export default function UsagePage() {
         {only.map(([name, value]) => (
           <a key={name} class="button usage-filter" href={usageHref({ [name]: null })} title="Remove this filter">{name}: <bdi>{value || 'none'}</bdi> ×</a>
         ))}
-        <div class="page-links">
-          <Segmented label="Time range" value={chosen} choices={choices} onChange={(lookback) => setQuery({ lookback, start: '', end: '' })} />
-          <IconButton icon="refresh" label="Refresh" onClick={refresh} />
-        </div>
       </div>
       <Answered of={got} what="the usage">
         {(r) => (

@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { measureKeys, measureQuery, readMeasure, takesField } from './traceql-measure';
+
+test('a picked measure is read back', () => {
+  for (const measure of measureKeys) {
+    for (const [spans, by, hints] of [['{ }', '', ''], ['{ .a = "by / with" } > { .b / 2 > 1 }', 'name, span."a $& b"', 'with (extrapolate=true)']]) {
+      const picked = { spans, measure, field: takesField(measure) ? 'span."$& size"' : undefined, by, hints };
+      assert.deepEqual(readMeasure(measureQuery(picked)), picked);
+    }
+  }
+  assert.equal(measureQuery({ spans: '{ .a = 1 }', measure: 'errors', by: 'name' }), '({ .a = 1 && status = error } | rate() by (name)) / ({ .a = 1 } | rate() by (name))');
+});
+
+test('a typed query is a measure only if it means the same', () => {
+  assert.equal(readMeasure('{}|quantile_over_time(duration,.95) by(name)')?.measure, 'p95');
+  for (const query of ['', '{ }', '{ } | rate() > 1', '{ } | rate() by (name) | topk(3)', '{ } | quantile_over_time(duration, .5, .9)', '({ .a = 1 } | rate()) / ({ } | rate())', '{ } | rate() /']) {
+    assert.equal(readMeasure(query), undefined, query);
+  }
+});

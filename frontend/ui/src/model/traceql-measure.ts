@@ -1,0 +1,57 @@
+// The metrics queries that a user can pick without typing: a measure of some spans, with an optional grouping.
+import { failedCondition, spanset } from './traceql';
+import { narrow, queryParts } from './traceql-query';
+import { spell, splitAt, words } from './traceql-tokens';
+
+/** The measures by their keys. call is the metrics function, in which $ stands for the measured field. */
+export const measures = {
+  count: { title: 'Number of spans', call: 'count_over_time()' },
+  rate: { title: 'Spans per second', call: 'rate()' },
+  errors: { title: 'Error ratio', call: 'rate()' },
+  p50: { title: 'p50', call: 'quantile_over_time($, 0.5)' },
+  p95: { title: 'p95', call: 'quantile_over_time($, 0.95)' },
+  p99: { title: 'p99', call: 'quantile_over_time($, 0.99)' },
+  mean: { title: 'Mean', call: 'avg_over_time($)' },
+  max: { title: 'Maximum', call: 'max_over_time($)' },
+  sum: { title: 'Sum', call: 'sum_over_time($)' },
+};
+
+export type MeasureKey = keyof typeof measures;
+
+export const measureKeys = Object.keys(measures) as MeasureKey[];
+
+export const takesField = (key: MeasureKey): boolean => measures[key].call.includes('$');
+
+export interface Measured {
+  spans: string;
+  measure: MeasureKey;
+  /** The measured field. The default is the duration. */
+  field?: string;
+  /** The fields to group by, separated by commas. */
+  by?: string;
+  /** Whether an HTTP status of 5xx counts as an error. */
+  httpErrors?: boolean;
+  /** Such as "with (extrapolate=true)". */
+  hints?: string;
+}
+
+export function measureQuery({ spans, measure, field, by, httpErrors = false, hints }: Measured): string {
+  const tail = measures[measure].call.replace('$', () => field || 'duration') + (by ? ` by (${by})` : '');
+  const query = measure === 'errors' ? `(${narrow(spans, spanset(failedCondition(httpErrors)))} | ${tail}) / (${spans} | ${tail})` : `${spans} | ${tail}`;
+  return hints ? `${query} ${hints}` : query;
+}
+
+/** Makes queries comparable that differ only in spaces, comments, or in .5 and 0.5. */
+const normal = (query: string): string => words(query).map((t) => (t.kind === 'number' ? t.text.replace(/^\./, '0.') : t.text)).join(' ');
+
+/** Reads a query that measureQuery could have written. It returns undefined for any other. */
+export function readMeasure(query: string): Measured | undefined {
+  const all = words(query);
+  const [body] = splitAt(all, 'with');
+  const [, divisor] = splitAt(body, '/');
+  const { spans, tail } = queryParts(spell(divisor?.slice(1, -1) ?? body));
+  const [call, by = []] = splitAt(words(tail), 'by');
+  const common = { spans, field: call.find((t) => t.kind === 'field')?.text, by: spell(by.slice(1, by.findIndex((t) => t.text === ')'))), hints: spell(all.slice(body.length)) };
+  const candidates: Measured[] = [...measureKeys.map((measure) => ({ ...common, measure })), { ...common, measure: 'errors', httpErrors: true }];
+  return spans ? candidates.find((m) => normal(measureQuery(m)) === normal(query)) : undefined;
+}

@@ -1,0 +1,59 @@
+// Finds the form that made a stored rule. The form is not stored: a query came from it exactly if the form writes
+// that query again. So this also works for the rules of earlier releases, and cannot change a rule.
+import type { StoredAlert, StoredRule } from '../../api/alerts';
+import type { Subject } from '../../model/alert-subject';
+import { readMeasure } from '../../model/traceql-measure';
+import { plainValue } from '../../model/traceql-query';
+import { draftOf, isTraceQL, type Draft } from './draft';
+import { kindsOf, measuresOf, ofService, type Measure } from './measures';
+
+export interface Origin {
+  subject: Subject;
+  draft: Draft;
+  /** Absent for an objective, and for a query of the user's own. */
+  measure?: Measure;
+}
+
+export function originOf(rule: StoredRule): Origin {
+  const { alert, objective: o } = rule;
+  const draft = draftOf(rule);
+  if (o) {
+    const kind = o.kinds?.length === 1 ? o.kinds[0] : undefined;
+    return { draft, subject: { of: 'service', service: { name: o.service }, operation: o.normalizedOperation ?? o.spanName, kind } };
+  }
+  const window = isTraceQL(draft.query) ? draft.window : /^[^]*}\[(\w+)\]\)/.exec(draft.query)?.[1] ?? '';
+  for (const [subject, measures] of alert ? candidates(alert) : []) {
+    const measure = measures.find((m) => m.unit === draft.unit && m.query(window) === draft.query);
+    if (measure) return { subject, measure, draft: { ...draft, choice: measure.key, window } };
+  }
+  return { draft, subject: { of: 'query', q: '', unit: '' } };
+}
+
+/** Returns the first value with which a query compares each name, in PromQL or TraceQL. */
+function comparedValues(query: string): Map<string, string> {
+  const pairs = [...query.matchAll(/([\w.:]+) ?!?= ?("(?:\\.|[^"\\])*"|\w+)|"(?:\\.|[^"\\])*"/g)].filter((m) => m[1]);
+  return new Map(pairs.reverse().map((m) => [m[1], plainValue(m[2])]));
+}
+
+/** Returns the subjects that a query may be about, each with all the measures that the form may have offered. */
+function candidates({ query }: StoredAlert): [Subject, Measure[]][] {
+  const values = comparedValues(query);
+  const value = (...names: string[]): string | undefined => names.map((name) => values.get(name)).find((v) => v !== undefined);
+  const operation = value('operation', 'span:operation');
+  const service: Subject = {
+    of: 'service',
+    service: { name: value('service', 'resource.service.name') ?? '', serviceNamespace: value('service_namespace', 'resource.service.namespace') },
+    operation,
+    kind: operation === undefined ? undefined : value('span_kind', 'kind')?.replace('SPAN_KIND_', '').toLowerCase(),
+  };
+  const peer = value('server', 'client') ?? '';
+  const others: Subject[] = [
+    { of: 'dependency', name: peer, kind: '' },
+    { of: 'dependency', name: peer, kind: 'queue' },
+    { of: 'models', model: value('model'), service: value('service') },
+    { of: 'spans', q: readMeasure(query)?.spans ?? '' },
+  ];
+  // The service's spans of that day decided about these.
+  const ofAnyDay = [kindsOf(service), undefined].flatMap((kinds) => [false, true].flatMap((httpErrors) => ofService(service, kinds, httpErrors)));
+  return [[service, ofAnyDay], ...others.map((s): [Subject, Measure[]] => [s, measuresOf(s)])];
+}

@@ -1,0 +1,131 @@
+// On the demo: searching for requests, picking measures, the one time control, and alerts from incidents.
+// PICTURES=FOLDER keeps pictures of the pages.
+import assert from 'node:assert/strict';
+import { after, afterEach, before, test } from 'node:test';
+import { axe } from './lib/axe.mjs';
+import { newPage, startBrowser } from './lib/browser.mjs';
+import { basePath, startDemo } from './lib/clew.mjs';
+
+let clew, browser, page, complaints;
+
+before(async () => {
+  [clew, browser] = await Promise.all([startDemo(), startBrowser()]);
+  ({ page, complaints } = await newPage(browser, clew.ui + basePath));
+});
+afterEach(() => assert.deepEqual(complaints.splice(0), []));
+after(() => Promise.all([browser?.close(), clew?.stop()]));
+
+const go = (path, query = {}) => page.goto(`${clew.ui}${basePath}/${path}?${new URLSearchParams(query)}`);
+const param = (name) => new URL(page.url()).searchParams.get(name);
+const field = (name) => page.getByLabel(name, { exact: true });
+const click = (role, name) => page.getByRole(role, { name, exact: true }).click();
+const listed = () => page.locator('a.trace-row').evaluateAll((rows) => rows.map((r) => r.dataset.trace).sort());
+
+/** Checks the page with axe and on a phone. */
+async function inspect(name) {
+  assert.deepEqual(await axe(page), []);
+  for (const [colorScheme, width] of [['dark', 390], ['light', 1280]]) {
+    await page.emulateMedia({ colorScheme });
+    await page.setViewportSize({ width, height: 860 });
+    await page.waitForFunction(() => document.documentElement.scrollWidth <= document.documentElement.clientWidth);
+    if (!process.env.PICTURES) continue;
+    await page.waitForTimeout(600);
+    await page.screenshot({ path: `${process.env.PICTURES}/requests-${name}-${width}.png` });
+  }
+}
+
+test("a customer's failed requests are found wherever they failed, and Explore gets the same conditions", async () => {
+  const end = Date.now();
+  const time = { lookback: 'custom', start: (end - 6 * 3600e3) * 1000, end: end * 1000 };
+  const all = await (await fetch(`${clew.ui}/api/clew/search?${new URLSearchParams({ tags: '{"customer.id":"c-007"}', start: new Date(time.start / 1000).toISOString(), limit: 1500 })}`)).json();
+  const failed = all.traces.filter((t) => t.errors > 0).map((t) => t.traceId).sort();
+  assert.ok(!all.more && failed.length > 3 && failed.length < all.traces.length);
+
+  await go('search', time);
+  await field('Attributes').fill('customer.id=c-007');
+  await page.getByLabel('Errors only').check();
+  await click('button', 'Find traces');
+  await page.getByRole('heading', { name: `${failed.length} traces`, exact: true }).waitFor();
+  await page.locator('.trace-list[aria-busy=false]').waitFor();
+  assert.deepEqual(await listed(), failed);
+  await inspect('search');
+
+  const address = page.url();
+  await click('link', 'Open in Explore');
+  assert.equal(param('q'), '{ .customer.id = "c-007" } && { status = error }');
+  await click('link', 'Open in Traces');
+  assert.equal(page.url(), address);
+});
+
+test('an address of an earlier release matches within one span, until the user chooses otherwise', async () => {
+  await go('search', { service: 'cart', tags: '{"customer.id":"c-007"}', lookback: '6h' });
+  await page.getByText('No traces found').first().waitFor();
+  assert.ok(await field('In the same span').isChecked());
+  await click('link', 'In any spans of a trace');
+  await page.locator('a.trace-row').first().waitFor();
+  assert.ok(!(await field('In the same span').isChecked()));
+});
+
+test('Explore writes the query for a measure and a grouping', async () => {
+  const cart = 'resource.service.name = "cart" && span:operation = "shop.v1.Cart/AddItem"';
+  await go('explore', { q: `{ ${cart} }` });
+  await field('Measure').selectOption('Error ratio');
+  await field('grouped by').click();
+  await field('grouped by').fill('resource.service.vers');
+  await click('option', 'resource.service.version');
+  const by = 'rate() by (resource.service.version)';
+  await page.getByRole('rowheader', { name: '1.13.0' }).waitFor();
+  assert.equal(await field('TraceQL query').inputValue(), `({ ${cart} && status = error } | ${by}) / ({ ${cart} } | ${by})`);
+  assert.match(await page.getByRole('row', { name: '1.13.0' }).innerText(), /\d\d %/);
+  await inspect('explore');
+
+  await page.getByRole('button', { name: /^Remove operation/ }).click();
+  await field('Measure').selectOption('p95');
+  await page.waitForURL(/quantile/);
+  assert.equal(param('q'), '{ resource.service.name = "cart" } | quantile_over_time(duration, 0.95) by (resource.service.version)');
+  await page.reload();
+  assert.deepEqual([await field('Measure').inputValue(), await field('grouped by').inputValue()], ['p95', 'resource.service.version']);
+
+  // What no field of the search can express stays TraceQL.
+  await go('explore', { q: `{ ${cart} }` });
+  await click('link', 'Open in Traces');
+  assert.deepEqual([await field('Service').inputValue(), await field('TraceQL').inputValue()], ['cart', '{ span:operation = "shop.v1.Cart/AddItem" }']);
+  await page.locator('.trace-match', { hasText: 'shop.v1.Cart/AddItem' }).first().waitFor();
+});
+
+test('every page with a time range has the same one control', async () => {
+  for (const [path, first] of [['search', '1h'], ['usage', 'whole'], ['findings', 'whole']]) {
+    await go(path);
+    assert.equal(await page.getByRole('banner').getByLabel('Time range', { exact: true }).inputValue(), first);
+    const asked = page.waitForRequest((r) => /api\/clew\/(search|usage|incidents)\?.*start=/.test(r.url()) && Date.now() - Date.parse(new URL(r.url()).searchParams.get('start')) > 23 * 3600e3);
+    await field('Time range').selectOption('24h');
+    await asked;
+    await field('Time range').selectOption('1h');
+    assert.deepEqual([await field('Time range').inputValue(), await page.locator('main').locator('[type=date], [type=datetime-local]').count()], ['1h', 0]);
+  }
+});
+
+test('"Create alert" on a card watches the calls of its incident, and would fire now', async () => {
+  for (const [card, watched, measure] of [['pg-catalog', /pg-catalog/, /^Duration p\d\d$/], ['cart', /AddItem/, /^Error ratio$/]]) {
+    await go('services');
+    await page.getByRole('article').filter({ has: page.getByRole('heading', { name: card }) }).first().getByRole('link', { name: 'Create alert' }).click();
+    assert.match(await page.locator('.alert-editor pre').innerText(), watched);
+    assert.match(await page.locator('.alert-choices label:has(:checked)').innerText(), measure);
+    assert.equal(await field('Count the spans of').inputValue(), 'production');
+    await click('button', 'Next');
+    await page.getByText('and still firing').waitFor();
+    await inspect(`card-${card}`);
+  }
+});
+
+test('a firing alert has its chart, and an objective has its page', async () => {
+  await go('alerts');
+  await page.getByRole('img', { name: 'catalog is slow over time' }).locator('canvas').waitFor();
+  await inspect('alerts');
+  await page.getByRole('article', { name: 'storefront works' }).getByRole('link', { name: /% good/ }).click();
+  await page.getByRole('img', { name: 'Error budget left over time' }).locator('canvas').waitFor();
+  await inspect('objective');
+  const calls = page.getByRole('region', { name: 'Burn rate' }).getByRole('row').last().locator('a[data-count]');
+  const [total, bad] = await calls.evaluateAll((links) => links.map((a) => Number(a.dataset.count)));
+  assert.ok((await page.locator('.facts').innerText()).includes(`${Math.floor((1 - bad / total) * 1e5) / 1e3} %`));
+});
