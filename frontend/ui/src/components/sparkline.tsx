@@ -9,14 +9,16 @@ interface Props {
   label?: string;
   /** The positions of deployments, from 0 to 1. */
   marks?: readonly number[];
+  /** The minimum for the top of the scale, so that small values look small. */
+  least?: number;
 }
 
 const width = 100;
 const height = 20;
 
 /** A small line chart whose scale starts at 0. */
-export function Sparkline({ values, before, tone = 'quiet', label, marks = [] }: Props) {
-  const top = highest(values, before);
+export function Sparkline({ values, before, tone = 'quiet', label, marks = [], least = 0 }: Props) {
+  const top = Math.max(highest(values, before), least);
   return (
     <svg class={`sparkline ${tone}`} viewBox={`0 0 ${width} ${height}`} preserveAspectRatio="none"
       role={label ? 'img' : undefined} aria-label={label} aria-hidden={label ? undefined : true}>
