@@ -1,9 +1,14 @@
 package findings
 
 import (
+	"math"
+	"math/rand/v2"
 	"testing"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // batchRun is one trace of a job that calls a service many times.
@@ -65,4 +70,27 @@ func TestEarlierSpikeHidesNoSurge(t *testing.T) {
 	newWorld(t).run(90, 1000, func(m, i int) *step {
 		return pick(i < 20 || m == -70 || m >= -5 && i < 80, server("web", 5), nil)
 	}).expect(true, "traffic web -5..")
+}
+
+// Among thousands of services with a few random calls a minute, some have pauses at regular times.
+func TestRandomCallsAreNoJob(t *testing.T) {
+	const services, timelines = 2000, 10
+	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+	fl := &fleet{line: timelineOf(1000, rollups.Minute(1060).Time(), 1, maxBaselineSteps)}
+	for range fl.line.steps {
+		fl.covered = append(fl.covered, 1)
+	}
+	missed := 0
+	for range services * timelines {
+		perMinute := 0.05 * math.Pow(100, rng.Float64())
+		c := counts{calls: make([]float64, fl.line.steps), weight: 1}
+		for at := rng.ExpFloat64() / perMinute; at < float64(len(c.calls)); at += rng.ExpFloat64() / perMinute {
+			c.calls[int(at)]++
+		}
+		found := fl.silences(&subject{}, c, false, thresholdFor(services).evidence)
+		missed += countOf(found, func(e *episode) bool { return e.period > 1 })
+	}
+	if missed > 2 { // chance gives about 0.1
+		t.Errorf("%d jobs have missed a run", missed)
+	}
 }

@@ -17,8 +17,9 @@ const (
 	minAllSilent = 5
 	// With plentyOfCalls stored calls, a baseline of two steps is enough to tell silence.
 	plentyOfCalls = 200
-	// minPeriodEvidence is how unlikely it must be that the runs of a job are regular by chance.
-	minPeriodEvidence = 8
+	// The runs of a job need periodDiscount less evidence for being regular than a change does, because chance gets
+	// one try in a timeline and not one in each step.
+	periodDiscount = 6
 )
 
 // settled returns for each step which part of it is known: the spans that started in it, and take the given
@@ -65,7 +66,7 @@ func (fl *fleet) silences(s *subject, c counts, timed bool, least float64) (foun
 			continue
 		}
 		shift := rateShift{from: g.from, to: g.to, ongoing: g.to == fl.line.steps}
-		period, ok := c.missedRun(gaps[:i], g, quiet, &shift)
+		period, ok := c.missedRun(gaps[:i], g, quiet, least-periodDiscount, &shift)
 		if !ok {
 			period, ok = c.stopped(gaps, i, exposure, least, &shift)
 		}
@@ -80,8 +81,9 @@ func (fl *fleet) silences(s *subject, c counts, timed bool, least float64) (foun
 
 // missedRun reports whether a gap is too long for a job whose runs, which the earlier gaps separate, began
 // at regular times.
-func (c counts) missedRun(earlier []gap, g gap, quiet float64, shift *rateShift) (period int, ok bool) {
+func (c counts) missedRun(earlier []gap, g gap, quiet, least float64, shift *rateShift) (period int, ok bool) {
 	shortest, longest, runs := math.MaxInt, 0, 0
+	shortestPause, longestRun := math.MaxInt, 0
 	for i := len(earlier) - 1; i >= 0; i-- {
 		began := firstPositive(c.calls)
 		if i > 0 {
@@ -92,6 +94,7 @@ func (c counts) missedRun(earlier []gap, g gap, quiet float64, shift *rateShift)
 			break
 		}
 		shortest, longest, runs, shift.baselineSteps = low, high, runs+1, append(shift.baselineSteps, began)
+		shortestPause, longestRun = min(shortestPause, earlier[i].length()), max(longestRun, earlier[i].from-began)
 	}
 	// The regular runs must be most of what is known, or they may be a lucky stretch of random calls.
 	if runs < 2 || 4*runs < 3*len(earlier) {
@@ -100,11 +103,12 @@ func (c counts) missedRun(earlier []gap, g gap, quiet float64, shift *rateShift)
 	last := earlier[len(earlier)-1].to
 	slices.Reverse(shift.baselineSteps)
 	shift.before = total(c.calls[shift.baselineSteps[0]:last]) / float64(last-shift.baselineSteps[0])
-	// Random calls have an interval in a given range with a probability below its width over e times its middle.
-	shift.evidence = float64(runs-1) * (1 + math.Log(float64(shortest)/float64(longest-shortest+1)))
-	shift.from = min(last+shortest, g.to-1)
-	overdue := float64(g.from-last) + quiet - float64(longest)
-	return (shortest + longest) / 2, shift.evidence >= minPeriodEvidence && overdue >= 2+float64(longest)/10
+	// Random calls have an interval in a given range with a probability below its width over e times its middle. Only
+	// the pauses count: a busy subject has an empty step now and then, and its calls between those are no runs.
+	shift.evidence = float64(runs-1) * (1 + math.Log(float64(shortestPause+1)/float64(longest-shortest+1)))
+	shift.from = min(max(last+shortest, g.from), g.to-1)
+	overdue := float64(min(g.from-last, longestRun)) + quiet - float64(longest) // a long run does not make the next one late
+	return (shortest + longest) / 2, shift.evidence >= least && overdue >= 2+float64(longest)/10
 }
 
 // stopped reports whether gaps[i] is too long for the rate before it. period is 1 if the calls came by a timer.
