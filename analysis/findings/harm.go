@@ -29,6 +29,9 @@ const (
 	// backgroundWeight is the weight of messages and of the runs of jobs. unseenWeight is that of a change in a
 	// service whose entry points show none.
 	backgroundWeight, unseenWeight = 0.1, 0.25
+	// A call counts as delayed if it has lost minDelayShare of what the slow calls have. The calls below a bound tell
+	// how many those are if they used to be minFastShare of all.
+	minDelayShare, minFastShare = 0.2, 0.25
 )
 
 // delay returns the mean delay of the delayed requests.
@@ -59,19 +62,44 @@ func (e *episode) ownHarm() *Harm { return e.harmIn(&e.during) }
 func (e *episode) harmIn(during *tally) *Harm {
 	bad := during.bad[e.test]
 	added := max(bad-during.Calls*e.usual.share(e.test), 0)
+	here := 1.0
 	if e.verdict != nil {
-		bad *= 1 - e.elsewhere
+		here -= e.elsewhere
 	}
-	h := &Harm{Lost: min(added, bad)}
-	if e.what() == Slow && during.bad[e.test] > 0 {
+	h := &Harm{Lost: min(added, here*bad)}
+	if e.what() == Slow && bad > 0 {
 		// The median of the slow calls keeps a few unrelated outliers from adding to the harm.
 		before, now := slowCalls(e.test, &e.usual, during)
+		added = max(added, during.Calls*e.delayedShare(during, now-before))
+		bad = here * max(bad, added)
 		h = &Harm{Delayed: min(added, bad), Waited: max(min(during.excess(&e.usual, Slow), bad*(now-before)), 0)}
 	}
 	if e.kind == kindConsumer {
 		h.background = 1
 	}
 	return h
+}
+
+// delayedShare estimates the share of some calls that an episode has delayed, of which the slow ones have lost the
+// given seconds. Its test misses the calls that stay below the bound, and those that would be above it anyway.
+//
+// A delay makes the fast calls rarer by the share that it hits. That is too much if it hits only fast calls, or if the
+// others have merely drifted. So the share must also show in as many quantiles.
+func (e *episode) delayedShare(during *tally, delay float64) float64 {
+	var rarer, later float64
+	for t := range e.test + 1 {
+		if fast := 1 - e.usual.share(t); fast >= minFastShare {
+			rarer = max(rarer, 1-(1-during.share(t))/fast)
+		}
+	}
+	const quantiles = 50
+	for i := range quantiles {
+		q := float64(i) / quantiles
+		if during.quantile(q)-e.usual.quantile(q) >= minDelayShare*delay {
+			later++
+		}
+	}
+	return min(rarer, later/quantiles)
 }
 
 // episodes returns the members and the symptoms of a group.
@@ -123,6 +151,12 @@ func (g *group) harmOf(e *episode) *Harm {
 // isAtEntryPoint guesses without traces whether the calls of an episode are requests from outside.
 func (g *group) isAtEntryPoint(e *episode) bool {
 	return e.dependency.Name == "" && g.fleet.services[e.service].isEntryPoint()
+}
+
+// isOfRequests reports whether traces show that the calls of an episode are entry points, and part of no other request.
+func (g *group) isOfRequests(e *episode) bool {
+	calls := g.sampleOf(e)
+	return len(calls) > 0 && g.isAtEntryPoint(e) && !slices.ContainsFunc(calls, func(s *span) bool { return s.awaited })
 }
 
 // entriesOf returns the entry points of the calls that reach theirs, each once, and the number of those calls.
@@ -228,7 +262,7 @@ func (g *group) fatality(e *episode) float64 {
 // weigh sets the harm and the severity of a group.
 //
 // The episodes of one service and depth cover different requests, so their harm adds up. Those of different
-// services cover the same requests, so the largest sum counts.
+// services cover the same requests, so the largest sum counts. The entry points of all services are one depth.
 func (g *group) weigh() {
 	type level struct {
 		traffic.Service
@@ -255,6 +289,9 @@ func (g *group) weigh() {
 		}
 		seen[id] = true
 		l := level{e.service, e.reported(), e.isEntry(), e.dependency.Name != ""}
+		if g.isOfRequests(e) {
+			l.Service = traffic.Service{}
+		}
 		if sums[l] == nil || !l.entry || e.role == whole { // inner operations may enclose each other
 			sums[l] = new(Harm)
 			levels = append(levels, sums[l])

@@ -50,6 +50,27 @@ func TestHarmIsThatOfRequests(t *testing.T) {
 		"a slow call runs beside a slower one": {want: "slow web pg dependency -4..", severity: Minor, root: func(broken bool, _, _ int) *step {
 			return server("web", 5, detached(query(pick(broken, 200.0, 2))), peer("model", 2000))
 		}},
+		"a database fails for two entry points": {want: "errors shop pg dependency -4..", lost: 120, severity: Critical, root: func(broken bool, _, i int) *step {
+			return server(pick(i < 18, "shop", "admin"), 5, query(3).failing(broken, "read only")).passing()
+		}},
+		"a callee delays two entry points": {want: "slow pay own -4..", delayed: 120, severity: Major, root: func(broken bool, _, i int) *step {
+			return server(pick(i < 18, "shop", "admin"), 5, client(1, server("pay", pick(broken, 400.0, 5))))
+		}},
+		"requests of any length wait": {want: "slow web own -4..", delayed: 120, severity: Major, root: func(broken bool, _, i int) *step {
+			return server("web", pick(broken, 500.0, 1), peer("model", 20*math.Pow(1.15, float64(i))))
+		}},
+		"a third of them wait": {want: "slow web own -4..", delayed: 40, severity: Major, root: func(broken bool, _, i int) *step {
+			return server("web", pick(broken && i%3 == 0, 3000.0, 1), peer("model", 20*math.Pow(1.15, float64(i))))
+		}},
+		"all take three times as long": {want: "slow web own -4..", delayed: 120, severity: Major, root: func(broken bool, _, i int) *step {
+			return server("web", pick(broken, 300.0, 100)*math.Pow(1.05, float64(i)))
+		}},
+		"some were always slow": {want: "slow web own -4..", delayed: 80, severity: Major, root: func(broken bool, _, i int) *step {
+			return server("web", pick(broken && i%3 != 0, 600.0, 10), peer("model", pick(i%3 == 0, 3000.0, 1)))
+		}},
+		"a few wait while the others drift": {want: "slow web own -4..", delayed: 20, severity: Major, root: func(broken bool, _, i int) *step {
+			return server("web", pick(broken, pick(i%6 == 0, 900.0, 19), 15))
+		}},
 		"an earlier fault has delayed the same requests": {want: "slow web pay wait -4..; slow web pg dependency -8..-5", delayed: 120, severity: Major, root: func(broken bool, m, _ int) *step {
 			return server("web", 5, client(pick(broken, 400.0, 1), server("pay", 5)), query(pick(m >= -8 && m < -5, 400.0, 2)))
 		}},
@@ -79,6 +100,9 @@ func TestSeverityFollowsHarm(t *testing.T) {
 	slower := func(before, now float64, of int) func(m, i int) *step {
 		return func(m, i int) *step { return server("web", pick(m >= -5 && i%of == 0, now, before)) }
 	}
+	thin := func(now float64) func(m, i int) *step {
+		return func(m, i int) *step { return pick(i < 4, server("web", pick(m >= -10, now, 6)), nil) }
+	}
 	quiet := func(perMinute, from int) func(m, i int) *step {
 		return func(m, i int) *step {
 			return pick(i >= 50, server("web", 5), pick(i < perMinute && (m < from || m >= -3), server("desk", 5), nil))
@@ -92,6 +116,8 @@ func TestSeverityFollowsHarm(t *testing.T) {
 		"a few requests take 120 ms more":  {slower(10, 130, 10), Minor},
 		"all requests take 120 ms more":    {slower(10, 130, 1), Major},
 		"a few requests take a second":     {slower(10, 1000, 10), Major},
+		"thin traffic takes 50 ms more":    {thin(56), Minor},
+		"thin traffic is 34 times slower":  {thin(204), Major},
 		"a quiet minute, two calls missed": {quiet(2, -4), Minor},
 		"eight quiet minutes":              {quiet(2, -11), Major},
 		"a quiet minute, 40 calls missed":  {quiet(40, -4), Critical},

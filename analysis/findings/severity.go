@@ -22,6 +22,9 @@ const (
 	// A delay of painful seconds is Major. One of annoying seconds, or half of that if it is striking, is Major if
 	// all requests together lose minWaitedPerMinute seconds a minute. Each must have added up to patience.
 	painful, annoying, minWaitedPerMinute = 0.25, 0.1, 2
+	// An annoying delay is also Major, however thin the traffic, if most requests of some kind take cripplingFactor
+	// times as long.
+	cripplingFactor = 10
 	// minLost is the number of failed requests that is Major.
 	minLost = 2
 	// outageShare is the share of failed requests that is Critical.
@@ -78,7 +81,13 @@ func (g *group) hasCostlyDelay() bool {
 func (g *group) isCostly(h *Harm) bool {
 	delay := h.delay()
 	annoys := delay >= annoying || delay >= annoying/2 && slices.ContainsFunc(g.members, (*episode).isStriking)
-	return h.Waited >= patience && (delay >= painful || annoys && h.Waited >= minWaitedPerMinute*g.minutes())
+	cripples := delay >= annoying && slices.ContainsFunc(g.episodes(), g.cripples)
+	return h.Waited >= patience && (delay >= painful || cripples || annoys && h.Waited >= minWaitedPerMinute*g.minutes())
+}
+
+// cripples reports whether an episode is about requests of which most have become many times slower.
+func (g *group) cripples(e *episode) bool {
+	return e.what() == Slow && e.isEntry() && g.isAtEntryPoint(e) && e.during.corrected(0.5) >= cripplingFactor*e.usual.corrected(0.5)
 }
 
 // isStriking reports whether an episode is more than latency that drifts.

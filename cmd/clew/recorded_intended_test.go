@@ -228,10 +228,6 @@ var intendedDifferences = []intendedDifference{
 		reason: "Percentiles are within 2 %. The release estimated them from powers of two.",
 	},
 	{
-		releases: "1f598f6c", request: findingsRoutes, what: `changed \.body\..*findings\[\w+\]\.severity`, values: `"major" to "minor"`,
-		reason: "A delay that has cost little pages nobody.",
-	},
-	{
 		releases: "1f598f6c", request: findingsRoutes, what: `changed \.body\..*findings\[\w+\]\.(title|summary|harm\.(delayed|waited))|(added|removed) \.body\..*findings\[\w+\]\.details\[.*\]`,
 		reason: "A sentence names an operation if its figure is not about the whole service, and failures no longer hide the delays of the same incident.",
 	},
