@@ -43,10 +43,12 @@ func (fl *fleet) readable(first, last int, latest bool) (from, to time.Time) {
 	}
 }
 
-// readableOf returns the part of an episode whose spans are read. For a job, that has its last runs.
+// readableOf returns the part of an episode whose spans are read. For a job, that has its last runs, within the
+// day that a metrics query may read by default.
 func (fl *fleet) readableOf(e *episode) (from, to time.Time) {
 	if e.isFailingJob() {
-		return fl.line.time(max(e.from, e.to-minJudgedCalls*e.period)), fl.line.time(e.to)
+		steps := min(minJudgedCalls*e.period, minutesPerDay/int(fl.line.step))
+		return fl.line.time(max(e.from, e.to-steps)), fl.line.time(e.to)
 	}
 	return fl.readable(e.from, e.to, e.ongoing)
 }

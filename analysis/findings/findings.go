@@ -98,7 +98,8 @@ type Finding struct {
 	Down bool `json:"down,omitempty"`
 	// Peer is the queue of a Lag, what a service calls more often, or the database of a pool that it waits for.
 	Peer string `json:"peer,omitempty"`
-	// Statement is what most of the affected calls to a database or a cache run, without its values.
+	// Statement is what most of the affected calls to a database or a cache run, without its values. It is empty if
+	// their statements are affected alike.
 	Statement string `json:"statement,omitempty"`
 	// StatusCode is the code of a Status.
 	StatusCode string `json:"statusCode,omitempty"`
@@ -140,6 +141,8 @@ type Finding struct {
 	group *group
 	// statementShare is the share of the added bad calls that run Statement.
 	statementShare float64
+	// statementsAlike is set if there is no Statement because all are affected.
+	statementsAlike bool
 	// onlyTail is set if the median has changed far less than the percentile in Measure.
 	onlyTail bool
 	named    []string // of a copy, the result of Services

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -60,14 +61,47 @@ func (q pointLimit) Rollups(ctx context.Context, id tenant.ID, r *rollups.Reques
 	return q.flows.Rollups(ctx, id, r)
 }
 
-// A large fleet is screened by the hour, and what stands out is measured by the minute.
+// A large fleet is screened in long steps, and what stands out is measured by the minute.
 func TestDaysOfLargeFleet(t *testing.T) {
-	q := pointLimit{flows{minutes: 2 * minutesPerDay, list: []flow{{Key: operation("pay", "charge"), at: change(-607, -592, 1, 10)}}}}
-	for i := range 800 { // these have calls in one hour
-		q.list = append(q.list, flow{Key: operation("shop", fmt.Sprint("GET /", i)), at: func(m int) (int, float64, float64) { return pick(m == -2000, 1, 0), 0, 10 }})
+	for step, operations := range map[int]int{5: 100, 60: 800} {
+		source := flows{minutes: 2 * minutesPerDay, list: []flow{
+			{Key: operation("pay", "charge"), at: change(-607, -592, 1, 10)},
+			{Key: operation("cart", "add"), at: func(m int) (int, float64, float64) { return 10, 0, pick(m >= -1443 && m < -1401, 500.0, 10) }},
+		}}
+		for i := range operations { // these have calls in one hour
+			source.list = append(source.list, flow{Key: operation("shop", fmt.Sprint("GET /", i)), at: func(m int) (int, float64, float64) { return pick(m == -2000, 1, 0), 0, 10 }})
+		}
+		a, err := Find(t.Context(), pick[spans.Counter](step == 60, pointLimit{source}, source), tenant.Single, Request{Start: now.Add(-48 * time.Hour), End: now})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if outline(a.Findings) != "errors pay -607..-592; slow cart -1443..-1401" || a.Findings[0].Now != 1 || a.Findings[1].Series.Step != 60e3 {
+			t.Errorf("steps of %d minutes: %s", step, outline(a.Findings))
+		}
+		want := fmt.Sprintf("the time from 2023-11-13 00:00 UTC to 2023-11-14 23:00 UTC was screened in steps of %d minutes", step)
+		if !strings.Contains(fmt.Sprint(a.Lacks), want) {
+			t.Errorf("lacks %q", a.Lacks)
+		}
 	}
-	a, err := Find(t.Context(), q, tenant.Single, Request{Start: now.Add(-48 * time.Hour), End: now})
-	if err != nil || outline(a.Findings) != "errors pay -607..-592" || a.Findings[0].Now != 1 || !strings.Contains(fmt.Sprint(a.Lacks), "in steps of 60 minutes") {
-		t.Errorf("%s, %q, %v", outline(a.Findings), a.Lacks, err)
+}
+
+func TestTimeThatWasNotExaminedIsNamed(t *testing.T) {
+	source := lastDay{flows{minutes: 2 * minutesPerDay, list: []flow{{Key: operation("pay", "charge"), at: change(-607, -592, 1, 10)}}}}
+	a, err := Find(t.Context(), source, tenant.Single, Request{Start: now.Add(-48 * time.Hour), End: now})
+	if err != nil {
+		t.Fatal(err)
 	}
+	if outline(a.Findings) != "errors pay -607..-592" || !strings.Contains(fmt.Sprint(a.Lacks), "from 2023-11-13 00:00 UTC to 2023-11-14 05:00 UTC was not examined") {
+		t.Errorf("%s, %q", outline(a.Findings), a.Lacks)
+	}
+}
+
+// lastDay refuses minutes that are older than a day.
+type lastDay struct{ flows }
+
+func (q lastDay) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+	if r.Step == 1 && r.From < rollups.Of(now)-minutesPerDay {
+		return nil, context.DeadlineExceeded
+	}
+	return q.flows.Rollups(ctx, id, r)
 }

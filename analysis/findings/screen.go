@@ -70,7 +70,7 @@ func (fl *fleet) screen(suspect map[string]bool) {
 	for _, s := range fl.subjects {
 		if !suspect[s.service.Name] {
 			steps = fl.line.tallies(steps, s.points)
-			suspect[s.service.Name] = gotWorse(steps)
+			suspect[s.service.Name] = gotWorse(steps) || len(withFailedRuns(s, steps, nil)) > 0
 		}
 	}
 	exposure := fl.settled(0)

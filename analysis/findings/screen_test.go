@@ -28,7 +28,7 @@ func (c *pointCounter) Rollups(ctx context.Context, id tenant.ID, r *rollups.Req
 
 func TestLargeFleetIsScreened(t *testing.T) {
 	effort.Require(t, effort.Full)
-	const minutes = 40
+	const minutes = 70
 	faults := func(m, i int) *step {
 		broken := m >= -4
 		switch i / 20 {
@@ -42,13 +42,15 @@ func TestLargeFleetIsScreened(t *testing.T) {
 			return server("denying", 5).with("http.response.status_code", pick(broken && i%2 == 0, 403, 200))
 		case 4:
 			return server("shop", 5, publish("orders", consumer("late", pick(broken, time.Minute, 0))))
+		case 6:
+			return pick(m%5 == 0, job("backup").failing(m >= -15, "disk full"), nil)
 		}
 		return server("looping", 5, repeated(pick(broken, 9, 1), func() *step { return query(4) })...)
 	}
-	w := newWorld(t).run(minutes, 120, faults)
+	w := newWorld(t).run(minutes, 121, faults)
 	want := outline(w.find(true))
 	w.run(minutes, minScreenedServices, func(_, i int) *step { return server(fmt.Sprint("calm-", i), 5) })
-	if found := w.expect(true, want); len(found) != 6 {
+	if found := w.expect(true, want); len(found) != 7 {
 		t.Error(want)
 	}
 	source := &pointCounter{Counter: w.querier}

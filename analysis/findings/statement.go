@@ -5,7 +5,9 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
+	"time"
 
 	"github.com/clewtrace/clew/analysis/differences"
 	"github.com/clewtrace/clew/analysis/spans"
@@ -13,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/semconv"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // A sample of statements has up to statementTraces traces, and statementsOfTrace calls of each.
@@ -21,66 +24,134 @@ const statementTraces, statementsOfTrace = 100, 100
 // minUsualShare is the share of the selected calls from which it matters what the usual ones run.
 const minUsualShare = 0.05
 
+// All statements are affected alike if those of alikeShare of the other calls are, and these are minOtherShare of all.
+const alikeShare, minOtherShare = 0.8, 0.05
+
+// statementSample has the share of each statement in a sample of calls, and their durations.
+type statementSample struct {
+	shares    map[string]float64
+	durations map[string][]float64
+}
+
+// median returns NaN if the sample lacks the statement.
+func (s *statementSample) median(text string) float64 {
+	durations := slices.Sorted(slices.Values(s.durations[text]))
+	if len(durations) == 0 {
+		return math.NaN()
+	}
+	return durations[len(durations)/2]
+}
+
 // findStatement sets the statement of a finding about a database or a cache: the one that has most of the added
-// slow, failed or repeated calls. A statement that was always slow or frequent has not added any.
+// slow, failed or repeated calls. A statement that was always slow or frequent has not added any. It sets none if all
+// are affected alike.
 func (f *finder) findStatement(ctx context.Context, found *Finding, during period) error {
 	g := found.group
 	lead := g.lead()
 	if lead.dependency.Kind != rollups.Database && lead.dependency.Kind != rollups.Cache || lead.connects() {
 		return nil
 	}
-	calls := cmp.Or(lead.peerFilter, lead.callsByRules())
-	// usual is the share of the selected calls that there would be anyway.
-	usual, stored := lead.before/lead.now, lead.during.StoredCalls/max(lead.now, 1)
-	if !lead.isCount() {
-		calls += " && " + lead.badCalls()
-		usual, stored = lead.usual.share(lead.test)/lead.during.share(lead.test), lead.during.storedBad(lead.test)
-	}
-	query := spansOf(lead.spanService(), calls) + " | select(" + statements.Fields + ")"
-	stored *= float64(during.to-during.from) / 1e9 / (60 * g.minutes())
-	now, err := f.statementShares(ctx, query, during, stored)
-	if err != nil || len(now) == 0 || usual >= 1 {
+	added, err := f.addedStatements(ctx, g, during)
+	if err != nil || len(added) == 0 {
 		return err
 	}
-	var before map[string]float64
-	if usual >= minUsualShare {
-		earlier := g.beforehand()
-		before, err = f.statementShares(ctx, query, earlier, usual*stored*float64(earlier.to-earlier.from)/float64(during.to-during.from))
-		if err != nil {
+	texts := slices.Sorted(maps.Keys(added))
+	first := slices.MaxFunc(texts, func(a, b string) int { return cmp.Compare(added[a], added[b]) })
+	if !lead.isCount() && !slices.ContainsFunc(found.Causes, namesStatement) {
+		found.statementsAlike, err = f.areAlike(ctx, g, during, added, first)
+		if err != nil || found.statementsAlike {
 			return err
 		}
 	}
-	var all, most float64
-	for _, text := range slices.Sorted(maps.Keys(now)) {
-		added := max(now[text]-usual*before[text], 0)
-		all += added
-		if added > most && text != "" {
-			found.Statement, most = shortened(text), added
-		}
-	}
-	found.statementShare = most / all
+	found.Statement, found.statementShare = shortened(first), added[first]
 	return nil
 }
 
-// statementShares returns the share of each statement in a sample of the spans that match a query.
-func (f *finder) statementShares(ctx context.Context, query string, p period, expected float64) (map[string]float64, error) {
+// addedStatements returns the share that each statement has of the calls which a group has added.
+func (f *finder) addedStatements(ctx context.Context, g *group, during period) (map[string]float64, error) {
+	lead := g.lead()
+	// usual is the share of the selected calls that there would be anyway.
+	selection, usual, stored := "true", lead.before/lead.now, lead.during.StoredCalls/max(lead.now, 1)
+	if !lead.isCount() {
+		selection, usual, stored = lead.badCalls(), lead.usual.share(lead.test)/lead.during.share(lead.test), lead.during.storedBad(lead.test)
+	}
+	now, err := f.sampleStatements(ctx, g, selection, during, stored)
+	if err != nil || len(now.shares) == 0 || usual >= 1 {
+		return nil, err
+	}
+	before := new(statementSample)
+	if usual >= minUsualShare {
+		before, err = f.sampleStatements(ctx, g, selection, g.beforehand(), usual*stored)
+		if err != nil {
+			return nil, err
+		}
+	}
+	added := map[string]float64{}
+	for text, share := range now.shares {
+		added[text] = max(share-usual*before.shares[text], 0)
+	}
+	return asShares(added), nil
+}
+
+// areAlike reports whether the other statements are about as often bad as the first, or have slowed down about as much.
+// If all take five times as long, only the slowest may be above the bound of a test.
+func (f *finder) areAlike(ctx context.Context, g *group, during period, added map[string]float64, first string) (bool, error) {
+	lead := g.lead()
+	now, err := f.sampleStatements(ctx, g, "true", during, lead.during.StoredCalls)
+	others := 1 - now.shares[first]
+	if err != nil || others < minOtherShare || now.shares[first] == 0 {
+		return false, err
+	}
+	before := new(statementSample)
+	if lead.what() == Slow {
+		before, err = f.sampleStatements(ctx, g, "true", g.beforehand(), lead.during.StoredCalls)
+		if err != nil {
+			return false, err
+		}
+	}
+	badness := func(text string) float64 { return added[text] / now.shares[text] }
+	slowdown := func(text string) float64 { return now.median(text) / before.median(text) }
+	leastBadness, leastSlowdown := badness(first)/differences.MinContrast, max(slowdown(first)/2, minFactor)
+	var alike float64
+	for _, text := range slices.Sorted(maps.Keys(now.shares)) {
+		if text != first && (badness(text) >= leastBadness || slowdown(text) >= leastSlowdown) {
+			alike += now.shares[text]
+		}
+	}
+	return alike >= alikeShare*others, nil
+}
+
+// sampleStatements samples the calls of a group's lead that match a selection. stored is about how many match in the
+// time of the group.
+func (f *finder) sampleStatements(ctx context.Context, g *group, selection string, p period, stored float64) (*statementSample, error) {
+	lead := g.lead()
+	query := spansOf(lead.spanService(), cmp.Or(lead.peerFilter, lead.callsByRules())+" && "+selection) + " | select(" + statements.Fields + ")"
+	expected := stored * time.Duration(p.to-p.from).Minutes() / g.minutes()
 	traces, err := f.searchSample(ctx, p, spans.Selection{Query: query, Page: statementTraces, SpansOfTrace: statementsOfTrace}, expected)
-	shares := map[string]float64{}
-	var all float64
+	calls, durations := map[string]float64{}, map[string][]float64{}
 	for i := range traces {
 		for _, set := range traces[i].Spansets {
 			for j := range set.Spans {
 				call := spans.Of(&set.Spans[j])
-				weight := float64(set.Matched) / float64(len(set.Spans))
-				shares[statements.Of(&call, derived.FromContext(ctx))] += weight
-				all += weight
+				text := statements.Of(&call, derived.FromContext(ctx))
+				calls[text] += float64(set.Matched) / float64(len(set.Spans))
+				durations[text] = append(durations[text], float64(trace.Duration(set.Spans[j].Start, set.Spans[j].End)))
 			}
 		}
 	}
-	for text := range shares {
-		shares[text] /= all
+	return &statementSample{asShares(calls), durations}, err
+}
+
+// asShares divides counts by their sum. It returns nil if that is 0.
+func asShares(counts map[string]float64) map[string]float64 {
+	all := total(slices.Sorted(maps.Values(counts))) // a fixed order gives the same sum every time
+	if all == 0 {
+		return nil
 	}
-	return shares, err
+	for text := range counts {
+		counts[text] /= all
+	}
+	return counts
 }
 
 // statementSentence says how many of the affected calls run the statement of a finding.

@@ -241,6 +241,9 @@ func details(f *Finding) (sentences []string) {
 	if f.Statement != "" && !slices.ContainsFunc(f.Causes, namesStatement) {
 		sentences = append(sentences, statementSentence(f))
 	}
+	if f.statementsAlike {
+		add("Nearly all statements of these calls %s affected alike.", f.tense("are", "were"))
+	}
 	if f.Harm != nil {
 		sentences = slices.Concat(sentences, harmSentences(f.Harm, "requests"), harmSentences(f.Harm.Background, "messages or runs of jobs"))
 	}

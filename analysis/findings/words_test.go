@@ -3,6 +3,8 @@ package findings
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -88,6 +90,31 @@ func TestJobThatFailsRunAfterRun(t *testing.T) {
 	}
 }
 
+// The last two hours have too few runs of these jobs.
+func TestRareJobThatFailsRunAfterRun(t *testing.T) {
+	for name, c := range map[string]struct {
+		period, failed int
+		want           string
+	}{
+		"every half hour": {30, 4, "errors backup own -120.."},
+		"every hour":      {60, 3, "errors backup own -180.."},
+		"twice":           {60, 2, ""},
+		"every day":       {minutesPerDay, 3, "errors backup own -4320.."},
+	} {
+		t.Run(name, func(t *testing.T) {
+			found := newWorld(t).run(12*max(c.period, 60), 1, func(m, _ int) *step {
+				if (m-10)%c.period == 0 {
+					return job("backup", query(5)).failing(m >= -c.failed*c.period, "disk full")
+				}
+				return pick(m%5 == 1-5, server("web", 5), nil)
+			}).expect(true, c.want)
+			if c.want != "" && (found[0].Title != "backup fails run after run" || found[0].Severity != Major || found[0].Message != "disk full") {
+				t.Errorf("%s: %s", found[0].Severity, found[0].Summary)
+			}
+		})
+	}
+}
+
 func TestJobWhoseQueryFails(t *testing.T) {
 	f := newWorld(t).run(60, 3, func(m, i int) *step {
 		return pick(i > 0, server("web", 5), pick(m%5 == 0, job("backup", query(5).failing(m >= -15, "no table")).passing(), nil))
@@ -153,6 +180,44 @@ func TestFindingNamesItsStatement(t *testing.T) {
 			}
 			if f := found[0]; f.Kind != kind || f.Statement != want || !strings.Contains(f.Summary, want[:20]) {
 				t.Error(f.Summary)
+			}
+		})
+	}
+}
+
+func TestStatementMustDifferFromTheOthers(t *testing.T) {
+	usual := map[string]float64{"BEGIN": 1, "SELECT a FROM items": 5, "SELECT b FROM report": 40}
+	for name, c := range map[string]struct {
+		fault func(text string, s *step)
+		want  string
+	}{
+		"all take five times as long": {fault: func(_ string, s *step) { s.ms *= 5 }},
+		"all wait 300 ms":             {fault: func(_ string, s *step) { s.ms += 300 }},
+		"all fail":                    {fault: func(_ string, s *step) { s.message = "gone" }},
+		"one keeps the others from the CPU": {want: "SELECT a FROM items", fault: func(text string, s *step) {
+			s.ms *= pick(text == "SELECT a FROM items", 100.0, 2)
+		}},
+		"two wait for a lock": {want: "SELECT", fault: func(text string, s *step) { s.ms += pick(text != "BEGIN", 900.0, 0) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			found := newWorld(t).run(15, 30, func(m, i int) *step {
+				root := server("cart", 5)
+				for _, text := range slices.Sorted(maps.Keys(usual)) {
+					// The values keep the texts from being causes.
+					call := query(usual[text]).with("db.query.text", fmt.Sprint(text, " /* ", m, i, " */"))
+					if m >= -4 {
+						c.fault(text, call)
+					}
+					root.children = append(root.children, call)
+				}
+				return root.passing()
+			}).find(true)
+			if len(found) != 1 {
+				t.Fatal(outline(found))
+			}
+			f, alike := found[0], c.want == ""
+			if !strings.HasPrefix(f.Statement, c.want) || alike != (f.Statement == "") || alike != strings.Contains(f.Summary, "affected alike") {
+				t.Errorf("%q: %s", f.Statement, f.Summary)
 			}
 		})
 	}
