@@ -17,7 +17,9 @@ func (fl *fleet) anchor(episodes []*episode) []*episode {
 		to := fl.anchorOf(e, episodes)
 		switch {
 		case to == nil || to != e && to.root() == e || fl.dropPast(e, to, episodes):
-			e.verdict = nil
+			if e.callee.Name == "" { // or else it is the anchor of a wait, which its verdict describes
+				e.verdict = nil
+			}
 			continue
 		case to != e:
 			e.cause = to

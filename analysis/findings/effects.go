@@ -102,7 +102,8 @@ func (e *episode) isUnanswered() bool {
 
 // countAsCause returns the episode about counts that explains slow or failed calls for which nothing else was
 // found: more calls for each request, or the only callee that has gone silent.
-func (g *graph) countAsCause(e *episode, all []*episode) (cause *episode) {
+func (g *graph) countAsCause(e *episode, all []*episode) *episode {
+	var silent []*episode
 	for _, o := range all {
 		// A statement that is repeated shifts the durations of all calls to its database, though none is slower.
 		if o.what() == Calls && e.what() == Slow && o.subject == e.subject && max(o.from-e.from, e.from-o.from) <= 1 && o.root() != e {
@@ -123,11 +124,11 @@ func (g *graph) countAsCause(e *episode, all []*episode) (cause *episode) {
 		case e.sameSpeed && o.what() != Lag && g.reaches(e.node(), o.node()): // the mix of requests has changed
 			return o
 		case o.what() == Silent && o.role == whole && o.cause == nil && !o.stillCalled && e.verdict == nil && o.service != e.service && slices.Contains(g.services[o.service].callers, e.node()):
-			if cause != nil {
-				return nil
-			}
-			cause = o
+			silent = append(silent, o)
 		}
 	}
-	return cause
+	if len(silent) != 1 {
+		return nil
+	}
+	return silent[0]
 }
