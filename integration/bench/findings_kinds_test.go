@@ -63,7 +63,7 @@ func (w *shopWorld) afterFault(cfg loadgen.Config, f loadgen.Fault) (loadgen.Tru
 // CLEW_FINDINGS_KINDS, a list with commas, restricts the kinds of faults.
 func TestFindingsOfAllKinds(t *testing.T) {
 	effort.Require(t, effort.Soak)
-	faults, seed := 110, envInt("CLEW_FINDINGS_SEED", 1)
+	faults, seed := int(envInt("CLEW_FINDINGS_FAULTS", 110)), envInt("CLEW_FINDINGS_SEED", 1)
 	kinds := slices.DeleteFunc(loadgen.FaultKinds(), func(k loadgen.FaultKind) bool {
 		only := os.Getenv("CLEW_FINDINGS_KINDS")
 		return k == loadgen.Deploy || only != "" && !slices.Contains(strings.Split(only, ","), string(k))

@@ -22,6 +22,7 @@ import (
 //	CLEW_FINDINGS_WEAK    weaker faults, if it is set
 //	CLEW_FINDINGS_FLEET   shop or mesh, for TestFindingsOfCalmDay and TestFindingsOfAllKinds
 //	CLEW_FINDINGS_SEED    default 1
+//	CLEW_FINDINGS_FAULTS  how many, for TestFindingsOfRandomFaults and TestFindingsOfAllKinds
 
 const (
 	foundWithin = 2 * time.Minute
@@ -140,7 +141,7 @@ func summaries(found []*findings.Finding) (text string) {
 
 func TestFindingsOfRandomFaults(t *testing.T) {
 	effort.Require(t, effort.Soak)
-	faults, seed, rate := 200, envInt("CLEW_FINDINGS_SEED", 1), envInt("CLEW_FINDINGS_RATE", 1000)
+	faults, seed, rate := int(envInt("CLEW_FINDINGS_FAULTS", 200)), envInt("CLEW_FINDINGS_SEED", 1), envInt("CLEW_FINDINGS_RATE", 1000)
 	weak := os.Getenv("CLEW_FINDINGS_WEAK") != ""
 	w, cfg := calmWorld(t, seed, rate, 30*time.Minute)
 	rng := rand.New(rand.NewPCG(uint64(seed), 0))
@@ -196,7 +197,8 @@ func TestFindingsOfCalmDay(t *testing.T) {
 // finding.
 const sameStart = 2 * time.Minute
 
-// calmFindings counts the findings in traffic with a daily curve and a harmless new version each hour.
+// calmFindings counts the findings in traffic with a daily curve and a harmless new version each hour. It
+// fails if one would notify.
 func calmFindings(t *testing.T, cfg loadgen.Config, length time.Duration) int64 {
 	cfg.Daily, cfg.Fleet = true, fleetOfCampaign(loadgen.Shop)
 	rng := rand.New(rand.NewPCG(cfg.Seed, 1))
@@ -214,6 +216,9 @@ func calmFindings(t *testing.T, cfg loadgen.Config, length time.Duration) int64 
 		now := cfg.Origin.Add(passed - time.Duration(rng.IntN(60))*time.Second)
 		w.push(traffic, now)
 		for _, f := range w.ask(now, true) {
+			if f.Severity != findings.Minor {
+				t.Errorf("at %s, this would notify: %s", now.Format(time.TimeOnly), f.Summary)
+			}
 			if began, ok := seen[f.ID]; !ok || time.UnixMilli(f.Since).Sub(began).Abs() > sameStart {
 				seen[f.ID] = time.UnixMilli(f.Since)
 				found++
