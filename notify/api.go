@@ -21,8 +21,9 @@ import (
 // The methods for the API take the user's namespaces from the context, and return values for encoding/json. Their
 // errors have an HTTP status.
 
-// testInterval is the least time between two tests of a receiver, which may wake somebody.
-const testInterval = 10 * time.Second
+// testInterval is the least time between two tests of a receiver, which may wake somebody. With testRetries it
+// bounds the resolutions that wait.
+const testInterval, testRetries = 10 * time.Second, 5 * time.Minute
 
 type apiError struct {
 	status int
@@ -129,15 +130,37 @@ func (n *Notifier) Test(ctx context.Context, id tenant.ID, user string, body []b
 	n.o.Logger.Info("testing a receiver", "tenant", id, "receiver", name, "by", user)
 	ctx = context.WithoutCancel(ctx) // an opening must get its resolution
 	m := n.testMessage(id, user)
-	if failure := n.send(ctx, f, name, m); failure != nil {
+	failure := n.send(ctx, f, name, m)
+	if failure != nil {
+		if failure.MayHaveArrived() {
+			go n.retryResolution(ctx, f, name, m)
+		}
 		return nil, errorf(http.StatusBadGateway, "receiver %s did not accept the test: %v", name, failure)
 	}
 	wait.Sleep(ctx, f.Receiver(name).Interval())
 	m.EndsAt = time.Now()
-	if failure := n.send(ctx, f, name, m); failure != nil {
+	failure = n.send(ctx, f, name, m)
+	if failure != nil {
+		go n.retryResolution(ctx, f, name, m)
 		return nil, errorf(http.StatusBadGateway, "receiver %s accepted the test, but not its resolution: %v", name, failure)
 	}
 	return struct{}{}, nil
+}
+
+// retryResolution tries for testRetries to resolve a test that may be open at a receiver.
+func (n *Notifier) retryResolution(ctx context.Context, f *file, receiver string, m *receivers.Message) {
+	ctx, cancel := context.WithTimeout(ctx, testRetries)
+	defer cancel()
+	m.EndsAt = time.Now()
+	backoff := wait.Backoff{First: firstRetry, Max: lastRetry}
+	for backoff.Sleep(ctx) {
+		failure := n.send(ctx, f, receiver, m)
+		if failure == nil || failure.Refused {
+			return
+		}
+		wait.Sleep(ctx, failure.Pause)
+	}
+	n.o.Logger.Warn("cannot resolve a test; if the receiver has it, close it there", "receiver", receiver)
 }
 
 func (n *Notifier) testMessage(id tenant.ID, user string) *receivers.Message {

@@ -142,3 +142,24 @@ func TestTestButton(t *testing.T) {
 		l.want(time.Second, "chat firing A")
 	})
 }
+
+func TestTestWithALostReplyIsResolved(t *testing.T) {
+	for _, lost := range []string{"firing", "resolved"} {
+		inLab(t, func(l *lab) {
+			f, began := l.start(), time.Now()
+			l.respondWith(func(a arrival) int {
+				if (a.Status == lost || a.Status == "resolved") && time.Since(began) < 20*time.Second {
+					return http.StatusGatewayTimeout
+				}
+				return 0
+			})
+			if got := statusOf(f.Test(l.Context(), acme, "ann", []byte(`{"receiver": "pager"}`))); got != http.StatusBadGateway {
+				l.Errorf("%s: %d", lost, got)
+			}
+			if lost == "resolved" {
+				l.want(0, "pager firing ClewTest")
+			}
+			l.want(testRetries, "pager resolved ClewTest")
+		})
+	}
+}

@@ -93,6 +93,9 @@ type Failure struct {
 
 func (f *Failure) Error() string { return f.Reason }
 
+// MayHaveArrived reports whether the receiver has not clearly turned the message down.
+func (f *Failure) MayHaveArrived() bool { return !f.Refused && f.Pause == 0 }
+
 // Send posts a message once, and returns nil if the receiver has accepted it.
 func (r *Receiver) Send(ctx context.Context, transport http.RoundTripper, m *Message) *Failure {
 	url, header, body := r.service().request(r.Name, m)
