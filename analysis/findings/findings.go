@@ -104,6 +104,8 @@ type Finding struct {
 	// StatusCode is the code of a Status.
 	StatusCode string `json:"statusCode,omitempty"`
 	Harm       *Harm  `json:"harm,omitempty"`
+	// Counted is only set for one incident, on request.
+	Counted *Counts `json:"counted,omitempty"`
 	// Details are the sentences of Summary about the origin, the harm, and the other effects of the incident.
 	Details []string `json:"details,omitempty"`
 	// Measure says what Before, Now and Series measure: the p50, p95 or p99 duration, the share of "errors" or of a
@@ -137,6 +139,8 @@ type Finding struct {
 	Standing Standing `json:"-"`
 	// Hourly is set if only steps of an hour show the finding.
 	Hourly bool `json:"-"`
+	// OngoingTitle is set once the finding has ended, for SoFar.
+	OngoingTitle string `json:"-"`
 
 	group *group
 	// statementShare is the share of the added bad calls that run Statement.
@@ -219,6 +223,8 @@ type Request struct {
 	Causes bool
 	// OnlyOwnFaults leaves out the changes that arise in services whose rollups the source does not have.
 	OnlyOwnFaults bool
+	// Count, if set, is a finding whose new form gets Counted. It needs Causes.
+	Count *Finding
 
 	// The other fields are for a caller that knows some of the findings already.
 
@@ -293,6 +299,10 @@ func Find(ctx context.Context, source spans.Counter, id tenant.ID, r Request) (*
 				f.reportMissing("causes or examples are missing: %s", reason(ctx, err))
 			}
 		}
+		if r.Count != nil && found.Incident == r.Count.Incident && found.Harm != nil {
+			found.Counted = f.count(ctx, found.group)
+		}
+		found.OngoingTitle = ongoingTitle(found)
 		found.Details = details(found)
 		found.Summary = summary(found, r.End)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/clewtrace/clew/analysis/traffic"
 )
@@ -100,17 +101,26 @@ func countOf[T any](list []T, is func(T) bool) (n int) {
 	return n
 }
 
+// spansOfCalls returns the TraceQL for the calls of an episode that meet a condition, if there is one.
+func (fl *fleet) spansOfCalls(e *episode, conditions ...string) string {
+	if e.role == answered { // nothing in the caller's span needs to name the callee
+		callee := spansOf(fl.serviceOf(e.dependency), "true")
+		return callee + " << " + spansOf(e.spanService(), strings.Join(append([]string{"kind = client"}, conditions...), " && "))
+	}
+	return spansOf(e.spanService(), strings.Join(append([]string{e.calls()}, conditions...), " && "))
+}
+
+// badSpans returns the TraceQL for the failed or slow calls of an episode.
+func (fl *fleet) badSpans(e *episode) string {
+	if e.part != (part{}) && e.role != answered {
+		return fl.spansOfCalls(e, e.part.condition(), e.badCalls())
+	}
+	return fl.spansOfCalls(e, e.badCalls())
+}
+
 // readEpisode reads traces of an episode and of its baseline, and returns the affected calls.
 func (f *finder) readEpisode(ctx context.Context, sm *sample, e *episode) ([]*span, error) {
-	calls := e.calls()
-	if e.part != (part{}) {
-		calls += " && " + e.part.condition()
-	}
-	all, bad := spansOf(e.spanService(), e.calls()), spansOf(e.spanService(), calls+" && "+e.badCalls())
-	if e.role == answered { // nothing in the caller's span needs to name the callee
-		callee := spansOf(sm.fleet.serviceOf(e.dependency), "true")
-		all, bad = callee+" << "+spansOf(e.spanService(), "kind = client"), callee+" << "+spansOf(e.spanService(), "kind = client && "+e.badCalls())
-	}
+	all, bad := sm.fleet.spansOfCalls(e), sm.fleet.badSpans(e)
 	line := sm.fleet.line
 	from, to := sm.fleet.readableOf(e)
 	stored := e.during.storedBad(e.test) * to.Sub(from).Minutes() / line.time(e.to).Sub(line.time(e.from)).Minutes()

@@ -174,9 +174,13 @@ func (f *finder) read(ctx context.Context, into *sample, query string, p period,
 	if err := f.readWhole(ctx, into, listed, p); err != nil {
 		return nil, err
 	}
-	var matching []*span
+	return into.matchesOf(listed), nil
+}
+
+// matchesOf returns the matching spans of those listed traces that were read.
+func (sm *sample) matchesOf(listed []traceql.TraceMatch) (matching []*span) {
 	for i := range listed {
-		spans := into.traces[listed[i].ID]
+		spans := sm.traces[listed[i].ID]
 		for _, set := range listed[i].Spansets {
 			for _, m := range set.Spans {
 				// Zipkin's client and server spans share an ID.
@@ -186,7 +190,7 @@ func (f *finder) read(ctx context.Context, into *sample, query string, p period,
 			}
 		}
 	}
-	return matching, nil
+	return matching
 }
 
 // readWhole adds those of the listed traces that fit the limits.

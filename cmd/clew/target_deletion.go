@@ -46,8 +46,11 @@ func (p *process) buildDeleter(context.Context) error {
 	inStore := func(place string, notes func(context.Context, backend.Store, *deletion.Record) ([]string, error)) deletion.Preview {
 		return deletion.Preview{Place: place, Notes: func(ctx context.Context, r *deletion.Record) ([]string, error) { return notes(ctx, p.store, r) }}
 	}
+	previewIncidents := func(ctx context.Context, r *deletion.Record) ([]string, error) {
+		return incidents.PreviewDeletion(ctx, p.store, p.querier, r)
+	}
 	o.Previews = []deletion.Preview{inStore("the archive", kept.Preview), {Place: "saved queries", Notes: queries.Preview},
-		{Place: "rules and alerts", Notes: p.previewRulesDeletion}, inStore("findings", incidents.PreviewDeletion),
+		{Place: "rules and alerts", Notes: p.previewRulesDeletion}, {Place: "findings", Notes: previewIncidents},
 		inStore("notifications", notify.PreviewDeletion)}
 	if p.cluster != nil {
 		name, err := p.c.Ring.MemberName()

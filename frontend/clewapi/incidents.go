@@ -42,6 +42,10 @@ func (a *api) incidents(r *http.Request, t tenant.ID) (any, error) {
 	if q.Start, q.End, err = a.timeRange(v); err != nil {
 		return nil, err
 	}
+	q.Count, err = frontend.BoolParam(v, "count")
+	if err != nil {
+		return nil, err
+	}
 	q.Examine = v.Get("start") != ""
 	if !q.Examine {
 		q.Start = time.Unix(0, 0)

@@ -33,8 +33,7 @@ type coverage struct {
 	Until int64 `json:"until"`
 	// Spans counts the stored spans by hour, up to inFlight before Until. The key is the hour's first minute.
 	Spans map[rollups.Minute]int64 `json:"spans"`
-	// Omitted is set if there were more than maxEnvironments.
-	Omitted bool `json:"omitted,omitempty"`
+	Lacks []lack                   `json:"lacks,omitempty"`
 }
 
 // coverageOf counts the spans of a period that begins with an hour.
@@ -61,12 +60,13 @@ func (d *detector) coverageOf(ctx context.Context, p findings.Period) (coverage,
 
 // update adds what a round has examined, and forgets the hours before a time. A tenant without spans has nothing
 // to add, so its state is not written.
-func (c *coverage) update(examined coverage, first time.Time) {
-	if len(examined.Spans) > 0 {
+func (c *coverage) update(o *observation, first time.Time) {
+	if len(o.examined.Spans) > 0 {
 		spans := map[rollups.Minute]int64{}
 		maps.Copy(spans, c.Spans)
-		maps.Copy(spans, examined.Spans)
-		*c = coverage{examined.Until, spans, examined.Omitted}
+		maps.Copy(spans, o.examined.Spans)
+		c.Until, c.Spans = o.examined.Until, spans
+		c.note(o.examined.Lacks, o.start, o.hourly)
 	}
 	now := time.Now()
 	c.forget(later(earlier(first, now.Add(-minCovered)), now.Add(-maxCovered)))
@@ -78,10 +78,16 @@ func (c *coverage) update(examined coverage, first time.Time) {
 // forget turns the hours that begin before a time into gaps.
 func (c *coverage) forget(before time.Time) {
 	maps.DeleteFunc(c.Spans, func(hour rollups.Minute, _ int64) bool { return hour.Time().Before(before) })
+	c.Lacks = slices.DeleteFunc(c.Lacks, func(l lack) bool { return l.Until < before.UnixMilli() })
 }
 
-// gapsIn returns the parts of a period before Until whose spans were not all examined.
+// gapsIn returns the parts of a period before Until whose spans were not all examined. It empties the coverage if
+// the context selects an environment that may be among those that were left out.
 func (c *coverage) gapsIn(ctx context.Context, d *detector, p findings.Period) (gaps []findings.Period, err error) {
+	_, selected := frontend.EnvironmentOf(ctx)
+	if selected && slices.Contains(c.lacksIn(p), omittedEnvironments) {
+		*c = coverage{}
+	}
 	until := time.UnixMilli(c.Until)
 	if !p.Start.Before(until) {
 		return nil, nil

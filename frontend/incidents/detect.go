@@ -33,27 +33,24 @@ type detector struct {
 	id   tenant.ID
 }
 
-// detection has the findings of all environments that were examined. omitted is set if there are others.
-type detection struct {
-	findings.Answer
-	omitted bool
-}
-
 // detect finds what a request asks for in each environment, or in the one that the context selects.
-func (d *detector) detect(ctx context.Context, r findings.Request) (*detection, error) {
+func (d *detector) detect(ctx context.Context, r findings.Request) (*findings.Answer, error) {
 	names, err := d.environmentsFor(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	all := &detection{omitted: len(names) > maxEnvironments}
-	if all.omitted {
-		names = names[:maxEnvironments]
-		all.Lack(omittedEnvironments)
-	}
-	for _, name := range names {
+	all := &findings.Answer{}
+	for i, name := range names {
+		if r.Count != nil && r.Count.Environment != name {
+			continue
+		}
 		one, within := r, ctx
 		one.OnlyOwnFaults = name == "" // a proxy without an environment must not repeat the incidents behind it
 		one.Ongoing = slices.DeleteFunc(slices.Clone(r.Ongoing), func(f *findings.Finding) bool { return f.Environment != name })
+		if i >= maxEnvironments && len(one.Ongoing) == 0 { // an incident must not end because others have become busier
+			all.Lack(omittedEnvironments)
+			continue
+		}
 		if len(names) > 1 {
 			within = frontend.WithEnvironment(ctx, name)
 		}

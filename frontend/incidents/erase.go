@@ -33,8 +33,9 @@ const (
 	// which requires reading spans, and covers the findings of an hour and their baseline.
 	nameHours, namespaceRange = 24, 2 * time.Hour
 	maxNameBytes              = 256
-	// A finding reads traces up to traceReach around its own time. Its example of a normal call is from before.
-	traceReach = 10 * time.Minute
+	// A finding reads traces up to traceReach around its own time. Its example of a normal call is from up to
+	// longestReach before.
+	traceReach, longestReach = 10 * time.Minute, 24 * time.Hour
 )
 
 var errIncomplete = errors.New("some spans could not be read")
@@ -82,11 +83,14 @@ func (k *Keeper) erase(ctx context.Context, id tenant.ID, s *state, stones []Tom
 			continue
 		}
 		request, _ := deletion.Get(ctx, k.o.Store, id, stones[i].ID) // without it, all time is affected
-		deleted := timeOf(request)
+		deleted := s.periodsDeleted(ctx, k.o.Querier, request)
 		for _, r := range s.Incidents {
-			if r.mayQuote(deleted) && !slices.Contains(stripped, r) {
+			mayHaveNormal := func(p findings.Period) bool {
+				return r.Finding.Since > p.Start.UnixMilli() && r.Finding.Since < p.End.Add(longestReach).UnixMilli()
+			}
+			if slices.ContainsFunc(deleted, r.mayQuote) && !slices.Contains(stripped, r) {
 				stripped = append(stripped, r)
-			} else if r.Finding.Since > deleted.Start.UnixMilli() && r.Finding.Since < deleted.End.Add(24*time.Hour).UnixMilli() {
+			} else if slices.ContainsFunc(deleted, mayHaveNormal) {
 				r.Finding.Normal = nil
 			}
 		}
@@ -119,18 +123,42 @@ func (k *Keeper) erase(ctx context.Context, id tenant.ID, s *state, stones []Tom
 	return err
 }
 
-// timeOf returns a period with all spans that a deletion removes or changes. request may be nil.
-func timeOf(request *deletion.Record) findings.Period {
-	p := findings.Period{Start: time.Unix(0, 0), End: time.Unix(0, math.MaxInt64)}
+// periodsDeleted returns the times of all spans that a deletion removes or changes, and of those that its query might
+// have selected if they had not expired. request may be nil, and the state must have an incident.
+func (s *state) periodsDeleted(ctx context.Context, source rollups.Source, request *deletion.Record) (periods []findings.Period) {
+	periodOf := func(p deletion.Period) findings.Period {
+		return findings.Period{Start: time.Unix(0, int64(min(p.From, math.MaxInt64))), End: time.Unix(0, int64(min(cmp.Or(p.To, math.MaxInt64), math.MaxInt64)))}
+	}
 	if request == nil {
-		return p
+		return []findings.Period{periodOf(deletion.Period{})}
 	}
-	from, to := request.Extent()
-	p.Start = time.Unix(0, int64(min(from, math.MaxInt64)))
-	if to != 0 {
-		p.End = time.Unix(0, int64(min(to, math.MaxInt64)))
+	for _, p := range request.Extent() {
+		periods = append(periods, periodOf(p))
 	}
-	return p
+	if request.Kind != deletion.ByQuery {
+		return periods
+	}
+	oldest := slices.MinFunc(s.Incidents, func(a, b *record) int { return cmp.Compare(a.Finding.Since, b.Finding.Since) })
+	expired := periodOf(deletion.Period{From: request.Start, To: request.End})
+	expired.End = earlier(expired.End, firstSpan(ctx, source, request.Tenant, time.UnixMilli(oldest.Finding.Since).Add(-longestReach-time.Hour)))
+	if expired.Start.Before(expired.End) {
+		periods = append(periods, expired)
+	}
+	return periods
+}
+
+// firstSpan returns the minute of a tenant's first span from the hour of a time on, or the present if it finds none.
+func firstSpan(ctx context.Context, source rollups.Source, id tenant.ID, from time.Time) time.Time {
+	first, end := hourOf(rollups.Of(from)), hourOf(rollups.Of(time.Now()))+60
+	for _, step := range []uint32{60, 1} {
+		a, err := source.Rollups(frontend.AllEnvironments(ctx), id, &rollups.Request{From: first, To: end, Step: step})
+		if err != nil || len(a.Series) == 0 || len(a.Series[0].Points) == 0 {
+			return time.Now()
+		}
+		first = a.Series[0].Points[0].Minute
+		end = first + 60
+	}
+	return first.Time()
 }
 
 // mayQuote reports whether the words of a finding may come from the spans of a period. Those of one about silence
@@ -138,7 +166,7 @@ func timeOf(request *deletion.Record) findings.Period {
 func (r *record) mayQuote(p findings.Period) bool {
 	before := traceReach
 	if r.Finding.Kind == findings.Silent || r.Hourly {
-		before = 24 * time.Hour
+		before = longestReach
 	}
 	return r.overlaps(findings.Period{Start: p.Start.Add(-traceReach), End: p.End.Add(before)})
 }
@@ -238,7 +266,7 @@ func (r *record) reduce(why Reason) {
 	if f.ServiceNamespace != nil {
 		r.Finding.ServiceNamespace = new(shortName(*f.ServiceNamespace))
 	}
-	r.Finding.Title = titleOf(r.Finding)
+	r.Finding.Title, r.OngoingTitle = titleOf(r.Finding), ""
 	maps.DeleteFunc(r.Namespaces, func(service string, _ []string) bool { return service != r.Finding.Service })
 	if r.Reduced != Deleted {
 		r.Reduced = why
@@ -283,7 +311,7 @@ func (k *Keeper) Purge(ctx context.Context, id tenant.ID, _ *deletion.Record) (d
 	}
 	data, err := s.encode(time.Now(), int(k.cfg.MaxBytes))
 	if err == nil {
-		err = object.Save(ctx, s.version(), data)
+		err = object.Save(ctx, version, data)
 	}
 	if errors.Is(err, duty.ErrTakenOver) {
 		return false, "another process is changing them", nil
@@ -291,12 +319,18 @@ func (k *Keeper) Purge(ctx context.Context, id tenant.ID, _ *deletion.Record) (d
 	return err == nil, "", err
 }
 
-// PreviewDeletion says what a deletion would remove from the stored findings.
-func PreviewDeletion(ctx context.Context, store backend.Store, r *deletion.Record) ([]string, error) {
+// PreviewDeletion says what a deletion would remove from the stored findings and their reviews.
+func PreviewDeletion(ctx context.Context, store backend.Store, source rollups.Source, r *deletion.Record) ([]string, error) {
 	s, err := load(ctx, duty.NewState(store, r.Tenant, dutyName))
 	if r.DeletesTenant() {
-		return deletion.CountNote("Past findings that would be deleted", len(s.Incidents)), err
+		marks, reviewsErr := CountReviews(ctx, store, r.Tenant)
+		notes := deletion.CountNote("Past findings that would be deleted", len(s.Incidents))
+		return append(notes, deletion.CountNote("Marks on incidents that would be deleted", marks)...), errors.Join(err, reviewsErr)
 	}
-	s.Incidents = slices.DeleteFunc(s.Incidents, func(stored *record) bool { return !stored.mayQuote(timeOf(r)) })
-	return deletion.CountNote("Past findings that would be computed again, or lose their details", len(s.Incidents)), err
+	if len(s.Incidents) == 0 {
+		return nil, err
+	}
+	deleted := s.periodsDeleted(ctx, source, r)
+	s.Incidents = slices.DeleteFunc(s.Incidents, func(stored *record) bool { return !slices.ContainsFunc(deleted, stored.mayQuote) })
+	return deletion.CountNote("Past findings that would be computed again, or lose their details", len(s.Incidents)), nil
 }

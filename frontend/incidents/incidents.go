@@ -105,6 +105,8 @@ type Incident struct {
 	Finding *findings.Finding `json:"finding"`
 	// Reduced is set if Finding lacks its details, and says why.
 	Reduced Reason `json:"reduced,omitempty"`
+	// Retracted is set if the calls that the finding missed have arrived since. Only its ID then selects the incident.
+	Retracted bool `json:"retracted,omitempty"`
 	// OnDemand is set if the incident is not stored, and was detected for this answer.
 	OnDemand bool `json:"onDemand,omitempty"`
 }

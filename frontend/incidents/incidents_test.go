@@ -434,9 +434,10 @@ func TestDeletion(t *testing.T) {
 		l.after(time.Minute, "fired pay", "fired cart")
 		stop()
 
-		for kind, want := range map[deletion.Kind]string{deletion.ByIDs: "lose their details: 2.", deletion.All: "be deleted: 2."} {
-			notes, err := PreviewDeletion(t.Context(), l.keeper().o.Store, &deletion.Record{Tenant: acme, Kind: kind})
-			if err != nil || len(notes) != 1 || !strings.HasSuffix(notes[0], want) {
+		l.mark("pay", Acknowledged)
+		for kind, want := range map[deletion.Kind]string{deletion.ByIDs: "lose their details: 2.", deletion.All: "be deleted: 2. Marks on incidents that would be deleted: 1."} {
+			notes, err := PreviewDeletion(t.Context(), l.store, l, &deletion.Record{Tenant: acme, Kind: kind})
+			if err != nil || !strings.HasSuffix(strings.Join(notes, " "), want) {
 				t.Errorf("the preview of the kind %s: %q, %v", kind, notes, err)
 			}
 		}

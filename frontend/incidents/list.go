@@ -23,6 +23,8 @@ type Query struct {
 	Start, End time.Time
 	// Examine detects incidents in the parts of that time that the record does not cover. An ID always does.
 	Examine bool
+	// Count adds exact counts to the incident that ID selects, where its spans allow that.
+	Count bool
 	// Service, if set, selects the incidents of this service and those that affected it.
 	Service string
 	Limit   int
@@ -88,7 +90,7 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 	}
 	s.Incidents = slices.DeleteFunc(s.Incidents, func(r *record) bool { return !r.restrict(user) })
 	now := time.Now()
-	var gaps []findings.Period
+	var gaps, late []findings.Period
 	since, isID := sinceOf(q.ID)
 	stored := s.find(q.selects)
 	isLookup := isID && stored == nil && since.Before(now)
@@ -101,10 +103,12 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 		gaps = k.gapAfter(s, findings.Period{Start: now.Add(-time.Hour), End: now})
 	case q.ID == "" && q.Examine:
 		asked := findings.Period{Start: q.Start, End: earlier(q.End, now)}
-		if gaps, err = s.Examined.gapsIn(ctx, d, asked); err != nil {
+		late, err = s.Examined.gapsIn(ctx, d, asked)
+		if err != nil {
 			return nil, nil, err
 		}
-		gaps = append(gaps, k.gapAfter(s, asked)...)
+		gaps = slices.Concat(late, k.gapAfter(s, asked))
+		lacks = append(lacks, s.Examined.lacksIn(asked)...)
 	}
 	if user == nil {
 		gaps = append(gaps, s.periodsOf(now, func(r *record) bool { return r.Recompute && q.selects(r) })...)
@@ -115,8 +119,8 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 		if err != nil {
 			return nil, nil, err
 		}
-		s.merge(a, nil)
-		lacks = append(lacks, a.Lacks...)
+		s.merge(a, late)
+		lacks = append(lacks, slices.DeleteFunc(slices.Clone(a.Lacks), func(text string) bool { return slices.Contains(lacks, text) })...)
 		if !a.Completeness.Complete() {
 			lacks = append(lacks, frontend.IncompleteMessage(&a.Completeness))
 		}
@@ -124,9 +128,40 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 	if isLookup {
 		s.rename(q.ID)
 	}
+	if q.Count && q.ID != "" && user == nil { // a restricted user's querier would show only parts of the traces
+		if err := k.count(ctx, d, s, s.find(q.selects)); err != nil {
+			return nil, nil, err
+		}
+	}
+	for _, r := range s.Incidents {
+		if time.UnixMilli(r.Since).Sub(time.UnixMilli(r.Finding.Since)).Abs() <= settlesAfter { // its alert keeps the first guess
+			r.Since = r.Finding.Since
+		}
+	}
 	return slices.DeleteFunc(s.Incidents, func(r *record) bool {
-		return r.PartOf != "" || !q.selects(r) || !r.concerns(ctx, q.Service)
+		return r.PartOf != "" || r.Retracted && q.ID == "" || !q.selects(r) || !r.concerns(ctx, q.Service)
 	}), lacks, nil
+}
+
+// count measures an incident again, with its exact counts. r may be nil.
+func (k *Keeper) count(ctx context.Context, d *detector, s *state, r *record) error {
+	if r == nil || r.Finding.Harm == nil {
+		return nil
+	}
+	now := time.Now()
+	request := s.request([]findings.Period{r.period(now)}, now)
+	request.Causes, request.Count, request.Service = true, r.Finding, r.Finding.Service
+	a, err := k.examine(ctx, d, s, request)
+	if err != nil {
+		return err
+	}
+	current, _ := s.match(a.Findings, now.UnixMilli())
+	f := current[r]
+	// Fewer calls mean that some have expired, and the record then knows better.
+	if f != nil && f.Counted != nil && f.Calls >= r.Finding.Calls {
+		r.follow(f, &observation{at: now})
+	}
+	return nil
 }
 
 func (q *Query) selects(r *record) bool {

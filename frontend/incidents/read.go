@@ -1,6 +1,7 @@
 package incidents
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -31,11 +32,12 @@ func (k *Keeper) Findings(ctx context.Context, source frontend.Counter, id tenan
 	}
 	gaps := slices.Concat(late, k.gapAfter(s, asked), s.periodsOf(r.End, lacksDetails))
 	// The record has what became of an incident, and a range that ends inside it needs the form that it had then.
-	outlasts := func(stored *record) bool {
-		return s.Examined.Until > r.End.UnixMilli() && stored.overlaps(findings.Period{Start: r.End, End: r.End})
-	}
-	if slices.ContainsFunc(s.Incidents, outlasts) {
-		gaps = append(gaps, findings.Period{Start: r.End.Add(-time.Minute), End: r.End})
+	outlasting := map[*record]*findings.Finding{}
+	for _, stored := range s.Incidents {
+		if max(s.Examined.Until, stored.end()) > r.End.UnixMilli() && stored.overlaps(findings.Period{Start: r.End, End: r.End}) {
+			outlasting[stored] = stored.Finding.SoFar(r.End, time.UnixMilli(cmp.Or(stored.end(), stored.Lasted)))
+			gaps = append(gaps, findings.Period{Start: r.End.Add(-time.Minute), End: r.End})
+		}
 	}
 	out := &findings.Answer{Findings: []*findings.Finding{}}
 	var measured map[*record]bool
@@ -51,8 +53,8 @@ func (k *Keeper) Findings(ctx context.Context, source frontend.Counter, id tenan
 		measured = s.merge(a, late)
 		out.Completeness, out.Lacks = a.Completeness, slices.Clone(a.Lacks)
 	}
-	if s.Examined.Omitted {
-		out.Lack(omittedEnvironments)
+	for _, text := range s.Examined.lacksIn(asked) {
+		out.Lack(text)
 	}
 	environment, selected := frontend.EnvironmentOf(ctx)
 	for _, stored := range s.Incidents {
@@ -60,8 +62,8 @@ func (k *Keeper) Findings(ctx context.Context, source frontend.Counter, id tenan
 			continue
 		}
 		f := stored.Finding
-		if outlasts(stored) && !measured[stored] { // too few calls had shown it by then, or they have expired
-			f.Until, f.Harm, f.Details, f.Summary = 0, nil, nil, f.Title
+		if outlasting[stored] != nil && (!measured[stored] || f.Until != 0) { // too few calls had shown it by then, or they have expired
+			f = outlasting[stored]
 		}
 		if selected {
 			f.Environment, f.Query = "", queryIn(f.Query, environment)
@@ -122,9 +124,6 @@ func (k *Keeper) read(ctx context.Context, id tenant.ID, wanted func(*record) bo
 	retention := k.o.Limits(id).Findings.Retention
 	s.expire(time.Now(), retention)
 	s.Examined.forget(later(time.Now().Add(-retention), time.UnixMilli(s.Dropped)))
-	if _, selected := frontend.EnvironmentOf(ctx); selected && s.Examined.Omitted {
-		s.Examined = coverage{}
-	}
 	s.Incidents = slices.DeleteFunc(s.Incidents, func(r *record) bool { return !wanted(r) })
 	if len(s.Incidents) == 0 && s.Examined.Until == 0 {
 		return s, nil, nil
@@ -178,7 +177,7 @@ type newestKey struct {
 // examine runs a detection on demand. All readers of the minutes after the record share one.
 func (k *Keeper) examine(ctx context.Context, d *detector, s *state, r findings.Request) (*observed, error) {
 	until := time.UnixMilli(s.Examined.Until)
-	isNewest := s.Examined.Until != 0 && !s.unsettled && r.Start.Equal(until.Add(-overlap)) && r.Gaps[0].End.Equal(r.End) && r.End.After(until)
+	isNewest := s.Examined.Until != 0 && r.Count == nil && !s.unsettled && r.Start.Equal(until.Add(-overlap)) && r.Gaps[0].End.Equal(r.End) && r.End.After(until)
 	key := newestKey{id: d.id, applied: s.Applied, from: s.Examined.Until, minute: rollups.Of(r.End.Add(-1))}
 	key.environment, key.selected = frontend.EnvironmentOf(ctx)
 	if isNewest {
@@ -191,7 +190,7 @@ func (k *Keeper) examine(ctx context.Context, d *detector, s *state, r findings.
 	if err != nil {
 		return nil, err
 	}
-	o := &observed{Answer: a.Answer, at: r.End}
+	o := &observed{Answer: *a, at: r.End}
 	for i, f := range o.Findings {
 		o.Findings[i] = f.Copy()
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -106,6 +107,66 @@ func TestEndedIncidentIsTheSameInEveryRange(t *testing.T) {
 					}
 				}
 			}
+		}
+	})
+}
+
+func TestRangeThatEndsInsideAnIncident(t *testing.T) {
+	withSeed(t, func(t *testing.T, s *shop, rng *rand.Rand) {
+		of := randomFaults(rng, 1, 25, 10, 8, 15)[0]
+		s.send(traffic{to: 65, faults: []fault{of}})
+		s.roundAt(65)
+		all := s.cardOf(s.page(), of)
+		check := func(k *Keeper, minutes float64) {
+			t.Helper()
+			since := time.UnixMilli(all.Since)
+			f := s.cardOf(s.ask(k, opening, since.Add(time.Duration(minutes*float64(time.Minute)))), of)
+			harm := f.Harm.Lost + f.Harm.Delayed
+			want := (all.Harm.Lost + all.Harm.Delayed) * minutes / time.UnixMilli(all.Until).Sub(since).Minutes()
+			isPast := strings.Contains(f.Title, "failed") || strings.Contains(f.Title, " was ")
+			if f.Until != 0 || isPast || !strings.Contains(f.Summary, " since ") || math.Abs(harm-want) > 1.5*perMinute {
+				t.Errorf("%g minutes into %+v, want the harm %.0f: %+v: %s", minutes, of, want, f.Harm, f.Summary)
+			}
+		}
+		check(s.Keeper, 0.01+rng.Float64()) // too early for a detection
+		check(s.Keeper, 3+4*rng.Float64())
+		check(nil, 3+4*rng.Float64())
+		s.empty()
+		check(s.Keeper, 3+4*rng.Float64())
+	})
+}
+
+func TestRequestsAreCountedExactly(t *testing.T) {
+	withSeed(t, func(t *testing.T, s *shop, rng *rand.Rand) {
+		faults := randomFaults(rng, 2, 25, 5, 8, 15)
+		faults[1].to = 60
+		tr := traffic{to: 55, faults: faults}
+		s.send(tr)
+		s.roundAt(55)
+		for _, of := range faults {
+			card := s.cardOf(s.page(), of)
+			want := 0
+			for n := range tr.to * 2 * perMinute {
+				isHit := func(span timedSpan) bool {
+					inPlace := span.Attributes["server.address"] == of.place || span.Service == of.place && span.Name == "serve"
+					during := span.Start.UnixMilli() >= card.Since && (card.Until == 0 || span.Start.UnixMilli() < card.Until)
+					return inPlace && during && (span.Message != "" || span.end.Sub(span.Start) > 100*time.Millisecond)
+				}
+				if slices.ContainsFunc(tr.request(rand.New(rand.NewPCG(s.seed, uint64(1+n))), n), isHit) {
+					want++
+				}
+			}
+			counted := s.history(Query{ID: card.IncidentID, Count: true})[0].Finding.Counted
+			if counted == nil || *cmp.Or(counted.Lost, counted.Delayed) != want || (counted.Lost != nil) != (of.failing > 0) {
+				text, _ := json.Marshal(counted)
+				t.Errorf("%+v has %s, want %d", of, text, want)
+			}
+		}
+		ended := Query{ID: s.cardOf(s.page(), faults[0]).IncidentID, Count: true}
+		s.empty()
+		s.send(traffic{from: int(faults[0].from) + 3, to: 55, faults: faults})
+		if f := s.history(ended)[0].Finding; f.Counted != nil || f.Harm == nil {
+			t.Errorf("after some spans have expired: %+v", f)
 		}
 	})
 }
@@ -282,8 +343,15 @@ func TestLateSpansRetractSilence(t *testing.T) {
 		s.expect(s.page(), "web 30..")
 		s.send(traffic{from: 30, to: 50})
 		s.expect(s.page(), "")
+		if past := s.history(Query{Start: opening, Examine: true}); len(past) != 0 {
+			t.Errorf("before the next round: %+v", past)
+		}
 		s.roundAt(39)
 		s.expect(s.page(), "")
+		past, linked := s.history(Query{}), s.history(Query{ID: s.stored().Incidents[0].ID})
+		if len(past) != 0 || len(linked) != 1 || !linked[0].Retracted {
+			t.Errorf("the list has %+v, and the link of its alert leads to %+v", past, linked)
+		}
 	})
 }
 
@@ -306,7 +374,7 @@ func TestEachEnvironmentHasItsIncidents(t *testing.T) {
 			}
 		}
 		stored := s.stored()
-		if got := stored.Incidents; len(got) != 2 || got[0].Labels["environment"] != "production" || got[1].Labels["environment"] != "staging" || stored.version() != 2 {
+		if got := stored.Incidents; len(got) != 2 || got[0].Labels["environment"] != "production" || got[1].Labels["environment"] != "staging" {
 			t.Errorf("%+v", got)
 		}
 	})
@@ -340,6 +408,29 @@ func TestIncidentsOfEarlierReleaseAreContinued(t *testing.T) {
 		s.roundAt(55)
 		got := s.stored().Incidents
 		if len(got) != 2 || got[1].ID != old.Incidents[1].ID || !got[1].isOpen() || got[1].Notified != old.Incidents[1].Notified {
+			t.Errorf("%+v", got)
+		}
+	})
+}
+
+// Release 0.3.0 reads only version 1, and drops the fields that it does not know.
+func TestAlertsKeepTheirEnvironmentsAcrossARollback(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		for _, environment := range []string{"production", "staging"} {
+			s.send(traffic{to: 42, environment: environment, faults: []fault{{place: "s1", from: 30, to: 60, failing: 1, message: environment}}})
+		}
+		s.roundAt(40)
+		if _, _, err := s.worker.object.Load(t.Context(), 1); err != nil {
+			t.Fatal(err)
+		}
+		old := &state{Incidents: s.stored().Incidents}
+		for _, r := range old.Incidents {
+			r.Finding.Environment, r.Standing = "", nil
+		}
+		s.store(old)
+		s.roundAt(41)
+		got := s.stored().Incidents
+		if len(got) != 2 || slices.ContainsFunc(got, func(r *record) bool { return r.Finding.Message != r.Labels["environment"] }) {
 			t.Errorf("%+v", got)
 		}
 	})
@@ -415,6 +506,33 @@ func TestOwnSpansRaiseNoFindings(t *testing.T) {
 	})
 }
 
+func between(from, to float64) deletion.Period {
+	return deletion.Period{From: uint64(minute(from).UnixNano()), To: uint64(minute(to).UnixNano())}
+}
+
+// A query cannot search expired spans, but an incident may still quote them.
+func TestDeletionStripsWhatItCouldNotSearch(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		faults := []fault{{place: "s0", from: 25, to: 35, failing: 1, message: "expired"}, {place: "s3", from: 60, to: 70, failing: 1, message: "searched"}}
+		s.send(traffic{to: 85, faults: faults})
+		s.roundAt(85)
+		s.empty()
+		s.send(traffic{from: 40, to: 85, faults: faults})
+		request := &deletion.Record{ID: ulid.Make(), Tenant: tenant.Single, Kind: deletion.ByQuery, State: deletion.Purging}
+		notes, err := PreviewDeletion(t.Context(), s.o.Store, s.o.Querier, request)
+		if err != nil || len(notes) != 1 || !strings.HasSuffix(notes[0], ": 1.") {
+			t.Errorf("%q, %v", notes, err)
+		}
+		if err := deletion.Create(t.Context(), s.o.Store, request); err != nil {
+			t.Fatal(err)
+		}
+		s.stones = []Tombstone{{Seq: 1, ID: request.ID}}
+		if past := s.history(Query{}); len(past) != 2 || past[0].Finding.Message != "searched" || past[1].Reduced != Deleted {
+			t.Errorf("%+v", past)
+		}
+	})
+}
+
 func TestDeletionStripsOnlyItsTime(t *testing.T) {
 	inShop(t, 1, func(t *testing.T, s *shop) {
 		faults := []fault{{place: "s0", from: 25, to: 35, failing: 0.4, message: "kept"}, {place: "s0", from: 25, to: 35, failing: 0.6, message: "marker-a"},
@@ -433,8 +551,8 @@ func TestDeletionStripsOnlyItsTime(t *testing.T) {
 		s.empty()
 		s.send(traffic{to: 55, faults: faults, without: "marker-a"})
 		s.send(traffic{from: 55, to: 90})
-		request := &deletion.Record{ID: ulid.Make(), Tenant: tenant.Single, Kind: deletion.ByIDs, State: deletion.Purging,
-			Match: deletion.Match{From: uint64(minute(25).UnixNano()), To: uint64(minute(35).UnixNano())}}
+		request := &deletion.Record{ID: ulid.Make(), Tenant: tenant.Single, Kind: deletion.ByQuery, State: deletion.Purging,
+			Match: deletion.Match{Traces: 2, Periods: []deletion.Period{between(25, 35), between(84, 85)}}}
 		if err := deletion.Create(t.Context(), s.o.Store, request); err != nil {
 			t.Fatal(err)
 		}

@@ -223,7 +223,7 @@ func (s *shop) history(q Query) []Incident {
 // store replaces the record.
 func (s *shop) store(with *state) {
 	data, _ := json.Marshal(with)
-	if err := s.worker.object.Save(s.t.Context(), with.version(), data); err != nil {
+	if err := s.worker.object.Save(s.t.Context(), version, data); err != nil {
 		s.t.Fatal(err)
 	}
 }

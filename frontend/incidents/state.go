@@ -13,9 +13,11 @@ import (
 )
 
 const (
-	// dutyName is also the name of the tenant's state object, and version is the newest version of its format.
+	// dutyName is also the name of the tenant's state object, and version is the version of its format. Release 0.3.0
+	// reads it too, and drops the fields that it does not know. So all text from spans must be in the list of
+	// incidents, which the deletions of that release reach.
 	dutyName = "findings"
-	version  = 2
+	version  = 1
 
 	// maxRecordBytes limits one incident. Error messages and attribute values can be long.
 	maxRecordBytes = 16 << 10
@@ -35,15 +37,6 @@ type state struct {
 	unsettled bool
 }
 
-// version returns the oldest version that can express the state. A release that reads only version 1 would take
-// the incidents of different environments for one. It may ignore and drop all other new fields.
-func (s *state) version() uint32 {
-	if slices.ContainsFunc(s.Incidents, func(r *record) bool { return r.Finding.Environment != "" }) {
-		return 2
-	}
-	return 1
-}
-
 // record is a stored Incident.
 type record struct {
 	Incident
@@ -61,13 +54,12 @@ type record struct {
 	// Dismissed is set while a review holds back its alert. Reopened counts how often that has ended.
 	Dismissed bool `json:"dismissed,omitempty"`
 	Reopened  int  `json:"reopened,omitempty"`
-	// Standing and Hourly are those of Finding, whose JSON lacks them.
-	Standing *findings.Standing `json:"standing,omitempty"`
-	Hourly   bool               `json:"hourly,omitempty"`
+	// These three are those of Finding, whose JSON lacks them.
+	OngoingTitle string             `json:"ongoingTitle,omitempty"`
+	Standing     *findings.Standing `json:"standing,omitempty"`
+	Hourly       bool               `json:"hourly,omitempty"`
 	// PartOf is set if this is an earlier spell of the incident with that ID, which returned before it was resolved.
 	PartOf string `json:"partOf,omitempty"`
-	// Retracted is set if the calls that the finding missed have arrived since.
-	Retracted bool `json:"retracted,omitempty"`
 	// Recompute is set from a deletion until the remaining spans of its time have been examined.
 	Recompute bool `json:"recompute,omitempty"`
 }
@@ -104,9 +96,12 @@ func load(ctx context.Context, object *duty.State) (*state, error) {
 	}
 	for _, r := range s.Incidents {
 		r.Finding.IncidentID, r.Finding.Hourly = cmp.Or(r.PartOf, r.ID), r.Hourly
+		r.Finding.OngoingTitle = r.OngoingTitle
 		r.Finding.Standing = findings.Standing{}.Ended() // release 0.3.0 has stored none
 		if r.Standing != nil {
 			r.Finding.Standing = *r.Standing
+		} else { // it drops the environment of a finding, but keeps the labels of its alert
+			r.Finding.Environment = r.Labels["environment"]
 		}
 	}
 	return s, nil
@@ -129,7 +124,7 @@ func (s *state) encode(now time.Time, maxBytes int) ([]byte, error) {
 		data, _ := json.Marshal(r) // the final Marshal reports errors
 		return len(data) + 1
 	}
-	size := 200 + len(s.Examined.Spans)*bytesOfHour
+	size := 200 + len(s.Examined.Spans)*bytesOfHour + len(s.Examined.Lacks)*bytesOfLack
 	for _, r := range s.Incidents {
 		r.Finding.Series = shortened(r.Finding.Series)
 		n := sizeOf(r)

@@ -29,6 +29,9 @@ type observation struct {
 	partial, cut bool
 	// examined is empty if the observation is partial.
 	examined coverage
+	// All time from start on was examined, and also in steps of an hour if hourly is set.
+	start  time.Time
+	hourly bool
 	// late are the periods that were examined again because spans had arrived in them, and recomputed the incidents
 	// that were because of a deletion.
 	late       []findings.Period
@@ -175,7 +178,7 @@ func (r *record) replace(f *findings.Finding, o *observation) {
 	}
 	r.Finding, r.Key = f.Copy(), f.Incident
 	r.Finding.IncidentID = cmp.Or(r.PartOf, r.ID)
-	r.Standing, r.Hourly = &r.Finding.Standing, f.Hourly
+	r.Standing, r.Hourly, r.OngoingTitle = &r.Finding.Standing, f.Hourly, f.OngoingTitle
 	r.Seen, r.Lasted = o.at.UnixMilli(), cmp.Or(f.Until, o.at.UnixMilli())
 	r.Reduced, r.Recompute = "", false
 	if !r.isOpen() && f.Until != 0 {

@@ -139,7 +139,7 @@ func (w *worker) round(ctx context.Context, l limits.Findings) error {
 		var o *observation
 		if o, findErr = w.observe(ctx, s); findErr == nil {
 			s.track(o, w.cfg.ResolveAfter)
-			s.Examined.update(o.examined, time.Now().Add(-l.Retention))
+			s.Examined.update(o, time.Now().Add(-l.Retention))
 		}
 	} else {
 		s.track(&observation{at: time.Now()}, 0)
@@ -170,7 +170,7 @@ func (w *worker) load(ctx context.Context) (*state, error) {
 	s, err := load(ctx, w.object)
 	if errors.Is(err, duty.ErrDamaged) {
 		w.log.Error("the stored findings are damaged; starting with none", "err", err)
-		err = w.object.Save(ctx, s.version(), []byte("{}"))
+		err = w.object.Save(ctx, version, []byte("{}"))
 	}
 	return s, err
 }
@@ -210,8 +210,12 @@ func (w *worker) observe(ctx context.Context, s *state) (*observation, error) {
 	}
 	o.found, o.partial, o.cut = a.Findings, !a.Completeness.Complete(), len(a.Findings) >= findings.MaxFindings
 	if !o.partial {
-		o.examined = examined
-		o.examined.Omitted = a.omitted
+		added := findings.Period{Start: later(recent.Start, time.UnixMilli(s.Examined.Until)), End: end}
+		for _, gap := range o.late {
+			added.Start = earlier(added.Start, gap.Start)
+		}
+		o.examined, o.start, o.hourly = examined, s.Examined.newest(recent).Start, !request.SkipHourly
+		o.examined.Lacks = lacksOf(a, added, o.hourly)
 	}
 	if err := w.findNamespaces(ctx, services(o.found), now); err != nil && ctx.Err() == nil {
 		w.log.Warn("cannot find the namespaces of services; namespace-restricted users may not see their findings", "err", err)
@@ -263,7 +267,7 @@ func (w *worker) save(ctx context.Context, s *state, before []byte) error {
 	if len(s.Incidents) > 0 && !w.settled.covers(stones) {
 		return errNewDeletion
 	}
-	return w.object.Save(ctx, s.version(), data)
+	return w.object.Save(ctx, version, data)
 }
 
 // publish acts on a state that is saved.

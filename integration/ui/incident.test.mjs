@@ -91,6 +91,24 @@ test('the start page shows when each incident happened', async () => {
   await inspect('start');
 });
 
+test('the time line shows the six most harmful incidents, and all on request', async () => {
+  await page.route('**/api/clew/findings?*', async (route) => {
+    const answer = await (await route.fetch()).json();
+    answer.findings = Array.from({ length: 8 }, (_, k) => ({ ...outage, id: `id${k}`, incidentId: `copy${k}`, since: outage.since - k * 60e3 }));
+    await route.fulfill({ json: answer });
+  });
+  await page.reload();
+  await row({ incidentId: 'copy5' }).waitFor();
+  assert.equal(await panel('Time line').getByRole('listitem').count(), 6);
+  await panel('Time line').getByRole('button', { name: /^Show all/ }).click();
+  await page.reload(); // the choice is in the address
+  await row({ incidentId: 'copy7' }).waitFor();
+  await panel('Time line').getByRole('button', { expanded: true }).click();
+  await row({ incidentId: 'copy7' }).waitFor({ state: 'detached' });
+  await page.unrouteAll({ behavior: 'wait' });
+  await page.reload();
+});
+
 test('a card leads to the deployment, the alerts and the difference from before', async () => {
   await card(release).click();
   await panel('Timeline').getByText('Deployed checkout 5.2.0').waitFor();
@@ -110,8 +128,12 @@ test('the address alone gives the numbers and the exception, also as Markdown', 
   await page.goto(`${app}/incident/${outage.incidentId}`);
   await page.getByRole('heading', { level: 1, name: outage.title }).waitFor();
   assert.equal(await panel('Summary').locator('pre').innerText(), message);
+  await panel('Numbers').getByText('Requests that failed', { exact: true }).waitFor();
+  const { lost } = (await api(`incidents?id=${outage.incidentId}&count=true`)).incidents[0].finding.counted;
+  assert.ok(Math.abs(lost / outage.harm.lost - 1) < 0.2, `${lost} are counted, and ${outage.harm.lost} estimated`);
+  await inspect('counted');
   const numbers = (await panel('Numbers').innerText()).replaceAll('\u2009', '');
-  assert.match(numbers, new RegExp(`Errors during it\\s+${Number((outage.now * 100).toFixed(2))} %\\s+Calls\\s+${outage.calls}\\s+Requests that failed .estimate.\\s+${Math.round(outage.harm.lost)}\\s`));
+  assert.match(numbers, new RegExp(`Errors during it\\s+${Number((outage.now * 100).toFixed(2))} %\\s+Calls\\s+${outage.calls}\\s+Requests that failed\\s+${lost}\\s`));
   await panel('What is different?').waitFor();
   await button('Copy as Markdown').click();
   await page.getByText('Copied the incident').waitFor();

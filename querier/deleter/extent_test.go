@@ -3,6 +3,7 @@ package deleter
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 
 	"github.com/clewtrace/clew/query/traceql"
@@ -15,19 +16,21 @@ func TestExtentEnclosesTheDeletedTraces(t *testing.T) {
 	byIDs, ofBob := deletion.Record{Kind: deletion.ByIDs}, byQuery(`{ span.user = "bob" }`)
 	inRange := ofBob
 	inRange.Start, inRange.End = at(50), at(150)
+	always, ofOne := []deletion.Period{{}}, []deletion.Period{{From: at(100), To: at(401)}}
 	for name, c := range map[string]struct {
 		request     deletion.Record
 		traces      []int
 		searchFails bool
-		from, to    uint64
+		want        []deletion.Period
 	}{
-		"a trace in a block and in the ingester": {request: byIDs, traces: []int{1}, from: at(100), to: at(401)},
-		"two traces":                             {request: byIDs, traces: []int{0, 2}, from: at(10), to: at(901)},
-		"a trace that is not found":              {request: byIDs, traces: []int{1, 7}},
-		"a trace that outlasts the range":        {request: inRange, from: at(50), to: at(401)},
-		"a query without a range":                {request: ofBob},
-		"a failed search for IDs":                {request: byIDs, traces: []int{1}, searchFails: true},
-		"a failed search for a query":            {request: inRange, searchFails: true},
+		"a trace in a block and in the ingester": {request: byIDs, traces: []int{1}, want: ofOne},
+		"two traces":                             {request: byIDs, traces: []int{0, 2}, want: []deletion.Period{{From: at(10), To: at(11)}, {From: at(900), To: at(901)}}},
+		"a trace that is not found":              {request: byIDs, traces: []int{1, 7}, want: always},
+		"a trace that outlasts the range":        {request: inRange, want: ofOne},
+		"a query without a range":                {request: ofBob, want: ofOne},
+		"a query without a match":                {request: byQuery(`{ span.user = "eve" }`)},
+		"a failed search for IDs":                {request: byIDs, traces: []int{1}, searchFails: true, want: always},
+		"a failed search for a query":            {request: inRange, searchFails: true, want: always},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLab(t)
@@ -41,8 +44,8 @@ func TestExtentEnclosesTheDeletedTraces(t *testing.T) {
 				return p.q.SearchTraceQL(context.WithoutCancel(ctx), id, r) // a busy machine must not matter
 			}
 			r := l.delete(p, c.request, c.traces...)
-			if from, to := r.Extent(); from != c.from || to != c.to || !r.Match.Committing {
-				t.Errorf("from %d to %d, want %d to %d: %+v", from, to, c.from, c.to, r.Match)
+			if got := r.Extent(); !slices.Equal(got, c.want) || !r.Match.Committing {
+				t.Errorf("got %v, want %v: %+v", got, c.want, r.Match)
 			}
 		})
 	}

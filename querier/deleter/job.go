@@ -230,8 +230,8 @@ func (j *job) tombstone() manifest.AddTombstone {
 
 // commit adds the tombstone. The record says so first, because a request cannot be canceled afterwards.
 func (j *job) commit(ctx context.Context, add manifest.AddTombstone) (*manifest.State, error) {
-	from, to := j.extent(ctx)
-	if err := j.update(ctx, func(r *deletion.Record) { r.Match.Committing, r.Match.From, r.Match.To = true, from, to }); err != nil {
+	periods := j.extent(ctx)
+	if err := j.update(ctx, func(r *deletion.Record) { r.Match.Committing, r.Match.Periods = true, periods }); err != nil {
 		return nil, err
 	}
 	failpoint.Reach("deletion-matched")
@@ -283,6 +283,7 @@ func (j *job) announce(ctx context.Context) {
 func (j *job) finishDryRun(ctx context.Context, searchErr error) error {
 	var missing incomplete
 	errors.As(searchErr, &missing)
+	j.record.Match.Periods = j.extent(ctx) // only for the previews
 	notes, unread := j.preview(ctx, len(missing) > 0)
 	notSearched := slices.Concat(j.masked(missing), j.masked(unread))
 	err := j.update(ctx, func(r *deletion.Record) {

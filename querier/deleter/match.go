@@ -1,6 +1,7 @@
 package deleter
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/internal/failpoint"
+	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/querier/search"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -24,8 +26,8 @@ const (
 	// is given up after countTimeout.
 	countTime, countTimeout = time.Second, 3 * time.Second
 	sampleSize              = 10
-	// maxDated limits the traces whose times are looked up.
-	maxDated = 10_000
+	// maxDated limits the traces whose times are looked up, and maxPeriods how exactly a record has them.
+	maxDated, maxPeriods = 10_000, 100
 )
 
 func (j *job) round(ctx context.Context, query *traceql.Query, e *search.Enumeration) (*search.Round, error) {
@@ -111,29 +113,48 @@ func (j *job) countIDs(ctx context.Context) error {
 	return nil
 }
 
-// extent returns times that enclose the traces of the request, or zeros unless all of them are found quickly. That
+// extent returns periods that enclose the traces of the request, or none unless all of them are found quickly. That
 // includes the case that an earlier tombstone of the request hides some.
-func (j *job) extent(ctx context.Context) (from, to uint64) {
+func (j *job) extent(ctx context.Context) []deletion.Period {
 	count := j.record.Traces.Count()
 	if j.o.Search == nil || count == 0 || count > maxDated {
-		return 0, 0
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, countTime)
 	defer cancel()
 	ids, err := j.record.Traces.ReadAll(ctx, j.o.Store, j.tenant, j.id)
 	if err != nil {
-		return 0, 0
+		return nil
 	}
 	all, _ := traceql.Parse("{ }") // it is valid
 	a, err := j.o.Search(ctx, j.tenant, &traceql.SearchRequest{Query: all, Limit: count, SpansPerSpanset: 1, Only: &traceql.TraceFilter{IDs: ids, MaxHash: math.MaxUint64}})
 	if err != nil || !a.Complete() || len(a.Traces) < len(ids) {
-		return 0, 0
+		return nil
 	}
-	from = math.MaxUint64
+	periods := make([]deletion.Period, len(a.Traces))
 	for i := range a.Traces {
-		from, to = min(from, a.Traces[i].Start), max(to, a.Traces[i].End)
+		periods[i] = deletion.Period{From: a.Traces[i].Start, To: max(a.Traces[i].End, a.Traces[i].Start, 1)}
 	}
-	return from, to
+	listsort.Sort(periods, func(a, b deletion.Period) int { return cmp.Compare(a.From, b.From) })
+	for pause := uint64(time.Minute); ; pause *= 2 {
+		periods = joined(periods, pause)
+		if len(periods) <= maxPeriods {
+			return periods
+		}
+	}
+}
+
+// joined returns sorted periods, with one in place of those that are at most a pause apart.
+func joined(periods []deletion.Period, pause uint64) (out []deletion.Period) {
+	for _, p := range periods {
+		last := len(out) - 1
+		if last >= 0 && p.From-min(p.From, out[last].To) <= pause {
+			out[last].To = max(out[last].To, p.To)
+		} else {
+			out = append(out, p)
+		}
+	}
+	return out
 }
 
 // archivedAmong returns those of some traces that are archived. An error only lowers a count, and a dry run

@@ -106,9 +106,8 @@ type Match struct {
 	Estimated bool `json:"estimated,omitempty"`
 	// Sample has the hexadecimal IDs of a few of them.
 	Sample []string `json:"sample,omitempty"`
-	// From and To enclose the spans of those traces, in Unix nanoseconds. To is 0 if that is not known.
-	From uint64 `json:"from,omitempty"`
-	To   uint64 `json:"to,omitempty"`
+	// Periods enclose the spans of those traces, in order. There are none if their times are not known.
+	Periods []Period `json:"periods,omitempty"`
 	// Blocks, Spans and Bytes describe the blocks that the deletion of a tenant removes whole.
 	Blocks int    `json:"blocks,omitempty"`
 	Spans  uint64 `json:"spans,omitempty"`
@@ -149,21 +148,24 @@ type RollupMatch struct {
 // DeletesTenant reports whether the record asks for all data of the tenant to be deleted.
 func (r *Record) DeletesTenant() bool { return r.Kind == All && r.Attribute == "" }
 
-// Extent returns times in Unix nanoseconds that enclose all that the deletion is about. A to of 0 means no end.
-// For a query that includes its whole range, because what was derived from expired spans may match it too.
-func (r *Record) Extent() (from, to uint64) {
+// Period is the time between two Unix nanoseconds. A To of 0 means no end.
+type Period struct {
+	From uint64 `json:"from"`
+	To   uint64 `json:"to"`
+}
+
+// Extent returns periods that enclose all spans that the deletion has selected, or may have. The range of a query may
+// also have had spans that had expired, and could not be searched.
+func (r *Record) Extent() []Period {
 	m := &r.Match
+	unknown := len(m.Periods) == 0 && (m.Traces > 0 || r.Kind != ByQuery)
 	switch {
-	case r.Kind == ByIDs:
-		return m.From, m.To
-	case r.Kind != ByQuery || r.StartedBefore != 0 || m.To == 0 && m.Traces > 0 && !r.DryRun:
-		return 0, 0
-	case m.To == 0:
-		return r.Start, r.End
-	case r.End == 0:
-		return min(r.Start, m.From), 0
+	case unknown || r.Kind == All || r.Kind == ByQuery && r.StartedBefore != 0:
+		return []Period{{}}
+	case r.Kind == ByQuery && (m.Rollups.Changed || m.Rollups.Undecided):
+		return append([]Period{{r.Start, r.End}}, m.Periods...)
 	}
-	return min(r.Start, m.From), max(r.End, m.To)
+	return m.Periods
 }
 
 // Hide records that matching is over, and that the tombstone is in effect in every process.

@@ -18,7 +18,6 @@ type Release struct {
 	// reads. remoteWrite is 0 if it has no remote write.
 	manifest, remoteWrite int
 	storedRules           uint32 // the newest version that it reads, or 0 if it ignores them
-	incidents             uint32 // the same for stored findings
 	features              feature
 	backends              []string // values of storage.backend
 	limits                []string // keys of a tenant's overrides
@@ -65,7 +64,7 @@ var releases = []*Release{
 		backends: []string{"local", "s3"}, limits: limitsOf020,
 	},
 	{
-		Number: "0.3.0", Commit: "1f598f6c", reads: versions.Set{RPC: 1, Log: 1, Block: 4}, manifest: 2, remoteWrite: 2, storedRules: 1, incidents: 1,
+		Number: "0.3.0", Commit: "1f598f6c", reads: versions.Set{RPC: 1, Log: 1, Block: 4}, manifest: 2, remoteWrite: 2, storedRules: 1,
 		features: deletions | retentionRules | archivedTraces | segmentedIndex | flushJournal | sizeLimits,
 		backends: []string{"local", "s3", "azure", "gcs"}, limits: limitsOf030,
 	},

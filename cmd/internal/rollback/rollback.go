@@ -33,7 +33,6 @@ const (
 	Archive        Kind = "archive"
 	StoredRules    Kind = "stored_rules"
 	Notifications  Kind = "notifications"
-	Incidents      Kind = "incidents"
 	Reviews        Kind = "reviews"
 	TraceIndex     Kind = "trace_index"
 	RemovedSpans   Kind = "removed_spans"

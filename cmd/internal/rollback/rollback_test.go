@@ -125,11 +125,9 @@ func TestFindings(t *testing.T) {
 		change func(*lab)
 		want   [3]string // by release
 	}{
-		"nothing":               {func(*lab) {}, before030("")},
-		"findings of version 1": {func(l *lab) { l.must(duty.NewState(l.Store, "a", "findings").Save(l.t.Context(), 1, nil)) }, before030("")},
-		"findings of version 2": {func(l *lab) { l.must(duty.NewState(l.Store, "a", "findings").Save(l.t.Context(), 2, nil)) }, [3]string{"", "", "incidents"}},
-		"format 4":              {func(l *lab) { l.addBlock(manifest.Entry{MinReader: 4}) }, before030("block_format")},
-		"format 5":              {func(l *lab) { l.addBlock(manifest.Entry{MinReader: 5}) }, [3]string{"block_format", "block_format", "block_format"}},
+		"nothing":  {func(*lab) {}, before030("")},
+		"format 4": {func(l *lab) { l.addBlock(manifest.Entry{MinReader: 4}) }, before030("block_format")},
+		"format 5": {func(l *lab) { l.addBlock(manifest.Entry{MinReader: 5}) }, [3]string{"block_format", "block_format", "block_format"}},
 		"rollups of format 5": {func(l *lab) {
 			l.addBlock(manifest.Entry{MinReader: 5, Normal: manifest.Part{MaxEnd: 1}})
 		}, [3]string{"thinned_blocks", "thinned_blocks", "block_format"}},

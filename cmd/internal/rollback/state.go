@@ -139,22 +139,6 @@ func (t *tenantCheck) checkNotifications(ctx context.Context) error {
 	return err
 }
 
-func (t *tenantCheck) checkIncidents(ctx context.Context) error {
-	if t.Release.incidents == 0 {
-		return nil
-	}
-	_, _, err := duty.NewState(t.Store, t.id, "findings").Load(ctx, t.Release.incidents)
-	switch {
-	case errors.Is(err, duty.ErrLaterVersion):
-		t.add(Finding{Kind: Incidents, Prevents: true,
-			Problem: "The release cannot read the stored findings, because some have an environment. It would send no findings, and finish no deletion.",
-			Remedy:  fmt.Sprintf("Stop the frontends, and delete the object %s/%s/findings.", t.id, duty.Folder)})
-	case !errors.Is(err, duty.ErrDamaged): // the release replaces it
-		return err
-	}
-	return nil
-}
-
 func (t *tenantCheck) checkReviews(ctx context.Context) error {
 	if t.Release.has(incidentReviews) {
 		return nil

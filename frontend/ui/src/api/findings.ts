@@ -34,6 +34,13 @@ export interface Harm {
   background?: Harm;
 }
 
+/** The figures of a harm that were counted in all traces. */
+export interface Counts {
+  lost?: number;
+  delayed?: number;
+  background?: Counts;
+}
+
 /** One incident. Times are Unix milliseconds, and durations are seconds. */
 export interface Finding extends Estimate {
   id: string;
@@ -49,6 +56,7 @@ export interface Finding extends Estimate {
   statusCode?: string;
   statement?: string;
   harm?: Harm;
+  counted?: Counts;
   /** The condition for the one version, region or pod that the numbers cover. */
   only?: string;
   /** Absent if the request selects an environment, or if the spans name none. */

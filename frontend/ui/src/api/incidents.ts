@@ -24,6 +24,8 @@ export interface Incident {
   notified?: number;
   alertEnd?: number;
   review?: Review;
+  /** True if the calls that it missed have arrived since. */
+  retracted?: boolean;
   /** True if it is not stored, and was detected for this response. */
   onDemand?: boolean;
   finding: Finding & { summary: string; severity: string };

@@ -12,16 +12,17 @@ import { changesOf, Differences } from '../breakdown/findings';
 import { sceneOf } from '../breakdown/parts';
 import { buildPaths } from '../breakdown/tree';
 
-/** How often the breakdown of an ongoing incident is computed again. */
-const freshFor = 5 * 60e3;
+/** Changes when costly figures of an incident are due again: every five minutes until it has ended. */
+export const versionOf = (i: Incident): string => String(i.finding.until ?? Math.floor(i.seen / (5 * 60e3)));
 
 /** Loads the breakdown of an incident's calls, compared with an equally long time before. */
-export function useDifference({ id, finding: f, seen }: Incident) {
+export function useDifference(i: Incident) {
+  const { id, finding: f, seen } = i;
   const range = fixedRange(f.since, Math.max(f.until ?? seen, f.since + 60e3));
   const query = breakdownParams(f);
   const view = readView(new URLSearchParams(query));
   const request = f.kind === 'silent' ? null : requestOf(view, range);
-  const loaded = useCached(`difference ${id} ${f.query}`, String(f.until ?? Math.floor(seen / freshFor)), async (signal) => {
+  const loaded = useCached(`difference ${id} ${f.query}`, versionOf(i), async (signal) => {
     if (!request) return { value: null, incomplete: null };
     const { value, incomplete } = await getBreakdown({ ...request, environment: f.environment ?? '' }, signal);
     return { value: { ...sceneOf(view, value, buildPaths(value.nodes)), titles: { selection: 'During the incident', baseline: 'Before' } }, incomplete };

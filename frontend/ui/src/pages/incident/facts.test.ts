@@ -4,7 +4,7 @@ import type { Episode } from '../../api/alerts';
 import type { Findings } from '../../api/findings';
 import type { Incident } from '../../api/incidents';
 import { lineEntries } from '../../model/incidents';
-import { momentsOf } from './facts';
+import { caveatsOf, factsOf, momentsOf } from './facts';
 
 const at = (minute: number): number => Date.UTC(2026, 2, 4, 3, minute);
 const incident = {
@@ -28,4 +28,22 @@ test('the timeline has the alerts of the incident’s time, services and environ
 test('the time line adds the incidents that the findings leave out, and puts no problem last', () => {
   const found = { findings: [{ incidentId: 'b' }, { incidentId: 'c' }], reviews: { b: { status: 'dismissed', at: 1 } } } as unknown as Findings;
   assert.deepEqual(lineEntries(found, [{ ...incident, id: 'c' }, incident]).map((e) => e.id), ['c', 'a', 'b']);
+});
+
+test('every number that was not counted is called an estimate', () => {
+  const harms = (finding: object): string[] => factsOf({ ...incident, finding: { ...incident.finding, kind: 'errors', measure: 'errors', ...finding } })
+    .filter((fact) => /^(Requests|Messages|Their)/.test(fact.name)).map((fact) => `${fact.name} ${fact.value}`.replace(/ [\d.]+\s?s$/, ''));
+  const harm = { lost: 50, delayed: 0, waited: 0 };
+  assert.deepEqual(harms({ harm }), ['Requests that failed (estimate) 50', 'Requests that waited (estimate) 0']);
+  assert.deepEqual(harms({ harm, counted: { lost: 53, background: { lost: 0 } } }), ['Requests that failed 53']);
+  assert.deepEqual(harms({ harm: { lost: 5, delayed: 9, waited: 3 }, counted: { delayed: 8, background: { delayed: 1 } } }), [
+    'Requests that failed (estimate) 5', 'Requests that waited 8', 'Their added time in all (estimate)', 'Messages and jobs that waited 1',
+  ]);
+});
+
+test('the page says when its numbers are those of a return', () => {
+  const returned = { ...incident, finding: { ...incident.finding, since: at(14) } };
+  assert.match(caveatsOf(returned).join(), /returned/);
+  assert.equal(momentsOf(returned, [], [], at(60)).find((m) => m.what.includes('returned'))?.at, at(14));
+  assert.deepEqual(caveatsOf(incident), []);
 });

@@ -1,6 +1,6 @@
 // What the page and its Markdown say about an incident.
 import type { Episode } from '../../api/alerts';
-import type { Finding, Harm } from '../../api/findings';
+import type { Counts, Finding, Harm } from '../../api/findings';
 import type { Incident } from '../../api/incidents';
 import type { Deployment } from '../../api/versions';
 import { lengthWords, titleOf } from '../../model/alerts';
@@ -33,11 +33,18 @@ function exactFigure(measure: string, v: number): string {
 
 const count = (n: number): string => groupDigits(Math.round(n));
 
-function harmFacts(harm: Harm | undefined, what: string): Fact[] {
-  if (!harm) return [];
-  const facts = [{ name: `${what} that failed (estimate)`, value: count(harm.lost) }, { name: `${what} that waited (estimate)`, value: count(harm.delayed) }];
-  return harm.waited > 0 ? [...facts, { name: 'Their added time in all', value: formatSeconds(harm.waited) }] : facts;
+/** A counted figure replaces its estimate. Beside one, an estimate of none is left out. */
+function harmFacts(what: string, harm?: Harm, counted?: Counts): Fact[] {
+  const fact = (verb: string, estimate = 0, exact?: number): Fact[] => {
+    if (exact !== undefined) return harm || exact > 0 ? [{ name: `${what} that ${verb}`, value: count(exact) }] : [];
+    return harm && (estimate > 0 || !counted) ? [{ name: `${what} that ${verb} (estimate)`, value: count(estimate) }] : [];
+  };
+  const waited = harm?.waited ? [{ name: 'Their added time in all (estimate)', value: formatSeconds(harm.waited) }] : [];
+  return [...fact('failed', harm?.lost, counted?.lost), ...fact('waited', harm?.delayed, counted?.delayed), ...waited];
 }
+
+/** Reports whether the problem has paused and returned. The finding is then about its return. */
+export const hasReturned = (i: Incident): boolean => i.finding.since > i.since;
 
 export function factsOf(i: Incident): Fact[] {
   const f = i.finding;
@@ -47,13 +54,28 @@ export function factsOf(i: Incident): Fact[] {
   return [
     ...named('Service', f.service), ...named('Operation', f.operation), ...named('Dependency', f.dependency),
     ...named('Environment', f.environment), ...named('Only', f.only), ...named('Status code', f.statusCode),
-    { name: end ? 'Duration' : 'Duration so far', value: lengthWords((end ?? i.seen) - i.since) },
+    { name: end ? 'Duration' : 'Duration so far', value: lengthWords((end ?? i.seen) - Math.max(i.since, f.since)) },
     { name: `${measure} before`, value: exactFigure(f.measure, f.before) },
     { name: `${measure} during it`, value: exactFigure(f.measure, f.now) },
     { name: f.estimatedFrom ? 'Calls, estimated from a sample' : 'Calls', value: count(f.calls) },
-    ...harmFacts(f.harm, 'Requests'), ...harmFacts(f.harm?.background, 'Messages and jobs'),
+    ...harmFacts('Requests', f.harm, f.counted), ...harmFacts('Messages and jobs', f.harm?.background, f.counted?.background),
     ...named('Affected callers', f.suffering?.join(', ')),
   ];
+}
+
+const reasons = {
+  deletion: 'Its details were removed because spans of its time were deleted.',
+  namespaces: 'Its details are hidden because they involve namespaces that you may not see.',
+  size: 'Its details were too large to keep.',
+};
+
+/** What a reader must know about the rest of the page. */
+export function caveatsOf(i: Incident): string[] {
+  return [
+    i.retracted ? 'This was a false alarm: the spans of the missing calls arrived late.' : '',
+    i.reduced ? reasons[i.reduced] : '',
+    hasReturned(i) ? 'The problem paused and returned. The text and the numbers are those of its return.' : '',
+  ].filter(Boolean);
 }
 
 /** The statement and the error message of a finding, with their headings. */
@@ -76,6 +98,7 @@ export function momentsOf(i: Incident, deployments: Deployment[], alerts: Episod
     if (at) moments.push({ at, what, subject });
   };
   add(i.since, 'The problem began');
+  if (hasReturned(i)) add(f.since, 'It returned after a pause');
   if (!i.onDemand) add(i.opened, 'Clew noticed it');
   add(i.notified, 'Its alert was opened');
   add(end, 'The problem ended');

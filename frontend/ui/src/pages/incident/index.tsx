@@ -5,6 +5,7 @@ import { getDeployments } from '../../api/versions';
 import { rangeHref, useRange } from '../../app/range';
 import { href, useLocation } from '../../app/router';
 import type { PageProps } from '../../app/routes';
+import { findingAlertHref } from '../../components/alert-link';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { CopyButton } from '../../components/copy-button';
@@ -21,16 +22,10 @@ import { blamedService, withNames, wordsOf } from '../../model/findings';
 import { endOf } from '../../model/incidents';
 import { serviceParams } from '../../model/services';
 import type { TimeRange } from '../../model/time-range';
-import { Difference, useDifference } from './difference';
-import { factsOf, involves, momentsOf, quotesOf, surroundings } from './facts';
+import { Difference, useDifference, versionOf } from './difference';
+import { caveatsOf, factsOf, involves, momentsOf, quotesOf, surroundings } from './facts';
 import { markdownOf } from './markdown';
 import { ReviewButtons } from './review';
-
-const reasons = {
-  deletion: 'Its details were removed because spans of its time were deleted.',
-  namespaces: 'Its details are hidden because they involve namespaces that you may not see.',
-  size: 'Its details were too large to keep.',
-};
 
 /** The page of one incident, whatever the time range and the environment. */
 export default function IncidentPage({ params: { id } }: PageProps) {
@@ -67,7 +62,7 @@ function placeLinks({ finding: f }: Incident, around: TimeRange): Link[] {
 
 /** Loads the deployments and alerts around an incident. missing names what could not be loaded. */
 function useTimeline(i: Incident, now: number) {
-  const deployed = useCached(`deployments around ${i.id}`, String(now), (signal) => getDeployments(surroundings(i, now), signal, environmentOf(i.finding)));
+  const deployed = useCached(`deployments around ${i.id}`, String(now), (signal) => getDeployments(surroundings(i, now), signal, { environment: i.finding.environment ?? '' }));
   const ruled = useCached('rules of incidents', String(now), async (signal) => (i.tenant ? { value: null, incomplete: null } : getRules(signal)));
   const marks = deployed.state === 'loaded' ? deployed.answer.value.deployments.filter((d) => involves(i.finding, d.service, d.environment)) : [];
   const rules = ruled.state === 'loaded' ? ruled.answer.value : null;
@@ -79,29 +74,39 @@ function useTimeline(i: Incident, now: number) {
   return { marks, moments: momentsOf(i, marks, alerts, now), missing };
 }
 
+/** Returns an incident with exact counts once they have loaded, if its spans allow them. */
+function useCounted(i: Incident): Incident {
+  const got = useCached(`counts of ${i.id}`, versionOf(i), async (signal) =>
+    (i.finding.harm ? getIncidents({ id: i.id, environment: '', count: 'true' }, signal) : { value: null, incomplete: null }));
+  const counted = got.state === 'loaded' ? got.answer.value?.incidents.find((o) => o.tenant === i.tenant) : undefined;
+  return counted?.finding.counted && counted.finding.until === i.finding.until ? { ...i, finding: counted.finding, seen: counted.seen } : i;
+}
+
 function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: string }) {
   const f = i.finding;
   const now = Number(useRange().version);
   const { marks, moments, missing } = useTimeline(i, now);
   const difference = useDifference(i);
+  const counted = useCounted(i);
   const { word } = wordsOf(f);
   const end = endOf(i);
   const around = rangeAround(f, now);
   const breakdown = difference.hrefOf ? [{ text: 'Breakdown', to: difference.hrefOf() }] : [];
   const links = [...traceLinks(f), ...callLinks(f, around), ...breakdown, ...placeLinks(i, around)];
+  const alert = findingAlertHref(f);
   return (
     <>
       <header class="page-head">
         <h1>{withNames(f)}</h1>
         <ReviewButtons incident={i} readOnly={readOnly} />
-        <CopyButton text={() => markdownOf(i, moments, difference.changes, links)} what="the incident" caption="Copy as Markdown" />
+        <CopyButton text={() => markdownOf(counted, moments, difference.changes, links)} what="the incident" caption="Copy as Markdown" />
       </header>
       <section class={`finding ${end ? 'over' : f.severity}`} aria-label="Summary">
         <div class="finding-words">
           <p>
             <b>{end ? 'Ended' : 'Ongoing'}</b> · {timeWords(i.since, end)} · {f.severity}{i.tenant && <> · <bdi>{i.tenant}</bdi></>} <ReviewTag of={i.review} />
           </p>
-          {i.reduced && <p class="quiet">{reasons[i.reduced]}</p>}
+          {caveatsOf(i).map((text) => <p key={text} class="quiet">{text}</p>)}
           {word && <Causes finding={f} word={word} pending="" />}
           {f.details?.map((sentence) => <p key={sentence}>{withNames(f, sentence)}</p>)}
           {quotesOf(f).map(([heading, text]) => (
@@ -112,7 +117,7 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
           ))}
         </div>
         <FindingChart finding={f} marks={marks} large />
-        <Links list={links} />
+        <Links list={alert ? [...links, { text: 'Create alert', to: alert }] : links} />
       </section>
       <div class="panels">
         <section class="panel" aria-label="Timeline">
@@ -124,9 +129,9 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
           </ol>
         </section>
         <section class="panel" aria-label="Numbers">
-          <div class="panel-head"><h2>Numbers</h2>{!end && <p class="quiet">As of {clockTime(i.seen)}</p>}</div>
+          <div class="panel-head"><h2>Numbers</h2>{!end && <p class="quiet">As of {clockTime(counted.seen)}</p>}</div>
           <dl class="incident-facts">
-            {factsOf(i).map((fact) => <div key={fact.name}><dt class="quiet">{fact.name}</dt><dd><bdi>{fact.value ?? fact.subject}</bdi></dd></div>)}
+            {factsOf(counted).map((fact) => <div key={fact.name}><dt class="quiet">{fact.name}</dt><dd><bdi>{fact.value ?? fact.subject}</bdi></dd></div>)}
           </dl>
         </section>
       </div>

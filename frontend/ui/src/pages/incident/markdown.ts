@@ -5,7 +5,7 @@ import { endOf } from '../../model/incidents';
 import { codeBlock, inlineCode } from '../../model/markdown';
 import { formatChange, operationName } from '../breakdown/parts';
 import type { Path } from '../breakdown/tree';
-import { factsOf, quotesOf, type Moment } from './facts';
+import { caveatsOf, factsOf, quotesOf, type Moment } from './facts';
 
 /** A reader may be in any time zone. */
 const utc = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
@@ -23,6 +23,7 @@ export function markdownOf(i: Incident, moments: Moment[], changes: Path[], link
   return [
     `## ${inlineCode(f.title)}`,
     `[Incident](${incidentHref(i.id, i.tenant)}), ${f.severity}, ${end ? `from ${utc(i.since)} to ${utc(end)}` : `ongoing since ${utc(i.since)}`}`,
+    ...caveatsOf(i),
     ...(f.summary ? [`Summary: ${inlineCode(f.summary)}`] : []),
     ...section('Numbers', factsOf(i).map((fact) => item(`${fact.name}:${fact.value ? ` ${fact.value}` : ''}`, fact.subject))),
     ...quotesOf(f).flatMap(([heading, text]) => section(heading, [codeBlock(text)])),

@@ -1,0 +1,84 @@
+package incidents
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/findings"
+	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+func (s *shop) answer(ctx context.Context, from, to float64) *findings.Answer {
+	s.t.Helper()
+	a, err := s.Findings(ctx, s.o.Querier, tenant.Single, findings.Request{Start: minute(from), End: minute(to), Causes: true})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return a
+}
+
+func TestRecordNamesWhatItDidNotExamine(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		s.send(traffic{to: 100})
+		s.find = func(context.Context, spans.Counter, tenant.ID, findings.Request) (*findings.Answer, error) {
+			a, m := &findings.Answer{}, minuteOf(time.Now().UnixMilli())
+			if m > 30 && m <= 60 || m == 82 { // the rounds after a single failure make up for it
+				a.Lack(`status codes were not checked: the query "secret" is too long`)
+			}
+			return a, nil
+		}
+		for m := 5.0; m <= 100; m++ {
+			s.roundAt(m)
+		}
+		for from, want := range map[float64]string{15: "", 25: "status codes were not checked", 45: "status codes were not checked", 61: "", 75: ""} {
+			h, err := s.List(t.Context(), s.o.Querier, tenant.Single, &Query{Start: minute(from), End: minute(from + 10), Examine: true, Limit: 1})
+			if got := strings.Join(s.answer(t.Context(), from, from+10).Lacks, "; "); got != want || err != nil || h.Incomplete != want {
+				t.Errorf("from minute %g: %q and %+v, want %q: %v", from, got, h, want, err)
+			}
+		}
+	})
+}
+
+func TestTooManyLacksBecomeAGap(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		s.send(traffic{to: 20})
+		s.roundAt(20)
+		c := s.stored().Examined
+		for i := range maxLacks + 1 {
+			c.note([]lack{{Text: fmt.Sprint(i), From: minute(1).UnixMilli(), Until: minute(2).UnixMilli()}}, minute(10), true)
+		}
+		gaps, err := c.gapsIn(t.Context(), &detector{q: s.o.Querier, id: tenant.Single}, findings.Period{Start: opening, End: minute(20)})
+		if len(c.Lacks) != maxLacks || len(gaps) != 1 || err != nil {
+			t.Errorf("%d lacks, and the gaps %v: %v", len(c.Lacks), gaps, err)
+		}
+	})
+}
+
+func TestMoreEnvironmentsThanAreExamined(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		faults := []fault{{place: "s1", from: 15, to: 60, failing: 1, message: "a"}}
+		s.send(traffic{from: 2, to: 25, environment: "a", faults: faults})
+		s.roundAt(20)
+		s.send(traffic{from: 1, to: 25, environment: "bb", faults: faults})
+		for i := range maxEnvironments {
+			s.send(traffic{to: 25, environment: strings.Repeat("x", 3+i)})
+		}
+		s.roundAt(25)
+		all := s.answer(t.Context(), 0, 25)
+		s.expect(all.Findings, "s1 15.. a")
+		if !slices.Equal(all.Lacks, []string{omittedEnvironments}) || all.Findings[0].Calls != 10*perMinute {
+			t.Errorf("%q: %+v", all.Lacks, all.Findings[0])
+		}
+		selected := s.answer(frontend.WithEnvironment(t.Context(), "bb"), 0, 25)
+		s.expect(selected.Findings, "s1 15..")
+		if len(selected.Lacks) > 0 {
+			t.Error(selected.Lacks)
+		}
+	})
+}
