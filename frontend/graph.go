@@ -61,8 +61,8 @@ func (r *GraphRequest) rollups(from, to rollups.Minute, durations bool) *rollups
 	return out
 }
 
-// maxDepth exceeds the length of any real call chain.
-const maxDepth = 100
+// MaxDepth exceeds the length of any real call chain.
+const MaxDepth = 100
 
 // GraphParams reads the parameters endTs, lookback, service and depth.
 func GraphParams(v url.Values, now time.Time) (r GraphRequest, err error) {
@@ -71,8 +71,8 @@ func GraphParams(v url.Values, now time.Time) (r GraphRequest, err error) {
 	}
 	r.Service, r.Depth = v.Get("service"), 1
 	if s := v.Get("depth"); s != "" {
-		if r.Depth, err = strconv.Atoi(s); err != nil || r.Depth < 1 || r.Depth > maxDepth {
-			return r, BadParam("depth", "%.40q: want a number from 1 to %d", s, maxDepth)
+		if r.Depth, err = strconv.Atoi(s); err != nil || r.Depth < 1 || r.Depth > MaxDepth {
+			return r, BadParam("depth", "%.40q: want a number from 1 to %d", s, MaxDepth)
 		}
 		if r.Service == "" {
 			return r, BadParam("depth", "counts the steps from a service: name one with service=")

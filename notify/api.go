@@ -67,7 +67,7 @@ type statusJSON struct {
 
 type receiverJSON struct {
 	Name string `json:"name"`
-	Type string `json:"type"`
+	Type string `json:"type" enum:"slack,pagerduty,webhook"`
 	// Pending counts the alerts with a message that is due, and Muted those whose opening is held back.
 	Pending     int     `json:"pending"`
 	Muted       int     `json:"muted"`
@@ -108,14 +108,17 @@ func (n *Notifier) Status(ctx context.Context, id tenant.ID, readOnly string) (a
 	return out, nil
 }
 
+// testRequest names the receiver to test.
+type testRequest struct {
+	Receiver string `json:"receiver"`
+}
+
 // Test sends an opening and its resolution to the receiver that body names, whatever the routes and mutes say.
 func (n *Notifier) Test(ctx context.Context, id tenant.ID, user string, body []byte) (any, error) {
 	if err := n.mayChange(ctx, id); err != nil {
 		return nil, err
 	}
-	var req struct {
-		Receiver string `json:"receiver"`
-	}
+	var req testRequest
 	if err := strict.JSON(body, &req); err != nil {
 		return nil, errorf(http.StatusBadRequest, `want JSON such as {"receiver": "on-call"}: %.200v`, err)
 	}

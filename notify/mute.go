@@ -51,16 +51,21 @@ func (m *Mute) matches(d *receivers.Details) bool {
 	return route.Matches(d)
 }
 
+// muteRequest is a new mute. An absent or empty condition selects every alert.
+type muteRequest struct {
+	// For is a duration of up to 30d, such as 2h.
+	For string `json:"for"`
+	// Name is the name of a rule or an objective, or ClewFinding.
+	Name        string `json:"name,omitempty"`
+	Service     string `json:"service,omitempty"`
+	Environment string `json:"environment,omitempty"`
+	Severity    string `json:"severity,omitempty"`
+	Comment     string `json:"comment,omitempty"`
+}
+
 // parseMute reads a new mute from the body of a request.
 func parseMute(body []byte, user string) (Mute, error) {
-	var req struct {
-		For         string `json:"for"`
-		Name        string `json:"name"`
-		Service     string `json:"service"`
-		Environment string `json:"environment"`
-		Severity    string `json:"severity"`
-		Comment     string `json:"comment"`
-	}
+	var req muteRequest
 	if err := strict.JSON(body, &req); err != nil {
 		return Mute{}, errorf(http.StatusBadRequest, `want JSON such as {"for": "2h", "service": "checkout"}: %.200v`, err)
 	}

@@ -240,6 +240,10 @@ func (a *WebAPI) change(ctx context.Context, id tenant.ID, action string, edit f
 	return nil
 }
 
+type exportJSON struct {
+	Files []fileJSON `json:"files"`
+}
+
 type fileJSON struct {
 	Name string `json:"name"`
 	Text string `json:"text"`
@@ -257,7 +261,7 @@ func (a *WebAPI) Export(ctx context.Context, id tenant.ID) (any, error) {
 		return nil, stored.Errorf(http.StatusServiceUnavailable, "cannot read the stored rules: %v", err)
 	}
 	files, err := a.rulesOf(id).export()
-	return map[string]any{"files": files}, err
+	return exportJSON{files}, err
 }
 
 // export leaves out the stored rules that are not evaluated, so that the files load together.

@@ -27,9 +27,10 @@ type objectiveJSON struct {
 	Labels              labels.Labels `json:"labels"`
 	Alerts              []alertJSON   `json:"alerts"`
 	// The following fields are omitted until the objective has been evaluated.
-	Until      time.Time    `json:"until,omitzero"`
-	Weighted   bool         `json:"weighted,omitempty"`
-	Warnings   []string     `json:"warnings,omitempty"`
+	Until    time.Time `json:"until,omitzero"`
+	Weighted bool      `json:"weighted,omitempty"`
+	Warnings []string  `json:"warnings,omitempty"`
+	// BudgetLeft is 1 if all of the error budget remains, and below 0 if the objective is missed.
 	BudgetLeft *float64     `json:"budgetLeft,omitempty"`
 	Total      *windowJSON  `json:"total,omitempty"`
 	Windows    []windowJSON `json:"windows,omitempty"`

@@ -43,7 +43,7 @@ type entryJSON struct {
 	File   string       `json:"file,omitempty"`
 	Stored *stored.Rule `json:"stored,omitempty"`
 	// State is firing, pending, failing, ok, new (not evaluated yet) or unused.
-	State    string   `json:"state"`
+	State    string   `json:"state" enum:"firing,pending,failing,ok,new,unused"`
 	Error    string   `json:"error,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
 	// Query and For describe an alerting rule.
@@ -62,7 +62,7 @@ type entryJSON struct {
 type episodeJSON struct {
 	// Rule is the name of its rule or objective.
 	Rule   string            `json:"rule"`
-	State  string            `json:"state"`
+	State  string            `json:"state" enum:"pending,firing,resolved"`
 	Labels map[string]string `json:"labels"`
 	// Services are the services that it is about, and Operation their operation or span name, if known.
 	// Environment is set if it is about only one.
@@ -74,7 +74,8 @@ type episodeJSON struct {
 	Since       int64    `json:"since"`
 	ResolvedAt  int64    `json:"resolvedAt,omitempty"`
 	Search      string   `json:"search,omitempty"` // the parameters of the search page
-	Erased      bool     `json:"erased,omitempty"`
+	// Erased is set if a deletion has removed its labels.
+	Erased bool `json:"erased,omitempty"`
 }
 
 func episodeOf(rule, state string, labels map[string]string, search string) episodeJSON {
@@ -243,14 +244,17 @@ func (a *WebAPI) Rules(ctx context.Context, id tenant.ID, readOnly string) (any,
 	return out, nil
 }
 
+type firingAlertsJSON struct {
+	// Alerts has at most 100, the most urgent first. Omitted counts the others.
+	Alerts  []episodeJSON `json:"alerts"`
+	Omitted int           `json:"omitted,omitempty"`
+}
+
 // Firing returns the alerts that fire now, the most urgent first. If service is not empty, it returns only
 // those about that service. If environment is not empty, it leaves out those about another one.
 // A cross-tenant query has none.
 func (a *WebAPI) Firing(ctx context.Context, id tenant.ID, service, environment string) (any, error) {
-	out := struct {
-		Alerts  []episodeJSON `json:"alerts"`
-		Omitted int           `json:"omitted,omitempty"`
-	}{Alerts: []episodeJSON{}}
+	out := firingAlertsJSON{Alerts: []episodeJSON{}}
 	if id.Many() {
 		return out, nil
 	}

@@ -43,7 +43,7 @@ type previewJSON struct {
 	Firings []firingJSON `json:"firings"`
 	// FiringSeconds is the time during which at least one of them fired.
 	FiringSeconds float64 `json:"firingSeconds"`
-	// Each point of the chart covers Step milliseconds. For an alert it has the highest value, or with < the
+	// Each point of the chart covers Step milliseconds. For an alert, Values has its highest value, or with < the
 	// lowest. For an objective it has the highest share of bad calls in 5 minutes.
 	Step   int64      `json:"step"`
 	Values []*float64 `json:"values"`

@@ -47,7 +47,7 @@ type Side struct {
 
 // Node is a call path.
 type Node struct {
-	// ID is the node's index in Answer.Nodes. Parent is -1 for a root.
+	// ID is the node's index in the list of nodes. Parent is -1 for a root.
 	ID      int    `json:"id"`
 	Parent  int    `json:"parent"`
 	Service string `json:"service"`
@@ -86,7 +86,7 @@ type Figures struct {
 // Example is a span in a trace.
 type Example struct {
 	// Why is "typical", "slowest" or "failed".
-	Why      string  `json:"why"`
+	Why      string  `json:"why" enum:"typical,slowest,failed"`
 	TraceID  string  `json:"traceId"`
 	SpanID   string  `json:"spanId"`
 	Duration float64 `json:"duration"`
@@ -95,7 +95,7 @@ type Example struct {
 // Pattern is a way in which requests lose time.
 type Pattern struct {
 	// Kind is Loop, Retry, Sequential or Gap.
-	Kind string `json:"kind"`
+	Kind string `json:"kind" enum:"loop,retry,sequential,gap"`
 	// Node is the ID of its call path, or of the entry into which that was folded.
 	Node int    `json:"node"`
 	Text string `json:"text"`

@@ -39,6 +39,7 @@ type Comparison struct {
 
 // Differences answers a Comparison.
 type Differences struct {
+	// Selected and Rest are the numbers of spans on each side.
 	Selected int64 `json:"selected"`
 	Rest     int64 `json:"rest"`
 	// Stored is set if the counts and fractions are estimates from sampled spans.
@@ -68,13 +69,14 @@ type Difference struct {
 	// Score is 1 if one value perfectly separates the selection from the rest, and near 0 if the values
 	// hardly do.
 	Score float64 `json:"score"`
-	// Restates is set if the attribute merely repeats the selection, as the status code does when errors
-	// are selected.
+	// Restates is set if the attribute merely repeats the selection, as the status code does when errors are selected.
+	// Such attributes are listed last.
 	Restates bool `json:"restates"`
-	// Ranges is set if Values are ranges of numbers.
+	// Ranges is set if Values has the most typical range of numbers, and the ranges below and above it.
 	Ranges bool `json:"ranges,omitempty"`
-	// Values lists the values that differ most, from the most typical of the selection to the most typical
-	// of the rest.
+	// Values lists the values that differ most, from the most typical of the selection to the most typical of the rest.
+	// It has up to 6. A fraction may be up to 0.5 percentage points too high for a value that is not among the 200 most
+	// frequent.
 	Values []Value `json:"values"`
 
 	typical  []Value  // the first few values that are significantly more frequent in the selection

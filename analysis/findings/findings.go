@@ -79,18 +79,22 @@ type Finding struct {
 
 	Severity Severity `json:"severity"`
 	Kind     Kind     `json:"kind"`
-	Service  string   `json:"service"`
+	// Service and Dependency say where the problem is. The blame is on Dependency if there is one, and Service is then
+	// its caller. If several callers wait for one callee, Service is the callee.
+	Service string `json:"service"`
 	// ServiceNamespace is set if there are services of this name in several service.namespaces.
 	ServiceNamespace *string `json:"serviceNamespace,omitempty"`
-	// Operation is empty if several operations are affected, or if the finding is about the service's
-	// calls to Dependency.
+	// Operation is empty if several operations are affected, or if the finding is about the service's calls to
+	// Dependency. It is <other> for the rare operations of a service that has too many.
 	Operation  string `json:"operation"`
 	Dependency string `json:"dependency"`
-	Since      int64  `json:"since"`
-	Until      int64  `json:"until,omitempty"` // 0 while the finding is ongoing
-	Title      string `json:"title"`
-	Summary    string `json:"summary"`
-	// Origin is set for slow and failed calls, if it is known. For Wait, Wait may have the mean time between the two
+	// Since and Until are its start and end, to the minute. An ongoing finding has no Until. A finding in one version
+	// ends when that version is rolled back.
+	Since   int64  `json:"since"`
+	Until   int64  `json:"until,omitempty"`
+	Title   string `json:"title"`
+	Summary string `json:"summary"`
+	// Origin is set for slow and failed calls, if it is known. For a wait, Wait may have the mean time between the two
 	// spans of a call.
 	Origin Origin  `json:"origin,omitempty"`
 	Wait   *Change `json:"wait,omitempty"`
@@ -109,7 +113,8 @@ type Finding struct {
 	// Details are the sentences of Summary about the origin, the harm, and the other effects of the incident.
 	Details []string `json:"details,omitempty"`
 	// Measure says what Before, Now and Series measure: the p50, p95 or p99 duration, the share of "errors" or of a
-	// "status", the "rate" of calls a second, the "lag", or the calls "perRequest".
+	// "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller.
+	// For a creep, Now and Calls cover the last fifth of the period.
 	Measure string  `json:"measure"`
 	Before  float64 `json:"before"`
 	Now     float64 `json:"now"`
@@ -121,20 +126,22 @@ type Finding struct {
 	EstimatedFrom int64   `json:"estimatedFrom,omitempty"`
 	Series        Series  `json:"series"`
 	Causes        []Cause `json:"causes"`
-	// AttributesCompared is set if the attributes of the affected calls were compared with those of other
-	// calls. Only then does an empty Causes mean that no attribute distinguishes them.
+	// AttributesCompared is set if the attributes of the affected calls were compared with those of other calls. It is
+	// false if spans were unreadable, hidden from the user, or too few. An empty Causes then says nothing.
 	AttributesCompared bool `json:"attributesCompared"`
 	// Message is the most common error message of the failed calls.
 	Message string `json:"message,omitempty"`
 	// Suffering lists the services that are slower or fail only because of this finding, most affected
 	// first.
 	Suffering []string `json:"suffering"`
-	// Query is the TraceQL for all calls that the finding covers. Selection is the TraceQL for the
-	// affected calls among them.
-	Query     string   `json:"query"`
-	Selection string   `json:"selection"`
-	Example   *Example `json:"example,omitempty"`
-	Normal    *Example `json:"normal,omitempty"`
+	// Query is the TraceQL for all calls that the finding covers. Selection is the TraceQL for the affected calls among
+	// them. If no attribute has the name of a dependency as its value, they find its calls only in a finding that has
+	// causes and examples.
+	Query     string `json:"query"`
+	Selection string `json:"selection"`
+	// Example is an affected call that has Message and the first cause. Normal is a typical call from before the change.
+	Example *Example `json:"example,omitempty"`
+	Normal  *Example `json:"normal,omitempty"`
 
 	Standing Standing `json:"-"`
 	// Hourly is set if only steps of an hour show the finding.

@@ -40,7 +40,7 @@ const (
 
 // Part is a piece of a message.
 type Part struct {
-	Type string `json:"type"`
+	Type string `json:"type" enum:"text,reasoning,tool_call,tool_result,media,other"`
 	Text string `json:"text,omitempty"`
 	// ID and Name identify a tool call and its tool.
 	ID        string `json:"id,omitempty"`

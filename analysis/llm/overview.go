@@ -37,7 +37,7 @@ type Overview struct {
 	Currency string `json:"currency"`
 	// UnknownAttributes has the calls for each attribute about usage that Clew does not know.
 	UnknownAttributes genai.UnknownAttributes `json:"unknownAttributes,omitempty"`
-	// By has a table for each of Dimensions.
+	// By has a table for each of model, service, user and conversation.
 	By map[string]*Table `json:"by"`
 	// Point i starts at Start + i·Step. Step is in seconds.
 	Start  int64   `json:"start"`

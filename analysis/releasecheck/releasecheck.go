@@ -82,7 +82,7 @@ type Answer struct {
 type Reason struct {
 	Verdict Verdict `json:"verdict"`
 	// Of is "errors", "latency", "exceptions", "calls" or "data".
-	Of string `json:"of"`
+	Of string `json:"of" enum:"errors,latency,exceptions,calls,data"`
 	// Operation is set if the reason is about only one.
 	Operation string `json:"operation,omitempty"`
 	Text      string `json:"text"`

@@ -10,7 +10,7 @@ import (
 // Change is a figure that differs substantially and significantly from that of another period or version.
 type Change struct {
 	// Of names the figure: "errors" (the error rate), "p95", "mean" or "rate".
-	Of     string  `json:"of"`
+	Of     string  `json:"of" enum:"errors,p95,mean,rate"`
 	Before float64 `json:"before"`
 	Now    float64 `json:"now"`
 	Worse  bool    `json:"worse"`

@@ -14,7 +14,7 @@ type Health struct {
 	// Before holds the figures of the previous period. It is nil if that period had no such calls.
 	Before *Figures `json:"before,omitempty"`
 	// Trouble lists any of Failing, Slower and Gone. It is empty if the calls are healthy.
-	Trouble []string `json:"trouble,omitempty"`
+	Trouble []string `json:"trouble,omitempty" enum:"failing,slower,gone"`
 	// New is set if the previous period had traffic, but none of these calls.
 	New bool `json:"new,omitempty"`
 	// FailedStage is set if more stages than calls have failed in the current period.

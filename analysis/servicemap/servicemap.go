@@ -17,7 +17,7 @@ import (
 type Map struct {
 	Nodes []Node `json:"nodes"` // sorted by name
 	Edges []Edge `json:"edges"` // sorted by From, then To
-	// OmittedEdges is the number of edges that Limit removed.
+	// OmittedEdges is the number of edges beyond the limit.
 	OmittedEdges int `json:"omittedEdges,omitempty"`
 
 	namespaces traffic.Namespaces
@@ -29,16 +29,16 @@ type Map struct {
 type Node struct {
 	// Name is unique within the map.
 	Name string `json:"name"`
-	Kind string `json:"kind"`
+	Kind string `json:"kind" enum:"service,database,cache,queue,external,user"`
 	// Peer is the node's name in spans. It is set only if Name needed the kind or the service.namespace to
 	// be unique.
 	Peer string `json:"peer,omitempty"`
 	// ServiceNamespace is set if there are services of this name in several service.namespaces.
 	ServiceNamespace *string `json:"serviceNamespace,omitempty"`
-	// Namespace is where the service runs; see FindNamespaces.
+	// Namespace is where the service runs.
 	Namespace string `json:"namespace,omitempty"`
 	// ClientCalls is the TraceQL condition for the CLIENT spans of a service that are calls. It is set only if others
-	// have a stage; see SetClientCalls.
+	// have a stage.
 	ClientCalls string `json:"clientCalls,omitempty"`
 	Health
 

@@ -18,7 +18,7 @@ import (
 // FailedStage describes the failures that the calls of a node or an edge do not show.
 type FailedStage struct {
 	// Stage is the one that failed most often.
-	Stage string `json:"stage"`
+	Stage string `json:"stage" enum:"pool,dns,connect,tls,part"`
 	// Errors is by how much its failures exceed the failed calls.
 	Errors uint64 `json:"errors"`
 }

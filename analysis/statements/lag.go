@@ -35,7 +35,7 @@ type Lag struct {
 	Skewed uint64 `json:"skewed,omitempty"`
 	// OneIn is set if Clew read only one in so many messages.
 	OneIn float64 `json:"oneIn,omitempty"`
-	// Consumers is sorted by descending p95.
+	// Consumers has up to 100, sorted by descending p95.
 	Consumers []ConsumerLag `json:"consumers"`
 	Lines     *LagLines     `json:"lines,omitempty"`
 }

@@ -27,7 +27,7 @@ type Statement struct {
 	// Change is the factor by which the total time per second has changed. It is set with Before.
 	Change *float64 `json:"change,omitempty"`
 	New    bool     `json:"new,omitempty"`
-	// Endpoints has those with the most total time. OmittedEndpoints is the number of the others.
+	// Endpoints has the 10 with the most total time. OmittedEndpoints is the number of the others.
 	Endpoints        []Endpoint `json:"endpoints"`
 	OmittedEndpoints int        `json:"omittedEndpoints,omitempty"`
 	// Examples are from the previous period if the current one has no calls.
@@ -67,7 +67,7 @@ type Endpoint struct {
 // Example is one span.
 type Example struct {
 	// Is says why it was chosen: slowest, slow, typical or failed.
-	Is       string  `json:"is"`
+	Is       string  `json:"is" enum:"slowest,slow,typical,failed"`
 	TraceID  string  `json:"traceId"`
 	SpanID   string  `json:"spanId"`
 	Start    int64   `json:"start"`

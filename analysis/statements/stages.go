@@ -19,7 +19,7 @@ import (
 type Stage struct {
 	Service          string   `json:"service"`
 	ServiceNamespace *string  `json:"serviceNamespace,omitempty"`
-	Stage            string   `json:"stage"`
+	Stage            string   `json:"stage" enum:"pool,dns,connect,tls,part"`
 	Operation        string   `json:"operation"`
 	Now              Figures  `json:"now"`
 	Before           *Figures `json:"before,omitempty"`

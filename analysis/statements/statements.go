@@ -61,8 +61,9 @@ type Request struct {
 
 // Answer lists statements by descending total time. Durations are in seconds.
 type Answer struct {
+	// Statements has those with the most total time first.
 	Statements []*Statement `json:"statements"`
-	// Omitted sums the statements of the current period that are beyond Request.Limit.
+	// Omitted sums the statements of the current period that are beyond the limit.
 	Omitted *Omitted `json:"omitted,omitempty"`
 	// Spans is the number of stored spans of the current period that the statements were counted from.
 	Spans int `json:"spans"`

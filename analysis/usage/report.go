@@ -14,7 +14,7 @@ const chartedRows = 6
 
 // Report is a tenant's usage. Times are Unix milliseconds, and durations are seconds.
 type Report struct {
-	// Total covers the time range and the filters. Without those, its stored bytes equal Blocks.Bytes.
+	// Total covers the time range and the filters. Without those, its stored bytes equal the bytes of Blocks.
 	Total Size `json:"total"`
 	// Blocks describes all of the tenant's blocks, exactly.
 	Blocks Blocks `json:"blocks"`
@@ -22,16 +22,19 @@ type Report struct {
 	Sample Sample `json:"sample"`
 	// Price is nil if none is configured.
 	Price *Price `json:"price,omitempty"`
-	// The rows of each dimension add up to Total, and so do Points.
+	// By has a table for each of service, namespace, operation and attribute. The rows of each add up to Total, and so
+	// do Points.
 	By     map[Dimension]Table `json:"by"`
 	Start  int64               `json:"start"`
 	Step   float64             `json:"step"`
 	Points Points              `json:"points"`
 
+	// Savings cover the time range, whatever the filters.
 	Savings   []Saving    `json:"savings"`
 	Retention []Retention `json:"retention"`
-	Deletions []Deletion  `json:"deletions"`
-	Archive   Archive     `json:"archive"`
+	// Deletions has the unfinished ones among the newest 100.
+	Deletions []Deletion `json:"deletions"`
+	Archive   Archive    `json:"archive"`
 	// LogRecords is nil if the tenant has none. No other field counts them, except for the bytes of Archive.
 	LogRecords *LogRecords `json:"logRecords,omitempty"`
 }
@@ -84,7 +87,7 @@ type Row struct {
 	Service      string  `json:"service,omitempty"`
 	ServiceShare float64 `json:"serviceShare,omitempty"`
 	Size
-	// Points is set for the largest rows.
+	// Points is set for the six largest rows.
 	Points *Points `json:"points,omitempty"`
 }
 

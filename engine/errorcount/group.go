@@ -22,7 +22,8 @@ type Group struct {
 	First       int64 `json:"first"`
 	Last        int64 `json:"last"`
 
-	State State `json:"state"`
+	// State compares the group with the lookback period.
+	State State `json:"state" enum:"new,returned,ongoing,unknown"`
 	// Since is when the group began or returned. Otherwise it equals First.
 	Since int64 `json:"since"`
 	// LastBefore is the last occurrence before Since, or 0 if there is none.

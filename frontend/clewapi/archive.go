@@ -9,6 +9,7 @@ import (
 	"net/http"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/apispec"
 	"github.com/clewtrace/clew/frontend/archived"
 	"github.com/clewtrace/clew/internal/strict"
 	"github.com/clewtrace/clew/storage/archive"
@@ -30,16 +31,35 @@ type archiveAnswer struct {
 	MaxBytes  int64  `json:"maxBytes"`
 }
 
+// archiveRequest has the notes that are kept with an archived trace.
+type archiveRequest struct {
+	// By is who asks. The gateway replaces it with the authenticated user.
+	By     string `json:"by,omitempty"`
+	Reason string `json:"reason,omitempty"`
+}
+
 type archiveRoutes struct{ s *archived.Service }
 
 // Archive returns the routes of the archive.
 func Archive(s *archived.Service) []Route {
 	a := archiveRoutes{s}
+	id := apispec.Text("id", "The ID of a trace.")
+	by := apispec.Text("by", "Who asks. The gateway replaces it with the authenticated user.")
 	return []Route{
-		{"GET /api/clew/archive", a.list},
-		{"GET /api/clew/archive/{id}", a.one},
-		{"PUT /api/clew/archive/{id}", a.add},
-		{"DELETE /api/clew/archive/{id}", a.release},
+		{"GET /api/clew/archive", a.list, apispec.Operation{
+			ID: "listArchive", Summary: "The archived traces", Manual: "docs/archive.md", Returns: "archiveAnswer",
+		}},
+		{"GET /api/clew/archive/{id}", a.one, apispec.Operation{
+			ID: "getArchived", Summary: "The archive, with only one trace or none", Params: []apispec.Param{id}, Returns: "archiveAnswer",
+		}},
+		{"PUT /api/clew/archive/{id}", a.add, apispec.Operation{
+			ID: "archiveTrace", Summary: "Archives a trace", Body: "archiveRequest", OptionalBody: true, Returns: "archiveAnswer",
+			Params: []apispec.Param{id, by, apispec.Text("reason", "Why it is kept, unless the body says so.")},
+		}},
+		{"DELETE /api/clew/archive/{id}", a.release, apispec.Operation{
+			ID: "releaseTrace", Summary: "Releases a trace from the archive", Params: []apispec.Param{id, by}, Returns: "archiveAnswer",
+			Errors: map[int]string{http.StatusNotFound: "The trace is not archived."},
+		}},
 	}
 }
 
@@ -96,7 +116,7 @@ func (a archiveRoutes) add(r *http.Request, t tenant.ID) (any, error) {
 	if err = cmp.Or(frontend.CheckSameOrigin(r), err); err != nil {
 		return nil, err
 	}
-	var sent struct{ By, Reason string }
+	var sent archiveRequest
 	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxArchiveBody))
 	if body = bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\ufeff"))); err == nil && len(body) > 0 {
 		err = json.Unmarshal(body, &sent)

@@ -130,13 +130,18 @@ var webhookStatus = map[releasecheck.Verdict]int{
 	releasecheck.Unknown: http.StatusTooEarly,
 }
 
+// flaggerWebhook is what Clew reads of Flagger's payload.
+type flaggerWebhook struct {
+	// Name is the canary's. It is the default of the service, and of the Deployment that has the new version.
+	Name string `json:"name,omitempty"`
+	// Metadata may have any of the route's parameters.
+	Metadata map[string]string `json:"metadata,omitempty"`
+}
+
 // checkCanary serves the check to Flagger, and takes parameters from the metadata of its payload too. The tenant is
 // not among them: a proxy that separates tenants controls only the header.
 func (a *api) checkCanary(r *http.Request, t tenant.ID) (any, error) {
-	var canary struct {
-		Name     string
-		Metadata map[string]string
-	}
+	var canary flaggerWebhook
 	err := json.NewDecoder(io.LimitReader(r.Body, maxWebhookBytes)).Decode(&canary)
 	if err != nil {
 		return nil, frontend.BadParam("body", "want the JSON of a Flagger webhook, with name and metadata, in up to 64 KiB: %v", err)

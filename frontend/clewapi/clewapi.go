@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/apispec"
 	"github.com/clewtrace/clew/frontend/records"
 	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/storage"
@@ -37,36 +38,13 @@ type api struct {
 // encoding/json.
 type endpoint func(a *api, r *http.Request, t tenant.ID) (answerer, error)
 
-// routes are the endpoints by their patterns for http.ServeMux.
-var routes = map[string]endpoint{
-	"GET /api/clew/breakdown":       (*api).breakdown,
-	"GET /api/clew/check":           (*api).check,
-	"GET /api/clew/compare":         (*api).compareTraces,
-	"GET /api/clew/deployments":     (*api).deployments,
-	"GET /api/clew/differences":     (*api).differences,
-	"GET /api/clew/environments":    (*api).environments,
-	"GET /api/clew/errors":          (*api).errorGroups,
-	"GET /api/clew/find":            (*api).find,
-	"GET /api/clew/findings":        (*api).findings,
-	"GET /api/clew/graph":           (*api).graph,
-	"GET /api/clew/instrumentation": (*api).instrumentation,
-	"GET /api/clew/links":           (*api).links,
-	"GET /api/clew/llm":             (*api).languageModels,
-	"GET /api/clew/log-settings":    (*api).logSettings,
-	"GET /api/clew/operations":      (*api).operations,
-	"GET /api/clew/search":          (*api).search,
-	"GET /api/clew/services":        (*api).services,
-	"GET /api/clew/statements":      (*api).statements,
-	"GET /api/clew/totals":          (*api).totals,
-	"GET /api/clew/versions":        (*api).versions,
-}
-
 // Route is an additional route that needs more than queries, so the process supplies its handler. Its
 // result is encoded like that of an endpoint.
 type Route struct {
 	// Pattern is an http.ServeMux pattern that includes Prefix.
 	Pattern string
 	Answer  func(*http.Request, tenant.ID) (any, error)
+	Doc     apispec.Operation
 }
 
 // New returns the API over q, with more routes, and without stored findings.
@@ -85,13 +63,8 @@ func NewWithRecord(record Record, cfg frontend.Config, q frontend.FullQuerier, o
 
 func (a *api) handler(more []Route) http.Handler {
 	mux := http.NewServeMux()
-	own := []Route{
-		{"POST /api/clew/check", a.checkCanary},
-	}
-	for pattern, e := range routes {
-		own = append(own, Route{pattern, a.inEnvironment(e)})
-	}
-	for _, route := range append(own, more...) {
+	mux.HandleFunc(documentRoute, a.fe.PublicRoute(documentRoute, serveDocument))
+	for _, route := range append(a.ownRoutes(), more...) {
 		mux.HandleFunc(route.Pattern, a.fe.Route(route.Pattern, func(w http.ResponseWriter, r *http.Request) { a.serve(w, r, route) }))
 	}
 	return a.fe.Wrap("clew", mux)
@@ -124,6 +97,7 @@ func (a *api) serve(w http.ResponseWriter, r *http.Request, route Route) {
 
 // answer is embedded in every response and tracks its completeness.
 type answer struct {
+	// Incomplete says what is missing from the response, or that it is an estimate.
 	Incomplete   string `json:"incomplete,omitempty"`
 	completeness storage.Completeness
 	status       int // 0 means 200

@@ -27,10 +27,12 @@ type differencesAnswer struct {
 	More int `json:"more,omitempty"`
 }
 
-// partialAnswer is a response that can be incomplete for reasons other than unreadable sources.
+// partialAnswer is a response that can be incomplete for reasons other than unreadable sources. Its
+// Incomplete shadows that of answer.
 type partialAnswer struct {
 	answer
-	Incomplete string `json:"incomplete,omitempty"` // shadows answer.Incomplete
+	// Incomplete says what is missing from the response, in clauses that are separated by semicolons.
+	Incomplete string `json:"incomplete,omitempty"`
 }
 
 // setIncomplete sets Incomplete from the completeness and the given reasons. Call it after the last

@@ -21,9 +21,8 @@ const (
 	namespacesWait = 2 * time.Second
 )
 
-type graphAnswer struct {
-	answer
-	estimate
+// periods is the time that the service graph counts.
+type periods struct {
 	// Start and End bound the whole minutes, or for a long range the whole hours, that were counted. The
 	// preceding period of equal length runs from BeforeStart to Start.
 	Start       int64 `json:"start"`
@@ -32,6 +31,13 @@ type graphAnswer struct {
 	// Shortened is set if the requested range exceeds the tenant's limit, so only its most recent part is
 	// covered.
 	Shortened bool `json:"shortened,omitempty"`
+}
+
+// graphAnswer has up to maxGraphEdges edges.
+type graphAnswer struct {
+	answer
+	estimate
+	periods
 	// NamespacesMissing is set if reading some services' namespaces failed or timed out.
 	NamespacesMissing bool `json:"namespacesMissing,omitempty"`
 	*servicemap.Map
@@ -40,7 +46,7 @@ type graphAnswer struct {
 // graph returns the service graph: all of it, or the nodes within depth hops of a service.
 func (a *api) graph(r *http.Request, t tenant.ID) (answerer, error) {
 	v, out := r.URL.Query(), &graphAnswer{}
-	in, err := a.graphWindows(v, t, &out.Shortened)
+	in, err := a.graphWindows(v, t, &out.periods)
 	if err != nil {
 		return nil, err
 	}
@@ -48,8 +54,6 @@ func (a *api) graph(r *http.Request, t tenant.ID) (answerer, error) {
 	if err != nil {
 		return nil, err
 	}
-	from, to := in.Now.From, in.Now.To
-	out.Start, out.End, out.BeforeStart = from.Time().UnixMilli(), to.Time().UnixMilli(), in.Before.From.Time().UnixMilli()
 	if err := a.readGraph(r.Context(), t, in, &out.answer); err != nil {
 		return nil, err
 	}
@@ -67,17 +71,18 @@ func (a *api) graph(r *http.Request, t tenant.ID) (answerer, error) {
 
 	ctx, cancel := context.WithTimeout(r.Context(), namespacesWait)
 	defer cancel()
-	out.NamespacesMissing = out.FindNamespaces(ctx, a.q, t, from, to) != nil
+	out.NamespacesMissing = out.FindNamespaces(ctx, a.q, t, in.Now.From, in.Now.To) != nil
 	return out, nil
 }
 
-// graphWindows returns the two periods that the service graph counts for the time range of a request.
-func (a *api) graphWindows(v url.Values, t tenant.ID, shortened *bool) (*servicemap.Rollups, error) {
+// graphWindows returns the two periods that the service graph counts for the time range of a request, and describes
+// them in out.
+func (a *api) graphWindows(v url.Values, t tenant.ID, out *periods) (*servicemap.Rollups, error) {
 	w, cut, err := a.window(v, t, a.fe.MaxRollupRange(t))
 	if err != nil {
 		return nil, err
 	}
-	*shortened = cut
+	*out = periods{w.From.Time().UnixMilli(), w.To.Time().UnixMilli(), w.Before().From.Time().UnixMilli(), cut}
 	return &servicemap.Rollups{Now: w, Before: w.Before()}, nil
 }
 
@@ -119,7 +124,7 @@ func (a *api) readGraph(ctx context.Context, t tenant.ID, in *servicemap.Rollups
 }
 
 // readStages returns the operations of r.Services with their stages, in the current period and in the previous one.
-func (a *api) readStages(ctx context.Context, t tenant.ID, in *servicemap.Rollups, r rollups.Request, out *answer) (periods [2][]rollups.Series, err error) {
+func (a *api) readStages(ctx context.Context, t tenant.ID, in *servicemap.Rollups, r rollups.Request, out *answer) (series [2][]rollups.Series, err error) {
 	r.By = traffic.ByOperation | traffic.StageFields(a.fe.Derived(t))
 	for i, w := range []servicemap.Window{in.Now, in.Before} {
 		if len(r.Services) == 0 || w.From == w.To {
@@ -128,10 +133,10 @@ func (a *api) readStages(ctx context.Context, t tenant.ID, in *servicemap.Rollup
 		r.From, r.To, r.Step = w.From, w.To, uint32(w.To-w.From)
 		got, err := a.q.Rollups(ctx, t, traffic.Request(r))
 		if err != nil {
-			return periods, err
+			return series, err
 		}
 		out.addCompleteness(&got.Completeness)
-		periods[i] = got.Series
+		series[i] = got.Series
 	}
-	return periods, nil
+	return series, nil
 }

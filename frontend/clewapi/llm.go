@@ -15,7 +15,7 @@ import (
 
 const (
 	defaultLLMRows, maxLLMRows = 100, 1000
-	defaultLLMText             = 100_000
+	defaultLLMText, maxLLMText = 100_000, 1 << 30
 	// conversationMargin is how far beyond the time range the traces of a conversation are searched for.
 	conversationMargin = 24 * time.Hour
 )
@@ -47,7 +47,7 @@ func (a *api) languageModels(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, err
 	}
 	limits := llm.Limits{Traces: a.cfg.LLM.MaxTraces, Bytes: int(a.cfg.LLM.MaxBytes)}
-	if limits.TextBytes, err = numberParam(v, "text_bytes", defaultLLMText, 1<<30); err != nil {
+	if limits.TextBytes, err = numberParam(v, "text_bytes", defaultLLMText, maxLLMText); err != nil {
 		return nil, err
 	}
 	longest, maxTraces := a.fe.SearchLimits(t)

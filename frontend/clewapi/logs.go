@@ -11,7 +11,7 @@ import (
 type logSettingsAnswer struct {
 	answer
 	Kept        bool   `json:"kept"`
-	MinSeverity string `json:"minSeverity"`
+	MinSeverity string `json:"minSeverity" enum:"all,debug,info,warn,error"`
 }
 
 func (a *api) logSettings(_ *http.Request, t tenant.ID) (answerer, error) {

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/apispec"
 	"github.com/clewtrace/clew/internal/strict"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -22,11 +23,29 @@ type notificationsAPI struct{ n Notifications }
 // NotificationRoutes returns the routes for receivers and mutes.
 func NotificationRoutes(n Notifications) []Route {
 	a := notificationsAPI{n}
+	const noRoute = "The tenant has no route to a receiver."
 	return []Route{
-		{"GET /api/clew/notifications", a.status},
-		{"POST /api/clew/notifications/test", withOnlyBody(n.Test)},
-		{"POST /api/clew/notifications/mutes", withOnlyBody(n.Mute)},
-		{"DELETE /api/clew/notifications/mutes/{id}", a.unmute},
+		{"GET /api/clew/notifications", a.status, apispec.Operation{
+			ID: "getNotifications", Summary: "The tenant's receivers and mutes", Manual: "docs/notifications.md", Returns: "notify.statusJSON",
+			Details: "Only the operator's file can add a receiver.",
+		}},
+		{"POST /api/clew/notifications/test", a.withOnlyBody(Notifications.Test), apispec.Operation{
+			ID: "testReceiver", Summary: "Sends a test alert and its resolution to a receiver", Body: "notify.testRequest",
+			Errors: map[int]string{
+				http.StatusNotFound:        "The tenant has no such receiver.",
+				http.StatusConflict:        noRoute,
+				http.StatusTooManyRequests: "The receiver was tested in the last 10 seconds.",
+				http.StatusBadGateway:      "The receiver did not accept the test.",
+			},
+		}},
+		{"POST /api/clew/notifications/mutes", a.withOnlyBody(Notifications.Mute), apispec.Operation{
+			ID: "addMute", Summary: "Stores a mute", Details: "A tenant can have 100.", Body: "notify.muteRequest", Returns: "notify.Mute",
+			Errors: map[int]string{http.StatusConflict: noRoute},
+		}},
+		{"DELETE /api/clew/notifications/mutes/{id}", a.unmute, apispec.Operation{
+			ID: "endMute", Summary: "Ends a mute", Params: []apispec.Param{apispec.Text("id", "The ID of the mute.")},
+			Errors: map[int]string{http.StatusConflict: noRoute},
+		}},
 	}
 }
 
@@ -45,7 +64,7 @@ func (a notificationsAPI) unmute(r *http.Request, t tenant.ID) (any, error) {
 }
 
 // withOnlyBody refuses parameters, because a mute whose conditions were ignored would hide every alert.
-func withOnlyBody(change func(ctx context.Context, t tenant.ID, user string, body []byte) (any, error)) func(*http.Request, tenant.ID) (any, error) {
+func (a notificationsAPI) withOnlyBody(change func(n Notifications, ctx context.Context, t tenant.ID, user string, body []byte) (any, error)) func(*http.Request, tenant.ID) (any, error) {
 	return func(r *http.Request, t tenant.ID) (any, error) {
 		body, err := ruleBody(r)
 		if err != nil {
@@ -54,6 +73,6 @@ func withOnlyBody(change func(ctx context.Context, t tenant.ID, user string, bod
 		if err := strict.Params(r); err != nil {
 			return nil, badRequest(err)
 		}
-		return change(r.Context(), t, authorOf(r).User, body)
+		return change(a.n, r.Context(), t, authorOf(r).User, body)
 	}
 }

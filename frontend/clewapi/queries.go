@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/apispec"
 	"github.com/clewtrace/clew/frontend/savedqueries"
 	"github.com/clewtrace/clew/internal/strict"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -27,6 +28,14 @@ type queriesAnswer struct {
 	Reason  string               `json:"reason,omitempty"` // why MaySave is false
 }
 
+// queryRequest is a query to save.
+type queryRequest struct {
+	Name  string `json:"name"`
+	Query string `json:"query"`
+	// Replace allows it to replace a query of the same name.
+	Replace bool `json:"replace,omitempty"`
+}
+
 type teamQueries struct {
 	open func() (*savedqueries.Store, error)
 	log  *slog.Logger
@@ -37,9 +46,16 @@ type teamQueries struct {
 func SavedQueries(open func() (*savedqueries.Store, error), log *slog.Logger) []Route {
 	q := teamQueries{open, log}
 	return []Route{
-		{"GET /api/clew/queries", q.list},
-		{"PUT /api/clew/queries", q.save},
-		{"DELETE /api/clew/queries/{id}", q.remove},
+		{"GET /api/clew/queries", q.list, apispec.Operation{
+			ID: "listQueries", Summary: "The tenant's saved queries", Returns: "queriesAnswer",
+		}},
+		{"PUT /api/clew/queries", q.save, apispec.Operation{
+			ID: "saveQuery", Summary: "Saves a query", Body: "queryRequest", Returns: "queriesAnswer",
+			Errors: map[int]string{http.StatusConflict: "The name is taken, and `replace` is not true."},
+		}},
+		{"DELETE /api/clew/queries/{id}", q.remove, apispec.Operation{
+			ID: "deleteQuery", Summary: "Deletes a saved query", Params: []apispec.Param{apispec.Text("id", "The ID of the query.")}, Returns: "queriesAnswer",
+		}},
 	}
 }
 
@@ -97,9 +113,8 @@ func (q teamQueries) save(r *http.Request, t tenant.ID) (any, error) {
 		return nil, &frontend.Error{Code: http.StatusRequestEntityTooLarge, Msg: "the body is larger than 64 KiB: save a shorter query"}
 	}
 	var sent struct {
-		Name, Query string
-		Replace     bool
-		ID, By, At  json.RawMessage // a client may send back a query of the list
+		queryRequest
+		ID, By, At json.RawMessage // a client may send back a query of the list
 	}
 	if err == nil {
 		err = json.Unmarshal(bytes.TrimPrefix(body, []byte("\ufeff")), &sent)

@@ -5,16 +5,35 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/apispec"
 	"github.com/clewtrace/clew/frontend/incidents"
 	"github.com/clewtrace/clew/internal/strict"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
+// reviewRequest acknowledges an incident, or dismisses it as no problem.
+type reviewRequest struct {
+	Status incidents.Status `json:"status"`
+}
+
 func (a *api) incidentRoutes() []Route {
+	id := []apispec.Param{apispec.Text("id", "The ID of the incident.")}
 	return []Route{
-		{"GET /api/clew/incidents", a.incidents},
-		{"PUT /api/clew/incidents/{id}/review", a.putReview},
-		{"DELETE /api/clew/incidents/{id}/review", a.deleteReview},
+		{"GET /api/clew/incidents", a.incidents, apispec.Operation{
+			ID: "listIncidents", Summary: "Past incidents", Manual: "docs/incidents.md", Returns: "frontend/incidents.History",
+			Params: []apispec.Param{
+				apispec.Time("start", "The default range is all that is stored. With `start`, gaps of the record are examined too."),
+				docEnd, docService, docEnvironment,
+				apispec.Text("id", "Selects one incident, whatever its time, and also one that is not stored. It is a finding's `incidentId`, and the `incident` label of the alert."),
+				apispec.Limit("limit", "The number of incidents.", defaultIncidents, mostIncidents),
+			},
+		}},
+		{"PUT /api/clew/incidents/{id}/review", a.putReview, apispec.Operation{
+			ID: "putReview", Summary: "Acknowledges an incident, or marks it as no problem", Params: id, Body: "reviewRequest", Returns: "frontend/incidents.Review",
+		}},
+		{"DELETE /api/clew/incidents/{id}/review", a.deleteReview, apispec.Operation{
+			ID: "deleteReview", Summary: "Removes the mark of an incident", Params: id,
+		}},
 	}
 }
 
@@ -24,9 +43,7 @@ func (a *api) putReview(r *http.Request, t tenant.ID) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	var req struct {
-		Status incidents.Status `json:"status"`
-	}
+	var req reviewRequest
 	err = strict.JSON(body, &req)
 	if err != nil || req.Status != incidents.Acknowledged && req.Status != incidents.Dismissed {
 		return nil, &frontend.Error{Code: http.StatusBadRequest, Msg: `want {"status": "acknowledged"} or {"status": "dismissed"}`}

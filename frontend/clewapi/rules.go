@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/apispec"
 	"github.com/clewtrace/clew/internal/strict"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -34,15 +35,42 @@ type rulesAPI struct{ rules Rules }
 // RuleRoutes returns the routes for alerts and objectives.
 func RuleRoutes(rules Rules) []Route {
 	a := rulesAPI{rules}
+	const rule = "ruler/stored.Rule"
+	id := []apispec.Param{apispec.Text("id", "The ID of a stored rule.")}
 	return []Route{
-		{"GET /api/clew/alerts", a.firing},
-		{"GET /api/clew/rules", a.list},
-		{"GET /api/clew/rules/chart", a.chart},
-		{"GET /api/clew/rules/export", a.export},
-		{"POST /api/clew/rules/preview", a.preview},
-		{"POST /api/clew/rules", a.save},
-		{"PUT /api/clew/rules/{id}", a.save},
-		{"DELETE /api/clew/rules/{id}", a.remove},
+		{"GET /api/clew/alerts", a.firing, apispec.Operation{
+			ID: "listAlerts", Summary: "The alerts that fire now", Manual: "docs/alerts.md", Returns: "ruler.firingAlertsJSON",
+			Params: []apispec.Param{docService, apispec.Text(frontend.EnvironmentParam, "Leaves out the alerts of other environments.")},
+		}},
+		{"GET /api/clew/rules", a.list, apispec.Operation{
+			ID: "listRules", Summary: "The alerting rules and objectives, with their state and history", Manual: "docs/alerts.md", Returns: "ruler.overviewJSON",
+		}},
+		{"GET /api/clew/rules/chart", a.chart, apispec.Operation{
+			ID: "getRuleChart", Summary: "The values of an alerting rule or an objective over time", Returns: "ruler.chartJSON",
+			Params: []apispec.Param{
+				apispec.Required(apispec.Text("name", "The name of the rule or the objective.")),
+				apispec.Text("query", "Selects the rule that has this query, because rule files may repeat a name."),
+				apispec.Time("start", "By default, the chart goes as far back as its limits allow."),
+			},
+			Errors: map[int]string{http.StatusNotFound: "No such rule or objective is evaluated."},
+		}},
+		{"GET /api/clew/rules/export", a.export, apispec.Operation{
+			ID: "exportRules", Summary: "All rules, as files", Returns: "ruler.exportJSON",
+		}},
+		{"POST /api/clew/rules/preview", a.preview, apispec.Operation{
+			ID: "previewRule", Summary: "When a rule would have fired in the last week", Body: rule, Returns: "ruler.previewJSON",
+		}},
+		{"POST /api/clew/rules", a.save, apispec.Operation{
+			ID: "addRule", Summary: "Stores a rule", Body: rule, Returns: rule,
+			Errors: map[int]string{http.StatusConflict: "The name is taken, or the tenant has too many rules."},
+		}},
+		{"PUT /api/clew/rules/{id}", a.save, apispec.Operation{
+			ID: "replaceRule", Summary: "Replaces a stored rule", Params: id, Body: rule, Returns: rule,
+			Errors: map[int]string{http.StatusConflict: "The `revision` is no longer current, or the name is taken."},
+		}},
+		{"DELETE /api/clew/rules/{id}", a.remove, apispec.Operation{
+			ID: "deleteRule", Summary: "Deletes a stored rule", Params: id,
+		}},
 	}
 }
 

@@ -44,10 +44,12 @@ type servicesAnswer struct {
 	answer
 	counted
 	estimate
+	// Services has up to maxServices, those with the largest change first.
 	Services []servicemap.Row `json:"services"`
-	// Operations is set if the request names one service.
+	// Operations is set if the request names one service. It has up to maxOperations.
 	Operations []servicemap.Row `json:"operations,omitempty"`
-	Omitted    int              `json:"omitted,omitempty"`
+	// Omitted counts the rows beyond these limits.
+	Omitted int `json:"omitted,omitempty"`
 	// ServiceNamespaces is set if the request names a service, and several namespaces have one of that name.
 	ServiceNamespaces []string `json:"serviceNamespaces,omitempty"`
 }

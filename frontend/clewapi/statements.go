@@ -24,23 +24,27 @@ const (
 	maxDependencies, maxNeighbours   = 500, 500
 )
 
+// dependenciesAnswer is the response if the request names no node that had calls.
+type dependenciesAnswer struct {
+	answer
+	periods
+	// Dependencies has up to 500, those with the most total time first. OmittedDependencies counts the others.
+	Dependencies        []servicemap.Node `json:"dependencies"`
+	OmittedDependencies int               `json:"omittedDependencies,omitempty"`
+}
+
+// statementsAnswer describes a database, a cache, a queue or an external service.
 type statementsAnswer struct {
 	answer
-	// Start, End, BeforeStart and Shortened are as in graphAnswer.
-	Start       int64 `json:"start"`
-	End         int64 `json:"end"`
-	BeforeStart int64 `json:"beforeStart"`
-	Shortened   bool  `json:"shortened,omitempty"`
-	// Dependencies is set instead of the other fields if the request names no node that had calls.
-	Dependencies        []servicemap.Node `json:"dependencies,omitzero"`
-	OmittedDependencies int               `json:"omittedDependencies,omitempty"`
-
-	Node      *servicemap.Node       `json:"node,omitempty"`
+	periods
+	Node servicemap.Node `json:"node"`
+	// Callers and Consumers have the statistics of the service graph, for up to 500 services each.
 	Callers   []servicemap.Neighbour `json:"callers,omitempty"`
 	Consumers []servicemap.Neighbour `json:"consumers,omitempty"`
 	// OmittedServices is the number of the least busy callers and consumers that are not listed.
-	OmittedServices int         `json:"omittedServices,omitempty"`
-	Charts          *nodeCharts `json:"charts,omitempty"`
+	OmittedServices int `json:"omittedServices,omitempty"`
+	// Charts is set with the parameter lines.
+	Charts *nodeCharts `json:"charts,omitempty"`
 	*statements.Answer
 }
 
@@ -58,18 +62,20 @@ func (a *api) statements(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, err
 	}
 	out := &statementsAnswer{}
-	in, err := a.graphWindows(v, t, &out.Shortened)
+	in, err := a.graphWindows(v, t, &out.periods)
 	if err != nil {
 		return nil, err
 	}
-	out.Start, out.End, out.BeforeStart = in.Now.From.Time().UnixMilli(), in.Now.To.Time().UnixMilli(), in.Before.From.Time().UnixMilli()
 	if err := a.readGraph(ctx, t, in, &out.answer); err != nil {
 		return nil, err
 	}
 	m := servicemap.New(in)
-	if out.choose(m, v.Get("name"), kind); out.Node == nil {
-		return out, nil
+	all, at := chooseDependency(m, v.Get("name"), kind)
+	if at < 0 {
+		listed := min(len(all), maxDependencies)
+		return &dependenciesAnswer{out.answer, out.periods, all[:listed], len(all) - listed}, nil
 	}
+	out.Node = all[at]
 	callers, consumers := m.Neighbours(out.Node.Name)
 	out.Callers, out.Consumers = callers[:min(len(callers), maxNeighbours)], consumers[:min(len(consumers), maxNeighbours)]
 	out.OmittedServices = len(callers) + len(consumers) - len(out.Callers) - len(out.Consumers)
@@ -126,25 +132,20 @@ func statementParams(v url.Values) (req statements.Request, kind string, err err
 	return req, kind, err
 }
 
-// choose sets the node that has a name in the map, or else in spans. If there is none, it lists the
-// dependencies, those with the most total time first.
-func (s *statementsAnswer) choose(m *servicemap.Map, name, kind string) {
-	all := slices.DeleteFunc(append([]servicemap.Node{}, m.Nodes...), func(n servicemap.Node) bool {
+// chooseDependency returns the dependencies, those with the most total time first. at is the index of the one that
+// has a name in the map, or else in spans, or -1.
+func chooseDependency(m *servicemap.Map, name, kind string) (all []servicemap.Node, at int) {
+	all = slices.DeleteFunc(append([]servicemap.Node{}, m.Nodes...), func(n servicemap.Node) bool {
 		_, ok := n.Dependency()
 		return !ok || kind != "" && n.Kind != kind
 	})
 	total := func(n *servicemap.Node) float64 { return float64(n.Now.Calls) * n.Now.Mean }
 	listsort.Stable(all, func(a, b servicemap.Node) int { return cmp.Compare(total(&b), total(&a)) })
-	at := slices.IndexFunc(all, func(n servicemap.Node) bool { return n.Name == name })
+	at = slices.IndexFunc(all, func(n servicemap.Node) bool { return n.Name == name })
 	if at < 0 && name != "" {
 		at = slices.IndexFunc(all, func(n servicemap.Node) bool { return n.Peer == name })
 	}
-	if at >= 0 {
-		s.Node = &all[at]
-		return
-	}
-	s.Dependencies = all[:min(len(all), maxDependencies)]
-	s.OmittedDependencies = len(all) - len(s.Dependencies)
+	return all, at
 }
 
 func (a *api) readCharts(ctx context.Context, t tenant.ID, in *servicemap.Rollups, node rollups.Node, out *statementsAnswer) error {

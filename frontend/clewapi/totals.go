@@ -78,6 +78,7 @@ type operationsAnswer struct {
 
 type listedOperation struct {
 	Name string `json:"name"`
+	// Kind is the span kind, in TraceQL syntax.
 	Kind string `json:"kind"`
 }
 

@@ -36,15 +36,16 @@ type traceList struct {
 
 // listedTrace summarizes a whole trace. RootService and RootOperation are empty if it has no root span.
 type listedTrace struct {
-	TraceID       string          `json:"traceId"`
-	RootService   string          `json:"rootService,omitempty"`
-	RootOperation string          `json:"rootOperation,omitempty"`
-	Start         float64         `json:"start"`
-	Duration      float64         `json:"duration"`
-	Spans         int             `json:"spans"`
-	Errors        int             `json:"errors"`
-	Orphans       int             `json:"orphans"`
-	Services      []listedService `json:"services"`
+	TraceID       string  `json:"traceId"`
+	RootService   string  `json:"rootService,omitempty"`
+	RootOperation string  `json:"rootOperation,omitempty"`
+	Start         float64 `json:"start"`
+	Duration      float64 `json:"duration"`
+	Spans         int     `json:"spans"`
+	Errors        int     `json:"errors"`
+	// Orphans counts the spans whose parent is missing.
+	Orphans  int             `json:"orphans"`
+	Services []listedService `json:"services"`
 	// Match is the first matching span. It is omitted if the search has no span conditions.
 	Match *listedSpan `json:"match,omitempty"`
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/usage"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/apispec"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -39,7 +40,17 @@ func Usage(s *usage.Service) []Route {
 		return out, err
 	}
 	return []Route{
-		{"GET /api/clew/usage", report},
+		{"GET /api/clew/usage", report, apispec.Operation{
+			ID: "getUsage", Summary: "Stored and received bytes, and what could be saved", Manual: "docs/usage.md", Returns: "usageAnswer",
+			Params: []apispec.Param{
+				apispec.Time("start", "The default range is all stored data."),
+				docEnd, docService,
+				apispec.Text("namespace", "Selects one namespace. An empty value selects the spans without one."),
+				apispec.Limit("limit", "The number of rows for each dimension. The rest is added up in a row named `other`.", defaultUsageRows, maxUsageRows),
+				apispec.Text(frontend.EnvironmentParam, "Must be empty, because the sizes cover all environments.").With("maxLength", 0),
+			},
+			Errors: map[int]string{http.StatusForbidden: "The user is restricted to namespaces."},
+		}},
 	}
 }
 

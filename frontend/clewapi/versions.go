@@ -26,6 +26,7 @@ const (
 type deploymentsAnswer struct {
 	answer
 	counted
+	// Marks has the newest maxMarks, the oldest first. Omitted counts the others.
 	Marks   []servicemap.Mark `json:"deployments"`
 	Omitted int               `json:"omitted,omitempty"`
 }
@@ -114,6 +115,8 @@ type versionsAnswer struct {
 	answer
 	counted
 	estimate
+	// Versions has up to maxVersions in each of the maxVersionEnvironments busiest environments. Omitted counts the
+	// others.
 	Versions []servicemap.Version `json:"versions"`
 	Omitted  int                  `json:"omitted,omitempty"`
 }

@@ -13,6 +13,7 @@ import (
 
 // counted is the time range that a response's points cover. The last point may be shorter than Step.
 type counted struct {
+	// Start and End bound the time that was counted. Each point covers Step milliseconds, but the last may be shorter.
 	Start int64 `json:"start"`
 	End   int64 `json:"end"`
 	Step  int64 `json:"step"`

@@ -33,14 +33,8 @@ type endpoint func(*http.Request, *caller) (any, error)
 // Mount returns a handler that serves the paths under Path, and passes all others to other.
 func (a *API) Mount(other http.Handler) http.Handler {
 	mux := http.NewServeMux()
-	for pattern, e := range map[string]endpoint{
-		"POST /api/clew/deletions":             a.post,
-		"GET /api/clew/deletions":              a.list,
-		"GET /api/clew/deletions/{id}":         a.get,
-		"POST /api/clew/deletions/{id}/cancel": a.changeWith(a.cancel), // not strict: a refusal would let the deletion go on
-		"POST /api/clew/deletions/{id}/now":    strictly(a.changeWith(a.expedite)),
-	} {
-		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { a.serve(w, r, e) })
+	for _, route := range a.routes() {
+		mux.HandleFunc(route.pattern, func(w http.ResponseWriter, r *http.Request) { a.serve(w, r, route.answer) })
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, Path) {

@@ -11,8 +11,10 @@ import (
 
 // Receipt is what clients see of a deletion. It never has the query. Times are Unix milliseconds.
 type Receipt struct {
-	ID     string         `json:"id"`
-	Tenant string         `json:"tenant"`
+	ID     string `json:"id"`
+	Tenant string `json:"tenant"`
+	// State is matching, then purging once the traces are hidden, then finished. With failed or canceled, nothing was
+	// deleted.
 	State  deletion.State `json:"state"`
 	DryRun bool           `json:"dryRun,omitempty"`
 	User   string         `json:"user,omitempty"`
@@ -22,11 +24,13 @@ type Receipt struct {
 	// Requested counts the distinct trace IDs of the request. TraceIDs lists them if they are few.
 	Requested int      `json:"requested,omitempty"`
 	TraceIDs  []string `json:"traceIds,omitempty"`
-	QueryHash string   `json:"queryHash,omitempty"`
-	Start     int64    `json:"start,omitempty"`
-	End       int64    `json:"end,omitempty"`
-	Attribute string   `json:"attribute,omitempty"`
+	// QueryHash stands for the query.
+	QueryHash string `json:"queryHash,omitempty"`
+	Start     int64  `json:"start,omitempty"`
+	End       int64  `json:"end,omitempty"`
+	Attribute string `json:"attribute,omitempty"`
 
+	// Created, Hidden, Deadline and Finished are the times of the steps. Overdue is set if the deadline was missed.
 	Created  int64  `json:"created"`
 	Hidden   int64  `json:"hidden,omitempty"`
 	Deadline int64  `json:"deadline,omitempty"`
@@ -39,17 +43,20 @@ type Receipt struct {
 	Removed Removed `json:"removed"`
 	// Step and WaitingFor say why the deletion is still open. For a dry run, WaitingFor names the sources that
 	// it could not search.
-	Step        string   `json:"step,omitempty"`
-	WaitingFor  []string `json:"waitingFor,omitempty"`
-	Notes       []string `json:"notes,omitempty"`
+	Step       string   `json:"step,omitempty"`
+	WaitingFor []string `json:"waitingFor,omitempty"`
+	// Notes has remarks, such as what else a dry run would delete.
+	Notes []string `json:"notes,omitempty"`
+	// Unreachable lists the places with the data that Clew cannot change.
 	Unreachable []string `json:"unreachable,omitempty"`
 }
 
 // Matched is what matching has found so far.
 type Matched struct {
-	Traces    int      `json:"traces"`
-	Estimated bool     `json:"estimated,omitempty"`
-	Sample    []string `json:"sample,omitempty"`
+	Traces    int  `json:"traces"`
+	Estimated bool `json:"estimated,omitempty"`
+	// Sample has up to ten trace IDs.
+	Sample []string `json:"sample,omitempty"`
 	// Rollups means that the deletion changes the rollups of spans that retention rules had already removed.
 	// RollupSpans counts those of the spans that a query has selected.
 	Rollups     bool   `json:"rollups,omitempty"`

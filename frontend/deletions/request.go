@@ -31,15 +31,19 @@ type Request struct {
 	TraceIDs []string `json:"traceIds,omitempty"`
 	Query    *string  `json:"query,omitempty"`
 	All      bool     `json:"all,omitempty"`
-	// Query selects the spans that start in [Start, End).
+	// Query selects the spans that start in [Start, End), which is unlimited by default. Each is a time such as
+	// 2026-01-02T15:04:05Z, a date in UTC, now-2h, or seconds since 1970.
 	Start Time `json:"start,omitempty"`
 	End   Time `json:"end,omitempty"`
-	// Attribute, if set, is removed from the selected traces, which stay. It is a pointer so that an empty
-	// value is an error, and does not delete the traces.
+	// Attribute, if set, is removed from the selected traces, which stay. An empty value is an error, so that it cannot
+	// delete the traces.
 	Attribute *string `json:"attribute,omitempty"`
-	DryRun    bool    `json:"dryRun,omitempty"`
-	Now       bool    `json:"now,omitempty"`
-	Reason    string  `json:"reason,omitempty"`
+	// DryRun only reports what would be deleted.
+	DryRun bool `json:"dryRun,omitempty"`
+	// Now removes the bytes as fast as possible.
+	Now bool `json:"now,omitempty"`
+	// Reason is a text for the receipt.
+	Reason string `json:"reason,omitempty"`
 	// User is who the caller claims to be. It is ignored behind a gateway.
 	User string `json:"user,omitempty"`
 

@@ -87,6 +87,7 @@ type Options struct {
 
 // Incident is a finding over its whole life. Times are milliseconds since the Unix epoch.
 type Incident struct {
+	// ID is new for a problem that returns after it was resolved.
 	ID string `json:"id"`
 	// Tenant is set in the answer to a multi-tenant query.
 	Tenant tenant.ID `json:"tenant,omitempty"`
@@ -103,7 +104,7 @@ type Incident struct {
 	Review *Review `json:"review,omitempty"`
 	// Finding is the latest form of the finding, unless that was less severe than an earlier form.
 	Finding *findings.Finding `json:"finding"`
-	// Reduced is set if Finding lacks its details, and says why.
+	// Reduced is set if Finding lacks its details, and says why. The size of a stored finding is limited to 16 KiB.
 	Reduced Reason `json:"reduced,omitempty"`
 	// Retracted is set if the calls that the finding missed have arrived since. Only its ID then selects the incident.
 	Retracted bool `json:"retracted,omitempty"`

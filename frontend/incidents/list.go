@@ -42,7 +42,8 @@ type History struct {
 	Notify    bool    `json:"notify"`
 	// ReadOnly says why the user cannot review the incident that was selected by its ID.
 	ReadOnly string `json:"readOnly,omitempty"`
-	// Incomplete says what is missing.
+	// Incomplete says what is missing. It also says if incidents of the range were removed because of
+	// findings.max_bytes.
 	Incomplete string `json:"incomplete,omitempty"`
 }
 

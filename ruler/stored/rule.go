@@ -52,7 +52,7 @@ type Rule struct {
 	Annotations map[string]string `json:"annotations,omitempty"`
 	// Environment is the only one whose spans count, as in a rule file. Empty means all.
 	Environment string `json:"environment,omitempty"`
-	// Exactly one of these is set.
+	// Exactly one of Alert and Objective is set.
 	Alert     *Alert     `json:"alert,omitempty"`
 	Objective *Objective `json:"objective,omitempty"`
 }
@@ -62,15 +62,15 @@ func (r *Rule) NamesEnvironment() bool { return r.Environment != "" || r.ReadsEn
 
 // Alert fires for each series of a query that stays above or below a threshold.
 type Alert struct {
-	// Query is PromQL or a TraceQL metrics query.
+	// Query is PromQL or a TraceQL metrics query, without the comparison.
 	Query string `json:"query"`
 	// Op is > or <.
-	Op        string   `json:"op"`
+	Op        string   `json:"op" enum:">,<"`
 	Threshold *float64 `json:"threshold"`
 	// Unit is how values are displayed: ratio, seconds, rate, or empty.
-	Unit string `json:"unit,omitempty"`
-	// Window is the time range of a TraceQL query, and also its evaluation interval. PromQL has none, and is
-	// evaluated every minute.
+	Unit string `json:"unit,omitempty" enum:",ratio,seconds,rate"`
+	// Window is the time range of a TraceQL query, a minute by default, and also its evaluation interval. PromQL has
+	// none, and is evaluated every minute. Window and For are whole minutes, up to 1d.
 	Window string `json:"window,omitempty"`
 	For    string `json:"for,omitempty"`
 }

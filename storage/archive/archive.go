@@ -77,14 +77,14 @@ type Entry struct {
 	// Bytes is the size of the object, and RawBytes its size after decompression.
 	Bytes    int64 `json:"bytes"`
 	RawBytes int64 `json:"rawBytes"`
-	// Truncated is set if late spans were left out because of MaxTraceBytes.
+	// Truncated is set if late spans were left out because the trace became too large.
 	Truncated bool `json:"truncated,omitempty"`
 
 	// Object is the name of the trace's object.
-	Object string `json:"object,omitempty"`
+	Object string `json:"object,omitempty" api:"-"`
 	// After is the StoredBefore of the newest deletion of the tenant that preceded the archiving. A later
 	// one deletes the entry, whatever the clocks say.
-	After int64 `json:"after,omitempty"`
+	After int64 `json:"after,omitempty" api:"-"`
 }
 
 // Store holds the archives of all tenants. It is safe for concurrent use.

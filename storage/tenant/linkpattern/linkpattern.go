@@ -28,7 +28,7 @@ type Part struct {
 	Steps []Step `json:"steps,omitempty"`
 	// Place is the part of the URL that a placeholder is in: "host", "path", or "query" for everything
 	// after the path.
-	Place string `json:"place,omitempty"`
+	Place string `json:"place,omitempty" enum:"host,path,query"`
 }
 
 // MaxBytes is the maximum length of a pattern.

@@ -1,0 +1,214 @@
+package clewapi
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/apispec"
+)
+
+// These parameters mean the same in several routes.
+var (
+	docStart       = apispec.Time("start", "The start of the time range, by default an hour before `end`.")
+	docEnd         = apispec.Time("end", "The end of the time range, by default now.")
+	docEnvironment = apispec.Text(frontend.EnvironmentParam, "Selects one environment. `<none>` selects the spans that have none.")
+	docService     = apispec.Text("service", "Selects one service.")
+	docNamespace   = apispec.Text(namespaceParam, "Selects one of several services of the same name, by its `service.namespace`. "+
+		"An empty value selects the one without a namespace. Without the parameter, all count together.")
+	docListed = apispec.Count("limit", "The number of traces. The tenant's limit on results applies.").With("default", defaultListed)
+	docSort   = apispec.Choice("sort", "Which of all matching traces to return.", "newest", "slowest").With("default", "newest")
+
+	docCheck = []apispec.Param{
+		apispec.Text("baseline", "The version to compare with. By default Clew chooses one."),
+		apispec.Text("by", "The resource attribute that has the versions, by default `service.version`."),
+		apispec.Duration("warmup", "How long the version may be slow after its first call: `1m` by default, and at most `1h`."),
+		apispec.Duration("timeout", "When to give up and answer `unknown`, by default after `8s`."),
+		apispec.Time("start", "By default, the version must have calls in the last two hours, and the baseline in the last day."),
+		docEnd, docNamespace,
+	}
+	docVersion = apispec.Text("version", "The version to check.")
+)
+
+// inRange returns some parameters and those of the time range.
+func inRange(params ...apispec.Param) []apispec.Param {
+	return append(params, docStart, docEnd)
+}
+
+// routes are the endpoints by their patterns for http.ServeMux. All take the parameter environment.
+var routes = map[string]struct {
+	answer endpoint
+	doc    apispec.Operation
+}{
+	"GET /api/clew/breakdown": {(*api).breakdown, apispec.Operation{
+		ID: "getBreakdown", Summary: "One call tree, merged from many traces", Manual: "docs/breakdown.md", Returns: "breakdownAnswer",
+		Details: "`q`, `service`, `operation` and `kind` select spans together, and one of them is required. All but `q` apply to both sides of a comparison.",
+		Params: inRange(docService, docNamespace,
+			apispec.Text("operation", "Selects one operation."),
+			apispec.Choice("kind", "Selects one kind of span.", "server", "client", "producer", "consumer", "internal", "unspecified"),
+			apispec.Text("q", "Selects spans with TraceQL. It cannot have a metrics function or `order by … limit`."),
+			apispec.Flag("wholeTraces", "Makes whole traces the requests."),
+			apispec.Text("slowest", "A percentage. Compares the slowest requests with the others.").With("type", "number"),
+			apispec.Text("baseline", "Compares with this query in place of `q`."),
+			apispec.Time("baselineStart", "Compares with another time range. With only one of its ends, it is as long as the selection's."),
+			apispec.Time("baselineEnd", "The end of that range."),
+			apispec.Count("paths", "The most call paths to return.")),
+	}},
+	"GET /api/clew/check": {(*api).check, apispec.Operation{
+		ID: "checkRelease", Summary: "Whether a version is worse than its baseline", Manual: "docs/release-check.md", Returns: "checkAnswer",
+		Details: "The status is 200 unless the request is wrong or refused.",
+		Params:  append([]apispec.Param{apispec.Required(docService), apispec.Required(docVersion)}, docCheck...),
+	}},
+	"GET /api/clew/compare": {(*api).compareTraces, apispec.Operation{
+		ID: "compareTraces", Summary: "How one trace differs from another", Manual: "docs/traces.md", Returns: "compareAnswer",
+		Params: []apispec.Param{
+			apispec.Required(apispec.Text("a", "A trace ID, in any form that `find` accepts.")),
+			apispec.Text("b", "The other trace. Without it, Clew picks a typical trace from the previous hour."),
+			apispec.Text("span", "Compares only what is below this span of `a`."),
+			apispec.Text("bSpan", "The same for `b`."),
+			apispec.Duration("ago", "Picks the typical trace from so much earlier."),
+			apispec.Limit("rows", "The number of call paths.", defaultDiffRows, maxDiffRows).With("minimum", 10),
+		},
+		Errors: map[int]string{http.StatusNotFound: "A trace or a span is not stored, or there is no typical trace."},
+	}},
+	"GET /api/clew/deployments": {(*api).deployments, apispec.Operation{
+		ID: "listDeployments", Summary: "When new values of `service.version` appeared", Returns: "deploymentsAnswer",
+		Params: inRange(docService),
+	}},
+	"GET /api/clew/differences": {(*api).differences, apispec.Operation{
+		ID: "getDifferences", Summary: "The attributes that distinguish some spans", Manual: "docs/findings.md", Returns: "differencesAnswer",
+		Details: "Ranks attributes by how much the selected spans differ from the other spans that match `q`. Select spans by `selection`, by time, or by both.",
+		Params: inRange(
+			apispec.Text("q", "TraceQL for the spans of both sides, by default all."),
+			apispec.Text("selection", "One pair of braces, such as `{ status = error }`."),
+			apispec.Time("selectionStart", "Selects spans from this time."),
+			apispec.Time("selectionEnd", "Selects spans before this time."),
+			apispec.Limit("limit", "The number of attributes.", defaultDifferences, mostDifferences)),
+	}},
+	"GET /api/clew/environments": {(*api).environments, apispec.Operation{
+		ID: "listEnvironments", Summary: "The environments that have spans", Manual: "docs/environments.md", Returns: "environmentsAnswer",
+		Params: inRange(
+			apispec.Text("contains", "Finds the names that have this text, also those of the rarest environments."),
+			apispec.Limit("limit", "The number of environments.", defaultEnvironments, maxEnvironments)),
+	}},
+	"GET /api/clew/errors": {(*api).errorGroups, apispec.Operation{
+		ID: "listErrors", Summary: "Exceptions and failed spans, in groups", Manual: "docs/analyses.md", Returns: "errorsAnswer",
+		Params: inRange(docService, docNamespace,
+			apispec.Text("group", "Selects one group, by its `id` or `formerId`."),
+			apispec.Flag("stacks", "Adds the stack traces of the examples."),
+			apispec.Flag("echoes", "Adds `echoOf` to the groups."),
+			apispec.Duration("before", "The length of the earlier period that `state` compares with, by default `24h`.")),
+	}},
+	"GET /api/clew/find": {(*api).find, apispec.Operation{
+		ID: "findTraces", Summary: "The traces that contain a pasted ID or value", Manual: "docs/query.md#search-by-value", Returns: "findAnswer",
+		Params: inRange(apispec.Required(apispec.Text("text", "The ID of a trace or a span, or the value of an attribute, in up to 8 KiB.")), docListed, docSort),
+	}},
+	"GET /api/clew/findings": {(*api).findings, apispec.Operation{
+		ID: "listFindings", Summary: "The findings that were present at any time in a range", Manual: "docs/findings.md", Returns: "findingsAnswer",
+		Params: inRange(
+			apispec.Text("service", "Selects the findings of one service, and findings elsewhere that affect it."),
+			apispec.Flag("causes", "Where findings are not recorded, `false` is faster, but returns no causes, examples or harm. There it also misses "+
+				"status codes and problems in only one version, region or pod, and it sees waits only where callers have client spans.").With("default", true)),
+	}},
+	"GET /api/clew/graph": {(*api).graph, apispec.Operation{
+		ID: "getGraph", Summary: "The service graph", Returns: "graphAnswer",
+		Params: inRange(
+			apispec.Text("service", "Keeps only the nodes around this one. It may be `namespace/name`."),
+			apispec.Limit("depth", "The number of steps from `service`.", 1, frontend.MaxDepth)),
+	}},
+	"GET /api/clew/instrumentation": {(*api).instrumentation, apispec.Operation{
+		ID: "checkInstrumentation", Summary: "What is wrong with the spans of a service", Manual: "docs/instrumentation.md", Returns: "instrumentationAnswer",
+		Params: inRange(apispec.Required(docService), docNamespace),
+	}},
+	"GET /api/clew/links": {(*api).links, apispec.Operation{
+		ID: "getLinks", Summary: "The tenant's links to other tools", Manual: "docs/traces.md#link-to-logs-metrics-and-code", Returns: "linksAnswer",
+	}},
+	"GET /api/clew/llm": {(*api).languageModels, apispec.Operation{
+		ID: "getLanguageModels", Summary: "Calls, tokens, cost or messages of language models", Manual: "docs/language-models.md",
+		Returns: "llmOverviewAnswer or llmTranscriptAnswer or llmExistsAnswer",
+		Details: "The response is a transcript with `trace` or `conversation`, only `exists` with that parameter, and otherwise an overview.",
+		Params: inRange(docService,
+			apispec.Text("model", "Selects one model for the overview."),
+			apispec.Text("user", "Selects one user for the overview."),
+			apispec.Limit("rows", "The number of rows in each table of the overview. Those with the highest cost are kept.", defaultLLMRows, maxLLMRows),
+			apispec.Text("trace", "Asks for the transcript of this trace."),
+			apispec.Text("conversation", "Asks for the transcript of this conversation."),
+			apispec.Limit("text_bytes", "Where each text of a transcript is cut. The span always has the whole text.", defaultLLMText, maxLLMText),
+			apispec.Flag("exists", "Asks only whether the range has a span of a language model.")),
+		Errors: map[int]string{http.StatusNotFound: "The trace is not stored."},
+	}},
+	"GET /api/clew/log-settings": {(*api).logSettings, apispec.Operation{
+		ID: "getLogSettings", Summary: "Which new log records the tenant keeps", Manual: "docs/logs.md", Returns: "logSettingsAnswer",
+	}},
+	"GET /api/clew/operations": {(*api).operations, apispec.Operation{
+		ID: "listOperations", Summary: "The operations of a service", Returns: "operationsAnswer",
+		Params: inRange(apispec.Required(docService), docNamespace),
+	}},
+	"GET /api/clew/search": {(*api).search, apispec.Operation{
+		ID: "searchTraces", Summary: "The newest or slowest matching traces, each with its matching span", Returns: "traceList",
+		Params: inRange(docService, docNamespace, docListed, docSort,
+			apispec.Text("operation", "An operation, or an exact span name."),
+			apispec.Text("tags", "Attributes, as a JSON object of strings. `edge.client`, `edge.server` and `edge.connection_type` (`none` for direct calls) "+
+				"select the calls of an edge of the service graph. With these, `\"error\": \"true\"` means that the call failed at either end."),
+			apispec.Text("value", "A value under any key.").With("type", "array").With("items", map[string]any{"type": "string"}).With("maxItems", maxSearchValues),
+			apispec.Duration("minDuration", "The least duration of the span."),
+			apispec.Duration("maxDuration", "The greatest duration of the span.")),
+	}},
+	"GET /api/clew/services": {(*api).services, apispec.Operation{
+		ID: "listServices", Summary: "Statistics and time series of all services, or of one and its operations", Returns: "servicesAnswer",
+		Params: inRange(docService, docNamespace),
+	}},
+	"GET /api/clew/statements": {(*api).statements, apispec.Operation{
+		ID: "getStatements", Summary: "The callers and statements of a database, cache, queue or external service", Manual: "docs/dependencies.md",
+		Returns: "statementsAnswer or dependenciesAnswer",
+		Params: inRange(
+			apispec.Text("name", "The node's name in the service graph. If it is missing, or is not on the map, the response lists `dependencies` instead."),
+			apispec.Choice("kind", "Needed only if nodes of several kinds have the name.", "database", "cache", "queue", "external"),
+			apispec.Limit("limit", "The number of statements.", defaultStatements, maxStatements),
+			apispec.Flag("lines", "Adds the values of the charts.")),
+	}},
+	"GET /api/clew/totals": {(*api).totals, apispec.Operation{
+		ID: "getTotals", Summary: "The numbers of spans and errors", Returns: "totalsAnswer",
+		Params: inRange(docService, docNamespace),
+	}},
+	"GET /api/clew/versions": {(*api).versions, apispec.Operation{
+		ID: "listVersions", Summary: "Statistics of a service's versions, and where they differ", Returns: "versionsAnswer",
+		Params: inRange(apispec.Required(docService), docNamespace),
+	}},
+}
+
+// ownRoutes returns the routes that need only a querier.
+func (a *api) ownRoutes() []Route {
+	own := []Route{
+		{"POST /api/clew/check", a.checkCanary, apispec.Operation{
+			ID: "checkCanary", Summary: "The release check, as a webhook of Flagger", Manual: "docs/release-check.md#flagger",
+			Params: append([]apispec.Param{docService, docVersion, docEnvironment}, docCheck...), Body: "flaggerWebhook", Returns: "checkAnswer",
+			Also: map[int]string{http.StatusPreconditionFailed: "The verdict is `fail`.", http.StatusTooEarly: "The verdict is `unknown`."},
+		}},
+	}
+	for pattern, e := range routes {
+		e.doc.Params = append(slices.Clip(e.doc.Params), docEnvironment)
+		own = append(own, Route{pattern, a.inEnvironment(e.answer), e.doc})
+	}
+	return own
+}
+
+// documentRoute serves the OpenAPI document. It needs no tenant.
+const documentRoute = "GET /api/clew/openapi.json"
+
+func serveDocument(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = w.Write(apispec.Document) // the client is gone
+}
+
+// Operations describes all routes of this package, by their patterns.
+func Operations() map[string]apispec.Operation {
+	all := map[string]apispec.Operation{
+		documentRoute: {ID: "getDocument", Summary: "The OpenAPI document of these routes"},
+	}
+	a := &api{}
+	for _, r := range slices.Concat(a.ownRoutes(), a.incidentRoutes(), Archive(nil), NotificationRoutes(nil), RuleRoutes(nil), SavedQueries(nil, nil), Usage(nil)) {
+		all[r.Pattern] = r.Doc
+	}
+	return all
+}
