@@ -41,6 +41,7 @@ func TestHTTPReference(t *testing.T) {
 		there[strings.TrimSuffix("GET /status/"+p.Name, "/")] = true
 	}
 	maps.Copy(there, registeredRoutes(t, "distributor", "distributor/sampling", "frontend/clewapi", "frontend/deletions", "frontend/jaegerapi", "frontend/promapi", "frontend/tempoapi", "frontend/zipkinapi"))
+	there["GET /api/clew/openapi.json"] = true // TestDocumentIsServed
 	for pattern := range o.rulerRoutes() {
 		there[pattern] = true
 	}

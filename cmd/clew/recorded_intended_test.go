@@ -24,6 +24,7 @@ var unreleasedRoutes = []string{
 	"GET /api/clew/check", "MCP check-release",
 	"GET /api/clew/log-settings",
 	"GET /api/clew/rules/chart",
+	"GET /api/clew/openapi.json",
 }
 
 const (

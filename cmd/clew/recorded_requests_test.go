@@ -190,6 +190,7 @@ func recordedRequests() []recordedRequest {
 	jaeger("/api/clew/archive", "")
 	jaeger("/api/clew/archive/{id}", "/api/clew/archive/$FAILED")
 	jaeger("/api/clew/links", "")
+	jaeger("/api/clew/openapi.json", "")
 	jaeger("/api/clew/log-settings", "")
 	jaeger("/api/clew/queries", "")
 	jaeger("/api/clew/incidents", "service=none")

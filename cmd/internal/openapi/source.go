@@ -66,7 +66,7 @@ func (s *source) load(path string) (*checkedPackage, error) {
 		return nil, fmt.Errorf("%s is not among the packages that newSource lists", path)
 	}
 	p := &checkedPackage{comments: map[token.Pos]string{}}
-	p.info = types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Uses: map[*ast.Ident]types.Object{}}
+	p.info = types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{}}
 	for _, name := range listed.files {
 		file, err := parser.ParseFile(s.files, filepath.Join(listed.dir, name), nil, parser.ParseComments|parser.SkipObjectResolution)
 		if err != nil {
