@@ -45,9 +45,13 @@ image: ## build the container image as an archive in build/image, without a cont
 release: ## build Linux and macOS binaries, .deb and .rpm packages, checksums and licences into build/release (VERSION=1.2.3)
 	@$(GO) run ./cmd/internal/release binaries -o build/release -version '$(VERSION)'
 
-docs: ## generate the configuration and metrics references, the dashboards and the chart's schema
-	$(GO) generate ./cmd/clew ./cmd/internal/dashboards
+docs: ## generate the configuration and metrics references, the OpenAPI document, the dashboards and the chart's schema
+	$(GO) generate ./cmd/internal/openapi ./cmd/clew ./cmd/internal/dashboards
 	cd integration/chart && $(GO) test -count 1 -run TestSchema . -update
+
+api: ## generate the OpenAPI document, and from it the types of the web UI (needs Node)
+	$(GO) generate ./cmd/internal/openapi
+	cd frontend/ui && npm ci --no-audit --no-fund --ignore-scripts && npm run -s types
 
 proto: ## generate the Go code for the .proto files
 	$(GO) run ./cmd/internal/protogen

@@ -148,11 +148,14 @@ var routes = map[string]struct {
 		ID: "searchTraces", Summary: "The newest or slowest matching traces, each with its matching span", Returns: "traceList",
 		Params: inRange(docService, docNamespace, docListed, docSort,
 			apispec.Text("operation", "An operation, or an exact span name."),
+			apispec.Text("q", "TraceQL that selects spans, as a further condition. It cannot have a metrics function or `order by`."),
+			apispec.Choice("match", "Whether one span must meet all conditions, or each may hold anywhere in the trace. "+
+				"`service` and `operation` are always about one span.", "span", "trace").With("default", "span"),
 			apispec.Text("tags", "Attributes, as a JSON object of strings. `edge.client`, `edge.server` and `edge.connection_type` (`none` for direct calls) "+
 				"select the calls of an edge of the service graph. With these, `\"error\": \"true\"` means that the call failed at either end."),
 			apispec.Text("value", "A value under any key.").With("type", "array").With("items", map[string]any{"type": "string"}).With("maxItems", maxSearchValues),
-			apispec.Duration("minDuration", "The least duration of the span."),
-			apispec.Duration("maxDuration", "The greatest duration of the span.")),
+			apispec.Duration("minDuration", "The least duration of the span, or with `match=trace` of the trace."),
+			apispec.Duration("maxDuration", "The greatest such duration.")),
 	}},
 	"GET /api/clew/services": {(*api).services, apispec.Operation{
 		ID: "listServices", Summary: "Statistics and time series of all services, or of one and its operations", Returns: "servicesAnswer",

@@ -22,25 +22,13 @@ type usageAnswer struct {
 	*usage.Report
 }
 
+type usageRoutes struct{ s *usage.Service }
+
 // Usage returns the routes of the Usage page.
 func Usage(s *usage.Service) []Route {
-	report := func(r *http.Request, t tenant.ID) (any, error) {
-		req, err := usageRequest(r)
-		if err != nil {
-			return nil, err
-		}
-		report, c, err := s.Report(r.Context(), t, req)
-		for cause, code := range usageStatus {
-			if errors.Is(err, cause) {
-				return nil, &frontend.Error{Code: code, Msg: err.Error()}
-			}
-		}
-		out := &usageAnswer{Report: report}
-		out.addCompleteness(&c)
-		return out, err
-	}
+	a := usageRoutes{s}
 	return []Route{
-		{"GET /api/clew/usage", report, apispec.Operation{
+		{"GET /api/clew/usage", a.report, apispec.Operation{
 			ID: "getUsage", Summary: "Stored and received bytes, and what could be saved", Manual: "docs/usage.md", Returns: "usageAnswer",
 			Params: []apispec.Param{
 				apispec.Time("start", "The default range is all stored data."),
@@ -52,6 +40,22 @@ func Usage(s *usage.Service) []Route {
 			Errors: map[int]string{http.StatusForbidden: "The user is restricted to namespaces."},
 		}},
 	}
+}
+
+func (a usageRoutes) report(r *http.Request, t tenant.ID) (any, error) {
+	req, err := usageRequest(r)
+	if err != nil {
+		return nil, err
+	}
+	report, c, err := a.s.Report(r.Context(), t, req)
+	for cause, code := range usageStatus {
+		if errors.Is(err, cause) {
+			return nil, &frontend.Error{Code: code, Msg: err.Error()}
+		}
+	}
+	out := &usageAnswer{Report: report}
+	out.addCompleteness(&c)
+	return out, err
 }
 
 // usageRequest parses the parameters. Unlike in other routes, the default range is all stored data.

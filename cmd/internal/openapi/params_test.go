@@ -80,7 +80,8 @@ func index(c code, functions map[string]code, handlers map[string][]code) {
 		}
 	case *ast.KeyValueExpr:
 		entry, ok := n.Value.(*ast.CompositeLit)
-		if ok && strings.Contains(c.text(n.Key), " /api/clew/") {
+		_, isLiteral := n.Key.(*ast.BasicLit)
+		if ok && isLiteral && strings.Contains(c.text(n.Key), " /api/clew/") {
 			handlers[c.text(n.Key)] = []code{{c.in, entry.Elts[0]}, functions[module+"frontend.SelectEnvironment"]} // see ownRoutes
 		}
 	}
@@ -96,9 +97,6 @@ type paramWalk struct {
 
 func (w *paramWalk) walk(c code) {
 	ast.Inspect(c.node, func(n ast.Node) bool {
-		if key := c.text(keyOf(c, n)); key != "" {
-			w.read[key] = true
-		}
 		switch n := n.(type) {
 		case *ast.Ident:
 			f, ok := c.in.info.Uses[n].(*types.Func)
@@ -115,6 +113,10 @@ func (w *paramWalk) walk(c code) {
 				}
 				return false
 			}
+		}
+		key := c.text(keyOf(c, n))
+		if key != "" {
+			w.read[key] = true
 		}
 		return true
 	})
