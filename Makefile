@@ -20,7 +20,7 @@ RERUN = $(GO) run ./cmd/internal/rerun
 # TIMES=1 measures the CPU time of each package, for make test-times.
 RECORD = $(RERUN) $(if $(TIMES),-cpu) -to
 
-.PHONY: help demo run up build docs proto image release test test-full test-build test-integration test-packages test-fuzzed test-fuzzers test-system test-clusters test-beside test-race-build test-race test-released test-seeds test-summary test-times lint fuzz soak chaos bench steady microbench ui test-ui screenshots
+.PHONY: help demo run up build docs api proto image release test test-full test-build test-integration test-packages test-fuzzed test-fuzzers test-system test-clusters test-beside test-race-build test-race test-released test-seeds test-summary test-times lint fuzz soak chaos bench steady microbench ui test-ui screenshots
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 15

@@ -579,6 +579,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/rules/chart": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The values of an alerting rule or an objective over time */
+        get: operations["getRuleChart"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/rules/export": {
         parameters: {
             query?: never;
@@ -1604,7 +1621,7 @@ export interface components {
              * @description `since` and `until` are its start and end, to the minute. An ongoing finding has no `until`. A finding in one version ends when that version is rolled back.
              */
             since: number;
-            /** @description `statement` is what most of the affected calls to a database or a cache run, without its values. */
+            /** @description `statement` is what most of the affected calls to a database or a cache run, without its values. It is empty if their statements are affected alike. */
             statement?: string;
             /** @description `statusCode` is the code of a `status`. */
             statusCode?: string;
@@ -2383,6 +2400,41 @@ export interface components {
             };
             state: string;
             value: string;
+        };
+        /** @description `RulerChart` has the values of an alerting rule or an objective over time. */
+        RulerChart: {
+            /** @description `budgetLeft` is the share of the error budget of an objective's current window that was left after each step. */
+            budgetLeft?: number[];
+            /**
+             * Format: int64
+             * @description `omittedSeries` is the number of further series.
+             */
+            omittedSeries?: number;
+            /** @description `series` are the values of an alerting rule before its comparison, those closest to firing first. For an objective there is one, the share of good calls in each step. */
+            series: components["schemas"]["RulerChartSeries"][];
+            /**
+             * Format: int64
+             * @description `start` is the time of the first point, and `step` the time between points, in milliseconds.
+             */
+            start: number;
+            /**
+             * Format: int64
+             * @description `start` is the time of the first point, and `step` the time between points, in milliseconds.
+             */
+            step: number;
+            /**
+             * Format: double
+             * @description `threshold` is the target of an objective, or the number with which a rule's query ends its comparison.
+             */
+            threshold?: number;
+            warnings?: string[];
+        };
+        RulerChartSeries: {
+            labels: {
+                [key: string]: string;
+            };
+            /** @description `values` has null for a point without a value. */
+            values: (number | null)[];
         };
         /** @description `RulerEntry` is an alerting rule or an objective. */
         RulerEntry: {
@@ -3622,6 +3674,8 @@ export type ReleasecheckVerdict = components['schemas']['ReleasecheckVerdict'];
 export type RetentionKind = components['schemas']['RetentionKind'];
 export type ReviewRequest = components['schemas']['ReviewRequest'];
 export type RulerAlert = components['schemas']['RulerAlert'];
+export type RulerChart = components['schemas']['RulerChart'];
+export type RulerChartSeries = components['schemas']['RulerChartSeries'];
 export type RulerEntry = components['schemas']['RulerEntry'];
 export type RulerEpisode = components['schemas']['RulerEpisode'];
 export type RulerExport = components['schemas']['RulerExport'];
@@ -5211,6 +5265,47 @@ export interface operations {
             };
             /** @description The name is taken, or the tenant has too many rules. */
             409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                    "text/plain": string;
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    getRuleChart: {
+        parameters: {
+            query: {
+                /** @description The name of the rule or the objective. */
+                name: string;
+                /** @description Selects the rule that has this query, because rule files may repeat a name. */
+                query?: string;
+                /** @description By default, the chart goes as far back as its limits allow. */
+                start?: components["schemas"]["Time"];
+            };
+            header?: {
+                /** @description The tenant, if multitenancy is on. Behind the gateway, the path names it. */
+                "X-Scope-OrgID"?: components["parameters"]["Tenant"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RulerChart"];
+                };
+            };
+            /** @description No such rule or objective is evaluated. */
+            404: {
                 headers: {
                     [name: string]: unknown;
                 };
