@@ -97,7 +97,10 @@ func fetch(t *testing.T, url string) (int, string) {
 
 func TestOwnTracesAndStatus(t *testing.T) {
 	c := testConfig(t)
+	var directions string
 	out := runFor(t, c, func(addr map[string]string) {
+		directions = fmt.Sprintf("Open          http://%s\nSend OTLP to  http://%s (HTTP) or %s (gRPC)\n", addr["ports.jaeger"], addr["ports.otlp_http"], addr["ports.otlp_grpc"])
+		directions = strings.ReplaceAll(directions, "127.0.0.1", "localhost")
 		tempo := "http://" + addr["ports.tempo"]
 		for path, want := range map[string]string{"/ready": "ready", "/metrics": "clew_ingester_log_fsync_seconds", "/status": `"synced`, "/api/echo": "echo", "/debug/pprof/": "goroutine", "/api/status/buildinfo": version} {
 			if code, body := fetch(t, tempo+path); code != 200 || !strings.Contains(strings.ToLower(body), want) {
@@ -109,7 +112,13 @@ func TestOwnTracesAndStatus(t *testing.T) {
 			return strings.Contains(body, `"clew"`)
 		})
 	})
-	if n := strings.Count(out, "\n"); n > 20 {
+	if !strings.HasPrefix(out, "OTLP gRPC ") || strings.Contains(out, "cgroup is not known") {
+		t.Errorf("the start does not begin with the ports:\n%s", out)
+	}
+	if !strings.Contains(out, "\n\n"+directions) || strings.Index(out, directions) < strings.Index(out, "msg=started") {
+		t.Errorf("the start does not end with\n%s:\n%s", directions, out)
+	}
+	if n := strings.Count(strings.Replace(out, "\n"+directions, "", 1), "\n"); n > 20 {
 		t.Errorf("a quiet start and stop prints %d lines:\n%s", n, out)
 	}
 }

@@ -51,7 +51,13 @@ type Config struct {
 	Concurrency int `yaml:"concurrency" min:"1" max:"64"`
 	// MaxBytes limits the stored findings of a tenant. Above it, the oldest are removed. One takes about 2 KiB.
 	MaxBytes setting.Bytes `yaml:"max_bytes" min:"64KiB" max:"4MiB"`
+
+	backlog time.Duration
 }
+
+// SetBacklog says how much time the spans cover that were stored before this process started. Unless it is 0, the
+// first round starts at once and examines them.
+func (c *Config) SetBacklog(d time.Duration) { c.backlog = d }
 
 // DefaultConfig returns the defaults.
 func DefaultConfig() Config {
@@ -172,7 +178,7 @@ func outcomeOf(err error) string {
 // Run follows the findings of the tenants that this process owns, until ctx ends.
 func (k *Keeper) Run(ctx context.Context, duties *duty.Runner) {
 	// Without notifications nothing is urgent, and a process that has just started has other work.
-	if !k.o.Notifier.Configured() && !wait.Sleep(ctx, k.cfg.HistoryInterval) {
+	if !k.o.Notifier.Configured() && k.cfg.backlog == 0 && !wait.Sleep(ctx, k.cfg.HistoryInterval) {
 		return
 	}
 	tenants := duties.AllTenants

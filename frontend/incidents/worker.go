@@ -183,6 +183,9 @@ func (w *worker) observe(ctx context.Context, s *state) (*observation, error) {
 	now := time.Now()
 	d, end := &detector{w.o.Querier, w.find, w.id}, now.Add(-w.o.QueryOffset)
 	recent := findings.Period{Start: end.Truncate(time.Hour).Add(-time.Hour), End: end}
+	if s.Examined.Until == 0 {
+		recent.Start = earlier(recent.Start, end.Add(-w.cfg.backlog).Truncate(time.Hour))
+	}
 	// Spans that arrive after they are counted make a gap, so the count goes first.
 	examined, err := d.coverageOf(ctx, recent)
 	if err != nil {

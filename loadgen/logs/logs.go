@@ -12,9 +12,15 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
+const inputMessages = "gen_ai.input.messages"
+
 // Of returns an encoded ExportLogsServiceRequest for the spans of an encoded request, and its number of records. A
 // tenant with the default settings keeps all of them.
 func Of(request []byte) (body []byte, records int, err error) {
+	request, err = prune(request, toSpans)
+	if err != nil {
+		return nil, 0, fmt.Errorf("decode generated spans: %w", err)
+	}
 	traces, err := new(ptrace.ProtoUnmarshaler).UnmarshalTraces(request)
 	if err != nil {
 		return nil, 0, fmt.Errorf("decode generated spans: %w", err)
@@ -60,7 +66,7 @@ func (w writer) write() {
 	if w.span.Status().Code() == ptrace.StatusCodeError && !hasException {
 		w.failure()
 	}
-	if w.text("gen_ai.input.messages") != "" {
+	if w.text(inputMessages) != "" {
 		w.messages()
 	}
 }
@@ -128,7 +134,7 @@ func pythonStack(file, function, last string) string {
 func (w writer) messages() {
 	r := w.add(w.span.EndTimestamp(), plog.SeverityNumberInfo, "")
 	r.SetEventName("gen_ai.client.inference.operation.details")
-	for _, key := range []string{"gen_ai.system_instructions", "gen_ai.input.messages", "gen_ai.output.messages"} {
+	for _, key := range []string{"gen_ai.system_instructions", inputMessages, "gen_ai.output.messages"} {
 		var messages any
 		if json.Unmarshal([]byte(w.text(key)), &messages) == nil {
 			_ = r.Attributes().PutEmpty(key).FromRaw(messages) // it takes all that JSON can be

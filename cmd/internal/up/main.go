@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 )
 
@@ -61,7 +62,12 @@ func run(ctx context.Context, binary string, args []string, host, data string, r
 		running = append(running, start(m, append([]string{binary, "--config", file}, args...), restart, out))
 	}
 	if ready(ctx, host, all, out) {
-		out.print("up", fmt.Sprintf("all are ready. UI http://%[1]s:16686, status http://%[1]s:3200/status/ring, OTLP %[1]s:4317; ctrl-C stops them", host))
+		at := func(port string) string { return net.JoinHostPort(host, port) }
+		out.print("up", "all are ready, and Ctrl-C stops them. Status: http://"+at("3200")+"/status/ring")
+		directions := config.Directions{UI: "http://" + at("16686"), OTLPHTTP: "http://" + at("4318"), OTLPGRPC: at("4317")}
+		for line := range strings.Lines(directions.String()) {
+			out.print("up", strings.TrimSpace(line))
+		}
 		<-ctx.Done()
 	}
 	// Stop the senders first and the ingesters, which hold the data, last.

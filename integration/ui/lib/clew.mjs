@@ -43,8 +43,8 @@ export async function startClew(settings = {}) {
   return running(binary, dir, child, ended, doors);
 }
 
-/** Starts `clew demo` on free ports, and returns what startClew does. Its counts hold still unless `traffic` is set.
- * settings are the keys that its --set takes. */
+/** Starts `clew demo` on free ports, and returns what startClew does. Its counts hold still unless `traffic` is set,
+ * and after some minutes Clew then reports the shop as silent. settings are the keys that its --set takes. */
 export async function startDemo(settings = {}, { traffic = false } = {}) {
   const dir = mkdtempSync(join(tmpdir(), 'clew-ui-'));
   const binary = buildClew();

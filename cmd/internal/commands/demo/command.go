@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/clewtrace/clew/cmd/internal/config"
 )
@@ -79,19 +80,24 @@ func (d *demo) run(ctx context.Context) (err error) {
 
 // show serves the loaded shop until ctx ends.
 func (d *demo) show(ctx context.Context, c config.Config, s story) error {
+	c.Findings.SetBacklog(history)
 	wanted, started := c.Ports, false
 	present := func(ctx context.Context, at config.Directions) error {
 		started = true
-		err := storeRules(ctx, at)
-		if err != nil {
-			return err
-		}
-		fmt.Fprintf(d.out, "%s%s\nTempo API     %s\n%s", s.guide(at.UI), notes(wanted, c.Ports), at.Ops, at)
+		group, ctx := errgroup.WithContext(ctx)
+		group.Go(func() error {
+			err := prepare(ctx, at)
+			if err != nil {
+				return err
+			}
+			fmt.Fprintf(d.out, "%s%s\nTempo API     %s\n%s", s.guide(at.UI), notes(wanted, c.Ports), at.Ops, at)
+			<-ctx.Done()
+			return nil
+		})
 		if !d.still {
-			return s.flow(ctx, at)
+			group.Go(func() error { return s.flow(ctx, at) })
 		}
-		<-ctx.Done()
-		return nil
+		return group.Wait()
 	}
 	c.Ports = available(c.ListenHost, wanted)
 	err := d.with(ctx, c, present)

@@ -33,7 +33,7 @@ func (d *demo) config() (*config.Config, error) {
 	c.MemoryLimitBytes = 1 << 30
 	c.Compactor.Retention, c.Compactor.RetentionBytes = 24*time.Hour, 512<<20
 	c.Ingester.Log.SegmentBytes = 8 << 20
-	c.Compactor.BlockBytes = 1 << 20 // minutes of the shop, as a block has in a real system
+	c.Compactor.BlockBytes = 16 << 20 // so that each hour stays a block of its own
 
 	for _, assignment := range d.sets {
 		key, err := conf.Set(&c, assignment)

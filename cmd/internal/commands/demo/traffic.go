@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// slice is the time that a block of the history covers.
-	slice = 10 * time.Minute
+	// slice is the time that a block of the history covers. With shorter ones, the compactor would start at once.
+	slice = 15 * time.Minute
 	// sendEvery is the interval of the flowing traffic. Each request costs an fsync, so there are few.
 	sendEvery = 2 * time.Second
 	// requestBytes is the size at which a request is full.

@@ -20,21 +20,29 @@ var rules = []string{
 	`{"name": "storefront works", "environment": "production", "objective": {"service": "storefront", "target": 0.95, "window": "1d"}}`,
 }
 
-// storeRules waits until Clew has read its WAL, and then stores the rules.
-func storeRules(ctx context.Context, at config.Directions) error {
-	for {
-		state, err := call(ctx, http.MethodGet, at.Ops+"/ready", "")
+// patience limits the wait for the record of incidents. Without it, pages are slower but right.
+const patience = time.Minute
+
+// prepare stores the rules, and waits until the incidents of the history are on record.
+func prepare(ctx context.Context, at config.Directions) error {
+	err := await(ctx, at.Ops+"/ready", func(answer string) bool { return answer == "ready\n" })
+	if err != nil {
+		return err
+	}
+	for _, rule := range rules {
+		_, err = call(ctx, http.MethodPost, at.UI+"/api/clew/rules", rule)
 		if err != nil {
 			return err
 		}
-		if strings.TrimSpace(state) == "ready" {
-			break
-		}
-		wait.Sleep(ctx, 20*time.Millisecond)
 	}
-	for _, rule := range rules {
-		_, err := call(ctx, http.MethodPost, at.UI+"/api/clew/rules", rule)
-		if err != nil {
+	return await(ctx, at.UI+"/api/clew/incidents", func(answer string) bool { return strings.Contains(answer, `"finding"`) })
+}
+
+// await asks for a URL until done accepts the answer, or patience has run out.
+func await(ctx context.Context, url string, done func(answer string) bool) error {
+	for began := time.Now(); time.Since(began) < patience; wait.Sleep(ctx, 100*time.Millisecond) {
+		answer, err := call(ctx, http.MethodGet, url, "")
+		if err != nil || done(answer) {
 			return err
 		}
 	}
