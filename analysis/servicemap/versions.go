@@ -25,17 +25,22 @@ type Mark struct {
 	At          int64  `json:"at"` // start of the point that has the span, in milliseconds since the Unix epoch
 }
 
+// knownFor is how many minutes it takes until all versions of a service have shown themselves. The first minutes of
+// a tenant have only the spans of long traces, or of the pods that were first to send.
+const knownFor = 3
+
 // Marks returns the versions that first appeared at minute from or later, oldest first. series must be
 // sorted by service and should start before from, so that a version with only occasional calls is not
-// mistaken for a new one. For the same reason a marker needs manyCalls earlier spans: fewer may all come from
-// one of two versions that run side by side.
+// mistaken for a new one. For the same reason a marker needs manyCalls earlier spans, and knownFor since the
+// first: less may all come from one of two versions that run side by side.
 func Marks(series []rollups.Series, from rollups.Minute) []Mark {
 	marks := []Mark{}
 	for _, part := range ByDeployment(series) {
 		known, ok := minuteOfManyCalls(part)
+		first := slices.MinFunc(part, func(a, b rollups.Series) int { return cmp.Compare(a.Points[0].Minute, b.Points[0].Minute) }).Points[0].Minute
 		for _, s := range part {
 			at, version := s.Points[0].Minute, cmp.Or(s.AttributeValues()...)
-			if version != "" && at >= from && ok && at > known {
+			if version != "" && at >= from && ok && at > known && at >= first+knownFor {
 				marks = append(marks, Mark{s.Service, version, s.Environment, at.Time().UnixMilli()})
 			}
 		}

@@ -21,6 +21,20 @@ func TestMarkerNeedsEarlierSpansOfItsEnvironment(t *testing.T) {
 	}
 }
 
+// In a tenant's first minutes, a canary that was there all along may not have had a call yet.
+func TestNoMarkerInTheFirstMinutes(t *testing.T) {
+	series := func(version string, at rollups.Minute) rollups.Series {
+		key := rollups.Key{Service: "shop", Attributes: rollups.JoinAttributes(version)}
+		return rollups.Series{Key: key, Points: []rollups.Point{{Minute: at, Calls: 100}}}
+	}
+	for at, want := range map[rollups.Minute]int{101: 0, 102: 0, 103: 1} {
+		marks := Marks([]rollups.Series{series("1", 100), series("1-rc", at)}, 50)
+		if len(marks) != want {
+			t.Errorf("first seen in minute %d: %+v", at, marks)
+		}
+	}
+}
+
 func TestVersionsAreComparedWithTheOneReplaced(t *testing.T) {
 	versions := Versions{}
 	serve := func(version string, from, to rollups.Minute, calls float64) {

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/analysis/servicemap"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
@@ -21,6 +22,9 @@ import (
 
 // The default and the maximum number of environments in a response.
 const defaultEnvironments, maxEnvironments = 50, 1000
+
+// sincePoints is the resolution of environmentsAnswer.Since.
+const sincePoints = 60
 
 // maxContainsBytes is more than any name of an environment has.
 const maxContainsBytes = 256
@@ -36,6 +40,12 @@ type environmentsAnswer struct {
 	OtherSpans float64 `json:"otherSpans,omitempty"`
 	// UnknownSpans counts the removed spans whose rollups have no environment.
 	UnknownSpans float64 `json:"unknownSpans,omitempty"`
+	// OwnSpans counts the spans that Clew has made about its own work. They are in none of the other numbers, so that
+	// they add no environment to a tenant. With the parameter contains it is absent, and they are.
+	OwnSpans float64 `json:"ownSpans,omitempty"`
+	// Since is when the other spans begin, in Unix milliseconds, rounded down to about a sixtieth of the range. It is
+	// absent if there are none, and with the parameter contains.
+	Since int64 `json:"since,omitempty"`
 }
 
 type listedEnvironment struct {
@@ -78,14 +88,46 @@ func (a *api) environments(r *http.Request, t tenant.ID) (answerer, error) {
 
 // countEnvironments reads rollups, and accepts that they add up rare environments.
 func (a *api) countEnvironments(ctx context.Context, t tenant.ID, w servicemap.Window, out *environmentsAnswer) error {
-	got, err := a.q.Rollups(ctx, t, traffic.Request(rollups.Request{From: w.From, To: w.To, Step: uint32(w.To - w.From), By: rollups.ByEnvironment}))
+	w = w.Divided(sincePoints)
+	byName, byPoint := map[string]float64{}, map[rollups.Minute]float64{}
+	count := func(services []string, sign float64) (sum float64, err error) {
+		requests := w.Requests(traffic.Request(rollups.Request{By: rollups.ByEnvironment, Services: services}))
+		for _, r := range requests {
+			got, err := a.q.Rollups(ctx, t, r)
+			if err != nil {
+				return 0, err
+			}
+			out.addCompleteness(&got.Completeness)
+			for _, s := range got.Series {
+				for _, p := range s.Points {
+					byName[s.Environment] += sign * p.Calls
+					byPoint[p.Minute] += sign * p.Calls
+					sum += p.Calls
+				}
+			}
+		}
+		return sum, nil
+	}
+	// In the other order, own spans that arrive between the queries would count as those of others.
+	_, err := count(nil, 1)
 	if err != nil {
 		return err
 	}
-	for i := range got.Series {
-		out.add(got.Series[i].Environment, got.Series[i].Total().Calls)
+	out.OwnSpans, err = count([]string{findings.OwnService}, -1)
+	if err != nil {
+		return err
 	}
-	out.addCompleteness(&got.Completeness)
+	for name, spans := range byName {
+		if math.Round(spans) > 0 {
+			out.add(name, spans)
+		}
+	}
+	for minute, spans := range byPoint {
+		at := minute.Time().UnixMilli()
+		if math.Round(spans) > 0 && (out.Since == 0 || at < out.Since) {
+			out.Since = at
+		}
+	}
 	out.setIncomplete()
 	return nil
 }

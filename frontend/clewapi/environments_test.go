@@ -305,7 +305,7 @@ func previewLab(t *testing.T) *lab.Lab {
 func TestRareEnvironmentsCanBeFoundAndSelected(t *testing.T) {
 	api := newShopAPI(t, previewLab(t), "")
 	for request, want := range map[string]string{
-		"/api/clew/environments?limit=2":                `{"environments":[{"name":"production","spans":5},{"name":"pr-00","spans":1}],"omitted":30,"otherSpans":29}`,
+		"/api/clew/environments?limit=2":                fmt.Sprintf(`{"environments":[{"name":"production","spans":5},{"name":"pr-00","spans":1}],"omitted":30,"otherSpans":29,"since":%d}`, shopStart.UnixMilli()),
 		"/api/clew/environments?contains= PR-5;limit=1": `{"environments":[{"name":"pr-50","spans":1}],"omitted":9}`,
 		"/api/clew/environments?contains=.*":            `{"environments":[]}`,
 	} {

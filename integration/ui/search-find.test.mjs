@@ -205,6 +205,6 @@ test('a Clew that has only its own traces says how to send some, until some come
   assert.deepEqual(await axe(page), []);
   await clew.push(one(order, 'till', { id: charge, name: 'POST /order', ago: 1000, ms: 2 }));
   await page.getByRole('button', { name: 'Check again' }).click();
-  await onlyRows(old, order);
+  await onlyRows(order);
   await f.leave();
 });

@@ -7,6 +7,10 @@ export interface Environments {
   /** If either is set, there are environments that the list lacks. */
   omitted?: number;
   otherSpans?: number;
+  /** Clew's own spans, which the list does not count. */
+  ownSpans?: number;
+  /** When the other spans begin, in Unix milliseconds. */
+  since?: number;
 }
 
 /** Lists the environments of a time range. With contains, it finds those whose names have that text, also the rarest. */

@@ -4,6 +4,8 @@ import { refreshIfStale } from './range';
 import { currentLocation, href, navigate, useEnvironment, useLocation } from './router';
 import { match, routes, type PageProps, type Route } from './routes';
 import { Shell } from './shell';
+import { useStore } from './store';
+import { tenantKnown } from './tenant';
 import { Loading, Message } from '../components/message';
 import { environmentParam } from '../model/environments';
 import { rangeNames } from '../model/time-range';
@@ -30,6 +32,7 @@ function loadAhead(): void {
 function Outlet() {
   const { path } = useLocation();
   const environment = useEnvironment();
+  const waiting = !useStore(tenantKnown);
   const [, render] = useState({});
   const [failed, setFailed] = useState<Route | null>(null);
 
@@ -62,7 +65,7 @@ function Outlet() {
     );
   }
   // A page starts anew in another environment, so that none of its requests needs the environment in its key.
-  if (Page) return <Page key={environment} params={found.params!} />;
+  if (Page && !(waiting && found.route.timed)) return <Page key={environment} params={found.params!} />;
   if (failed === found.route) {
     return (
       <Message title="This page did not load" tone="error">

@@ -1,11 +1,14 @@
 import { useMemo } from 'preact/hooks';
 import { currentLocation, href, navigate, useLocation } from './router';
 import { createStore, useStore } from './store';
-import { countedParam, fixedRange, rangeNames, rangeQuery, readRange, type Counted, type TimeRange } from '../model/time-range';
+import { countedParam, defaultLookback, fixedRange, rangeNames, rangeQuery, readRange, type Counted, type TimeRange } from '../model/time-range';
 
 // "Now" stays fixed while the user navigates, so that all pages show the same range and their responses can be
 // cached.
 const now = createStore(Date.now());
+
+/** The lookback of a URL without a time range. It is shorter while the tenant's spans are young: see tenant.ts. */
+export const usualLookback = createStore(defaultLookback);
 
 /** A page that opens more than this many milliseconds after "now" refreshes it. */
 const stale = 30_000;
@@ -28,7 +31,7 @@ export interface ShownRange extends TimeRange {
 export function useRange(): ShownRange {
   const { query } = useLocation();
   const at = useStore(now);
-  const r = readRange(query, at);
+  const r = readRange(query, at, useStore(usualLookback));
   return useMemo(() => ({ ...r, name: r.lookback || `${r.from}-${r.to}`, version: String(at) }), [r.from, r.to, r.lookback, at]);
 }
 
@@ -39,15 +42,17 @@ export function useChosenRange(): ShownRange | undefined {
   return rangeNames.some((name) => query.has(name)) ? range : undefined;
 }
 
+const currentRange = (): TimeRange => readRange(currentLocation().query, now.get(), usualLookback.get());
+
 /** Returns an app URL with the current time range, or with the given one. */
 export function rangeHref(path: string, query: Record<string, string> = {}, range?: TimeRange): string {
-  return href(path, new URLSearchParams({ ...query, ...rangeQuery(range ?? readRange(currentLocation().query, now.get())) }));
+  return href(path, new URLSearchParams({ ...query, ...rangeQuery(range ?? currentRange(), usualLookback.get()) }));
 }
 
 /** Returns the URL of a search for spans that the current page has counted. A fixed range becomes the counted one, so
  * that the search finds them all. A relative range stays relative. */
 export function countedHref(path: string, query: Record<string, string>, counted: Counted | undefined): string {
-  const range = readRange(currentLocation().query, now.get());
+  const range = currentRange();
   return rangeHref(path, query, counted && !range.lookback ? fixedRange(counted.start, counted.end) : range);
 }
 

@@ -1,10 +1,10 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { getEnvironments, type Environments } from '../api/environments';
+import { getEnvironments } from '../api/environments';
 import { useAnswer } from '../api/use-answer';
-import { severalEnvironments } from '../app/environments';
 import { useRange } from '../app/range';
 import { setEnvironment, useEnvironment } from '../app/router';
-import { environmentWords, noEnvironment } from '../model/environments';
+import { useTenant } from '../app/tenant';
+import { environmentWords } from '../model/environments';
 import { plural } from '../model/format';
 import { Combobox } from './combobox';
 import { Field } from './field';
@@ -18,15 +18,9 @@ const pause = 250;
 /** The picker for the environment that all pages share. A tenant with one environment does not see it. */
 export function EnvironmentPicker() {
   const selected = useEnvironment();
-  const range = useRange();
   const [finding, setFinding] = useState(false);
-  const got = useAnswer(`${range.version} ${range.name}`, (signal) => getEnvironments(range, '', signal));
-  // The last list stays while the next one loads, so that the picker keeps its place and the focus.
-  const known = useRef<Environments>({ environments: [] });
-  if (got.state === 'loaded') known.current = got.answer.value;
-  const names = known.current.environments.map((e) => e.name);
-  const named = names.filter((name) => name !== noEnvironment).length;
-  useEffect(() => severalEnvironments.set(named > 1), [named]);
+  const known = useTenant();
+  const names = known.environments.map((e) => e.name);
   if (names.length < 2 && !selected) return null;
 
   const choose = (select: HTMLSelectElement) => {
@@ -39,7 +33,7 @@ export function EnvironmentPicker() {
       <select class="select" aria-label="Environment" value={selected} onChange={(e) => choose(e.currentTarget)}>
         <option value="">All environments</option>
         {[...names, ...(selected && !names.includes(selected) ? [selected] : [])].map((name) => <option key={name} value={name}>{environmentWords(name)}</option>)}
-        {Boolean(known.current.omitted || known.current.otherSpans) && <option value={another}>Find another…</option>}
+        {Boolean(known.omitted || known.otherSpans) && <option value={another}>Find another…</option>}
       </select>
       {finding && <FindEnvironment close={() => setFinding(false)} />}
     </div>

@@ -3,9 +3,6 @@ import { apiURL } from '../app/router';
 import { CopyButton } from './copy-button';
 import { Message } from './message';
 
-/** Reports whether the only service is Clew, which traces itself. */
-export const onlyClew = (services: readonly string[]): boolean => services.every((s) => s === 'clew');
-
 /** Says how to send spans. */
 export function NoSpansYet({ again }: { again: () => void }) {
   const look = <div class="actions"><button type="button" class="button" onClick={again}>Check again</button></div>;
@@ -29,8 +26,8 @@ export function NoSpansYet({ again }: { again: () => void }) {
     <Message title="No spans yet">
       Send spans to this host over OTLP: gRPC on port 4317, or HTTP on port 4318. For an application with an OpenTelemetry SDK, set
       <Lines what="the settings" text={[`export OTEL_EXPORTER_OTLP_ENDPOINT=http://${host}:4318`, 'export OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf']} />
-      Or generate an hour of demo traces, with a slowdown to find:
-      <Lines what="the command" text={[`clew load --endpoint ${host}:4317 --replay --spans 400000 --window 1h \\`, "  --fault 'slow service=checkout version=5.2.0 factor=4 from=-10m'"]} />
+      To look around first, start a second Clew with a simulated shop, and open the address that it prints:
+      <Lines what="the command" text={['clew demo']} />
       {look}
     </Message>
   );

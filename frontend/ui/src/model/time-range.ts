@@ -13,6 +13,10 @@ export interface TimeRange {
 
 export const defaultLookback = '1h';
 
+/** Returns the shortest lookback that has all spans of the default one, which begin at since, with a minute to spare. */
+export const suitedLookback = (since: number | undefined, now: number): string =>
+  ['5m', '15m', '30m'].find((l) => since !== undefined && now - since + 60e3 <= (parseLookback(l) ?? 0)) ?? defaultLookback;
+
 /** The URL parameters that hold the range. */
 export const rangeNames = ['lookback', 'start', 'end'];
 
@@ -21,21 +25,21 @@ export const countedParam = 'counted';
 
 const millis = (micros: string | null): number | null => (micros && /^\d{1,16}$/.test(micros) ? Math.floor(Number(micros) / 1000) : null);
 
-/** Reads the range from URL parameters, and ignores invalid values. */
-export function readRange(p: URLSearchParams, now: number): TimeRange {
-  const text = p.get('lookback')?.trim() ?? '';
-  const lookback = parseLookback(text) ? text : defaultLookback;
-  const back = parseLookback(lookback)!;
+/** Reads the range from URL parameters, and ignores invalid values. usual is the lookback if they have none. */
+export function readRange(p: URLSearchParams, now: number, usual = defaultLookback): TimeRange {
   const start = millis(p.get('start'));
   const end = millis(p.get('end'));
+  const text = p.get('lookback')?.trim() ?? '';
+  const lookback = parseLookback(text) ? text : start === null && end === null ? usual : defaultLookback;
+  const back = parseLookback(lookback)!;
   if (start === null && end === null) return { from: Math.max(now - back, 0), to: now, lookback };
   const to = end ?? now;
   return { from: start !== null && start < to ? start : Math.max(to - back, 0), to, lookback: '' };
 }
 
 /** Returns the range as parameters for an app URL. */
-export function rangeQuery(r: TimeRange): Record<string, string> {
-  if (r.lookback) return r.lookback === defaultLookback ? {} : { lookback: r.lookback };
+export function rangeQuery(r: TimeRange, usual = defaultLookback): Record<string, string> {
+  if (r.lookback) return r.lookback === usual ? {} : { lookback: r.lookback };
   return { lookback: 'custom', start: String(Math.round(r.from) * 1000), end: String(Math.round(r.to) * 1000) };
 }
 

@@ -4,11 +4,11 @@
 //   diffStart, diffEnd   bounds on the selection's start time, in microseconds
 //   by                   the field to group by
 //   rows, all, live      the list length; whether all attributes are shown; live mode
-import { refresh } from '../../app/range';
+import { refresh, usualLookback } from '../../app/range';
 import { currentLocation, href, navigate } from '../../app/router';
 import type { Columns } from '../../model/heatmap';
 import type { Selection } from '../../model/selection';
-import { defaultLookback, type TimeRange } from '../../model/time-range';
+import type { TimeRange } from '../../model/time-range';
 import { spanset } from '../../model/traceql';
 import { fieldOf, tidy } from '../../model/traceql-query';
 
@@ -24,11 +24,12 @@ export interface View {
   live: boolean;
 }
 
-export function readView(p: URLSearchParams): View {
+/** usual is the query of a URL without one. */
+export function readView(p: URLSearchParams, usual = ''): View {
   const millis = (name: string): number | null => (/^\d{1,16}$/.test(p.get(name) ?? '') ? Math.floor(Number(p.get(name)) / 1000) : null);
   const [diff, from, to] = [tidy(p.get('diff') ?? ''), millis('diffStart'), millis('diffEnd')];
   return {
-    query: tidy(p.get('q') ?? ''),
+    query: tidy(p.get('q') ?? usual),
     selection: diff || from !== null || to !== null ? { spanset: diff || spanset(), from, to } : null,
     by: fieldOf(p.get('by') ?? ''),
     rows: Math.min(Math.max(Math.floor(Number(p.get('rows'))) || rowsAtOnce, 1), mostRows),
@@ -72,7 +73,7 @@ function stopped(): string {
   return lookback === 'custom' ? '' : lookback;
 }
 
-const upToNow = (lookback: string): Record<string, string> => ({ lookback: lookback === defaultLookback ? '' : lookback, start: '', end: '' });
+const upToNow = (lookback: string): Record<string, string> => ({ lookback: lookback === usualLookback.get() ? '' : lookback, start: '', end: '' });
 
 export function clearSelection(): void {
   change({ ...selectionParams(null), ...(stopped() && upToNow(stopped())) });

@@ -11,8 +11,11 @@ import { getCounting } from '../../api/totals';
 import { useCached } from '../../api/use-cached';
 import { refresh, useRange } from '../../app/range';
 import { useLocation } from '../../app/router';
+import { useStore } from '../../app/store';
+import { hidesOwnService } from '../../app/tenant';
 import { useTitle } from '../../components/use-title';
 import { columnsOf } from '../../model/heatmap';
+import { otherSpans } from '../../model/own-service';
 import { spanset } from '../../model/traceql';
 import { measureQuery, readMeasure } from '../../model/traceql-measure';
 import { narrow, queryParts, withSpans } from '../../model/traceql-query';
@@ -22,7 +25,8 @@ const slowRefreshEvery = 30_000;
 
 export default function Page() {
   const range = useRange();
-  const view = readView(useLocation().query);
+  const usual = useStore(hidesOwnService) ? otherSpans : '';
+  const view = readView(useLocation().query, usual);
   const { query } = view;
   const live = view.live && range.lookback !== '';
   const measured = useMemo(() => readMeasure(query), [query]);
@@ -30,14 +34,14 @@ export default function Page() {
   const ratio = measured?.measure === 'errors' ? measured : undefined;
   const parts = useMemo(() => (ratio ? { spans: ratio.spans, tail: '', metrics: true } : queryParts(query)), [query, ratio]);
   const columns = useMemo(() => columnsOf(range), [range]);
-  useTitle(query ? `Explore ${query.slice(0, 80)}` : 'Explore');
+  useTitle(query !== usual ? `Explore ${query.slice(0, 80)}` : 'Explore');
 
   const checked = useCached(`explore mistake ${query}`, '', (signal) => getSyntaxError(query, parts.metrics, signal));
   const mistake = checked.state === 'loaded' ? checked.answer.value : null;
   const right = checked.state === 'loaded' && !mistake;
-  useEffect(() => { if (right) remember(query); }, [query, right]);
+  useEffect(() => { if (right && query !== otherSpans) remember(query); }, [query, right]);
 
-  const show = (q: string): void => change({ q: q === spanset() ? '' : q, rows: '' });
+  const show = (q: string): void => change({ q: (q || spanset()) === (usual || spanset()) ? '' : q || spanset(), rows: '' });
   const showSpans = (spans: string): void => show(ratio ? measureQuery({ ...ratio, spans }) : withSpans(parts, spans));
   const slowVersion = live ? String(Math.floor(range.to / slowRefreshEvery)) : range.version;
   const counting = useMemo(() => getCounting(columns), [range.name, slowVersion]);

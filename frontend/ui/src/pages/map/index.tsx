@@ -12,6 +12,7 @@ import { Icon } from '../../components/icon';
 import { useTitle } from '../../components/use-title';
 import { clockTime } from '../../model/figures';
 import { plural } from '../../model/format';
+import { mapOfOthers } from '../../model/own-service';
 import { Around } from './around';
 import { CallsTable } from './calls-table';
 import { findNodes } from './fleet';
@@ -78,13 +79,14 @@ function OwnGraph({ service, range }: { service: string; range: ShownRange }) {
 
 function Shown({ graph, service, range }: { graph: Graph; service: string; range: ShownRange }) {
   const links = useLinks(graph, range);
+  const others = useMemo(() => mapOfOthers(graph), [graph]);
   return (
     <>
       {graph.shortened && <Banner>The time range exceeds this tenant’s limit. The map begins at {clockTime(graph.start)}.</Banner>}
       {graph.omittedEdges && <Banner>{plural(graph.omittedEdges, 'low-traffic edge is', 'low-traffic edges are')} left out.{!service && ' Open a service to see all of its edges.'}</Banner>}
       {graph.namespacesMissing && !service && <Banner>The namespaces of some services could not be read in time. Refresh to load more.</Banner>}
       {service ? <OneNode key={service} graph={graph} name={service} links={links} />
-        : graph.edges.length > 0 ? <FleetView graph={graph} links={links} />
+        : others.edges.length > 0 ? <FleetView graph={others} links={links} />
           : <p class="panel map-none">No calls in this time range. The map is built from spans that call other services, or that name a database, a queue or a peer. Choose a longer range, or see <a href={rangeHref('/services')}>which services send spans</a>.</p>}
     </>
   );

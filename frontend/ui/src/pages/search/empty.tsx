@@ -3,9 +3,9 @@ import { getServices } from '../../api/catalog';
 import { useAnswer } from '../../api/use-answer';
 import { namespaces } from '../../app/login';
 import { Message } from '../../components/message';
-import { onlyClew } from '../../components/no-spans';
 import { lookbackWords, parseLookback } from '../../model/durations';
 import { namespaceWords } from '../../model/hidden';
+import { onlyClew } from '../../model/own-service';
 import { formWords, isolated, rangeWords, sameSpanMatters, type SearchForm } from '../../model/search-form';
 import type { Found } from './use-search';
 

@@ -3,6 +3,9 @@ import type { Answer, APIError } from '../../api/http';
 import { getSummaries, type Listing, type Sort, type TraceSummary } from '../../api/summaries';
 import { getSummariesByID } from '../../api/summaries-by-id';
 import { currentEnvironment, currentLocation } from '../../app/router';
+import { useStore } from '../../app/store';
+import { hidesOwnService } from '../../app/tenant';
+import { otherSpans } from '../../model/own-service';
 import { useAnswer } from '../../api/use-answer';
 import { writeAddress, type SearchAddress } from '../../model/search-address';
 import { checkForm, type SearchForm } from '../../model/search-form';
@@ -48,6 +51,7 @@ let kept: Answer<Found> | null = null;
 export function useSearch(address: SearchAddress, version: string): Search {
   const key = address.traceIDs.length > 0 ? address.traceIDs.join() : `${JSON.stringify(currentEnvironment())} ${address.sort} ${writeAddress(address.form)} ${address.find}`;
   const valid = address.traceIDs.length > 0 || checkForm(address.form, Date.now()).errors === null;
+  const hidesOwn = useStore(hidesOwnService);
   const last = useRef<Answer<Found> | null>(null);
   const [further, setFurther] = useState<Covered | null>(null);
   // The cached result that is shown on mount without a request. Undefined before the first render.
@@ -57,7 +61,7 @@ export function useSearch(address: SearchAddress, version: string): Search {
     last.current = restored.current;
   }
 
-  const answer = useAnswer(valid ? `${version} ${key}` : '', (signal) => {
+  const answer = useAnswer(valid ? `${version} ${hidesOwn} ${key}` : '', (signal) => {
     if (!valid) return new Promise<Answer<Found>>(() => {});
     const have = restored.current;
     restored.current = null;
@@ -88,6 +92,13 @@ async function find(address: SearchAddress, key: string, signal: AbortSignal, on
   if (address.find) {
     const { value, incomplete } = await lookBack(address.find, query, at, signal, onStep);
     return { value: { ...common, list: value.traces, keys: value.keys, more: value.more, traceQL: value.query, pasted: value }, incomplete };
+  }
+  if (hidesOwnService.get() && ![form.service, form.operation, form.tags, form.q].some((v) => v.trim())) {
+    const others = { ...query, q: otherSpans };
+    const { value, incomplete } = await getSummaries(others, signal);
+    // The user has asked for no span, so none is shown as the match.
+    const list = value.traces.map((t) => ({ ...t, match: undefined }));
+    return { value: { ...common, list, more: value.more, traceQL: searchTraceQL(others, []) }, incomplete };
   }
   const { value, incomplete } = await getSummaries(query, signal);
   return { value: { ...common, list: value.traces, keys: value.keys, more: value.more, traceQL: searchTraceQL(query, value.keys) }, incomplete };

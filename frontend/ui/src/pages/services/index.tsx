@@ -9,7 +9,7 @@ import { currentEnvironment, href, setQuery, useLocation } from '../../app/route
 import { Answered } from '../../components/answered';
 import { Estimated } from '../../components/estimated';
 import { Loading, Message } from '../../components/message';
-import { NoSpansYet, onlyClew } from '../../components/no-spans';
+import { NoSpansYet } from '../../components/no-spans';
 import { Budget, useObjectives } from '../../components/overview/budget';
 import { Findings, useFindings } from '../../components/overview/findings';
 import { Firing } from '../../components/overview/firing';
@@ -21,6 +21,7 @@ import { useTitle } from '../../components/use-title';
 import { clockTime } from '../../model/figures';
 import { withSilence } from '../../model/findings';
 import { plural } from '../../model/format';
+import { onlyClew, ownService } from '../../model/own-service';
 import { serviceLabel, serviceParams } from '../../model/services';
 import { serviceSubject } from '../../model/subject';
 import { fixedRange, rangeWords } from '../../model/time-range';
@@ -49,14 +50,15 @@ export default function ServicesPage() {
 function List({ overview, findings, range, marks }: { overview: Overview; findings: Finding[]; range: ShownRange; marks: Deployment[] }) {
   const filter = useLocation().query.get('filter') ?? '';
   const objectives = useObjectives(range);
-  const rows = useMemo(() => withSilence(overview.services, findings).filter((s) => serviceLabel(s).toLowerCase().includes(filter.trim().toLowerCase())), [overview, findings, filter]);
+  const others = useMemo(() => overview.services.filter((s) => s.name !== ownService), [overview]);
+  const rows = useMemo(() => withSilence(filter.trim() ? overview.services : others, findings).filter((s) => serviceLabel(s).toLowerCase().includes(filter.trim().toLowerCase())), [overview, others, findings, filter]);
   const marksOf = (service: string) => marks.filter((m) => m.service === service);
   const tightest = (service: string) => objectives.filter((o) => o.service === service).sort((a, b) => (a.budgetLeft ?? 1) - (b.budgetLeft ?? 1))[0];
-  const compared = overview.services.some((s) => s.before);
+  const compared = others.some((s) => s.before);
   return (
     <section class="panel" aria-label="Services">
       <div class="panel-head">
-        <h2>{plural(overview.services.length + (overview.omitted ?? 0), 'service')}</h2>
+        <h2>{plural(others.length + (overview.omitted ?? 0), 'service')}</h2>
         <p class="quiet">
           {compared ? 'Compared with the previous period.' : 'The previous period has no spans to compare with.'}
           {overview.shortened && ` Since ${clockTime(overview.start)}: the time range exceeds this tenant’s limit.`}
@@ -78,10 +80,13 @@ function List({ overview, findings, range, marks }: { overview: Overview; findin
           );
         }}
         more={objectives.length === 0 ? undefined : { title: 'Budget', cell: (s) => tightest(s.name) && <Budget of={tightest(s.name)} /> }} />
-      {rows.length === 0 && <p class="nothing">No service has “<bdi>{filter}</bdi>” in its name.</p>}
+      {rows.length === 0 && filter && <p class="nothing">No service has “<bdi>{filter}</bdi>” in its name.</p>}
+      {others.length < overview.services.length && !filter && <OwnService />}
     </section>
   );
 }
+
+const OwnService = () => <p class="nothing">Clew traces itself: <a href={rangeHref('/service', { name: ownService })}>open its service page</a>.</p>;
 
 /** The empty state: there are no spans at all, or none in this time range. */
 function Nothing({ range }: { range: ShownRange }) {
@@ -91,7 +96,7 @@ function Nothing({ range }: { range: ShownRange }) {
     return (
       <>
         <NoSpansYet again={refresh} />
-        {all.answer.value.length > 0 && <p class="nothing">Clew traces itself: <a href={rangeHref('/service', { name: 'clew' })}>open its service page</a>.</p>}
+        {all.answer.value.length > 0 && <OwnService />}
       </>
     );
   }

@@ -1,0 +1,28 @@
+import type { ErrorGroups } from '../api/errors';
+import type { Graph } from '../api/graph';
+
+/** The service of the spans that Clew makes about its own work. Default views leave it out once there are others. */
+export const ownService = 'clew';
+
+/** The TraceQL for all other spans. With != it would miss those that name no service. */
+export const otherSpans = `{ !(resource.service.name = "${ownService}") }`;
+
+/** Reports whether the only service is Clew, which traces itself. */
+export const onlyClew = (services: readonly string[]): boolean => services.every((s) => s === ownService);
+
+/** Returns the map of the other services, if there are any. */
+export function mapOfOthers(graph: Graph): Graph {
+  const nodes = graph.nodes.filter((n) => n.name !== ownService);
+  if (nodes.length === graph.nodes.length || !nodes.some((n) => n.kind === 'service')) return graph;
+  const edges = graph.edges.filter((e) => e.from !== ownService && e.to !== ownService);
+  const linked = new Set(edges.flatMap((e) => [e.from, e.to]));
+  return { ...graph, edges, nodes: nodes.filter((n) => n.kind === 'service' || linked.has(n.name)) };
+}
+
+/** Removes the groups that only Clew itself has. */
+export function errorsOfOthers(all: ErrorGroups): ErrorGroups {
+  const own = all.groups.filter((g) => onlyClew(g.services.map((s) => s.service)));
+  if (own.length === 0) return all;
+  const spans = own.reduce((sum, g) => sum + g.count, 0);
+  return { ...all, groups: all.groups.filter((g) => !own.includes(g)), spans: all.spans - spans, estimatedSpans: all.estimatedSpans && all.estimatedSpans - spans };
+}
