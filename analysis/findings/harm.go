@@ -306,13 +306,15 @@ func (g *group) weigh() {
 	g.judge()
 }
 
-// worstOf returns the most losses and the longest wait among some shares of harms.
+// worstOf returns the most losses and the longest wait among some shares of harms, and the most delayed requests among
+// those that account for half of that wait. A delay is plainest where the calls vary least.
 func worstOf(harms []*Harm, share func(*Harm) float64) (worst Harm) {
 	for _, h := range harms {
-		part := h.times(share(h))
-		worst.Lost = max(worst.Lost, part.Lost)
-		if part.Waited > worst.Waited {
-			worst.Delayed, worst.Waited = part.Delayed, part.Waited
+		worst.Lost, worst.Waited = max(worst.Lost, share(h)*h.Lost), max(worst.Waited, share(h)*h.Waited)
+	}
+	for _, h := range harms {
+		if share(h)*h.Waited > worst.Waited/2 {
+			worst.Delayed = max(worst.Delayed, share(h)*h.Delayed)
 		}
 	}
 	return worst

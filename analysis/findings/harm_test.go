@@ -84,6 +84,14 @@ func TestHarmIsThatOfRequests(t *testing.T) {
 	}
 }
 
+func TestDelayedRequestsAreThoseOfThePlainestLevel(t *testing.T) {
+	entry, callee, drift := &Harm{Delayed: 50, Waited: 9}, &Harm{Delayed: 75, Waited: 8}, &Harm{Delayed: 400, Waited: 2}
+	got := worstOf([]*Harm{entry, callee, drift}, func(*Harm) float64 { return 1 })
+	if got != (Harm{Delayed: 75, Waited: 9}) {
+		t.Errorf("%+v", got)
+	}
+}
+
 // The database fails for requests and for messages alike.
 func TestMessagesAreNoRequests(t *testing.T) {
 	f := newWorld(t).run(20, 30, func(m, i int) *step {
