@@ -21,9 +21,10 @@ import (
 )
 
 const (
-	// A saving is named from minShare and minBytes on, and from largeShare on whatever its size. The share is
-	// that of the bytes, or of the spans for health checks.
-	minShare, largeShare, minBytes = 0.01, 0.2, 1e9
+	// minSaving is the share of the bytes, or of the spans for health checks, from which a saving is named.
+	minSaving = 0.01
+	// A saving below both largeShare and largeBytes is negligible.
+	largeShare, largeBytes = 0.2, 1e9
 	// maxDropped and maxConditions limit the suggested attributes, and the conditions for health checks.
 	maxDropped, maxConditions = 5, 12
 
@@ -42,6 +43,8 @@ type Saving struct {
 	StoredBytes int64   `json:"storedBytes"`
 	Share       float64 `json:"share"`
 	MonthlyCost float64 `json:"monthlyCost,omitempty"`
+	// Negligible is set below both 1 GB and 20 % of all bytes. The Usage page leaves such advice out.
+	Negligible bool `json:"negligible,omitempty"`
 	// Effect says what the configuration does, and what is lost.
 	Effect string `json:"effect"`
 	// NeededFor says what Clew's pages lose without the attribute. It is absent if they do not read it.
@@ -62,13 +65,10 @@ func (s *Service) savings(t tenant.ID, all *sums, blocks []blockUsage, a axis, r
 	}
 	for i := range out {
 		out[i].Share, out[i].MonthlyCost = ratio(float64(out[i].StoredBytes), all.total.stored), s.cost(out[i].StoredBytes)
+		out[i].Negligible = out[i].StoredBytes < largeBytes && out[i].Share < largeShare
 	}
 	listsort.Stable(out, func(a, b Saving) int { return cmp.Compare(b.StoredBytes, a.StoredBytes) })
 	return out
-}
-
-func isWorthwhile(share, bytes float64) bool {
-	return share >= largeShare || share >= minShare && bytes >= minBytes
 }
 
 func percent(part, all float64) string { return fmt.Sprintf("%.0f %%", 100*ratio(part, all)) }
@@ -83,7 +83,7 @@ func (s *Service) dropAttributes(t tenant.ID, all *sums) []Saving {
 	out, own, rows, services := []Saving{}, s.o.Limits.Of(t), all.rows[ByAttribute], all.mainServices()
 	for _, k := range largestFirst(rows) {
 		bytes, name := rows[k].stored, k.name.name
-		if len(out) == maxDropped || !isWorthwhile(ratio(bytes, all.total.stored), bytes) {
+		if len(out) == maxDropped || bytes < minSaving*all.total.stored {
 			break
 		}
 		scope, key, _ := strings.Cut(name, ".")
@@ -160,7 +160,7 @@ func (s *Service) expireHealthChecks(t tenant.ID, all *sums, rules []retention.R
 			sum.add(*all.healthChecks[k])
 		}
 	}
-	if len(conditions) == 0 || !isWorthwhile(ratio(sum.spans, all.total.spans), sum.stored) {
+	if len(conditions) == 0 || sum.spans < minSaving*all.total.spans {
 		return nil
 	}
 	condition := strings.Join(conditions, " || ")
@@ -191,7 +191,7 @@ func (s *Service) thin(t tenant.ID, all *sums, blocks []blockUsage, a axis) []Sa
 		}
 	}
 	saved := old * (1 - thinShare)
-	if !isWorthwhile(ratio(saved, all.total.stored), saved) {
+	if saved == 0 || saved < minSaving*all.total.stored {
 		return nil
 	}
 	return []Saving{{Kind: "thinning", Text: fmt.Sprintf("Traces without errors that are older than 3 days are %s of all bytes", percent(old, all.total.stored)),

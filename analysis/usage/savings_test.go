@@ -99,15 +99,15 @@ func TestAdviceSaysWhatPagesLose(t *testing.T) {
 	}
 }
 
-func TestAdviceSavesSomething(t *testing.T) {
+func TestNegligibleAdviceIsMarked(t *testing.T) {
 	for _, c := range []struct {
 		stored, share float64
-		want          int
-	}{{17e6, 0.07, 0}, {17e6, 0.4, 1}, {1e12, 0.02, 1}, {1e12, 0.005, 0}} {
+		want          bool
+	}{{17e6, 0.07, true}, {17e6, 0.4, false}, {1e12, 0.02, false}} {
 		rows := map[rowKey]*amount{{name: nameLabel("span.request.id")}: {stored: c.share * c.stored}}
 		all := &sums{total: amount{stored: c.stored}, rows: map[Dimension]map[rowKey]*amount{ByAttribute: rows}}
-		got := newFixture(t).s.dropAttributes(at.Tenant, all)
-		if len(got) != c.want {
+		got := newFixture(t).s.savings(at.Tenant, all, nil, axis{}, nil, false)
+		if len(got) != 1 || got[0].Negligible != c.want {
 			t.Errorf("%+v: got %+v", c, got)
 		}
 	}

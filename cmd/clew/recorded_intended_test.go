@@ -44,6 +44,14 @@ var intendedDifferences = []intendedDifference{
 		releases: "bf2859b0 1f598f6c", request: findingsRoutes, what: `added \.body\..*findings\[\w+\]\.incidentId`,
 		reason: "A finding has the ID of its incident.",
 	},
+	{
+		releases: "1f598f6c", request: `^GET /api/clew/breakdown |^MCP get-breakdown`, what: `added \.body\..*nodes\[\d+\]\.peers`,
+		reason: "A call that is only named POST has the hosts that it went to.",
+	},
+	{
+		releases: "1f598f6c", request: `^GET /api/clew/usage`, what: `added \.body\.savings\[\d\]\.(negligible|neededFor)|changed \.body\.savings\[2\]\.effect`,
+		reason: "Advice says whether it saves anything, and what Clew's pages would lose.",
+	},
 
 	// New routes.
 	{

@@ -48,7 +48,9 @@ test('one click from an operation shows what differs for its slowest 5 %, and an
   const first = panel(page, 'What is different?').getByRole('listitem').first();
   assert.match(await words(first), /^\+152 ms SELECT items stock 8 ms → 160 ms in the span itself, 1 → 20 calls per request/);
   assert.match(await words(panel(page, 'Flame graph')), /All 5 requests that took more than .* All 95 requests that took up to /);
-  assert.match(await words(panel(page, 'Patterns')), /calls “SELECT items” in a loop.* WHERE note = '<b>' AND id = \d+ Slowest 5 %: 20 calls take 160 ms, in 100 % of the requests\. Example The others: in no request/);
+  assert.match(await words(panel(page, 'Patterns')), /calls “SELECT items” in a loop.* WHERE note = '<b>' AND id = \d+ Slowest 5 %: 20 calls take 160 ms, in 100 % of the requests\. Example The others: never 5 or more calls in a row/);
+  assert.doesNotMatch(await words(panel(page, 'Patterns')), /Sequential calls/, 'every request calls Price and then Reserve');
+  assert.equal(await panel(page, 'Call paths').getByRole('rowheader', { name: /Reserve/ }).count(), 1);
   await check(page, 'light');
   await first.getByRole('link', { name: 'typical' }).click();
   await page.waitForURL(new RegExp(`${basePath}/trace/[0-9a-f]{32}\\?span=[0-9a-f]{16}`));

@@ -73,3 +73,28 @@ test('a tenant with a provider beside passwords lets people choose', async () =>
   assert.equal(page.url(), wanted);
   await context.close();
 });
+
+test('on a phone the top bar reaches every page and the manual, and nothing in it overlaps', async () => {
+  const context = await newContext(browser);
+  const page = await context.newPage();
+  // The bar at its fullest: with Models, environments, a fixed range and the account.
+  await page.route('**/api/clew/llm?*', (route) => route.fulfill({ json: { exists: true } }));
+  await page.route('**/api/clew/environments?*', (route) => route.fulfill({ json: { environments: ['production', 'staging'].map((name) => ({ name, spans: 1 })) } }));
+  await page.goto(`${base}/api/traces/v1/shop/services?start=1000000000000000&end=1000090000000000`);
+  await fill(page, 'ann', 'open sesame');
+  await page.getByRole('link', { name: 'Models' }).waitFor();
+  await page.locator('.environment-picker').waitFor();
+  assert.match(await page.getByRole('link', { name: 'Manual' }).getAttribute('href'), /\/docs/);
+  for (const width of [320, 390, 700, 1024, 1180]) {
+    await page.setViewportSize({ width, height: 800 });
+    const faults = await page.locator('.topbar').evaluate((bar) => {
+      const boxes = [...bar.querySelectorAll(':scope > nav a, :scope > a, button, select, input, summary, .zone')]
+        .filter((e) => e.checkVisibility()).map((e) => ({ name: e.ariaLabel ?? e.textContent, at: e.getBoundingClientRect() }));
+      const overlap = (a, b) => a.left < b.right - 1 && b.left < a.right - 1 && a.top < b.bottom - 1 && b.top < a.bottom - 1;
+      const below = document.querySelector('main').getBoundingClientRect().top;
+      return boxes.filter((a) => a.at.right > innerWidth || a.at.bottom > below || boxes.some((b) => a !== b && overlap(a.at, b.at))).map((a) => a.name);
+    });
+    assert.deepEqual(faults, [], `at ${width} pixels`);
+  }
+  await context.close();
+});

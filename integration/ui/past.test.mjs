@@ -40,7 +40,8 @@ test('a card names a range or a customer, and "What is different?" shows the ran
   const page = await open(t, '/services');
   const card = page.locator('.finding', { hasText: /of the failed calls.* have document.pages >= 6\d/ });
   await page.getByText(/of the failed calls.* have customer.id c-001/).waitFor();
-  await card.locator('a[href*="/explore"]').first().click();
+  await card.getByRole('heading').getByRole('link').click();
+  await page.getByRole('link', { name: 'What is different?' }).click();
   await page.getByRole('button', { name: /^Only document.pages >= 6\d/ }).click();
   assert.match(new URL(page.url()).searchParams.get('q'), /span.document.pages >= 6\d/);
 });

@@ -86,12 +86,32 @@ describe('services', () => {
     assert.deepEqual((await names(page)).slice(0, worse.length).sort(), worse.sort());
     await panel(page, 'Services').locator('tr', { hasText: 'checkout' }).getByText(/5.2.0 since \d\d:\d\d/).waitFor();
 
-    await slow.getByRole('link', { name: 'What is different?' }).click();
-    await page.locator('.different-list > li', { hasText: 'service.version' }).getByText('5.2.0', { exact: true }).waitFor();
-    assert.equal(new URL(page.url()).pathname, `${basePath}/explore`);
+    // Only what has changed has a sparkline.
+    const charted = await panel(page, 'Services').locator('tr:has(.sparkline) th a').allInnerTexts();
+    assert.ok(charted.includes('checkout') && !charted.includes('catalog'), `sparklines: ${charted}`);
+    assert.equal(await page.locator('.sparkline').count(), charted.length);
+
+    assert.deepEqual(await page.locator('.finding .button').allInnerTexts().then((all) => all.sort()), ['Breakdown', 'View errors']);
+    await slow.getByRole('link', { name: 'Breakdown' }).click();
+    await panel(page, 'What is different?').getByRole('listitem').first().getByText('shop.v1.Checkout/PlaceOrder').waitFor();
     await page.goBack();
     await slow.getByRole('link', { name: 'A slow trace' }).click();
     await page.locator('.row.selected', { hasText: 'PlaceOrder' }).waitFor();
+  });
+
+  test('a service has one colour on every page', async (t) => {
+    assert.ok((await fetch(`${clew.tempo}/flush`, { method: 'POST' })).ok);
+    const trace = (await clew.summaries()).find((s) => s.services.length > 5 && s.services.some((of) => of.name === 'pricing'));
+    const page = await open(t, '/services');
+    const colours = [];
+    for (const [path, of] of [
+      ['/services', 'tr:has-text("pricing") .swatch'], [`/trace/${trace.traceId}`, '.shares li:has-text("pricing") .swatch'], ['/usage', 'tr:has-text("pricing") .usage-share i'],
+      [`/explore?q=${encodeURIComponent('{ } | rate() by (resource.service.name)')}`, 'tr:has-text("pricing") .swatch'],
+    ]) {
+      await page.goto(clew.ui + path);
+      colours.push(await page.locator(of).first().evaluate((e) => getComputedStyle(e).backgroundColor));
+    }
+    assert.equal(new Set(colours).size, 1, colours.join(' '));
   });
 
   test('one click gives operations, callers, callees, versions and the slowest traces', async (t) => {
@@ -131,7 +151,8 @@ describe('services', () => {
     const page = await open(t, '/services');
     const row = panel(page, 'Services').locator('tr', { hasText: 'catalog' });
     await row.getByText(/% left|used up/).waitFor();
-    await row.getByRole('link').click();
+    assert.ok(await row.locator('.of-more').evaluate((cell) => cell.scrollWidth <= cell.clientWidth), 'the budget is cut');
+    await row.getByRole('link', { name: 'catalog' }).click();
     assert.match(await panel(page, 'Objectives').innerText(), /quick\s+99 % good and within 2 s over 30d/);
   });
 

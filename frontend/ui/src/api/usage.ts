@@ -30,6 +30,7 @@ export interface Saving {
   monthlyCost?: number;
   effect: string;
   neededFor?: string;
+  negligible?: boolean;
   /** Where the lines of config belong. */
   file: string;
   config: string;

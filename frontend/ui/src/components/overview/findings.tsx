@@ -99,7 +99,7 @@ function Card({ finding: f, review, marks, pending, range }: { finding: Finding;
           {measure}{f.origin === 'wait' && slow && ' at the caller'}{f.operation && <> of <b>{f.operation === otherOperations ? 'rare operations' : nameInText(f.operation)}</b></>}{f.dependency && <> {f.origin === 'wait' ? `from ${nameInText(f.service)} to` : 'in'} <b>{nameInText(f.dependency)}</b></>}:{' '}
           {f.kind === 'lag' ? formatFigure(f.measure, f.now) : changeValues({ ...f, of: f.measure })}.{f.message && <> Most common error: <q><bdi>{f.message}</bdi></q>.</>}
         </p>
-        {f.statement && <p class="finding-statement"><code>{f.statement}</code></p>}
+        {f.statement && !f.details?.some((sentence) => sentence.includes(f.statement!)) && <p class="finding-statement"><code>{f.statement}</code></p>}
         {f.estimatedFrom ? <p><Estimated from={f.estimatedFrom} /></p> : null}
         {word && <Causes finding={f} word={word} pending={pending} />}
         {f.details?.length ? <p>{withNames(f, f.details.join(' '))}</p> : null}

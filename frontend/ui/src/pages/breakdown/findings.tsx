@@ -56,7 +56,7 @@ const kindNames: Record<Pattern['kind'], string> = { loop: 'Loop', retry: 'Retri
 
 /** What it means that a side lacks a pattern. Clew counts a pattern only from a certain size on. */
 const absences: Record<Pattern['kind'], string> = {
-  loop: 'never 5 or more calls in a row.', retry: 'no retries.', sequential: 'less than 10 % of any request could be saved.', gap: 'less than 10 % of any request.',
+  loop: 'never 5 or more calls in a row.', retry: 'no retries.', sequential: 'overlapping them would save little.', gap: 'never for a noticeable time.',
 };
 
 function occurrenceWords(kind: Pattern['kind'], o: Occurrence): string {

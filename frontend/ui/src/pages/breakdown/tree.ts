@@ -132,7 +132,7 @@ export function fitLabel(name: string, facts: string[], letters: number): [name:
   const [operation, peers] = name.split(' → ');
   const names = peers ? [name, peers, operation] : [name, ...[...name.matchAll(/[./](?=[A-Za-z])/g)].map((m) => `…${name.slice(m.index + 1)}`)];
   const fitting = names.find((n) => n.length <= letters);
-  if (!fitting) return [letters >= 8 ? name : '', ''];
+  if (!fitting) return [letters >= 6 ? names.at(-1)! : '', ''];
   const count = facts.findLastIndex((_, i) => `${fitting} ${facts.slice(0, i + 1).join(' · ')}`.length <= letters) + 1;
   return [fitting, facts.slice(0, count).join(' · ')];
 }
@@ -164,6 +164,6 @@ export function isTelling(p: Pattern, compared: boolean, duration: number): bool
   const isWaste = p.kind === 'loop' || p.kind === 'retry';
   if (!compared) return isWaste || ((p.selection ?? p.baseline)?.share ?? 0) < 0.8;
   const cost = (o?: Occurrence): number => (o ? o.share * o.time : 0);
-  const exceeds = (a: number, b: number): boolean => a > 1.5 * b && a - b > noticeable * duration;
+  const exceeds = (a: number, b: number): boolean => a > 1.5 * b && a - b > (isWaste ? noticeable : 0.05) * duration;
   return exceeds(cost(p.selection), cost(p.baseline)) || (isWaste && exceeds(cost(p.baseline), cost(p.selection)));
 }

@@ -7,7 +7,8 @@ import { formatMonthly } from './period';
 const WithCode = ({ text }: { text: string }) => <>{text.split('`').map((part, i) => (i % 2 ? <code key={i}>{part}</code> : part))}</>;
 
 /** What could be saved, with the configuration that does it. */
-export function Savings({ of: { savings, price } }: { of: UsageReport }) {
+export function Savings({ of: { savings: all, price } }: { of: UsageReport }) {
+  const savings = all.filter((s) => !s.negligible);
   if (savings.length === 0) return null;
   return (
     <section class="panel" aria-label="What could be saved">
