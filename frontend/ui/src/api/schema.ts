@@ -1543,6 +1543,21 @@ export interface components {
             /** Format: double */
             now: number;
         };
+        /** @description `FindingsCounts` are the figures of a Harm, counted in all traces of a finding's failed or slow calls. Unlike a Harm they include such calls that would have happened anyway. A figure that could not be counted is absent. */
+        FindingsCounts: {
+            /** @description `background` has the same for messages and runs of jobs. */
+            background?: components["schemas"]["FindingsCounts"];
+            /**
+             * Format: int64
+             * @description `lost` counts the requests that such a call made fail, and `delayed` those that waited for one.
+             */
+            delayed?: number;
+            /**
+             * Format: int64
+             * @description `lost` counts the requests that such a call made fail, and `delayed` those that waited for one.
+             */
+            lost?: number;
+        };
         /** @description `FindingsExample` identifies the span of one call. */
         FindingsExample: {
             spanId: string;
@@ -1563,6 +1578,8 @@ export interface components {
              */
             calls: number;
             causes: components["schemas"]["DifferencesCause"][];
+            /** @description `counted` is only set for one incident, on request. */
+            counted?: components["schemas"]["FindingsCounts"];
             /** @description `operation` is empty if several operations are affected, or if the finding is about the service's calls to `dependency`. It is `<other>` for the rare operations of a service that has too many. */
             dependency: string;
             /** @description `details` are the sentences of `summary` about the origin, the harm, and the other effects of the incident. */
@@ -1850,6 +1867,8 @@ export interface components {
             opened: number;
             /** @description `reduced` is set if `finding` lacks its details, and says why. The size of a stored finding is limited to 16 KiB. */
             reduced?: components["schemas"]["IncidentsReason"];
+            /** @description `retracted` is set if the calls that the finding missed have arrived since. Only its `id` then selects the incident. */
+            retracted?: boolean;
             /** @description `review` is only set in answers. */
             review?: components["schemas"]["IncidentsReview"];
             /**
@@ -3481,6 +3500,8 @@ export interface components {
             monthlyCost?: number;
             /** @description `neededFor` says what Clew's pages lose without the attribute. It is absent if they do not read it. */
             neededFor?: string;
+            /** @description `negligible` is set below both 1 GB and 20 % of all bytes. The Usage page leaves such advice out. */
+            negligible?: boolean;
             /**
              * Format: double
              * @description `storedBytes` is what the data takes now, and `share` is its part of all bytes.
@@ -3616,6 +3637,7 @@ export type ErrorkindPlace = components['schemas']['ErrorkindPlace'];
 export type ErrorsResponse = components['schemas']['ErrorsResponse'];
 export type FindResponse = components['schemas']['FindResponse'];
 export type FindingsChange = components['schemas']['FindingsChange'];
+export type FindingsCounts = components['schemas']['FindingsCounts'];
 export type FindingsExample = components['schemas']['FindingsExample'];
 export type FindingsFinding = components['schemas']['FindingsFinding'];
 export type FindingsHarm = components['schemas']['FindingsHarm'];
