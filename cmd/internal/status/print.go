@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"io"
 	"strings"
-	"unicode"
-	"unicode/utf8"
+
+	"github.com/clewtrace/clew/internal/terminal"
 )
 
 // Print writes the view for a terminal: facts and tables in aligned columns.
@@ -24,7 +24,7 @@ func (v *View) Print(w io.Writer) error {
 
 // PrintJSON writes the view's Data as JSON.
 func (v *View) PrintJSON(w io.Writer) error {
-	enc := json.NewEncoder(w)
+	enc := json.NewEncoder(terminal.JSON(w))
 	enc.SetIndent("", "  ")
 	return enc.Encode(v.Data)
 }
@@ -42,57 +42,80 @@ func (s *Section) print(out *bytes.Buffer) {
 		value.Number = false
 		facts = append(facts, []Cell{Text(f.Name), value})
 	}
-	printRows(out, facts)
+	printRows(out, facts, terminal.Unlimited)
 	if t := s.Table; t != nil {
 		if len(t.Rows) == 0 {
 			out.WriteString(t.Empty + "\n")
 		} else {
-			head := make([]Cell, len(t.Columns))
-			for i, c := range t.Columns {
-				head[i] = Cell{Text: c, Number: t.Number(i)}
-			}
-			printRows(out, append([][]Cell{head}, t.Rows...))
+			out.WriteString(t.Text(terminal.Unlimited))
 		}
 	}
 	out.WriteString(s.Text)
 }
 
-// printRows writes cells with two spaces between columns. Numbers are right-aligned.
-func printRows(out *bytes.Buffer, rows [][]Cell) {
-	var widths []int
-	for _, row := range rows {
-		for i, c := range row {
-			if i == len(widths) {
-				widths = append(widths, 0)
-			}
-			widths[i] = max(widths[i], utf8.RuneCountInString(printable(c.Text)))
-		}
+// Text returns the table for a terminal of some width. It cuts the longest texts to fit, but no numbers or codes.
+func (t *Table) Text(columns int) string {
+	head := make([]Cell, len(t.Columns))
+	for i, c := range t.Columns {
+		head[i] = Cell{Text: c, Number: t.Number(i)}
 	}
+	var out bytes.Buffer
+	printRows(&out, append([][]Cell{head}, t.Rows...), columns)
+	return out.String()
+}
+
+const (
+	gap = "  "
+	// narrowest is the width below which no column is cut. The lines wrap instead.
+	narrowest = 12
+)
+
+// printRows writes cells in aligned columns. Numbers are right-aligned.
+func printRows(out *bytes.Buffer, rows [][]Cell, columns int) {
+	widths := columnWidths(rows, columns)
 	for _, row := range rows {
-		var line strings.Builder
+		cells := make([]string, len(row))
 		for i, c := range row {
-			if i > 0 {
-				line.WriteString("  ")
-			}
-			text := printable(c.Text)
-			pad := strings.Repeat(" ", widths[i]-utf8.RuneCountInString(text))
+			text := terminal.Cut(terminal.Safe(c.Text), widths[i])
+			pad := strings.Repeat(" ", widths[i]-terminal.Width(text))
+			cells[i] = text + pad
 			if c.Number {
-				line.WriteString(pad + text)
-			} else {
-				line.WriteString(text + pad)
+				cells[i] = pad + text
 			}
 		}
-		out.WriteString(strings.TrimRight(line.String(), " ") + "\n")
+		out.WriteString(strings.TrimRight(strings.Join(cells, gap), " ") + "\n")
 	}
 }
 
-// printable replaces the characters in s that could control the terminal. Attribute keys come from clients
-// and can contain anything.
-func printable(s string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
-			return r
+func columnWidths(rows [][]Cell, columns int) []int {
+	var widths, least []int
+	for _, row := range rows {
+		for i, c := range row {
+			if i == len(widths) {
+				widths, least = append(widths, 0), append(least, narrowest)
+			}
+			width := terminal.Width(terminal.Safe(c.Text))
+			widths[i] = max(widths[i], width)
+			if c.Number || c.Code {
+				least[i] = max(least[i], width)
+			}
 		}
-		return utf8.RuneError
-	}, s)
+	}
+	excess := len(gap)*(len(widths)-1) - columns
+	for _, width := range widths {
+		excess += width
+	}
+	for ; excess > 0; excess-- {
+		widest := -1
+		for i, width := range widths {
+			if width > least[i] && (widest < 0 || width > widths[widest]) {
+				widest = i
+			}
+		}
+		if widest < 0 {
+			break
+		}
+		widths[widest]--
+	}
+	return widths
 }

@@ -20,7 +20,7 @@ Name         5
 Longer name  x
 
 Key         N
-é�[2J�  1,234
+é�[2J   1,234
 b           5
 more
 

@@ -7,12 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
-	"unicode"
 
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/internal/plural"
+	"github.com/clewtrace/clew/internal/terminal"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -53,7 +52,7 @@ type Runner struct {
 
 // Warn prints a warning.
 func (r *Runner) Warn(format string, args ...any) {
-	fmt.Fprintln(r.ErrOut, "warning:", printable(fmt.Sprintf(format, args...)))
+	fmt.Fprintln(r.ErrOut, "warning:", terminal.Safe(fmt.Sprintf(format, args...)))
 }
 
 // run opens the store, calls imports, and turns what could not be read into an error.
@@ -95,7 +94,7 @@ func (r *Runner) into(ctx context.Context, id tenant.ID, from source) error {
 		return err
 	}
 	job.Select(units)
-	fmt.Fprintf(r.Out, "From %s into tenant %s of %s\n", printable(from.name), id, &stores.Place{Config: r.Storage, DataDir: r.DataDir})
+	fmt.Fprintf(r.Out, "From %s into tenant %s of %s\n", terminal.Safe(from.name), id, &stores.Place{Config: r.Storage, DataDir: r.DataDir})
 	p.Line("Source", "%s", summary)
 	if from.note != "" {
 		p.Line("Note", "%s", from.note)
@@ -113,14 +112,4 @@ func (r *Runner) into(ctx context.Context, id tenant.ID, from source) error {
 		return fmt.Errorf("the import is not finished: %w. Run the same command again to resume it", err)
 	}
 	return nil
-}
-
-// printable keeps the names and contents of foreign files from controlling the terminal.
-func printable(text string) string {
-	return strings.Map(func(c rune) rune {
-		if unicode.IsControl(c) {
-			return ' '
-		}
-		return c
-	}, text)
 }

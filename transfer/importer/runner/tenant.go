@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/compactor/retentionfile"
+	"github.com/clewtrace/clew/internal/terminal"
 	"github.com/clewtrace/clew/ruler/stored"
 	"github.com/clewtrace/clew/storage/retention"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -41,7 +42,7 @@ const checkpoint = 30 * time.Second
 func (r *Runner) options(ctx context.Context, id tenant.ID, p *importer.Printer) (o importer.Options, err error) {
 	o = importer.Options{Store: r.store, Manifests: r.manifests, Cluster: r.cluster, Tenant: id, Now: r.Now, Range: r.Times,
 		MemoryBytes: r.MemoryBytes, Checkpoint: checkpoint, Again: r.Again, DryRun: r.DryRun,
-		Report: func(text string) { fmt.Fprintln(r.ErrOut, printable(text)) }}
+		Report: func(text string) { fmt.Fprintln(r.ErrOut, terminal.Safe(text)) }}
 	o.Limits, err = limits.Load(ctx, r.Limits, r.store, id)
 	if err != nil {
 		return o, err
