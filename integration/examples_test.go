@@ -158,8 +158,8 @@ trap 'export -p >"$VARIABLES"' EXIT
 curl() { command curl --fail-with-body "$@"; }
 clew() {
   case "${1-}" in
-  load) command clew load --quiet --replay --spans 20000 --seed 1 --at "$(date -u +%FT%TZ)" --endpoint "$OTLP" ;;
-  verify) command clew "$@" --endpoint "$OTLP" --query "http://$TEMPO" ;;
+  load) command clew load --quiet --replay --spans 20000 --seed 1 --at "$(date -u +%FT%TZ)" --url "$OTLP" ;;
+  verify) command clew "$@" --otlp-url "$OTLP" --url "http://$TEMPO" ;;
   run | -*) command clew "$@" --verify-config ;;
   *) command clew "$@" ;;
   esac

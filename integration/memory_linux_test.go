@@ -110,7 +110,7 @@ func loadAnHour(t *testing.T, dir string, spans int64, args ...string) (within s
 	const bytesOfSpan = 420 // at least
 	p := harness.Start(t, dir, args...)
 	began := time.Now().Add(-2 * time.Hour).Truncate(time.Second)
-	load := exec.CommandContext(t.Context(), p.Cmd.Path, "load", "--replay", "--quiet", "--output=json", fmt.Sprint("--spans=", spans), "--window=1h", "--at="+began.Add(time.Hour).UTC().Format(time.RFC3339), "--endpoint="+p.OTLPGRPC)
+	load := exec.CommandContext(t.Context(), p.Cmd.Path, "load", "--replay", "--quiet", "--output=json", fmt.Sprint("--spans=", spans), "--window=1h", "--at="+began.Add(time.Hour).UTC().Format(time.RFC3339), "--url="+p.OTLPGRPC)
 	out, err := load.Output()
 	var report struct{ Bytes int64 }
 	if err != nil || json.Unmarshal(out, &report) != nil || report.Bytes < spans*bytesOfSpan {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -41,6 +42,13 @@ func TestCompletion(t *testing.T) {
 		{"--config ", nil, files},
 		{"run --data-dir ", nil, folders},
 		{"load --tenant ", nil, nothing},
+		{"query ", nil, nothing},
+		{"trace ", nil, nothing},
+		{"query --language ", []string{"traceql", "promql"}, nothing},
+		{"query --token-file ", nil, files},
+		{"load --end", nil, nothing},
+		{"export --ta", nil, nothing},
+		{"import files ", nil, files},
 		{"inspect block ", nil, files},
 		{"inspect block a ", nil, nothing},
 		{"config from-tempo ", nil, files},
@@ -107,7 +115,7 @@ func TestManualPage(t *testing.T) {
 	plain := strings.ReplaceAll(out, `\-`, "-")
 	sections := strings.Split(plain, "\n.SS ")
 	help.EachCommand(newRootCommand(), func(c *cobra.Command) {
-		if !c.Runnable() || !c.HasParent() {
+		if !c.HasParent() || c.Name() == "help" {
 			return
 		}
 		i := slices.IndexFunc(sections, func(s string) bool { return strings.HasPrefix(s, `"`+strings.TrimSuffix(c.UseLine(), " [flags]")+`"`) })
@@ -116,9 +124,9 @@ func TestManualPage(t *testing.T) {
 			return
 		}
 		c.Flags().VisitAll(func(f *pflag.Flag) {
-			// Those of the configuration stand in the last section.
-			if flag := "\n.B \"--" + f.Name; f.Name != "help" && !strings.Contains(sections[i], flag) && !strings.Contains(sections[len(sections)-1], flag) {
-				t.Errorf("%s: nothing of --%s", c.CommandPath(), f.Name)
+			flag := regexp.MustCompile(`\n\.B "--` + f.Name + `[ "]|It also accepts.* --` + f.Name + `[,:]`)
+			if f.Name != "help" && flag.MatchString(sections[i]) == f.Hidden {
+				t.Errorf("%s --%s: hidden in the help: %t, but not so in the page", c.CommandPath(), f.Name, f.Hidden)
 			}
 		})
 	})

@@ -35,7 +35,7 @@ func TestLanguageModels(t *testing.T) {
 			return err == nil && strings.Contains(string(body), want)
 		}
 		send := func(args ...string) {
-			if _, err := clew(t, append(append([]string{"load"}, args...), "--endpoint", addr["ports.otlp_grpc"], "--quiet", "--seed", "1")...); err != nil {
+			if _, err := clew(t, append(append([]string{"load"}, args...), "--url", addr["ports.otlp_grpc"], "--quiet", "--seed", "1")...); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -30,6 +30,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/commands/traffic"
 	"github.com/clewtrace/clew/cmd/internal/commands/trial"
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/internal/terminal"
 )
 
 //go:generate go test -count=1 -run "^(TestReference|TestReasons|TestMetrics)$" . -update
@@ -42,7 +43,9 @@ func main() {
 	err := newRootCommand().ExecuteContext(ctx)
 	stop()
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "clew:", strings.ReplaceAll(setting.HideURLs(err.Error()), "\n", "\nclew: "))
+		for line := range strings.SplitSeq(setting.HideURLs(err.Error()), "\n") {
+			fmt.Fprintln(os.Stderr, "clew:", terminal.Safe(line)) // an error may quote a span or a server
+		}
 		os.Exit(exitStatus(err))
 	}
 }
@@ -52,7 +55,7 @@ func exitStatus(err error) int {
 	switch {
 	case err == nil:
 		return 0
-	case errors.Is(err, checkrollback.ErrObstacle), errors.Is(err, requests.ErrNoVerdict):
+	case errors.Is(err, checkrollback.ErrObstacle), errors.Is(err, requests.ErrNoVerdict), errors.Is(err, requests.ErrNotExact):
 		return 2
 	}
 	return 1
@@ -81,14 +84,15 @@ process, stores its data in ./clew-data and listens on localhost only.`,
 	root.Version = build.String()
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.Flags().AddFlagSet(run.Flags())
-	root.AddCommand(
-		demo.NewCommand(runForDemo),
-		run, configure.NewCommand(), hash.NewCommand(), leave.NewCommand(), rollout.NewCommand(),
-		traffic.NewLoadCommand(), traffic.NewVerifyCommand(), requests.NewArchiveCommand(), requests.NewDeleteCommand(),
-		requests.NewCheckCommand(), inspect.NewCommand(), checkrollback.NewCommand(), trial.NewCommand(),
-		spans.NewImportCommand(), spans.NewExportCommand(), spans.NewSQLCommand(), spans.NewStoreCommand(),
-		newVersionCommand(), help.NewManCommand(build),
-	)
+	help.AddGroup(root, "Start", demo.NewCommand(runForDemo), traffic.NewLoadCommand(), run)
+	help.AddGroup(root, "Ask a running Clew", requests.NewQueryCommand(), requests.NewTraceCommand(), requests.NewCheckCommand())
+	help.AddGroup(root, "Keep and delete traces", requests.NewArchiveCommand(), requests.NewDeleteCommand(), trial.NewCommand())
+	help.AddGroup(root, "Move data in and out", spans.NewImportCommand(), spans.NewExportCommand(), spans.NewSQLCommand(), spans.NewStoreCommand())
+	help.AddGroup(root, "Operate", configure.NewCommand(), hash.NewCommand(), traffic.NewVerifyCommand(), inspect.NewCommand(),
+		checkrollback.NewCommand(), leave.NewCommand(), rollout.NewCommand())
+	help.AddGroup(root, "About this program", newVersionCommand(), help.NewManCommand(build))
+	help.AddOwnCommands(root)
+	help.SuggestForMistakes(root)
 	help.CompleteValues(root)
 	return root
 }

@@ -17,6 +17,7 @@ func newRunCommand() *cobra.Command {
 	var verify bool
 	cmd := &cobra.Command{
 		Use: "run", Short: "Run all components in this process, or some as part of a cluster (default command)", Args: cobra.NoArgs,
+		SuggestFor: []string{"start", "serve", "server"},
 		Long: `Run all of Clew's components in this process until it gets Ctrl-C or SIGTERM.
 At startup, Clew prints its ports, the address to open and where to send spans.
 http://localhost:3200/status shows the ports while it runs.

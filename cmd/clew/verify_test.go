@@ -56,7 +56,7 @@ func TestVerify(t *testing.T) {
 			var out bytes.Buffer
 			cmd.SetOut(&out)
 			cmd.SetErr(io.Discard)
-			cmd.SetArgs(append([]string{"verify", "--endpoint", addr["ports.otlp_grpc"], "--query", s.URL + "/", "--wait", "0"}, args...))
+			cmd.SetArgs(append([]string{"verify", "--otlp-url", addr["ports.otlp_grpc"], "--url", s.URL + "/", "--wait", "0"}, args...))
 			err := cmd.ExecuteContext(t.Context())
 			var report verify.Report
 			_ = json.Unmarshal(out.Bytes(), &report)
@@ -141,7 +141,7 @@ func TestVerifyGoesOn(t *testing.T) {
 		cmd := newRootCommand()
 		var log lockedBuffer
 		cmd.SetErr(&log)
-		cmd.SetArgs([]string{"verify", "--endpoint", addr["ports.otlp_grpc"], "--query", "http://" + addr["ports.tempo"], "--every", "50ms", "--listen", "127.0.0.1:0"})
+		cmd.SetArgs([]string{"verify", "--otlp-url", addr["ports.otlp_grpc"], "--url", "http://" + addr["ports.tempo"], "--every", "50ms", "--listen", "127.0.0.1:0"})
 		done := make(chan error, 1)
 		go func() { done <- cmd.ExecuteContext(ctx) }()
 		testwait.Until(t, "rounds are read again", func() bool {
@@ -175,8 +175,8 @@ func TestVerifyGoesOn(t *testing.T) {
 func TestVerifyFlags(t *testing.T) {
 	nobody, _ := porttest.Closed(t)
 	for _, c := range []struct{ args, want string }{
-		{"--output xml", "--output xml"}, {"--traces 0", "--traces 0"}, {"--wait -1s", "negative"}, {"--query localhost:3200", "--query localhost:3200: want a URL"},
-		{"--endpoint " + nobody + " --retry-for 0s", nobody},
+		{"--output xml", "--output xml"}, {"--traces 0", "--traces 0"}, {"--wait -1s", "negative"}, {"--url ftp://none", "--url: want a URL"},
+		{"--url " + nobody + " --otlp-url " + nobody + " --retry-for 0s", nobody},
 	} {
 		cmd := newRootCommand()
 		cmd.SetArgs(append([]string{"verify"}, strings.Fields(c.args)...))

@@ -53,7 +53,7 @@ services:
 
   shop:
     image: clew
-    command: [load, --endpoint, "http://collector:4317", --rate, "200", --quiet]
+    command: [load, --url, "http://collector:4317", --rate, "200", --quiet]
     depends_on: [clew, collector]
     read_only: true
     cap_drop: [ALL]

@@ -24,7 +24,7 @@ func (SplitHour) Flags(compactorInterval string) []string {
 
 func (h SplitHour) Load(t *testing.T, p *Process) {
 	load := exec.CommandContext(t.Context(), p.Cmd.Path, "load", "--replay", "--quiet", "--spans=500000", "--window=1h", "--retried=0.01", "--paused-traces=0.01",
-		"--at="+h.end.UTC().Format(time.RFC3339), "--endpoint="+p.OTLPGRPC)
+		"--at="+h.end.UTC().Format(time.RFC3339), "--url="+p.OTLPGRPC)
 	if out, err := load.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

@@ -105,13 +105,13 @@ func TestSelections(t *testing.T) {
 	l.refuses("is not empty", "export", "--out", out)
 	l.refuses("--out: name a local folder", "export", "--out", "s3://bucket/folder")
 	for message, args := range map[string][]string{
-		"leave out the function":           {"--query", "{} | rate()"},
-		"--query: ":                        {"--query", "{ status = "},
-		"the query is empty":               {"--query", " "},
-		"want parquet, otlp or otlp-json":  {"--format", "csv"},
-		"--start: ":                        {"--start", "yesterday"},
-		"--end must be later than --start": {"--start", "now", "--end", "now-1h"},
-		"at least 128MiB":                  {"--max-memory", "1MiB"},
+		"leave out the function":          {"--query", "{} | rate()"},
+		"--query: ":                       {"--query", "{ status = "},
+		"the query is empty":              {"--query", " "},
+		"want parquet, otlp or otlp-json": {"--format", "csv"},
+		`--start "yesterday"`:             {"--start", "yesterday"},
+		"--end must be after --start":     {"--start", "now", "--end", "now-1h"},
+		"at least 128MiB":                 {"--max-memory", "1MiB"},
 	} {
 		l.refuses(message, append([]string{"export", "--out", t.TempDir()}, args...)...)
 	}

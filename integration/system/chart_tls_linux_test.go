@@ -66,7 +66,7 @@ func TestChartTLS(t *testing.T) {
 	k.test()
 
 	verify := func(token string) ([]byte, error) {
-		return k.pod("gateway").command("clew", "verify", "--endpoint=clew.example.com:8090", "--query=https://clew.example.com:8080/api/traces/v1/shop/tempo",
+		return k.pod("gateway").command("clew", "verify", "--otlp-url=clew.example.com:8090", "--url=https://clew.example.com:8080/api/traces/v1/shop/tempo",
 			"--ca=/etc/clew/gateway-tls/ca.crt", "--tenant=shop", "--header=authorization=Bearer "+token, "--wait=2m").CombinedOutput()
 	}
 	if out, err := verify("password"); err != nil {

@@ -228,7 +228,7 @@ distributor: {replicas: 2}
 	check()
 
 	address := n.run("kubectl", "-n", "observability", "get", "service", "clew-distributor", "-o", "jsonpath={.spec.clusterIP}")
-	load := n.command(bin, "load", "--quiet", "--endpoint", address+":4317", "--rate", "200", "--duration", "1h")
+	load := n.command(bin, "load", "--quiet", "--url", address+":4317", "--rate", "200", "--duration", "1h")
 	var said bytes.Buffer
 	load.Stdout, load.Stderr = &said, &said
 	if err := load.Start(); err != nil {

@@ -163,7 +163,7 @@ func (o *observed) watched(by *harness.Prometheus) *harness.Prometheus {
 // load sends spans to the first process until ctx ends.
 func (o *observed) load(ctx context.Context, args ...string) {
 	bin, _ := harness.Clew()
-	cmd := exec.CommandContext(ctx, bin, append([]string{"load", "--quiet", "--tenant", "acme", "--endpoint", o.all[0].OTLPGRPC}, args...)...)
+	cmd := exec.CommandContext(ctx, bin, append([]string{"load", "--quiet", "--tenant", "acme", "--url", o.all[0].OTLPGRPC}, args...)...)
 	if err := cmd.Start(); err != nil {
 		o.t.Fatal(err)
 	}

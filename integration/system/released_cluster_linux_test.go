@@ -117,7 +117,7 @@ func (r *rollingUpdate) compare(bin string) {
 	r.at = end.Add(-2 * shopWindow)
 	cluster := r.of("distributor")[0].host.addr + ":4317"
 	for _, to := range []string{alone.OTLPGRPC, cluster} {
-		load := exec.CommandContext(t.Context(), r.present, "load", "--replay", "--quiet", "--endpoint", to, "--spans=5000", "--sample=0.5", "--retried=0.3", "--retry-for=2m",
+		load := exec.CommandContext(t.Context(), r.present, "load", "--replay", "--quiet", "--url", to, "--spans=5000", "--sample=0.5", "--retried=0.3", "--retry-for=2m",
 			"--window="+shopWindow.String(), "--at="+end.UTC().Format(time.RFC3339), "--seed", strconv.FormatInt(end.Unix(), 10))
 		if out, err := load.CombinedOutput(); err != nil {
 			t.Fatalf("clew load: %v\n%s", err, out)

@@ -27,7 +27,7 @@ func (w *witness) rush(rng *rand.Rand, long time.Duration) {
 		return
 	}
 	long = max(long, 3*time.Second) // the generator needs some of it to start
-	load := exec.Command(bin, "load", "--endpoint", one(rng, w.of("distributor")).host.addr+":4317", "--replay", "--rate", strconv.Itoa(rushRate),
+	load := exec.Command(bin, "load", "--url", one(rng, w.of("distributor")).host.addr+":4317", "--replay", "--rate", strconv.Itoa(rushRate),
 		"--duration", long.String(), "--late-traces", "0", "--timeout", "10s", "--retry-for", "5m", "--quiet", "--output", "json")
 	load.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	done := make(chan error, 1)

@@ -53,7 +53,7 @@ func testOnStore(t *testing.T, bucket []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.Command(bin, "verify", "--endpoint", p.OTLPGRPC, "--query", "http://"+p.Tempo, "--wait", "0").CombinedOutput(); err != nil {
+	if out, err := exec.Command(bin, "verify", "--otlp-url", p.OTLPGRPC, "--url", "http://"+p.Tempo, "--wait", "0").CombinedOutput(); err != nil {
 		t.Errorf("clew verify: %v\n%s", err, out)
 	}
 }

@@ -104,11 +104,11 @@ func (c *cluster) within(t *testing.T, most time.Duration, pattern string) []str
 	return nil
 }
 
-// run runs a tool of clew against the cluster.
+// run runs a tool of clew.
 func (c *cluster) run(t *testing.T, args ...string) string {
 	t.Helper()
 	bin, _ := harness.Clew()
-	out, err := exec.Command(bin, append(args, "--endpoint", c.host+":4317")...).CombinedOutput()
+	out, err := exec.Command(bin, args...).CombinedOutput()
 	if err != nil {
 		t.Errorf("clew %s: %v\n%s", args[0], err, out)
 	}
@@ -119,7 +119,7 @@ func (c *cluster) run(t *testing.T, args ...string) string {
 func (c *cluster) verify(t *testing.T) {
 	t.Helper()
 	for _, port := range []string{"3200", "3201"} {
-		c.run(t, "verify", "--query", "http://"+c.host+":"+port, "--wait", "0")
+		c.run(t, "verify", "--otlp-url", c.host+":4317", "--url", "http://"+c.host+":"+port, "--wait", "0")
 	}
 }
 
@@ -223,7 +223,7 @@ func TestUp(t *testing.T) {
 	flush(t, &system{name: "the cluster", ingesters: []string{"http://" + c.host + ":3210", "http://" + c.host + ":3211", "http://" + c.host + ":3212"}})
 	c.swept(t)
 	lists := c.lists(t)
-	c.run(t, "load", "--replay", "--spans", "20000", "--quiet")
+	c.run(t, "load", "--url", c.host+":4317", "--replay", "--spans", "20000", "--quiet")
 	count := func() bool {
 		t.Helper()
 		n, whole := c.spans(t)

@@ -38,7 +38,7 @@ func TestWebAPIInACluster(t *testing.T) {
 	end := time.Now().Add(-5 * time.Minute).Truncate(time.Minute)
 	load := func(seed string, to *harness.Process) {
 		cmd := exec.CommandContext(t.Context(), alone.Cmd.Path, "load", "--replay", "--quiet", "--spans=20000", "--window=40m", "--seed", seed, "--retry-for=5m",
-			"--at", end.UTC().Format(time.RFC3339), "--fault", "slow service=checkout version=5.2.0 factor=8 from=-10m", "--endpoint", to.OTLPGRPC)
+			"--at", end.UTC().Format(time.RFC3339), "--fault", "slow service=checkout version=5.2.0 factor=8 from=-10m", "--url", to.OTLPGRPC)
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s", err, out)
 		}

@@ -25,12 +25,11 @@ type Flags struct {
 
 // Help is the help text that explains the precedence of configuration sources.
 const Help = `Configuration comes from these sources, and later ones override earlier ones:
-the defaults, the --config file, each --set in order, and the flags --target,
---data-dir and --listen-host. An unknown key is an error. In the file, ${NAME}
-in a value expands to the environment variable NAME, and ${NAME:-default} gives
-a fallback. The variables CLEW_DATA_DIR and CLEW_LISTEN_HOST change the defaults
-of data_dir and listen_host. clew config prints all keys, and
-docs/configuration.md explains them.`
+the defaults, the --config file, each --set in order, and flags such as
+--data-dir. An unknown key is an error. In the file, ${NAME} in a value expands
+to the environment variable NAME, and ${NAME:-default} gives a fallback. The
+variables CLEW_DATA_DIR and CLEW_LISTEN_HOST change the defaults of data_dir and
+listen_host. clew config prints all keys, and docs/configuration.md explains them.`
 
 // Register adds the flags to a command.
 func (o *Flags) Register(f *pflag.FlagSet) {
@@ -40,6 +39,15 @@ func (o *Flags) Register(f *pflag.FlagSet) {
 	f.StringVar(&o.target, "target", d.Target, "components to run: all, or a comma-separated list of distributor, ingester, frontend, querier, compactor, gateway (key target)")
 	f.StringVar(&o.dataDir, "data-dir", d.DataDir, "data directory; created if it does not exist (key data_dir)")
 	f.StringVar(&o.listenHost, "listen-host", d.ListenHost, "address to listen on; 0.0.0.0 means all interfaces, and only the gateway authenticates (key listen_host)")
+}
+
+// RegisterOffline is Register for a command that starts no server. It hides the flags of a server, but accepts them,
+// so that the command can be given the flags with which Clew runs.
+func (o *Flags) RegisterOffline(f *pflag.FlagSet) {
+	o.Register(f)
+	f.Lookup("target").Hidden = true
+	f.Lookup("listen-host").Hidden = true
+	f.Lookup("data-dir").Usage = "data directory (key data_dir)"
 }
 
 // Load merges all configuration sources and validates the result.

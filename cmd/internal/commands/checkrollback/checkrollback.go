@@ -59,7 +59,7 @@ The exit status is 0 if a rollback is possible, 2 if there is an obstacle, and
 		},
 		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd, args[0]) },
 	}
-	o.config.Register(cmd.Flags())
+	o.config.RegisterOffline(cmd.Flags())
 	cmd.Flags().StringVar(&o.output.Format, "output", "text", "output format: text or json")
 	return cmd
 }

@@ -1,6 +1,7 @@
 package help
 
 import (
+	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -10,12 +11,17 @@ import (
 	"github.com/clewtrace/clew/internal/setting"
 )
 
-// Choices lists the allowed values of enumerated flags, by flag name.
+// Choices lists the allowed values of enumerated flags, and the usual ones of others, by flag name.
 var Choices = map[string][]string{
 	"protocol":    {"grpc", "http/protobuf", "http/json"},
 	"format":      {"parquet", "otlp", "otlp-json"},
+	"language":    {"traceql", "promql"},
+	"start":       {"now-15m", "now-1h", "now-1d", "now-7d"},
 	"compression": {"none", "gzip", "zstd", "snappy"},
 }
+
+// fileArgument matches the names that usage lines give to files and folders.
+var fileArgument = regexp.MustCompile(`FILE|FOLDER|DIR|PATH|SOURCE|RULES|BLOCK`)
 
 // CompleteValues registers shell completions for flag values and arguments: file names, configuration keys
 // or fixed choices. Everything else gets no completion. Call it after all commands have been added to
@@ -24,7 +30,8 @@ func CompleteValues(root *cobra.Command) {
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	done := map[*pflag.Flag]bool{} // root and clew run share their flags
 	EachCommand(root, func(c *cobra.Command) {
-		if _, args, _ := strings.Cut(c.Use, " "); args != "" {
+		_, args, _ := strings.Cut(c.Use, " ")
+		if fileArgument.MatchString(args) {
 			c.ValidArgsFunction = completeFile
 		}
 		c.Flags().VisitAll(func(f *pflag.Flag) {
@@ -47,7 +54,7 @@ func EachCommand(c *cobra.Command, fn func(*cobra.Command)) {
 // completionOf returns the completion function for a flag's values, or nil.
 func completionOf(f *pflag.Flag) cobra.CompletionFunc {
 	switch f.Name {
-	case "config", "from-config", "ca", "cert", "key", "out", "rebuild-index", "query-file", "trace-id-file":
+	case "config", "from-config", "ca", "cert", "key", "out", "rebuild-index", "query-file", "trace-id-file", "token-file", "kubeconfig":
 		return completeFile
 	case "data-dir", "from-data-dir":
 		return cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs)

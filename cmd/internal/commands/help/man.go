@@ -1,4 +1,4 @@
-// Package help derives the manual page and the shell completions from the commands.
+// Package help derives from the commands their manual page, shell completions and suggestions for mistakes.
 package help
 
 import (
@@ -37,12 +37,16 @@ func manualPage(root *cobra.Command, b buildinfo.Info) []byte {
 	p.macro("B", "clew [command] [flags]")
 	p.macro("SH", "DESCRIPTION")
 	p.text(root.Long)
-	p.macro("SH", "COMMANDS")
 	var shared config.Flags
 	configuring := pflag.NewFlagSet("", pflag.ContinueOnError)
 	shared.Register(configuring)
-	for _, c := range root.Commands() {
-		EachCommand(c, func(c *cobra.Command) { p.command(c, configuring) })
+	for _, group := range root.Groups() {
+		p.macro("SH", "COMMANDS: "+strings.ToUpper(group.ID))
+		for _, c := range root.Commands() {
+			if c.GroupID == group.ID {
+				EachCommand(c, func(c *cobra.Command) { p.command(c, configuring) })
+			}
+		}
 	}
 	p.macro("SH", "CONFIGURATION")
 	p.text(config.Help)
@@ -52,7 +56,7 @@ func manualPage(root *cobra.Command, b buildinfo.Info) []byte {
 	p.item("/etc/default/clew", "Environment variables of the service, for use in the configuration.")
 	p.item("/var/lib/clew", "The data directory of the service.")
 	p.macro("SH", "EXIT STATUS")
-	p.text("0 on success, 1 on an error. The error is printed last.")
+	p.text("0 on success, 1 on an error, and 2 where a command says so. The error is printed last.")
 	p.macro("SH", "SEE ALSO")
 	p.text("https://github.com/clewtrace/clew/tree/main/docs")
 	return p.Bytes()
@@ -108,7 +112,7 @@ func (p *page) item(term, meaning string) {
 // flags writes the flags of all that are not in but.
 func (p *page) flags(all, but *pflag.FlagSet) {
 	all.VisitAll(func(f *pflag.Flag) {
-		if f.Name == "help" || but != nil && but.Lookup(f.Name) != nil {
+		if f.Name == "help" || f.Hidden || but != nil && but.Lookup(f.Name) != nil {
 			return
 		}
 		value, meaning := pflag.UnquoteUsage(f)
@@ -119,9 +123,9 @@ func (p *page) flags(all, but *pflag.FlagSet) {
 	})
 }
 
-// command writes the section of a command. It skips commands that only group subcommands.
+// command writes the section of a command.
 func (p *page) command(c *cobra.Command, configuring *pflag.FlagSet) {
-	if !c.Runnable() || c.Hidden || c.Name() == "help" {
+	if c.Hidden || c.Name() == "help" {
 		return
 	}
 	p.macro("SS", strings.TrimSuffix(c.UseLine(), " [flags]")) // the flags are listed below
@@ -132,7 +136,7 @@ func (p *page) command(c *cobra.Command, configuring *pflag.FlagSet) {
 	p.text(long)
 	if c.Flags().Lookup("config") != nil {
 		p.macro("PP")
-		p.text("It also accepts the flags listed under CONFIGURATION.")
+		p.text("It also accepts " + strings.Join(shownOf(c, configuring), ", ") + ": see CONFIGURATION.")
 	} else {
 		configuring = nil
 	}
@@ -141,4 +145,14 @@ func (p *page) command(c *cobra.Command, configuring *pflag.FlagSet) {
 		p.macro("PP")
 		p.text(c.Example)
 	}
+}
+
+// shownOf returns those of some flags that the help of a command shows.
+func shownOf(c *cobra.Command, some *pflag.FlagSet) (names []string) {
+	c.Flags().VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden && some.Lookup(f.Name) != nil {
+			names = append(names, "--"+f.Name)
+		}
+	})
+	return names
 }

@@ -40,7 +40,7 @@ func (o *flags) register(cmd *cobra.Command, verify string) {
 	f.BoolVar(&o.verify, "verify", false, verify)
 	f.IntVar(&o.Limit, "limit", 20, "maximum rows per table; 0 means all. JSON output is never truncated")
 	var source config.Flags
-	source.Register(f)
+	source.RegisterOffline(f)
 	o.load = func() (*config.Config, error) { return source.Load(f) }
 }
 

@@ -64,7 +64,9 @@ by spaces. An ingester that will not be restarted leaves permanently.`,
 			return l.leave(cmd.Context(), cmd.OutOrStdout())
 		},
 	}
-	o.Register(cmd.Flags())
+	o.RegisterOffline(cmd.Flags())
+	host := cmd.Flags().Lookup("listen-host")
+	host.Hidden, host.Usage = false, "address on which the ingester listens (key listen_host)"
 	cmd.Flags().StringVar(&set, "stateful-set", "", "the StatefulSet of this pod: leave permanently only if it will not restart the pod")
 	return cmd
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/commands/strictflags"
 	"github.com/clewtrace/clew/internal/plural"
+	"github.com/clewtrace/clew/internal/terminal"
 	"github.com/clewtrace/clew/storage/archive"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -44,12 +45,12 @@ Archiving a trace again replaces its reason, if one is given.`,
 		Example: `  clew archive 4bf92f3577b34da6a3ce929d0e0e4736 --reason "incident 42: double charge"
   clew archive list
   clew archive release 4bf92f3577b34da6a3ce929d0e0e4736`,
-		Args: cobra.ArbitraryArgs,
+		Args: func(_ *cobra.Command, args []string) error {
+			_, err := parseTraceIDs(withoutAdd(args))
+			return err
+		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 0 && args[0] == "add" { // people expect this subcommand, and it would parse as an ID
-				args = args[1:]
-			}
-			return eachTraceID(args, func(id string) error {
+			return eachTraceID(withoutAdd(args), func(id string) error {
 				var a archiveAnswer
 				if err := api.call(cmd.Context(), http.MethodPut, archivePath+"/"+id, map[string]string{"by": orLoginName(by), "reason": reason}, &a); err != nil {
 					return err
@@ -64,13 +65,13 @@ Archiving a trace again replaces its reason, if one is given.`,
 			})
 		},
 	}
-	api.register(cmd.PersistentFlags())
+	api.register(cmd.Flags())
 	cmd.Flags().StringVar(&reason, "reason", "", "why the traces are kept, in up to 500 characters")
 	const byHelp = "who is asking (default: your login name); a gateway replaces it with the authenticated user"
 	cmd.Flags().StringVar(&by, "by", "", byHelp)
-	checkFlags := strictflags.Watch(cmd.PersistentFlags(), "tenant")
+	var checkFlags func() error
 	release := &cobra.Command{
-		Use: "release TRACE-ID...", Short: "Remove traces from the archive",
+		Use: "release TRACE-ID...", Short: "Remove traces from the archive", SuggestFor: []string{"remove", "delete", "rm"},
 		Long:    "Remove traces from the archive. A trace whose retention has ended is then gone for\ngood. Any other stays until its retention ends.",
 		Example: "  clew archive release 4bf92f3577b34da6a3ce929d0e0e4736",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -87,6 +88,8 @@ Archiving a trace again replaces its reason, if one is given.`,
 		},
 	}
 	release.Flags().StringVar(&by, "by", "", byHelp)
+	api.register(release.Flags())
+	checkFlags = strictflags.Watch(release.Flags(), "tenant")
 	cmd.AddCommand(newArchiveListCommand(&api), release)
 	return cmd
 }
@@ -106,11 +109,12 @@ func newArchiveListCommand(api *apiFlags) *cobra.Command {
 				return err
 			}
 			if output == "json" {
-				return json.NewEncoder(cmd.OutOrStdout()).Encode(a)
+				return json.NewEncoder(terminal.JSON(cmd.OutOrStdout())).Encode(a)
 			}
 			return printArchive(cmd.OutOrStdout(), a.Traces)
 		},
 	}
+	api.register(cmd.Flags())
 	cmd.Flags().StringVar(&output, "output", "text", "format of the list: text or json")
 	return cmd
 }
@@ -120,7 +124,7 @@ func printArchive(out io.Writer, entries []archive.Entry) error {
 		_, err := fmt.Fprintln(out, "the archive is empty")
 		return err
 	}
-	cell := func(s string) string { return cmp.Or(strings.TrimSpace(printable(s)), "-") }
+	cell := func(s string) string { return cmp.Or(strings.TrimSpace(terminal.Safe(s)), "-") }
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "TRACE\tROOT\tSPANS\tARCHIVED\tBY\tREASON")
 	for _, e := range entries {
@@ -129,19 +133,36 @@ func printArchive(out io.Writer, entries []archive.Entry) error {
 	return w.Flush()
 }
 
-// eachTraceID calls do with each trace ID in the arguments, which may be lists. It validates all IDs first,
-// and goes on after an error of do.
-func eachTraceID(args []string, do func(id string) error) error {
-	texts := strings.FieldsFunc(strings.Join(args, " "), func(r rune) bool { return unicode.IsSpace(r) || r == ',' || r == ';' })
-	if len(texts) == 0 {
-		return errors.New("name at least one trace ID: see clew archive --help")
+// withoutAdd drops the subcommand that people expect, which would parse as an ID.
+func withoutAdd(args []string) []string {
+	if len(args) > 0 && args[0] == "add" {
+		return args[1:]
 	}
+	return args
+}
+
+// parseTraceIDs returns the trace IDs in the arguments, which may be lists.
+func parseTraceIDs(args []string) ([]string, error) {
+	texts := strings.FieldsFunc(strings.Join(args, " "), func(r rune) bool { return unicode.IsSpace(r) || r == ',' || r == ';' })
 	for i, text := range texts {
 		id, err := trace.ParseID(strings.ReplaceAll(text, "-", ""))
 		if err != nil {
-			return fmt.Errorf("%.80q is not a trace ID, which has 1 to 32 hexadecimal digits: see clew archive --help", text)
+			return nil, fmt.Errorf("%.80q is not a trace ID, which has 1 to 32 hexadecimal digits", text)
 		}
 		texts[i] = id.String()
+	}
+	return texts, nil
+}
+
+// eachTraceID calls do with each trace ID in the arguments. It validates all IDs first, and goes on after an error
+// of do.
+func eachTraceID(args []string, do func(id string) error) error {
+	texts, err := parseTraceIDs(args)
+	if err != nil {
+		return err
+	}
+	if len(texts) == 0 {
+		return errors.New("name at least one trace ID: see clew archive --help")
 	}
 	var errs []error
 	for _, id := range texts {

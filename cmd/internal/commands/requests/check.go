@@ -10,16 +10,17 @@ import (
 	"net/url"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/clewtrace/clew/analysis/releasecheck"
+	"github.com/clewtrace/clew/cmd/internal/commands/help"
+	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 	"github.com/clewtrace/clew/cmd/internal/commands/strictflags"
-	"github.com/clewtrace/clew/frontend/deletions"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/setting"
+	"github.com/clewtrace/clew/internal/terminal"
 	"github.com/clewtrace/clew/internal/wait"
 )
 
@@ -43,8 +44,6 @@ var checkParameters = []struct{ flag, name, help string }{
 	{"environment", "environment", "the environment, if the version runs in several"},
 	{"service-namespace", "serviceNamespace", "the service.namespace, if several have this service"},
 	{"warmup", "warmup", "how long a version may be slow after its first call (default: 1m)"},
-	{"start", "start", "look for the versions from this time on, such as 2026-01-02T15:04:05Z or now-2d"},
-	{"end", "end", "answer as at this time (default: now)"},
 }
 
 type checkAnswer struct {
@@ -54,6 +53,7 @@ type checkAnswer struct {
 
 type checkFlags struct {
 	api    apiFlags
+	within sharedflags.Range
 	wait   time.Duration
 	output string
 }
@@ -74,7 +74,8 @@ verdict: the calls do not tell yet, or Clew could not be asked.`,
 	}
 	f := cmd.Flags()
 	o.api.register(f)
-	watched := []string{"tenant"}
+	o.within.Register(f, "look for the versions from then on", "answer as at that time, by default now")
+	watched := []string{"tenant", "start", "end"}
 	for _, p := range checkParameters {
 		f.String(p.flag, "", p.help)
 		watched = append(watched, p.flag)
@@ -83,7 +84,9 @@ verdict: the calls do not tell yet, or Clew could not be asked.`,
 	f.Lookup("wait").NoOptDefVal = defaultWait
 	f.StringVar(&o.output, "output", "text", "format of the answer: text or json")
 	checkFlags := strictflags.Watch(f, watched...)
-	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return fmt.Errorf("%w: %w", ErrNoVerdict, err) })
+	cmd.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
+		return fmt.Errorf("%w: %w", ErrNoVerdict, help.ExplainFlagError(c, err))
+	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		err := checkFlags()
 		if err == nil {
@@ -120,7 +123,7 @@ func (o *checkFlags) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	if o.output == "json" {
-		err = json.NewEncoder(cmd.OutOrStdout()).Encode(a)
+		err = json.NewEncoder(terminal.JSON(cmd.OutOrStdout())).Encode(a)
 	} else {
 		err = printCheck(cmd.OutOrStdout(), a)
 	}
@@ -135,21 +138,21 @@ func (o *checkFlags) run(cmd *cobra.Command, args []string) error {
 
 func (o *checkFlags) parameters(f *pflag.FlagSet) (url.Values, error) {
 	// Clew answers before the request times out.
-	v := url.Values{"timeout": {fmt.Sprint(o.api.timeout.Milliseconds()*4/5, "ms")}}
+	v := url.Values{"timeout": {fmt.Sprint(o.api.Timeout.Milliseconds()*4/5, "ms")}}
 	for _, p := range checkParameters {
 		if f.Changed(p.flag) {
 			v.Set(p.name, f.Lookup(p.flag).Value.String())
 		}
 	}
-	for _, name := range []string{"start", "end"} {
-		if !v.Has(name) {
-			continue
-		}
-		nanos, err := deletions.ParseTime(v.Get(name), time.Now())
-		if err != nil {
-			return nil, fmt.Errorf("--%s: %w", name, err)
-		}
-		v.Set(name, fmt.Sprint(nanos))
+	within, err := o.within.Parse(time.Now())
+	if err != nil {
+		return nil, err
+	}
+	if o.within.Start != "" {
+		v.Set("start", fmt.Sprint(within.Start))
+	}
+	if o.within.End != "" {
+		v.Set("end", fmt.Sprint(within.End))
 	}
 	return v, nil
 }
@@ -174,7 +177,7 @@ func (o *checkFlags) await(ctx context.Context, path string, progress io.Writer)
 		}
 		if why != said {
 			said = why
-			fmt.Fprintln(progress, "waiting:", printable(why))
+			fmt.Fprintln(progress, "waiting:", terminal.Safe(why))
 		}
 		if !wait.Sleep(ctx, min(pollInterval, o.wait/4, left)) {
 			return nil, ctx.Err()
@@ -201,14 +204,9 @@ func printCheck(out io.Writer, a *checkAnswer) error {
 		lines = append(lines, "incomplete: "+a.Incomplete)
 	}
 	for _, line := range lines {
-		if _, err := fmt.Fprintln(out, printable(line)); err != nil {
+		if _, err := fmt.Fprintln(out, terminal.Safe(line)); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// printable keeps text that comes from spans from controlling the terminal.
-func printable(text string) string {
-	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ")
 }

@@ -2,44 +2,39 @@ package requests
 
 import (
 	"bufio"
-	"bytes"
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"os/user"
 	"strings"
 	"time"
 	"unicode"
-	"unicode/utf16"
 
 	"github.com/spf13/cobra"
 
+	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 	"github.com/clewtrace/clew/cmd/internal/commands/strictflags"
 	"github.com/clewtrace/clew/frontend/deletions"
+	"github.com/clewtrace/clew/internal/terminal"
 	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/deletion"
 )
 
-const (
-	// maxDeleteFile limits the files of trace IDs and queries.
-	maxDeleteFile = 8 << 20
-	// deletePatience is how long the command keeps asking a server that does not answer. The deletion goes on
-	// without the command.
-	deletePatience = time.Minute
-)
+// deletePatience is how long the command keeps asking a server that does not answer. The deletion goes on without
+// the command.
+const deletePatience = time.Minute
 
 // deleteFlags is the command line of clew delete.
 type deleteFlags struct {
 	api                               apiFlags
 	traceIDs                          []string
-	traceIDFile, query, queryFile     string
-	start, end, attribute             string
+	query                             sharedflags.Query
+	within                            sharedflags.Range
+	traceIDFile, attribute            string
 	reason, output                    string
 	all, yes, dryRun, now, awaitPurge bool
 
@@ -81,10 +76,8 @@ finds. Clew keeps only a keyed hash of the query, which may name a secret. Use
 	f.SortFlags = false
 	f.StringArrayVar(&o.traceIDs, "trace-id", nil, "ID of a trace to delete; repeatable, or a list with commas")
 	f.StringVar(&o.traceIDFile, "trace-id-file", "", "file with trace IDs, one on each line; - is standard input")
-	f.StringVar(&o.query, "query", "", "TraceQL query that selects the traces to delete")
-	f.StringVar(&o.queryFile, "query-file", "", "file with the query; - is standard input")
-	f.StringVar(&o.start, "start", "", "with a query: start of the time range, such as 2026-01-02T15:04:05Z or now-2h (default: none)")
-	f.StringVar(&o.end, "end", "", "with a query: end of the time range (default: none)")
+	o.query.Register(f, "TraceQL query that selects the traces to delete")
+	o.within.Register(f, "with a query: start of the time range, by default none", "with a query: end of the time range, by default none")
 	f.BoolVar(&o.all, "all", false, "delete all traces of the tenant")
 	f.StringVar(&o.attribute, "attribute", "", "remove only this attribute from the selected traces, such as span.password")
 	f.BoolVar(&o.dryRun, "dry-run", false, "only show what would be deleted")
@@ -93,7 +86,7 @@ finds. Clew keeps only a keyed hash of the query, which may name a secret. Use
 	f.BoolVar(&o.awaitPurge, "wait", false, "wait until the bytes are removed")
 	f.StringVar(&o.reason, "reason", "", "text for the receipt, such as a ticket number")
 	o.registerCommon(cmd)
-	o.checkFlags = strictflags.Watch(f, "trace-id-file", "query", "query-file", "start", "end", "attribute", "dry-run", "tenant")
+	o.checkFlags = strictflags.Watch(f, "trace-id-file", "query", "query-file", "start", "end", "attribute", "dry-run", "tenant", "token", "token-file")
 	cmd.AddCommand(o.listCommand(), o.receiptCommand(), o.cancelCommand())
 	return cmd
 }
@@ -168,7 +161,7 @@ func (o *deleteFlags) print(value any, asText func()) error {
 		asText()
 		return nil
 	}
-	e := json.NewEncoder(o.out)
+	e := json.NewEncoder(terminal.JSON(o.out))
 	e.SetIndent("", "  ")
 	return e.Encode(value)
 }
@@ -210,13 +203,13 @@ func (o *deleteFlags) request() (q *deletions.Request, err error) {
 	if err := o.checkFlags(); err != nil {
 		return nil, err
 	}
-	byID, byQuery := len(o.traceIDs) > 0 || o.traceIDFile != "", o.query+o.queryFile != ""
+	byID, byQuery := len(o.traceIDs) > 0 || o.traceIDFile != "", o.query.Text+o.query.File != ""
 	switch {
-	case !byID && !byQuery && !o.all, byID && byQuery, o.all && (byID || byQuery), o.query != "" && o.queryFile != "":
+	case !byID && !byQuery && !o.all, byID && byQuery, o.all && (byID || byQuery), o.query.Text != "" && o.query.File != "":
 		return nil, errors.New("select the traces with exactly one of --trace-id, --query and --all")
-	case !byQuery && o.start+o.end != "":
+	case !byQuery && o.within.Start+o.within.End != "":
 		return nil, errors.New("--start and --end apply only to --query; to delete everything in a time range, use --query '{}'")
-	case (o.traceIDFile == "-" || o.queryFile == "-") && !o.yes && !o.dryRun:
+	case (o.traceIDFile == "-" || o.query.File == "-") && !o.yes && !o.dryRun:
 		return nil, errors.New("standard input cannot also answer the question: check with --dry-run, and then add --yes")
 	}
 	q = &deletions.Request{All: o.all, Now: o.now, Reason: o.reason}
@@ -226,13 +219,12 @@ func (o *deleteFlags) request() (q *deletions.Request, err error) {
 	if u, err := user.Current(); err == nil {
 		q.User = u.Username
 	}
-	if o.queryFile != "" {
-		if o.query, err = o.readFile(o.queryFile); err != nil {
-			return nil, fmt.Errorf("--query-file: %w", err)
-		}
-	}
 	if byQuery {
-		q.Query = &o.query
+		text, err := o.query.Read(o.in)
+		if err != nil {
+			return nil, err
+		}
+		q.Query = &text
 	}
 	if byID {
 		if q.TraceIDs, err = o.readTraceIDs(); err != nil {
@@ -242,14 +234,14 @@ func (o *deleteFlags) request() (q *deletions.Request, err error) {
 	// Relative times are fixed here, so that the preview and the deletion have the same range.
 	now := time.Now()
 	var start, end uint64
-	if o.start != "" {
-		if start, err = deletions.ParseBound(o.start, now); err != nil {
+	if o.within.Start != "" {
+		if start, err = deletions.ParseBound(o.within.Start, now); err != nil {
 			return nil, fmt.Errorf("--start %w", err)
 		}
 		q.Start = fixedTime(start)
 	}
-	if o.end != "" {
-		if end, err = deletions.ParseEnd(o.end, start, now); err != nil {
+	if o.within.End != "" {
+		if end, err = deletions.ParseEnd(o.within.End, start, now); err != nil {
 			return nil, fmt.Errorf("--end %w", err)
 		}
 		q.End = fixedTime(end)
@@ -264,7 +256,7 @@ func fixedTime(nanos uint64) deletions.Time {
 func (o *deleteFlags) readTraceIDs() (ids []string, err error) {
 	text := strings.Join(o.traceIDs, ",")
 	if o.traceIDFile != "" {
-		more, err := o.readFile(o.traceIDFile)
+		more, err := sharedflags.ReadFile(o.traceIDFile, o.in)
 		if err != nil {
 			return nil, fmt.Errorf("--trace-id-file: %w", err)
 		}
@@ -277,37 +269,6 @@ func (o *deleteFlags) readTraceIDs() (ids []string, err error) {
 		return nil, fmt.Errorf("%d trace IDs: at most %d are accepted at a time", len(ids), deletions.MaxTraceIDs)
 	}
 	return ids, nil
-}
-
-// readFile returns the text of a file or of standard input. It decodes UTF-16, which Windows tools write.
-func (o *deleteFlags) readFile(name string) (string, error) {
-	in := o.in
-	if name != "-" {
-		f, err := os.Open(name)
-		if err != nil {
-			return "", err
-		}
-		defer f.Close()
-		in = f
-	}
-	b, err := io.ReadAll(io.LimitReader(in, maxDeleteFile+1))
-	if err != nil {
-		return "", err
-	} else if len(b) > maxDeleteFile {
-		return "", fmt.Errorf("%s is larger than 8 MiB", name)
-	}
-	text := strings.TrimPrefix(string(b), "\ufeff")
-	if b, wide := bytes.CutPrefix(b, []byte{0xff, 0xfe}); wide {
-		units := make([]uint16, len(b)/2)
-		for i := range units {
-			units[i] = binary.LittleEndian.Uint16(b[2*i:])
-		}
-		text = string(utf16.Decode(units))
-	}
-	if strings.TrimSpace(text) == "" {
-		return "", fmt.Errorf("%s is empty", name)
-	}
-	return text, nil
 }
 
 // preview runs the request as a dry run, and shows its result.

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
-	"unicode"
 
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/frontend/deletions"
 	"github.com/clewtrace/clew/internal/plural"
+	"github.com/clewtrace/clew/internal/terminal"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/redaction"
 )
@@ -22,16 +22,6 @@ type sampledTrace struct {
 	RootService, RootOperation string
 	Start                      float64
 	Spans                      int
-}
-
-// terminalText keeps text from spans and users from controlling the terminal.
-func terminalText(text string) string {
-	return strings.Map(func(r rune) rune {
-		if !unicode.IsGraphic(r) {
-			return '?'
-		}
-		return r
-	}, text)
 }
 
 func receiptTime(millis int64) string { return status.Time(time.UnixMilli(millis)).Text }
@@ -96,7 +86,7 @@ func printPreview(w io.Writer, r *deletions.Receipt, sample []sampledTrace) {
 				continue
 			}
 			root := cmp.Or(strings.Trim(s.RootService+": "+s.RootOperation, ": "), "(no root span)")
-			fmt.Fprintf(t, "%s\t%s\t%d\t%.80s\n", s.TraceID, receiptTime(int64(s.Start)), s.Spans, terminalText(root))
+			fmt.Fprintf(t, "%s\t%s\t%d\t%.80s\n", s.TraceID, receiptTime(int64(s.Start)), s.Spans, terminal.Safe(root))
 		}
 		_ = t.Flush() // as with every other line, a closed output is not reported
 		if more := r.Matched.Traces - len(sample); more > 0 {
@@ -105,13 +95,13 @@ func printPreview(w io.Writer, r *deletions.Receipt, sample []sampledTrace) {
 		fmt.Fprintln(w)
 	}
 	for _, missing := range r.WaitingFor {
-		fmt.Fprintln(w, "Not searched:", terminalText(missing))
+		fmt.Fprintln(w, "Not searched:", terminal.Safe(missing))
 	}
 	for _, note := range r.Notes {
-		fmt.Fprintln(w, "Note:", terminalText(note))
+		fmt.Fprintln(w, "Note:", terminal.Safe(note))
 	}
 	for _, place := range r.Unreachable {
-		fmt.Fprintln(w, "Out of reach:", terminalText(place))
+		fmt.Fprintln(w, "Out of reach:", terminal.Safe(place))
 	}
 }
 
@@ -124,9 +114,9 @@ func questionOf(preview *deletions.Receipt) string {
 		what = matchedTraces(preview) + rollupsOf(preview) + ", and any that match by then"
 	}
 	if a, err := redaction.ParseAttribute(preview.Attribute); err == nil { // the description shows how its scope was read
-		return fmt.Sprintf("Remove %s from %s?", terminalText(a.Describe()), what)
+		return fmt.Sprintf("Remove %s from %s?", terminal.Safe(a.Describe()), what)
 	} else if preview.Attribute != "" {
-		return fmt.Sprintf("Remove the attribute %s from %s?", terminalText(preview.Attribute), what)
+		return fmt.Sprintf("Remove the attribute %s from %s?", terminal.Safe(preview.Attribute), what)
 	}
 	return "Delete " + what + "?"
 }
@@ -145,7 +135,7 @@ func progressOf(r *deletions.Receipt) string {
 	if len(r.WaitingFor) > 0 {
 		line += "; waiting for " + strings.Join(r.WaitingFor, "; ")
 	}
-	return terminalText(line)
+	return terminal.Safe(line)
 }
 
 func stateOf(r *deletions.Receipt) string {
@@ -211,7 +201,7 @@ func printReceipt(w io.Writer, r *deletions.Receipt) {
 	row := func(name string, lines ...string) {
 		for _, line := range lines {
 			if line != "" {
-				fmt.Fprintf(w, "%-13s %s\n", name, terminalText(line))
+				fmt.Fprintf(w, "%-13s %s\n", name, terminal.Safe(line))
 				name = ""
 			}
 		}
@@ -266,7 +256,7 @@ func printDeletions(w io.Writer, list *deletions.List) {
 		if r.Overdue {
 			state += " (overdue)"
 		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", r.ID, receiptTime(r.Created), state, status.Count(r.Matched.Traces).Text, terminalText(selectionOf(r)), terminalText(r.User))
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", r.ID, receiptTime(r.Created), state, status.Count(r.Matched.Traces).Text, terminal.Safe(selectionOf(r)), terminal.Safe(r.User))
 	}
 	_ = t.Flush() // as with every other line, a closed output is not reported
 	if list.Next != "" {

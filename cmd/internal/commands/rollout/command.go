@@ -22,6 +22,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clewtrace/clew/gateway/kube"
+	"github.com/clewtrace/clew/internal/setting"
 )
 
 // NewCommand returns clew rollout.
@@ -52,7 +53,8 @@ rollback or a fix, it replaces the failed pod first.
 	f.StringVar(&c.namespace, "namespace", "default", "the namespace of the StatefulSets")
 	f.StringVar(&c.selector, "selector", "", "a label selector that matches the ingesters' pods")
 	f.StringVar(&c.checksum, "checksum", "", "act only while every StatefulSet has this value in the annotation "+checksumAnnotation)
-	f.DurationVar(&c.minReady, "min-ready", 15*time.Second, "how long all ingesters must stay ready before the next pod is deleted")
+	c.minReady = 15 * time.Second
+	f.Var(setting.Duration{To: &c.minReady}, "min-ready", "how long all ingesters must stay ready before the next pod is deleted")
 	f.StringVar(&listen, "listen", "127.0.0.1:8081", "the address that serves /ready")
 	f.StringVar(&kubeconfig, "kubeconfig", "", "a kubeconfig file, if the controller runs outside a pod")
 	return cmd

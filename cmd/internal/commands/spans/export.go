@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/internal/plural"
@@ -20,13 +20,14 @@ import (
 // exportFlags are the flags of clew export.
 type exportFlags struct {
 	offlineFlags
-	query, queryFile, out, format string
-	wholeTraces                   bool
+	query       sharedflags.Query
+	out, format string
+	wholeTraces bool
 }
 
 // NewExportCommand returns clew export.
 func NewExportCommand() *cobra.Command {
-	var o exportFlags
+	o := exportFlags{query: sharedflags.Query{Text: "{}"}}
 	cmd := &cobra.Command{
 		Use: "export", Short: "Write the spans that a TraceQL query selects as Parquet or OTLP", Args: cobra.NoArgs,
 		Long: `Write the spans that a TraceQL search selects into a folder: as the flat Parquet tables
@@ -40,8 +41,7 @@ are not in a block yet are left out. Later deletions do not reach the exported f
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.query, "query", "{}", "TraceQL search that selects the spans")
-	f.StringVar(&o.queryFile, "query-file", "", "file with the search")
+	o.query.Register(f, "TraceQL search that selects the spans")
 	f.BoolVar(&o.wholeTraces, "whole-traces", false, "write all spans of the traces that have a selected span")
 	f.StringVar(&o.out, "out", "", "folder to write to; it must be empty or missing")
 	f.StringVar(&o.format, "format", string(export.Parquet), "parquet, otlp (protobuf) or otlp-json (JSON lines)")
@@ -58,7 +58,7 @@ func (o *exportFlags) run(cmd *cobra.Command) error {
 	case o.out == "" || o.out == "-" || strings.Contains(o.out, "://"):
 		return errors.New("--out: name a local folder; to export to a bucket, upload that folder afterwards")
 	}
-	selection, err := o.selection()
+	selection, err := o.selection(cmd.InOrStdin())
 	if err != nil {
 		return err
 	}
@@ -81,18 +81,18 @@ func (o *exportFlags) run(cmd *cobra.Command) error {
 	})
 }
 
-func (o *exportFlags) selection() (*offline.Selection, error) {
-	within, err := o.timeRange()
+func (o *exportFlags) selection(stdin io.Reader) (*offline.Selection, error) {
+	within, err := o.within.Parse(time.Now())
 	if err != nil {
 		return nil, err
 	}
-	flag, text := "--query", o.query
-	if o.queryFile != "" {
-		b, err := os.ReadFile(o.queryFile)
-		if err != nil {
-			return nil, fmt.Errorf("--query-file: %w", err)
-		}
-		flag, text = "--query-file", string(b)
+	text, err := o.query.Read(stdin)
+	if err != nil {
+		return nil, err
+	}
+	flag := "--query"
+	if o.query.File != "" {
+		flag = "--query-file"
 	}
 	selection, err := offline.NewSelection(text, within, o.wholeTraces)
 	if err != nil {

@@ -1,17 +1,18 @@
 package spans
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 	"github.com/clewtrace/clew/cmd/internal/config"
-	"github.com/clewtrace/clew/frontend/deletions"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/transfer/importer"
 	"github.com/clewtrace/clew/transfer/importer/runner"
@@ -34,19 +35,19 @@ docs/import.md says which spans are left out.
 
 // importFlags are the flags that all imports have.
 type importFlags struct {
-	config     config.Flags
-	runner     runner.Runner // has the flags that need no conversion
-	start, end string
-	memoryMiB  int
+	config    config.Flags
+	runner    runner.Runner // has the flags that need no conversion
+	within    sharedflags.Range
+	memoryMiB int
 }
 
 const minImportMiB, maxImportMiB = 16, 2048
 
 func (o *importFlags) register(f *pflag.FlagSet) {
-	o.config.Register(f)
+	o.config.RegisterOffline(f)
 	f.StringVar(&o.runner.Tenant, "tenant", "", "tenant in Clew that gets the spans; only with multitenancy")
-	f.StringVar(&o.start, "start", "", "import spans that started at or after this time, such as 2026-01-02T15:04:05Z, 2026-01-02 or now-7d")
-	f.StringVar(&o.end, "end", "", "import spans that started before this time; use the time from which Clew has received the same spans itself")
+	o.within.Register(f, "import only spans that started then or later",
+		"import only spans that started earlier, such as before Clew received them itself")
 	f.BoolVar(&o.runner.DryRun, "dry-run", false, "read and count, but write nothing")
 	f.BoolVar(&o.runner.Again, "again", false, "also read what earlier runs have imported")
 	f.BoolVar(&o.runner.IncludeRecent, "include-recent", false, "also import spans that are recent enough to change alerts and the counters of remote write")
@@ -63,21 +64,11 @@ func (o *importFlags) prepare(cmd *cobra.Command) (r *runner.Runner, c *config.C
 	r = &o.runner
 	r.Now, r.Times, r.MemoryBytes = time.Now(), importer.Always, int64(o.memoryMiB)<<20
 	r.Out, r.ErrOut = cmd.OutOrStdout(), &lockedWriter{w: cmd.ErrOrStderr()}
-	if o.start != "" {
-		r.Times.From, err = deletions.ParseTime(o.start, r.Now)
-		if err != nil {
-			return nil, nil, fmt.Errorf("--start %w", err)
-		}
+	within, err := o.within.Parse(r.Now)
+	if err != nil {
+		return nil, nil, err
 	}
-	if o.end != "" {
-		r.Times.To, err = deletions.ParseTime(o.end, r.Now)
-		if err != nil {
-			return nil, nil, fmt.Errorf("--end %w", err)
-		}
-	}
-	if r.Times.Empty() {
-		return nil, nil, errors.New("--end must be after --start")
-	}
+	r.Times.From, r.Times.To = within.Start, cmp.Or(within.End, r.Times.To)
 	c, err = o.config.Load(cmd.Flags())
 	if err != nil {
 		return nil, nil, err
@@ -88,7 +79,7 @@ func (o *importFlags) prepare(cmd *cobra.Command) (r *runner.Runner, c *config.C
 	}
 	// An empty value usually comes from a shell variable that is not set.
 	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if text := f.Value.String(); text == "" || text == "[]" && f.Value.Type() == "stringSlice" {
+		if text := strings.TrimSpace(f.Value.String()); text == "" || text == "[]" && f.Value.Type() == "stringSlice" {
 			r.Warn("--%s is empty, so it has no effect", f.Name)
 		}
 	})

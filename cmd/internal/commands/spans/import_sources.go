@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -12,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/internal/setting"
-	"github.com/clewtrace/clew/loadgen/drive"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/transfer/importer/jaeger"
@@ -103,48 +102,48 @@ func (o *tempoImport) openSource(own *config.Config, where string) (backend.Stor
 // jaegerImport holds the flags of clew import jaeger.
 type jaegerImport struct {
 	importFlags
-	services, headers []string
-	rate              float64
-	depth             int
-	ca, cert, key     string
-	insecure          bool
-	timeout           time.Duration
+	server   sharedflags.Server
+	services []string
+	rate     float64
+	depth    int
 }
 
 const maxJaegerRate, maxJaegerDepth = 1000, 10_000
 
 func newImportJaegerCommand() *cobra.Command {
-	o := jaegerImport{timeout: 2 * time.Minute}
+	o := jaegerImport{server: sharedflags.Server{Timeout: 2 * time.Minute}}
 	cmd := &cobra.Command{
-		Use: "jaeger URL", Short: "Import the traces of a running Jaeger, through its query API", Args: cobra.ExactArgs(1),
-		Long: `Import the traces of a running Jaeger, newest first, whatever its database is. URL
-is that of Jaeger's UI. Clew sends one search at a time, and at most --rate a second.
+		Use: "jaeger [URL]", Short: "Import the traces of a running Jaeger, through its query API", Args: cobra.MaximumNArgs(1),
+		Long: `Import the traces of a running Jaeger, newest first, whatever its database is. URL,
+or --url, is that of Jaeger's UI. Clew sends one search at a time, and at most --rate
+a second.
 
 ` + importHelp,
 		Example: `  clew import jaeger http://jaeger:16686 --start now-7d
   clew import jaeger http://jaeger:16686 --config clew.yaml --end 2026-01-02T15:00:00Z --rate 2`,
-		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd, args[0]) },
+		RunE: o.run,
 	}
 	f := cmd.Flags()
 	o.register(f)
 	f.StringArrayVar(&o.services, "service", nil, "import only the traces that have a span of this service, which Jaeger need not list; repeatable")
 	f.Float64Var(&o.rate, "rate", 10, fmt.Sprintf("requests a second to Jaeger, above 0 and up to %d", maxJaegerRate))
 	f.IntVar(&o.depth, "search-depth", 200, fmt.Sprintf("traces to ask for in one search, 2 to %d", maxJaegerDepth))
-	f.StringArrayVar(&o.headers, "header", nil, "key=value to send with each request, such as 'Authorization=Bearer TOKEN' or x-tenant=acme; repeatable")
-	f.StringVar(&o.ca, "ca", "", "file with the certificate of the CA to trust")
-	f.StringVar(&o.cert, "cert", "", "file with the client's certificate")
-	f.StringVar(&o.key, "key", "", "file with the client's private key")
-	f.BoolVar(&o.insecure, "insecure-skip-verify", false, "trust any certificate")
-	f.Var(setting.Duration{To: &o.timeout}, "timeout", "timeout of one request; 0 sets none")
+	o.server.RegisterForeign(f, "URL of Jaeger's UI")
 	return cmd
 }
 
-func (o *jaegerImport) run(cmd *cobra.Command, address string) error {
+func (o *jaegerImport) run(cmd *cobra.Command, args []string) error {
+	if len(args) > 0 {
+		if o.server.URL != "" && o.server.URL != args[0] {
+			return errors.New("the argument and --url name different servers: give only one of them")
+		}
+		o.server.URL = args[0]
+	}
 	r, _, err := o.prepare(cmd)
 	if err != nil {
 		return err
 	}
-	options, err := o.options(address)
+	options, err := o.options()
 	if err != nil {
 		return err
 	}
@@ -152,8 +151,8 @@ func (o *jaegerImport) run(cmd *cobra.Command, address string) error {
 	return r.Jaeger(cmd.Context(), options)
 }
 
-func (o *jaegerImport) options(address string) (out jaeger.Options, err error) {
-	out = jaeger.Options{Rate: o.rate, Depth: o.depth, Services: o.services, Header: http.Header{}}
+func (o *jaegerImport) options() (out jaeger.Options, err error) {
+	out = jaeger.Options{Rate: o.rate, Depth: o.depth, Services: o.services}
 	if inRange := o.rate > 0 && o.rate <= maxJaegerRate; !inRange {
 		return out, fmt.Errorf("--rate %g: want above 0 and up to %d", o.rate, maxJaegerRate)
 	}
@@ -163,32 +162,23 @@ func (o *jaegerImport) options(address string) (out jaeger.Options, err error) {
 	if slices.Contains(o.services, "") {
 		return out, errors.New("--service is empty: want the name of a service")
 	}
-	for _, h := range o.headers {
-		at := strings.IndexAny(h, "=:")
-		if at <= 0 {
-			return out, errors.New("--header: want key=value") // the text may be a secret
-		}
-		out.Header.Set(strings.TrimSpace(h[:at]), strings.TrimSpace(h[at+1:]))
-	}
-	if address = strings.TrimRight(strings.TrimSpace(address), "/"); !strings.Contains(address, "://") {
-		address = "http://" + address
-	}
-	u, err := url.Parse(address)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.RawQuery != "" {
-		return out, errors.New("want the URL of Jaeger's UI, such as http://jaeger:16686")
-	}
-	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.TLSClientConfig, err = drive.TLSFiles(o.ca, o.cert, o.key, o.insecure)
+	out.Header, err = o.server.Header()
 	if err != nil {
 		return out, err
 	}
-	for _, c := range transport.TLSClientConfig.Certificates {
+	out.URL, err = o.server.Base()
+	if err != nil {
+		return out, errors.New("want the URL of Jaeger's UI, such as http://jaeger:16686")
+	}
+	out.Client, err = o.server.Client()
+	if err != nil {
+		return out, err
+	}
+	for _, c := range out.Client.Transport.(*http.Transport).TLSClientConfig.Certificates {
 		if c.Leaf != nil {
 			out.Subject = fmt.Sprint(c.Leaf.Subject, c.Leaf.DNSNames, c.Leaf.URIs)
 		}
 	}
-	// A redirect leads to a login page.
-	out.URL, out.Client = u, &http.Client{Transport: transport, Timeout: o.timeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	return out, nil
 }
 

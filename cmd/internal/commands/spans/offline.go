@@ -1,55 +1,33 @@
 package spans
 
 import (
-	"errors"
 	"fmt"
 	"runtime/debug"
-	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 	"github.com/clewtrace/clew/cmd/internal/config"
-	"github.com/clewtrace/clew/frontend/deletions"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/querier/offline"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend/stores"
 )
 
 // offlineFlags are the flags of the commands that read one tenant's spans straight from the store.
 type offlineFlags struct {
-	config                     config.Flags
-	tenant, start, end, memory string
+	config         config.Flags
+	within         sharedflags.Range
+	tenant, memory string
 }
 
 const minOfflineMemory setting.Bytes = 128 << 20
 
 func (o *offlineFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&o.tenant, "tenant", "", "the tenant; needed if the store has several")
-	f.StringVar(&o.start, "start", "", "only spans that start at this time or later, such as 2026-01-02T15:04:05Z or now-2h (default: none)")
-	f.StringVar(&o.end, "end", "", "only spans that start before this time (default: none)")
+	o.within.Register(f, "only spans that start then or later", "only spans that start earlier")
 	f.StringVar(&o.memory, "max-memory", "1GiB", "memory limit of the command; at least "+minOfflineMemory.String())
-	o.config.Register(f)
-}
-
-func (o *offlineFlags) timeRange() (t storage.TimeRange, err error) {
-	now := time.Now()
-	if strings.TrimSpace(o.start) != "" {
-		if t.Start, err = deletions.ParseTime(o.start, now); err != nil {
-			return t, fmt.Errorf("--start: %w", err)
-		}
-	}
-	if strings.TrimSpace(o.end) != "" {
-		if t.End, err = deletions.ParseTime(o.end, now); err != nil {
-			return t, fmt.Errorf("--end: %w", err)
-		}
-		if t.End <= t.Start {
-			return t, errors.New("--end must be later than --start")
-		}
-	}
-	return t, nil
+	o.config.RegisterOffline(f)
 }
 
 // read calls do with a reader of the tenant. The reader gets half of the memory. do may use spare bytes, and

@@ -2,6 +2,7 @@ package spans
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -36,7 +37,7 @@ Whoever can read the store can read all tenants and namespaces.`,
 }
 
 func printViews(cmd *cobra.Command, o *offlineFlags, location string) error {
-	within, err := o.timeRange()
+	within, err := o.within.Parse(time.Now())
 	if err != nil {
 		return err
 	}

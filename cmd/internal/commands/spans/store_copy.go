@@ -74,14 +74,15 @@ with another data directory is running on the source.
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
 	}
 	f := cmd.Flags()
-	o.to.Register(f)
+	o.to.RegisterOffline(f)
 	f.StringVar(&o.from.File, "from-config", "", "YAML file with the configuration of the source")
 	f.StringArrayVar(&o.from.Sets, "from-set", nil, "set one key for the source: path.to.key=value; repeatable")
 	f.StringVar(&o.fromDir, "from-data-dir", "", "data directory of the source, if it is not that of the destination")
 	f.BoolVar(&o.merge, "merge", false, "allow a destination that holds other data, and keep the data of both")
 	f.BoolVar(&o.distinct, "distinct", false, "with --merge: the stores never held the same spans, so add up their counts and keep their deletions apart")
 	f.IntVar(&o.concurrency, "concurrency", 4, fmt.Sprintf("objects to copy at a time, 1 to %d; each takes up to 40 MiB of memory", maxCopyConcurrency))
-	f.DurationVar(&o.progress, "progress", 5*time.Second, "time between progress lines on standard error; 0 prints none")
+	o.progress = 5 * time.Second
+	f.Var(setting.Duration{To: &o.progress}, "progress", "time between progress lines on standard error; 0 prints none")
 	return cmd
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/loadgen"
 	"github.com/clewtrace/clew/loadgen/drive"
@@ -146,7 +147,7 @@ Progress goes to standard error once a second, and the report to standard output
   clew load --fleet mesh --fault 'delay service=auth delay=300ms from=10m'
   clew load --sample 0.01 --sample-errors 1     # all traces with errors, 1 % of the rest
   clew load --replay --spans 1000000 --window 24h --ids-in-names 0.2 --pod-restarts 6h
-  clew load --protocol http/protobuf --endpoint https://otlp.example.com --ca ca.pem
+  clew load --protocol http/protobuf --url https://otlp.example.com --ca ca.pem
   clew load --replay --spans 100000 --at 2026-01-02T03:04:05Z --out spans.bin`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -169,7 +170,8 @@ Progress goes to standard error once a second, and the report to standard output
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	o.register(f)
+	o.register(f, otlpHelp)
+	sharedflags.Alias(f, "endpoint", "url")
 	f.StringVar(&o.fleet, "fleet", string(loadgen.Shop), "the simulated system: shop or mesh")
 	f.Float64Var(&o.rate, "rate", 1000, "spans per second; 0 means full speed")
 	f.Int64Var(&o.spans, "spans", 0, "stop after the trace that reaches this many spans; 0 means no limit")
@@ -178,7 +180,7 @@ Progress goes to standard error once a second, and the report to standard output
 	f.IntVar(&o.connections, "connections", 4, "number of connections, each with one request in flight")
 	f.IntVar(&o.spansPerRequest, "spans-per-request", 500, "spans in a full request")
 	f.Uint64Var(&o.seed, "seed", 0, "seed of the traffic generator (default random)")
-	f.StringVar(&o.at, "at", "now", "reference time of the spans, as in 2026-01-02T03:04:05Z")
+	f.StringVar(&o.at, "at", "now", "reference `time` of the spans, "+sharedflags.TimeForms)
 	f.Var(setting.Duration{To: &o.window}, "window", "with --rate 0, spread the timestamps over this duration")
 	f.Float64Var(&o.lateTraces, "late-traces", 0.01, "share of traces with spans that arrive seconds to minutes late")
 	f.Float64Var(&o.pausedTraces, "paused-traces", 0, "share of traces that pause and resume hours or days later, but within --window; real fleets have about 0.001")
@@ -225,17 +227,16 @@ func (o *loadFlags) complete() error {
 	case o.podRestarts != 0 && (o.podRestarts < loadgen.MinPodLifetime || o.podRestarts > loadgen.MaxPodLifetime):
 		return fmt.Errorf("--pod-restarts %v: want a duration from 1m to 365d, or 0 for no restarts", o.podRestarts)
 	}
-	return o.targetFlags.complete()
+	return o.targetFlags.complete(o.server.URL)
 }
 
 // traffic converts the flags to the configurations of the generator and the sender.
 func (o *loadFlags) traffic(now time.Time) (gen loadgen.Config, run drive.Config, err error) {
-	at := now
-	if o.at != "now" {
-		if at, err = time.Parse(time.RFC3339Nano, o.at); err != nil {
-			return gen, run, fmt.Errorf("--at: %w", err)
-		}
+	nanos, err := sharedflags.ParseTime("at", o.at, now)
+	if err != nil {
+		return gen, run, err
 	}
+	at := now.Add(time.Unix(0, int64(nanos)).Sub(now)) // keeps the monotonic clock, which paces the requests
 	o.at = at.UTC().Format(time.RFC3339Nano)
 	gen = loadgen.DefaultConfig()
 	if gen.Fleet = loadgen.Fleet(strings.ToLower(strings.TrimSpace(o.fleet))); !slices.Contains(loadgen.Fleets, gen.Fleet) {

@@ -50,7 +50,7 @@ func receive(t *testing.T, path string, args ...string) (*receiver, loadReport) 
 	r := new(receiver)
 	server := httptest.NewServer(r)
 	defer server.Close()
-	return r, loadWith(t, append(args, "--protocol", "http/protobuf", "--endpoint", server.URL+path, "--connections", "1")...)
+	return r, loadWith(t, append(args, "--protocol", "http/protobuf", "--url", server.URL+path, "--connections", "1")...)
 }
 
 func TestLogsLeaveTheSpansAlone(t *testing.T) {
@@ -77,7 +77,7 @@ func TestLogsAreOnForNewcomers(t *testing.T) {
 	if r, _ := receive(t, "/spans", "--duration", "10ms"); r.records > 0 {
 		t.Error("records although their URL is not known")
 	}
-	for _, args := range [][]string{{"--out", t.TempDir() + "/spans"}, {"--protocol", "http/protobuf", "--endpoint", "http://127.0.0.1:1/spans"}} {
+	for _, args := range [][]string{{"--out", t.TempDir() + "/spans"}, {"--protocol", "http/protobuf", "--url", "http://127.0.0.1:1/spans"}} {
 		if _, _, err := load(t, t.Context(), append(args, "--logs", "--spans", "1")...); err == nil || !strings.Contains(err.Error(), "--logs") {
 			t.Errorf("%v: %v", args, err)
 		}
@@ -86,7 +86,7 @@ func TestLogsAreOnForNewcomers(t *testing.T) {
 
 func TestServerWithoutLogs(t *testing.T) {
 	var c spanCounter
-	report := loadWith(t, "--endpoint", c.listen(t), "--replay", "--spans", "5000", "--logs")
+	report := loadWith(t, "--url", c.listen(t), "--replay", "--spans", "5000", "--logs")
 	if c.spans.Load() != report.Spans.Sent || report.Refused > 0 || report.LastError != "" {
 		t.Errorf("%d spans arrived: %+v", c.spans.Load(), report.Report)
 	}

@@ -27,8 +27,8 @@ func TestLoadSamples(t *testing.T) {
 	for _, mode := range []string{"--replay=false", "--replay"} {
 		var all, sampled spanCounter
 		args := []string{mode, "--spans", "5000", "--rate", "0", "--window", "1h", "--ids-in-names", "0.5", "--pod-restarts", "10m"}
-		whole := loadJSON(t, slices.Concat(args, []string{"--endpoint", all.listen(t)})...)
-		rep := loadJSON(t, slices.Concat(args, []string{"--endpoint", sampled.listen(t), "--sample", "0.25", "--sample-errors", "1"})...)
+		whole := loadJSON(t, slices.Concat(args, []string{"--url", all.listen(t)})...)
+		rep := loadJSON(t, slices.Concat(args, []string{"--url", sampled.listen(t), "--sample", "0.25", "--sample-errors", "1"})...)
 		spans, errors := float64(all.spans.Load()), float64(whole.Made.Errors)
 		s := rep.Sampling
 		if whole.Sampling != nil || s == nil || rep.Made == nil || rep.Made.IDsInNames == 0 {

@@ -67,7 +67,7 @@ func TestLoadReport(t *testing.T) {
 		t.Run(mode, func(t *testing.T) {
 			var c spanCounter
 			at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-			args := []string{"--endpoint", c.listen(t), "--spans", "3000", "--rate", "0", "--at", at.Format(time.RFC3339), "--window", "10m", "--output", "json", "--seed", "5"}
+			args := []string{"--url", c.listen(t), "--spans", "3000", "--rate", "0", "--at", at.Format(time.RFC3339), "--window", "10m", "--output", "json", "--seed", "5"}
 			if mode == "replay" {
 				args = append(args, "--replay")
 			}
@@ -93,7 +93,7 @@ func TestLoadReport(t *testing.T) {
 func TestLoadLikeFleets(t *testing.T) {
 	for _, mode := range []string{"--replay=false", "--replay"} {
 		var c spanCounter
-		out, _, err := load(t, t.Context(), "--endpoint", c.listen(t), "--spans", "6000", "--rate", "0", "--window", "24h", "--seed", "5",
+		out, _, err := load(t, t.Context(), "--url", c.listen(t), "--spans", "6000", "--rate", "0", "--window", "24h", "--seed", "5",
 			"--spans-per-request", "50", "--retried", "0.1", "--paused-traces", "0.05", "--output", "json", mode)
 		if err != nil {
 			t.Fatal(err)
@@ -114,7 +114,7 @@ func TestLoadLikeFleets(t *testing.T) {
 
 func TestLoadGroundTruth(t *testing.T) {
 	var c spanCounter
-	out, _, err := load(t, t.Context(), "--endpoint", c.listen(t), "--fleet", "Mesh", "--spans", "4000", "--rate", "0", "--window", "10m", "--seed", "5",
+	out, _, err := load(t, t.Context(), "--url", c.listen(t), "--fleet", "Mesh", "--spans", "4000", "--rate", "0", "--window", "10m", "--seed", "5",
 		"--fault", "delay service=auth caller=api from=-5m", "--fault", "silent service=reminder-job from=-5m", "--output", "json")
 	var rep loadReport
 	if err != nil || json.Unmarshal([]byte(out), &rep) != nil || len(rep.Faults) != 2 || rep.Made == nil {
@@ -158,7 +158,7 @@ func TestLoadStopsWhenTold(t *testing.T) {
 		}
 		cancel()
 	}()
-	out, progress, err := load(t, ctx, "--endpoint", c.listen(t), "--rate", "1000")
+	out, progress, err := load(t, ctx, "--url", c.listen(t), "--rate", "1000")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,13 +9,13 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/spf13/cobra"
 
+	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 	"github.com/clewtrace/clew/cmd/internal/verify"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/loadgen/drive"
@@ -24,13 +24,14 @@ import (
 // verifyFlags is the command line of clew verify.
 type verifyFlags struct {
 	targetFlags
-	query       string
+	otlpURL     string
 	traces      int
 	wait        time.Duration
 	every, keep time.Duration
 	listen      string
 	output      string
 	retried     bool
+	mayBeWebApp bool // false for the released --query, which names Tempo's API itself
 }
 
 // NewVerifyCommand returns clew verify.
@@ -57,17 +58,21 @@ with --every. The queries use Tempo's API, so any server that has it can be
 verified. The traces have the services clew-verify-edge, clew-verify-orders and
 clew-verify-payment.`,
 		Example: `  clew verify
-  clew verify --endpoint otlp.example.com:4317 --query https://tempo.example.com --tenant acme
+  clew verify --otlp-url otlp.example.com:4317 --url https://tempo.example.com --tenant acme
   clew verify --every 30s --wait 0`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			o.mayBeWebApp = cmd.Flags().Changed("url")
 			return o.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	o.register(f)
-	f.StringVar(&o.query, "query", "http://localhost:3200", "URL of Tempo's API, to read from")
+	o.server.URL = "http://localhost:3200"
+	o.register(f, "URL to read from: that of the web app, of a tenant at the gateway, or of Tempo's API")
+	f.StringVar(&o.otlpURL, "otlp-url", "", otlpHelp)
+	sharedflags.Alias(f, "query", "url")
+	sharedflags.Alias(f, "endpoint", "otlp-url")
 	f.IntVar(&o.traces, "traces", 3, "traces to write in each round")
 	o.wait = 5 * time.Second
 	f.Var(setting.Duration{To: &o.wait}, "wait", "how long a result may be wrong before the check fails")
@@ -88,10 +93,17 @@ func (o *verifyFlags) run(ctx context.Context, stdout, stderr io.Writer) error {
 		return fmt.Errorf("--traces %d: want 1 to 100", o.traces)
 	case o.wait < 0 || o.every < 0:
 		return errors.New("--wait and --every must not be negative")
-	case !strings.HasPrefix(o.query, "http://") && !strings.HasPrefix(o.query, "https://"):
-		return fmt.Errorf("--query %s: want a URL such as http://localhost:3200", o.query)
 	}
-	if err := o.complete(); err != nil {
+	if err := o.complete(o.otlpURL); err != nil {
+		return err
+	}
+	client, err := o.server.Client()
+	if err != nil {
+		return err
+	}
+	client.CheckRedirect = nil // it only reads
+	base, err := o.tempoURL(ctx)
+	if err != nil {
 		return err
 	}
 	senders, err := drive.Open(ctx, &o.target, drive.NewMeter(), 1, true)
@@ -99,12 +111,9 @@ func (o *verifyFlags) run(ctx context.Context, stdout, stderr io.Writer) error {
 		return err
 	}
 	defer senders[0].Close()
-	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.TLSClientConfig = o.target.TLS
-	v := verify.New(verify.Config{Query: o.query, Headers: o.target.Headers, Traces: o.traces, Wait: o.wait, Retried: o.retried,
-		Client: &http.Client{Transport: transport, Timeout: o.target.Timeout}}, senders[0])
+	v := verify.New(verify.Config{Query: base, Headers: o.target.Headers, Traces: o.traces, Wait: o.wait, Retried: o.retried, Client: client}, senders[0])
 	if o.every > 0 {
-		return o.verifyRepeatedly(ctx, v, slog.New(slog.NewTextHandler(stderr, nil)))
+		return o.verifyRepeatedly(ctx, v, base, slog.New(slog.NewTextHandler(stderr, nil)))
 	}
 	r := verify.NewRound()
 	write := v.Write(ctx, r)
@@ -123,13 +132,25 @@ func (o *verifyFlags) run(ctx context.Context, stdout, stderr io.Writer) error {
 		_, err = io.WriteString(stdout, report.Text())
 	}
 	if err == nil && !report.Good() {
-		err = fmt.Errorf("%s returned wrong results", o.query)
+		err = fmt.Errorf("%s returned wrong results", base)
 	}
 	return err
 }
 
+// tempoURL returns the URL of Tempo's API.
+func (o *verifyFlags) tempoURL(ctx context.Context) (string, error) {
+	base, err := o.server.Base()
+	if err != nil {
+		return "", err
+	}
+	if !o.mayBeWebApp {
+		return base.String(), nil
+	}
+	return base.String() + o.server.TempoPrefix(ctx), nil
+}
+
 // verifyRepeatedly verifies repeatedly until ctx ends, and serves metrics on --listen.
-func (o *verifyFlags) verifyRepeatedly(ctx context.Context, v *verify.Verifier, log *slog.Logger) error {
+func (o *verifyFlags) verifyRepeatedly(ctx context.Context, v *verify.Verifier, base string, log *slog.Logger) error {
 	reg := prometheus.NewRegistry()
 	m := verify.NewMetrics(reg)
 	at := ""
@@ -154,7 +175,7 @@ func (o *verifyFlags) verifyRepeatedly(ctx context.Context, v *verify.Verifier, 
 			}
 		}()
 	}
-	log.Info("verifying until stopped", "query", o.query, "every", o.every, "metrics", at)
+	log.Info("verifying until stopped", "query", base, "every", o.every, "metrics", at)
 	v.Run(ctx, o.every, o.keep, m, log)
 	if err := context.Cause(ctx); !errors.Is(err, context.Canceled) {
 		return err

@@ -11,13 +11,16 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/compactor/retentionfile"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/querier/thin"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/blocklist"
@@ -39,14 +42,16 @@ that it matches, how much of them it would remove now, and how much it would kee
 the long run at the current traffic. Spans that are not in a block yet are left out.
 So are log records, which stay as long as their traces.`,
 		Example: `  clew retention try retention.yaml --config clew.yaml
-  clew retention try retention.yaml --config clew.yaml --tenant acme --since 6h`,
+  clew retention try retention.yaml --config clew.yaml --tenant acme --start now-6h`,
 		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd, args[0]) },
 	}
 	f := try.Flags()
 	f.StringVar(&o.tenant, "tenant", "", "read only this tenant")
-	f.Var(setting.Duration{To: &o.since}, "since", "read only the blocks that were stored within this time; 0 means all")
+	o.within.Register(f, "read only the blocks that were stored then or later", "read only the blocks that were stored earlier")
+	f.Var(setting.Duration{To: &o.since}, "since", "the same as --start now-DURATION; 0 means all")
+	f.Lookup("since").Hidden = true
 	f.StringVar(&o.Format, "output", "text", "output format: text or json")
-	o.config.Register(f)
+	o.config.RegisterOffline(f)
 	cmd := &cobra.Command{Use: "retention", Short: "Try retention rules", Args: cobra.NoArgs}
 	cmd.AddCommand(try)
 	return cmd
@@ -57,7 +62,25 @@ type flags struct {
 	status.Output
 	config config.Flags
 	tenant string
+	within sharedflags.Range
 	since  time.Duration
+}
+
+// stored returns when the blocks to read were stored. An end of 0 is none.
+func (o *flags) stored(f *pflag.FlagSet, now time.Time) (storage.TimeRange, error) {
+	within, err := o.within.Parse(now)
+	if err != nil || !f.Changed("since") {
+		return within, err
+	}
+	start := uint64(0)
+	if o.since != 0 {
+		start = uint64(max(now.Add(-o.since).UnixNano(), 0))
+	}
+	if f.Changed("start") && within.Start != start {
+		return within, errors.New("--since means the same as --start and has another value: give only one of them")
+	}
+	within.Start = start
+	return within, nil
 }
 
 // Tenant is the report for one tenant. A size in the long run is null if it grows without limit.
@@ -84,6 +107,10 @@ type Rule struct {
 
 func (o *flags) run(cmd *cobra.Command, path string) error {
 	if err := o.Check(); err != nil { // before all blocks are read
+		return err
+	}
+	stored, err := o.stored(cmd.Flags(), time.Now())
+	if err != nil {
 		return err
 	}
 	file, err := retentionfile.Read(path)
@@ -131,7 +158,7 @@ func (o *flags) run(cmd *cobra.Command, path string) error {
 	blocks, v, all := blocklist.New(store, manifests, blocklist.Options{Cache: cache}), &status.View{}, []*Tenant{}
 	for _, id := range slices.Sorted(slices.Values(ids)) {
 		policy := &retention.Policy{Default: retention.OrForever(c.Compactor.RetentionOf(id)), Lists: []retention.Rules{{List: file.Of(id)}}}
-		t, err := o.try(derived.NewContext(ctx, tenantLimits.Of(id).Derived()), blocks, id, policy)
+		t, err := try(derived.NewContext(ctx, tenantLimits.Of(id).Derived()), blocks, id, policy, stored)
 		if err != nil {
 			return fmt.Errorf("tenant %s: %w", id, err)
 		}
@@ -141,20 +168,21 @@ func (o *flags) run(cmd *cobra.Command, path string) error {
 	return o.Print(cmd.OutOrStdout(), v)
 }
 
-func (o *flags) try(ctx context.Context, blocks *blocklist.List, id tenant.ID, p *retention.Policy) (*Tenant, error) {
+func try(ctx context.Context, blocks *blocklist.List, id tenant.ID, p *retention.Policy, stored storage.TimeRange) (*Tenant, error) {
 	s, err := blocks.View(ctx, id, 0)
 	if err != nil {
 		return nil, err
 	}
 	job := retention.Job{Policy: p, Now: time.Now()}
 	for _, e := range s.Blocks {
-		if e.Traces() > 0 && (o.since == 0 || job.Now.Sub(time.Unix(0, e.Committed)) <= o.since) {
+		at := uint64(e.Committed)
+		if e.Traces() > 0 && at >= stored.Start && (stored.End == 0 || at < stored.End) {
 			job.Blocks = append(job.Blocks, e)
 		}
 	}
 	outcomes, err := thin.Try(derived.NewContext(ctx, derived.FromContext(ctx).ForFormat(s.WrittenFormat())), blocks, id, s, job)
 	if errors.As(err, new(*retention.UnreadableError)) {
-		return nil, fmt.Errorf("%w; if compaction has removed the block meanwhile, use --since to read less", err)
+		return nil, fmt.Errorf("%w; if compaction has removed the block meanwhile, use --start to read less", err)
 	} else if err != nil {
 		return nil, err
 	}

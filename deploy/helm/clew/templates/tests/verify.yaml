@@ -34,8 +34,8 @@ spec:
       imagePullPolicy: {{ .Values.image.pullPolicy }}
       command: [clew, verify]
       args:
-        - --endpoint={{ $name }}-distributor:4317
-        - --query={{ ternary "https" "http" (not (not $tls)) }}://{{ $name }}-frontend:3200
+        - --otlp-url={{ $name }}-distributor:4317
+        - --url={{ ternary "https" "http" (not (not $tls)) }}://{{ $name }}-frontend:3200
         - --wait=30s
         {{- if .Values.multitenancy }}
         - --tenant=clew-verify

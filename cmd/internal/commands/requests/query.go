@@ -1,0 +1,158 @@
+package requests
+
+import (
+	"cmp"
+	"errors"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
+	"github.com/clewtrace/clew/cmd/internal/commands/strictflags"
+	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/internal/setting"
+)
+
+const (
+	defaultRange  = time.Hour
+	defaultTraces = 20
+	defaultSeries = 1000
+)
+
+// queryFlags is the command line of clew query.
+type queryFlags struct {
+	api                   apiFlags
+	query                 sharedflags.Query
+	within                sharedflags.Range
+	output                status.Output
+	language, environment string
+	step                  time.Duration
+	limit                 int
+}
+
+// queryAnswer is the JSON of clew query. It has either traces or series.
+type queryAnswer struct {
+	Language string       `json:"language"`
+	Start    time.Time    `json:"start,omitzero"` // zero for PromQL at one time
+	End      time.Time    `json:"end"`
+	Traces   []foundTrace `json:"traces,omitzero"`
+	Series   []series     `json:"series,omitzero"`
+	// More is set if the limit has left out traces, or may have. Missing series make the answer incomplete.
+	More bool `json:"more,omitempty"`
+	exactness
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+// NewQueryCommand returns clew query.
+func NewQueryCommand() *cobra.Command {
+	var o queryFlags
+	cmd := &cobra.Command{
+		Use: "query [QUERY]", Short: "Run TraceQL or PromQL, and print a table or JSON",
+		SuggestFor: []string{"search", "find", "traceql", "promql", "metrics"},
+		Long: `Run a query on a running Clew. The default time range is the last hour.
+
+A TraceQL search lists the newest traces that match. With select(), it lists the
+matching spans and their attributes. A TraceQL metrics query gives one value for
+each series over the whole range, and PromQL gives the values at --end. With
+--step, or PromQL with --start, each series has values over time.
+
+A query that begins with { is TraceQL, and one that begins with the name of a metric
+or a function is PromQL. docs/traceql.md and docs/prometheus.md describe them.
+Times are in UTC. Notes go to standard error, and no result is no error.
+
+` + exactnessHelp,
+		Example: `  clew query '{ resource.service.name = "checkout" && status = error }'
+  clew query '{ duration > 2s } | select(span.user.id)' --start now-1d --output json
+  clew query '{ status = error } | count_over_time() by (resource.service.name)'
+  clew query 'sum by (service) (rate(traces_spanmetrics_calls_total[5m]))' --step 10m`,
+	}
+	f := cmd.Flags()
+	f.SortFlags = false
+	o.query.Register(f, "the query, if it is not the argument")
+	f.StringVar(&o.language, "language", "", "traceql or promql, if the query does not tell")
+	o.within.Register(f, "start of the time range, by default an hour before its end", "end of the time range, by default now")
+	f.Var(setting.Duration{To: &o.step}, "step", "time between the values of a series")
+	f.StringVar(&o.environment, "environment", "", "only the spans of this environment; <none> selects those without one")
+	f.IntVar(&o.limit, "limit", 0, "largest number of results (default 20 traces, or 1,000 series)")
+	f.StringVar(&o.output.Format, "output", "text", "format of the answer: text or json")
+	o.api.register(f)
+	checkFlags := strictflags.Watch(f, "query", "query-file", "environment", "tenant")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		err := cmp.Or(checkFlags(), o.output.Check())
+		if err != nil {
+			return err
+		}
+		return o.run(cmd, args)
+	}
+	return cmd
+}
+
+func (o *queryFlags) run(cmd *cobra.Command, args []string) error {
+	q, err := o.parse(cmd, args)
+	if err != nil {
+		return err
+	}
+	a, err := o.emptyAnswer(time.Now())
+	if err != nil {
+		return err
+	}
+	switch {
+	case o.step < 0 || o.limit < 0:
+		err = errors.New("--step and --limit must not be negative")
+	case q.promQL != nil:
+		err = o.askPromQL(cmd.Context(), q, a)
+	case q.traceQL.Metrics != nil:
+		err = o.askMetrics(cmd.Context(), q, a)
+	case o.step != 0:
+		err = errors.New("--step applies only to metrics: end the query with a function such as | rate()")
+	default:
+		err = o.search(cmd.Context(), q, a)
+	}
+	if err != nil {
+		return err
+	}
+	return cmp.Or(o.print(cmd, q, a), a.err())
+}
+
+// parse reads the query from the one place that has it.
+func (o *queryFlags) parse(cmd *cobra.Command, args []string) (*parsedQuery, error) {
+	if len(args) > 1 {
+		return nil, errors.New("the query must be one argument: put it in single quotes")
+	}
+	if len(args) == 1 && o.query.Text == "" {
+		o.query.Text = args[0]
+	}
+	if o.query.Text != "" && o.query.File != "" || len(args) == 1 && args[0] != o.query.Text {
+		return nil, errors.New("give the query only once: as the argument, with --query or with --query-file")
+	}
+	if o.query.Text == "-" {
+		o.query.File = "-"
+	}
+	text, err := o.query.Read(cmd.InOrStdin())
+	if err != nil {
+		return nil, err
+	}
+	return parseQuery(text, o.language)
+}
+
+// emptyAnswer returns an answer that has only its time range.
+func (o *queryFlags) emptyAnswer(now time.Time) (*queryAnswer, error) {
+	within, err := o.within.Parse(now)
+	if err != nil {
+		return nil, err
+	}
+	a := &queryAnswer{End: now.UTC()}
+	if within.End != 0 {
+		a.End = timeOf(within.End)
+	}
+	a.Start = a.End.Add(-defaultRange)
+	if o.within.Start != "" {
+		a.Start = timeOf(within.Start)
+	}
+	if !a.Start.Before(a.End) {
+		return nil, errors.New("--start is not in the past: give an earlier time, or a later --end")
+	}
+	return a, nil
+}
+
+func timeOf(nanos uint64) time.Time { return time.Unix(0, int64(nanos)).UTC() }

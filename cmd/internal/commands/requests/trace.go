@@ -1,0 +1,163 @@
+package requests
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/cmd/internal/waterfall"
+	"github.com/clewtrace/clew/frontend/pasted"
+	"github.com/clewtrace/clew/internal/terminal"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+const typeProtobuf = "application/protobuf"
+
+// tracePage matches the address of a trace in the web app, and captures that of the app.
+var tracePage = regexp.MustCompile(`^\s*(https?://[^\s?#]+)/trace/[0-9a-fA-F]+/?(?:[?#]|\s*$)`)
+
+// traceFlags is the command line of clew trace.
+type traceFlags struct {
+	api    apiFlags
+	output status.Output
+	span   string
+	draw   waterfall.Options
+}
+
+// NewTraceCommand returns clew trace.
+func NewTraceCommand() *cobra.Command {
+	var o traceFlags
+	cmd := &cobra.Command{
+		Use: "trace ID", Short: "Draw a trace as a waterfall, or print it as JSON", SuggestFor: []string{"show", "get", "waterfall"},
+		Long: `Draw a trace of a running Clew as a waterfall. Below it are the failed spans with
+their errors and log records, first those in which a failure began.
+
+ID is a trace ID in any common form, a traceparent header, a log line that has one,
+or the address of the trace in the web app. An address also names the server, unless
+you give --url, and may name a span.
+
+Of a large trace, the failed and the longest spans are drawn. A span that a wrong
+clock puts outside its caller is moved, and says by how much. The JSON is OTLP, has
+all spans as they were sent, and can be read by clew import files.
+
+Lines are cut to the width of the terminal, or to COLUMNS. A pipe gets whole lines
+without colours. NO_COLOR turns the colours off.
+
+` + exactnessHelp,
+		Example: `  clew trace 4bf92f3577b34da6a3ce929d0e0e4736
+  clew trace 'http://localhost:16686/trace/4bf92f3577b34da6a3ce929d0e0e4736' --logs
+  clew trace 4bf92f3577b34da6a3ce929d0e0e4736 --span 00f067aa0ba902b7
+  clew trace 4bf92f3577b34da6a3ce929d0e0e4736 --output json > trace.json`,
+		RunE: o.run,
+	}
+	f := cmd.Flags()
+	f.SortFlags = false
+	f.StringVar(&o.span, "span", "", "show the attributes, events and stack traces of the span with this `ID`")
+	f.BoolVar(&o.draw.Logs, "logs", false, "show the errors and log records of all spans")
+	f.IntVar(&o.draw.Limit, "limit", 200, "largest number of spans to draw; 0 means all")
+	f.StringVar(&o.output.Format, "output", "text", "format of the trace: text or json")
+	o.api.register(f)
+	return cmd
+}
+
+func (o *traceFlags) run(cmd *cobra.Command, args []string) error {
+	err := o.output.Check()
+	switch {
+	case err != nil:
+		return err
+	case len(args) != 1:
+		return errors.New("name one trace: clew query finds their IDs")
+	case o.draw.Limit < 0:
+		return errors.New("--limit must not be negative")
+	}
+	named := pasted.Read(args[0])
+	if len(named.Traces) == 0 {
+		return fmt.Errorf("%.80q has no trace ID: clew query finds traces by other values", args[0])
+	}
+	page := tracePage.FindStringSubmatch(args[0])
+	if page != nil && !cmd.Flags().Changed("url") {
+		o.api.URL = page[1]
+	}
+	t, exact, err := o.fetch(cmd.Context(), named.Traces)
+	if err != nil {
+		return err
+	}
+	o.draw.Focus, err = o.focus(t, named.Spans)
+	if err != nil {
+		return err
+	}
+	out := cmd.OutOrStdout()
+	if o.output.Format == "json" {
+		return cmp.Or(o.printOTLP(out, t, exact), exact.err())
+	}
+	o.draw.Screen = terminal.Of(out)
+	return cmp.Or(waterfall.Draw(out, t, o.draw), exact.err())
+}
+
+// fetch returns the first of some traces that is stored.
+func (o *traceFlags) fetch(ctx context.Context, ids []trace.ID) (*trace.Trace, exactness, error) {
+	prefix := o.api.TempoPrefix(ctx)
+	for _, id := range ids {
+		r, err := o.api.Send(ctx, http.MethodGet, prefix+"/api/v2/traces/"+id.String(), typeProtobuf, nil)
+		if err != nil {
+			return nil, exactness{}, err
+		}
+		if r.Code != http.StatusOK || r.Header.Get("Content-Type") != typeProtobuf {
+			return nil, exactness{}, refusal(r)
+		}
+		const traceField, messageField = 1, 4 // of Tempo's TraceByIDResponse
+		var otlp, message []byte
+		trace.EachOccurrence(r.Body, traceField, func(b []byte) { otlp = b })
+		trace.EachOccurrence(r.Body, messageField, func(b []byte) { message = b })
+		if len(otlp) > 0 {
+			t, err := trace.Assemble(otlp)
+			return t, exactnessOf(r.Header, string(message)), err
+		}
+	}
+	return nil, exactness{}, fmt.Errorf("trace %s was not found: it may not have arrived yet, or have been sampled out, deleted, expired or sent to another tenant", ids[0])
+}
+
+// focus returns the span of --span, which must exist, or else one that was named together with the trace.
+func (o *traceFlags) focus(t *trace.Trace, named []trace.SpanID) (*trace.Span, error) {
+	if o.span != "" {
+		named = pasted.Read("span=" + strings.TrimSpace(o.span)).Spans
+	}
+	for i := range t.Spans {
+		if slices.Contains(named, t.Spans[i].ID) {
+			return &t.Spans[i], nil
+		}
+	}
+	if o.span != "" {
+		return nil, fmt.Errorf("--span %.40s: the trace has no span with this ID", o.span)
+	}
+	return nil, nil
+}
+
+// printOTLP prints OTLP JSON. Its readers ignore the fields that say what is missing.
+func (o *traceFlags) printOTLP(out io.Writer, t *trace.Trace, exact exactness) error {
+	otlp, err := new(ptrace.JSONMarshaler).MarshalTraces(t.Data())
+	if err != nil {
+		return err
+	}
+	var whole struct {
+		ResourceSpans json.RawMessage `json:"resourceSpans"`
+		exactness
+	}
+	err = json.Unmarshal(otlp, &whole)
+	if err != nil {
+		return err
+	}
+	whole.exactness = exact
+	return json.NewEncoder(terminal.JSON(out)).Encode(whole) // on one line, as in the Collector's files
+}

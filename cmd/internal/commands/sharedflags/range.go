@@ -1,0 +1,53 @@
+package sharedflags
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/clewtrace/clew/frontend/deletions"
+	"github.com/clewtrace/clew/storage"
+)
+
+// TimeForms ends the help of a flag whose value is a time.
+const TimeForms = "such as now-2h, 2026-01-02 or 2026-01-02T15:04:05Z"
+
+// Range is a time range, as it was typed.
+type Range struct{ Start, End string }
+
+// Register adds the flags. The texts say what each end means to the command.
+func (r *Range) Register(f *pflag.FlagSet, startHelp, endHelp string) {
+	f.StringVar(&r.Start, "start", "", startHelp+"; a `time` "+TimeForms)
+	f.StringVar(&r.End, "end", "", endHelp+"; a `time` as for --start")
+	mark(f, "start", "end")
+}
+
+// Parse returns the range. An end that is not given is 0.
+func (r *Range) Parse(now time.Time) (within storage.TimeRange, err error) {
+	if strings.TrimSpace(r.Start) != "" {
+		within.Start, err = ParseTime("start", r.Start, now)
+		if err != nil {
+			return within, err
+		}
+	}
+	if strings.TrimSpace(r.End) == "" {
+		return within, nil
+	}
+	within.End, err = ParseTime("end", r.End, now)
+	if err == nil && within.End <= within.Start {
+		err = errors.New("--end must be after --start")
+	}
+	return within, err
+}
+
+// ParseTime returns the value of a flag in Unix nanoseconds.
+func ParseTime(flag, text string, now time.Time) (uint64, error) {
+	nanos, err := deletions.ParseTime(text, now)
+	if err != nil {
+		return 0, fmt.Errorf("--%s %w", flag, err)
+	}
+	return nanos, nil
+}

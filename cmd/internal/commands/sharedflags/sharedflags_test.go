@@ -1,0 +1,79 @@
+package sharedflags
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/spf13/pflag"
+)
+
+func parseServer(args ...string) (*Server, error) {
+	s := &Server{URL: "default"}
+	f := pflag.NewFlagSet("", pflag.ContinueOnError)
+	f.SetOutput(io.Discard)
+	s.Register(f, "the server")
+	Alias(f, "endpoint", "url")
+	return s, f.Parse(args)
+}
+
+func TestAlias(t *testing.T) {
+	for args, want := range map[string]string{
+		"":                           "default",
+		"--endpoint a":               "a",
+		"--endpoint a --url a":       "a",
+		"--endpoint a --endpoint b":  "b",
+		"--endpoint a --url b":       "--endpoint means the same",
+		"--url default --endpoint b": "--url means the same",
+	} {
+		s, err := parseServer(strings.Fields(args)...)
+		if s.URL != want && !strings.Contains(fmt.Sprint(err), want) || s.URL == want && err != nil {
+			t.Errorf("%s: %q, %v; want %q", args, s.URL, err, want)
+		}
+	}
+}
+
+func TestHeader(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "token")
+	err := os.WriteFile(file, []byte("\ufeffsecret\r\n"), 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for want, args := range map[string][]string{
+		"map[Authorization:[Bearer secret]]":                   {"--token-file", file},
+		"map[Authorization:[Bearer secret] X-Scope-Orgid:[a]]": {"--token", "Bearer secret", "--tenant", "a", "--header", "x-scope-orgid: a"},
+		"--token and --header name different tokens":           {"--token", "secret", "--header", "Authorization=Basic secret"},
+		"--tenant and --header name different tenants":         {"--tenant", "a", "--header", "X-Scope-OrgID=b"},
+		"give only one of --token and --token-file":            {"--token", "secret", "--token-file", file},
+		"--header: want key=value":                             {"--header", "secret"},
+	} {
+		s, _ := parseServer(args...)
+		header, err := s.Header()
+		if fmt.Sprint(header) != want && fmt.Sprint(err) != want {
+			t.Errorf("%q: %v, %v; want %s", args, header, err, want)
+		}
+	}
+}
+
+func TestRange(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	for r, want := range map[Range]string{
+		{}:                          "0 0 <nil>",
+		{"now-1h", "now"}:           "999996400 1000000000 <nil>",
+		{"2001-09-09", ""}:          "999993600 0 <nil>",
+		{"now", "now-1h"}:           "--end must be after --start",
+		{"", "0"}:                   "--end must be after --start",
+		{"yesterday", ""}:           `--start "yesterday": use a time such as`,
+		{"", "2001-09-09 01:00:00"}: "is ambiguous",
+	} {
+		within, err := r.Parse(now)
+		got := fmt.Sprintln(within.Start/1e9, within.End/1e9, err)
+		if !strings.Contains(got, want) {
+			t.Errorf("%q: got %s, want %s", r, got, want)
+		}
+	}
+}

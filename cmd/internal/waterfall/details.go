@@ -1,0 +1,164 @@
+package waterfall
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/internal/plural"
+	"github.com/clewtrace/clew/internal/terminal"
+	"github.com/clewtrace/clew/storage/semconv"
+)
+
+// These limit the details, unless all are asked for.
+const (
+	maxFailures = 5
+	maxEvents   = 10
+	maxMessage  = 500 // columns
+)
+
+// levels are the names of OTLP's severities, each for four numbers.
+var levels = []string{"TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"}
+
+func countRecords(s ptrace.Span) (n int) {
+	for _, e := range s.Events().All() {
+		n += oneIf(isRecord(e))
+	}
+	return n
+}
+
+func isRecord(e ptrace.SpanEvent) bool { return textOf(e.Attributes(), semconv.LogKind) != "" }
+
+func textOf(attributes pcommon.Map, key string) string {
+	v, ok := attributes.Get(key)
+	if !ok {
+		return ""
+	}
+	return v.AsString()
+}
+
+// details describes the failed spans, origins first, and then the focus.
+func (p *picture) details() {
+	var listed []*node
+	for _, n := range p.all {
+		if n != p.focus && (n.failed || p.Logs && n.records > 0) {
+			listed = append(listed, n)
+		}
+	}
+	slices.SortStableFunc(listed, func(a, b *node) int { return cmp.Compare(oneIf(!a.isOrigin()), oneIf(!b.isOrigin())) })
+	for i, n := range listed {
+		if i == maxFailures && !p.Logs {
+			p.line()
+			p.paragraph(fmt.Sprintf("… %s. --logs shows all.", plural.Of(len(listed)-i, "more failed span")))
+			break
+		}
+		p.describe(n)
+	}
+	if p.focus != nil {
+		p.describe(p.focus)
+	}
+}
+
+func (p *picture) describe(n *node) {
+	heading := piece{terminal.Bold, n.service + " " + n.Name()}
+	if n.failed {
+		heading = piece{terminal.Red, "✗ " + heading.text}
+	}
+	p.line()
+	p.line(heading)
+	p.line(piece{terminal.Faint, "  span " + n.ID.String()})
+	for _, s := range p.trace.DecodeSpans([]int32{n.index}) {
+		p.message(n, "  ", s.Status().Message())
+		if n == p.focus {
+			p.attributes("  ", p.trace.DecodeResource(int(n.resource)).Resource().Attributes())
+			p.attributes("  ", s.Attributes())
+		} else if n.failed {
+			p.statusCodes(s)
+		}
+		p.events(n, s)
+	}
+}
+
+// statusCodes prints the HTTP status, which for many failed spans is all that they say.
+func (p *picture) statusCodes(s ptrace.Span) {
+	for _, key := range semconv.HTTPStatus {
+		code := textOf(s.Attributes(), key)
+		if code != "" {
+			p.paragraph("  HTTP " + code)
+			return
+		}
+	}
+}
+
+// events prints the exceptions and log records of a span. Of the focus, it prints all events with their attributes.
+func (p *picture) events(n *node, s ptrace.Span) {
+	var events []ptrace.SpanEvent
+	for _, e := range s.Events().All() {
+		if n == p.focus || isRecord(e) || e.Name() == "exception" {
+			events = append(events, e)
+		}
+	}
+	slices.SortStableFunc(events, func(a, b ptrace.SpanEvent) int { return cmp.Compare(a.Timestamp(), b.Timestamp()) })
+	earlier := len(events) - maxEvents
+	if earlier > 0 && n != p.focus && !p.Logs { // the last ones are nearest to the failure
+		p.paragraph(fmt.Sprintf("  … %s. --logs shows all.", plural.Of(earlier, "earlier record")))
+		events = events[earlier:]
+	}
+	for _, e := range events {
+		when := "?"
+		if e.Timestamp() != 0 {
+			when = short(n.at(uint64(e.Timestamp())).Sub(p.begin))
+		}
+		p.message(n, fmt.Sprintf("  at %s %s ", when, labelOf(e)), summaryOf(e))
+		if n == p.focus {
+			p.attributes("      ", e.Attributes())
+		}
+	}
+}
+
+// labelOf returns the severity of a log record, or else what kind of event it is.
+func labelOf(e ptrace.SpanEvent) string {
+	severity, ok := e.Attributes().Get(semconv.LogSeverity)
+	if ok && severity.Int() >= 1 && severity.Int() <= int64(4*len(levels)) {
+		return levels[(severity.Int()-1)/4]
+	}
+	if e.Name() == "exception" {
+		return e.Name()
+	}
+	return cmp.Or(textOf(e.Attributes(), semconv.LogSeverityText), textOf(e.Attributes(), semconv.LogKind), "event")
+}
+
+func summaryOf(e ptrace.SpanEvent) string {
+	text := func(key string) string { return textOf(e.Attributes(), key) }
+	exception := strings.Trim(text(semconv.ExceptionType)+": "+text(semconv.ExceptionMessage), ": ")
+	body := text(semconv.LogBody)
+	if strings.Contains(exception, body) {
+		return cmp.Or(exception, e.Name(), "-")
+	}
+	return strings.TrimSuffix(body+" · "+exception, " · ")
+}
+
+func (p *picture) message(n *node, prefix, text string) {
+	if text == "" {
+		return
+	}
+	if n != p.focus {
+		text = terminal.Cut(terminal.Safe(text), maxMessage)
+	}
+	p.paragraph(prefix + text)
+}
+
+// attributes keeps the lines of a value, such as a stack trace. They are indented, so none can pass for a row.
+func (p *picture) attributes(indent string, all pcommon.Map) {
+	for key, value := range all.All() {
+		prefix := indent + key + " = "
+		for line := range strings.SplitSeq(strings.TrimRight(value.AsString(), "\r\n"), "\n") {
+			p.paragraph(prefix + line)
+			prefix = indent + "    "
+		}
+	}
+}

@@ -1,0 +1,210 @@
+package waterfall
+
+import (
+	"math/rand/v2"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+	"unicode"
+
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/internal/terminal"
+	"github.com/clewtrace/clew/storage/semconv"
+	"github.com/clewtrace/clew/storage/storagetest/spans"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
+)
+
+var epoch = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+
+const (
+	client = ptrace.SpanKindClient
+	server = ptrace.SpanKindServer
+)
+
+// add adds a span whose times are milliseconds since epoch.
+func add(b *spans.Batch, id, parent uint64, service, name string, kind ptrace.SpanKind, start, length time.Duration) ptrace.Span {
+	return b.Join(spans.Span{
+		Trace: spans.TraceID(1), ID: spans.ID(id), Parent: spans.ID(parent), Service: service, Name: name, Kind: kind,
+		Start: epoch.Add(start * time.Millisecond), Duration: length * time.Millisecond, Resource: spans.Attributes{semconv.Environment: "prod"},
+	})
+}
+
+func addEvent(s ptrace.Span, name string, attributes spans.Attributes) {
+	e := s.Events().AppendEmpty()
+	e.SetName(name)
+	e.SetTimestamp(s.EndTimestamp())
+	spans.Put(e.Attributes(), attributes)
+}
+
+func draw(t *testing.T, b *spans.Batch, o Options) string {
+	t.Helper()
+	var out strings.Builder
+	err := Draw(&out, b.Assemble()[0], o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return out.String()
+}
+
+func expect(t *testing.T, out string, wanted ...string) {
+	t.Helper()
+	for _, want := range wanted {
+		if !strings.Contains(out, want) {
+			t.Errorf("%q is not in\n%.3000s", want, out)
+		}
+	}
+}
+
+func TestDraw(t *testing.T) {
+	b := spans.New()
+	add(b, 1, 0, "edge", "POST /pay", server, 0, 200).Attributes().PutInt("http.response.status_code", 502)
+	add(b, 2, 1, "edge", "cache", client, 10, 1)
+	add(b, 3, 1, "edge", "POST", client, 50, 100).Status().SetCode(ptrace.StatusCodeError)
+	failed := add(b, 4, 3, "payment", "charge", server, 60, 80)
+	failed.Status().SetCode(ptrace.StatusCodeError)
+	failed.Status().SetMessage("declined")
+	addEvent(failed, "exception", spans.Attributes{semconv.ExceptionType: "CardError", semconv.ExceptionMessage: "expired"})
+	addEvent(failed, "log", spans.Attributes{semconv.LogKind: "log", semconv.LogSeverity: 17, semconv.LogBody: "\x1b[31mgiving up\x1b[0m"})
+	addEvent(failed, "retry", nil)
+	add(b, 5, 99, "mail", "send", server, 0, 20)
+	const want = `edge POST /pay
+trace 00000000000000000000000000000001
+2026-01-02 03:04:05 UTC in prod
+200ms, 5 spans, 3 services, 3 errors, 1 log record
+
+          0              200ms
+    200ms ████████████████████ ✗ edge POST /pay
+      1ms  ▏                   ├ cache
+    100ms      ██████████      └ ✗ POST
+     80ms       ████████         └ ✗ payment charge
+     20ms ██                   (parent missing) mail send
+
+✗ payment charge
+  span 0000000000000004
+  declined
+  at 140ms exception CardError: expired
+  at 140ms ERROR giving up
+
+✗ edge POST /pay
+  span 0000000000000001
+  HTTP 502
+
+✗ edge POST
+  span 0000000000000003
+`
+	got := draw(t, b, Options{Screen: terminal.Screen{Columns: 80}})
+	if got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestClockSkew(t *testing.T) {
+	const hour = 3_600_000
+	b := spans.New()
+	add(b, 1, 0, "edge", "GET", client, 0, 100)
+	add(b, 2, 1, "ahead", "serve", server, hour, 50)
+	add(b, 3, 2, "ahead", "call", client, hour+10, 20)
+	add(b, 4, 3, "behind", "serve", server, -hour, 10)
+	add(b, 5, 1, "worker", "later", ptrace.SpanKindConsumer, 150, 50)
+	add(b, 6, 1, "edge", "no start", client, 0, 10).SetStartTimestamp(0)
+	expect(t, draw(t, b, Options{Screen: terminal.Screen{Columns: 80}}),
+		"200ms, 6 spans",
+		"     50ms    █████             ├ (moved -1h0m0s) ahead serve\n",
+		"     20ms     ██               │ └ call\n",
+		"     10ms     █                │   └ (moved +1h0m0s) behind serve\n",
+		"     50ms                █████ └ worker later\n",
+		"        ?                      ├ no start\n",
+		"their callers: 3 spans")
+}
+
+func TestLargeTrace(t *testing.T) {
+	const count = 10_000
+	b := spans.New()
+	add(b, 1, 0, "importer", "import", server, 0, 2*count)
+	for id := uint64(2); id <= count; id++ {
+		s := add(b, id, 1, "importer", "INSERT", client, time.Duration(id), 1)
+		switch id {
+		case 7000:
+			s.SetName("the one that fails")
+			s.Status().SetCode(ptrace.StatusCodeError)
+		case 8000:
+			s.SetName("the slow one")
+			s.SetEndTimestamp(s.StartTimestamp() + 1e9)
+		}
+	}
+	o := Options{Screen: terminal.Screen{Columns: 100}, Limit: 50}
+	out := draw(t, b, o)
+	expect(t, out, "├ ✗ the one that fails\n", "├ the slow one\n", "└ … 9,950 more spans\n", "Not drawn: 9,950 spans")
+	if strings.Count(out, "\n") > 70 {
+		t.Errorf("%d lines", strings.Count(out, "\n"))
+	}
+	o.Limit = 0
+	drawn := strings.Count(draw(t, b, o), "INSERT")
+	if drawn != count-3 {
+		t.Errorf("without a limit, %d spans are drawn", drawn)
+	}
+}
+
+func TestFocusAndLogs(t *testing.T) {
+	b := spans.New()
+	for id := uint64(1); id <= 100; id++ {
+		s := add(b, id, id-1, "deep", "step", server, 0, 10)
+		if id == 3 {
+			addEvent(s, "log", spans.Attributes{semconv.LogKind: "log", semconv.LogSeverity: 13, semconv.LogBody: "slow disk"})
+		}
+		if id == 100 {
+			s.Attributes().PutStr("user.id", "ann")
+			addEvent(s, "exception", spans.Attributes{semconv.ExceptionStack: "Error\nat main.go:7\n"})
+		}
+	}
+	tr := b.Assemble()[0]
+	var out strings.Builder
+	err := Draw(&out, tr, Options{Screen: terminal.Screen{Columns: 80}, Limit: 5, Focus: &tr.Spans[99], Logs: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	expect(t, out.String(), "[99] ► step\n", "  user.id = ann\n", "exception.stacktrace = Error\n          at main.go:7\n", "at 10ms WARN slow disk\n")
+}
+
+// TestAnyTrace draws random trees with cycles, odd times and hostile text.
+func TestAnyTrace(t *testing.T) {
+	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+	texts := []string{"", "a\x1b[2Jb", "\x1b]8;;x\a", "pay\u202etnem", "two\nlines\r", "\u009b1m\xff", strings.Repeat("注文", 150)}
+	text := func() string { return texts[rng.IntN(len(texts))] }
+	ownColours := regexp.MustCompile(`\x1b\[\d+m`)
+	for range 100 {
+		b, count := spans.New(), 1+rng.Uint64N(30)
+		for id := range count {
+			s := add(b, id+1, rng.Uint64N(count+2), text(), text(), ptrace.SpanKind(rng.IntN(6)), time.Duration(rng.IntN(100)), time.Duration(rng.IntN(100)-10))
+			s.Status().SetCode(ptrace.StatusCode(rng.IntN(3)))
+			s.Status().SetMessage(text())
+			s.Attributes().PutStr(text(), text())
+			addEvent(s, text(), spans.Attributes{semconv.LogKind: text(), semconv.LogSeverityText: text(), semconv.LogBody: text()})
+			if rng.IntN(20) == 0 {
+				s.SetStartTimestamp(pcommon.Timestamp(rng.Uint64() * rng.Uint64N(2)))
+			}
+		}
+		tr := b.Assemble()[0]
+		o := Options{Screen: terminal.Screen{Columns: 25 + rng.IntN(100), Colours: rng.IntN(2) == 0}, Limit: rng.IntN(20), Focus: &tr.Spans[0]}
+		var drawn strings.Builder
+		err := Draw(&drawn, tr, o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		out := drawn.String()
+		if o.Screen.Colours {
+			out = ownColours.ReplaceAllString(out, "")
+		}
+		if strings.ContainsFunc(out, func(r rune) bool { return r != '\n' && !unicode.IsGraphic(r) }) {
+			t.Fatalf("a control character in %q", out)
+		}
+		for row := range strings.SplitSeq(strings.Split(out, "\n\n")[1], "\n") {
+			if terminal.Width(row) > o.Screen.Columns {
+				t.Fatalf("wider than %d columns: %q", o.Screen.Columns, row)
+			}
+		}
+	}
+}
