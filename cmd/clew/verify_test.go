@@ -123,7 +123,7 @@ func TestVerify(t *testing.T) {
 		}
 		var asked atomic.Int32
 		report, _, err := verified(func(r *http.Response) {
-			if asked.Add(1) == 1 {
+			if strings.HasPrefix(r.Request.URL.Path, "/api/traces/") && asked.Add(1) == 1 {
 				r.StatusCode = http.StatusNotFound
 			}
 		}, "--wait", "10s", "--output", "json")

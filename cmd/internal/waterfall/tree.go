@@ -111,11 +111,12 @@ func alignClocks(all []*node) {
 }
 
 // skew returns how far a span must move to fit its parent. Only a call for which the parent has waited can be too
-// late. It goes into the middle of the parent, as if the network took equally long in both directions.
+// late. It goes into the middle of the parent, as if the network took equally long in both directions. A client
+// without a duration has not waited: Zipkin records one-way calls so.
 func skew(n, parent *node) time.Duration {
 	offset := n.begin().Sub(parent.begin())
 	waited := parent.Kind == int32(ptrace.SpanKindClient) && n.Kind == int32(ptrace.SpanKindServer) &&
-		!parent.failed && n.duration() <= parent.duration()
+		!parent.failed && parent.duration() > 0 && n.duration() <= parent.duration()
 	early := offset < -clockTolerance
 	switch {
 	case waited && (early || offset > parent.duration()+clockTolerance):

@@ -110,8 +110,11 @@ func TestClockSkew(t *testing.T) {
 	add(b, 4, 3, "behind", "serve", server, -hour, 10)
 	add(b, 5, 1, "worker", "later", ptrace.SpanKindConsumer, 150, 50)
 	add(b, 6, 1, "edge", "no start", client, 0, 10).SetStartTimestamp(0)
+	add(b, 7, 1, "edge", "one way", client, 40, 0)
+	add(b, 8, 7, "sink", "receive", server, 90, 0)
 	expect(t, draw(t, b, Options{Screen: terminal.Screen{Columns: 80}}),
-		"200ms, 6 spans",
+		"200ms, 8 spans",
+		"│ └ sink receive\n",
 		"     50ms    █████             ├ (moved -1h0m0s) ahead serve\n",
 		"     20ms     ██               │ └ call\n",
 		"     10ms     █                │   └ (moved +1h0m0s) behind serve\n",

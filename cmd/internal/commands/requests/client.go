@@ -64,7 +64,7 @@ func refusal(r *sharedflags.Response) error {
 	case r.Code == http.StatusUnauthorized:
 		return fmt.Errorf("%s: check --tenant and --token", text)
 	case !explained && (r.Code/100 == 2 || r.Code == http.StatusNotFound || r.Code == http.StatusMethodNotAllowed):
-		return fmt.Errorf("%s does not serve this API (%d %s): --url must name the port of the web app, on this version of Clew or a later one", r.From, r.Code, http.StatusText(r.Code))
+		return fmt.Errorf("%s does not serve this API (%d %s): --url must name the web app, with its path prefix, on this version of Clew or a later one", r.From, r.Code, http.StatusText(r.Code))
 	}
 	return errors.New(text)
 }
