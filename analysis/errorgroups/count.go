@@ -56,15 +56,8 @@ func (f *finder) countBySearching(ctx context.Context, req *errorcount.Request) 
 
 // add counts the errors of one page.
 func (c *counter) add(ctx context.Context, page []traceql.TraceMatch) error {
-	var list []span
-	for i := range page {
-		for _, set := range page[i].Spansets {
-			c.skipped += set.Matched - len(set.Spans)
-			for k := range set.Spans {
-				list = append(list, spanOf(page[i].ID, &set.Spans[k]))
-			}
-		}
-	}
+	list, skipped := spansOfPage(page)
+	c.skipped += skipped
 	if err := c.pair(ctx, list); err != nil {
 		return err
 	}

@@ -127,6 +127,8 @@ type finder struct {
 	joined map[errorcount.SpanKey][]*errorkind.Class
 	// unlike is joiner.unlike of the range.
 	unlike map[string]bool
+	// onHandled, if not nil, gets each span that has logged exceptions in a successful request.
+	onHandled func(*span)
 }
 
 // Find groups the errors for a request. If the deadline of ctx is too close, it returns a partial result

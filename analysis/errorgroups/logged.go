@@ -209,6 +209,9 @@ func (j *joiner) handledIn(members []member) (handled []*span) {
 func (j *joiner) add(ctx context.Context, failed, handled []*span) error {
 	j.failed.Add(listOf(failed, j.req.End))
 	j.handled.Add(listOf(handled, j.req.End))
+	for i := 0; j.onHandled != nil && i < len(handled); i++ {
+		j.onHandled(handled[i])
+	}
 	for _, s := range failed {
 		classes := s.classes(j.classifier)
 		j.classes[s.key()] = classes

@@ -60,6 +60,7 @@ type span struct {
 	trace  trace.ID
 	id     trace.SpanID
 	parent trace.SpanID // if the search has selected it
+	end    uint64
 	failed bool
 	// unpaired is set if some exceptions lack a field that others have. A search result does not show
 	// which exception each value belongs to.
@@ -92,9 +93,22 @@ func listOf(list []*span, examplesBefore uint64) *errorcount.List {
 	return b.List()
 }
 
+// spansOfPage returns the spans of some traces, and the number of those that the search has left out.
+func spansOfPage(page []traceql.TraceMatch) (list []span, skipped int) {
+	for i := range page {
+		for _, set := range page[i].Spansets {
+			skipped += set.Matched - len(set.Spans)
+			for k := range set.Spans {
+				list = append(list, spanOf(page[i].ID, &set.Spans[k]))
+			}
+		}
+	}
+	return list, skipped
+}
+
 func spanOf(id trace.ID, m *traceql.SpanMatch) span {
 	of := spans.Of(m)
-	s := span{trace: id, id: m.ID}
+	s := span{trace: id, id: m.ID, end: m.End}
 	s.Start, s.Service, s.Operation, s.Extra = m.Start, of.Service, of.Operation, of.Weight-1
 	s.failed, s.HTTPKey = of.Failure()
 	s.HTTPStatus = of.Value(s.HTTPKey)

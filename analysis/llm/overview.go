@@ -18,7 +18,8 @@ import (
 // Dimensions are what an Overview groups by.
 var Dimensions = [...]string{"model", "service", "user", "conversation"}
 
-func namesOf(s *genai.Span) [len(Dimensions)]string {
+// NamesOf returns the value of each of Dimensions for a span.
+func NamesOf(s *genai.Span) [len(Dimensions)]string {
 	return [...]string{s.Model(), s.Service, s.User, s.Conversation}
 }
 
@@ -141,7 +142,7 @@ func (s Source) Overview(ctx context.Context, r OverviewRequest) (*Overview, err
 }
 
 func (o *overviewer) add(s *genai.Span) error {
-	names := namesOf(s)
+	names := NamesOf(s)
 	for i, only := range o.Only {
 		if only != "" && names[i] != only {
 			return nil

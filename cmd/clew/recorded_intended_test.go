@@ -25,6 +25,7 @@ var unreleasedRoutes = []string{
 	"GET /api/clew/log-settings",
 	"GET /api/clew/rules/chart",
 	"GET /api/clew/openapi.json",
+	"GET /api/clew/names", "GET /api/clew/span", "GET /api/clew/spans",
 }
 
 const (

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/analysis/breakdown"
-	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -77,22 +76,13 @@ func (a *api) breakdownRequest(v url.Values) (req breakdown.Request, err error) 
 	return req, nil
 }
 
-// breakdownSelection returns the spans that q, service, operation and kind select together.
+// breakdownSelection returns the spans that q and the subject select together.
 func breakdownSelection(v url.Values) (*traceql.Pipeline, error) {
-	var conditions []string
-	service, operation, kind := v.Get("service"), v.Get("operation"), strings.ToLower(strings.TrimSpace(v.Get("kind")))
-	if service != "" {
-		conditions = append(conditions, traffic.Service{Name: service, Namespace: v.Get(namespaceParam), Ambiguous: v.Has(namespaceParam)}.Condition())
+	s, err := subjectOf(v)
+	if err != nil {
+		return nil, err
 	}
-	if operation != "" {
-		conditions = append(conditions, "span:operation = "+strconv.Quote(operation))
-	}
-	if kind != "" {
-		if !slices.Contains([]string{"server", "client", "producer", "consumer", "internal", "unspecified"}, kind) {
-			return nil, frontend.BadParam("kind", "%.40q: want server, client, producer, consumer, internal or unspecified", kind)
-		}
-		conditions = append(conditions, "kind = "+kind)
-	}
+	conditions := slices.Concat(s.service, s.withinService())
 	if len(conditions) == 0 && strings.TrimSpace(v.Get("q")) == "" {
 		return nil, frontend.BadParam("q", `is missing: give a query such as { name = "GET /cart" }, or service and operation`)
 	}

@@ -31,7 +31,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// environmentRequests must have a request for every endpoint. TRACE stands for a trace of the environment.
+// environmentRequests must have a request for every endpoint. TRACE and SPAN stand for IDs of the environment.
 var environmentRequests = []string{
 	"/api/clew/breakdown?service=web;kind=server;slowest=20",
 	"/api/clew/breakdown?q={ kind = server } >> { status = error };baseline={ resource.service.version = \"1\" };wholeTraces=true",
@@ -49,12 +49,16 @@ var environmentRequests = []string{
 	"/api/clew/log-settings",
 	"/api/clew/llm",
 	"/api/clew/llm?conversation=talk-3",
+	"/api/clew/names",
 	"/api/clew/operations?service=pay",
 	"/api/clew/search?limit=7",
 	"/api/clew/search?service=web;value=user-2;sort=slowest;limit=7",
 	"/api/clew/instrumentation?service=pay",
 	"/api/clew/services",
 	"/api/clew/services?service=pay",
+	"/api/clew/span?trace=TRACE;span=SPAN",
+	"/api/clew/spans?service=pay;failed=true;limit=7",
+	"/api/clew/spans?dependency=bank;dependencyKind=external;limit=7",
 	"/api/clew/statements",
 	"/api/clew/statements?name=bank;lines=true",
 	"/api/clew/statements?name=receipts;lines=true",
@@ -218,9 +222,11 @@ func (a shopAPI) storedTraces(s *shop) []any {
 func (a shopAPI) compareWithTenant(s *shop) {
 	a.t.Helper()
 	stored := a.storedTraces(s)
-	middle := stored[len(stored)/2].(map[string]any)["traceID"].(string)
+	middle := stored[len(stored)/2].(map[string]any)
+	span := middle["spanSet"].(map[string]any)["spans"].([]any)[0].(map[string]any)
+	ids := strings.NewReplacer("TRACE", middle["traceID"].(string), "SPAN", span["spanID"].(string))
 	for _, request := range environmentRequests {
-		request = strings.Replace(request, "TRACE", middle, 1)
+		request = ids.Replace(request)
 		got, want := a.ask("all", request, s.parameter()), a.ask(s.tenant(), request, "")
 		delete(got, "metrics") // what Tempo's API has read
 		delete(want, "metrics")

@@ -2,7 +2,9 @@ package clewapi
 
 import (
 	"net/http"
+	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -22,9 +24,9 @@ type errorsAnswer struct {
 // errorGroups returns the exceptions and failed spans in a time range, grouped by kind.
 func (a *api) errorGroups(r *http.Request, t tenant.ID) (answerer, error) {
 	v := r.URL.Query()
-	req := errorgroups.Request{Service: v.Get("service"), Group: strings.ToLower(strings.TrimSpace(v.Get("group")))}
-	if v.Has(namespaceParam) {
-		req.Namespace = new(v.Get(namespaceParam))
+	req, err := a.errorsRequest(v, t)
+	if err != nil {
+		return nil, err
 	}
 	w, _, err := a.window(v, t, 0)
 	if err != nil {
@@ -43,8 +45,7 @@ func (a *api) errorGroups(r *http.Request, t tenant.ID) (answerer, error) {
 	if v.Get("before") == "" {
 		req.Before = defaultErrorsBefore
 	}
-	longest, maxTraces := a.fe.SearchLimits(t)
-	req.MaxTraces = maxTraces
+	longest, _ := a.fe.SearchLimits(t)
 	if longest > 0 {
 		req.Before = min(req.Before, longest)
 	}
@@ -58,4 +59,20 @@ func (a *api) errorGroups(r *http.Request, t tenant.ID) (answerer, error) {
 	out := &errorsAnswer{Answer: found}
 	out.addCompleteness(&found.Completeness)
 	return out, nil
+}
+
+// errorsRequest reads the parameters that say whose errors are wanted.
+func (a *api) errorsRequest(v url.Values, t tenant.ID) (errorgroups.Request, error) {
+	s, err := subjectOf(v)
+	req := errorgroups.Request{Service: v.Get("service"), Group: strings.ToLower(strings.TrimSpace(v.Get("group")))}
+	if v.Has(namespaceParam) {
+		req.Namespace = new(v.Get(namespaceParam))
+	}
+	where := s.withinService()
+	if v.Has("version") {
+		where = append(where, "resource.service.version = "+strconv.Quote(v.Get("version")))
+	}
+	req.Where = strings.Join(where, " && ")
+	_, req.MaxTraces = a.fe.SearchLimits(t)
+	return req, err
 }

@@ -19,6 +19,17 @@ var (
 	docListed = apispec.Count("limit", "The number of traces. The tenant's limit on results applies.").With("default", defaultListed)
 	docSort   = apispec.Choice("sort", "Which of all matching traces to return.", "newest", "slowest").With("default", "newest")
 
+	// docSubject has the parameters of subjectOf.
+	docSubject = []apispec.Param{
+		docService, docNamespace,
+		apispec.Text("operation", "Selects one operation."),
+		apispec.Choice("kind", "Selects one kind of span.", "server", "client", "producer", "consumer", "internal", "unspecified"),
+		apispec.Flag("incoming", "Selects server and consumer spans."),
+		apispec.Text("dependency", "Selects the spans that call this node of the service graph. It needs `dependencyKind`."),
+		apispec.Choice("dependencyKind", "The kind of that node.", "database", "cache", "queue", "external"),
+	}
+	docErrorVersion = apispec.Text("version", "Selects the errors of one `service.version`.")
+
 	docCheck = []apispec.Param{
 		apispec.Text("baseline", "The version to compare with. By default Clew chooses one."),
 		apispec.Text("by", "The resource attribute that has the versions, by default `service.version`."),
@@ -35,6 +46,11 @@ func inRange(params ...apispec.Param) []apispec.Param {
 	return append(params, docStart, docEnd)
 }
 
+// ofSubject returns some parameters, those that name a subject, and those of the time range.
+func ofSubject(params ...apispec.Param) []apispec.Param {
+	return inRange(slices.Concat(docSubject, params)...)
+}
+
 // routes are the endpoints by their patterns for http.ServeMux. All take the parameter environment.
 var routes = map[string]struct {
 	answer endpoint
@@ -42,10 +58,8 @@ var routes = map[string]struct {
 }{
 	"GET /api/clew/breakdown": {(*api).breakdown, apispec.Operation{
 		ID: "getBreakdown", Summary: "One call tree, merged from many traces", Manual: "docs/breakdown.md", Returns: "breakdownAnswer",
-		Details: "`q`, `service`, `operation` and `kind` select spans together, and one of them is required. All but `q` apply to both sides of a comparison.",
-		Params: inRange(docService, docNamespace,
-			apispec.Text("operation", "Selects one operation."),
-			apispec.Choice("kind", "Selects one kind of span.", "server", "client", "producer", "consumer", "internal", "unspecified"),
+		Details: "`q`, `service`, `operation`, `kind` and `dependency` select spans together, and one of them is required. All but `q` apply to both sides of a comparison.",
+		Params: ofSubject(
 			apispec.Text("q", "Selects spans with TraceQL. It cannot have a metrics function or `order by … limit`."),
 			apispec.Flag("wholeTraces", "Makes whole traces the requests."),
 			apispec.Text("slowest", "A percentage. Compares the slowest requests with the others.").With("type", "number"),
@@ -93,7 +107,7 @@ var routes = map[string]struct {
 	}},
 	"GET /api/clew/errors": {(*api).errorGroups, apispec.Operation{
 		ID: "listErrors", Summary: "Exceptions and failed spans, in groups", Manual: "docs/analyses.md", Returns: "errorsAnswer",
-		Params: inRange(docService, docNamespace,
+		Params: ofSubject(docErrorVersion,
 			apispec.Text("group", "Selects one group, by its `id` or `formerId`."),
 			apispec.Flag("stacks", "Adds the stack traces of the examples."),
 			apispec.Flag("echoes", "Adds `echoOf` to the groups."),
@@ -140,6 +154,9 @@ var routes = map[string]struct {
 	"GET /api/clew/log-settings": {(*api).logSettings, apispec.Operation{
 		ID: "getLogSettings", Summary: "Which new log records the tenant keeps", Manual: "docs/logs.md", Returns: "logSettingsAnswer",
 	}},
+	"GET /api/clew/names": {(*api).names, apispec.Operation{
+		ID: "listNames", Summary: "The operations of all services, and the dependencies", Returns: "namesAnswer", Params: inRange(),
+	}},
 	"GET /api/clew/operations": {(*api).operations, apispec.Operation{
 		ID: "listOperations", Summary: "The operations of a service", Returns: "operationsAnswer",
 		Params: inRange(apispec.Required(docService), docNamespace),
@@ -160,6 +177,31 @@ var routes = map[string]struct {
 	"GET /api/clew/services": {(*api).services, apispec.Operation{
 		ID: "listServices", Summary: "Statistics and time series of all services, or of one and its operations", Returns: "servicesAnswer",
 		Params: inRange(docService, docNamespace),
+	}},
+	"GET /api/clew/span": {(*api).span, apispec.Operation{
+		ID: "getNamesOfSpan", Summary: "The operation, dependency and error groups of a span", Returns: "spanAnswer",
+		Params: inRange(apispec.Required(apispec.Text("trace", "The trace ID.")), apispec.Required(apispec.Text("span", "The span ID, in 16 hexadecimal digits."))),
+		Errors: map[int]string{http.StatusNotFound: "No such span starts in the time range."},
+	}},
+	"GET /api/clew/spans": {(*api).spansOfCount, apispec.Operation{
+		ID: "listCountedSpans", Summary: "The spans behind a count of another route, and their traces", Manual: "docs/analyses.md#from-a-count-to-its-traces", Returns: "spansAnswer",
+		Details: "The spans are those of error groups with `group`, calls of language models with `llm`, and otherwise the calls that the other parameters select together.",
+		Params: ofSubject(docListed, docSort, docErrorVersion,
+			apispec.Flag("exact", "Does not round the time range as the other routes do."),
+			apispec.Flag("failed", "Selects the calls that have failed."),
+			apispec.Text("q", "Selects spans with TraceQL."),
+			apispec.Text("below", "Selects the descendants of the spans of this TraceQL query."),
+			apispec.Choice("side", "Selects the spans that consume the messages of a queue, or also those that send them.", "consumers", "both"),
+			apispec.Text("statement", "Selects the calls of one statement of `dependency`, by its `id`."),
+			apispec.Text("caller", "Selects the calls from this node of the service graph to `service`."),
+			apispec.Text("callerNamespace", "The `service.namespace` of that node."),
+			apispec.Text("callerKind", "The kind of that node, by default `service`."),
+			apispec.Text("group", "The `id` of an error group. An empty value selects all groups."),
+			apispec.Flag("handled", "Says that the group is among those that were logged in successful requests."),
+			apispec.Flag("llm", "Selects calls of language models."),
+			apispec.Text("model", "Selects the calls of one model. An empty value selects those without one, as in the next two."),
+			apispec.Text("user", "Selects the model calls of one user."),
+			apispec.Text("conversation", "Selects the model calls of one conversation.")),
 	}},
 	"GET /api/clew/statements": {(*api).statements, apispec.Operation{
 		ID: "getStatements", Summary: "The callers and statements of a database, cache, queue or external service", Manual: "docs/dependencies.md",

@@ -24,9 +24,16 @@ func Calls(rules *derived.Rules, n rollups.Node) string {
 // the node. It is less than half as long, which a condition in a link must be.
 func CallsAndStages(n rollups.Node) string { return withoutStages.namesCalled(n) }
 
+// Naming is CallsAndStages without the test of the parent, for readers that see each span by itself. So it also selects
+// the inner one of two spans for one call.
+func Naming(n rollups.Node) string { return graph{}.namesCalled(n) }
+
 func (g graph) namesCalled(n rollups.Node) string {
 	own, parent := ownSpan, parentSpan
 	nested := func(peer string) string {
+		if g.parentIsClient == "" {
+			return "false"
+		}
 		return allOf(g.parentIsClient, "resource.service.name = parent.resource.service.name", peer)
 	}
 	switch n.Kind {

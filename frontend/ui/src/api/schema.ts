@@ -66,7 +66,7 @@ export interface paths {
         };
         /**
          * One call tree, merged from many traces
-         * @description `q`, `service`, `operation` and `kind` select spans together, and one of them is required. All but `q` apply to both sides of a comparison.
+         * @description `q`, `service`, `operation`, `kind` and `dependency` select spans together, and one of them is required. All but `q` apply to both sides of a comparison.
          */
         get: operations["getBreakdown"];
         put?: never;
@@ -418,6 +418,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/names": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The operations of all services, and the dependencies */
+        get: operations["listNames"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/notifications": {
         parameters: {
             query?: never;
@@ -674,6 +691,43 @@ export interface paths {
         };
         /** Statistics and time series of all services, or of one and its operations */
         get: operations["listServices"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/span": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The operation, dependency and error groups of a span */
+        get: operations["getNamesOfSpan"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/spans": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * The spans behind a count of another route, and their traces
+         * @description The spans are those of error groups with `group`, calls of language models with `llm`, and otherwise the calls that the other parameters select together.
+         */
+        get: operations["listCountedSpans"];
         put?: never;
         post?: never;
         delete?: never;
@@ -2256,6 +2310,30 @@ export interface components {
             /** @enum {string} */
             minSeverity: "all" | "debug" | "info" | "warn" | "error";
         };
+        NamedDependency: {
+            /** @enum {string} */
+            kind: "database" | "cache" | "queue" | "external";
+            name: string;
+        };
+        NamedOperation: {
+            kind: string;
+            name: string;
+            service: string;
+            /** @description `serviceNamespace` is set if there are services of this name in several service.namespaces. */
+            serviceNamespace?: string;
+        };
+        /** @description `NamesResponse` lists what has a page, the busiest first. */
+        NamesResponse: {
+            dependencies: components["schemas"]["NamedDependency"][];
+            /** @description `incomplete` says what is missing from the response, or that it is an estimate. */
+            incomplete?: string;
+            /**
+             * Format: int64
+             * @description `omitted` is the number of rare ones that are not listed.
+             */
+            omitted?: number;
+            operations: components["schemas"]["NamedOperation"][];
+        };
         NodeCharts: {
             /**
              * Format: int64
@@ -2903,6 +2981,59 @@ export interface components {
              * @description `start` and `end` bound the time that was counted. Each point covers `step` milliseconds, but the last may be shorter.
              */
             step: number;
+        };
+        /** @description `SpanResponse` says under which names the pages count a span. */
+        SpanResponse: {
+            /** @description `dependency` is what the span calls, or the queue whose messages it consumes. */
+            dependency?: components["schemas"]["NamedDependency"];
+            /** @description `groups` has the IDs of its error groups, and `handled` those of the exceptions that it logged in a successful request. */
+            groups?: string[];
+            /** @description `groups` has the IDs of its error groups, and `handled` those of the exceptions that it logged in a successful request. */
+            handled?: string[];
+            /** @description `incomplete` says what is missing from the response, or that it is an estimate. */
+            incomplete?: string;
+            operation: components["schemas"]["NamedOperation"];
+            /** @description `otherEnvironment` is the span's environment, or "`<none>`", if the request selects another. */
+            otherEnvironment?: string;
+        };
+        /** @description `SpansResponse` counts some spans, and lists their traces. */
+        SpansResponse: {
+            /** @description `moreStored` is set if `storedSpans` and `storedTraces` cover only the newest spans. `atLeast` says the same of `spans`. */
+            atLeast?: boolean;
+            /**
+             * Format: int64
+             * @description `start` and `end` are the time that was counted.
+             */
+            end: number;
+            /** @description `incomplete` says what is missing from the response, or that it is an estimate. */
+            incomplete?: string;
+            /** @description `keys` lists the keys under which these traces have the requested tags and values, most frequent first. */
+            keys: components["schemas"]["FoundKey"][];
+            /** @description `more` is set if the limit was reached, so more traces may match. */
+            more: boolean;
+            /** @description `moreStored` is set if `storedSpans` and `storedTraces` cover only the newest spans. `atLeast` says the same of `spans`. */
+            moreStored?: boolean;
+            /**
+             * Format: double
+             * @description `spans` counts each span by its weight, as the pages do.
+             */
+            spans: number;
+            /**
+             * Format: int64
+             * @description `start` and `end` are the time that was counted.
+             */
+            start: number;
+            /**
+             * Format: int64
+             * @description `storedSpans` and `storedTraces` are what can be opened.
+             */
+            storedSpans: number;
+            /**
+             * Format: int64
+             * @description `storedSpans` and `storedTraces` are what can be opened.
+             */
+            storedTraces: number;
+            traces: components["schemas"]["ListedTrace"][];
         };
         /** @description `StatementsConsumerLag` is the lag of the messages that one service has consumed. */
         StatementsConsumerLag: {
@@ -3680,6 +3811,9 @@ export type LlmStep = components['schemas']['LlmStep'];
 export type LlmTable = components['schemas']['LlmTable'];
 export type LlmTranscriptResponse = components['schemas']['LlmTranscriptResponse'];
 export type LogSettingsResponse = components['schemas']['LogSettingsResponse'];
+export type NamedDependency = components['schemas']['NamedDependency'];
+export type NamedOperation = components['schemas']['NamedOperation'];
+export type NamesResponse = components['schemas']['NamesResponse'];
 export type NodeCharts = components['schemas']['NodeCharts'];
 export type NotifyAttempt = components['schemas']['NotifyAttempt'];
 export type NotifyMute = components['schemas']['NotifyMute'];
@@ -3722,6 +3856,8 @@ export type ServicemapRow = components['schemas']['ServicemapRow'];
 export type ServicemapStored = components['schemas']['ServicemapStored'];
 export type ServicemapVersion = components['schemas']['ServicemapVersion'];
 export type ServicesResponse = components['schemas']['ServicesResponse'];
+export type SpanResponse = components['schemas']['SpanResponse'];
+export type SpansResponse = components['schemas']['SpansResponse'];
 export type StatementsConsumerLag = components['schemas']['StatementsConsumerLag'];
 export type StatementsEndpoint = components['schemas']['StatementsEndpoint'];
 export type StatementsExample = components['schemas']['StatementsExample'];
@@ -3943,6 +4079,12 @@ export interface operations {
                 operation?: string;
                 /** @description Selects one kind of span. */
                 kind?: "server" | "client" | "producer" | "consumer" | "internal" | "unspecified";
+                /** @description Selects server and consumer spans. */
+                incoming?: boolean;
+                /** @description Selects the spans that call this node of the service graph. It needs `dependencyKind`. */
+                dependency?: string;
+                /** @description The kind of that node. */
+                dependencyKind?: "database" | "cache" | "queue" | "external";
                 /** @description Selects spans with TraceQL. It cannot have a metrics function or `order by … limit`. */
                 q?: string;
                 /** @description Makes whole traces the requests. */
@@ -4510,6 +4652,18 @@ export interface operations {
                 service?: string;
                 /** @description Selects one of several services of the same name, by its `service.namespace`. An empty value selects the one without a namespace. Without the parameter, all count together. */
                 serviceNamespace?: string;
+                /** @description Selects one operation. */
+                operation?: string;
+                /** @description Selects one kind of span. */
+                kind?: "server" | "client" | "producer" | "consumer" | "internal" | "unspecified";
+                /** @description Selects server and consumer spans. */
+                incoming?: boolean;
+                /** @description Selects the spans that call this node of the service graph. It needs `dependencyKind`. */
+                dependency?: string;
+                /** @description The kind of that node. */
+                dependencyKind?: "database" | "cache" | "queue" | "external";
+                /** @description Selects the errors of one `service.version`. */
+                version?: string;
                 /** @description Selects one group, by its `id` or `formerId`. */
                 group?: string;
                 /** @description Adds the stack traces of the examples. */
@@ -4913,6 +5067,40 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["LogSettingsResponse"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    listNames: {
+        parameters: {
+            query?: {
+                /** @description The start of the time range, by default an hour before `end`. */
+                start?: components["schemas"]["Time"];
+                /** @description The end of the time range, by default now. */
+                end?: components["schemas"]["Time"];
+                /** @description Selects one environment. `<none>` selects the spans that have none. */
+                environment?: string;
+            };
+            header?: {
+                /** @description The tenant, if multitenancy is on. Behind the gateway, the path names it. */
+                "X-Scope-OrgID"?: components["parameters"]["Tenant"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    "Clew-Ahead": components["headers"]["Clew-Ahead"];
+                    "Clew-Completeness": components["headers"]["Clew-Completeness"];
+                    "Clew-Reads": components["headers"]["Clew-Reads"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["NamesResponse"];
                 };
             };
             default: components["responses"]["Error"];
@@ -5548,6 +5736,138 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["ServicesResponse"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    getNamesOfSpan: {
+        parameters: {
+            query: {
+                /** @description The trace ID. */
+                trace: string;
+                /** @description The span ID, in 16 hexadecimal digits. */
+                span: string;
+                /** @description The start of the time range, by default an hour before `end`. */
+                start?: components["schemas"]["Time"];
+                /** @description The end of the time range, by default now. */
+                end?: components["schemas"]["Time"];
+                /** @description Selects one environment. `<none>` selects the spans that have none. */
+                environment?: string;
+            };
+            header?: {
+                /** @description The tenant, if multitenancy is on. Behind the gateway, the path names it. */
+                "X-Scope-OrgID"?: components["parameters"]["Tenant"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    "Clew-Ahead": components["headers"]["Clew-Ahead"];
+                    "Clew-Completeness": components["headers"]["Clew-Completeness"];
+                    "Clew-Reads": components["headers"]["Clew-Reads"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SpanResponse"];
+                };
+            };
+            /** @description No such span starts in the time range. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                    "text/plain": string;
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    listCountedSpans: {
+        parameters: {
+            query?: {
+                /** @description Selects one service. */
+                service?: string;
+                /** @description Selects one of several services of the same name, by its `service.namespace`. An empty value selects the one without a namespace. Without the parameter, all count together. */
+                serviceNamespace?: string;
+                /** @description Selects one operation. */
+                operation?: string;
+                /** @description Selects one kind of span. */
+                kind?: "server" | "client" | "producer" | "consumer" | "internal" | "unspecified";
+                /** @description Selects server and consumer spans. */
+                incoming?: boolean;
+                /** @description Selects the spans that call this node of the service graph. It needs `dependencyKind`. */
+                dependency?: string;
+                /** @description The kind of that node. */
+                dependencyKind?: "database" | "cache" | "queue" | "external";
+                /** @description The number of traces. The tenant's limit on results applies. */
+                limit?: number;
+                /** @description Which of all matching traces to return. */
+                sort?: "newest" | "slowest";
+                /** @description Selects the errors of one `service.version`. */
+                version?: string;
+                /** @description Does not round the time range as the other routes do. */
+                exact?: boolean;
+                /** @description Selects the calls that have failed. */
+                failed?: boolean;
+                /** @description Selects spans with TraceQL. */
+                q?: string;
+                /** @description Selects the descendants of the spans of this TraceQL query. */
+                below?: string;
+                /** @description Selects the spans that consume the messages of a queue, or also those that send them. */
+                side?: "consumers" | "both";
+                /** @description Selects the calls of one statement of `dependency`, by its `id`. */
+                statement?: string;
+                /** @description Selects the calls from this node of the service graph to `service`. */
+                caller?: string;
+                /** @description The `service.namespace` of that node. */
+                callerNamespace?: string;
+                /** @description The kind of that node, by default `service`. */
+                callerKind?: string;
+                /** @description The `id` of an error group. An empty value selects all groups. */
+                group?: string;
+                /** @description Says that the group is among those that were logged in successful requests. */
+                handled?: boolean;
+                /** @description Selects calls of language models. */
+                llm?: boolean;
+                /** @description Selects the calls of one model. An empty value selects those without one, as in the next two. */
+                model?: string;
+                /** @description Selects the model calls of one user. */
+                user?: string;
+                /** @description Selects the model calls of one conversation. */
+                conversation?: string;
+                /** @description The start of the time range, by default an hour before `end`. */
+                start?: components["schemas"]["Time"];
+                /** @description The end of the time range, by default now. */
+                end?: components["schemas"]["Time"];
+                /** @description Selects one environment. `<none>` selects the spans that have none. */
+                environment?: string;
+            };
+            header?: {
+                /** @description The tenant, if multitenancy is on. Behind the gateway, the path names it. */
+                "X-Scope-OrgID"?: components["parameters"]["Tenant"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    "Clew-Ahead": components["headers"]["Clew-Ahead"];
+                    "Clew-Completeness": components["headers"]["Clew-Completeness"];
+                    "Clew-Reads": components["headers"]["Clew-Reads"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SpansResponse"];
                 };
             };
             default: components["responses"]["Error"];

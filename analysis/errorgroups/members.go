@@ -1,0 +1,59 @@
+package errorgroups
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/engine/errorkind"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Members passes the spans of the group r.Group to count, or with handled those of the group of that ID in
+// Answer.Handled. Without r.Group, it passes those of all groups. Group.Query cannot replace it, because that also
+// finds similar errors and sees no log records. The answer says which limits were reached.
+func Members(ctx context.Context, q Querier, t tenant.ID, r Request, handled bool, count spans.Tally) (*Answer, error) {
+	f := &finder{Request: r, bounds: defaultBounds, q: q, tenant: t}
+	classifier := new(errorkind.Classifier).Worker()
+	wanted := true
+	offer := func(s *span) {
+		classes, joined := f.joined[s.key()]
+		if handled || !joined {
+			classes = s.classes(classifier)
+		}
+		isMember := r.Group == "" && len(classes) > 0 || slices.Contains(groupIDs(classes), r.Group)
+		if wanted && isMember {
+			wanted = count(spans.Counted{Trace: s.trace, ID: s.id, Start: s.Start, End: s.end, Weight: s.Extra + 1})
+		}
+	}
+	if handled {
+		f.onHandled = offer
+	}
+	found, err := f.find(ctx)
+	if err != nil || handled || len(found.Groups) == 0 {
+		return found, err
+	}
+	query := found.Groups[0].Query
+	if r.Group == "" {
+		query = "{ " + f.narrowed("("+anyError+")") + " }"
+	}
+	selection := spans.Selection{Query: fmt.Sprintf("%s | select(%s)", query, selected), BySpan: true, Page: f.firstPage}
+	selection.Within.Start, selection.Within.End = uint64(r.Start.UnixNano()), uint64(r.End.UnixNano())
+	read, err := f.reader().Each(ctx, &selection, func(ctx context.Context, page *traceql.SearchAnswer) error {
+		list, _ := spansOfPage(page.Traces)
+		err := f.pair(ctx, list)
+		for i := range list {
+			offer(&list[i])
+		}
+		if err == nil && !wanted {
+			return spans.ErrStop
+		}
+		return err
+	})
+	if read.Truncated != "" {
+		found.Cut = append(found.Cut, read.Truncated)
+	}
+	return found, err
+}

@@ -1,0 +1,285 @@
+package clewapi
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clewtrace/clew/analysis/errorgroups"
+	"github.com/clewtrace/clew/analysis/genai"
+	"github.com/clewtrace/clew/analysis/llm"
+	"github.com/clewtrace/clew/analysis/spans"
+	"github.com/clewtrace/clew/analysis/statements"
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/query/traceql"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+const (
+	// countedPage is the number of traces that are read at a time.
+	countedPage = 5000
+	// testedPerCounted is how many spans may be tested for each one that may be counted.
+	testedPerCounted = 10
+	// maxListedIDs limits the span IDs in the query that lists traces.
+	maxListedIDs = 2000
+)
+
+// spansAnswer counts some spans, and lists their traces.
+type spansAnswer struct {
+	traceList
+	// Start and End are the time that was counted.
+	Start int64 `json:"start"`
+	End   int64 `json:"end"`
+	// Spans counts each span by its weight, as the pages do.
+	Spans float64 `json:"spans"`
+	// StoredSpans and StoredTraces are what can be opened.
+	StoredSpans  int `json:"storedSpans"`
+	StoredTraces int `json:"storedTraces"`
+	// MoreStored is set if StoredSpans and StoredTraces cover only the newest spans. AtLeast says the same of Spans.
+	MoreStored bool `json:"moreStored,omitempty"`
+	AtLeast    bool `json:"atLeast,omitempty"`
+}
+
+// spanCount is the state of a request for the spans behind a count.
+type spanCount struct {
+	*api
+	tenant  tenant.ID
+	params  url.Values
+	list    listRequest
+	failed  bool
+	out     spansAnswer
+	byTrace map[trace.ID][]spans.Counted
+}
+
+// spansOfCount counts the spans behind a number of another route, and lists their traces.
+func (a *api) spansOfCount(r *http.Request, t tenant.ID) (answerer, error) {
+	ctx, v := r.Context(), r.URL.Query()
+	c := &spanCount{api: a, tenant: t, params: v, byTrace: map[trace.ID][]spans.Counted{}}
+	err := c.readParams()
+	if err != nil {
+		return nil, err
+	}
+	ofModels, err := frontend.BoolParam(v, "llm")
+	if err != nil {
+		return nil, err
+	}
+	var exact string // TraceQL that selects just these spans, if there is any
+	switch {
+	case v.Has("group"):
+		err = c.countErrors(ctx)
+	case ofModels:
+		err = c.countModelCalls(ctx)
+	default:
+		exact, err = c.countCalls(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	out := &c.out
+	out.Traces, out.Keys, out.StoredTraces = []listedTrace{}, []foundKey{}, len(c.byTrace)
+	out.AtLeast = out.MoreStored && exact == ""
+	if out.MoreStored && exact != "" {
+		err = c.countAll(ctx, exact)
+	}
+	if err == nil && out.StoredSpans > 0 {
+		err = a.listSelected(ctx, t, c.list, cmp.Or(exact, c.firstByID()), &out.traceList)
+	}
+	out.Spans, out.More = math.Round(out.Spans), len(out.Traces) < out.StoredTraces || out.MoreStored
+	return out, err
+}
+
+// readParams reads what all selections share. The time is rounded as the other routes do it, unless exact is set.
+func (c *spanCount) readParams() (err error) {
+	c.list, err = c.listRequest(c.params, c.tenant)
+	if err != nil {
+		return err
+	}
+	c.failed, err = frontend.BoolParam(c.params, "failed")
+	if err != nil {
+		return err
+	}
+	exact, err := frontend.BoolParam(c.params, "exact")
+	if err != nil {
+		return err
+	}
+	if !exact {
+		w, _, err := c.window(c.params, c.tenant, 0)
+		if err != nil {
+			return err
+		}
+		c.list.within.Start, c.list.within.End = uint64(w.From.Time().UnixNano()), uint64(w.To.Time().UnixNano())
+	}
+	c.list.within.Start = max(c.list.within.Start, 1) // a querier treats 0 as unbounded
+	c.out.Start, c.out.End = int64(c.list.within.Start/1e6), int64(c.list.within.End/1e6)
+	return nil
+}
+
+// add is a spans.Tally.
+func (c *spanCount) add(s spans.Counted) bool {
+	if c.out.StoredSpans >= c.cfg.MaxStatementSpans {
+		c.out.MoreStored = true
+		return false
+	}
+	c.out.Spans += s.Weight
+	c.out.StoredSpans++
+	c.byTrace[s.Trace] = append(c.byTrace[s.Trace], s)
+	return true
+}
+
+// countCalls counts the calls of a subject. It returns their TraceQL, unless they are those of one statement.
+func (c *spanCount) countCalls(ctx context.Context) (exact string, err error) {
+	s, err := subjectOf(c.params)
+	if err != nil {
+		return "", err
+	}
+	query, err := c.callsQuery(s)
+	if err != nil {
+		return "", err
+	}
+	exact = query
+	matches, fields := func(*spans.Span) bool { return true }, "kind"
+	if c.params.Get("statement") != "" {
+		matches, fields = statements.Matcher(s.dependency.Kind, c.params.Get("statement"), c.fe.Derived(c.tenant))
+		exact = ""
+	}
+	reader := spans.Reader{Source: c.q, Tenant: c.tenant, MaxTraces: c.fe.MaxResults(c.tenant), OnRead: c.out.addCompleteness}
+	selection := spans.Selection{Query: fmt.Sprintf("%s | select(span:weight, %s)", query, fields), Within: c.list.within, Page: countedPage}
+	tested := 0
+	read, err := reader.Each(ctx, &selection, func(_ context.Context, page *traceql.SearchAnswer) error {
+		for i := range page.Traces {
+			tested += c.addMatches(&page.Traces[i], matches)
+		}
+		if c.out.MoreStored || tested > testedPerCounted*c.cfg.MaxStatementSpans {
+			return spans.ErrStop
+		}
+		return nil
+	})
+	c.out.MoreStored = c.out.MoreStored || read.Stopped || read.Truncated != ""
+	return exact, err
+}
+
+// callsQuery narrows the calls of a subject by the parameters q and below.
+func (c *spanCount) callsQuery(s subject) (string, error) {
+	calls, err := s.calls(c.params, c.failed, c.fe.Derived(c.tenant))
+	if err != nil {
+		return "", err
+	}
+	given, err := givenPipeline(c.params.Get("q"))
+	if err != nil {
+		return "", err
+	}
+	query := cmp.Or(pipelineOf(given, calls), "{ }")
+	above, err := givenPipeline(c.params.Get("below"))
+	if above != "" {
+		query = fmt.Sprintf("(%s) >> (%s)", above, query)
+	}
+	return query, err
+}
+
+// addMatches counts those spans of a trace that pass a test, and returns how many it has tested.
+func (c *spanCount) addMatches(t *traceql.TraceMatch, matches func(*spans.Span) bool) (tested int) {
+	for _, set := range t.Spansets {
+		tested += len(set.Spans)
+		for i := range set.Spans {
+			s := spans.Of(&set.Spans[i])
+			if matches(&s) {
+				c.add(spans.Counted{Trace: t.ID, ID: s.ID, Start: s.Start, End: s.End, Weight: s.Weight})
+			}
+		}
+	}
+	return tested
+}
+
+// countAll replaces the count of the newest spans by that of a metrics query, which has to hold none.
+func (c *spanCount) countAll(ctx context.Context, query string) error {
+	q, err := traceql.Parse(query + " | count_over_time() with (extrapolate=true)")
+	if err != nil {
+		return fmt.Errorf("count as TraceQL: %w", err)
+	}
+	got, err := c.q.QueryMetrics(ctx, c.tenant, &traceql.MetricsRequest{Query: q, Start: c.list.within.Start, End: c.list.within.End, Instant: true})
+	var refused *traceql.RequestError
+	if errors.As(err, &refused) { // such as a range that only rollups may cover
+		c.out.AtLeast = true
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	c.out.addCompleteness(&got.Completeness.Completeness)
+	if len(got.Series) > 0 && len(got.Series[0].Points) > 0 {
+		c.out.Spans = got.Series[0].Points[0].Value
+	}
+	return nil
+}
+
+func (c *spanCount) countErrors(ctx context.Context) error {
+	req, err := c.errorsRequest(c.params, c.tenant)
+	if err != nil {
+		return err
+	}
+	handled, err := frontend.BoolParam(c.params, "handled")
+	if err != nil {
+		return err
+	}
+	req.Start, req.End = time.UnixMilli(c.out.Start), time.UnixMilli(c.out.End)
+	found, err := errorgroups.Members(ctx, c.q, c.tenant, req, handled, c.add)
+	if err != nil {
+		return err
+	}
+	c.out.addCompleteness(&found.Completeness)
+	c.out.MoreStored = c.out.MoreStored || len(found.Cut) > 0
+	return nil
+}
+
+func (c *spanCount) countModelCalls(ctx context.Context) error {
+	reader := genai.Reader{Querier: c.q, Tenant: c.tenant, MaxTraces: c.fe.MaxResults(c.tenant), MaxSpans: c.cfg.LLM.MaxSpans, OnRead: c.out.addCompleteness}
+	read, err := reader.Scan(ctx, c.list.within, true, func(s *genai.Span) error {
+		names := llm.NamesOf(s)
+		for i, dimension := range llm.Dimensions {
+			if c.params.Has(dimension) && c.params.Get(dimension) != names[i] {
+				return nil
+			}
+		}
+		if s.Call && (s.Failed || !c.failed) {
+			c.add(spans.Counted{Trace: s.Trace, ID: s.ID, Start: s.Start, End: s.End, Weight: s.Weight})
+		}
+		return nil
+	})
+	c.out.MoreStored = c.out.MoreStored || read.Stopped || read.Truncated != ""
+	return err
+}
+
+// firstByID returns the TraceQL that selects the counted spans of the traces that the list begins with.
+func (c *spanCount) firstByID() string {
+	rank := func(s spans.Counted) uint64 {
+		if c.list.slowest {
+			return s.End - min(s.Start, s.End)
+		}
+		return s.Start
+	}
+	firstToLast := func(a, b spans.Counted) int { return cmp.Compare(rank(b), rank(a)) }
+	traces := slices.Collect(maps.Values(c.byTrace))
+	for _, list := range traces {
+		listsort.Sort(list, firstToLast)
+	}
+	listsort.Sort(traces, func(a, b []spans.Counted) int { return firstToLast(a[0], b[0]) })
+	traces = traces[:min(len(traces), c.list.limit, maxListedIDs)]
+	var traceIDs, spanIDs []string
+	for _, list := range traces {
+		traceIDs = append(traceIDs, list[0].Trace.String())
+		for _, s := range list[:min(len(list), maxListedIDs/len(traces))] {
+			spanIDs = append(spanIDs, s.ID.String())
+		}
+	}
+	return fmt.Sprintf("{ span:id =~ %q && trace:id =~ %q }", strings.Join(spanIDs, "|"), strings.Join(traceIDs, "|"))
+}

@@ -1,0 +1,185 @@
+package clewapi_test
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/analysis/errorgroups"
+	"github.com/clewtrace/clew/analysis/llm"
+	"github.com/clewtrace/clew/analysis/servicemap"
+)
+
+type spansReply struct {
+	Spans                     float64
+	StoredSpans, StoredTraces int
+	More, MoreStored, AtLeast bool
+	Traces                    []struct {
+		TraceID string
+		Match   struct{ Duration float64 }
+	}
+}
+
+func (l *dependencyLab) ask(route string, into any) {
+	l.Helper()
+	code := l.get(route, into)
+	if code != http.StatusOK {
+		l.Fatalf("%s: status %d: %+v", route, code, into)
+	}
+}
+
+// expectSpans checks that a selection has as many spans as another route has counted, and that it lists their traces.
+func (l *dependencyLab) expectSpans(selection string, counted uint64) {
+	l.Helper()
+	var got spansReply
+	l.ask("spans?limit=1000&"+selection, &got)
+	if got.Spans != float64(counted) || len(got.Traces) != got.StoredTraces || got.More || counted > 0 && got.StoredTraces == 0 {
+		l.Errorf("%s: %v spans in %d traces, of which %d are listed; want %d spans", selection, got.Spans, got.StoredTraces, len(got.Traces), counted)
+	}
+}
+
+// addOrders adds requests that touch every kind of node, and returns the calls of the last one by their peers.
+func (l *dependencyLab) addOrders() map[string]*ptrace.Span {
+	const client, server = ptrace.SpanKindClient, ptrace.SpanKindServer
+	last := map[string]*ptrace.Span{}
+	for i := range 120 {
+		at := time.Duration(i) * time.Second
+		failEvery := func(n int, s *ptrace.Span, message string) *ptrace.Span {
+			if (i+1)%n == 0 {
+				s.Status().SetCode(ptrace.StatusCodeError)
+				s.Status().SetMessage(message)
+			}
+			return s
+		}
+		root := l.span(nil, []string{"web", "app"}[i%2], server, fmt.Sprintf("GET /orders/%d", 10_000+i), at, time.Second)
+		call := failEvery(7, l.span(root, []string{"web", "app"}[i%2], client, "Get", at, time.Second, "peer.service=orders"), "deadline")
+		if i%11 == 0 {
+			continue // the callee sends no span
+		}
+		in := l.span(call, "orders", server, "Get", at, time.Second, "http.response.status_code="+[]string{"200", "200", "503"}[i%3])
+		table := []string{"items", "items_old"}[i%2]
+		last["db"] = failEvery(4, l.span(in, "orders", client, "SELECT", at, time.Duration(i)*time.Millisecond, "db.system=postgresql", "server.address=db",
+			fmt.Sprintf("db.statement=SELECT * FROM %s WHERE id IN (%s%d)", table, strings.Repeat("1, ", i%3), i)), fmt.Sprintf("row %d is locked", i))
+		last["redis"] = l.span(in, "orders", client, "GET", at, time.Millisecond, "db.system=redis", fmt.Sprintf("db.statement=GET user:%c%c", 'g'+i%20, 'g'+i/20))
+		last["bank.example"] = failEvery(5, l.span(in, "orders", client, "POST", at, time.Millisecond, "url.full=https://bank.example/pay"), "refused")
+		sent := l.span(in, "orders", ptrace.SpanKindProducer, "send", at, time.Millisecond, "messaging.system=kafka", "messaging.destination.name=paid")
+		last["paid"] = failEvery(6, l.span(sent, "mail", ptrace.SpanKindConsumer, "process", at, time.Millisecond), "no address")
+		failEvery(8, l.span(in, "orders", ptrace.SpanKindInternal, "chat", at, time.Millisecond, "gen_ai.operation.name=chat",
+			"gen_ai.request.model="+[]string{"small", "large"}[i%2], "gen_ai.usage.input_tokens=5"), "overloaded")
+	}
+	l.push(true)
+	return last
+}
+
+// Every number of the other routes must lead to as many spans.
+func TestSpansOfCounts(t *testing.T) {
+	l := newDependencyLab(t)
+	l.addOrders()
+	both := func(selection string, calls, errors uint64) {
+		t.Helper()
+		l.expectSpans(selection, calls)
+		l.expectSpans(selection+"&failed=true", errors)
+	}
+
+	var graph servicemap.Map
+	l.ask("graph?", &graph)
+	kinds := map[string]string{}
+	for _, n := range graph.Nodes {
+		kinds[n.Name] = n.Kind
+	}
+	for _, e := range graph.Edges {
+		selection := fmt.Sprintf("caller=%s&callerKind=%s&service=%s", e.From, kinds[e.From], e.To)
+		if kinds[e.To] != "service" {
+			selection = fmt.Sprintf("service=%s&dependency=%s&dependencyKind=%s", e.From, e.To, kinds[e.To])
+		} else if kinds[e.From] == "queue" {
+			selection = fmt.Sprintf("dependency=%s&dependencyKind=queue&side=consumers&service=%s", e.From, e.To)
+		}
+		both(selection, e.Now.Calls, e.Now.Errors)
+	}
+
+	statements := 0
+	for name, more := range map[string]string{"db": "", "redis": "", "bank.example": "", "paid": "&side=both"} {
+		selection := fmt.Sprintf("dependency=%s&dependencyKind=%s%s", name, kinds[name], more)
+		for _, s := range l.dependency(name, "").Statements {
+			statements++
+			both(selection+"&statement="+s.ID, s.Now.Calls, s.Now.Errors)
+		}
+	}
+
+	var errors errorgroups.Answer
+	l.ask("errors?", &errors)
+	l.expectSpans("group=", uint64(errors.Spans))
+	for _, g := range errors.Groups {
+		l.expectSpans("group="+g.ID, uint64(g.Count))
+		for _, o := range g.Operations {
+			l.expectSpans(fmt.Sprintf("group=%s&service=%s&operation=%s", g.ID, o.Service, url.QueryEscape(o.Name)), uint64(o.Count))
+		}
+	}
+
+	var models llm.Overview
+	l.ask("llm?", &models)
+	for _, row := range models.By["model"].Rows {
+		both("llm=true&model="+row.Name, uint64(row.Calls), uint64(row.Errors))
+	}
+	l.expect("what was compared", fmt.Sprint(len(graph.Edges), statements, len(errors.Groups), models.By["model"].Count), "9 6 6 2")
+}
+
+func TestSpansBeyondTheLimit(t *testing.T) {
+	l := newDependencyLab(t)
+	l.addOrders()
+	l.cfg.MaxStatementSpans = 20
+	var all, some spansReply
+	l.ask("spans?dependency=db&dependencyKind=database&sort=slowest&limit=1", &all)
+	l.expect("a selection in TraceQL", fmt.Sprint(all.Spans, all.StoredSpans, all.MoreStored, all.AtLeast, all.Traces[0].Match.Duration), "109 20 true false 0.119")
+	l.ask("spans?llm=true&limit=3", &some)
+	l.expect("another selection", fmt.Sprint(some.Spans, some.MoreStored, some.AtLeast, len(some.Traces), some.More), "20 true true 3 true")
+}
+
+func TestSampledSpansOfACount(t *testing.T) {
+	l := newDependencyLab(t)
+	for range 3 {
+		l.span(nil, "web", ptrace.SpanKindServer, "GET /", time.Second, time.Second).TraceState().FromRaw("ot=th:c")
+	}
+	l.push(false)
+	var got spansReply
+	l.ask("spans?service=web&incoming=true", &got)
+	l.expect("one in four", fmt.Sprint(got.Spans, got.StoredSpans), "12 3")
+}
+
+func TestNamesOfASpan(t *testing.T) {
+	l := newDependencyLab(t)
+	calls := l.addOrders()
+	var names struct {
+		Operations, Dependencies []struct{ Service, Name, Kind string }
+	}
+	l.ask("names?", &names)
+	slices.SortFunc(names.Dependencies, func(a, b struct{ Service, Name, Kind string }) int { return cmp.Compare(a.Name, b.Name) })
+	l.expect("dependencies", fmt.Sprint(names.Dependencies), "[{ bank.example external} { db database} { paid queue} { redis cache}]")
+	if !slices.Contains(names.Operations, struct{ Service, Name, Kind string }{"web", "GET /orders/{id}", "server"}) {
+		t.Errorf("operations: %v", names.Operations)
+	}
+	for peer, s := range calls {
+		var got struct {
+			Operation, Dependency struct{ Name string }
+			Groups                []string
+		}
+		l.ask(fmt.Sprintf("span?trace=%s&span=%s", s.TraceID(), s.SpanID()), &got)
+		var errors errorgroups.Answer
+		l.ask("errors?operation="+s.Name(), &errors)
+		var want []string
+		for _, g := range errors.Groups {
+			want = append(want, g.ID)
+		}
+		l.expect(peer, fmt.Sprintf("%s %s %v", got.Operation.Name, got.Dependency.Name, got.Groups), fmt.Sprintf("%s %s %v", s.Name(), peer, want))
+	}
+	var ofDatabase errorgroups.Answer
+	l.ask("errors?dependency=db&dependencyKind=database", &ofDatabase)
+	l.expect("the errors of a dependency", fmt.Sprint(len(ofDatabase.Groups), ofDatabase.Spans), fmt.Sprint(1, l.dependency("db", "").Node.Now.Errors))
+}
