@@ -1,4 +1,3 @@
-import { serviceParams, type ServiceID } from '../model/services';
 import { rangeParams, type TimeRange } from '../model/time-range';
 import { getJSON, type Answer } from './http';
 
@@ -75,6 +74,9 @@ export interface ErrorGroups {
   estimatedSpans?: number;
 }
 
-/** Fetches the error groups. An empty service or group means no filter. */
-export const getErrors = (range: TimeRange, service: ServiceID, group: string, signal: AbortSignal): Promise<Answer<ErrorGroups>> =>
-  getJSON('api/clew/errors', { ...rangeParams(range), ...serviceParams(service), group, stacks: 'true', echoes: 'true' }, signal);
+/** Fetches the error groups. selection names a subject, and an empty group means all. */
+export const getErrors = (range: TimeRange, selection: Record<string, string>, group: string, signal: AbortSignal): Promise<Answer<ErrorGroups>> =>
+  getJSON('api/clew/errors', { ...rangeParams(range), ...selection, group, stacks: 'true', echoes: 'true' }, signal);
+
+/** Fetches the error groups without their history, stacks and echoes, which is much faster. */
+export const getErrorNames = (range: TimeRange): Promise<Answer<ErrorGroups>> => getJSON('api/clew/errors', { ...rangeParams(range), before: '0s' });

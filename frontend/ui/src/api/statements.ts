@@ -103,6 +103,8 @@ export interface Dependency {
 /** The response if the request names no dependency that had calls. */
 export interface Dependencies {
   node?: undefined;
+  start: number;
+  end: number;
   dependencies: GraphNode[];
   omittedDependencies?: number;
 }

@@ -98,10 +98,11 @@ export function getSummaries(q: SummaryQuery, signal?: AbortSignal): Promise<Ans
 export const getPasted = (text: string, q: ListQuery, signal?: AbortSignal): Promise<Answer<Pasted>> =>
   getListing('api/clew/find', [['text', text]], q, signal);
 
-async function getListing<T extends Listing>(route: string, asked: (string | undefined)[][], q: ListQuery, signal?: AbortSignal): Promise<Answer<T>> {
+/** Fetches a list of traces. Empty values of asked are left out, and those of always are not. */
+export async function getListing<T extends Listing>(route: string, asked: (string | undefined)[][], q: ListQuery, signal?: AbortSignal, always: Record<string, string> = {}): Promise<Answer<T>> {
   const iso = (ms: number): string => new Date(Math.max(ms, 0)).toISOString();
   const params = [...asked, ['start', iso(q.startMin)], ['end', q.startMax === undefined ? '' : iso(q.startMax + 1)], ['limit', String(q.limit)], ['sort', q.sort]];
-  const a = await getText(route, params.filter((p): p is string[] => Boolean(p[1])), signal);
+  const a = await getText(route, [...params.filter((p): p is string[] => Boolean(p[1])), ...Object.entries(always)], signal);
   const wire = parseJSON<Wire<T>>(a.value);
   const traces = wire.traces.map((t): TraceSummary => ({
     ...inNanos(t), rootService: t.rootService ?? '', rootOperation: t.rootOperation ?? '', match: t.match && inNanos(t.match),

@@ -1,26 +1,47 @@
-import { useRef, useState } from 'preact/hooks';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { useShortcuts } from './keyboard';
-import { rangeHref } from './range';
+import { rangeHref, useRange } from './range';
 import { navigate } from './router';
 import { getServices } from '../api/catalog';
+import { getErrorNames, type ErrorGroup } from '../api/errors';
+import { getNames, type Names } from '../api/spans';
 import { Icon } from '../components/icon';
 import { ServiceName } from '../components/service-name';
-import { destinations, type Destination } from '../model/destinations';
+import { destinations, namedPages, type Destination } from '../model/destinations';
 import '../styles/paste-box.css';
 
-const words = { service: 'service', query: 'Explore', find: 'find in traces' };
+/** Loads the pages that can be found by name. What fails to load is left out, and the other suggestions still work. */
+function useNamedPages(text: string): { pages: Destination[]; load: () => void } {
+  const range = useRange();
+  const [services, setServices] = useState<string[]>([]);
+  const [names, setNames] = useState<Names>();
+  const [groups, setGroups] = useState<ErrorGroup[]>();
+  const ignore = (): void => {};
+  // Errors take a search of spans, which is not worth it for a pasted ID.
+  const hasWords = /^\p{L}{3}/u.test(text) && !/\d{2}/.test(text);
+  useEffect(() => {
+    if (hasWords) getErrorNames(range).then((a) => setGroups(a.value.groups), ignore);
+  }, [hasWords]);
+  return {
+    pages: useMemo(() => namedPages(services, names, groups), [services, names, groups]),
+    load: () => {
+      getServices().then((a) => setServices(a.value), ignore);
+      getNames(range).then((a) => setNames(a.value), ignore);
+    },
+  };
+}
 
-/** The search box in the top bar. It accepts any ID, a service name or TraceQL. It follows the ARIA combobox
- * pattern: Enter opens the highlighted suggestion. */
+/** The search box in the top bar. It accepts any ID, TraceQL, or the name of a service, an operation, a dependency or an
+ * error. It follows the ARIA combobox pattern: Enter opens the highlighted suggestion. */
 export function PasteBox() {
   const [text, setText] = useState('');
   const [open, setOpen] = useState(false);
   const [active, setActive] = useState(0);
-  const [services, setServices] = useState<string[]>([]);
+  const { pages, load } = useNamedPages(text);
   const input = useRef<HTMLInputElement>(null);
-  useShortcuts('Search box', [{ keys: ['g i'], what: 'Paste an ID, or find a service', run: () => input.current?.focus() }]);
+  useShortcuts('Search box', [{ keys: ['g i'], what: 'Paste an ID, or find a name', run: () => input.current?.focus() }]);
 
-  const list = destinations(text, services);
+  const list = destinations(text, pages);
   const shown = open && list.length > 0;
   const at = Math.min(active, list.length - 1);
   const go = (to: Destination | undefined) => {
@@ -39,19 +60,18 @@ export function PasteBox() {
   return (
     <form class="open-trace" role="search" aria-label="Look up" onSubmit={(e) => { e.preventDefault(); go(list[at]); }}>
       <Icon name="search" />
-      <input ref={input} type="text" value={text} placeholder="Paste an ID, or find a service" aria-label="Trace ID, service or other value to look up"
+      <input ref={input} type="text" value={text} placeholder="Paste an ID, or find a name" aria-label="Trace ID, service or other value to look up"
         spellcheck={false} autocomplete="off" autocapitalize="off" enterkeyhint="search" role="combobox" aria-autocomplete="list" aria-expanded={shown}
         aria-controls={shown ? 'paste-list' : undefined} aria-activedescendant={shown ? `paste-list-${at}` : undefined}
-        // If the service names fail to load, the other suggestions still work.
-        onFocus={() => getServices().then((a) => setServices(a.value), () => {})} onBlur={() => setOpen(false)} onKeyDown={onKeyDown}
+        onFocus={load} onBlur={() => setOpen(false)} onKeyDown={onKeyDown}
         onInput={(e) => { setText(e.currentTarget.value); setOpen(true); setActive(0); }} />
       {shown && (
         // The field would lose the focus before the click arrives.
         <ul class="paste-list" id="paste-list" role="listbox" aria-label="Suggestions" onMouseDown={(e) => e.preventDefault()}>
           {list.map((d, i) => (
-            <li key={d.kind + d.text} id={`paste-list-${i}`} role="option" aria-selected={i === at} onClick={() => go(d)} onPointerMove={() => setActive(i)}>
+            <li key={JSON.stringify(d)} id={`paste-list-${i}`} role="option" aria-selected={i === at} onClick={() => go(d)} onPointerMove={() => setActive(i)}>
               {d.kind === 'service' ? <ServiceName name={d.text} /> : <bdi class="mono">{d.text}</bdi>}
-              <span class="paste-kind">{words[d.kind]}</span>
+              <bdi class="paste-kind">{d.detail}</bdi>
             </li>
           ))}
         </ul>

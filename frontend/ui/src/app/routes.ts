@@ -45,6 +45,7 @@ export const routes: Route[] = [
   { pattern: '/compare', load: () => import('../pages/compare') },
   { pattern: '/upload', load: () => import('../pages/upload') },
   { pattern: '/search', nav: 'Traces', key: 's', timed: true, load: () => import('../pages/search') },
+  { pattern: '/traces', within: '/search', timed: true, load: () => import('../pages/subject/traces') },
   { pattern: '/usage', nav: 'Usage', key: 'u', timed: true, whole: 'All stored', coversAll: 'Usage covers all environments.', load: () => import('../pages/usage') },
   { pattern: '/archive', within: '/usage', coversAll: 'The archive has the traces of all environments.', load: () => import('../pages/archive') },
   { pattern: '/trace/:id', load: () => import('../pages/trace') },

@@ -2,8 +2,9 @@
 import type { ComponentChildren } from 'preact';
 import { rangeHref } from '../app/range';
 import { countedParams, type CountedSpans } from '../model/counted';
-import { groupDigits } from '../model/format';
-import { subjectAddress, type Subject, type Tab } from '../model/subject';
+import { formatPercent } from '../model/figures';
+import { groupDigits, plural } from '../model/format';
+import { isFolded, subjectAddress, type Subject, type Tab } from '../model/subject';
 import type { TimeRange } from '../model/time-range';
 
 /** Returns the URL of a subject's tab. It keeps the environment unless params has one, and the time range unless one is given. */
@@ -26,9 +27,19 @@ interface CountProps {
 /** A number of spans, linked to these spans. Its data-count equals the data-counted of the page that it opens. 0 is no link. */
 export function Count({ n, of, params, range, class: tone, children = groupDigits(Math.round(n)) }: CountProps) {
   const count = Math.round(n);
-  if (count === 0) return <span class={tone}>{children}</span>;
+  if (count === 0 || isFolded(of.subject)) return <span class={tone}>{children}</span>;
   return (
     <a class={`count ${tone ?? ''}`} data-count={count} href={subjectHref(of.subject, 'traces', { ...countedParams(count, of), ...params }, range)}
-      title={`${of.failed ? 'Failed ' : ''}${of.what ?? 'calls'}: ${groupDigits(count)}. Show their traces`}>{children}</a>
+      title={`Show the traces of ${plural(count, of.failed ? 'error' : 'span')}`}>{children}</a>
   );
+}
+
+interface FigureProps extends Pick<CountProps, 'params' | 'class'> {
+  of: { calls: number; errors: number };
+  spans: CountedSpans;
+}
+
+/** The share of some calls that have failed, linked to those. */
+export function ErrorShare({ of: { calls, errors }, spans, ...rest }: FigureProps) {
+  return <Count n={errors} of={{ ...spans, failed: true }} {...rest}>{calls > 0 ? formatPercent(errors / calls) : '–'}</Count>;
 }

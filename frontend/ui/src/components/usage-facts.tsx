@@ -1,13 +1,19 @@
 import type { Totals, Usage } from '../api/llm';
+import type { CountedSpans } from '../model/counted';
 import { costGaps, costWords, formatCount, tokenDetails, tokenWords } from '../model/llm';
 import { Banner } from './banner';
+import { Count } from './doors';
 
-/** The totals of model calls, as entries of a list of facts. */
-export function UsageFacts({ usage, currency }: { usage: Usage; currency: string }) {
+/** The totals of model calls, as entries of a list of facts. With spans, the numbers of calls link to them. */
+export function UsageFacts({ usage, currency, spans }: { usage: Usage; currency: string; spans?: CountedSpans }) {
   const details = tokenDetails(usage.tokens);
+  const count = (n: number, failed: boolean, text: string) => (spans ? <Count n={n} of={{ ...spans, failed }}>{text}</Count> : text);
   return (
     <>
-      <div><dt>Model calls</dt><dd>{formatCount(usage.calls)}{usage.errors > 0 && <span class="bad"> ({formatCount(usage.errors)} failed)</span>}</dd></div>
+      <div>
+        <dt>Model calls</dt>
+        <dd>{count(usage.calls, false, formatCount(usage.calls))}{usage.errors > 0 && <span class="bad"> ({count(usage.errors, true, `${formatCount(usage.errors)} failed`)})</span>}</dd>
+      </div>
       <div>
         <dt>Cost</dt>
         <dd title={costGaps(usage).join(' ') || undefined}>{costWords(usage, currency)}</dd>

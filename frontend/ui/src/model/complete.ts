@@ -7,10 +7,10 @@ export interface Choice {
 
 /** Returns the choices that match the typed text: prefix matches, then word-prefix matches, then substring matches.
  * Each group keeps its order. */
-export function complete(list: Choice[], typed: string): Choice[] {
+export function complete<C extends Choice>(list: C[], typed: string): C[] {
   const want = typed.trim().toLowerCase();
   if (!want) return list;
-  const groups: Choice[][] = [[], [], []];
+  const groups: C[][] = [[], [], []];
   for (const c of list) {
     const have = c.value.toLowerCase();
     const i = have.indexOf(want);

@@ -1,5 +1,7 @@
 // What a count stands for. Its link carries all of that, so that the Traces tab can show the same spans.
-import type { Subject } from './subject';
+import { groupDigits, plural } from './format';
+import { serviceLabel, serviceParams } from './services';
+import { nodeSubject, selectionOf, type Subject, type TabProps } from './subject';
 import { countedParam, type Counted } from './time-range';
 
 /** The spans behind a count. */
@@ -8,13 +10,22 @@ export interface CountedSpans {
   subject?: Subject;
   /** A whole TraceQL spanset. The default is the calls of the subject. */
   q?: string;
-  /** Describes q in the plural: "calls from cart to redis". */
+  /** Parameters of /api/clew/spans that select a part of the subject's spans. */
+  only?: Partial<Record<(typeof narrowing)[number], string>>;
+  /** Describes the spans in the plural: "calls from cart to redis". */
   what?: string;
   /** Only those that have failed. */
   failed?: boolean;
+  /** The count is an estimate even if all spans are stored. */
+  about?: boolean;
   /** The time that was counted. */
   time: Counted;
 }
+
+const narrowing = [
+  'q', 'below', 'service', 'serviceNamespace', 'operation', 'caller', 'callerNamespace', 'callerKind', 'side', 'statement',
+  'group', 'handled', 'version', 'llm', 'model', 'user', 'conversation',
+] as const;
 
 /** A count, and the time that it covers. */
 export interface Claim extends Counted {
@@ -22,9 +33,10 @@ export interface Claim extends Counted {
 }
 
 /** Returns the parameters of the Traces tab for a count. */
-export function countedParams(count: number, { q, what, failed, time }: CountedSpans): Record<string, string> {
+export function countedParams(count: number, { q, only, what, failed, about, time }: CountedSpans): Record<string, string> {
+  const given = Object.entries({ ...only, q, what, failed: failed ? 'true' : undefined, about: about ? 'true' : undefined });
   return {
-    ...(q && { q }), ...(what && { what }), ...(failed && { failed: 'true' }),
+    ...Object.fromEntries(given.filter((e): e is [string, string] => e[1] !== undefined)),
     [countedParam]: [count, time.start, time.end].map(Math.round).join('-'),
   };
 }
@@ -33,4 +45,43 @@ export function countedParams(count: number, { q, what, failed, time }: CountedS
 export function readClaim(query: URLSearchParams): Claim | undefined {
   const [count, start, end] = /^(\d{1,15})-(\d{1,13})-(\d{1,13})$/.exec(query.get(countedParam) ?? '')?.slice(1).map(Number) ?? [];
   return start < end ? { count, start, end } : undefined;
+}
+
+/** Reads the parameters that select other spans than the calls of the page's subject. */
+export function readNarrowing(query: URLSearchParams): Record<string, string> {
+  const ofSubject = query.has('name') && !query.has('service') ? ['serviceNamespace', 'operation'] : [];
+  return Object.fromEntries([...query].filter(([name]) => narrowing.some((n) => n === name) && !ofSubject.includes(name)));
+}
+
+/** Returns the parameters of /api/clew/spans for the Traces tab. */
+export function spansRequest({ subject, incoming }: TabProps, query: URLSearchParams): Record<string, string> {
+  const only = readNarrowing(query);
+  const own = subject && !only.q ? selectionOf(subject, incoming && Object.keys(only).length === 0) : {};
+  return { ...own, ...only, failed: String(query.get('failed') === 'true'), exact: String(readClaim(query) !== undefined) };
+}
+
+type Node = Parameters<typeof nodeSubject>[0];
+
+/** Returns the spans behind an edge of the map. */
+export function edgeSpans(from: Node, to: Node, time: Counted): CountedSpans {
+  const [caller, callee] = [nodeSubject(from), nodeSubject(to)];
+  const nameOf = (s: Subject | undefined): string => (s?.of === 'service' ? serviceLabel(s.service) : s?.name ?? 'outside');
+  const what = `${from.kind === 'queue' || to.kind === 'queue' ? 'messages' : 'calls'} from ${nameOf(caller)} to ${nameOf(callee)}`;
+  if (caller?.of === 'service' && callee?.of === 'dependency') return { subject: callee, only: serviceParams(caller.service), what, time };
+  if (from.kind === 'queue' && callee?.of === 'service') return { subject: caller, only: { ...serviceParams(callee.service), side: 'consumers' }, what, time };
+  return { subject: callee, only: { caller: from.peer ?? from.name, callerNamespace: from.serviceNamespace, callerKind: from.kind }, what, time };
+}
+
+/** Says why other spans are listed than were counted. It is empty if they are the same. */
+export function differenceWords(found: { spans: number; storedSpans: number; storedTraces: number; moreStored?: boolean; atLeast?: boolean }, claim: Claim | undefined, query: URLSearchParams): string {
+  const sampled = found.storedSpans < found.spans && !found.moreStored
+    ? `Only ${plural(found.storedSpans, 'span')} in ${plural(found.storedTraces, 'trace')} can be opened, because sampling or a retention rule has kept only a part. The count is an estimate from those.` : '';
+  if (found.atLeast) return 'Only the newest spans were read. Choose a shorter time range to count all.';
+  if (!claim || claim.count === found.spans) return sampled;
+  const said = `The link said ${groupDigits(claim.count)}`;
+  if (sampled) return `${said}. ${sampled}`;
+  if (query.has('about')) return `${said}, which was an estimate.`;
+  if (claim.count < found.spans) return `${said}. More spans have arrived since${query.has('caller') ? ', or calls were repeated: the map counts those once' : ''}.`;
+  if (query.get('kind') === 'queue') return `${said}. A span can handle several messages, and retention may have removed some.`;
+  return `${said}. The others were counted when they arrived, and retention or a deletion has removed them since.`;
 }

@@ -1,11 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { destinations } from './destinations';
+import { destinations, namedPages } from './destinations';
 
 test('where a text leads', () => {
+  const pages = namedPages(['cart-db', 'Cart', 'old-cart', 'shard-4711'], {
+    dependencies: [{ name: 'pg-orders', kind: 'database' }], operations: [{ service: 'web', name: 'GET /orders', kind: 'server' }],
+  });
   const cases: [string, string[]][] = [
     ['  ', []],
     [' cart', ['service Cart', 'service cart-db', 'find cart', 'service old-cart']],
+    ['pg-o', ['named pg-orders', 'find pg-o']],
+    ['orders', ['find orders', 'named pg-orders', 'named GET /orders']],
     ['4711', ['find 4711', 'service shard-4711']],
     ['{ status = error }', ['query { status = error }']],
     ['({ } | rate())', ['query ({ } | rate())']],
@@ -14,5 +19,5 @@ test('where a text leads', () => {
     ['{ trace:id = "1" || span.trace_id = "1" }', ['query { trace:id = "1" || span.trace_id = "1" }']],
     ['{"traceId": "1"}', ['find {"traceId": "1"}']],
   ];
-  for (const [text, want] of cases) assert.deepEqual(destinations(text, ['cart-db', 'Cart', 'old-cart', 'shard-4711']).map((d) => `${d.kind} ${d.text}`), want);
+  for (const [text, want] of cases) assert.deepEqual(destinations(text, pages).map((d) => `${d.kind} ${d.text}`), want);
 });

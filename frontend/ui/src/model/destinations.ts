@@ -1,27 +1,49 @@
+import type { ErrorGroup } from '../api/errors';
+import type { Names } from '../api/spans';
 import { complete } from './complete';
+import { gap, titleOf } from './error-groups';
+import { serviceLabel } from './services';
+import { serviceSubject, subjectAddress, type Address } from './subject';
 
 /** A suggestion in the top bar's search box. */
-export interface Destination {
-  kind: 'service' | 'query' | 'find';
+export interface Destination extends Address {
+  kind: 'service' | 'named' | 'query' | 'find';
   text: string;
-  path: string;
-  query: Record<string, string>;
+  /** Says what it is. */
+  detail: string;
 }
 
-const mostServices = 7;
+const mostNames = 9;
 
-/** Returns the suggestions, most likely first: a service whose name equals or starts with the text, otherwise a
+/** Returns the pages that can be found by name. Of names that fit equally well, the first is suggested first. */
+export function namedPages(services: string[], names?: Names, groups: ErrorGroup[] = []): Destination[] {
+  return [
+    ...services.map((name): Destination => ({ kind: 'service', text: name, detail: 'service', ...subjectAddress(serviceSubject({ name })) })),
+    ...(names?.dependencies ?? []).map((d): Destination => ({ kind: 'named', text: d.name, detail: d.kind, ...subjectAddress({ of: 'dependency', ...d }) })),
+    // People mostly look for the endpoint, and not for the spans that call it.
+    ...(names?.operations ?? []).toSorted((a, b) => Number(b.kind === 'server') - Number(a.kind === 'server')).map((o): Destination => {
+      const service = { name: o.service, serviceNamespace: o.serviceNamespace };
+      return { kind: 'named', text: o.name, detail: `${o.kind} in ${serviceLabel(service)}`, ...subjectAddress(serviceSubject(service, o.name, o.kind)) };
+    }),
+    ...groups.map((g): Destination => {
+      const text = [titleOf(g), g.message?.replaceAll(gap, '*')].filter(Boolean).join(': ');
+      return { kind: 'named', text, detail: `error in ${g.services[0].service}`, path: '/errors', query: { group: g.id } };
+    }),
+  ];
+}
+
+/** Returns the suggestions, most likely first: a page whose name equals or starts with the text, otherwise a
  * search for the text. Only the server can classify an ID, since 32 digits may be a trace ID or a request ID. */
-export function destinations(typed: string, services: string[]): Destination[] {
+export function destinations(typed: string, pages: Destination[]): Destination[] {
   const text = typed.trim();
   if (!text) return [];
   // Log lines begin with a brace as well: JSON, a Python dict, or a map such as {traceId=…}.
   const logged = /^\{\s*(["'][^"']*["']\s*:|(.*[\s,])?\w*trace[-_]?id\s*[=:])/i.test(text);
-  if (/^[(\s]*\{/.test(text) && !logged) return [{ kind: 'query', text, path: '/explore', query: { q: text } }];
+  if (/^[(\s]*\{/.test(text) && !logged) return [{ kind: 'query', text, detail: 'Explore', path: '/explore', query: { q: text } }];
   const lower = text.toLowerCase();
-  const names = complete(services.map((value) => ({ value })), text).map((c) => c.value)
-    .sort((a, b) => Number(b.toLowerCase() === lower) - Number(a.toLowerCase() === lower)).slice(0, mostServices);
-  const list = names.map((name): Destination => ({ kind: 'service', text: name, path: '/service', query: { name } }));
-  list.splice(names.filter((name) => name.toLowerCase().startsWith(lower)).length, 0, { kind: 'find', text, path: '/search', query: { find: text } });
+  const list = complete(pages.map((page) => ({ value: page.text, page })), text).map((c) => c.page)
+    .sort((a, b) => Number(b.text.toLowerCase() === lower) - Number(a.text.toLowerCase() === lower)).slice(0, mostNames);
+  const find: Destination = { kind: 'find', text, detail: 'find in traces', path: '/search', query: { find: text } };
+  list.splice(list.filter((page) => page.text.toLowerCase().startsWith(lower)).length, 0, find);
   return list;
 }

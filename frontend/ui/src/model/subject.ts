@@ -1,5 +1,6 @@
 // What a page can be about: a service, one of its operations, or a dependency. Each has one page with the same tabs.
 import { readService, serviceLabel, serviceOfNode, serviceParams, type ServiceID } from './services';
+import { otherOperations } from './traceql';
 
 export interface ServiceSubject {
   of: 'service';
@@ -38,6 +39,9 @@ export function nodeSubject(n: { name: string; kind: string; peer?: string; serv
   return n.kind === 'service' ? serviceSubject(serviceOfNode(n)) : { of: 'dependency', name: n.peer ?? n.name, kind: n.kind };
 }
 
+/** Reports whether a subject is the sum of rare operations or peers, which no query selects. */
+export const isFolded = (s: Subject | undefined): boolean => (s?.of === 'service' ? s.operation : s?.name) === otherOperations;
+
 /** Returns the address of a tab. Without a subject, it is the page that shows the same for all spans. */
 export function subjectAddress(s: Subject | undefined, tab: Tab = 'overview'): Address {
   if (!s) return { path: tab === 'overview' ? '/services' : `/${tab}`, query: {} };
@@ -59,4 +63,17 @@ export const readTab = (query: URLSearchParams): Tab => tabs.find((t) => t === q
 export function subjectLabel(s: Subject): string {
   if (s.of === 'dependency') return s.name;
   return s.operation ? `${s.operation} · ${serviceLabel(s.service)}` : serviceLabel(s.service);
+}
+
+/** What a tab shows. Without a subject, it is a page of its own, about all spans. */
+export interface TabProps {
+  subject?: Subject;
+  /** Whether the calls of a service are only its server and consumer spans. */
+  incoming?: boolean;
+}
+
+/** Returns the parameters that name a subject in an API request. */
+export function selectionOf(s: Subject, incoming = false): Record<string, string> {
+  if (s.of === 'dependency') return { dependency: s.name, dependencyKind: s.kind };
+  return { ...serviceParams(s.service), ...(s.operation && { operation: s.operation }), ...(s.kind ? { kind: s.kind } : incoming && { incoming: 'true' }) };
 }

@@ -1,5 +1,6 @@
 import type { Versions } from '../../api/versions';
-import { readService, serviceParams, type ServiceID } from '../../model/services';
+import type { ServiceID } from '../../model/services';
+import { selectionOf, type TabProps } from '../../model/subject';
 import { rangeBefore, rangeParams, type TimeRange } from '../../model/time-range';
 import { quote } from '../../model/traceql';
 import { measures, type Measure } from './tree';
@@ -11,9 +12,9 @@ export const slowestPercent = 5;
 
 /** The state of the page. All of it is in the URL, under these names. */
 export interface View {
+  /** The API parameters for the page's subject, and its service if it has one. */
+  selection: Record<string, string>;
   service?: ServiceID;
-  operation: string;
-  kind: string;
   q: string;
   wholeTraces: boolean;
   compare: (typeof comparisons)[number];
@@ -29,12 +30,14 @@ export interface View {
   sort: string;
 }
 
-export function readView(query: URLSearchParams): View {
+export function readView(query: URLSearchParams, { subject, incoming }: TabProps = {}): View {
   const text = (name: string): string => query.get(name) ?? '';
   const oneOf = <T extends string>(name: string, all: readonly T[]): T => all.find((x) => x === text(name)) ?? all[0];
-  const service = text('service') ? readService(query, 'service') : undefined;
+  const service = subject?.of === 'service' ? subject.service : undefined;
+  // A query may select other spans of a service than its calls.
+  const selection = subject ? selectionOf(subject, incoming && !text('q').trim()) : { operation: text('operation'), kind: text('kind') };
   return {
-    service, operation: text('operation'), kind: text('kind'), q: text('q').trim(), wholeTraces: text('wholeTraces') === 'true',
+    selection, service, q: text('q').trim(), wholeTraces: text('wholeTraces') === 'true',
     compare: oneOf('compare', comparisons.filter((c) => service || c !== 'version')), baseline: text('baseline').trim(),
     version: text('version'), baselineVersion: text('baselineVersion'),
     width: oneOf('width', measures), path: text('path'), zoom: text('zoom'), sort: text('sort'),
@@ -53,9 +56,9 @@ export function withVersions(view: View, names: string[]): View {
 
 /** Returns the parameters of the API request, or null if the view lacks something. */
 export function requestOf(view: View, range: TimeRange): Record<string, string> | null {
-  const { service, operation, kind, q } = view;
-  if (!service && !operation && !q) return null;
-  const all = { ...rangeParams(range), ...(service && serviceParams(service)), operation, kind, q, wholeTraces: String(view.wholeTraces) };
+  const { selection, q } = view;
+  if (!selection.service && !selection.dependency && !selection.operation && !q) return null;
+  const all = { ...rangeParams(range), ...selection, q, wholeTraces: String(view.wholeTraces) };
   const ofVersion = (name: string): string => `${q && q + ' | '}{ resource.service.version = ${quote(name)} }`;
   switch (view.compare) {
     case '': return all;

@@ -11,11 +11,12 @@ function ask(changes: Record<string, string>): void {
     if (value) query.set(name, value);
     else query.delete(name);
   }
-  navigate(href('/breakdown', query));
+  navigate(href(currentLocation().path, query));
 }
 
 /** The choice of the selection, and of what it is compared with. */
 export function Controls({ view, versions }: { view: View; versions: string[] }) {
+  const hasSubject = Boolean(view.service || view.selection.dependency);
   const submit = (e: SubmitEvent): void => {
     e.preventDefault();
     refresh();
@@ -25,7 +26,7 @@ export function Controls({ view, versions }: { view: View; versions: string[] })
     <Field id={`breakdown-${name}`} label={label}>
       {(control) => (
         <input {...control} key={view[name]} name={name} class="mono" defaultValue={view[name]} autocomplete="off" autocapitalize="off" spellcheck={false}
-          placeholder={view.service ? '{ span.http.response.status_code = 200 }' : '{ resource.service.name = "cart" && kind = server }'} />
+          placeholder={hasSubject ? '{ span.http.response.status_code = 200 }' : '{ resource.service.name = "cart" && kind = server }'} />
       )}
     </Field>
   );
@@ -53,7 +54,7 @@ export function Controls({ view, versions }: { view: View; versions: string[] })
         </label>
       </div>
       <div class="breakdown-fields">
-        {query('q', view.service ? 'Narrow with TraceQL' : 'TraceQL')}
+        {query('q', hasSubject ? 'Narrow with TraceQL' : 'TraceQL')}
         {view.compare === 'query' && query('baseline', 'TraceQL of the baseline')}
         {view.compare === 'version' && view.baselineVersion && <>{version('version', 'Version')}{version('baselineVersion', 'Baseline version')}</>}
         <button type="submit" class="button">Run</button>

@@ -1,15 +1,16 @@
-import { useMemo } from 'preact/hooks';
+import { useEffect, useMemo } from 'preact/hooks';
 import { getBreakdown, type Breakdown } from '../../api/breakdown';
 import { useCached } from '../../api/use-cached';
 import { getVersions } from '../../api/versions';
 import { rangeHref, useRange, type ShownRange } from '../../app/range';
-import { useLocation } from '../../app/router';
+import { href, navigate, useLocation } from '../../app/router';
 import { Answered } from '../../components/answered';
-import { ServiceName } from '../../components/service-name';
 import { useTitle } from '../../components/use-title';
-import { serviceParams, type ServiceID } from '../../model/services';
+import type { ServiceID } from '../../model/services';
+import type { TabProps } from '../../model/subject';
 import { rangeWords } from '../../model/time-range';
 import '../../styles/breakdown.css';
+import '../../styles/subject.css';
 import { readView, requestOf, versionNames, withVersions, type View } from './address';
 import { Controls } from './controls';
 import { Differences, Patterns } from './findings';
@@ -18,25 +19,30 @@ import { sceneOf } from './parts';
 import { PathsTable } from './table';
 import { buildPaths } from './tree';
 
-/** Shows where the time of many requests goes, and how two selections differ. */
+/** The breakdown of the spans of a TraceQL query. An address with a service is that of its tab in earlier releases. */
 export default function BreakdownPage() {
+  const { query } = useLocation();
+  const hasMoved = Boolean(query.get('service'));
+  useTitle('Breakdown');
+  useEffect(() => {
+    if (!hasMoved) return;
+    const rest = [...query].filter(([name, value]) => name !== 'service' && (value || name === 'serviceNamespace'));
+    navigate(href('/service', new URLSearchParams([['name', query.get('service')!], ['tab', 'breakdown'], ...rest])), { replace: true });
+  }, [query]);
+  if (hasMoved) return null;
+  return <div class="page"><header class="page-head"><h1>Breakdown</h1></header><BreakdownTab /></div>;
+}
+
+/** Shows where the time of many requests goes, and how two selections differ. */
+export function BreakdownTab(of: TabProps) {
   const range = useRange();
-  const asked = readView(useLocation().query);
-  const { service, operation, kind } = asked;
-  const versions = useVersionNames(asked.compare === 'version' ? service : undefined, range);
+  const asked = readView(useLocation().query, of);
+  const versions = useVersionNames(asked.compare === 'version' ? asked.service : undefined, range);
   const names = versions.state === 'loaded' ? versions.answer.value : [];
   const view = withVersions(asked, names);
   const request = requestOf(view, range);
-  useTitle(['Breakdown', operation, service?.name].filter(Boolean).join(' · '));
   return (
-    <div class="page breakdown">
-      <header class="page-head">
-        <h1>
-          {service && <><a href={rangeHref('/service', serviceParams(service, 'name'))}><ServiceName {...service} /></a> <span class="quiet">›</span> </>}
-          {service && operation && <><a href={rangeHref('/service', { ...serviceParams(service, 'name'), operation, ...(kind && { kind }) })}><bdi>{operation}</bdi></a> <span class="quiet">›</span> </>}
-          Breakdown
-        </h1>
-      </header>
+    <div class="subject-tab breakdown">
       <Controls view={view} versions={names} />
       {request ? <Result view={view} request={request} range={range} />
         : view.compare === 'version' ? <Answered of={versions} what="the versions">{() => <p class="panel nothing">This service has fewer than two versions in this time range: {rangeWords(range)}.</p>}</Answered>

@@ -1,6 +1,8 @@
+import type { ComponentChildren } from 'preact';
 import type { Lines } from '../../api/services';
 import type { Dependency } from '../../api/statements';
 import { alertHref } from '../../components/alert-link';
+import { Count, ErrorShare } from '../../components/doors';
 import { TimeChart, type ChartLine } from '../../components/time-chart';
 import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
 import { subjectOf } from './subject';
@@ -12,18 +14,19 @@ export function Charts({ of: d }: { of: Dependency }) {
     ...(charts.linesBefore ? [{ name: 'previous period', values: charts.linesBefore[of], color: 'var(--ink-3)', dashed: true }] : []),
     { name, values: charts.lines[of], color, filled: of !== 'p95' },
   ];
-  const chart = (measure: string, title: string, figure: string | false, drawn: ChartLine[], format: (v: number) => string) => (
+  const chart = (measure: string, title: string, figure: ComponentChildren, drawn: ChartLine[], format: (v: number) => string) => (
     <section class="panel" aria-label={title}>
       <div class="panel-head"><h2>{title}</h2><p class="headline">{figure}</p></div>
       <TimeChart label={`${title} over time`} start={charts.start} step={charts.step} lines={drawn} format={format}
         alert={alertHref(subjectOf(d), measure)} />
     </section>
   );
+  const calls = { subject: subjectOf(d), time: d };
   const isQueue = kind === 'queue';
   return (
     <div class="charts">
-      {chart('rate', isQueue ? 'Messages sent' : 'Calls', `${formatNumber(now.rate)} per second`, lines('rate', 'per second', 'var(--accent)'), formatNumber)}
-      {chart('errors', 'Errors', now.calls > 0 && formatPercent(now.errors / now.calls), lines('errors', 'errors', 'var(--error)'), formatPercent)}
+      {chart('rate', isQueue ? 'Messages sent' : 'Calls', <Count n={now.calls} of={calls}>{formatNumber(now.rate)} per second</Count>, lines('rate', 'per second', 'var(--accent)'), formatNumber)}
+      {chart('errors', 'Errors', now.calls > 0 && <ErrorShare of={now} spans={calls} />, lines('errors', 'errors', 'var(--error)'), formatPercent)}
       {chart('p95', isQueue ? 'Time to send' : 'Duration', now.calls > 0 && `p50 ${formatSeconds(now.p50)}, p95 ${formatSeconds(now.p95)}`,
         [...lines('p95', 'p95', 'var(--warn)'), { name: 'p50', values: charts.lines.p50, color: 'var(--accent)' }], formatSeconds)}
     </div>

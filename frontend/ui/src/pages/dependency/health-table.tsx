@@ -1,7 +1,8 @@
 import type { ComponentChildren } from 'preact';
 import type { Health } from '../../api/graph';
 import { useVisibleRows } from '../../components/use-visible-rows';
-import { FailedStage } from '../map/node-name';
+import type { CountedSpans } from '../../model/counted';
+import { FailedStage, Figure } from '../map/node-name';
 import { figures, toneOfFigure } from '../map/words';
 
 interface Props<T> {
@@ -10,10 +11,11 @@ interface Props<T> {
   of: string;
   rows: T[];
   name: (row: T) => ComponentChildren;
+  spans: (row: T) => CountedSpans;
 }
 
 /** Lists nodes or edges with the figures that the map shows for them. */
-export function HealthTable<T extends Health>({ title, of, rows, name }: Props<T>) {
+export function HealthTable<T extends Health>({ title, of, rows, name, spans }: Props<T>) {
   const [shown, end] = useVisibleRows(rows.length);
   return (
     <section class="panel" aria-label={title}>
@@ -28,7 +30,8 @@ export function HealthTable<T extends Health>({ title, of, rows, name }: Props<T
                   <th scope="row"><div class="row-name">{name(r)}<FailedStage of={r} /></div></th>
                   {figures.map((f) => (
                     <td key={f.name} class="number">
-                      {toneOfFigure(r, f) ? <>{r.before && <span class="quiet">{f.of(r.before)} → </span>}<span class="bad">{f.of(r.now)}</span></> : f.of(r.now)}
+                      {toneOfFigure(r, f) && r.before && <span class="quiet">{f.of(r.before)} → </span>}
+                      <span class={toneOfFigure(r, f) && 'bad'}><Figure figure={f} of={r} spans={spans(r)} /></span>
                     </td>
                   ))}
                 </tr>

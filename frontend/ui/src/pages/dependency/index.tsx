@@ -1,65 +1,97 @@
+import type { ComponentChildren } from 'preact';
 import { getDependency, type Dependencies, type Dependency } from '../../api/statements';
 import { useCached } from '../../api/use-cached';
+import { useDeployments } from '../../api/versions';
 import { rangeHref, useRange, type ShownRange } from '../../app/range';
 import { useLocation } from '../../app/router';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
-import { Estimated } from '../../components/estimated';
+import { subjectHref } from '../../components/doors';
+import { Findings, useFindings } from '../../components/overview/findings';
 import { ServiceName } from '../../components/service-name';
 import { useTitle } from '../../components/use-title';
-import { dependencyParams } from '../../model/dependencies';
-import { serviceParams } from '../../model/services';
+import { edgeSpans } from '../../model/counted';
+import { nodeSubject, serviceSubject, type DependencySubject } from '../../model/subject';
 import { rangeWords } from '../../model/time-range';
 import { healthText, kindWords } from '../map/words';
+import { SubjectFrame } from '../subject/frame';
 import { Charts } from './charts';
 import { HealthTable } from './health-table';
 import { LagPanel } from './lag';
 import { Stages } from './stages';
 import { Statements } from './statements';
+import { subjectOf } from './subject';
 
-/** The page of a database, a cache, a queue or an external service. */
+/** The page of a database, a cache, a queue or an external service, or without a name the list of all. */
 export default function DependencyPage() {
   const { query } = useLocation();
   const name = query.get('name') ?? '';
   const kind = query.get('kind') ?? '';
   const range = useRange();
   const found = useCached(`dependency ${range.name} ${kind} ${name}`, range.version, (signal) => getDependency(range, name, kind, signal));
-  const node = found.state === 'loaded' ? found.answer.value.node : undefined;
-  useTitle(name || 'Dependencies');
+  const content = (
+    <Answered of={found} what={name ? 'the dependency' : 'dependencies'}>
+      {(d) => (d.node ? <Details of={d} range={range} /> : <List of={d} wanted={name} range={range} />)}
+    </Answered>
+  );
+  if (!name) return <AllDependencies>{content}</AllDependencies>;
+  const d = found.state === 'loaded' && found.answer.value.node ? found.answer.value : undefined;
+  const subject: DependencySubject = { of: 'dependency', name, kind };
+  const head = (
+    <>
+      <h1><bdi>{name}</bdi></h1>
+      {d && <p class="quiet">{kindWords[d.node.kind]}</p>}
+      {d?.node.trouble && <p class="bad">{healthText(d.node)}</p>}
+    </>
+  );
+  const links = (
+    <>
+      <a class="button" href={rangeHref('/dependency')}>All dependencies</a>
+      <a class="button" href={rangeHref('/map', d ? { service: d.node.name } : {})}>Map</a>
+    </>
+  );
+  // A dependency without calls has no kind, and any kind finds as little.
+  const resolved = d ? subjectOf(d) : { ...subject, kind: kind || 'external' };
+  return (
+    <SubjectFrame subject={subject} resolved={found.state === 'loading' && !kind ? undefined : { subject: resolved, incoming: false }} head={head} links={links} counted={d && { now: d.node.now, time: d }}>
+      {content}
+    </SubjectFrame>
+  );
+}
+
+function AllDependencies({ children }: { children: ComponentChildren }) {
+  useTitle('Dependencies');
   return (
     <div class="page dependency">
       <header class="page-head">
-        <h1><bdi>{name || 'Dependencies'}</bdi></h1>
-        {node && <p class="quiet">{kindWords[node.kind]}</p>}
-        {node?.trouble && <p class="bad">{healthText(node)}</p>}
-        <Estimated from={node?.now.stored?.calls} />
-        <nav class="page-links" aria-label="Other views">
-          {name && <a class="button" href={rangeHref('/dependency')}>All dependencies</a>}
-          <a class="button" href={rangeHref('/map', node ? { service: node.name } : {})}>Map</a>
-        </nav>
+        <h1>Dependencies</h1>
+        <nav class="page-links" aria-label="Other pages"><a class="button" href={rangeHref('/map')}>Map</a></nav>
       </header>
-      <Answered of={found} what={name ? 'the dependency' : 'dependencies'}>
-        {(d) => (d.node ? <Details of={d} /> : <List of={d} wanted={name} range={range} />)}
-      </Answered>
+      {children}
     </div>
   );
 }
 
-function Details({ of: d }: { of: Dependency }) {
+function Details({ of: d, range }: { of: Dependency; range: ShownRange }) {
   const isQueue = d.node.kind === 'queue';
-  const services = (title: string, list: Dependency['callers'] = []) => (
-    <HealthTable title={title} of="Service" rows={list} name={(s) => <a href={rangeHref('/service', serviceParams(s, 'name'))}><ServiceName {...s} /></a>} />
+  const found = useFindings(range, false);
+  const marks = useDeployments(range);
+  const about = found.list.filter((f) => [f.dependency, f.peer].some((name) => name === d.node.name || (name && name === d.node.peer)));
+  const services = (title: string, list: Dependency['callers'] = [], consume = false) => (
+    <HealthTable title={title} of="Service" rows={list} name={(s) => <a href={subjectHref(serviceSubject(s))}><ServiceName {...s} /></a>}
+      spans={(s) => (consume ? edgeSpans(d.node, { ...s, kind: 'service' }, d) : edgeSpans({ ...s, kind: 'service' }, d.node, d))} />
   );
   return (
     <>
+      <Findings found={{ ...found, list: about }} range={range} marks={marks} />
       {d.shortened && <Banner>The time range is longer than this tenant may query, so only its most recent part is shown.</Banner>}
       {d.cut?.map((sentence) => <Banner key={sentence}>{sentence}</Banner>)}
       <Charts of={d} />
-      {d.lag && <LagPanel queue={d.node.peer ?? d.node.name} lag={d.lag} consumed={(d.consumers ?? []).reduce((sum, c) => sum + c.now.calls, 0)} />}
+      {d.lag && <LagPanel queue={d.node} time={d} lag={d.lag} consumed={(d.consumers ?? []).reduce((sum, c) => sum + c.now.calls, 0)} />}
       {d.node.failedStage && <Stages of={d} />}
       <Statements of={d} />
       {!d.node.failedStage && <Stages of={d} />}
-      {isQueue ? <div class="panels">{services('Producers', d.callers)}{services('Consumers', d.consumers)}</div> : services('Callers', d.callers)}
+      {isQueue ? <div class="panels">{services('Producers', d.callers)}{services('Consumers', d.consumers, true)}</div> : services('Callers', d.callers)}
       {d.omittedServices && <p class="quiet">The {d.omittedServices} services with the fewest calls are left out.</p>}
     </>
   );
@@ -69,8 +101,8 @@ function List({ of, wanted, range }: { of: Dependencies; wanted: string; range: 
   return (
     <>
       {wanted && <p class="panel nothing">No calls to <bdi>{wanted}</bdi> in this time range: {rangeWords(range)}.</p>}
-      <HealthTable title="Dependencies by total time" of="Name" rows={of.dependencies}
-        name={(n) => <><a class="cut" href={rangeHref('/dependency', dependencyParams(n))}><bdi>{n.peer ?? n.name}</bdi></a><span class="quiet kind">{kindWords[n.kind]}</span></>} />
+      <HealthTable title="Dependencies by total time" of="Name" rows={of.dependencies} spans={(n) => ({ subject: nodeSubject(n), time: of })}
+        name={(n) => <><a class="cut" href={subjectHref(nodeSubject(n))}><bdi>{n.peer ?? n.name}</bdi></a><span class="quiet kind">{kindWords[n.kind]}</span></>} />
       {of.omittedDependencies && <p class="quiet">The {of.omittedDependencies} with the least total time are left out.</p>}
     </>
   );

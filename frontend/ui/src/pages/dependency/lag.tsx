@@ -1,16 +1,19 @@
+import type { GraphNode } from '../../api/graph';
 import type { Lag } from '../../api/statements';
-import { rangeHref } from '../../app/range';
 import { alertHref } from '../../components/alert-link';
+import { Count, subjectHref } from '../../components/doors';
 import { Estimated } from '../../components/estimated';
 import { ServiceName } from '../../components/service-name';
 import { TimeChart } from '../../components/time-chart';
+import { edgeSpans } from '../../model/counted';
 import { formatSeconds } from '../../model/figures';
 import { groupDigits, plural } from '../../model/format';
-import { serviceParams } from '../../model/services';
+import { serviceSubject } from '../../model/subject';
+import type { Counted } from '../../model/time-range';
 import { Examples } from './examples';
 
 /** Shows how long messages wait in a queue. consumed is the number of messages that the map counts. */
-export function LagPanel({ queue, lag, consumed }: { queue: string; lag: Lag; consumed: number }) {
+export function LagPanel({ queue, time, lag, consumed }: { queue: GraphNode; time: Counted; lag: Lag; consumed: number }) {
   const { now, before, lines } = lag;
   return (
     <section class="panel" aria-label="Lag">
@@ -19,7 +22,7 @@ export function LagPanel({ queue, lag, consumed }: { queue: string; lag: Lag; co
         {now.calls > 0 && <p class="headline">p50 {formatSeconds(now.p50)}, p95 {formatSeconds(now.p95)}{before && <span class="quiet"> (p95 before: {formatSeconds(before.p95)})</span>}</p>}
         <Estimated from={now.estimatedFrom} />
         {/* No query measures the lag. */}
-        <a class="next" href={alertHref({ of: 'dependency', name: queue, kind: 'queue' }, 'backlog')}>Create alert on a growing backlog</a>
+        <a class="next" href={alertHref({ of: 'dependency', name: queue.peer ?? queue.name, kind: 'queue' }, 'backlog')}>Create alert on a growing backlog</a>
       </div>
       {now.calls === 0 ? (
         <p class="nothing">{consumed > 0 ? 'No consumer span leads to the span that sent its message. The lag needs that span as the parent or as a link.' : 'No messages were consumed in this time range.'}</p>
@@ -35,8 +38,8 @@ export function LagPanel({ queue, lag, consumed }: { queue: string; lag: Lag; co
                   const service = { name: c.service, serviceNamespace: c.serviceNamespace };
                   return (
                     <tr key={i}>
-                      <th scope="row"><div class="row-name"><a href={rangeHref('/service', serviceParams(service, 'name'))}><ServiceName {...service} /></a></div></th>
-                      <td class="number">{groupDigits(c.now.calls)}</td>
+                      <th scope="row"><div class="row-name"><a href={subjectHref(serviceSubject(service))}><ServiceName {...service} /></a></div></th>
+                      <td class="number"><Count n={c.now.calls} of={{ ...edgeSpans(queue, { ...service, kind: 'service' }, time), about: now.calls !== consumed }} /></td>
                       <td class="number">{formatSeconds(c.now.p50)}</td>
                       <td class="number">{formatSeconds(c.now.p95)}</td>
                       <td><Examples list={c.examples} /></td>

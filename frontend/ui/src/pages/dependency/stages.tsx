@@ -1,11 +1,11 @@
 import type { StageName } from '../../api/graph';
 import type { Dependency, Stage } from '../../api/statements';
-import { countedHref, rangeHref } from '../../app/range';
+import { countedHref } from '../../app/range';
+import { Count, subjectHref } from '../../components/doors';
 import { Estimated } from '../../components/estimated';
 import { ServiceName } from '../../components/service-name';
 import { formatPercent, formatSeconds } from '../../model/figures';
-import { groupDigits } from '../../model/format';
-import { serviceParams } from '../../model/services';
+import { nodeSubject, serviceSubject } from '../../model/subject';
 import { Examples } from './examples';
 
 const stageWords: Record<StageName, string> = { pool: 'pool', dns: 'DNS lookup', connect: 'connect', tls: 'TLS handshake', part: 'part of a call' };
@@ -52,17 +52,18 @@ function Table({ of: d, title, rows, note }: { of: Dependency; title: string; ro
 function Row({ of: s, counted }: { of: Stage; counted: Dependency }) {
   const service = { name: s.service, serviceNamespace: s.serviceNamespace };
   const { now, before } = s;
+  const spans = { subject: nodeSubject(counted.node), q: s.query, what: `${s.operation} in ${s.service}`, time: counted };
   return (
     <tr>
-      <th scope="row"><div class="row-name"><a href={rangeHref('/service', serviceParams(service, 'name'))}><ServiceName {...service} /></a></div></th>
+      <th scope="row"><div class="row-name"><a href={subjectHref(serviceSubject(service))}><ServiceName {...service} /></a></div></th>
       <td>
         <div class="row-name">
           <a class="cut" title="Explore these spans" href={countedHref('/explore', { q: s.query }, counted)}><bdi>{s.operation}</bdi></a>
           <span class="quiet kind">{stageWords[s.stage]}</span>
         </div>
       </td>
-      <td class="number">{groupDigits(now.calls)}</td>
-      <td class={`number ${now.errors > 0 ? 'bad' : ''}`}>{groupDigits(now.errors)}{now.errors > 0 && ` (${formatPercent(now.errors / now.calls)})`}</td>
+      <td class="number"><Count n={now.calls} of={spans} /></td>
+      <td class={`number ${now.errors > 0 ? 'bad' : ''}`}><Count n={now.errors} of={{ ...spans, failed: true }} />{now.errors > 0 && ` (${formatPercent(now.errors / now.calls)})`}</td>
       <td class="number">{formatSeconds(now.total)}</td>
       <td class="number">{formatSeconds(now.p50)}</td>
       <td class="number">{formatSeconds(now.p95)}</td>

@@ -1,15 +1,19 @@
+import type { ComponentChildren } from 'preact';
 import type { NodeKind } from '../../api/graph';
 import type { Dependency, Statement, Timings } from '../../api/statements';
-import { rangeHref } from '../../app/range';
 import { setQuery, useLocation } from '../../app/router';
 import { CopyButton } from '../../components/copy-button';
+import { Count, ErrorShare, subjectHref } from '../../components/doors';
 import { Estimated } from '../../components/estimated';
 import { ServiceName } from '../../components/service-name';
 import { Sparkline } from '../../components/sparkline';
 import { useVisibleRows } from '../../components/use-visible-rows';
+import type { CountedSpans } from '../../model/counted';
 import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
 import { groupDigits, plural } from '../../model/format';
-import { serviceLabel, serviceParams } from '../../model/services';
+import { inService, serviceLabel, serviceParams } from '../../model/services';
+import { nodeSubject, serviceSubject } from '../../model/subject';
+import { ofOperation, spanset } from '../../model/traceql';
 import { Examples } from './examples';
 
 const nouns: Partial<Record<NodeKind, string>> = { cache: 'Command', queue: 'Operation', external: 'Request' };
@@ -27,6 +31,9 @@ export function Statements({ of: d }: { of: Dependency }) {
   const wanted = find.trim().toLowerCase();
   const list = d.statements.filter((s) => [s.text, ...s.endpoints.map((e) => `${e.service} ${e.operation ?? ''}`)].some((t) => t.toLowerCase().includes(wanted)));
   const [visible, end] = useVisibleRows(list.length);
+  const callsOf = (s: Statement): CountedSpans => ({
+    subject: nodeSubject(d.node), only: { statement: s.id, side: d.node.kind === 'queue' ? 'both' : undefined }, what: s.text.slice(0, 200), about: Boolean(d.oneIn), time: d,
+  });
   const shown = Math.max(visible, list.findIndex((s) => s.id === open) + 1);
   return (
     <section class="panel" aria-label={`${noun}s`}>
@@ -45,7 +52,7 @@ export function Statements({ of: d }: { of: Dependency }) {
               {['Calls', 'Errors', 'Mean', 'p95'].map((h) => <th key={h} scope="col" class="number wide">{h}</th>)}
             </tr>
           </thead>
-          <tbody>{list.slice(0, shown).map((s) => <Row key={s.id} of={s} isOpen={s.id === open} noun={noun} />)}</tbody>
+          <tbody>{list.slice(0, shown).map((s) => <Row key={s.id} of={s} calls={callsOf(s)} isOpen={s.id === open} noun={noun} />)}</tbody>
         </table>
       )}
       <div ref={end} />
@@ -54,10 +61,10 @@ export function Statements({ of: d }: { of: Dependency }) {
   );
 }
 
-function Row({ of: s, isOpen, noun }: { of: Statement; isOpen: boolean; noun: string }) {
+function Row({ of: s, calls, isOpen, noun }: { of: Statement; calls: CountedSpans; isOpen: boolean; noun: string }) {
   const [first] = s.endpoints;
   const others = s.endpoints.length - 1 + (s.omittedEndpoints ?? 0);
-  const figure = (text: string) => <td class="number wide">{s.now.calls > 0 ? text : '–'}</td>;
+  const figure = (text: ComponentChildren) => <td class="number wide">{s.now.calls > 0 ? text : '–'}</td>;
   return (
     <>
       <tr class={isOpen ? 'open' : undefined}>
@@ -78,12 +85,12 @@ function Row({ of: s, isOpen, noun }: { of: Statement; isOpen: boolean; noun: st
         </td>
         <td class="number"><Change of={s} /></td>
         <td class="of-line"><Sparkline values={s.line} /></td>
-        {figure(groupDigits(s.now.calls))}
-        <td class={`number wide ${s.now.errors > 0 ? 'bad' : ''}`}>{s.now.calls > 0 ? formatPercent(s.now.errors / s.now.calls) : '–'}</td>
+        {figure(<Count n={s.now.calls} of={calls} />)}
+        <td class={`number wide ${s.now.errors > 0 ? 'bad' : ''}`}><ErrorShare of={s.now} spans={calls} /></td>
         {figure(formatSeconds(s.now.mean))}
         {figure(formatSeconds(s.now.p95))}
       </tr>
-      {isOpen && <tr class="open statement-details"><td colSpan={8}><Details of={s} noun={noun} /></td></tr>}
+      {isOpen && <tr class="open statement-details"><td colSpan={8}><Details of={s} calls={calls} noun={noun} /></td></tr>}
     </>
   );
 }
@@ -102,12 +109,12 @@ const timings: [string, (t: Timings) => string][] = [
   ['Mean', (t) => formatSeconds(t.mean)], ['p50', (t) => formatSeconds(t.p50)], ['p95', (t) => formatSeconds(t.p95)], ['p99', (t) => formatSeconds(t.p99)],
 ];
 
-function Details({ of: s, noun }: { of: Statement; noun: string }) {
+function Details({ of: s, calls, noun }: { of: Statement; calls: CountedSpans; noun: string }) {
   const cell = (t: Timings | undefined, format: (t: Timings) => string) => <td class="number">{t?.calls ? format(t) : '–'}</td>;
   return (
     <>
       <div class="statement-text"><pre dir="ltr">{s.text}</pre><CopyButton text={s.text} what={`the ${noun.toLowerCase()}`} /></div>
-      <p>Examples: <Examples list={s.examples} /></p>
+      <p>Examples: <Examples list={s.examples} /> {s.now.calls > 0 && <>· <Count n={s.now.calls} of={calls}>all {plural(s.now.calls, 'call')}</Count></>}</p>
       <div class="statement-tables">
         <table class="figures" aria-label="Compared with the previous period">
           <thead><tr><td /><th scope="col" class="number">Now</th><th scope="col" class="number">Before</th></tr></thead>
@@ -120,15 +127,16 @@ function Details({ of: s, noun }: { of: Statement; noun: string }) {
               <tbody>
                 {s.endpoints.map((e, i) => {
                   const service = { name: e.service, serviceNamespace: e.serviceNamespace };
+                  const below = spanset(inService(service), ofOperation(e.operation ?? ''), `kind = ${e.kind}`);
                   return (
                     <tr key={i}>
                       <th scope="row">
-                        <a class="statement-endpoint" href={rangeHref('/service', { ...serviceParams(service, 'name'), ...(e.kind && { operation: e.operation ?? '', kind: e.kind }) })}>
+                        <a class="statement-endpoint" href={subjectHref(serviceSubject(service, e.kind && (e.operation ?? ''), e.kind))}>
                           <ServiceName {...service} />{e.kind ? <bdi>{e.operation}</bdi> : <span class="quiet">no endpoint</span>}
                         </a>
                       </th>
                       <td class="number">{formatSeconds(e.total)}</td>
-                      <td class="number">{groupDigits(e.calls)}</td>
+                      <td class="number">{e.kind ? <Count n={e.calls} of={{ ...calls, only: { ...calls.only, ...serviceParams(service), below } }} /> : groupDigits(e.calls)}</td>
                       <td><Examples list={[e.example]} /></td>
                     </tr>
                   );

@@ -20,6 +20,6 @@ export function connectionsOf(stages: StageQuery[]): string | undefined {
   return conditions.length > 0 ? `{ ${conditions.map((c) => `(${c})`).join(' || ')} }` : undefined;
 }
 
-/** Returns what the alerts of a dependency's page are about. */
-export const subjectOf = ({ node, stages = [] }: Dependency): Subject =>
+/** Returns what a dependency's page is about, with what its alerts need. */
+export const subjectOf = ({ node, stages = [] }: Dependency): Extract<Subject, { of: 'dependency' }> =>
   ({ of: 'dependency', name: node.peer ?? node.name, kind: node.kind, connections: connectionsOf(stages) });

@@ -6,6 +6,7 @@ import { rangeHref, type ShownRange } from '../../app/range';
 import { href } from '../../app/router';
 import { alertHref } from '../../components/alert-link';
 import { CopyButton } from '../../components/copy-button';
+import { subjectHref } from '../../components/doors';
 import { Estimated } from '../../components/estimated';
 import { ServiceName } from '../../components/service-name';
 import { TimeChart } from '../../components/time-chart';
@@ -15,12 +16,14 @@ import { foldEchoes } from '../../model/error-echoes';
 import { causeOf, countedPoints, gap, historyOf, peersOf, placeOf, titleOf } from '../../model/error-groups';
 import { clockTime } from '../../model/figures';
 import { formatDuration, groupDigits, plural } from '../../model/format';
+import { serviceSubject } from '../../model/subject';
 import { fixedRange } from '../../model/time-range';
-import { Gapped, GroupLink, GroupMessage, PartCount, StateBadge } from './parts';
+import { Gapped, GroupCount, GroupLink, GroupMessage, PartCount, StateBadge, useHeading } from './parts';
 
 /** Shows one error group: its chart, versions, operations and an example. */
 export function GroupView({ group: g, handled, all, range }: { group: ErrorGroup; handled: boolean; all: ErrorGroups; range: ShownRange }) {
   useTitle(titleOf(g));
+  const Heading = useHeading();
   const head = useRef<HTMLHeadingElement>(null);
   useEffect(() => {
     if (document.activeElement === document.body) head.current?.focus(); // the link that led here is gone
@@ -34,7 +37,7 @@ export function GroupView({ group: g, handled, all, range }: { group: ErrorGroup
     <>
       <div class="error-head">
         <div>
-          <h1 ref={head} tabIndex={-1}><StateBadge state={g.state} /> <Gapped text={titleOf(g)} /></h1>
+          <Heading ref={head} tabIndex={-1}><StateBadge state={g.state} /> <Gapped text={titleOf(g)} /></Heading>
           <p class="error-message"><GroupMessage group={g} /></p>
           {causeOf(g) && <p class="error-message"><Gapped text={causeOf(g)} /></p>}
           {g.place && <p class="quiet"><code><Gapped text={placeOf(g)} /></code></p>}
@@ -47,7 +50,7 @@ export function GroupView({ group: g, handled, all, range }: { group: ErrorGroup
         </div>
       </div>
       <section class="panel error-chart">
-        <div class="panel-head"><h2>{plural(g.count, 'span')}</h2><Estimated from={g.storedCount} /><p class="quiet">{historyOf(g, all)} The latest was at {clockTime(g.last)}.</p></div>
+        <div class="panel-head"><h2><GroupCount n={g.count} group={g} all={all}>{plural(g.count, 'span')}</GroupCount></h2><Estimated from={g.storedCount} /><p class="quiet">{historyOf(g, all)} The latest was at {clockTime(g.last)}.</p></div>
         <TimeChart label={`${each}, over time`} start={all.start} step={all.step * 1000} marks={marks} format={(n) => (Number.isInteger(n) ? groupDigits(n) : '')}
           lines={[{ name: each, values: countedPoints(g, all), color: 'var(--error)', filled: true }]} alert={g.logged ? undefined : alertHref({ of: 'spans', q: g.query, name: titleOf(g) }, 'count')} />
       </section>
@@ -71,11 +74,11 @@ function Details({ group: g, all }: { group: ErrorGroup; all: ErrorGroups }) {
       </div>
       <div>
         <Related title="Where it arose" rows={origins.map((o) => [
-          o.listed ? <GroupLink group={o.listed} /> : <a href={rangeHref('/errors', { group: o.group })}>An error of <bdi>{o.service}</bdi></a>, <PartCount count={o.count} of={g} />,
+          o.listed ? <GroupLink group={o.listed} /> : <a href={rangeHref('/errors', { group: o.group })}>An error of <bdi>{o.service}</bdi></a>, <PartCount count={o.count} of={g} all={all} />,
         ])} />
-        <Related title="Echoes" rows={echoes.map((e) => [<GroupLink group={e.group} />, <PartCount count={e.count} of={e.group} />])} />
-        <Shares title="Versions" shares={g.versions} of={g} rest="in other versions or without one" to={(s) => ({ name: s.service })} />
-        <Shares title="Operations" shares={g.operations} of={g} rest="in other operations" to={(s) => ({ name: s.service, operation: s.name ?? '' })} />
+        <Related title="Echoes" rows={echoes.map((e) => [<GroupLink group={e.group} />, <PartCount count={e.count} of={e.group} all={all} />])} />
+        <Shares title="Versions" shares={g.versions} of={g} all={all} rest="in other versions or without one" by="version" />
+        <Shares title="Operations" shares={g.operations} of={g} all={all} rest="in other operations" by="operation" />
       </div>
     </div>
   );
@@ -122,13 +125,14 @@ interface SharesProps {
   title: string;
   shares: ErrorShare[];
   of: ErrorGroup;
+  all: ErrorGroups;
   /** The label for spans that are in none of the listed rows. */
   rest: string;
-  /** The parameters of the service's page. */
-  to: (s: ErrorShare) => Record<string, string>;
+  /** What the names of the shares are. */
+  by: 'version' | 'operation';
 }
 
-function Shares({ title, shares, of, rest, to }: SharesProps) {
+function Shares({ title, shares, of, all, rest, by }: SharesProps) {
   // Estimates are rounded one by one, so they may not add up exactly.
   const left = of.count - shares.reduce((n, s) => n + s.count, 0);
   return (
@@ -140,8 +144,9 @@ function Shares({ title, shares, of, rest, to }: SharesProps) {
           <tbody>
             {shares.map((s) => (
               <tr key={`${s.service}\n${s.name}`}>
-                <th scope="row"><ServiceName name={s.service} /> <a href={rangeHref('/service', to(s))}><bdi>{s.name || '(no name)'}</bdi></a></th>
-                <td class="number">{groupDigits(s.count)}</td><td class="quiet error-when">{clockTime(s.first)}</td><td class="quiet error-when">{clockTime(s.last)}</td>
+                <th scope="row"><ServiceName name={s.service} /> <a href={subjectHref(serviceSubject({ name: s.service }, by === 'operation' ? s.name ?? '' : undefined))}><bdi>{s.name || '(no name)'}</bdi></a></th>
+                <td class="number"><GroupCount n={s.count} group={of} all={all} only={{ service: s.service, [by]: s.name ?? '' }} /></td>
+                <td class="quiet error-when">{clockTime(s.first)}</td><td class="quiet error-when">{clockTime(s.last)}</td>
               </tr>
             ))}
           </tbody>

@@ -1,3 +1,4 @@
+import { useContext } from 'preact/hooks';
 import { getErrors, type ErrorGroup, type ErrorGroups } from '../../api/errors';
 import { useCached } from '../../api/use-cached';
 import { useRange, type ShownRange } from '../../app/range';
@@ -5,54 +6,71 @@ import { useLocation } from '../../app/router';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { clockTime } from '../../model/figures';
-import { readService, serviceLabel, type ServiceID } from '../../model/services';
+import { readService } from '../../model/services';
+import { selectionOf, serviceSubject, subjectLabel, type TabProps } from '../../model/subject';
 import { rangeWords } from '../../model/time-range';
+import '../../styles/subject.css';
 import { GroupView } from './group';
 import { GroupList, HandledList, ListHead } from './list';
-import { groupHref, GroupLink } from './parts';
+import { ErrorsOf, groupHref, GroupLink, useHeading } from './parts';
 
-const useErrors = (range: ShownRange, service: ServiceID, group: string) =>
-  useCached(`errors ${JSON.stringify([range.name, service, group])}`, range.version, (signal) => getErrors(range, service, group, signal));
+function useErrors(range: ShownRange, group: string) {
+  const { subject } = useContext(ErrorsOf);
+  const selection = subject ? selectionOf(subject) : {};
+  return useCached(`errors ${JSON.stringify([range.name, selection, group])}`, range.version, (signal) => getErrors(range, selection, group, signal));
+}
 
 const groupsOf = (all: ErrorGroups, handled: boolean): ErrorGroup[] => (handled ? all.handled ?? [] : all.groups);
 
-/** The Errors page. It lists the error groups, or shows the group that the URL names. */
+/** The errors of all services, or of the one that the filter names. */
 export default function ErrorsPage() {
+  const service = readService(useLocation().query, 'service');
+  return <ErrorsOf.Provider value={{ subject: service.name ? serviceSubject(service) : undefined, isTab: false }}><div class="page errors"><Errors /></div></ErrorsOf.Provider>;
+}
+
+export function ErrorsTab({ subject }: TabProps) {
+  return <ErrorsOf.Provider value={{ subject, isTab: true }}><div class="subject-tab errors"><Errors /></div></ErrorsOf.Provider>;
+}
+
+/** Lists the error groups, or shows the group that the URL names. */
+function Errors() {
   const { query } = useLocation();
   const range = useRange();
-  const service = readService(query, 'service');
+  const { subject, isTab } = useContext(ErrorsOf);
+  const label = subject ? subjectLabel(subject) : '';
   const id = query.get('group')?.trim().toLowerCase() ?? '';
   const handled = query.get('handled') === 'true';
-  const got = useErrors(range, service, '');
+  const got = useErrors(range, '');
   const loaded = got.state === 'loaded' ? got.answer.value : undefined;
   return (
-    <div class="page errors">
-      {id ? <a class="errors-back" href={groupHref('')}>‹ All errors{service.name && <> of <bdi>{serviceLabel(service)}</bdi></>}</a> : <ListHead all={loaded} service={service} />}
-      {id && !loaded && <h1 class="sr-only">Errors</h1>}
+    <>
+      {id ? <a class="errors-back" href={groupHref('')}>‹ All errors{label && <> of <bdi>{label}</bdi></>}</a> : <ListHead all={loaded} label={label} />}
+      {id && !loaded && !isTab && <h1 class="sr-only">Errors</h1>}
       <Answered of={got} what="errors">
         {(all) => {
-          if (!id) return <><Cuts of={all} /><GroupList all={all} service={serviceLabel(service)} range={range} /><HandledList all={all} range={range} /></>;
+          if (!id) return <><Cuts of={all} /><GroupList all={all} label={label} range={range} /><HandledList all={all} range={range} /></>;
           const unlisted = all.cut && !groupsOf(all, handled).some((g) => g.id === id);
-          return unlisted ? <Unlisted id={id} handled={handled} service={service} range={range} /> : <Opened all={all} id={id} handled={handled} range={range} />;
+          return unlisted ? <Unlisted id={id} handled={handled} range={range} /> : <Opened all={all} id={id} handled={handled} range={range} />;
         }}
       </Answered>
-    </div>
+    </>
   );
 }
 
 /** Fetches a group separately, because a truncated list may have omitted it. */
-function Unlisted({ id, handled, service, range }: { id: string; handled: boolean; service: ServiceID; range: ShownRange }) {
-  return <Answered of={useErrors(range, service, id)} what="the group">{(all) => <Opened all={all} id={id} handled={handled} range={range} />}</Answered>;
+function Unlisted({ id, handled, range }: { id: string; handled: boolean; range: ShownRange }) {
+  return <Answered of={useErrors(range, id)} what="the group">{(all) => <Opened all={all} id={id} handled={handled} range={range} />}</Answered>;
 }
 
 function Opened({ all, id, handled, range }: { all: ErrorGroups; id: string; handled: boolean; range: ShownRange }) {
+  const Heading = useHeading();
   const group = groupsOf(all, handled).find((g) => g.id === id);
   const successors = groupsOf(all, handled).filter((g) => g.formerId === id);
   const opened = group ?? (successors.length === 1 ? successors[0] : undefined);
   if (!opened && successors.length > 0) {
     return (
       <section class="panel errors-none">
-        <h1>This group is now one for each peer</h1>
+        <Heading>This group is now one for each peer</Heading>
         {successors.map((g) => <GroupLink key={g.id} group={g} handled={handled} />)}
       </section>
     );
@@ -62,7 +80,7 @@ function Opened({ all, id, handled, range }: { all: ErrorGroups; id: string; han
       <Cuts of={all} />
       {opened ? <GroupView key={id} group={opened} handled={handled} all={all} range={range} /> : (
         <section class="panel errors-none">
-          <h1>No errors in this group</h1>
+          <Heading>No errors in this group</Heading>
           <p class="quiet">None occurred in this time range ({rangeWords(range)}). They may have stopped earlier: choose a longer range.</p>
         </section>
       )}

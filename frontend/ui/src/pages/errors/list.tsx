@@ -1,4 +1,4 @@
-import { useMemo, useRef, useState } from 'preact/hooks';
+import { useContext, useMemo, useRef, useState } from 'preact/hooks';
 import type { ErrorGroups } from '../../api/errors';
 import { useDeployments } from '../../api/versions';
 import { useShortcuts } from '../../app/keyboard';
@@ -11,44 +11,47 @@ import { foldEchoes, isEstimate } from '../../model/error-echoes';
 import { fits } from '../../model/error-groups';
 import { clockTime } from '../../model/figures';
 import { plural } from '../../model/format';
-import { serviceLabel, type ServiceID } from '../../model/services';
 import { rangeWords } from '../../model/time-range';
+import { ErrorsOf, GroupCount } from './parts';
 import { FailureRows, OriginRow } from './row';
 
 /** The number of rows shown initially, and added by each "Show more". */
 const batch = 30;
 const handledAtFirst = 10;
 
-export function ListHead({ all, service: id }: { all?: ErrorGroups; service: ServiceID }) {
-  const service = serviceLabel(id);
+export function ListHead({ all, label: service }: { all?: ErrorGroups; label: string }) {
+  const { isTab } = useContext(ErrorsOf);
   useTitle(service ? `Errors of ${service}` : 'Errors');
   const filter = useLocation().query.get('filter') ?? '';
   const box = useRef<HTMLInputElement>(null);
   useShortcuts('Errors', [{ keys: ['f'], what: 'Filter the errors', run: () => box.current?.focus() }]);
   const groups = all?.groups ?? [];
+  const spans = all?.estimatedSpans ?? all?.spans ?? 0;
   const services = [...new Set([service, ...[...groups, ...(all?.handled ?? [])].flatMap((g) => g.services.map((s) => s.service))])].filter(Boolean).sort();
   const choose = (name: string): void => navigate(rangeHref('/errors', { ...(name && { service: name }), ...(filter && { filter }) }), { replace: true });
   const [fresh, back] = ['new', 'returned'].map((state) => groups.filter((g) => g.state === state).length);
   return (
     <div class="page-head">
-      <h1>Errors</h1>
+      {isTab ? <h2 class="sr-only">Errors</h2> : <h1>Errors</h1>}
       <p class="errors-sum">
-        {all && all.spans > 0 && <span class="quiet">{plural(all.estimatedSpans ?? all.spans, 'span')} in {plural(groups.length, 'group')}</span>}
+        {all && spans > 0 && <span class="quiet"><GroupCount n={spans} all={all}>{plural(spans, 'span')}</GroupCount> in {plural(groups.length, 'group')}</span>}
         {fresh > 0 && <span class="bad">{fresh} new</span>}
         {back > 0 && <span class="errors-returned">{back} returned</span>}
         <Estimated from={all?.estimatedSpans && all.spans} />
       </p>
-      <select class="select" aria-label="Service" value={service} onChange={(e) => choose(e.currentTarget.value)}>
-        <option value="">All services</option>
-        {services.map((s) => <option key={s} value={s}>{s}</option>)}
-      </select>
+      {!isTab && (
+        <select class="select" aria-label="Service" value={service} onChange={(e) => choose(e.currentTarget.value)}>
+          <option value="">All services</option>
+          {services.map((s) => <option key={s} value={s}>{s}</option>)}
+        </select>
+      )}
       <input ref={box} type="search" class="select" aria-label="Filter the errors" placeholder="Filter: type, message, location…" dir="auto" value={filter}
         onInput={(e) => setQuery({ filter: e.currentTarget.value })} />
     </div>
   );
 }
 
-export function GroupList({ all, service, range }: { all: ErrorGroups; service: string; range: ShownRange }) {
+export function GroupList({ all, label, range }: { all: ErrorGroups; label: string; range: ShownRange }) {
   const filter = useLocation().query.get('filter') ?? '';
   const marks = useDeployments(range);
   const [shown, setShown] = useState(batch);
@@ -60,7 +63,7 @@ export function GroupList({ all, service, range }: { all: ErrorGroups; service: 
       <section class="panel errors-none" role="status">
         {all.groups.length > 0
           ? <><h2>No group matches the filter</h2><button type="button" class="button" onClick={() => setQuery({ filter: '' })}>Show all {all.groups.length}</button></>
-          : <><h2>No errors</h2><p class="quiet">No span{service && <> of <bdi>{service}</bdi></>} failed or recorded an exception ({rangeWords(range)}).</p></>}
+          : <><h2>No errors</h2><p class="quiet">No span{label && <> of <bdi>{label}</bdi></>} failed or recorded an exception ({rangeWords(range)}).</p></>}
       </section>
     );
   }

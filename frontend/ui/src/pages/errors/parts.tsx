@@ -1,17 +1,42 @@
-import type { ErrorGroup } from '../../api/errors';
-import { rangeHref } from '../../app/range';
-import { currentLocation } from '../../app/router';
+import { createContext, type ComponentChildren } from 'preact';
+import { useContext } from 'preact/hooks';
+import type { ErrorGroup, ErrorGroups } from '../../api/errors';
+import { currentLocation, href } from '../../app/router';
+import { Count } from '../../components/doors';
+import type { CountedSpans } from '../../model/counted';
 import { isEstimate } from '../../model/error-echoes';
 import { gap, titleOf } from '../../model/error-groups';
 import { groupDigits, plural } from '../../model/format';
+import type { Subject } from '../../model/subject';
 
-/** Returns this page's URL for another group, or for the list, with the same service and filter. */
+/** Whose errors are shown, and whether they are a tab of its page. */
+export const ErrorsOf = createContext<{ subject?: Subject; isTab: boolean }>({ isTab: false });
+
+/** Returns the element for the main heading. The page around a tab has the first one. */
+export const useHeading = (): 'h1' | 'h2' => (useContext(ErrorsOf).isTab ? 'h2' : 'h1');
+
+/** Returns this page's URL for another group, or for the list, with the same subject and filter. */
 export function groupHref(group: string, handled = false): string {
-  const { query } = currentLocation();
-  const all = { service: query.get('service'), filter: query.get('filter'), group, handled: handled ? 'true' : '' };
-  const serviceNamespace = query.get('serviceNamespace');
-  const given = Object.entries(all).filter((e): e is [string, string] => Boolean(e[1]));
-  return rangeHref('/errors', { ...Object.fromEntries(given), ...(serviceNamespace !== null && { serviceNamespace }) });
+  const { path, query } = currentLocation();
+  const kept = [...query].filter(([name]) => name !== 'group' && name !== 'handled');
+  return href(path, new URLSearchParams([...kept, ...(group ? [['group', group]] : []), ...(handled ? [['handled', 'true']] : [])]));
+}
+
+interface GroupCountProps {
+  n: number;
+  /** Absent for the spans of all groups. */
+  group?: ErrorGroup;
+  all: ErrorGroups;
+  only?: CountedSpans['only'];
+  children?: ComponentChildren;
+}
+
+/** A number of spans of a group, linked to these spans. */
+export function GroupCount({ n, group, all, only, children }: GroupCountProps) {
+  const { subject } = useContext(ErrorsOf);
+  const handled = group && all.handled?.includes(group) ? 'true' : undefined;
+  const what = group ? [titleOf(group), group.message?.replaceAll(gap, '*').slice(0, 200)].filter(Boolean).join(': ') : 'spans with errors';
+  return <Count n={n} of={{ subject, only: { ...only, group: group?.id ?? '', handled }, what, about: Boolean(all.cut), time: all }}>{children}</Count>;
 }
 
 /** Renders text with a * for each variable part. */
@@ -34,8 +59,9 @@ export function GroupLink({ group: g, handled }: { group: ErrorGroup; handled?: 
   );
 }
 
-/** Renders a part of a group's count, and marks an estimate. */
-export function PartCount({ count, of }: { count: number; of: ErrorGroup }) {
+/** Renders a part of a group's count, and marks an estimate. Only the traces tell which spans are in a part, so just a whole is a link. */
+export function PartCount({ count, of, all }: { count: number; of: ErrorGroup; all: ErrorGroups }) {
+  if (count === of.count) return <GroupCount n={count} group={of} all={all} />;
   if (!isEstimate(of)) return <>{groupDigits(count)}</>;
   return <span title={`Estimated from the traces of ${plural(of.echoSample!, 'span')} of this group`}>≈{groupDigits(count)}</span>;
 }

@@ -2,13 +2,15 @@ import { useState } from 'preact/hooks';
 import type { ErrorGroup, ErrorGroups, ErrorShare } from '../../api/errors';
 import type { Deployment } from '../../api/versions';
 import { rangeHref } from '../../app/range';
+import { subjectHref } from '../../components/doors';
 import { ServiceName } from '../../components/service-name';
 import { Sparkline } from '../../components/sparkline';
 import { isFresh, type Echo, type Failure } from '../../model/error-echoes';
 import { causeOf, countedPoints, historyOf, placeOf } from '../../model/error-groups';
 import { clockTime } from '../../model/figures';
 import { groupDigits, plural } from '../../model/format';
-import { Gapped, GroupLink, PartCount } from './parts';
+import { serviceSubject } from '../../model/subject';
+import { Gapped, GroupCount, GroupLink, PartCount } from './parts';
 
 /** The number of echoes shown initially. */
 const echoesAtOnce = 4;
@@ -24,7 +26,7 @@ export function FailureRows({ failure, all, marks }: { failure: Failure; all: Er
   return (
     <>
       <OriginRow failure={failure} all={all} marks={marks} />
-      {shown.map((e) => <EchoRow key={e.group.id} echo={e} />)}
+      {shown.map((e) => <EchoRow key={e.group.id} echo={e} all={all} />)}
       {hidden.length > 0 && (
         <tr class="errors-echo">
           <th scope="row"><button type="button" class="errors-unfold" onClick={() => setOpen(true)}>{hidden.length} more echoes</button></th>
@@ -52,7 +54,7 @@ export function OriginRow({ failure, all, marks, handled }: { failure: Failure; 
           <bdi class="narrow">{main}{more(g.services, 1)} · </bdi>
           {g.place ? <code><Gapped text={placeOf(g)} /></code> : <bdi>{g.operations[0]?.name}{more(g.operations, 1)}</bdi>}
           {g.logged && !handled && ' · logged'}
-          {failure.count < g.count && <> · {plural(g.count, 'span')} with those that are echoes</>}
+          {failure.count < g.count && <> · <GroupCount n={g.count} group={g} all={all}>{plural(g.count, 'span')}</GroupCount> with those that are echoes</>}
           {elsewhere && <> · <a href={rangeHref('/errors', { group: elsewhere.group })}>{groupDigits(elsewhere.count)} arose in <bdi>{elsewhere.service}</bdi></a></>}
         </div>
       </th>
@@ -61,25 +63,25 @@ export function OriginRow({ failure, all, marks, handled }: { failure: Failure; 
         <div class="errors-below"><bdi>{versions.slice(0, 2).map((v) => v.name).join(', ')}{more(versions, 2)}</bdi></div>
       </td>
       <td class="wide"><Sparkline values={countedPoints(g, all)} tone={isFresh(g) ? 'bad' : 'quiet'} marks={own} least={3} /></td>
-      <td class="number">{failure.count < g.count ? <PartCount count={failure.count} of={g} /> : groupDigits(g.count)}</td>
+      <td class="number"><PartCount count={Math.min(failure.count, g.count)} of={g} all={all} /></td>
       <td class={`number wide ${isFresh(g) ? '' : 'quiet'}`} title={historyOf(g, all)}>{g.state === 'ongoing' ? 'earlier' : clockTime(g.since)}</td>
       <td class="number wide quiet">{clockTime(g.last)}</td>
     </tr>
   );
 }
 
-function EchoRow({ echo: { group: g, count } }: { echo: Echo }) {
+function EchoRow({ echo: { group: g, count }, all }: { echo: Echo; all: ErrorGroups }) {
   return (
     <tr class="errors-echo">
       <th scope="row"><span class="sr-only">Echo: </span><GroupLink group={g} /></th>
       <td class="wide"><Services group={g} /></td>
       <td class="wide" />
-      <td class="number"><PartCount count={count} of={g} /></td>
+      <td class="number"><PartCount count={count} of={g} all={all} /></td>
       <td class="wide" colSpan={2} />
     </tr>
   );
 }
 
 function Services({ group: g }: { group: ErrorGroup }) {
-  return <div class="errors-service"><ServiceName name={g.services[0].service} /><span class="quiet">{more(g.services, 1)}</span></div>;
+  return <div class="errors-service"><a href={subjectHref(serviceSubject({ name: g.services[0].service }))}><ServiceName name={g.services[0].service} /></a><span class="quiet">{more(g.services, 1)}</span></div>;
 }

@@ -2,14 +2,15 @@ import { useMemo, useState } from 'preact/hooks';
 import { change } from './address';
 import { FieldChoice } from './field-choice';
 import { Cut, focusPanel, Panel } from './panel';
-import type { Scene } from './scene';
+import { countedOf, type Scene } from './scene';
 import { getGroups, mostGroups, type Groups } from '../../api/span-groups';
 import { useCached } from '../../api/use-cached';
 import type { Deployment } from '../../api/versions';
 import { Answered } from '../../components/answered';
+import { Count } from '../../components/doors';
 import { Sparkline } from '../../components/sparkline';
 import { formatPercent } from '../../model/figures';
-import { formatDuration, groupDigits } from '../../model/format';
+import { formatDuration } from '../../model/format';
 import { fieldOf, shortField } from '../../model/traceql-query';
 
 const usual = ['resource.service.name', 'span:operation', 'resource.service.version'];
@@ -74,9 +75,9 @@ function Table({ scene, of, marks }: { scene: Scene; of: Groups; marks: Deployme
                   </button>
                 </th>
                 <td class="explore-wide group-line"><Sparkline values={g.line} tone="accent" marks={arrivals} label="Spans over time" /></td>
-                <td class="number">{groupDigits(g.spans)}</td>
+                <td class="number"><Count n={g.spans} of={countedOf(scene, scene.columns, g.condition)} /></td>
                 <td class="number">
-                  {g.failed > 0 ? <><span class="quiet explore-wide">{formatPercent(g.failed / g.spans)} · </span><span class="bad">{groupDigits(g.failed)}</span></> : <span class="quiet">0</span>}
+                  {g.failed > 0 ? <><span class="quiet explore-wide">{formatPercent(g.failed / g.spans)} · </span><Count class="bad" n={g.failed} of={{ ...countedOf(scene, scene.columns, g.condition), failed: true }} /></> : <span class="quiet">0</span>}
                 </td>
                 <td class="number">{duration(g.p50)}</td>
                 <td class="number">{duration(g.p95)}</td>

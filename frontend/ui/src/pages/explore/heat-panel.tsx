@@ -2,12 +2,13 @@ import { useRef } from 'preact/hooks';
 import { selectBox } from './address';
 import { Heatmap } from './heatmap';
 import { Cut, Panel } from './panel';
-import type { Scene } from './scene';
+import { countedOf, type Scene } from './scene';
 import type { Latest } from './use-latest';
 import type { HeatAnswer } from '../../api/span-metrics';
 import type { Deployment } from '../../api/versions';
 import { alertHref, AlertLink } from '../../components/alert-link';
 import { Answered } from '../../components/answered';
+import { Count } from '../../components/doors';
 import { Estimated } from '../../components/estimated';
 import { useSize } from '../../components/use-size';
 import { groupDigits, plural } from '../../model/format';
@@ -21,8 +22,9 @@ export function HeatPanel({ scene, of, marks }: { scene: Scene; of: Latest<HeatA
   const shown = of.state === 'loaded' ? of.answer : null;
   const head = shown && (
     <p class="quiet explore-aside">
-      {plural(shown.value.heat.total, 'span')}{!shown.incomplete && !shown.value.cut && !shown.value.estimatedFrom && shown.value.heat.total > 1 && ', all counted'}
-      {shown.value.heat.totalFailed > 0 && <> · <span class="bad">{groupDigits(shown.value.heat.totalFailed)} failed</span></>}
+      <Count n={shown.value.heat.total} of={countedOf(scene, shown.value.heat.columns)}>{plural(shown.value.heat.total, 'span')}</Count>
+      {!shown.incomplete && !shown.value.cut && !shown.value.estimatedFrom && shown.value.heat.total > 1 && ', all counted'}
+      {shown.value.heat.totalFailed > 0 && <> · <Count class="bad" n={shown.value.heat.totalFailed} of={{ ...countedOf(scene, shown.value.heat.columns), failed: true }}>{groupDigits(shown.value.heat.totalFailed)} failed</Count></>}
       {shown.value.estimatedFrom && <> · <Estimated from={shown.value.estimatedFrom} /></>}
     </p>
   );

@@ -1,8 +1,10 @@
 import type { View } from './address';
 import type { Counting } from '../../api/totals';
 import type { ShownRange } from '../../app/range';
+import type { CountedSpans } from '../../model/counted';
 import type { Columns } from '../../model/heatmap';
-import type { QueryParts } from '../../model/traceql-query';
+import { spanset } from '../../model/traceql';
+import { narrow, type QueryParts } from '../../model/traceql-query';
 
 /** The state that all panels of Explore share. */
 export interface Scene extends View {
@@ -16,4 +18,10 @@ export interface Scene extends View {
   counting: Promise<Counting>;
   /** Adds a condition to the query. */
   filter: (condition: string) => void;
+}
+
+/** Returns the spans of the query in some columns, or those that also meet a condition. */
+export function countedOf({ parts }: Scene, { from, to }: Columns, condition?: string): CountedSpans {
+  const q = (condition ? narrow(parts.spans, spanset(condition)) : parts.spans) || spanset();
+  return { q, what: q, time: { start: from, end: to } };
 }

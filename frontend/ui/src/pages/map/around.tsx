@@ -1,11 +1,10 @@
 import { useState } from 'preact/hooks';
 import type { GraphEdge, GraphNode } from '../../api/graph';
-import { rangeHref } from '../../app/range';
-import { isDependency } from '../../model/dependencies';
-import { serviceOfNode, serviceParams } from '../../model/services';
+import { subjectHref } from '../../components/doors';
+import { nodeSubject } from '../../model/subject';
 import { otherPeers } from './calls';
 import type { Links } from './links';
-import { FailedStage, MainFigures, NodeName } from './node-name';
+import { FailedStage, Figure, MainFigures, NodeName } from './node-name';
 import { figures, healthWords, kindWords, mainFigures, toneOf, toneOfFigure } from './words';
 
 /** The number of callers or callees shown initially. */
@@ -31,7 +30,7 @@ export function Around({ node, edges, links }: Props) {
 }
 
 function Centre({ node, links }: { node: GraphNode; links: Links }) {
-  const service = serviceOfNode(node);
+  const subject = nodeSubject(node);
   return (
     <section class={`map-centre ${toneOf(node)}`} aria-labelledby="map-centre">
       <h2 id="map-centre" title={node.name}><NodeName node={node} /></h2>
@@ -49,19 +48,18 @@ function Centre({ node, links }: { node: GraphNode; links: Links }) {
             {figures.map((f) => (
               <tr key={f.name}>
                 <th scope="row">{f.name}</th>
-                <td class={toneOfFigure(node, f)}>{f.of(node.now)}</td>
+                <td class={toneOfFigure(node, f)}><Figure figure={f} of={node} spans={subject && { subject, time: links.time }} /></td>
                 <td class="quiet">{node.before ? f.of(node.before) : '–'}</td>
               </tr>
             ))}
           </tbody>
         </table>
       )}
-      {isDependency(node) && <div class="map-centre-links"><a href={links.open(node)}>{node.kind === 'queue' ? 'Lag and operations' : 'Statements'}</a></div>}
-      {node.kind === 'service' && (
+      {subject && (
         <div class="map-centre-links">
-          <a href={rangeHref('/service', serviceParams(service, 'name'))}>Operations</a>
-          <a href={links.spans(node)}>Spans</a>
-          <a href={rangeHref('/errors', serviceParams(service))}>Errors</a>
+          <a href={subjectHref(subject)}>Overview</a>
+          <a href={subjectHref(subject, 'breakdown')}>Breakdown</a>
+          <a href={subjectHref(subject, 'errors')}>Errors</a>
         </div>
       )}
     </section>

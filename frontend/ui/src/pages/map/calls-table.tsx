@@ -2,9 +2,10 @@ import { Fragment } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { GraphEdge } from '../../api/graph';
 import { useGradual } from '../../components/use-gradual';
+import { edgeSpans } from '../../model/counted';
 import { groupDigits } from '../../model/format';
 import type { Links } from './links';
-import { FailedStage, NodeName } from './node-name';
+import { FailedStage, Figure, NodeName } from './node-name';
 import { figures, toneOfFigure } from './words';
 
 const atOnce = 30;
@@ -47,21 +48,21 @@ export function CallsTable({ edges, links }: { edges: GraphEdge[]; links: Links 
 }
 
 function Row({ edge: e, links }: { edge: GraphEdge; links: Links }) {
+  const spans = edgeSpans(links.node(e.from), links.node(e.to), links.time);
   const end = (name: string) => <a href={links.centre(name)} title={name}><NodeName node={links.node(name)} /></a>;
   return (
     <tr>
       <td>{end(e.from)}</td>
-      <td>{end(e.to)}{e.failedStage && <p><FailedStage of={e} /></p>}</td>
+      <td>{end(e.to)}{e.failedStage && <p><a href={links.open(links.node(e.to))}><FailedStage of={e} /></a></p>}</td>
       <td>{e.trouble?.map((t) => <span key={t} class={`map-state ${t}`}>{t}</span>)}{e.new && <span class="map-state">new</span>}</td>
       {figures.map((f) => (
         <Fragment key={f.name}>
-          <td class={`number ${toneOfFigure(e, f) ?? ''}`}>{f.of(e.now)}</td>
+          <td class={`number ${toneOfFigure(e, f) ?? ''}`}><Figure figure={f} of={e} spans={spans} /></td>
           <td class="before">{e.before ? f.of(e.before) : '–'}</td>
         </Fragment>
       ))}
-      <td class="map-row-links">
-        <a href={links.calls(e)} aria-label={`Calls from ${e.from} to ${e.to}`}>Calls</a>
-        {(e.now.errors > 0 || e.failedStage) && <a href={links.errors(e)} aria-label={`Errors from ${e.from} to ${e.to}`}>Errors</a>}
+      <td>
+        <a href={links.calls(e)} aria-label={`Explore the calls from ${e.from} to ${e.to}`}>Explore</a>
       </td>
     </tr>
   );

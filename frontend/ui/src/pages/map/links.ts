@@ -3,10 +3,9 @@ import type { Graph, GraphEdge, GraphNode } from '../../api/graph';
 import { getJSON } from '../../api/http';
 import { useCached } from '../../api/use-cached';
 import { countedHref, rangeHref, type ShownRange } from '../../app/range';
-import { dependencyParams, isDependency } from '../../model/dependencies';
-import { inService, serviceOfNode, serviceParams } from '../../model/services';
-import { fixedRange, rangeParams } from '../../model/time-range';
-import { spanset } from '../../model/traceql';
+import { subjectHref } from '../../components/doors';
+import { nodeSubject } from '../../model/subject';
+import { fixedRange, rangeParams, type Counted } from '../../model/time-range';
 import { callsQuery, unhealthyCallsQuery } from './calls';
 import { failsInStages } from './words';
 
@@ -17,10 +16,12 @@ export interface Links {
   /** The page of a dependency, or the map around any other node. */
   open: (n: GraphNode) => string;
   namespace: (name: string) => string;
-  spans: (n: GraphNode) => string;
   calls: (e: GraphEdge) => string;
-  errors: (e: GraphEdge) => string;
+  /** The time that the graph has counted. */
+  time: Counted;
 }
+
+const isDependency = (n: GraphNode): boolean => nodeSubject(n)?.of === 'dependency';
 
 export function useLinks(g: Graph, range: ShownRange): Links {
   // The attribute names only shorten the links, so the map does not wait for them.
@@ -31,7 +32,7 @@ export function useLinks(g: Graph, range: ShownRange): Links {
   const scopes = tags.state === 'loaded' && !tags.answer.incomplete ? tags.answer.value.scopes : undefined;
   const inside = useMemo(() => ({
     centre: (service: string) => rangeHref('/map', { service }, range),
-    open: (n: GraphNode) => (isDependency(n) ? rangeHref('/dependency', dependencyParams(n), range) : rangeHref('/map', { service: n.name }, range)),
+    open: (n: GraphNode) => (isDependency(n) ? subjectHref(nodeSubject(n), 'overview', {}, range) : rangeHref('/map', { service: n.name }, range)),
     namespace: (namespace: string) => rangeHref('/map', { namespace }, range),
   }), [range.name]);
   return useMemo(() => {
@@ -41,7 +42,6 @@ export function useLinks(g: Graph, range: ShownRange): Links {
     return {
       node,
       ...inside,
-      spans: (n) => countedHref('/explore', { q: spanset(inService(serviceOfNode(n))) }, g),
       calls: (e) => {
         // No call may have been sent. The page of the dependency has the spans that failed instead.
         if (e.trouble && failsInStages(e) && isDependency(node(e.to))) return inside.open(node(e.to));
@@ -49,11 +49,7 @@ export function useLinks(g: Graph, range: ShownRange): Links {
         const query = { q: callsQuery(node(e.from), node(e.to), inUse), ...(diff && { diff }) };
         return e.now.calls > 0 ? countedHref('/explore', query, g) : rangeHref('/explore', query, fixedRange(g.beforeStart, g.start));
       },
-      errors: (e) => {
-        // If the callee's own spans have not failed, the errors are in the caller's.
-        const [from, to] = [node(e.from), node(e.to)];
-        return rangeHref('/errors', serviceParams(serviceOfNode(to.kind === 'service' && (to.now.errors > 0 || from.kind !== 'service') ? to : from)), range);
-      },
+      time: g,
     };
   }, [g, scopes, range.name]);
 }

@@ -1,7 +1,9 @@
 import type { GraphNode, Health, NodeKind } from '../../api/graph';
 import { serviceColor } from '../../app/service-colors';
+import { Count } from '../../components/doors';
+import type { CountedSpans } from '../../model/counted';
 import { groupDigits } from '../../model/format';
-import { failedStageText, failsInStages, kindWords, mainFigures, toneOf, toneOfFigure } from './words';
+import { failedStageText, failsInStages, type figures, kindWords, mainFigures, toneOf, toneOfFigure } from './words';
 
 // Drawn as icons are: on a grid of 16, with one stroke.
 const shapes: Record<Exclude<NodeKind, 'service'> | 'namespace', string> = {
@@ -37,6 +39,13 @@ export function MainFigures({ of, brief }: { of: Health; brief?: boolean }) {
         : mainFigures.slice(brief ? 1 : 0).filter((f) => f.of(of.now) !== '–').map((f) => <span key={f.name} class={toneOfFigure(of, f)}>{f.of(of.now)}</span>)}
     </span>
   );
+}
+
+/** One figure of a node or an edge. The rate and the errors link to their spans. */
+export function Figure({ figure, of: { now }, spans }: { figure: (typeof figures)[number]; of: Health; spans?: CountedSpans }) {
+  const failed = figure.name === 'Errors';
+  if (!spans || !(failed || figure.name === 'Calls')) return <>{figure.of(now)}</>;
+  return <Count n={failed ? now.errors : now.calls} of={{ ...spans, failed }}>{figure.of(now)}</Count>;
 }
 
 /** Shows the failures that the figures of calls leave out. */

@@ -16,7 +16,7 @@ import { formatNumber, formatSeconds } from '../../model/figures';
 import { formatCost, formatCount } from '../../model/llm';
 import { rangeWords, untilNow } from '../../model/time-range';
 import '../../styles/models.css';
-import { filters, modelsHref, UsageTable } from './table';
+import { filters, modelCalls, modelsHref, UsageTable } from './table';
 
 /** The Models page. It shows the usage of language models, or the conversation that the URL names. */
 export default function ModelsPage() {
@@ -84,7 +84,7 @@ function Totals({ of }: { of: Overview }) {
   return (
     <>
       <dl class="facts">
-        <UsageFacts usage={total} currency={currency} />
+        <UsageFacts usage={total} currency={currency} spans={modelCalls(of)} />
         <div><dt>Duration</dt><dd>p50 {formatSeconds(total.p50)}, p95 {formatSeconds(total.p95)}</dd></div>
       </dl>
       <CostGaps of={of} />

@@ -1,7 +1,9 @@
 import type { Dimension, Overview, UsageRow } from '../../api/llm';
 import { useShortcuts } from '../../app/keyboard';
 import { currentLocation, href, setQuery, useLocation } from '../../app/router';
+import { Count } from '../../components/doors';
 import { Segmented } from '../../components/segmented';
+import type { CountedSpans } from '../../model/counted';
 import { clockTime, formatPercent, formatSeconds } from '../../model/figures';
 import { costGaps, costWords, formatCount } from '../../model/llm';
 
@@ -14,6 +16,14 @@ const dimensions: { value: Dimension; label: string }[] = [
 /** Returns the URL of this page with some parameters changed. An empty value removes the parameter. */
 export function modelsHref(changes: Record<string, string>): string {
   return href('/models', Object.fromEntries(Object.entries({ ...Object.fromEntries(currentLocation().query), ...changes }).filter(([, value]) => value)));
+}
+
+/** Returns the calls that the page counts, or those of one row. */
+export function modelCalls({ start, step, points }: Overview, row: Partial<Record<Dimension, string>> = {}): CountedSpans {
+  const { query } = currentLocation();
+  const only = { ...Object.fromEntries(filters.flatMap((name) => (query.get(name) ? [[name, query.get(name)!]] : []))), ...row };
+  const what = ['model calls', ...Object.entries(only).map(([name, value]) => `${name} ${value || 'not recorded'}`)].join(', ');
+  return { only: { llm: 'true', ...only }, what, time: { start, end: start + points.calls.length * step * 1000 } };
 }
 
 /** The usage by the dimension that the URL names. */
@@ -45,7 +55,7 @@ export function UsageTable({ of }: { of: Overview }) {
             {rows.map((r) => (
               <tr key={r.name}>
                 <th scope="row">{r.name ? <a href={link(r.name)}><bdi>{r.name}</bdi></a> : <span class="quiet">not recorded</span>}</th>
-                <Cells row={r} currency={of.currency} />
+                <Cells row={r} calls={modelCalls(of, { [by]: r.name })} currency={of.currency} />
               </tr>
             ))}
           </tbody>
@@ -55,13 +65,15 @@ export function UsageTable({ of }: { of: Overview }) {
   );
 }
 
-function Cells({ row: r, currency }: { row: UsageRow; currency: string }) {
+function Cells({ row: r, calls, currency }: { row: UsageRow; calls: CountedSpans; currency: string }) {
   const { input, cacheRead = 0, output, reasoning = 0 } = r.tokens;
   return (
     <>
       <td class="number" title={costGaps(r).join(' ') || undefined}>{costWords(r, currency)}</td>
-      <td class="number">{formatCount(r.calls)}</td>
-      <td class={r.errors > 0 ? 'number bad' : 'number'}>{r.errors > 0 ? `${formatCount(r.errors)} (${formatPercent(r.errors / r.calls)})` : 0}</td>
+      <td class="number"><Count n={r.calls} of={calls}>{formatCount(r.calls)}</Count></td>
+      <td class={r.errors > 0 ? 'number bad' : 'number'}>
+        <Count n={r.errors} of={{ ...calls, failed: true }}>{r.errors > 0 ? `${formatCount(r.errors)} (${formatPercent(r.errors / r.calls)})` : 0}</Count>
+      </td>
       {[r.p50, r.p95].map((s, i) => <td key={i} class="number">{r.calls > 0 && formatSeconds(s)}</td>)}
       {[input, cacheRead, output, reasoning].map((n, i) => <td key={i} class={i % 2 ? 'number quiet' : 'number'}>{formatCount(n)}</td>)}
       <td class="number"><a href={href(`/trace/${r.trace}`, { view: 'conversation' })} title="Open its trace">{clockTime(r.last ?? 0, true)}</a></td>

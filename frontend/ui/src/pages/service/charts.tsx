@@ -3,10 +3,12 @@ import type { Lines, Points, Row } from '../../api/services';
 import type { Deployment } from '../../api/versions';
 import { countedHref } from '../../app/range';
 import { alertHref } from '../../components/alert-link';
+import { Count, ErrorShare } from '../../components/doors';
 import { TimeChart, type ChartLine } from '../../components/time-chart';
 import { roundDuration } from '../../model/durations';
 import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
 import { inService, type ServiceID } from '../../model/services';
+import { serviceSubject } from '../../model/subject';
 import { failedCondition, ofOperation, otherOperations, spanset } from '../../model/traceql';
 
 /** The spans that a row counts, in TraceQL. */
@@ -16,17 +18,18 @@ export function callsOf(service: ServiceID, row?: Pick<Row, 'name' | 'kind' | 'i
 }
 
 /** Returns the URL of the editor for an alert on a row. No query selects the folded operations, so they have none. */
-export const alertOn = (service: ServiceID, row: Pick<Row, 'name' | 'kind'> | undefined, measure?: string): string | undefined =>
+const alertOn = (service: ServiceID, row: Pick<Row, 'name' | 'kind'> | undefined, measure?: string): string | undefined =>
   (row?.kind && row.name === otherOperations ? undefined : alertHref({ of: 'service', service, operation: row?.kind && row.name, kind: row?.kind }, measure));
 
 /** Charts of rate, errors and duration, each compared with the previous period. */
 export function Charts({ service, row, points, marks }: { service: ServiceID; row: Row; points: Points; marks: Deployment[] }) {
   const { now } = row;
+  const calls = { subject: serviceSubject(service, row.kind && row.name, row.kind), time: points };
   const lines = (of: keyof Lines, name: string, color: string): ChartLine[] => [
     ...(row.linesBefore ? [{ name: 'previous period', values: row.linesBefore[of], color: 'var(--ink-3)', dashed: true }] : []),
     { name, values: row.lines[of], color, filled: of !== 'p95' },
   ];
-  const chart = (measure: string, title: string, figure: string, drawn: ChartLine[], format: (v: number) => string, next?: ComponentChildren) => (
+  const chart = (measure: string, title: string, figure: ComponentChildren, drawn: ChartLine[], format: (v: number) => string, next?: ComponentChildren) => (
     <section class="panel" aria-label={title}>
       <div class="panel-head"><h2>{title}</h2><p class="headline">{figure}</p>{next}</div>
       <TimeChart label={`${title} over time`} start={points.start} step={points.step} lines={drawn} format={format} marks={marks} alert={alertOn(service, row, measure)} />
@@ -37,8 +40,8 @@ export function Charts({ service, row, points, marks }: { service: ServiceID; ro
   const slow = Math.min(row.before?.p95 ?? Infinity, now.p95) * 1e9;
   return (
     <div class="charts">
-      {chart('rate', 'Calls', `${formatNumber(now.rate)} per second`, lines('rate', 'calls per second', 'var(--accent)'), formatNumber)}
-      {chart('errors', 'Errors', now.calls > 0 ? formatPercent(now.errors / now.calls) : '', lines('errors', 'errors', 'var(--error)'), formatPercent,
+      {chart('rate', 'Calls', <Count n={now.calls} of={calls}>{formatNumber(now.rate)} per second</Count>, lines('rate', 'calls per second', 'var(--accent)'), formatNumber)}
+      {chart('errors', 'Errors', now.calls > 0 && <ErrorShare of={now} spans={calls} />, lines('errors', 'errors', 'var(--error)'), formatPercent,
         now.errors > 0 && different(spanset(failedCondition(Boolean(now.httpErrors)))))}
       {chart('p95', 'Duration', now.calls > 0 ? `p95 ${formatSeconds(now.p95)}` : '', [...lines('p95', 'p95', 'var(--warn)'), { name: 'p50', values: row.lines.p50, color: 'var(--accent)' }], formatSeconds,
         now.calls > 0 && different(`{ duration > ${roundDuration(slow, 'floor')} }`))}

@@ -2,50 +2,81 @@ import { useEffect, useMemo } from 'preact/hooks';
 import type { Finding } from '../../api/findings';
 import { getOverview, type Overview, type Row } from '../../api/services';
 import { getTotals, labelText } from '../../api/span-metrics';
-import { useCached } from '../../api/use-cached';
+import { useCached, type Cached } from '../../api/use-cached';
 import { useDeployments, type Deployment } from '../../api/versions';
 import { countedHref, rangeHref, useRange, type ShownRange } from '../../app/range';
 import { setQuery, useLocation } from '../../app/router';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
-import { Estimated } from '../../components/estimated';
+import { subjectHref } from '../../components/doors';
 import { Budget, objectiveWords, useObjectives } from '../../components/overview/budget';
 import { Findings, useFindings } from '../../components/overview/findings';
 import { Firing } from '../../components/overview/firing';
 import { Changed, RowsTable, Silent } from '../../components/overview/rows-table';
 import { ServiceName } from '../../components/service-name';
 import { useRefreshing } from '../../components/use-refreshing';
-import { useTitle } from '../../components/use-title';
 import { formatNumber } from '../../model/figures';
 import { withSilence } from '../../model/findings';
-import { inService, readService, serviceLabel, serviceParams, type ServiceID } from '../../model/services';
+import { inService, readService, serviceLabel, type ServiceID } from '../../model/services';
+import { readTab, serviceSubject, type ServiceSubject } from '../../model/subject';
 import { rangeWords } from '../../model/time-range';
 import { otherOperations, quote, spanset } from '../../model/traceql';
-import { BreakdownLinks } from './breakdown-links';
-import { alertOn, callsOf, Charts } from './charts';
+import { SubjectFrame } from '../subject/frame';
+import { callsOf, Charts } from './charts';
 import { Instrumentation } from './instrumentation';
 import { Neighbours } from './neighbours';
 import { OperationNeighbours, useCallTree } from './operation-neighbours';
-import { searchParams, Slowest } from './slowest';
+import { Slowest } from './slowest';
 import { VersionsPanel } from './versions';
 
-/** The page of one service or one of its operations: metrics, and links to related pages. */
+/** The page of one service or one of its operations. */
 export default function ServicePage() {
   const { query } = useLocation();
-  const service = readService(query, 'name');
-  const operation = query.get('operation') ?? undefined;
+  const subject = serviceSubject(readService(query, 'name'), query.get('operation') ?? undefined, query.get('kind') ?? undefined);
+  const { service, operation } = subject;
   const range = useRange();
   const overview = useCached(`service ${range.name} ${JSON.stringify(service)}`, range.version, (signal) => getOverview(range, service, signal));
-  const marks = useDeployments(range, service.name);
-  const found = useFindings(range, overview.state === 'loading');
-  useTitle(operation ? `${operation} · ${serviceLabel(service)}` : serviceLabel(service));
-  useRefreshing(range.lookback ? 30_000 : 0);
-  const shown = (o: Overview): Row | undefined =>
-    operation === undefined ? o.services[0] : o.operations?.find((r) => r.name === operation && r.kind === (query.get('kind') ?? r.kind));
-  const row = overview.state === 'loaded' ? shown(overview.answer.value) : undefined;
+  const found = useFindings(range, overview.state === 'loading' || readTab(query) !== 'overview');
   const loaded = overview.state === 'loaded' ? overview.answer.value : undefined;
+  const row = operation === undefined ? loaded?.services[0] : loaded?.operations?.find((r) => r.name === operation && r.kind === (subject.kind ?? r.kind));
   useOperationOfSpanName(service, loaded && !row ? operation : undefined, range);
   const silentSince = row && withSilence([row], found.list, operation === undefined ? undefined : service)[0]!.silentSince;
+  const head = (
+    <>
+      <h1>
+        {operation === undefined ? <ServiceName {...service} />
+          : <><a href={subjectHref(serviceSubject(service), readTab(query))}><ServiceName {...service} /></a> <span class="quiet">›</span> <bdi>{operation}</bdi></>}
+      </h1>
+      {silentSince ? <p><Silent since={silentSince} /></p> : row?.change && <p><Changed change={row.change} /></p>}
+    </>
+  );
+  const links = (
+    <>
+      <a class="button" href={countedHref('/explore', { q: callsOf(service, row) }, loaded)}>Explore</a>
+      <a class="button" href={rangeHref('/map', { service: serviceLabel(service) })}>Map</a>
+    </>
+  );
+  const resolved = { subject: { ...subject, kind: row?.kind ?? subject.kind }, incoming: Boolean(row?.incoming) };
+  return (
+    <SubjectFrame subject={subject} resolved={overview.state === 'loading' ? undefined : resolved} head={head} links={links} counted={loaded && row && { now: row.now, time: loaded }}>
+      <OverviewTab subject={subject} overview={overview} row={row} found={found} range={range} />
+    </SubjectFrame>
+  );
+}
+
+interface OverviewProps {
+  subject: ServiceSubject;
+  overview: Cached<Overview>;
+  /** The subject's figures, if it has spans. */
+  row?: Row;
+  found: ReturnType<typeof useFindings>;
+  range: ShownRange;
+}
+
+function OverviewTab({ subject: { service, operation }, overview, row, found, range }: OverviewProps) {
+  const marks = useDeployments(range, service.name);
+  useRefreshing(range.lookback ? 30_000 : 0);
+  const loaded = overview.state === 'loaded' ? overview.answer.value : undefined;
   // No search selects the folded operations.
   const searched = operation === otherOperations ? undefined : operation;
   const tree = useCallTree(service, searched === undefined ? undefined : row, range);
@@ -54,23 +85,7 @@ export default function ServicePage() {
   const reaches = (f: { service: string }): boolean => f.service === service.name || Boolean(row?.trouble) || tree.state === 'failed'
     || (tree.state === 'loaded' && Boolean(tree.answer.value?.nodes.some((n) => n.service === f.service)));
   return (
-    <div class="page">
-      <header class="page-head">
-        <h1>
-          {operation === undefined ? <ServiceName {...service} />
-            : <><a href={rangeHref('/service', serviceParams(service, 'name'))}><ServiceName {...service} /></a> <span class="quiet">›</span> <bdi>{operation}</bdi></>}
-        </h1>
-        {silentSince ? <p><Silent since={silentSince} /></p> : row?.change && <p><Changed change={row.change} /></p>}
-        <Estimated from={row?.now.stored?.calls} />
-        <nav class="page-links" aria-label="Other views of this service">
-          <BreakdownLinks service={service} operation={operation} row={row} />
-          <a class="button" href={countedHref('/explore', { q: callsOf(service, row) }, loaded)}>Explore</a>
-          <a class="button" href={rangeHref('/errors', { ...serviceParams(service), ...(searched && { filter: searched }) })}>Errors</a>
-          <a class="button" href={rangeHref('/map', { service: serviceLabel(service) })}>Map</a>
-          <a class="button" href={countedHref('/search', searchParams(service, searched), loaded)}>Traces</a>
-          {row && alertOn(service, row) && <a class="button" href={alertOn(service, row, 'objective')}>Create objective</a>}
-        </nav>
-      </header>
+    <>
       {loaded?.serviceNamespaces && <Namespaces service={service} all={loaded.serviceNamespaces} />}
       <Firing range={range} service={service.name} operation={operation} />
       <Findings found={operation === undefined ? found : { ...found, list: found.list.filter(reaches) }} range={range} marks={marks} service={service} operation={operation} />
@@ -87,10 +102,10 @@ export default function ServicePage() {
       <div class="panels">
         {operation === undefined && <Neighbours service={service} range={range} />}
         {searched !== undefined && row && <OperationNeighbours service={service} row={row} tree={tree} range={range} />}
-        <VersionsPanel service={service} operation={operation} range={range} />
-        <Slowest service={service} operation={searched} range={range} />
+        <VersionsPanel service={service} incoming={Boolean(loaded?.services[0]?.incoming)} operation={operation} range={range} />
+        <Slowest service={service} operation={searched} kind={row?.kind} range={range} />
       </div>
-    </div>
+    </>
   );
 }
 
@@ -115,7 +130,7 @@ function Namespaces({ service, all }: { service: ServiceID; all: string[] }) {
       <span class="quiet">{all.length} namespaces have a service of this name:</span>
       {[undefined, ...all].map((serviceNamespace) => (
         <a key={JSON.stringify([serviceNamespace])} aria-current={serviceNamespace === service.serviceNamespace ? 'page' : undefined}
-          href={rangeHref('/service', serviceParams({ name: service.name, serviceNamespace }, 'name'))}>
+          href={subjectHref(serviceSubject({ name: service.name, serviceNamespace }))}>
           <bdi>{serviceNamespace === undefined ? 'all together' : serviceNamespace || 'no namespace'}</bdi>
         </a>
       ))}
@@ -146,10 +161,10 @@ function Operations({ findings, service, overview, marks, range, current }: Oper
           </p>
         )}
       </div>
-      <RowsTable of="Operation" rows={rows} points={overview} marks={() => marks} deps={[marks, range, current]}
+      <RowsTable of="Operation" subject={(r) => serviceSubject(service, r.name, r.kind)} rows={rows} points={overview} marks={() => marks} deps={[marks, range, current]}
         name={(r) => (
           <div class="row-name">
-            <a class="cut" title={r.name} aria-current={r.name === current?.name && r.kind === current.kind ? 'page' : undefined} href={rangeHref('/service', { ...serviceParams(service, 'name'), operation: r.name, kind: r.kind! })}>
+            <a class="cut" title={r.name} aria-current={r.name === current?.name && r.kind === current.kind ? 'page' : undefined} href={subjectHref(serviceSubject(service, r.name, r.kind))}>
               <bdi>{r.name || 'without a name'}</bdi>
             </a>
             <span class="quiet kind">{r.kind}</span>

@@ -1,12 +1,16 @@
-import { getGraph, type Graph, type GraphEdge } from '../../api/graph';
+import type { ComponentChildren } from 'preact';
+import { getGraph, type Graph, type GraphEdge, type GraphNode } from '../../api/graph';
 import { useCached } from '../../api/use-cached';
 import { rangeHref, type ShownRange } from '../../app/range';
 import { Answered } from '../../components/answered';
+import { Count, ErrorShare, subjectHref } from '../../components/doors';
 import { ServiceName } from '../../components/service-name';
 import { useVisibleRows } from '../../components/use-visible-rows';
+import { edgeSpans } from '../../model/counted';
 import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
 import { failsMore } from '../../model/row-order';
-import { serviceOfNode, serviceParams, type ServiceID } from '../../model/services';
+import { serviceOfNode, type ServiceID } from '../../model/services';
+import { nodeSubject } from '../../model/subject';
 import { FailedStage } from '../map/node-name';
 
 /** Lists the service's callers and callees. */
@@ -39,19 +43,17 @@ function Edges({ graph, edges, other }: { graph: Graph; edges: GraphEdge[]; othe
       <table class="figures">
         <thead><tr><th scope="col">Name</th><th scope="col" class="number">Calls/s</th><th scope="col" class="number">Errors</th><th scope="col" class="number">p95</th></tr></thead>
         <tbody>
-          {sorted.slice(0, shown).map(({ [other]: name, from, to, now, before, trouble, failedStage }) => (
-            <tr key={`${from}\n${to}`}>
-              <th scope="row">
-                {nodes.get(name)!.kind === 'service'
-                  ? <div class="row-name"><a href={rangeHref('/service', serviceParams(serviceOfNode(nodes.get(name)!), 'name'))}><ServiceName {...serviceOfNode(nodes.get(name)!)} /></a></div>
-                  : <div class="row-name"><a class="cut" href={rangeHref('/map', { service: name })}><bdi>{name}</bdi></a><span class="quiet kind">{nodes.get(name)!.kind}</span></div>}
-                <FailedStage of={{ now, trouble, failedStage }} />
-              </th>
-              <Figure now={formatNumber(now.rate)} was={trouble?.includes('gone') && before && formatNumber(before.rate)} />
-              <Figure now={now.calls > 0 ? formatPercent(now.errors / now.calls) : '–'} was={now.calls > 0 && failsMore({ now, before, trouble }) && (before ? formatPercent(before.errors / before.calls) : '')} />
-              <Figure now={now.calls > 0 ? formatSeconds(now.p95) : '–'} was={trouble?.includes('slower') && before && formatSeconds(before.p95)} />
-            </tr>
-          ))}
+          {sorted.slice(0, shown).map(({ [other]: name, from, to, now, before, trouble, failedStage }) => {
+            const spans = edgeSpans(nodes.get(from)!, nodes.get(to)!, graph);
+            return (
+              <tr key={`${from}\n${to}`}>
+                <th scope="row"><NodeLink node={nodes.get(name)!} /><FailedStage of={{ now, trouble, failedStage }} /></th>
+                <Figure now={<Count n={now.calls} of={spans}>{formatNumber(now.rate)}</Count>} was={trouble?.includes('gone') && before && formatNumber(before.rate)} />
+                <Figure now={<ErrorShare of={now} spans={spans} />} was={now.calls > 0 && failsMore({ now, before, trouble }) && (before ? formatPercent(before.errors / before.calls) : '')} />
+                <Figure now={now.calls > 0 ? formatSeconds(now.p95) : '–'} was={trouble?.includes('slower') && before && formatSeconds(before.p95)} />
+              </tr>
+            );
+          })}
         </tbody>
       </table>
       <div ref={end} />
@@ -59,7 +61,14 @@ function Edges({ graph, edges, other }: { graph: Graph; edges: GraphEdge[]; othe
   );
 }
 
+function NodeLink({ node }: { node: GraphNode }) {
+  const subject = nodeSubject(node);
+  if (subject?.of === 'service') return <div class="row-name"><a href={subjectHref(subject)}><ServiceName {...subject.service} /></a></div>;
+  const to = subject ? subjectHref(subject) : rangeHref('/map', { service: node.name });
+  return <div class="row-name"><a class="cut" href={to}><bdi>{node.name}</bdi></a><span class="quiet kind">{node.kind}</span></div>;
+}
+
 /** was is a string only if the metric is unhealthy. It holds the previous period's value, if there is one. */
-function Figure({ now, was }: { now: string; was?: string | false }) {
+function Figure({ now, was }: { now: ComponentChildren; was?: string | false }) {
   return <td class="number">{was && <span class="quiet">{was} → </span>}<span class={typeof was === 'string' ? 'bad' : ''}>{now}</span></td>;
 }

@@ -4,13 +4,16 @@ import type { Row } from '../../api/services';
 import { getTotals, labelText, lacksOf, type Metrics } from '../../api/span-metrics';
 import { weighted } from '../../api/totals';
 import { useCached, type Cached } from '../../api/use-cached';
-import { rangeHref, type ShownRange } from '../../app/range';
+import type { ShownRange } from '../../app/range';
 import { Answered } from '../../components/answered';
+import { Count, ErrorShare, subjectHref } from '../../components/doors';
 import { ServiceName } from '../../components/service-name';
+import type { CountedSpans } from '../../model/counted';
 import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
 import { plural } from '../../model/format';
-import { serviceParams, type ServiceID } from '../../model/services';
-import { rangeParams } from '../../model/time-range';
+import { inService, type ServiceID } from '../../model/services';
+import { serviceSubject } from '../../model/subject';
+import { rangeParams, type Counted } from '../../model/time-range';
 import { failedCondition, spanset } from '../../model/traceql';
 import { narrow } from '../../model/traceql-query';
 import { callsOf } from './charts';
@@ -32,7 +35,7 @@ interface Caller {
   p95?: number;
 }
 
-async function getCallers(spans: string, row: Row, range: { from: number; to: number }, signal: AbortSignal): Promise<Answer<Caller[]>> {
+async function getCallers(spans: string, row: Row, range: { from: number; to: number }, signal: AbortSignal): Promise<Answer<{ list: Caller[]; time: Counted }>> {
   const by = 'parent.resource.service.name';
   const counting = { sampled: row.now.stored !== undefined, httpErrors: Boolean(row.now.httpErrors) };
   const ask = (of: string, fn: string) => getTotals(weighted(`${of} | ${fn} by (${by})`, counting), range, signal);
@@ -43,7 +46,8 @@ async function getCallers(spans: string, row: Row, range: { from: number; to: nu
   const byName = (a: Answer<Metrics>) => new Map(a.value.series.map((s) => [labelText(s.labels, by).replace(/^nil$/, ''), s.values[0] ?? undefined]));
   const [calls, errors, p95] = all.map(byName);
   const callers = [...calls].map(([name, n = 0]) => ({ name, calls: n, errors: errors.get(name) ?? 0, p95: p95.get(name) }));
-  return { value: callers.filter((c) => c.calls > 0).sort((a, b) => b.calls - a.calls), incomplete: lacksOf(all).incomplete };
+  const list = callers.filter((c) => c.calls > 0).sort((a, b) => b.calls - a.calls);
+  return { value: { list, time: { start: range.from, end: range.to } }, incomplete: lacksOf(all).incomplete };
 }
 
 const Head = ({ titles }: { titles: string[] }) => <thead><tr>{titles.map((t, i) => <th key={t} scope="col" class={i > 0 ? 'number' : ''}>{t}</th>)}</tr></thead>;
@@ -66,22 +70,26 @@ export function OperationNeighbours({ service, row, tree, range }: { service: Se
   const spans = callsOf(service, row);
   const callers = useCached(`callers ${range.name} ${spans}`, versionOf(range), (signal) => getCallers(spans, row, lastDayOf(range), signal));
   const scope = `Of this operation${range.to - range.from > day ? ', in the last day of the range' : ''}`;
+  const from = (c: Caller, time: Counted): CountedSpans => ({
+    subject: serviceSubject(service, row.name, row.kind), what: c.name ? `calls from ${c.name}` : 'calls without a calling span', time,
+    q: narrow(spans, spanset(c.name ? inService(c, 'parent.') : '!(parent.resource.service.name != "")')),
+  });
   const read = tree.state === 'loaded' ? tree.answer.value?.selection : undefined;
   return (
     <>
       <section class="panel" aria-label="Callers">
         <div class="panel-head"><h2>Callers</h2><p class="quiet">{scope}</p></div>
         <Answered of={callers} what="callers">
-          {(list) => (
+          {({ list, time }) => (
             <div class="figures-frame">
               <table class="figures" hidden={list.length === 0}>
                 <Head titles={['Name', 'Share of calls', 'Errors', 'p95']} />
                 <tbody>
                   {list.slice(0, most).map((c) => (
                     <tr key={c.name}>
-                      <th scope="row"><div class="row-name">{c.name ? <a href={rangeHref('/service', { name: c.name })}><ServiceName name={c.name} /></a> : <span class="quiet">No calling span</span>}</div></th>
-                      <td class="number">{formatPercent(c.calls / list.reduce((sum, o) => sum + o.calls, 0))}</td>
-                      <td class="number">{formatPercent(c.errors / c.calls)}</td>
+                      <th scope="row"><div class="row-name">{c.name ? <a href={subjectHref(serviceSubject(c))}><ServiceName name={c.name} /></a> : <span class="quiet">No calling span</span>}</div></th>
+                      <td class="number"><Count n={c.calls} of={from(c, time)}>{formatPercent(c.calls / list.reduce((sum, o) => sum + o.calls, 0))}</Count></td>
+                      <td class="number"><ErrorShare of={c} spans={from(c, time)} /></td>
                       <td class="number">{c.p95 === undefined ? '–' : formatSeconds(c.p95)}</td>
                     </tr>
                   ))}
@@ -106,8 +114,8 @@ export function OperationNeighbours({ service, row, tree, range }: { service: Se
                       <tr key={i}>
                         <th scope="row">
                           <div class="row-name">
-                            {c.service && <a href={rangeHref('/service', serviceParams(c.service, 'name'))}><ServiceName {...c.service} /></a>}
-                            <a class="cut" title={c.operation} href={rangeHref('/service', { ...serviceParams(c.service ?? service, 'name'), operation: c.operation, ...(c.kind && { kind: c.kind }) })}><bdi>{c.operation}</bdi></a>
+                            {c.service && <a href={subjectHref(serviceSubject(c.service))}><ServiceName {...c.service} /></a>}
+                            <a class="cut" title={c.operation} href={subjectHref(serviceSubject(c.service ?? service, c.operation, c.kind))}><bdi>{c.operation}</bdi></a>
                           </div>
                         </th>
                         <td class="number">{formatNumber(c.calls)}</td>

@@ -1,28 +1,24 @@
 import { getSlowest } from '../../api/slowest';
 import { useCached } from '../../api/use-cached';
-import { rangeHref, type ShownRange } from '../../app/range';
+import type { ShownRange } from '../../app/range';
 import { href } from '../../app/router';
 import { Answered } from '../../components/answered';
+import { subjectHref } from '../../components/doors';
 import { clockTime } from '../../model/figures';
 import { formatDuration, plural } from '../../model/format';
 import { namespaceTags, type ServiceID } from '../../model/services';
+import { serviceSubject } from '../../model/subject';
 import { traceHref } from '../search/trace-href';
 
-/** Returns the parameters of the search for the traces of a service or of one of its operations. */
-export function searchParams(service: ServiceID, operation?: string): Record<string, string> {
-  const tags = namespaceTags(service);
-  return { service: service.name, ...(operation && { operation }), ...(tags && { tags: JSON.stringify(tags) }) };
-}
-
 /** The slowest of all traces that pass through a service. */
-export function Slowest({ service, operation, range }: { service: ServiceID; operation?: string; range: ShownRange }) {
+export function Slowest({ service, operation, kind, range }: { service: ServiceID; operation?: string; kind?: string; range: ShownRange }) {
   const got = useCached(`slowest ${range.name} ${JSON.stringify([service, operation])}`, range.version, (signal) =>
     getSlowest({ service: service.name, attributes: namespaceTags(service), operation, from: range.from, to: range.to, limit: 5 }, signal));
   return (
     <section class="panel" aria-label="Slowest traces">
       <div class="panel-head">
         <h2>Slowest traces</h2>
-        {got.state === 'loaded' && <a class="next" href={rangeHref('/search', { ...searchParams(service, operation), sort: 'slowest' })}>More</a>}
+        {got.state === 'loaded' && <a class="next" href={subjectHref(serviceSubject(service, operation, operation && kind), 'traces', { sort: 'slowest' })}>More</a>}
       </div>
       <Answered of={got} what="traces">
         {(traces) => traces.length === 0 ? <p class="nothing">None in this time range.</p> : (

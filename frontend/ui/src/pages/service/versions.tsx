@@ -1,36 +1,49 @@
 import { useCached } from '../../api/use-cached';
 import { getVersions, type Version, type Versions } from '../../api/versions';
-import { countedHref, rangeHref, type ShownRange } from '../../app/range';
+import { countedHref, type ShownRange } from '../../app/range';
 import { Answered } from '../../components/answered';
+import { Count, ErrorShare, subjectHref } from '../../components/doors';
 import { Estimated } from '../../components/estimated';
 import { Changed } from '../../components/overview/rows-table';
+import type { CountedSpans } from '../../model/counted';
 import { environmentWords, noEnvironment } from '../../model/environments';
-import { clockTime, formatNumber, formatPercent, formatSeconds } from '../../model/figures';
-import { serviceParams, type ServiceID } from '../../model/services';
+import { clockTime, formatNumber, formatSeconds } from '../../model/figures';
+import type { ServiceID } from '../../model/services';
+import { serviceSubject } from '../../model/subject';
 import { quote, spanset } from '../../model/traceql';
+import { narrow } from '../../model/traceql-query';
 import { callsOf } from './charts';
 
+interface Props {
+  service: ServiceID;
+  incoming: boolean;
+  operation?: string;
+}
+
 /** The versions of a service, and where each differs from the one before it. With an operation, only its differences are listed. */
-export function VersionsPanel({ service, operation, range }: { service: ServiceID; operation?: string; range: ShownRange }) {
+export function VersionsPanel({ service, incoming, operation, range }: Props & { range: ShownRange }) {
   const got = useCached(`versions ${range.name} ${JSON.stringify(service)}`, range.version, (signal) => getVersions(range, service, signal));
   return (
     <section class="panel" aria-label="Versions">
       <div class="panel-head"><h2 title="Each version is compared with the one that it replaced">Versions</h2>{operation !== undefined && <p class="quiet">The numbers cover the whole service</p>}{got.state === 'loaded' && <Estimated from={got.answer.value.estimatedFrom} />}</div>
-      <Answered of={got} what="versions">{(all) => <List service={service} operation={operation} all={all} />}</Answered>
+      <Answered of={got} what="versions">{(all) => <List service={service} incoming={incoming} operation={operation} all={all} />}</Answered>
     </section>
   );
 }
 
 const named = (version: string): string => version || 'none';
 
-function List({ service, operation, all }: { service: ServiceID; operation?: string; all: Versions }) {
+function List({ service, incoming, operation, all }: Props & { all: Versions }) {
   if (all.versions.every((v) => v.name === '')) return <p class="nothing">No spans with <code>service.version</code> in this time range.</p>;
   const differencesOf = (v: Version) => v.differences.filter((d) => operation === undefined || d.name === operation);
   const none = operation === undefined ? ', no operation differs significantly.' : ', this operation is not among those that differ most.';
   // Each environment has its own versions. The links of a row then select its environment.
   const environments = [...new Set(all.versions.map((v) => v.environment))];
-  const placeOf = (v: Version): { environment?: string } => (environments.length > 1 ? { environment: v.environment ?? noEnvironment } : {});
+  const placeOf = (v: Version): Record<string, string> => (environments.length > 1 ? { environment: v.environment ?? noEnvironment } : {});
   const rows = environments.flatMap((name) => all.versions.filter((v) => v.environment === name).reverse());
+  const ofVersion = (v: Version): string => spanset(`resource.service.version = ${v.name ? quote(v.name) : 'nil'}`);
+  const callsIn = (v: Version): CountedSpans =>
+    ({ subject: serviceSubject(service), q: narrow(callsOf(service, { name: '', incoming }), ofVersion(v)), what: `calls of version ${named(v.name)}`, time: all });
   const seen = (v: Version): string =>
     [v.first > all.start + 2 * all.step && `since ${clockTime(v.first)}`, v.last < all.end - 4 * all.step && `until ${clockTime(v.last + all.step)}`].filter(Boolean).join(' ');
   return (
@@ -42,12 +55,14 @@ function List({ service, operation, all }: { service: ServiceID; operation?: str
             <tr>
               <th scope="row">
                 <div class="row-name">
-                  <a class="cut" href={countedHref('/explore', { ...placeOf(v), q: callsOf(service), diff: spanset(`resource.service.version = ${v.name ? quote(v.name) : 'nil'}`) }, all)}><bdi>{named(v.name)}</bdi></a>
+                  <a class="cut" href={countedHref('/explore', { ...placeOf(v), q: callsOf(service), diff: ofVersion(v) }, all)}><bdi>{named(v.name)}</bdi></a>
                   {environments.length > 1 && <span class="tag"><bdi>{environmentWords(v.environment ?? noEnvironment)}</bdi></span>}
                   <span class="quiet kind">{seen(v)}</span>
                 </div>
               </th>
-              {[formatNumber(v.rate), formatPercent(v.errors / v.calls), formatSeconds(v.p50), formatSeconds(v.p95)].map((f, i) => <td key={i} class="number">{f}</td>)}
+              <td class="number"><Count n={v.calls} of={callsIn(v)} params={placeOf(v)}>{formatNumber(v.rate)}</Count></td>
+              <td class="number"><ErrorShare of={v} spans={callsIn(v)} params={placeOf(v)} /></td>
+              {[formatSeconds(v.p50), formatSeconds(v.p95)].map((f, i) => <td key={i} class="number">{f}</td>)}
             </tr>
             {v.against !== undefined && (
               <tr class="differences">
@@ -55,7 +70,7 @@ function List({ service, operation, all }: { service: ServiceID; operation?: str
                   <span class="quiet">Compared with <bdi>{named(v.against)}</bdi>{differencesOf(v).length === 0 ? none : ':'}</span>
                   <ul>
                     {differencesOf(v).map((d) => (
-                      <li key={d.kind + d.name}><a href={rangeHref('/service', { ...placeOf(v), ...serviceParams(service, 'name'), operation: d.name, kind: d.kind })}><bdi>{d.name}</bdi></a> <Changed change={d} /></li>
+                      <li key={d.kind + d.name}><a href={subjectHref(serviceSubject(service, d.name, d.kind), 'overview', placeOf(v))}><bdi>{d.name}</bdi></a> <Changed change={d} /></li>
                     ))}
                   </ul>
                 </td>

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { readFolds, writeFolds } from '../../model/folds';
 import { foldBelow, visibleSpans } from '../../model/rows';
 import { random, testTraces, type Row } from '../../model/testing';
+import { fixedRange } from '../../model/time-range';
 import { buildTrace, nameOf, type Trace } from '../../model/trace';
 import { readShown, writeShown, type Shown } from './address';
 import { exploreQuery } from './detail/explore-link';
@@ -49,11 +50,11 @@ test('all that is shown goes through the address, and nothing else is in it', ()
 });
 
 test('the filter of an attribute asks for its name, scope and type, around its time', () => {
-  const q = (key: string, value: object): string | undefined => exploreQuery('span', { key, value }, 5, 6)?.q;
+  const q = (key: string, value: object): string | undefined => exploreQuery('span', { key, value }, 5, fixedRange(0, 6))?.q;
   assert.equal(q('user name', { stringValue: 'a "b"' }), '{ span."user name" = "a \\"b\\"" }');
   assert.equal(q('a=b', { intValue: '200' }), '{ span."a=b" = 200 }');
   assert.equal(q('r', { doubleValue: 2 }), '{ span.r = 2.0 }');
   assert.equal(q('r', { doubleValue: 'NaN' }), undefined);
-  assert.deepEqual(exploreQuery('resource', { key: 'on', value: { boolValue: true } }, 7200e3, 99_000e3),
+  assert.deepEqual(exploreQuery('resource', { key: 'on', value: { boolValue: true } }, 7200e3, fixedRange(0, 6)),
     { q: '{ resource.on = true }', lookback: 'custom', start: '5400000000', end: '9000000000' });
 });

@@ -59,7 +59,7 @@ function Failed({ id, error, again }: { id: string; error: APIError; again: () =
     return (
       <Message title="No spans of this trace are stored">
         <p class="mono">{id}</p>
-        <p>It has not arrived yet, was not sampled, or is past retention.</p>
+        <p>It was deleted, is past retention, or was not sampled. If it was sent only seconds ago, try again.</p>
         {actions}
       </Message>
     );

@@ -1,6 +1,7 @@
 import { createContext } from 'preact';
 import { useContext, useMemo, useState } from 'preact/hooks';
 import type { OTLPKeyValue, OTLPValue } from '../../../api/otlp';
+import { useRange } from '../../../app/range';
 import { href } from '../../../app/router';
 import { CopyButton } from '../../../components/copy-button';
 import { Icon } from '../../../components/icon';
@@ -44,7 +45,8 @@ function Attribute({ a, scope, links }: { a: OTLPKeyValue; scope?: Scope; links:
   const text = a.value?.stringValue;
   const laid = useMemo(() => (text ? layOut(a.key, text) : null), [a]);
   const { at } = useContext(SpanContext);
-  const query = scope && exploreQuery(scope, a, at, Date.now());
+  const range = useRange();
+  const query = scope && exploreQuery(scope, a, at, range);
   const label = `Search for traces with this ${a.key}`;
   return (
     <div class={laid || isLong(a.value) ? 'long' : ''}>

@@ -1,5 +1,5 @@
 import type { OTLPKeyValue, OTLPValue } from '../../../api/otlp';
-import { fixedRange, rangeQuery } from '../../../model/time-range';
+import { fixedRange, rangeQuery, type TimeRange } from '../../../model/time-range';
 import { attribute, quote, spanset } from '../../../model/traceql';
 import { textOf, typeOf } from '../../../model/values';
 
@@ -23,11 +23,16 @@ const longest = 2000;
 
 const halfHour = 1800e3;
 
-/** Returns the Explore parameters for spans with this attribute, over a range that contains `at` (in milliseconds).
- * Returns null if the attribute cannot be queried. */
-export function exploreQuery(scope: Scope, a: OTLPKeyValue, at: number, now: number): Record<string, string> | null {
+/** Returns the time range for a link from a span that starts at a time, in milliseconds: the current one, unless the
+ * span is outside it. */
+export const rangeWith = (at: number, current?: TimeRange): TimeRange =>
+  (current && at >= current.from && (at < current.to || (current.lookback && at <= Date.now())) ? current : fixedRange(Math.max(0, at - halfHour), at + halfHour));
+
+/** Returns the Explore parameters for spans with this attribute, over a range that contains `at`. Returns null if the
+ * attribute cannot be queried. */
+export function exploreQuery(scope: Scope, a: OTLPKeyValue, at: number, current: TimeRange): Record<string, string> | null {
   const value = literal(a.value);
   if (value === null || value.length > longest || !a.key) return null;
   const q = spanset(`${attribute(scope, a.key)} = ${value}`);
-  return at <= now && now - at < halfHour ? { q } : { q, ...rangeQuery(fixedRange(Math.max(0, at - halfHour), at + halfHour)) };
+  return { q, ...rangeQuery(rangeWith(at, current)) };
 }

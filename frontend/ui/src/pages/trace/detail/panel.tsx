@@ -19,6 +19,7 @@ import { RecordList } from '../logs/record-list';
 import { OutsideLinks } from '../outside-links';
 import type { Source } from '../source';
 import { Attributes, SpanContext } from './attributes';
+import { SpanDoors } from './doors';
 import { Events } from './events';
 import { filtered, filteredWithin, fits } from './filter';
 import { Links } from './links';
@@ -51,6 +52,7 @@ export function DetailPanel({ source, analysis, span: i, width, patterns, clock,
   const parent = t.parent[i];
   const duration = durationOf(t, i);
   const start = t.start + BigInt(Math.round(t.begin[i]));
+  const at = Number((start - BigInt(clock?.shift ?? 0)) / 1_000_000n);
   const hidden = !source.file && isHidden(namespaces, resource.attributes);
   const links = (near: OTLPKeyValue[]) => patternLinks(patterns, t, i, near, clock?.shift);
   const attributes = [s, resource, scope, ...(s.events ?? []), ...(s.links ?? [])].reduce((n, x) => n + (x.attributes?.length ?? 0), 0);
@@ -66,6 +68,7 @@ export function DetailPanel({ source, analysis, span: i, width, patterns, clock,
         <div>
           <ServiceName name={serviceOf(t, i)} />
           <h2><bdi>{nameOf(t, i)}</bdi></h2>
+          {!source.file && <SpanDoors trace={source.id} span={s.spanId} service={serviceOf(t, i)} name={nameOf(t, i)} at={at} />}
           <p class="outside-links">
             {!source.file && <a href={href('/compare', { a: source.id, span: s.spanId })}>Compare with a typical span</a>}
             <OutsideLinks links={links([])} />
@@ -110,7 +113,7 @@ export function DetailPanel({ source, analysis, span: i, width, patterns, clock,
               spellcheck={false} autocomplete="off" onInput={(e) => onFilter(e.currentTarget.value)} />
           </div>
         )}
-        <SpanContext.Provider value={{ at: Number((start - BigInt(clock?.shift ?? 0)) / 1_000_000n), links }}>
+        <SpanContext.Provider value={{ at, links }}>
           {!hidden && (
             <>
               <Section title="Attributes" count={ofSpan.length} of={s.attributes?.length}>

@@ -1,0 +1,79 @@
+import type { ComponentChildren, ComponentType } from 'preact';
+import type { Figures } from '../../api/graph';
+import { useCached } from '../../api/use-cached';
+import { useLocation } from '../../app/router';
+import { Answered } from '../../components/answered';
+import { Count, subjectHref } from '../../components/doors';
+import { Estimated } from '../../components/estimated';
+import { Loading } from '../../components/message';
+import { useTitle } from '../../components/use-title';
+import { plural } from '../../model/format';
+import { isFolded, readTab, subjectLabel, tabs, type Subject, type Tab, type TabProps } from '../../model/subject';
+import type { Counted } from '../../model/time-range';
+import { otherOperations } from '../../model/traceql';
+import '../../styles/subject.css';
+
+type OtherTab = Exclude<Tab, 'overview'>;
+
+const labels: Record<Tab, string> = { overview: 'Overview', breakdown: 'Breakdown', errors: 'Errors', traces: 'Traces', alerts: 'Alerts' };
+
+const loaders: Record<OtherTab, () => Promise<ComponentType<Required<TabProps>>>> = {
+  breakdown: async () => (await import('../breakdown')).BreakdownTab,
+  errors: async () => (await import('../errors')).ErrorsTab,
+  traces: async () => (await import('./traces')).TracesTab,
+  alerts: async () => (await import('../alerts/subject-alerts')).SubjectAlerts,
+};
+
+interface Props {
+  /** As the URL names it. */
+  subject: Subject;
+  /** The same with what only the server knows, such as its kind. It is absent while that is loading. */
+  resolved?: Required<TabProps>;
+  /** The heading, and what is said beside it. */
+  head: ComponentChildren;
+  /** Its calls in the time range, if it has any. */
+  counted?: { now: Figures; time: Counted };
+  /** Links to other pages. */
+  links: ComponentChildren;
+  /** The overview. */
+  children: ComponentChildren;
+}
+
+/** The page of a service, an operation or a dependency. */
+export function SubjectFrame({ subject, resolved, head, counted, links, children }: Props) {
+  const tab = readTab(useLocation().query);
+  useTitle(tab === 'overview' ? subjectLabel(subject) : `${labels[tab]} · ${subjectLabel(subject)}`);
+  const otherTab = (other: OtherTab) => {
+    if (isFolded(subject)) return <p class="panel nothing">No query selects the rare names that are counted together as {otherOperations}.</p>;
+    return resolved ? <LoadedTab key={other + subjectLabel(subject)} tab={other} of={resolved} /> : <Loading what="the page" />;
+  };
+  return (
+    <div class={`page ${subject.of}`}>
+      <header class="page-head">
+        {head}
+        {counted && <Totals subject={resolved?.subject ?? subject} {...counted} />}
+        <nav class="page-links" aria-label="Other pages">{links}</nav>
+      </header>
+      <nav class="tabs subject-tabs" aria-label="Views">
+        {tabs.map((t) => <a key={t} href={subjectHref(subject, t)} aria-current={t === tab ? 'page' : undefined}>{labels[t]}</a>)}
+      </nav>
+      {tab === 'overview' ? children : otherTab(tab)}
+    </div>
+  );
+}
+
+function Totals({ subject, now, time }: { subject: Subject; now: Figures; time: Counted }) {
+  return (
+    <p class="subject-totals">
+      <Count n={now.calls} of={{ subject, time }}>{plural(now.calls, subject.of === 'dependency' && subject.kind === 'queue' ? 'message' : 'call')}</Count>
+      {now.errors > 0 && <Count n={now.errors} of={{ subject, time, failed: true }} class="bad">{plural(now.errors, 'error')}</Count>}
+      <Estimated from={now.stored?.calls} />
+    </p>
+  );
+}
+
+/** The scripts of a tab are loaded when it is first opened. */
+function LoadedTab({ tab, of }: { tab: OtherTab; of: Required<TabProps> }) {
+  const loaded = useCached(`tab ${tab}`, '', async () => ({ value: await loaders[tab](), incomplete: null }));
+  return <Answered of={loaded} what="the page">{(Content) => <Content {...of} />}</Answered>;
+}

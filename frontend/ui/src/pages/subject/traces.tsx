@@ -1,0 +1,76 @@
+import { useState } from 'preact/hooks';
+import { getSpans, type SpansOfCount } from '../../api/spans';
+import { useCached } from '../../api/use-cached';
+import { useRange } from '../../app/range';
+import { setQuery, useLocation } from '../../app/router';
+import { Answered } from '../../components/answered';
+import { subjectHref } from '../../components/doors';
+import { Segmented } from '../../components/segmented';
+import { useTitle } from '../../components/use-title';
+import { differenceWords, readClaim, readNarrowing, spansRequest, type Claim } from '../../model/counted';
+import { clockTime } from '../../model/figures';
+import { groupDigits, plural } from '../../model/format';
+import { emptyForm, higherLimit } from '../../model/search-form';
+import type { TabProps } from '../../model/subject';
+import { countedParam } from '../../model/time-range';
+import '../../styles/subject.css';
+import { TraceRows } from '../search/list';
+
+/** The traces behind a count that has no subject. */
+export default function TracesPage() {
+  useTitle('Traces');
+  return <div class="page"><header class="page-head"><h1>Traces</h1></header><TracesTab /></div>;
+}
+
+/** Counts the calls of a subject, or the spans that the URL names, and lists their traces. */
+export function TracesTab(of: TabProps) {
+  const { query } = useLocation();
+  const range = useRange();
+  const claim = readClaim(query);
+  const isNarrowed = Object.keys(readNarrowing(query)).length > 0;
+  const failed = query.get('failed') === 'true';
+  const sort = query.get('sort') === 'slowest' ? 'slowest' : 'newest';
+  const limit = Math.max(0, Math.floor(Number(query.get('limit')))) || Number(emptyForm.limit);
+  const request = spansRequest(of, query);
+  const { start, end } = claim ?? { start: range.from, end: range.to };
+  const got = useCached(`spans ${JSON.stringify([request, claim ?? range.name, sort, limit])}`, range.version,
+    (signal) => getSpans(request, { startMin: start, startMax: end - 1, sort, limit }, signal));
+  const higher = got.state === 'loaded' && got.answer.value.more ? higherLimit(limit) : null;
+  const what = `${failed ? 'Failed: ' : ''}${query.get('what') ?? (isNarrowed || !of.subject ? 'spans' : 'calls')}`;
+  return (
+    <section class="panel listed-traces" aria-label="Traces" aria-busy={got.state === 'loading'}>
+      <div class="panel-head">
+        <h2><bdi>{what[0].toUpperCase() + what.slice(1)}</bdi></h2>
+        {of.subject && isNarrowed && <a href={subjectHref(of.subject, 'traces')}>All calls</a>}
+        {!query.has('group') && (
+          <Segmented label="Status" value={failed ? 'true' : ''} onChange={(to) => setQuery({ failed: to, [countedParam]: '' })}
+            choices={[{ value: '', label: 'All' }, { value: 'true', label: 'Errors' }]} />
+        )}
+        <Segmented label="Order" value={sort} onChange={(to) => setQuery({ sort: to === 'slowest' ? to : '' })}
+          choices={[{ value: 'newest', label: 'Newest' }, { value: 'slowest', label: 'Slowest' }]} />
+      </div>
+      <Answered of={got} what="traces">{(spans) => <><Total of={spans} claim={claim} sort={sort} /><Rows of={spans} /></>}</Answered>
+      {higher && <p class="nothing"><button type="button" class="button" onClick={() => setQuery({ limit: String(higher) })}>Show up to {groupDigits(higher)}</button></p>}
+    </section>
+  );
+}
+
+function Total({ of, claim, sort }: { of: SpansOfCount; claim?: Claim; sort: string }) {
+  const difference = differenceWords(of, claim, useLocation().query);
+  return (
+    <div class="spans-total" role="status">
+      <p>
+        <strong data-counted={of.spans}>{of.atLeast && 'At least '}{plural(of.spans, 'span')}</strong>
+        {of.storedSpans === of.spans && !of.moreStored && ` in ${plural(of.storedTraces, 'trace')}`} from {clockTime(of.start)} to {clockTime(of.end)}.
+        {of.more && ` The ${sort} ${plural(of.traces.length, 'trace')} are listed.`}
+      </p>
+      {difference && <p class="spans-difference">{difference}</p>}
+    </div>
+  );
+}
+
+function Rows({ of: { traces } }: { of: SpansOfCount }) {
+  const [pointed, setPointed] = useState<string | null>(null);
+  if (traces.length === 0) return null;
+  return <TraceRows list={traces} slowest={Math.max(1, ...traces.map((t) => t.duration))} spans={{}} pointed={pointed} onPoint={setPointed} />;
+}

@@ -1,0 +1,175 @@
+// On the demo: every count leads to what it counted, and every name to its page.
+// CLEW_EFFORT=soak follows all counted links instead of some of each kind. PICTURES=FOLDER keeps pictures of the pages.
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { after, afterEach, before, test } from 'node:test';
+import { axe } from './lib/axe.mjs';
+import { newPage, startBrowser } from './lib/browser.mjs';
+import { basePath, startDemo } from './lib/clew.mjs';
+
+let clew, browser, page, complaints;
+
+before(async () => {
+  [clew, browser] = await Promise.all([startDemo(), startBrowser()]);
+  ({ page, complaints } = await newPage(browser, clew.ui + basePath, { viewport: { width: 1280, height: 2400 } }));
+});
+afterEach(() => assert.deepEqual(complaints.splice(0), []));
+after(() => Promise.all([browser?.close(), clew?.stop()]));
+
+const go = (address) => page.goto(`${clew.ui}${basePath}${address}`);
+const api = async (route) => (await fetch(`${clew.ui}/api/clew/${route}`)).json();
+const param = (name) => new URL(page.url()).searchParams.get(name);
+const region = (name) => page.getByRole('region', { name, exact: true });
+const link = (name, within = page) => within.getByRole('link', { name, exact: typeof name === 'string' }).first();
+const tab = (name) => link(name, page.getByRole('navigation', { name: 'Views' }));
+const settled = () => page.waitForFunction(() => document.querySelector('main h1') && !document.querySelector('main .loading, main [aria-busy="true"]'));
+
+/** Opens an address of the app as a click on a link does, which keeps the scripts and the cached responses. */
+async function visit(url) {
+  await page.evaluate((href) => {
+    const a = document.body.appendChild(Object.assign(document.createElement('a'), { href }));
+    a.click();
+    a.remove();
+    return new Promise(requestAnimationFrame);
+  }, url);
+  await settled();
+}
+
+/** Checks the page with axe, and in the dark on a phone. */
+async function inspect(name) {
+  await settled();
+  const size = page.viewportSize();
+  for (const [colorScheme, width] of [['dark', 390], ['light', 1280]]) {
+    await page.emulateMedia({ colorScheme });
+    await page.setViewportSize({ width, height: 860 });
+    await page.waitForFunction(() => document.documentElement.scrollWidth <= document.documentElement.clientWidth);
+    if (process.env.PICTURES) await page.screenshot({ path: `${process.env.PICTURES}/doors-${name}-${width}.png`, animations: 'disabled' });
+  }
+  assert.deepEqual(await axe(page), [], name);
+  await page.setViewportSize(size);
+}
+
+/** The pages that show no count of spans in a time range. */
+const withoutCounts = {
+  '/search': 'lists traces', '/traces': 'is where counts lead', '/trace/:id': 'counts only within its trace', '/compare': 'shows two traces', '/upload': 'shows files',
+  '/archive': 'lists traces', '/findings': 'lists incidents', '/alerts': 'lists rules', '/alert': 'is a form',
+  '/usage': 'counts what blocks hold', '/breakdown': 'shows means, and is a tab of the pages that have the counts',
+};
+
+async function pagesWithCounts() {
+  const { groups } = await api('errors?service=cart');
+  const { findings } = await api(`findings?start=${new Date(Date.now() - 3 * 3600e3).toISOString()}`);
+  const { dependencies } = await api('statements');
+  const ofKind = (kind) => dependencies.find((d) => d.kind === kind).name;
+  const [statement] = (await api('statements?name=pg-reviews.data.svc')).statements;
+  return [
+    '/services?', '/services?environment=production', '/service?name=storefront', '/service?name=cart&environment=production', '/service?name=cart&tab=errors',
+    '/service?name=cart&operation=shop.v1.Cart/AddItem', '/service?name=cart&operation=shop.v1.Cart/AddItem&tab=errors',
+    '/dependency?', `/dependency?name=pg-reviews.data.svc&statement=${statement.id}`, '/dependency?name=pg-reviews.data.svc&tab=errors',
+    ...['cache', 'queue', 'external'].map((kind) => `/dependency?name=${ofKind(kind)}&kind=${kind}`),
+    '/errors?', `/errors?group=${groups[0].id}`, '/map?', '/map?service=reviews', '/models?', '/models?by=user',
+    '/explore?q={ kind = server }&by=resource.service.name', '/objective?name=storefront works',
+    ...findings.filter((f) => f.kind === 'errors').slice(0, 1).map((f) => `/incident/${f.incidentId}?`),
+  ];
+}
+
+/** Returns the counted links of the page. Links of one kind are in the same part of it, and have the same parameters. */
+const countedLinks = () => page.locator('main a[data-count]').evaluateAll((links) => links.map((a) => {
+  const { pathname, searchParams } = new URL(a.href);
+  const part = a.closest('section, header')?.querySelector('h1, h2')?.textContent;
+  return { href: a.href, count: Number(a.dataset.count), text: a.textContent, kind: JSON.stringify([part, pathname, searchParams.get('kind'), [...searchParams.keys()]]) };
+}));
+
+test('every counted link leads to as many spans', async (t) => {
+  const addresses = await pagesWithCounts();
+  const routes = readFileSync(new URL('../../frontend/ui/src/app/routes.ts', import.meta.url), 'utf8');
+  for (const [, pattern] of routes.matchAll(/\{ pattern: '(.*?)'/g)) {
+    const visited = addresses.some((a) => a.startsWith(pattern.replace(/:.*/, '') + (pattern.includes(':') ? '' : '?')));
+    assert.ok(visited || withoutCounts[pattern], `add ${pattern} to pagesWithCounts or to withoutCounts`);
+  }
+  const followed = new Set();
+  const wrong = [];
+  await go('/services');
+  for (const address of addresses) {
+    await visit(`${clew.ui}${basePath}${address}&lookback=3h`);
+    await page.locator('main a[data-count]').first().waitFor({ timeout: 20_000 }).catch(() => wrong.push(`${address} has no counted link`));
+    await settled();
+    const kinds = Object.values(Object.groupBy(await countedLinks(), (l) => l.kind));
+    const chosen = kinds.flatMap((links) => (process.env.CLEW_EFFORT === 'soak' ? links : links.slice(0, 1)));
+    for (const { href, count, text } of chosen.filter((l) => !followed.has(l.href))) {
+      followed.add(href);
+      const shown = /^([\d,]+)( [a-z]+)?$/.exec(text);
+      if (shown && !/\./.test(text) && shown[2] && Number(shown[1].replaceAll(',', '')) !== count) wrong.push(`${address}: "${text}" stands for ${count}`);
+      await visit(`${href}&limit=5`);
+      const found = await page.evaluate(() => ({ count: Number(document.querySelector('[data-counted]')?.dataset.counted), rows: document.querySelectorAll('a.trace-row').length }));
+      if (found.count !== count || found.rows === 0) wrong.push(`${address}: ${count} leads to ${found.count} spans and ${found.rows} traces: ${href}`);
+    }
+  }
+  t.diagnostic(`followed ${followed.size} links of ${addresses.length} pages`);
+  assert.deepEqual(wrong, []);
+});
+
+test('a count says why fewer spans are stored', async () => {
+  const at = Date.now() - 5 * 3600e3;
+  const spans = [1, 2, 3].map((i) => ({
+    traceId: `${i}`.padStart(32, 'f'), spanId: `${i}`.padStart(16, 'a'), traceState: 'ot=th:c', name: 'GET /', kind: 2, startTimeUnixNano: `${at}000000`, endTimeUnixNano: `${at + 5}000000`,
+  }));
+  await clew.push({ resourceSpans: [{ resource: { attributes: [{ key: 'service.name', value: { stringValue: 'sampled' } }] }, scopeSpans: [{ spans }] }] });
+  await go('/service?name=sampled&lookback=6h');
+  await link('12 calls').click();
+  await page.getByText('Only 3 spans in 3 traces can be opened, because sampling or a retention rule has kept only a part.').waitFor();
+  await inspect('sampled');
+  // Rollups keep counting what retention has removed.
+  await go(`/service?name=cart&tab=traces&counted=9-${at}-${at + 60e3}`);
+  await page.getByText(/^The link said 9\. .* retention or a deletion has removed them/).waitFor();
+});
+
+test('a service, an operation and a dependency have the same tabs, which keep the range and the environment', async () => {
+  const tabs = { Breakdown: 'Call paths', Errors: /\d+ spans? in \d+ groups?/, Traces: /\d+ spans/, Alerts: 'Create alert' };
+  for (const [name, subject] of Object.entries({ service: '/service?name=cart', operation: '/service?name=cart&operation=shop.v1.Cart/AddItem', dependency: '/dependency?name=pg-reviews.data.svc' })) {
+    await go(`${subject}&lookback=3h&environment=production`);
+    const heading = await page.locator('h1').textContent();
+    if (name === 'dependency') await region('Incidents').getByText(/pg-reviews/).first().waitFor();
+    await inspect(name);
+    for (const [label, content] of Object.entries(tabs)) {
+      await tab(label).press('Enter');
+      await page.locator('main').getByText(content).first().waitFor();
+      assert.deepEqual([await page.locator('h1').textContent(), await tab(label).getAttribute('aria-current'), param('lookback'), param('environment')], [heading, 'page', '3h', 'production']);
+      if (name === 'operation' || process.env.PICTURES) await inspect(`${name}-${label}`);
+    }
+  }
+  await go('/breakdown?service=cart&operation=shop.v1.Cart/AddItem&compare=slowest&lookback=2h');
+  await region('Call paths').waitFor();
+  assert.deepEqual([await tab('Breakdown').getAttribute('aria-current'), param('compare'), param('lookback')], ['page', 'slowest', '2h']);
+});
+
+test('a span leads to its service, operation, Breakdown, dependency and error group', async () => {
+  await go('/dependency?name=pg-reviews.data.svc&tab=traces&failed=true&lookback=3h&environment=production');
+  await page.locator('a.trace-row').first().click();
+  const doors = page.getByRole('navigation', { name: 'Pages of this span' });
+  await link('Error group', doors).waitFor();
+  await inspect('span');
+  const heads = { Service: /^reviews$/, Operation: /^reviews › SELECT/, Breakdown: /^reviews › SELECT/, 'pg-reviews.data.svc': /^pg-reviews/, 'Error group': /^reviews$/ };
+  for (const [name, head] of Object.entries(heads)) {
+    await link(name, doors).click();
+    await page.locator('.page-head h1').filter({ hasText: head }).waitFor();
+    await (name === 'Breakdown' ? region('Call paths') : name === 'Error group' ? page.getByText('Latest occurrence') : region('Calls')).waitFor();
+    assert.deepEqual([param('lookback'), param('environment')], ['3h', 'production'], name);
+    if (name === 'Error group') await inspect('group');
+    await page.goBack();
+  }
+  await link('Services').click();
+  assert.deepEqual([param('lookback'), param('environment')], ['3h', 'production']);
+});
+
+test('the search box finds each by its name', async () => {
+  await go('/services');
+  const cases = [['pg-cat', /^pg-catalog.*database$/, 'pg-catalog.data.svc'], ['additem', /AddItem.*server in cart$/, 'cart › shop.v1.Cart/AddItem'], ['priced in', /error in cart$/, /priced in EUR/]];
+  for (const [typed, suggestion, shown] of cases) {
+    await page.getByRole('search', { name: 'Look up' }).getByRole('combobox').fill(typed);
+    await page.getByRole('option').filter({ hasText: suggestion }).first().waitFor();
+    if (process.env.PICTURES) await page.screenshot({ path: `${process.env.PICTURES}/doors-box-${typed}.png`, clip: { x: 0, y: 0, width: 1280, height: 400 } });
+    await page.getByRole('option').filter({ hasText: suggestion }).first().click();
+    await page.locator('main').getByText(shown).first().waitFor();
+  }
+});
