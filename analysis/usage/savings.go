@@ -52,6 +52,8 @@ type Saving struct {
 	// Config is YAML for File. It repeats the current entries of the list that it replaces.
 	File   string `json:"file"`
 	Config string `json:"config"`
+
+	spanShare float64 // of health checks, which cost more to receive than to store
 }
 
 // savings returns the suggestions, the largest first. Rules are suggested only if the current ones are known.
@@ -65,7 +67,7 @@ func (s *Service) savings(t tenant.ID, all *sums, blocks []blockUsage, a axis, r
 	}
 	for i := range out {
 		out[i].Share, out[i].MonthlyCost = ratio(float64(out[i].StoredBytes), all.total.stored), s.cost(out[i].StoredBytes)
-		out[i].Negligible = out[i].StoredBytes < largeBytes && out[i].Share < largeShare
+		out[i].Negligible = out[i].StoredBytes < largeBytes && max(out[i].Share, out[i].spanShare) < largeShare
 	}
 	listsort.Stable(out, func(a, b Saving) int { return cmp.Compare(b.StoredBytes, a.StoredBytes) })
 	return out
@@ -170,6 +172,7 @@ func (s *Service) expireHealthChecks(t tenant.ID, all *sums, rules []retention.R
 	rule := retention.RuleUsage{Name: "health checks", Query: "{ nestedSetParent < 0 && status != error && " + condition + " }", Retention: healthCheckRetention, Share: 1}
 	return []Saving{{Kind: "health-checks", Text: fmt.Sprintf("Health checks are %s of spans, and %s of all bytes", percent(sum.spans, all.total.spans), percent(sum.stored, all.total.stored)),
 		StoredBytes: int64(math.Round(sum.stored)),
+		spanShare:   ratio(sum.spans, all.total.spans),
 		Effect:      "Successful health checks are kept for one hour. Rates, errors and latencies still count them. The rule takes effect a day after it is added.",
 		File:        rulesFile, Config: s.rulesConfig(t, append([]retention.RuleUsage{rule}, rules...))}}
 }

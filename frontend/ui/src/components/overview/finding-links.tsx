@@ -66,8 +66,9 @@ export function cardLinks(f: Finding, now: number): Link[] {
   const main: Link[] = [];
   if (subject.of === 'dependency') main.push({ text: `Open ${nameInText(subject.name)}`, to: subjectHref(subject, 'overview', environmentOf(f), around) });
   if (isSlowdown && f.query) main.push({ text: 'Breakdown', to: rangeHref('/breakdown', breakdownParams(f), during) });
-  if (main.length === 0 && f.kind === 'errors') main.push({ text: 'View errors', to: subjectHref(subject, 'errors', environmentOf(f), around) });
-  if (main.length === 0) main.push({ text: f.service ? 'Open the service' : 'Open all services', to: subjectHref(f.service ? subject : undefined, 'overview', environmentOf(f), around) });
+  // Calls that have not reached a service are not among its errors.
+  if (main.length === 0 && f.kind === 'errors' && f.origin !== 'wait') main.push({ text: 'View errors', to: subjectHref(subject, 'errors', environmentOf(f), around) });
+  if (main.length === 0) main.push({ text: f.service ? `Open ${nameInText(blamedService(f).name)}` : 'Open all services', to: subjectHref(f.service ? subject : undefined, 'overview', environmentOf(f), around) });
   const alert = findingAlertHref(f);
   return [...main, ...traceLinks(f).slice(0, 1), ...(alert ? [{ text: 'Create alert', to: alert }] : [])];
 }

@@ -162,8 +162,9 @@ export const largestChanges = (paths: Path[], duration: number, most: number): P
  * Nearly every request has gaps and sequential calls, so those count only where they set some requests apart. */
 export function isTelling(p: Pattern, compared: boolean, duration: number): boolean {
   const isWaste = p.kind === 'loop' || p.kind === 'retry';
-  if (!compared) return isWaste || ((p.selection ?? p.baseline)?.share ?? 0) < 0.8;
-  const cost = (o?: Occurrence): number => (o ? o.share * o.time : 0);
-  const exceeds = (a: number, b: number): boolean => a > 1.5 * b && a - b > (isWaste ? noticeable : 0.05) * duration;
-  return exceeds(cost(p.selection), cost(p.baseline)) || (isWaste && exceeds(cost(p.baseline), cost(p.selection)));
+  const share = (o?: Occurrence): number => o?.share ?? 0;
+  if (!compared) return isWaste || share(p.selection ?? p.baseline) < 0.8;
+  const [now, before] = [p.selection, p.baseline].map((o) => share(o) * (o?.time ?? 0));
+  if (isWaste) return Math.abs(now - before) > Math.max(noticeable * duration, Math.max(now, before) / 3);
+  return share(p.selection) > 1.5 * share(p.baseline) && now - before > 0.05 * duration;
 }
