@@ -30,11 +30,12 @@ func TestHarmIsThatOfRequests(t *testing.T) {
 		want          string
 		lost, delayed float64
 		severity      Severity
+		uncounted     bool
 	}{
 		"a cache is out, and nobody waits for the writes": {want: "errors web redis dependency -4..", delayed: 120, severity: Major, root: func(broken bool, _, _ int) *step {
 			return server("web", 5, read(broken), detached(named("set", read(broken))))
 		}},
-		"a cache is out, and requests fail as they always did": {want: "errors web redis dependency -4..", delayed: 120, severity: Major, root: func(broken bool, _, i int) *step {
+		"a cache is out, and requests fail as they always did": {uncounted: true, want: "errors web redis dependency -4..", delayed: 120, severity: Major, root: func(broken bool, _, i int) *step {
 			return server("web", 5, read(broken)).failing(i%10 == 0, "bug").with("http.response.status_code", pick(i%10 == 1, 404, 200))
 		}},
 		"a cache is out, and its requests fail": {want: "errors web redis dependency -4..", lost: 120, delayed: 120, severity: Critical, root: func(broken bool, _, _ int) *step {
@@ -56,16 +57,16 @@ func TestHarmIsThatOfRequests(t *testing.T) {
 		"a callee delays two entry points": {want: "slow pay own -4..", delayed: 120, severity: Major, root: func(broken bool, _, i int) *step {
 			return server(pick(i < 18, "shop", "admin"), 5, client(1, server("pay", pick(broken, 400.0, 5))))
 		}},
-		"requests of any length wait": {want: "slow web own -4..", delayed: 120, severity: Major, root: func(broken bool, _, i int) *step {
+		"requests of any length wait": {uncounted: true, want: "slow web own -4..", delayed: 120, severity: Major, root: func(broken bool, _, i int) *step {
 			return server("web", pick(broken, 500.0, 1), peer("model", 20*math.Pow(1.15, float64(i))))
 		}},
 		"a third of them wait": {want: "slow web own -4..", delayed: 40, severity: Major, root: func(broken bool, _, i int) *step {
 			return server("web", pick(broken && i%3 == 0, 3000.0, 1), peer("model", 20*math.Pow(1.15, float64(i))))
 		}},
-		"all take three times as long": {want: "slow web own -4..", delayed: 120, severity: Major, root: func(broken bool, _, i int) *step {
+		"all take three times as long": {uncounted: true, want: "slow web own -4..", delayed: 120, severity: Major, root: func(broken bool, _, i int) *step {
 			return server("web", pick(broken, 300.0, 100)*math.Pow(1.05, float64(i)))
 		}},
-		"some were always slow": {want: "slow web own -4..", delayed: 80, severity: Major, root: func(broken bool, _, i int) *step {
+		"some were always slow": {uncounted: true, want: "slow web own -4..", delayed: 80, severity: Major, root: func(broken bool, _, i int) *step {
 			return server("web", pick(broken && i%3 != 0, 600.0, 10), peer("model", pick(i%3 == 0, 3000.0, 1)))
 		}},
 		"a few wait while the others drift": {want: "slow web own -4..", delayed: 20, severity: Major, root: func(broken bool, _, i int) *step {
@@ -76,9 +77,18 @@ func TestHarmIsThatOfRequests(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := newWorld(t).run(20, 30, func(m, i int) *step { return c.root(m >= -4, m, i) }).expect(true, c.want)[0]
+			w := newWorld(t).run(20, 30, func(m, i int) *step { return c.root(m >= -4, m, i) })
+			f := w.expect(true, c.want)[0]
 			if math.Abs(f.Harm.Lost-c.lost) > c.lost/5 || math.Abs(f.Harm.Delayed-c.delayed) > c.delayed/10 || f.Severity != c.severity {
 				t.Errorf("%s, %+v", f.Severity, *f.Harm)
+			}
+			n := w.counts(f)
+			differs := func(counted *int, want, by float64) bool {
+				return counted != nil && math.Abs(float64(*counted)-want) > by
+			}
+			// A call near the bound for a slow one may be on its other side.
+			if (n == nil) != c.uncounted || n != nil && (differs(n.Lost, c.lost, 0) || differs(n.Delayed, c.delayed, 1)) {
+				t.Errorf("the counts are %s", asJSON(n))
 			}
 		})
 	}

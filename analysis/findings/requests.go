@@ -3,6 +3,7 @@ package findings
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 
 	"github.com/clewtrace/clew/analysis/spans"
@@ -19,14 +20,18 @@ const (
 	// minStored is the share of the bad calls in the rollups whose spans must be found. It is not 1, because a query has
 	// the bound of a histogram only to three digits.
 	minStored = 0.98
-	// maxElsewhere is the share of the bad calls that may go wrong in another place, if all are to be counted.
-	maxElsewhere = 0.2
+	// All bad calls are counted, so only the share maxUsual of them may be normal, and maxElsewhere go wrong in
+	// another place.
+	maxUsual, maxElsewhere = 0.1, 0.2
+	// maxDisagreement is how far a count may be from the estimate. Beyond that it is about something else, such as
+	// requests that fail anyway, or it misses delayed calls that stay below the bound for a slow one.
+	maxDisagreement = 0.2
 )
 
-var errUncountable = errors.New("too many spans, or some are missing")
+var errUncountable = errors.New("the spans do not allow an exact count")
 
 // Counts are the figures of a Harm, counted in all traces of a finding's failed or slow calls. Unlike a Harm they
-// include such calls that would have happened anyway. A figure that could not be counted is absent.
+// include the few such calls that would have happened anyway. A figure that could not be counted is absent.
 type Counts struct {
 	// Lost counts the requests that such a call made fail, and Delayed those that waited for one.
 	Lost    *int `json:"lost,omitempty"`
@@ -55,8 +60,8 @@ type entryKey struct {
 func (f *finder) count(ctx context.Context, g *group) *Counts {
 	c := &counter{finder: f, group: g, budget: countedSpans}
 	all := &Counts{Background: &Counts{}}
-	all.Lost, all.Background.Lost = c.requests(ctx, Errors, (*span).failsEntry)
-	all.Delayed, all.Background.Delayed = c.requests(ctx, Slow, (*span).holdsUpEntry)
+	all.Lost, all.Background.Lost = c.requests(ctx, Errors, (*span).failsEntry, g.harm.Lost)
+	all.Delayed, all.Background.Delayed = c.requests(ctx, Slow, (*span).holdsUpEntry, g.harm.Delayed)
 	if all.Lost == nil && all.Delayed == nil || !f.Completeness.Complete() {
 		return nil
 	}
@@ -64,7 +69,7 @@ func (f *finder) count(ctx context.Context, g *group) *Counts {
 }
 
 // requests counts the entry points that the bad calls of one kind reach. It returns nil unless it has seen them all.
-func (c *counter) requests(ctx context.Context, what Kind, reaches func(*span) bool) (ofUsers, inBackground *int) {
+func (c *counter) requests(ctx context.Context, what Kind, reaches func(*span) bool, estimate float64) (ofUsers, inBackground *int) {
 	members := slices.DeleteFunc(slices.Clone(c.group.members), func(e *episode) bool { return e.isCount() || e.what() != what })
 	if len(members) == 0 {
 		return nil, nil
@@ -74,6 +79,9 @@ func (c *counter) requests(ctx context.Context, what Kind, reaches func(*span) b
 		if c.collect(ctx, e, reaches, found) != nil {
 			return nil, nil
 		}
+	}
+	if math.Abs(float64(len(found))-estimate) > maxDisagreement*estimate+1 {
+		return nil, nil
 	}
 	ofUsers, inBackground = new(0), new(0)
 	for _, isBackground := range found {
@@ -92,7 +100,8 @@ func (c *counter) collect(ctx context.Context, e *episode, reaches func(*span) b
 	from, to := c.group.stepsOf(e)
 	during := sum(fl.line.tallies(nil, e.points)[from:to])
 	expected, seen := during.bad[e.test], 0
-	if during.Estimated() || e.verdict != nil && e.elsewhere > maxElsewhere || expected > float64(c.budget) {
+	hasOtherCauses := during.Calls*e.usual.share(e.test) > maxUsual*expected || e.verdict != nil && e.elsewhere > maxElsewhere
+	if during.Estimated() || hasOtherCauses || expected > float64(c.budget) {
 		return errUncountable
 	}
 	p := periodOf(fl.line.time(from), fl.line.time(to))

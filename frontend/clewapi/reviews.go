@@ -25,6 +25,7 @@ func (a *api) incidentRoutes() []Route {
 				apispec.Time("start", "The default range is all that is stored. With `start`, gaps of the record are examined too."),
 				docEnd, docService, docEnvironment,
 				apispec.Text("id", "Selects one incident, whatever its time, and also one that is not stored. It is a finding's `incidentId`, and the `incident` label of the alert."),
+				apispec.Flag("count", "With `id`, adds `counted` to the finding, where its traces allow exact counts of requests."),
 				apispec.Limit("limit", "The number of incidents.", defaultIncidents, mostIncidents),
 			},
 		}},

@@ -140,6 +140,9 @@ func TestRequestsAreCountedExactly(t *testing.T) {
 	withSeed(t, func(t *testing.T, s *shop, rng *rand.Rand) {
 		faults := randomFaults(rng, 2, 25, 5, 8, 15)
 		faults[1].to = 60
+		for route := range faults {
+			faults[route].place = fmt.Sprint([]string{"s", "db"}[rng.IntN(2)], 2*route+rng.IntN(2))
+		}
 		tr := traffic{to: 55, faults: faults}
 		s.send(tr)
 		s.roundAt(55)
@@ -216,6 +219,18 @@ func TestIndependentFaultsEachGetACard(t *testing.T) {
 			if len(found) != len(faults) {
 				t.Errorf("%s, for %+v", outline(found), faults)
 			}
+		}
+	})
+}
+
+func TestCallerIsNoSymptomOfACalleeThatCostsItLittle(t *testing.T) {
+	withSeed(t, func(t *testing.T, s *shop, rng *rand.Rand) {
+		own := fault{place: "web", from: 25 + 6*rng.Float64(), to: 60, ms: 600}
+		s.send(traffic{to: 40, faults: []fault{own, {place: "db0", from: 25 + 6*rng.Float64(), to: 60, ms: 27}}})
+		s.roundAt(40)
+		found := s.page()
+		if s.cardOf(found, own) != found[0] {
+			t.Errorf("%q comes first", found[0].Title)
 		}
 	})
 }

@@ -62,8 +62,8 @@ after(async () => {
 
 const button = (name) => page.getByRole('button', { name, exact: true });
 const panel = (name) => page.getByRole('region', { name, exact: true });
-const row = (f) => panel('Time line').getByRole('listitem').filter({ has: page.locator(`a[href$="/incident/${f.incidentId}"]`) });
-const card = (f) => panel('Incidents').locator(`h2 a[href$="/incident/${f.incidentId}"]`);
+const row = (f) => panel('Time line').getByRole('listitem').filter({ has: page.locator(`a[href*="/incident/${f.incidentId}"]`) });
+const card = (f) => panel('Incidents').locator(`h2 a[href*="/incident/${f.incidentId}"]`);
 
 async function logIn(user, path) {
   await page.goto('about:blank'); // otherwise the requests of the previous page get a 401

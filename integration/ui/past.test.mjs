@@ -65,7 +65,7 @@ test('past incidents are listed by day, and the link of an alert opens one', asy
   });
   const page = await open(t, '/services');
   await page.getByRole('link', { name: 'Past incidents' }).click();
-  const entry = page.locator('.past').getByRole('listitem').filter({ has: page.locator(`a[href$="${basePath}/incident/${past.id}"]`) });
+  const entry = page.locator('.past').getByRole('listitem').filter({ has: page.locator(`a[href*="${basePath}/incident/${past.id}"]`) });
   await entry.getByText(/\d\d:\d\d for \d+ min/).waitFor();
   assert.deepEqual(await axe(page), []);
   if (process.env.PICTURES) await page.screenshot({ path: `${process.env.PICTURES}/past.png` });

@@ -1402,6 +1402,16 @@ export interface components {
             otherSpans?: number;
             /**
              * Format: double
+             * @description `ownSpans` counts the spans that Clew has made about its own work. They are in none of the other numbers, so that they add no environment to a tenant. With the parameter contains it is absent, and they are.
+             */
+            ownSpans?: number;
+            /**
+             * Format: int64
+             * @description `since` is when the other spans begin, in Unix milliseconds, rounded down to about a sixtieth of the range. It is absent if there are none, and with the parameter contains.
+             */
+            since?: number;
+            /**
+             * Format: double
              * @description `unknownSpans` counts the removed spans whose rollups have no environment.
              */
             unknownSpans?: number;
@@ -1597,7 +1607,7 @@ export interface components {
             /** Format: double */
             now: number;
         };
-        /** @description `FindingsCounts` are the figures of a Harm, counted in all traces of a finding's failed or slow calls. Unlike a Harm they include such calls that would have happened anyway. A figure that could not be counted is absent. */
+        /** @description `FindingsCounts` are the figures of a Harm, counted in all traces of a finding's failed or slow calls. Unlike a Harm they include the few such calls that would have happened anyway. A figure that could not be counted is absent. */
         FindingsCounts: {
             /** @description `background` has the same for messages and runs of jobs. */
             background?: components["schemas"]["FindingsCounts"];
@@ -4832,6 +4842,8 @@ export interface operations {
                 environment?: string;
                 /** @description Selects one incident, whatever its time, and also one that is not stored. It is a finding's `incidentId`, and the `incident` label of the alert. */
                 id?: string;
+                /** @description With `id`, adds `counted` to the finding, where its traces allow exact counts of requests. */
+                count?: boolean;
                 /** @description The number of incidents. */
                 limit?: number;
             };

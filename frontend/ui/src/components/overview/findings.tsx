@@ -59,7 +59,7 @@ export function Findings({ found, range, marks, service, operation }: Props) {
   const list = found.list.filter((f) => service === undefined || concerns(f, service, operation));
   const pending = whole.state === 'loading' ? 'Looking for what is different about these calls…' : whole.state === 'failed' ? `Could not find what is different about these calls. ${whole.error.message}` : '';
   // Other clauses name fixed limits, about which the user can do nothing here.
-  const advice = best.answer.value.incomplete?.split('; ').find((clause) => clause.includes('shorter time range'));
+  const advice = best.answer.value.incomplete?.split('; ').find((clause) => /shorter time range|examined|not measured/.test(clause));
   const lacks = advice && !best.answer.incomplete
     ? <Banner onRetry={best.again}><strong>Incidents may be missing:</strong> {advice}.</Banner>
     : <IncompleteBanner of={best.answer.incomplete} onRetry={best.again} />;

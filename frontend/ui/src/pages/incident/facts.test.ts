@@ -37,7 +37,7 @@ test('every number that was not counted is called an estimate', () => {
   assert.deepEqual(harms({ harm }), ['Requests that failed (estimate) 50', 'Requests that waited (estimate) 0']);
   assert.deepEqual(harms({ harm, counted: { lost: 53, background: { lost: 0 } } }), ['Requests that failed 53']);
   assert.deepEqual(harms({ harm: { lost: 5, delayed: 9, waited: 3 }, counted: { delayed: 8, background: { delayed: 1 } } }), [
-    'Requests that failed (estimate) 5', 'Requests that waited 8', 'Their added time in all (estimate)', 'Messages and jobs that waited 1',
+    'Requests that failed (estimate) 5', 'Requests that waited for a slow call 8', 'Their added time in all (estimate)', 'Messages and jobs that waited for a slow call 1',
   ]);
 });
 

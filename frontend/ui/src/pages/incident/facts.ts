@@ -36,7 +36,7 @@ const count = (n: number): string => groupDigits(Math.round(n));
 /** A counted figure replaces its estimate. Beside one, an estimate of none is left out. */
 function harmFacts(what: string, harm?: Harm, counted?: Counts): Fact[] {
   const fact = (verb: string, estimate = 0, exact?: number): Fact[] => {
-    if (exact !== undefined) return harm || exact > 0 ? [{ name: `${what} that ${verb}`, value: count(exact) }] : [];
+    if (exact !== undefined) return harm || exact > 0 ? [{ name: `${what} that ${verb === 'waited' ? 'waited for a slow call' : verb}`, value: count(exact) }] : [];
     return harm && (estimate > 0 || !counted) ? [{ name: `${what} that ${verb} (estimate)`, value: count(estimate) }] : [];
   };
   const waited = harm?.waited ? [{ name: 'Their added time in all (estimate)', value: formatSeconds(harm.waited) }] : [];

@@ -1,5 +1,6 @@
 import type { Incident } from '../../api/incidents';
-import { incidentHref, type Link } from '../../components/overview/finding-links';
+import { href } from '../../app/router';
+import type { Link } from '../../components/overview/finding-links';
 import { formatSeconds } from '../../model/figures';
 import { endOf } from '../../model/incidents';
 import { codeBlock, inlineCode } from '../../model/markdown';
@@ -18,11 +19,13 @@ const section = (heading: string, lines: string[]): string[] => (lines.length > 
 export function markdownOf(i: Incident, moments: Moment[], changes: Path[], links: Link[]): string {
   const f = i.finding;
   const end = endOf(i);
+  // The address has neither the reader's time range nor their environment.
+  const address = href(`/incident/${encodeURIComponent(i.id)}`, new URLSearchParams({ environment: '', ...(i.tenant && { tenant: i.tenant }) }));
   const change = (p: Path): string =>
     item(`${formatChange(p.change)} per request (now ${formatSeconds(p.selection?.critical ?? 0)}) in`, `${p.service} ${operationName(p)}`);
   return [
     `## ${inlineCode(f.title)}`,
-    `[Incident](${incidentHref(i.id, i.tenant)}), ${f.severity}, ${end ? `from ${utc(i.since)} to ${utc(end)}` : `ongoing since ${utc(i.since)}`}`,
+    `[Incident](${address}), ${f.severity}, ${end ? `from ${utc(i.since)} to ${utc(end)}` : `ongoing since ${utc(i.since)}`}`,
     ...caveatsOf(i),
     ...(f.summary ? [`Summary: ${inlineCode(f.summary)}`] : []),
     ...section('Numbers', factsOf(i).map((fact) => item(`${fact.name}:${fact.value ? ` ${fact.value}` : ''}`, fact.subject))),

@@ -1,0 +1,44 @@
+package findings
+
+import (
+	"encoding/json"
+	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+func asJSON(v any) string {
+	data, _ := json.Marshal(v)
+	return string(data)
+}
+
+// counts returns the Counts of the first finding.
+func (w *world) counts(f *Finding) *Counts {
+	w.t.Helper()
+	a, err := Find(w.t.Context(), w.querier, tenant.Single, Request{Start: now.Add(-time.Hour), End: now, Causes: true, Count: f})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return a.Findings[0].Counted
+}
+
+func TestCountsOfRequestsAndMessages(t *testing.T) {
+	w := newWorld(t).run(20, 30, func(m, i int) *step {
+		root := pick(i < 10, server("web", 5), consumer("mailer", 0))
+		root.children = []*step{query(3).failing(m >= -4, "read only"), query(3).failing(m >= -4, "read only")}
+		return root.passing()
+	})
+	f := w.find(true)[0]
+	if got := asJSON(w.counts(f)); got != `{"lost":40,"background":{"lost":80}}` || f.Counted != nil {
+		t.Errorf("%s, and %s without asking", got, asJSON(f.Counted))
+	}
+	// Each request has three spans.
+	for budget, wantsCount := range map[int]bool{3 * 120: true, 3*120 - 1: false} {
+		c := &counter{finder: &finder{source: w.querier, tenant: tenant.Single, Answer: &Answer{}}, group: f.group, budget: budget}
+		lost, _ := c.requests(t.Context(), Errors, (*span).failsEntry, 120)
+		if (lost != nil) != wantsCount {
+			t.Errorf("with a budget of %d spans: %s", budget, asJSON(lost))
+		}
+	}
+}
