@@ -50,10 +50,11 @@ export function Flame({ scene, side }: { scene: Scene; side: SideName }) {
         const label = `${operationName(path)} ${facts.join(' · ')}`;
         const [name, rest] = fitLabel(operationName(path), facts, (box.width * width - 10) / letterWidth);
         return (
-          <button type="button" key={path.key} title={label} aria-label={label} aria-pressed={path.key === view.path} tabIndex={box === current ? 0 : -1}
+          <button type="button" key={path.key} title={label} aria-pressed={path.key === view.path} tabIndex={box === current ? 0 : -1}
             style={{ top: `${box.row * rowHeight}px`, left: `${box.left * 100}%`, width: `calc(${box.width * 100}% - 1px)`, background: fill(path), borderColor: compared || path.other ? undefined : serviceColor(path.service) }}
             onClick={() => setQuery({ path: path.key })} onDblClick={() => setQuery({ zoom: path.key })} onKeyDown={(e) => move(e, box)}>
-            {name && <span><bdi>{name}</bdi> {rest}</span>}
+            <span class="sr-only">{label}</span>
+            {name && <span aria-hidden="true"><bdi>{name}</bdi> {rest}</span>}
           </button>
         );
       })}
