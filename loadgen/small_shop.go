@@ -1,6 +1,7 @@
 package loadgen
 
 import (
+	"bytes"
 	"slices"
 	"time"
 )
@@ -17,6 +18,12 @@ func newSmallShop() *topology {
 	}
 	for _, op := range b.operations {
 		op.fails /= calmFactor
+		for _, f := range op.faults {
+			// The Shop keeps these unfilled templates, because its bytes for a seed are fixed.
+			if bytes.Contains(f.status, []byte("{n:")) {
+				f.status = newFault(f.kind, "", f.http, f.grpc).status
+			}
+		}
 	}
 	// The clock advances by spans, so a batch job of a thousand would silence the shop for a while.
 	b.roots = slices.DeleteFunc(b.roots, func(r root) bool { return r.lead >= uint64(time.Minute) })

@@ -1,11 +1,14 @@
-import { useContext } from 'preact/hooks';
+import { useContext, useMemo } from 'preact/hooks';
 import { getErrors, type ErrorGroup, type ErrorGroups } from '../../api/errors';
 import { useCached } from '../../api/use-cached';
 import { useRange, type ShownRange } from '../../app/range';
 import { useLocation } from '../../app/router';
+import { useStore } from '../../app/store';
+import { hidesOwnService } from '../../app/tenant';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { clockTime } from '../../model/figures';
+import { errorsOfOthers } from '../../model/own-service';
 import { readService } from '../../model/services';
 import { selectionOf, serviceSubject, subjectLabel, type TabProps } from '../../model/subject';
 import { rangeWords } from '../../model/time-range';
@@ -17,7 +20,12 @@ import { ErrorsOf, groupHref, GroupLink, useHeading } from './parts';
 function useErrors(range: ShownRange, group: string) {
   const { subject } = useContext(ErrorsOf);
   const selection = subject ? selectionOf(subject) : {};
-  return useCached(`errors ${JSON.stringify([range.name, selection, group])}`, range.version, (signal) => getErrors(range, selection, group, signal));
+  const isOpened = useLocation().query.has('group');
+  const hidesOwn = useStore(hidesOwnService) && !subject;
+  const got = useCached(`errors ${JSON.stringify([range.name, selection, group])}`, range.version, (signal) => getErrors(range, selection, group, signal));
+  const all = got.state === 'loaded' ? got.answer.value : undefined;
+  const others = useMemo(() => all && errorsOfOthers(all), [all]);
+  return got.state === 'loaded' && others && hidesOwn && !isOpened ? { ...got, answer: { ...got.answer, value: others } } : got;
 }
 
 const groupsOf = (all: ErrorGroups, handled: boolean): ErrorGroup[] => (handled ? all.handled ?? [] : all.groups);
