@@ -46,7 +46,10 @@ const currentRange = (): TimeRange => readRange(currentLocation().query, now.get
 
 /** Returns an app URL with the current time range, or with the given one. */
 export function rangeHref(path: string, query: Record<string, string> = {}, range?: TimeRange): string {
-  return href(path, new URLSearchParams({ ...query, ...rangeQuery(range ?? currentRange(), usualLookback.get()) }));
+  const usual = usualLookback.get();
+  // A short default grows with the tenant's spans, so it cannot stand for a lookback that the user has chosen.
+  const implied = usual !== defaultLookback && currentLocation().query.has('lookback') ? '' : usual;
+  return href(path, new URLSearchParams({ ...query, ...rangeQuery(range ?? currentRange(), implied) }));
 }
 
 /** Returns the URL of a search for spans that the current page has counted. A fixed range becomes the counted one, so
