@@ -47,8 +47,7 @@ test('ten seconds of spans get a short range, without dots or new versions', asy
   assert.equal(new URL(page.url()).search, '');
   assert.deepEqual((await api('deployments')).deployments, []);
   assert.equal(await services().locator('.tag').count(), 0);
-  const lines = await services().locator('.sparkline path').evaluateAll((all) => all.map((path) => path.getAttribute('d')));
-  assert.deepEqual(lines.filter((d) => /^M[^ML]*$/.test(d)), []);
+  assert.equal(await services().locator('.sparkline').count(), 0);
   assert.deepEqual(await axe(page), []);
 
   // The last hour can still be chosen, and stays chosen.

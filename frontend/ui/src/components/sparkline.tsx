@@ -19,13 +19,12 @@ const height = 20;
 /** A small line chart whose scale starts at 0. */
 export function Sparkline({ values, before, tone = 'quiet', label, marks = [], least = 0 }: Props) {
   const top = Math.max(highest(values, before), least);
-  const isLine = values.filter((v) => v !== null).length > 1; // one value would be a stray dot
   return (
     <svg class={`sparkline ${tone}`} viewBox={`0 0 ${width} ${height}`} preserveAspectRatio="none"
       role={label ? 'img' : undefined} aria-label={label} aria-hidden={label ? undefined : true}>
       {before && <path class="before" d={linePath(before, top, width, height)} />}
       {marks.length > 0 && <path class="arrival" d={marks.map((m) => `M${(m * width).toFixed(1)} -1V${height + 1}`).join('')} />}
-      {isLine && <path d={linePath(values, top, width, height)} />}
+      <path d={linePath(values, top, width, height)} />
     </svg>
   );
 }
