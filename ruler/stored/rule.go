@@ -66,7 +66,7 @@ type Alert struct {
 	Query string `json:"query"`
 	// Op is > or <.
 	Op        string   `json:"op" enum:">,<"`
-	Threshold *float64 `json:"threshold"`
+	Threshold *float64 `json:"threshold" api:"notnull"`
 	// Unit is how values are displayed: ratio, seconds, rate, or empty.
 	Unit string `json:"unit,omitempty" enum:",ratio,seconds,rate"`
 	// Window is the time range of a TraceQL query, a minute by default, and also its evaluation interval. PromQL has

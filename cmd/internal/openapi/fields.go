@@ -81,7 +81,7 @@ func (s *schemas) ofField(f field) (object, error) {
 		}
 		items["enum"] = strings.Split(values, ",")
 	}
-	if tag(f.in, f.index, "api") == "nullable" || isPointer(v.Type()) && structOf(v.Type()) == nil && !f.optional() {
+	if mayBeNull(v.Type()) && !f.optional() && tag(f.in, f.index, "api") != "notnull" {
 		schema = orNull(schema)
 	}
 	p, err := s.src.load(v.Pkg().Path())

@@ -21,8 +21,8 @@ var ownEncodings = map[string]object{
 	"github.com/prometheus/prometheus/model/labels.Labels": {"type": "object", "additionalProperties": object{"type": "string"}},
 }
 
-// schemas turns Go types into the JSON Schemas of what encoding/json writes for them. A list or a map is not null,
-// unless its field has the tag api:"nullable".
+// schemas turns Go types into the JSON Schemas of what encoding/json writes for them. A field may have the tags
+// enum:"a,b" for its values, api:"notnull" for a pointer that is always set, and api:"-" if no response has it.
 type schemas struct {
 	src *source
 	// components has the schemas of the named structs and enumerations, and origins the Go names of these.
@@ -59,13 +59,12 @@ func (s *schemas) of(t types.Type) (object, error) {
 	return nil, fmt.Errorf("the type %s has no schema: use a more specific one", t)
 }
 
-// ofCollection takes pointers to structs for a way to share them, and other pointers for values that may be missing.
 func (s *schemas) ofCollection(kind, keyword string, element types.Type) (object, error) {
 	schema, err := s.of(element)
 	if err != nil {
 		return nil, err
 	}
-	if isPointer(element) && structOf(element) == nil {
+	if mayBeNull(element) {
 		schema = orNull(schema)
 	}
 	return object{"type": kind, keyword: schema}, nil
@@ -146,6 +145,9 @@ func orNull(schema object) object {
 	schema["type"] = []string{kind, "null"}
 	return schema
 }
+
+// mayBeNull is true for a pointer to a plain value. A response must have no other nil: not as a list, a map or a struct.
+func mayBeNull(t types.Type) bool { return isPointer(t) && structOf(t) == nil }
 
 func isPointer(t types.Type) bool {
 	_, ok := t.Underlying().(*types.Pointer)

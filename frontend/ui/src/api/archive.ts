@@ -1,29 +1,8 @@
 import { getJSON, sendJSON, type Answer } from './http';
+import type * as api from './schema';
 
-/** An archived trace. Times are Unix milliseconds, and the duration is in seconds. */
-export interface ArchivedTrace {
-  traceId: string;
-  by?: string;
-  reason?: string;
-  at: number;
-  service?: string;
-  name?: string;
-  start: number;
-  duration: number;
-  spans: number;
-  errors?: number;
-  bytes: number;
-  truncated?: boolean;
-}
-
-export interface Archive {
-  traces: ArchivedTrace[];
-  mayChange: boolean;
-  /** Why the user cannot archive or release traces. */
-  readOnly?: string;
-  maxTraces: number;
-  maxBytes: number;
-}
+export type ArchivedTrace = api.ArchiveEntry;
+export type Archive = api.ArchiveResponse;
 
 const route = 'api/clew/archive';
 

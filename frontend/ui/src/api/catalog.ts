@@ -1,5 +1,6 @@
 import { rangeParams } from '../model/time-range';
 import { getJSON, type Answer } from './http';
+import type * as api from './schema';
 
 /** The names of all services, sorted. */
 export async function getServices(signal?: AbortSignal): Promise<Answer<string[]>> {
@@ -7,14 +8,10 @@ export async function getServices(signal?: AbortSignal): Promise<Answer<string[]
   return { ...a, value: a.value.services };
 }
 
-export interface Operation {
-  name: string;
-  /** Lower case: "server", "internal", … */
-  kind: string;
-}
+export type Operation = api.ListedOperation;
 
 /** The operations of a service in a time range, sorted by name and kind. Its span names could be millions. */
 export async function getOperations(service: string, range: { from: number; to: number }, signal?: AbortSignal): Promise<Answer<Operation[]>> {
-  const a = await getJSON<{ operations: Operation[] }>('api/clew/operations', { service, ...rangeParams(range) }, signal);
+  const a = await getJSON<api.OperationsResponse>('api/clew/operations', { service, ...rangeParams(range) }, signal);
   return { ...a, value: a.value.operations };
 }

@@ -1,9 +1,6 @@
 import { getJSON, type Answer } from './http';
+import type * as api from './schema';
 
-/** Which new log records the tenant keeps. */
-export interface LogSettings {
-  kept: boolean;
-  minSeverity: 'all' | 'debug' | 'info' | 'warn' | 'error';
-}
+export type LogSettings = api.LogSettingsResponse;
 
 export const getLogSettings = (signal: AbortSignal): Promise<Answer<LogSettings>> => getJSON('api/clew/log-settings', {}, signal);

@@ -1,44 +1,11 @@
 import { getJSON, sendJSON, type Answer } from './http';
+import type * as api from './schema';
 
-/** A destination from the operator's file. Times are Unix milliseconds. */
-export interface Receiver {
-  name: string;
-  type: 'slack' | 'pagerduty' | 'webhook';
-  /** The alerts with a message that is due. */
-  pending: number;
-  /** The alerts whose opening a mute holds back. */
-  muted: number;
-  lastAttempt?: { at: number; error?: string };
-}
-
-/** What a mute selects. An absent or empty condition selects every alert. */
-export interface Conditions {
-  name?: string;
-  service?: string;
-  environment?: string;
-  severity?: string;
-}
-
-export interface Mute extends Conditions {
-  id: string;
-  comment?: string;
-  by?: string;
-  at: number;
-  until: number;
-}
-
-export interface NewMute extends Conditions {
-  /** A duration, such as 2h. */
-  for: string;
-  comment?: string;
-}
-
-export interface Notifications {
-  receivers: Receiver[];
-  mutes: Mute[];
-  mayEdit: boolean;
-  reason?: string;
-}
+export type Receiver = api.NotifyReceiver;
+export type Conditions = Omit<NewMute, 'for' | 'comment'>;
+export type Mute = api.NotifyMute;
+export type NewMute = api.NotifyMuteRequest;
+export type Notifications = api.NotifyStatus;
 
 const route = 'api/clew/notifications';
 

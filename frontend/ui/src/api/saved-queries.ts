@@ -1,21 +1,8 @@
 import { getJSON, sendJSON, type Answer } from './http';
+import type * as api from './schema';
 
-/** A saved query that the server stores for all users of the tenant. */
-export interface TeamQuery {
-  id: string;
-  name: string;
-  query: string;
-  /** Who saved it; missing without a gateway. */
-  by?: string;
-  at: number;
-}
-
-export interface TeamQueries {
-  queries: TeamQuery[];
-  maySave: boolean;
-  /** Why the user cannot save queries. */
-  reason?: string;
-}
+export type TeamQuery = api.SavedqueriesQuery;
+export type TeamQueries = api.QueriesResponse;
 
 const route = 'api/clew/queries';
 

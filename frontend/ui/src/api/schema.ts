@@ -3260,7 +3260,7 @@ export interface components {
             /** @description `query` is PromQL or a TraceQL metrics query, without the comparison. */
             query: string;
             /** Format: double */
-            threshold: number | null;
+            threshold: number;
             /**
              * @description `unit` is how values are displayed: ratio, seconds, rate, or empty.
              * @enum {string}

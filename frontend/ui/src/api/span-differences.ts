@@ -1,43 +1,11 @@
 import { getJSON, type Answer } from './http';
+import type * as api from './schema';
 import type { Selection } from '../model/selection';
 import { rangeParams } from '../model/time-range';
 
-export interface DifferentValue {
-  value: string;
-  /** TraceQL that selects the spans with this value. */
-  condition: string;
-  /** Fractions from 0 to 1. */
-  selected: number;
-  rest: number;
-}
-
-export interface Difference {
-  attribute: string;
-  /** From 0 (the same distribution in the selection and the other spans) to 1. */
-  score: number;
-  /** True if the attribute only repeats the selection's condition. */
-  restates: boolean;
-  /** True if the values are ranges of numbers. */
-  ranges?: boolean;
-  /** Sorted from the most typical of the selection to the most typical of the other spans. */
-  values: DifferentValue[];
-}
-
-export interface Differences {
-  /** Span counts. */
-  selected: number;
-  rest: number;
-  /** The stored spans. Present only if the counts and fractions are estimates from sampled spans. */
-  stored?: { selected: number; rest: number };
-  /** The most different first. */
-  attributes: Difference[];
-  /** The attributes that have too many distinct values to be compared. */
-  skipped?: string[];
-  /** The number of omitted attributes, which all have lower scores. */
-  more?: number;
-  /** A description of the missing data. */
-  incomplete?: string;
-}
+export type DifferentValue = api.DifferencesValue;
+export type Difference = api.DifferencesDifference;
+export type Differences = api.DifferencesResponse;
 
 /** Fetches how the selected spans differ from the other matching spans. */
 export async function getDifferences(spans: string, s: Selection, time: { from: number; to: number }, signal: AbortSignal): Promise<Answer<Differences>> {

@@ -2,14 +2,14 @@
 import { rangeParams } from '../model/time-range';
 import { getJSON, type Answer } from './http';
 import type * as api from './schema';
-import { getListing, type Listing, type ListQuery } from './summaries';
+import { getListing, type Converted, type ListQuery } from './summaries';
 
 /** A count of spans, with the first of their traces. */
-export type SpansOfCount = Omit<api.SpansResponse, keyof Listing> & Listing;
+export type SpansOfCount = Converted<api.SpansResponse>;
 export type Names = api.NamesResponse;
 
 export const getSpans = (selection: Record<string, string>, list: ListQuery, signal: AbortSignal): Promise<Answer<SpansOfCount>> =>
-  getListing('api/clew/spans', [], list, signal, selection);
+  getListing<api.SpansResponse>('api/clew/spans', [], list, signal, selection);
 
 export const getNames = (range: { from: number; to: number }): Promise<Answer<Names>> => getJSON('api/clew/names', rangeParams(range));
 

@@ -1,4 +1,5 @@
 import { getText, parseJSON, type Answer } from './http';
+import type * as api from './schema';
 
 export type Sort = 'newest' | 'slowest';
 
@@ -30,62 +31,15 @@ export interface SummaryQuery extends ListQuery {
   anywhere?: boolean;
 }
 
-/** The field in which a value was found, such as span.user.id, event.order or span:id. */
-export interface FoundValue {
-  key: string;
-  value: string;
-}
+/** With start in nanoseconds since 1970, and duration in nanoseconds. */
+type InNanos<T> = Omit<T, 'start'> & { start: bigint };
+export type Converted<T> = Omit<T, 'traces'> & { traces: TraceSummary[] };
 
-/** The first span of a trace that matches the search. */
-export interface Match {
-  spanId: string;
-  service: string;
-  name: string;
-  /** In the same units as the trace's start and duration. */
-  start: bigint;
-  duration: number;
-  /** The number of matching spans. */
-  of: number;
-  found?: FoundValue[];
-}
-
-export interface TraceSummary {
-  traceId: string;
-  /** Empty when the root span is not stored. */
-  rootService: string;
-  rootOperation: string;
-  /** Nanoseconds since 1970. */
-  start: bigint;
-  /** Nanoseconds. */
-  duration: number;
-  spans: number;
-  errors: number;
-  orphans: number;
-  services: { name: string; spans: number; errors: number }[];
-  match?: Match;
-}
-
-export interface Listing {
-  traces: TraceSummary[];
-  /** The fields in which these traces have the searched values, most frequent first. */
-  keys: (FoundValue & { traces: number })[];
-  /** The limit is reached, and others may match. */
-  more: boolean;
-}
-
-/** The result of looking up pasted text. */
-export interface Pasted extends Listing {
-  /** The normalized value, without quotes or similar wrapping. */
-  value: string;
-  /** The equivalent TraceQL query. */
-  query: string;
-  /** The trace that the text identifies, if it is stored. */
-  traceId?: string;
-}
-
-/** With times in milliseconds, and durations in seconds. */
-type Timed<T> = Omit<T, 'start' | 'match'> & { start: number };
-type Wire<T> = Omit<T, 'traces'> & { traces: (Timed<TraceSummary> & { match?: Timed<Match> })[] };
+export type FoundValue = api.FoundValue;
+export type Match = InNanos<api.ListedSpan>;
+export type TraceSummary = InNanos<Omit<api.ListedTrace, 'match'>> & { rootService: string; rootOperation: string; match?: Match };
+export type Listing = Converted<api.TraceList>;
+export type Pasted = Converted<api.FindResponse>;
 
 /** The traces that match. */
 export function getSummaries(q: SummaryQuery, signal?: AbortSignal): Promise<Answer<Listing>> {
@@ -96,19 +50,19 @@ export function getSummaries(q: SummaryQuery, signal?: AbortSignal): Promise<Ans
 
 /** Looks up pasted text as a trace ID, a span ID or an attribute value. */
 export const getPasted = (text: string, q: ListQuery, signal?: AbortSignal): Promise<Answer<Pasted>> =>
-  getListing('api/clew/find', [['text', text]], q, signal);
+  getListing<api.FindResponse>('api/clew/find', [['text', text]], q, signal);
 
 /** Fetches a list of traces. Empty values of asked are left out, and those of always are not. */
-export async function getListing<T extends Listing>(route: string, asked: (string | undefined)[][], q: ListQuery, signal?: AbortSignal, always: Record<string, string> = {}): Promise<Answer<T>> {
+export async function getListing<T extends api.TraceList>(route: string, asked: (string | undefined)[][], q: ListQuery, signal?: AbortSignal, always: Record<string, string> = {}): Promise<Answer<Converted<T>>> {
   const iso = (ms: number): string => new Date(Math.max(ms, 0)).toISOString();
   const params = [...asked, ['start', iso(q.startMin)], ['end', q.startMax === undefined ? '' : iso(q.startMax + 1)], ['limit', String(q.limit)], ['sort', q.sort]];
   const a = await getText(route, [...params.filter((p): p is string[] => Boolean(p[1])), ...Object.entries(always)], signal);
-  const wire = parseJSON<Wire<T>>(a.value);
+  const wire = parseJSON<T>(a.value);
   const traces = wire.traces.map((t): TraceSummary => ({
     ...inNanos(t), rootService: t.rootService ?? '', rootOperation: t.rootOperation ?? '', match: t.match && inNanos(t.match),
   }));
-  return { ...a, value: { ...wire, traces } as unknown as T };
+  return { ...a, value: { ...wire, traces } };
 }
 
-const inNanos = <T extends { start: number; duration: number }>(t: T): Omit<T, 'start'> & { start: bigint } =>
+const inNanos = <T extends { start: number; duration: number }>(t: T): InNanos<T> =>
   ({ ...t, start: BigInt(Math.round(t.start * 1000)) * 1000n, duration: Math.round(t.duration * 1e9) });

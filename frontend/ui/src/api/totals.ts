@@ -1,5 +1,6 @@
 import { rangeParams } from '../model/time-range';
 import { getJSON } from './http';
+import type * as api from './schema';
 
 /** What the TraceQL queries of a time range need in order to count as the other pages do. */
 export interface Counting {
@@ -13,7 +14,7 @@ export interface Counting {
  * stored spans by their status. */
 export async function getCounting(range: { from: number; to: number }): Promise<Counting> {
   try {
-    const { value } = await getJSON<{ sampledSpans: number; httpErrors: number }>('api/clew/totals', rangeParams(range));
+    const { value } = await getJSON<api.TotalsResponse>('api/clew/totals', rangeParams(range));
     return { sampled: value.sampledSpans > 0, httpErrors: value.httpErrors > 0 };
   } catch {
     return { sampled: false, httpErrors: false };

@@ -1,32 +1,14 @@
 import type { OTLPKeyValue } from '../api/otlp';
+import type * as api from '../api/schema';
 import { mainRoot, nameOf, serviceOf, type Trace } from './trace';
 import { textOf } from './values';
 
 // The server parses and validates link patterns (storage/tenant/linkpattern). This file fills in their placeholders.
 
-interface Step {
-  name: string;
-  number?: number;
-  text?: string;
-}
-
-/** Literal text, or a named placeholder. */
-interface Part {
-  text?: string;
-  name?: string;
-  steps?: Step[];
-  place?: 'host' | 'path' | 'query';
-}
-
-export interface LinkPattern {
-  text: Part[];
-  address: Part[];
-}
-
-export interface LinkPatterns {
-  trace: LinkPattern[];
-  span: LinkPattern[];
-}
+type Step = api.LinkpatternStep;
+type Part = api.LinkpatternPart;
+export type LinkPattern = api.LinkpatternPattern;
+export type LinkPatterns = api.LinksResponse;
 
 export interface PatternLink {
   text: string;

@@ -28,8 +28,8 @@ export function LagPanel({ queue, time, lag, consumed }: { queue: GraphNode; tim
         <p class="nothing">{consumed > 0 ? 'No consumer span leads to the span that sent its message. The lag needs that span as the parent or as a link.' : 'No messages were consumed in this time range.'}</p>
       ) : (
         <div class="panels">
-          <TimeChart label="Lag over time" start={lines.start} step={lines.step} format={formatSeconds}
-            lines={[{ name: 'p95', values: lines.p95, color: 'var(--warn)' }, { name: 'p50', values: lines.p50, color: 'var(--accent)' }]} />
+          {lines && <TimeChart label="Lag over time" start={lines.start} step={lines.step} format={formatSeconds}
+            lines={[{ name: 'p95', values: lines.p95, color: 'var(--warn)' }, { name: 'p50', values: lines.p50, color: 'var(--accent)' }]} />}
           <div class="figures-frame">
             <table class="figures">
               <thead><tr><th scope="col">Consumer</th>{['Messages', 'p50', 'p95'].map((h) => <th key={h} scope="col" class="number">{h}</th>)}<th scope="col">Examples</th></tr></thead>

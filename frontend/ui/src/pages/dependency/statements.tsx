@@ -84,7 +84,7 @@ function Row({ of: s, calls, isOpen, noun }: { of: Statement; calls: CountedSpan
           <span class="statement-bar"><i style={{ width: `${s.share * 100}%` }} /></span>
         </td>
         <td class="number"><Change of={s} /></td>
-        <td class="of-line"><Sparkline values={s.line} /></td>
+        <td class="of-line"><Sparkline values={s.line ?? []} /></td>
         {figure(<Count n={s.now.calls} of={calls} />)}
         <td class={`number wide ${s.now.errors > 0 ? 'bad' : ''}`}><ErrorShare of={s.now} spans={calls} /></td>
         {figure(formatSeconds(s.now.mean))}
