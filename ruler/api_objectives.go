@@ -36,7 +36,7 @@ type objectiveJSON struct {
 	Windows    []windowJSON `json:"windows,omitempty"`
 }
 
-// windowJSON describes the calls in a window that ends at objectiveJSON.Until.
+// windowJSON describes the calls in a window that ends where all of the objective's windows end.
 type windowJSON struct {
 	Window       string           `json:"window"`
 	From         time.Time        `json:"from"`

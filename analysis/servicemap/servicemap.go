@@ -16,7 +16,7 @@ import (
 // Map is a service graph.
 type Map struct {
 	Nodes []Node `json:"nodes"` // sorted by name
-	Edges []Edge `json:"edges"` // sorted by From, then To
+	Edges []Edge `json:"edges"` // sorted by caller, then by callee
 	// OmittedEdges is the number of edges beyond the limit.
 	OmittedEdges int `json:"omittedEdges,omitempty"`
 

@@ -22,7 +22,7 @@ type findAnswer struct {
 	// Query is the equivalent TraceQL query.
 	Query string `json:"query"`
 	// TraceID is set if the text names a stored trace, in any time range. That trace comes first in
-	// Traces.
+	// the list.
 	TraceID string `json:"traceId,omitempty"`
 }
 

@@ -30,7 +30,7 @@ type Query struct {
 	Limit   int
 }
 
-// History answers a Query.
+// History lists the incidents that a query selects.
 type History struct {
 	// Incidents has the latest start first.
 	Incidents []Incident `json:"incidents"`
