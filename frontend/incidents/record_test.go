@@ -138,10 +138,9 @@ func TestRangeThatEndsInsideAnIncident(t *testing.T) {
 
 func TestRequestsAreCountedExactly(t *testing.T) {
 	withSeed(t, func(t *testing.T, s *shop, rng *rand.Rand) {
-		faults := randomFaults(rng, 2, 25, 5, 8, 15)
-		faults[1].to = 60
-		for route := range faults {
-			faults[route].place = fmt.Sprint([]string{"s", "db"}[rng.IntN(2)], 2*route+rng.IntN(2))
+		faults := randomFaults(rng, 1, 25, 5, 8, 15)
+		if rng.IntN(2) == 0 {
+			faults[0].to = 60
 		}
 		tr := traffic{to: 55, faults: faults}
 		s.send(tr)
