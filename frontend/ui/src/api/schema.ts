@@ -1594,7 +1594,7 @@ export interface components {
             more: boolean;
             /** @description `query` is the equivalent TraceQL query. */
             query: string;
-            /** @description `traceId` is set if the text names a stored trace, in any time range. That trace comes first in Traces. */
+            /** @description `traceId` is set if the text names a stored trace, in any time range. That trace comes first in the list. */
             traceId?: string;
             traces: components["schemas"]["ListedTrace"][];
             /** @description `value` is the value that found the traces or, if there are none, the first value that was tried. */
@@ -1854,7 +1854,7 @@ export interface components {
              * @description `start` and `end` bound the whole minutes, or for a long range the whole hours, that were counted. The preceding period of equal length runs from `beforeStart` to `start`.
              */
             beforeStart: number;
-            /** @description sorted by From, then To */
+            /** @description sorted by caller, then by callee */
             edges: components["schemas"]["ServicemapEdge"][];
             /**
              * Format: int64
@@ -1885,7 +1885,7 @@ export interface components {
              */
             start: number;
         };
-        /** @description `IncidentsHistory` answers a Query. */
+        /** @description `IncidentsHistory` lists the incidents that a query selects. */
         IncidentsHistory: {
             /** @description `incidents` has the latest start first. */
             incidents: components["schemas"]["IncidentsIncident"][];
@@ -2707,7 +2707,7 @@ export interface components {
             values: (number | null)[];
             warnings?: string[];
         };
-        /** @description `RulerWindow` describes the calls in a window that ends at objectiveJSON.Until. */
+        /** @description `RulerWindow` describes the calls in a window that ends where all of the objective's windows end. */
         RulerWindow: {
             /** Format: double */
             burnRate: number;
