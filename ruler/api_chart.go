@@ -55,6 +55,7 @@ func (a *WebAPI) Chart(ctx context.Context, id tenant.ID, name, query string, st
 	if id.Many() {
 		return nil, errManyTenants
 	}
+	_ = a.refreshStored(ctx, id) // another frontend may have saved the rule just now; Rules reports a failure
 	v, err := a.viewOf(ctx, id)
 	if err != nil {
 		return nil, stored.Errorf(http.StatusServiceUnavailable, "cannot read the state of the alerts: %s", v.reason(err.Error()))

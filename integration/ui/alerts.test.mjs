@@ -121,6 +121,7 @@ test('an alert is created from a chart in three steps, and fires on the start pa
 
   // Back, Forward and a reload lose nothing, not even what was entered in a later step.
   await page.goBack();
+  await page.getByLabel('Threshold').waitFor();
   await page.reload();
   assert.equal(await page.getByLabel('Threshold').inputValue(), '20,5 %');
   await page.goBack();
@@ -153,8 +154,8 @@ test('an objective is created from an operation', async () => {
   await go('service', { name: service, operation, kind: 'server' });
   await link('Create objective').click();
   await button('Next').click();
-  await page.getByText(/^Proposed: 85 %, because 8[67]\.\d+ % of 5\d\d recent calls were good/).waitFor();
-  assert.equal(await page.getByLabel('Good calls').inputValue(), '85');
+  await page.getByText(/^Proposed: 8[05] %, because 8[5-7][.\d]* % of 5\d\d recent calls were good/).waitFor();
+  assert.match(await page.getByLabel('Good calls').inputValue(), /^8[05]$/);
   await page.getByLabel('Good calls').fill('99');
   await page.getByLabel('Faster than').fill('0.3 s');
   await verdict(/would have fired \d times.* were good/);

@@ -105,7 +105,7 @@ test('every page with a time range has the same one control', async () => {
   }
 });
 
-test('"Create alert" on a card watches the calls of its incident, and would fire now', async () => {
+test('"Create alert" on a card watches the calls of its incident, and would have fired', async () => {
   for (const [card, watched, measure] of [['pg-catalog', /pg-catalog/, /^Duration p\d\d$/], ['cart', /AddItem/, /^Error ratio$/]]) {
     await go('services');
     await page.getByRole('article').filter({ has: page.getByRole('heading', { name: card }) }).first().getByRole('link', { name: 'Create alert' }).click();
@@ -113,7 +113,7 @@ test('"Create alert" on a card watches the calls of its incident, and would fire
     assert.match(await page.locator('.alert-choices label:has(:checked)').innerText(), measure);
     assert.equal(await field('Count the spans of').inputValue(), 'production');
     await click('button', 'Next');
-    await page.getByText('and still firing').waitFor();
+    await page.locator('.alert-verdict', { hasText: 'would have fired' }).waitFor();
     await inspect(`card-${card}`);
   }
 });

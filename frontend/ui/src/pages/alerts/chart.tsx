@@ -1,6 +1,6 @@
+import { useMemo } from 'preact/hooks';
 import { getChart, type Chart, type Rule } from '../../api/alerts';
 import { useCached } from '../../api/use-cached';
-import { useRange } from '../../app/range';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { TimeChart, type ChartLine } from '../../components/time-chart';
@@ -12,7 +12,8 @@ const hour = 3_600_000;
 
 /** Loads the chart of a rule from a time in milliseconds. Rules are evaluated once a minute, and so is this. */
 export function useChart(rule: Rule, start?: number) {
-  const minute = Math.floor(Number(useRange().version) / 60_000);
+  // Only a new list of rules moves it on, so that a rule that has just been deleted is not asked for.
+  const minute = useMemo(() => Math.floor(Date.now() / 60_000), [rule]);
   const query = rule.file ? rule.query : undefined; // only files may repeat a name
   return useCached(`rule chart ${JSON.stringify([rule.name, query, start === undefined])}`, `${minute} ${rule.state} ${rule.stored?.revision}`,
     (signal) => getChart(rule.name, query, start, signal));

@@ -73,13 +73,15 @@ function Weighting({ query }: { query: string }) {
 
 function Chart({ of, marks }: { of: Drawn; marks: Deployment[] }) {
   const all = of.series.map((s) => ({ ...s, known: s.values.filter((v) => v !== null) })).filter((s) => s.known.length > 0);
-  if (all.length === 0) return <p class="explore-nothing"><strong>No series.</strong> No span matches in this time range.</p>;
+  const unit = unitOf(of.query);
+  // A division has only the groups that both of its sides have.
+  const hidesGroups = unit === 'ratio' && Boolean(readMeasure(of.query)?.by);
+  if (all.length === 0) return <p class="explore-nothing"><strong>No series.</strong> No {hidesGroups && 'failed '}span matches in this time range.</p>;
   const lines = all.map((s) => ({ ...s, size: sum(s.known.map(Math.abs)) })).sort((a, b) => b.size - a.size).slice(0, mostLines).map((s, i) => {
     const service = s.labels.length === 1 && /^(resource)?\.service\.name$/.test(s.labels[0].key);
     const color = service ? serviceColor(nameOf(s)) : all.length === 1 ? 'var(--accent)' : `var(--service-${(1 + i * 11) % serviceColors})`;
     return { name: nameOf(s), values: s.values, known: s.known, color };
   });
-  const unit = unitOf(of.query);
   const format = (v: number): string => formatValue(unit, v);
   // Rules cannot use compare().
   const alert = all[0].labels[0]?.key === '__meta_type' ? undefined : alertHref({ of: 'query', q: of.query, unit });
@@ -106,6 +108,7 @@ function Chart({ of, marks }: { of: Drawn; marks: Deployment[] }) {
           </tbody>
         </table>
       </div>
+      {hidesGroups && <p class="explore-note quiet">A group without any errors has no line.</p>}
       {all.length > mostLines && <p class="explore-note quiet">These are the {mostLines} largest of {groupDigits(all.length)} series. Add a filter, or <code>| bottomk({mostLines})</code>, to see others.</p>}
     </>
   );
