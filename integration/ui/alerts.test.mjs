@@ -152,6 +152,8 @@ test('an alert is created from a chart in three steps, and fires on the start pa
 
 test('an objective is created from an operation', async () => {
   await go('service', { name: service, operation, kind: 'server' });
+  await link('Alerts', page.getByRole('navigation', { name: 'Views' })).click();
+  await row(name).waitFor();
   await link('Create objective').click();
   await button('Next').click();
   await page.getByText(/^Proposed: 8[05] %, because 8[5-7][.\d]* % of 5\d\d recent calls were good/).waitFor();

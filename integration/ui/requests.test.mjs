@@ -128,4 +128,6 @@ test('a firing alert has its chart, and an objective has its page', async () => 
   const calls = page.getByRole('region', { name: 'Burn rate' }).getByRole('row').last().locator('a[data-count]');
   const [total, bad] = await calls.evaluateAll((links) => links.map((a) => Number(a.dataset.count)));
   assert.ok((await page.locator('.facts').innerText()).includes(`${Math.floor((1 - bad / total) * 1e5) / 1e3} %`));
+  await calls.last().click();
+  await page.locator(`[data-counted="${bad}"]`).waitFor();
 });

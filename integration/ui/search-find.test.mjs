@@ -55,7 +55,7 @@ test('a value is pasted, and its trace opens at the span that has it: by keyboar
   assert.match(await words('.trace-match'), /cards Charge 450 ms/);
   await page.keyboard.press('j');
   await page.keyboard.press('Enter');
-  await page.waitForURL(`**${basePath}/trace/${order}?span=${charge}`);
+  await page.waitForURL(`**${basePath}/trace/${order}?span=${charge}&lookback=3h`);
   assert.match(await f.selected().innerText(), /Charge/);
 
   await paste(charge);
@@ -175,7 +175,8 @@ for (const [colorScheme, width, height] of [['light', 1440, 900], ['dark', 720, 
     await picture(`names-${width}`);
     assert.deepEqual(await overlaps(), []);
     assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
-    assert.ok((await page.locator('.results-head').boundingBox()).y < 130);
+    // Only the one row of the folded form lies between the top bar and the results.
+    assert.ok((await page.locator('.results-head').boundingBox()).y - (await page.locator('main').boundingBox()).y < 45);
     assert.ok(height < 800 || (await page.locator('a.trace-row').first().boundingBox()).y < height - 200);
     assert.deepEqual(await axe(page), []);
     if (width < 900) await page.getByRole('button', { name: 'Change the search' }).click();

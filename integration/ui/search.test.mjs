@@ -86,7 +86,7 @@ describe('form', () => {
     await onlyRows(needle);
     assert.deepEqual(JSON.parse(query().tags), { 'http.status_code': '500', 'user.id': 'a b', error: 'true' });
     await field('Attributes').fill('0123456789abcdef0123456789abcdef');
-    assert.match(await page.getByRole('link', { name: 'open the trace' }).getAttribute('href'), /\/trace\/0123456789abcdef0123456789abcdef$/);
+    assert.match(await page.getByRole('link', { name: 'open the trace' }).getAttribute('href'), /\/trace\/0123456789abcdef0123456789abcdef\?lookback=1h$/);
   });
 
   test('durations', async () => {
