@@ -246,7 +246,7 @@ func TestDocumentedCommands(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	command := regexp.MustCompile("(?m)(?:^    |^|`|\\| )(?:build/)?clew ((?:-|[a-z]+\\b)[^`|>#\n]*)")
+	command := regexp.MustCompile("(?m)(?:^    |^|`|\\| )(?:build/)?clew ((?:-|[a-z]+\\b)(?:'[^'`\n]*'|[^`|>#\n])*)")
 	seen := map[string]bool{}
 	for _, page := range append(pages, "../deploy/README.md") {
 		text, err := os.ReadFile(page)
