@@ -76,7 +76,7 @@ function running(binary, dir, child, ended, doors) {
     /** Sends traffic of the shop of `clew load`, the same at each call but for the
      * times; more are flags of that command. */
     load(spans, ...more) {
-      const run = spawnSync(binary, ['load', '--replay', '--endpoint', doors.grpc, '--spans', String(spans), '--seed', '7', '--at', new Date().toISOString(), ...more], { encoding: 'utf8' });
+      const run = spawnSync(binary, ['load', '--replay', '--url', doors.grpc, '--spans', String(spans), '--seed', '7', '--at', new Date().toISOString(), ...more], { encoding: 'utf8' });
       if (run.status !== 0) throw new Error(`clew load: ${run.stderr}`);
     },
     /** Sends OTLP as JSON. */
