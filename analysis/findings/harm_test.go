@@ -102,6 +102,25 @@ func TestDelayedRequestsAreThoseOfThePlainestLevel(t *testing.T) {
 	}
 }
 
+// Each request needs one of two databases, and both fail.
+func TestHarmOfTwoFaultsBehindOneRoute(t *testing.T) {
+	for _, callers := range [][2]string{{"cart", "stock"}, {"cart", "cart"}} {
+		found := newWorld(t).run(20, 30, func(m, i int) *step {
+			call := query(3).with("server.address", pick(i < 18, "pg1", "pg2")).failing(m >= -4, "read only")
+			return server("web", 5, client(1, server(callers[min(i/18, 1)], 5, call).passing())).passing()
+		}).find(true)
+		if len(found) != 2 {
+			t.Fatal(outline(found))
+		}
+		for _, f := range found {
+			want := pick(f.Dependency == "pg1", 72.0, 48)
+			if math.Abs(f.Harm.Lost-want) > want/5 {
+				t.Errorf("%v: %s has lost %v requests, want %v", callers, f.Dependency, f.Harm.Lost, want)
+			}
+		}
+	}
+}
+
 // The database fails for requests and for messages alike.
 func TestMessagesAreNoRequests(t *testing.T) {
 	f := newWorld(t).run(20, 30, func(m, i int) *step {

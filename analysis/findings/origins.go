@@ -198,7 +198,7 @@ type ballot struct {
 type option struct {
 	verdict
 	votes, largest float64
-	voters         int // the votes of at least comparable
+	voters         []*span // those with a vote of at least comparable
 }
 
 func (b *ballot) vote(v verdict, weight float64) {
@@ -208,7 +208,7 @@ func (b *ballot) vote(v verdict, weight float64) {
 	}
 	o := b.options[i]
 	if weight >= comparable {
-		o.voters++
+		o.voters = append(o.voters, v.at)
 	}
 	if o.votes += weight; weight > o.largest {
 		o.verdict, o.largest = v, weight
@@ -227,7 +227,7 @@ func (b *ballot) winner(calls int) *verdict {
 	voters := 0
 	for _, o := range b.options {
 		if o.mayShareFault(best.place) {
-			voters += o.voters
+			voters += countOf(o.voters, func(s *span) bool { return best.Origin != Dependency || s.mayCallPeerOf(best.at) })
 		}
 	}
 	best.share = min(float64(voters)/float64(calls), 1)
