@@ -87,7 +87,7 @@ test('what names a trace opens it, and back leads to where it was pasted', async
 test('the box leads to services, and TraceQL to Explore', async () => {
   await open('/search?lookback=3h');
   await box().fill('car');
-  await page.getByRole('option', { name: /cards/ }).waitFor();
+  await page.getByRole('option', { name: 'cards service' }).waitFor();
   assert.deepEqual((await page.locator('.paste-list bdi').allInnerTexts()).slice(0, 3), ['cards', 'cart', 'car']);
   await picture('box');
   assert.deepEqual(await axe(page), []);

@@ -86,7 +86,7 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
   if (noSpans && !error) {
     return (
       <section class="results" aria-label="Results" aria-busy={running}>
-        <NoSpansYet again={again} />
+        <NoSpansYet again={refresh} />
         {list.length > 0 && <p class="own-traces">So far there are only <a href={link({ service: 'clew' })}>Clew’s own traces</a>.</p>}
       </section>
     );
