@@ -48,6 +48,7 @@ func pushSpans(t *testing.T, addr, tenant string, n int) {
 	}
 }
 
+// do makes a request. It validates a response of Clew's own API against the OpenAPI document.
 func do(t *testing.T, req *http.Request) (int, string) {
 	t.Helper()
 	resp, err := http.DefaultClient.Do(req)
@@ -58,6 +59,9 @@ func do(t *testing.T, req *http.Request) (int, string) {
 	b, err := io.ReadAll(resp.Body)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if err := theDocument().check(resp, b); err != nil {
+		t.Error(err)
 	}
 	return resp.StatusCode, string(b)
 }

@@ -35,7 +35,11 @@ func document(src *source, routes []route) (object, error) {
 	s := &schemas{src: src, origins: map[string]string{}, components: object{
 		"Time":     text("RFC 3339, or Unix time: seconds with an optional fraction, milliseconds, microseconds or nanoseconds."),
 		"Duration": text("Such as `1.5s`, `100ms`, `1h` or `2d`."),
-		"Error":    object{"type": "object", "required": []string{"error"}, "properties": object{"error": text("What is wrong, and what to do.")}},
+		"Error": object{"type": "object", "required": []string{"error"}, "properties": object{
+			"error":     text("What is wrong, and what to do."),
+			"status":    text("Only the gateway sets this and `errorType`, as in Prometheus's API."),
+			"errorType": text("The kind of the gateway's error."),
+		}},
 	}}
 	paths := map[string]object{}
 	for _, r := range routes {
