@@ -1419,6 +1419,10 @@ export interface components {
         Error: {
             /** @description What is wrong, and what to do. */
             error: string;
+            /** @description The kind of the gateway's error. */
+            errorType?: string;
+            /** @description Only the gateway sets this and `errorType`, as in Prometheus's API. */
+            status?: string;
         };
         /** @description `ErrorcountExample` is one error of a group. */
         ErrorcountExample: {
