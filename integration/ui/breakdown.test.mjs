@@ -42,9 +42,10 @@ async function check(page, name) {
   assert.equal(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), true, 'the page scrolls sideways');
 }
 
-test('one click from an operation shows what differs for its slowest 5 %, and another an example', async (t) => {
+test('the Breakdown of an operation shows what differs for its slowest 5 %, and leads to an example', async (t) => {
   const page = await open(t, `${basePath}/service?name=checkout&operation=POST+/orders&lookback=30m`);
-  await page.getByRole('link', { name: 'Slowest 5 %' }).click();
+  await page.getByRole('navigation', { name: 'Views' }).getByRole('link', { name: 'Breakdown' }).click();
+  await page.getByRole('button', { name: 'Slowest 5 %' }).click();
   const first = panel(page, 'What is different?').getByRole('listitem').first();
   assert.match(await words(first), /^\+152 ms SELECT items stock 8 ms → 160 ms in the span itself, 1 → 20 calls per request/);
   assert.match(await words(panel(page, 'Flame graph')), /All 5 requests that took more than .* All 95 requests that took up to /);

@@ -1,8 +1,8 @@
-// On the demo: every count leads to what it counted, and every name to its page.
+// On the demo: every count leads to what it counted, every name to its page, and common questions take three steps.
 // CLEW_EFFORT=soak follows all counted links instead of some of each kind. PICTURES=FOLDER keeps pictures of the pages.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { after, afterEach, before, test } from 'node:test';
+import { after, afterEach, before, describe, test } from 'node:test';
 import { axe } from './lib/axe.mjs';
 import { newPage, startBrowser } from './lib/browser.mjs';
 import { basePath, startDemo } from './lib/clew.mjs';
@@ -89,7 +89,7 @@ test('every counted link leads to as many spans', async (t) => {
   }
   const followed = new Set();
   const wrong = [];
-  await go('/services');
+  await go('/services?lookback=3h');
   for (const address of addresses) {
     await visit(`${clew.ui}${basePath}${address}&lookback=3h`);
     await page.locator('main a[data-count]').first().waitFor({ timeout: 20_000 }).catch(() => wrong.push(`${address} has no counted link`));
@@ -98,8 +98,8 @@ test('every counted link leads to as many spans', async (t) => {
     const chosen = kinds.flatMap((links) => (process.env.CLEW_EFFORT === 'soak' ? links : links.slice(0, 1)));
     for (const { href, count, text } of chosen.filter((l) => !followed.has(l.href))) {
       followed.add(href);
-      const shown = /^([\d,]+)( [a-z]+)?$/.exec(text);
-      if (shown && !/\./.test(text) && shown[2] && Number(shown[1].replaceAll(',', '')) !== count) wrong.push(`${address}: "${text}" stands for ${count}`);
+      const shown = /^([\d\s]+) (calls?|errors?|spans?|messages?|failed)$/.exec(text);
+      if (shown && Number(shown[1].replace(/\s/g, '')) !== count) wrong.push(`${address}: "${text}" stands for ${count}`);
       await visit(`${href}&limit=5`);
       const found = await page.evaluate(() => ({ count: Number(document.querySelector('[data-counted]')?.dataset.counted), rows: document.querySelectorAll('a.trace-row').length }));
       if (found.count !== count || found.rows === 0) wrong.push(`${address}: ${count} leads to ${found.count} spans and ${found.rows} traces: ${href}`);
@@ -172,4 +172,58 @@ test('the search box finds each by its name', async () => {
     await page.getByRole('option').filter({ hasText: suggestion }).first().click();
     await page.locator('main').getByText(shown).first().waitFor();
   }
+});
+
+/** Does at most three things from the start page. */
+async function steps(...list) {
+  assert.ok(list.length <= 3);
+  await go('/');
+  for (const step of list) await step();
+}
+
+const lookUp = (text, suggestion) => async () => {
+  await page.getByRole('search', { name: 'Look up' }).getByRole('combobox').fill(text);
+  await page.getByRole('option').filter({ hasText: suggestion }).first().click();
+};
+const follow = (name, within) => () => link(name, within).click();
+const words = async (locator) => (await locator.innerText()).replace(/\s+/g, ' ');
+
+describe('five questions take at most three steps from the start page', () => {
+  test('why is this endpoint slow?', async () => {
+    await steps(lookUp('GET /c/', 'server in storefront'), () => tab('Breakdown').click(), () => page.getByRole('button', { name: 'Slowest 5 %' }).click());
+    assert.match(await words(region('What is different?').getByRole('listitem').first()), /^\+[\d.]+ m?s SELECT product_list.* catalog/);
+  });
+
+  test('what happened last night?', async () => {
+    await steps(() => page.getByLabel('Time range').selectOption('Last 12 hours'), follow(/pg-reviews/, region('Time line')));
+    assert.match(await words(region('Summary')), /^Ended/);
+    const numbers = await words(region('Numbers'));
+    // For 20 minutes, nine in ten of these calls failed.
+    assert.match(numbers, /Service reviews .*Dependency pg-reviews\.data\.svc .*Duration 2[01] min.* Errors during it (8\d|9[0-5])(\.\d+)? %/);
+  });
+
+  test("which of this customer's requests failed?", async () => {
+    await steps(lookUp('c-007', 'find in traces'), () => page.getByLabel('Errors only').check(), () => page.getByRole('button', { name: 'Find traces' }).click());
+    const { traces } = await api(`search?${new URLSearchParams({ tags: '{"customer.id":"c-007"}', limit: 1000 })}`);
+    const failed = traces.filter((t) => t.errors > 0).map((t) => t.traceId).sort();
+    assert.ok(failed.length > 0 && failed.length < traces.length);
+    await page.getByRole('heading', { name: new RegExp(`^${failed.length} traces?$`) }).waitFor();
+    await settled();
+    assert.deepEqual(await page.locator('a.trace-row').evaluateAll((rows) => rows.map((r) => r.dataset.trace).sort()), failed);
+  });
+
+  test('what did the failing span log?', async () => {
+    await steps(follow('A failed trace', page.getByRole('article').filter({ hasText: 'AddItem' })));
+    const details = page.getByRole('complementary', { name: 'Span details' });
+    await details.getByText('cannot add an item priced in EUR to a cart in USD').first().waitFor();
+    assert.match(await words(details), /^cart shop\.v1\.Cart\/AddItem /);
+  });
+
+  test('is the new version worse?', async () => {
+    const verdicts = { cart: /1\.13\.0.*Compared with 1\.12\.0: shop\.v1\.Cart\/AddItem .*errors/i, pricing: /2\.21\.0.*Compared with [\d.]+, no operation differs significantly/ };
+    for (const [service, verdict] of Object.entries(verdicts)) {
+      await steps(follow(service, region('Services')));
+      assert.match(await words(region('Versions').locator('tbody').filter({ hasText: 'production' }).first()), verdict);
+    }
+  });
 });

@@ -62,8 +62,8 @@ test('who calls payment, whom does it call, and how does it do: one step', async
   assert.deepEqual(await namesIn(region('Called by')), ['billing', 'checkout']);
   assert.deepEqual(await namesIn(region('Calls')), data.filter((e) => e.parent === 'payment').map((e) => e.child).sort());
   assert.match(await region('payment').innerText(), /failing[^]*Calls\s+[\d.]+\/s\s+[\d.]+\/s\s+Errors\s+\d\d %\s+[\d.]+ %[^]*p95\s+[\d.]+ m?s\s+[\d.]+ m?s/);
-  assert.equal(await page.getByRole('link', { name: 'Operations' }).getAttribute('href'), `${base}/service?name=payment&${shopTime}`);
-  assert.equal(await region('payment').getByRole('link', { name: 'Errors' }).getAttribute('href'), `${base}/errors?service=payment&${shopTime}`);
+  assert.equal(await page.getByRole('link', { name: 'Overview' }).getAttribute('href'), `${base}/service?name=payment&${shopTime}`);
+  assert.equal(await region('payment').getByRole('link', { name: 'Errors' }).getAttribute('href'), `${base}/service?name=payment&tab=errors&${shopTime}`);
   const calls = new URL(await page.getByRole('link', { name: /^Explore the calls from \w+ to payment: failing/ }).first().getAttribute('href'));
   assert.equal(calls.searchParams.get('diff'), '{ status = error }');
   await looksRight('payment');
@@ -82,7 +82,7 @@ test('the link of each edge selects as many spans as the edge has calls', async 
   await page.goto(`${base}/map?${between(to - 600e3, to)}`);
   await page.getByRole('button', { name: 'Show more' }).click();
   await page.locator('.map-table tbody tr').nth(edges.length - 1).waitFor();
-  const links = new Map(await page.locator('.map-row-links a:first-child').evaluateAll((all) => all.map((a) => [a.ariaLabel, a.href])));
+  const links = new Map(await page.locator('.map-table td:last-child a').evaluateAll((all) => all.map((a) => [a.ariaLabel, a.href])));
   const wrong = [];
   for (const e of edges) {
     const q = new URL(links.get(`Calls from ${e.from} to ${e.to}`)).searchParams.get('q');

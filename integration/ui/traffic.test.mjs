@@ -107,7 +107,7 @@ describe('traffic', () => {
     await shows(page, 'Selected: failed');
     await shows(page, '75 selected');
     await page.goBack();
-    await page.locator('.page-links').getByRole('link', { name: 'Errors' }).click();
+    await page.getByRole('navigation', { name: 'Views' }).getByRole('link', { name: 'Errors' }).click();
     await page.getByRole('row', { name: /HTTP 503.*GET \/orders\/\{id\}.* 75 / }).waitFor();
     await picture(page, 'errors');
     await page.goto(`${clew.ui}/map?service=orders`);
@@ -129,13 +129,13 @@ describe('traffic', () => {
     await picture(page, 'namespace');
     await page.locator('.page-links').getByRole('link', { name: 'Map' }).click();
     await shows(page.locator('.map-centre'), '100 %');
-    await page.locator('.map-centre').getByRole('link', { name: 'Spans' }).click();
-    await shows(page, '20 spans, all counted');
+    await page.locator('.map-centre').getByRole('link', { name: /^100\s%$/ }).click();
+    await shows(page, '20 spans in 20 traces');
     await page.goto(`${clew.ui}/service?name=cart`);
     await shows(panel(page, 'Errors'), '29 %');
     await page.getByRole('navigation', { name: 'Namespaces' }).getByRole('link', { name: 'eu' }).click();
     await page.getByRole('heading', { name: 'eu/cart' }).waitFor();
-    await page.locator('.page-links').getByRole('link', { name: 'Errors' }).click();
+    await page.getByRole('navigation', { name: 'Views' }).getByRole('link', { name: 'Errors' }).click();
     await shows(page, 'No span of eu/cart failed');
   });
 

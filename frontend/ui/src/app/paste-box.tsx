@@ -71,7 +71,7 @@ export function PasteBox() {
           {list.map((d, i) => (
             <li key={JSON.stringify(d)} id={`paste-list-${i}`} role="option" aria-selected={i === at} onClick={() => go(d)} onPointerMove={() => setActive(i)}>
               {d.kind === 'service' ? <ServiceName name={d.text} /> : <bdi class="mono">{d.text}</bdi>}
-              <bdi class="paste-kind">{d.detail}</bdi>
+              <span class="paste-kind" dir="auto">{d.detail}</span>
             </li>
           ))}
         </ul>

@@ -2,7 +2,6 @@ import type { Finding } from '../../api/findings';
 import { rangeHref } from '../../app/range';
 import { href } from '../../app/router';
 import { blamedService, nameInText, wordsOf } from '../../model/findings';
-import { serviceParams } from '../../model/services';
 import { serviceSubject, type Subject } from '../../model/subject';
 import { fixedRange, type TimeRange } from '../../model/time-range';
 import { otherOperations } from '../../model/traceql';
@@ -36,7 +35,7 @@ export function callLinks(f: Finding, around: TimeRange): Link[] {
   const repeated = f.query.replace(/ }$/, ' && ');
   const diff = f.selection.startsWith(repeated) ? `{ ${f.selection.slice(repeated.length)}` : f.selection;
   const links = [linkTo('What is different?', '/explore', { q: f.query, diff })];
-  if (f.kind === 'errors') links.push(linkTo('View errors', '/errors', serviceParams({ name: f.service, serviceNamespace: f.serviceNamespace })));
+  if (f.kind === 'errors') links.push({ text: 'View errors', to: subjectHref(subjectOf(f), 'errors', environmentOf(f), around) });
   return links;
 }
 

@@ -4,10 +4,12 @@ import type { Counts, Finding, Harm } from '../../api/findings';
 import type { Incident } from '../../api/incidents';
 import type { Deployment } from '../../api/versions';
 import { lengthWords, titleOf } from '../../model/alerts';
+import type { CountedSpans } from '../../model/counted';
 import { formatFigure, formatSeconds } from '../../model/figures';
 import { blamedService, wordsOf } from '../../model/findings';
 import { groupDigits } from '../../model/format';
 import { endOf, reviewWords } from '../../model/incidents';
+import { serviceSubject, type Subject } from '../../model/subject';
 import { fixedRange, type TimeRange } from '../../model/time-range';
 
 /** A line of the page. Only subject may have text from spans or users. */
@@ -15,6 +17,9 @@ export interface Fact {
   name: string;
   value?: string;
   subject?: string;
+  /** The page that subject names, or the spans that value counts. */
+  page?: Subject;
+  spans?: CountedSpans;
 }
 
 export interface Moment {
@@ -50,14 +55,18 @@ export function factsOf(i: Incident): Fact[] {
   const f = i.finding;
   const measure = f.kind === 'status' ? 'Share of the status' : wordsOf(f).measure;
   const end = endOf(i);
-  const named = (name: string, subject?: string): Fact[] => (subject ? [{ name, subject }] : []);
+  const named = (name: string, subject?: string, page?: Subject): Fact[] => (subject ? [{ name, subject, page }] : []);
+  const service = { name: f.service, serviceNamespace: f.serviceNamespace };
+  const dependency: Subject = f.origin === 'wait' ? serviceSubject(blamedService(f)) : { of: 'dependency', name: f.dependency ?? '', kind: '' };
+  const spans = f.query ? { q: f.query, what: 'calls of the incident', about: !f.until, time: { start: f.since, end: f.until ?? i.seen } } : undefined;
   return [
-    ...named('Service', f.service), ...named('Operation', f.operation), ...named('Dependency', f.dependency),
+    ...named('Service', f.service, serviceSubject(service)), ...named('Operation', f.operation, serviceSubject(service, f.operation)),
+    ...named('Dependency', f.dependency, dependency),
     ...named('Environment', f.environment), ...named('Only', f.only), ...named('Status code', f.statusCode),
     { name: end ? 'Duration' : 'Duration so far', value: lengthWords((end ?? i.seen) - Math.max(i.since, f.since)) },
     { name: `${measure} before`, value: exactFigure(f.measure, f.before) },
     { name: `${measure} during it`, value: exactFigure(f.measure, f.now) },
-    { name: f.estimatedFrom ? 'Calls, estimated from a sample' : 'Calls', value: count(f.calls) },
+    { name: f.estimatedFrom ? 'Calls, estimated from a sample' : 'Calls', value: count(f.calls), spans },
     ...harmFacts('Requests', f.harm, f.counted), ...harmFacts('Messages and jobs', f.harm?.background, f.counted?.background),
     ...named('Affected callers', f.suffering?.join(', ')),
   ];

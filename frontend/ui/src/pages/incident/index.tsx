@@ -9,6 +9,7 @@ import { findingAlertHref } from '../../components/alert-link';
 import { Answered } from '../../components/answered';
 import { Banner } from '../../components/banner';
 import { CopyButton } from '../../components/copy-button';
+import { Count, subjectHref } from '../../components/doors';
 import { Message } from '../../components/message';
 import { Causes } from '../../components/overview/causes';
 import { callLinks, environmentOf, Links, rangeAround, traceLinks, type Link } from '../../components/overview/finding-links';
@@ -23,7 +24,7 @@ import { endOf } from '../../model/incidents';
 import { serviceParams } from '../../model/services';
 import type { TimeRange } from '../../model/time-range';
 import { Difference, useDifference, versionOf } from './difference';
-import { caveatsOf, factsOf, involves, momentsOf, quotesOf, surroundings } from './facts';
+import { caveatsOf, factsOf, involves, momentsOf, quotesOf, surroundings, type Fact } from './facts';
 import { markdownOf } from './markdown';
 import { ReviewButtons } from './review';
 
@@ -94,6 +95,11 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
   const breakdown = difference.hrefOf ? [{ text: 'Breakdown', to: difference.hrefOf() }] : [];
   const links = [...traceLinks(f), ...callLinks(f, around), ...breakdown, ...placeLinks(i, around)];
   const alert = findingAlertHref(f);
+  const door = ({ value, subject, page, spans }: Fact) => {
+    const text = <bdi>{value ?? subject}</bdi>;
+    if (spans) return <Count n={counted.finding.calls} of={spans} params={environmentOf(f)} range={around}>{text}</Count>;
+    return page ? <a href={subjectHref(page, 'overview', environmentOf(f), around)}>{text}</a> : text;
+  };
   return (
     <>
       <header class="page-head">
@@ -131,7 +137,7 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
         <section class="panel" aria-label="Numbers">
           <div class="panel-head"><h2>Numbers</h2>{!end && <p class="quiet">As of {clockTime(counted.seen)}</p>}</div>
           <dl class="incident-facts">
-            {factsOf(counted).map((fact) => <div key={fact.name}><dt class="quiet">{fact.name}</dt><dd><bdi>{fact.value ?? fact.subject}</bdi></dd></div>)}
+            {factsOf(counted).map((fact) => <div key={fact.name}><dt class="quiet">{fact.name}</dt><dd>{door(fact)}</dd></div>)}
           </dl>
         </section>
       </div>

@@ -62,7 +62,7 @@ function Row({ edge: e, links }: { edge: GraphEdge; links: Links }) {
         </Fragment>
       ))}
       <td>
-        <a href={links.calls(e)} aria-label={`Explore the calls from ${e.from} to ${e.to}`}>Explore</a>
+        <a href={links.calls(e)} aria-label={`Calls from ${e.from} to ${e.to}`}>Calls</a>
       </td>
     </tr>
   );

@@ -1,3 +1,4 @@
+import type { ComponentChildren } from 'preact';
 import { getNamesOfSpan } from '../../../api/spans';
 import { useAnswer } from '../../../api/use-answer';
 import { useRange } from '../../../app/range';
@@ -15,10 +16,12 @@ interface Props {
   name: string;
   /** The start of the span, in milliseconds. */
   at: number;
+  /** Further links. Those that have to be loaded follow them. */
+  children: ComponentChildren;
 }
 
 /** Links from a span to the pages that count it. They keep the time range, unless the span is outside it. */
-export function SpanDoors({ trace, span, service, name, at }: Props) {
+export function SpanDoors({ trace, span, service, name, at, children }: Props) {
   const range = rangeWith(at, useRange());
   const got = useAnswer(span, async (signal) => {
     await new Promise((resolve) => setTimeout(resolve, rest));
@@ -36,6 +39,7 @@ export function SpanDoors({ trace, span, service, name, at }: Props) {
       {link('Service', serviceSubject(id))}
       {link('Operation', operation)}
       {link('Breakdown', operation, 'breakdown')}
+      {children}
       {names?.dependency && link(names.dependency.name, { of: 'dependency', ...names.dependency })}
       {names?.groups?.map((group) => link('Error group', serviceSubject(id), 'errors', { group }))}
       {names?.handled?.map((group) => link('Logged exception', serviceSubject(id), 'errors', { group, handled: 'true' }))}

@@ -68,11 +68,12 @@ export function DetailPanel({ source, analysis, span: i, width, patterns, clock,
         <div>
           <ServiceName name={serviceOf(t, i)} />
           <h2><bdi>{nameOf(t, i)}</bdi></h2>
-          {!source.file && <SpanDoors trace={source.id} span={s.spanId} service={serviceOf(t, i)} name={nameOf(t, i)} at={at} />}
-          <p class="outside-links">
-            {!source.file && <a href={href('/compare', { a: source.id, span: s.spanId })}>Compare with a typical span</a>}
-            <OutsideLinks links={links([])} />
-          </p>
+          {!source.file && (
+            <SpanDoors trace={source.id} span={s.spanId} service={serviceOf(t, i)} name={nameOf(t, i)} at={at}>
+              <a href={href('/compare', { a: source.id, span: s.spanId })}>Compare with a typical span</a>
+            </SpanDoors>
+          )}
+          <p class="outside-links"><OutsideLinks links={links([])} /></p>
         </div>
         <IconButton icon="close" label="Close the details" onClick={onClose} />
       </header>
