@@ -26,7 +26,8 @@ import (
 )
 
 const (
-	// countedPage is the number of traces that are read at a time.
+	// countedPage is the number of traces that are read at a time. It is also the number of spans beyond which a metrics
+	// query counts a selection in TraceQL, because each further page evaluates the query again.
 	countedPage = 5000
 	// testedPerCounted is how many spans may be tested for each one that may be counted.
 	testedPerCounted = 10
@@ -57,6 +58,7 @@ type spanCount struct {
 	params  url.Values
 	list    listRequest
 	failed  bool
+	most    int // the number of spans that may be held
 	out     spansAnswer
 	byTrace map[trace.ID][]spans.Counted
 }
@@ -64,7 +66,7 @@ type spanCount struct {
 // spansOfCount counts the spans behind a number of another route, and lists their traces.
 func (a *api) spansOfCount(r *http.Request, t tenant.ID) (answerer, error) {
 	ctx, v := r.Context(), r.URL.Query()
-	c := &spanCount{api: a, tenant: t, params: v, byTrace: map[trace.ID][]spans.Counted{}}
+	c := &spanCount{api: a, tenant: t, params: v, most: a.cfg.MaxStatementSpans, byTrace: map[trace.ID][]spans.Counted{}}
 	err := c.readParams()
 	if err != nil {
 		return nil, err
@@ -126,7 +128,7 @@ func (c *spanCount) readParams() (err error) {
 
 // add is a spans.Tally.
 func (c *spanCount) add(s spans.Counted) bool {
-	if c.out.StoredSpans >= c.cfg.MaxStatementSpans {
+	if c.out.StoredSpans >= c.most {
 		c.out.MoreStored = true
 		return false
 	}
@@ -151,15 +153,18 @@ func (c *spanCount) countCalls(ctx context.Context) (exact string, err error) {
 	if c.params.Get("statement") != "" {
 		matches, fields = statements.Matcher(s.dependency.Kind, c.params.Get("statement"), c.fe.Derived(c.tenant))
 		exact = ""
+	} else {
+		c.most = min(c.most, countedPage-1)
 	}
-	reader := spans.Reader{Source: c.q, Tenant: c.tenant, MaxTraces: c.fe.MaxResults(c.tenant), OnRead: c.out.addCompleteness}
+	_, maxTraces := c.fe.SearchLimits(c.tenant)
+	reader := spans.Reader{Source: c.q, Tenant: c.tenant, MaxTraces: maxTraces, OnRead: c.out.addCompleteness}
 	selection := spans.Selection{Query: fmt.Sprintf("%s | select(span:weight, %s)", query, fields), Within: c.list.within, Page: countedPage}
 	tested := 0
 	read, err := reader.Each(ctx, &selection, func(_ context.Context, page *traceql.SearchAnswer) error {
 		for i := range page.Traces {
 			tested += c.addMatches(&page.Traces[i], matches)
 		}
-		if c.out.MoreStored || tested > testedPerCounted*c.cfg.MaxStatementSpans {
+		if c.out.MoreStored || tested > testedPerCounted*c.most {
 			return spans.ErrStop
 		}
 		return nil
@@ -242,7 +247,8 @@ func (c *spanCount) countErrors(ctx context.Context) error {
 }
 
 func (c *spanCount) countModelCalls(ctx context.Context) error {
-	reader := genai.Reader{Querier: c.q, Tenant: c.tenant, MaxTraces: c.fe.MaxResults(c.tenant), MaxSpans: c.cfg.LLM.MaxSpans, OnRead: c.out.addCompleteness}
+	_, maxTraces := c.fe.SearchLimits(c.tenant)
+	reader := genai.Reader{Querier: c.q, Tenant: c.tenant, MaxTraces: maxTraces, MaxSpans: c.cfg.LLM.MaxSpans, OnRead: c.out.addCompleteness}
 	read, err := reader.Scan(ctx, c.list.within, true, func(s *genai.Span) error {
 		names := llm.NamesOf(s)
 		for i, dimension := range llm.Dimensions {

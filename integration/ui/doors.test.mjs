@@ -94,8 +94,8 @@ test('every counted link leads to as many spans', async (t) => {
     await visit(`${clew.ui}${basePath}${address}&lookback=3h`);
     await page.locator('main a[data-count]').first().waitFor({ timeout: 20_000 }).catch(() => wrong.push(`${address} has no counted link`));
     await settled();
-    const kinds = Object.values(Object.groupBy(await countedLinks(), (l) => l.kind));
-    const chosen = kinds.flatMap((links) => (process.env.CLEW_EFFORT === 'soak' ? links : links.slice(0, 1)));
+    const links = await countedLinks();
+    const chosen = process.env.CLEW_EFFORT === 'soak' ? links : [...new Map(links.toReversed().map((l) => [l.kind, l])).values()];
     for (const { href, count, text } of chosen.filter((l) => !followed.has(l.href))) {
       followed.add(href);
       const shown = /^([\d\s]+) (calls?|errors?|spans?|messages?|failed)$/.exec(text);
@@ -130,12 +130,12 @@ test('a service, an operation and a dependency have the same tabs, which keep th
     await go(`${subject}&lookback=3h&environment=production`);
     const heading = await page.locator('h1').textContent();
     if (name === 'dependency') await region('Incidents').getByText(/pg-reviews/).first().waitFor();
-    await inspect(name);
+    if (name === 'dependency' || process.env.PICTURES) await inspect(name);
     for (const [label, content] of Object.entries(tabs)) {
       await tab(label).press('Enter');
       await page.locator('main').getByText(content).first().waitFor();
       assert.deepEqual([await page.locator('h1').textContent(), await tab(label).getAttribute('aria-current'), param('lookback'), param('environment')], [heading, 'page', '3h', 'production']);
-      if (name === 'operation' || process.env.PICTURES) await inspect(`${name}-${label}`);
+      if ((name === 'operation' && label === 'Errors') || process.env.PICTURES) await inspect(`${name}-${label}`);
     }
   }
   await go('/breakdown?service=cart&operation=shop.v1.Cart/AddItem&compare=slowest&lookback=2h');

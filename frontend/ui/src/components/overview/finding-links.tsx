@@ -1,6 +1,6 @@
 import type { Finding } from '../../api/findings';
 import { rangeHref } from '../../app/range';
-import { href } from '../../app/router';
+import { currentLocation, href } from '../../app/router';
 import { blamedService, nameInText, wordsOf } from '../../model/findings';
 import { serviceSubject, type Subject } from '../../model/subject';
 import { fixedRange, type TimeRange } from '../../model/time-range';
@@ -63,7 +63,7 @@ export function cardLinks(f: Finding, now: number): Link[] {
   const around = rangeAround(f, now);
   const isSlowdown = wordsOf(f).word === 'slow' || f.kind === 'calls';
   const main: Link[] = [];
-  if (subject.of === 'dependency') main.push({ text: `Open ${nameInText(subject.name)}`, to: subjectHref(subject, 'overview', environmentOf(f), around) });
+  if (subject.of === 'dependency' && currentLocation().path !== '/dependency') main.push({ text: `Open ${nameInText(subject.name)}`, to: subjectHref(subject, 'overview', environmentOf(f), around) });
   if (isSlowdown && f.query) main.push({ text: 'Breakdown', to: rangeHref('/breakdown', breakdownParams(f), during) });
   // Calls that have not reached a service are not among its errors.
   if (main.length === 0 && f.kind === 'errors' && f.origin !== 'wait') main.push({ text: 'View errors', to: subjectHref(subject, 'errors', environmentOf(f), around) });
