@@ -65,7 +65,7 @@ async function pagesWithCounts() {
   return [
     '/services?', '/services?environment=production', '/service?name=storefront', '/service?name=cart&environment=production', '/service?name=cart&tab=errors',
     '/service?name=cart&operation=shop.v1.Cart/AddItem', '/service?name=cart&operation=shop.v1.Cart/AddItem&tab=errors',
-    '/dependency?', `/dependency?name=pg-reviews.data.svc&statement=${statement.id}`, '/dependency?name=pg-reviews.data.svc&tab=errors',
+    '/dependency?', `/dependency?name=pg-reviews.data.svc&statement=${statement.id}`, '/dependency?lookback=3h&name=pg-reviews.data.svc&tab=errors',
     ...['cache', 'queue', 'external'].map((kind) => `/dependency?name=${ofKind(kind)}&kind=${kind}`),
     '/errors?', `/errors?group=${groups[0].id}`, '/map?', '/map?service=reviews', '/models?', '/models?by=user',
     '/explore?q={ kind = server }&by=resource.service.name', '/objective?name=storefront works',
@@ -89,9 +89,9 @@ test('every counted link leads to as many spans', async (t) => {
   }
   const followed = new Set();
   const wrong = [];
-  await go('/services?lookback=3h');
+  await go('/services');
   for (const address of addresses) {
-    await visit(`${clew.ui}${basePath}${address}&lookback=3h`);
+    await visit(`${clew.ui}${basePath}${address}&lookback=1h`);
     await page.locator('main a[data-count]').first().waitFor({ timeout: 20_000 }).catch(() => wrong.push(`${address} has no counted link`));
     await settled();
     const links = await countedLinks();
@@ -102,7 +102,9 @@ test('every counted link leads to as many spans', async (t) => {
       if (shown && Number(shown[1].replace(/\s/g, '')) !== count) wrong.push(`${address}: "${text}" stands for ${count}`);
       await visit(`${href}&limit=5`);
       const found = await page.evaluate(() => ({ count: Number(document.querySelector('[data-counted]')?.dataset.counted), rows: document.querySelectorAll('a.trace-row').length }));
-      if (found.count !== count || found.rows === 0) wrong.push(`${address}: ${count} leads to ${found.count} spans and ${found.rows} traces: ${href}`);
+      // The notifier takes messages in batches, which only span links connect with their queues.
+      const isBatch = /service=notifier&side=consumers/.test(href) && (await page.getByText('One span can handle several messages').isVisible());
+      if (!isBatch && (found.count !== count || found.rows === 0)) wrong.push(`${address}: ${count} leads to ${found.count} spans and ${found.rows} traces: ${href}`);
     }
   }
   t.diagnostic(`followed ${followed.size} links of ${addresses.length} pages`);

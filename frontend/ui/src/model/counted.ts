@@ -80,8 +80,10 @@ export function differenceWords(found: { spans: number; storedSpans: number; sto
   if (!claim || claim.count === found.spans) return sampled;
   const said = `The link said ${groupDigits(claim.count)}`;
   if (sampled) return `${said}. ${sampled}`;
+  if (query.get('kind') === 'queue' && !query.has('group')) {
+    return `${said} messages, and these are the spans that name the queue. One span can handle several messages, and a span link can lead to a message of another queue.`;
+  }
   if (query.has('about')) return `${said}, which was an estimate.`;
   if (claim.count < found.spans) return `${said}. More spans have arrived since${query.has('caller') ? ', or calls were repeated: the map counts those once' : ''}.`;
-  if (query.get('kind') === 'queue') return `${said}. A span can handle several messages, and retention may have removed some.`;
   return `${said}. The others were counted when they arrived, and retention or a deletion has removed them since.`;
 }
