@@ -16,8 +16,8 @@ const clew = await startDemo({}, { traffic: true });
 const browser = await startBrowser();
 try {
   const found = await clew.summaries(1000);
-  const trace = found.filter((s) => s.rootOperationName === 'GET /checkout' && s.errorSpanCount > 0).sort((a, b) => b.spanCount - a.spanCount)[0]
-    ?? found.sort((a, b) => b.spanCount - a.spanCount)[0];
+  // All of its rows fit on the screen.
+  const [trace] = found.filter((s) => s.errorSpanCount > 0 && s.spanCount <= 25).sort((a, b) => b.spanCount - a.spanCount);
 
   for (const colorScheme of ['light', 'dark']) {
     const { page, complaints, close } = await newPage(browser, clew.ui, { colorScheme, viewport: { width: 1360, height: 820 }, deviceScaleFactor: 1.5 });

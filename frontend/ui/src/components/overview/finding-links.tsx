@@ -32,7 +32,7 @@ export function callLinks(f: Finding, around: TimeRange): Link[] {
   const linkTo = (text: string, path: string, query: Record<string, string>): Link => ({ text, to: rangeHref(path, { ...query, ...environmentOf(f) }, around) });
   if (!word) return [linkTo('Explore the calls', '/explore', { q: f.query })];
   // The selection repeats the query's conditions, which Explore already has in its query field.
-  const repeated = f.query.replace(/ }$/, ' && ');
+  const repeated = f.query.replace(/( && span:environment = "[^"]*")? }$/, ' && ');
   const diff = f.selection.startsWith(repeated) ? `{ ${f.selection.slice(repeated.length)}` : f.selection;
   const links = [linkTo('What is different?', '/explore', { q: f.query, diff })];
   if (f.kind === 'errors') links.push({ text: 'View errors', to: subjectHref(subjectOf(f), 'errors', environmentOf(f), around) });

@@ -48,7 +48,7 @@ export function Flame({ scene, side }: { scene: Scene; side: SideName }) {
           compared && side === 'selection' && isNoticeable(path, scene.duration) && `${formatChange(path.change)}${path.children.length > 0 ? ' in itself' : ''}`, path.service,
         ].flatMap((fact) => fact || []);
         const label = `${operationName(path)} ${facts.join(' · ')}`;
-        const [name, rest] = fitLabel(operationName(path), facts, (box.width * width - 10) / letterWidth);
+        const [name, rest] = fitLabel(operationName(path), facts, (box.width * width - 16) / letterWidth);
         return (
           <button type="button" key={path.key} title={label} aria-pressed={path.key === view.path} tabIndex={box === current ? 0 : -1}
             style={{ top: `${box.row * rowHeight}px`, left: `${box.left * 100}%`, width: `calc(${box.width * 100}% - 1px)`, background: fill(path), borderColor: compared || path.other ? undefined : serviceColor(path.service) }}
