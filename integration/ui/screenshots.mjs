@@ -57,7 +57,7 @@ try {
     await page.getByRole('tab', { name: 'Flame graph' }).click();
     await shoot('trace-flame');
     if (colorScheme === 'light') {
-      await visit('/models', 'a:text("demo-small")');
+      await visit('/models', 'a:has-text("demo-small")');
       await page.keyboard.press('4');
       await page.getByRole('link', { name: /^chat-/ }).first().click();
       await page.locator('.chat-tool').first().waitFor();
