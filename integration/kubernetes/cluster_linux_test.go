@@ -60,7 +60,7 @@ func newCluster(t *testing.T, asks, ca string) *cluster {
 		if err != nil {
 			return err
 		}
-		p := run(t, dir, exec.Command(server, "--etcd-servers=unix://client:1", "--cert-dir=certs", "--bind-address="+host, "--advertise-address="+host, "--secure-port="+port, "--url-reconciler-type=none",
+		p := run(t, dir, exec.Command(server, "--etcd-servers=unix://client:1", "--cert-dir=certs", "--bind-address="+host, "--advertise-address="+host, "--secure-port="+port, "--endpoint-reconciler-type=none",
 			"--authorization-mode=RBAC", "--token-auth-file=tokens.csv", "--authentication-token-webhook-config-file=asks.yaml", "--authentication-token-webhook-version=v1",
 			"--service-account-issuer=https://kubernetes.default.svc", "--service-account-key-file=key.pem", "--service-account-signing-key-file=key.pem", "--service-cluster-ip-range=10.0.0.0/24"))
 		return p.await(t, func() error {

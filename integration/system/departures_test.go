@@ -78,7 +78,7 @@ func TestDepartures(t *testing.T) {
 	effort.Require(t, effort.Full)
 	t.Parallel() // it waits most of the time
 	c := up(t, "127.77.2.1", "-restart-after", "5s", "-set", "ring.replication_factor=1")
-	load := func() { c.run(t, "load", "--replay", "--spans", "5000", "--quiet") }
+	load := func() { c.run(t, "load", "--url", c.host+":4317", "--replay", "--spans", "5000", "--quiet") }
 	load()
 	c.awaitMissing(t, "^$")
 

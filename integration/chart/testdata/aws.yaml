@@ -1924,8 +1924,8 @@ spec:
       imagePullPolicy: IfNotPresent
       command: [clew, verify]
       args:
-        - --otlp-url=clew-distributor:4317
-        - --url=http://clew-frontend:3200
+        - --endpoint=clew-distributor:4317
+        - --query=http://clew-frontend:3200
         - --wait=30s
         - --tenant=clew-verify
       securityContext:

@@ -1960,8 +1960,8 @@ spec:
       imagePullPolicy: IfNotPresent
       command: [clew, verify]
       args:
-        - --otlp-url=traces-clew-distributor:4317
-        - --url=https://traces-clew-frontend:3200
+        - --endpoint=traces-clew-distributor:4317
+        - --query=https://traces-clew-frontend:3200
         - --wait=30s
         - --tenant=clew-verify
         - --ca=/etc/clew/tls/ca.crt

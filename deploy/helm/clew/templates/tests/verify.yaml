@@ -1,4 +1,5 @@
-{{- /* helm test writes traces and reads them back with each kind of query. */}}
+{{- /* helm test writes traces and reads them back with each kind of query. The image may be of an earlier release,
+so the flags have the spellings that all releases know. */}}
 {{- include "clew.normalize" . }}
 {{- $name := include "clew.fullname" . }}
 {{- $tls := and (include "clew.tls" .) (eq .Values.mode "cluster") }}
@@ -34,8 +35,8 @@ spec:
       imagePullPolicy: {{ .Values.image.pullPolicy }}
       command: [clew, verify]
       args:
-        - --otlp-url={{ $name }}-distributor:4317
-        - --url={{ ternary "https" "http" (not (not $tls)) }}://{{ $name }}-frontend:3200
+        - --endpoint={{ $name }}-distributor:4317
+        - --query={{ ternary "https" "http" (not (not $tls)) }}://{{ $name }}-frontend:3200
         - --wait=30s
         {{- if .Values.multitenancy }}
         - --tenant=clew-verify
