@@ -21,6 +21,10 @@ func Of(request []byte) (body []byte, records int, err error) {
 	if err != nil {
 		return nil, 0, fmt.Errorf("decode generated spans: %w", err)
 	}
+	return recordsOf(request)
+}
+
+func recordsOf(request []byte) (body []byte, records int, err error) {
 	traces, err := new(ptrace.ProtoUnmarshaler).UnmarshalTraces(request)
 	if err != nil {
 		return nil, 0, fmt.Errorf("decode generated spans: %w", err)

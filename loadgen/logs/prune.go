@@ -2,8 +2,11 @@ package logs
 
 import (
 	"bytes"
+	"errors"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/clewtrace/clew/internal/protofield"
 )
 
 // toSpans are the fields that lead from a request to its spans: resource_spans, scope_spans and spans.
@@ -12,50 +15,39 @@ var toSpans = []protowire.Number{1, 2, 2}
 // The fields of a span.
 const eventsField, statusField = 11, 15
 
+var errMalformed = errors.New("malformed protobuf")
+
 // prune returns a message without the spans at the end of path that write no record, or nil if none is left. Those
 // are nearly all, and decoding them would take longer than generating them did.
 func prune(message []byte, path []protowire.Number) ([]byte, error) {
-	var kept []byte
-	hasSpans := false
-	for rest := message; len(rest) > 0; {
-		number, _, size := protowire.ConsumeField(rest)
-		if size < 0 {
-			return nil, protowire.ParseError(size)
-		}
-		field := rest[:size]
-		rest = rest[size:]
-		if number != path[0] {
-			kept = append(kept, field...)
-			continue
-		}
-		inner, _ := protowire.ConsumeBytes(field[protowire.SizeTag(number):])
-		var err error
-		if len(path) > 1 {
-			inner, err = prune(inner, path[1:])
-		}
-		if err != nil {
-			return nil, err
-		}
-		if len(inner) > 0 && (len(path) > 1 || mayLog(inner)) {
-			kept = protowire.AppendBytes(protowire.AppendTag(kept, number, protowire.BytesType), inner)
-			hasSpans = true
-		}
+	if len(path) == 0 {
+		return pruneSpan(message)
 	}
-	if !hasSpans {
-		return nil, nil
+	var others, kept []byte
+	err := protofield.Each(message, errMalformed, func(f *protofield.Field) error {
+		if f.Num != path[0] {
+			others = append(others, f.Raw...)
+			return nil
+		}
+		inner, err := prune(f.Bytes, path[1:])
+		kept = protofield.AppendBytes(kept, f.Num, inner)
+		return err
+	})
+	if len(kept) == 0 {
+		return nil, err
 	}
-	return kept, nil
+	return append(others, kept...), err
 }
 
-// mayLog reports whether an encoded span has what writer.write looks for: events, a status, or messages.
-func mayLog(span []byte) bool {
-	const emptyField = 2 // its tag and its length
-	for rest := span; len(rest) > 0; {
-		number, _, size := protowire.ConsumeField(rest)
-		if size < 0 || number == eventsField || number == statusField && size > emptyField {
-			return true
-		}
-		rest = rest[size:]
+// pruneSpan keeps a span only if it has what writer.write looks for: events, a status, or messages.
+func pruneSpan(span []byte) ([]byte, error) {
+	mayLog := bytes.Contains(span, []byte(inputMessages))
+	err := protofield.Each(span, errMalformed, func(f *protofield.Field) error {
+		mayLog = mayLog || f.Num == eventsField || f.Num == statusField && len(f.Bytes) > 0
+		return nil
+	})
+	if !mayLog {
+		return nil, err
 	}
-	return bytes.Contains(span, []byte(inputMessages))
+	return span, err
 }
