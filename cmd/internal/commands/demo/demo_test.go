@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -85,6 +86,25 @@ func TestPortTakenAtTheLastMoment(t *testing.T) {
 	err := d.show(t.Context(), config.Config{Ports: config.Ports{TempoGRPC: 7}}, story{})
 	if !errors.Is(err, inUse) || len(tried) != 2 || tried[1] != 0 {
 		t.Errorf("%v after the ports %v", err, tried)
+	}
+}
+
+func TestPortOfAnotherAddressIsLeftAlone(t *testing.T) {
+	for _, host := range []string{"127.0.0.1", "::1"} {
+		other, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
+		if err != nil && host == "::1" { // a machine without IPv6
+			continue
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, own := range []string{"127.0.0.1", "0.0.0.0"} {
+			got := available(own, config.Ports{OTLPGRPC: other.Addr().(*net.TCPAddr).Port})
+			if got.OTLPGRPC != 0 {
+				t.Errorf("the demo on %s shares the port of %s", own, other.Addr())
+			}
+		}
+		other.Close()
 	}
 }
 

@@ -1,10 +1,13 @@
 package demo
 
 import (
+	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/clewtrace/clew/cmd/internal/config"
 )
@@ -24,17 +27,27 @@ func mainPorts(p *config.Ports) []*int { return []*int{&p.Jaeger, &p.OTLPGRPC, &
 // available replaces each main port that is in use by a free one.
 func available(host string, wanted config.Ports) config.Ports {
 	for _, port := range mainPorts(&wanted) {
-		// macOS lets a listener on localhost take the traffic of one on all addresses, which may be a real Clew.
-		if *port > 0 && (!canListen(host, *port) || !canListen("", *port)) {
+		if *port > 0 && (tryPort(host, *port) != nil || isShared(*port)) {
 			*port = 0
 		}
 	}
 	return wanted
 }
 
-func canListen(host string, port int) bool {
+// isShared reports whether another program has the port at an address that localhost leads to. macOS lets both
+// listen if their addresses differ. The shop's spans could then reach a real Clew, or real spans the demo.
+func isShared(port int) bool {
+	return slices.ContainsFunc([]string{"", "127.0.0.1", "::1"}, func(host string) bool {
+		return errors.Is(tryPort(host, port), syscall.EADDRINUSE)
+	})
+}
+
+func tryPort(host string, port int) error {
 	l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
-	return err == nil && l.Close() == nil
+	if err != nil {
+		return err
+	}
+	return l.Close()
 }
 
 // notes says which of the wanted ports were in use, and what becomes of the user's own spans.
