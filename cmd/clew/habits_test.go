@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/clewtrace/clew/cluster/rpc/porttest"
 	"github.com/clewtrace/clew/cmd/internal/commands/help"
 	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 )
@@ -71,6 +72,10 @@ func checkFlagHabits(t *testing.T, c *cobra.Command) {
 			}
 		}
 	}
+	output := c.Flags().Lookup("output")
+	if output != nil && output.DefValue == "text" && (!isShared(output) || output.Value.Set("xml") == nil) {
+		t.Error("take --output from package sharedflags")
+	}
 	for _, name := range otherSpellings {
 		if shown(name) {
 			t.Errorf("--%s: use the flag of package sharedflags, and keep a released one as an alias", name)
@@ -91,9 +96,14 @@ func checkFlagHabits(t *testing.T, c *cobra.Command) {
 	})
 }
 
+// isShared tells the flags of package sharedflags from imitations by the end of their help, which no command words.
 func isShared(f *pflag.Flag) bool {
-	_, marked := f.Annotations[sharedflags.Annotation]
-	return marked
+	own := pflag.NewFlagSet("", pflag.ContinueOnError)
+	new(sharedflags.Server).Register(own, "")
+	new(sharedflags.Range).Register(own, "", "")
+	new(sharedflags.Query).Register(own, "")
+	sharedflags.Output(own, new(string))
+	return strings.HasSuffix(f.Usage, own.Lookup(f.Name).Usage)
 }
 
 // checkSuggestion mistypes a subcommand, alone and with what may follow it.
@@ -127,10 +137,21 @@ func TestSuggestions(t *testing.T) {
 		"sql select":       "use one of views",
 		"query --since 1h": "did you mean --start?",
 		"check --servce a": "--service",
+		"query -o json":    "did you mean --output?",
 	} {
 		_, err := clew(t, strings.Fields(args)...)
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("clew %s: %v, want %q", args, err, want)
+		}
+	}
+}
+
+func TestMistakesRepeatNoToken(t *testing.T) {
+	nobody, _ := porttest.Closed(t)
+	for _, mistake := range [][]string{{"-token=secret"}, {"--tokn=secret"}, {"--header", "Authorization Bearer secret=="}, {"--token", "a secret"}} {
+		out, err := clew(t, append([]string{"query", "{}", "--url", nobody}, mistake...)...)
+		if err == nil || strings.Contains(out+err.Error(), "secret") {
+			t.Errorf("%q: %v\n%s", mistake, err, out)
 		}
 	}
 }
@@ -153,6 +174,7 @@ func TestReleasedSpellings(t *testing.T) {
 		for args, want := range map[string]string{
 			try + "--since 1h":                `"blocks": 1`,
 			try + "--since 1h --start now-1h": `"blocks": 1`,
+			try + "--since 0":                 `"blocks": 1`,
 			try + "--since 1ns":               `"blocks": 0`,
 			try + "--start now":               `"blocks": 0`,
 			try + "--end now-1h":              `"blocks": 0`,

@@ -141,7 +141,7 @@ func TestVerifyGoesOn(t *testing.T) {
 		cmd := newRootCommand()
 		var log lockedBuffer
 		cmd.SetErr(&log)
-		cmd.SetArgs([]string{"verify", "--otlp-url", addr["ports.otlp_grpc"], "--url", "http://" + addr["ports.tempo"], "--every", "50ms", "--listen", "127.0.0.1:0"})
+		cmd.SetArgs([]string{"verify", "--otlp-url", addr["ports.otlp_grpc"], "--url", "http://ann:secret@" + addr["ports.tempo"], "--every", "50ms", "--listen", "127.0.0.1:0"})
 		done := make(chan error, 1)
 		go func() { done <- cmd.ExecuteContext(ctx) }()
 		testwait.Until(t, "rounds are read again", func() bool {
@@ -166,8 +166,17 @@ func TestVerifyGoesOn(t *testing.T) {
 		case <-time.After(time.Minute):
 			t.Fatal("does not stop")
 		}
-		if s := log.String(); strings.Contains(s, "ERROR") || strings.Count(s, "\n") != 2 {
+		if s := log.String(); strings.Contains(s, "ERROR") || strings.Contains(s, "secret") || strings.Count(s, "\n") != 2 {
 			t.Errorf("log:\n%s", s)
+		}
+	})
+}
+
+func TestVerifyReportsNoPassword(t *testing.T) {
+	runFor(t, testConfig(t), func(addr map[string]string) {
+		out, err := clew(t, "verify", "--otlp-url", addr["ports.otlp_grpc"], "--url", "http://ann:secret@"+addr["ports.tempo"]+"/wrong", "--wait", "0")
+		if err == nil || !strings.Contains(out, "/wrong/api/") || strings.Contains(out, "secret") {
+			t.Errorf("%v\n%s", err, out)
 		}
 	})
 }
@@ -175,7 +184,7 @@ func TestVerifyGoesOn(t *testing.T) {
 func TestVerifyFlags(t *testing.T) {
 	nobody, _ := porttest.Closed(t)
 	for _, c := range []struct{ args, want string }{
-		{"--output xml", "--output xml"}, {"--traces 0", "--traces 0"}, {"--wait -1s", "negative"}, {"--url ftp://none", "--url: want a URL"},
+		{"--output xml", "want text or json"}, {"--traces 0", "--traces 0"}, {"--wait -1s", "negative"}, {"--url ftp://none", "--url: want a URL"},
 		{"--url " + nobody + " --otlp-url " + nobody + " --retry-for 0s", nobody},
 	} {
 		cmd := newRootCommand()

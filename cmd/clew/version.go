@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"runtime/debug"
 	"strings"
@@ -9,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clewtrace/clew/cmd/internal/buildinfo"
+	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
+	"github.com/clewtrace/clew/cmd/internal/status"
 )
 
 // version is set by release builds with -ldflags "-X main.version=…".
@@ -36,18 +37,13 @@ func newVersionCommand() *cobra.Command {
 		Use: "version", Short: "Print the version and build information", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			b := buildinfo.Read(version)
-			switch output {
-			case "text":
-				_, err := fmt.Fprintln(cmd.OutOrStdout(), b)
-				return err
-			case "json":
-				enc := json.NewEncoder(cmd.OutOrStdout())
-				enc.SetIndent("", "  ")
-				return enc.Encode(b)
+			if output == "json" {
+				return (&status.View{Data: b}).PrintJSON(cmd.OutOrStdout())
 			}
-			return fmt.Errorf("--output %s: want text or json", output)
+			_, err := fmt.Fprintln(cmd.OutOrStdout(), b)
+			return err
 		},
 	}
-	cmd.Flags().StringVar(&output, "output", "text", "output format: text or json")
+	sharedflags.Output(cmd.Flags(), &output)
 	return cmd
 }

@@ -11,19 +11,8 @@ type Output struct {
 	Limit  int    // the most rows of a table in text; 0 means all
 }
 
-// Check reports a format that does not exist.
-func (o Output) Check() error {
-	if o.Format != "text" && o.Format != "json" {
-		return fmt.Errorf("--output %s: want text or json", o.Format)
-	}
-	return nil
-}
-
 // Print prints a view. It may truncate the view's tables.
 func (o Output) Print(w io.Writer, v *View) error {
-	if err := o.Check(); err != nil {
-		return err
-	}
 	if o.Format == "json" {
 		return v.PrintJSON(w)
 	}

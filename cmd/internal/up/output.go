@@ -5,6 +5,8 @@ import (
 	"io"
 	"os"
 	"sync"
+
+	"github.com/clewtrace/clew/internal/terminal"
 )
 
 // output prefixes each line with the name of its process, in colour on a terminal.
@@ -20,8 +22,7 @@ func newOutput(to *os.File, all []*member) *output {
 	for _, m := range all {
 		o.width = max(o.width, len(m.name))
 	}
-	st, err := to.Stat()
-	if err == nil && st.Mode()&os.ModeCharDevice != 0 && os.Getenv("NO_COLOR") == "" {
+	if terminal.Of(to).Colours {
 		o.colours = map[string]int{}
 		kinds := map[string]int{"distributor": 32, "ingester": 33, "frontend": 36, "querier": 34, "compactor": 35}
 		for _, m := range all {

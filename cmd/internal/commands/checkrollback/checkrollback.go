@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clewtrace/clew/cmd/internal/commands/inspect"
+	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/cmd/internal/rollback"
 	"github.com/clewtrace/clew/cmd/internal/status"
@@ -60,13 +61,13 @@ The exit status is 0 if a rollback is possible, 2 if there is an obstacle, and
 		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd, args[0]) },
 	}
 	o.config.RegisterOffline(cmd.Flags())
-	cmd.Flags().StringVar(&o.output.Format, "output", "text", "output format: text or json")
+	sharedflags.Output(cmd.Flags(), &o.output.Format)
 	return cmd
 }
 
 func (o *rollbackFlags) run(cmd *cobra.Command, name string) error {
 	release, err := rollback.Find(name)
-	if err := errors.Join(err, o.output.Check()); err != nil {
+	if err != nil {
 		return err
 	}
 	c, err := o.config.Load(cmd.Flags())

@@ -113,12 +113,17 @@ func ExplainFlagError(c *cobra.Command, err error) error {
 	if !errors.As(err, &unknown) {
 		return err
 	}
+	name := unknown.GetSpecifiedName()
+	if unknown.GetSpecifiedShortnames() != "" { // pflag would repeat the value of -token=SECRET
+		name, _, _ = strings.Cut(unknown.GetSpecifiedShortnames(), "=")
+		err = fmt.Errorf("unknown flag: -%s", name)
+	}
 	// Cobra finds similar words only among commands.
-	names := &cobra.Command{SuggestionsMinimumDistance: min(2, len(unknown.GetSpecifiedName())/3)}
+	names := &cobra.Command{SuggestionsMinimumDistance: min(2, len(name)/3)}
 	c.Flags().VisitAll(func(f *pflag.Flag) {
 		names.AddCommand(&cobra.Command{Use: f.Name, Hidden: f.Hidden, SuggestFor: otherWords[f.Name], Run: func(*cobra.Command, []string) {}})
 	})
-	near := slices.Compact(names.SuggestionsFor(unknown.GetSpecifiedName()))
+	near := slices.Compact(names.SuggestionsFor(name))
 	if len(near) == 0 {
 		return fmt.Errorf("%w\nsee %s --help", err, c.CommandPath())
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 	"github.com/clewtrace/clew/cmd/internal/config"
 	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/storage/backend"
@@ -36,7 +37,7 @@ type flags struct {
 
 func (o *flags) register(cmd *cobra.Command, verify string) {
 	f := cmd.Flags()
-	f.StringVar(&o.Format, "output", "text", "output format: text or json")
+	sharedflags.Output(f, &o.Format)
 	f.BoolVar(&o.verify, "verify", false, verify)
 	f.IntVar(&o.Limit, "limit", 20, "maximum rows per table; 0 means all. JSON output is never truncated")
 	var source config.Flags

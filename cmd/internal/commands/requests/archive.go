@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 	"github.com/clewtrace/clew/cmd/internal/commands/strictflags"
 	"github.com/clewtrace/clew/internal/plural"
 	"github.com/clewtrace/clew/internal/terminal"
@@ -101,9 +102,6 @@ func newArchiveListCommand(api *apiFlags) *cobra.Command {
 		Long:    "List a tenant's archived traces, the most recently archived first.",
 		Example: "  clew archive list --tenant shop --output json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if output != "text" && output != "json" {
-				return fmt.Errorf("--output %s: want text or json", output)
-			}
 			var a archiveAnswer
 			if err := api.call(cmd.Context(), http.MethodGet, archivePath, nil, &a); err != nil {
 				return err
@@ -115,7 +113,7 @@ func newArchiveListCommand(api *apiFlags) *cobra.Command {
 		},
 	}
 	api.register(cmd.Flags())
-	cmd.Flags().StringVar(&output, "output", "text", "format of the list: text or json")
+	sharedflags.Output(cmd.Flags(), &output)
 	return cmd
 }
 

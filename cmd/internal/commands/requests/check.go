@@ -82,7 +82,7 @@ verdict: the calls do not tell yet, or Clew could not be asked.`,
 	}
 	f.Var(setting.Duration{To: &o.wait}, "wait", "ask again until the version passes or fails, for at most this long")
 	f.Lookup("wait").NoOptDefVal = defaultWait
-	f.StringVar(&o.output, "output", "text", "format of the answer: text or json")
+	sharedflags.Output(f, &o.output)
 	checkFlags := strictflags.Watch(f, watched...)
 	cmd.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
 		return fmt.Errorf("%w: %w", ErrNoVerdict, help.ExplainFlagError(c, err))
@@ -111,8 +111,6 @@ func (o *checkFlags) run(cmd *cobra.Command, args []string) error {
 		return fmt.Errorf("%.80q is not a flag: see clew check --help", args[0])
 	case !f.Changed("service") || !f.Changed("version"):
 		return errors.New("give --service and --version: see clew check --help")
-	case o.output != "text" && o.output != "json":
-		return fmt.Errorf("--output %s: want text or json", o.output)
 	}
 	v, err := o.parameters(f)
 	if err != nil {

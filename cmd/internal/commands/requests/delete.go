@@ -3,7 +3,6 @@ package requests
 import (
 	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -18,8 +17,8 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 	"github.com/clewtrace/clew/cmd/internal/commands/strictflags"
+	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/frontend/deletions"
-	"github.com/clewtrace/clew/internal/terminal"
 	"github.com/clewtrace/clew/internal/wait"
 	"github.com/clewtrace/clew/storage/deletion"
 )
@@ -64,12 +63,8 @@ finds. Clew keeps only a keyed hash of the query, which may name a secret. Use
   clew delete --tenant playground --all --yes
   clew delete list`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
-		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
+		PersistentPreRun: func(cmd *cobra.Command, _ []string) {
 			o.in, o.out, o.notice = cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()
-			if o.output != "text" && o.output != "json" {
-				return fmt.Errorf("--output %s: want text or json", o.output)
-			}
-			return nil
 		},
 	}
 	f := cmd.Flags()
@@ -93,7 +88,7 @@ finds. Clew keeps only a keyed hash of the query, which may name a secret. Use
 
 func (o *deleteFlags) registerCommon(cmd *cobra.Command) *cobra.Command {
 	o.api.register(cmd.Flags())
-	cmd.Flags().StringVar(&o.output, "output", "text", "format of the result: text or json")
+	sharedflags.Output(cmd.Flags(), &o.output)
 	return cmd
 }
 
@@ -161,9 +156,7 @@ func (o *deleteFlags) print(value any, asText func()) error {
 		asText()
 		return nil
 	}
-	e := json.NewEncoder(terminal.JSON(o.out))
-	e.SetIndent("", "  ")
-	return e.Encode(value)
+	return (&status.View{Data: value}).PrintJSON(o.out)
 }
 
 func (o *deleteFlags) printReceipt(r *deletions.Receipt) error {

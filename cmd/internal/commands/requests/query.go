@@ -9,7 +9,6 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 	"github.com/clewtrace/clew/cmd/internal/commands/strictflags"
-	"github.com/clewtrace/clew/cmd/internal/status"
 	"github.com/clewtrace/clew/internal/setting"
 )
 
@@ -24,7 +23,7 @@ type queryFlags struct {
 	api                   apiFlags
 	query                 sharedflags.Query
 	within                sharedflags.Range
-	output                status.Output
+	output                string
 	language, environment string
 	step                  time.Duration
 	limit                 int
@@ -74,11 +73,11 @@ Times are in UTC. Notes go to standard error, and no result is no error.
 	f.Var(setting.Duration{To: &o.step}, "step", "time between the values of a series")
 	f.StringVar(&o.environment, "environment", "", "only the spans of this environment; <none> selects those without one")
 	f.IntVar(&o.limit, "limit", 0, "largest number of results (default 20 traces, or 1,000 series)")
-	f.StringVar(&o.output.Format, "output", "text", "format of the answer: text or json")
+	sharedflags.Output(f, &o.output)
 	o.api.register(f)
-	checkFlags := strictflags.Watch(f, "query", "query-file", "environment", "tenant")
+	checkFlags := strictflags.Watch(f, "query", "query-file", "start", "end", "environment", "tenant")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		err := cmp.Or(checkFlags(), o.output.Check())
+		err := checkFlags()
 		if err != nil {
 			return err
 		}

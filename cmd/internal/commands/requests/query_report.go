@@ -29,8 +29,8 @@ func (o *queryFlags) print(cmd *cobra.Command, q *parsedQuery, a *queryAnswer) (
 	columns := terminal.Of(out).Columns
 	notes := slices.Clone(a.Warnings)
 	switch {
-	case o.output.Format == "json":
-		err = o.output.Print(out, &status.View{Data: a})
+	case o.output == "json":
+		err = (&status.View{Data: a}).PrintJSON(out)
 	case len(a.Series) > 0:
 		_, err = io.WriteString(out, seriesTable(a.Series).Text(columns))
 	case len(a.Traces) == 0:

@@ -83,6 +83,10 @@ func TestMistakes(t *testing.T) {
 	nobody, _ := porttest.Closed(t)
 	login := serve(t, http.RedirectHandler("/login", http.StatusFound))
 	other := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<html>") }))
+	noSpans := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", typeProtobuf)
+		fmt.Fprint(w, "\x0a\x02\x0a\x00") // a trace with one empty resource
+	}))
 	for _, c := range []struct{ args, want string }{
 		{"query {}", "no answer from http://" + nobody},
 		{"trace abc", "check --url, and that Clew is running"},
@@ -95,8 +99,10 @@ func TestMistakes(t *testing.T) {
 		{"query -", "{ from = stdin"},
 		{"query {} --step 1m", "--step applies only to metrics"},
 		{"query {} --start 2200-01-01", "not in the past"},
+		{"query {} --start=", "--start is empty"},
 		{"query {} --environment=", "--environment is empty"},
 		{"query {} --language sql", "want traceql or promql"},
+		{"trace abc --url " + noSpans, "was not found"},
 		{"trace checkout", "has no trace ID"},
 		{"trace", "name one trace"},
 	} {

@@ -57,7 +57,7 @@ type tempoAnswer struct {
 	Next         string
 	Completeness struct {
 		SourcesPlanned int
-		Failed         []struct{ Name, Reason string }
+		Failed         []storage.FailedSource
 		Replaying      bool
 		Truncated      string
 		Advice         string
@@ -218,12 +218,9 @@ func (o *queryFlags) askTempo(ctx context.Context, path string, q *parsedQuery, 
 
 // missing says which sources could not be read. The response to a search has no such text.
 func (t *tempoAnswer) missing() string {
-	c := storage.Completeness{SourcesPlanned: t.Completeness.SourcesPlanned, Replaying: t.Completeness.Replaying}
-	for _, f := range t.Completeness.Failed {
-		c.Failed = append(c.Failed, storage.FailedSource{Name: f.Name, Reason: f.Reason})
-	}
-	text := frontend.IncompleteMessage(&c)
-	for _, more := range []string{t.Completeness.Truncated, t.Completeness.Advice} {
+	c := t.Completeness
+	text := frontend.IncompleteMessage(&storage.Completeness{SourcesPlanned: c.SourcesPlanned, Failed: c.Failed, Replaying: c.Replaying})
+	for _, more := range []string{c.Truncated, c.Advice} {
 		if text != "" && more != "" {
 			text += "; " + more
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/cmd/internal/commands/sharedflags"
 	"github.com/clewtrace/clew/cmd/internal/waterfall"
 	"github.com/clewtrace/clew/frontend/pasted"
 	"github.com/clewtrace/clew/internal/terminal"
@@ -30,7 +30,7 @@ var tracePage = regexp.MustCompile(`^\s*(https?://[^\s?#]+)/trace/[0-9a-fA-F]+/?
 // traceFlags is the command line of clew trace.
 type traceFlags struct {
 	api    apiFlags
-	output status.Output
+	output string
 	span   string
 	draw   waterfall.Options
 }
@@ -66,16 +66,13 @@ without colours. NO_COLOR turns the colours off.
 	f.StringVar(&o.span, "span", "", "show the attributes, events and stack traces of the span with this `ID`")
 	f.BoolVar(&o.draw.Logs, "logs", false, "show the errors and log records of all spans")
 	f.IntVar(&o.draw.Limit, "limit", 200, "largest number of spans to draw; 0 means all")
-	f.StringVar(&o.output.Format, "output", "text", "format of the trace: text or json")
+	sharedflags.Output(f, &o.output)
 	o.api.register(f)
 	return cmd
 }
 
 func (o *traceFlags) run(cmd *cobra.Command, args []string) error {
-	err := o.output.Check()
 	switch {
-	case err != nil:
-		return err
 	case len(args) != 1:
 		return errors.New("name one trace: clew query finds their IDs")
 	case o.draw.Limit < 0:
@@ -98,7 +95,7 @@ func (o *traceFlags) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	out := cmd.OutOrStdout()
-	if o.output.Format == "json" {
+	if o.output == "json" {
 		return cmp.Or(o.printOTLP(out, t, exact), exact.err())
 	}
 	o.draw.Screen = terminal.Of(out)
@@ -120,8 +117,8 @@ func (o *traceFlags) fetch(ctx context.Context, ids []trace.ID) (*trace.Trace, e
 		var otlp, message []byte
 		trace.EachOccurrence(r.Body, traceField, func(b []byte) { otlp = b })
 		trace.EachOccurrence(r.Body, messageField, func(b []byte) { message = b })
-		if len(otlp) > 0 {
-			t, err := trace.Assemble(otlp)
+		t, err := trace.Assemble(otlp)
+		if t != nil || err != nil {
 			return t, exactnessOf(r.Header, string(message)), err
 		}
 	}

@@ -22,7 +22,6 @@ type Query struct{ Text, File string }
 func (q *Query) Register(f *pflag.FlagSet, help string) {
 	f.StringVar(&q.Text, "query", q.Text, help)
 	f.StringVar(&q.File, "query-file", "", "file with the query; - is standard input")
-	mark(f, "query", "query-file")
 }
 
 // Read returns the query, from the file if there is one.

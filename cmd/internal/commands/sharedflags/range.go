@@ -22,7 +22,6 @@ type Range struct{ Start, End string }
 func (r *Range) Register(f *pflag.FlagSet, startHelp, endHelp string) {
 	f.StringVar(&r.Start, "start", "", startHelp+"; a `time` "+TimeForms)
 	f.StringVar(&r.End, "end", "", endHelp+"; a `time` as for --start")
-	mark(f, "start", "end")
 }
 
 // Parse returns the range. An end that is not given is 0.

@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"github.com/spf13/pflag"
+	"golang.org/x/net/http/httpguts"
 
 	"github.com/clewtrace/clew/internal/setting"
 	"github.com/clewtrace/clew/loadgen/drive"
@@ -47,7 +48,6 @@ func (s *Server) RegisterForeign(f *pflag.FlagSet, urlHelp string) {
 	f.StringVar(&s.key, "key", "", "file with the client's private key")
 	f.BoolVar(&s.insecure, "insecure-skip-verify", false, "trust any certificate")
 	f.Var(setting.Duration{To: &s.Timeout}, "timeout", "timeout of one request")
-	mark(f, "url", "token", "token-file", "header", "ca", "cert", "key", "insecure-skip-verify", "timeout")
 }
 
 // Base returns the URL with a scheme, and without a slash at its end.
@@ -68,10 +68,11 @@ func (s *Server) Header() (http.Header, error) {
 	header := http.Header{}
 	for _, h := range s.headers {
 		at := strings.IndexAny(h, "=:")
-		if at <= 0 {
+		key := strings.TrimSpace(h[:max(at, 0)])
+		if !httpguts.ValidHeaderFieldName(key) {
 			return nil, errors.New("--header: want key=value")
 		}
-		header.Set(strings.TrimSpace(h[:at]), strings.TrimSpace(h[at+1:]))
+		header.Set(key, strings.TrimSpace(h[at+1:]))
 	}
 	authorization, err := s.authorization()
 	if err != nil {

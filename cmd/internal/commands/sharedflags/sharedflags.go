@@ -1,5 +1,5 @@
-// Package sharedflags has the flags that mean the same in every command: the server, the time range and the query.
-// A command takes them from here, so that they have one spelling and accept the same values.
+// Package sharedflags has the flags that mean the same in every command: the server, the time range, the query and
+// the output. A command takes them from here, so that they have one spelling and accept the same values.
 package sharedflags
 
 import (
@@ -8,18 +8,9 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Annotation marks the flags of this package, so that a test can tell them from imitations.
-const Annotation = "clew_shared"
-
-func mark(f *pflag.FlagSet, names ...string) {
-	for _, name := range names {
-		f.Lookup(name).Annotations = map[string][]string{Annotation: nil}
-	}
-}
-
-// Alias keeps a released spelling of the flag name, hidden from the help. It is an error to give both spellings
-// with different values. The flag must exist, and must not be a list.
-func Alias(f *pflag.FlagSet, released, name string) {
+// Alias adds and returns a released spelling of the flag name, hidden from the help. It is an error to give both
+// spellings with different values. The flag must exist, and must not be a list.
+func Alias(f *pflag.FlagSet, released, name string) *pflag.Flag {
 	flag := f.Lookup(name)
 	last := new(string)
 	f.AddFlag(&pflag.Flag{
@@ -27,6 +18,7 @@ func Alias(f *pflag.FlagSet, released, name string) {
 		Value: spelling{flag.Value, released, last},
 	})
 	flag.Value = spelling{flag.Value, name, last}
+	return f.Lookup(released)
 }
 
 // spelling is one name of a value that has two.

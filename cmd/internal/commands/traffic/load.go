@@ -197,16 +197,13 @@ Progress goes to standard error once a second, and the report to standard output
 	f.BoolVar(&o.replay, "replay", false, "encode requests beforehand and send them without an SDK")
 	f.Int64Var(&o.aheadMiB, "ahead-mib", 256, "memory for requests that are generated in advance, in MiB")
 	f.StringVar(&o.out, "out", "", "write the requests to this file, each prefixed with its length as a varint, instead of sending them")
-	f.StringVar(&o.output, "output", "text", "format of the report: text or json")
+	sharedflags.Output(f, &o.output)
 	f.BoolVar(&o.quiet, "quiet", false, "do not print progress")
 	return cmd
 }
 
 // complete validates the flags and their combinations.
 func (o *loadFlags) complete() error {
-	if o.output != "text" && o.output != "json" {
-		return fmt.Errorf("--output %s: want text or json", o.output)
-	}
 	if o.rate < 0 || o.connections < 1 || o.aheadMiB < 1 {
 		return errors.New("--rate must not be negative, --connections and --ahead-mib must be positive")
 	}

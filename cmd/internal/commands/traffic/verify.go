@@ -81,14 +81,12 @@ clew-verify-payment.`,
 	f.Var(setting.Duration{To: &o.keep}, "keep", "with --every: maximum age of the traces that are reread; must be below the retention")
 	f.StringVar(&o.listen, "listen", "127.0.0.1:3290", "with --every: address of /metrics; empty: none")
 	f.BoolVar(&o.retried, "retried", false, "send each push twice, like a client that missed the response; its spans must count once")
-	f.StringVar(&o.output, "output", "text", "format of the report: text or json")
+	sharedflags.Output(f, &o.output)
 	return cmd
 }
 
 func (o *verifyFlags) run(ctx context.Context, stdout, stderr io.Writer) error {
 	switch {
-	case o.output != "text" && o.output != "json":
-		return fmt.Errorf("--output %s: want text or json", o.output)
 	case o.traces < 1 || o.traces > 100:
 		return fmt.Errorf("--traces %d: want 1 to 100", o.traces)
 	case o.wait < 0 || o.every < 0:
@@ -175,7 +173,7 @@ func (o *verifyFlags) verifyRepeatedly(ctx context.Context, v *verify.Verifier, 
 			}
 		}()
 	}
-	log.Info("verifying until stopped", "query", base, "every", o.every, "metrics", at)
+	log.Info("verifying until stopped", "query", setting.HideURL(base), "every", o.every, "metrics", at)
 	v.Run(ctx, o.every, o.keep, m, log)
 	if err := context.Cause(ctx); !errors.Is(err, context.Canceled) {
 		return err

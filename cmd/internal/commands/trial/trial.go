@@ -48,9 +48,9 @@ So are log records, which stay as long as their traces.`,
 	f := try.Flags()
 	f.StringVar(&o.tenant, "tenant", "", "read only this tenant")
 	o.within.Register(f, "read only the blocks that were stored then or later", "read only the blocks that were stored earlier")
-	f.Var(setting.Duration{To: &o.since}, "since", "the same as --start now-DURATION; 0 means all")
-	f.Lookup("since").Hidden = true
-	f.StringVar(&o.Format, "output", "text", "output format: text or json")
+	released := sharedflags.Alias(f, "since", "start")
+	released.Value, released.DefValue = since{released.Value}, "0s"
+	sharedflags.Output(f, &o.Format)
 	o.config.RegisterOffline(f)
 	cmd := &cobra.Command{Use: "retention", Short: "Try retention rules", Args: cobra.NoArgs}
 	cmd.AddCommand(try)
@@ -63,24 +63,19 @@ type flags struct {
 	config config.Flags
 	tenant string
 	within sharedflags.Range
-	since  time.Duration
 }
 
-// stored returns when the blocks to read were stored. An end of 0 is none.
-func (o *flags) stored(f *pflag.FlagSet, now time.Time) (storage.TimeRange, error) {
-	within, err := o.within.Parse(now)
-	if err != nil || !f.Changed("since") {
-		return within, err
+// since is the released --since DURATION, which sets --start. 0 means all blocks.
+type since struct{ pflag.Value }
+
+func (since) Type() string { return "duration" }
+
+func (s since) Set(text string) error {
+	ago, err := setting.ParseDuration(text)
+	if err != nil || ago == 0 {
+		return cmp.Or(err, s.Value.Set(""))
 	}
-	start := uint64(0)
-	if o.since != 0 {
-		start = uint64(max(now.Add(-o.since).UnixNano(), 0))
-	}
-	if f.Changed("start") && within.Start != start {
-		return within, errors.New("--since means the same as --start and has another value: give only one of them")
-	}
-	within.Start = start
-	return within, nil
+	return s.Value.Set("now-" + text)
 }
 
 // Tenant is the report for one tenant. A size in the long run is null if it grows without limit.
@@ -106,10 +101,7 @@ type Rule struct {
 }
 
 func (o *flags) run(cmd *cobra.Command, path string) error {
-	if err := o.Check(); err != nil { // before all blocks are read
-		return err
-	}
-	stored, err := o.stored(cmd.Flags(), time.Now())
+	stored, err := o.within.Parse(time.Now())
 	if err != nil {
 		return err
 	}
