@@ -95,7 +95,7 @@ test('every link and request keeps the environment, and no page shows the data o
   for (const [name, shown] of [['Services', 'table a'], ['Map', 'main :text("rates")'], ['Explore', 'main a[href*="/trace/"]'], ['Traces', 'main form']]) {
     await tab(page, name).click();
     await page.locator(shown).first().waitFor();
-    const links = await page.locator('a[href^="http"]').evaluateAll((all) => all.map((a) => a.href));
+    const links = await page.locator('a[href^="http"]:not([aria-label="Manual"])').evaluateAll((all) => all.map((a) => a.href));
     assert.deepEqual(links.filter((to) => !to.includes('environment=production')), [], name);
   }
   await page.reload();
