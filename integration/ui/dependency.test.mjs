@@ -82,7 +82,7 @@ test('one step from the map says which statements load a database, and who sends
   assert.match(texts[1], /^UPDATE carts SET seen = \? WHERE id = \?[^]*steady/);
   assert.ok(texts[2].startsWith(oddStatement) && /\snew\s/.test(texts[2]), texts[2]);
   assert.equal(await page.locator('main img, h1 b').count(), 0);
-  assert.deepEqual(await page.getByRole('region', { name: 'Callers' }).getByRole('link').allInnerTexts(), ['shop', 'mailer']);
+  assert.deepEqual(await page.getByRole('region', { name: 'Callers' }).getByRole('rowheader').getByRole('link').allInnerTexts(), ['shop', 'mailer']);
   assert.equal(texts.length, 3);
   assert.match((await waits().allInnerTexts()).join(), /^shop\s+pg-pool\.connect\s+pool\s+17\d\s+0\s+3\d\d\sms\s+[^,]*slow 2(\.00)?\sms$/);
 

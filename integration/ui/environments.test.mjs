@@ -65,7 +65,7 @@ test('markers and versions name their environments', async (t) => {
   await page.getByRole('img', { name: /2\.0 in staging deployed.*2\.0 in production deployed/ }).first().waitFor();
   const rows = page.getByRole('region', { name: 'Versions' }).getByRole('rowheader');
   await rows.nth(3).waitFor();
-  await rows.filter({ hasText: /2\.0.*staging/ }).getByRole('link').click();
+  await rows.filter({ hasText: /2\.0.*staging/ }).getByRole('link').first().click();
   assert.equal(selected(page), 'staging');
 });
 

@@ -83,7 +83,7 @@ test('"errors went up": the new one is first, and two steps say what the failed 
   assert.match(states, /^[NR]+-+$/);
   await looksRight('list');
 
-  await first.getByRole('link').click();
+  await first.locator('a.errors-what').click();
   await heading(/PriceFeedError/);
   await page.getByText(/New since .*: not seen from/).waitFor();
   await page.locator('.error-chart canvas').waitFor();
@@ -99,7 +99,7 @@ test('the longest task while the list and a group are drawn is printed', async (
   const { cpu } = await longestTasks(browser, page, async () => {
     await page.getByLabel('Service', { exact: true }).selectOption('');
     await page.getByRole('button', { name: /^Show more/ }).click();
-    await rows().nth(30).locator('a').click();
+    await rows().nth(30).locator('a.errors-what').click();
     await page.locator('.error-chart canvas').waitFor();
   });
   t.diagnostic(`${cpu[0].toFixed(0)} ms of CPU`);
@@ -119,7 +119,7 @@ test('by keyboard: the filter, a group that has come back, its example', async (
   assert.equal(await page.locator('.error-message').innerText(), 'closed after * mails to *');
   assert.match(await page.locator('.error-stack mark').innerText(), /outbox\.py", line 9, in flush/);
   assert.match(await page.getByRole('region', { name: 'Versions' }).innerText(), /postbox\s+7\.1\s+8/);
-  assert.match(await page.getByRole('link', { name: 'All errors' }).getAttribute('href'), /filter=.*lookback=30m/);
+  assert.match(await page.getByRole('link', { name: 'All errors' }).getAttribute('href'), /lookback=30m.*filter=/);
   await page.keyboard.press('Tab');
   await page.keyboard.press('Tab');
   await page.keyboard.press('Enter');
@@ -153,7 +153,7 @@ test('odd names stay text, and their query finds them', async () => {
   await page.goto(`${app}/errors`);
   await page.getByLabel('Service', { exact: true }).selectOption(oddService);
   await page.getByText('1 span in 1 group').waitFor();
-  await rows().getByRole('link').click();
+  await rows().locator('a.errors-what').click();
   await heading(/<b>Odd"LongLong/);
   assert.equal(await page.locator('.errors img, .errors h1 b').count(), 0);
   await looksRight('odd');

@@ -78,7 +78,7 @@ describe('traffic', () => {
     await shows(panel(page, 'Services'), /estimates from \d/);
     await picture(page, 'services');
     assert.deepEqual(await axe(page), []);
-    await row.getByRole('link').click();
+    await row.getByRole('link').first().click();
     await shows(page.locator('.page-head'), 'estimates from 100 stored spans');
     await page.locator('.page-links').getByRole('link', { name: 'Explore' }).click();
     await shows(page, /^1\s000 spans · 40 failed · Sampled: estimates from 100 stored spans$/);
