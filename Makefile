@@ -208,7 +208,7 @@ microbench: ## run the Go benchmarks and report allocations
 lint: ## run golangci-lint
 	$(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_VERSION) run ./...
 
-ui: ## rebuild the web UI into frontend/ui/dist, which is committed (needs Node 18 or newer)
+ui: ## rebuild the web UI into frontend/ui/dist, which is committed (needs Node 18.17 or newer)
 	cd frontend/ui && npm ci --no-audit --no-fund --ignore-scripts && npm run -s types -- --check && npm run -s check && npm run -s lint && npm run -s test && npm run -s build
 
 test-ui: ## test the web UI in headless Chromium against a real process (as root on Debian, installs what is missing)

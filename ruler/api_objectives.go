@@ -26,11 +26,12 @@ type objectiveJSON struct {
 	Window              string        `json:"window"`
 	Labels              labels.Labels `json:"labels"`
 	Alerts              []alertJSON   `json:"alerts"`
-	// The following fields are omitted until the objective has been evaluated.
+	// Until is the end of all windows. It is absent before the first evaluation, like Weighted, Total and Windows.
 	Until    time.Time `json:"until,omitzero"`
 	Weighted bool      `json:"weighted,omitempty"`
 	Warnings []string  `json:"warnings,omitempty"`
 	// BudgetLeft is 1 if all of the error budget remains, and below 0 if the objective is missed.
+	// It is absent before the first evaluation.
 	BudgetLeft *float64     `json:"budgetLeft,omitempty"`
 	Total      *windowJSON  `json:"total,omitempty"`
 	Windows    []windowJSON `json:"windows,omitempty"`
@@ -43,12 +44,12 @@ type windowJSON struct {
 	Calls        objective.Number `json:"calls"`
 	Failed       objective.Number `json:"failed"`
 	Slow         objective.Number `json:"slow"`
-	Undecided    objective.Number `json:"undecided"`
+	Undecided    objective.Number `json:"undecided"`             // calls near the threshold whose spans were not read, and which count as good
 	StoredCalls  objective.Number `json:"storedCalls,omitempty"` // only with weights
 	BurnRate     float64          `json:"burnRate"`
 	Incomplete   string           `json:"incomplete,omitempty"`
-	FailedTraces string           `json:"failedTraces,omitempty"`
-	SlowTraces   string           `json:"slowTraces,omitempty"`
+	FailedTraces string           `json:"failedTraces,omitempty"` // the address of a search
+	SlowTraces   string           `json:"slowTraces,omitempty"`   // the address of a search
 }
 
 // objectives returns those that the user may see. Operations and environments come from attributes, which may be

@@ -35,7 +35,7 @@ type Side struct {
 	Weighted bool `json:"weighted"`
 	// AllRequests is the number of requests that were made. It is an estimate if Sampled or Weighted is set.
 	AllRequests float64 `json:"allRequests"`
-	// Duration is the mean duration of a request. The Critical times of all nodes add up to it.
+	// Duration is the mean duration of a request. The critical times of all nodes add up to it.
 	Duration float64 `json:"duration"`
 	// Skewed counts the requests in which a span starts before its caller in another service.
 	Skewed int `json:"skewed,omitempty"`

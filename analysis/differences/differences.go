@@ -57,7 +57,7 @@ type Differences struct {
 	queried bool       // Completeness is set
 }
 
-// StoredSides has the numbers of stored spans behind Differences.
+// StoredSides has the numbers of stored spans behind the two sides.
 type StoredSides struct {
 	Selected int64 `json:"selected"`
 	Rest     int64 `json:"rest"`

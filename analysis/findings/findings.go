@@ -73,7 +73,9 @@ type Finding struct {
 	// Incident is the same for the same blamed service or dependency. It stays when an incident spreads to
 	// more operations or callers, or changes its kind.
 	Incident string `json:"incident"`
-	// IncidentID identifies this one occurrence, and Environment is that of its spans. Package incidents sets both.
+	// IncidentID identifies this one occurrence, and Environment is that of its spans.
+	//
+	// Package incidents sets both.
 	IncidentID  string `json:"incidentId,omitempty"`
 	Environment string `json:"environment,omitempty"`
 
@@ -201,10 +203,12 @@ func (f *Finding) Services() []string {
 	return slices.Compact(names)
 }
 
-// Series has one value per step. The value is nil for a step without calls.
+// Series has one value per step.
 type Series struct {
-	Start  int64      `json:"start"`
-	Step   int64      `json:"step"`
+	// Start is the time of the first value, and Step the time between values, in milliseconds.
+	Start int64 `json:"start"`
+	Step  int64 `json:"step"`
+	// Values has nil for a step without calls.
 	Values []*float64 `json:"values"`
 }
 

@@ -15,7 +15,7 @@ type Harm struct {
 	Lost    float64 `json:"lost"`
 	Delayed float64 `json:"delayed"`
 	Waited  float64 `json:"waited"`
-	// Background has the same for messages and runs of jobs, for which no user waits. Only the harm of a Finding has
+	// Background has the same for messages and runs of jobs, for which no user waits. Only the harm of a finding has
 	// it. Any other includes them in its own numbers.
 	Background *Harm `json:"background,omitempty"`
 

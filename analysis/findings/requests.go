@@ -30,7 +30,7 @@ const (
 
 var errUncountable = errors.New("the spans do not allow an exact count")
 
-// Counts are the figures of a Harm, counted in all traces of a finding's failed or slow calls. Unlike a Harm they
+// Counts are the figures of the harm, counted in all traces of a finding's failed or slow calls. Unlike the harm they
 // include the few such calls that would have happened anyway. A figure that could not be counted is absent.
 type Counts struct {
 	// Lost counts the requests that such a call made fail, and Delayed those that waited for one.

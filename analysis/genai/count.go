@@ -175,11 +175,12 @@ type Usage struct {
 	Calls  float64 `json:"calls"`
 	Errors float64 `json:"errors"`
 	Tokens Tokens  `json:"tokens"`
-	// Cost leaves out UnpricedTokens, whose model has no price.
-	Cost           float64 `json:"cost"`
+	// Cost is a lower bound if there are CallsWithoutUsage, CallsWithZeroTokens, CallsWithUnknownUsage or
+	// UnexplainedTokens, and then so are Tokens. It also leaves out UnpricedTokens.
+	Cost float64 `json:"cost"`
+	// UnpricedTokens are those whose model has no price.
 	UnpricedTokens float64 `json:"unpricedTokens,omitempty"`
-	// Both Tokens and Cost may lack what the next four stand for. CallsWithoutUsage have not failed, and have no
-	// count of their input or their output.
+	// CallsWithoutUsage have not failed, and have no count of their input or their output.
 	CallsWithoutUsage float64 `json:"callsWithoutUsage,omitempty"`
 	// CallsWithZeroTokens have not failed, and report 0 for both. That may mean that the model has reported nothing.
 	CallsWithZeroTokens float64 `json:"callsWithZeroTokens,omitempty"`

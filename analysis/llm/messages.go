@@ -20,7 +20,7 @@ import (
 
 // Message is what one participant said.
 type Message struct {
-	// N numbers the messages of a Transcript from 1.
+	// N numbers the messages of a transcript from 1.
 	N int `json:"n"`
 	// Role is system, user, assistant or tool, or whatever else the span says. Steps that are no
 	// dialogue, such as embeddings, have input and output.

@@ -30,7 +30,7 @@ type Row struct {
 	LinesBefore *Lines `json:"linesBefore,omitempty"`
 }
 
-// Lines are chart series with one value for each point of a Window. Errors are fractions of the calls.
+// Lines are chart series with one value for each point of the time range. Errors are fractions of the calls.
 type Lines struct {
 	Rate   []Value `json:"rate"`
 	Errors []Value `json:"errors"`

@@ -25,7 +25,7 @@ type Map struct {
 }
 
 // Node is a service, or an uninstrumented system that services talk to. The figures of a service are those
-// of its own spans, as in its Row. Any other node has the sum of the edges that lead to it.
+// of its own spans, as in its row of the overview. Any other node has the sum of the edges that lead to it.
 type Node struct {
 	// Name is unique within the map.
 	Name string `json:"name"`

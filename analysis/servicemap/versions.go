@@ -96,7 +96,7 @@ type Version struct {
 	Differences []Difference `json:"differences"`
 }
 
-// Difference is a Change in one operation. Before is the figure of the baseline version.
+// Difference is a change in one operation, from the figure of the baseline version.
 type Difference struct {
 	Name string `json:"name"`
 	Kind string `json:"kind"`

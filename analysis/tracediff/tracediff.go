@@ -44,7 +44,7 @@ type Side struct {
 
 // Row is a call path.
 type Row struct {
-	// Parent is the index in Rows of the nearest ancestor row, or -1. Depth counts all ancestor spans,
+	// Parent is the index of the nearest ancestor row, or -1. Depth counts all ancestor spans,
 	// including those of omitted rows.
 	Parent  int    `json:"parent"`
 	Depth   int    `json:"depth"`
@@ -56,7 +56,7 @@ type Row struct {
 	B *Calls `json:"b,omitempty"`
 	// Differs is set if the numbers of calls or errors differ, or the self times or queue times differ substantially.
 	Differs bool `json:"differs,omitempty"`
-	// Cause is set if the Summary mentions this row.
+	// Cause is set if the summary mentions this row.
 	Cause bool `json:"cause,omitempty"`
 }
 

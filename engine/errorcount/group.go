@@ -7,7 +7,7 @@ import (
 	"github.com/clewtrace/clew/engine/errorkind"
 )
 
-// Group holds the errors of one Kind. Times are span start times in Unix milliseconds.
+// Group holds the errors of one kind. Times are span start times in Unix milliseconds.
 type Group struct {
 	ID string `json:"id"`
 	// FormerID is set if the group has a peer. It is the ID that earlier releases gave to these errors.
@@ -36,12 +36,15 @@ type Group struct {
 	Versions   []Share `json:"versions"`
 
 	// EchoOf has the parts of Count that arose elsewhere, the largest first. The rest arose in the group's own
-	// spans. If it is an estimate, EchoSample is the number of stored spans whose traces were read for it. Package
-	// errorgroups sets both.
+	// spans. If it is an estimate, EchoSample is the number of stored spans whose traces were read for it.
+	//
+	// Package errorgroups sets both.
 	EchoOf     []Origin `json:"echoOf,omitempty"`
 	EchoSample int      `json:"echoSample,omitempty"`
 
-	// Logged is set if some of the group's spans have exceptions from log records. Package errorgroups sets it.
+	// Logged is set if some of the group's spans have exceptions from log records.
+	//
+	// Package errorgroups sets it.
 	Logged bool `json:"logged,omitempty" cbor:"-"`
 
 	// Example is the newest error.

@@ -66,7 +66,7 @@ var routes = map[string]struct {
 			apispec.Text("baseline", "Compares with this query in place of `q`."),
 			apispec.Time("baselineStart", "Compares with another time range. With only one of its ends, it is as long as the selection's."),
 			apispec.Time("baselineEnd", "The end of that range."),
-			apispec.Count("paths", "The most call paths to return.")),
+			apispec.Count("paths", "The most call paths to return. The MCP tool asks for 30.")),
 	}},
 	"GET /api/clew/check": {(*api).check, apispec.Operation{
 		ID: "checkRelease", Summary: "Whether a version is worse than its baseline", Manual: "docs/release-check.md", Returns: "checkAnswer",

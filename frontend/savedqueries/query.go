@@ -18,7 +18,9 @@ const (
 	MaxQuery = 4096
 )
 
-// Query is a saved query. Its JSON encoding is also the stored format.
+// Query is a saved query.
+//
+// Its JSON encoding is also the stored format.
 type Query struct {
 	// ID is derived from the name, ignoring case.
 	ID    string `json:"id"`

@@ -33,10 +33,11 @@ const (
 	MaxWait = 24 * time.Hour
 )
 
-// Rule is a stored alert or objective. Its JSON encoding is both the API's and the stored format. All of its
-// texts are plain text, never templates. A Rule that was loaded or saved is immutable.
+// Rule is a stored alert or objective. All of its texts are plain text, never templates.
+//
+// Its JSON encoding is both the API's and the stored format. A Rule that was loaded or saved is immutable.
 type Rule struct {
-	// The store sets these fields. Revision counts the saves, from 1. At is in Unix milliseconds.
+	// Clew sets ID, Revision, By and At. Revision counts the saves, from 1. At is in Unix milliseconds.
 	ID       string `json:"id,omitempty"`
 	Revision int    `json:"revision,omitempty"`
 	By       string `json:"by,omitempty"`
@@ -75,7 +76,7 @@ type Alert struct {
 	For    string `json:"for,omitempty"`
 }
 
-// Objective has the settings of an objective in a rule file.
+// Objective has the settings of an objective. They mean the same as in a rule file.
 type Objective struct {
 	Service             string   `json:"service"`
 	SpanName            string   `json:"spanName,omitempty"`

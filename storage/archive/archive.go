@@ -62,7 +62,9 @@ type Note struct {
 	At int64 `json:"at"`
 }
 
-// Entry describes an archived trace. Its JSON encoding is the stored format.
+// Entry describes an archived trace.
+//
+// Its JSON encoding is the stored format.
 type Entry struct {
 	TraceID string `json:"traceId"` // 32 hexadecimal digits
 	Note

@@ -136,12 +136,13 @@ var (
 	goNil = regexp.MustCompile(`\bnil\b`)
 )
 
-// describe sets the description of a schema to a Go comment. It replaces names with those that clients see, and the
-// constants of the comment's package with their values.
+// describe sets the description of a schema to the first paragraph of a Go comment. It replaces names with those that
+// clients see, and the constants of the comment's package with their values.
 func describe(schema object, comment string, pkg *types.Scope, names map[string]string) {
 	if comment == "" {
 		return
 	}
+	comment, _, _ = strings.Cut(comment, "\n\n")
 	schema["description"] = word.ReplaceAllStringFunc(strings.Join(strings.Fields(comment), " "), func(w string) string {
 		c, isConstant := pkg.Lookup(w).(*types.Const)
 		switch {

@@ -808,7 +808,7 @@ export interface paths {
 export type webhooks = Record<string, never>;
 export interface components {
     schemas: {
-        /** @description `ArchiveEntry` describes an archived trace. Its JSON encoding is the stored format. */
+        /** @description `ArchiveEntry` describes an archived trace. */
         ArchiveEntry: {
             /**
              * Format: int64
@@ -1017,7 +1017,7 @@ export interface components {
             allRequests: number;
             /**
              * Format: double
-             * @description `duration` is the mean duration of a request. The Critical times of all nodes add up to it.
+             * @description `duration` is the mean duration of a request. The critical times of all nodes add up to it.
              */
             duration: number;
             /** Format: int64 */
@@ -1366,7 +1366,7 @@ export interface components {
             /** @description `stored` is set if the counts and fractions are estimates from sampled spans. */
             stored?: components["schemas"]["DifferencesStoredSides"];
         };
-        /** @description `DifferencesStoredSides` has the numbers of stored spans behind Differences. */
+        /** @description `DifferencesStoredSides` has the numbers of stored spans behind the two sides. */
         DifferencesStoredSides: {
             /** Format: int64 */
             rest: number;
@@ -1431,7 +1431,7 @@ export interface components {
             stack?: string;
             trace: string;
         };
-        /** @description `ErrorcountGroup` holds the errors of one Kind. Times are span start times in Unix milliseconds. */
+        /** @description `ErrorcountGroup` holds the errors of one kind. Times are span start times in Unix milliseconds. */
         ErrorcountGroup: {
             cause?: components["schemas"]["ErrorkindCause"];
             /**
@@ -1439,11 +1439,11 @@ export interface components {
              * @description `count` is the number of spans, each by its weight. A span with the same exception twice counts once. `points` breaks `count` down by step.
              */
             count: number;
-            /** @description `echoOf` has the parts of `count` that arose elsewhere, the largest first. The rest arose in the group's own spans. If it is an estimate, `echoSample` is the number of stored spans whose traces were read for it. Package errorgroups sets both. */
+            /** @description `echoOf` has the parts of `count` that arose elsewhere, the largest first. The rest arose in the group's own spans. If it is an estimate, `echoSample` is the number of stored spans whose traces were read for it. */
             echoOf?: components["schemas"]["ErrorcountOrigin"][];
             /**
              * Format: int64
-             * @description `echoOf` has the parts of `count` that arose elsewhere, the largest first. The rest arose in the group's own spans. If it is an estimate, `echoSample` is the number of stored spans whose traces were read for it. Package errorgroups sets both.
+             * @description `echoOf` has the parts of `count` that arose elsewhere, the largest first. The rest arose in the group's own spans. If it is an estimate, `echoSample` is the number of stored spans whose traces were read for it.
              */
             echoSample?: number;
             /** @description `example` is the newest error. */
@@ -1462,7 +1462,7 @@ export interface components {
              * @description `lastBefore` is the last occurrence before `since`, or 0 if there is none.
              */
             lastBefore?: number;
-            /** @description `logged` is set if some of the group's spans have exceptions from log records. Package errorgroups sets it. */
+            /** @description `logged` is set if some of the group's spans have exceptions from log records. */
             logged?: boolean;
             /** @description `type` is exception.type or error.type, or for example "HTTP 503" for a span that has failed only by its HTTP status. `message` is exception.message or the status message. */
             message?: string;
@@ -1611,7 +1611,7 @@ export interface components {
             /** Format: double */
             now: number;
         };
-        /** @description `FindingsCounts` are the figures of a Harm, counted in all traces of a finding's failed or slow calls. Unlike a Harm they include the few such calls that would have happened anyway. A figure that could not be counted is absent. */
+        /** @description `FindingsCounts` are the figures of the harm, counted in all traces of a finding's failed or slow calls. Unlike the harm they include the few such calls that would have happened anyway. A figure that could not be counted is absent. */
         FindingsCounts: {
             /** @description `background` has the same for messages and runs of jobs. */
             background?: components["schemas"]["FindingsCounts"];
@@ -1654,7 +1654,7 @@ export interface components {
             details?: string[];
             /** @description `down` is set if the blamed service sends no spans at all. */
             down?: boolean;
-            /** @description `incidentId` identifies this one occurrence, and `environment` is that of its spans. Package incidents sets both. */
+            /** @description `incidentId` identifies this one occurrence, and `environment` is that of its spans. */
             environment?: string;
             /**
              * Format: int64
@@ -1668,7 +1668,7 @@ export interface components {
             id: string;
             /** @description `incident` is the same for the same blamed service or dependency. It stays when an incident spreads to more operations or callers, or changes its kind. */
             incident: string;
-            /** @description `incidentId` identifies this one occurrence, and `environment` is that of its spans. Package incidents sets both. */
+            /** @description `incidentId` identifies this one occurrence, and `environment` is that of its spans. */
             incidentId?: string;
             kind: components["schemas"]["FindingsKind"];
             /** @description `measure` says what `before`, `now` and `series` measure: the p50, p95 or p99 duration, the share of "errors" or of a "status", the "rate" of calls a second, the "lag", or the calls "perRequest". A wait is measured at the caller. For a creep, `now` and `calls` cover the last fifth of the period. */
@@ -1724,7 +1724,7 @@ export interface components {
         };
         /** @description `FindingsHarm` is what a finding has cost in its time at the entry points, which are the root spans of traces. The numbers are estimates, and count only what exceeds the baseline. */
         FindingsHarm: {
-            /** @description `background` has the same for messages and runs of jobs, for which no user waits. Only the harm of a Finding has it. Any other includes them in its own numbers. */
+            /** @description `background` has the same for messages and runs of jobs, for which no user waits. Only the harm of a finding has it. Any other includes them in its own numbers. */
             background?: components["schemas"]["FindingsHarm"];
             /**
              * Format: double
@@ -1762,12 +1762,19 @@ export interface components {
                 [key: string]: components["schemas"]["IncidentsReview"];
             };
         };
-        /** @description `FindingsSeries` has one value per step. The value is nil for a step without calls. */
+        /** @description `FindingsSeries` has one value per step. */
         FindingsSeries: {
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description `start` is the time of the first value, and `step` the time between values, in milliseconds.
+             */
             start: number;
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description `start` is the time of the first value, and `step` the time between values, in milliseconds.
+             */
             step: number;
+            /** @description `values` has null for a step without calls. */
             values: (number | null)[];
         };
         /**
@@ -1829,12 +1836,12 @@ export interface components {
             callsWithZeroTokens?: number;
             /**
              * Format: double
-             * @description Both `tokens` and `cost` may lack what the next four stand for. `callsWithoutUsage` have not failed, and have no count of their input or their output.
+             * @description `callsWithoutUsage` have not failed, and have no count of their input or their output.
              */
             callsWithoutUsage?: number;
             /**
              * Format: double
-             * @description `cost` leaves out `unpricedTokens`, whose model has no price.
+             * @description `cost` is a lower bound if there are `callsWithoutUsage`, `callsWithZeroTokens`, `callsWithUnknownUsage` or `unexplainedTokens`, and then so are `tokens`. It also leaves out `unpricedTokens`.
              */
             cost: number;
             /** Format: double */
@@ -1847,7 +1854,7 @@ export interface components {
             unexplainedTokens?: number;
             /**
              * Format: double
-             * @description `cost` leaves out `unpricedTokens`, whose model has no price.
+             * @description `unpricedTokens` are those whose model has no price.
              */
             unpricedTokens?: number;
         };
@@ -2129,7 +2136,7 @@ export interface components {
         LlmMessage: {
             /**
              * Format: int64
-             * @description `n` numbers the messages of a Transcript from 1.
+             * @description `n` numbers the messages of a transcript from 1.
              */
             n: number;
             parts: components["schemas"]["LlmPart"][];
@@ -2211,12 +2218,12 @@ export interface components {
             callsWithZeroTokens?: number;
             /**
              * Format: double
-             * @description Both `tokens` and `cost` may lack what the next four stand for. `callsWithoutUsage` have not failed, and have no count of their input or their output.
+             * @description `callsWithoutUsage` have not failed, and have no count of their input or their output.
              */
             callsWithoutUsage?: number;
             /**
              * Format: double
-             * @description `cost` leaves out `unpricedTokens`, whose model has no price.
+             * @description `cost` is a lower bound if there are `callsWithoutUsage`, `callsWithZeroTokens`, `callsWithUnknownUsage` or `unexplainedTokens`, and then so are `tokens`. It also leaves out `unpricedTokens`.
              */
             cost: number;
             /** Format: double */
@@ -2247,7 +2254,7 @@ export interface components {
             unexplainedTokens?: number;
             /**
              * Format: double
-             * @description `cost` leaves out `unpricedTokens`, whose model has no price.
+             * @description `unpricedTokens` are those whose model has no price.
              */
             unpricedTokens?: number;
         };
@@ -2632,7 +2639,7 @@ export interface components {
             alerts: components["schemas"]["RulerAlert"][];
             /**
              * Format: double
-             * @description `budgetLeft` is 1 if all of the error budget remains, and below 0 if the objective is missed.
+             * @description `budgetLeft` is 1 if all of the error budget remains, and below 0 if the objective is missed. It is absent before the first evaluation.
              */
             budgetLeft?: number;
             environment?: string;
@@ -2650,15 +2657,18 @@ export interface components {
             service: string;
             /** Format: double */
             target: number;
+            /** @description `until` is the end of all windows. It is absent before the first evaluation, like `weighted`, `total` and `windows`. */
             total?: components["schemas"]["RulerWindow"];
             /**
              * Format: date-time
-             * @description The following fields are omitted until the objective has been evaluated.
+             * @description `until` is the end of all windows. It is absent before the first evaluation, like `weighted`, `total` and `windows`.
              */
             until?: string;
             warnings?: string[];
+            /** @description `until` is the end of all windows. It is absent before the first evaluation, like `weighted`, `total` and `windows`. */
             weighted?: boolean;
             window: string;
+            /** @description `until` is the end of all windows. It is absent before the first evaluation, like `weighted`, `total` and `windows`. */
             windows?: components["schemas"]["RulerWindow"][];
         };
         RulerOverview: {
@@ -2719,23 +2729,28 @@ export interface components {
             calls: number;
             /** Format: double */
             failed: number;
+            /** @description the address of a search */
             failedTraces?: string;
             /** Format: date-time */
             from: string;
             incomplete?: string;
             /** Format: double */
             slow: number;
+            /** @description the address of a search */
             slowTraces?: string;
             /**
              * Format: double
              * @description only with weights
              */
             storedCalls?: number;
-            /** Format: double */
+            /**
+             * Format: double
+             * @description calls near the threshold whose spans were not read, and which count as good
+             */
             undecided: number;
             window: string;
         };
-        /** @description `SavedqueriesQuery` is a saved query. Its JSON encoding is also the stored format. */
+        /** @description `SavedqueriesQuery` is a saved query. */
         SavedqueriesQuery: {
             /**
              * Format: int64
@@ -2762,7 +2777,7 @@ export interface components {
             of: "errors" | "p95" | "mean" | "rate";
             worse: boolean;
         };
-        /** @description `ServicemapDifference` is a Change in one operation. Before is the figure of the baseline version. */
+        /** @description `ServicemapDifference` is a change in one operation, from the figure of the baseline version. */
         ServicemapDifference: {
             /** Format: double */
             before: number;
@@ -2829,7 +2844,7 @@ export interface components {
             /** @description `stored` is set if the figures are estimates from sampled spans. */
             stored?: components["schemas"]["ServicemapStored"];
         };
-        /** @description `ServicemapLines` are chart series with one value for each point of a Window. `errors` are fractions of the calls. */
+        /** @description `ServicemapLines` are chart series with one value for each point of the time range. `errors` are fractions of the calls. */
         ServicemapLines: {
             errors: (number | null)[];
             p50: (number | null)[];
@@ -2862,7 +2877,7 @@ export interface components {
             /** @description `trouble` lists any of `failing`, `slower` and `gone`. It is empty if the calls are healthy. */
             trouble?: ("failing" | "slower" | "gone")[];
         };
-        /** @description `ServicemapNode` is a service, or an uninstrumented system that services talk to. The figures of a service are those of its own spans, as in its Row. Any other node has the sum of the edges that lead to it. */
+        /** @description `ServicemapNode` is a service, or an uninstrumented system that services talk to. The figures of a service are those of its own spans, as in its row of the overview. Any other node has the sum of the edges that lead to it. */
         ServicemapNode: {
             /** @description `before` holds the figures of the previous period. It is absent if that period had no such calls. */
             before?: components["schemas"]["ServicemapFigures"];
@@ -3273,7 +3288,7 @@ export interface components {
             /** @description `window` is the time range of a TraceQL query, a minute by default, and also its evaluation interval. PromQL has none, and is evaluated every minute. `window` and `for` are whole minutes, up to 1d. */
             window?: string;
         };
-        /** @description `StoredObjective` has the settings of an objective in a rule file. */
+        /** @description `StoredObjective` has the settings of an objective. They mean the same as in a rule file. */
         StoredObjective: {
             fasterThan?: string;
             ignoreErrors?: boolean;
@@ -3290,7 +3305,7 @@ export interface components {
             target: number;
             window?: string;
         };
-        /** @description `StoredRule` is a stored alert or objective. Its JSON encoding is both the API's and the stored format. All of its texts are plain text, never templates. A `StoredRule` that was loaded or saved is immutable. */
+        /** @description `StoredRule` is a stored alert or objective. All of its texts are plain text, never templates. */
         StoredRule: {
             /** @description Exactly one of `alert` and `objective` is set. */
             alert?: components["schemas"]["StoredAlert"];
@@ -3299,15 +3314,16 @@ export interface components {
             };
             /**
              * Format: int64
-             * @description The store sets these fields. `revision` counts the saves, from 1. `at` is in Unix milliseconds.
+             * @description Clew sets `id`, `revision`, `by` and `at`. `revision` counts the saves, from 1. `at` is in Unix milliseconds.
              */
             at?: number;
+            /** @description Clew sets `id`, `revision`, `by` and `at`. `revision` counts the saves, from 1. `at` is in Unix milliseconds. */
             by?: string;
             /** @description `environment` is the only one whose spans count, as in a rule file. Empty means all. */
             environment?: string;
             /** @description `erased` is set if a deletion has replaced a value in the rule. It is not evaluated until it is saved again. */
             erased?: boolean;
-            /** @description The store sets these fields. `revision` counts the saves, from 1. `at` is in Unix milliseconds. */
+            /** @description Clew sets `id`, `revision`, `by` and `at`. `revision` counts the saves, from 1. `at` is in Unix milliseconds. */
             id?: string;
             labels?: {
                 [key: string]: string;
@@ -3319,7 +3335,7 @@ export interface components {
             readsEnvironments?: boolean;
             /**
              * Format: int64
-             * @description The store sets these fields. `revision` counts the saves, from 1. `at` is in Unix milliseconds.
+             * @description Clew sets `id`, `revision`, `by` and `at`. `revision` counts the saves, from 1. `at` is in Unix milliseconds.
              */
             revision?: number;
         };
@@ -3404,11 +3420,11 @@ export interface components {
             a?: components["schemas"]["TracediffCalls"];
             /** @description `a` and `b` are absent if that trace has no span on this path. */
             b?: components["schemas"]["TracediffCalls"];
-            /** @description `cause` is set if the Summary mentions this row. */
+            /** @description `cause` is set if the summary mentions this row. */
             cause?: boolean;
             /**
              * Format: int64
-             * @description `parent` is the index in Rows of the nearest ancestor row, or -1. `depth` counts all ancestor spans, including those of omitted rows.
+             * @description `parent` is the index of the nearest ancestor row, or -1. `depth` counts all ancestor spans, including those of omitted rows.
              */
             depth: number;
             /** @description `differs` is set if the numbers of calls or errors differ, or the self times or queue times differ substantially. */
@@ -3417,7 +3433,7 @@ export interface components {
             name: string;
             /**
              * Format: int64
-             * @description `parent` is the index in Rows of the nearest ancestor row, or -1. `depth` counts all ancestor spans, including those of omitted rows.
+             * @description `parent` is the index of the nearest ancestor row, or -1. `depth` counts all ancestor spans, including those of omitted rows.
              */
             parent: number;
             service: string;
@@ -4111,7 +4127,7 @@ export interface operations {
                 baselineStart?: components["schemas"]["Time"];
                 /** @description The end of that range. */
                 baselineEnd?: components["schemas"]["Time"];
-                /** @description The most call paths to return. */
+                /** @description The most call paths to return. The MCP tool asks for 30. */
                 paths?: number;
                 /** @description The start of the time range, by default an hour before `end`. */
                 start?: components["schemas"]["Time"];
