@@ -55,6 +55,11 @@ func Archive(s *archived.Service) []Route {
 		{"PUT /api/clew/archive/{id}", a.add, apispec.Operation{
 			ID: "archiveTrace", Summary: "Archives a trace", Body: "archiveRequest", OptionalBody: true, Returns: "archiveAnswer",
 			Params: []apispec.Param{id, by, apispec.Text("reason", "Why it is kept, unless the body says so.")},
+			Errors: map[int]string{
+				http.StatusNotFound:              "The trace is not stored.",
+				http.StatusConflict:              "The archive is full.",
+				http.StatusRequestEntityTooLarge: "The trace is too large.",
+			},
 		}},
 		{"DELETE /api/clew/archive/{id}", a.release, apispec.Operation{
 			ID: "releaseTrace", Summary: "Releases a trace from the archive", Params: []apispec.Param{id, by}, Returns: "archiveAnswer",

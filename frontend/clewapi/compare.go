@@ -51,12 +51,12 @@ func readCompareRequest(v url.Values) (r compareRequest, err error) {
 		if r.traces[i] == nil && (i == 0 || bareID(text) != "") {
 			return r, frontend.BadParam(names[0], "%.40q: want the ID of a trace, 1 to 32 hexadecimal digits, or a header or log line that has one", text)
 		}
-		if text = bareID(v.Get(names[1])); text != "" {
-			id, err := trace.ParseID(text)
-			if err != nil || id.IsZero() || len(text) > 16 {
-				return r, frontend.BadParam(names[1], "%.40q: want the ID of a span, 1 to 16 hexadecimal digits", v.Get(names[1]))
+		if bareID(v.Get(names[1])) != "" {
+			id, err := spanIDParam(v, names[1])
+			if err != nil {
+				return r, err
 			}
-			r.spans[i] = trace.SpanID(id[8:])
+			r.spans[i] = id
 		}
 	}
 	r.rows = defaultDiffRows
@@ -144,4 +144,14 @@ func notCompared(what string, c *storage.Completeness) error {
 		return &frontend.Error{Code: http.StatusNotFound, Msg: what}
 	}
 	return &frontend.Error{Code: http.StatusServiceUnavailable, Msg: what + "; " + frontend.IncompleteMessage(c)}
+}
+
+// spanIDParam reads a parameter that must be the ID of a span.
+func spanIDParam(v url.Values, name string) (trace.SpanID, error) {
+	text := bareID(v.Get(name))
+	id, err := trace.ParseID(text)
+	if err != nil || id.IsZero() || len(text) > 16 {
+		return trace.SpanID{}, frontend.BadParam(name, "%.40q: want the ID of a span, 1 to 16 hexadecimal digits", v.Get(name))
+	}
+	return trace.SpanID(id[8:]), nil
 }

@@ -128,7 +128,7 @@ var routes = map[string]struct {
 		ID: "getGraph", Summary: "The service graph", Returns: "graphAnswer",
 		Params: inRange(
 			apispec.Text("service", "Keeps only the nodes around this one. It may be `namespace/name`."),
-			apispec.Limit("depth", "The number of steps from `service`.", 1, frontend.MaxDepth)),
+			apispec.Limit("depth", "The number of steps from `service`, which it needs.", 1, frontend.MaxDepth)),
 	}},
 	"GET /api/clew/instrumentation": {(*api).instrumentation, apispec.Operation{
 		ID: "checkInstrumentation", Summary: "What is wrong with the spans of a service", Manual: "docs/instrumentation.md", Returns: "instrumentationAnswer",
@@ -180,7 +180,7 @@ var routes = map[string]struct {
 	}},
 	"GET /api/clew/span": {(*api).span, apispec.Operation{
 		ID: "getNamesOfSpan", Summary: "The operation, dependency and error groups of a span", Returns: "spanAnswer",
-		Params: inRange(apispec.Required(apispec.Text("trace", "The trace ID.")), apispec.Required(apispec.Text("span", "The span ID, in 16 hexadecimal digits."))),
+		Params: inRange(apispec.Required(apispec.Text("trace", "The trace ID.")), apispec.Required(apispec.Text("span", "The span ID."))),
 		Errors: map[int]string{http.StatusNotFound: "No such span starts in the time range."},
 	}},
 	"GET /api/clew/spans": {(*api).spansOfCount, apispec.Operation{
@@ -191,13 +191,13 @@ var routes = map[string]struct {
 			apispec.Flag("failed", "Selects the calls that have failed."),
 			apispec.Text("q", "Selects spans with TraceQL."),
 			apispec.Text("below", "Selects the descendants of the spans of this TraceQL query."),
-			apispec.Choice("side", "Selects the spans that consume the messages of a queue, or also those that send them.", "consumers", "both"),
+			apispec.Choice("side", "With a queue as `dependency`, selects the spans that consume its messages, or also those that send them.", "consumers", "both"),
 			apispec.Text("statement", "Selects the calls of one statement of `dependency`, by its `id`."),
 			apispec.Text("caller", "Selects the calls from this node of the service graph to `service`."),
 			apispec.Text("callerNamespace", "The `service.namespace` of that node."),
 			apispec.Text("callerKind", "The kind of that node, by default `service`."),
 			apispec.Text("group", "The `id` of an error group. An empty value selects all groups."),
-			apispec.Flag("handled", "Says that the group is among those that were logged in successful requests."),
+			apispec.Flag("handled", "Says that `group` is among those that were logged in successful requests."),
 			apispec.Flag("llm", "Selects calls of language models."),
 			apispec.Text("model", "Selects the calls of one model. An empty value selects those without one, as in the next two."),
 			apispec.Text("user", "Selects the model calls of one user."),

@@ -63,6 +63,10 @@ func (a *api) span(r *http.Request, t tenant.ID) (answerer, error) {
 	if err != nil {
 		return nil, frontend.BadParam("trace", "%.80q: want a trace ID in hexadecimal digits", v.Get("trace"))
 	}
+	spanID, err := spanIDParam(v, "span")
+	if err != nil {
+		return nil, err
+	}
 	w, _, err := a.window(v, t, 0)
 	if err != nil {
 		return nil, err
@@ -70,7 +74,7 @@ func (a *api) span(r *http.Request, t tenant.ID) (answerer, error) {
 	stored := storedSpan{
 		reader:    spans.Reader{Source: a.q, Tenant: t, OnRead: out.addCompleteness},
 		selection: spans.Selection{Within: storage.TimeRange{Start: uint64(w.From.Time().UnixNano()), End: uint64(w.To.Time().UnixNano())}, Sample: spans.ByID([]trace.ID{id}), Page: 1},
-		is:        fmt.Sprintf("trace:id = %q && span:id = %q", id, v.Get("span")),
+		is:        fmt.Sprintf("trace:id = %q && span:id = %q", id, spanID),
 	}
 	s, err := stored.find(ctx, "true")
 	if err != nil {

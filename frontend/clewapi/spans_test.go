@@ -179,6 +179,13 @@ func TestNamesOfASpan(t *testing.T) {
 		}
 		l.expect(peer, fmt.Sprintf("%s %s %v", got.Operation.Name, got.Dependency.Name, got.Groups), fmt.Sprintf("%s %s %v", s.Name(), peer, want))
 	}
+	for _, span := range []string{"", "none", "12345678901234567"} {
+		var failure struct{ Error string }
+		code := l.get("span?trace=1&span="+span, &failure)
+		if code != http.StatusBadRequest || !strings.Contains(failure.Error, "want the ID of a span") {
+			t.Errorf("span %q: status %d: %s", span, code, failure.Error)
+		}
+	}
 	var ofDatabase errorgroups.Answer
 	l.ask("errors?dependency=db&dependencyKind=database", &ofDatabase)
 	l.expect("the errors of a dependency", fmt.Sprint(len(ofDatabase.Groups), ofDatabase.Spans), fmt.Sprint(1, l.dependency("db", "").Node.Now.Errors))

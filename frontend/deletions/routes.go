@@ -46,7 +46,7 @@ func (a *API) routes() []route {
 		{"POST /api/clew/deletions/{id}/cancel", a.changeWith(a.cancel), apispec.Operation{
 			ID: "cancelDeletion", Summary: "Cancels a deletion", Params: []apispec.Param{id}, Returns: receipt,
 			Also:   map[int]string{http.StatusAccepted: matching},
-			Errors: map[int]string{http.StatusConflict: "It has already hidden traces."},
+			Errors: map[int]string{http.StatusConflict: "It has already hidden traces, or has ended."},
 		}},
 		{"POST /api/clew/deletions/{id}/now", strictly(a.changeWith(a.expedite)), apispec.Operation{
 			ID: "expediteDeletion", Summary: "Has the bytes of an open deletion removed as fast as possible", Params: []apispec.Param{id}, Returns: receipt,

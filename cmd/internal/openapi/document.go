@@ -70,8 +70,8 @@ func document(src *source, routes []route) (object, error) {
 			"headers": headers,
 			"parameters": object{"Tenant": object{"name": tenant.Header, "in": "header", "schema": object{"type": "string"},
 				"description": "The tenant, if multitenancy is on. Behind the gateway, the path names it."}},
-			"responses": object{"Error": failure("400 for a wrong request, 401 or 403 for a refused one, 429 if the tenant has too many queries, " +
-				"503 if something is unavailable, and 504 after a timeout. A request that is refused before it reaches its route may get plain text.")},
+			"responses": object{"Error": failure("400 for a wrong request, 401 or 403 for a refused one, 404 for an unknown ID, 413 for too large a body, " +
+				"429 if the tenant has too many queries, 503 if something is unavailable, and 504 after a timeout. A request that is refused before it reaches its route may get plain text.")},
 			"securitySchemes": object{"gateway": object{"type": "http", "scheme": "bearer", "description": "Only the gateway asks for credentials."}},
 		},
 	}, nil

@@ -3734,7 +3734,7 @@ export interface components {
         };
     };
     responses: {
-        /** @description 400 for a wrong request, 401 or 403 for a refused one, 429 if the tenant has too many queries, 503 if something is unavailable, and 504 after a timeout. A request that is refused before it reaches its route may get plain text. */
+        /** @description 400 for a wrong request, 401 or 403 for a refused one, 404 for an unknown ID, 413 for too large a body, 429 if the tenant has too many queries, 503 if something is unavailable, and 504 after a timeout. A request that is refused before it reaches its route may get plain text. */
         Error: {
             headers: {
                 [name: string]: unknown;
@@ -4050,6 +4050,36 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["ArchiveResponse"];
+                };
+            };
+            /** @description The trace is not stored. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                    "text/plain": string;
+                };
+            };
+            /** @description The archive is full. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                    "text/plain": string;
+                };
+            };
+            /** @description The trace is too large. */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                    "text/plain": string;
                 };
             };
             default: components["responses"]["Error"];
@@ -4508,7 +4538,7 @@ export interface operations {
                     "application/json": components["schemas"]["DeletionsReceipt"];
                 };
             };
-            /** @description It has already hidden traces. */
+            /** @description It has already hidden traces, or has ended. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -4816,7 +4846,7 @@ export interface operations {
             query?: {
                 /** @description Keeps only the nodes around this one. It may be `namespace/name`. */
                 service?: string;
-                /** @description The number of steps from `service`. */
+                /** @description The number of steps from `service`, which it needs. */
                 depth?: number;
                 /** @description The start of the time range, by default an hour before `end`. */
                 start?: components["schemas"]["Time"];
@@ -5778,7 +5808,7 @@ export interface operations {
             query: {
                 /** @description The trace ID. */
                 trace: string;
-                /** @description The span ID, in 16 hexadecimal digits. */
+                /** @description The span ID. */
                 span: string;
                 /** @description The start of the time range, by default an hour before `end`. */
                 start?: components["schemas"]["Time"];
@@ -5852,7 +5882,7 @@ export interface operations {
                 q?: string;
                 /** @description Selects the descendants of the spans of this TraceQL query. */
                 below?: string;
-                /** @description Selects the spans that consume the messages of a queue, or also those that send them. */
+                /** @description With a queue as `dependency`, selects the spans that consume its messages, or also those that send them. */
                 side?: "consumers" | "both";
                 /** @description Selects the calls of one statement of `dependency`, by its `id`. */
                 statement?: string;
@@ -5864,7 +5894,7 @@ export interface operations {
                 callerKind?: string;
                 /** @description The `id` of an error group. An empty value selects all groups. */
                 group?: string;
-                /** @description Says that the group is among those that were logged in successful requests. */
+                /** @description Says that `group` is among those that were logged in successful requests. */
                 handled?: boolean;
                 /** @description Selects calls of language models. */
                 llm?: boolean;
