@@ -221,7 +221,16 @@ test('stored rules are edited, exported and deleted, and rules from files are re
   assert.equal(await page.getByLabel('Threshold').inputValue(), '20.5');
   await page.getByLabel('Threshold').fill('90');
   await button('Next').click();
+  const edited = page.url();
   await button('Save').click();
+  await row(name).waitFor();
+
+  // The address of an edit keeps its revision, so it cannot overwrite a later one.
+  await page.goto(edited);
+  await button('Save').click();
+  await page.getByText('somebody has changed this rule since you opened it').waitFor();
+  assert.deepEqual(complaints.splice(0).filter((c) => !/status of 409/.test(c)), []);
+  await link('Cancel').click();
   await row(name).getByText('OK', { exact: true }).waitFor();
   await button(name).click();
   await row(name).getByText('Resolved').waitFor();

@@ -1,5 +1,5 @@
 // The URL holds all of the editor's state, so that Back and a reload lose nothing:
-//   id                   the stored rule that is edited
+//   id, revision         the stored rule that is edited, and its revision when the user began to change it
 //   of, service, …       the subject (model/alert-subject.ts), and measure, the choice that is selected first
 //   set.threshold, …     the fields of the draft that the user has changed
 //   step                 2 or 3
@@ -25,7 +25,7 @@ function show(params: URLSearchParams, step?: number): void {
 
 /** Returns what the user has entered, and the functions that change it. Each step is an entry of the browser's
  * history. An older entry lacks the later input, so it is overwritten when the user walks back to it. */
-export function useEntered() {
+export function useEntered(revision?: number) {
   const { path, query } = useLocation();
   const entered = useRef(query);
   useLayoutEffect(() => {
@@ -41,11 +41,14 @@ export function useEntered() {
   const put = (values: Record<string, string>, removed: string[] = []): void => {
     const kept = [...entered.current].filter(([name]) => !Object.hasOwn(values, name) && !removed.includes(name));
     entered.current = new URLSearchParams([...kept, ...Object.entries(values)]);
+    if (revision && !entered.current.has('revision')) entered.current.set('revision', String(revision));
     show(entered.current);
   };
   const params = entered.current;
   return {
     params,
+    // A reload fetches the rule again, and must not hide that somebody else has saved it.
+    revision: Number(params.get('revision')) || revision,
     step: stepOf(query),
     edits: readEdits((name) => params.get(fieldPrefix + name)),
     change: (fields: Partial<Draft>): void => put(Object.fromEntries(Object.entries(fields).map(([name, value]) => [fieldPrefix + name, String(value)]))),

@@ -14,7 +14,7 @@ import { inEnvironment } from '../../model/alerts';
 import { steps, useEntered } from './address';
 import { blank, chosen, conditionOf, keepUnchanged, namingOf, type Draft, type Mistakes } from './draft';
 import { kindsOf, measuresOf, spanKinds, subjectName, type Measure } from './measures';
-import { originOf } from './origin';
+import { draftFor, originOf } from './origin';
 import { PreviewPanel } from './preview';
 import { EnvironmentField, Name, ServiceFields, What, When } from './steps';
 import { useProposal } from './use-proposal';
@@ -48,7 +48,7 @@ function newDraft(subject: Subject, measure: Measure | undefined, choice: string
 }
 
 function Editor({ rules, old }: { rules: Rules; old?: StoredRule }) {
-  const { params, edits, change, setSubject, ...place } = useEntered();
+  const { params, revision, edits, change, setSubject, ...place } = useEntered(old?.revision);
   const origin = useMemo(() => old && originOf(old), [old]);
   // The rule's own query and calls hold until the user chooses another subject.
   const kept = params.has('of') ? undefined : origin;
@@ -69,7 +69,7 @@ function Editor({ rules, old }: { rules: Rules; old?: StoredRule }) {
   const choice = edits.choice ?? origin?.draft.choice ?? (subject.of === 'query' ? 'query' : params.get('measure') ?? 'errors');
   const isObjective = choice === 'objective';
   const measure = choice === 'query' || isObjective ? undefined : measures.find((m) => m.key === choice) ?? measures[0];
-  const entered: Draft = { ...(origin?.draft ?? newDraft(subject, measure, choice)), ...edits, ...(measure && { choice: measure.key }) };
+  const entered: Draft = { ...(origin ? draftFor(origin, subject) : newDraft(subject, measure, choice)), ...edits, ...(measure && { choice: measure.key }) };
   const text = measure ? measure.query(entered.window) : entered.query.trim();
   const calls = (kept && old?.objective) ?? { service: service?.service.name ?? '', normalizedOperation: service?.operation, kinds: service && (kindsOf(service, row) ?? spanKinds) };
   const proposes = !old && overview.state !== 'loading';
@@ -106,7 +106,7 @@ function Editor({ rules, old }: { rules: Rules; old?: StoredRule }) {
     if (!valid) return setTriedStep(step);
     if (step < 2) return go(step + 1);
     setSaving({});
-    saveRule({ ...naming, ...(old ? keepUnchanged(condition, old) : condition) }).then((saved) => {
+    saveRule({ ...naming, revision, ...(old ? keepUnchanged(condition, old) : condition) }).then((saved) => {
       announce(`Saved ${saved.name}`);
       refresh();
       navigate(href('/alerts'), { replace: true });

@@ -5,7 +5,7 @@ import type { Row } from '../../api/services';
 import type { Subject } from '../../model/alert-subject';
 import { conditionOf, isTraceQL, keepUnchanged, readEdits } from './draft';
 import { measuresOf } from './measures';
-import { originOf } from './origin';
+import { draftFor, originOf } from './origin';
 
 const ruleOf = (alert: Partial<StoredAlert>): StoredRule => ({ name: 'n', alert: { query: '', op: '>', threshold: 1, ...alert } });
 
@@ -60,6 +60,16 @@ test('a rule that the form cannot express is saved as it was', () => {
     const changed = rule.alert ? { alert: { ...rule.alert, for: '1h' } } : { objective: { ...rule.objective, window: '7d' } };
     assert.deepEqual(stored(saved({ wait: '1h', period: '7d' })), changed);
   }
+});
+
+test('the label of the service follows the chosen service', () => {
+  const of = (name: string): Subject => ({ of: 'service', service: { name } });
+  const [errors] = measuresOf(of('cart'));
+  const labelsFor = (name: string, service: string): string =>
+    draftFor(originOf({ ...ruleOf({ query: errors.query('5m'), unit: errors.unit }), labels: { service, team: 'cart' } }), of(name)).labels;
+  assert.equal(labelsFor('stock', 'cart'), 'service=stock\nteam=cart');
+  assert.equal(labelsFor('cart', 'cart'), 'service=cart\nteam=cart');
+  assert.equal(labelsFor('stock', 'shop'), 'service=shop\nteam=cart');
 });
 
 test('the fields in an address are checked', () => {

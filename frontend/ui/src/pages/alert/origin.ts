@@ -29,6 +29,14 @@ export function originOf(rule: StoredRule): Origin {
   return { draft, subject: { of: 'query', q: '', unit: '' } };
 }
 
+/** Returns the fields of a stored rule for the subject that the user has chosen. A label that names the rule's
+ * service follows it, or the alerts would be routed to the owners of the earlier one. */
+export function draftFor({ draft, subject: was }: Origin, subject: Subject): Draft {
+  if (was.of !== 'service' || subject.of !== 'service') return draft;
+  const follow = (line: string): string => (line === `service=${was.service.name}` ? `service=${subject.service.name}` : line);
+  return { ...draft, labels: draft.labels.split('\n').map(follow).join('\n') };
+}
+
 /** Returns the first value with which a query compares each name, in PromQL or TraceQL. */
 function comparedValues(query: string): Map<string, string> {
   const pairs = [...query.matchAll(/([\w.:]+) ?!?= ?("(?:\\.|[^"\\])*"|\w+)|"(?:\\.|[^"\\])*"/g)].filter((m) => m[1]);
