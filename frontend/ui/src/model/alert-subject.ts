@@ -5,7 +5,7 @@ import { exact, inputUnits } from './alerts';
 import { noEnvironment } from './environments';
 import { serviceLabel, serviceParams, type ServiceID } from './services';
 import { otherOperations, quote, spanset } from './traceql';
-import { narrow } from './traceql-query';
+import { conditionsOf, narrow } from './traceql-query';
 
 export type Subject =
   | { of: 'service'; service: ServiceID; operation?: string; kind?: string }
@@ -48,17 +48,25 @@ export const fieldPrefix = 'set.';
 export const withoutEnvironment = (q: string, name: string): string =>
   (name ? q.replace(` && span:environment = ${quote(name === noEnvironment ? '' : name)} }`, ' }') : q);
 
+/** A rate per second below that of one call in the editor's usual window. Half of the earlier rate would be no
+ * threshold for a silence: if all services are silent, that rate is their sum, and the query names only the busiest. */
+const noCalls = 0.001;
+
 /** Returns the alert that watches the calls and the measure of a finding, or undefined if no query measures that.
  * fields are URL parameters, which put the threshold halfway between the values before and during the finding. */
 export function alertOnFinding(f: Finding, environment: string): { subject: Subject; measure?: string; fields: Record<string, string> } | undefined {
   if (f.kind === 'lag' || f.kind === 'calls') return undefined;
   const unit: Unit = f.measure === 'rate' ? 'rate' : f.kind === 'errors' || f.kind === 'status' ? 'ratio' : 'seconds';
-  const threshold = exact(Number(((f.before + f.now) / 2).toPrecision(2)) * inputUnits[unit].factor);
+  const threshold = f.kind === 'silent' ? noCalls : exact(Number(((f.before + f.now) / 2).toPrecision(2)) * inputUnits[unit].factor);
   const fields = { [`${fieldPrefix}op`]: f.now < f.before ? '<' : '>', [`${fieldPrefix}threshold`]: String(threshold) };
   const [calls, affected] = [f.query, f.selection].map((q) => narrow(withoutEnvironment(q, environment), spanset(f.only ?? '')));
   if (f.kind === 'status') return { subject: { of: 'query', q: `(${affected} | rate()) / (${calls} | rate())`, unit }, fields };
   const service = { name: f.service, serviceNamespace: f.serviceNamespace };
   const peer = f.dependency ?? f.peer;
-  if (f.operation && f.operation !== otherOperations && !peer && !f.only) return { subject: { of: 'service', service, operation: f.operation }, measure: f.measure, fields };
+  if (f.operation && f.operation !== otherOperations && !peer && !f.only) {
+    // A service may serve and call an operation of one name.
+    const kind = conditionsOf(calls)?.map((c) => /^kind = (\w+)$/.exec(c)?.[1]).find(Boolean);
+    return { subject: { of: 'service', service, operation: f.operation, kind }, measure: f.measure, fields };
+  }
   return { subject: { of: 'spans', q: calls, name: serviceLabel(service) + (peer ? ` to ${peer}` : '') }, measure: f.measure, fields };
 }

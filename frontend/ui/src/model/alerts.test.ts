@@ -27,7 +27,10 @@ test('the alert of an incident watches its calls and its measure', () => {
   assert.deepEqual(of({ operation: 'GET', only: '.region = "eu"' })?.subject, { of: 'spans', q: `{ ${calls} && .region = "eu" }`, name: 'web' });
   const slow = of({ kind: 'slow', measure: 'p99', operation: 'GET' });
   assert.deepEqual([slow?.subject.of, slow?.measure, slow?.fields['set.threshold']], ['service', 'p99', '210']);
-  assert.deepEqual(of({ kind: 'silent', measure: 'rate', before: 4, now: 0 })?.fields, { 'set.op': '<', 'set.threshold': '2' });
+  assert.deepEqual(of({ kind: 'traffic', measure: 'rate', before: 3, now: 1 })?.fields, { 'set.op': '<', 'set.threshold': '2' });
+  assert.deepEqual(of({ kind: 'silent', measure: 'rate', before: 4, now: 0 })?.fields, { 'set.op': '<', 'set.threshold': '0.001' });
+  const served = of({ operation: 'GET', query: '{ resource.service.name = "web" && span:operation = "GET" && kind = server }' });
+  assert.deepEqual(served?.subject, { of: 'service', service: { name: 'web', serviceNamespace: undefined }, operation: 'GET', kind: 'server' });
   assert.equal(of({ kind: 'lag' }), undefined);
 });
 
