@@ -8,6 +8,7 @@ const titleOf = (service: string): string => withNames({ service, title: `${serv
 test('a name neither turns nor fills a title', () => {
   assert.equal(titleOf('cart $&'), 'cart $& is 4 times slower');
   assert.equal(titleOf('cart\u2069\u202e'), 'cart is 4 times slower');
+  assert.equal(withNames({ service: 'cart', title: 'cart 1.2\u202e fails' } as Finding), 'cart 1.2 fails');
   assert.equal(titleOf('خدمة'), '\u2068خدمة\u2069 is 4 times slower');
   assert.equal(titleOf('🛒 '.repeat(140)), `${'🛒 '.repeat(24)}… is 4 times slower`);
 });

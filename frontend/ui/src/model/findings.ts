@@ -30,16 +30,19 @@ export function withSilence(rows: readonly Row[], findings: readonly Finding[], 
 
 const longestName = 48;
 
+const withoutTurns = (text: string): string => text.replace(/\p{Bidi_Control}/gu, '');
+
 /** Makes a name safe within a sentence. It is cut if it is long, and cannot change the direction of the words around it. */
 export function nameInText(name: string): string {
-  const letters = [...name.replace(/\p{Bidi_Control}/gu, '')];
+  const letters = [...withoutTurns(name)];
   return isolated(letters.slice(0, longestName).join('') + (letters.length > longestName ? '…' : ''));
 }
 
-/** Applies nameInText to the names in a sentence about a finding. The default is its title. */
+/** Applies nameInText to the names in a sentence about a finding. The default is its title. Versions and other
+ * values in it cannot turn the text either. */
 export function withNames(f: Finding, text = f.title): string {
-  const names = [f.service, f.serviceNamespace, f.operation, f.dependency, f.peer, ...(f.suffering ?? [])].flatMap((name) => name || []);
-  return names.sort((a, b) => b.length - a.length).reduce((done, name) => done.replaceAll(name, () => nameInText(name)), text);
+  const names = [f.service, f.serviceNamespace, f.operation, f.dependency, f.peer, ...(f.suffering ?? [])].flatMap((name) => withoutTurns(name ?? '') || []);
+  return names.sort((a, b) => b.length - a.length).reduce((done, name) => done.replaceAll(name, () => nameInText(name)), withoutTurns(text));
 }
 
 /** The name of each kind's measure, and the adjective for its affected calls. */
