@@ -5,7 +5,6 @@ import type { Scene } from './scene';
 import { href } from '../../app/router';
 import { writeAddress } from '../../model/search-address';
 import { formOfTraceQL } from '../../model/search-traceql';
-import { spanset } from '../../model/traceql';
 import { measureKeys, measureQuery, measures, takesField, type Measured } from '../../model/traceql-measure';
 import { fieldOf } from '../../model/traceql-query';
 
@@ -19,7 +18,7 @@ export function MeasurePicker({ scene, measured }: { scene: Scene; measured?: Me
   const pick = (key: string): void => {
     const measure = measureKeys.find((k) => k === key);
     if (measure) show({ spans, by: scene.by, ...measured, measure });
-    else change({ q: spans === spanset() ? '' : spans, by: measured?.by?.includes(',') ? '' : measured?.by ?? '', rows: '' });
+    else change({ q: spans, by: measured?.by?.includes(',') ? '' : measured?.by ?? '', rows: '' });
   };
   const time = range.lookback ? { lookback: range.lookback } : { lookback: 'custom', start: range.from * 1000, end: range.to * 1000 };
   const search = writeAddress({ ...formOfTraceQL(spans), ...time });
