@@ -106,8 +106,8 @@ func (e *evaluator) alertChart(ctx context.Context, id tenant.ID, rule *rulefile
 	}
 	step := values.rule.Group.Interval
 	end := floor(time.Now().Add(-rule.Group.Offset), step)
-	length := min(end.Sub(start), e.longestRead(id), (maxChartPoints-1)*step)
-	points := 1 + max(1, int(length/step))
+	length := min(max(end.Sub(start), step), e.longestRead(id), (maxChartPoints-1)*step)
+	points := 1 + int(length/step)
 	first := end.Add(-time.Duration(points-1) * step)
 	ctx, err = e.contextOf(ctx, rule)
 	if err != nil {

@@ -73,6 +73,19 @@ func TestAlertChartIsBounded(t *testing.T) {
 	})
 }
 
+// TestAlertChartOfALongWindow: a second point would double the range that the rule reads, which a limit may refuse.
+func TestAlertChartOfALongWindow(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		l := newLab(t)
+		r, _ := l.start(nil)
+		l.save(r, tenant.Single, "", `{"name": "Daily", "alert": {"query": "{ } | count_over_time()", "op": ">", "threshold": 0, "window": "1d"}}`)
+		c := l.chart(r, "Daily", "", -1e6)
+		if len(c.Series) != 1 || len(c.Series[0].Values) != 1 {
+			t.Errorf("got %s, want one point", asJSON(c, nil))
+		}
+	})
+}
+
 // TestObjectiveChart: the steps are hours or minutes, as the ledger has them, and the budget ends at the reported one.
 func TestObjectiveChart(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
