@@ -101,7 +101,7 @@ func (s *Service) dropAttributes(t tenant.ID, all *sums) []Saving {
 		} else if ok && all.services[main].stored >= bytes/2 {
 			text += fmt.Sprintf(", and %s sends %s of it", main.service.name, percent(all.services[main].stored, bytes))
 		}
-		saving := Saving{Kind: "attribute", Text: text, StoredBytes: int64(math.Round(bytes)), NeededFor: neededFor(key),
+		saving := Saving{Kind: "attribute", Text: text, StoredBytes: int64(math.Round(bytes)), NeededFor: neededFor(key, own),
 			Effect: "New spans of all services are stored without this attribute, so no query or page can use it. Stored spans keep it until their retention ends."}
 		if saving.NeededFor != "" {
 			saving.Effect = "Clew needs it for " + saving.NeededFor + ". " + saving.Effect
@@ -112,8 +112,21 @@ func (s *Service) dropAttributes(t tenant.ID, all *sums) []Saving {
 	return out
 }
 
-// neededFor returns what Clew shows with an attribute, or "".
-func neededFor(key string) string {
+// neededFor returns what Clew shows with an attribute, by convention or by a tenant's settings, or "".
+func neededFor(key string, own *limits.Limits) string {
+	isKey := func(scoped string) bool {
+		_, name, _ := strings.Cut(strings.TrimSpace(scoped), ".")
+		return name == key
+	}
+	rules := own.Derived()
+	switch {
+	case slices.Contains(rules.EnvironmentKeys(), key):
+		return semconv.ForPlaces
+	case isKey(rules.Config().WeightAttribute):
+		return "estimating all calls from the sampled ones"
+	case slices.ContainsFunc(own.Metrics.Attributes, isKey):
+		return "a label of its metrics, which alerts may use"
+	}
 	purpose := semconv.NeededFor(key)
 	for _, a := range naming.Attributes {
 		if purpose == "" && slices.Contains(a.Keys, key) {

@@ -99,6 +99,18 @@ func TestAdviceSaysWhatPagesLose(t *testing.T) {
 	}
 }
 
+func TestAdviceKnowsTheTenantsSettings(t *testing.T) {
+	cfg := limits.DefaultConfig()
+	cfg.Metrics.EnvironmentAttribute, cfg.Metrics.WeightAttribute, cfg.Metrics.Attributes = "stage", "SampleRate", []string{"span.plan"}
+	own := at.Must(limits.New(cfg, limits.Options{})).Of(at.Tenant)
+	for key, want := range map[string]string{"stage": "environments", "SampleRate": "sampled", "plan": "label", "other": ""} {
+		got := neededFor(key, own)
+		if (got == "") != (want == "") || !strings.Contains(got, want) {
+			t.Errorf("%s: got %q, want it to name %q", key, got, want)
+		}
+	}
+}
+
 func TestNegligibleAdviceIsMarked(t *testing.T) {
 	for _, c := range []struct {
 		stored, share float64
