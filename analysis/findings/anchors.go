@@ -153,7 +153,7 @@ func (fl *fleet) episodeLike(e *episode, s *subject) *episode {
 		return nil
 	}
 	steps := fl.line.tallies(nil, s.points)
-	like := &episode{subject: s, from: e.from, to: e.to, ongoing: e.ongoing, noticed: e.noticed, superseded: e.superseded, test: failed, baselineSteps: e.baselineSteps, during: sum(steps[e.from:e.to])}
+	like := &episode{subject: s, from: e.from, to: e.to, ongoing: e.ongoing, noticed: e.noticed, superseded: e.superseded, supersedes: e.supersedes, test: failed, baselineSteps: e.baselineSteps, during: sum(steps[e.from:e.to])}
 	for _, step := range e.baselineSteps {
 		like.usual.add(&steps[step], 1)
 	}

@@ -196,7 +196,7 @@ func (e *episode) badCalls() string {
 // failedCalls returns the shortest TraceQL condition for the subject's failed calls.
 func (s *subject) failedCalls() string {
 	if s.code.value != "" {
-		return hasCode(s.code)
+		return traffic.HasStatus(s.code.key, s.code.value)
 	}
 	if s.httpErrors {
 		return spans.Failed

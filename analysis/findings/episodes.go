@@ -61,10 +61,10 @@ type episode struct {
 	from, to int // the steps [from, to)
 	ongoing  bool
 	noticed  int // the step by which it was significant
-	// superseded is set if it has ended by becoming sharply worse.
-	superseded bool
-	test       test // the test that shows the change most clearly
-	evidence   float64
+	// superseded is set if it has ended by becoming sharply worse, and supersedes in the episode that then follows.
+	superseded, supersedes bool
+	test                   test // the test that shows the change most clearly
+	evidence               float64
 	// usual sums the steps in baselineSteps, and during sums the steps [from, to). The baseline of a part
 	// is that of its whole operation.
 	usual, during tally
@@ -204,7 +204,7 @@ func join(found []*episode, e *episode, steps []tally) []*episode {
 	}
 	last := found[len(found)-1]
 	if last.superseded || last.to-last.from >= minMildSteps && last.isSharplyWorse(&e.during, &last.during) {
-		last.ongoing, last.superseded = false, true
+		last.ongoing, last.superseded, e.supersedes = false, true, true
 		return append(found, e)
 	}
 	last.to, last.ongoing, last.superseded, last.during = e.to, e.ongoing, e.superseded, sum(steps[last.from:e.to])

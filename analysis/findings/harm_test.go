@@ -192,3 +192,35 @@ func TestConsumerThatSendsSpansIsNotDown(t *testing.T) {
 		}
 	}
 }
+
+func TestEndedDelayThatNobodyWaitedFor(t *testing.T) {
+	for until, want := range map[int]string{0: "slow api own -25..", -10: "slow api own -25..-10"} {
+		f := newWorld(t).run(50, 30, func(m, _ int) *step {
+			return server("web", 6, detached(client(1, server("api", pick(m >= -25 && m < until, 1000.0, 15)))))
+		}).expect(true, want)[0]
+		if f.Severity != Minor {
+			t.Errorf("%s: %s", f.Severity, f.Summary)
+		}
+	}
+}
+
+func TestDeadServiceWithAFallbackComesBeforeWhatHasEnded(t *testing.T) {
+	found := newWorld(t).run(50, 30, func(m, i int) *step {
+		if i < 10 {
+			return server("shop", 5).failing(m >= -25 && m < -20, "bug")
+		}
+		call := pick(m >= -6, peer("reco", 1).failing(true, "connection refused"), client(1, server("reco", 5)).with("server.address", "reco"))
+		return server("web", 20, call)
+	}).find(true)
+	if len(found) != 2 || !found[0].Down || found[0].Severity != Minor {
+		t.Error(outline(found))
+	}
+}
+
+func TestCountReplacesItsEstimate(t *testing.T) {
+	f := &Finding{Harm: &Harm{Lost: 123, Background: &Harm{Lost: 12}}, Counted: &Counts{Background: &Counts{Lost: new(13)}}}
+	got := strings.Join(f.harmSentences(), " ")
+	if got != "About 120 requests failed because of it. 13 messages or runs of jobs failed because of it." {
+		t.Error(got)
+	}
+}

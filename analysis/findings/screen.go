@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/analysis/significance"
+	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
@@ -135,7 +136,7 @@ func (f *finder) screenStatuses(ctx context.Context, fl *fleet, suspect map[stri
 	for i := range series {
 		s := &series[i]
 		sv := fl.services[fl.namespaces.Service(s.Service, s.Namespace)]
-		if sv == nil || !slices.ContainsFunc(s.AttributeValues(), isNotable) {
+		if sv == nil || !slices.ContainsFunc(s.AttributeValues(), traffic.IsNotableStatus) {
 			continue
 		}
 		var before, with float64

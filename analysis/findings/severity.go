@@ -10,7 +10,7 @@ type Severity string
 
 // The severities.
 const (
-	Critical Severity = "critical" // a service is dead, or most requests of some kind fail
+	Critical Severity = "critical" // requests fail because a service is dead, or most of some kind do
 	Major    Severity = "major"    // requests fail or wait long, or work is not done
 	Minor    Severity = "minor"    // nobody needs to be woken
 )
@@ -98,7 +98,8 @@ func (e *episode) isStriking() bool {
 // isFelt reports whether a group is worth a finding.
 func (g *group) isFelt() bool {
 	return g.noticed || slices.ContainsFunc(g.members, func(e *episode) bool {
-		return e.what() != Slow || e.isStriking() && (g.ongoing || g.harm.Waited >= patience)
+		// The calls themselves count, because no request may have waited for them.
+		return e.what() != Slow || e.isStriking() && (g.ongoing || max(g.harm.Waited, e.ownHarm().Waited) >= patience)
 	})
 }
 
@@ -136,7 +137,7 @@ func (g *group) rank() int {
 		return endedMinorRank
 	case !g.ongoing:
 		return endedRank
-	case !g.noticed:
+	case !g.noticed && (g.lead().what() != Errors || !g.isDead()): // a dead service is news, even if its callers cope
 		return minorRank
 	case g.severity == Minor:
 		return noticedRank

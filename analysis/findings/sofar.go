@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 	"time"
 )
@@ -26,16 +25,13 @@ func (f *Finding) SoFar(at, measured time.Time) *Finding {
 	share := min(at.Sub(since).Seconds()/max(measured.Sub(since).Seconds(), 1), 1)
 	c := f.Copy()
 	c.Until, c.Title, c.OngoingTitle = 0, cmp.Or(f.OngoingTitle, f.Title), ""
-	c.Calls, c.Harm, c.Details = wholeCalls(share*float64(f.Calls)), f.Harm.part(share), nil
+	c.Calls, c.Harm, c.Counted = wholeCalls(share*float64(f.Calls)), f.Harm.part(share), nil
 	if f.EstimatedFrom > 0 {
 		c.EstimatedFrom = int64(math.Ceil(share * float64(f.EstimatedFrom)))
 	}
 	steps := (at.UnixMilli()-f.Series.Start-1)/max(f.Series.Step, 1) + 1
 	c.Series.Values = f.Series.Values[:max(min(steps, int64(len(f.Series.Values))), 0)]
-	if c.Harm != nil {
-		c.Details = slices.Concat(harmSentences(c.Harm, "requests"), harmSentences(c.Harm.Background, "messages or runs of jobs"))
-	}
-	c.Details = append(c.Details, "Its figures up to the end of this time range are estimated from those of its whole time.")
+	c.Details = append(c.harmSentences(), "Its figures up to the end of this time range are estimated from those of its whole time.")
 	c.Summary = fmt.Sprintf("%s since %s UTC. %s", c.Title, since.UTC().Format("2006-01-02 15:04"), strings.Join(c.Details, " "))
 	return c
 }

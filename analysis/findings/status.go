@@ -3,47 +3,23 @@ package findings
 import (
 	"context"
 	"slices"
-	"strconv"
 
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/rollups"
-	"github.com/clewtrace/clew/storage/semconv"
 )
 
 // A server that answers 401 or 404 has not failed, by OpenTelemetry's conventions, but its users have. Rollups do
 // not have status codes, so they are read from spans, within the limits for parts.
 
-// statusKeys are the attributes that hold a status code. The first that a span has counts.
-var statusKeys = slices.Concat(semconv.HTTPStatus, semconv.RPCStatus)
-
 // minStatusShare is how much the share of a status code must rise.
 const minStatusShare = 0.05
-
-// isNotable reports whether a status code of HTTP or gRPC means anything but success.
-func isNotable(code string) bool {
-	if n, err := strconv.Atoi(code); err == nil {
-		return n > 0 && n < 100 || n >= 300 && n < 600 && n != 304
-	}
-	return code != "" && code != "OK"
-}
-
-func isRedirect(code string) bool { return len(code) == 3 && code[0] == '3' }
-
-// hasCode returns the TraceQL condition for a status code, which may have been sent as a number or as a string.
-func hasCode(code part) string {
-	is := "span." + code.key + " = "
-	if n, err := strconv.Atoi(code.value); err == nil {
-		return "(" + is + strconv.Itoa(n) + " || " + is + strconv.Quote(code.value) + ")"
-	}
-	return is + strconv.Quote(code.value)
-}
 
 // statusRequest returns a request for the status codes of spans, from a step on.
 func (l *timeline) statusRequest(by rollups.Fields, from int) *rollups.Request {
 	r := l.request(rollups.Operations, by, from)
 	r.Durations, r.Narrow = false, true
-	for _, key := range statusKeys {
+	for _, key := range traffic.StatusKeys {
 		r.Attributes = append(r.Attributes, storage.Field{Of: storage.OfSpan, Key: key})
 	}
 	return r
@@ -68,7 +44,7 @@ func (f *finder) statusEpisodes(ctx context.Context, fl *fleet) (found []*episod
 		steps = fl.line.tallies(steps, s.points)
 		for _, e := range d.whole(s, Errors, steps, thresholdFor(fl.size)) {
 			rise := e.during.share(failed) - e.usual.share(failed)
-			if e.as = Status; rise >= largeErrorShare || rise >= minStatusShare && !isRedirect(s.code.value) {
+			if e.as = Status; rise >= largeErrorShare || rise >= minStatusShare && !traffic.IsRedirect(s.code.value) {
 				found = append(found, e)
 			}
 		}
@@ -87,10 +63,10 @@ func (fl *fleet) statusSubjects(series []rollups.Series, from int) (subjects []*
 		s := &series[i]
 		values := s.AttributeValues()
 		at := slices.IndexFunc(values, func(v string) bool { return v != "" })
-		if at < 0 || !isNotable(values[at]) || !isAnalyzed(s.Kind) {
+		if at < 0 || !traffic.IsNotableStatus(values[at]) || !isAnalyzed(s.Kind) {
 			continue
 		}
-		k := key{fl.operationOf(&s.Key), part{statusKeys[at], values[at]}}
+		k := key{fl.operationOf(&s.Key), part{traffic.StatusKeys[at], values[at]}}
 		operation := fl.operation(k.identity)
 		for _, p := range s.Points {
 			if p.Errors >= p.Calls || operation == nil {

@@ -28,7 +28,7 @@ const (
 
 // allSpans selects the fields that are read of each span.
 var allSpans = "{ } | select(nestedSetLeft, nestedSetParent, resource.service.name, resource.service.namespace, span:operation, kind, status, " +
-	semconv.Fields(semconv.Component, semconv.Callee, statusKeys) + ")"
+	semconv.Fields(semconv.Component, semconv.Callee, traffic.StatusKeys) + ")"
 
 // span is a span of a sampled trace. Times are nanoseconds.
 type span struct {
@@ -58,7 +58,7 @@ func (s *span) end() int64 { return s.start + s.duration }
 
 // wentWrong also includes the statuses that do not count as errors, such as a 401, and a 503 in the client
 // span of a proxy.
-func (s *span) wentWrong() bool { return s.failed || s.code != "" && !isRedirect(s.code) }
+func (s *span) wentWrong() bool { return s.failed || s.code != "" && !traffic.IsRedirect(s.code) }
 
 // isOuter reports whether a span is the first of a request in its service.
 func (s *span) isOuter() bool {
@@ -262,12 +262,12 @@ func (fl *fleet) spanOf(m *traceql.SpanMatch) (s span, left, parent int64) {
 	for i := range m.Attributes {
 		name, v := m.Attributes[i].Name, &m.Attributes[i].Value
 		switch {
-		case slices.Contains(statusKeys, name):
+		case slices.Contains(traffic.StatusKeys, name):
 			text := v.S
 			if v.Type == traceql.Int {
 				text = strconv.FormatInt(v.N, 10)
 			}
-			if isNotable(text) {
+			if traffic.IsNotableStatus(text) {
 				s.code = text
 			}
 		case s.address.value == "" && v.S != "" && slices.Contains(semconv.Callee, name):

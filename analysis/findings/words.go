@@ -184,12 +184,16 @@ func figures(f *Finding) string {
 	if lead.stage != derived.NoStage {
 		calls = lead.operation + " spans"
 	}
+	before := "before it was"
+	if lead.supersedes { // its baseline is older than the milder episode
+		before = "it was milder just before, and is normally"
+	}
 	if lead.isFailingJob() && f.Dependency == "" {
-		return fmt.Sprintf(": %.0f of %d runs failed; before it was %s.", f.Now*float64(f.Calls), f.Calls, percent(f.Before))
+		return fmt.Sprintf(": %.0f of %d runs failed; %s %s.", f.Now*float64(f.Calls), f.Calls, before, percent(f.Before))
 	}
 	switch f.Kind {
 	case Errors, Status:
-		return fmt.Sprintf(", of %d %s; before it was %s.", f.Calls, calls, percent(f.Before))
+		return fmt.Sprintf(", of %d %s; %s %s.", f.Calls, calls, before, percent(f.Before))
 	case Silent:
 		if lead.period > 1 {
 			return "."
@@ -207,7 +211,7 @@ func figures(f *Finding) string {
 	} else if f.Origin == Wait {
 		calls += " from " + lead.service.String()
 	}
-	return fmt.Sprintf(": the %s of %d %s %s %s, and before it was %s.", f.Measure, f.Calls, calls, is, durationText(f.Now), durationText(f.Before))
+	return fmt.Sprintf(": the %s of %d %s %s %s, and %s %s.", f.Measure, f.Calls, calls, is, durationText(f.Now), before, durationText(f.Before))
 }
 
 // details returns the sentences about the origin of a finding, its harm and its other effects.
@@ -244,22 +248,34 @@ func details(f *Finding) (sentences []string) {
 	if f.statementsAlike {
 		add("Nearly all statements of these calls %s affected alike.", f.tense("are", "were"))
 	}
-	if f.Harm != nil {
-		sentences = slices.Concat(sentences, harmSentences(f.Harm, "requests"), harmSentences(f.Harm.Background, "messages or runs of jobs"))
-	}
+	sentences = append(sentences, f.harmSentences()...)
 	if effects := g.effects(); len(effects) > 0 {
 		add("At the same time, %s.", strings.Join(effects, "; "))
 	}
 	return sentences
 }
 
-// harmSentences describes a harm, which may be nil. what names the things that it counts.
-func harmSentences(h *Harm, what string) (sentences []string) {
+func (f *Finding) harmSentences() []string {
+	if f.Harm == nil {
+		return nil
+	}
+	counted := cmp.Or(f.Counted, &Counts{})
+	return slices.Concat(f.Harm.sentences(counted, "requests"), f.Harm.Background.sentences(cmp.Or(counted.Background, &Counts{}), "messages or runs of jobs"))
+}
+
+// sentences describes a harm, which may be nil. A count replaces its estimate. what names the things that it counts.
+func (h *Harm) sentences(counted *Counts, what string) (sentences []string) {
+	number := func(estimate float64, count *int) string {
+		if count != nil {
+			return strconv.Itoa(*count)
+		}
+		return "About " + rounded(estimate, 2)
+	}
 	if h != nil && h.Lost > 1 {
-		sentences = append(sentences, fmt.Sprintf("About %s %s failed because of it.", rounded(h.Lost, 2), what))
+		sentences = append(sentences, fmt.Sprintf("%s %s failed because of it.", number(h.Lost, counted.Lost), what))
 	}
 	if h != nil && h.Delayed > 1 && h.delay() >= minDelay {
-		sentences = append(sentences, fmt.Sprintf("About %s %s took %s longer.", rounded(h.Delayed, 2), what, roughDuration(h.delay())))
+		sentences = append(sentences, fmt.Sprintf("%s %s took %s longer.", number(h.Delayed, counted.Delayed), what, roughDuration(h.delay())))
 	}
 	return sentences
 }
