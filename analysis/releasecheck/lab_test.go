@@ -48,7 +48,7 @@ func (s *site) serve(version string, from, to, perMinute int, next func(n int) c
 		s.traces++
 		span := spans.Span{Trace: spans.TraceID(s.traces), ID: spans.ID(s.traces << 8), Service: "shop", Version: version, Resource: s.resource,
 			Name: c.operation, Kind: ptrace.SpanKindServer, Start: minute(from).Add(time.Minute * time.Duration(n) / time.Duration(perMinute)),
-			Duration: c.took, Status: spans.ErrorIf(c.thrown != ""), TraceState: s.traceState}
+			Duration: c.took, Status: spans.ErrorIf(c.thrown != ""), TraceState: s.traceState, Attributes: c.attributes}
 		if s.sameTrace {
 			span.Trace = spans.TraceID(1 << 60)
 		}
@@ -86,6 +86,20 @@ var slow = unhealthy(1, func(c *call) { c.took *= 4 })
 func throwing(every int, thrown string) func(int) call {
 	return unhealthy(every, func(c *call) { c.thrown = thrown })
 }
+
+// answering gives every so many calls a status code, and the others 200.
+func answering(every int, key string, code any) func(int) call {
+	return func(n int) call {
+		c := healthy(n)
+		c.attributes = map[string]any{httpStatus: 200}
+		if n%every == 0 {
+			c.attributes = map[string]any{key: code}
+		}
+		return c
+	}
+}
+
+const httpStatus = "http.response.status_code"
 
 func (s *site) querier() *querier.Querier {
 	return lab.QuerierOver(s.T, querier.DefaultConfig(), lab.SetOf(s.T, s.batch, minute(24*60)))
@@ -204,6 +218,16 @@ func TestCheck(t *testing.T) {
 				c.message = fmt.Sprintf("no user named jo%c%c", 'g'+n/100, 'g'+n/10%10)
 				return c
 			})},
+		"every call gets 404": {fill: replace(answering(1, httpStatus, 200), answering(1, httpStatus, 404)),
+			want: "fail of errors against 1", says: "100 % of the calls are refused, against 0 %. The status that has risen most is “404”"},
+		"more calls get 401":      {fill: replace(answering(19, "http.status_code", "401"), answering(3, "http.status_code", "401")), want: "fail of errors against 1", says: "“401”"},
+		"gRPC refuses calls":      {fill: replace(healthy, answering(3, "rpc.grpc.status_code", 16)), want: "fail of errors against 1", says: "“16”"},
+		"as many calls get 404":   {fill: replace(answering(3, httpStatus, 404), answering(3, httpStatus, 404)), want: "pass against 1"},
+		"400 instead of an error": {fill: replace(throwing(5, "Invalid"), answering(5, httpStatus, 400)), want: "pass against 1"},
+		"all go to the login":     {fill: replace(healthy, answering(1, httpStatus, 302)), want: "fail of errors against 1", says: "redirected"},
+		"a page has moved":        {fill: replace(healthy, answering(4, httpStatus, 301)), want: "pass against 1"},
+		"a new operation fails": {fill: replace(healthy, unhealthy(3, func(c *call) { c.operation, c.thrown = "GET /new", "TypeError" })),
+			want: "fail of errors against 1", says: "The baseline has not served this operation"},
 		"a rare new exception": {fill: replace(healthy, throwing(300, "TypeError")), want: "pass against 1", says: "TypeError"},
 		"an exception of the baseline's last hour": {want: "pass against 1 at the same time", fill: func(s *site) {
 			s.serve("1", 0, 10, 50, throwing(10, "Timeout"))
@@ -298,6 +322,18 @@ func TestCheck(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestCrashInTheWarmUp(t *testing.T) {
+	s := newSite(t)
+	s.serve("1", 0, 20, 50, healthy)
+	s.serve("2", 14, 15, 300, throwing(1, "Boom"))
+	a := s.ask(s.querier(), 20, nil)
+	tells := func(r Reason) bool { return strings.Contains(r.Text, "100 % of the calls fail") && len(r.Examples) > 0 }
+	decides := func(r Reason) bool { return r.Verdict != Unknown }
+	if a.Version.Calls != 300 || a.Baseline.Calls != 50 || !slices.ContainsFunc(a.Reasons, tells) || slices.ContainsFunc(a.Reasons, decides) {
+		t.Errorf("%+v against %+v: %+v", a.Version, a.Baseline, a.Reasons)
 	}
 }
 

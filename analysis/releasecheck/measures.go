@@ -74,6 +74,9 @@ func (m measure) judge(operations, apart []*operation) (reasons []Reason) {
 		if verdict != Pass {
 			r := m.worse(verdict, "In "+quoted(t.name), t.outcome, t.operation)
 			r.Operation = t.name
+			if slices.Contains(apart, t.operation) {
+				r.Text += " The baseline has not served this operation, so its figure is that of all its calls."
+			}
 			reasons = append(reasons, r)
 		}
 	}

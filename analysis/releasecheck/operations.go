@@ -21,6 +21,16 @@ const (
 type sample struct {
 	traffic.Sample
 	values rollups.Histogram
+	// statuses counts the calls that have not failed, but have a status code that means no success.
+	statuses map[status]float64
+}
+
+func (s *sample) add(o *sample) {
+	s.Add(&o.Sample, 1)
+	s.values.Add(&o.values)
+	for of, calls := range o.statuses {
+		s.addStatus(of, calls)
+	}
 }
 
 func (s *sample) addPoint(p *rollups.Point) {
@@ -35,10 +45,8 @@ func (s *sample) independent() float64 { return s.Calls / s.Weight() }
 type stratum struct{ now, before sample }
 
 func (s *stratum) add(o *stratum) {
-	s.now.Add(&o.now.Sample, 1)
-	s.now.values.Add(&o.now.values)
-	s.before.Add(&o.before.Sample, 1)
-	s.before.values.Add(&o.before.values)
+	s.now.add(&o.now)
+	s.before.add(&o.before)
 }
 
 func (s *stratum) hasBoth() bool { return s.now.Calls > 0 && s.before.Calls > 0 }
@@ -80,7 +88,7 @@ func (c *check) readCalls(ctx context.Context, now, before period) (*comparison,
 
 func (c *check) readPeriod(ctx context.Context, p period) (all []rollups.Series, err error) {
 	w := servicemap.Window{From: p.from, To: p.to, Step: 1}.Divided(steps)
-	for _, req := range w.Requests(c.rollupRequest(rollups.Request{By: traffic.ByOperation, Percentiles: true})) {
+	for _, req := range w.Requests(c.rollupRequest(rollups.Request{By: traffic.ByOperation, Percentiles: true}, traffic.StatusKeys...)) {
 		series, err := c.read(ctx, req)
 		if err != nil {
 			return nil, err
@@ -107,12 +115,17 @@ func newComparison(now, before []rollups.Series, sameTime bool) *comparison {
 	strata := timedStrata{}
 	each := func(series []rollups.Series, side func(*stratum) *sample) {
 		for i := range series {
+			code, isNotable := statusOf(&series[i])
 			for k := range series[i].Points {
 				p, at := &series[i].Points[k], rollups.Minute(0)
 				if sameTime {
 					at = p.Minute
 				}
-				side(strata.at(series[i].Operation, at)).addPoint(p)
+				calls := side(strata.at(series[i].Operation, at))
+				calls.addPoint(p)
+				if isNotable && p.Calls > p.Errors {
+					calls.addStatus(code, p.Calls-p.Errors)
+				}
 			}
 		}
 	}

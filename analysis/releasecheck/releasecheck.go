@@ -5,6 +5,7 @@
 //	operations.go  reads their calls, and divides them by operation and time
 //	statistics.go  tests a share or a typical value
 //	measures.go    states the limits, and turns tests into reasons
+//	statuses.go    compares the calls that are refused or redirected
 //	exceptions.go  finds the errors that only the version has
 //	calls.go       compares the calls for each request
 //
@@ -153,9 +154,9 @@ func verdictOf(reasons []Reason) Verdict {
 func (c *check) add(reasons ...Reason) { c.out.Reasons = append(c.out.Reasons, reasons...) }
 
 func (c *check) compare(ctx context.Context) error {
-	if c.now.measured.isEmpty() || c.before.measured.isEmpty() {
-		c.add(lacking("One of the versions has no calls after its warm-up. For a short run, set warmup to 0."))
-		return c.compareCalls(ctx)
+	isCold := c.now.measured.isEmpty() || c.before.measured.isEmpty()
+	if isCold {
+		c.now, c.before = newSide(c.now.Name, c.now.whole, c.now.whole), newSide(c.before.Name, c.before.whole, c.before.whole)
 	}
 	all, err := c.readCalls(ctx, c.now.measured, c.before.measured)
 	if err != nil {
@@ -163,11 +164,41 @@ func (c *check) compare(ctx context.Context) error {
 	}
 	c.now.Calls = int(all.total.now.StoredCalls + .5)
 	c.before.Calls = int(all.total.before.StoredCalls + .5)
+	if isCold {
+		return c.compareWarmUp(ctx, all)
+	}
 	failures, err := c.judgeFailures(ctx, all)
 	if err != nil {
 		return err
 	}
-	for _, r := range slices.Concat(failures, all.judgeLatency(), all.judgeCoverage()) {
+	if err := c.addWithExamples(ctx, slices.Concat(failures, all.judgeStatuses(), all.judgeLatency(), all.judgeCoverage())); err != nil {
+		return err
+	}
+	if err := c.compareExceptions(ctx, all); err != nil {
+		return err
+	}
+	return c.compareCalls(ctx)
+}
+
+// compareWarmUp says what the warm-up shows if a side has no other calls. It rules nothing out, and its failures may
+// be those of a cold start.
+func (c *check) compareWarmUp(ctx context.Context, all *comparison) error {
+	c.add(lacking("One of the versions has no calls after its warm-up. For a short run, set warmup to 0."))
+	failures := slices.DeleteFunc(append(all.judgeFailures(), all.judgeStatuses()...), func(r Reason) bool { return r.Verdict != Fail })
+	for i := range failures {
+		failures[i].Verdict = Unknown
+		failures[i].Text += " That includes the warm-up, which cannot fail a version."
+	}
+	if err := c.addWithExamples(ctx, failures); err != nil {
+		return err
+	}
+	err := c.compareCalls(ctx)
+	c.out.Reasons = slices.DeleteFunc(c.out.Reasons, func(r Reason) bool { return r.Verdict == Pass })
+	return err
+}
+
+func (c *check) addWithExamples(ctx context.Context, reasons []Reason) error {
+	for _, r := range reasons {
 		if r.where != "" {
 			r.where = errorkind.And(c.isCall(), r.ofOperation(), r.where)
 			if _, err := c.findExamples(ctx, &r); err != nil {
@@ -176,10 +207,7 @@ func (c *check) compare(ctx context.Context) error {
 		}
 		c.add(r)
 	}
-	if err := c.compareExceptions(ctx, all); err != nil {
-		return err
-	}
-	return c.compareCalls(ctx)
+	return nil
 }
 
 // judgeFailures lets the calls of the warm-up confirm a suspicion, but never raise one.

@@ -30,6 +30,7 @@ type call struct {
 	message           string // of the exception, if it is not the usual one
 	took              time.Duration
 	queries           int
+	attributes        map[string]any
 }
 
 // randomService has three to eight operations, and an error ratio over all of them.
@@ -135,7 +136,7 @@ func (r *rollout) judge() (Verdict, []Reason) {
 	if r.ofCalls == nil {
 		r.ofCalls = r.requests.judge()
 	}
-	reasons := slices.Concat(all.judgeFailures(), all.judgeLatency(), all.judgeCoverage(), r.ofCalls)
+	reasons := slices.Concat(all.judgeFailures(), all.judgeStatuses(), all.judgeLatency(), all.judgeCoverage(), r.ofCalls)
 	found, kinds := newErrors(r.groups[0], r.groups[1])
 	for _, e := range found {
 		reasons = append(reasons, Reason{Verdict: all.judgeNew(e, e.stored, kinds), Of: "exceptions", Text: e.name()})

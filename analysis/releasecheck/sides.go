@@ -22,7 +22,8 @@ import (
 // Side describes the calls of the version or of the baseline.
 type Side struct {
 	Name string `json:"name"`
-	// Calls counts the stored calls from Start to End, which are Unix milliseconds and leave out the warm-up.
+	// Calls counts the stored calls from Start to End, which are Unix milliseconds. They leave out the warm-up, unless
+	// one side has no other calls.
 	Calls int   `json:"calls"`
 	Start int64 `json:"start"`
 	End   int64 `json:"end"`
@@ -114,9 +115,13 @@ func (c *check) timelineOf(series []rollups.Series) servicemap.Timeline {
 	return timeline
 }
 
-func (c *check) rollupRequest(r rollups.Request) *rollups.Request {
+// rollupRequest completes a request. Its attributes are the version, and then spanKeys.
+func (c *check) rollupRequest(r rollups.Request, spanKeys ...string) *rollups.Request {
 	r.Services, r.Environment = []string{c.Service.Name}, c.environment
 	r.Attributes = []storage.Field{{Of: storage.OfResource, Key: c.By}}
+	for _, key := range spanKeys {
+		r.Attributes = append(r.Attributes, storage.Field{Of: storage.OfSpan, Key: key})
+	}
 	return traffic.Request(r)
 }
 
@@ -140,7 +145,12 @@ func (c *check) isCall() string {
 	return "true"
 }
 
-func versionOf(s *rollups.Series) string { return cmp.Or(s.AttributeValues()...) }
+func versionOf(s *rollups.Series) string {
+	if values := s.AttributeValues(); len(values) > 0 {
+		return values[0]
+	}
+	return ""
+}
 
 // elementsOf returns the elements of a list, such as container.image.tags, as rollups write it. It returns nil for
 // another value.

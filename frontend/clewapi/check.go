@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -67,7 +70,25 @@ func (a *api) check(r *http.Request, t tenant.ID) (answerer, error) {
 	return out, nil
 }
 
+// refuseUnknown returns an error for a parameter that a check does not have. With a misspelt one, it would pass a
+// release by another comparison than was meant.
+func refuseUnknown(v url.Values) error {
+	known := []string{docService.Name, docVersion.Name, docEnvironment.Name}
+	for _, p := range docCheck {
+		known = append(known, p.Name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(v)) {
+		if name != "tenant" && !slices.Contains(known, name) {
+			return frontend.BadParam(fmt.Sprintf("%.80q", name), "is not known: a check has %s", strings.Join(known, ", "))
+		}
+	}
+	return nil
+}
+
 func (a *api) checkRequest(v url.Values, t tenant.ID) (req releasecheck.Request, err error) {
+	if err := refuseUnknown(v); err != nil {
+		return req, err
+	}
 	for _, name := range []string{"service", "version", "baseline", "by"} {
 		if len(v.Get(name)) > maxCheckName {
 			return req, frontend.BadParam(name, "has %d bytes: want %d at most", len(v.Get(name)), maxCheckName)

@@ -105,6 +105,7 @@ func TestDocumentedCallers(t *testing.T) {
 		{"?tenant=pass", "", payload, 401}, // a proxy has set no tenant
 		{"?tenant=pass", "fail", payload, 412},
 		{"", "pass", "name=checkout", 400},
+		{"", "pass", strings.Replace(payload, "environment", "env", 1), 400},
 		{"", "pass", `{"name":"` + strings.Repeat("x", 70_000) + `"}`, 400},
 		{"", "pass", strings.Replace(payload, "production", "staging", 1), 425},
 		{"", "fail", `{"name":"other","metadata":{"service":"checkout","by":"k8s.replicaset.name","version":"checkout-7d4b"}}`, 412},
@@ -123,6 +124,7 @@ func TestCheckParameters(t *testing.T) {
 		"/api/clew/check?version=2":                    "service",
 		"/api/clew/check?service=checkout&version=%20": "version",
 		canaryCheck + "&baseline=checkout":             "baseline",
+		canaryCheck + "&basline=0":                     "basline",
 		canaryCheck + "&warmup=soon":                   "warmup",
 		canaryCheck + "&warmup=2h":                     "warmup",
 		canaryCheck + "&timeout=-1s":                   "timeout",
