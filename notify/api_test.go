@@ -100,6 +100,15 @@ func TestMuteConditions(t *testing.T) {
 	}
 }
 
+func TestMuteWarnsOfAnUnusualSeverity(t *testing.T) {
+	for severity, want := range map[string]bool{"": false, "Critical": false, "Critcal": true} {
+		m, err := parseMute([]byte(`{"for": "1h", "severity": "`+severity+`"}`), "")
+		if must(t, err); (m.Warning != "") != want {
+			t.Errorf("%q: the warning is %q", severity, m.Warning)
+		}
+	}
+}
+
 func TestInvalidMutes(t *testing.T) {
 	inLab(t, func(l *lab) {
 		f := l.start()

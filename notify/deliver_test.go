@@ -48,6 +48,28 @@ func TestAlertThatIsNoLongerOfferedIsResolved(t *testing.T) {
 	})
 }
 
+func TestResolutionKeepsItsTextAcrossARestart(t *testing.T) {
+	inLab(t, func(l *lab) {
+		f, a := l.start(), firing("A")
+		a.Annotations = map[string]string{"summary": "calls fail"}
+		f.offer(a)
+		l.want(time.Second, "chat firing A")
+		l.respondWith(always(http.StatusServiceUnavailable))
+		a.Annotations = map[string]string{"summary": "calls failed"}
+		f.offer(resolved(a))
+		l.want(time.Minute)
+		f.stop()
+		l.respondWith(func(got arrival) int {
+			if said := got.Alerts[0].Annotations["summary"]; said != "calls failed" {
+				l.Errorf("the resolution says %q", said)
+			}
+			return 0
+		})
+		l.start()
+		l.want(time.Minute, "chat resolved A")
+	})
+}
+
 func TestNotificationsWaitForTheStore(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.storeDown.Store(true)

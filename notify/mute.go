@@ -33,6 +33,8 @@ type Mute struct {
 	By      string `json:"by,omitempty"`
 	At      int64  `json:"at"`
 	Until   int64  `json:"until"`
+	// Warning says why the mute may not select what was meant.
+	Warning string `json:"warning,omitempty"`
 }
 
 func (m *Mute) isActive(now time.Time) bool { return now.UnixMilli() < m.Until }
@@ -82,6 +84,7 @@ func parseMute(body []byte, user string) (Mute, error) {
 			return Mute{}, errorf(http.StatusBadRequest, "a text is longer than %d bytes: shorten it", maxMuteBytes)
 		}
 	}
+	m.Warning = receivers.SeverityWarning(m.Severity)
 	return m, nil
 }
 

@@ -115,6 +115,9 @@ func (n *Notifier) readFile() error {
 	}
 	close(n.file.Swap(next).replaced)
 	n.o.Logger.Info("receivers read", "receivers", len(read.Receivers), "routes", len(read.Routes))
+	for _, warning := range read.Warnings() {
+		n.o.Logger.Warn("a route may not get the alerts that were meant", "warning", warning)
+	}
 	return nil
 }
 

@@ -30,6 +30,8 @@ type plan struct {
 	now    time.Time
 	lag    func() time.Duration // storeclock.Clock.Lag, which may ask the store
 
+	// room is how many bytes the entries of the source may still grow. addNew sets it.
+	room int
 	// wakeAt is when the plan may have another result without a new offer. Zero means never.
 	wakeAt time.Time
 	// missing and claims are the next values of courier.missingSince and courier.claimedSince.
@@ -82,6 +84,7 @@ func (p *plan) apply() {
 		p.addNew()
 		for _, e := range p.entries() {
 			p.follow(e)
+			p.keepLastWords(e)
 		}
 	}
 	for _, e := range p.entries() {
@@ -97,10 +100,11 @@ func (p *plan) apply() {
 
 // addNew adds the offered alerts that have a route and no entry, the oldest first.
 func (p *plan) addNew() {
-	known, room := map[string]bool{}, maxSourceBytes
+	known := map[string]bool{}
+	p.room = maxSourceBytes
 	for _, e := range p.entries() {
 		known[e.Key] = true
-		room -= e.bytes()
+		p.room -= e.bytes()
 	}
 	var added []*entry
 	for key, a := range p.offer.alerts {
@@ -126,11 +130,11 @@ func (p *plan) addNew() {
 	firing := map[string]bool{}
 	for _, e := range added {
 		e.Fingerprint, e.Details = receivers.Fingerprint(e.Details.Labels), shortened(e.Details)
-		if e.bytes() > room {
+		if e.bytes() > p.room {
 			p.leftOut[e.Key] = p.alert(e).resolved()
 			continue
 		}
-		room -= e.bytes()
+		p.room -= e.bytes()
 		firing[e.Fingerprint] = !p.alert(e).resolved()
 		p.box.Entries = append(p.box.Entries, e)
 	}
@@ -174,6 +178,21 @@ func (p *plan) follow(e *entry) {
 	case !a.Lapsed:
 		p.route(e, a.details()) // the file may have a new route
 	}
+}
+
+// keepLastWords stores the details of a resolution that is due. The next owner may send it before it has an offer, and
+// those of the opening would say that the problem goes on.
+func (p *plan) keepLastWords(e *entry) {
+	a := p.alert(e)
+	if a == nil || !a.resolved() || e.Details == nil || len(e.To) == 0 {
+		return
+	}
+	p.room += e.bytes()
+	e.Details = shortened(a.details())
+	if e.bytes() > p.room {
+		e.Details.Annotations = nil
+	}
+	p.room -= e.bytes()
 }
 
 func (p *plan) end(e *entry, at time.Time) { e.End = max(at.UnixMilli(), e.Start, 1) }

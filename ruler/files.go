@@ -33,6 +33,9 @@ func (c *Config) CheckFiles(o Options) (report []string, err error) {
 			return nil, fmt.Errorf("ruler.receivers_file: %w", err)
 		}
 		report = append(report, fmt.Sprintf("notifications: receivers %d, routes %d", len(f.Receivers), len(f.Routes)))
+		for _, w := range f.Warnings() {
+			report = append(report, "warning: ruler.receivers_file: "+w)
+		}
 	}
 	read, err := c.read(o.Multitenancy)
 	if err != nil {

@@ -3,6 +3,7 @@
 package receivers
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -51,11 +52,20 @@ func Read(path string, multitenancy bool) (*File, error) {
 	if errors.Is(err, configfile.ErrEmpty) { // it may be being written
 		return nil, fmt.Errorf("%s is empty: for no receivers write `receivers: []`", path)
 	}
+	var written struct {
+		Routes []map[string]any `yaml:"routes"`
+	}
+	if err == nil {
+		err = configfile.DecodeForeign(text, &written)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %s", path, oddKey.ReplaceAllString(err.Error(), "unknown key, or no space after its colon"))
 	}
 	if slices.Contains(f.Receivers, nil) {
 		return nil, fmt.Errorf("%s: receivers: an item is empty", path)
+	}
+	if len(written.Routes) != len(f.Routes) {
+		return nil, fmt.Errorf("%s: routes: an item is empty", path)
 	}
 	var errs []error
 	for i, r := range f.Receivers {
@@ -66,7 +76,7 @@ func Read(path string, multitenancy bool) (*File, error) {
 		}
 	}
 	for i := range f.Routes {
-		if err := f.checkRoute(&f.Routes[i], multitenancy); err != nil {
+		if err := cmp.Or(f.checkRoute(&f.Routes[i], multitenancy), checkWritten(written.Routes[i])); err != nil {
 			errs = append(errs, fmt.Errorf("%s: route number %d: %w", path, i+1, err))
 		}
 	}

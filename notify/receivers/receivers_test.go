@@ -93,15 +93,21 @@ func wantJSON(t *testing.T, got []byte, want string) {
 
 func TestSlackMessage(t *testing.T) {
 	send, m := recorder(t, "slack"), example()
-	wantJSON(t, send(m), `{"text": "Firing (major): 22 % of the calls to cart fail", "mrkdwn": false, "unfurl_links": false, "unfurl_media": false, "blocks": [
-		{"type": "header", "text": {"type": "plain_text", "emoji": false, "text": "Firing (major): 22 % of the calls to cart fail"}},
+	wantJSON(t, send(m), `{"text": "Firing (major): [prod] 22 % of the calls to cart fail", "mrkdwn": false, "unfurl_links": false, "unfurl_media": false, "blocks": [
+		{"type": "header", "text": {"type": "plain_text", "emoji": false, "text": "Firing (major): [prod] 22 % of the calls to cart fail"}},
 		{"type": "section", "text": {"type": "plain_text", "emoji": false, "text": "p95 &gt; 1 s"}},
 		{"type": "context", "elements": [{"type": "plain_text", "emoji": false, "text": "alertname: ClewFinding · environment: prod · service: cart · severity: major"}]},
 		{"type": "section", "text": {"type": "mrkdwn", "verbatim": true,
 			"text": "<https://clew.test/findings?id=1&amp;a=b|Open in Clew> · Since <!date^1893553445^{date_short} {time}|2030-01-02 03:04 UTC>"}}]}`)
 	m.EndsAt = m.StartsAt.Add(time.Hour)
-	if got := string(send(m)); !strings.Contains(got, `"Resolved: 22 %`) || !strings.Contains(got, "04:04 UTC") {
+	if got := string(send(m)); !strings.Contains(got, `"Resolved: [prod] 22 %`) || !strings.Contains(got, "04:04 UTC") {
 		t.Errorf("the resolution is %s", got)
+	}
+	for outcome, want := range map[string]string{Worsened: `"Not over: `, Dismissed: `"Dismissed: `} {
+		m.Annotations[OutcomeAnnotation] = outcome
+		if got := string(send(m)); !strings.Contains(got, want) || strings.Contains(got, "Resolved") {
+			t.Errorf("%s: %s", outcome, got)
+		}
 	}
 }
 
@@ -109,7 +115,7 @@ func TestPagerDutyEvent(t *testing.T) {
 	send, m := recorder(t, "pagerduty"), example()
 	wantJSON(t, send(m), `{"routing_key": "`+secret+`", "event_action": "trigger", "dedup_key": "k1", "client": "Clew",
 		"client_url": "https://clew.test/findings?id=1&a=b", "links": [{"href": "https://clew.test/findings?id=1&a=b", "text": "Open in Clew"}],
-		"payload": {"summary": "22 % of the calls to cart fail", "source": "cart", "severity": "error", "timestamp": "2030-01-02T03:04:05Z",
+		"payload": {"summary": "[prod] 22 % of the calls to cart fail", "source": "cart", "severity": "error", "timestamp": "2030-01-02T03:04:05Z",
 			"group": "prod", "class": "ClewFinding",
 			"custom_details": {"alertname": "ClewFinding", "environment": "prod", "service": "cart", "severity": "major", "description": "p95 > 1 s"}}}`)
 	m.EndsAt = m.StartsAt.Add(time.Hour)
@@ -266,6 +272,13 @@ func TestMistakesInTheFile(t *testing.T) {
 		{withRoute("tenants: [a]"), "multitenancy is off"},
 		{withRoute("services: ['*']"), "leave the key out"},
 		{withRoute("services: ['']"), "empty item"},
+		{withRoute("severities: []"), "severities is empty"},
+		{withRoute("severities: [major, null]"), "severities is empty, or has an item without a value"},
+		{withRoute("environments: "), "environments is empty"},
+		{withRoute("<<: {services: null}"), "services is empty"},
+		{withRoute("labels: {}"), "labels is empty"},
+		{withRoute("labels: {team: null}"), "labels is empty"},
+		{withRoute("}, null, {receivers: [team]"), "routes: an item is empty"},
 		{withRoute("severity: critical"), "severities"},
 		{withRoute("}, {receivers: [teem]"), "route number 2: item 1"},
 	} {
@@ -287,10 +300,13 @@ receivers:
   - {name: team, webhook: *to}
 routes:
   - {receivers: [all], tenants: ["*"]}
-  - {receivers: [pager, all], tenants: [shop], severities: [Critical, major], environments: [prod]}
+  - {receivers: [pager, all], tenants: [shop], severities: [Critical, major, majr], environments: [prod]}
   - {receivers: [team], tenants: ["7"], services: [cart]}
   - {receivers: [team], tenants: ["7"], labels: {team: a}}`, true)
 	must(t, err)
+	if got := f.Warnings(); len(got) != 1 || !strings.HasPrefix(got[0], `route number 2: the severity "majr"`) {
+		t.Errorf("the warnings are %q", got)
+	}
 	for _, c := range []struct {
 		tenant tenant.ID
 		Details

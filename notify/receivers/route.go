@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -21,7 +22,33 @@ const (
 	environmentLabel = "environment"
 )
 
-// Route sends the alerts that meet all its conditions to some receivers. An empty condition is always met.
+// OutcomeAnnotation is set to Worsened or Dismissed if an alert is resolved although its problem may go on.
+const OutcomeAnnotation, Worsened, Dismissed = "outcome", "worsened", "dismissed"
+
+// usualSeverities are those of findings, objectives and tests. A rule may have any other.
+var usualSeverities = []string{"critical", "major", "minor", "warning", "info"}
+
+// SeverityWarning returns a warning for a severity in a condition that may be misspelt, and otherwise "".
+func SeverityWarning(severity string) string {
+	if severity == "" || slices.Contains(usualSeverities, strings.ToLower(severity)) {
+		return ""
+	}
+	return fmt.Sprintf("the severity %.40q is none of %s, so it selects only rules with that label", severity, strings.Join(usualSeverities, ", "))
+}
+
+// Warnings describes what is valid, but may be a slip.
+func (f *File) Warnings() (warnings []string) {
+	for i := range f.Routes {
+		for _, severity := range f.Routes[i].Severities {
+			if warning := SeverityWarning(severity); warning != "" {
+				warnings = append(warnings, fmt.Sprintf("route number %d: %s", i+1, warning))
+			}
+		}
+	}
+	return warnings
+}
+
+// Route sends the alerts that meet all its conditions to some receivers. An absent condition is always met.
 type Route struct {
 	Receivers []string `yaml:"receivers"`
 	// Tenants are IDs, or names in the gateway.
@@ -69,6 +96,27 @@ func (f *File) checkRoute(r *Route, multitenancy bool) error {
 		}
 	}
 	return nil
+}
+
+// checkWritten refuses the conditions without a value, as a template leaves them. A Route would have them as absent,
+// and get every alert.
+func checkWritten(route map[string]any) error {
+	for _, key := range slices.Sorted(maps.Keys(route)) {
+		if key != "receivers" && lacksValue(route[key]) {
+			return fmt.Errorf("%s is empty, or has an item without a value: give it one, or leave the key out to match everything", key)
+		}
+	}
+	return nil
+}
+
+func lacksValue(condition any) bool {
+	switch v := condition.(type) {
+	case []any:
+		return len(v) == 0 || slices.Contains(v, nil)
+	case map[string]any:
+		return lacksValue(slices.Collect(maps.Values(v)))
+	}
+	return condition == nil
 }
 
 // Matches reports whether an alert meets the conditions, apart from Tenants.

@@ -1,6 +1,7 @@
 package receivers
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"regexp"
@@ -23,6 +24,9 @@ func (s *Slack) traits() traits { return traits{"slack", time.Second} }
 
 func (s *Slack) load(from string) error { return loadURL(&s.URL, s.URLFile, from) }
 
+// slackOutcomes has the headings of the resolutions that are no recovery.
+var slackOutcomes = map[string]string{Worsened: "Not over", Dismissed: "Dismissed"}
+
 // object is a JSON object.
 type object = map[string]any
 
@@ -30,7 +34,7 @@ type object = map[string]any
 func (s *Slack) request(_ string, m *Message) (setting.Secret, http.Header, any) {
 	heading, when := "Firing", "Since "+slackTime(m.StartsAt)
 	if m.resolved() {
-		heading, when = "Resolved", "From "+slackTime(m.StartsAt)+" to "+slackTime(m.EndsAt)
+		heading, when = cmp.Or(slackOutcomes[m.Annotations[OutcomeAnnotation]], "Resolved"), "From "+slackTime(m.StartsAt)+" to "+slackTime(m.EndsAt)
 	} else if severity := m.Labels[SeverityLabel]; severity != "" {
 		heading += " (" + Cut(inert(severity), 20) + ")"
 	}

@@ -15,6 +15,8 @@ const (
 	wordJoiner = "\u2060"
 	// maxLabels is how many labels a person is shown, and maxLabelBytes limits each name and each value.
 	maxLabels, maxLabelBytes = 50, 255
+	// maxEnvironmentBytes leaves most of a heading for the summary.
+	maxEnvironmentBytes = 40
 	// maxLinkBytes leaves room for the escaped link in one of Slack's texts.
 	maxLinkBytes = 2500
 	// maxTextBytes is more than any receiver shows of one text.
@@ -57,14 +59,18 @@ func Cut(text string, limit int) string {
 	return text[:end] + "…"
 }
 
-// title returns an inert line that says what an alert is about. It is never empty.
+// title returns an inert line that says what an alert is about, and in which environment. It is never empty.
 func (m *Message) title() string {
 	line := func(text string) string { return strings.Join(strings.Fields(inert(text)), " ") }
 	name := cmp.Or(line(m.Labels[NameLabel]), "Alert")
 	if service := line(cmp.Or(m.services()...)); service != "" {
 		name += " in " + service
 	}
-	return cmp.Or(line(m.Annotations["summary"]), name)
+	title := cmp.Or(line(m.Annotations["summary"]), name)
+	if environment := line(m.environment()); environment != "" {
+		return "[" + Cut(environment, maxEnvironmentBytes) + "] " + title
+	}
+	return title
 }
 
 // description returns the inert description, unless it only repeats the title.
