@@ -263,6 +263,9 @@ func (r *record) reduce(why Reason) {
 		Measure: f.Measure, Before: f.Before, Now: f.Now, Calls: f.Calls, EstimatedFrom: f.EstimatedFrom, Series: f.Series,
 		Causes: []findings.Cause{}, Suffering: []string{},
 	}
+	if why != Restricted { // the harmed requests may be those of other namespaces
+		r.Finding.Harm = f.Harm
+	}
 	if f.ServiceNamespace != nil {
 		r.Finding.ServiceNamespace = new(shortName(*f.ServiceNamespace))
 	}

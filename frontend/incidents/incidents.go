@@ -106,6 +106,10 @@ type Incident struct {
 	// Notified is when its alert was opened, if it has one, and AlertEnd when that was resolved.
 	Notified int64 `json:"notified,omitempty"`
 	AlertEnd int64 `json:"alertEnd,omitempty"`
+	// Next is the ID of the incident in which the problem continues, if this one ended because it became worse.
+	// Previous is the same link from the other side.
+	Next     string `json:"next,omitempty"`
+	Previous string `json:"previous,omitempty"`
 	// Review is only set in answers.
 	Review *Review `json:"review,omitempty"`
 	// Finding is the latest form of the finding, unless that was less severe than an earlier form.

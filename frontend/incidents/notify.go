@@ -8,6 +8,7 @@ import (
 
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/notify"
+	"github.com/clewtrace/clew/notify/receivers"
 	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
@@ -71,6 +72,7 @@ func (w *worker) alertsOf(s *state, now time.Time) (alerts []Alert) {
 		a.Annotations = map[string]string{"summary": f.Title, "description": cmp.Or(f.Summary, f.Title), "link": a.GeneratorURL, "severity": string(f.Severity)}
 		if r.AlertEnd != 0 {
 			a.EndsAt = time.UnixMilli(max(r.AlertEnd, r.Since))
+			s.explainEnd(r, a.Annotations)
 		}
 		alerts = append(alerts, a)
 	}
@@ -82,4 +84,17 @@ func (w *worker) alertsOf(s *state, now time.Time) (alerts []Alert) {
 		alerts = append(alerts, Alert{ID: old.ID, Labels: old.Labels, StartsAt: old.StartsAt, EndsAt: now, GeneratorURL: old.GeneratorURL})
 	}
 	return alerts
+}
+
+// explainEnd changes the annotations of a resolved alert whose problem may go on, so that nobody takes it for a recovery.
+func (s *state) explainEnd(r *record, annotations map[string]string) {
+	next := s.find(func(o *record) bool { return o.ID == r.Next })
+	switch {
+	case r.Dismissed:
+		annotations[receivers.OutcomeAnnotation] = receivers.Dismissed
+		annotations["summary"] += ". Somebody has marked it as no problem"
+	case next != nil:
+		annotations[receivers.OutcomeAnnotation] = receivers.Worsened
+		annotations["summary"] += ". It became worse, and continues as: " + next.Finding.Title
+	}
 }

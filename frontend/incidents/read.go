@@ -222,7 +222,8 @@ func (s *state) merge(a *observed, late []findings.Period) (measured map[*record
 		r := s.add(f, a.at.UnixMilli())
 		r.replace(f, o)
 		r.Since, r.Until, r.OnDemand = f.Since, f.Until, true
-		measured[r] = true
+		measured[r], current[r] = true, f
 	}
+	s.linkWorsenings(current)
 	return measured
 }

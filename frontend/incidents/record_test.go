@@ -18,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/notify"
 	"github.com/clewtrace/clew/storage/deletion"
 	testspans "github.com/clewtrace/clew/storage/storagetest/spans"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
@@ -285,7 +286,21 @@ func TestSharpWorseningOpensAnIncident(t *testing.T) {
 			s.expect(s.page(), place+" 30..40; "+place+" 40..")
 			s.expect(s.ask(nil, opening, time.Now()), place+" 30..40; "+place+" 40..")
 			if past := s.history(Query{}); len(past) != 2 || minuteOf(past[0].Notified) > 43 || past[0].Notified == 0 || past[0].Until != 0 || past[1].Until == 0 {
-				t.Errorf("%+v", past)
+				t.Fatalf("%+v", past)
+			}
+			stored := s.history(Query{})
+			worse, mild := stored[0], stored[1]
+			if mild.Next != worse.ID || worse.Previous != mild.ID || worse.Next != "" || !strings.Contains(worse.Finding.Summary, "milder just before") {
+				t.Errorf("%+v: %s", stored, worse.Finding.Summary)
+			}
+			s.o.Notifier, _ = notify.New(notify.Options{Alertmanagers: []string{"unused"}})
+			said := s.worker.alertsOf(s.stored(), time.Now())[0].Annotations
+			if said["outcome"] != "worsened" || !strings.HasSuffix(said["summary"], "It became worse, and continues as: "+worse.Finding.Title) {
+				t.Errorf("the resolution says %v", said)
+			}
+			s.store(&state{})
+			if onDemand := s.history(Query{ID: mild.ID}); onDemand[0].Next != worse.ID {
+				t.Errorf("%+v", onDemand)
 			}
 		})
 	}
@@ -298,7 +313,7 @@ func TestReturnKeepsItsAlertAndBothCards(t *testing.T) {
 			s.roundAt(m)
 		}
 		s.expect(s.page(), "s1 30..40; s1 44..46")
-		if past := s.history(Query{}); len(past) != 1 || minuteOf(past[0].Since) != 30 || minuteOf(past[0].Until) != 46 {
+		if past := s.history(Query{}); len(past) != 1 || past[0].Previous != "" || minuteOf(past[0].Since) != 30 || minuteOf(past[0].Until) != 46 {
 			t.Errorf("%+v", past)
 		}
 	})
@@ -577,7 +592,7 @@ func TestDeletionStripsOnlyItsTime(t *testing.T) {
 				return after[slices.IndexFunc(after, func(o Incident) bool { return o.ID == before[i].ID })]
 			}
 			if all := text(after) + text(s.ask(s.Keeper, opening, time.Now())); strings.Contains(all, "marker-a") || byID(0).Finding.Summary != before[0].Finding.Summary ||
-				byID(1).Reduced != Deleted || byID(2).Reduced != "" || byID(2).Finding.Message != "kept" {
+				byID(1).Reduced != Deleted || text(byID(1).Finding.Harm) != text(before[1].Finding.Harm) || byID(2).Reduced != "" || byID(2).Finding.Message != "kept" {
 				t.Errorf("%s: %s", when, all)
 			}
 		}

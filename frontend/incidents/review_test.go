@@ -55,25 +55,28 @@ func (l *lab) mark(service string, status Status) {
 
 func TestReviewsAndAlerts(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
-		alertID := func() string {
+		alert := func() Alert {
 			s, _ := load(t.Context(), duty.NewState(l.store, acme, dutyName))
-			return (&worker{Keeper: l.keeper(), id: acme}).alertsOf(s, time.Now())[0].ID
+			return (&worker{Keeper: l.keeper(), id: acme}).alertsOf(s, time.Now())[0]
 		}
 		pay := outage("pay")
 		l.finds(pay, outage("cart"))
 		stop := l.start()
 		l.after(2*time.Minute, "fired pay", "fired cart")
-		first := alertID()
+		first := alert().ID
 		l.mark("pay", Acknowledged)
 		l.after(5 * time.Minute)
 		l.mark("pay", Dismissed)
 		l.after(time.Minute, "resolved pay")
+		if said := alert().Annotations; said["outcome"] != "dismissed" || said["summary"] != "pay fails. Somebody has marked it as no problem" {
+			t.Errorf("the resolution says %v", said)
+		}
 		stop()
 		l.start()
 		l.after(30 * time.Minute)
 		l.mark("pay", "")
 		l.after(time.Minute, "fired pay")
-		if alertID() == first {
+		if alert().ID == first {
 			t.Error("receivers would take the second alert for the first")
 		}
 		l.mark("pay", Dismissed)

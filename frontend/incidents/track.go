@@ -83,6 +83,34 @@ func (s *state) track(o *observation, resolveAfter time.Duration) {
 			}
 		}
 	}
+	s.linkWorsenings(current)
+}
+
+// linkWorsenings links the incidents that have just been found with those that they are a worse form of.
+func (s *state) linkWorsenings(found map[*record]*findings.Finding) {
+	for _, r := range s.Incidents {
+		if found[r] == nil || r.PartOf != "" || r.Previous != "" {
+			continue
+		}
+		mild := s.find(func(o *record) bool { return o.PartOf == "" && o.Next == "" && o.worsensTo(r) })
+		if mild != nil {
+			mild.Next, r.Previous = r.ID, mild.ID
+		}
+	}
+}
+
+// worsensTo reports whether an incident has ended as a worse one began in its place.
+func (r *record) worsensTo(next *record) bool {
+	old, f := r.Finding, next.Finding
+	pause := time.UnixMilli(f.Since).Sub(time.UnixMilli(r.end()))
+	if r.Key != next.Key || old.Environment != f.Environment || r.end() == 0 || f.Since <= old.Since || pause.Abs() >= settlesAfter {
+		return false
+	}
+	if f.Severity != old.Severity {
+		return rankOf(f.Severity) > rankOf(old.Severity)
+	}
+	// After so short a pause, the detection begins the same finding anew only if it is sharply worse.
+	return f.Kind == old.Kind && !missesCalls(f) && (f.ID == old.ID || f.Now > old.Now)
 }
 
 func (r *record) resolve() {

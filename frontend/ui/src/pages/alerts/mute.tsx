@@ -24,6 +24,7 @@ export function MuteRow({ mute, mayEdit, changed }: { mute: Mute; mayEdit: boole
           <b><bdi>{scopeWords(mute)}</bdi></b>{' '}
           <span class="quiet">until {clockTime(mute.until)}{mute.by && <> · by <bdi>{mute.by}</bdi></>}{mute.comment && <> · <bdi>{mute.comment}</bdi></>}</span>
         </p>
+        {mute.warning && <p class="bad">Check it: <bdi>{mute.warning}</bdi>.</p>}
         {error && <p class="bad" role="alert">{error}</p>}
       </div>
       {mayEdit && <button type="button" class="button" onClick={end}>Unmute</button>}

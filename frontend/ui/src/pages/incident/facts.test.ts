@@ -47,3 +47,13 @@ test('the page says when its numbers are those of a return', () => {
   assert.equal(momentsOf(returned, [], [], at(60)).find((m) => m.what.includes('returned'))?.at, at(14));
   assert.deepEqual(caveatsOf(incident), []);
 });
+
+test('an incident that became worse has not ended, and links both ways', () => {
+  const moments = momentsOf({ ...incident, previous: 'p', next: 'n' }, [], [], at(60)).filter((m) => m.what.startsWith('The problem'));
+  assert.deepEqual(moments.map((m) => [m.at, m.link?.id]), [[at(0), 'p'], [at(20), 'n']]);
+});
+
+test('the service of a finding that blames a dependency is its caller', () => {
+  const names = factsOf({ ...incident, finding: { ...incident.finding, kind: 'errors', measure: 'errors', dependency: 'reco' } }).map((fact) => fact.name);
+  assert.deepEqual(names.slice(0, 2), ['Caller', 'Dependency']);
+});

@@ -26,6 +26,8 @@ export interface Moment {
   at: number;
   what: string;
   subject?: string;
+  /** Another incident, whose link ends the sentence. */
+  link?: { text: string; id: string };
 }
 
 /** The time in which deployments and alerts may belong to an incident. */
@@ -60,11 +62,11 @@ export function factsOf(i: Incident): Fact[] {
   const dependency: Subject = f.origin === 'wait' ? serviceSubject(blamedService(f)) : { of: 'dependency', name: f.dependency ?? '', kind: '' };
   const spans = f.query ? { q: f.query, what: 'calls of the incident', about: !f.until, time: { start: f.since, end: f.until ?? i.seen } } : undefined;
   return [
-    ...named('Service', f.service, serviceSubject(service)), ...named('Operation', f.operation, serviceSubject(service, f.operation)),
+    ...named(f.dependency ? 'Caller' : 'Service', f.service, serviceSubject(service)), ...named('Operation', f.operation, serviceSubject(service, f.operation)),
     ...named('Dependency', f.dependency, dependency),
     ...named('Environment', f.environment), ...named('Only', f.only), ...named('Status code', f.statusCode),
     { name: end ? 'Duration' : 'Duration so far', value: lengthWords((end ?? i.seen) - Math.max(i.since, f.since)) },
-    { name: `${measure} before`, value: exactFigure(f.measure, f.before) },
+    { name: `${measure} before${i.previous ? ' the milder incident' : ''}`, value: exactFigure(f.measure, f.before) },
     { name: `${measure} during it`, value: exactFigure(f.measure, f.now) },
     { name: f.estimatedFrom ? 'Calls, estimated from a sample' : 'Calls', value: count(f.calls), spans },
     ...harmFacts('Requests', f.harm, f.counted), ...harmFacts('Messages and jobs', f.harm?.background, f.counted?.background),
@@ -106,11 +108,13 @@ export function momentsOf(i: Incident, deployments: Deployment[], alerts: Episod
   const add = (at: number | undefined, what: string, subject?: string): void => {
     if (at) moments.push({ at, what, subject });
   };
-  add(i.since, 'The problem began');
+  if (i.previous) moments.push({ at: i.since, what: 'The problem became worse. It began as', link: { text: 'a milder incident', id: i.previous } });
+  else add(i.since, 'The problem began');
   if (hasReturned(i)) add(f.since, 'It returned after a pause');
   if (!i.onDemand) add(i.opened, 'Clew noticed it');
   add(i.notified, 'Its alert was opened');
-  add(end, 'The problem ended');
+  if (end && i.next) moments.push({ at: end, what: 'The problem became worse, and continues as', link: { text: 'another incident', id: i.next } });
+  else add(end, 'The problem ended');
   add(i.alertEnd, 'Its alert was resolved');
   if (i.review) add(i.review.at, reviewWords[i.review.status] + (i.review.by ? ' by' : ''), i.review.by);
   for (const a of alerts) {

@@ -12,7 +12,7 @@ import { CopyButton } from '../../components/copy-button';
 import { Count, subjectHref } from '../../components/doors';
 import { Message } from '../../components/message';
 import { Causes } from '../../components/overview/causes';
-import { callLinks, environmentOf, Links, rangeAround, traceLinks, type Link } from '../../components/overview/finding-links';
+import { callLinks, environmentOf, incidentHref, Links, rangeAround, traceLinks, type Link } from '../../components/overview/finding-links';
 import { FindingChart } from '../../components/overview/findings';
 import { ReviewTag } from '../../components/overview/incident-line';
 import { useRefreshing } from '../../components/use-refreshing';
@@ -110,11 +110,11 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
       <section class={`finding ${end ? 'over' : f.severity}`} aria-label="Summary">
         <div class="finding-words">
           <p>
-            <b>{end ? 'Ended' : 'Ongoing'}</b> · {timeWords(i.since, end)} · {f.severity}{i.tenant && <> · <bdi>{i.tenant}</bdi></>} <ReviewTag of={i.review} />
+            <b>{i.next ? <a href={incidentHref(i.next, i.tenant)}>Became worse</a> : end ? 'Ended' : 'Ongoing'}</b> · {timeWords(i.since, end)} · {f.severity}{i.tenant && <> · <bdi>{i.tenant}</bdi></>} <ReviewTag of={i.review} />
           </p>
           {caveatsOf(i).map((text) => <p key={text} class="quiet">{text}</p>)}
           {word && <Causes finding={f} word={word} pending="" />}
-          {f.details?.map((sentence) => <p key={sentence}>{withNames(f, sentence)}</p>)}
+          {counted.finding.details?.map((sentence) => <p key={sentence}>{withNames(f, sentence)}</p>)}
           {quotesOf(f).map(([heading, text]) => (
             <div key={heading}>
               <b>{heading}</b>
@@ -130,7 +130,10 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
           <div class="panel-head"><h2>Timeline</h2>{missing && <p class="quiet">{missing}</p>}</div>
           <ol class="incident-facts">
             {moments.map((m, k) => (
-              <li key={k}><time class="quiet" dateTime={new Date(m.at).toISOString()}>{clockTime(m.at)}</time><span>{m.what} <b><bdi>{m.subject}</bdi></b></span></li>
+              <li key={k}>
+                <time class="quiet" dateTime={new Date(m.at).toISOString()}>{clockTime(m.at)}</time>
+                <span>{m.what} {m.link ? <a href={incidentHref(m.link.id, i.tenant)}>{m.link.text}</a> : <b><bdi>{m.subject}</bdi></b>}</span>
+              </li>
             ))}
           </ol>
         </section>

@@ -20,17 +20,17 @@ export function markdownOf(i: Incident, moments: Moment[], changes: Path[], link
   const f = i.finding;
   const end = endOf(i);
   // The address has neither the reader's time range nor their environment.
-  const address = href(`/incident/${encodeURIComponent(i.id)}`, new URLSearchParams({ environment: '', ...(i.tenant && { tenant: i.tenant }) }));
+  const address = (id: string): string => href(`/incident/${encodeURIComponent(id)}`, new URLSearchParams({ environment: '', ...(i.tenant && { tenant: i.tenant }) }));
   const change = (p: Path): string =>
     item(`${formatChange(p.change)} per request (now ${formatSeconds(p.selection?.critical ?? 0)}) in`, `${p.service} ${operationName(p)}`);
   return [
     `## ${inlineCode(f.title)}`,
-    `[Incident](${address}), ${f.severity}, ${end ? `from ${utc(i.since)} to ${utc(end)}` : `ongoing since ${utc(i.since)}`}`,
+    `[Incident](${address(i.id)}), ${f.severity}, ${end ? `from ${utc(i.since)} to ${utc(end)}` : `ongoing since ${utc(i.since)}`}`,
     ...caveatsOf(i),
     ...(f.summary ? [`Summary: ${inlineCode(f.summary)}`] : []),
     ...section('Numbers', factsOf(i).map((fact) => item(`${fact.name}:${fact.value ? ` ${fact.value}` : ''}`, fact.subject))),
     ...quotesOf(f).flatMap(([heading, text]) => section(heading, [codeBlock(text)])),
-    ...section('Timeline', moments.map((m) => item(`${utc(m.at)}: ${m.what}`, m.subject))),
+    ...section('Timeline', moments.map((m) => item(`${utc(m.at)}: ${m.what}${m.link ? ` [${m.link.text}](${address(m.link.id)})` : ''}`, m.subject))),
     ...section('What is different from before?', changes.map(change)),
     ...section('Links', links.map((l) => `- [${l.text}](${l.to})`)),
   ].join('\n\n') + '\n';
