@@ -1928,6 +1928,8 @@ export interface components {
             finding: components["schemas"]["FindingsFinding"];
             /** @description `id` is new for a problem that returns after it was resolved. */
             id: string;
+            /** @description `next` is the `id` of the incident in which the problem continues, if this one ended because it became worse. `previous` is the same link from the other side. */
+            next?: string;
             /**
              * Format: int64
              * @description `notified` is when its alert was opened, if it has one, and `alertEnd` when that was resolved.
@@ -1940,6 +1942,8 @@ export interface components {
              * @description `opened` is when Clew noticed the problem, and `seen` is when it computed `finding`.
              */
             opened: number;
+            /** @description `next` is the `id` of the incident in which the problem continues, if this one ended because it became worse. `previous` is the same link from the other side. */
+            previous?: string;
             /** @description `reduced` is set if `finding` lacks its details, and says why. The size of a stored finding is limited to 16 KiB. */
             reduced?: components["schemas"]["IncidentsReason"];
             /** @description `retracted` is set if the calls that the finding missed have arrived since. Only its `id` then selects the incident. */
@@ -2396,6 +2400,8 @@ export interface components {
             severity?: string;
             /** Format: int64 */
             until: number;
+            /** @description `warning` says why the mute may not select what was meant. */
+            warning?: string;
         };
         /** @description `NotifyMuteRequest` is a new mute. An absent or empty condition selects every alert. */
         NotifyMuteRequest: {
@@ -2476,18 +2482,18 @@ export interface components {
         ReleasecheckSide: {
             /**
              * Format: int64
-             * @description `calls` counts the stored calls from `start` to `end`, which are Unix milliseconds and leave out the warm-up.
+             * @description `calls` counts the stored calls from `start` to `end`, which are Unix milliseconds. They leave out the warm-up, unless one side has no other calls.
              */
             calls: number;
             /**
              * Format: int64
-             * @description `calls` counts the stored calls from `start` to `end`, which are Unix milliseconds and leave out the warm-up.
+             * @description `calls` counts the stored calls from `start` to `end`, which are Unix milliseconds. They leave out the warm-up, unless one side has no other calls.
              */
             end: number;
             name: string;
             /**
              * Format: int64
-             * @description `calls` counts the stored calls from `start` to `end`, which are Unix milliseconds and leave out the warm-up.
+             * @description `calls` counts the stored calls from `start` to `end`, which are Unix milliseconds. They leave out the warm-up, unless one side has no other calls.
              */
             start: number;
         };
