@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/analysis/findings"
@@ -25,13 +26,19 @@ const idDigits = 16
 
 // newID returns an ID for a finding that no incident has.
 func (s *state) newID(f *findings.Finding) string {
-	place := sha256.Sum256(fmt.Appendf(nil, "%s %s", f.Incident, f.Environment))
+	place := placeOf(f)
 	for minute := uint32(f.Since / time.Minute.Milliseconds()); ; minute++ {
-		id := fmt.Sprintf("%08x%x", minute, place[:4])
+		id := fmt.Sprintf("%08x%s", minute, place)
 		if s.find(func(r *record) bool { return r.ID == id }) == nil {
 			return id
 		}
 	}
+}
+
+// placeOf returns the second half of the ID for a finding.
+func placeOf(f *findings.Finding) string {
+	hash := sha256.Sum256(fmt.Appendf(nil, "%s %s", f.Incident, f.Environment))
+	return fmt.Sprintf("%x", hash[:4])
 }
 
 // sinceOf returns the time in an ID.
@@ -79,6 +86,9 @@ func (s *state) match(found []*findings.Finding, at int64) (current map[*record]
 		d := p.startsApart(p.found)
 		if p.Key != p.found.Incident {
 			d += 48 * time.Hour
+		}
+		if p.Standing == nil && !strings.HasSuffix(p.ID, placeOf(p.found)) { // after a rollback, only the ID may tell its environment
+			d += 24 * time.Hour
 		}
 		if p.Finding.Kind != p.found.Kind {
 			d += time.Second

@@ -101,7 +101,7 @@ func load(ctx context.Context, object *duty.State) (*state, error) {
 		if r.Standing != nil {
 			r.Finding.Standing = *r.Standing
 		} else { // it drops the environment of a finding, but keeps the labels of its alert
-			r.Finding.Environment = r.Labels["environment"]
+			r.Finding.Environment = cmp.Or(r.Finding.Environment, r.Labels["environment"])
 		}
 	}
 	return s, nil
