@@ -3,7 +3,7 @@ package findings
 import (
 	"context"
 	"errors"
-	"math"
+	"maps"
 	"slices"
 
 	"github.com/clewtrace/clew/analysis/spans"
@@ -20,18 +20,12 @@ const (
 	// minStored is the share of the bad calls in the rollups whose spans must be found. It is not 1, because a query has
 	// the bound of a histogram only to three digits.
 	minStored = 0.98
-	// All bad calls are counted, so only the share maxUsual of them may be normal, and maxElsewhere go wrong in
-	// another place.
-	maxUsual, maxElsewhere = 0.1, 0.2
-	// maxDisagreement is how far a count may be from the estimate. Beyond that it is about something else, such as
-	// requests that fail anyway, or it misses delayed calls that stay below the bound for a slow one.
-	maxDisagreement = 0.2
 )
 
 var errUncountable = errors.New("the spans do not allow an exact count")
 
-// Counts are the figures of the harm, counted in all traces of a finding's failed or slow calls. Unlike the harm they
-// include the few such calls that would have happened anyway. A figure that could not be counted is absent.
+// Counts are counted in all traces of a finding's failed or slow calls. Unlike the harm they include such calls that
+// would have happened anyway, and no delays below the bound for a slow call. A figure that could not be counted is absent.
 type Counts struct {
 	// Lost counts the requests that such a call made fail, and Delayed those that waited for one.
 	Lost    *int `json:"lost,omitempty"`
@@ -48,8 +42,15 @@ type counter struct {
 	budget int
 }
 
-// entries has entry points, and says of each whether it is a message or the run of a job.
-type entries map[entryKey]bool
+// entries has the entry points of some calls.
+type entries map[entryKey]outcome
+
+type outcome struct {
+	// reached is set if a call has harmed the entry point, and failed if that is an error, which a 404 is not.
+	reached, failed bool
+	// background is set for a message or the run of a job.
+	background bool
+}
 
 type entryKey struct {
 	trace trace.ID
@@ -60,8 +61,10 @@ type entryKey struct {
 func (f *finder) count(ctx context.Context, g *group) *Counts {
 	c := &counter{finder: f, group: g, budget: countedSpans}
 	all := &Counts{Background: &Counts{}}
-	all.Lost, all.Background.Lost = c.requests(ctx, Errors, (*span).failsEntry, g.harm.Lost)
-	all.Delayed, all.Background.Delayed = c.requests(ctx, Slow, (*span).holdsUpEntry, g.harm.Delayed)
+	all.Lost, all.Background.Lost = c.requests(ctx, Errors, (*span).failsEntry)
+	if g.lead().what() == Slow || g.harm.delay() >= noticeable {
+		all.Delayed, all.Background.Delayed = c.requests(ctx, Slow, (*span).holdsUpEntry)
+	}
 	if all.Lost == nil && all.Delayed == nil || !f.Completeness.Complete() {
 		return nil
 	}
@@ -69,8 +72,9 @@ func (f *finder) count(ctx context.Context, g *group) *Counts {
 }
 
 // requests counts the entry points that the bad calls of one kind reach. It returns nil unless it has seen them all.
-func (c *counter) requests(ctx context.Context, what Kind, reaches func(*span) bool, estimate float64) (ofUsers, inBackground *int) {
-	members := slices.DeleteFunc(slices.Clone(c.group.members), func(e *episode) bool { return e.isCount() || e.what() != what })
+func (c *counter) requests(ctx context.Context, what Kind, reaches func(*span) bool) (ofUsers, inBackground *int) {
+	// The symptoms without a cause are other kinds of change in the same place.
+	members := slices.DeleteFunc(c.group.episodes(), func(e *episode) bool { return e.cause != nil || e.isCount() || e.what() != what })
 	if len(members) == 0 {
 		return nil, nil
 	}
@@ -80,28 +84,30 @@ func (c *counter) requests(ctx context.Context, what Kind, reaches func(*span) b
 			return nil, nil
 		}
 	}
-	if math.Abs(float64(len(found))-estimate) > maxDisagreement*estimate+1 {
-		return nil, nil
-	}
+	all := slices.Collect(maps.Values(found))
+	refused := countOf(all, func(o outcome) bool { return o.reached && !o.failed })
+	// As in the estimate, a few answers such as 404 are normal.
+	onlyErrors := what == Errors && float64(refused) < largeErrorShare*float64(len(all))
 	ofUsers, inBackground = new(0), new(0)
-	for _, isBackground := range found {
-		if isBackground {
+	for _, o := range all {
+		switch {
+		case !o.reached || onlyErrors && !o.failed:
+		case o.background:
 			*inBackground++
-		} else {
+		default:
 			*ofUsers++
 		}
 	}
 	return ofUsers, inBackground
 }
 
-// collect adds the entry points that the bad calls of an episode reach in the time of the group.
+// collect adds the entry points of the bad calls of an episode in the time of the group.
 func (c *counter) collect(ctx context.Context, e *episode, reaches func(*span) bool, into entries) error {
 	fl := c.group.fleet
 	from, to := c.group.stepsOf(e)
 	during := sum(fl.line.tallies(nil, e.points)[from:to])
 	expected, seen := during.bad[e.test], 0
-	hasOtherCauses := during.Calls*e.usual.share(e.test) > maxUsual*expected || e.verdict != nil && e.elsewhere > maxElsewhere
-	if during.Estimated() || hasOtherCauses || expected > float64(c.budget) {
+	if during.Estimated() || expected > float64(c.budget) {
 		return errUncountable
 	}
 	p := periodOf(fl.line.time(from), fl.line.time(to))
@@ -113,9 +119,12 @@ func (c *counter) collect(ctx context.Context, e *episode, reaches func(*span) b
 		}
 		return c.eachCall(ctx, page.Traces, p, func(calls []*span) {
 			seen += len(calls)
-			reached, _ := entriesOf(calls, reaches)
-			for _, entry := range reached {
-				into[entryKey{entry.trace, entry.id}] = fl.backgroundShare([]*span{entry}) > 0
+			for _, call := range calls {
+				entry := call.entry()
+				key := entryKey{entry.trace, entry.id}
+				if entry.isRequest() {
+					into[key] = outcome{reached: into[key].reached || reaches(call), failed: entry.failed, background: fl.backgroundShare([]*span{entry}) > 0}
+				}
 			}
 		})
 	})

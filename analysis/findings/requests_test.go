@@ -36,9 +36,28 @@ func TestCountsOfRequestsAndMessages(t *testing.T) {
 	// Each request has three spans.
 	for budget, wantsCount := range map[int]bool{3 * 120: true, 3*120 - 1: false} {
 		c := &counter{finder: &finder{source: w.querier, tenant: tenant.Single, Answer: &Answer{}}, group: f.group, budget: budget}
-		lost, _ := c.requests(t.Context(), Errors, (*span).failsEntry, 120)
+		lost, _ := c.requests(t.Context(), Errors, (*span).failsEntry)
 		if (lost != nil) != wantsCount {
 			t.Errorf("with a budget of %d spans: %s", budget, asJSON(lost))
 		}
+	}
+}
+
+func TestCountsLeaveOutTheUsualRefusals(t *testing.T) {
+	w := newWorld(t).run(20, 30, func(m, i int) *step {
+		return server("web", 5, query(3).failing(m >= -4, "paused")).with("http.response.status_code", pick(i == 0, 404, 200))
+	})
+	if got := asJSON(w.counts(w.find(true)[0])); got != `{"lost":0,"background":{"lost":0}}` {
+		t.Error(got)
+	}
+}
+
+func TestCountsIncludeTheUsualFailures(t *testing.T) {
+	w := newWorld(t).run(20, 30, func(m, i int) *step {
+		return server("web", 5, query(3).failing(m >= -4 || i < 8, "read only")).passing()
+	})
+	f := w.find(true)[0]
+	if got := asJSON(w.counts(f)); got != `{"lost":120,"background":{"lost":0}}` || f.Harm.Lost != 120-4*8 {
+		t.Errorf("%s, and the estimate %+v", got, f.Harm)
 	}
 }

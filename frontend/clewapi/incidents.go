@@ -3,6 +3,7 @@ package clewapi
 import (
 	"cmp"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -29,6 +30,20 @@ func (record Record) keeper() *incidents.Keeper {
 		return nil
 	}
 	return keeper
+}
+
+// ofOneTenant lets a request over several tenants select one of them, such as that of an incident.
+func ofOneTenant(e endpoint) endpoint {
+	return func(a *api, r *http.Request, t tenant.ID) (answerer, error) {
+		one := tenant.ID(r.URL.Query().Get("tenant"))
+		if one == "" {
+			return e(a, r, t)
+		}
+		if !slices.Contains(t.Each(), one) {
+			return nil, frontend.BadParam("tenant", "%.150q is not among the tenants of this request", one)
+		}
+		return e(a, r, one)
+	}
 }
 
 // incidents returns past findings.

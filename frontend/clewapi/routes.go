@@ -13,6 +13,7 @@ var (
 	docStart       = apispec.Time("start", "The start of the time range, by default an hour before `end`.")
 	docEnd         = apispec.Time("end", "The end of the time range, by default now.")
 	docEnvironment = apispec.Text(frontend.EnvironmentParam, "Selects one environment. `<none>` selects the spans that have none.")
+	docTenant      = apispec.Text("tenant", "Selects one of the tenants of a query over several.")
 	docService     = apispec.Text("service", "Selects one service.")
 	docNamespace   = apispec.Text(namespaceParam, "Selects one of several services of the same name, by its `service.namespace`. "+
 		"An empty value selects the one without a namespace. Without the parameter, all count together.")
@@ -56,10 +57,10 @@ var routes = map[string]struct {
 	answer endpoint
 	doc    apispec.Operation
 }{
-	"GET /api/clew/breakdown": {(*api).breakdown, apispec.Operation{
+	"GET /api/clew/breakdown": {ofOneTenant((*api).breakdown), apispec.Operation{
 		ID: "getBreakdown", Summary: "One call tree, merged from many traces", Manual: "docs/breakdown.md", Returns: "breakdownAnswer",
 		Details: "`q`, `service`, `operation`, `kind` and `dependency` select spans together, and one of them is required. All but `q` apply to both sides of a comparison.",
-		Params: ofSubject(
+		Params: ofSubject(docTenant,
 			apispec.Text("q", "Selects spans with TraceQL. It cannot have a metrics function or `order by … limit`."),
 			apispec.Flag("wholeTraces", "Makes whole traces the requests."),
 			apispec.Text("slowest", "A percentage. Compares the slowest requests with the others.").With("type", "number"),
@@ -85,9 +86,9 @@ var routes = map[string]struct {
 		},
 		Errors: map[int]string{http.StatusNotFound: "A trace or a span is not stored, or there is no typical trace."},
 	}},
-	"GET /api/clew/deployments": {(*api).deployments, apispec.Operation{
+	"GET /api/clew/deployments": {ofOneTenant((*api).deployments), apispec.Operation{
 		ID: "listDeployments", Summary: "When new values of `service.version` appeared", Returns: "deploymentsAnswer",
-		Params: inRange(docService),
+		Params: inRange(docService, docTenant),
 	}},
 	"GET /api/clew/differences": {(*api).differences, apispec.Operation{
 		ID: "getDifferences", Summary: "The attributes that distinguish some spans", Manual: "docs/findings.md", Returns: "differencesAnswer",

@@ -2,7 +2,7 @@
 // run it.
 //
 //	findings.Find ─► worker of the tenant's frontend ─► state ─► store ─► Findings and List, in any frontend
-//	detect.go        worker.go, track.go, match.go      state.go     │      read.go, list.go, coverage.go, erase.go
+//	detect.go        worker.go, track.go, match.go      state.go     │      read.go, list.go, count.go, coverage.go, erase.go
 //	                                                                 └────► notify.Feed (notify.go)
 //
 // The state is the record of what was found, and of which spans were examined. Readers run the same detection
@@ -138,8 +138,8 @@ type Keeper struct {
 	o   Options
 	// find is findings.Find, except in tests.
 	find finder
-	// newest has the answers for the minutes after the record, by newestKey.
-	newest sync.Map
+	// shared has the recent results of detections on demand, by newestKey and countKey.
+	shared sync.Map
 	// Tenants with notifications have their own turns, so that they never wait for the others.
 	urgentTurns, otherTurns chan struct{}
 	// listTurns bounds the memory of readers, which hold a whole state only while they have a turn.

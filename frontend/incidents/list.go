@@ -97,7 +97,7 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 	isLookup := isID && stored == nil && since.Before(now)
 	switch {
 	case isLookup:
-		s = &state{}
+		s = &state{Applied: s.Applied, unsettled: s.unsettled}
 		gaps = []findings.Period{{Start: since.Add(-sameStart), End: since.Add(3 * sameStart)}, {Start: now.Add(-time.Minute), End: now}}
 	case user != nil:
 	case q.ID != "" && stored != nil && stored.isOpen():
@@ -142,27 +142,6 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 	return slices.DeleteFunc(s.Incidents, func(r *record) bool {
 		return r.PartOf != "" || r.Retracted && q.ID == "" || !q.selects(r) || !r.concerns(ctx, q.Service)
 	}), lacks, nil
-}
-
-// count measures an incident again, with its exact counts. r may be nil.
-func (k *Keeper) count(ctx context.Context, d *detector, s *state, r *record) error {
-	if r == nil || r.Finding.Harm == nil {
-		return nil
-	}
-	now := time.Now()
-	request := s.request([]findings.Period{r.period(now)}, now)
-	request.Causes, request.Count, request.Service = true, r.Finding, r.Finding.Service
-	a, err := k.examine(ctx, d, s, request)
-	if err != nil {
-		return err
-	}
-	current, _ := s.match(a.Findings, now.UnixMilli())
-	f := current[r]
-	// Fewer calls mean that some have expired, and the record then knows better.
-	if f != nil && f.Counted != nil && f.Calls >= r.Finding.Calls {
-		r.follow(f, &observation{at: now})
-	}
-	return nil
 }
 
 func (q *Query) selects(r *record) bool {

@@ -181,7 +181,7 @@ func (k *Keeper) examine(ctx context.Context, d *detector, s *state, r findings.
 	key := newestKey{id: d.id, applied: s.Applied, from: s.Examined.Until, minute: rollups.Of(r.End.Add(-1))}
 	key.environment, key.selected = frontend.EnvironmentOf(ctx)
 	if isNewest {
-		if known, ok := k.newest.Load(key); ok {
+		if known, ok := k.shared.Load(key); ok {
 			return known.(*observed), nil
 		}
 		r.Causes = true // without them its findings could not replace those of the record
@@ -194,11 +194,18 @@ func (k *Keeper) examine(ctx context.Context, d *detector, s *state, r findings.
 	for i, f := range o.Findings {
 		o.Findings[i] = f.Copy()
 	}
-	if isNewest && ctx.Err() == nil && o.Completeness.Complete() {
-		k.newest.Store(key, o)
-		time.AfterFunc(k.freshFor(), func() { k.newest.Delete(key) })
+	if isNewest {
+		k.share(ctx, key, o, k.freshFor())
 	}
 	return o, nil
+}
+
+// share keeps a result for other readers, unless it is incomplete.
+func (k *Keeper) share(ctx context.Context, key any, o *observed, lifetime time.Duration) {
+	if ctx.Err() == nil && o.Completeness.Complete() {
+		k.shared.Store(key, o)
+		time.AfterFunc(lifetime, func() { k.shared.Delete(key) })
+	}
 }
 
 // observed is the result of a detection on demand. Nobody may modify it.

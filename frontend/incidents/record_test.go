@@ -139,7 +139,7 @@ func TestRangeThatEndsInsideAnIncident(t *testing.T) {
 
 func TestRequestsAreCountedExactly(t *testing.T) {
 	withSeed(t, func(t *testing.T, s *shop, rng *rand.Rand) {
-		faults := randomFaults(rng, 1, 25, 5, 8, 15)
+		faults := randomFaults(rng, 3, 25, 5, 8, 15) // at least two are behind one route
 		if rng.IntN(2) == 0 {
 			faults[0].to = 60
 		}
@@ -165,8 +165,17 @@ func TestRequestsAreCountedExactly(t *testing.T) {
 				t.Errorf("%+v has %s, want %d", of, text, want)
 			}
 		}
-		ended := Query{ID: s.cardOf(s.page(), faults[0]).IncidentID, Count: true}
+		ended, detections := Query{ID: s.cardOf(s.page(), faults[0]).IncidentID, Count: true}, s.detections
+		if s.history(ended)[0].Finding.Counted == nil || s.detections != detections {
+			t.Errorf("a refresh has no counts, or took %d detections", s.detections-detections)
+		}
+		s.stones = []Tombstone{{Seq: 1, ID: ulid.Make()}}
 		s.empty()
+		if f := s.history(ended)[0].Finding; f.Counted != nil || f.Message != "" {
+			t.Errorf("after a deletion: %+v", f)
+		}
+		s.stones = nil
+		time.Sleep(countedFor + time.Second)
 		s.send(traffic{from: int(faults[0].from) + 3, to: 55, faults: faults})
 		if f := s.history(ended)[0].Finding; f.Counted != nil || f.Harm == nil {
 			t.Errorf("after some spans have expired: %+v", f)
@@ -461,6 +470,30 @@ func TestAlertsKeepTheirEnvironmentsAcrossARollback(t *testing.T) {
 		got := s.stored().Incidents
 		if len(got) != 2 || slices.ContainsFunc(got, func(r *record) bool { return r.Finding.Message != r.Labels["environment"] }) {
 			t.Errorf("%+v", got)
+		}
+	})
+}
+
+func TestIncidentsWithoutAlertsKeepTheirEnvironmentsAcrossARollback(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		s.limits.Notify = false
+		for _, environment := range []string{"production", "staging"} {
+			s.send(traffic{to: 46, environment: environment, faults: []fault{{place: "s1", from: 25, to: 30, failing: 1, message: environment}}})
+		}
+		s.roundAt(40)
+		for m := 41.0; m <= 42; m++ { // in both orders
+			old, want := &state{Incidents: s.stored().Incidents}, map[string]string{}
+			slices.Reverse(old.Incidents)
+			for _, r := range old.Incidents {
+				want[r.ID] = r.Finding.Environment
+				r.Finding.Environment, r.Standing = "", nil
+			}
+			s.store(old)
+			s.roundAt(m)
+			got := s.stored().Incidents
+			if len(got) != 2 || slices.ContainsFunc(got, func(r *record) bool { return r.Finding.Message != want[r.ID] || r.Finding.Environment != want[r.ID] }) {
+				t.Errorf("want %v: %+v", want, got)
+			}
 		}
 	})
 }

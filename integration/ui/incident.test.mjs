@@ -125,19 +125,14 @@ test('a card leads to the deployment, the alerts and the difference from before'
 });
 
 test('the address alone gives the numbers and the exception, also as Markdown', async () => {
-  // The calls to payment fail too often at other times for Clew to count them, so the count is planted.
-  const lost = 123;
-  await page.route(/\/api\/clew\/incidents\?.*count=true/, async (route) => {
-    const answer = await (await route.fetch()).json();
-    answer.incidents[0].finding.counted = { lost };
-    await route.fulfill({ json: answer });
-  }, { times: 1 });
+  const { lost } = (await api(`incidents?id=${outage.incidentId}&count=true`)).incidents[0].finding.counted;
+  assert.ok(lost > outage.harm.lost / 2 && lost <= outage.calls, `${lost} requests`);
   await page.goto(`${app}/incident/${outage.incidentId}`);
   await page.getByRole('heading', { level: 1, name: outage.title }).waitFor();
   assert.equal(await panel('Summary').locator('pre').innerText(), message);
-  await panel('Numbers').getByText('Requests that failed', { exact: true }).waitFor();
+  await panel('Numbers').getByText('Requests that failed with these calls', { exact: true }).waitFor();
   const numbers = (await panel('Numbers').innerText()).replaceAll('\u2009', '');
-  assert.match(numbers, new RegExp(`Errors during it\\s+${Number((outage.now * 100).toFixed(2))} %\\s+Calls\\s+${outage.calls}\\s+Requests that failed\\s+${lost}\\s`));
+  assert.match(numbers, new RegExp(`Errors during it\\s+${Number((outage.now * 100).toFixed(2))} %\\s+Calls\\s+${outage.calls}\\s+Requests that failed with these calls\\s+${lost}\\s`));
   await panel('What is different?').waitFor();
   await button('Copy as Markdown').click();
   await page.getByText('Copied the incident').waitFor();

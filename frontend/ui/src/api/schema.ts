@@ -1611,7 +1611,7 @@ export interface components {
             /** Format: double */
             now: number;
         };
-        /** @description `FindingsCounts` are the figures of the harm, counted in all traces of a finding's failed or slow calls. Unlike the harm they include the few such calls that would have happened anyway. A figure that could not be counted is absent. */
+        /** @description `FindingsCounts` are counted in all traces of a finding's failed or slow calls. Unlike the harm they include such calls that would have happened anyway, and no delays below the bound for a slow call. A figure that could not be counted is absent. */
         FindingsCounts: {
             /** @description `background` has the same for messages and runs of jobs. */
             background?: components["schemas"]["FindingsCounts"];
@@ -4151,6 +4151,8 @@ export interface operations {
                 dependency?: string;
                 /** @description The kind of that node. */
                 dependencyKind?: "database" | "cache" | "queue" | "external";
+                /** @description Selects one of the tenants of a query over several. */
+                tenant?: string;
                 /** @description Selects spans with TraceQL. It cannot have a metrics function or `order by … limit`. */
                 q?: string;
                 /** @description Makes whole traces the requests. */
@@ -4598,6 +4600,8 @@ export interface operations {
             query?: {
                 /** @description Selects one service. */
                 service?: string;
+                /** @description Selects one of the tenants of a query over several. */
+                tenant?: string;
                 /** @description The start of the time range, by default an hour before `end`. */
                 start?: components["schemas"]["Time"];
                 /** @description The end of the time range, by default now. */

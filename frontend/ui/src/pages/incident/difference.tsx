@@ -11,6 +11,7 @@ import { readView, requestOf } from '../breakdown/address';
 import { changesOf, Differences } from '../breakdown/findings';
 import { sceneOf } from '../breakdown/parts';
 import { buildPaths } from '../breakdown/tree';
+import { scopeOf } from './facts';
 
 /** Changes when costly figures of an incident are due again: every five minutes until it has ended. */
 export const versionOf = (i: Incident): string => String(i.finding.until ?? Math.floor(i.seen / (5 * 60e3)));
@@ -22,9 +23,9 @@ export function useDifference(i: Incident) {
   const query = breakdownParams(f);
   const view = readView(new URLSearchParams(query));
   const request = f.kind === 'silent' ? null : requestOf(view, range);
-  const loaded = useCached(`difference ${id} ${f.query}`, versionOf(i), async (signal) => {
+  const loaded = useCached(`difference ${id} ${i.tenant} ${f.query}`, versionOf(i), async (signal) => {
     if (!request) return { value: null, incomplete: null };
-    const { value, incomplete } = await getBreakdown({ ...request, environment: f.environment ?? '' }, signal);
+    const { value, incomplete } = await getBreakdown({ ...request, ...scopeOf(i) }, signal);
     return { value: { ...sceneOf(view, value, buildPaths(value.nodes)), titles: { selection: 'During the incident', baseline: 'Before' } }, incomplete };
   });
   const scene = loaded.state === 'loaded' ? loaded.answer.value : null;

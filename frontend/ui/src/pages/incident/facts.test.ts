@@ -34,10 +34,11 @@ test('every number that was not counted is called an estimate', () => {
   const harms = (finding: object): string[] => factsOf({ ...incident, finding: { ...incident.finding, kind: 'errors', measure: 'errors', ...finding } })
     .filter((fact) => /^(Requests|Messages|Their)/.test(fact.name)).map((fact) => `${fact.name} ${fact.value}`.replace(/ [\d.]+\s?s$/, ''));
   const harm = { lost: 50, delayed: 0, waited: 0 };
-  assert.deepEqual(harms({ harm }), ['Requests that failed (estimate) 50', 'Requests that waited (estimate) 0']);
-  assert.deepEqual(harms({ harm, counted: { lost: 53, background: { lost: 0 } } }), ['Requests that failed 53']);
+  assert.deepEqual(harms({ harm }), ['Requests that failed because of it (estimate) 50', 'Requests that waited because of it (estimate) 0']);
+  assert.deepEqual(harms({ harm, counted: { lost: 53, background: { lost: 0 } } }), ['Requests that failed with these calls 53']);
+  assert.deepEqual(harms({ harm, counted: { lost: 90 } }), ['Requests that failed with these calls 90', 'Requests that failed because of it (estimate) 50']);
   assert.deepEqual(harms({ harm: { lost: 5, delayed: 9, waited: 3 }, counted: { delayed: 8, background: { delayed: 1 } } }), [
-    'Requests that failed (estimate) 5', 'Requests that waited for a slow call 8', 'Their added time in all (estimate)', 'Messages and jobs that waited for a slow call 1',
+    'Requests that failed because of it (estimate) 5', 'Requests that waited for a slow call 8', 'Their added time in all (estimate)', 'Messages and jobs that waited for a slow call 1',
   ]);
 });
 

@@ -33,6 +33,9 @@ export interface Moment {
 /** The time in which deployments and alerts may belong to an incident. */
 export const surroundings = (i: Incident, now: number): TimeRange => fixedRange(i.since - 3600e3, Math.min((endOf(i) ?? now) + 15 * 60e3, now));
 
+/** The parameters that select the spans of an incident's environment and, while several are open, of its tenant. */
+export const scopeOf = (i: Incident): Record<string, string> => ({ environment: i.finding.environment ?? '', ...(i.tenant && { tenant: i.tenant }) });
+
 /** Formats with more digits than a card has. */
 function exactFigure(measure: string, v: number): string {
   return measure === 'errors' || measure === 'status' ? `${Number((v * 100).toFixed(2))} %` : formatFigure(measure, v);
@@ -40,14 +43,18 @@ function exactFigure(measure: string, v: number): string {
 
 const count = (n: number): string => groupDigits(Math.round(n));
 
-/** A counted figure replaces its estimate. Beside one, an estimate of none is left out. */
+/** A count includes the calls that go wrong anyway, and misses small delays. So the estimate of what the incident has
+ * added stays beside it, unless the two are within a fifth of each other. */
 function harmFacts(what: string, harm?: Harm, counted?: Counts): Fact[] {
-  const fact = (verb: string, estimate = 0, exact?: number): Fact[] => {
-    if (exact !== undefined) return harm || exact > 0 ? [{ name: `${what} that ${verb === 'waited' ? 'waited for a slow call' : verb}`, value: count(exact) }] : [];
-    return harm && (estimate > 0 || !counted) ? [{ name: `${what} that ${verb} (estimate)`, value: count(estimate) }] : [];
+  const fact = (verb: string, ofCalls: string, estimate = 0, exact?: number): Fact[] => {
+    const estimated = { name: `${what} that ${verb} because of it (estimate)`, value: count(estimate) };
+    if (exact === undefined) return harm && (estimate > 0 || !counted) ? [estimated] : [];
+    if (!harm && exact === 0) return [];
+    const agree = Math.abs(exact - estimate) <= exact / 5 + 1;
+    return [{ name: `${what} that ${verb} ${ofCalls}`, value: count(exact) }, ...(agree ? [] : [estimated])];
   };
   const waited = harm?.waited ? [{ name: 'Their added time in all (estimate)', value: formatSeconds(harm.waited) }] : [];
-  return [...fact('failed', harm?.lost, counted?.lost), ...fact('waited', harm?.delayed, counted?.delayed), ...waited];
+  return [...fact('failed', 'with these calls', harm?.lost, counted?.lost), ...fact('waited', 'for a slow call', harm?.delayed, counted?.delayed), ...waited];
 }
 
 /** Reports whether the problem has paused and returned. The finding is then about its return. */

@@ -24,7 +24,7 @@ import { endOf } from '../../model/incidents';
 import { serviceParams } from '../../model/services';
 import type { TimeRange } from '../../model/time-range';
 import { Difference, useDifference, versionOf } from './difference';
-import { caveatsOf, factsOf, involves, momentsOf, quotesOf, surroundings, type Fact } from './facts';
+import { caveatsOf, factsOf, involves, momentsOf, quotesOf, scopeOf, surroundings, type Fact } from './facts';
 import { markdownOf } from './markdown';
 import { ReviewButtons } from './review';
 
@@ -63,7 +63,7 @@ function placeLinks({ finding: f }: Incident, around: TimeRange): Link[] {
 
 /** Loads the deployments and alerts around an incident. missing names what could not be loaded. */
 function useTimeline(i: Incident, now: number) {
-  const deployed = useCached(`deployments around ${i.id}`, String(now), (signal) => getDeployments(surroundings(i, now), signal, { environment: i.finding.environment ?? '' }));
+  const deployed = useCached(`deployments around ${i.id} ${i.tenant}`, String(now), (signal) => getDeployments(surroundings(i, now), signal, scopeOf(i)));
   const ruled = useCached('rules of incidents', String(now), async (signal) => (i.tenant ? { value: null, incomplete: null } : getRules(signal)));
   const marks = deployed.state === 'loaded' ? deployed.answer.value.deployments.filter((d) => involves(i.finding, d.service, d.environment)) : [];
   const rules = ruled.state === 'loaded' ? ruled.answer.value : null;
