@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"cmp"
 	"math"
 	"strings"
 	"testing"
@@ -30,12 +31,12 @@ func TestHarmIsThatOfRequests(t *testing.T) {
 		want          string
 		lost, delayed float64
 		severity      Severity
-		uncounted     bool
+		slow          float64 // the requests with a slow call, if those are not the delayed ones
 	}{
 		"a cache is out, and nobody waits for the writes": {want: "errors web redis dependency -4..", delayed: 120, severity: Major, root: func(broken bool, _, _ int) *step {
 			return server("web", 5, read(broken), detached(named("set", read(broken))))
 		}},
-		"a cache is out, and requests fail as they always did": {uncounted: true, want: "errors web redis dependency -4..", delayed: 120, severity: Major, root: func(broken bool, _, i int) *step {
+		"a cache is out, and requests fail as they always did": {want: "errors web redis dependency -4..", delayed: 120, severity: Major, root: func(broken bool, _, i int) *step {
 			return server("web", 5, read(broken)).failing(i%10 == 0, "bug").with("http.response.status_code", pick(i%10 == 1, 404, 200))
 		}},
 		"a cache is out, and its requests fail": {want: "errors web redis dependency -4..", lost: 120, delayed: 120, severity: Critical, root: func(broken bool, _, _ int) *step {
@@ -57,16 +58,16 @@ func TestHarmIsThatOfRequests(t *testing.T) {
 		"a callee delays two entry points": {want: "slow pay own -4..", delayed: 120, severity: Major, root: func(broken bool, _, i int) *step {
 			return server(pick(i < 18, "shop", "admin"), 5, client(1, server("pay", pick(broken, 400.0, 5))))
 		}},
-		"requests of any length wait": {uncounted: true, want: "slow web own -4..", delayed: 120, severity: Major, root: func(broken bool, _, i int) *step {
+		"requests of any length wait": {want: "slow web own -4..", delayed: 120, severity: Major, root: func(broken bool, _, i int) *step {
 			return server("web", pick(broken, 500.0, 1), peer("model", 20*math.Pow(1.15, float64(i))))
 		}},
 		"a third of them wait": {want: "slow web own -4..", delayed: 40, severity: Major, root: func(broken bool, _, i int) *step {
 			return server("web", pick(broken && i%3 == 0, 3000.0, 1), peer("model", 20*math.Pow(1.15, float64(i))))
 		}},
-		"all take three times as long": {uncounted: true, want: "slow web own -4..", delayed: 120, severity: Major, root: func(broken bool, _, i int) *step {
+		"all take three times as long": {slow: 72, want: "slow web own -4..", delayed: 120, severity: Major, root: func(broken bool, _, i int) *step {
 			return server("web", pick(broken, 300.0, 100)*math.Pow(1.05, float64(i)))
 		}},
-		"some were always slow": {uncounted: true, want: "slow web own -4..", delayed: 80, severity: Major, root: func(broken bool, _, i int) *step {
+		"some were always slow": {slow: 120, want: "slow web own -4..", delayed: 80, severity: Major, root: func(broken bool, _, i int) *step {
 			return server("web", pick(broken && i%3 != 0, 600.0, 10), peer("model", pick(i%3 == 0, 3000.0, 1)))
 		}},
 		"a few wait while the others drift": {want: "slow web own -4..", delayed: 20, severity: Major, root: func(broken bool, _, i int) *step {
@@ -87,7 +88,7 @@ func TestHarmIsThatOfRequests(t *testing.T) {
 				return counted != nil && math.Abs(float64(*counted)-want) > by
 			}
 			// A call near the bound for a slow one may be on its other side.
-			if (n == nil) != c.uncounted || n != nil && (differs(n.Lost, c.lost, 0) || differs(n.Delayed, c.delayed, 1)) {
+			if n == nil || differs(n.Lost, c.lost, 0) || differs(n.Delayed, cmp.Or(c.slow, c.delayed), 1+c.slow/20) {
 				t.Errorf("the counts are %s", asJSON(n))
 			}
 		})

@@ -61,7 +61,9 @@ type entryKey struct {
 func (f *finder) count(ctx context.Context, g *group) *Counts {
 	c := &counter{finder: f, group: g, budget: countedSpans}
 	all := &Counts{Background: &Counts{}}
-	all.Lost, all.Background.Lost = c.requests(ctx, Errors, (*span).failsEntry)
+	if g.harm.Lost > 0 { // otherwise the requests that fail with these calls do so for other reasons
+		all.Lost, all.Background.Lost = c.requests(ctx, Errors, (*span).failsEntry)
+	}
 	if g.lead().what() == Slow || g.harm.delay() >= noticeable {
 		all.Delayed, all.Background.Delayed = c.requests(ctx, Slow, (*span).holdsUpEntry)
 	}

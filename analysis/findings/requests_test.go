@@ -45,9 +45,9 @@ func TestCountsOfRequestsAndMessages(t *testing.T) {
 
 func TestCountsLeaveOutTheUsualRefusals(t *testing.T) {
 	w := newWorld(t).run(20, 30, func(m, i int) *step {
-		return server("web", 5, query(3).failing(m >= -4, "paused")).with("http.response.status_code", pick(i == 0, 404, 200))
+		return server("web", 5, query(3).failing(m >= -4, "paused")).failing(m >= -4 && i >= 20, "gave up").with("http.response.status_code", pick(i == 0, 404, 200))
 	})
-	if got := asJSON(w.counts(w.find(true)[0])); got != `{"lost":0,"background":{"lost":0}}` {
+	if got := asJSON(w.counts(w.find(true)[0])); got != `{"lost":40,"background":{"lost":0}}` {
 		t.Error(got)
 	}
 }
