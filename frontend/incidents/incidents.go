@@ -39,7 +39,8 @@ type Config struct {
 	// Interval is how often findings are computed for tenants that have notifications
 	// (limits.findings.notify).
 	Interval time.Duration `yaml:"interval" min:"1s" max:"5m"`
-	// HistoryInterval is how often they are computed for tenants that only keep them.
+	// HistoryInterval is how often they are computed for tenants that only keep them. It is multiplied by the
+	// number of a tenant's environments, up to 30 minutes.
 	HistoryInterval time.Duration `yaml:"history_interval" min:"1s" max:"30m"`
 	// ResolveAfter is how long a finding must be over before its incident is resolved. If it returns within this
 	// time, it is the same incident.
