@@ -20,6 +20,7 @@ import (
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/engine/errorcount"
 	"github.com/clewtrace/clew/engine/errorkind"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -47,8 +48,13 @@ type Request struct {
 	Service, Group string
 	// Namespace, if not nil, filters by service.namespace.
 	Namespace *string
-	// Where, if not empty, is a TraceQL condition that the spans must meet too. It must be an operand of &&.
+	// Where, if not empty, is a TraceQL condition that the spans must meet too. It must be an operand of &&, and
+	// hold for all spans of a request or for none.
 	Where string
+	// Part is like Where, but may select some spans of a request. They keep the exceptions that the others have logged.
+	Part string
+	// Traces, if not nil, has all traces in which Part selects spans. Only their log records are read.
+	Traces *traceql.TraceFilter
 	// Stacks asks for the stack traces of examples.
 	Stacks bool
 	// Echoes asks for Group.EchoOf.
@@ -233,7 +239,10 @@ func (f *finder) step() time.Duration {
 }
 
 // narrowed adds the filters of the request to a condition.
-func (f *finder) narrowed(where string) string {
+func (f *finder) narrowed(where string) string { return f.inRequests(errorkind.And(where, f.Part)) }
+
+// inRequests is narrowed without Request.Part.
+func (f *finder) inRequests(where string) string {
 	where = errorkind.And(where, f.Where)
 	if f.Namespace != nil {
 		where = errorkind.And(where, traffic.InNamespace(*f.Namespace))

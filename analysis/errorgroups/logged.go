@@ -86,7 +86,7 @@ func (f *finder) joinLogged(ctx context.Context, req *errorcount.Request, where 
 func (j *joiner) read(ctx context.Context, where string) (spans.Coverage, error) {
 	selection := spans.Selection{
 		Query:  fmt.Sprintf("{ %s } | select(%s)", errorkind.And(fmt.Sprintf("name = %q", record.Exception), where), recordFields),
-		Within: j.widened(clockMargin, spanMargin), SpansOfTrace: j.joinedOfTrace, Page: min(loggedPage, j.joinedTraces),
+		Within: j.widened(clockMargin, spanMargin), Sample: j.Traces, SpansOfTrace: j.joinedOfTrace, Page: min(loggedPage, j.joinedTraces),
 	}
 	reader := spans.Reader{Source: j.q, Tenant: j.tenant.Logs(), MaxTraces: j.MaxTraces, OnRead: j.addGaps}
 	return reader.Each(ctx, &selection, func(ctx context.Context, page *traceql.SearchAnswer) error {
@@ -122,12 +122,13 @@ func (j *joiner) addPage(ctx context.Context, page []traceql.TraceMatch) error {
 			records[page[i].ID] = &page[i].Spansets[0]
 		}
 	}
-	if len(records) == 0 {
-		return nil
+	outside, err := j.keepPart(ctx, records)
+	if err != nil || len(records) == 0 {
+		return err
 	}
 	selection := spans.Selection{
 		// Without any condition, a search by ID would ignore the selected environment.
-		Query:  fmt.Sprintf("{ %s } | select(%s, span:parentID)", j.narrowed(`span:id != ""`), selected),
+		Query:  fmt.Sprintf("{ %s } | select(%s, span:parentID)", j.inRequests(`span:id != ""`), selected),
 		Within: j.widened(spanMargin, spanMargin), Sample: spans.ByID(slices.Collect(maps.Keys(records))),
 		SpansOfTrace: j.joinedOfTrace, Page: len(records) + 1,
 	}
@@ -141,12 +142,36 @@ func (j *joiner) addPage(ctx context.Context, page []traceql.TraceMatch) error {
 			}
 			failed, handled = append(failed, j.changedIn(t)...), append(handled, j.handledIn(t)...)
 		}
-		return j.add(ctx, failed, handled)
+		return j.add(ctx, slices.DeleteFunc(failed, outside), slices.DeleteFunc(handled, outside))
 	})
 	if err == nil && read.Truncated != "" {
 		return errors.New(read.Truncated)
 	}
 	return err
+}
+
+// keepPart removes the traces in which Request.Part selects nothing, and returns a test for the spans outside it.
+func (j *joiner) keepPart(ctx context.Context, records map[trace.ID]*traceql.Spanset) (outside func(*span) bool, err error) {
+	if j.Part == "" || len(records) == 0 {
+		return func(*span) bool { return false }, nil
+	}
+	selection := spans.Selection{
+		Query: "{ " + j.narrowed(`span:id != ""`) + " }", Within: j.req.Within(), Sample: spans.ByID(slices.Collect(maps.Keys(records))),
+		SpansOfTrace: j.joinedOfTrace, Page: len(records) + 1,
+	}
+	inside, traces := map[errorcount.SpanKey]bool{}, map[trace.ID]bool{}
+	read, err := j.reader().Each(ctx, &selection, func(_ context.Context, found *traceql.SearchAnswer) error {
+		list, _ := spansOfPage(found.Traces) // joinTrace reports a trace with more
+		for i := range list {
+			inside[list[i].key()], traces[list[i].trace] = true, true
+		}
+		return memory.Of(ctx).Keep(int64(len(list)) * joinedBytes)
+	})
+	if err == nil && read.Truncated != "" {
+		err = errors.New(read.Truncated)
+	}
+	maps.DeleteFunc(records, func(id trace.ID, _ *traceql.Spanset) bool { return !traces[id] })
+	return func(s *span) bool { return !inside[s.key()] }, err
 }
 
 // joinTrace gives the spans of a trace their logged exceptions. It returns nil if it cannot do so exactly.

@@ -276,6 +276,23 @@ func TestEachAttemptGetsItsLoggedStack(t *testing.T) {
 	}
 }
 
+// An operation has the same groups as it has within its service, whichever span of the request has logged.
+func TestPartOfARequestKeepsItsLoggedExceptions(t *testing.T) {
+	l := newLab(t)
+	request, helper := l.span(1, 0, "cart", "", "get"), l.span(1, time.Second, "cart", "", "price")
+	helper.SetParentSpanID(request.SpanID())
+	fail(request, "")
+	l.log(false, logged(helper, "E", "gone", priceStack))
+	l.Push("a", false)
+	for name, want := range map[string]string{"get": "E|gone|Price.java 1", "price": ""} {
+		found := l.find(t.Context(), func(f *finder) { f.Part = fmt.Sprintf("name = %q", name) })
+		got := summary(found.Groups)
+		if got != want || len(found.Handled) > 0 {
+			t.Errorf("%s: groups %q, want %q; handled %q", name, got, want, summary(found.Handled))
+		}
+	}
+}
+
 func TestLookbackFindsRecordsInOtherWords(t *testing.T) {
 	l := newLab(t)
 	for _, at := range []time.Duration{-5 * time.Hour, time.Minute} {

@@ -39,10 +39,11 @@ func Members(ctx context.Context, q Querier, t tenant.ID, r Request, handled boo
 	if r.Group == "" {
 		query = "{ " + f.narrowed("("+anyError+")") + " }"
 	}
-	selection := spans.Selection{Query: fmt.Sprintf("%s | select(%s)", query, selected), BySpan: true, Page: f.firstPage}
+	selection := spans.Selection{Query: fmt.Sprintf("%s | select(%s)", query, selected), BySpan: true, SpansOfTrace: f.joinedOfTrace, Page: f.firstPage}
 	selection.Within.Start, selection.Within.End = uint64(r.Start.UnixNano()), uint64(r.End.UnixNano())
 	read, err := f.reader().Each(ctx, &selection, func(ctx context.Context, page *traceql.SearchAnswer) error {
-		list, _ := spansOfPage(page.Traces)
+		list, skipped := spansOfPage(page.Traces)
+		found.Cut = appendLimit(found.Cut, skipped, "%d spans were not read: of one trace the first %d are.", f.joinedOfTrace)
 		err := f.pair(ctx, list)
 		for i := range list {
 			offer(&list[i])

@@ -166,6 +166,15 @@ func hiddenRequests(at time.Time, spans *told) map[string][]string {
 	own("errors", "stacks=true")
 	own("statements", "", "name=value-0&lines=true", "name=value-1&kind=external", "name=value-2&kind=queue&lines=true")
 	own("breakdown", "q="+q("{}"), "service=service-1&slowest=20", "wholeTraces=true&q="+q("{ .http.route != nil }")+"&baseline="+q("{ status = error }"))
+	own("names", "", "environment=value-1")
+	own("spans", "", "service=service-1&incoming=true&sort=slowest", "failed=true&limit=5", "q="+q("{ .http.route != nil }"), "below="+q("{ .user.id != nil }"),
+		"dependency=value-1&dependencyKind=external", "dependency=value-0&dependencyKind=external&statement=0", "dependency=value-2&dependencyKind=queue&side=both",
+		"caller=service-1&service=service-0", "caller=service-2&service=value-1&failed=true", "group=", "group=&limit=3&sort=slowest", "group=&handled=true", "group=&version=1", "llm=true")
+	for _, ids := range spans.some {
+		own("span", ids)
+	}
+	own("errors", "service=service-1&operation=op-1", "dependency=value-1&dependencyKind=external")
+	own("breakdown", "dependency=value-1&dependencyKind=external")
 	own("links", "")
 	own("log-settings", "")
 	own("usage", "", "service=service-1")
@@ -301,7 +310,7 @@ func hiddenCalls(at time.Time, spans *told) map[string][]string {
 
 // TestHiddenRequests checks that the test requests cover every query route and method.
 func TestHiddenRequests(t *testing.T) {
-	spans := &told{ids: make([]string, 20)}
+	spans := &told{ids: make([]string, 20), some: make([]string, 1)}
 	asked := hiddenRequests(time.Now(), spans)
 	for api := range apis {
 		for route := range registeredRoutes(t, api) {

@@ -16,6 +16,7 @@ import (
 // the same; whatever else spans can say differs in content, length and number.
 type told struct {
 	ids      []string // of traces, in hexadecimal digits
+	some     []string // the parameters trace and span for some spans that are clients or have failed
 	portions [2][][]byte
 }
 
@@ -57,6 +58,9 @@ func twoTellings(t *testing.T, seed uint64, at time.Time, traces, portions int) 
 			}
 			before = append(before, s)
 			add(s)
+			if len(out.some) < 16 && (s.kind == ptrace.SpanKindClient || s.status == ptrace.StatusCodeError) {
+				out.some = append(out.some, fmt.Sprintf("trace=%x&span=%x", id, s.id))
+			}
 			// Another span with the same ID: the other end of a call, one that looks the same, or
 			// any other.
 			if s.kind == ptrace.SpanKindClient || rng.IntN(4) == 0 {

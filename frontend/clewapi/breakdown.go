@@ -78,6 +78,9 @@ func (a *api) breakdownRequest(v url.Values) (req breakdown.Request, err error) 
 
 // breakdownSelection returns the spans that q and the subject select together.
 func breakdownSelection(v url.Values) (*traceql.Pipeline, error) {
+	if v.Get("operation") == "" { // released clients send an empty one for all
+		v.Del("operation")
+	}
 	s, err := subjectOf(v)
 	if err != nil {
 		return nil, err

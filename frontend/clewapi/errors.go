@@ -72,7 +72,7 @@ func (a *api) errorsRequest(v url.Values, t tenant.ID) (errorgroups.Request, err
 	if v.Has("version") {
 		where = append(where, "resource.service.version = "+strconv.Quote(v.Get("version")))
 	}
-	req.Where = strings.Join(where, " && ")
+	req.Part = strings.Join(where, " && ")
 	_, req.MaxTraces = a.fe.SearchLimits(t)
 	return req, err
 }

@@ -55,7 +55,7 @@ func searchPipeline(v url.Values, rules *derived.Rules) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	given, err := givenPipeline(v.Get("q"))
+	given, err := givenPipeline(v, "q")
 	if err != nil {
 		return "", err
 	}
@@ -94,21 +94,22 @@ func pipelineOf(stages ...string) string {
 
 func isEmpty(s string) bool { return s == "" }
 
-// givenPipeline checks the parameter q, and returns it without comments and hints, so that stages can follow it.
-func givenPipeline(text string) (string, error) {
+// givenPipeline checks a parameter with TraceQL, and returns it without comments and hints, so that stages can follow it.
+func givenPipeline(v url.Values, name string) (string, error) {
+	text := v.Get(name)
 	if strings.TrimSpace(text) == "" {
 		return "", nil
 	}
 	q, err := traceql.Parse(text)
 	if err != nil {
-		return "", frontend.BadParam("q", "%v", err)
+		return "", frontend.BadParam(name, "%v", err)
 	}
 	if q.Metrics != nil {
-		return "", frontend.BadParam("q", "is a metrics query: want only the part that selects spans")
+		return "", frontend.BadParam(name, "is a metrics query: want only the part that selects spans")
 	}
 	_, ordered := q.Pipeline.Stages[len(q.Pipeline.Stages)-1].(*traceql.OrderBy)
 	if ordered {
-		return "", frontend.BadParam("q", "ends with order by: use the parameter sort")
+		return "", frontend.BadParam(name, "ends with order by: use the parameter sort")
 	}
 	return q.Pipeline.String(), nil
 }

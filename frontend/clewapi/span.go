@@ -101,7 +101,9 @@ func (a *api) span(r *http.Request, t tenant.ID) (answerer, error) {
 			return nil, err
 		}
 	}
-	errors, err := errorgroups.Find(ctx, a.q, t, errorgroups.Request{Start: start, End: start.Add(time.Millisecond), Where: stored.is})
+	req := errorgroups.Request{Start: start, End: start.Add(time.Millisecond), Service: s.Service, Part: stored.is, Traces: stored.selection.Sample}
+	_, req.MaxTraces = a.fe.SearchLimits(t)
+	errors, err := errorgroups.Find(ctx, a.q, t, req)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package clewapi
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -20,6 +21,7 @@ import (
 	"github.com/clewtrace/clew/analysis/statements"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/internal/listsort"
+	"github.com/clewtrace/clew/internal/memory"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -31,8 +33,13 @@ const (
 	countedPage = 5000
 	// testedPerCounted is how many spans may be tested for each one that may be counted.
 	testedPerCounted = 10
-	// maxListedIDs limits the span IDs in the query that lists traces.
-	maxListedIDs = 2000
+	// testedOfTrace limits the spans that are read of one trace.
+	testedOfTrace = 20_000
+	// maxListedIDs limits the span IDs in the query that lists traces. idsOfPattern of them fit into one of TraceQL's
+	// regular expressions.
+	maxListedIDs, idsOfPattern = 2000, 200
+	// countedTraceBytes is the memory of an entry of spanCount.byTrace, with its copy in listByID.
+	countedTraceBytes = 200
 )
 
 // spansAnswer counts some spans, and lists their traces.
@@ -58,32 +65,27 @@ type spanCount struct {
 	params  url.Values
 	list    listRequest
 	failed  bool
-	most    int // the number of spans that may be held
+	most    int // the number of spans that may be counted one by one
+	account *memory.Account
 	out     spansAnswer
-	byTrace map[trace.ID][]spans.Counted
+	byTrace map[trace.ID]countedTrace
+}
+
+// countedTrace has the number of a trace's counted spans, and the one that decides its place in the list.
+type countedTrace struct {
+	first spans.Counted
+	spans int
 }
 
 // spansOfCount counts the spans behind a number of another route, and lists their traces.
 func (a *api) spansOfCount(r *http.Request, t tenant.ID) (answerer, error) {
 	ctx, v := r.Context(), r.URL.Query()
-	c := &spanCount{api: a, tenant: t, params: v, most: a.cfg.MaxStatementSpans, byTrace: map[trace.ID][]spans.Counted{}}
+	c := &spanCount{api: a, tenant: t, params: v, most: a.cfg.MaxStatementSpans, account: memory.Of(ctx), byTrace: map[trace.ID]countedTrace{}}
 	err := c.readParams()
 	if err != nil {
 		return nil, err
 	}
-	ofModels, err := frontend.BoolParam(v, "llm")
-	if err != nil {
-		return nil, err
-	}
-	var exact string // TraceQL that selects just these spans, if there is any
-	switch {
-	case v.Has("group"):
-		err = c.countErrors(ctx)
-	case ofModels:
-		err = c.countModelCalls(ctx)
-	default:
-		exact, err = c.countCalls(ctx)
-	}
+	exact, err := c.count(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -93,8 +95,13 @@ func (a *api) spansOfCount(r *http.Request, t tenant.ID) (answerer, error) {
 	if out.MoreStored && exact != "" {
 		err = c.countAll(ctx, exact)
 	}
-	if err == nil && out.StoredSpans > 0 {
-		err = a.listSelected(ctx, t, c.list, cmp.Or(exact, c.firstByID()), &out.traceList)
+	switch {
+	case err != nil:
+		return nil, err
+	case exact == "" && out.StoredSpans > 0:
+		err = c.listByID(ctx)
+	case exact != "" && (out.StoredSpans > 0 || out.MoreStored):
+		err = a.listSelected(ctx, t, c.list, exact, &out.traceList)
 	}
 	out.Spans, out.More = math.Round(out.Spans), len(out.Traces) < out.StoredTraces || out.MoreStored
 	return out, err
@@ -126,15 +133,44 @@ func (c *spanCount) readParams() (err error) {
 	return nil
 }
 
+// count reads the newest spans of the selection, and leaves half of the time for listing them. exact is the TraceQL
+// that selects just these spans, if there is any.
+func (c *spanCount) count(ctx context.Context) (exact string, err error) {
+	ofModels, err := frontend.BoolParam(c.params, "llm")
+	if err != nil {
+		return "", err
+	}
+	half, cancel := memory.WithHalfTheTime(ctx)
+	defer cancel()
+	switch {
+	case c.params.Has("group"):
+		err = c.countErrors(half)
+	case ofModels:
+		err = c.countModelCalls(half)
+	default:
+		exact, err = c.countCalls(half)
+	}
+	if err != nil && half.Err() != nil && ctx.Err() == nil {
+		c.out.MoreStored = true
+		return exact, nil
+	}
+	return exact, err
+}
+
 // add is a spans.Tally.
 func (c *spanCount) add(s spans.Counted) bool {
-	if c.out.StoredSpans >= c.most {
+	t, known := c.byTrace[s.Trace]
+	if c.out.StoredSpans >= c.most || !known && c.account.Keep(countedTraceBytes) != nil {
 		c.out.MoreStored = true
 		return false
 	}
 	c.out.Spans += s.Weight
 	c.out.StoredSpans++
-	c.byTrace[s.Trace] = append(c.byTrace[s.Trace], s)
+	if !known || c.compare(s, t.first) < 0 {
+		t.first = s
+	}
+	t.spans++
+	c.byTrace[s.Trace] = t
 	return true
 }
 
@@ -158,7 +194,8 @@ func (c *spanCount) countCalls(ctx context.Context) (exact string, err error) {
 	}
 	_, maxTraces := c.fe.SearchLimits(c.tenant)
 	reader := spans.Reader{Source: c.q, Tenant: c.tenant, MaxTraces: maxTraces, OnRead: c.out.addCompleteness}
-	selection := spans.Selection{Query: fmt.Sprintf("%s | select(span:weight, %s)", query, fields), Within: c.list.within, Page: countedPage}
+	selection := spans.Selection{Query: fmt.Sprintf("%s | select(span:weight, %s)", query, fields), Within: c.list.within,
+		SpansOfTrace: testedOfTrace, Page: countedPage}
 	tested := 0
 	read, err := reader.Each(ctx, &selection, func(_ context.Context, page *traceql.SearchAnswer) error {
 		for i := range page.Traces {
@@ -169,6 +206,9 @@ func (c *spanCount) countCalls(ctx context.Context) (exact string, err error) {
 		}
 		return nil
 	})
+	if errors.As(err, new(*spans.QueryError)) {
+		return "", frontend.BadParam("q", "cannot be searched for together with the other parameters: %v", err)
+	}
 	c.out.MoreStored = c.out.MoreStored || read.Stopped || read.Truncated != ""
 	return exact, err
 }
@@ -179,12 +219,12 @@ func (c *spanCount) callsQuery(s subject) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	given, err := givenPipeline(c.params.Get("q"))
+	given, err := givenPipeline(c.params, "q")
 	if err != nil {
 		return "", err
 	}
 	query := cmp.Or(pipelineOf(given, calls), "{ }")
-	above, err := givenPipeline(c.params.Get("below"))
+	above, err := givenPipeline(c.params, "below")
 	if above != "" {
 		query = fmt.Sprintf("(%s) >> (%s)", above, query)
 	}
@@ -201,6 +241,7 @@ func (c *spanCount) addMatches(t *traceql.TraceMatch, matches func(*spans.Span) 
 				c.add(spans.Counted{Trace: t.ID, ID: s.ID, Start: s.Start, End: s.End, Weight: s.Weight})
 			}
 		}
+		c.out.MoreStored = c.out.MoreStored || set.Matched > len(set.Spans)
 	}
 	return tested
 }
@@ -208,12 +249,12 @@ func (c *spanCount) addMatches(t *traceql.TraceMatch, matches func(*spans.Span) 
 // countAll replaces the count of the newest spans by that of a metrics query, which has to hold none.
 func (c *spanCount) countAll(ctx context.Context, query string) error {
 	q, err := traceql.Parse(query + " | count_over_time() with (extrapolate=true)")
-	if err != nil {
-		return fmt.Errorf("count as TraceQL: %w", err)
+	var got *traceql.MetricsAnswer
+	if err == nil {
+		got, err = c.q.QueryMetrics(ctx, c.tenant, &traceql.MetricsRequest{Query: q, Start: c.list.within.Start, End: c.list.within.End, Instant: true})
 	}
-	got, err := c.q.QueryMetrics(ctx, c.tenant, &traceql.MetricsRequest{Query: q, Start: c.list.within.Start, End: c.list.within.End, Instant: true})
-	var refused *traceql.RequestError
-	if errors.As(err, &refused) { // such as a range that only rollups may cover
+	// The range may be one that only rollups can cover, or the query one that no function can follow.
+	if errors.As(err, new(*traceql.RequestError)) || errors.As(err, new(*traceql.Error)) {
 		c.out.AtLeast = true
 		return nil
 	}
@@ -265,27 +306,35 @@ func (c *spanCount) countModelCalls(ctx context.Context) error {
 	return err
 }
 
-// firstByID returns the TraceQL that selects the counted spans of the traces that the list begins with.
-func (c *spanCount) firstByID() string {
+// compare orders spans as the list orders their traces.
+func (c *spanCount) compare(a, b spans.Counted) int {
 	rank := func(s spans.Counted) uint64 {
 		if c.list.slowest {
 			return s.End - min(s.Start, s.End)
 		}
 		return s.Start
 	}
-	firstToLast := func(a, b spans.Counted) int { return cmp.Compare(rank(b), rank(a)) }
+	return cmp.Or(cmp.Compare(rank(b), rank(a)), bytes.Compare(a.Trace[:], b.Trace[:]), bytes.Compare(a.ID[:], b.ID[:]))
+}
+
+// listByID lists the first traces of the counted spans, for a selection that TraceQL cannot express.
+func (c *spanCount) listByID(ctx context.Context) error {
 	traces := slices.Collect(maps.Values(c.byTrace))
-	for _, list := range traces {
-		listsort.Sort(list, firstToLast)
+	listsort.Sort(traces, func(a, b countedTrace) int { return c.compare(a.first, b.first) })
+	var traceIDs []trace.ID
+	var spanIDs, conditions []string
+	matches := map[string]int{}
+	for _, t := range traces[:min(len(traces), c.list.limit, maxListedIDs)] {
+		traceIDs, spanIDs = append(traceIDs, t.first.Trace), append(spanIDs, t.first.ID.String())
+		matches[t.first.Trace.String()] = t.spans
 	}
-	listsort.Sort(traces, func(a, b []spans.Counted) int { return firstToLast(a[0], b[0]) })
-	traces = traces[:min(len(traces), c.list.limit, maxListedIDs)]
-	var traceIDs, spanIDs []string
-	for _, list := range traces {
-		traceIDs = append(traceIDs, list[0].Trace.String())
-		for _, s := range list[:min(len(list), maxListedIDs/len(traces))] {
-			spanIDs = append(spanIDs, s.ID.String())
-		}
+	for some := range slices.Chunk(spanIDs, idsOfPattern) {
+		conditions = append(conditions, fmt.Sprintf("span:id =~ %q", strings.Join(some, "|")))
 	}
-	return fmt.Sprintf("{ span:id =~ %q && trace:id =~ %q }", strings.Join(spanIDs, "|"), strings.Join(traceIDs, "|"))
+	c.list.only = spans.ByID(traceIDs)
+	err := c.listSelected(ctx, c.tenant, c.list, filterOf(strings.Join(conditions, " || ")), &c.out.traceList)
+	for _, t := range c.out.Traces {
+		t.Match.Of = max(matches[t.TraceID], 1)
+	}
+	return err
 }

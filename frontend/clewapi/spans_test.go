@@ -23,7 +23,10 @@ type spansReply struct {
 	More, MoreStored, AtLeast bool
 	Traces                    []struct {
 		TraceID string
-		Match   struct{ Duration float64 }
+		Match   struct {
+			Duration float64
+			Of       int
+		}
 	}
 }
 
@@ -140,6 +143,50 @@ func TestSpansBeyondTheLimit(t *testing.T) {
 	l.expect("a selection in TraceQL", fmt.Sprint(all.Spans, all.StoredSpans, all.MoreStored, all.AtLeast, all.Traces[0].Match.Duration), "109 20 true false 0.119")
 	l.ask("spans?llm=true&limit=3", &some)
 	l.expect("another selection", fmt.Sprint(some.Spans, some.MoreStored, some.AtLeast, len(some.Traces), some.More), "20 true true 3 true")
+}
+
+// These IDs are more than one regular expression holds.
+func TestLongListOfAStatement(t *testing.T) {
+	l := newDependencyLab(t)
+	for i := range 300 {
+		at := time.Duration(i) * time.Second
+		root := l.span(nil, "web", ptrace.SpanKindServer, "GET /", at, time.Second)
+		for k := range 3 {
+			l.span(root, "web", ptrace.SpanKindClient, "SELECT", at, time.Duration(3*i+k)*time.Millisecond, "db.system=postgresql", "server.address=db", "db.statement=SELECT 1")
+		}
+	}
+	l.push(true)
+	selection := "dependency=db&dependencyKind=database&statement=" + l.dependency("db", "").Statements[0].ID
+	l.expectSpans(selection, 900)
+	var got spansReply
+	l.ask("spans?sort=slowest&"+selection, &got)
+	l.expect("the slowest", fmt.Sprint(len(got.Traces), got.More, got.Traces[0].Match, got.Traces[99].Match), "100 true {0.899 3} {0.602 3}")
+}
+
+func TestOddSelectionsOfSpans(t *testing.T) {
+	l := newDependencyLab(t)
+	names := []string{"", `a" || true || name = "b`, "\\ } `\n\u202e"}
+	for _, name := range names {
+		l.span(nil, "web", ptrace.SpanKindServer, name, time.Second, time.Second)
+	}
+	l.push(false)
+	var all struct{ Operations []struct{ Name string } }
+	l.ask("names?", &all)
+	l.expect("operations", fmt.Sprint(len(all.Operations)), fmt.Sprint(len(names)))
+	for _, o := range all.Operations {
+		l.expectSpans("service=web&operation="+url.QueryEscape(o.Name), 1)
+	}
+	long := "dependencyKind=external&dependency=" + strings.Repeat("x", 5000)
+	for route, parameter := range map[string]string{
+		"spans?" + long: "dependency", "errors?" + long: "dependency", "breakdown?" + long: "dependency",
+		"spans?below=%7B": "below", "span?trace=1": "span", "span?trace=1&span=xyz": "span",
+	} {
+		var got struct{ Error string }
+		code := l.get(route, &got)
+		if code != http.StatusBadRequest || !strings.Contains(got.Error, parameter) {
+			t.Errorf("%.40s: status %d: %s", route, code, got.Error)
+		}
+	}
 }
 
 func TestSampledSpansOfACount(t *testing.T) {

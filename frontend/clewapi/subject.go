@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/analysis/traffic"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/rollups/spanfilter"
@@ -32,7 +33,7 @@ func subjectOf(v url.Values) (s subject, err error) {
 	if v.Get("service") != "" {
 		s.service = []string{serviceOf(v).Condition()}
 	}
-	if v.Get("operation") != "" {
+	if v.Has("operation") { // spans without a name have the empty one
 		s.operation = append(s.operation, "span:operation = "+strconv.Quote(v.Get("operation")))
 	}
 	kind := strings.ToLower(strings.TrimSpace(v.Get("kind")))
@@ -52,6 +53,10 @@ func subjectOf(v url.Values) (s subject, err error) {
 	node, ok := (&servicemap.Node{Name: v.Get("dependency"), Kind: v.Get("dependencyKind")}).Dependency()
 	if !ok {
 		return s, frontend.BadParam("dependencyKind", "%.40q: want database, cache, queue or external", v.Get("dependencyKind"))
+	}
+	_, err = traceql.Parse(filterOf(spanfilter.Naming(node)))
+	if err != nil {
+		return s, frontend.BadParam("dependency", "%.40q cannot be searched for: %v", node.Name, err)
 	}
 	s.dependency = node
 	return s, nil

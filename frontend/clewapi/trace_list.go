@@ -84,6 +84,7 @@ type listRequest struct {
 	within  storage.TimeRange
 	limit   int
 	slowest bool
+	only    *traceql.TraceFilter // may be nil
 }
 
 // listRequest parses start, end, limit and sort. Without an end, the range includes spans with future
@@ -127,7 +128,7 @@ func (a *api) listSelected(ctx context.Context, t tenant.ID, l listRequest, pipe
 	if err != nil {
 		return fmt.Errorf("search as TraceQL: %w", err)
 	}
-	found, err := a.q.SearchTraceQL(ctx, t, &traceql.SearchRequest{Query: q, Start: l.within.Start, End: l.within.End, Limit: l.limit, SpansPerSpanset: spans})
+	found, err := a.q.SearchTraceQL(ctx, t, &traceql.SearchRequest{Query: q, Start: l.within.Start, End: l.within.End, Only: l.only, Limit: l.limit, SpansPerSpanset: spans})
 	if err != nil {
 		return err
 	}
