@@ -124,6 +124,10 @@ test('a count says why fewer spans are stored', async () => {
   // Rollups keep counting what retention has removed.
   await go(`/service?name=cart&tab=traces&counted=9-${at}-${at + 60e3}`);
   await page.getByText(/^The link said 9\. .* retention or a deletion has removed them/).waitFor();
+  // The count was not that of another environment.
+  await page.getByRole('combobox', { name: 'Environment', exact: true }).selectOption('staging');
+  await page.waitForURL(/environment=staging/);
+  assert.equal(param('counted'), null);
 });
 
 test('a service, an operation and a dependency have the same tabs, which keep the range and the environment', async () => {

@@ -13,6 +13,7 @@ describe('states', () => {
   test('a trace that is not there', async () => {
     await f.open(`/trace/${'1'.padStart(32, '0')}`);
     await f.page.getByRole('heading', { name: 'No spans of this trace are stored' }).waitFor();
+    await f.page.getByText(/^It was deleted, is past retention, or was not sampled/).waitFor();
     await f.open('/trace/nonsense');
     await f.page.getByRole('heading', { name: 'This is not a trace ID' }).waitFor();
     await f.open('/no/such/page');

@@ -1,6 +1,6 @@
 import { createStore, useStore } from './store';
 import { environmentParam } from '../model/environments';
-import { rangeNames } from '../model/time-range';
+import { countedParam, rangeNames } from '../model/time-range';
 
 // The app's base URL, from the <base> element that the server writes: "/", a prefix or a tenant's path. Links
 // inside the app are relative to it.
@@ -35,6 +35,7 @@ export function setEnvironment(name: string): void {
   const { path, query } = currentLocation();
   const next = new URLSearchParams(query);
   next.set(environmentParam, name);
+  next.delete(countedParam); // it was the count of another environment
   navigate(href(path, next));
 }
 

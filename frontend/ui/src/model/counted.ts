@@ -27,6 +27,9 @@ const narrowing = [
   'group', 'handled', 'version', 'llm', 'model', 'user', 'conversation',
 ] as const;
 
+/** Limits the description in a link, which may be a statement or a query. */
+const longestWhat = 200;
+
 /** A count, and the time that it covers. */
 export interface Claim extends Counted {
   count: number;
@@ -34,7 +37,7 @@ export interface Claim extends Counted {
 
 /** Returns the parameters of the Traces tab for a count. */
 export function countedParams(count: number, { q, only, what, failed, about, time }: CountedSpans): Record<string, string> {
-  const given = Object.entries({ ...only, q, what, failed: failed ? 'true' : undefined, about: about ? 'true' : undefined });
+  const given = Object.entries({ ...only, q, what: what?.slice(0, longestWhat), failed: failed ? 'true' : undefined, about: about ? 'true' : undefined });
   return {
     ...Object.fromEntries(given.filter((e): e is [string, string] => e[1] !== undefined)),
     [countedParam]: [count, time.start, time.end].map(Math.round).join('-'),
@@ -56,7 +59,9 @@ export function readNarrowing(query: URLSearchParams): Record<string, string> {
 /** Returns the parameters of /api/clew/spans for the Traces tab. */
 export function spansRequest({ subject, incoming }: TabProps, query: URLSearchParams): Record<string, string> {
   const only = readNarrowing(query);
-  const own = subject && !only.q ? selectionOf(subject, incoming && Object.keys(only).length === 0) : {};
+  const own: Record<string, string> = subject && !only.q ? selectionOf(subject, incoming && Object.keys(only).length === 0) : {};
+  // The page picks a kind for an operation that has several, but such a count is of all of them.
+  if ('operation' in only && !query.has('kind')) delete own.kind;
   return { ...own, ...only, failed: String(query.get('failed') === 'true'), exact: String(readClaim(query) !== undefined) };
 }
 

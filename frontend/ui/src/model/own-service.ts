@@ -20,9 +20,9 @@ export function mapOfOthers(graph: Graph): Graph {
 }
 
 /** Removes the groups that only Clew itself has. */
-export function errorsOfOthers(all: ErrorGroups): ErrorGroups {
+export function errorsOfOthers(all: ErrorGroups): ErrorGroups & { withoutOwn?: true } {
   const own = all.groups.filter((g) => onlyClew(g.services.map((s) => s.service)));
   if (own.length === 0) return all;
   const spans = own.reduce((sum, g) => sum + g.count, 0);
-  return { ...all, groups: all.groups.filter((g) => !own.includes(g)), spans: all.spans - spans, estimatedSpans: all.estimatedSpans && all.estimatedSpans - spans };
+  return { ...all, withoutOwn: true, groups: all.groups.filter((g) => !own.includes(g)), spans: all.spans - spans, estimatedSpans: all.estimatedSpans && all.estimatedSpans - spans };
 }

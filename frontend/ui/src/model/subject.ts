@@ -75,5 +75,5 @@ export interface TabProps {
 /** Returns the parameters that name a subject in an API request. */
 export function selectionOf(s: Subject, incoming = false): Record<string, string> {
   if (s.of === 'dependency') return { dependency: s.name, dependencyKind: s.kind };
-  return { ...serviceParams(s.service), ...(s.operation && { operation: s.operation }), ...(s.kind ? { kind: s.kind } : incoming && { incoming: 'true' }) };
+  return { ...serviceParams(s.service), ...(s.operation !== undefined && { operation: s.operation }), ...(s.kind ? { kind: s.kind } : incoming && { incoming: 'true' }) };
 }

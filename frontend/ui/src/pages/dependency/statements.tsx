@@ -32,7 +32,7 @@ export function Statements({ of: d }: { of: Dependency }) {
   const list = d.statements.filter((s) => [s.text, ...s.endpoints.map((e) => `${e.service} ${e.operation ?? ''}`)].some((t) => t.toLowerCase().includes(wanted)));
   const [visible, end] = useVisibleRows(list.length);
   const callsOf = (s: Statement): CountedSpans => ({
-    subject: nodeSubject(d.node), only: { statement: s.id, side: d.node.kind === 'queue' ? 'both' : undefined }, what: s.text.slice(0, 200), about: Boolean(d.oneIn), time: d,
+    subject: nodeSubject(d.node), only: { statement: s.id, side: d.node.kind === 'queue' ? 'both' : undefined }, what: s.text, about: Boolean(d.oneIn), time: d,
   });
   const shown = Math.max(visible, list.findIndex((s) => s.id === open) + 1);
   return (

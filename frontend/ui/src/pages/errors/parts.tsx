@@ -34,8 +34,10 @@ interface GroupCountProps {
 /** A number of spans of a group, linked to these spans. */
 export function GroupCount({ n, group, all, only, children }: GroupCountProps) {
   const { subject } = useContext(ErrorsOf);
+  // The Traces tab would count Clew's own errors too.
+  if (!group && 'withoutOwn' in all) return <>{children}</>;
   const handled = group && all.handled?.includes(group) ? 'true' : undefined;
-  const what = group ? [titleOf(group), group.message?.replaceAll(gap, '*').slice(0, 200)].filter(Boolean).join(': ') : 'spans with errors';
+  const what = group ? [titleOf(group), group.message?.replaceAll(gap, '*')].filter(Boolean).join(': ') : 'spans with errors';
   return <Count n={n} of={{ subject, only: { ...only, group: group?.id ?? '', handled }, what, about: Boolean(all.cut), time: all }}>{children}</Count>;
 }
 

@@ -36,7 +36,7 @@ export function TracesTab(of: TabProps) {
   const got = useCached(`spans ${JSON.stringify([request, claim ?? range.name, sort, limit])}`, range.version,
     (signal) => getSpans(request, { startMin: start, startMax: end - 1, sort, limit }, signal));
   const higher = got.state === 'loaded' && got.answer.value.more ? higherLimit(limit) : null;
-  const what = `${failed ? 'Failed: ' : ''}${query.get('what') ?? (isNarrowed || !of.subject ? 'spans' : 'calls')}`;
+  const what = `${failed ? 'Failed: ' : ''}${query.get('what') || (isNarrowed || !of.subject ? 'spans' : 'calls')}`;
   return (
     <section class="panel listed-traces" aria-label="Traces" aria-busy={got.state === 'loading'}>
       <div class="panel-head">

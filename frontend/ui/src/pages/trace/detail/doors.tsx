@@ -23,7 +23,7 @@ interface Props {
 /** Links from a span to the pages that count it. They keep the time range, unless the span is outside it. */
 export function SpanDoors({ trace, span, service, name, at, children }: Props) {
   const range = rangeWith(at, useRange());
-  const got = useAnswer(span, async (signal) => {
+  const got = useAnswer(trace + span, async (signal) => {
     await new Promise((resolve) => setTimeout(resolve, rest));
     return getNamesOfSpan(trace, span, rangeWith(at), signal);
   });

@@ -1,0 +1,23 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { countedParams, spansRequest, type CountedSpans } from './counted';
+import { serviceSubject, subjectAddress } from './subject';
+
+const time = { start: 60_000, end: 120_000 };
+const cart = { name: 'cart' };
+
+/** Returns what the Traces tab asks for a count, on a page that has found its operation to be of the kind server. */
+function asked(of: CountedSpans): Record<string, string> {
+  const query = new URLSearchParams({ ...subjectAddress(of.subject, 'traces').query, ...countedParams(3, of) });
+  return spansRequest({ subject: serviceSubject(cart, query.get('operation') ?? undefined, 'server') }, query);
+}
+
+test('the errors of an operation are those of all its kinds', () => {
+  const request = asked({ subject: serviceSubject(cart), only: { service: 'cart', operation: 'GET', group: 'a' }, time });
+  assert.deepEqual(request, { service: 'cart', operation: 'GET', group: 'a', failed: 'false', exact: 'true' });
+});
+
+test('an operation without a name is not its whole service', () => {
+  const request = asked({ subject: serviceSubject(cart, '', 'server'), time });
+  assert.deepEqual(request, { service: 'cart', operation: '', kind: 'server', failed: 'false', exact: 'true' });
+});
