@@ -224,4 +224,9 @@ func TestCountReplacesItsEstimate(t *testing.T) {
 	if got != "About 120 requests failed because of it. 13 messages or runs of jobs failed because of it." {
 		t.Error(got)
 	}
+	f.Counted.Lost = new(200)
+	got = f.harmSentences()[0]
+	if got != "About 120 requests failed because of it." {
+		t.Errorf("with 77 requests that fail anyway: %s", got)
+	}
 }

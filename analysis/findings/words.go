@@ -263,10 +263,11 @@ func (f *Finding) harmSentences() []string {
 	return slices.Concat(f.Harm.sentences(counted, "requests"), f.Harm.Background.sentences(cmp.Or(counted.Background, &Counts{}), "messages or runs of jobs"))
 }
 
-// sentences describes a harm, which may be nil. A count replaces its estimate. what names the things that it counts.
+// sentences describes a harm, which may be nil. what names the things that it counts. A count replaces its estimate
+// if the two are within a fifth. Otherwise it includes many calls that go wrong anyway, or misses small delays.
 func (h *Harm) sentences(counted *Counts, what string) (sentences []string) {
 	number := func(estimate float64, count *int) string {
-		if count != nil {
+		if count != nil && math.Abs(float64(*count)-estimate) <= float64(*count)/5+1 {
 			return strconv.Itoa(*count)
 		}
 		return "About " + rounded(estimate, 2)
