@@ -205,7 +205,7 @@ describe('five questions take at most three steps from the start page', () => {
     assert.match(await words(region('Summary')), /^Ended/);
     const numbers = await words(region('Numbers'));
     // For 20 minutes, nine in ten of these calls failed.
-    assert.match(numbers, /Service reviews .*Dependency pg-reviews\.data\.svc .*Duration 2[01] min.* Errors during it (8\d|9[0-5])(\.\d+)? %/);
+    assert.match(numbers, /Caller reviews .*Dependency pg-reviews\.data\.svc .*Duration 2[01] min.* Errors during it (8\d|9[0-5])(\.\d+)? %/);
   });
 
   test("which of this customer's requests failed?", async () => {
