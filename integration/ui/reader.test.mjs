@@ -80,7 +80,7 @@ test('a reader of one namespace is told what is hidden', async (t) => {
   assert.deepEqual(await axe(page), []);
   await picture(page, 'hidden');
   await page.goto(`${gateway.base}/api/traces/v1/shop/search?tags=${encodeURIComponent('{"secret":"pin-of-bank"}')}`);
-  await page.getByText('You can search tags only in the namespace cart.').waitFor();
+  await page.getByText('You can search attributes only in the namespace cart.').waitFor();
 });
 
 test('every page works behind the login and a prefix, and shows such a reader nothing more', async (t) => {
