@@ -1,1 +1,0 @@
-import{J as u,W as b,G as d}from"./index-BQC31mIQ.js";function v(e,r=8){const[n,t]=u(r),s=b(null);return d(()=>{if(n>=e)return;const o=new IntersectionObserver(i=>i.some(c=>c.isIntersecting)&&t(n+r),{rootMargin:"600px"});return o.observe(s.current),()=>o.disconnect()},[n,e]),[Math.min(n,e),s]}export{v as u};
