@@ -178,7 +178,7 @@ func TestExportLoadsAgain(t *testing.T) {
 		}
 		exported, err := api.Export(t.Context(), tenant.Single)
 		must(t, err)
-		files := exported.(map[string]any)["files"].([]fileJSON)
+		files := exported.(exportJSON).Files
 		if len(files) != 2 || !strings.HasPrefix(files[0].Text, "# mine") {
 			t.Fatalf("got %+v", files)
 		}
