@@ -105,26 +105,26 @@ func newGenerator(p Plan) *generator {
 	return g
 }
 
-// Write adds the missing blocks of a plan to the store, and stores their truth in dir. It calls written after
-// each block, and stops if that returns false.
-func Write(ctx context.Context, p Plan, store backend.Store, dir string, written func(period int, m *block.Meta) bool) error {
+// Write adds the missing blocks of the first periods of a plan to the store, and stores their truth in dir. It
+// calls written after each block, and returns the number of periods that the store has.
+func Write(ctx context.Context, p Plan, periods int, store backend.Store, dir string, written func(period int, m *block.Meta)) (int, error) {
 	manifests, err := manifest.Open(store, manifest.Options{})
 	if err != nil {
-		return err
+		return 0, err
 	}
 	g, q, blocks := newGenerator(p), newRequest(), blocklist.New(store, manifests, blocklist.Options{})
 	for {
 		s, err := manifests.Commit(ctx, tenant.Single)
 		if err != nil {
-			return err
+			return 0, err
 		}
 		period := p.Stored(s)
-		if period == p.Periods() {
-			return nil
+		if period >= periods {
+			return period, nil
 		}
 		set, truth, err := g.arrivals(period, q)
 		if err != nil {
-			return err
+			return 0, err
 		}
 		o := block.WriteOptions{Tenant: tenant.Single, Level: 3, Origin: &block.Origin{Stored: p.startOf(period+1).UnixNano() - 1}}
 		if p.Period == time.Hour {
@@ -132,18 +132,16 @@ func Write(ctx context.Context, p Plan, store backend.Store, dir string, written
 		}
 		m, err := blocks.Build(ctx, store, set, o)
 		if err != nil {
-			return err
+			return 0, err
 		}
 		var b bytes.Buffer
 		if err := errors.Join(gob.NewEncoder(&b).Encode(truth), replaceFile(truthFile(dir, period), b.Bytes())); err != nil {
-			return err
+			return 0, err
 		}
 		if _, err := blocks.Add(ctx, m, s.Version); err != nil {
-			return err
+			return 0, err
 		}
-		if !written(period, m) {
-			return nil
-		}
+		written(period, m)
 	}
 }
 

@@ -20,6 +20,7 @@ type Options struct {
 	Binary   string
 	Against  string
 	Rounds   int
+	Blocks   int
 	Dir      string
 	CacheDir string
 	Keep     bool
@@ -53,6 +54,7 @@ func ParseFlags(args []string, stderr io.Writer) (*Options, error) {
 	f.StringVar(&o.Out, "out", "", "also write the table to this `file`")
 	f.StringVar(&o.Binary, "clew", "", "measure this `binary` instead of building ./cmd/clew")
 	f.StringVar(&o.Against, "against", "", "in ingest and in the tables of scale and billion, also measure this other `binary`, and print the ratio of the CPU times")
+	f.IntVar(&o.Blocks, "blocks", 0, "in billion, generate only this many of the oldest blocks, and query those (default: all)")
 	f.IntVar(&o.Rounds, "rounds", 3, "with -against, how often to run each table, on restarted servers; the table reports the medians")
 	f.StringVar(&o.Dir, "dir", "", "`folder` on the disk to measure (default: the system's temporary directory)")
 	f.StringVar(&o.CacheDir, "stocks", "build/bench", "`folder` that caches generated blocks between runs; remove it to free disk space")

@@ -84,10 +84,11 @@ func newBillion(l *harness.Rig, out io.Writer) (*Billion, error) {
 	if l.DataSize != 0 && l.DataSize != plan.Spans {
 		return nil, fmt.Errorf("%s is for %d spans: leave out -spans, or give -data another folder", b.dir, plan.Spans)
 	}
-	if err := b.generate(plan, truthDir); err != nil {
+	periods, err := b.generate(plan, truthDir)
+	if err != nil {
 		return nil, err
 	}
-	if b.data, err = fortnight.Open(plan, truthDir, plan.Periods()); err != nil {
+	if b.data, err = fortnight.Open(plan, truthDir, periods); err != nil {
 		return nil, err
 	}
 	b.to, b.Length, b.Truth = b.data.To, fortnight.Length, dayTruthOf(plan.Seed, b.data)
@@ -96,7 +97,7 @@ func newBillion(l *harness.Rig, out io.Writer) (*Billion, error) {
 	if b.recent.ID == "" {
 		return nil, errors.New("the last hour has too few traces: raise -spans")
 	}
-	if err := b.settleIndexes(); err != nil {
+	if err := b.settleIndexes(periods); err != nil {
 		return nil, err
 	}
 	if err := b.addOther(); err != nil {
@@ -123,23 +124,24 @@ func (b *Billion) newestHours(length time.Duration) Interval {
 	return in
 }
 
-func (b *Billion) generate(plan fortnight.Plan, truthDir string) (err error) {
+// generate writes the blocks that are missing, up to -blocks, and returns how many the store then has.
+func (b *Billion) generate(plan fortnight.Plan, truthDir string) (periods int, err error) {
 	store, err := local.Open(vfs.OS{}, filepath.ToSlash(filepath.Join(b.dir, harness.StoreDir)))
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
-	return fortnight.Write(b.l.Ctx, plan, store, truthDir, func(period int, m *block.Meta) bool {
-		b.l.Progress("block %d of %d: %d spans", period+1, plan.Periods(), m.Rows)
-		return true
+	wanted := min(cmp.Or(b.l.Blocks, plan.Periods()), plan.Periods())
+	return fortnight.Write(b.l.Ctx, plan, wanted, store, truthDir, func(period int, m *block.Meta) {
+		b.l.Progress("block %d of %d: %d spans", period+1, wanted, m.Rows)
 	})
 }
 
 // settleIndexes runs the compactor until it has built the trace index, the duplicate index and the edge deltas.
 // The compactor rests for nine tenths of the time, so the server is restarted whenever it is idle. The check
 // takes long itself, so a file records its success.
-func (b *Billion) settleIndexes() error {
-	done := filepath.Join(b.dir, "fortnight", "settled")
+func (b *Billion) settleIndexes(periods int) error {
+	done := filepath.Join(b.dir, "fortnight", fmt.Sprintf("settled-%d", periods))
 	if _, err := os.Stat(done); err == nil {
 		return nil
 	}
