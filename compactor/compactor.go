@@ -25,6 +25,7 @@ import (
 	"github.com/clewtrace/clew/compactor/expire"
 	"github.com/clewtrace/clew/compactor/index/compare"
 	"github.com/clewtrace/clew/compactor/index/deltas"
+	"github.com/clewtrace/clew/compactor/index/summaries"
 	"github.com/clewtrace/clew/compactor/index/traces"
 	"github.com/clewtrace/clew/compactor/job"
 	"github.com/clewtrace/clew/compactor/merge"
@@ -80,6 +81,7 @@ type tenantJobs struct {
 	traces     *traces.Index
 	duplicates *compare.Index
 	deltas     *deltas.Index
+	summaries  *summaries.Index
 	checker    *purge.Checker
 	purger     *purge.Purger
 
@@ -139,6 +141,7 @@ func (c *Compactor) tenant(id tenant.ID) *tenantJobs {
 	t.expirer = expire.New(t.policy, t.sweeper)
 	t.duplicates = compare.New(t.traces)
 	t.deltas = deltas.New(t.policy, t.traces)
+	t.summaries = summaries.New(t.Tenant)
 	t.checker = purge.NewChecker(t.rewriter, t.policy)
 	t.purger = purge.New(purge.Jobs{Checker: t.checker, Sweeper: t.sweeper, Traces: t.traces, Duplicates: t.duplicates, Deltas: t.deltas,
 		WakeMerges: c.lanes.merge.wake})

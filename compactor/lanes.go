@@ -17,10 +17,10 @@ const (
 	// quietSweepInterval is how often one tenant is swept without a notification. The process that should
 	// have sent one may have died.
 	quietSweepInterval = 2 * time.Minute
-	// A pass over the duplicate indexes or the edge deltas begins no further tenant after indexTime. The pause after it
-	// is indexRest times as long as it took.
+	// A pass over the duplicate indexes, the edge deltas or the summaries begins no further tenant after indexTime. The
+	// pause after it is indexRest times as long as it took.
 	indexTime, indexRest = 30 * time.Second, 9
-	// mergesFirst is how long those two wait for a tenant's merges, which replace the blocks that they would index.
+	// mergesFirst is how long those three wait for a tenant's merges, which replace the blocks that they would index.
 	mergesFirst = 5 * time.Minute
 )
 
@@ -29,6 +29,7 @@ const (
 type lanes struct {
 	discover, merge, expire, sweep, sweepQuiet, purge *lane
 	traces, compare, compareHours, deltas, groups     *lane
+	summaries                                         *lane
 
 	all []*lane
 }
@@ -59,6 +60,8 @@ func (c *Compactor) newLanes() (l lanes) {
 		func(ctx context.Context, t *tenantJobs) error { return t.duplicates.Update(ctx) }))
 	l.deltas = add(c.inSpareTime(duty{name: "updating the cross-block edge deltas", every: interval, tenants: c.inTurns()},
 		deltasStep))
+	l.summaries = add(c.inSpareTime(duty{name: "updating the summaries of blocks", every: interval, tenants: c.inTurns()},
+		summariesStep))
 	l.compareHours = add(duty{name: "updating the hourly duplicate indexes", every: interval, tenants: c.segmented,
 		step: func(ctx context.Context, t *tenantJobs) (bool, error) { return t.duplicates.UpdateNextHour(ctx) }})
 	l.groups = add(duty{name: "updating the edge deltas of groups of blocks", every: interval, tenants: c.segmented,
@@ -95,6 +98,13 @@ func deltasStep(ctx context.Context, t *tenantJobs) error {
 		return nil
 	}
 	return t.deltas.Update(ctx)
+}
+
+func summariesStep(ctx context.Context, t *tenantJobs) error {
+	if t.ID.IsLogs() {
+		return nil
+	}
+	return t.summaries.Update(ctx)
 }
 
 func groupsStep(ctx context.Context, t *tenantJobs) (bool, error) {

@@ -38,6 +38,9 @@ func (p *process) buildCompactor(ctx context.Context) error {
 		Correct: func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Sink) (bool, error) {
 			return offline.StoreCorrections(ctx, blocks, budget, id, notes)
 		},
+		Summarize: func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Sink) error {
+			return offline.StoreSummaries(ctx, blocks, budget, id, notes)
+		},
 		Clock:   p.clock,
 		Judge:   thin.New,
 		Archive: p.archive,

@@ -47,8 +47,8 @@ type Config struct {
 	// Interval is how often the compactor checks each tenant's blocks for work.
 	Interval time.Duration `yaml:"interval" min:"1s"`
 	// CorrectionsInterval is how often the compactor precomputes the service graph's cross-block edge
-	// deltas. It does so sooner after a backlog. 0 disables this, and each querier then computes the
-	// deltas from spans after it starts.
+	// deltas. It does so sooner after a backlog. 0 disables this and the summaries of blocks, and each
+	// querier then computes both from spans after it starts.
 	CorrectionsInterval time.Duration `yaml:"corrections_interval" min:"0"`
 	// UpgradeRateBytes is how many bytes of outdated blocks a compactor rewrites per second, on average. A
 	// block is outdated if it has an earlier format, or if its tenant's operation patterns or weight

@@ -42,6 +42,8 @@ type Options struct {
 	Busy func() bool
 	// Correct computes the cross-block edge deltas of the service graph. If it is nil, none are stored.
 	Correct Corrector
+	// Summarize computes the summaries of blocks. If it is nil, none are stored.
+	Summarize Summarizer
 	// Judge evaluates retention rules. If it is nil, every block is kept for the longest retention.
 	Judge NewJudge
 	// Archive gets the late spans of archived traces before retention removes them. It may be nil.
@@ -78,6 +80,9 @@ func (d Disk) Limit(percent int) int64 {
 // Corrector computes the cross-block edge deltas that notes asks for, for a tenant's blocks. more is true
 // if ctx expired before it had computed all of them.
 type Corrector func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Sink) (more bool, err error)
+
+// Summarizer computes the summaries that notes asks for, for the blocks that it names.
+type Summarizer func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Sink) error
 
 // NewJudge returns what reads a tenant's traces for thinning.
 type NewJudge func(blocks *blocklist.List, budget *memory.Budget, id tenant.ID) retention.Judge

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/compactor/sweep"
 	"github.com/clewtrace/clew/internal/failpoint"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/deletion"
 	"github.com/clewtrace/clew/storage/manifest"
 )
@@ -23,7 +24,7 @@ func (r *round) erase(ctx context.Context) (waitingFor []string) {
 	waitingFor = append(waitingFor, blocks...)
 	failpoint.Reach("purge-blocks")
 	// The ingesters come first, because they may add to the quarantine.
-	for _, err := range []error{err, r.eraseIndexPages(ctx), r.eraseQuarantine(ctx)} {
+	for _, err := range []error{err, r.eraseIndexPages(ctx), r.eraseSummaries(ctx), r.eraseQuarantine(ctx)} {
 		if err != nil {
 			waitingFor = append(waitingFor, err.Error())
 		}
@@ -39,6 +40,17 @@ func (r *round) eraseIndexPages(ctx context.Context) error {
 		l.indexPages = nil
 	}
 	return nil
+}
+
+// eraseSummaries deletes the summaries of the blocks that are gone, which have texts and IDs of their spans. The
+// grace period has let a compactor that was storing one finish.
+func (r *round) eraseSummaries(ctx context.Context) error {
+	if r.leftovers.summariesErased {
+		return nil
+	}
+	err := r.pg.Deltas.Delete(ctx, func(corrections.Name) bool { return false })
+	r.leftovers.summariesErased = err == nil
+	return err
 }
 
 // eraseBlocks deletes the objects of the blocks that were not live when the rewriting ended.

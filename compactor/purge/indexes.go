@@ -33,6 +33,7 @@ type leftovers struct {
 	corrections map[corrections.Name]bool
 
 	indexBuilt, compared bool
+	summariesErased      bool
 	corrected            *deltas.Recomputation
 	failingSince         time.Time       // when computing the edge deltas first failed
 	cleanQuarantine      map[string]bool // keys
@@ -166,16 +167,16 @@ func (r *round) purgeSegments(ctx context.Context) (waitingFor []string, err err
 // purgeDeltas deletes the edge deltas that may contain deleted data. The compactors compute them again when the
 // trace index has been purged.
 //
-// Every block with a fragment of a deleted trace was rewritten, so the deltas of split traces and of duplicates
-// go with their blocks. But a span link may lead to a deleted trace from any block, and a redacted attribute may
-// be in only one fragment.
+// Every block with a fragment of a deleted trace was rewritten, so summaries and the deltas of split traces and of
+// duplicates go with their blocks. But a span link may lead to a deleted trace from any block, and a redacted
+// attribute may be in only one fragment.
 func (r *round) purgeDeltas(ctx context.Context) error {
 	if len(r.leftovers.corrections) == 0 {
 		return nil
 	}
 	redacts := r.any(func(d *deletion.Record) bool { return d.Attribute != "" })
 	err := r.pg.Deltas.Delete(ctx, func(n corrections.Name) bool {
-		return n.Kind != corrections.Duplicates && (n.Kind != corrections.Split || redacts)
+		return !n.Kind.IsSummary() && n.Kind != corrections.Duplicates && (n.Kind != corrections.Split || redacts)
 	})
 	if err == nil {
 		r.leftovers.corrections = nil

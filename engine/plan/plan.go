@@ -1,5 +1,5 @@
 // Package plan decides how an aggregating query reads each of its sources: from the cache, from
-// a rollup, by pushdown, or by a scan. It also decides whether thinned spans are counted or estimated.
+// a summary or a rollup, by pushdown, or by a scan. It also decides whether thinned spans are counted or estimated.
 //
 // Planning is a pure function of what the query needs, what is known of the sources, and a list
 // of rules. Every rule is an optimization: without it the query is slower and gives the same
@@ -14,12 +14,13 @@ const (
 	Scan     Method = iota // read the columns and evaluate the query here
 	Pushdown               // have the process that holds the spans evaluate the query
 	Rollup                 // use what the source has precomputed; scan if a block turns out to lack it
+	Summary                // use the partial aggregate that the compactor has stored; scan if there is none
 	Cached                 // use the partial aggregate of an earlier query
 )
 
 // StepName is what explain calls the method.
 func (m Method) StepName() string {
-	return [...]string{"count", "count", "count from the index", "count from memory"}[m]
+	return [...]string{"count", "count", "count from the index", "count from the summary", "count from memory"}[m]
 }
 
 // Rollups is a set of the things that a source can have precomputed.
@@ -53,6 +54,7 @@ type Needs struct {
 type Source struct {
 	Rollups Rollups // those that agree with the rows that the query may see
 	Cached  bool    // the cache has its partial aggregate
+	Summary bool    // the store may have a summary of it that answers the query
 	Remote  bool    // it is in another process
 }
 
@@ -90,3 +92,8 @@ func Scans(q Needs, rules Rules) bool { return ForNewBlock(q, rules).Methods[0] 
 // ReadsSpans reports whether a query reads any spans of a block. Only then does
 // querier.max_metrics_range limit it.
 func ReadsSpans(q Needs, rules Rules) bool { return q.SomeSpans || Scans(q, rules) }
+
+// UsesSummaries reports whether a query reads the summary of a block that has one.
+func UsesSummaries(rules Rules) bool {
+	return Build(Needs{}, []Source{{Summary: true}}, rules).Methods[0] == Summary
+}

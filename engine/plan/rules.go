@@ -15,6 +15,7 @@ type Rules []Rule
 const (
 	PushdownRule    = "pushdown"
 	RollupRule      = "rollup"
+	SummariesRule   = "stored summaries"
 	CacheRule       = "cache"
 	RootsRule       = "roots as spans"
 	CorrectionsRule = "stored corrections"
@@ -25,6 +26,7 @@ func DefaultRules() Rules {
 	return Rules{
 		{PushdownRule, choose(Pushdown, func(q Needs, s Source) bool { return q.Pushdown && s.Remote })},
 		{RollupRule, choose(Rollup, func(q Needs, s Source) bool { return q.Rollups != 0 && q.Rollups&^s.Rollups == 0 })},
+		{SummariesRule, choose(Summary, func(_ Needs, s Source) bool { return s.Summary })},
 		{CacheRule, func(p *Plan, q Needs, sources []Source) {
 			p.Store = true
 			choose(Cached, func(_ Needs, s Source) bool { return s.Cached })(p, q, sources)

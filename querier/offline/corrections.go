@@ -18,12 +18,16 @@ const correctionsCacheBytes = 128 << 20
 // StoreCorrections computes the corrections of a tenant's blocks that notes wants, within a memory
 // budget. The compactor calls it. See rollup.Precompute.
 func StoreCorrections(ctx context.Context, blocks snapshot.Blocks, budget *memory.Budget, id tenant.ID, notes corrections.Sink) (more bool, err error) {
-	defaults := querier.DefaultConfig()
-	env := NewEnv(blocks, budget, int64(memory.Fit(correctionsCacheBytes)))
-	env.Concurrency, env.MaxMemoryBytes = defaults.Concurrency, defaults.MaxMemoryBytes
-	_, err = view.Run(ctx, env, snapshot.Request{Tenant: id, Kind: "minutes"}, func(ctx context.Context, s *view.Set) (err error) {
+	_, err = view.Run(ctx, compactorEnv(blocks, budget), snapshot.Request{Tenant: id, Kind: "minutes"}, func(ctx context.Context, s *view.Set) (err error) {
 		more, err = rollup.Precompute(ctx, s, notes)
 		return err
 	})
 	return more, err
+}
+
+func compactorEnv(blocks snapshot.Blocks, budget *memory.Budget) *snapshot.Env {
+	defaults := querier.DefaultConfig()
+	env := NewEnv(blocks, budget, int64(memory.Fit(correctionsCacheBytes)))
+	env.Concurrency, env.MaxMemoryBytes = defaults.Concurrency, defaults.MaxMemoryBytes
+	return env
 }

@@ -9,7 +9,7 @@
 //	traces.go   reads traces of a block as OTLP
 //	span.go     single spans in OTLP's wire format
 //
-// corrections.go computes the corrections of rollups for the compactor.
+// corrections.go and summaries.go compute the corrections of rollups and the summaries of blocks for the compactor.
 package offline
 
 import (

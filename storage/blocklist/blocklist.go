@@ -110,13 +110,18 @@ func (l *List) HourlyDuplicateIndex(ctx context.Context, id tenant.ID, h duplica
 // MayHaveCorrections reports whether the compactor computes edge deltas for the block.
 func (l *List) MayHaveCorrections(e *manifest.Entry) bool { return corrections.Due(e, l.opts.Now()) }
 
-// Correction returns the encoded edge deltas with the given name. ok is false if they are missing or
-// unreadable.
+// MayHaveSummaries reports whether the compactor computes summaries for the block.
+func (l *List) MayHaveSummaries(e *manifest.Entry) bool {
+	return corrections.SummariesDue(e, l.opts.Now())
+}
+
+// Correction returns the encoded edge deltas, or the summary, with the given name. ok is false if the object is
+// missing or unreadable.
 func (l *List) Correction(ctx context.Context, id tenant.ID, n corrections.Name) (counts []byte, ok bool) {
 	counts, err := corrections.Read(ctx, l.store, id, n)
 	block.Count(ctx, len(counts))
 	if err != nil && !errors.Is(err, backend.ErrNotFound) && ctx.Err() == nil && l.logLimit.Allow("correction") {
-		l.opts.Logger.Warn("cannot read edge deltas: queries compute them from the blocks instead, which is slower. If the object is damaged, delete it", "tenant", id, "object", n.Key(id), "err", err)
+		l.opts.Logger.Warn("cannot read edge deltas or summaries: queries compute them from the blocks instead, which is slower. If the object is damaged, delete it", "tenant", id, "object", n.Key(id), "err", err)
 	}
 	return counts, err == nil
 }

@@ -122,7 +122,7 @@ func (ix *Index) correct(ctx context.Context, s *manifest.State, known *correcte
 	if err != nil || more {
 		return err
 	}
-	if err := ix.keepCorrections(ctx, known, func(n corrections.Name) bool { return notes.current[n] }); err != nil {
+	if err := ix.keepCorrections(ctx, known, notes.isCurrent); err != nil {
 		return err // a purge takes done to mean that no outdated deltas are left
 	}
 	known.due, known.done = due, ix.Now()
@@ -141,7 +141,7 @@ func (ix *Index) runCorrector(ctx context.Context, notes corrections.Sink, most 
 	return ix.Correct(ctx, ix.Blocklist(cache), budget, ix.ID, notes)
 }
 
-// keepCorrections deletes the stored edge deltas for which keep returns false.
+// keepCorrections deletes the stored objects for which keep returns false.
 func (ix *Index) keepCorrections(ctx context.Context, known *correctedBlocks, keep func(corrections.Name) bool) error {
 	var keys []string
 	for n := range known.stored {
@@ -165,6 +165,9 @@ type storedNotes struct {
 	known   *correctedBlocks
 	current map[corrections.Name]bool
 }
+
+// isCurrent reports whether an object stays after a complete run. Package summaries looks after the summaries.
+func (s *storedNotes) isCurrent(n corrections.Name) bool { return s.current[n] || n.Kind.IsSummary() }
 
 func (s *storedNotes) Blocks() []ulid.ULID { return nil }
 

@@ -282,7 +282,7 @@ func (ix *Index) VisitGroup(ctx context.Context, blocks []ulid.ULID) (more bool,
 	case more:
 		return true, nil
 	}
-	return false, ix.keepCorrections(ctx, known, func(n corrections.Name) bool { return notes.current[n] })
+	return false, ix.keepCorrections(ctx, known, notes.isCurrent)
 }
 
 var errDeletedMeanwhile = errors.New("traces were deleted while the edge deltas were computed")

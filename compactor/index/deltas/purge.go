@@ -7,8 +7,8 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 )
 
-// Delete deletes the edge deltas of the blocks that are not in the manifest, and those with counts that
-// alsoIf selects.
+// Delete deletes the edge deltas and the summaries of the blocks that are not in the manifest, and those with counts
+// that alsoIf selects.
 func (ix *Index) Delete(ctx context.Context, alsoIf func(corrections.Name) bool) error {
 	selected := map[corrections.Name]bool{}
 	if err := corrections.Each(ctx, ix.Store, ix.ID, func(n corrections.Name, empty bool) { selected[n] = !empty && alsoIf(n) }); err != nil || len(selected) == 0 {
@@ -55,5 +55,5 @@ func (r *Recomputation) Finish(ctx context.Context, earlier map[corrections.Name
 	if r.known.stored, err = corrections.List(ctx, r.ix.Store, r.ix.ID); err != nil {
 		return err
 	}
-	return r.ix.keepCorrections(ctx, r.known, func(n corrections.Name) bool { return !earlier[n] })
+	return r.ix.keepCorrections(ctx, r.known, func(n corrections.Name) bool { return !earlier[n] || n.Kind.IsSummary() })
 }

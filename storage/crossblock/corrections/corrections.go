@@ -5,7 +5,7 @@
 // format.
 //
 // The name of a correction contains a digest of all its inputs. A stored correction therefore never goes
-// stale and is never modified.
+// stale and is never modified. The summaries of blocks are stored in the same way; see summaries.go.
 package corrections
 
 import (

@@ -73,6 +73,12 @@ func (c *Copies) At(place uint32) (t Trace, ok bool) {
 	return c.traceOf(c.traces[i]), true
 }
 
+// Has reports whether a span of the trace with the given index in the later source is a duplicate.
+func (c *Copies) Has(place, span uint32) bool {
+	t, ok := c.At(place)
+	return ok && (t.Spans == nil || slices.Contains(t.Spans, span))
+}
+
 // TooLarge returns the traces that had too many spans to be compared.
 func (c *Copies) TooLarge() []trace.ID {
 	if c == nil {

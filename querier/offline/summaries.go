@@ -1,0 +1,28 @@
+package offline
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// summaries are those that the compactor stores for each large block.
+var summaries = []view.Summary{}
+
+// StoreSummaries computes the summaries that notes wants of its blocks, within a memory budget. The compactor
+// calls it.
+func StoreSummaries(ctx context.Context, blocks snapshot.Blocks, budget *memory.Budget, id tenant.ID, notes corrections.Sink) error {
+	_, err := view.Run(ctx, compactorEnv(blocks, budget), snapshot.Request{Tenant: id, Kind: "summaries"}, func(ctx context.Context, s *view.Set) error {
+		err := s.StoreSummaries(ctx, s.AddByID(notes.Blocks()), summaries, notes)
+		if err == nil && len(s.Completeness.Failed) > 0 {
+			err = fmt.Errorf("%s: %s", s.Completeness.Failed[0].Name, s.Completeness.Failed[0].Reason)
+		}
+		return err
+	})
+	return err
+}

@@ -1,0 +1,57 @@
+package corrections
+
+import (
+	"encoding/binary"
+	"strings"
+	"time"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/clewtrace/clew/storage/block/page"
+	"github.com/clewtrace/clew/storage/manifest"
+)
+
+// A summary is a partial aggregate of one block's own rows. It is stored like a correction, so that every release
+// which purges corrections erases it too. It depends on no other block, and is therefore computed only once.
+
+// IsSummary reports whether objects of the kind are summaries.
+func (k Kind) IsSummary() bool { return strings.HasPrefix(string(k), "own-") }
+
+const (
+	// hourLevel is the level of the blocks into which an hour is merged. Lower ones are soon replaced.
+	hourLevel = 2
+	// unmergedAge is the age at which a block of a lower level has evidently nothing to be merged with.
+	unmergedAge = 2 * time.Hour
+)
+
+// SummariesDue reports whether a block's summaries are worth computing and fetching.
+func SummariesDue(e *manifest.Entry, now time.Time) bool {
+	return e.Normal.Rows >= MinRows && (e.Level >= hourLevel || now.Sub(time.Unix(0, e.Committed)) > unmergedAge)
+}
+
+// Compress returns the stored form of a summary. That is empty if there is none, or if it exceeds MaxBytes. The
+// empty object keeps the compactor from trying again.
+func Compress(summary []byte) []byte {
+	if len(summary) == 0 || len(summary) > MaxBytes {
+		return nil
+	}
+	z := page.Compressors.Get().(*zstd.Encoder)
+	defer page.Compressors.Put(z)
+	return z.EncodeAll(summary, binary.AppendUvarint(nil, uint64(len(summary))))
+}
+
+// Decompress undoes Compress. It calls reserve with the size before it allocates, and returns its error.
+func Decompress(stored []byte, reserve func(bytes int64) error) ([]byte, error) {
+	size, n := binary.Uvarint(stored)
+	if n <= 0 || size > MaxBytes {
+		return nil, errCorrupt
+	}
+	if err := reserve(int64(size)); err != nil {
+		return nil, err
+	}
+	summary, err := page.Decoder.DecodeAll(stored[n:], make([]byte, 0, size+page.DecompressSlack))
+	if err != nil || uint64(len(summary)) != size {
+		return nil, errCorrupt
+	}
+	return summary, nil
+}
