@@ -39,6 +39,9 @@ type Example struct {
 	Order string // its order.id
 	Start time.Time
 	Spans int // that are stored
+	// Root is the ID of its root span, Service the service of that span, and User its user.id.
+	Root          uint64
+	Service, User int
 }
 
 // Example returns a trace that starts in a time range and in the period of from. If possible it has paused,
@@ -53,6 +56,7 @@ func (d *Data) Example(from, to time.Time) (best Example) {
 				continue
 			}
 			e, split := Example{ID: t.hexID(), Order: t.orderID(), Start: time.Unix(0, t.spans[0].start)}, false
+			e.Root, e.Service, e.User = t.spans[0].id, t.tree.steps[0].service, t.user
 			for _, s := range t.spans {
 				if s.arrives < d.To.UnixNano() {
 					e.Spans++

@@ -9,6 +9,8 @@ type Trace struct {
 	ID string
 	// Weight is the number of traces that it stands for.
 	Weight int64
+	// User is the user.id of its root span.
+	User int
 	// Spans are in depth-first order. Those that have not arrived by the end of the data are not Stored.
 	Spans []Span
 }
@@ -71,7 +73,7 @@ func (d *Data) EachTrace(from, to time.Time, onlyPaused bool, visit func(*Trace)
 				wanted = wanted || out.Spans[i].In(from, to)
 			}
 			if wanted {
-				out.ID, out.Weight = made.hexID(), made.weight
+				out.ID, out.Weight, out.User = made.hexID(), made.weight, made.user
 				visit(&out)
 			}
 		}

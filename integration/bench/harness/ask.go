@@ -34,6 +34,11 @@ func (s *Server) AskWith(ctx context.Context, p Port, path, post string) (*Reply
 	if post != "" {
 		method = http.MethodPost
 	}
+	return s.AskBy(ctx, method, p, path, post)
+}
+
+// AskBy is AskWith with any method.
+func (s *Server) AskBy(ctx context.Context, method string, p Port, path, post string) (*Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, AnswerTimeout+10*time.Second)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, method, s.URL(p, path), strings.NewReader(post))

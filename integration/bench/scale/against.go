@@ -2,11 +2,13 @@ package scale
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"maps"
 	"math"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -43,6 +45,25 @@ func (d *Day) addOther() error {
 		}
 		return nil
 	})
+}
+
+// newRoutes are the routes of the pages that release 0.3.0 lacks.
+var newRoutes = []string{"check", "environments", "instrumentation", "names", "notifications", "rules/chart", "span", "spans"}
+
+// leaveOutNewRoutes has neither server asked for the routes that the binary of -against lacks, so that both do the
+// same work. The other server must be running.
+func (d *Day) leaveOutNewRoutes() {
+	if d.other == nil || d.unasked != nil {
+		return
+	}
+	d.unasked = map[string]bool{}
+	d.other.unasked = d.unasked
+	for _, name := range newRoutes {
+		route := "/api/clew/" + name
+		_, err := d.other.server.Ask(d.l.Ctx, harness.PortJaeger, route+"?start=never")
+		var refusal *harness.StatusError
+		d.unasked[route] = errors.As(err, &refusal) && (refusal.Code == http.StatusNotFound || refusal.Code == http.StatusMethodNotAllowed)
+	}
 }
 
 // slowerRatio is the ratio of CPU times above which a query counts as slower than on the other binary.

@@ -49,7 +49,7 @@ type Billion struct {
 }
 
 // OnFortnight creates or opens the 14-day dataset, and then prints some tables. It fails if an answer is
-// wrong, or if the server exceeds its memory limit.
+// wrong, if a page gets no whole answer, or if the server exceeds its memory limit.
 func OnFortnight(tables ...func(*Billion, io.Writer) error) func(*harness.Rig, io.Writer) error {
 	return func(l *harness.Rig, out io.Writer) error {
 		defer func(given []string) { l.Settings = given }(l.Settings)
@@ -106,11 +106,25 @@ func newBillion(l *harness.Rig, out io.Writer) (*Billion, error) {
 	return b, b.describe(out)
 }
 
-// table measures visits over the last hour and over 14 days, with the timeout that users get.
-func (b *Billion) table(out io.Writer, title string, visits []visit) error {
+// table returns a table of the last hour and of 14 days, with the timeout that users get.
+func (b *Billion) table(title string) *queryTable {
 	timeout := "frontend.query_timeout=" + frontend.DefaultConfig().QueryTimeout.String()
-	t := &queryTable{day: b.Day, title: title, columns: b.ranges, cold: true, narrows: true, settings: []string{timeout}}
-	return t.run(out, visits)
+	return &queryTable{day: b.Day, title: title, columns: b.ranges, cold: true, settings: []string{timeout}}
+}
+
+// pageAims are the times in which a page should answer for the last hour, and for 14 days.
+var pageAims = []time.Duration{time.Second, 3 * time.Second}
+
+// measurePages prints a table of pages. A page that has no aims of its own gets pageAims.
+func (b *Billion) measurePages(out io.Writer, visits ...[]visit) error {
+	all := slices.Concat(visits...)
+	for i := range all {
+		all[i].isPage = true
+		if all[i].aim == nil {
+			all[i].aim = pageAims
+		}
+	}
+	return b.table("page").run(out, all)
 }
 
 // newestHours is like Newest, with steps that begin on whole hours.

@@ -38,7 +38,7 @@ func TestBillion(t *testing.T) {
 	if err := OnFortnight(keepServer, (*Billion).Aims, (*Billion).Pages, (*Billion).Queries, countsErrorsInQuerier)(l, out); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
-	if n := strings.Count(out.String(), "| right"); n < 30 {
+	if n := strings.Count(out.String(), "| right"); n < 50 {
 		t.Errorf("only %d rows were checked:\n%s", n, out)
 	}
 }
@@ -83,6 +83,34 @@ func TestJudge(t *testing.T) {
 		r := &harness.Reply{Body: []byte(c.body), Whole: c.whole, Header: http.Header{"Clew-Completeness": {"incomplete"}}}
 		if err := new(outcome).judge(&wrong, r, c.failed, Interval{}, nil); (err == nil) != c.accepted {
 			t.Errorf("%s: %v", c.body, err)
+		}
+	}
+}
+
+func TestPagesNeedWholeAnswers(t *testing.T) {
+	const limited = `{"error": "is limited to 24h (querier.max_metrics_range): use a shorter time range"}`
+	for _, c := range []struct {
+		body, completeness              string
+		refused, mayBeRefused, accepted bool
+	}{
+		{body: `{}`, accepted: true},
+		{body: `{"cut": ["3 groups are left out: one answer has the 200 most frequent. Ask for less time."]}`, accepted: true},
+		{body: `{"cut": ["The statements are estimated from a part of the stored spans."]}`, accepted: true},
+		{body: `{"cut": ["one answer has the 200 most frequent", "Only the newest calls were counted. Choose a shorter time range."]}`},
+		{body: `{"incomplete": "a sample of the sources could not be read; use a shorter time range"}`, completeness: "incomplete; timeout"},
+		{body: `{"warnings": ["the preview covers only the most recent part of the week: narrow the query"]}`},
+		{body: limited, refused: true},
+		{body: limited, refused: true, mayBeRefused: true, accepted: true},
+		{body: `{"error": "the query ran out of time: use a shorter time range"}`, refused: true, mayBeRefused: true},
+	} {
+		r := &harness.Reply{Body: []byte(c.body), Whole: c.completeness == "", Header: http.Header{"Clew-Completeness": {c.completeness}}}
+		var q Question
+		if c.mayBeRefused {
+			q = q.orRefused(tooLong)
+		}
+		err := requireWhole(&q, r, c.refused)
+		if (err == nil) != c.accepted {
+			t.Errorf("%+v: %v", c, err)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -317,10 +318,13 @@ func (b *Billion) checkTraces(limit int64, matching totalOf) func([]byte, Interv
 	}
 }
 
-func checkEmpty(list string) func([]byte, Interval) error {
+func checkEmpty(list string) func([]byte, Interval) error { return checkListed(list, 0) }
+
+// checkListed checks the length of a list.
+func checkListed(list string, want int64) func([]byte, Interval) error {
 	return func(body []byte, _ Interval) error {
 		n, err := Listed(list)(body)
-		return cmp.Or(err, about(list, float64(n), 0))
+		return cmp.Or(err, about(list, float64(n), want))
 	}
 }
 
@@ -445,19 +449,8 @@ func (b *Billion) checkTagNames(body []byte, _ Interval) error {
 
 // checkAddresses checks the values of server.address, which are the databases that were queried.
 func (b *Billion) checkAddresses(body []byte, in Interval) error {
-	var got struct{ TagValues []struct{ Value string } }
-	err := json.Unmarshal(body, &got)
-	var values, want []string
-	for _, v := range got.TagValues {
-		values = append(values, v.Value)
-	}
-	services, _ := b.data.Last(in.Length)
-	for s := range services {
-		if name := fortnight.DatabaseName(s); services[s].Queries.Stored > 0 && !slices.Contains(want, name) {
-			want = append(want, name)
-		}
-	}
-	return cmp.Or(err, sameSet(values, want))
+	values, err := valuesIn(body)
+	return cmp.Or(err, sameSet(values, slices.Collect(maps.Keys(b.databases(in)))))
 }
 
 func sameSet(got, want []string) error {

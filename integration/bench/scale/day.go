@@ -45,7 +45,11 @@ type Day struct {
 	// keepsServer saves the time of restarting the server for each cell.
 	keepsServer bool
 	peak        int64   // the most resident memory of any server
-	faults      []error // answers that are wrong, or that lack something without saying what to narrow
+	faults      []error // answers that are wrong, or that lack something that they must have
+	// latest has the last answer of each route, for Question.follows.
+	latest map[string][]byte
+	// unasked has the routes that are left out, because the binary of -against lacks them.
+	unasked map[string]bool
 }
 
 // newDay opens the dataset in -data, and generates it if it does not exist.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"net/url"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -15,120 +15,67 @@ import (
 
 // This file has the requests that the pages in frontend/ui/src send.
 
-// plain returns a request of the web app without a time range. params alternate between names and values.
-func plain(route string, params ...string) Question {
-	return Question{Port: harness.PortJaeger, Path: func(Interval) string { return route + "?" + valuesOf(params).Encode() }}
-}
+// The service that most pages are about, its operation, and the TraceQL for the calls of that.
+var (
+	failing          = fortnight.ServiceName(fortnight.Failing)
+	failingOperation = fortnight.Operation(fortnight.Failing)
+	failingCalls     = fmt.Sprintf("{ resource.service.name = %q && span:operation = %q && kind = server }", failing, failingOperation)
+)
 
-// timed returns a request of the web app for the time range of a column.
-func timed(route string, params ...string) Question {
-	return Question{Port: harness.PortJaeger, Path: func(in Interval) string {
-		v := valuesOf(params)
-		v.Set("start", in.To.Add(-in.Length).UTC().Format(time.RFC3339))
-		v.Set("end", in.To.UTC().Format(time.RFC3339))
-		return route + "?" + v.Encode()
-	}}
-}
-
-func valuesOf(params []string) url.Values {
-	v := url.Values{}
-	for i := 0; i < len(params); i += 2 {
-		v.Set(params[i], params[i+1])
-	}
-	return v
-}
-
-// over changes the time range of a request and of its check.
-func (q Question) over(change func(Interval) Interval) Question {
-	path, check := q.Path, q.Check
-	q.Path = func(in Interval) string { return path(change(in)) }
-	if check != nil {
-		q.Check = func(body []byte, in Interval, truth *dayTruth) error { return check(body, change(in), truth) }
-	}
-	if listed := q.checkListed; listed != nil {
-		q.checkListed = func(body []byte, in Interval) error { return listed(body, change(in)) }
-	}
-	return q
-}
-
-func (q Question) checked(check func(body []byte, in Interval) error) Question {
-	q.Check = func(body []byte, in Interval, _ *dayTruth) error { return check(body, in) }
-	return q
-}
-
-// checkedInPart is like checked, for a check that also holds for an answer that leaves something out and says so.
-func (q Question) checkedInPart(check func(body []byte, in Interval) error) Question {
-	q.checkListed = check
-	return q.checked(check)
-}
-
-func atLeastADay(in Interval) Interval { in.Length = max(in.Length, 24*time.Hour); return in }
-
-// atMostADay is the range of the panels that read all spans of an operation. The web app asks for a minute
-// less, which the totals by hour could not check.
-func atMostADay(in Interval) Interval { in.Length = min(in.Length, 24*time.Hour); return in }
-
-// exploreSeries returns a range query of Explore, which has at most 100 columns.
-func exploreSeries(query string) Question {
-	return Question{Port: harness.PortJaeger, Path: func(in Interval) string {
-		for _, in.Step = range []time.Duration{time.Minute, 15 * time.Minute, 6 * time.Hour} {
-			if in.Length/in.Step <= 100 {
-				break
-			}
-		}
-		step := in.Step
-		if in.To = in.To.Add(step - 1).Truncate(step); in.Length == fortnight.Length {
-			in.Length += step // the columns are aligned, and cover the whole range
-		}
-		in.Length -= step // the first point covers the step before it
-		return timed("/tempo/api/metrics/query_range", "q", query, "step", fmt.Sprintf("%.0fs", step.Seconds()), "exemplars", "0").Path(in)
-	}}
-}
-
-func instant(query string) Question { return timed("/tempo/api/metrics/query", "q", query) }
-
-const weighted = " with (extrapolate=true)"
-
-// ofColumn returns a request about the recent example for the last hour, and else about the old one.
-func (b *Billion) ofColumn(request func(fortnight.Example) Question) Question {
-	pick := func(in Interval) Question {
-		if in.Length < fortnight.Length {
-			return request(b.recent)
-		}
-		return request(b.old)
-	}
-	q := request(b.recent)
-	q.Path = func(in Interval) string { return pick(in).Path(in) }
-	if q.Check != nil {
-		q.Check = func(body []byte, in Interval, truth *dayTruth) error { return pick(in).Check(body, in, truth) }
-	}
-	return q
-}
-
-// Aims measures the pages that have an aim.
+// Aims measures the pages that are opened most.
 func (b *Billion) Aims(out io.Writer) error {
-	start := visitOf("Services, the start page",
+	start := pageOf("Services, the start page",
 		timed("/api/clew/services").checked(b.checkServices),
 		timed("/api/clew/findings", "causes", "false").checked(b.checkFindings),
 		timed("/api/clew/deployments").checked(checkEmpty("deployments")),
-		timed("/api/clew/llm", "exists", "true").over(atLeastADay),
 		plain("/api/clew/alerts"), plain("/prometheus/api/v1/objectives"))
-	start.aim = []time.Duration{time.Second, 3 * time.Second}
+	causes := visitOf("… the causes of its findings", timed("/api/clew/findings", "causes", "true").checked(b.checkCauses))
 	trace := visitOf("A trace by ID, of the last hour or the first day", b.ofColumn(func(e fortnight.Example) Question {
 		return plain("/api/v3/traces/" + e.ID).checked(checkSpans(e))
 	}))
 	trace.aim = []time.Duration{100 * time.Millisecond, 100 * time.Millisecond}
+	details := visitOf("… the rest of its page, with a span selected", plain("/api/clew/links"),
+		b.ofColumn(func(e fortnight.Example) Question { return plain("/api/clew/archive/" + e.ID) }),
+		b.ofColumn(func(e fortnight.Example) Question {
+			return timed("/api/clew/span", "trace", e.ID, "span", hexSpanID(e.Root)).checked(checkNamesOfRoot(e))
+		}))
 	pasted := visitOf("A pasted value that one such trace has", b.ofColumn(func(e fortnight.Example) Question {
 		return timed("/api/clew/find", "text", e.Order, "limit", "100").checked(checkFound(e))
 	}))
-	pasted.aim = []time.Duration{2 * time.Second, 2 * time.Second}
+	pasted.aim = []time.Duration{time.Second, 2 * time.Second}
 	absent := visitOf("A pasted value that no trace has", timed("/api/clew/find", "text", "ord-00000000000x", "limit", "100").checked(checkEmpty("traces")))
 	absent.aim = pasted.aim
-	return b.table(out, "page", []visit{
-		start, visitOf("… the causes of its findings", timed("/api/clew/findings", "causes", "true").checked(b.checkCauses)),
-		trace, visitOf("… the traces that link to it", b.ofColumn(linking)),
-		pasted, absent,
-	})
+	return b.measurePages(out, []visit{start, causes, b.incident(), trace, details, visitOf("… the traces that link to it", b.ofColumn(linking)), pasted, absent})
+}
+
+// incident returns the page of the first finding. It is the same for both time ranges.
+func (b *Billion) incident() visit {
+	type findings struct{ Findings []struct{ IncidentID string } }
+	byID := func(params ...string) Question {
+		return following("/api/clew/findings", func(f *findings) (Question, bool) {
+			if len(f.Findings) == 0 {
+				return Question{}, false
+			}
+			id := f.Findings[0].IncidentID
+			return plain("/api/clew/incidents", append(params, "id", id, "limit", "500")...).checked(checkListed("incidents", 1)), id != ""
+		})
+	}
+	lasting := func(length time.Duration) func(Interval) Interval {
+		return func(in Interval) Interval { return Interval{To: in.To, Length: length} }
+	}
+	return visitOf("… the page of an incident", byID()).then(byID("count", "true"), plain("/api/clew/rules"),
+		timed("/api/clew/deployments").over(lasting(fortnight.Incident+time.Hour)),
+		withBaselineBefore(timed("/api/clew/breakdown", "q", failingCalls).checked(b.checkRequests)).over(lasting(fortnight.Incident)))
+}
+
+// withBaselineBefore has a breakdown compared with an equally long time before.
+func withBaselineBefore(q Question) Question {
+	path := q.Path
+	q.Path = func(in Interval) string {
+		from, to := in.from().Add(-in.Length).UTC().Format(time.RFC3339), in.from().UTC().Format(time.RFC3339)
+		return path(in) + "&" + valuesOf([]string{"baselineStart", from, "baselineEnd", to}).Encode()
+	}
+	return q
 }
 
 // linking is the search of a trace's tab Related, an hour around the trace.
@@ -139,54 +86,166 @@ func linking(e fortnight.Example) Question {
 
 // Pages measures all other pages that send requests.
 func (b *Billion) Pages(out io.Writer) error {
-	service, database := fortnight.ServiceName(fortnight.Failing), fortnight.DatabaseName(0)
-	calls := fmt.Sprintf("{ resource.service.name = %q && span:operation = %q && kind = server }", service, fortnight.Operation(fortnight.Failing))
-	const byCaller = " by (parent.resource.service.name)"
-	return b.table(out, "page", slices.Concat([]visit{
-		visitOf("A service",
-			timed("/api/clew/services", "service", service).checked(b.checkServices),
-			timed("/api/clew/findings", "causes", "false").checked(b.checkFindings),
-			timed("/api/clew/deployments"), plain("/api/clew/alerts", "service", service),
-			timed("/api/clew/versions", "service", service).checked(b.checkVersions),
-			timed("/api/clew/graph", "service", service).checked(b.checkCallers),
-			timed("/api/clew/search", "service", service, "sort", "slowest", "limit", "5").checked(b.checkSlowest(5, fortnight.Failing))),
-		visitOf("… one of its operations",
-			instant(calls+" | count_over_time()"+byCaller).checked(b.checkSum(serversOfFailing)).over(atMostADay),
-			instant(calls+" | { status = error } | count_over_time()"+byCaller).checked(b.checkSum(errorsOfFailing)).over(atMostADay),
-			instant(calls+" | quantile_over_time(duration, .95)"+byCaller).over(atMostADay),
-			timed("/api/clew/breakdown", "q", calls).checked(b.checkBreakdown).over(atMostADay)),
-		visitOf("Breakdown", timed("/api/clew/breakdown", "service", service, "wholeTraces", "false").checked(b.checkBreakdown)),
-		visitOf("Errors", timed("/api/clew/errors", "stacks", "true").checkedInPart(b.checkErrors)),
-		visitOf("Map", timed("/api/clew/graph").checked(b.checkGraph)),
-		visitOf("A database", timed("/api/clew/statements", "name", database, "kind", "database", "lines", "true", "limit", "100").checkedInPart(b.checkDatabase(database))),
-	}, b.explore(), []visit{
-		visitOf("Search", plain("/api/v3/services").checked(b.checkNames), timed("/api/clew/operations", "service", service),
-			timed("/api/clew/search", "service", service, "limit", "100").checked(b.checkTraces(100, serversOfFailing))),
-		visitOf("Compare with a typical trace", b.ofColumn(func(e fortnight.Example) Question {
-			return plain("/api/clew/compare", "a", e.ID).checked(b.checkComparison(e))
+	return b.measurePages(out, b.service(), b.breakdown(), b.errors(), b.dependencies(), b.explore(), b.suggestions(), b.search(), []visit{
+		pageOf("Compare with a typical trace", b.ofColumn(func(e fortnight.Example) Question {
+			return plain("/api/clew/compare", "a", e.ID).checked(b.checkComparison(e)).orRefused("no other trace of that time") // with few spans
 		})),
-		visitOf("Models", timed("/api/clew/llm").checked(checkNoModels)),
-		visitOf("Usage", timed("/api/clew/usage").checked(b.checkUsage)),
-		visitOf("Past findings, Alerts and Archive", plain("/api/clew/incidents", "limit", "500"), plain("/api/clew/rules"), plain("/api/clew/archive")),
-		visitOf("A new alert, with its preview of a week", previewOf(service).checkedInPart(b.checkPreview), timed("/api/clew/services", "service", service).checked(b.checkServices).
-			over(func(in Interval) Interval { return atMostADay(atLeastADay(in)) })),
-	}))
+		pageOf("Models", timed("/api/clew/llm").checked(checkNoModels)),
+		pageOf("Usage", timed("/api/clew/usage").checked(b.checkUsage)),
+		pageOf("Past incidents", timed("/api/clew/incidents", "limit", "500")),
+		visitOf("The release check", timed("/api/clew/check", "service", failing, "version", "1.0").checked(checkVerdict)),
+	}, b.alerts())
 }
 
-func previewOf(service string) Question {
-	q := plain("/api/clew/rules/preview")
-	q.post = fmt.Sprintf(`{"name": "Slow", "alert": {"query": %q, "op": ">", "threshold": 0.5, "unit": "seconds", "window": "5m", "for": "10m"}}`,
-		fmt.Sprintf("{ resource.service.name = %q } | quantile_over_time(duration, .95)", service))
-	return q
+// spansOf returns the request of a tab Traces, or of the link behind a count.
+func spansOf(selection ...string) Question {
+	return timed("/api/clew/spans", append(selection, "limit", "100")...)
+}
+
+// errorsOf returns the request of the page Errors, or of such a tab.
+func errorsOf(selection ...string) Question {
+	return timed("/api/clew/errors", append(selection, "stacks", "true", "echoes", "true")...)
+}
+
+// service returns the page of a service, and then its tabs.
+func (b *Billion) service() []visit {
+	const byCaller = " by (parent.resource.service.name)"
+	page := pageOf("A service",
+		timed("/api/clew/services", "service", failing).checked(b.checkServices),
+		timed("/api/clew/findings", "causes", "false").checked(b.checkFindings),
+		timed("/api/clew/deployments"), plain("/api/clew/alerts", "service", failing),
+		timed("/api/clew/versions", "service", failing).checked(b.checkVersions),
+		timed("/api/clew/graph", "service", failing).checked(b.checkCallers),
+		timed("/api/clew/search", "service", failing, "sort", "slowest", "limit", "5").checked(b.checkSlowest(5, ofFailing)))
+	return []visit{
+		page.then(timed("/api/clew/instrumentation", "service", failing), plain("/prometheus/api/v1/objectives")),
+		visitOf("… one of its operations",
+			instant(failingCalls+" | count_over_time()"+byCaller).checked(b.checkSum(serversOfFailing)).over(atMostADay),
+			instant(failingCalls+" | { status = error } | count_over_time()"+byCaller).checked(b.checkSum(errorsOfFailing)).over(atMostADay),
+			instant(failingCalls+" | quantile_over_time(duration, .95)"+byCaller).over(atMostADay),
+			timed("/api/clew/breakdown", "q", failingCalls).checked(b.checkBreakdown).over(atMostADay),
+			timed("/api/clew/search", "service", failing, "operation", failingOperation, "sort", "slowest", "limit", "5").checked(b.checkSlowest(5, servesFailing))),
+		visitOf("… its tab Errors", errorsOf("service", failing).checkedInPart(b.checkErrorsOfFailing)),
+		visitOf("… its tab Traces", spansOf("service", failing, "incoming", "true").checked(b.checkCount(weightedServersOfFailing))),
+		visitOf("… only the failed ones", spansOf("service", failing, "incoming", "true", "failed", "true").checked(b.checkCount(errorsOfFailing))),
+		visitOf("… the slowest first", spansOf("service", failing, "incoming", "true", "sort", "slowest").checked(b.checkSlowest(100, servesFailing))),
+	}
+}
+
+func (b *Billion) breakdown() []visit {
+	of := func(params ...string) Question {
+		return timed("/api/clew/breakdown", append(params, "service", failing, "incoming", "true", "wholeTraces", "false")...)
+	}
+	return []visit{
+		pageOf("Breakdown", of().checked(b.checkBreakdown)),
+		visitOf("… the slowest against the others", of("slowest", "5")),
+		visitOf("… against the previous period", withBaselineBefore(of().checked(b.checkBreakdown))),
+	}
+}
+
+// errors returns the page Errors, and then its group of failed server spans.
+func (b *Billion) errors() []visit {
+	type groups struct {
+		Groups []struct{ ID, Message string }
+	}
+	ofGroup := func(request func(id string) Question) Question {
+		return following("/api/clew/errors", func(all *groups) (Question, bool) {
+			for _, g := range all.Groups {
+				if g.Message == fortnight.ErrorMessage {
+					return request(g.ID), true
+				}
+			}
+			return Question{}, false
+		})
+	}
+	return []visit{
+		pageOf("Errors", errorsOf().checkedInPart(b.checkErrors), timed("/api/clew/deployments")),
+		visitOf("… one group", ofGroup(func(id string) Question { return errorsOf("group", id) })),
+		visitOf("… its traces", ofGroup(func(id string) Question { return spansOf("group", id).checked(b.checkCount(serverErrors)) })),
+	}
+}
+
+// dependencies returns the map, and the pages of dependencies.
+func (b *Billion) dependencies() []visit {
+	database := fortnight.DatabaseName(0)
+	subject := func(params ...string) []string {
+		return append(params, "dependency", database, "dependencyKind", "database")
+	}
+	edge := following("/api/clew/graph", func(g *graphAnswer) (Question, bool) {
+		for _, e := range g.Edges {
+			if strings.HasPrefix(e.From, "service-") && strings.HasPrefix(e.To, "service-") {
+				calls := func([]fortnight.Totals, fortnight.Totals) int64 { return int64(e.Now.Calls) }
+				return spansOf("caller", e.From, "service", e.To).checked(b.checkCount(calls)), true
+			}
+		}
+		return Question{}, false
+	})
+	type statements struct{ Statements []struct{ ID string } }
+	statement := following("/api/clew/statements", func(all *statements) (Question, bool) {
+		if len(all.Statements) == 0 {
+			return Question{}, false
+		}
+		return spansOf(subject("statement", all.Statements[0].ID)...).checked(b.checkCount(queriesOf(database))), true
+	})
+	return []visit{
+		pageOf("Map", timed("/api/clew/graph").checked(b.checkGraph)),
+		visitOf("… the traces of an edge", edge),
+		pageOf("Dependencies", timed("/api/clew/statements", "lines", "true", "limit", "100")),
+		pageOf("A database", timed("/api/clew/deployments"),
+			timed("/api/clew/statements", "name", database, "kind", "database", "lines", "true", "limit", "100").checkedInPart(b.checkDatabase(database))),
+		visitOf("… the traces of a statement", statement),
+		visitOf("… its tab Traces", spansOf(subject()...).checked(b.checkCount(queriesOf(database)))),
+		visitOf("… its tab Errors", errorsOf(subject()...).checked(checkEmpty("groups"))),
+		visitOf("… its tab Breakdown", timed("/api/clew/breakdown", subject("wholeTraces", "false")...)),
+	}
+}
+
+// search returns the page Traces with some searches, and the search box of all pages.
+func (b *Billion) search() []visit {
+	search := func(params ...string) Question {
+		return timed("/api/clew/search", append(params, "match", "trace", "limit", "100")...)
+	}
+	return []visit{
+		pageOf("Search", plain("/api/v3/services").checked(b.checkNames), timed("/api/clew/operations", "service", failing), timed("/api/clew/deployments"),
+			search("service", failing).checked(b.checkTraces(100, serversOfFailing))),
+		visitOf("… with an error anywhere", search("service", failing, "tags", `{"error":"true"}`).checked(b.checkTraces(100, errorsOfFailing))),
+		visitOf("… for a user, anywhere", b.ofColumn(func(e fortnight.Example) Question {
+			return search("service", fortnight.ServiceName(e.Service), "tags", fmt.Sprintf(`{"user.id":%q}`, fortnight.UserID(e.User))).checked(b.checkTracesOfUser(e))
+		})),
+		visitOf("… for traces of over an hour", search("minDuration", "1h").checked(checkDurations(time.Hour))),
+		visitOf("… the slowest of all", search("sort", "slowest").checked(b.checkSlowest(100, anySpan))),
+		visitOf("The search box", plain("/api/v3/services").checked(b.checkNames), timed("/api/clew/names").checked(b.checkNamedPages)).
+			then(timed("/api/clew/errors", "before", "0s").checkedInPart(b.checkErrors)),
+	}
+}
+
+// alerts returns the pages of alerts and objectives.
+func (b *Billion) alerts() []visit {
+	alert := fmt.Sprintf(`{"name": "Slow", "alert": {"query": %q, "op": ">", "threshold": 0.5, "unit": "seconds", "window": "5m", "for": "10m"}}`,
+		fmt.Sprintf("{ resource.service.name = %q } | quantile_over_time(duration, .95)", failing))
+	name := fmt.Sprint("Available ", b.l.Began.Unix()) // an interrupted run leaves its objective in the store
+	objective := fmt.Sprintf(`{"name": %q, "objective": {"service": %q, "target": 0.99}}`, name, failing)
+	lastDay := timed("/api/clew/services", "service", failing).checked(b.checkServices).over(func(in Interval) Interval { return atMostADay(atLeastADay(in)) })
+	remove := following("/api/clew/rules", func(saved *struct{ ID string }) (Question, bool) {
+		q := plain("/api/clew/rules/" + saved.ID)
+		q.method = http.MethodDelete
+		return q, saved.ID != ""
+	})
+	return []visit{
+		pageOf("Alerts and Archive", plain("/api/clew/rules"), plain("/api/clew/notifications"), plain("/api/clew/archive")),
+		pageOf("A new alert, with its preview of a week", posted("/api/clew/rules/preview", alert).checkedInPart(b.checkPreview), lastDay),
+		pageOf("A new objective, with its preview of a week", posted("/api/clew/rules/preview", objective), lastDay),
+		visitOf("… saved, shown and deleted", posted("/api/clew/rules", objective)).then(plain("/api/clew/rules/chart", "name", name)).then(remove),
+	}
 }
 
 // explore returns the page Explore without a query, and then with each of its panels.
 func (b *Billion) explore() []visit {
 	const heat, by = "{ } | histogram_over_time(duration) by (status)", " by (resource.service.name"
-	page := visitOf("Explore", timed("/api/clew/totals").checked(b.checkTotals), exploreSeries(heat).checked(b.checkSum(storedSpans)),
+	page := pageOf("Explore", timed("/api/clew/totals").checked(b.checkTotals), exploreSeries(heat).checked(b.checkSum(storedSpans)),
 		timed("/api/clew/deployments"), plain("/api/clew/queries"),
 		timed("/tempo/api/search", "q", "{ } | select(resource.service.name, status, statusMessage)", "limit", "25", "spss", "1").checked(b.checkTraces(25, roots)))
-	page.stages = append(page.stages, []Question{exploreSeries(heat + weighted).checked(b.checkSum(weightedSpans))})
+	page = page.then(exploreSeries(heat + weighted).checked(b.checkSum(weightedSpans)))
 
 	services, _ := b.data.Last(b.Length)
 	busiest := make([]int, len(services))
@@ -205,10 +264,26 @@ func (b *Billion) explore() []visit {
 		{exploreSeries(theirs + " | count_over_time()" + by + ", status)" + weighted).checked(b.checkSum(weightedSpansOf(busiest))),
 			instant(theirs + " | quantile_over_time(duration, .5, .95)" + by + ")" + weighted)},
 	}}
+	byAttribute := instant("{ } | count_over_time() by (span.server.address) | topk(21)" + weighted).checked(b.checkBusiestDatabases)
 	return []visit{page, groups,
-		visitOf("… what is different about errors", timed("/api/clew/differences", "q", "{ }", "selection", "{ status = error }", "limit", "50").checked(b.checkDifferences)),
-		visitOf("… suggestions", timed("/tempo/api/v2/search/tags", "limit", "2000").checked(b.checkTagNames),
-			timed("/tempo/api/v2/search/tag/span.server.address/values", "limit", "500").checked(b.checkAddresses)),
+		visitOf("… grouped by an attribute", byAttribute.orRefused(tooLong)),
+		visitOf("… what is different about errors", timed("/api/clew/differences", "q", "{ }", "selection", "{ status = error }", "limit", "50").checked(b.checkDifferences).orRefused(tooLong)),
+	}
+}
+
+// suggestions returns the lists that Explore's editor and filters offer.
+func (b *Billion) suggestions() []visit {
+	values := func(field string, params ...string) Question {
+		return timed("/tempo/api/v2/search/tag/"+field+"/values", append(params, "limit", fmt.Sprint(suggestedValues))...)
+	}
+	ofService := fmt.Sprintf("{ resource.service.name = %q }", failing)
+	return []visit{
+		visitOf("Suggestions of fields", timed("/tempo/api/v2/search/tags", "limit", "2000").checked(b.checkTagNames)),
+		visitOf("… of few values", values("span.server.address").checkedInPart(b.checkAddresses)),
+		visitOf("… of services and operations", values("resource.service.name").checkedInPart(b.checkSuggestedServices), values("span:operation")),
+		visitOf("… of many values", values("span.user.id").checkedInPart(b.checkSuggestedUsers(""))),
+		visitOf("… of those with a typed text", values("span.user.id", "q", `{ span.user.id =~ "(?i).*123.*" }`).checkedInPart(b.checkSuggestedUsers("123"))),
+		visitOf("… within a service", timed("/tempo/api/v2/search/tags", "q", ofService, "limit", "2000"), values("span.http.response.status_code", "q", ofService)),
 	}
 }
 
@@ -229,7 +304,7 @@ func (b *Billion) Queries(out io.Writer) error {
 		case "`" + p99ByService + "`":
 			q = q.checkedInPart(b.checkP99)
 		case slowestTraces:
-			q = q.checked(b.checkSlowest(20, anyService))
+			q = q.checked(b.checkSlowest(20, anySpan))
 		case newestWithError:
 			q = q.checked(b.checkTraces(20, errorsOfFailing))
 		case "`" + rateOfRoots + "`":
@@ -245,5 +320,7 @@ func (b *Billion) Queries(out io.Writer) error {
 	// An answer has at most 1,000 series, and advises topk.
 	const busiest = rateByService + " | topk(10)"
 	visits = append(visits, visitOf("`"+busiest+"`", Question{Port: harness.PortTempo, Path: Ranged(busiest)}))
-	return b.table(out, "query", visits)
+	t := b.table("query")
+	t.narrows = true
+	return t.run(out, visits)
 }

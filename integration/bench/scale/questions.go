@@ -29,7 +29,13 @@ type Question struct {
 	What string
 	Port harness.Port
 	Path func(Interval) string
-	post string // the body, if the request is a POST
+	// method is GET if it is empty.
+	method, body string
+	// follows, if not nil, stands for all other fields. It builds the request from the latest answer of each route, as
+	// a link of the web app does. ok is false if those have nothing to follow.
+	follows func(latest map[string][]byte) (q Question, ok bool)
+	// refusal, if not empty, is a part of the one refusal that a page may get for this request.
+	refusal string
 	// Check compares the answer with what was sent. truth is nil if that is not known.
 	Check func(body []byte, in Interval, truth *dayTruth) error
 	// checkListed checks the series that an answer lists, if it has only some.

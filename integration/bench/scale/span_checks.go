@@ -24,9 +24,12 @@ const (
 	quantileTolerance = 0.011
 	// sampleTolerance is how far an estimate from a sample may be off.
 	sampleTolerance = 0.1
-	// anyService selects the spans of all services.
-	anyService = -1
 )
+
+// The spans by which searches select traces.
+func anySpan(*fortnight.Span) bool         { return true }
+func ofFailing(s *fortnight.Span) bool     { return s.Service == fortnight.Failing }
+func servesFailing(s *fortnight.Span) bool { return ofFailing(s) && s.Server }
 
 // near returns an error unless two numbers differ by at most a share of the right one.
 func near(what string, got, want, tolerance float64) error {
@@ -99,8 +102,8 @@ func (b *Billion) checkP99(body []byte, in Interval) error {
 	return err
 }
 
-// checkSlowest checks the longest traces among those with a span of a service.
-func (b *Billion) checkSlowest(limit, service int) func([]byte, Interval) error {
+// checkSlowest checks the longest traces among those with a selected span.
+func (b *Billion) checkSlowest(limit int, selected func(*fortnight.Span) bool) func([]byte, Interval) error {
 	return func(body []byte, in Interval) error {
 		var got struct{ Traces []struct{ TraceID string } }
 		if err := json.Unmarshal(body, &got); err != nil {
@@ -116,7 +119,7 @@ func (b *Billion) checkSlowest(limit, service int) func([]byte, Interval) error 
 			longest = nil
 			b.data.EachTrace(in.from(), in.To, onlyPaused, func(t *fortnight.Trace) {
 				if slices.ContainsFunc(t.Spans, func(s fortnight.Span) bool {
-					return s.In(in.from(), in.To) && (service == anyService || s.Service == service)
+					return s.In(in.from(), in.To) && selected(&s)
 				}) {
 					extents[t.ID], longest = t.Extent(), append(longest, t.Extent())
 				}
@@ -224,8 +227,10 @@ func (b *Billion) checkComparison(e fortnight.Example) func([]byte, Interval) er
 	}
 }
 
-func spanIDOf(s *fortnight.Span) string {
-	return hex.EncodeToString(binary.LittleEndian.AppendUint64(nil, s.ID))
+func spanIDOf(s *fortnight.Span) string { return hexSpanID(s.ID) }
+
+func hexSpanID(id uint64) string {
+	return hex.EncodeToString(binary.LittleEndian.AppendUint64(nil, id))
 }
 
 // checkCauses checks the findings with their causes and examples. The generator fails calls at random, so no

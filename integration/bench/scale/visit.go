@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -25,6 +26,8 @@ type visit struct {
 	aim []time.Duration
 	// times is how often the visit is repeated for one cell, if more than once.
 	times int
+	// isPage requires whole answers. A query may be refused or partial if it says what to narrow.
+	isPage bool
 }
 
 func visitOf(what string, requests ...Question) visit {
@@ -73,12 +76,17 @@ func (d *Day) visit(v *visit, in Interval) (o outcome) {
 	cpu, err := harness.CPUOf(d.server, func() error {
 		for _, stage := range v.stages {
 			var running sync.WaitGroup
-			for _, q := range stage {
+			for _, q := range d.toSend(stage, in) {
 				s := &sent{Question: q}
 				all = append(all, s)
-				running.Go(func() { s.reply, s.err = d.server.AskWith(d.l.Ctx, q.Port, q.Path(in), q.post) })
+				running.Go(func() {
+					s.reply, s.err = d.server.AskBy(d.l.Ctx, cmp.Or(q.method, http.MethodGet), q.Port, q.Path(in), q.body)
+				})
 			}
 			running.Wait()
+			for _, s := range all {
+				d.remember(s.route(in), s.reply)
+			}
 		}
 		o.took = time.Since(began)
 		return memory.add(d.server)
@@ -88,16 +96,74 @@ func (d *Day) visit(v *visit, in Interval) (o outcome) {
 		o.peak, d.peak = memory.peak[0], max(d.peak, memory.peak[0])
 	}
 	for _, s := range all {
-		route, _, _ := strings.Cut(s.Path(in), "?")
+		route := s.route(in)
 		if s.reply != nil {
 			o.answers = append(o.answers, answer{route, s.reply.Body})
 			d.l.Progress("%s, %s: %s: %s, %d bytes", v.what, shortTime(in.Length), route, harness.Seconds(s.reply.Took), len(s.reply.Body))
 		}
-		if err := o.judge(&s.Question, s.reply, s.err, in, d.Truth); err != nil {
+		err := o.judge(&s.Question, s.reply, s.err, in, d.Truth)
+		if err == nil && v.isPage {
+			err = requireWhole(&s.Question, s.reply, s.err != nil)
+		}
+		if err != nil {
 			o.fault = cmp.Or(o.fault, fmt.Errorf("%s over %s: %w", route, shortTime(in.Length), err))
 		}
 	}
 	return o
+}
+
+func (q *Question) route(in Interval) string {
+	route, _, _ := strings.Cut(q.Path(in), "?")
+	return route
+}
+
+// toSend returns the requests of a stage that can be sent.
+func (d *Day) toSend(stage []Question, in Interval) (out []Question) {
+	for _, q := range stage {
+		ok := true
+		if q.follows != nil {
+			q, ok = q.follows(d.latest)
+		}
+		if ok && !d.unasked[q.route(in)] {
+			out = append(out, q)
+		}
+	}
+	return out
+}
+
+func (d *Day) remember(route string, r *harness.Reply) {
+	if d.latest == nil {
+		d.latest = map[string][]byte{}
+	}
+	delete(d.latest, route)
+	if r != nil {
+		d.latest[route] = r.Body
+	}
+}
+
+// statesSampleOrLimit matches the sentences with which an answer says that it comes from a sample or from coarse
+// steps, or that a list has reached its greatest length.
+var statesSampleOrLimit = regexp.MustCompile(`\bsample\b|estimated from a part|screened in steps|not screened in all of the time|` +
+	`one answer (has|tells)|\b(are|is) listed\b|^there are \d+ series|^truncated: `)
+
+// requireWhole returns an error if the answer to a request of a page is refused, or lacks anything but what a sample or
+// the length of a list leaves out.
+func requireWhole(q *Question, r *harness.Reply, refused bool) error {
+	lacks := whatLacks(r, refused)
+	switch {
+	case refused && q.refusal != "" && strings.Contains(lacks[0], q.refusal):
+		return nil
+	case refused:
+		return fmt.Errorf("is refused: %s", lacks[0])
+	case r.Header.Get(frontend.CompletenessHeader) != "":
+		return fmt.Errorf("is incomplete: %s", lacks[0])
+	}
+	for _, sentence := range lacks {
+		if !statesSampleOrLimit.MatchString(sentence) {
+			return fmt.Errorf("is partial: %s", sentence)
+		}
+	}
+	return nil
 }
 
 // saysWhatToNarrow matches the advice in a refusal or a partial answer.
@@ -109,8 +175,8 @@ func (o *outcome) judge(q *Question, r *harness.Reply, failed error, in Interval
 	if failed != nil && !errors.As(failed, new(*harness.StatusError)) {
 		return failed
 	}
-	if lacks := whatLacks(r, failed != nil); lacks != "" {
-		if !saysWhatToNarrow.MatchString(lacks) {
+	if lacks := strings.Join(whatLacks(r, failed != nil), "; "); lacks != "" {
+		if !saysWhatToNarrow.MatchString(lacks) && !statesSampleOrLimit.MatchString(lacks) {
 			return fmt.Errorf("does not say what to narrow: %s", lacks)
 		}
 		o.advice, o.refused, o.partial = append(o.advice, adviceIn(lacks)), o.refused || failed != nil, true
@@ -147,23 +213,24 @@ var namedSources = regexp.MustCompile(`(sources could not be read): .*(; use a s
 // adviceIn removes the names of blocks from a message.
 func adviceIn(message string) string { return namedSources.ReplaceAllString(message, "$1$2") }
 
-// whatLacks returns what an answer says that it lacks, or "" if it is complete.
-func whatLacks(r *harness.Reply, refused bool) string {
+// whatLacks returns the sentences in which an answer says what it lacks. A complete answer has none.
+func whatLacks(r *harness.Reply, refused bool) []string {
 	var said struct {
 		Error, Incomplete, Status, Message string
 		Cut, Warnings                      []string
 	}
 	_ = json.Unmarshal(r.Body, &said) // Tempo's errors are plain text
 	if refused {
-		return cmp.Or(said.Error, strings.TrimSpace(string(r.Body)), "refused")
+		return []string{cmp.Or(said.Error, strings.TrimSpace(string(r.Body)), "refused")}
 	}
 	if said.Status != "PARTIAL" {
 		said.Message = ""
 	}
 	said.Warnings = slices.DeleteFunc(said.Warnings, func(w string) bool { return !strings.HasPrefix(w, "the preview ") })
-	lacks := cmp.Or(said.Incomplete, said.Message, strings.Join(append(said.Cut, said.Warnings...), " "), r.Header.Get("Clew-Truncated"))
-	if lacks == "" && !r.Whole {
-		return cmp.Or(r.Header.Get("Clew-Completeness"), r.Header.Get("Clew-Coverage"))
+	lacks := slices.Concat([]string{said.Message, r.Header.Get(frontend.TruncatedHeader)}, strings.Split(said.Incomplete, "; "), said.Cut, said.Warnings)
+	lacks = slices.DeleteFunc(lacks, func(sentence string) bool { return sentence == "" })
+	if len(lacks) == 0 && !r.Whole {
+		return []string{cmp.Or(r.Header.Get(frontend.CompletenessHeader), r.Header.Get("Clew-Coverage"))}
 	}
 	return lacks
 }
