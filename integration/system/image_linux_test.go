@@ -277,7 +277,7 @@ func TestImage(t *testing.T) {
 	}
 }
 
-// checkFiles checks that the image has the required files, and that its user can write only to /data.
+// checkFiles checks that the image has the required files, and that its user can write only to /data and /tmp.
 func (im *imageOf) checkFiles(t *testing.T, root string) {
 	t.Helper()
 	err := filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
@@ -289,7 +289,7 @@ func (im *imageOf) checkFiles(t *testing.T, root string) {
 			return err
 		}
 		owner := info.Sys().(*syscall.Stat_t)
-		if writable := owner.Uid != 0 || owner.Gid != 0 || info.Mode().Perm()&0o002 != 0; writable != (name == filepath.Join(root, "data")) {
+		if writable := owner.Uid != 0 || owner.Gid != 0 || info.Mode().Perm()&0o002 != 0; writable != (name == filepath.Join(root, "data") || name == filepath.Join(root, "tmp")) {
 			t.Errorf("%s: %v, of %d:%d", name, info.Mode(), owner.Uid, owner.Gid)
 		}
 		return nil

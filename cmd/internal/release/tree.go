@@ -38,6 +38,7 @@ func baseFiles() []file {
 	return []file{
 		// Group 0 may write too: OpenShift runs containers as any user of that group.
 		{name: dataDir, mode: fs.ModeDir | 0o770, uid: userID},
+		{name: "tmp", mode: fs.ModeDir | 0o770, uid: userID}, // for clew demo and clew import
 		{name: "etc/group", mode: 0o644, content: []byte("root:x:0:\nclew:x:65532:\n")},
 		{name: "etc/passwd", mode: 0o644, content: []byte("root:x:0:0:root:/:/sbin/nologin\nclew:x:65532:65532:clew:/data:/sbin/nologin\n")},
 		{name: "etc/ssl/certs/ca-certificates.crt", mode: 0o644, content: roots.Bytes()},

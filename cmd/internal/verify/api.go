@@ -18,6 +18,7 @@ import (
 // api is a client for Tempo's HTTP API.
 type api struct {
 	base    string // URL without a trailing slash
+	prefix  func(context.Context) string
 	headers map[string]string
 	client  *http.Client
 }
@@ -31,6 +32,9 @@ func (a *api) shown(path string) string { return setting.HideURL(a.base) + path 
 // get sends one request. whole is false if the response says that it may be incomplete, as Clew's
 // responses can.
 func (a *api) get(ctx context.Context, path string, q url.Values, accept string) (status int, body []byte, whole bool, err error) {
+	if a.prefix != nil {
+		path = a.prefix(ctx) + path
+	}
 	if len(q) > 0 {
 		path += "?" + q.Encode()
 	}

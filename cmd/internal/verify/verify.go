@@ -19,6 +19,9 @@ import (
 type Config struct {
 	// Query is the URL of Tempo's API.
 	Query string
+	// Prefix, if not nil, returns the path below Query at which the API is. It is called for each request, because a
+	// server that is down cannot say.
+	Prefix func(context.Context) string
 	// Headers are sent with each query.
 	Headers map[string]string
 	// Client sends the queries.
@@ -41,7 +44,7 @@ type Verifier struct {
 
 // New returns a Verifier that writes through a sender.
 func New(cfg Config, to drive.Sender) *Verifier {
-	return &Verifier{cfg: cfg, to: to, api: &api{base: strings.TrimSuffix(cfg.Query, "/"), headers: cfg.Headers, client: cfg.Client}}
+	return &Verifier{cfg: cfg, to: to, api: &api{base: strings.TrimSuffix(cfg.Query, "/"), prefix: cfg.Prefix, headers: cfg.Headers, client: cfg.Client}}
 }
 
 // Result is the outcome of a check.

@@ -5,14 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"go.opentelemetry.io/collector/pdata/ptrace"
-
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/storage/trace"
 )
-
-// clockTolerance is the skew that is left alone. Some SDKs round their times to milliseconds.
-const clockTolerance = time.Millisecond
 
 // node is a span in the tree of its trace.
 type node struct {
@@ -72,7 +67,7 @@ func buildTree(t *trace.Trace) (all, roots []*node) {
 		n.parent = &nodes[parents[i]]
 		n.parent.children = append(n.parent.children, n)
 	}
-	alignClocks(all)
+	alignClocks(t, all)
 	for _, n := range slices.Backward(all) {
 		slices.SortStableFunc(n.children, func(a, b *node) int { return a.begin().Compare(b.begin()) })
 		if n.failed {
@@ -90,39 +85,6 @@ func buildTree(t *trace.Trace) (all, roots []*node) {
 func oneIf(holds bool) int {
 	if holds {
 		return 1
-	}
-	return 0
-}
-
-// alignClocks moves the spans of other processes to where their callers allow them to be. Parents must come first.
-func alignClocks(all []*node) {
-	shifts := map[int32]time.Duration{} // by resource
-	for _, n := range all {
-		if n.parent != nil && n.parent.resource == n.resource {
-			n.shift = n.parent.shift
-			continue
-		}
-		n.shift = shifts[n.resource]
-		if n.parent != nil && n.timed() && n.parent.timed() {
-			n.shift += skew(n, n.parent)
-			shifts[n.resource] = n.shift
-		}
-	}
-}
-
-// skew returns how far a span must move to fit its parent. Only a call for which the parent has waited can be too
-// late. It goes into the middle of the parent, as if the network took equally long in both directions. A client
-// without a duration has not waited: Zipkin records one-way calls so.
-func skew(n, parent *node) time.Duration {
-	offset := n.begin().Sub(parent.begin())
-	waited := parent.Kind == int32(ptrace.SpanKindClient) && n.Kind == int32(ptrace.SpanKindServer) &&
-		!parent.failed && parent.duration() > 0 && n.duration() <= parent.duration()
-	early := offset < -clockTolerance
-	switch {
-	case waited && (early || offset > parent.duration()+clockTolerance):
-		return (parent.duration()-n.duration())/2 - offset
-	case early:
-		return -offset
 	}
 	return 0
 }

@@ -123,6 +123,23 @@ func TestClockSkew(t *testing.T) {
 		"their callers: 3 spans")
 }
 
+// The cases are those of the web app's test: a process has one clock, which fits the most of its calls.
+func TestOneShiftForAProcess(t *testing.T) {
+	for want, offsets := range map[time.Duration][]time.Duration{55 * time.Millisecond: {-50, -50, 5}, 0: {5, -300, 5}} {
+		b := spans.New()
+		add(b, 1, 0, "a", "root", server, 0, 900)
+		for i, offset := range offsets {
+			id, at := uint64(2*i+2), time.Duration(200*i)
+			add(b, id, 1, "a", "call", client, at, 100)
+			add(b, id+1, id, "b", "serve", server, at+offset, 90)
+		}
+		picture := draw(t, b, Options{})
+		if want == 0 && strings.Contains(picture, "moved") || want != 0 && strings.Count(picture, "(moved +"+want.String()+")") != len(offsets) {
+			t.Errorf("want a shift of %v:\n%s", want, picture)
+		}
+	}
+}
+
 func TestLargeTrace(t *testing.T) {
 	const count = 10_000
 	b := spans.New()

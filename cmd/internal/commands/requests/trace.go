@@ -47,8 +47,8 @@ ID is a trace ID in any common form, a traceparent header, a log line that has o
 or the address of the trace in the web app. An address also names the server, unless
 you give --url, and may name a span.
 
-Of a large trace, the failed and the longest spans are drawn. A span that a wrong
-clock puts outside its caller is moved, and says by how much. The JSON is OTLP, has
+Of a large trace, the failed and the longest spans are drawn. The spans of a process
+with a wrong clock are moved, and say by how much. The JSON is OTLP, has
 all spans as they were sent, and can be read by clew import files.
 
 Lines are cut to the width of the terminal, or to COLUMNS. A pipe gets whole lines

@@ -80,12 +80,20 @@ func noAnswer(base *url.URL, err error) error {
 }
 
 // TempoPrefix returns where Tempo's API is below the URL. The web app and the gateway have it at /tempo, and Tempo's
-// port at its root. If the server does not say, the next request reports why.
+// port at its root. If the server does not say, the next request reports why, and the next call asks again. It is not
+// safe for concurrent use.
 func (s *Server) TempoPrefix(ctx context.Context) string {
 	const prefix = "/tempo"
-	r, err := s.Send(ctx, http.MethodGet, prefix+"/api/echo", "*/*", nil)
-	if err == nil && (r.Code == http.StatusUnauthorized || strings.TrimSpace(string(r.Body)) == "echo") {
-		return prefix
+	if s.tempoPrefix != nil {
+		return *s.tempoPrefix
 	}
-	return ""
+	r, err := s.Send(ctx, http.MethodGet, prefix+"/api/echo", "*/*", nil)
+	if err != nil || r.Code >= http.StatusInternalServerError {
+		return ""
+	}
+	s.tempoPrefix = new("")
+	if r.Code == http.StatusUnauthorized || strings.TrimSpace(string(r.Body)) == "echo" {
+		*s.tempoPrefix = prefix
+	}
+	return *s.tempoPrefix
 }

@@ -4,8 +4,10 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -29,6 +31,7 @@ type Server struct {
 	headers                  []string
 	ca, cert, key            string
 	insecure                 bool
+	tempoPrefix              *string // nil until the server has said
 }
 
 // Register adds the flags. urlHelp says which server and port the command needs.
@@ -67,12 +70,11 @@ func (s *Server) Base() (*url.URL, error) {
 func (s *Server) Header() (http.Header, error) {
 	header := http.Header{}
 	for _, h := range s.headers {
-		at := strings.IndexAny(h, "=:")
-		key := strings.TrimSpace(h[:max(at, 0)])
+		key, value := splitHeader(h)
 		if !httpguts.ValidHeaderFieldName(key) {
 			return nil, errors.New("--header: want key=value")
 		}
-		header.Set(key, strings.TrimSpace(h[at+1:]))
+		header.Set(key, value)
 	}
 	authorization, err := s.authorization()
 	if err != nil {
@@ -89,6 +91,24 @@ func (s *Server) Header() (http.Header, error) {
 		header.Set(own.key, own.value)
 	}
 	return header, nil
+}
+
+func splitHeader(h string) (key, value string) {
+	at := strings.IndexAny(h, "=:")
+	return strings.TrimSpace(h[:max(at, 0)]), strings.TrimSpace(h[at+1:])
+}
+
+// PreferTenant lets --tenant override a --header that names another tenant, with a warning. It is for the commands
+// that were released with that rule: Header refuses such flags.
+func (s *Server) PreferTenant(warnings io.Writer) {
+	s.headers = slices.DeleteFunc(s.headers, func(h string) bool {
+		key, value := splitHeader(h)
+		differs := s.tenant != "" && strings.EqualFold(key, tenant.Header) && value != s.tenant
+		if differs {
+			fmt.Fprintln(warnings, "warning: --tenant and --header name different tenants: using that of --tenant")
+		}
+		return differs
+	})
 }
 
 func (s *Server) authorization() (string, error) {

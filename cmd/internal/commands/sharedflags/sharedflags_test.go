@@ -3,9 +3,12 @@ package sharedflags
 import (
 	"fmt"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -56,6 +59,33 @@ func TestHeader(t *testing.T) {
 		if fmt.Sprint(header) != want && fmt.Sprint(err) != want {
 			t.Errorf("%q: %v, %v; want %s", args, header, err, want)
 		}
+	}
+}
+
+func TestPreferTenant(t *testing.T) {
+	s, _ := parseServer("--tenant", "a", "--header", "x-scope-orgid=b", "--header", "k=v")
+	var warnings strings.Builder
+	s.PreferTenant(&warnings)
+	header, err := s.Header()
+	if fmt.Sprint(header, err) != "map[K:[v] X-Scope-Orgid:[a]] <nil>" || !strings.Contains(warnings.String(), "different tenants") {
+		t.Errorf("got %v, %v and the warning %q", header, err, warnings.String())
+	}
+}
+
+func TestTempoPrefixOfALateServer(t *testing.T) {
+	var asked atomic.Int32
+	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if asked.Add(1) == 1 {
+			w.WriteHeader(http.StatusBadGateway)
+			return
+		}
+		fmt.Fprint(w, "echo")
+	}))
+	defer app.Close()
+	s := &Server{URL: app.URL}
+	got := fmt.Sprintf("%q", []string{s.TempoPrefix(t.Context()), s.TempoPrefix(t.Context()), s.TempoPrefix(t.Context())})
+	if got != `["" "/tempo" "/tempo"]` || asked.Load() != 2 {
+		t.Errorf("got %s in %d requests", got, asked.Load())
 	}
 }
 

@@ -299,6 +299,7 @@ func (o *loadFlags) parseFaults(at time.Time) (faults []loadgen.Fault, err error
 }
 
 func (o *loadFlags) run(ctx context.Context, stdout, stderr io.Writer) (err error) {
+	o.server.PreferTenant(stderr)
 	if err := o.complete(); err != nil {
 		return err
 	}

@@ -92,6 +92,7 @@ func (o *verifyFlags) run(ctx context.Context, stdout, stderr io.Writer) error {
 	case o.wait < 0 || o.every < 0:
 		return errors.New("--wait and --every must not be negative")
 	}
+	o.server.PreferTenant(stderr)
 	if err := o.complete(o.otlpURL); err != nil {
 		return err
 	}
@@ -100,7 +101,7 @@ func (o *verifyFlags) run(ctx context.Context, stdout, stderr io.Writer) error {
 		return err
 	}
 	client.CheckRedirect = nil // it only reads
-	base, err := o.tempoURL(ctx)
+	base, err := o.server.Base()
 	if err != nil {
 		return err
 	}
@@ -109,9 +110,13 @@ func (o *verifyFlags) run(ctx context.Context, stdout, stderr io.Writer) error {
 		return err
 	}
 	defer senders[0].Close()
-	v := verify.New(verify.Config{Query: base, Headers: o.target.Headers, Traces: o.traces, Wait: o.wait, Retried: o.retried, Client: client}, senders[0])
+	cfg := verify.Config{Query: base.String(), Headers: o.target.Headers, Traces: o.traces, Wait: o.wait, Retried: o.retried, Client: client}
+	if o.mayBeWebApp {
+		cfg.Prefix = o.server.TempoPrefix
+	}
+	v := verify.New(cfg, senders[0])
 	if o.every > 0 {
-		return o.verifyRepeatedly(ctx, v, base, slog.New(slog.NewTextHandler(stderr, nil)))
+		return o.verifyRepeatedly(ctx, v, cfg.Query, slog.New(slog.NewTextHandler(stderr, nil)))
 	}
 	r := verify.NewRound()
 	write := v.Write(ctx, r)
@@ -130,21 +135,9 @@ func (o *verifyFlags) run(ctx context.Context, stdout, stderr io.Writer) error {
 		_, err = io.WriteString(stdout, report.Text())
 	}
 	if err == nil && !report.Good() {
-		err = fmt.Errorf("%s returned wrong results", base)
+		err = fmt.Errorf("%s returned wrong results", cfg.Query)
 	}
 	return err
-}
-
-// tempoURL returns the URL of Tempo's API.
-func (o *verifyFlags) tempoURL(ctx context.Context) (string, error) {
-	base, err := o.server.Base()
-	if err != nil {
-		return "", err
-	}
-	if !o.mayBeWebApp {
-		return base.String(), nil
-	}
-	return base.String() + o.server.TempoPrefix(ctx), nil
 }
 
 // verifyRepeatedly verifies repeatedly until ctx ends, and serves metrics on --listen.
