@@ -192,6 +192,8 @@ var routes = map[string]struct {
 			apispec.Flag("failed", "Selects the calls that have failed."),
 			apispec.Text("q", "Selects spans with TraceQL."),
 			apispec.Text("below", "Selects the descendants of the spans of this TraceQL query."),
+			apispec.Choice("requests", "Selects the requests of a breakdown with the same parameters: the outermost selected spans, or the roots of their traces.", "spans", "traces"),
+			apispec.Text("having", "With `requests`, keeps those that pass this TraceQL filter."),
 			apispec.Choice("side", "With a queue as `dependency`, selects the spans that consume its messages, or also those that send them.", "consumers", "both"),
 			apispec.Text("statement", "Selects the calls of one statement of `dependency`, by its `id`."),
 			apispec.Text("caller", "Selects the calls from this node of the service graph to `service`."),

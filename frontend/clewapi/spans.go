@@ -56,6 +56,8 @@ type spansAnswer struct {
 	// MoreStored is set if StoredSpans and StoredTraces cover only the newest spans. AtLeast says the same of Spans.
 	MoreStored bool `json:"moreStored,omitempty"`
 	AtLeast    bool `json:"atLeast,omitempty"`
+	// Sampled is set if fewer spans are stored than Spans counts, because of sampling or a retention rule.
+	Sampled bool `json:"sampled,omitempty"`
 }
 
 // spanCount is the state of a request for the spans behind a count.
@@ -91,7 +93,7 @@ func (a *api) spansOfCount(r *http.Request, t tenant.ID) (answerer, error) {
 	}
 	out := &c.out
 	out.Traces, out.Keys, out.StoredTraces = []listedTrace{}, []foundKey{}, len(c.byTrace)
-	out.AtLeast = out.MoreStored && exact == ""
+	out.AtLeast, out.Sampled = out.MoreStored && exact == "", math.Round(out.Spans) > float64(out.StoredSpans)
 	if out.MoreStored && exact != "" {
 		err = c.countAll(ctx, exact)
 	}
@@ -215,6 +217,9 @@ func (c *spanCount) countCalls(ctx context.Context) (exact string, err error) {
 
 // callsQuery narrows the calls of a subject by the parameters q and below.
 func (c *spanCount) callsQuery(s subject) (string, error) {
+	if c.params.Has("requests") {
+		return c.requestsQuery()
+	}
 	calls, err := s.calls(c.params, c.failed, c.fe.Derived(c.tenant))
 	if err != nil {
 		return "", err
@@ -227,6 +232,31 @@ func (c *spanCount) callsQuery(s subject) (string, error) {
 	above, err := givenPipeline(c.params, "below")
 	if above != "" {
 		query = fmt.Sprintf("(%s) >> (%s)", above, query)
+	}
+	return query, err
+}
+
+// requestsQuery selects the spans in which the requests of a breakdown with the same parameters begin.
+func (c *spanCount) requestsQuery() (string, error) {
+	selected, err := breakdownSelection(c.params)
+	if err != nil {
+		return "", err
+	}
+	var query string
+	switch requests := c.params.Get("requests"); requests {
+	case "spans": // a selected span below another one is part of its request
+		query = fmt.Sprintf("((%s) !>> (%[1]s))", selected)
+	case "traces":
+		query = fmt.Sprintf("(((%s) << %s) || (%[1]s | %s))", selected, "{ nestedSetParent < 0 }")
+	default:
+		return "", frontend.BadParam("requests", "%.40q: want spans or traces", requests)
+	}
+	having, err := givenPipeline(c.params, "having")
+	if having != "" {
+		query += " | " + having
+	}
+	if c.failed {
+		query += " | " + filterOf(spans.Failed)
 	}
 	return query, err
 }
@@ -248,10 +278,11 @@ func (c *spanCount) addMatches(t *traceql.TraceMatch, matches func(*spans.Span) 
 
 // countAll replaces the count of the newest spans by that of a metrics query, which has to hold none.
 func (c *spanCount) countAll(ctx context.Context, query string) error {
-	q, err := traceql.Parse(query + " | count_over_time() with (extrapolate=true)")
-	var got *traceql.MetricsAnswer
-	if err == nil {
-		got, err = c.q.QueryMetrics(ctx, c.tenant, &traceql.MetricsRequest{Query: q, Start: c.list.within.Start, End: c.list.within.End, Instant: true})
+	weighted, err := c.total(ctx, query+" | count_over_time() with (extrapolate=true)")
+	if err == nil && !c.out.Sampled { // retention rules thin only the older spans
+		var stored float64
+		stored, err = c.total(ctx, query+" | count_over_time()")
+		c.out.Sampled = err == nil && math.Round(weighted) > stored
 	}
 	// The range may be one that only rollups can cover, or the query one that no function can follow.
 	if errors.As(err, new(*traceql.RequestError)) || errors.As(err, new(*traceql.Error)) {
@@ -261,11 +292,25 @@ func (c *spanCount) countAll(ctx context.Context, query string) error {
 	if err != nil {
 		return err
 	}
-	c.out.addCompleteness(&got.Completeness.Completeness)
-	if len(got.Series) > 0 && len(got.Series[0].Points) > 0 {
-		c.out.Spans = got.Series[0].Points[0].Value
-	}
+	c.out.Spans = max(c.out.Spans, weighted)
 	return nil
+}
+
+// total returns the one value of a metrics query.
+func (c *spanCount) total(ctx context.Context, query string) (float64, error) {
+	q, err := traceql.Parse(query)
+	if err != nil {
+		return 0, err
+	}
+	got, err := c.q.QueryMetrics(ctx, c.tenant, &traceql.MetricsRequest{Query: q, Start: c.list.within.Start, End: c.list.within.End, Instant: true})
+	if err != nil {
+		return 0, err
+	}
+	c.out.addCompleteness(&got.Completeness.Completeness)
+	if len(got.Series) == 0 || len(got.Series[0].Points) == 0 {
+		return 0, nil
+	}
+	return got.Series[0].Points[0].Value, nil
 }
 
 func (c *spanCount) countErrors(ctx context.Context) error {

@@ -21,6 +21,7 @@ type spansReply struct {
 	Spans                     float64
 	StoredSpans, StoredTraces int
 	More, MoreStored, AtLeast bool
+	Sampled                   bool
 	Traces                    []struct {
 		TraceID string
 		Match   struct {
@@ -131,6 +132,13 @@ func TestSpansOfCounts(t *testing.T) {
 	for _, row := range models.By["model"].Rows {
 		both("llm=true&model="+row.Name, uint64(row.Calls), uint64(row.Errors))
 	}
+	for _, selection := range []string{"service=orders", "service=orders&kind=client", "dependency=db&dependencyKind=database", "q=%7B%7D", "service=web"} {
+		for requests, wholeTraces := range map[string]bool{"spans": false, "traces": true} {
+			var got struct{ Selection struct{ Requests uint64 } }
+			l.ask(fmt.Sprintf("breakdown?%s&wholeTraces=%t", selection, wholeTraces), &got)
+			l.expectSpans(selection+"&requests="+requests, got.Selection.Requests)
+		}
+	}
 	l.expect("what was compared", fmt.Sprint(len(graph.Edges), statements, len(errors.Groups), models.By["model"].Count), "9 6 6 2")
 }
 
@@ -143,6 +151,34 @@ func TestSpansBeyondTheLimit(t *testing.T) {
 	l.expect("a selection in TraceQL", fmt.Sprint(all.Spans, all.StoredSpans, all.MoreStored, all.AtLeast, all.Traces[0].Match.Duration), "109 20 true false 0.119")
 	l.ask("spans?llm=true&limit=3", &some)
 	l.expect("another selection", fmt.Sprint(some.Spans, some.MoreStored, some.AtLeast, len(some.Traces), some.More), "20 true true 3 true")
+}
+
+// Only the newest spans are read one by one. The count covers all, and tells of sampling among the others.
+func TestCountOfMoreThanAPage(t *testing.T) {
+	l := newDependencyLab(t)
+	l.span(nil, "web", ptrace.SpanKindServer, "old", 0, time.Second).TraceState().FromRaw("ot=th:c")
+	for i := range 5100 {
+		l.span(nil, "web", ptrace.SpanKindServer, "new", time.Second+time.Duration(i)*time.Millisecond, time.Second)
+	}
+	l.push(true)
+	for selection, want := range map[string]string{"service=web": "5104 4999 true false true 2", "service=web&operation=new": "5100 4999 true false false 2"} {
+		var got spansReply
+		l.ask("spans?limit=2&"+selection, &got)
+		l.expect(selection, fmt.Sprint(got.Spans, got.StoredSpans, got.MoreStored, got.AtLeast, got.Sampled, len(got.Traces)), want)
+	}
+}
+
+// The calls of a statement are tested one by one, so their count says when a trace is too large for that.
+func TestCountOfAHugeTrace(t *testing.T) {
+	l := newDependencyLab(t)
+	root := l.span(nil, "web", ptrace.SpanKindServer, "GET /", 0, time.Minute)
+	for i := range 20_010 {
+		l.span(root, "web", ptrace.SpanKindClient, "SELECT", time.Duration(i)*time.Millisecond, time.Millisecond, "db.system=postgresql", "server.address=db", "db.statement=SELECT 1")
+	}
+	l.push(true)
+	var got spansReply
+	l.ask("spans?dependency=db&dependencyKind=database&statement="+l.dependency("db", "").Statements[0].ID, &got)
+	l.expect("the count", fmt.Sprint(got.Spans, got.MoreStored, got.AtLeast, len(got.Traces)), "20000 true true 1")
 }
 
 // These IDs are more than one regular expression holds.
@@ -179,7 +215,7 @@ func TestOddSelectionsOfSpans(t *testing.T) {
 	long := "dependencyKind=external&dependency=" + strings.Repeat("x", 5000)
 	for route, parameter := range map[string]string{
 		"spans?" + long: "dependency", "errors?" + long: "dependency", "breakdown?" + long: "dependency",
-		"spans?below=%7B": "below", "span?trace=1": "span", "span?trace=1&span=xyz": "span",
+		"spans?q=%7B%7D&requests=all": "requests", "spans?limit=0": "limit", "spans?sort=oldest": "sort", "spans?below=%7B": "below", "span?trace=1": "span", "span?trace=1&span=xyz": "span",
 	} {
 		var got struct{ Error string }
 		code := l.get(route, &got)
@@ -197,7 +233,7 @@ func TestSampledSpansOfACount(t *testing.T) {
 	l.push(false)
 	var got spansReply
 	l.ask("spans?service=web&incoming=true", &got)
-	l.expect("one in four", fmt.Sprint(got.Spans, got.StoredSpans), "12 3")
+	l.expect("one in four", fmt.Sprint(got.Spans, got.StoredSpans, got.Sampled), "12 3 true")
 }
 
 func TestNamesOfASpan(t *testing.T) {

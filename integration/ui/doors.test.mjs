@@ -53,7 +53,6 @@ async function inspect(name) {
 const withoutCounts = {
   '/search': 'lists traces', '/traces': 'is where counts lead', '/trace/:id': 'counts only within its trace', '/compare': 'shows two traces', '/upload': 'shows files',
   '/archive': 'lists traces', '/findings': 'lists incidents', '/alerts': 'lists rules', '/alert': 'is a form',
-  '/usage': 'counts what blocks hold', '/breakdown': 'shows means, and is a tab of the pages that have the counts',
 };
 
 async function pagesWithCounts() {
@@ -69,6 +68,9 @@ async function pagesWithCounts() {
     ...['cache', 'queue', 'external'].map((kind) => `/dependency?name=${ofKind(kind)}&kind=${kind}`),
     '/errors?', `/errors?group=${groups[0].id}`, '/map?', '/map?service=reviews', '/models?', '/models?by=user',
     '/explore?q={ kind = server }&by=resource.service.name', '/objective?name=storefront works',
+    '/breakdown?q={ resource.service.name = "cart" }&compare=slowest', '/service?name=cart&tab=breakdown&compare=version',
+    '/dependency?name=pg-catalog.data.svc&tab=breakdown&wholeTraces=true&compare=slowest',
+    ...['service', 'namespace', 'operation', 'attribute'].map((by) => `/usage?lookback=6h&by=${by}`),
     ...findings.filter((f) => f.kind === 'errors').slice(0, 1).map((f) => `/incident/${f.incidentId}?`),
   ];
 }
@@ -77,7 +79,7 @@ async function pagesWithCounts() {
 const countedLinks = () => page.locator('main a[data-count]').evaluateAll((links) => links.map((a) => {
   const { pathname, searchParams } = new URL(a.href);
   const part = a.closest('section, header')?.querySelector('h1, h2')?.textContent;
-  return { href: a.href, count: Number(a.dataset.count), text: a.textContent, kind: JSON.stringify([part, pathname, searchParams.get('kind'), [...searchParams.keys()]]) };
+  return { href: a.href, count: Number(a.dataset.count), text: a.textContent, kind: JSON.stringify([part, pathname, searchParams.get('kind'), searchParams.get('having'), [...searchParams.keys()]]) };
 }));
 
 test('every counted link leads to as many spans', async (t) => {
@@ -93,18 +95,21 @@ test('every counted link leads to as many spans', async (t) => {
   for (const address of addresses) {
     await visit(`${clew.ui}${basePath}${address}&lookback=1h`);
     await page.locator('main a[data-count]').first().waitFor({ timeout: 20_000 }).catch(() => wrong.push(`${address} has no counted link`));
+    if (address.startsWith('/incident')) await link(/^[\d\s]+$/, region('Numbers').locator('div', { hasText: 'Requests that failed with' })).waitFor();
     await settled();
     const links = await countedLinks();
     const chosen = process.env.CLEW_EFFORT === 'soak' ? links : [...new Map(links.toReversed().map((l) => [l.kind, l])).values()];
     for (const { href, count, text } of chosen.filter((l) => !followed.has(l.href))) {
       followed.add(href);
-      const shown = /^([\d\s]+) (calls?|errors?|spans?|messages?|failed)$/.exec(text);
+      const shown = /^([\d\s]+) (calls?|errors?|spans?|messages?|requests?|failed)$/.exec(text);
       if (shown && Number(shown[1].replace(/\s/g, '')) !== count) wrong.push(`${address}: "${text}" stands for ${count}`);
       await visit(`${href}&limit=5`);
       const found = await page.evaluate(() => ({ count: Number(document.querySelector('[data-counted]')?.dataset.counted), rows: document.querySelectorAll('a.trace-row').length }));
       // The notifier takes messages in batches, which only span links connect with their queues.
       const isBatch = /service=notifier&side=consumers/.test(href) && (await page.getByText('One span can handle several messages').isVisible());
-      if (!isBatch && (found.count !== count || found.rows === 0)) wrong.push(`${address}: ${count} leads to ${found.count} spans and ${found.rows} traces: ${href}`);
+      // Usage, and the Breakdown of many requests, count in a sample. TraceQL cannot tell which requests an incident has harmed.
+      const isClose = /unit=(blocks|requests)|requests=.*about=true/.test(href) && Math.abs(found.count - count) < count / 4 && (await page.getByText(/^The link said .*(estimate|The incident leaves out)/).isVisible());
+      if (!isBatch && ((found.count !== count && !isClose) || found.rows === 0)) wrong.push(`${address}: ${count} leads to ${found.count} spans and ${found.rows} traces: ${href}`);
     }
   }
   t.diagnostic(`followed ${followed.size} links of ${addresses.length} pages`);
@@ -147,6 +152,68 @@ test('a service, an operation and a dependency have the same tabs, which keep th
   await go('/breakdown?service=cart&operation=shop.v1.Cart/AddItem&compare=slowest&lookback=2h');
   await region('Call paths').waitFor();
   assert.deepEqual([await tab('Breakdown').getAttribute('aria-current'), param('compare'), param('lookback')], ['page', 'slowest', '2h']);
+});
+
+test('the released address of Breakdown selects the spans of every kind', async () => {
+  const at = Date.now() - 5 * 3600e3;
+  const spans = [2, 1, 1].map((kind, i) => ({ traceId: `${i}`.padStart(32, 'e'), spanId: `${i}`.padStart(16, 'b'), name: 'work', kind, startTimeUnixNano: `${at}000000`, endTimeUnixNano: `${at + 5}000000` }));
+  await clew.push({ resourceSpans: [{ resource: { attributes: [{ key: 'service.name', value: { stringValue: 'mixed' } }] }, scopeSpans: [{ spans }] }] });
+  for (const [more, shown] of [['&operation=work', '3 requests'], ['&kind=internal', '2 requests'], ['', '3 requests']]) {
+    await go(`/breakdown?service=mixed&lookback=6h${more}`);
+    await link(shown).waitFor();
+  }
+  await page.getByLabel('All span kinds').uncheck();
+  await link('1 request').waitFor();
+});
+
+test('the card about a dependency opens its page, which shows the same incident', async () => {
+  await go('/services');
+  const card = page.getByRole('article').filter({ has: page.getByRole('link', { name: /^Open pg-/ }) }).first();
+  const title = await card.getByRole('heading').textContent();
+  const name = (await link(/^Open pg-/, card).textContent()).replace('Open ', '');
+  await link(/^Open pg-/, card).click();
+  await page.locator('h1', { hasText: name }).waitFor();
+  assert.match(page.url(), /\/dependency\?/);
+  await region('Incidents').getByText(title.replace(/[\d.]+ times.*/, '')).first().waitFor();
+});
+
+test('services share no colour while another is free', async () => {
+  const { services } = await (await fetch(`${clew.ui}/api/v3/services`)).json();
+  await go('/services?lookback=6h');
+  await region('Services').locator('.swatch').first().waitFor();
+  await settled();
+  const colours = await region('Services').locator('.swatch').evaluateAll((all) => all.map((s) => s.style.background));
+  assert.equal(new Set(colours).size, Math.min(services.length, 16), `${services.length} services`);
+});
+
+test('charts cut neither their peaks nor their labels', async () => {
+  await go('/service?name=cart');
+  await page.locator('.plot canvas').first().waitFor();
+  await page.evaluate(() => {
+    const drawn = { top: Infinity, labels: 0, cut: [] };
+    const [{ lineTo }, { fillText }] = [Path2D.prototype, CanvasRenderingContext2D.prototype];
+    Path2D.prototype.lineTo = function (x, y) {
+      drawn.top = Math.min(drawn.top, y);
+      lineTo.call(this, x, y);
+    };
+    CanvasRenderingContext2D.prototype.fillText = function (text, x, y) {
+      const box = this.measureText(text);
+      if (text && (x - box.actualBoundingBoxLeft < 0 || x + box.actualBoundingBoxRight > this.canvas.width)) drawn.cut.push(text);
+      drawn.labels++;
+      fillText.call(this, text, x, y);
+    };
+    window.drawn = drawn;
+  });
+  // The last tick is at the right edge if the range ends just after a round time. This service has no deployment there.
+  const end = Math.floor(Date.now() / 1800e3) * 1800e3;
+  for (const minutes of [0, 1, 2]) {
+    await page.evaluate(() => { window.drawn.labels = 0; });
+    await visit(`${clew.ui}${basePath}/service?name=storefront&lookback=custom&start=${(end - 3600e3) * 1000}&end=${(end + minutes * 60e3) * 1000}`);
+    await page.waitForFunction(() => window.drawn.labels > 20);
+  }
+  const { top, cut } = await page.evaluate(() => window.drawn);
+  assert.deepEqual(cut, []);
+  assert.ok(top > 10 && top < 60, `the highest point is ${top} px from the top, of which 8 are padding`);
 });
 
 test('a span leads to its service, operation, Breakdown, dependency and error group', async () => {

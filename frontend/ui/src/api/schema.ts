@@ -3048,6 +3048,8 @@ export interface components {
             more: boolean;
             /** @description `moreStored` is set if `storedSpans` and `storedTraces` cover only the newest spans. `atLeast` says the same of `spans`. */
             moreStored?: boolean;
+            /** @description `sampled` is set if fewer spans are stored than `spans` counts, because of sampling or a retention rule. */
+            sampled?: boolean;
             /**
              * Format: double
              * @description `spans` counts each span by its weight, as the pages do.
@@ -5892,6 +5894,10 @@ export interface operations {
                 q?: string;
                 /** @description Selects the descendants of the spans of this TraceQL query. */
                 below?: string;
+                /** @description Selects the requests of a breakdown with the same parameters: the outermost selected spans, or the roots of their traces. */
+                requests?: "spans" | "traces";
+                /** @description With `requests`, keeps those that pass this TraceQL filter. */
+                having?: string;
                 /** @description With a queue as `dependency`, selects the spans that consume its messages, or also those that send them. */
                 side?: "consumers" | "both";
                 /** @description Selects the calls of one statement of `dependency`, by its `id`. */

@@ -3,6 +3,7 @@ import { useEffect, useMemo, useState } from 'preact/hooks';
 import { refreshIfStale } from './range';
 import { currentLocation, href, navigate, useEnvironment, useLocation } from './router';
 import { match, routes, type PageProps, type Route } from './routes';
+import { useServiceColors } from './service-colors';
 import { Shell } from './shell';
 import { useStore } from './store';
 import { tenantKnown } from './tenant';
@@ -40,6 +41,7 @@ function Outlet() {
   const route = found?.route;
   const Page = route && loaded.get(route);
   useMemo(refreshIfStale, [path]); // before the page sends its requests
+  const hasColors = useServiceColors(path !== '/upload'); // the page for files promises to make no requests
   useEffect(() => {
     if (path !== '/') return;
     // The Jaeger UI served its search at this path.
@@ -65,7 +67,7 @@ function Outlet() {
     );
   }
   // A page starts anew in another environment, so that none of its requests needs the environment in its key.
-  if (Page && !(waiting && found.route.timed)) return <Page key={environment} params={found.params!} />;
+  if (Page && hasColors && !(waiting && found.route.timed)) return <Page key={environment} params={found.params!} />;
   if (failed === found.route) {
     return (
       <Message title="This page did not load" tone="error">

@@ -3,6 +3,8 @@ import type { Unit } from '../api/alerts';
 import type { Finding } from '../api/findings';
 import { exact, inputUnits } from './alerts';
 import { noEnvironment } from './environments';
+import { isOfAllServices } from './findings';
+import { otherSpans } from './own-service';
 import { serviceLabel, serviceParams, type ServiceID } from './services';
 import { otherOperations, quote, spanset } from './traceql';
 import { conditionsOf, narrow } from './traceql-query';
@@ -48,8 +50,7 @@ export const fieldPrefix = 'set.';
 export const withoutEnvironment = (q: string, name: string): string =>
   (name ? q.replace(` && span:environment = ${quote(name === noEnvironment ? '' : name)} }`, ' }') : q);
 
-/** A rate per second below that of one call in the editor's usual window. Half of the earlier rate would be no
- * threshold for a silence: if all services are silent, that rate is their sum, and the query names only the busiest. */
+/** A rate per second below that of one call in the editor's usual window. */
 const noCalls = 0.001;
 
 /** Returns the alert that watches the calls and the measure of a finding, or undefined if no query measures that.
@@ -59,6 +60,7 @@ export function alertOnFinding(f: Finding, environment: string): { subject: Subj
   const unit: Unit = f.measure === 'rate' ? 'rate' : f.kind === 'errors' || f.kind === 'status' ? 'ratio' : 'seconds';
   const threshold = f.kind === 'silent' ? noCalls : exact(Number(((f.before + f.now) / 2).toPrecision(2)) * inputUnits[unit].factor);
   const fields = { [`${fieldPrefix}op`]: f.now < f.before ? '<' : '>', [`${fieldPrefix}threshold`]: String(threshold) };
+  if (isOfAllServices(f)) return { subject: { of: 'spans', q: otherSpans, name: 'All services' }, measure: f.measure, fields };
   const [calls, affected] = [f.query, f.selection].map((q) => narrow(withoutEnvironment(q, environment), spanset(f.only ?? '')));
   if (f.kind === 'status') return { subject: { of: 'query', q: `(${affected} | rate()) / (${calls} | rate())`, unit }, fields };
   const service = { name: f.service, serviceNamespace: f.serviceNamespace };

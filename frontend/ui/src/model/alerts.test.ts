@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import type { Rule } from '../api/alerts';
 import type { Finding } from '../api/findings';
@@ -29,6 +30,8 @@ test('the alert of an incident watches its calls and its measure', () => {
   assert.deepEqual([slow?.subject.of, slow?.measure, slow?.fields['set.threshold']], ['service', 'p99', '210']);
   assert.deepEqual(of({ kind: 'traffic', measure: 'rate', before: 3, now: 1 })?.fields, { 'set.op': '<', 'set.threshold': '2' });
   assert.deepEqual(of({ kind: 'silent', measure: 'rate', before: 4, now: 0 })?.fields, { 'set.op': '<', 'set.threshold': '0.001' });
+  const allSilent = of({ kind: 'silent', measure: 'rate', before: 4, now: 0, incident: createHash('sha256').digest('hex').slice(0, 16) });
+  assert.deepEqual([allSilent?.subject, allSilent?.measure], [{ of: 'spans', q: '{ !(resource.service.name = "clew") }', name: 'All services' }, 'rate']);
   const served = of({ operation: 'GET', query: '{ resource.service.name = "web" && span:operation = "GET" && kind = server }' });
   assert.deepEqual(served?.subject, { of: 'service', service: { name: 'web', serviceNamespace: undefined }, operation: 'GET', kind: 'server' });
   assert.equal(of({ kind: 'lag' }), undefined);

@@ -22,16 +22,17 @@ const places = ['k8s.pod.name', 'host.name', 'service.instance.id', 'host.id', '
 
 const placesOf = (r: Resource): string[] => places.map((key) => textOf(r.attributes.find((a) => a.key === key)?.value));
 
-/** Reports whether the parent of span i waited for it to end. A failed caller may have stopped waiting. */
+/** Reports whether the parent of span i waited for it to end. A failed caller may have stopped waiting. One without a
+ * duration has not waited: Zipkin records one-way calls so. */
 function waited(t: Trace, i: number): boolean {
   const p = t.parent[i];
   const call = kindOf(t, p) === 'client' ? kindOf(t, i) !== 'consumer' : kindOf(t, i) === 'server' && kindOf(t, p) !== 'producer';
-  return call && !t.error[p] && durationOf(t, i) <= durationOf(t, p);
+  return call && !t.error[p] && durationOf(t, p) > 0 && durationOf(t, i) <= durationOf(t, p);
 }
 
 /** Finds skewed clocks, with the first root span's clock as the reference. Each process has one clock. A process is
  * not shifted if its timestamps are plausible. Otherwise it is shifted so that its spans start after their
- * parents, and end before the parents that waited for them. */
+ * parents, and end before the parents that waited for them. cmd/internal/waterfall has the same rule. */
 export function wrongClocks(t: Trace): Clock[] {
   const numbers = new Map<string, number>();
   const clocks: Clock[] = [];

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { serviceColors, slotOfName } from './colors';
+import { assignSlots, serviceColors, slotOfName } from './colors';
 
 // The colours must be told apart by people who see fewer of them, and must
 // stand out from the background. Distances are in OKLab, where 0.02 is about
@@ -82,4 +82,29 @@ test('slots are spread over names', () => {
 test('of the usual names of services, at most two share a colour', () => {
   const names = 'orders checkout storefront edge identity pricing catalog inventory cart recommendation reviews search shipping fraud payment profile billing'.split(' ');
   for (const name of names) assert.ok(names.filter((other) => slotOfName(other) === slotOfName(name)).length <= 2, name);
+});
+
+const fleet = (seed: number, size: number): string[] => Array.from({ length: size }, (_, i) => `service-${seed}-${i}`);
+
+test('no two services share a colour while one is free', () => {
+  for (let seed = 0; seed < 100; seed++) {
+    const names = fleet(seed, seed % 25);
+    const slots = assignSlots(names);
+    assert.equal(new Set(slots.values()).size, Math.min(names.length, serviceColors));
+    assert.deepEqual(assignSlots([...names].reverse()), slots);
+  }
+});
+
+test('a new service moves no colour of an open app, and few otherwise', () => {
+  let moved = 0;
+  for (let seed = 0; seed < 100; seed++) {
+    const names = fleet(seed, 10);
+    const all = [...names, `${seed % 2 ? 'a' : 'z'}-${seed}`];
+    const before = assignSlots(names);
+    const movedIn = (after: Map<string, number>): number => names.filter((name) => after.get(name) !== before.get(name)).length;
+    assert.equal(movedIn(assignSlots(all, before)), 0);
+    assert.equal(new Set(assignSlots(all, before).values()).size, all.length);
+    moved += movedIn(assignSlots(all));
+  }
+  assert.ok(moved < 100, `${moved} of 1,000 moved`);
 });

@@ -9,3 +9,20 @@ export function slotOfName(name: string): number {
   h = Math.imul(h, 0x2c1b3c6d);
   return ((h ^ (h >>> 13)) >>> 0) % serviceColors;
 }
+
+/** Adds services to the given slots until all are taken. Each gets the slot of its name, or else the nearest free one
+ * after it, so one more service moves few others. The services that get none share the slot of their name. */
+export function assignSlots(names: readonly string[], given: ReadonlyMap<string, number> = new Map()): Map<string, number> {
+  const slots = new Map(given);
+  const taken = new Set(given.values());
+  const sorted = [...names].sort();
+  for (let distance = 0; distance < serviceColors && taken.size < serviceColors; distance++) {
+    for (const name of sorted) {
+      const slot = (slotOfName(name) + distance) % serviceColors;
+      if (slots.has(name) || taken.has(slot)) continue;
+      slots.set(name, slot);
+      taken.add(slot);
+    }
+  }
+  return slots;
+}

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { countedParams, spansRequest, type CountedSpans } from './counted';
+import { countedParams, differenceWords, spansRequest, type CountedSpans } from './counted';
 import { serviceSubject, subjectAddress } from './subject';
 
 const time = { start: 60_000, end: 120_000 };
@@ -20,4 +20,12 @@ test('the errors of an operation are those of all its kinds', () => {
 test('an operation without a name is not its whole service', () => {
   const request = asked({ subject: serviceSubject(cart, '', 'server'), time });
   assert.deepEqual(request, { service: 'cart', operation: '', kind: 'server', failed: 'false', exact: 'true' });
+});
+
+test('a count mentions sampling however many spans it has', () => {
+  const words = (more: object): string => differenceWords({ spans: 40_000, storedSpans: 4999, storedTraces: 900, ...more }, undefined, new URLSearchParams());
+  assert.equal(words({ moreStored: true }), '');
+  assert.match(words({ sampled: true }), /^Only 4\s999 spans in 900 traces can be opened, because sampling/);
+  assert.match(words({ sampled: true, moreStored: true }), /^Only some of these spans can be opened, because sampling/);
+  assert.match(words({ sampled: true, moreStored: true, atLeast: true }), /^Only the newest .* because sampling/);
 });

@@ -18,13 +18,22 @@ export interface CountedSpans {
   failed?: boolean;
   /** The count is an estimate even if all spans are stored. */
   about?: boolean;
+  /** What was counted, if TraceQL can only come close to it. */
+  unit?: keyof typeof units;
   /** The time that was counted. */
   time: Counted;
 }
 
+/** Why the counts of some things may differ from those of the spans that stand for them. */
+const units = {
+  traces: 'traces. These are their root spans, and a root may be missing, or have begun at another time.',
+  requests: 'requests, and these are the spans in which requests with such calls begin. The incident leaves out those that the calls have not harmed, and includes those that its other calls have harmed.',
+  blocks: 'spans in blocks, as estimated from a sample. The newest spans are not in a block yet, and deleted ones stay there for a while.',
+};
+
 const narrowing = [
   'q', 'below', 'service', 'serviceNamespace', 'operation', 'caller', 'callerNamespace', 'callerKind', 'side', 'statement',
-  'group', 'handled', 'version', 'llm', 'model', 'user', 'conversation',
+  'group', 'handled', 'version', 'llm', 'model', 'user', 'conversation', 'requests', 'having', 'kind', 'incoming', 'dependency', 'dependencyKind',
 ] as const;
 
 /** Limits the description in a link, which may be a statement or a query. */
@@ -36,8 +45,8 @@ export interface Claim extends Counted {
 }
 
 /** Returns the parameters of the Traces tab for a count. */
-export function countedParams(count: number, { q, only, what, failed, about, time }: CountedSpans): Record<string, string> {
-  const given = Object.entries({ ...only, q, what: what?.slice(0, longestWhat), failed: failed ? 'true' : undefined, about: about ? 'true' : undefined });
+export function countedParams(count: number, { q, only, what, failed, about, unit, time }: CountedSpans): Record<string, string> {
+  const given = Object.entries({ ...only, q, unit, what: what?.slice(0, longestWhat), failed: failed ? 'true' : undefined, about: about ? 'true' : undefined });
   return {
     ...Object.fromEntries(given.filter((e): e is [string, string] => e[1] !== undefined)),
     [countedParam]: [count, time.start, time.end].map(Math.round).join('-'),
@@ -52,7 +61,7 @@ export function readClaim(query: URLSearchParams): Claim | undefined {
 
 /** Reads the parameters that select other spans than the calls of the page's subject. */
 export function readNarrowing(query: URLSearchParams): Record<string, string> {
-  const ofSubject = query.has('name') && !query.has('service') ? ['serviceNamespace', 'operation'] : [];
+  const ofSubject = query.has('name') ? ['kind', ...(query.has('service') ? [] : ['serviceNamespace', 'operation'])] : [];
   return Object.fromEntries([...query].filter(([name]) => narrowing.some((n) => n === name) && !ofSubject.includes(name)));
 }
 
@@ -77,13 +86,29 @@ export function edgeSpans(from: Node, to: Node, time: Counted): CountedSpans {
   return { subject: callee, only: { caller: from.peer ?? from.name, callerNamespace: from.serviceNamespace, callerKind: from.kind }, what, time };
 }
 
+interface Found {
+  spans: number;
+  storedSpans: number;
+  storedTraces: number;
+  moreStored?: boolean;
+  atLeast?: boolean;
+  sampled?: boolean;
+}
+
+function samplingWords(found: Found): string {
+  if (!found.sampled) return '';
+  const stored = found.moreStored ? 'some of these spans' : `${plural(found.storedSpans, 'span')} in ${plural(found.storedTraces, 'trace')}`;
+  return `Only ${stored} can be opened, because sampling or a retention rule has kept only a part. The count is an estimate from those.`;
+}
+
 /** Says why other spans are listed than were counted. It is empty if they are the same. */
-export function differenceWords(found: { spans: number; storedSpans: number; storedTraces: number; moreStored?: boolean; atLeast?: boolean }, claim: Claim | undefined, query: URLSearchParams): string {
-  const sampled = found.storedSpans < found.spans && !found.moreStored
-    ? `Only ${plural(found.storedSpans, 'span')} in ${plural(found.storedTraces, 'trace')} can be opened, because sampling or a retention rule has kept only a part. The count is an estimate from those.` : '';
-  if (found.atLeast) return 'Only the newest spans were read. Choose a shorter time range to count all.';
+export function differenceWords(found: Found, claim: Claim | undefined, query: URLSearchParams): string {
+  const sampled = samplingWords(found);
+  if (found.atLeast) return `Only the newest spans were read. Choose a shorter time range to count all. ${sampled}`.trim();
   if (!claim || claim.count === found.spans) return sampled;
   const said = `The link said ${groupDigits(claim.count)}`;
+  const unit = Object.entries(units).find(([name]) => name === query.get('unit'));
+  if (unit) return `${said} ${unit[1]} ${sampled}`.trim();
   if (sampled) return `${said}. ${sampled}`;
   if (query.get('kind') === 'queue' && !query.has('group')) {
     return `${said} messages, and these are the spans that name the queue. One span can handle several messages, and a span link can lead to a message of another queue.`;

@@ -7,6 +7,12 @@ import type { ServiceID } from './services';
 const isOf = (f: Finding, s: ServiceID): boolean =>
   f.service === s.name && (f.serviceNamespace ?? s.serviceNamespace) === (s.serviceNamespace ?? f.serviceNamespace);
 
+/** The key of an incident that blames nobody: the server's hash of no names. */
+const blamesNobody = 'e3b0c44298fc1c14';
+
+/** Reports whether a finding says that all services are silent. Its service and its query are those of the busiest. */
+export const isOfAllServices = (f: Finding): boolean => f.incident === blamesNobody;
+
 /** The service that a finding blames. A wait that only one caller has is reported at that caller. */
 export const blamedService = (f: Finding): ServiceID =>
   f.origin === 'wait' && f.dependency ? { name: f.dependency } : { name: f.service, serviceNamespace: f.serviceNamespace };

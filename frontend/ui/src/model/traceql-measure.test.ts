@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { measureKeys, measureQuery, readMeasure, takesField } from './traceql-measure';
+import { fieldsOf } from './traceql-query';
 
 test('a picked measure is read back', () => {
   for (const measure of measureKeys) {
@@ -17,4 +18,9 @@ test('a typed query is a measure only if it means the same', () => {
   for (const query of ['', '{ }', '{ } | rate() > 1', '{ } | rate() by (name) | topk(3)', '{ } | quantile_over_time(duration, .5, .9)', '({ .a = 1 } | rate()) / ({ } | rate())', '{ } | rate() /']) {
     assert.equal(readMeasure(query), undefined, query);
   }
+});
+
+test('a grouping may have several fields', () => {
+  assert.equal(fieldsOf('name,resource.service.name , span."a, b", user name,'), 'name, resource.service.name, span."a, b", ."user name"');
+  assert.equal(fieldsOf(' '), '');
 });

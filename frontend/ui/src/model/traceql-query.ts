@@ -102,6 +102,9 @@ export function fieldOf(typed: string): string {
   return scoped ? attribute(scoped[1], scoped[2]) : attribute('', name);
 }
 
+/** Applies fieldOf to each name of a list. A comma within quotes belongs to its name. */
+export const fieldsOf = (typed: string): string => (typed.match(/(?:"(?:\\.|[^"\\])*"|[^,])+/g) ?? []).map(fieldOf).filter(Boolean).join(', ');
+
 /** Returns a field's display name, without the common scope prefix. */
 export function shortField(field: string): string {
   const name = field === 'resource.service.name' ? 'service' : field === 'span:operation' ? 'operation' : field.replace(/^(span|resource)?\./, '');

@@ -1,7 +1,7 @@
 import type { Finding } from '../../api/findings';
 import { rangeHref } from '../../app/range';
 import { currentLocation, href } from '../../app/router';
-import { blamedService, nameInText, wordsOf } from '../../model/findings';
+import { blamedService, isOfAllServices, nameInText, wordsOf } from '../../model/findings';
 import { serviceSubject, type Subject } from '../../model/subject';
 import { fixedRange, type TimeRange } from '../../model/time-range';
 import { otherOperations } from '../../model/traceql';
@@ -67,7 +67,8 @@ export function cardLinks(f: Finding, now: number): Link[] {
   if (isSlowdown && f.query) main.push({ text: 'Breakdown', to: rangeHref('/breakdown', breakdownParams(f), during) });
   // Calls that have not reached a service are not among its errors.
   if (main.length === 0 && f.kind === 'errors' && f.origin !== 'wait') main.push({ text: 'View errors', to: subjectHref(subject, 'errors', environmentOf(f), around) });
-  if (main.length === 0) main.push({ text: f.service ? `Open ${nameInText(blamedService(f).name)}` : 'Open all services', to: subjectHref(f.service ? subject : undefined, 'overview', environmentOf(f), around) });
+  const hasService = f.service && !isOfAllServices(f);
+  if (main.length === 0) main.push({ text: hasService ? `Open ${nameInText(blamedService(f).name)}` : 'Open all services', to: subjectHref(hasService ? subject : undefined, 'overview', environmentOf(f), around) });
   const alert = findingAlertHref(f);
   return [...main, ...traceLinks(f).slice(0, 1), ...(alert ? [{ text: 'Create alert', to: alert }] : [])];
 }

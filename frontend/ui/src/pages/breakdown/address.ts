@@ -1,5 +1,5 @@
 import type { Versions } from '../../api/versions';
-import type { ServiceID } from '../../model/services';
+import { serviceParams, type ServiceID } from '../../model/services';
 import { selectionOf, type TabProps } from '../../model/subject';
 import { rangeBefore, rangeParams, type TimeRange } from '../../model/time-range';
 import { quote } from '../../model/traceql';
@@ -15,6 +15,8 @@ export interface View {
   /** The API parameters for the page's subject, and its service if it has one. */
   selection: Record<string, string>;
   service?: ServiceID;
+  /** Whether the service's spans of every kind are selected, instead of the calls that its page counts. */
+  allSpans: boolean;
   q: string;
   wholeTraces: boolean;
   compare: (typeof comparisons)[number];
@@ -34,10 +36,12 @@ export function readView(query: URLSearchParams, { subject, incoming }: TabProps
   const text = (name: string): string => query.get(name) ?? '';
   const oneOf = <T extends string>(name: string, all: readonly T[]): T => all.find((x) => x === text(name)) ?? all[0];
   const service = subject?.of === 'service' ? subject.service : undefined;
+  const allSpans = service !== undefined && text('allSpans') === 'true';
+  const named = { ...(service && serviceParams(service)), operation: text('operation'), kind: text('kind') };
   // A query may select other spans of a service than its calls.
-  const selection = subject ? selectionOf(subject, incoming && !text('q').trim()) : { operation: text('operation'), kind: text('kind') };
+  const selection = subject && !allSpans ? selectionOf(subject, incoming && !text('q').trim()) : named;
   return {
-    selection, service, q: text('q').trim(), wholeTraces: text('wholeTraces') === 'true',
+    selection, service, allSpans, q: text('q').trim(), wholeTraces: text('wholeTraces') === 'true',
     compare: oneOf('compare', comparisons.filter((c) => service || c !== 'version')), baseline: text('baseline').trim(),
     version: text('version'), baselineVersion: text('baselineVersion'),
     width: oneOf('width', measures), path: text('path'), zoom: text('zoom'), sort: text('sort'),

@@ -52,6 +52,11 @@ export function Controls({ view, versions }: { view: View; versions: string[] })
         <label title="Start at the root of each trace instead of at the selected span">
           <input type="checkbox" checked={view.wholeTraces} onChange={(e) => ask({ wholeTraces: e.currentTarget.checked ? 'true' : '' })} /> Whole traces
         </label>
+        {view.service && (
+          <label title="Also start at spans of other kinds than the calls that this page counts, such as background jobs">
+            <input type="checkbox" checked={view.allSpans} onChange={(e) => ask({ allSpans: e.currentTarget.checked ? 'true' : '' })} /> All span kinds
+          </label>
+        )}
       </div>
       <div class="breakdown-fields">
         {query('q', hasSubject ? 'Narrow with TraceQL' : 'TraceQL')}

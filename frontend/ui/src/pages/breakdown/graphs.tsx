@@ -1,10 +1,14 @@
-import type { Side, SideName } from '../../api/breakdown';
+import type { SideName } from '../../api/breakdown';
 import { rangeHref } from '../../app/range';
 import { setQuery } from '../../app/router';
+import { Count } from '../../components/doors';
 import { Segmented } from '../../components/segmented';
+import type { CountedSpans } from '../../model/counted';
 import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
 import { plural } from '../../model/format';
 import { serviceParams } from '../../model/services';
+import { fixedRange } from '../../model/time-range';
+import { requestOf } from './address';
 import { Flame } from './flame';
 import { Examples, operationName, PathName, type Scene } from './parts';
 import { callersOf, type Path } from './tree';
@@ -33,7 +37,7 @@ export function Graphs({ scene }: { scene: Scene }) {
         {sides.map((side) => (
           <div key={side}>
             <h3><bdi>{scene.titles[side]}</bdi>{scene.sides.includes(side) && <>: {formatSeconds(breakdown[side]!.duration)} on average</>}</h3>
-            <Coverage of={breakdown[side]!} limits={breakdown} bound={breakdown.threshold === undefined ? '' : ` that took ${side === 'selection' ? 'more than' : 'up to'} ${formatSeconds(breakdown.threshold)}`} />
+            <Coverage scene={scene} side={side} />
             {scene.sides.includes(side) && <Flame scene={scene} side={side} />}
           </div>
         ))}
@@ -45,20 +49,38 @@ export function Graphs({ scene }: { scene: Scene }) {
   );
 }
 
+/** Returns the spans in which the requests of a side begin. */
+function requestsOf({ view, breakdown }: Scene, side: SideName): CountedSpans {
+  const { start, end, sampled } = breakdown[side]!;
+  const asked = requestOf(view, fixedRange(start, end))!;
+  const selection = Object.entries(view.selection).filter(([name, value]) => value || name === 'serviceNamespace');
+  const duration = `${view.wholeTraces ? 'trace:duration' : 'duration'} ${side === 'selection' ? '>' : '<='}`;
+  const having = breakdown.threshold === undefined ? undefined : `{ ${duration} ${Math.round(breakdown.threshold * 1e9)}ns }`;
+  return {
+    q: (side === 'baseline' && asked.baseline) || asked.q || undefined,
+    only: { ...Object.fromEntries(selection), requests: view.wholeTraces ? 'traces' : 'spans', having },
+    what: 'requests of the breakdown', about: sampled, unit: view.wholeTraces && !sampled ? 'traces' : undefined, time: { start, end },
+  };
+}
+
 /** Says which requests a side is made of. */
-function Coverage({ of, limits, bound }: { of: Side; limits: { maxTraces: number; maxSpans: number }; bound: string }) {
+function Coverage({ scene, side }: { scene: Scene; side: SideName }) {
+  const { threshold, maxTraces, maxSpans } = scene.breakdown;
+  const of = scene.breakdown[side]!;
+  const bound = threshold === undefined ? '' : ` that took ${side === 'selection' ? 'more than' : 'up to'} ${formatSeconds(threshold)}`;
   const read = plural(of.requests, of.weighted ? 'stored request' : 'request');
   const about = formatNumber(Number(of.allRequests.toPrecision(2)));
+  const count = <Count n={of.allRequests} of={requestsOf(scene, side)} range={fixedRange(of.start, of.end)}>{of.sampled ? about : read}</Count>;
+  const which = of.requests === 0 ? 'No requests' : <>{of.sampled ? `A uniform sample of ${read} out of about` : 'All'} {count}</>;
   const sentences = [
-    of.requests === 0 ? `No requests${bound}.` : of.sampled ? `A uniform sample of ${read} out of about ${about}${bound}.` : `All ${read}${bound}.`,
-    of.sampled && `Clew reads at most ${plural(limits.maxTraces, 'trace')} and ${plural(limits.maxSpans, 'span')} (frontend.breakdown).`,
+    of.sampled && `Clew reads at most ${plural(maxTraces, 'trace')} and ${plural(maxSpans, 'span')} (frontend.breakdown).`,
     of.searchedInPart && 'Clew searched only a random part of the spans in this time range. Choose a shorter time range to search all of them.',
     of.weighted && `A sampler has kept only some, so these are estimates${of.sampled ? '' : ` for about ${about}`}.`,
     of.skewed && `${plural(of.skewed, 'request')} with clock skew, which moves time from callees to their callers.`,
     of.tooLarge && `${plural(of.tooLarge, 'trace')} left out as too large.`,
     of.partial && `${plural(of.partial, 'trace')} read only in part.`,
   ];
-  return <p class="quiet breakdown-coverage">{sentences.filter(Boolean).join(' ')}</p>;
+  return <p class="quiet breakdown-coverage">{which}{bound}. {sentences.filter(Boolean).join(' ')}</p>;
 }
 
 function Details({ scene, path }: { scene: Scene; path: Path }) {

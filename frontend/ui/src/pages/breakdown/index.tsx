@@ -19,7 +19,8 @@ import { sceneOf } from './parts';
 import { PathsTable } from './table';
 import { buildPaths } from './tree';
 
-/** The breakdown of the spans of a TraceQL query. An address with a service is that of its tab in earlier releases. */
+/** The breakdown of the spans of a TraceQL query. An address with a service is that of its tab in earlier releases,
+ * and selects spans of every kind. */
 export default function BreakdownPage() {
   const { query } = useLocation();
   const hasMoved = Boolean(query.get('service'));
@@ -27,7 +28,7 @@ export default function BreakdownPage() {
   useEffect(() => {
     if (!hasMoved) return;
     const rest = [...query].filter(([name, value]) => name !== 'service' && (value || name === 'serviceNamespace'));
-    navigate(href('/service', new URLSearchParams([['name', query.get('service')!], ['tab', 'breakdown'], ...rest])), { replace: true });
+    navigate(href('/service', new URLSearchParams([['name', query.get('service')!], ['tab', 'breakdown'], ['allSpans', 'true'], ...rest])), { replace: true });
   }, [query]);
   if (hasMoved) return null;
   return <div class="page"><header class="page-head"><h1>Breakdown</h1></header><BreakdownTab /></div>;

@@ -6,7 +6,7 @@ import { href } from '../../app/router';
 import { writeAddress } from '../../model/search-address';
 import { formOfTraceQL } from '../../model/search-traceql';
 import { measureKeys, measureQuery, measures, takesField, type Measured } from '../../model/traceql-measure';
-import { fieldOf } from '../../model/traceql-query';
+import { fieldOf, fieldsOf } from '../../model/traceql-query';
 
 /** Picks a measure and a grouping. Like the filter chips it has no state: each change rewrites the query. */
 export function MeasurePicker({ scene, measured }: { scene: Scene; measured?: Measured }) {
@@ -31,9 +31,9 @@ export function MeasurePicker({ scene, measured }: { scene: Scene; measured?: Me
         {measureKeys.map((key) => <option key={key} value={key}>{measures[key].title}</option>)}
       </select>
       {measured && takesField(measured.measure) && (
-        <FieldPicker id="measure-of" label="of" empty="duration" value={measured.field === 'duration' ? '' : measured.field ?? ''} scene={scene} onPick={(field) => show({ ...measured, field })} />
+        <FieldPicker id="measure-of" label="of" empty="duration" value={measured.field === 'duration' ? '' : measured.field ?? ''} scene={scene} onPick={(field) => show({ ...measured, field: fieldOf(field) })} />
       )}
-      {measured && <FieldPicker id="measure-by" label="grouped by" empty="Nothing" value={measured.by ?? ''} scene={scene} onPick={(by) => show({ ...measured, by })} />}
+      {measured && <FieldPicker id="measure-by" label="grouped by" empty="Nothing" value={measured.by ?? ''} scene={scene} onPick={(by) => show({ ...measured, by: fieldsOf(by) })} />}
       <a class="explore-aside" href={href('/search', search)}>Open in Traces</a>
     </div>
   );
@@ -45,14 +45,14 @@ interface FieldPickerProps {
   empty: string;
   value: string;
   scene: Scene;
-  onPick: (field: string) => void;
+  onPick: (typed: string) => void;
 }
 
 function FieldPicker({ id, label, empty, value, scene, onPick }: FieldPickerProps) {
   const [typed, setTyped] = useState<string>();
   const pick = (text: string): void => {
     setTyped(undefined);
-    if (text !== value) onPick(fieldOf(text));
+    if (text !== value) onPick(text);
   };
   return (
     <form class="field" onSubmit={(e) => { e.preventDefault(); pick(typed ?? value); }}>

@@ -6,20 +6,22 @@ import type { Deployment } from '../../api/versions';
 import { lengthWords, titleOf } from '../../model/alerts';
 import type { CountedSpans } from '../../model/counted';
 import { formatFigure, formatSeconds } from '../../model/figures';
-import { blamedService, wordsOf } from '../../model/findings';
+import { blamedService, isOfAllServices, wordsOf } from '../../model/findings';
 import { groupDigits } from '../../model/format';
 import { endOf, reviewWords } from '../../model/incidents';
 import { serviceSubject, type Subject } from '../../model/subject';
-import { fixedRange, type TimeRange } from '../../model/time-range';
+import { fixedRange, type Counted, type TimeRange } from '../../model/time-range';
+import { failedCondition, spanset } from '../../model/traceql';
+import { narrow } from '../../model/traceql-query';
 
 /** A line of the page. Only subject may have text from spans or users. */
 export interface Fact {
   name: string;
   value?: string;
   subject?: string;
-  /** The page that subject names, or the spans that value counts. */
+  /** The page that subject names, or the number in value with its spans. */
   page?: Subject;
-  spans?: CountedSpans;
+  counted?: { n: number; of: CountedSpans };
 }
 
 export interface Moment {
@@ -43,15 +45,34 @@ function exactFigure(measure: string, v: number): string {
 
 const count = (n: number): string => groupDigits(Math.round(n));
 
+const isRoot = 'nestedSetParent < 0';
+
+/** Where the harm of an incident is counted. */
+const entries = {
+  Requests: `${isRoot} && kind != consumer`,
+  'Messages and jobs': `(kind = consumer || (${isRoot} && kind = internal))`,
+};
+
+/** Returns the requests that have failed with a finding's calls, or waited for them. It has a query for only one of the two. */
+function harmedSpans(f: Finding, what: keyof typeof entries, verb: string, time: Counted): CountedSpans | undefined {
+  const failed = verb === 'failed';
+  if (!f.selection || wordsOf(f).word !== (failed ? 'failed' : 'slow')) return undefined;
+  const entry = failed ? `${entries[what]} && ${failedCondition(true)}` : entries[what];
+  const calls = narrow(f.selection, spanset(f.only ?? ''));
+  return { q: `(${calls} << { ${entry} }) || (${calls} | { ${entry} })`, what: `${what} that ${verb} in the incident`, unit: 'requests', time };
+}
+
 /** A count includes the calls that go wrong anyway, and misses small delays. So the estimate of what the incident has
  * added stays beside it, unless the two are within a fifth of each other. */
-function harmFacts(what: string, harm?: Harm, counted?: Counts): Fact[] {
+function harmFacts(f: Finding, time: Counted, what: keyof typeof entries, harm?: Harm, counted?: Counts): Fact[] {
   const fact = (verb: string, ofCalls: string, estimate = 0, exact?: number): Fact[] => {
+    const of = harmedSpans(f, what, verb, time);
+    const door = (n: number): Fact['counted'] => of && { n, of };
     const estimated = { name: `${what} that ${verb} because of it (estimate)`, value: count(estimate) };
-    if (exact === undefined) return harm && (estimate > 0 || !counted) ? [estimated] : [];
+    if (exact === undefined) return harm && (estimate > 0 || !counted) ? [{ ...estimated, counted: door(estimate) }] : [];
     if (!harm && exact === 0) return [];
     const agree = Math.abs(exact - estimate) <= exact / 5 + 1;
-    return [{ name: `${what} that ${verb} ${ofCalls}`, value: count(exact) }, ...(agree ? [] : [estimated])];
+    return [{ name: `${what} that ${verb} ${ofCalls}`, value: count(exact), counted: door(exact) }, ...(agree ? [] : [estimated])];
   };
   const waited = harm?.waited ? [{ name: 'Their added time in all (estimate)', value: formatSeconds(harm.waited) }] : [];
   return [...fact('failed', 'with these calls', harm?.lost, counted?.lost), ...fact('waited', 'for a slow call', harm?.delayed, counted?.delayed), ...waited];
@@ -67,16 +88,17 @@ export function factsOf(i: Incident): Fact[] {
   const named = (name: string, subject?: string, page?: Subject): Fact[] => (subject ? [{ name, subject, page }] : []);
   const service = { name: f.service, serviceNamespace: f.serviceNamespace };
   const dependency: Subject = f.origin === 'wait' ? serviceSubject(blamedService(f)) : { of: 'dependency', name: f.dependency ?? '', kind: '' };
-  const spans = f.query ? { q: f.query, what: 'calls of the incident', about: !f.until, time: { start: f.since, end: f.until ?? i.seen } } : undefined;
+  const time = { start: f.since, end: f.until ?? i.seen };
+  const calls = f.query ? { n: f.calls, of: { q: f.query, what: 'calls of the incident', about: !f.until, time } } : undefined;
   return [
-    ...named(f.dependency ? 'Caller' : 'Service', f.service, serviceSubject(service)), ...named('Operation', f.operation, serviceSubject(service, f.operation)),
+    ...named(f.dependency ? 'Caller' : 'Service', isOfAllServices(f) ? '' : f.service, serviceSubject(service)), ...named('Operation', f.operation, serviceSubject(service, f.operation)),
     ...named('Dependency', f.dependency, dependency),
     ...named('Environment', f.environment), ...named('Only', f.only), ...named('Status code', f.statusCode),
     { name: end ? 'Duration' : 'Duration so far', value: lengthWords((end ?? i.seen) - Math.max(i.since, f.since)) },
     { name: `${measure} before${i.previous ? ' the milder incident' : ''}`, value: exactFigure(f.measure, f.before) },
     { name: `${measure} during it`, value: exactFigure(f.measure, f.now) },
-    { name: f.estimatedFrom ? 'Calls, estimated from a sample' : 'Calls', value: count(f.calls), spans },
-    ...harmFacts('Requests', f.harm, f.counted), ...harmFacts('Messages and jobs', f.harm?.background, f.counted?.background),
+    { name: f.estimatedFrom ? 'Calls, estimated from a sample' : 'Calls', value: count(f.calls), counted: calls },
+    ...harmFacts(f, time, 'Requests', f.harm, f.counted), ...harmFacts(f, time, 'Messages and jobs', f.harm?.background, f.counted?.background),
     ...named('Affected callers', f.suffering?.join(', ')),
   ];
 }

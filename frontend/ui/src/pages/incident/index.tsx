@@ -95,9 +95,9 @@ function Details({ incident: i, readOnly }: { incident: Incident; readOnly?: str
   const breakdown = difference.hrefOf ? [{ text: 'Breakdown', to: difference.hrefOf() }] : [];
   const links = [...traceLinks(f), ...callLinks(f, around), ...breakdown, ...placeLinks(i, around)];
   const alert = findingAlertHref(f);
-  const door = ({ value, subject, page, spans }: Fact) => {
+  const door = ({ value, subject, page, counted: spans }: Fact) => {
     const text = <bdi>{value ?? subject}</bdi>;
-    if (spans) return <Count n={counted.finding.calls} of={spans} params={environmentOf(f)} range={around}>{text}</Count>;
+    if (spans) return <Count {...spans} params={environmentOf(f)} range={around}>{text}</Count>;
     return page ? <a href={subjectHref(page, 'overview', environmentOf(f), around)}>{text}</a> : text;
   };
   return (

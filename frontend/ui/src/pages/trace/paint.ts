@@ -1,4 +1,4 @@
-import { slotOfName } from '../../model/colors';
+import { serviceSlot } from '../../app/service-colors';
 import type { Trace } from '../../model/trace';
 
 /** Resolves a theme colour for a canvas, which cannot use CSS variables. */
@@ -8,5 +8,5 @@ export function cssColor(name: string): string {
 
 /** The colour of each service of a trace, and that of errors. */
 export function servicePaint(t: Trace): { service: string[]; error: string } {
-  return { service: t.services.map((s) => cssColor(`--service-${slotOfName(s)}`)), error: cssColor('--error') };
+  return { service: t.services.map((s) => cssColor(`--service-${serviceSlot(s)}`)), error: cssColor('--error') };
 }

@@ -9,6 +9,7 @@ import { formatSize } from '../../model/bytes';
 import { formatPercent } from '../../model/figures';
 import { formatShare, groupDigits } from '../../model/format';
 import { formatMonthly, periodWords } from './period';
+import { StoredSpans } from './spans';
 
 export const filters = ['service', 'namespace'] as const;
 
@@ -91,7 +92,7 @@ function Line({ row: r, at, by, of }: { row: SizeRow; at: number; by: UsageDimen
       <td class="number">{formatSize(r.storedBytes)}</td>
       {of.price && <td class="number">{formatMonthly(r.monthlyCost ?? 0, of.price.currency)}</td>}
       <td class="number">{formatSize(r.receivedBytes)}</td>
-      <td class="number">{groupDigits(r.spans)}</td>
+      <td class="number"><StoredSpans of={of} row={r} by={by} /></td>
       <td class="number quiet">{r.spans === 0 ? '–' : each < 10 ? `${each.toFixed(1)} B` : formatSize(each)}</td>
     </tr>
   );

@@ -11,6 +11,7 @@ import '../../styles/usage.css';
 import { Breakdown, filters, usageHref } from './breakdown';
 import { Deletions, Retention } from './lifecycle';
 import { Savings } from './savings';
+import { StoredSpans } from './spans';
 import { formatMonthly } from './period';
 
 /** The Usage page. Unlike other pages, it covers all stored data unless the URL has a time range. */
@@ -44,14 +45,15 @@ export default function UsagePage() {
   );
 }
 
-function Totals({ of: { total, blocks, sample, price, archive, logRecords } }: { of: UsageReport }) {
+function Totals({ of }: { of: UsageReport }) {
+  const { total, blocks, sample, price, archive, logRecords } = of;
   return (
     <>
       <dl class="facts">
         <div><dt>Stored</dt><dd><strong>{formatSize(total.storedBytes)}</strong>{total.storedBytes !== blocks.bytes && ` of ${formatSize(blocks.bytes)}`}</dd></div>
         {price && <div><dt>Cost per month</dt><dd><strong>{formatMonthly(total.monthlyCost ?? 0, price.currency)}</strong> <span class="quiet">at {price.perGBMonth} {price.currency} per GB</span></dd></div>}
         <div><dt>Received</dt><dd>{formatSize(total.receivedBytes)}</dd></div>
-        <div><dt>Spans</dt><dd>{groupDigits(total.spans)}</dd></div>
+        <div><dt>Spans</dt><dd><StoredSpans of={of} /></dd></div>
         {total.spans > 0 && <div><dt>Stored per span</dt><dd>{formatSize(total.storedBytes / total.spans)}</dd></div>}
         {logRecords && (
           <div>

@@ -1,4 +1,5 @@
-import { serviceColors, slotOfName } from '../../../model/colors';
+import { serviceSlot } from '../../../app/service-colors';
+import { serviceColors } from '../../../model/colors';
 import type { FlameNode } from '../../../model/flame';
 import { cssColor } from '../paint';
 import { boxHeight, type Box } from './layout';
@@ -37,11 +38,11 @@ export function paintFlame(canvas: HTMLCanvasElement, boxes: Box[], width: numbe
     c.fillStyle = surface;
     c.fillRect(x, y, w, h);
     const solid = c.globalAlpha;
-    c.fillStyle = found ? match : colors[slotOfName(n.service)];
+    c.fillStyle = found ? match : colors[serviceSlot(n.service)];
     if (!found) c.globalAlpha = solid * 0.32;
     c.fillRect(x, y, w, h);
     c.globalAlpha = solid;
-    c.fillStyle = colors[slotOfName(n.service)];
+    c.fillStyle = colors[serviceSlot(n.service)];
     c.fillRect(x, y, Math.min(3, w), h);
     if (n.errors > 0) {
       c.fillStyle = error;

@@ -1,0 +1,39 @@
+import type { SizeRow, UsageDimension, UsageReport } from '../../api/usage';
+import { useChosenRange } from '../../app/range';
+import { useLocation } from '../../app/router';
+import { Count } from '../../components/doors';
+import { groupDigits } from '../../model/format';
+import { fixedRange } from '../../model/time-range';
+import { attribute, ofOperation, ofService, quote, spanset } from '../../model/traceql';
+
+/** The Kubernetes namespace counts, or else that of the service. */
+function ofNamespace(name: string): string {
+  const [first, second] = ['resource.k8s.namespace.name', 'resource.service.namespace'];
+  const lacks = (field: string): string => `!(${field} != "")`;
+  return name ? `(${first} = ${quote(name)} || (${lacks(first)} && ${second} = ${quote(name)}))` : `${lacks(first)} && ${lacks(second)}`;
+}
+
+/** Returns the condition for the spans of a row. Sums of small rows and shortened names have none, and nor have the
+ * values of attributes that are not one to a span. */
+function ofRow({ name, service = '', summary }: SizeRow, by: UsageDimension): string | undefined {
+  if (summary || name.endsWith('…') || service.endsWith('…')) return undefined;
+  switch (by) {
+    case 'service': return ofService(name);
+    case 'namespace': return ofNamespace(name);
+    case 'operation': return `${ofService(service)} && ${ofOperation(name)}`;
+    case 'attribute': return name.startsWith('span.') ? `${attribute('span', name.slice('span.'.length))} != nil` : undefined;
+  }
+}
+
+/** The number of spans of a row, or of the whole report, linked to these spans. */
+export function StoredSpans({ of, row, by = 'service' }: { of: UsageReport; row?: SizeRow; by?: UsageDimension }) {
+  const { query } = useLocation();
+  const range = useChosenRange() ?? fixedRange(of.start, of.start + of.points.stored.length * of.step * 1000);
+  const n = (row ?? of.total).spans;
+  const own = row ? ofRow(row, by) : '';
+  if (own === undefined) return <>{groupDigits(n)}</>;
+  const [service, namespace] = [query.get('service'), query.get('namespace')];
+  const q = spanset(own, service === null ? '' : ofService(service), namespace === null ? '' : ofNamespace(namespace));
+  const time = { start: range.from, end: range.to };
+  return <Count n={n} of={{ q, what: q === spanset() ? 'spans' : `spans that match ${q}`, unit: 'blocks', time }} params={{ environment: '' }} range={range} />;
+}
