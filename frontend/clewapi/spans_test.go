@@ -156,7 +156,7 @@ func TestSpansBeyondTheLimit(t *testing.T) {
 // Only the newest spans are read one by one. The count covers all, and tells of sampling among the others.
 func TestCountOfMoreThanAPage(t *testing.T) {
 	l := newDependencyLab(t)
-	l.span(nil, "web", ptrace.SpanKindServer, "old", 0, time.Second).TraceState().FromRaw("ot=th:c")
+	l.span(nil, "web", ptrace.SpanKindServer, "old", time.Millisecond, time.Second).TraceState().FromRaw("ot=th:c")
 	for i := range 5100 {
 		l.span(nil, "web", ptrace.SpanKindServer, "new", time.Second+time.Duration(i)*time.Millisecond, time.Second)
 	}

@@ -133,7 +133,7 @@ func TestOneShiftForAProcess(t *testing.T) {
 			add(b, id, 1, "a", "call", client, at, 100)
 			add(b, id+1, id, "b", "serve", server, at+offset, 90)
 		}
-		picture := draw(t, b, Options{})
+		picture := draw(t, b, Options{Screen: terminal.Screen{Columns: 80}})
 		if want == 0 && strings.Contains(picture, "moved") || want != 0 && strings.Count(picture, "(moved +"+want.String()+")") != len(offsets) {
 			t.Errorf("want a shift of %v:\n%s", want, picture)
 		}
