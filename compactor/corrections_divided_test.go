@@ -352,7 +352,7 @@ func BenchmarkDeltas(b *testing.B) {
 			b.ReportMetric(float64(reads.requests)*1e6/spans, visit+"-requests/Mspans")
 			b.ReportMetric(float64(time.Since(start))/spans, visit+"-wall-ns/span")
 		}
-		if stored := l.keys(corrections.Prefix("a")); len(stored) != 3 {
+		if stored := l.keys(corrections.Prefix("a")); len(stored) != 5 {
 			b.Fatalf("not every kind was computed: %v", stored)
 		}
 	}

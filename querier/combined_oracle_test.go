@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/engine/promeval"
 	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/query/traceqltest"
 	"github.com/clewtrace/clew/storage"
@@ -86,6 +87,37 @@ func differ(got, want any, c storage.Completeness, err error) string {
 	return ""
 }
 
+func (f *fleet) metricsProbe(req *traceql.MetricsRequest) probe {
+	return probe{fmt.Sprintf("%v %+v", req.Query, req), func(w *truth, q anyQuerier) (string, []traceql.PlanStep) {
+		a, err := q.QueryMetrics(w.ctx, tenant.Single, req)
+		if err != nil || !a.Complete() {
+			return fmt.Sprintf("%v, %+v", err, a), nil
+		}
+		for _, s := range a.Series {
+			for _, e := range s.Exemplars {
+				if text := printed(e); slices.ContainsFunc(f.deleted, func(id trace.ID) bool { return strings.Contains(text, id.String()) }) {
+					return "an exemplar is of a deleted trace: " + text, nil
+				}
+			}
+		}
+		if w.unthinned != nil && a.Estimated && req.Step%uint64(time.Minute) != 0 {
+			return "", a.Plan // the rollups of removed spans cannot say in which step a span started
+		}
+		return w.diffCounts(a.Estimated, func(w *truth) string { return traceqltest.DiffMetrics(a, w.data.Metrics(req)) }), a.Plan
+	}}
+}
+
+func (f *fleet) rollupsProbe(req *rollups.Request) probe {
+	req.Explain = true
+	return probe{fmt.Sprintf("rollups %+v", req), func(w *truth, q anyQuerier) (string, []traceql.PlanStep) {
+		a, err := q.Rollups(w.ctx, tenant.Single, req)
+		if err != nil || !a.Completeness.Complete() {
+			return fmt.Sprintf("%v, %+v", err, a), nil
+		}
+		return w.diffCounts(a.Completeness.Estimated, func(w *truth) string { return f.differs(w.ctx, req, a, w.traces) }), a.Plan
+	}}
+}
+
 // randomProbes returns a question of every kind.
 func randomProbes(f *fleet) []probe {
 	rng := f.rng
@@ -94,46 +126,20 @@ func randomProbes(f *fleet) []probe {
 	selection := func() string {
 		return pick(rng, `{ }`, `{ status = error }`, `{ span.code != nil }`, `{ resource.pod = "p1" }`, `{ } >> { kind = server }`, `{ } | count() > 2`, `{ nestedSetParent < 0 }`, `{ trace:duration > 10s }`)
 	}
-	metricsOf := func(req *traceql.MetricsRequest) probe {
-		return probe{fmt.Sprintf("%v %+v", req.Query, req), func(w *truth, q anyQuerier) (string, []traceql.PlanStep) {
-			a, err := q.QueryMetrics(w.ctx, tenant.Single, req)
-			if err != nil || !a.Complete() {
-				return fmt.Sprintf("%v, %+v", err, a), nil
-			}
-			for _, s := range a.Series {
-				for _, e := range s.Exemplars {
-					if text := printed(e); slices.ContainsFunc(f.deleted, func(id trace.ID) bool { return strings.Contains(text, id.String()) }) {
-						return "an exemplar is of a deleted trace: " + text, nil
-					}
-				}
-			}
-			if w.unthinned != nil && a.Estimated && req.Step%uint64(time.Minute) != 0 {
-				return "", a.Plan // the rollups of removed spans cannot say in which step a span started
-			}
-			return w.diffCounts(a.Estimated, func(w *truth) string { return traceqltest.DiffMetrics(a, w.data.Metrics(req)) }), a.Plan
-		}}
-	}
 	var weighted []probe // each differs from another probe only in the hint, so they must not share cached counts
 	metrics := func(text string) probe {
 		req := &traceql.MetricsRequest{Query: parse(f.t, text), Start: start, End: end, Step: uint64(pick(rng, time.Minute, time.Minute, 100*time.Second)), Instant: rng.IntN(4) == 0, Exemplars: pick(rng, 0, 0, 20), Explain: true}
 		hinted := *req
 		hinted.Query = parse(f.t, text+extrapolate)
-		weighted = append(weighted, metricsOf(&hinted))
-		return metricsOf(req)
+		weighted = append(weighted, f.metricsProbe(&hinted))
+		return f.metricsProbe(req)
 	}
 	counts := func(subject rollups.Subject) probe {
 		req := rollupstest.RandomRequest(rng, minutesBegin)
 		for req.Subject != subject {
 			req = rollupstest.RandomRequest(rng, minutesBegin)
 		}
-		req.Explain = true
-		return probe{fmt.Sprintf("rollups %+v", req), func(w *truth, q anyQuerier) (string, []traceql.PlanStep) {
-			a, err := q.Rollups(w.ctx, tenant.Single, req)
-			if err != nil || !a.Completeness.Complete() {
-				return fmt.Sprintf("%v, %+v", err, a), nil
-			}
-			return w.diffCounts(a.Completeness.Estimated, func(w *truth) string { return f.differs(w.ctx, req, a, w.traces) }), a.Plan
-		}}
+		return f.rollupsProbe(req)
 	}
 	search := &traceql.SearchRequest{Query: parse(f.t, selection()+pick(rng, ``, ``, ` | order by duration desc`)), Start: start, End: end, Limit: pick(rng, 3, 100)}
 	conditions := &storage.Query{Start: start, End: end, Service: pick(rng, "", "a")}
@@ -215,7 +221,7 @@ func randomProbes(f *fleet) []probe {
 			return differ(got, want["a"], c, err), nil
 		}},
 	}
-	return append(probes, weighted...)
+	return slices.Concat(probes, weighted, f.longProbes(1))
 }
 
 func (w *truth) search(q *storage.Query, limit int) (out []storage.Summary) {
@@ -342,7 +348,7 @@ func TestCombinedOracle(t *testing.T) {
 	if steps["all rules: count removed spans"] == 0 {
 		t.Error("no query has counted the spans that a thinning removed")
 	}
-	for rule, step := range map[string]string{plan.RollupRule: "count from the index", plan.CacheRule: "count from memory", plan.CorrectionsRule: "read corrections"} {
+	for rule, step := range map[string]string{plan.RollupRule: "count from the index", plan.DaysRule: view.DayStep, plan.CacheRule: "count from memory", plan.CorrectionsRule: "read corrections"} {
 		if with, without := steps["all rules: "+step], steps["without "+rule+": "+step]; with == 0 || without > 0 {
 			t.Errorf("with tombstones, the step %q was taken %d times with the rule %q, and %d times without it", step, with, rule, without)
 		}

@@ -169,6 +169,7 @@ func TestCorrectionsVersion2(t *testing.T) {
 func checkKeptCorrections(t *testing.T, format int, kept notes) {
 	f, ctx := callsBetweenBlocks(t), derived.NewContext(t.Context(), (*derived.Rules)(nil).ForFormat(format))
 	f.noteUnder(ctx)
+	maps.DeleteFunc(f.blocks.notes, func(n corrections.Name, _ []byte) bool { return isDay(n) })
 	if !maps.EqualFunc(f.blocks.notes, kept, func(a, b []byte) bool { return len(a) == len(b) }) { // series are in any order
 		for n, counts := range f.blocks.notes {
 			t.Errorf("{Block: ulid.ULID{15: %d}, Kind: %q, Digest: %#x}: fromHex(%q),", n.Block[15], n.Kind, n.Digest, hex.EncodeToString(counts))

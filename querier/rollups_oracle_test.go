@@ -42,7 +42,8 @@ type fleet struct {
 	querier *querier.Querier
 	spans   [][]byte // not pushed yet
 
-	format int // that the cluster writes, for withLimits
+	format  int   // that the cluster writes, for withLimits
+	formats []int // from which cut picks; 0 is the newest
 
 	pushed  [][]byte
 	inLive  [2][][]byte
@@ -51,7 +52,8 @@ type fleet struct {
 }
 
 func newFleet(t *testing.T, rng *rand.Rand) *fleet {
-	f := &fleet{t: t, rng: rng, format: block.FormatVersion(), live: new(changingSets), blocks: newMemoryBlocks(newCache(t, rng)), inBlock: map[*manifest.Entry][][]byte{},
+	f := &fleet{t: t, rng: rng, format: block.FormatVersion(), formats: []int{0, 0, 0, 0, 0, 1, 2, 3, 4, 4, 4},
+		live: new(changingSets), blocks: newMemoryBlocks(newCache(t, rng)), inBlock: map[*manifest.Entry][][]byte{},
 		spans: rollupstest.RandomSpans(rng, minutesBegin, 3+rng.IntN(25))}
 	for i := range f.spans { // most come with their neighbours
 		if k := rng.IntN(len(f.spans)); rng.IntN(4) == 0 {
@@ -93,7 +95,7 @@ func (f *fleet) cut() {
 	set.Seal()
 	id, o := f.blocks.create(f.rng)
 	m, err := block.Write(f.t.Context(), o, set, set.Order(), block.WriteOptions{ID: id, Tenant: tenant.Single, ClusterID: "c",
-		RowGroupRows: pick(f.rng, 3, 20, 0), Format: pick(f.rng, 0, 0, 0, 0, 0, 1, 2, 3, 4, 4, 4)})
+		RowGroupRows: pick(f.rng, 3, 20, 0), Format: pick(f.rng, f.formats...)})
 	if err != nil {
 		f.t.Fatal(err)
 	}

@@ -291,7 +291,7 @@ func TestCorrectionsSurviveSegments(t *testing.T) {
 	f := callsBetweenBlocks(t)
 	f.blocks.notes = maps.Clone(notedForFormat5)
 	f.note()
-	if names := slices.Collect(maps.Keys(f.blocks.notes)); slices.ContainsFunc(names, func(n corrections.Name) bool { _, ok := notedForFormat5[n]; return !ok }) {
+	if names := slices.Collect(maps.Keys(f.blocks.notes)); slices.ContainsFunc(names, func(n corrections.Name) bool { _, ok := notedForFormat5[n]; return !ok && !isDay(n) }) {
 		t.Errorf("the names have changed: %v", names)
 	}
 }

@@ -29,9 +29,7 @@ func Request(r rollups.Request) *rollups.Request {
 }
 
 // IsIncoming reports whether spans of a kind are calls that a service receives.
-func IsIncoming(kind int32) bool {
-	return kind == int32(ptrace.SpanKindServer) || kind == int32(ptrace.SpanKindConsumer)
-}
+func IsIncoming(kind int32) bool { return rollups.IsIncoming(kind) }
 
 // Spans accumulates the spans of one service in two values of type T, one for the incoming spans and one
 // for the others. Which of them are the service's calls is known only at the end.

@@ -69,6 +69,8 @@ type Plan struct {
 	// StoredCorrections has the edges between blocks read from the store where the compactor
 	// has computed them.
 	StoredCorrections bool
+	// Days lets the summary of a day stand for the sources, if they are the blocks of that day.
+	Days bool
 }
 
 // Build returns the plan of a query. Without rules it scans every source.

@@ -15,6 +15,7 @@ type Rules []Rule
 const (
 	PushdownRule    = "pushdown"
 	RollupRule      = "rollup"
+	DaysRule        = "summaries of days"
 	SummariesRule   = "stored summaries"
 	CacheRule       = "cache"
 	RootsRule       = "roots as spans"
@@ -26,6 +27,9 @@ func DefaultRules() Rules {
 	return Rules{
 		{PushdownRule, choose(Pushdown, func(q Needs, s Source) bool { return q.Pushdown && s.Remote })},
 		{RollupRule, choose(Rollup, func(q Needs, s Source) bool { return q.Rollups != 0 && q.Rollups&^s.Rollups == 0 })},
+		{DaysRule, func(p *Plan, q Needs, sources []Source) {
+			p.Days = len(sources) > 0 && !q.SomeSpans && !slices.ContainsFunc(p.Methods, func(m Method) bool { return m != Rollup })
+		}},
 		{SummariesRule, choose(Summary, func(_ Needs, s Source) bool { return s.Summary })},
 		{CacheRule, func(p *Plan, q Needs, sources []Source) {
 			p.Store = true

@@ -63,6 +63,7 @@ func (a *api) services(r *http.Request, t tenant.ID) (answerer, error) {
 	if one { // in few slices, because each slice would fold other operations
 		req.Services, req.By, points, series = []string{v.Get("service")}, traffic.ByOperation, operationPoints, 1
 	}
+	req.IncomingSuffice = !one // see traffic.Spans
 	units, shortened, err := a.window(v, t, a.fe.MaxRollupRange(t))
 	if err != nil {
 		return nil, err

@@ -65,6 +65,10 @@ type Job[A Aggregator[A]] struct {
 	BeforeRound func(ctx context.Context, sources []int32) error
 	// First, if not nil, adds to Total what is in no source, before each pass reads any.
 	First func(ctx context.Context) error
+	// Days are read instead of their blocks. AddDay adds one to Total, concurrently with others. If ok is false it
+	// has added nothing, and the blocks are read.
+	Days   []*view.Day
+	AddDay func(ctx context.Context, d *view.Day) (ok bool, err error)
 	// AddSplit, if not nil, adds some of the split traces to Total, and returns the others.
 	AddSplit func(ctx context.Context, traces []split.Trace) ([]split.Trace, error)
 	// AfterPass, if not nil, adds what depends on several sources. If a source fails meanwhile,
@@ -129,7 +133,11 @@ func (j *Job[A]) pass(ctx context.Context) (again bool, err error) {
 	for _, i := range j.Sources {
 		j.points.sourcePending(i, &s.Sources[i].Bounds)
 	}
-	for round := range slices.Chunk(s.Owned(s.Working(j.Sources)), s.Concurrency) {
+	left, err := j.addDays(ctx)
+	if err != nil {
+		return false, err
+	}
+	for round := range slices.Chunk(left, s.Concurrency) {
 		if err := j.round(ctx, round); err != nil {
 			return false, err
 		}

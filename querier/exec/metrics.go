@@ -25,11 +25,15 @@ type Counted struct {
 // Metrics executes a TraceQL metrics query, for which m has counted nothing. It calls answer when
 // everything is counted, and if progress is set also at intervals before that.
 func Metrics(ctx context.Context, s *view.Set, m *metrics.Aggregator, progress bool, answer func(context.Context, Counted) error) error {
-	if err := s.Divide(m.Within(), plan.MetricsRollupCost); err != nil { // only such queries have a task
-		return err
-	}
 	sources, err := s.WithSpansIn(ctx, m.Within(), snapshot.Crosses) // see snapshot.Source.BoundsIn
 	if err != nil {
+		return err
+	}
+	days, err := s.StoredDays(ctx, sources, view.DayQuery{Needs: m.Needs(), Subject: rollups.Operations, View: m.RollupView(), Steps: dayStepsOf(m)})
+	if err != nil {
+		return err
+	}
+	if err := s.Divide(m.Within(), plan.MetricsRollupCost); err != nil { // only such queries have a task
 		return err
 	}
 	overall := plan.Build(m.Needs(), nil, s.Rules)
@@ -48,7 +52,7 @@ func Metrics(ctx context.Context, s *view.Set, m *metrics.Aggregator, progress b
 	}
 	counts := plan.Counts{ByRollupFields: m.CountsRemoved(), Subject: rollups.Operations, View: m.RollupView()}
 	if s.PlanRemoved(counts, m.Within()) {
-		j.First = func(ctx context.Context) error { return addRemoved(ctx, j) }
+		j.First = func(ctx context.Context) error { return newSums(j).addRemoved(ctx) }
 	} else {
 		j.Multiply = (*metrics.Aggregator).Multiply
 	}
@@ -63,6 +67,7 @@ func Metrics(ctx context.Context, s *view.Set, m *metrics.Aggregator, progress b
 			j.Partials, j.AddSplit = p, p.addSplitTraces
 		}
 	}
+	j.Days, j.AddDay = days, newSums(j).addDay
 	if progress {
 		j.points = newFinishedPoints(m.Steps(), m.Within())
 		j.onProgress(ctx, func() error {

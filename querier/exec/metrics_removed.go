@@ -11,23 +11,44 @@ import (
 	"github.com/clewtrace/clew/storage/rollups"
 )
 
-// addRemoved adds the rollups of the spans that retention rules have removed. It is Job.First.
-func addRemoved(ctx context.Context, j *Job[*metrics.Aggregator]) error {
-	var mu sync.Mutex // guards Total
-	add := func(ctx context.Context, to func(total *metrics.Aggregator) error) error {
-		mu.Lock()
-		defer mu.Unlock()
-		if err := to(j.Total); err != nil {
-			return err
-		}
-		return j.chargeTotal(ctx)
-	}
+// metricsSums adds stored sums that are in no source to the total of a job. It is safe for concurrent use.
+type metricsSums struct {
+	job      *Job[*metrics.Aggregator]
+	partials *metricsPartials // nil: nothing is cached
+	mu       sync.Mutex       // guards job.Total
+}
+
+func newSums(j *Job[*metrics.Aggregator]) *metricsSums {
 	partials, _ := j.Partials.(*metricsPartials)
+	return &metricsSums{job: j, partials: partials}
+}
+
+func (m *metricsSums) addPartial(ctx context.Context, counts *metrics.Partial) error {
+	return m.change(ctx, func(ctx context.Context) error { return m.job.Total.AddPartial(ctx, counts, nil) })
+}
+
+func (m *metricsSums) merge(ctx context.Context, fork *metrics.Aggregator) error {
+	return m.change(ctx, func(ctx context.Context) error { return m.job.Total.Merge(ctx, fork) })
+}
+
+func (m *metricsSums) change(ctx context.Context, total func(context.Context) error) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	ctx = context.WithoutCancel(ctx) // the time for reading may be over, but the result is there
+	if err := total(ctx); err != nil {
+		return err
+	}
+	return m.job.chargeTotal(ctx)
+}
+
+// addRemoved adds the rollups of the spans that retention rules have removed. It is Job.First.
+func (m *metricsSums) addRemoved(ctx context.Context) error {
+	j, partials := m.job, m.partials
 	return j.Set.ReadRemoved(ctx, j.Set.OwnRemovedIn(j.Empty.Within()), func(ctx context.Context, r view.Removed) (exact bool, err error) {
 		if partials != nil && j.Needs.Rollups != 0 { // with other steps, only the query's own range says what is exact
 			counts, exact, err := partials.ofRemoved(ctx, r)
 			if err == nil {
-				return exact, add(ctx, func(total *metrics.Aggregator) error { return total.AddPartial(ctx, counts, nil) })
+				return exact, m.addPartial(ctx, counts)
 			} else if !errors.Is(err, metrics.ErrPartialTooLarge) {
 				return false, err
 			}
@@ -36,7 +57,7 @@ func addRemoved(ctx context.Context, j *Job[*metrics.Aggregator]) error {
 		if exact, err = observeRemoved(ctx, fork, r); err != nil {
 			return false, err
 		}
-		return exact, add(ctx, func(total *metrics.Aggregator) error { return total.Merge(ctx, fork) })
+		return exact, m.merge(ctx, fork)
 	})
 }
 

@@ -9,6 +9,7 @@
 //	           + the calls that only span links show                 links.go
 //
 // The last two terms are the corrections. The compactor stores those of older blocks (stored.go).
+// It also stores the sums of the other terms for whole days, which long ranges read instead of blocks (days.go).
 // Both sums also include the rollups of the spans that retention rules have removed (removed.go).
 //
 // Queriers share a large request by block (plan.Task). Each then adds up the terms of its own blocks, and
@@ -64,9 +65,6 @@ func costOf(req *rollups.Request) plan.Cost {
 
 // Answer answers a request that has passed its Check.
 func Answer(ctx context.Context, s *view.Set, req *rollups.Request) (*rollups.Answer, error) {
-	if err := s.Divide(req.Within(), costOf(req)); err != nil {
-		return nil, err
-	}
 	if req.Subject == rollups.Edges {
 		s.OpenLiveWhole()
 		if s.ByBlock() && s.Split.Scoped(ctx) {
@@ -78,6 +76,12 @@ func Answer(ctx context.Context, s *view.Set, req *rollups.Request) (*rollups.An
 		return nil, err
 	}
 	q, out := newQuery(s, req), &rollups.Answer{Rules: s.Derived.ID()}
+	if err := q.findDays(ctx, sources); err != nil {
+		return nil, err
+	}
+	if err := s.Divide(req.Within(), costOf(req)); err != nil {
+		return nil, err
+	}
 	if req.Exemplars > 0 {
 		out.Exemplars, err = q.exemplars(ctx, sources)
 	} else {
@@ -110,6 +114,7 @@ type query struct {
 	within storage.TimeRange
 	plan   plan.Plan
 	partials
+	days   []*view.Day                  // whose summaries stand for their blocks
 	parts  []*snapshot.Part             // of all sources, for corrections
 	share  *split.Share                 // what is being corrected; nil: everything
 	blocks []int32                      // if not nil, only these are corrected; see Precompute
@@ -152,7 +157,7 @@ func (q *query) count(ctx context.Context, sources []int32) error {
 
 func (q *query) job(sources []int32) *exec.Job[*counts] {
 	return &exec.Job[*counts]{Set: q.set, Needs: Needs(q.req), Unit: view.Spans, Sources: sources, Empty: &counts{q: q},
-		Observe: observe, Rollup: fromRollup, Partials: q, Views: q.views,
+		Observe: observe, Rollup: fromRollup, Partials: q, Views: q.views, Days: q.days, AddDay: q.addDay,
 		BeforePass: func() { q.total = rollups.NewTotal(q.req) }}
 }
 

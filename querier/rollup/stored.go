@@ -158,8 +158,8 @@ func blocksFor(s *view.Set, notes corrections.Sink) []int32 {
 	return s.AddByID(notes.Blocks())
 }
 
-// Precompute computes the corrections that notes wants, for the compactor. It returns more if there
-// was not enough time for all. If a block cannot be read, it returns an error after it has computed
+// Precompute computes the corrections and summaries of days that notes wants, for the compactor. It returns more if
+// there was not enough time for all. If a block cannot be read, it returns an error after it has computed
 // the other corrections.
 func Precompute(ctx context.Context, s *view.Set, notes corrections.Sink) (more bool, err error) {
 	blocks, traces := blocksFor(s, notes), 0
@@ -179,6 +179,11 @@ func Precompute(ctx context.Context, s *view.Set, notes corrections.Sink) (more 
 	}
 	if len(s.Completeness.Failed) == 0 {
 		if err := s.StoreDuplicates(ctx, blocks, notes); err != nil {
+			return false, err
+		}
+	}
+	if len(s.Completeness.Failed) == 0 {
+		if err := storeDays(ctx, s, blocks, notes); err != nil {
 			return false, err
 		}
 	}

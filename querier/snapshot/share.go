@@ -22,11 +22,12 @@ import (
 // share is the state of a query that has a plan.Task.
 type share struct {
 	task      plan.Task
-	placed    map[ulid.ULID]uint32 // the shard of each block that Divide has placed
-	wholeLive bool                 // see OpenLiveWhole
-	firstLive bool                 // see LeaveLiveToFirst
-	rules     string               // see CountBy
-	basis     string               // see AgreeOn
+	placed    map[ulid.ULID]uint32          // the shard of each block that Divide has placed
+	follows   map[*manifest.Entry]ulid.ULID // see CountTogether
+	wholeLive bool                          // see OpenLiveWhole
+	firstLive bool                          // see LeaveLiveToFirst
+	rules     string                        // see CountBy
+	basis     string                        // see AgreeOn
 }
 
 // stagedBlock is a block that an ingester of this process has not added to the manifest yet. Other shards see
@@ -97,7 +98,7 @@ func (s *Snapshot) report() (r plan.Report) {
 func (s *Snapshot) CountBy(rulesID string) { s.share.rules = rulesID }
 
 // AgreeOn records a decision that all shards must make alike. If they do not, the frontend runs them again.
-func (s *Snapshot) AgreeOn(decision string) { s.share.basis = ", " + decision }
+func (s *Snapshot) AgreeOn(decision string) { s.share.basis += ", " + decision }
 
 // Refreshing reports whether the shards have disagreed before, so that this one should not trust its caches.
 func (s *Snapshot) Refreshing() bool { return s.share.task.Refresh }
@@ -149,7 +150,7 @@ func (s *Snapshot) CheckWork(sources []int32, cost plan.Cost) error {
 	for _, i := range sources {
 		if src := &s.Sources[i]; src.Entry == nil {
 			work += cost.LiveSpan * int64(src.Bounds.Spans)
-		} else {
+		} else if first, ok := s.share.follows[src.Entry]; !ok || first == src.Entry.ID {
 			work += cost.OfBlock(int64(src.Bounds.Spans))
 		}
 	}
@@ -177,6 +178,9 @@ func (s *Snapshot) Divide(within storage.TimeRange, cost plan.Cost) error {
 		}
 		slices.SortFunc(blocks, func(a, b *manifest.Entry) int { return a.ID.Compare(b.ID) })
 		s.share.placed = place(slices.Compact(blocks), s.share.task.Seeds)
+		for e, first := range s.share.follows {
+			s.share.placed[e.ID] = s.share.placed[first]
+		}
 	}
 	return s.CheckWork(sources, cost)
 }

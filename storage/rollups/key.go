@@ -59,6 +59,12 @@ func (k *Key) numbers() [keyNumbers]int64 {
 	return [...]int64{int64(k.Kind), int64(k.Status), int64(k.State), int64(k.Client.Kind), int64(k.Server.Kind)}
 }
 
+// IsIncoming reports whether spans of a kind are calls that a service receives: SERVER or CONSUMER.
+func IsIncoming(kind int32) bool {
+	const server, consumer = 2, 5
+	return kind == server || kind == consumer
+}
+
 // State is a set of the properties of a span that few requests distinguish.
 type State uint8
 

@@ -70,6 +70,24 @@ func (e Entry) decodeKey() (k Key, ok bool) {
 	return k, !u.bad && len(u.left) == 0
 }
 
+// ByMinute yields each point of an entry as an entry of its own, which is valid during the call. It decodes no
+// histogram.
+func (e Entry) ByMinute(yield func(Minute, Entry) bool) {
+	var r pointReader
+	var point []byte
+	r.start(e)
+	for rest := e.points; r.next(); rest = r.u.left {
+		_, skipped := binary.Uvarint(rest)
+		point = append(binary.AppendUvarint(point[:0], uint64(r.Minute)), rest[skipped:len(rest)-len(r.u.left)]...)
+		if !yield(r.Minute, Entry{e.key, point}) {
+			return
+		}
+	}
+}
+
+// With appends an entry.
+func (p Packed) With(e Entry) Packed { return appendText(appendText(p, e.key), e.points) }
+
 // keyEnd reverses appendKeyEnd.
 func (u *unpacker) keyEnd() (environment []byte, stage derived.Stage) {
 	if len(u.left) == 0 {
@@ -125,12 +143,18 @@ func (r *pointReader) next() bool {
 	r.minute += Minute(u.number())
 	r.Point = Point{Minute: r.minute, Calls: u.count(), Errors: u.count(), httpErrors: u.count(), Sampled: u.count(),
 		Durations: Histogram{Counts: r.Durations.Counts[:0]}, ClientDurations: Histogram{Counts: r.ClientDurations.Counts[:0]}}
-	if r.server = u.text(); len(u.left) > 0 && u.left[0] == sameHistogram {
-		r.client, u.left = r.server, u.left[1:]
-	} else {
-		r.client = u.text()
-	}
+	r.server, r.client = u.histograms()
 	return !u.bad
+}
+
+// histograms returns the encoded histograms with which a point ends.
+func (u *unpacker) histograms() (server, client []byte) {
+	server = u.text()
+	if len(u.left) > 0 && u.left[0] == sameHistogram {
+		u.left = u.left[1:]
+		return server, server
+	}
+	return server, u.text()
 }
 
 func (r *pointReader) histograms(fine bool) {

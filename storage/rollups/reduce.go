@@ -3,6 +3,7 @@ package rollups
 import (
 	"encoding/binary"
 	"math"
+	"sync"
 
 	"github.com/clewtrace/clew/storage/derived"
 )
@@ -11,10 +12,41 @@ import (
 // of a Table, but Reduce holds the points of only one series at a time, and decodes no key. A large fleet has
 // thousands of series in each block.
 func Reduce(v View, list ...Packed) Packed {
-	var groups []entryGroup
-	var entries []linkedEntry
+	groups, entries := groupEntries(&v, list)
+	if len(groups) == 0 {
+		return nil
+	}
+	buffer := reduceBuffers.Get().(*[]byte)
+	defer reduceBuffers.Put(buffer)
+	r := &reduction{entries: entries, sum: newSeriesSum(&v), out: packer{out: (*buffer)[:0]}}
+	if v.IncomingSuffice {
+		r.addIncomingFirst(groups)
+	} else {
+		for _, g := range groups {
+			r.add(g, nil)
+			r.finish()
+		}
+	}
+	*buffer = r.out.out
+	return append(make(Packed, 0, len(*buffer)), *buffer...) // caches count the capacity
+}
+
+// reduceBuffers holds the results while they grow.
+var reduceBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// groupEntries groups the entries that a view wants by their key in it.
+func groupEntries(v *View, list []Packed) (groups []entryGroup, entries []linkedEntry) {
+	n := 0
+	for _, p := range list {
+		for range p.Entries {
+			n++
+		}
+	}
+	if len(v.Services) == 0 {
+		entries = make([]linkedEntry, 0, n)
+	}
 	var key []byte
-	byKey, keys := map[string]int{}, newKeyReducer(&v)
+	byKey, keys := map[string]int{}, newKeyReducer(v)
 	for _, p := range list {
 		for e := range p.Entries {
 			var wanted bool
@@ -30,31 +62,78 @@ func Reduce(v View, list ...Packed) Packed {
 			entries = append(entries, linkedEntry{Entry: e})
 		}
 	}
-	if len(groups) == 0 {
-		return nil
+	return groups, entries
+}
+
+// reduction is the state of Reduce.
+type reduction struct {
+	entries []linkedEntry
+	sum     *seriesSum
+	extra   *merger // for the rare series with fractions; nil until one comes
+	out     packer
+}
+
+// add adds up a group, except for some sorted steps. finish must follow.
+func (r *reduction) add(g entryGroup, omit []Minute) {
+	r.out.key = append(r.out.key[:0], g.key...)
+	if (Entry{key: r.out.key}).IsExtra() {
+		r.addExtra(g)
+		return
 	}
-	var out packer
-	m := &merger{table: Table{view: v}}
-	r, sum := &row{table: &m.table, scratch: &m.points}, newSeriesSum(&v)
-	for _, g := range groups {
-		out.key = append(out.key[:0], g.key...)
-		r.key.weight = Entry{key: out.key}.Weight()
-		m.points.reset()
-		for at := g.first; ; at = entries[at].next {
-			if e := entries[at].Entry; e.IsExtra() {
-				r.addEntry(e, &m.one, 1, nil)
-			} else {
-				sum.add(e)
-			}
-			if at == g.last {
-				break
-			}
+	for at := g.first; ; at = r.entries[at].next {
+		r.sum.add(r.entries[at].Entry, omit)
+		if at == g.last {
+			return
 		}
-		sum.finish(&m.points)
-		m.sorted = r.sorted(m.sorted[:0])
-		out.entry(m.sorted)
 	}
-	return append(make(Packed, 0, len(out.out)), out.out...) // caches count the capacity
+}
+
+func (r *reduction) addExtra(g entryGroup) {
+	if r.extra == nil {
+		r.extra = &merger{table: Table{view: *r.sum.view}}
+	}
+	m := r.extra
+	sum := m.table.scratchRow(weightedKey{weight: extraWeight}, &m.points)
+	for at := g.first; ; at = r.entries[at].next {
+		sum.addEntry(r.entries[at].Entry, &m.one, 1, nil)
+		if at == g.last {
+			break
+		}
+	}
+	m.sorted = sum.sorted(m.sorted[:0])
+	r.out.entry(m.sorted)
+}
+
+func (r *reduction) finish() {
+	r.out.points = r.sum.finish(r.out.points[:0])
+	if len(r.out.points) > 0 {
+		r.out.out = appendText(appendText(r.out.out, r.out.key), r.out.points)
+	}
+}
+
+// addIncomingFirst adds all groups as Request.IncomingSuffice allows.
+func (r *reduction) addIncomingFirst(groups []entryGroup) {
+	served := map[[2]string][]Minute{} // steps with incoming spans, by service and namespace
+	others := map[int][2]string{}
+	for n, g := range groups {
+		k := Entry{key: []byte(g.key)}.Key()
+		service := [2]string{k.Service, k.Namespace}
+		if !IsIncoming(k.Kind) {
+			others[n] = service
+			continue
+		}
+		r.add(g, nil)
+		if len(r.sum.steps) > len(served[service]) {
+			served[service] = r.sum.stepsWithCalls()
+		}
+		r.finish()
+	}
+	for n, g := range groups {
+		if service, ok := others[n]; ok {
+			r.add(g, served[service])
+			r.finish()
+		}
+	}
 }
 
 // entryGroup is the entries that have the same key in a view, as a list of linkedEntry.

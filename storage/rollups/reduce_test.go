@@ -53,3 +53,30 @@ func TestReduceEqualsTable(t *testing.T) {
 		}
 	}
 }
+
+// With IncomingSuffice, other spans are left out in exactly the steps in which their service has incoming ones.
+func TestReduceWhereIncomingSuffice(t *testing.T) {
+	const server, client = 2, 3
+	all, hidden := NewTable(Finest), NewTable(Finest)
+	count := func(to *Table, namespace string, kind int32, minutes ...uint64) {
+		for _, m := range minutes {
+			to.row(Key{Service: "a", Namespace: namespace, Kind: kind}).count(call{start: m*nanosPerMinute + 1, client: noDuration, weight: 1})
+		}
+	}
+	count(all, "x", client, 1, 11, 21, 31)
+	count(all, "x", server, 12, 22, 32)
+	count(hidden, "x", server, 22)
+	count(all, "y", client, 11)
+	v := View{By: ByService | ByNamespace | ByKind, Step: 10, IncomingSuffice: true}
+	got := map[string][]Minute{}
+	var r Reader
+	for e := range Reduce(v, all.Pack(), hidden.Pack().Negated(Finest)).Entries {
+		name := fmt.Sprint(e.Key().Namespace, e.Key().Kind)
+		for p := range r.Points(e) {
+			got[name] = append(got[name], p.Minute)
+		}
+	}
+	if want := (map[string][]Minute{"x2": {10, 30}, "x3": {0, 20}, "y3": {10}}); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}

@@ -88,8 +88,11 @@ type Request struct {
 	MaxBytes int64
 	// Narrow has spans counted only for the services, steps and histograms of this request, which is several
 	// times faster. Their cached counts then serve no other request. It does not change the answer.
-	Narrow  bool
-	Explain bool
+	Narrow bool
+	// IncomingSuffice lets the answer lack some or all of a service's other spans in the steps in which it has spans
+	// that are IsIncoming. It has an effect only for operations by service and kind, without Attributes.
+	IncomingSuffice bool `cbor:",omitempty"`
+	Explain         bool
 }
 
 // Answer has the series that have calls in the requested range, sorted by key.

@@ -19,6 +19,7 @@ type View struct {
 	Durations, Percentiles bool // Percentiles requires Durations
 	HTTPErrors             bool
 	Weighted               bool // spans of different weights are counted apart
+	IncomingSuffice        bool // only Reduce makes use of it
 }
 
 // Finest is the view from which every other view can be derived.
@@ -37,6 +38,8 @@ func FinestUnder(rules *derived.Rules) View {
 func (r *Request) View() View {
 	v := View{By: r.By, Services: r.Services, Step: r.Step, Phase: uint32(r.From) % r.Step,
 		Durations: r.Durations || r.Percentiles, Percentiles: r.Percentiles, HTTPErrors: r.HTTPErrors, Weighted: r.Weighted}
+	const needed = ByService | ByKind
+	v.IncomingSuffice = r.IncomingSuffice && r.Subject == Operations && r.By&needed == needed && len(r.Attributes) == 0
 	if r.Environment != nil {
 		v.Environment, v.OneEnvironment = *r.Environment, true
 	}
@@ -46,7 +49,7 @@ func (r *Request) View() View {
 // Unfiltered returns the view for counts that have only the wanted services and environment, and may no longer
 // name them.
 func (v View) Unfiltered() View {
-	v.Services, v.Environment, v.OneEnvironment = nil, "", false
+	v.Services, v.Environment, v.OneEnvironment, v.IncomingSuffice = nil, "", false, false
 	return v
 }
 

@@ -184,7 +184,7 @@ func (s *storedNotes) Wants(e *manifest.Entry, n corrections.Name) bool {
 
 func (s *storedNotes) Put(ctx context.Context, n corrections.Name, counts []byte) error {
 	s.known.made[corrections.Name{Block: n.Block, Kind: n.Kind}]++
-	if len(counts) > corrections.MaxBytes {
+	if len(counts) > n.Kind.MaxBytes() {
 		return nil
 	}
 	if err := corrections.Put(ctx, s.ix.Store, s.ix.ID, n, counts); err != nil {

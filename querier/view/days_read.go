@@ -1,0 +1,57 @@
+package view
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/clewtrace/clew/internal/memory"
+	"github.com/clewtrace/clew/query/traceql"
+)
+
+// DayStep is what explain calls adding the summary of a day.
+const DayStep = "count from the summary of a day"
+
+// daysAtOnce is how many summaries a query reads at a time. Each stands for many blocks, and may take as much memory.
+const daysAtOnce = 4
+
+// ReadDays calls add for the days of a list that this shard counts in the pass, several at a time. If add returns
+// false it must have added nothing. ReadDays returns the sources of the pass that were counted.
+func (s *Set) ReadDays(ctx context.Context, list []*Day, add func(context.Context, *Day) (ok bool, err error)) (counted []int32, err error) {
+	reading, cancel := memory.WithHalfTheTime(ctx)
+	defer cancel()
+	g, reading := errgroup.WithContext(reading)
+	g.SetLimit(min(daysAtOnce, s.Concurrency))
+	added := make([]bool, len(list))
+	for k, d := range slices.Backward(list) {
+		if d.hasFailed() || !s.Owns(d.inRange[0]) {
+			continue
+		}
+		g.Go(func() error {
+			ctx, done := memory.Step(reading)
+			defer done()
+			return s.Step(ctx, DayStep, d.First.Time().UTC().Format(time.DateOnly), func(ctx context.Context, step *traceql.PlanStep) (err error) {
+				for _, i := range d.Blocks {
+					step.Spans += int64(s.Sources[i].Bounds.Spans)
+				}
+				added[k], err = add(ctx, d)
+				return err
+			})
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return nil, err
+	}
+	for k, d := range list {
+		if !added[k] {
+			continue
+		}
+		counted = append(counted, d.inRange...)
+		for _, i := range d.inputs {
+			s.RelyOn(i)
+		}
+	}
+	return counted, s.CheckReadLimit(0, 0)
+}

@@ -1,0 +1,32 @@
+package corrections
+
+import (
+	"context"
+
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// The kinds of the summaries of a day; see package days. They depend on all blocks of the day, and are named after
+// one of them.
+const (
+	DayOperations Kind = "day-operations1"
+	DayEdges      Kind = "day-edges1"
+)
+
+// MaxDayBytes is the maximum size of the summary of a day. A store can read an object of this size whole.
+const MaxDayBytes = 60 << 20
+
+// MaxBytes returns the size of the largest object of a kind that is stored.
+func (k Kind) MaxBytes() int {
+	if k == DayOperations || k == DayEdges {
+		return MaxDayBytes
+	}
+	return MaxBytes
+}
+
+// ReadRange returns a part of what Put was given, or backend.ErrNotFound. Unlike Read it verifies nothing, so the
+// parts need their own checksums.
+func ReadRange(ctx context.Context, store backend.Store, id tenant.ID, n Name, offset, length int64) ([]byte, error) {
+	return store.ReadRange(ctx, n.Key(id), headerBytes+offset, length)
+}
