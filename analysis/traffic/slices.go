@@ -3,7 +3,6 @@ package traffic
 import (
 	"context"
 	"errors"
-	"unsafe"
 
 	"github.com/clewtrace/clew/query/traceql"
 	"github.com/clewtrace/clew/storage/rollups"
@@ -35,18 +34,8 @@ func EachSlice(ctx context.Context, source rollups.Source, id tenant.ID, r *roll
 		if err != nil {
 			return err
 		}
-		to, steps = slice.From, min(steps*growth, int(int64(steps)*sliceBytes/(bytesOf(a)+1)))
+		to, steps = slice.From, min(steps*growth, int(int64(steps)*sliceBytes/(a.Bytes()+1)))
 		yield(a)
 	}
 	return nil
-}
-
-func bytesOf(a *rollups.Answer) (n int64) {
-	for i := range a.Series {
-		for j := range a.Series[i].Points {
-			p := &a.Series[i].Points[j]
-			n += int64(unsafe.Sizeof(*p)) + int64(cap(p.Durations.Counts)+cap(p.ClientDurations.Counts))*int64(unsafe.Sizeof(rollups.BucketCount{}))
-		}
-	}
-	return n
 }

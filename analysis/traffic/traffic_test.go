@@ -78,7 +78,7 @@ func TestEachSlice(t *testing.T) {
 	for _, limit := range []int{1000, 5, 0} {
 		seen, largest := map[rollups.Minute]int{}, int64(0)
 		err := EachSlice(t.Context(), largeFleet{limit}, tenant.Single, &rollups.Request{From: 7, To: 307, Step: 3}, 4000, func(a *rollups.Answer) {
-			largest = max(largest, bytesOf(a))
+			largest = max(largest, a.Bytes())
 			for _, p := range a.Series[0].Points {
 				seen[p.Minute]++
 			}

@@ -50,15 +50,24 @@ func (c *counts) MemoryUsed() int64         { return c.spans.Bytes() }
 func observe(ctx context.Context, c *counts, b *view.Batch) (err error) {
 	if c.q.req.Subject == rollups.Edges {
 		err = c.observeEdges(ctx, b)
-	} else if rows, e := b.Rows(ctx); e != nil {
-		err = e
 	} else {
-		err = rollups.CountOperations(ctx, b.Spans, rows, c.q.req.Attributes, c.spans)
+		err = c.observeOperations(ctx, b)
 	}
 	if err != nil {
 		return err
 	}
 	return c.checkSize()
+}
+
+func (c *counts) observeOperations(ctx context.Context, b *view.Batch) error {
+	rows, err := b.Rows(ctx)
+	if err == nil {
+		rows, err = c.q.req.NotOrdinary(ctx, b.Spans, rows)
+	}
+	if err != nil || !rows.Any() {
+		return err
+	}
+	return rollups.CountOperations(ctx, b.Spans, rows, c.q.req.Attributes, c.spans)
 }
 
 func (c *counts) observeEdges(ctx context.Context, b *view.Batch) error {

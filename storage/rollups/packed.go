@@ -157,15 +157,32 @@ func (t *Table) AddMoved(p Packed, move func(Minute) (Minute, bool)) {
 }
 
 func (t *Table) add(p Packed, sign float64, move func(Minute) (Minute, bool)) {
+	if t.total && len(t.rows) == 0 { // a map that grows hashes its large keys again and again
+		n := 0
+		for range p.Entries {
+			n++
+		}
+		t.rows, t.byPacked = make(map[weightedKey]*row, n), make(map[string]*row, n)
+	}
 	var one pointReader
 	for e := range p.Entries {
+		one.start(e)
+		if !one.seek(move) { // decoding a key takes longer than skipping its points
+			continue
+		}
 		if r := t.packedRow(e); r != nil {
-			r.addEntry(e, &one, sign, move)
+			r.addRest(e, &one, sign, move)
 		}
 	}
 }
 
 func (r *row) addEntry(e Entry, one *pointReader, sign float64, move func(Minute) (Minute, bool)) {
+	one.start(e)
+	r.addRest(e, one, sign, move)
+}
+
+// addRest adds the points that a reader of an entry has left.
+func (r *row) addRest(e Entry, one *pointReader, sign float64, move func(Minute) (Minute, bool)) {
 	t, p, weight := r.table, &one.Point, 1.0
 	if e.IsExtra() && !t.view.Weighted {
 		return
@@ -174,13 +191,7 @@ func (r *row) addEntry(e Entry, one *pointReader, sign float64, move func(Minute
 		weight = e.Weight()
 	}
 	weight *= 1 + t.moreTimes
-	for one.start(e); one.next(); {
-		if move != nil {
-			var ok bool
-			if p.Minute, ok = move(p.Minute); !ok {
-				continue
-			}
-		}
+	for one.nextMoved(move) {
 		if t.view.Durations {
 			one.histograms(t.view.Percentiles)
 		}

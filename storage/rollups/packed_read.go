@@ -135,13 +135,53 @@ type pointReader struct {
 
 func (r *pointReader) start(e Entry) { r.u, r.minute = unpacker{left: e.points, extra: e.IsExtra()}, 0 }
 
-func (r *pointReader) next() bool {
-	u := &r.u
-	if len(u.left) == 0 {
-		return false
+func (r *pointReader) next() bool { return r.nextMoved(nil) }
+
+// seek skips the points that move rejects, and reports whether any is left. move may be nil.
+func (r *pointReader) seek(move func(Minute) (Minute, bool)) bool {
+	for u := r.u; move != nil && len(u.left) > 0; r.u = u {
+		m := r.minute + Minute(u.number())
+		if _, wanted := move(m); wanted {
+			break
+		}
+		r.minute = m
+		u.skipPoint()
 	}
-	r.minute += Minute(u.number())
-	r.Point = Point{Minute: r.minute, Calls: u.count(), Errors: u.count(), httpErrors: u.count(), Sampled: u.count(),
+	return len(r.u.left) > 0
+}
+
+// nextMoved reads the next point that move accepts, and gives it the minute that move returns. move may be nil.
+func (r *pointReader) nextMoved(move func(Minute) (Minute, bool)) bool {
+	for u := &r.u; len(u.left) > 0; u.skipPoint() {
+		r.minute += Minute(u.number())
+		m, wanted := r.minute, true
+		if move != nil {
+			m, wanted = move(m)
+		}
+		if wanted {
+			return r.read(m)
+		}
+	}
+	return false
+}
+
+// skipPoint skips what pointReader.read reads.
+func (u *unpacker) skipPoint() {
+	for range 4 {
+		u.number()
+	}
+	u.text()
+	if len(u.left) > 0 && u.left[0] == sameHistogram {
+		u.left = u.left[1:]
+	} else {
+		u.text()
+	}
+}
+
+// read reads the rest of a point after its minute.
+func (r *pointReader) read(m Minute) bool {
+	u := &r.u
+	r.Point = Point{Minute: m, Calls: u.count(), Errors: u.count(), httpErrors: u.count(), Sampled: u.count(),
 		Durations: Histogram{Counts: r.Durations.Counts[:0]}, ClientDurations: Histogram{Counts: r.ClientDurations.Counts[:0]}}
 	r.server, r.client = u.histograms()
 	return !u.bad

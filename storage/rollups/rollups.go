@@ -14,6 +14,7 @@ import (
 	"math"
 	"strings"
 	"time"
+	"unsafe"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -72,6 +73,9 @@ type Request struct {
 	// Attributes are additional fields to group operations by; see Key.Attributes. Each is OfSpan or
 	// OfResource. They require reading spans.
 	Attributes []storage.Field
+	// Ordinary are values of span attributes that the caller ignores. The answer may leave out the spans whose
+	// Attributes have no other value, which are then not counted. Earlier releases leave out none.
+	Ordinary []string `cbor:",omitempty"`
 	// Durations asks for Point.Durations and Point.ClientDurations as coarse histograms. Percentiles asks
 	// for fine ones, which can be 30 times as large.
 	Durations, Percentiles bool
@@ -106,6 +110,16 @@ type Answer struct {
 	// Rules is the derived.Rules.ID by which the querier counted. It is empty if the querier runs an earlier
 	// release, or if the request's range is empty.
 	Rules string
+}
+
+// Bytes returns the memory that the points of the answer take.
+func (a *Answer) Bytes() (n int64) {
+	for i := range a.Series {
+		for j := range a.Series[i].Points {
+			n += int64(unsafe.Sizeof(Point{})) + a.Series[i].Points[j].bucketBytes()
+		}
+	}
+	return n
 }
 
 // Graph returns the version of the rules by which the querier has found edges.

@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"sort"
 	"unsafe"
 )
 
@@ -37,8 +38,10 @@ type weightedKey struct {
 type row struct {
 	table    *Table
 	key      weightedKey
-	points   map[Minute]*Point // nil as long as last is the only point
+	points   map[Minute]*Point // nil as long as last is the only point, or list has all
 	last     *Point            // the most recently used point
+	list     []*Point          // of a total with 2 to maxListed points, in time order
+	at       int               // the place of last in list
 	siblings []*row            // the rows of the same key with other weights; see ofWeight
 	logged   []loggedCall
 	scratch  *scratchPoints // if not nil, it has the points
@@ -156,6 +159,9 @@ func (r *row) point(m Minute) *Point {
 	if r.last != nil && r.last.Minute == m {
 		return r.last
 	}
+	if r.table.total && r.last != nil && r.points == nil {
+		return r.listed(m)
+	}
 	p := r.points[m]
 	if p == nil {
 		p = &Point{Minute: m}
@@ -169,6 +175,34 @@ func (r *row) point(m Minute) *Point {
 	}
 	r.last = p
 	return p
+}
+
+// maxListed limits the points that a row keeps in a list, in which adding one moves all that are later.
+const maxListed = 512
+
+// listed is point for a row of a total that has a point already. Each partial aggregate has its points in time order,
+// so the next one is seldom far, and a list saves hashing and sorting them.
+func (r *row) listed(m Minute) *Point {
+	if r.list == nil {
+		r.list = append(make([]*Point, 0, 4), r.last)
+	}
+	at := r.at + 1
+	if r.last.Minute > m || at < len(r.list) && r.list[at].Minute < m {
+		at = sort.Search(len(r.list), func(i int) bool { return r.list[i].Minute >= m })
+	}
+	if at == len(r.list) || r.list[at].Minute != m {
+		r.list = slices.Insert(r.list, at, &Point{Minute: m})
+		r.table.bytes += pointBytes
+	}
+	r.at, r.last = at, r.list[at]
+	if len(r.list) > maxListed {
+		r.points = make(map[Minute]*Point, 2*maxListed)
+		for _, p := range r.list {
+			r.points[p.Minute] = p
+		}
+		r.list = nil
+	}
+	return r.last
 }
 
 // add adds a point whose histograms have the table's resolution.
@@ -190,14 +224,16 @@ func (p *Point) bucketBytes() int64 {
 
 // each yields the points, in no order.
 func (r *row) each(yield func(*Point) bool) {
+	list := r.list
 	if r.scratch != nil {
-		for _, p := range r.scratch.all[:r.scratch.used] {
-			if !yield(p) {
-				return
-			}
+		list = r.scratch.all[:r.scratch.used]
+	}
+	for _, p := range list {
+		if !yield(p) {
+			return
 		}
 	}
-	if r.points == nil && r.last != nil {
+	if r.points == nil && r.list == nil && r.last != nil {
 		yield(r.last)
 	}
 	for _, p := range r.points {
@@ -214,7 +250,9 @@ func (r *row) sorted(list []*Point) []*Point {
 			list = append(list, p)
 		}
 	}
-	slices.SortFunc(list, func(a, b *Point) int { return cmp.Compare(a.Minute, b.Minute) })
+	if r.list == nil {
+		slices.SortFunc(list, func(a, b *Point) int { return cmp.Compare(a.Minute, b.Minute) })
+	}
 	return list
 }
 
