@@ -223,7 +223,7 @@ func (d *Differences) newValue(before, now *Differences) []Cause {
 		return nil
 	}
 	best := slices.MinFunc(found, func(a, b candidate) int {
-		return cmp.Or(falseFirst(!isRelease(a.Attribute), !isRelease(b.Attribute)), cmp.Compare(b.Affected-b.Others, a.Affected-a.Others), cmp.Compare(breadth(a.Attribute), breadth(b.Attribute)))
+		return cmp.Or(listsort.FalseFirst(!isRelease(a.Attribute), !isRelease(b.Attribute)), cmp.Compare(b.Affected-b.Others, a.Affected-a.Others), cmp.Compare(breadth(a.Attribute), breadth(b.Attribute)))
 	})
 	best.Changed = true
 	return []Cause{best.Cause}

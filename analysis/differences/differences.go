@@ -140,7 +140,7 @@ func (d *Differences) rank(selection *traceql.Filter) {
 	}
 	slices.Sort(d.Skipped)
 	listsort.Sort(d.Attributes, func(a, b Difference) int {
-		return cmp.Or(falseFirst(a.Restates, b.Restates), cmp.Compare(b.Score, a.Score), cmp.Compare(breadth(a.Attribute), breadth(b.Attribute)), cmp.Compare(a.Attribute, b.Attribute))
+		return cmp.Or(listsort.FalseFirst(a.Restates, b.Restates), cmp.Compare(b.Score, a.Score), cmp.Compare(breadth(a.Attribute), breadth(b.Attribute)), cmp.Compare(a.Attribute, b.Attribute))
 	})
 }
 
@@ -204,14 +204,4 @@ func (of *compared) difference(name string, spans sides, stored *compared, store
 // moreTypical orders values from the most typical of the selection to the most typical of the rest.
 func moreTypical(a, b Value) int {
 	return cmp.Or(cmp.Compare(b.Selected-b.Rest, a.Selected-a.Rest), strings.Compare(a.Value, b.Value))
-}
-
-func falseFirst(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case b:
-		return -1
-	}
-	return 1
 }

@@ -226,7 +226,11 @@ func (d *detector) baselineBefore(step int) []int {
 // detect returns the episode that is significant by step now and starts at step after or later. It returns
 // nil if there is none.
 func (d *detector) detect(s *subject, steps []tally, after, now int, least threshold) (best *episode) {
-	for t, end := d.tests(); t < end && steps[now].bad[t] > 0; t++ {
+	step, usual := &steps[now], &d.usual[now]
+	for t, end := d.tests(); t < end && step.bad[t] > 0; t++ {
+		if isUsual(step.bad[t], step.Calls, usual.bad[t]/usual.Calls) { // as nearly always
+			continue
+		}
 		from, sure := d.onset(steps, t, after, now, least.evidence)
 		if sure < least.evidence || best != nil && sure <= best.evidence {
 			continue
@@ -256,6 +260,9 @@ func (d *detector) detect(s *subject, steps []tally, after, now int, least thres
 	return best
 }
 
+// isUsual reports whether the share of bad calls is hardly above a usual one.
+func isUsual(bad, calls, share float64) bool { return bad <= 1.2*share*calls }
+
 // onset returns the most likely first step of an increase in bad calls that lasts until step now, and the
 // evidence for that increase.
 func (d *detector) onset(steps []tally, t test, after, now int, least float64) (from int, sure float64) {
@@ -269,8 +276,8 @@ func (d *detector) onset(steps []tally, t test, after, now int, least float64) (
 		sample.Add(&steps[s].Sample, 1)
 		bad, worse = bad+steps[s].bad[t], worse+steps[s].worse(t)
 		p, calls := usual.bad[t]/usual.Calls, sample.Calls
-		if bad <= 1.2*p*calls {
-			break // the usual early exit when everything is normal
+		if isUsual(bad, calls, p) {
+			break
 		}
 		// Pearson's statistic is a cheap filter: it is about twice the evidence or more, and needs no
 		// logarithms.

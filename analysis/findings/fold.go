@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/clewtrace/clew/internal/listsort"
 	"github.com/clewtrace/clew/storage/derived"
 	"github.com/clewtrace/clew/storage/rollups"
 )
@@ -156,8 +157,8 @@ func (fl *fleet) group(episodes []*episode) (groups []*group) {
 	roots := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return e.cause != nil })
 	mayBeInner := func(e *episode) bool { return (e.kind == 0 || e.stage != derived.NoStage) && !e.outer }
 	slices.SortStableFunc(roots, func(a, b *episode) int {
-		return cmp.Or(falseFirst(a.role != whole, b.role != whole), falseFirst(a.part != part{}, b.part != part{}),
-			falseFirst(mayBeInner(a), mayBeInner(b)), falseFirst(a.waitsForPool(), b.waitsForPool()))
+		return cmp.Or(listsort.FalseFirst(a.role != whole, b.role != whole), listsort.FalseFirst(a.part != part{}, b.part != part{}),
+			listsort.FalseFirst(mayBeInner(a), mayBeInner(b)), listsort.FalseFirst(a.waitsForPool(), b.waitsForPool()))
 	})
 	for _, e := range roots {
 		i := slices.IndexFunc(groups, func(g *group) bool {
@@ -202,7 +203,7 @@ func (g *group) precedence() int {
 // merged joins the groups that are different kinds of change in one place at one time.
 func merged(groups []*group) (incidents []*group) {
 	slices.SortStableFunc(groups, func(a, b *group) int {
-		return cmp.Or(falseFirst(!a.ongoing, !b.ongoing), falseFirst(!a.isFelt(), !b.isFelt()), cmp.Compare(a.precedence(), b.precedence()), cmp.Compare(b.harm.score(), a.harm.score()))
+		return cmp.Or(listsort.FalseFirst(!a.ongoing, !b.ongoing), listsort.FalseFirst(!a.isFelt(), !b.isFelt()), cmp.Compare(a.precedence(), b.precedence()), cmp.Compare(b.harm.score(), a.harm.score()))
 	})
 	for _, g := range groups {
 		i := slices.IndexFunc(incidents, func(o *group) bool {
@@ -356,14 +357,4 @@ func innerCause(e *episode, all []*episode) *episode {
 		return inner[0]
 	}
 	return nil
-}
-
-func falseFirst(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case b:
-		return -1
-	}
-	return 1
 }

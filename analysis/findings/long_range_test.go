@@ -85,6 +85,33 @@ func TestDaysOfLargeFleet(t *testing.T) {
 	}
 }
 
+// hugeFleet has too many operations to return those of all services for more than some hours.
+type hugeFleet struct{ pointLimit }
+
+func (q hugeFleet) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+	switch {
+	case r.By == rollups.ByService|rollups.ByOperation:
+		return &rollups.Answer{Series: make([]rollups.Series, largeFleet+1)}, nil
+	case r.By&^rollups.ByService != 0 && len(r.Services) == 0 && r.To-r.From > 8*60:
+		return nil, &storage.RequestError{Field: "query", Reason: "has too many points"}
+	}
+	return q.pointLimit.Rollups(ctx, id, r)
+}
+
+func TestDaysOfHugeFleetAreScreenedByService(t *testing.T) {
+	source := flows{minutes: 2 * minutesPerDay, list: []flow{{Key: operation("pay", "charge"), at: change(-607, -592, 1, 10)}}}
+	for i := range 4 {
+		source.list = append(source.list, flow{Key: operation(fmt.Sprint("calm-", i), "get"), at: func(int) (int, float64, float64) { return 2, 0, 10 }})
+	}
+	a, err := Find(t.Context(), hugeFleet{pointLimit{source}}, tenant.Single, Request{Start: now.Add(-48 * time.Hour), End: now, SkipHourly: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if outline(a.Findings) != "errors pay -607..-592" || len(a.Lacks) != 2 || !strings.Contains(a.Lacks[1], "by all their calls together") {
+		t.Errorf("%s, %q", outline(a.Findings), a.Lacks)
+	}
+}
+
 func TestTimeThatWasNotExaminedIsNamed(t *testing.T) {
 	source := lastDay{flows{minutes: 2 * minutesPerDay, list: []flow{{Key: operation("pay", "charge"), at: change(-607, -592, 1, 10)}}}}
 	a, err := Find(t.Context(), source, tenant.Single, Request{Start: now.Add(-48 * time.Hour), End: now})

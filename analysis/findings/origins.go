@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/analysis/traffic"
+	"github.com/clewtrace/clew/internal/listsort"
 )
 
 // Rollups show which operations changed, but a caller changes with its callee. A sample of the traces of an
@@ -47,7 +48,7 @@ func (f *finder) trace(ctx context.Context, fl *fleet, episodes []*episode) erro
 	todo := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return e.isCount() })
 	// An operation's traces also show its dependencies. What is still going on matters most.
 	slices.SortStableFunc(todo, func(a, b *episode) int {
-		return cmp.Or(falseFirst(!a.ongoing, !b.ongoing), falseFirst(!a.suspect, !b.suspect), falseFirst(a.dependency.Name != "", b.dependency.Name != ""))
+		return cmp.Or(listsort.FalseFirst(!a.ongoing, !b.ongoing), listsort.FalseFirst(!a.suspect, !b.suspect), listsort.FalseFirst(a.dependency.Name != "", b.dependency.Name != ""))
 	})
 	affected, reads := map[*episode][]*span{}, 0
 	for _, e := range todo {

@@ -59,6 +59,14 @@ func (f *finder) screen(ctx context.Context, line *timeline, withAttributes bool
 	return fl, names, nil
 }
 
+// reportScreening says so if a fleet lacks the services that did not stand out. That is no lack in the window of a
+// lead, which is only read for what has stood out.
+func (f *finder) reportScreening(fl *fleet) {
+	if fl.screened {
+		f.reportMissing("services were screened in steps of %d minutes, and only those that stood out were examined by the minute, and by version, region and pod", screeningMinutes)
+	}
+}
+
 // coarser returns a timeline with longer steps that covers l.
 func (l *timeline) coarser(step uint32) *timeline {
 	first := uint32(l.first) / step
@@ -169,6 +177,7 @@ func (f *finder) readScreened(ctx context.Context, line *timeline, withAttribute
 		}
 	}
 	// These describe the whole fleet.
+	fl.screened = true
 	fl.size, fl.spans, fl.covered = coarse.size, make([]float64, line.steps), make([]float64, line.steps)
 	for step := range line.steps {
 		at := coarse.line.stepOf(line.minute(step))
@@ -196,11 +205,12 @@ func (f *finder) screenGap(ctx context.Context, gap window) (leads []*group) {
 	giveUp := func(before rollups.Minute, err error) {
 		f.reportMissing("the time from %s to %s was not examined, so choose a shorter time range: %s", clockOf(gap.from), clockOf(before), reason(ctx, err))
 	}
-	hours, step, err := f.survey(ctx, gap)
+	hours, operations, err := f.survey(ctx, gap)
 	if err != nil {
 		giveUp(gap.to, err)
 		return nil
 	}
+	step := gap.stepFor(operations, len(hours))
 	length := rollups.Minute(pieceSteps * step)
 	if step == 60 {
 		length /= 3
@@ -220,32 +230,71 @@ func (f *finder) screenGap(ctx context.Context, gap window) (leads []*group) {
 		if f.request.Causes && !withAttributes {
 			f.reportMissing("status codes and single versions, regions and pods were not screened in all of the time before %s", clockOf(gap.to))
 		}
-		fl, episodes, err := f.detect(ctx, timelineOf(from, to.Time(), step, maxBaselineSteps), withAttributes)
+		line := timelineOf(from, to.Time(), step, maxBaselineSteps)
+		if step > 1 && operations > largeFleet { // its operations and edges would exceed the memory of a query
+			line.size = operations
+			changed, err := f.keepChangedServices(ctx, line)
+			if err != nil {
+				giveUp(to, err)
+				break
+			}
+			if !changed {
+				continue
+			}
+		}
+		fl, episodes, err := f.detect(ctx, line, withAttributes)
 		if err != nil {
 			giveUp(to, err)
 			break
 		}
+		f.reportScreening(fl)
 		leads = append(leads, f.leadsOf(ctx, fl, slices.DeleteFunc(episodes, fl.isBefore))...)
 	}
 	return leads
 }
 
-// survey returns the spans of a gap by the hour, and the minutes of a step for screening it.
-func (f *finder) survey(ctx context.Context, gap window) (hours []rollups.Point, step uint32, err error) {
+// keepChangedServices restricts a timeline of complete steps to the services whose spans, taken together, have changed
+// in it, unless most have. It reports whether any has.
+func (f *finder) keepChangedServices(ctx context.Context, line *timeline) (bool, error) {
+	services, err := f.minutes(ctx, line.request(rollups.Operations, rollups.ByService, 0))
+	exposure := slices.Repeat([]float64{1}, line.steps)
+	var steps []tally
+	var names []string
+	for i := range services {
+		s := &subject{points: services[i].Points}
+		steps = line.tallies(steps, s.points)
+		if gotWorse(steps) || line.countsOf(s).changed(exposure) {
+			names = append(names, services[i].Service)
+		}
+	}
+	if err == nil && len(names) <= len(services)/2 {
+		line.services = names
+		f.reportMissing("services were screened in steps of %d minutes by all their calls together, which can hide a change in a rare operation", line.step)
+	}
+	return len(names) > 0, err
+}
+
+// survey returns the spans of a gap by the hour, and the number of operations in its busiest hour.
+func (f *finder) survey(ctx context.Context, gap window) (hours []rollups.Point, operations int, err error) {
 	totals, err := f.minutes(ctx, &rollups.Request{From: (gap.from - min(gap.from, 60)) / 60 * 60, To: (gap.to + 59) / 60 * 60, Step: 60})
 	if err != nil || len(totals) == 0 || len(totals[0].Points) == 0 {
-		return nil, 1, err
+		return nil, 0, err
 	}
 	hours = totals[0].Points
 	busiest := slices.MaxFunc(hours, func(a, b rollups.Point) int { return int(a.Calls - b.Calls) }).Minute
-	operations, err := f.minutes(ctx, &rollups.Request{From: busiest, To: busiest + 60, Step: 60, By: rollups.ByService | rollups.ByOperation})
-	switch points := len(operations) * min(len(hours)*60, int(gap.to-gap.from)); {
-	case points <= finePoints || gap.to-gap.from <= recentMinutes:
-		return hours, 1, err
+	series, err := f.minutes(ctx, &rollups.Request{From: busiest, To: busiest + 60, Step: 60, By: rollups.ByService | rollups.ByOperation})
+	return hours, len(series), err
+}
+
+// stepFor returns the minutes of a step for screening a gap with some operations, and some hours that have spans.
+func (w window) stepFor(operations, hours int) uint32 {
+	switch points := operations * min(hours*60, int(w.to-w.from)); {
+	case points <= finePoints || w.to-w.from <= recentMinutes:
+		return 1
 	case points <= mediumPoints:
-		return hours, 5, err
+		return 5
 	}
-	return hours, 60, err
+	return 60
 }
 
 // spansIn adds up the hours that overlap some minutes.

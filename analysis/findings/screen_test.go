@@ -3,6 +3,7 @@ package findings
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -50,8 +51,12 @@ func TestLargeFleetIsScreened(t *testing.T) {
 	w := newWorld(t).run(minutes, 121, faults)
 	want := outline(w.find(true))
 	w.run(minutes, minScreenedServices, func(_, i int) *step { return server(fmt.Sprint("calm-", i), 5) })
-	if found := w.expect(true, want); len(found) != 7 {
-		t.Error(want)
+	a, err := Find(t.Context(), w.querier, tenant.Single, Request{Start: now.Add(-time.Hour), End: now, Causes: true})
+	if err != nil || len(a.Findings) != 7 || outline(a.Findings) != want {
+		t.Fatal(err, a, want)
+	}
+	if len(a.Lacks) != 1 || !strings.Contains(a.Lacks[0], "services were screened in steps of 10 minutes") {
+		t.Errorf("the screening is named as %q", a.Lacks)
 	}
 	source := &pointCounter{Counter: w.querier}
 	if _, err := Find(t.Context(), source, tenant.Single, Request{Start: now.Add(-time.Hour), End: now}); err != nil || source.points > minutes*minScreenedServices/3 {

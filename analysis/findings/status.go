@@ -15,10 +15,13 @@ import (
 // minStatusShare is how much the share of a status code must rise.
 const minStatusShare = 0.05
 
+// successes are the commonest of the codes that are not notable. Nearly all spans have one of them, or none.
+var successes = []string{"200", "201", "202", "204", "304", "0", "OK"}
+
 // statusRequest returns a request for the status codes of spans, from a step on.
 func (l *timeline) statusRequest(by rollups.Fields, from int) *rollups.Request {
 	r := l.request(rollups.Operations, by, from)
-	r.Durations, r.Narrow = false, true
+	r.Durations, r.Narrow, r.Ordinary = false, true, successes
 	for _, key := range traffic.StatusKeys {
 		r.Attributes = append(r.Attributes, storage.Field{Of: storage.OfSpan, Key: key})
 	}
@@ -67,6 +70,9 @@ func (fl *fleet) statusSubjects(series []rollups.Series, from int) (subjects []*
 			continue
 		}
 		k := key{fl.operationOf(&s.Key), part{traffic.StatusKeys[at], values[at]}}
+		if fl.operation(k.identity) == nil { // those with a notable code may be too few to be folded
+			k.operation = rollups.OtherOperations
+		}
 		operation := fl.operation(k.identity)
 		for _, p := range s.Points {
 			if p.Errors >= p.Calls || operation == nil {

@@ -25,6 +25,8 @@ type timeline struct {
 	end      time.Time // of the request; later spans may not exist yet
 	// services, if not empty, are the only ones whose rollups are read.
 	services []string
+	// size, if not 0, is the number of operations of all services, including those that are not read.
+	size int
 }
 
 // minSteps is the least length of a timeline. Creep and periodic jobs need it.
@@ -188,6 +190,7 @@ type fleet struct {
 	sidecars   map[traffic.Service]traffic.Service // the service of each
 	subjects   []*subject                          // those that are tested for latency or errors
 	size       int                                 // the number of those, including any that were screened out
+	screened   bool                                // most services were screened out
 	consumers  []*subject
 	producers  map[rollups.Node][]*subject // by queue
 	services   map[traffic.Service]*service
@@ -314,7 +317,7 @@ func (f *finder) readFleet(ctx context.Context, line *timeline, like *fleet) (*f
 	fl.addOperations(operations)
 	fl.addEdges(edges)
 	fl.addStages(operations, edges)
-	fl.size = len(fl.subjects)
+	fl.size = max(len(fl.subjects), line.size)
 	for _, sv := range fl.ordered {
 		works := sv.hasOwnWork()
 		counted := slices.DeleteFunc(slices.Clone(sv.operations), func(s *subject) bool { return s.role == calling && works || sv.hasIncoming && !s.isEntry() })

@@ -38,12 +38,22 @@ type tally struct {
 
 func (t *tally) addPoint(p *rollups.Point) {
 	t.addTotals(p)
-	for _, c := range p.Durations.Counts {
-		for k := range min(int(c.Bucket.Exponent())-firstBound, bounds) {
-			t.bad[k] += c.Count
+	counts, longer := p.Durations.Counts, 0.0
+	for i := len(counts) - 1; i >= 0; i-- {
+		longer += counts[i].Count
+		from := 0
+		if i > 0 {
+			from = boundsBelow(counts[i-1].Bucket)
+		}
+		tests := t.bad[from:boundsBelow(counts[i].Bucket)]
+		for k := range tests {
+			tests[k] += longer
 		}
 	}
 }
+
+// boundsBelow returns the number of bounds that the durations of a bucket exceed.
+func boundsBelow(b rollups.Bucket) int { return min(max(int(b.Exponent())-firstBound, 0), bounds) }
 
 // addTotals is addPoint without the tests of durations.
 func (t *tally) addTotals(p *rollups.Point) {

@@ -76,6 +76,7 @@ func (f *finder) incidents(ctx context.Context) (found []*group, err error) {
 		if err != nil {
 			return nil, err
 		}
+		f.reportScreening(fl)
 		found, leads = f.splitRecent(ctx, fl, episodes, last.to)
 		if !f.request.SkipHourly { // it goes first, because a long range may use up most of the time
 			if hourly, err = f.longView(ctx, fl, f.request.Causes); err != nil {

@@ -58,6 +58,7 @@ func TestFindingsOfManyServices(t *testing.T) {
 	effort.Require(t, effort.Soak)
 	services := 2000
 	w, rng, now := newShopWorld(t), rand.New(rand.NewPCG(1, 1)), time.Date(2026, 3, 2, 12, 0, 0, 0, time.UTC)
+	w.lacks = 1 // the services that were screened out
 	for minute := -120; minute < 0; minute++ {
 		slow, start := -1, now.Add(time.Duration(minute)*time.Minute)
 		if minute >= -10 {

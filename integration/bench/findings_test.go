@@ -176,7 +176,7 @@ func TestFindingsOfRandomFaults(t *testing.T) {
 // The day is queried every minute, in two concurrent halves.
 func TestFindingsOfCalmDay(t *testing.T) {
 	effort.Require(t, effort.Soak)
-	hours := int64(24)
+	hours := map[loadgen.Fleet]int64{loadgen.Shop: 24, loadgen.Mesh: 8}[fleetOfCampaign(loadgen.Shop)]
 	var found atomic.Int64
 	half := time.Duration(hours) * time.Hour / 2
 	t.Run("halves", func(t *testing.T) {

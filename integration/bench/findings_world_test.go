@@ -24,6 +24,9 @@ import (
 // shopWorld is a querier over live columns and blocks in memory, into which the shop's traffic goes by its
 // virtual clock. Nothing may be pushed while it is asked.
 type shopWorld struct {
+	// lacks is the number of things that each answer must say it has left out.
+	lacks int
+
 	t       testing.TB
 	querier *querier.Querier
 	cache   *block.Cache
@@ -111,7 +114,7 @@ func (w *shopWorld) ask(now time.Time, causes bool) []*findings.Finding {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	if !a.Completeness.Complete() || len(a.Lacks) > 0 {
+	if !a.Completeness.Complete() || len(a.Lacks) != w.lacks {
 		w.t.Errorf("incomplete: %v %+v", a.Lacks, a.Completeness)
 	}
 	return a.Findings

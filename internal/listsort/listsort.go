@@ -24,3 +24,14 @@ func Sorted[E any](items iter.Seq[E], compare func(a, b E) int) []E {
 	Sort(list, compare)
 	return list
 }
+
+// FalseFirst compares two conditions, of which false is the lesser.
+func FalseFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case b:
+		return -1
+	}
+	return 1
+}
