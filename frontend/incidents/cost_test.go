@@ -3,13 +3,17 @@ package incidents
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
+	"reflect"
 	"testing"
 	"time"
 
 	"github.com/clewtrace/clew/analysis/findings"
 	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/storage/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -30,14 +34,14 @@ func (e inEnvironments) Rollups(_ context.Context, _ tenant.ID, r *rollups.Reque
 	return a, nil
 }
 
-// Release 0.3.0 ran one detection in each round, which read the last hour by the minute and the last week by the hour.
+// The rounds are as frequent as in release 0.3.0, in which each of them read the last week by the hour.
 func TestWorkOfTheBackground(t *testing.T) {
 	for _, c := range []struct {
 		environments int
 		notify       bool
 		// recent and hourly are the detections in an hour, and those of them that read the last week.
 		recent, hourly int
-	}{{1, false, 12, 4}, {2, false, 12, 6}, {3, false, 12, 12}, {1, true, 60, 4}, {3, true, 180, 12}} {
+	}{{1, false, 12, 4}, {3, false, 36, 12}, {1, true, 60, 4}, {3, true, 180, 12}} {
 		inLab(t, func(t *testing.T, l *lab) {
 			l.limits.Notify = c.notify
 			k, recent, hourly := l.keeper(), 0, 0
@@ -64,4 +68,107 @@ func TestWorkOfTheBackground(t *testing.T) {
 			})
 		})
 	}
+}
+
+// watched passes each request for rollups and its answer through a function.
+type watched struct {
+	frontend.Counter
+	see func(*rollups.Request, *rollups.Answer) error
+}
+
+func (w watched) Rollups(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+	a, err := w.Counter.Rollups(ctx, id, r)
+	if err != nil {
+		return nil, err
+	}
+	return a, w.see(r, a)
+}
+
+func TestRequestsOfARoundDoNotGrowWithEnvironments(t *testing.T) {
+	requests := map[int]int{}
+	for _, environments := range []int{1, 2, 5} {
+		inShop(t, 1, func(t *testing.T, s *shop) {
+			for n := range environments {
+				s.send(traffic{from: 0, to: 21, environment: "stage-"[:n+1]})
+			}
+			s.roundAt(20)
+			s.o.Querier = watched{s.o.Querier, func(*rollups.Request, *rollups.Answer) error {
+				requests[environments]++
+				return nil
+			}}
+			s.detections = 0
+			s.roundAt(21)
+			if s.detections != environments || requests[environments] != requests[1] {
+				t.Errorf("%d detections; requests by the number of environments: %v", s.detections, requests)
+			}
+		})
+	}
+}
+
+// Whatever becomes of a request for all environments, each has the findings that it has alone.
+func TestEnvironmentsTogetherAndAlone(t *testing.T) {
+	rng := rand.New(rand.NewPCG(testseed.New(t), 1))
+	inShop(t, rng.Uint64(), func(t *testing.T, s *shop) {
+		names := []string{"dev", "production", "staging"}
+		for _, name := range names {
+			s.send(traffic{from: 0, to: 25, environment: name, faults: randomFaults(rng, 1, 18, 2, 10, 10)})
+		}
+		detect := func(ctx context.Context, q frontend.Counter) map[string][]string {
+			d := &detector{q, findings.Find, tenant.Single}
+			a, err := d.detect(ctx, findings.Request{Start: minute(0), End: minute(25), Causes: true})
+			if err != nil || len(a.Lacks) > 0 {
+				t.Fatal(err, a)
+			}
+			summaries := map[string][]string{}
+			for _, f := range a.Findings {
+				summaries[f.Environment] = append(summaries[f.Environment], f.Summary)
+			}
+			return summaries
+		}
+		want := map[string][]string{}
+		for _, name := range names {
+			want[name] = detect(frontend.WithEnvironment(t.Context(), name), s.o.Querier)[name]
+		}
+		for what, spoil := range map[string]func(*rollups.Request, *rollups.Answer) error{
+			"answered": func(*rollups.Request, *rollups.Answer) error { return nil },
+			"refused":  func(r *rollups.Request, _ *rollups.Answer) error { return r.CheckSize(maxTogetherBytes + 1) },
+			"folded": func(r *rollups.Request, a *rollups.Answer) error {
+				for i := 0; r.MaxBytes > 0 && i < len(a.Series); i++ {
+					a.Series[i].Operation = rollups.OtherOperations
+				}
+				return nil
+			},
+		} {
+			got := detect(t.Context(), watched{s.o.Querier, spoil})
+			if len(got) != len(names) || !reflect.DeepEqual(got, want) {
+				t.Errorf("%s:\ngot  %q\nwant %q", what, got, want)
+			}
+		}
+	})
+}
+
+func TestIncidentOutsideTheRecordIsDetectedOnce(t *testing.T) {
+	inShop(t, 1, func(t *testing.T, s *shop) {
+		sent := traffic{from: 0, to: 45, faults: []fault{{place: "s1", from: 15, to: 22, failing: 1, message: "marker"}}}
+		s.send(sent)
+		time.Sleep(time.Until(minute(40)))
+		id := s.page()[0].IncidentID
+		expect := func(when string, incidents, detections int) {
+			t.Helper()
+			s.detections = 0
+			found := s.history(Query{ID: id})
+			if len(found) != incidents || s.detections != detections {
+				t.Errorf("%s: %d incidents from %d detections", when, len(found), s.detections)
+			}
+		}
+		s.empty()
+		expect("before its spans have arrived", 0, 1)
+		s.send(sent)
+		expect("at first", 1, 1)
+		time.Sleep(countedFor - time.Second)
+		expect("on a refresh", 1, 0)
+		s.empty()
+		s.stones = []Tombstone{{Seq: 1}}
+		expect("after a deletion", 0, 1)
+	})
 }

@@ -9,16 +9,59 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// countedFor is how long all readers share the counts of an incident, which can take seconds.
+// countedFor is how long all readers share the counts of an incident, or its detection if it is not in the record.
+// Both can take seconds.
 const countedFor = 5 * time.Minute
 
-// countKey identifies the counts of an incident. Its end and each deletion make them due at once.
-type countKey struct {
-	id           tenant.ID
-	incident     string
-	selected     bool
-	applied      mark
+// incidentKey identifies a detection of one incident. Each deletion makes it due at once.
+type incidentKey struct {
+	id          tenant.ID
+	incident    string
+	environment string
+	selected    bool
+	applied     mark
+	// since and until are only set for counts, which the end of the incident makes due too.
 	since, until int64
+}
+
+// once returns the result of detect for an incident, and shares it for as long as that says.
+func (k *Keeper) once(ctx context.Context, s *state, key incidentKey, detect func() (*observed, time.Duration, error)) (*observed, error) {
+	stones, err := k.o.Tombstones(ctx, key.id)
+	if err != nil {
+		return nil, err
+	}
+	key.applied = s.Applied.with(stones)
+	key.environment, key.selected = frontend.EnvironmentOf(ctx)
+	known, isKnown := k.shared.Load(key)
+	if isKnown {
+		return known.(*observed), nil
+	}
+	o, lifetime, err := detect()
+	if err == nil && lifetime > 0 && !s.unsettled && s.Applied == key.applied {
+		k.share(ctx, key, o, lifetime)
+	}
+	return o, err
+}
+
+// lookUp runs the detection for an incident that is not in the record. A result without it is not shared, because
+// its spans may be on their way.
+func (k *Keeper) lookUp(ctx context.Context, d *detector, s *state, id string, r findings.Request) (*observed, error) {
+	return k.once(ctx, s, incidentKey{id: d.id, incident: id}, func() (*observed, time.Duration, error) {
+		o, err := k.examine(ctx, d, s, r)
+		if err != nil {
+			return nil, 0, err
+		}
+		found := &state{}
+		found.merge(o, nil)
+		found.rename(id)
+		switch incident := found.find((&Query{ID: id}).selects); {
+		case incident == nil:
+			return o, 0, nil
+		case incident.overlaps(findings.Period{Start: r.End.Add(-overlap), End: r.End}): // it may still change
+			return o, k.freshFor(), nil
+		}
+		return o, countedFor, nil
+	})
 }
 
 // count measures an incident again, with its exact counts. r may be nil.
@@ -26,22 +69,13 @@ func (k *Keeper) count(ctx context.Context, d *detector, s *state, r *record) er
 	if r == nil || r.Finding.Harm == nil || !r.concerns(ctx, "") {
 		return nil
 	}
-	stones, err := k.o.Tombstones(ctx, d.id)
+	key := incidentKey{id: d.id, incident: r.ID, since: r.Finding.Since, until: r.Finding.Until}
+	o, err := k.once(ctx, s, key, func() (*observed, time.Duration, error) {
+		o, err := k.measure(ctx, d, s, r)
+		return o, countedFor, err
+	})
 	if err != nil {
 		return err
-	}
-	key := countKey{id: d.id, incident: r.ID, applied: s.Applied.with(stones), since: r.Finding.Since, until: r.Finding.Until}
-	_, key.selected = frontend.EnvironmentOf(ctx)
-	known, _ := k.shared.Load(key)
-	o, isKnown := known.(*observed)
-	if !isKnown {
-		o, err = k.measure(ctx, d, s, r)
-		if err != nil {
-			return err
-		}
-		if !s.unsettled && s.Applied == key.applied {
-			k.share(ctx, key, o, countedFor)
-		}
 	}
 	for _, f := range o.Findings {
 		r.follow(f, &observation{at: o.at})

@@ -39,7 +39,7 @@ func (d *detector) detect(ctx context.Context, r findings.Request) (*findings.An
 	if err != nil {
 		return nil, err
 	}
-	all := &findings.Answer{}
+	all, source := &findings.Answer{}, readTogether(d.q, names, r)
 	for i, name := range names {
 		if r.Count != nil && r.Count.Environment != name {
 			continue
@@ -54,7 +54,7 @@ func (d *detector) detect(ctx context.Context, r findings.Request) (*findings.An
 		if len(names) > 1 {
 			within = frontend.WithEnvironment(ctx, name)
 		}
-		a, err := d.find(within, d.q, d.id, one)
+		a, err := d.find(within, source, d.id, one)
 		if err != nil {
 			return nil, err
 		}

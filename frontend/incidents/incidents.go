@@ -3,7 +3,7 @@
 //
 //	findings.Find ─► worker of the tenant's frontend ─► state ─► store ─► Findings and List, in any frontend
 //	detect.go        worker.go, track.go, match.go      state.go     │      read.go, list.go, count.go, coverage.go, erase.go
-//	                                                                 └────► notify.Feed (notify.go)
+//	together.go                                                      └────► notify.Feed (notify.go)
 //
 // The state is the record of what was found, and of which spans were examined. Readers run the same detection
 // only for what it does not cover.
@@ -39,8 +39,7 @@ type Config struct {
 	// Interval is how often findings are computed for tenants that have notifications
 	// (limits.findings.notify).
 	Interval time.Duration `yaml:"interval" min:"1s" max:"5m"`
-	// HistoryInterval is how often they are computed for tenants that only keep them. It is multiplied by the
-	// number of a tenant's environments, up to 30 minutes.
+	// HistoryInterval is how often they are computed for tenants that only keep them.
 	HistoryInterval time.Duration `yaml:"history_interval" min:"1s" max:"30m"`
 	// ResolveAfter is how long a finding must be over before its incident is resolved. If it returns within this
 	// time, it is the same incident.
@@ -139,7 +138,7 @@ type Keeper struct {
 	o   Options
 	// find is findings.Find, except in tests.
 	find finder
-	// shared has the recent results of detections on demand, by newestKey and countKey.
+	// shared has the recent results of detections on demand, by newestKey and incidentKey.
 	shared sync.Map
 	// Tenants with notifications have their own turns, so that they never wait for the others.
 	urgentTurns, otherTurns chan struct{}

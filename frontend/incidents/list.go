@@ -116,7 +116,12 @@ func (k *Keeper) list(ctx context.Context, d *detector, q *Query) (found []*reco
 	}
 	if request := s.request(gaps, now); len(request.Gaps) > 0 {
 		request.Causes = true
-		a, err := k.examine(ctx, d, s, request)
+		var a *observed
+		if isLookup && user == nil {
+			a, err = k.lookUp(ctx, d, s, q.ID, request)
+		} else {
+			a, err = k.examine(ctx, d, s, request)
+		}
 		if err != nil {
 			return nil, nil, err
 		}

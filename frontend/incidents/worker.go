@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/analysis/findings"
-	"github.com/clewtrace/clew/analysis/spans"
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/internal/loglimit"
 	"github.com/clewtrace/clew/internal/wait"
@@ -30,8 +29,6 @@ const (
 	lateSpans = 10 * time.Minute
 	// hourlyInterval is how often findings are looked for that only steps of an hour show.
 	hourlyInterval = 15 * time.Minute
-	// maxHistoryInterval is the longest time between two rounds of a tenant that sends spans.
-	maxHistoryInterval = 30 * time.Minute
 	// maxRecomputed limits the incidents that one round computes again after a deletion.
 	maxRecomputed = 5
 )
@@ -50,8 +47,6 @@ type worker struct {
 
 	// hourlyDue is when the next round looks at steps of an hour.
 	hourlyDue time.Time
-	// environments counts those that the last round has examined.
-	environments int
 	// recomputing is set while incidents wait to be computed again.
 	recomputing bool
 	// settled covers the deletions that the queriers are known to obey.
@@ -89,6 +84,7 @@ func (k *Keeper) work(ctx context.Context, id tenant.ID, object *duty.State) err
 		}
 		l.Notify = l.Notify && k.o.Notifier.Notifies(id)
 		if l.Notify || len(w.alerts) > 0 || !began.Before(due) {
+			due = began.Add(k.cfg.HistoryInterval)
 			err := w.round(ctx, l)
 			for tries := 0; errors.Is(err, errNewDeletion) && tries < 3; tries++ {
 				err = w.round(ctx, l)
@@ -96,7 +92,6 @@ func (k *Keeper) work(ctx context.Context, id tenant.ID, object *duty.State) err
 			if ctx.Err() != nil || errors.Is(err, duty.ErrTakenOver) {
 				return err
 			}
-			due = began.Add(w.historyInterval())
 			failures.Note(err)
 			k.evaluations.WithLabelValues(outcomeOf(err)).Inc()
 			if until, ok := w.pauseUntil(time.Now(), l.Notify); ok && err == nil {
@@ -111,15 +106,6 @@ func (k *Keeper) work(ctx context.Context, id tenant.ID, object *duty.State) err
 			return nil
 		}
 	}
-}
-
-// historyInterval returns the time between two rounds without notifications. Each environment takes a detection of
-// its own, so the rounds become rarer instead of the work becoming more. Readers examine the newest minutes themselves.
-func (w *worker) historyInterval() time.Duration {
-	if w.recomputing {
-		return w.cfg.HistoryInterval
-	}
-	return min(w.cfg.HistoryInterval*time.Duration(max(w.environments, 1)), maxHistoryInterval)
 }
 
 // round computes the findings once, saves the incidents, and then offers their alerts. If the
@@ -195,12 +181,7 @@ func (w *worker) observe(ctx context.Context, s *state) (*observation, error) {
 	ctx, cancel := context.WithTimeout(ctx, w.cfg.Timeout)
 	defer cancel()
 	now := time.Now()
-	w.environments = 0
-	find := func(ctx context.Context, q spans.Counter, id tenant.ID, r findings.Request) (*findings.Answer, error) {
-		w.environments++
-		return w.find(ctx, q, id, r)
-	}
-	d, end := &detector{w.o.Querier, find, w.id}, now.Add(-w.o.QueryOffset)
+	d, end := &detector{w.o.Querier, w.find, w.id}, now.Add(-w.o.QueryOffset)
 	recent := findings.Period{Start: end.Truncate(time.Hour).Add(-time.Hour), End: end}
 	if s.Examined.Until == 0 {
 		recent.Start = earlier(recent.Start, end.Add(-w.cfg.backlog).Truncate(time.Hour))
