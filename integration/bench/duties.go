@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -116,12 +117,12 @@ func (l *lab) sideBySide(settings ...[]string) (cpu []float64, last map[string]f
 	return cpu, last, err
 }
 
-// inParallel calls do for all servers concurrently.
-func inParallel(servers []*harness.Server, do func(i int, s *harness.Server) error) error {
-	errs := make([]error, len(servers))
+// inParallel calls do for all items concurrently.
+func inParallel[T any](items []T, do func(i int, item T) error) error {
+	errs := make([]error, len(items))
 	var wg sync.WaitGroup
-	for i, s := range servers {
-		wg.Go(func() { errs[i] = do(i, s) })
+	for i, item := range items {
+		wg.Go(func() { errs[i] = do(i, item) })
 	}
 	wg.Wait()
 	return errors.Join(errs...)
@@ -146,4 +147,121 @@ func (l *lab) cpuInWindow(s *harness.Server) (seconds float64, err error) {
 	}
 	after, err := host.CPU(s.PID())
 	return (after - before).Seconds(), err
+}
+
+const (
+	// findingsRate is the spans a second of all environments together.
+	findingsRate = 50
+	// The tenant is young, so that no release looks at steps of an hour. That is where a round has gained the least.
+	// findingsLive more are not in blocks yet.
+	findingsPast, findingsLive = 110 * time.Minute, 3 * time.Minute
+	// findingsAhead is the time that the spans reach into the future, within which the rounds must end.
+	findingsAhead              = 4 * time.Minute
+	warmRounds, measuredRounds = 3, 15
+)
+
+// findingsPart compares the CPU of a round of findings in the background with that of the binary of -against. Both
+// servers have the same spans, and run a round each second, at the same time.
+func findingsPart(l *lab, out io.Writer) error {
+	if l.Against == "" {
+		return errors.New("name the binary to compare with: -against BINARY")
+	}
+	fmt.Fprintf(out, "\nMachine: %s. %d spans a second since %v, without faults.\n\n", host.Describe(l.Dir), findingsRate, findingsPast)
+	fmt.Fprint(out, "| environments | CPU-ms of a round |\n|---|---|\n")
+	for _, environments := range []int{1, 3} {
+		if l.Rows != nil && !l.Rows.MatchString(fmt.Sprint(environments)) {
+			continue
+		}
+		cpu, err := l.roundsSideBySide(environments)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(out, "| %d | %.0f = %.2f × %.0f |\n", environments, 1000*cpu[0], cpu[0]/cpu[1], 1000*cpu[1])
+	}
+	return nil
+}
+
+// roundsSideBySide returns the CPU seconds of a round, of this binary and of the other.
+func (l *lab) roundsSideBySide(environments int) ([]float64, error) {
+	binaries, built := []string{l.Binary, l.Against}, time.Now().Add(-findingsLive)
+	defer func() { l.Binary = binaries[0] }()
+	var servers []*harness.Server
+	for _, binary := range binaries {
+		l.Binary = binary
+		dir, err := l.youngTenant(environments, built)
+		if err != nil {
+			return nil, err
+		}
+		s, err := l.NewServer(dir, "findings.history_interval=1s", "limits.findings.retention=336h")
+		if err != nil {
+			return nil, err
+		}
+		defer l.Discard(s)
+		servers = append(servers, s)
+	}
+	cpu := make([]float64, len(servers))
+	return cpu, inParallel(servers, func(i int, s *harness.Server) error {
+		// Each round must find new spans, as it does at the usual interval.
+		ctx, stop := context.WithCancel(l.Ctx)
+		trickle := harness.Traffic{To: []*harness.Server{s}, Seed: l.Seed, Sequel: 2, Environment: "stage-0", Rate: 5, PerRequest: 5, Spans: 10_000}
+		sent := make(chan error, 1)
+		go func() {
+			_, err := l.Send(ctx, trickle)
+			sent <- err
+		}()
+		var err error
+		cpu[i], err = cpuOfRound(ctx, s)
+		stop()
+		ended := <-sent
+		if errors.Is(ended, context.Canceled) {
+			return err
+		}
+		return errors.Join(err, ended)
+	})
+}
+
+// youngTenant returns a data folder with the spans of some environments. Those before a time are in blocks.
+func (l *lab) youngTenant(environments int, built time.Time) (dir string, err error) {
+	s, err := l.NewServer("")
+	if err != nil {
+		return "", err
+	}
+	defer s.Kill()
+	send := func(sequel uint64, from, to time.Time) (err error) {
+		t := harness.Traffic{To: []*harness.Server{s}, Sequel: sequel, Window: to.Sub(from), End: to}
+		t.Spans = int64(findingsRate*t.Window.Seconds()) / int64(environments)
+		for i := 0; i < environments && err == nil; i++ {
+			t.Seed, t.Environment = l.Seed+uint64(i), fmt.Sprint("stage-", i)
+			_, err = l.Send(l.Ctx, t)
+		}
+		return err
+	}
+	return s.DataDir, errors.Join(send(0, built.Add(-findingsPast), built), s.Build(l.Ctx), send(1, built, built.Add(findingsLive+findingsAhead)))
+}
+
+// cpuOfRound returns the mean CPU seconds of the rounds after a warm-up.
+func cpuOfRound(ctx context.Context, s *harness.Server) (float64, error) {
+	var rounds, open float64
+	await := func(more float64) (time.Duration, error) {
+		wanted := rounds + more
+		err := s.WaitFor(ctx, "compute findings", findingsAhead, 2*time.Second, func() bool {
+			values, _ := s.Metrics() // a failure counts as no round
+			rounds, open = values["clew_frontend_findings_evaluations_total"], values["clew_frontend_findings_open_incidents"]
+			return rounds >= wanted
+		})
+		cpu, failed := host.CPU(s.PID())
+		return cpu, errors.Join(err, failed)
+	}
+	var cpu, at [3]float64
+	for i, more := range []float64{0, warmRounds, measuredRounds} {
+		used, err := await(more)
+		if err != nil {
+			return 0, err
+		}
+		cpu[i], at[i] = used.Seconds(), rounds
+	}
+	if open > 0 {
+		return 0, errors.New("calm spans have an incident: the machine may be too busy")
+	}
+	return (cpu[2] - cpu[1]) / (at[2] - at[1]), nil
 }

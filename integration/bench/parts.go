@@ -36,6 +36,7 @@ var parts = []part{
 	{"billion-pages", "the other pages of the web app", onRig(scale.OnFortnight((*scale.Billion).Pages))},
 	{"billion-queries", "the queries of scale", onRig(scale.OnFortnight((*scale.Billion).Queries))},
 	{"duties", "CPU that remote write and rules add to ingest, 17 minutes", dutiesCPU},
+	{"findings", "CPU of a round of findings in the background, beside that of the binary of -against", findingsPart},
 	{"tenants", "memory, CPU and requests of 5,000 small tenants, idle and active, and the latency below; 55 minutes", tenantsPart},
 	{"tenants-idle", "only the rows in which the small tenants are idle, or 50 are active", tenantsRowsPart((*tenantsServer).whileIdleAndSomeActive)},
 	{"tenants-active", "only the rows in which all small tenants are active, and then stop", tenantsRowsPart((*tenantsServer).whileActiveAndAfter)},

@@ -81,6 +81,10 @@ type Traffic struct {
 	Fleet bool
 	// IDsInNames is the share of spans with an ID in their name.
 	IDsInNames float64
+	// Environment is that of all services, or production if it is empty.
+	Environment string
+	// Sequel is as in loadgen.Config.
+	Sequel uint64
 	// Wrap, if set, is applied to each connection.
 	Wrap func(drive.Sender) drive.Sender
 }
@@ -100,6 +104,7 @@ func (r *Rig) Feed(s *Server, spans int64, watch func(*loadgen.Span)) (*drive.Re
 func (r *Rig) Config(t *Traffic) loadgen.Config {
 	cfg := loadgen.DefaultConfig()
 	cfg.Seed, cfg.Spans, cfg.Watch = t.Seed, t.Spans, t.Watch
+	cfg.Environment, cfg.Sequel = t.Environment, t.Sequel
 	if t.IDsInNames > 0 {
 		cfg.IDsInNames, cfg.IDsWithoutRoute = t.IDsInNames, 0.5
 	}
