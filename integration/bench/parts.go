@@ -22,7 +22,7 @@ type part struct {
 // parts run one after the other. Each is implemented in its own file.
 var parts = []part{
 	{"rollups", "PromQL and the service graph: of an hour with 4 million spans, and of 14 days in 1,000 blocks", onRig(scale.RollupsPart)},
-	{"ingest", "CPU and bytes of ingest, beside those of the binary of -against", ingestPart},
+	{"ingest", "CPU, bytes and memory of ingest until the spans are in merged blocks, beside those of the binary of -against", ingestPart},
 	{"scale", "the five below, half an hour", onRig(scale.WholeDay)},
 	{"scale-metrics", "metrics and other queries of all spans: of 1, 3, 10, 30 and 100 million", onRig(scale.OnDay((*scale.Day).Metrics))},
 	{"scale-curves", "the same, each in a process that has just started", onRig(scale.OnDay((*scale.Day).Curves))},

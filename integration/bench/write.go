@@ -37,7 +37,7 @@ func (w *writeRun) perSpan(bytes int64) float64 {
 // writeRuns feeds as many servers as there are runs, one after the other.
 func (l *lab) writeRuns() ([]writeRun, error) {
 	for len(l.writes) < l.Runs && l.writesErr == nil {
-		w, err := l.writeRun(harness.Traffic{})
+		w, err := l.defaultWriteRun()
 		if err != nil {
 			l.writesErr = err
 			break
@@ -48,13 +48,23 @@ func (l *lab) writeRuns() ([]writeRun, error) {
 	return l.writes, l.writesErr
 }
 
-// writeRun sends -spans spans with the given timing.
-func (l *lab) writeRun(t harness.Traffic) (*writeRun, error) {
+// defaultWriteRun feeds a server with default settings, and then decodes the same requests.
+func (l *lab) defaultWriteRun() (*writeRun, error) {
 	s, err := l.NewServer("")
 	if err != nil {
 		return nil, err
 	}
 	defer l.Discard(s)
+	w, err := l.writeRun(s, harness.Traffic{})
+	if err != nil {
+		return nil, err
+	}
+	w.decodeCPU, err = l.decodeCPU()
+	return w, err
+}
+
+// writeRun sends -spans spans with the given timing to a new server, flushes it and stops it.
+func (l *lab) writeRun(s *harness.Server, t harness.Traffic) (*writeRun, error) {
 	if err := s.WaitRead(l.Ctx); err != nil {
 		return nil, err
 	}
@@ -77,9 +87,6 @@ func (l *lab) writeRun(t harness.Traffic) (*writeRun, error) {
 		return nil, err
 	}
 	w.allCPU = after - before
-	if w.decodeCPU, err = l.decodeCPU(); err != nil {
-		return nil, err
-	}
 	if w.peak, err = host.Peak(s.PID()); err != nil {
 		return nil, err
 	}
