@@ -215,7 +215,7 @@ func (s *Server) WaitQuiet(ctx context.Context) error {
 
 // Metrics returns the values of /metrics, summed by metric name.
 func (s *Server) Metrics() (map[string]float64, error) {
-	body, err := s.Get(PortTempo, "/metrics", nil)
+	body, err := s.Get(PortTempo, "/metrics", http.Header{"Accept-Encoding": {"identity"}}) // gzip would add to the CPU time
 	if err != nil {
 		return nil, err
 	}
