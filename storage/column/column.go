@@ -77,6 +77,12 @@ func (r byRow) Number(row int) int  { return int(r[row]) }
 func (r byRow) Numbers(dst []int32) { copy(dst, r) }
 func (r byRow) Ints() []int64       { return nil }
 
+func (r byRow) Pick(rows, dst []int32) {
+	for i, row := range rows {
+		dst[i] = r[row]
+	}
+}
+
 func (r byRow) Select(set []uint8, in, out storage.Bitmap) {
 	if len(set) == 0 {
 		return

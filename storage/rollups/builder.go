@@ -26,10 +26,11 @@ const Parts = 2
 type spilling struct {
 	table  *Table
 	packed []Packed
+	spare  recentCalls // the memory of the last table
 }
 
 // spillBytes is the size from which a table is packed. The following tables log their calls, and may be
-// twice as large, because their logs grow by doubling.
+// twice as large, because packing is most of their cost.
 const spillBytes = 16 << 20
 
 func (s *spilling) isFull() bool {
@@ -49,14 +50,15 @@ func (b *Builder) table(part int, subject Subject) *Table {
 	if s.table == nil {
 		s.table = NewTable(FinestUnder(b.rules))
 		s.table.folding = folding{dropsNames: true, censuses: b.censuses}
-		s.table.logs = len(s.packed) > 0
+		s.table.logs, s.table.recent = len(s.packed) > 0, s.spare
 	}
 	return s.table
 }
 
 func (s *spilling) spill() {
 	if s.table != nil {
-		s.packed, s.table = append(s.packed, s.table.Pack()), nil
+		s.packed = append(s.packed, s.table.Pack())
+		s.table, s.spare = nil, s.table.recent
 	}
 }
 
@@ -132,7 +134,7 @@ func (b *Builder) Finish() *Built {
 			for tier, p := range packTiers(entries) {
 				out.Series[subject][tier][part] = p
 			}
-			s.packed = nil
+			*s = spilling{}
 		}
 	}
 	return out

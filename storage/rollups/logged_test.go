@@ -29,7 +29,10 @@ func randomCall(r *rand.Rand, minutes int) call {
 func TestLoggedCallsEqualCountedCalls(t *testing.T) {
 	logging, plain, r := NewTable(Finest), NewTable(Finest), rand.New(rand.NewPCG(1, 2))
 	logging.logs, logging.dropsNames, plain.dropsNames = true, true, true
-	for range 30_000 {
+	for i := range 30_000 {
+		if i%7000 == 0 { // the logs then have several pieces
+			logging.flushLog()
+		}
 		k, c := Key{Service: "shop", Operation: fmt.Sprint(r.IntN(1 + r.IntN(2*MaxOperations)))}, randomCall(r, 5000)
 		if r.IntN(2) == 0 {
 			k = Key{Client: Node{Name: "shop"}, Server: Node{Name: fmt.Sprint(r.IntN(1 + r.IntN(2*MaxPeers))), Kind: Queue}}
@@ -80,6 +83,10 @@ func TestBuilderOfLargeFleet(t *testing.T) {
 	runtime.ReadMemStats(&after)
 	if perSpan := float64(after.Mallocs-before.Mallocs) / (rounds * perRound); perSpan > 0.3 {
 		t.Errorf("%.2f allocations for each span", perSpan)
+	}
+	perSpan := (after.TotalAlloc - before.TotalAlloc) / (rounds * perRound)
+	if perSpan > 80 { // it is 70: the call in its log, and the packed points
+		t.Errorf("%d bytes were allocated for each span", perSpan)
 	}
 	for tier, parts := range built.Series[Operations] {
 		total := NewTable(View{})

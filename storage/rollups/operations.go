@@ -79,6 +79,7 @@ type operations struct {
 	admitted                    numbering.Memo[[2]int32, admission] // by service and operation; empty if nothing is folded
 	staged                      numbering.Memo[stageAndPeer, int32] // the values are those of series.staged
 	dropsNames, withPeers       bool
+	folds                       bool // some operation or name of the batch is folded
 }
 
 // admission says whether an operation of a service is counted by itself.
@@ -184,6 +185,7 @@ func (o *operations) admit(set storage.Bitmap, into *Table) error {
 		a := &o.admitted.Entries[i].Value
 		a.census = into.censusOf(valueAt(o.service, int(a.row)).Text)
 		a.admitted = a.census.admits(valueAt(o.operations, int(a.row)).Text, a.spans >= frequent)
+		o.folds = o.folds || !a.admitted || a.census.namesAreFolded
 	}
 	o.dropsNames = into.dropsNames
 	return err
@@ -219,9 +221,9 @@ func (o *operations) each(set storage.Bitmap, first func(Key), yield func(rows, 
 			if len(o.others.columns) > 0 {
 				s.others = o.others.of(int(row))
 			}
-			var a *admission
-			if len(o.admitted.Entries) > 0 {
-				if a, _ = o.admission(s.service, s.operation); !a.admitted {
+			if o.folds {
+				a, _ := o.admission(s.service, s.operation)
+				if !a.admitted {
 					s.operation = folded
 				}
 				if a.census.namesAreFolded {
@@ -233,7 +235,9 @@ func (o *operations) each(set storage.Bitmap, first func(Key), yield func(rows, 
 				*n = int32(len(o.bySeries.Entries) - 1)
 				k := o.key(&s, int(row))
 				if o.dropsNames {
+					a, _ := o.admission(services[i], operations[i])
 					a.census.addName(k.Name, k.Operation)
+					o.folds = o.folds || a.census.namesAreFolded
 				}
 				first(k)
 			}

@@ -6,6 +6,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"github.com/clewtrace/clew/internal/grow"
 	"github.com/clewtrace/clew/storage/derived"
 )
 
@@ -67,9 +68,7 @@ func (p *packer) entry(points []*Point) {
 		}
 		last = point.Minute
 	}
-	if need := len(p.key) + len(p.points) + 2*binary.MaxVarintLen64; cap(p.out)-len(p.out) < need {
-		p.out = slices.Grow(p.out, len(p.out)+need) // append would copy a large slice five times as often
-	}
+	p.out = grow.Doubling(p.out, len(p.key)+len(p.points)+2*binary.MaxVarintLen64)
 	p.out = appendText(appendText(p.out, p.key), p.points)
 }
 

@@ -1,6 +1,10 @@
 package rollups
 
-import "math/bits"
+import (
+	"math/bits"
+
+	"github.com/clewtrace/clew/internal/grow"
+)
 
 // pending collects the durations that a Table has observed, and adds them to their histograms in bulk.
 // Consecutive spans belong to different histograms, so adding each at once would miss the CPU's cache
@@ -32,15 +36,17 @@ func (t *Table) observe(h *Histogram, duration int64) {
 		h.slot = uint32(len(p.histograms))
 	}
 	h.addSum(0, uint64(max(duration, 0)))
-	if p.observed = append(p.observed, observation{h.slot, b}); len(p.observed) == maxPending {
+	p.observed = append(grow.Doubling(p.observed, 1), observation{h.slot, b})
+	if len(p.observed) == maxPending {
 		t.flush()
 	}
 }
 
 func (p *pending) bytes() int64 { return 8 * int64(cap(p.histograms)+cap(p.observed)) }
 
-// flush completes the histograms. It must be called before they are read.
+// flush completes the histograms and the logs of the rows. It must be called before they are read.
 func (t *Table) flush() {
+	t.flushLog()
 	p := &t.pending
 	if len(p.observed) == 0 {
 		return

@@ -23,6 +23,7 @@ type Table struct {
 	bytes    int64
 	hash     uint64 // a random seed for hashes that include the table
 	pending  pending
+	recent   recentCalls
 	logs     bool // see loggedCall
 	// moreTimes is the number of further spans that each added span stands for; see AddTimes.
 	moreTimes float64
@@ -43,8 +44,9 @@ type row struct {
 	list     []*Point          // of a total with 2 to maxListed points, in time order
 	at       int               // the place of last in list
 	siblings []*row            // the rows of the same key with other weights; see ofWeight
-	logged   []loggedCall
-	scratch  *scratchPoints // if not nil, it has the points
+	logged   [][]loggedCall    // in pieces; see flushLog
+	slot     uint32            // not 0 while the table has recent calls for the row
+	scratch  *scratchPoints    // if not nil, it has the points
 }
 
 // scratchRow returns an empty row that is not in the table. It is valid until s is used again.
@@ -55,7 +57,9 @@ func (t *Table) scratchRow(k weightedKey, s *scratchPoints) *row {
 
 // calls returns the number of calls in a row. ok is false if no point has any.
 func (r *row) calls() (n float64, ok bool) {
-	n, ok = float64(len(r.logged)), len(r.logged) > 0
+	for _, piece := range r.logged {
+		n, ok = n+float64(len(piece)), true
+	}
 	for p := range r.each {
 		if !isZero(p.Calls) {
 			n, ok = n+p.Calls, true
@@ -71,9 +75,8 @@ func (r *row) moveTo(to *row) {
 		to.add(p)
 		t.bytes -= pointBytes + p.bucketBytes()
 	}
-	before := cap(to.logged) + cap(r.logged)
 	to.logged = append(to.logged, r.logged...)
-	t.bytes += int64(cap(to.logged)-before)*loggedBytes - rowBytes
+	t.bytes -= rowBytes
 }
 
 // NewTable returns an empty table.
@@ -110,7 +113,7 @@ const (
 )
 
 // Bytes estimates the size of the table.
-func (t *Table) Bytes() int64 { return t.bytes + t.pending.bytes() }
+func (t *Table) Bytes() int64 { return t.bytes + t.pending.bytes() + t.recent.bytes() }
 
 // SeriesBytes estimates the size that the table would have with one empty point in each series.
 func (t *Table) SeriesBytes() int64 { return int64(len(t.rows)) * (rowBytes + pointBytes) }

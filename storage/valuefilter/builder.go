@@ -4,6 +4,7 @@ import (
 	"math"
 	"unsafe"
 
+	"github.com/clewtrace/clew/internal/grow"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/trace"
@@ -43,7 +44,9 @@ func NewBuilder() *Builder {
 }
 
 // AddSpanID adds the ID of a span.
-func (b *Builder) AddSpanID(id *trace.SpanID) { b.spanIDs = append(b.spanIDs, b.hasher.spanID(id)) }
+func (b *Builder) AddSpanID(id *trace.SpanID) {
+	b.spanIDs = append(grow.Doubling(b.spanIDs, 1), b.hasher.spanID(id))
+}
 
 // Add adds a value in its stored form; see columns.ValueOf.
 func (b *Builder) Add(typ columns.ValueType, bits uint64, val []byte) {

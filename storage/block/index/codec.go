@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"sync"
 
 	"github.com/klauspost/compress/zstd"
@@ -129,6 +130,7 @@ func Append(dst []byte, sections []Packed) []byte {
 		off += uint64(len(s.Stored))
 	}
 	dst = binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[start:], object.Castagnoli))
+	dst = slices.Grow(dst, int(off)-(len(dst)-start))
 	for _, s := range sections {
 		dst = append(dst, s.Stored...)
 	}

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"math"
 	"unsafe"
+
+	"github.com/clewtrace/clew/internal/grow"
 )
 
 // Encoder appends the primitives that make up sections: varints for unsigned numbers, zigzag varints for
@@ -13,8 +15,8 @@ type Encoder struct{ B []byte }
 func (e *Encoder) Uvarint(v uint64)   { e.B = binary.AppendUvarint(e.B, v) }
 func (e *Encoder) varint(v int64)     { e.B = binary.AppendVarint(e.B, v) }
 func (e *Encoder) byte(v byte)        { e.B = append(e.B, v) }
-func (e *Encoder) Raw(b []byte)       { e.B = append(e.B, b...) }
-func (e *Encoder) bytes(b []byte)     { e.Uvarint(uint64(len(b))); e.B = append(e.B, b...) }
+func (e *Encoder) Raw(b []byte)       { e.B = append(grow.Doubling(e.B, len(b)), b...) }
+func (e *Encoder) bytes(b []byte)     { e.Uvarint(uint64(len(b))); e.Raw(b) }
 func (e *Encoder) string(s string)    { e.Uvarint(uint64(len(s))); e.B = append(e.B, s...) }
 func (e *Encoder) section(o *Encoder) { e.bytes(o.B) }
 

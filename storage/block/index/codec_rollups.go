@@ -1,6 +1,7 @@
 package index
 
 import (
+	"encoding/binary"
 	"slices"
 
 	"github.com/clewtrace/clew/storage/rollups"
@@ -25,6 +26,7 @@ func PartNumber(outOfWindow bool) int {
 
 // AppendRollup encodes a RollupSection.
 func AppendRollup(e *Encoder, r *Rollup) {
+	e.B = slices.Grow(e.B, len(r[0])+len(r[1])+len(r)*binary.MaxVarintLen64)
 	for _, part := range r {
 		e.bytes(part)
 	}

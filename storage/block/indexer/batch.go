@@ -5,10 +5,12 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clewtrace/clew/internal/grow"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/column"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // batch presents a row group that is being written as a storage.Batch, so that the code of queries can
@@ -18,13 +20,16 @@ type batch struct {
 	g *RowGroup
 
 	columns map[storage.Field]storage.Column
-	shapes  []uint32 // the distinct shapes of the rows, by their numbers in the rows
+	shapes  []uint32 // the distinct shapes of the rows
 	// resources has the distinct resources of the rows, and resourceOf each row's index into it.
-	resources  []uint32
-	resourceOf []int32
-	spare      [][]int32
-	used       [][]int32
-	local      []int32 // all zeros between calls; see renumber
+	resources         []uint32
+	resourceOf        []int32
+	starts, durations []int64
+	spare             [][]int32
+	used              [][]int32
+	codes             []uint32 // scratch
+	dense             []int32  // scratch of addPromoted
+	local             []int32  // all zeros between calls; see compact
 }
 
 var errNotWhileWriting = errors.New("a row group that is being written does not have this data")
@@ -33,8 +38,8 @@ var errNotWhileWriting = errors.New("a row group that is being written does not 
 func (b *batch) reset(g *RowGroup) {
 	b.g, b.columns = g, map[storage.Field]storage.Column{}
 	b.spare, b.used = append(b.spare, b.used...), b.used[:0]
-	_, b.shapes = b.renumber(func(r *columns.Row) uint32 { return r.Shape })
-	b.resourceOf, b.resources = b.renumber(func(r *columns.Row) uint32 { return b.l.Resources[r.Resource] })
+	_, b.shapes = b.renumber(g.Fields.Shapes)
+	b.resourceOf, b.resources = b.renumber(g.Fields.Resources)
 }
 
 // numbers returns a slice with an element for each row. Its contents are undefined.
@@ -42,40 +47,36 @@ func (b *batch) numbers() (list []int32) {
 	if last := len(b.spare) - 1; last >= 0 {
 		list, b.spare = b.spare[last], b.spare[:last]
 	}
-	list = slices.Grow(list[:0], b.Rows())[:b.Rows()]
+	list = resized(list, b.Rows())
 	b.used = append(b.used, list)
 	return list
 }
 
 // renumber is compact for a code that every row has.
-func (b *batch) renumber(code func(*columns.Row) uint32) (byRow []int32, codes []uint32) {
+func (b *batch) renumber(codes []uint32) (byRow []int32, distinct []uint32) {
 	byRow = b.numbers()
-	for i := range byRow {
-		byRow[i] = int32(code(&b.g.Rows[i]))
-	}
-	return byRow, b.compact(byRow)
+	return byRow, b.compact(byRow, codes)
 }
 
-// compact replaces the codes of the block's dictionaries, which may be millions, by numbers from 0. It
-// returns the code of each number. -1 stays.
-func (b *batch) compact(byRow []int32) (codes []uint32) {
-	for i, code := range byRow {
-		if code < 0 {
-			continue
+// compact numbers the codes of the block's dictionaries, which may be millions, from 0. It stores the number of
+// each code in dst, and returns the code of each number.
+func (b *batch) compact(dst []int32, codes []uint32) (distinct []uint32) {
+	local := b.local
+	for i, code := range codes {
+		if int(code) >= len(local) {
+			local = append(local, make([]int32, int(code)+1)...)
 		}
-		if int(code) >= len(b.local) {
-			b.local = append(b.local, make([]int32, int(code)+1)...)
+		if local[code] == 0 {
+			distinct = append(grow.Doubling(distinct, 1), code)
+			local[code] = int32(len(distinct))
 		}
-		if b.local[code] == 0 {
-			codes = append(codes, uint32(code))
-			b.local[code] = int32(len(codes))
-		}
-		byRow[i] = b.local[code] - 1
+		dst[i] = local[code] - 1
 	}
-	for _, code := range codes {
-		b.local[code] = 0
+	for _, code := range distinct {
+		local[code] = 0
 	}
-	return codes
+	b.local = local
+	return distinct
 }
 
 func (b *batch) Rows() int { return len(b.g.Rows) }
@@ -105,7 +106,7 @@ func (b *batch) Domain(f storage.Field) (values []storage.Value, null, ok bool) 
 
 // Traces returns the traces without their times.
 func (b *batch) Traces(context.Context) (*storage.TraceRows, error) {
-	t := &storage.TraceRows{First: make([]uint32, 1, len(b.g.Traces)+1)}
+	t := &storage.TraceRows{IDs: make([]trace.ID, 0, len(b.g.Traces)), First: make([]uint32, 1, len(b.g.Traces)+1)}
 	for i, part := range b.g.Traces {
 		t.IDs, t.First = append(t.IDs, part.ID), append(t.First, t.First[i]+uint32(part.Rows))
 	}
@@ -135,24 +136,28 @@ func (b *batch) Column(ctx context.Context, f storage.Field) (c storage.Column, 
 func text(s string) storage.Value { return storage.Value{Type: storage.Text, Text: s} }
 
 func (b *batch) column(ctx context.Context, f storage.Field) (storage.Column, error) {
-	l, rows := b.l, b.g.Rows
+	l, rows, fields := b.l, b.g.Rows, &b.g.Fields
 	switch f.Of {
-	case storage.OfStart, storage.OfDuration:
-		ints := make([]int64, len(rows))
-		for i := range rows {
-			if ints[i] = int64(rows[i].Start); f.Of == storage.OfDuration {
-				ints[i] = rows[i].Duration()
-			}
+	case storage.OfStart:
+		b.starts = resized(b.starts, len(rows))
+		for i, start := range fields.Starts {
+			b.starts[i] = int64(start)
 		}
-		return column.NewIntegers(ints), nil
+		return column.NewIntegers(b.starts), nil
+	case storage.OfDuration:
+		b.durations = resized(b.durations, len(rows))
+		for i, start := range fields.Starts {
+			b.durations[i] = trace.Duration(start, start+fields.Durations[i])
+		}
+		return column.NewIntegers(b.durations), nil
 	case storage.OfService:
-		return b.coded(func(r *columns.Row) uint32 { return l.OpService[r.Op] }, func(n uint32) storage.Value { return text(l.Services[n]) }), nil
+		return b.ofOperation(l.OpService, func(n uint32) storage.Value { return text(l.Services[n]) }), nil
 	case storage.OfName:
-		return b.coded(func(r *columns.Row) uint32 { return l.OpName[r.Op] }, func(n uint32) storage.Value { return text(index.UnsafeString(l.Names[n])) }), nil
+		return b.ofOperation(l.OpName, func(n uint32) storage.Value { return text(index.UnsafeString(l.Names[n])) }), nil
 	case storage.OfKind:
-		return b.enum(func(r *columns.Row) int32 { return l.OpKind[r.Op] }), nil
+		return b.enum(func(row int) int32 { return l.OpKind[fields.Ops[row]] }), nil
 	case storage.OfStatus:
-		return b.enum(func(r *columns.Row) int32 { return r.Status }), nil
+		return b.enum(func(row int) int32 { return int32(fields.Statuses[row]) }), nil
 	case storage.OfSpanID:
 		return b.sparse(func(row int) bool { return true }, func(row int) []byte { return rows[row].SpanID[:] }), nil
 	case storage.OfParentID:
@@ -171,17 +176,22 @@ func (b *batch) column(ctx context.Context, f storage.Field) (storage.Column, er
 	return nil, errNotWhileWriting
 }
 
-func (b *batch) coded(code func(*columns.Row) uint32, value func(code uint32) storage.Value) storage.Column {
-	byRow, codes := b.renumber(code)
+// ofOperation returns a column of values that rows have through their operation.
+func (b *batch) ofOperation(codeOf []uint32, value func(code uint32) storage.Value) storage.Column {
+	b.codes = resized(b.codes, b.Rows())
+	for i, op := range b.g.Fields.Ops {
+		b.codes[i] = codeOf[op]
+	}
+	byRow, codes := b.renumber(b.codes)
 	return column.NewColumnOf(byRow, len(codes), func(i int) storage.Value { return value(codes[i]) })
 }
 
 // enum returns a column of an OTLP enum. Its usual values are their own numbers.
-func (b *batch) enum(of func(*columns.Row) int32) storage.Column {
+func (b *batch) enum(of func(row int) int32) storage.Column {
 	byRow, values := b.numbers(), []int32{0, 1, 2, 3, 4, 5}
 	usual := uint32(len(values))
 	for i := range byRow {
-		if byRow[i] = of(&b.g.Rows[i]); uint32(byRow[i]) >= usual {
+		if byRow[i] = of(i); uint32(byRow[i]) >= usual {
 			values, byRow[i] = append(values, byRow[i]), int32(len(values))
 		}
 	}
@@ -212,8 +222,9 @@ func (b *batch) nulls() storage.Column {
 
 func (b *batch) noNumbers() []int32 {
 	byRow := b.numbers()
-	for i := range byRow {
-		byRow[i] = -1
+	byRow[0] = -1 // a row group is never empty
+	for n := 1; n < len(byRow); n *= 2 {
+		copy(byRow[n:], byRow[:n]) // many times as fast as a loop of stores
 	}
 	return byRow
 }

@@ -14,7 +14,7 @@ func (b *batch) resourceAttribute(key string) storage.Column {
 }
 
 func (b *batch) scopeField(f storage.Field) storage.Column {
-	scopeOf, scopes := b.renumber(func(r *columns.Row) uint32 { return b.l.Scopes[r.Scope] })
+	scopeOf, scopes := b.renumber(b.g.Fields.Scopes)
 	return b.fromTable(scopeOf, scopes, func(n uint32) (storage.Value, bool) { return columns.ScopeValue(b.l.Tables.Scopes[n], f) })
 }
 
@@ -40,7 +40,7 @@ func (b *batch) fromTable(entryOf []int32, entries []uint32, value func(entry ui
 }
 
 func (b *batch) attributesOf(shape uint32) []index.ShapeAttr {
-	return b.l.Tables.Shapes[b.l.ShapeNumber[shape]].Attrs
+	return b.l.Tables.Shapes[shape].Attrs
 }
 
 // position returns the index of the first attribute of a shape with a key, or -1.
@@ -76,15 +76,28 @@ func (b *batch) spanAttribute(key string) (storage.Column, error) {
 	if len(inRest) > 0 {
 		b.addRest(&a, inRest)
 	}
-	return column.NewColumnOf(a.byRow, len(a.values), func(i int) storage.Value {
-		return columns.ValueOf(a.values[i].typ, a.values[i].bits, a.values[i].bytes)
-	}), nil
+	return column.NewColumnOf(a.byRow, len(a.promoted)+len(a.values), a.value), nil
 }
 
 // attribute is a column of a span attribute while it is collected.
+// The values of its promoted column have the first numbers.
 type attribute struct {
-	byRow  []int32
-	values []rawValue
+	byRow    []int32
+	typ      columns.ValueType // of the promoted column
+	dict     dictionary
+	promoted []uint64   // codes in dict, or the bits of other types
+	values   []rawValue // of attrs_rest
+}
+
+func (a *attribute) value(i int) storage.Value {
+	switch {
+	case i >= len(a.promoted):
+		v := &a.values[i-len(a.promoted)]
+		return columns.ValueOf(v.typ, v.bits, v.bytes)
+	case a.typ.HasDict():
+		return columns.ValueOf(a.typ, 0, a.dict.Value(uint32(a.promoted[i])))
+	}
+	return columns.ValueOf(a.typ, a.promoted[i], nil)
 }
 
 type rawValue struct {
@@ -98,37 +111,38 @@ func (b *batch) addPromoted(a *attribute, column int) error {
 	if err != nil {
 		return err
 	}
-	typ, n := b.l.Columns[column].Type, 0
-	var numbers []uint64
-	var recent [64]int32 // 1 + an index into numbers; most rows repeat a recent number
-	for w := range uint32(b.Rows()+63) / 64 {
-		for word := v.Present.word(w); word != 0; word, n = word&(word-1), n+1 {
-			row := int(w)<<6 | bits.TrailingZeros64(word)
-			if typ != columns.Int && typ != columns.Double {
-				a.byRow[row] = int32(v.Codes[n])
-				continue
-			}
-			r := &recent[v.Nums[n]*0x9e3779b97f4a7c15>>58]
-			if *r == 0 || numbers[*r-1] != v.Nums[n] {
-				numbers = append(numbers, v.Nums[n])
-				*r = int32(len(numbers))
-			}
-			a.byRow[row] = *r - 1
+	a.typ, a.dict = b.l.Columns[column].Type, v.Dict
+	b.dense = resized(b.dense, b.Rows())
+	if a.typ == columns.Int || a.typ == columns.Double {
+		a.promoted = numberRecent(b.dense, v.Nums)
+	} else {
+		codes := b.compact(b.dense, v.Codes)
+		a.promoted = make([]uint64, len(codes))
+		for i, code := range codes {
+			a.promoted[i] = uint64(code)
 		}
 	}
-	codes := b.compact(a.byRow)
-	a.values = make([]rawValue, len(codes))
-	for i, code := range codes {
-		switch a.values[i].typ = typ; {
-		case typ.HasDict():
-			a.values[i].bytes = v.Dict.Value(code)
-		case typ == columns.Bool:
-			a.values[i].bits = uint64(code)
-		default:
-			a.values[i].bits = numbers[code]
+	byRow, dense, n := a.byRow, b.dense, 0
+	for w := range uint32(b.Rows()+63) / 64 {
+		for word := v.Present.word(w); word != 0; word, n = word&(word-1), n+1 {
+			byRow[int(w)<<6|bits.TrailingZeros64(word)] = dense[n]
 		}
 	}
 	return nil
+}
+
+// numberRecent is like compact, for any values. A value that it has not seen recently gets another number.
+func numberRecent(dst []int32, values []uint64) (numbered []uint64) {
+	var recent [64]int32 // 1 + an index into numbered
+	for i, v := range values {
+		r := &recent[v*0x9e3779b97f4a7c15>>58]
+		if *r == 0 || numbered[*r-1] != v {
+			numbered = append(numbered, v)
+			*r = int32(len(numbered))
+		}
+		dst[i] = *r - 1
+	}
+	return numbered
 }
 
 // addRest adds the values of the rows whose shapes have the key in attrs_rest, at the given positions.
@@ -138,8 +152,7 @@ func (b *batch) addRest(a *attribute, positions map[uint32]int) {
 	for s := range positions {
 		shapes |= 1 << (s % 64)
 	}
-	for row := range b.g.Rows {
-		shape := b.g.Rows[row].Shape
+	for row, shape := range b.g.Fields.Shapes {
 		if shapes&(1<<(shape%64)) == 0 {
 			continue
 		}
@@ -165,7 +178,7 @@ func (b *batch) addRest(a *attribute, positions map[uint32]int) {
 			a.values = append(a.values, v)
 		}
 		if ok {
-			a.byRow[row] = int32(len(a.values) - 1)
+			a.byRow[row] = int32(len(a.promoted) + len(a.values) - 1)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 type RowGroup struct {
 	First       int // position in the block of the first row
 	Rows        []columns.Row
+	Fields      Fields // see ReadFields
 	OutOfWindow bool
 	Pages       []int // ends of pages, in rows of the group
 	// Traces lists the traces of the rows, in order.
@@ -25,8 +26,8 @@ type RowGroup struct {
 	// Before returns the parent at a position in an earlier row group.
 	Before func(at uint32) Ancestor
 
-	// Attribute returns the values of promoted attribute i. They are valid until the next
-	// call.
+	// Attribute returns the values of promoted attribute i. They are valid until the next row
+	// group. Several parts of a block ask for them.
 	Attribute func(i int) (*AttrValues, error)
 	// attrs_rest, events, links and span_rest
 	Rest, Events, Links, SpanRest Blobs

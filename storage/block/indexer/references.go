@@ -46,11 +46,11 @@ func newReferences(l *Layout) *references {
 }
 
 func (m *references) of(g *RowGroup) index.References {
-	for i := range g.Rows {
-		r := &g.Rows[i]
-		m.resources.add(m.l.Resources[r.Resource])
-		m.scopes.add(m.l.Scopes[r.Scope])
-		m.shapes.add(m.l.ShapeNumber[r.Shape])
+	f := &g.Fields
+	for i := range f.Shapes {
+		m.resources.add(f.Resources[i])
+		m.scopes.add(f.Scopes[i])
+		m.shapes.add(f.Shapes[i])
 	}
 	return index.References{Resources: m.resources.take(), Scopes: m.scopes.take(), Shapes: m.shapes.take()}
 }

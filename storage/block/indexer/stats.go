@@ -229,10 +229,11 @@ func (c *collector) addEventsAndLinks(g *RowGroup) {
 			c.linked = append(c.linked, index.LinkedEntry{Target: target, Trace: c.traceOf(at)})
 		})
 	}
-	for i := range g.Rows {
-		c.l.ResourceRows[c.l.Resources[g.Rows[i].Resource]]++
-		c.l.ScopeRows[c.l.Scopes[g.Rows[i].Scope]]++
-		c.l.Tables.Shapes[c.l.ShapeNumber[g.Rows[i].Shape]].Rows++
+	f := &g.Fields
+	for i := range f.Shapes {
+		c.l.ResourceRows[f.Resources[i]]++
+		c.l.ScopeRows[f.Scopes[i]]++
+		c.l.Tables.Shapes[f.Shapes[i]].Rows++
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/clewtrace/clew/internal/grow"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/vector"
 	"github.com/clewtrace/clew/storage/columns"
@@ -36,7 +37,7 @@ func (t *rollupTable) add(n uint32, start uint64, bucket uint8, failed bool, dur
 		i = (i + 1) & mask
 	}
 	if t.slots[i] == 0 {
-		t.entries = append(t.entries, rollupEntry{key: key})
+		t.entries = append(grow.Doubling(t.entries, 1), rollupEntry{key: key})
 		t.slots[i] = uint32(len(t.entries))
 	}
 	e := &t.entries[t.slots[i]-1]

@@ -7,6 +7,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/valuefilter"
 )
 
@@ -65,11 +66,10 @@ func (b *valueBuilder) isNew(code uint32) bool {
 // addFields adds span IDs, names and status messages.
 func (b *valueBuilder) addFields(g *RowGroup) {
 	clear(b.recent[:])
-	for i := range g.Rows {
-		r := &g.Rows[i]
-		b.filter.AddSpanID(&r.SpanID)
-		if b.isNew(r.Op) {
-			b.filter.Add(columns.String, 0, b.l.Names[b.l.OpName[r.Op]])
+	for i, op := range g.Fields.Ops {
+		b.filter.AddSpanID((*trace.SpanID)(g.Fields.SpanIDs[8*i:]))
+		if b.isNew(op) {
+			b.filter.Add(columns.String, 0, b.l.Names[b.l.OpName[op]])
 		}
 	}
 	for _, message := range g.Messages.Vals {
@@ -159,7 +159,7 @@ func (b *valueBuilder) addRest(g *RowGroup) error {
 	}
 	for i, row := range g.Rest.Rows {
 		left := g.Rest.Vals[i]
-		for _, typ := range b.restTypes[b.l.ShapeNumber[g.Rows[row].Shape]] {
+		for _, typ := range b.restTypes[g.Fields.Shapes[row]] {
 			bits, val, next, ok := index.NextRestValue(left, typ)
 			if !ok {
 				return object.Corruptf("attrs_rest: row %d: values do not fit the shape", g.First+int(row))

@@ -32,6 +32,7 @@ func (r *rebuilder) spans(rg *index.RowGroup) error {
 		g.Pages = append(g.Pages, end)
 	}
 	g.Zones(rg)
+	g.ReadFields(r.index.Layout)
 	f := &r.fixed
 	for col, to := range map[int]*indexer.Blobs{f.Rest: &g.Rest, f.Events: &g.Events, f.Links: &g.Links, f.SpanRest: &g.SpanRest, f.StatusMessage: &g.Messages} {
 		for i := range int(rg.Rows) {

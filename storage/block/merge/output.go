@@ -7,6 +7,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/indexer"
 	"github.com/clewtrace/clew/storage/block/write"
+	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/rollups"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/trace/preorder"
@@ -37,10 +38,10 @@ type outputWriter struct {
 	usedKeys  map[string]bool // of the finished outputs
 
 	shapes *textTable
-	key    []byte       // of a shape in shapes
-	texts  []*textTable // by promoted column
-	attr   indexer.AttrValues
-	cols   []*pageColumn // one column of pages
+	key    []byte              // of a shape in shapes
+	texts  []*textTable        // by promoted column
+	attrs  []gatheredAttribute // by promoted attribute
+	cols   []*pageColumn       // one column of pages
 }
 
 // maxMergeShapes ends an output before its shape table gets too large, because every reader holds the
@@ -54,6 +55,12 @@ func newMergeOutput(m *merger, removed *rollups.Built) *outputWriter {
 		Thinning: m.opts.Thinning, Origin: m.opts.Origin,
 		RowGroupRows: m.opts.rowGroupRows, PageRows: m.opts.pageRows, ShardTraces: m.opts.shardTraces}
 	o.opts = base.WithDefaults()
+	o.attrs = make([]gatheredAttribute, len(m.tables.cols)-m.tables.first)
+	var rows uint64
+	for _, b := range m.blocks {
+		rows += b.Meta().Rows
+	}
+	o.group.Rows = make([]columns.Row, 0, min(rows, uint64(o.opts.RowGroupRows+o.opts.RowGroupRows/8)))
 	o.group.Before = o.before
 	return o
 }
@@ -170,11 +177,21 @@ func (o *outputWriter) add(ctx context.Context, r rowRun, tree *preorder.Tree, a
 			o.pages = append(o.pages, p)
 		}
 		o.m.use(p, n)
-		o.runs = append(o.runs, part)
+		o.addRun(part)
 		g.Traces[len(g.Traces)-1].Rows += n
 		r.from, r.n, at = r.from+n, r.n-n, at+n
 	}
 	return nil
+}
+
+// addRun joins adjacent runs, because each run costs time in every column.
+func (o *outputWriter) addRun(r rowRun) {
+	last := len(o.runs) - 1
+	if last >= 0 && o.runs[last].page == r.page && o.runs[last].from+o.runs[last].n == r.from {
+		o.runs[last].n += r.n
+	} else {
+		o.runs = append(o.runs, r)
+	}
 }
 
 // end ends the current trace. It also ends the row group and the output if they are full.

@@ -2,7 +2,8 @@ package merge
 
 import (
 	"hash/maphash"
-	"slices"
+
+	"github.com/clewtrace/clew/internal/grow"
 )
 
 // textTable interns byte strings during a merge: equal strings get the same number.
@@ -16,6 +17,14 @@ type textTable struct {
 var textSeed = maphash.MakeSeed()
 
 func newTextTable() *textTable { return &textTable{slots: make([]uint64, 64)} }
+
+// successor returns an empty table that reuses the memory of t, which must not be used again. It is another
+// table, so that the codes that pageDictionary has cached do not apply to it.
+func (t *textTable) successor() *textTable {
+	clear(t.values)
+	clear(t.slots)
+	return &textTable{values: t.values[:0], slots: t.slots}
+}
 
 // Len implements dictionary.
 func (t *textTable) Len() int { return len(t.values) }
@@ -45,7 +54,7 @@ func (t *textTable) number(b []byte) uint32 {
 	}
 	at := len(t.chunk)
 	t.chunk = append(t.chunk, b...)
-	t.values = append(t.values, t.chunk[at:len(t.chunk):len(t.chunk)])
+	t.values = append(grow.Doubling(t.values, 1), t.chunk[at:len(t.chunk):len(t.chunk)])
 	t.bytes += len(b)
 	if 2*len(t.values) > len(t.slots) {
 		t.grow()
@@ -70,7 +79,7 @@ func (t *textTable) grow() {
 // looked up only once per input row group.
 func (t *textTable) append(dst []uint32, v *pageColumn, from, n int) []uint32 {
 	at := len(dst)
-	dst = slices.Grow(dst, n)[:at+n]
+	dst = grow.Doubling(dst, n)[:at+n]
 	out := dst[at:]
 	if v.Dict == nil {
 		for i := range out {

@@ -3,6 +3,7 @@ package merge
 import (
 	"context"
 
+	"github.com/clewtrace/clew/internal/grow"
 	"github.com/clewtrace/clew/storage/block/indexer"
 	"github.com/clewtrace/clew/storage/columns"
 )
@@ -53,9 +54,26 @@ func (o *outputWriter) column(ctx context.Context, c int) (empty bool, err error
 // values rarely repeat.
 const maxTexts, maxTextBytes = 16 << 10, 1 << 20
 
-// attribute gathers promoted attribute i of the row group.
+// gatheredAttribute holds the values of a promoted attribute in one row group.
+type gatheredAttribute struct {
+	indexer.AttrValues
+	group int // see outputWriter.number
+}
+
+// attribute returns promoted attribute i of the row group, and gathers it on first use.
 func (o *outputWriter) attribute(ctx context.Context, i int) (*indexer.AttrValues, error) {
-	a, c := &o.attr, o.l.FirstAttribute+i
+	a := &o.attrs[i]
+	if a.group != o.number {
+		if err := o.gather(ctx, &a.AttrValues, o.l.FirstAttribute+i); err != nil {
+			return nil, err
+		}
+		a.group = o.number
+	}
+	return &a.AttrValues, nil
+}
+
+// gather fills a with column c of the row group.
+func (o *outputWriter) gather(ctx context.Context, a *indexer.AttrValues, c int) error {
 	typ := o.l.Columns[c].Type
 	if n := (len(o.group.Rows) + 7) / 8; cap(a.Present) < n+8 {
 		a.Present = make(indexer.Presence, n+8, 2*n+8)
@@ -65,15 +83,18 @@ func (o *outputWriter) attribute(ctx context.Context, i int) (*indexer.AttrValue
 	a.Codes, a.Nums = a.Codes[:0], a.Nums[:0]
 	var texts *textTable
 	if typ.HasDict() {
-		if texts = o.texts[c]; texts == nil || len(texts.values) > maxTexts || texts.bytes > maxTextBytes {
+		texts = o.texts[c]
+		switch {
+		case texts == nil:
 			texts = newTextTable()
-			o.texts[c] = texts
+		case len(texts.values) > maxTexts || texts.bytes > maxTextBytes:
+			texts = texts.successor()
 		}
-		a.Dict = texts
+		o.texts[c], a.Dict = texts, texts
 	}
 	empty, err := o.column(ctx, c)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	row := 0
 	for k := 0; k < len(o.runs) && !empty; k++ {
@@ -90,11 +111,11 @@ func (o *outputWriter) attribute(ctx context.Context, i int) (*indexer.AttrValue
 					a.Codes = append(a.Codes, uint32(v.Number(at)))
 				}
 			default:
-				a.Nums = v.AppendNumbers(a.Nums, from, n)
+				a.Nums = v.AppendNumbers(grow.Doubling(a.Nums, n), from, n)
 			}
 		}
 		row += r.n
 	}
 	a.Present = a.Present[:(len(o.group.Rows)+7)/8]
-	return a, nil
+	return nil
 }

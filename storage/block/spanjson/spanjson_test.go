@@ -73,3 +73,17 @@ func FuzzValid(f *testing.F) {
 		}
 	})
 }
+
+// TestPlainTexts puts each byte at each place of a text that has two words and a rest.
+func TestPlainTexts(t *testing.T) {
+	for c := range 256 {
+		want := c >= ' ' && c < utf8.RuneSelf && c != '"' && c != '\\'
+		for at := range 19 {
+			text := []byte(strings.Repeat("a", 19))
+			text[at] = byte(c)
+			if isPlain(text) != want {
+				t.Errorf("isPlain(%q) is not %t", text, want)
+			}
+		}
+	}
+}

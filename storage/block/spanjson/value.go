@@ -9,6 +9,7 @@ package spanjson
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/binary"
 	"math"
 	"strconv"
 	"unicode/utf8"
@@ -46,9 +47,29 @@ var escapes = func() (table [256]byte) {
 	return table
 }()
 
+// isPlain reports whether a text is ASCII that needs no escape sequence. It tests eight bytes at a time.
+func isPlain(text []byte) bool {
+	const ones = 0x0101010101010101
+	var found uint64 // has the highest bit of some byte if the text is not plain
+	for ; len(text) >= 8; text = text[8:] {
+		w := binary.LittleEndian.Uint64(text)
+		found |= w | (w - 0x20*ones) | ((w ^ '"'*ones) - ones) | ((w ^ '\\'*ones) - ones)
+	}
+	for _, c := range text {
+		if escapes[c] != 0 || c >= utf8.RuneSelf {
+			return false
+		}
+	}
+	return found&(0x80*ones) == 0
+}
+
 func appendString(dst, text []byte) []byte {
 	const digits = "0123456789abcdef"
-	dst, text = append(dst, '"'), valid(text)
+	dst = append(dst, '"')
+	if isPlain(text) {
+		return append(append(dst, text...), '"')
+	}
+	text = valid(text)
 	from := 0
 	for i, c := range text {
 		if letter := escapes[c]; letter != 0 {

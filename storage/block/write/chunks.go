@@ -16,7 +16,10 @@ type chunkWriter struct {
 	file   *parquet.Writer
 	rows   int
 	pages  []int // ends of pages, in rows
-	fields fields
+	fields *indexer.Fields
+
+	weightRows []uint32 // see indexer.RowGroup.Weights
+	weights    []uint64
 
 	forSQL     bool        // chunks get statistics, and readable copies where they need them
 	bounds     valueBounds // of the current chunk

@@ -17,11 +17,12 @@ func (m *chunkWriter) rowGroup(ctx context.Context, l *indexer.Layout, g *indexe
 		Offset: m.file.Out.Size, Chunks: make([]index.Chunk, 0, len(l.Columns))}
 	g.Zones(&rg)
 	m.rows, m.pages = len(g.Rows), g.Pages
-	m.fields.read(l, g)
+	g.ReadFields(l)
+	m.fields = &g.Fields
 	column := m.column
 	if m.forSQL {
 		var err error
-		if m.fields.weightRows, m.fields.weights, err = g.Weights(ctx); err != nil {
+		if m.weightRows, m.weights, err = g.Weights(ctx); err != nil {
 			return rg, err
 		}
 		column, m.unreadable = m.describedColumn, m.unreadable[:0]
@@ -55,12 +56,12 @@ type columnWriter func(m *chunkWriter, l *indexer.Layout, g *indexer.RowGroup) (
 // columnWriters has a writer for each entry of index.ColumnList.
 var columnWriters = map[string]columnWriter{
 	index.StartColumn: func(m *chunkWriter, _ *indexer.Layout, _ *indexer.RowGroup) (index.Chunk, error) {
-		return m.starts(m.fields.starts)
+		return m.starts(m.fields.Starts)
 	},
 	"duration_ns": func(m *chunkWriter, _ *indexer.Layout, _ *indexer.RowGroup) (index.Chunk, error) {
-		return m.delta(nil, m.fields.durations)
+		return m.delta(nil, m.fields.Durations)
 	},
-	"resource_id": number(func(f *fields) []uint32 { return f.resources }),
+	"resource_id": number(func(f *indexer.Fields) []uint32 { return f.Resources }),
 	"service": func(m *chunkWriter, l *indexer.Layout, _ *indexer.RowGroup) (index.Chunk, error) {
 		return m.operation(l.OpService, l.ServiceBytes)
 	},
@@ -68,12 +69,12 @@ var columnWriters = map[string]columnWriter{
 		return m.operation(l.OpName, l.Names)
 	},
 	"kind": func(m *chunkWriter, l *indexer.Layout, _ *indexer.RowGroup) (index.Chunk, error) {
-		m.global = translated(m.global, m.fields.ops, l.OpKind)
+		m.global = translated(m.global, m.fields.Ops, l.OpKind)
 		return m.int32s(m.global)
 	},
-	"status_code": number(func(f *fields) []uint32 { return f.statuses }),
-	"scope_id":    number(func(f *fields) []uint32 { return f.scopes }),
-	"attr_shape":  number(func(f *fields) []uint32 { return f.shapes }),
+	"status_code": number(func(f *indexer.Fields) []uint32 { return f.Statuses }),
+	"scope_id":    number(func(f *indexer.Fields) []uint32 { return f.Scopes }),
+	"attr_shape":  number(func(f *indexer.Fields) []uint32 { return f.Shapes }),
 	"subtree": func(m *chunkWriter, _ *indexer.Layout, g *indexer.RowGroup) (index.Chunk, error) {
 		return m.int32s(g.Subtree)
 	},
@@ -99,26 +100,26 @@ var columnWriters = map[string]columnWriter{
 		return m.fixedSize(nil, m.fixed, 16)
 	},
 	"span_id": func(m *chunkWriter, _ *indexer.Layout, _ *indexer.RowGroup) (index.Chunk, error) {
-		return m.fixedSize(nil, m.fields.spanIDs, 8)
+		return m.fixedSize(nil, m.fields.SpanIDs, 8)
 	},
 	"parent_span_id": func(m *chunkWriter, _ *indexer.Layout, g *indexer.RowGroup) (index.Chunk, error) {
 		return m.fixedSize(m.rowsOf(m.parents(g)), m.fixed, 8)
 	},
-	"flags":          number(func(f *fields) []uint32 { return f.flags }),
+	"flags":          number(func(f *indexer.Fields) []uint32 { return f.Flags }),
 	"status_message": blobs(func(g *indexer.RowGroup) *indexer.Blobs { return &g.Messages }, true),
 	"attrs_rest":     blobs(func(g *indexer.RowGroup) *indexer.Blobs { return &g.Rest }, false),
 	"events":         blobs(func(g *indexer.RowGroup) *indexer.Blobs { return &g.Events }, false),
 	"links":          blobs(func(g *indexer.RowGroup) *indexer.Blobs { return &g.Links }, false),
 	"span_rest":      blobs(func(g *indexer.RowGroup) *indexer.Blobs { return &g.SpanRest }, false),
 	"weight": func(m *chunkWriter, _ *indexer.Layout, _ *indexer.RowGroup) (index.Chunk, error) {
-		return m.numbers(page.Double, m.rowsOf(m.fields.weightRows), m.fields.weights)
+		return m.numbers(page.Double, m.rowsOf(m.weightRows), m.weights)
 	},
 }
 
 // number returns a writer for a required Int32 column.
-func number(of func(f *fields) []uint32) columnWriter {
+func number(of func(f *indexer.Fields) []uint32) columnWriter {
 	return func(m *chunkWriter, _ *indexer.Layout, _ *indexer.RowGroup) (index.Chunk, error) {
-		return m.int32s(of(&m.fields))
+		return m.int32s(of(m.fields))
 	}
 }
 
@@ -133,7 +134,7 @@ func blobs(of func(g *indexer.RowGroup) *indexer.Blobs, coded bool) columnWriter
 
 // operation writes a column that is derived from each row's operation, such as its service or name.
 func (m *chunkWriter) operation(number []uint32, values [][]byte) (index.Chunk, error) {
-	m.global = translated(m.global, m.fields.ops, number)
+	m.global = translated(m.global, m.fields.Ops, number)
 	return m.coded(nil, m.global, len(values), func(c uint32) []byte { return values[c] })
 }
 

@@ -66,7 +66,9 @@ func (c *gatherer) fetch() {
 		}
 	}
 	c.touched += byte(sum) + touch(c.prefetched)
-	c.growAttrs()
+	for i := range c.attrs {
+		c.growAttr(i, prefetchRows)
+	}
 }
 
 // touch prefetches both ends of each byte string into the CPU cache. The caller must store the result, or
@@ -80,14 +82,13 @@ func touch(vals [][]byte) (sum byte) {
 	return sum
 }
 
-// growAttrs reserves capacity in each column for one value per prefetched row.
-func (c *gatherer) growAttrs() {
-	for i := range c.attrs {
-		if a, typ := &c.attrs[i], c.l.Columns[c.l.FirstAttribute+i].Type; typ == columns.Int || typ == columns.Double {
-			a.Nums = slices.Grow(a.Nums, prefetchRows)
-		} else {
-			a.Codes = slices.Grow(a.Codes, prefetchRows)
-		}
+// growAttr reserves capacity for n more values of promoted attribute i.
+func (c *gatherer) growAttr(i, n int) {
+	a, typ := &c.attrs[i], c.l.Columns[c.l.FirstAttribute+i].Type
+	if typ == columns.Int || typ == columns.Double {
+		a.Nums = slices.Grow(a.Nums, n)
+	} else {
+		a.Codes = slices.Grow(a.Codes, n)
 	}
 }
 
@@ -146,6 +147,7 @@ func (c *gatherer) reset(rows int) {
 		for i := range c.attrs {
 			c.attrs[i].Present = make(indexer.Presence, (rows+7)/8)
 			c.attrs[i].Dict = &c.l.set.Attr(c.l.attrs[i]).Dict
+			c.growAttr(i, int(c.l.set.AttrCount(c.l.attrs[i])*uint64(cap(g.Rows))/uint64(c.l.set.Len()))+prefetchRows)
 		}
 		g.Attribute = func(i int) (*indexer.AttrValues, error) { return &c.attrs[i], nil }
 		g.Before = func(at uint32) indexer.Ancestor {

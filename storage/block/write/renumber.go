@@ -67,3 +67,15 @@ func (m *chunkWriter) numberMany(codes []uint32, n int) []uint32 {
 	}
 	return m.codes
 }
+
+// resized returns a slice of n undefined elements. It reuses s if s is large enough.
+func resized[T any](s []T, n int) []T { return slices.Grow(s[:0], n)[:n] }
+
+// translated returns table[n] for each n in numbers. It reuses dst if dst is large enough.
+func translated[T int32 | uint32](dst, numbers []uint32, table []T) []uint32 {
+	dst = resized(dst, len(numbers))
+	for i, n := range numbers {
+		dst[i] = uint32(table[n])
+	}
+	return dst
+}

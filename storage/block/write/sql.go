@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/clewtrace/clew/internal/grow"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/indexer"
 	"github.com/clewtrace/clew/storage/block/page"
@@ -57,20 +58,20 @@ type jsonEncoder func(add func(row int, value func(dst []byte) []byte))
 
 // encoders returns an encoder for each of parquet.SQLColumns.
 func (s *sqlWriter) encoders(l *indexer.Layout, g *indexer.RowGroup) map[string]jsonEncoder {
-	f, t, events := &s.m.fields, &l.Tables, &g.Events
+	f, t, events := s.m.fields, &l.Tables, &g.Events
 	if s.withoutEvents {
 		events = new(indexer.Blobs)
 	}
 	return map[string]jsonEncoder{
-		"resource_json": firstUses(f.resources, &s.resources, len(t.Resources), func(dst []byte, n uint32) []byte {
+		"resource_json": firstUses(f.Resources, &s.resources, len(t.Resources), func(dst []byte, n uint32) []byte {
 			return spanjson.AppendResource(dst, t.Resources[n].Raw)
 		}),
-		"scope_json": firstUses(f.scopes, &s.scopes, len(t.Scopes), func(dst []byte, n uint32) []byte {
+		"scope_json": firstUses(f.Scopes, &s.scopes, len(t.Scopes), func(dst []byte, n uint32) []byte {
 			return spanjson.AppendScope(dst, t.Scopes[n])
 		}),
 		"attrs_json": s.attributes(t.Shapes, &g.Rest),
 		"events_json": eachBlob(events, func(dst []byte, row int, raw []byte) []byte {
-			return spanjson.AppendEvents(dst, raw, f.starts[row])
+			return spanjson.AppendEvents(dst, raw, f.Starts[row])
 		}),
 		"links_json": eachBlob(&g.Links, func(dst []byte, _ int, raw []byte) []byte { return spanjson.AppendLinks(dst, raw) }),
 	}
@@ -106,7 +107,7 @@ func (s *sqlWriter) attributes(shapes []index.Shape, rest *indexer.Blobs) jsonEn
 		var raw []byte
 		value := func(dst []byte) []byte { return s.rest.Append(dst, shape, raw) }
 		next := 0
-		for row, n := range s.m.fields.shapes {
+		for row, n := range s.m.fields.Shapes {
 			if shape, raw = n, nil; next < len(rest.Rows) && int(rest.Rows[next]) == row {
 				raw = rest.Vals[next]
 				next++
@@ -117,6 +118,9 @@ func (s *sqlWriter) attributes(shapes []index.Shape, rest *indexer.Blobs) jsonEn
 		}
 	}
 }
+
+// usualJSON is enough bytes for most values.
+const usualJSON = 4 << 10
 
 // column writes one column of JSON. It holds one page at a time.
 func (s *sqlWriter) column(encode jsonEncoder) error {
@@ -136,7 +140,7 @@ func (s *sqlWriter) column(encode jsonEncoder) error {
 			endPage(row)
 		}
 		s.present.Set(row)
-		s.values = page.AppendPlainFunc(s.values, value)
+		s.values = page.AppendPlainFunc(grow.Doubling(s.values, usualJSON), value)
 		values++
 	})
 	endPage(m.rows)

@@ -1,6 +1,10 @@
 package numbering
 
-import "math/rand/v2"
+import (
+	"math/rand/v2"
+
+	"github.com/clewtrace/clew/internal/grow"
+)
 
 // Memo is a hash map for keys that are looked up for every span. The caller supplies a cheap hash.
 type Memo[K comparable, V any] struct {
@@ -36,7 +40,7 @@ func (m *Memo[K, V]) Of(key K, hash uint64) (value *V, known bool) {
 			return &e.Value, true
 		}
 	}
-	m.Entries = append(m.Entries, memoEntry[K, V]{Key: key, hash: high})
+	m.Entries = append(grow.Doubling(m.Entries, 1), memoEntry[K, V]{Key: key, hash: high})
 	m.slots[at] = uint32(len(m.Entries))
 	return &m.Entries[len(m.Entries)-1].Value, false
 }
