@@ -1,6 +1,8 @@
 package view
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"math"
 	"runtime"
@@ -26,17 +28,19 @@ func (s *Set) LookUp(ctx context.Context, ids []trace.ID, within storage.TimeRan
 	}
 	ctx = memory.With(ctx, account)
 	out := make([]*trace.Trace, len(ids))
-	var g errgroup.Group
-	g.SetLimit(runtime.GOMAXPROCS(0))
-	for n := range fragments {
-		if len(fragments[n]) > 0 {
-			g.Go(func() (err error) {
-				out[n], err = trace.AssembleFor(ctx, fragments[n]...)
-				return err
-			})
+	var next atomic.Int64
+	assemble := func() (err error) {
+		for n := int(next.Add(1)) - 1; n < len(out) && err == nil; n = int(next.Add(1)) - 1 {
+			out[n], err = trace.AssembleFor(ctx, fragments[n]...)
 		}
+		return err
 	}
-	err = g.Wait()
+	// Assembling needs a deep stack, and growing one costs a new goroutine as much as a small trace.
+	var g errgroup.Group
+	for range min(len(out), runtime.GOMAXPROCS(0)) - 1 {
+		g.Go(assemble)
+	}
+	err = cmp.Or(assemble(), g.Wait())
 	for n := 0; n < len(out) && err == nil; n++ {
 		out[n], err = s.reader.Trace(ctx, out[n])
 	}
@@ -60,39 +64,61 @@ func (s *Set) readFragments(ctx context.Context, ids []trace.ID, within storage.
 		}
 	}
 	s.addHolders(ids, wanted, within)
+	slices.SortFunc(wanted, func(a, b int) int { return bytes.Compare(ids[a][:], ids[b][:]) })
 	var sources []int32 // one job for each trace in each source
-	var traces []int
+	var traces []int    // by job
+	var jobIDs []trace.ID
+	firstJob := make([]int, len(s.Sources)+1)
 	for i := range s.Sources {
 		for _, n := range wanted {
 			if e := s.Sources[i].Entry; e == nil || e.MayHold(&ids[n], false) || e.MayHold(&ids[n], true) {
-				sources, traces = append(sources, int32(i)), append(traces, n)
+				sources, traces, jobIDs = append(sources, int32(i)), append(traces, n), append(jobIDs, ids[n])
 			}
 		}
+		firstJob[i+1] = len(sources)
 	}
 	atOnce := s.Concurrency
 	for len(wanted) > 1 && atOnce > 1 && !account.HasRoom(int64(atOnce)*lookUpBytes) { // a single trace is in few blocks
 		atOnce /= 2
 	}
 	var held atomic.Int64
-	fragments := make([][]byte, len(sources))
-	err = s.ReadN(ctx, sources, atOnce, func(ctx context.Context, k int, src storage.Source) (err error) {
+	checkHeld := func() error {
 		if len(wanted) > 1 && held.Load() > int64(s.MaxMemoryBytes) { // a single trace is returned whole, however large
 			return s.OverMemoryLimit("limit", "the traces exceed %s in total: request fewer at once")
 		}
-		var from snapshot.FragmentReader = src
-		if part, ok := src.(*block.Part); ok {
-			from = part.Block()
-		}
-		spans, err := snapshot.ReadFragment(ctx, from, ids[traces[k]], account)
-		if held.Add(int64(len(spans))); len(spans) == 0 {
+		return nil
+	}
+	fragments := make([][]byte, len(sources))
+	err = s.ReadN(ctx, sources, atOnce, func(ctx context.Context, k int, src storage.Source) error {
+		if err := checkHeld(); err != nil {
 			return err
 		}
-		// Only now, so that a lookup reads no run of a tombstone unless a block needs it.
-		deleted, err := s.tombstones.find(ctx, sources[k], [][]trace.ID{{ids[traces[k]]}})
-		if err == nil && deleted[0] == nil {
-			fragments[k], err = s.redactions.strip(ctx, sources[k], spans)
+		first, end := firstJob[sources[k]], firstJob[sources[k]+1]
+		read := map[int][]byte{} // by job
+		failed := fragmentsOf(ctx, src, jobIDs[first:end], k-first, func(j int, spans []byte) (err error) {
+			if len(read) > 0 {
+				err = checkHeld()
+			}
+			if err == nil {
+				err = account.Charge(int64(cap(spans)))
+			}
+			if err == nil {
+				held.Add(int64(len(spans)))
+				read[first+j] = spans
+			}
+			return err
+		})
+		for job, spans := range read {
+			// Only now, so that a lookup reads no run of a tombstone unless a block needs it.
+			deleted, err := s.tombstones.find(ctx, sources[k], [][]trace.ID{{jobIDs[job]}})
+			if err == nil && deleted[0] == nil {
+				fragments[job], err = s.redactions.strip(ctx, sources[k], spans)
+			}
+			if err != nil {
+				return err
+			}
 		}
-		return err
+		return failed
 	})
 	s.Completeness.SourcesRead = s.Completeness.SourcesPlanned - len(s.Completeness.Failed)
 	found := make([][][]byte, len(ids))
@@ -102,6 +128,18 @@ func (s *Set) readFragments(ctx context.Context, ids []trace.ID, within storage.
 		}
 	}
 	return found, err
+}
+
+// fragmentsOf is block.Block.Fragments for any source. Where traces share no pages, task k reads trace k.
+func fragmentsOf(ctx context.Context, src storage.Source, ids []trace.ID, k int, yield func(k int, spans []byte) error) error {
+	if part, ok := src.(*block.Part); ok {
+		return part.Block().Fragments(ctx, ids, k, yield)
+	}
+	spans, _, err := src.Fragment(ctx, nil, ids[k])
+	if err != nil || len(spans) == 0 {
+		return err
+	}
+	return yield(k, spans)
 }
 
 // addHolders adds the blocks that may have one of the wanted traces and were active in a time

@@ -23,9 +23,11 @@ func bufferClass(bytes int) int { return max(bits.Len(uint(bytes-1)), smallestBu
 
 // PooledGroup is like Group, but reads into pooled buffers. The caller must not retain the results of
 // Bytes and must call Release.
-func (b *Block) PooledGroup(x *index.Index, g int) *RowGroupReader {
-	r := b.Group(x, g, 0)
-	r.pooled, _ = b.objects.(object.RangeReader)
+func (b *Block) PooledGroup(x *index.Index, g int) *RowGroupReader { return b.Group(x, g, 0).Pooled() }
+
+// Pooled makes r a reader like that of PooledGroup, and returns it.
+func (r *RowGroupReader) Pooled() *RowGroupReader {
+	r.pooled, _ = r.Block.objects.(object.RangeReader)
 	return r
 }
 

@@ -215,13 +215,20 @@ func (r *RowGroupReader) pageBytes(ctx context.Context, col, i int) ([]byte, err
 
 // AppendPage appends page i of a column to v.
 func (r *RowGroupReader) AppendPage(ctx context.Context, v *vector.Vector, col, i int) error {
+	return r.DecodeWindow(ctx, v, col, i, 0, int(r.Group.Pages[i].Rows))
+}
+
+// DecodeWindow decodes the rows [from, to) of page i of a column. v must be empty unless these are all rows.
+// See Vector.DecodeWindow.
+func (r *RowGroupReader) DecodeWindow(ctx context.Context, v *vector.Vector, col, i, from, to int) error {
 	info, c := &r.Index.Columns[col], &r.Group.Chunks[col]
 	raw, err := r.pageBytes(ctx, col, i)
 	if err != nil {
 		return err
 	}
+	usageOf(ctx).page()
 	err = WithSlot(ctx, func() error {
-		return v.AppendPage(raw, c.Pages[i], info.Optional, int(r.Group.Pages[i].Rows))
+		return v.DecodeWindow(raw, c.Pages[i], info.Optional, int(r.Group.Pages[i].Rows), from, to)
 	})
 	if err != nil {
 		return r.ColumnError(col, fmt.Errorf("page %d: %w", i, err))

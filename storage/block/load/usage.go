@@ -9,6 +9,7 @@ import (
 type Usage struct {
 	Gets, Bytes atomic.Int64 // calls of Objects.ReadRange, and the bytes that they returned
 	RowGroups   atomic.Int64 // row groups that were evaluated, not pruned
+	Pages       atomic.Int64 // pages that were decompressed on their own, not as part of a whole column
 	// Cached and CachedBytes count the calls and bytes that the disk cache served instead of the remote
 	// store.
 	Cached, CachedBytes atomic.Int64
@@ -59,6 +60,12 @@ func (u *Usage) Requests() int64 { return u.Gets.Load() - u.Cached.Load() - u.lo
 func (u *Usage) localRead() {
 	for ; u != nil; u = u.outer {
 		u.local.Add(1)
+	}
+}
+
+func (u *Usage) page() {
+	for ; u != nil; u = u.outer {
+		u.Pages.Add(1)
 	}
 }
 

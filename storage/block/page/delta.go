@@ -6,7 +6,12 @@ import (
 
 // DecodeDelta fills dst from a page body in DELTA_BINARY_PACKED. It returns false if the body is corrupt
 // or does not hold exactly len(dst) values.
-func DecodeDelta(dst []int64, src []byte) bool {
+func DecodeDelta(dst []int64, src []byte) bool { return decodeDelta(dst, src, len(dst)) }
+
+// DecodeFirstDeltas is DecodeDelta for a body that may hold more values.
+func DecodeFirstDeltas(dst []int64, src []byte) bool { return decodeDelta(dst, src, MaxRows) }
+
+func decodeDelta(dst []int64, src []byte, most int) bool {
 	var head [3]uint64 // values per block, miniblocks per block, values
 	for i := range head {
 		v, n := binary.Uvarint(src)
@@ -21,7 +26,7 @@ func DecodeDelta(dst []int64, src []byte) bool {
 	}
 	src = src[n:]
 	block, minis := head[0], head[1]
-	if head[2] != uint64(len(dst)) || block == 0 || block%128 != 0 || block > 1<<16 ||
+	if head[2] < uint64(len(dst)) || head[2] > uint64(most) || block == 0 || block%128 != 0 || block > 1<<16 ||
 		minis == 0 || minis > 512 || block%minis != 0 || block/minis%32 != 0 {
 		return false
 	}

@@ -13,6 +13,11 @@ type Code interface{ ~uint8 | ~uint16 | ~uint32 }
 // DecodeCodes fills dst from the body of a dictionary-encoded page: one byte of bit width, then runs. It
 // returns false if the body is corrupt or a code is not less than limit.
 func DecodeCodes[T Code](dst []T, src []byte, limit int) bool {
+	return DecodeCodesAfter(dst, src, 0, limit)
+}
+
+// DecodeCodesAfter is DecodeCodes for the codes that follow the first skip codes.
+func DecodeCodesAfter[T Code](dst []T, src []byte, skip, limit int) bool {
 	if len(dst) == 0 {
 		return true
 	}
@@ -26,7 +31,7 @@ func DecodeCodes[T Code](dst []T, src []byte, limit int) bool {
 	}
 	// A code that is wider than T could wrap around, so such a page is checked at full width first.
 	checked := dst
-	if wide := uint(bits.Len64(uint64(^T(0)))); width > wide && !narrow(src, len(dst), width, limit) {
+	if wide := uint(bits.Len64(uint64(^T(0)))); width > wide && !narrow(src, skip+len(dst), width, limit) {
 		return false
 	}
 	for len(dst) > 0 {
@@ -47,24 +52,28 @@ func DecodeCodes[T Code](dst []T, src []byte, limit int) bool {
 			if v >= uint64(limit) {
 				return false
 			}
-			run := int(min(head>>1, uint64(len(dst))))
+			run := int(min(head>>1, uint64(skip+len(dst))))
 			if run == 0 {
 				return false
 			}
-			fill(dst[:run], T(v))
-			dst = dst[run:]
+			skipped := min(run, skip)
+			fill(dst[:run-skipped], T(v))
+			dst, skip = dst[run-skipped:], skip-skipped
 			continue
 		}
-		run := int(min(head>>1, uint64(len(dst)+7)/8) * 8)
+		run := int(min(head>>1, uint64(skip+len(dst)+7)/8) * 8)
 		if run == 0 {
 			return false
 		}
-		take := min(run, len(dst))
+		take := min(run, skip+len(dst))
 		if need := (take*int(width) + 7) / 8; need > len(src) {
 			return false
 		}
-		unpackCodes(dst[:take], src, width)
-		dst = dst[take:]
+		skipped := min(take, skip)
+		if skipped < take {
+			unpackCodesAfter(dst[:take-skipped], src, skipped, width)
+		}
+		dst, skip = dst[take-skipped:], skip-skipped
 		src = src[min(run*int(width)/8, len(src)):]
 	}
 	if uint64(limit) < 1<<width {
@@ -128,6 +137,19 @@ func fill[T any](dst []T, v T) {
 	for i := range dst {
 		dst[i] = v
 	}
+}
+
+// unpackCodesAfter is unpackCodes for the values that follow the first skip values. Only every eighth
+// value is sure to begin at a byte.
+func unpackCodesAfter[T Code](dst []T, src []byte, skip int, width uint) {
+	src = src[skip/8*int(width):]
+	if skip %= 8; skip > 0 {
+		group := make([]T, min(8, skip+len(dst)))
+		unpackCodes(group, src, width)
+		dst = dst[copy(dst, group[skip:]):]
+		src = src[min(int(width), len(src)):]
+	}
+	unpackCodes(dst, src, width)
 }
 
 // unpackCodes reads len(dst) values of width bits, least significant bit first. src must be long enough.

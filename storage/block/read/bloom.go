@@ -70,30 +70,46 @@ func (b *Block) BloomError(n int, err error) error {
 	return fmt.Errorf("open block %s: %s: %w", b.ID, object.Bloom(n), err)
 }
 
-// locate uses bloom-n to find the row groups that may contain a trace. It returns none if the trace is not
-// of a wanted kind. For a remote block it reads the whole object, so that only one more request is needed
+// shard is what a lookup has read of bloom-n.
+type shard struct {
+	meta   *meta.Bloom
+	filter *bloom.Filter
+	tail   *bloom.Tail
+}
+
+// shardOf reads bloom-n for the lookup of a trace. It returns nil if the filter rules out a trace of a wanted
+// kind. For a remote block it reads the whole object, so that only one more request is needed
 // for the rows. The exception is an oversized object, which version 1 can have.
-func (b *Block) locate(ctx context.Context, n int, id *trace.ID, want meta.Kinds) ([]bloom.RowGroupPlace, error) {
+func (b *Block) shardOf(ctx context.Context, n int, id *trace.ID, want meta.Kinds) (*shard, error) {
 	m := &b.Meta().Blooms[n]
 	length := m.Size
 	if b.Local() || m.Size > bloom.MaxBytes {
 		length = m.Probe
 	}
 	f, stored, err := b.front(ctx, n, length)
-	if err != nil {
+	if err != nil || f.Holds(m, id, allTraces)&want == 0 {
 		return nil, err
-	}
-	may := f.Holds(m, id, meta.NormalTraces|meta.OutOfWindowTraces)
-	if may&want == 0 {
-		return nil, nil
 	}
 	t, err := b.Tail(ctx, n, f.Header, stored)
 	if err != nil {
 		return nil, err
 	}
-	outOfWindow := t.IsOutOfWindow(id, may)
-	if outOfWindow && want&meta.OutOfWindowTraces == 0 || !outOfWindow && want&meta.NormalTraces == 0 {
-		return nil, nil
+	return &shard{m, f, t}, nil
+}
+
+// groups returns the row groups that may contain a trace. It returns none if the trace is not of a wanted
+// kind, or if s is nil.
+func (s *shard) groups(id *trace.ID, want meta.Kinds) []bloom.RowGroupPlace {
+	if s == nil {
+		return nil
 	}
-	return t.Groups(id, outOfWindow), nil
+	may := s.filter.Holds(s.meta, id, allTraces)
+	if may&want == 0 {
+		return nil
+	}
+	outOfWindow := s.tail.IsOutOfWindow(id, may)
+	if outOfWindow && want&meta.OutOfWindowTraces == 0 || !outOfWindow && want&meta.NormalTraces == 0 {
+		return nil
+	}
+	return s.tail.Groups(id, outOfWindow)
 }

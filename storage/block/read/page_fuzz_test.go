@@ -58,6 +58,20 @@ func FuzzPage(f *testing.F) {
 			readAll(d)
 		}
 		var v vector.Vector
+		if from, to := int(rows)/3, int(rows)/2; from < to {
+			v.Reset(form, d)
+			err := v.DecodeWindow(raw, sum(raw), optional, int(rows), from, to)
+			if err != nil && !errors.Is(err, object.ErrCorrupt) {
+				t.Fatal(err)
+			}
+			if err == nil {
+				v.Seal()
+				for row := range to {
+					v.NumberOf(row)
+					v.BytesOf(row)
+				}
+			}
+		}
 		v.Reset(form, d)
 		for range 2 { // two pages after each other
 			if err := v.AppendPage(raw, sum(raw), optional, int(rows)); err != nil {

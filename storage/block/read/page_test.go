@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/apache/arrow-go/v18/parquet/file"
@@ -117,6 +118,25 @@ func checkFile(t *testing.T, c *formattest.TestColumn, data []byte, from, size i
 		single.Seal()
 		if err := checkVector(c, &single, at, at+rows[i]); err != nil {
 			t.Fatalf("%s: page %d: %v", c.Name, i, err)
+		}
+		r := rand.New(rand.NewPCG(uint64(at), uint64(p.Size)))
+		for range 6 {
+			from := r.IntN(rows[i])
+			to := from + 1 + r.IntN(min(rows[i]-from, 1<<r.IntN(12)))
+			single.Reset(c.Physical, d)
+			err := single.DecodeWindow(slice(p), p, form, rows[i], from, to)
+			if err == nil {
+				single.Seal()
+				window := *c
+				window.Null = slices.Clone(c.Null)
+				for row := range from {
+					window.Null[at+row] = true
+				}
+				err = checkVector(&window, &single, at, at+to)
+			}
+			if err != nil {
+				t.Fatalf("%s: page %d, rows %d to %d: %v", c.Name, i, from, to, err)
+			}
 		}
 		at += rows[i]
 	}

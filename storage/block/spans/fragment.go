@@ -5,7 +5,6 @@ package spans
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"sort"
 	"sync"
 
@@ -33,7 +32,7 @@ type traceReader struct {
 	cols   []vector.Vector // by column, for the current pages
 	loaded []bool
 	want   []int // columns to read
-	inPage []int // rows to read, relative to the start of their page
+	inPage []int // rows to read, ascending, relative to the start of their page
 }
 
 // traceWriter accumulates the spans of a trace.
@@ -47,29 +46,73 @@ type traceWriter struct {
 // ReadTrace appends the rows of a trace from consecutive row groups. found is false if there are none,
 // which happens after a false positive of the Bloom filter.
 func ReadTrace(ctx context.Context, b *load.Block, dst []byte, groups []bloom.RowGroupPlace, id trace.ID) (out []byte, found bool, err error) {
-	w := traceWriters.Get().(*traceWriter)
-	w.spanIDs, w.id, w.held = w.spanIDs[:0], id, memory.NewMeter(ctx)
-	w.em.Reset(dst)
-	defer func() {
-		w.held.Release()
-		w.held = memory.Meter{}
-		w.em.Reset(nil)
-		traceWriters.Put(w)
-	}()
+	w := newTraceWriter(ctx)
+	defer w.close()
+	w.begin(dst, id)
 	var prefetched load.ByteRange
-	for i := range groups {
-		if err := w.addGroup(ctx, b, groups[i:], &prefetched); err != nil {
-			return dst, false, err
-		}
+	for i := 0; i < len(groups) && err == nil; i++ {
+		err = w.inGroup(ctx, b, groups[i:], &prefetched, func(ctx context.Context, g *groupReader) error {
+			return g.addFirst(ctx, []trace.ID{id})
+		})
 	}
-	if len(w.spanIDs) == 0 {
-		return dst, false, nil
+	if err != nil || len(w.spanIDs) == 0 {
+		return dst, false, err
 	}
 	return w.em.Finish(), true, nil
 }
 
-// addGroup adds the trace's rows in groups[0].
-func (w *traceWriter) addGroup(ctx context.Context, b *load.Block, groups []bloom.RowGroupPlace, prefetched *load.ByteRange) error {
+// ReadTraces is ReadTrace for ascending IDs whose rows are all in one row group. It reads and decompresses each
+// page once. It calls yield for each ID in turn, with nil if there are no rows. yield must not block.
+func ReadTraces(ctx context.Context, b *load.Block, group bloom.RowGroupPlace, ids []trace.ID, yield func(otlp []byte) error) error {
+	w := newTraceWriter(ctx)
+	defer w.close()
+	return w.inGroup(ctx, b, []bloom.RowGroupPlace{group}, new(load.ByteRange), func(ctx context.Context, g *groupReader) error {
+		for k, id := range ids {
+			g.begin(nil, id)
+			if err := g.addFirst(ctx, ids[k:]); err != nil {
+				return err
+			}
+			otlp := g.em.Finish()
+			g.held.Release()
+			if err := yield(otlp); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func newTraceWriter(ctx context.Context) *traceWriter {
+	w := traceWriters.Get().(*traceWriter)
+	w.held = memory.NewMeter(ctx)
+	return w
+}
+
+// begin starts a trace that is appended to dst.
+func (w *traceWriter) begin(dst []byte, id trace.ID) {
+	w.spanIDs, w.id = w.spanIDs[:0], id
+	w.em.Reset(dst)
+}
+
+func (w *traceWriter) close() {
+	w.held.Release()
+	w.held = memory.Meter{}
+	w.em.Reset(nil)
+	traceWriters.Put(w)
+}
+
+// groupReader reads traces from one row group in the order of their IDs.
+type groupReader struct {
+	*traceReader
+	r     *load.RowGroupReader
+	index *index.RowGroupIndex
+	fixed index.FixedColumns
+	page  int          // that is loaded, or -1
+	pages memory.Meter // of the loaded pages
+}
+
+// inGroup calls read with a reader of groups[0] that writes to w.
+func (w *traceWriter) inGroup(ctx context.Context, b *load.Block, groups []bloom.RowGroupPlace, prefetched *load.ByteRange, read func(context.Context, *groupReader) error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -80,6 +123,7 @@ func (w *traceWriter) addGroup(ctx context.Context, b *load.Block, groups []bloo
 	if err != nil {
 		return err
 	}
+	defer r.Release()
 	fixed, err := r.Index.Fixed()
 	if err != nil {
 		return r.GroupError(err)
@@ -97,204 +141,64 @@ func (w *traceWriter) addGroup(ctx context.Context, b *load.Block, groups []bloo
 		traceReaders.Put(f)
 	}()
 	f.grow(r.Index)
-	pages := memory.NewMeter(ctx)
-	for page, end := groupIndex.Pages(&f.id); page < end && err == nil; page++ {
-		if err = f.page(ctx, r, &fixed, page); err == nil {
-			err = pages.Reach(f.pageBytes() - usualPageBytes)
+	return read(ctx, &groupReader{traceReader: f, r: r, index: groupIndex, fixed: fixed, page: -1, pages: memory.NewMeter(ctx)})
+}
+
+// addFirst emits the rows of trace ids[0]. The pages that it loads also serve the other traces.
+func (g *groupReader) addFirst(ctx context.Context, ids []trace.ID) error {
+	for i, end := g.index.Pages(&ids[0]); i < end; i++ {
+		if err := g.turnTo(ctx, i, ids); err != nil {
+			return err
+		}
+		for row, to := g.rows(&ids[0]); row < to; row++ {
+			if err := g.span(g.r, &g.fixed, i, row); err != nil {
+				return err
+			}
 		}
 	}
-	return err
+	return ctx.Err()
 }
 
-// pageBytes returns the memory of the loaded pages.
-func (f *traceReader) pageBytes() (n int) {
-	for col, loaded := range f.loaded {
-		if loaded {
-			n += int(f.cols[col].Cost())
-		}
+// turnTo loads page i for the rows that it has of some traces, unless it is loaded.
+func (g *groupReader) turnTo(ctx context.Context, i int, ids []trace.ID) error {
+	if g.page == i {
+		return nil
 	}
-	return n
-}
-
-// grow sizes the scratch space for the columns of a block.
-func (f *traceReader) grow(x *index.Index) {
-	if len(f.cols) < len(x.Columns) {
-		f.cols, f.loaded = make([]vector.Vector, len(x.Columns)), make([]bool, len(x.Columns))
-	}
-}
-
-// load decodes page i of a column. It does not read a column that has only nulls.
-func (f *traceReader) load(ctx context.Context, r *load.RowGroupReader, col, i int) (*vector.Vector, error) {
-	v := &f.cols[col]
-	if f.loaded[col] {
-		return v, nil
-	}
-	f.loaded[col] = true
-	if r.Group.Chunks[col].Empty(r.Group) {
-		v.Reset(r.Index.Columns[col].Physical, nil)
-		v.AppendNulls(int(r.Group.Pages[i].Rows))
-		v.Seal()
-		return v, nil
-	}
-	d, err := r.Dict(ctx, col)
-	if err != nil {
-		return nil, err
-	}
-	v.Reset(r.Index.Columns[col].Physical, d)
-	if err := r.AppendPage(ctx, v, col, i); err != nil {
-		return nil, err
-	}
-	v.Seal()
-	return v, nil
-}
-
-// loadAll reads page i of the columns in f.want with few requests and decodes
-// them.
-func (f *traceReader) loadAll(ctx context.Context, r *load.RowGroupReader, i int) error {
-	if r.Block.Local() {
-		if err := r.ReadPages(ctx, f.want, i); err != nil {
+	g.page = i
+	clear(g.loaded)
+	if g.r.Block.Local() {
+		g.r.Release()
+		// The page nearly always has the trace, and each call opens the file.
+		g.want = append(spanColumns(g.want[:0], &g.fixed), g.fixed.TraceID)
+		if err := g.r.ReadPages(ctx, g.want, i); err != nil {
 			return err
 		}
 	}
-	for _, col := range f.want {
-		if _, err := f.load(ctx, r, col, i); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// rows finds the rows [from, to) of page i that belong to the trace. IDs are in
-// ascending order.
-func (f *traceReader) rows(ctx context.Context, r *load.RowGroupReader, c *index.FixedColumns, i int) (from, to int, err error) {
-	f.want = append(f.want[:0], c.TraceID)
-	if err := f.loadAll(ctx, r, i); err != nil {
-		return 0, 0, err
-	}
-	ids := &f.cols[c.TraceID]
-	if ids.N != ids.Rows {
-		return 0, 0, r.ColumnError(c.TraceID, object.Corruptf("page %d: rows without a trace ID", i))
-	}
-	from = sort.Search(ids.N, func(k int) bool { return bytes.Compare(ids.Bytes(k), f.id[:]) >= 0 })
-	to = from + sort.Search(ids.N-from, func(k int) bool { return bytes.Compare(ids.Bytes(from+k), f.id[:]) > 0 })
-	return from, to, nil
-}
-
-// page emits the rows of the trace in page i.
-func (f *traceReader) page(ctx context.Context, r *load.RowGroupReader, c *index.FixedColumns, i int) error {
-	clear(f.loaded)
-	from, to, err := f.rows(ctx, r, c, i)
-	if err != nil || from == to {
+	g.want = append(g.want[:0], g.fixed.TraceID)
+	if err := g.loadAll(ctx, g.r, i, 0, int(g.r.Group.Pages[i].Rows)); err != nil {
 		return err
 	}
-	f.inPage = f.inPage[:0]
-	for row := from; row < to; row++ {
-		f.inPage = append(f.inPage, row)
+	own := &g.cols[g.fixed.TraceID]
+	if own.N != own.Rows {
+		return g.r.ColumnError(g.fixed.TraceID, object.Corruptf("page %d: rows without a trace ID", i))
 	}
-	if err := f.loadSpans(ctx, r, c, i); err != nil {
+	g.inPage = g.inPage[:0]
+	for k, next := 0, 0; k < len(ids) && next < own.N; k++ {
+		from, to := g.rows(&ids[k])
+		for next = max(next, from); next < to; next++ {
+			g.inPage = append(g.inPage, next)
+		}
+	}
+	if err := g.loadSpans(ctx, g.r, &g.fixed, i); err != nil {
 		return err
 	}
-	for row := from; row < to; row++ {
-		if err := f.span(r, c, i, row); err != nil {
-			return err
-		}
-	}
-	return nil
+	return g.pages.Reach(g.pageBytes() - usualPageBytes)
 }
 
-// loadSpans loads page i of all columns that the rows in f.inPage need.
-func (f *traceReader) loadSpans(ctx context.Context, r *load.RowGroupReader, c *index.FixedColumns, i int) error {
-	f.want = append(f.want[:0], c.Start, c.Duration, c.Resource, c.Name, c.Kind, c.Status, c.Scope, c.Shape, c.ParentDelta,
-		c.SpanID, c.ParentSpanID, c.Flags, c.StatusMessage, c.Rest, c.Events, c.Links, c.SpanRest)
-	if err := f.loadAll(ctx, r, i); err != nil {
-		return err
-	}
-	// The shapes say which attributes there are.
-	f.want = f.want[:0]
-	shapes := &f.cols[c.Shape]
-	for _, row := range f.inPage {
-		k, ok := shapes.Index(row)
-		if shape := shapes.Number(k); ok && shape < uint64(len(r.Index.Tables.Shapes)) {
-			for _, a := range r.Index.Tables.Shapes[shape].Attrs {
-				if a.Column >= 0 && !f.loaded[a.Column] {
-					f.loaded[a.Column] = true
-					f.want = append(f.want, int(a.Column))
-				}
-			}
-		}
-	}
-	for _, col := range f.want {
-		f.loaded[col] = false
-	}
-	return f.loadAll(ctx, r, i)
-}
-
-// span emits one row of page i, whose columns are loaded.
-func (f *traceReader) span(r *load.RowGroupReader, c *index.FixedColumns, i, row int) error {
-	var parent trace.SpanID
-	if own := f.cols[c.ParentSpanID].BytesOf(row); own != nil {
-		parent = trace.SpanID(own)
-	} else if delta := uint32(f.cols[c.ParentDelta].NumberOf(row)); delta != 0 {
-		if int64(delta) > int64(len(f.spanIDs)) {
-			return r.ColumnError(c.ParentDelta, fmt.Errorf("page %d: row %d: %w", i, row, object.Corruptf("parent %d rows before", delta)))
-		}
-		parent = f.spanIDs[len(f.spanIDs)-int(delta)]
-	}
-	f.spanIDs = append(f.spanIDs, trace.SpanID(f.cols[c.SpanID].BytesOf(row)))
-	if _, _, err := f.emit(r, c, i, row, parent); err != nil {
-		return err
-	}
-	f.em.End()
-	return f.held.Reach(f.em.Bytes())
-}
-
-// emit writes one row of page i without ending the span. The columns must be loaded. It returns the
-// numbers of the row's resource and scope.
-func (f *traceReader) emit(r *load.RowGroupReader, c *index.FixedColumns, i, row int, parent trace.SpanID) (res, scope uint32, err error) {
-	tables := &r.Index.Tables
-	where := func(k int, format string, args ...any) error {
-		return r.ColumnError(k, fmt.Errorf("page %d: row %d: %w", i, row, object.Corruptf(format, args...)))
-	}
-	res, scope = uint32(f.cols[c.Resource].NumberOf(row)), uint32(f.cols[c.Scope].NumberOf(row))
-	shape := uint32(f.cols[c.Shape].NumberOf(row))
-	switch {
-	case int(res) >= len(tables.Resources):
-		return 0, 0, where(c.Resource, "no resource %d", res)
-	case int(scope) >= len(tables.Scopes):
-		return 0, 0, where(c.Scope, "no scope %d", scope)
-	case int(shape) >= len(tables.Shapes):
-		return 0, 0, where(c.Shape, "no shape %d", shape)
-	}
-	span := columns.Fixed{TraceID: f.id, SpanID: trace.SpanID(f.cols[c.SpanID].BytesOf(row)), Parent: parent, Name: f.cols[c.Name].BytesOf(row),
-		Kind: int32(f.cols[c.Kind].NumberOf(row)), Start: f.cols[c.Start].NumberOf(row), Flags: uint32(f.cols[c.Flags].NumberOf(row)),
-		Status: int32(f.cols[c.Status].NumberOf(row)), StatusMessage: f.cols[c.StatusMessage].BytesOf(row)}
-	span.End = span.Start + f.cols[c.Duration].NumberOf(row)
-	f.em.Begin(res, scope, tables.Resources[res].Raw, tables.Scopes[scope], &span)
-	rest := f.cols[c.Rest].BytesOf(row)
-	for _, a := range tables.Shapes[shape].Attrs {
-		var bits uint64
-		var val []byte
-		if a.Column < 0 {
-			var ok bool
-			if bits, val, rest, ok = index.NextRestValue(rest, a.Type); !ok {
-				return 0, 0, where(c.Rest, "values do not fit shape %d", shape)
-			}
-		} else {
-			v := &f.cols[a.Column]
-			at, ok := v.Index(row)
-			if !ok {
-				return 0, 0, where(int(a.Column), "no value: shape %d has one", shape)
-			}
-			if a.Type.HasDict() {
-				val = v.Bytes(at)
-			} else {
-				bits = v.Number(at)
-			}
-		}
-		f.em.Attr(a.Key, a.Type, bits, val)
-	}
-	f.em.Raw(f.cols[c.SpanRest].BytesOf(row))
-	f.em.Raw(f.cols[c.Events].BytesOf(row))
-	f.em.Raw(f.cols[c.Links].BytesOf(row))
-	return res, scope, nil
+// rows finds the rows [from, to) of the loaded page that belong to a trace. IDs are in ascending order.
+func (g *groupReader) rows(id *trace.ID) (from, to int) {
+	ids := &g.cols[g.fixed.TraceID]
+	from = sort.Search(ids.N, func(k int) bool { return bytes.Compare(ids.Bytes(k), id[:]) >= 0 })
+	to = from + sort.Search(ids.N-from, func(k int) bool { return bytes.Compare(ids.Bytes(from+k), id[:]) > 0 })
+	return from, to
 }

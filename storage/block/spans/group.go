@@ -40,12 +40,12 @@ func affordable(b *load.Block, account *memory.Account, groups []bloom.RowGroupP
 	return nil
 }
 
-// lookUp returns a reader and the row-group index of a row group, for the lookup of one trace. For a
+// lookUp returns a reader and the row-group index of a row group, for lookups by ID. For a
 // remote block it reads the whole row group along with its row-group index. The same request prefetches
-// the following row groups in next and stores them in prefetched.
+// the following row groups in next and stores them in prefetched. The caller must release the reader.
 func lookUp(ctx context.Context, b *load.Block, g *bloom.RowGroupPlace, next []bloom.RowGroupPlace, prefetched *load.ByteRange) (*load.RowGroupReader, *index.RowGroupIndex, error) {
 	if b.Local() && g.Index != nil {
-		return b.Group(&g.Index.Index, 0, g.Number), g.Index, nil
+		return b.Group(&g.Index.Index, 0, g.Number).Pooled(), g.Index, nil
 	}
 	key, coming := b.Key(cache.RowGroup, g.Number, 0), memory.NewMeter(ctx)
 	defer coming.Release()
@@ -82,9 +82,10 @@ func lookUp(ctx context.Context, b *load.Block, g *bloom.RowGroupPlace, next []b
 		return nil, nil, fmt.Errorf("open block %s: %s: row group %d: %w", b.ID, object.Data, g.Number, err)
 	}
 	r := b.Group(&l.groupIndex.Index, 0, g.Number)
-	if l.pages != nil {
-		r.Hold(g.Offset, l.pages)
+	if l.pages == nil {
+		return r.Pooled(), l.groupIndex, nil
 	}
+	r.Hold(g.Offset, l.pages)
 	return r, l.groupIndex, nil
 }
 

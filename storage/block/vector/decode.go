@@ -54,40 +54,12 @@ func (v *Vector) Reserve(rows, n int, optional bool) {
 // AppendPage appends a data page, which must hold the given number of rows. v must have a dictionary if
 // and only if the page is dictionary-encoded. After an error v is unusable until Reset.
 func (v *Vector) AppendPage(raw []byte, p page.Place, optional bool, rows int) error {
-	h, body, err := page.Open(raw, p)
-	if err != nil {
-		return err
-	}
-	if h.Kind != page.KindData {
-		return object.Corruptf("page of kind %d: want a data page", h.Kind)
-	}
-	if h.Values != rows || rows > page.MaxRows {
-		return object.Corruptf("page of %d rows: want %d", h.Values, rows)
-	}
-	coded := h.Encoding == page.EncodingRLEDictionary || h.Encoding == page.EncodingPlainDictionary
-	if coded != (v.Dict != nil) {
-		return object.Corruptf("page in encoding %d: the column has a dictionary: %t", h.Encoding, v.Dict != nil)
-	}
-	inPlace := v.Plain.Physical == page.ByteArray && !coded
-	if inPlace {
-		v.Plain.Data, err = page.Decompress(v.Plain.Data, body, &h)
-		if err == nil {
-			body = v.Plain.Data[len(v.Plain.Data)-h.Uncompressed:]
-		}
-	} else if stored, ok := page.Stored(body, &h); ok {
-		body = stored
-	} else {
-		v.Scratch, err = page.Decompress(v.Scratch[:0], body, &h)
-		body = v.Scratch
-	}
+	h, body, err := v.open(raw, p, optional, rows)
 	if err != nil {
 		return err
 	}
 	n := rows
 	if optional {
-		if h.DefEncoding != page.EncodingRLE {
-			return object.Corruptf("definition levels in encoding %d", h.DefEncoding)
-		}
 		v.growBits(rows)
 		var ok bool
 		if n, body, ok = page.DecodeLevels(v.bits, v.Rows, rows, body); !ok {
@@ -96,8 +68,8 @@ func (v *Vector) AppendPage(raw []byte, p page.Place, optional bool, rows int) e
 	}
 	ok := false
 	switch {
-	case coded:
-		ok = v.appendCodes(body, n)
+	case v.Dict != nil:
+		ok = v.appendCodes(body, 0, n)
 	case h.Encoding == page.EncodingPlain:
 		ok = v.Plain.appendPlain(body, n)
 	case h.Encoding == page.EncodingDelta && v.Plain.Physical == page.Int64:
@@ -116,6 +88,34 @@ func (v *Vector) AppendPage(raw []byte, p page.Place, optional bool, rows int) e
 	return nil
 }
 
+// open checks a data page and returns its decompressed body. A body of plain byte arrays is appended to
+// v.Plain.Data, where the values stay.
+func (v *Vector) open(raw []byte, p page.Place, optional bool, rows int) (h page.Header, body []byte, err error) {
+	h, body, err = page.Open(raw, p)
+	coded := h.Encoding == page.EncodingRLEDictionary || h.Encoding == page.EncodingPlainDictionary
+	switch {
+	case err != nil:
+		return h, nil, err
+	case h.Kind != page.KindData:
+		return h, nil, object.Corruptf("page of kind %d: want a data page", h.Kind)
+	case h.Values != rows || rows > page.MaxRows:
+		return h, nil, object.Corruptf("page of %d rows: want %d", h.Values, rows)
+	case coded != (v.Dict != nil):
+		return h, nil, object.Corruptf("page in encoding %d: the column has a dictionary: %t", h.Encoding, v.Dict != nil)
+	case optional && h.DefEncoding != page.EncodingRLE:
+		return h, nil, object.Corruptf("definition levels in encoding %d", h.DefEncoding)
+	case v.Plain.Physical == page.ByteArray && !coded:
+		at := len(v.Plain.Data)
+		v.Plain.Data, err = page.Decompress(v.Plain.Data, body, &h)
+		return h, v.Plain.Data[at:], err
+	}
+	if stored, ok := page.Stored(body, &h); ok {
+		return h, stored, nil
+	}
+	v.Scratch, err = page.Decompress(v.Scratch[:0], body, &h)
+	return h, v.Scratch, err
+}
+
 // AppendNulls appends rows without values.
 func (v *Vector) AppendNulls(rows int) {
 	v.growBits(rows)
@@ -131,22 +131,22 @@ func (v *Vector) growBits(rows int) {
 	}
 }
 
-func (v *Vector) appendCodes(body []byte, n int) bool {
+func (v *Vector) appendCodes(body []byte, skip, n int) bool {
 	switch limit := v.Dict.N; {
 	case limit <= 1<<8:
 		v.codes8 = grow(v.codes8, n)
 		at := len(v.codes8)
 		v.codes8 = v.codes8[:at+n]
-		return page.DecodeCodes(v.codes8[at:], body, limit)
+		return page.DecodeCodesAfter(v.codes8[at:], body, skip, limit)
 	case limit <= 1<<16:
 		v.codes16 = grow(v.codes16, n)
 		at := len(v.codes16)
 		v.codes16 = v.codes16[:at+n]
-		return page.DecodeCodes(v.codes16[at:], body, limit)
+		return page.DecodeCodesAfter(v.codes16[at:], body, skip, limit)
 	default:
 		v.codes32 = grow(v.codes32, n)
 		at := len(v.codes32)
 		v.codes32 = v.codes32[:at+n]
-		return page.DecodeCodes(v.codes32[at:], body, limit)
+		return page.DecodeCodesAfter(v.codes32[at:], body, skip, limit)
 	}
 }
