@@ -1,6 +1,7 @@
 package jaegerapi
 
 import (
+	"math"
 	"strings"
 	"time"
 
@@ -76,7 +77,7 @@ func (c *call) sendSpans(t *trace.Trace, raw bool) error {
 // eachModelSpan calls yield with the spans of a trace in Jaeger's model, with the same content as the JSON of
 // encoder.trace. Each has its process.
 func eachModelSpan(t *trace.Trace, raw bool, yield func(*model.Span) error) error {
-	resources := decodeResources(t)
+	resources := decodeResources(t, raw)
 	var warn *warnings
 	if !raw {
 		t = t.Unshare()
@@ -85,29 +86,29 @@ func eachModelSpan(t *trace.Trace, raw bool, yield func(*model.Span) error) erro
 	processes := make([]*model.Process, len(t.Resources))
 	for r := range processes {
 		var tags keyValues
-		processTags(&tags, t.Resources[r].Service, resources[r], raw)
+		processTags(&tags, t.Resources[r].Service, resources[r])
 		processes[r] = &model.Process{ServiceName: valid(t.Resources[r].Service), Tags: tags}
 	}
-	for s := range byStart(t) {
-		start, end := uint64(s.StartTimestamp()), uint64(s.EndTimestamp())
+	for s := range byStart(t, raw) {
+		start, end := s.Start, s.End
 		var tags keyValues
-		stored := s.tags(&tags, raw)
+		stored := s.tags(&tags)
 		out := &model.Span{
-			TraceID: modelTraceID(s.TraceID()), SpanID: modelSpanID(s.SpanID()), OperationName: valid(s.Name()),
-			Flags: model.Flags(s.Flags() & 0xff), StartTime: time.Unix(0, int64(start)).UTC(), Duration: time.Duration(max(end, start) - start),
-			Tags: tags, Process: processes[t.Scopes[t.Spans[s.index].Scope].Resource],
+			TraceID: modelTraceID(pcommon.TraceID(t.ID)), SpanID: modelSpanID(pcommon.SpanID(s.ID)), OperationName: valid(s.name),
+			Flags: model.Flags(s.flags & 0xff), StartTime: time.Unix(0, int64(start)).UTC(), Duration: time.Duration(max(end, start) - start),
+			Tags: tags, Process: processes[t.Scopes[s.Scope].Resource],
 		}
-		dropped := s.references(raw, func(child bool, to pcommon.TraceID, id pcommon.SpanID) {
+		dropped := s.references(t.ID, raw, func(child bool, to pcommon.TraceID, id pcommon.SpanID) {
 			kind := model.FollowsFrom
 			if child {
 				kind = model.ChildOf
 			}
 			out.References = append(out.References, model.SpanRef{TraceID: modelTraceID(to), SpanID: modelSpanID(id), RefType: kind})
 		})
-		for _, ev := range eventsOf(s.Events(), raw) {
+		for _, ev := range s.events {
 			var fields keyValues
-			eventFields(&fields, ev, raw)
-			out.Logs = append(out.Logs, model.Log{Timestamp: ev.Timestamp().AsTime(), Fields: fields})
+			eventFields(&fields, &ev)
+			out.Logs = append(out.Logs, model.Log{Timestamp: pcommon.Timestamp(ev.time).AsTime(), Fields: fields})
 		}
 		for _, w := range warn.all(s.index, stored, dropped) {
 			if w != "" {
@@ -153,17 +154,17 @@ func (kv *keyValues) boolean(key string, value bool) {
 	*kv = append(*kv, model.Bool(valid(key), value))
 }
 
-func (kv *keyValues) value(key string, v pcommon.Value) {
-	switch v.Type() {
+func (kv *keyValues) value(a *attribute) {
+	switch a.kind {
 	case pcommon.ValueTypeBool:
-		kv.boolean(key, v.Bool())
+		kv.boolean(a.key, a.bits != 0)
 	case pcommon.ValueTypeInt:
-		*kv = append(*kv, model.Int64(valid(key), v.Int()))
+		*kv = append(*kv, model.Int64(valid(a.key), int64(a.bits)))
 	case pcommon.ValueTypeDouble:
-		*kv = append(*kv, model.Float64(valid(key), v.Double()))
+		*kv = append(*kv, model.Float64(valid(a.key), math.Float64frombits(a.bits)))
 	case pcommon.ValueTypeBytes:
-		*kv = append(*kv, model.Binary(valid(key), v.Bytes().AsRaw()))
+		*kv = append(*kv, model.Binary(valid(a.key), a.other.Bytes().AsRaw()))
 	default:
-		kv.text(key, v.AsString())
+		kv.text(a.key, a.asString())
 	}
 }

@@ -5,9 +5,9 @@ import (
 	"iter"
 	"slices"
 	"strconv"
+	"strings"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
-	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -17,34 +17,33 @@ import (
 // without a trace ID are removed, attributes are sorted, and warnings are added. Timestamps are never
 // changed. notes are warnings about the whole trace; empty ones are omitted.
 func (e encoder) trace(t *trace.Trace, raw bool, notes ...string) {
-	resources := decodeResources(t)
+	resources := decodeResources(t, raw)
 	var warn *warnings
 	if !raw {
 		t = t.Unshare()
 		warn = newWarnings(t, resources)
 	}
-	id := t.ID.String()
 	e.Object()
 	e.Key("traceID")
-	e.Str(id)
+	e.Hex(t.ID[:])
 	e.Key("spans")
 	e.Array()
 	process := make([]int, len(t.Resources)) // each resource's process number; 0 if not assigned yet
 	var numbered []int
-	for s := range byStart(t) {
-		r := int(t.Scopes[t.Spans[s.index].Scope].Resource)
+	for s := range byStart(t, raw) {
+		r := int(t.Scopes[s.Scope].Resource)
 		if process[r] == 0 {
 			numbered = append(numbered, r)
 			process[r] = len(numbered)
 		}
-		e.span(s, id, process[r], warn)
+		e.span(s, t.ID, process[r], warn)
 	}
 	e.EndArray()
 	e.Key("processes")
 	e.Object()
 	for k, r := range numbered {
 		e.Key("p" + strconv.Itoa(k+1))
-		e.process(t.Resources[r].Service, resources[r], raw)
+		e.process(t.Resources[r].Service, resources[r])
 	}
 	e.EndObject()
 	e.Key("warnings")
@@ -52,29 +51,24 @@ func (e encoder) trace(t *trace.Trace, raw bool, notes ...string) {
 	e.EndObject()
 }
 
-// span is a decoded span and its index in the trace.
-type span struct {
-	ptrace.Span
-	scope pcommon.InstrumentationScope
-	index int
-}
-
-// decodeResources returns the attributes of the resources of a trace.
-func decodeResources(t *trace.Trace) []pcommon.Map {
-	out := make([]pcommon.Map, len(t.Resources))
+// decodeResources returns the attributes of the resources of a trace, sorted by key unless raw is set.
+func decodeResources(t *trace.Trace, raw bool) []attributes {
+	out := make([]attributes, len(t.Resources))
 	for r := range out {
-		out[r] = t.DecodeResource(r).Resource().Attributes()
+		out[r] = decodeResource(t, r)
+		out[r].sort(raw)
 	}
 	return out
 }
 
-// byStart yields the spans of a trace ordered by start time, then by index. Each span is valid only until
-// the next is yielded.
-func byStart(t *trace.Trace) iter.Seq[*span] {
+// byStart yields the spans of a trace ordered by start time, then by index. Unless raw is set, their attributes
+// are sorted by key and their events by time. Each span is valid only until the next is yielded.
+func byStart(t *trace.Trace, raw bool) iter.Seq[*span] {
 	return func(yield func(*span) bool) {
-		scopes := make([]pcommon.InstrumentationScope, len(t.Scopes))
+		scopes := make([]scope, len(t.Scopes))
 		for s := range scopes {
-			scopes[s] = t.DecodeScope(s).Scope()
+			scopes[s] = decodeScope(t, s)
+			scopes[s].attributes.sort(raw)
 		}
 		order := make([]int32, len(t.Spans))
 		for i := range order {
@@ -83,49 +77,72 @@ func byStart(t *trace.Trace) iter.Seq[*span] {
 		slices.SortFunc(order, func(a, b int32) int {
 			return cmp.Or(cmp.Compare(t.Spans[a].Start, t.Spans[b].Start), cmp.Compare(a, b))
 		})
-		var s span
-		for i, decoded := range t.DecodeSpans(order) {
-			if s = (span{decoded, scopes[t.Spans[i].Scope], i}); !yield(&s) {
+		s := span{attributes: make(attributes, 0, 16)}
+		for _, i := range order {
+			s = span{Span: &t.Spans[i], index: int(i), scope: &scopes[t.Spans[i].Scope], attributes: s.attributes[:0], events: s.events[:0]}
+			if !s.readPlain() {
+				s.decode(t)
+			}
+			s.sort(raw)
+			if !yield(&s) {
 				return
 			}
 		}
 	}
 }
 
-func (e encoder) process(service string, attributes pcommon.Map, raw bool) {
+// sort sorts the attributes by key and the events by time, unless raw is set.
+func (s *span) sort(raw bool) {
+	if raw {
+		return
+	}
+	s.attributes.sort(raw)
+	for _, ev := range s.events {
+		ev.attributes.sort(raw)
+	}
+	slices.SortStableFunc(s.events, func(a, b event) int { return cmp.Compare(int64(a.time-b.time), 0) })
+}
+
+// sort sorts by key, unless raw is set.
+func (list attributes) sort(raw bool) {
+	if !raw {
+		slices.SortStableFunc(list, func(a, b attribute) int { return strings.Compare(a.key, b.key) })
+	}
+}
+
+func (e encoder) process(service string, list attributes) {
 	e.Object()
 	e.Key("serviceName")
 	e.Str(service)
 	e.Key("tags")
 	e.Array()
-	processTags(e, service, attributes, raw)
+	processTags(e, service, list)
 	e.EndArray()
 	e.EndObject()
 }
 
-func (e encoder) span(s *span, traceID string, process int, warn *warnings) {
+func (e encoder) span(s *span, traceID trace.ID, process int, warn *warnings) {
 	raw := warn == nil
-	start, end := uint64(s.StartTimestamp()), uint64(s.EndTimestamp())
+	start, end := s.Start, s.End
 	e.Object()
 	e.Key("traceID")
-	e.Str(traceID)
+	e.Hex(traceID[:])
 	e.Key("spanID")
-	id := s.SpanID()
-	e.Hex(id[:])
-	if flags := s.Flags() & 0xff; flags != 0 {
+	e.Hex(s.ID[:])
+	if flags := s.flags & 0xff; flags != 0 {
 		e.Key("flags")
 		e.Uint(uint64(flags))
 	}
 	e.Key("operationName")
-	e.Str(s.Name())
+	e.Str(s.name)
 	e.Key("references")
 	e.Array()
-	dropped := s.references(raw, func(child bool, to pcommon.TraceID, id pcommon.SpanID) {
+	dropped := s.references(traceID, raw, func(child bool, to pcommon.TraceID, id pcommon.SpanID) {
 		kind := "FOLLOWS_FROM"
 		if child {
 			kind = "CHILD_OF"
 		}
-		e.reference(kind, trace.ID(to).String(), id)
+		e.reference(kind, to, id)
 	})
 	e.EndArray()
 	e.Key("startTime")
@@ -134,10 +151,10 @@ func (e encoder) span(s *span, traceID string, process int, warn *warnings) {
 	e.Uint((max(end, start) - start) / 1000)
 	e.Key("tags")
 	e.Array()
-	stored := s.tags(e, raw)
+	stored := s.tags(e)
 	e.EndArray()
 	e.Key("logs")
-	e.logs(s.Events(), raw)
+	e.logs(s.events)
 	e.Key("processID")
 	e.Str("p" + strconv.Itoa(process))
 	e.Key("warnings")
@@ -157,11 +174,11 @@ func (e encoder) warnings(list ...string) {
 
 // references calls add for the parent first, then for the links. It reports whether a link without a trace
 // ID was left out.
-func (s *span) references(raw bool, add func(child bool, to pcommon.TraceID, id pcommon.SpanID)) (dropped bool) {
-	if p := s.ParentSpanID(); !p.IsEmpty() {
-		add(true, s.TraceID(), p)
+func (s *span) references(own trace.ID, raw bool, add func(child bool, to pcommon.TraceID, id pcommon.SpanID)) (dropped bool) {
+	if !s.Parent.IsZero() {
+		add(true, pcommon.TraceID(own), pcommon.SpanID(s.Parent))
 	}
-	for _, l := range s.Links().All() {
+	for _, l := range s.links {
 		if l.TraceID().IsEmpty() && !raw {
 			dropped = true
 			continue
@@ -172,42 +189,28 @@ func (s *span) references(raw bool, add func(child bool, to pcommon.TraceID, id 
 	return dropped
 }
 
-func (e encoder) reference(kind, traceID string, id pcommon.SpanID) {
+func (e encoder) reference(kind string, traceID pcommon.TraceID, id pcommon.SpanID) {
 	e.Object()
 	e.Key("refType")
 	e.Str(kind)
 	e.Key("traceID")
-	e.Str(traceID)
+	e.Hex(traceID[:])
 	e.Key("spanID")
 	e.Hex(id[:])
 	e.EndObject()
 }
 
-func (e encoder) logs(events ptrace.SpanEventSlice, raw bool) {
+func (e encoder) logs(events []event) {
 	e.Array()
-	for _, ev := range eventsOf(events, raw) {
+	for _, ev := range events {
 		e.Object()
 		e.Key("timestamp")
-		e.Uint(uint64(ev.Timestamp()) / 1000)
+		e.Uint(ev.time / 1000)
 		e.Key("fields")
 		e.Array()
-		eventFields(e, ev, raw)
+		eventFields(e, &ev)
 		e.EndArray()
 		e.EndObject()
 	}
 	e.EndArray()
-}
-
-// eventsOf returns the events, sorted by time unless raw is set.
-func eventsOf(events ptrace.SpanEventSlice, raw bool) []ptrace.SpanEvent {
-	order := make([]ptrace.SpanEvent, 0, events.Len())
-	for _, ev := range events.All() {
-		order = append(order, ev)
-	}
-	if !raw {
-		slices.SortStableFunc(order, func(a, b ptrace.SpanEvent) int {
-			return int(min(max(int64(a.Timestamp()-b.Timestamp()), -1), 1))
-		})
-	}
-	return order
 }

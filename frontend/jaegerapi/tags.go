@@ -2,8 +2,6 @@ package jaegerapi
 
 import (
 	"math"
-	"slices"
-	"strings"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
@@ -13,19 +11,24 @@ import (
 type tagWriter interface {
 	text(key, value string)
 	boolean(key string, value bool)
-	value(key string, value pcommon.Value)
+	value(a *attribute)
 }
 
 // processTags writes the attributes of a resource, except service.name, which is the name of the process.
-func processTags(to tagWriter, service string, attributes pcommon.Map, raw bool) {
+func processTags(to tagWriter, service string, list attributes) {
 	named := false
-	for _, a := range attributesOf(attributes, raw) {
-		if a.key == "service.name" && !named && a.value.Type() == pcommon.ValueTypeStr && a.value.Str() == service {
+	for i := range list {
+		if a := &list[i]; a.key == "service.name" && !named && a.isText(service) {
 			named = true
 			continue
 		}
-		to.value(a.key, a.value)
+		to.value(&list[i])
 	}
+}
+
+// isText reports whether there is an attribute, and it is a given string.
+func (a *attribute) isText(text string) bool {
+	return a != nil && a.kind == pcommon.ValueTypeStr && a.text == text
 }
 
 // warningsAttribute holds the warnings of a span that was exported from Jaeger.
@@ -33,138 +36,122 @@ const warningsAttribute = "@jaeger@warnings"
 
 // tags writes the attributes, and the fields that Jaeger shows as tags. A field with the same value as an
 // attribute of its name is left out. It returns the stored warnings.
-func (s *span) tags(to tagWriter, raw bool) (stored []string) {
-	attributes := s.Attributes()
+func (s *span) tags(to tagWriter) (stored []string) {
 	field := func(key, value string) {
-		if value == "" {
-			return
-		}
-		if v, ok := attributes.Get(key); ok && v.Type() == pcommon.ValueTypeStr && v.Str() == value {
-			return
-		}
-		to.text(key, value)
-	}
-	field("otel.scope.name", s.scope.Name())
-	field("otel.scope.version", s.scope.Version())
-	for _, a := range attributesOf(s.scope.Attributes(), raw) {
-		if _, own := attributes.Get(a.key); !own {
-			to.value(a.key, a.value)
+		if value != "" && !s.attributes.get(key).isText(value) {
+			to.text(key, value)
 		}
 	}
-	for _, a := range attributesOf(attributes, raw) {
+	field("otel.scope.name", s.scope.name)
+	field("otel.scope.version", s.scope.version)
+	for i := range s.scope.attributes {
+		if a := &s.scope.attributes[i]; s.attributes.get(a.key) == nil {
+			to.value(a)
+		}
+	}
+	for i := range s.attributes {
+		a := &s.attributes[i]
 		if a.key == warningsAttribute {
-			stored = append(stored, textsOf(a.value)...)
+			stored = append(stored, textsOf(a)...)
 			continue
 		}
-		to.value(a.key, a.value)
+		to.value(a)
 	}
-	field("span.kind", kindName(int32(s.Kind())))
-	switch s.Status().Code() {
+	field("span.kind", kindName(s.Kind))
+	switch ptrace.StatusCode(s.Status) {
 	case ptrace.StatusCodeError:
 		field("otel.status_code", "ERROR")
-		if v, ok := attributes.Get("error"); !ok || v.Type() != pcommon.ValueTypeBool || !v.Bool() {
+		if a := s.attributes.get("error"); a == nil || a.kind != pcommon.ValueTypeBool || a.bits == 0 {
 			to.boolean("error", true)
 		}
 	case ptrace.StatusCodeOk:
 		field("otel.status_code", "OK")
 	}
-	field("otel.status_description", s.Status().Message())
-	field("w3c.tracestate", s.TraceState().AsRaw())
+	field("otel.status_description", s.statusReason)
+	field("w3c.tracestate", s.traceState)
 	return stored
 }
 
-func textsOf(v pcommon.Value) []string {
-	if v.Type() != pcommon.ValueTypeSlice {
-		return []string{v.AsString()}
+func textsOf(a *attribute) []string {
+	if a.kind != pcommon.ValueTypeSlice {
+		return []string{a.asString()}
 	}
 	var out []string
-	for _, x := range v.Slice().All() {
+	for _, x := range a.other.Slice().All() {
 		out = append(out, x.AsString())
 	}
 	return out
 }
 
-func eventFields(to tagWriter, ev ptrace.SpanEvent, raw bool) {
-	if name := ev.Name(); name != "" {
-		if v, ok := ev.Attributes().Get("event"); !ok || v.AsString() != name {
-			to.text("event", name)
-		}
+func eventFields(to tagWriter, ev *event) {
+	if a := ev.attributes.get("event"); ev.name != "" && (a == nil || a.asString() != ev.name) {
+		to.text("event", ev.name)
 	}
-	for _, a := range attributesOf(ev.Attributes(), raw) {
-		to.value(a.key, a.value)
+	for i := range ev.attributes {
+		to.value(&ev.attributes[i])
 	}
-}
-
-type attribute struct {
-	key   string
-	value pcommon.Value
-}
-
-// attributesOf returns the entries of a map, sorted by key unless raw is set.
-func attributesOf(m pcommon.Map, raw bool) []attribute {
-	list := make([]attribute, 0, m.Len())
-	for k, v := range m.All() {
-		list = append(list, attribute{k, v})
-	}
-	if !raw {
-		slices.SortStableFunc(list, func(a, b attribute) int { return strings.Compare(a.key, b.key) })
-	}
-	return list
 }
 
 // maxSafeInt is the largest integer that JavaScript holds exactly.
 const maxSafeInt = 1<<53 - 1
 
+// The JSON between the key and the value of a tag, by type.
+const (
+	stringTag = `"type":"string","value":`
+	boolTag   = `"type":"bool","value":`
+	intTag    = `"type":"int64","value":`
+	floatTag  = `"type":"float64","value":`
+	binaryTag = `"type":"binary","value":`
+)
+
 func (e encoder) text(key, value string) {
-	e.tag(key, "string")
+	e.tag(key, stringTag)
 	e.Str(value)
 	e.EndObject()
 }
 
 func (e encoder) boolean(key string, value bool) {
-	e.tag(key, "bool")
+	e.tag(key, boolTag)
 	e.Bool(value)
 	e.EndObject()
 }
 
 // value writes an attribute as a tag. Arrays and maps become JSON text.
-func (e encoder) value(key string, v pcommon.Value) {
-	switch v.Type() {
+func (e encoder) value(a *attribute) {
+	switch a.kind {
 	case pcommon.ValueTypeBool:
-		e.tag(key, "bool")
-		e.Bool(v.Bool())
+		e.tag(a.key, boolTag)
+		e.Bool(a.bits != 0)
 	case pcommon.ValueTypeInt:
-		e.tag(key, "int64")
-		if n := v.Int(); n > maxSafeInt || n < -maxSafeInt {
+		e.tag(a.key, intTag)
+		if n := int64(a.bits); n > maxSafeInt || n < -maxSafeInt {
 			e.IntString(n)
 		} else {
 			e.Int(n)
 		}
 	case pcommon.ValueTypeDouble:
-		if d := v.Double(); math.IsNaN(d) || math.IsInf(d, 0) { // JSON numbers cannot represent these
-			e.tag(key, "string")
+		d := math.Float64frombits(a.bits)
+		if math.IsNaN(d) || math.IsInf(d, 0) { // JSON numbers cannot represent these
+			e.tag(a.key, stringTag)
 		} else {
-			e.tag(key, "float64")
+			e.tag(a.key, floatTag)
 		}
-		e.Float(v.Double())
+		e.Float(d)
 	case pcommon.ValueTypeBytes:
-		e.tag(key, "binary")
-		e.Base64(v.Bytes().AsRaw())
+		e.tag(a.key, binaryTag)
+		e.Base64(a.other.Bytes().AsRaw())
 	default:
-		e.tag(key, "string")
-		e.Str(v.AsString())
+		e.tag(a.key, stringTag)
+		e.Str(a.asString())
 	}
 	e.EndObject()
 }
 
 // tag writes the start of a tag. The caller writes the value and closes the object.
 func (e encoder) tag(key, typ string) {
-	e.Object()
-	e.Key("key")
+	e.Prefix(`{"key":`)
 	e.Str(key)
-	e.Key("type")
-	e.Str(typ)
-	e.Key("value")
+	e.Prefix(typ)
 }
 
 // kindName returns Jaeger's name for an OTLP span kind, or "" if it has none.

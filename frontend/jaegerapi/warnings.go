@@ -30,7 +30,7 @@ func (w *warnings) add(span int, format string, args ...any) {
 
 // newWarnings finds duplicate span IDs, missing parents, and spans that are on another host than their
 // parent and lie outside its time range.
-func newWarnings(t *trace.Trace, resources []pcommon.Map) *warnings {
+func newWarnings(t *trace.Trace, resources []attributes) *warnings {
 	w := &warnings{bySpan: map[int][]string{}}
 	ids := make(map[trace.SpanID]bool, len(t.Spans))
 	for i := range t.Spans {
@@ -51,7 +51,7 @@ func newWarnings(t *trace.Trace, resources []pcommon.Map) *warnings {
 
 // skew computes clock skew from the roots down. A span on its parent's host has the parent's skew; for others it
 // follows from how the span lies within its parent.
-func (w *warnings) skew(t *trace.Trace, resources []pcommon.Map) {
+func (w *warnings) skew(t *trace.Trace, resources []attributes) {
 	hosts := make([]string, len(t.Resources))
 	for r := range hosts {
 		hosts[r] = hostOf(resources[r])
@@ -95,19 +95,15 @@ func skewOf(child, parent *trace.Span) time.Duration {
 }
 
 // hostOf returns an identifier of the host, or "" if it is unknown. Two unknown hosts count as different.
-func hostOf(resource pcommon.Map) string {
+func hostOf(resource attributes) string {
 	for _, key := range []string{"host.id", "host.ip", "host.name"} {
-		v, ok := resource.Get(key)
-		if !ok {
-			continue
+		switch a := resource.get(key); {
+		case a == nil:
+		case a.kind != pcommon.ValueTypeSlice:
+			return a.asString()
+		case a.other.Slice().Len() > 0:
+			return a.other.Slice().At(0).AsString()
 		}
-		if v.Type() == pcommon.ValueTypeSlice {
-			if v.Slice().Len() > 0 {
-				return v.Slice().At(0).AsString()
-			}
-			continue
-		}
-		return v.AsString()
 	}
 	return ""
 }

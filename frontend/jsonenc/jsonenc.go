@@ -79,6 +79,13 @@ func (e *Encoder) Key(name string) {
 	e.comma = false
 }
 
+// Prefix writes encoded JSON after which a value must follow, such as {"key": or "type":"bool","value":.
+func (e *Encoder) Prefix(json string) {
+	e.next()
+	e.buf = append(e.buf, json...)
+	e.comma = false
+}
+
 // Name is like Key, but escapes the name.
 func (e *Encoder) Name(name string) {
 	e.Str(name)
@@ -167,13 +174,9 @@ func (e *Encoder) Str(s string) {
 	e.next()
 	b := append(e.buf, '"')
 	start := 0
-	for i := 0; i < len(s); {
+	for i := safeBytes(s); i < len(s); i += safeBytes(s[i:]) {
 		c := s[i]
 		if c < utf8.RuneSelf {
-			if safe[c] {
-				i++
-				continue
-			}
 			b = append(b, s[start:i]...)
 			switch c {
 			case '"', '\\':
@@ -208,8 +211,16 @@ func (e *Encoder) Str(s string) {
 	e.buf = append(append(b, s[start:]...), '"')
 }
 
+// safeBytes returns the length of the prefix of s that is ASCII and needs no escaping.
+func safeBytes(s string) (n int) {
+	for n < len(s) && safe[s[n]] {
+		n++
+	}
+	return n
+}
+
 // safe marks the ASCII characters that need no escaping in a string.
-var safe = func() (t [utf8.RuneSelf]bool) {
+var safe = func() (t [256]bool) {
 	for c := ' '; c < utf8.RuneSelf; c++ {
 		t[c] = c != '"' && c != '\\' && c != '<' && c != '>' && c != '&'
 	}

@@ -38,15 +38,16 @@ func (e encoder) writeTrace(t *trace.Trace) {
 func (e encoder) writeSpans(t *trace.Trace, clients map[trace.SpanID]bool) {
 	i := 0
 	for r, rs := range t.Data().ResourceSpans().All() {
+		// Translate one scope at a time, because the translator leaks the names of earlier scopes into
+		// later spans.
+		td := ptrace.NewTraces()
+		one := td.ResourceSpans().AppendEmpty()
+		rs.Resource().MoveTo(one.Resource())
+		one.Resource().Attributes().PutStr("service.name", t.Resources[r].Service)
+		scope := one.ScopeSpans().AppendEmpty()
 		for _, ss := range rs.ScopeSpans().All() {
-			// Translate one scope at a time, because the translator leaks the names of earlier scopes into
-			// later spans.
-			td := ptrace.NewTraces()
-			one := td.ResourceSpans().AppendEmpty()
-			rs.Resource().CopyTo(one.Resource())
-			one.Resource().Attributes().PutStr("service.name", t.Resources[r].Service)
-			ss.CopyTo(one.ScopeSpans().AppendEmpty())
-			for _, s := range one.ScopeSpans().At(0).Spans().All() {
+			ss.MoveTo(scope)
+			for _, s := range scope.Spans().All() {
 				for _, ev := range s.Events().All() {
 					nonFiniteToText(ev.Attributes())
 				}
@@ -61,7 +62,7 @@ func (e encoder) writeSpans(t *trace.Trace, clients map[trace.SpanID]bool) {
 			for k, s := range list {
 				own := &t.Spans[i]
 				i++
-				restore(s, ss.Spans().At(k))
+				restore(s, scope.Spans().At(k))
 				s.Shared = own.Kind == trace.KindServer && clients[own.ID]
 				e.span(s, own)
 			}
