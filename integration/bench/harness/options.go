@@ -19,6 +19,7 @@ type Options struct {
 	Out      string
 	Binary   string
 	Against  string
+	Peer     string
 	Rounds   int
 	Blocks   int
 	Dir      string
@@ -53,9 +54,10 @@ func ParseFlags(args []string, stderr io.Writer) (*Options, error) {
 	f.Uint64Var(&o.Seed, "seed", 1, "seed of the generated traffic")
 	f.StringVar(&o.Out, "out", "", "also write the table to this `file`")
 	f.StringVar(&o.Binary, "clew", "", "measure this `binary` instead of building ./cmd/clew")
-	f.StringVar(&o.Against, "against", "", "in ingest, in findings and in the tables of scale and billion, also measure this other `binary`, and print the ratio of the CPU times")
+	f.StringVar(&o.Against, "against", "", "in ingest, findings, peer and in the tables of scale and billion, also measure this other `binary`, and print the ratio of the CPU times")
+	f.StringVar(&o.Peer, "peer", "", "in peer, the `binary` of VictoriaTraces to compare with")
 	f.IntVar(&o.Blocks, "blocks", 0, "in billion, generate only this many of the oldest blocks, and query those (default: all)")
-	f.IntVar(&o.Rounds, "rounds", 3, "with -against, how often to run each table, on restarted servers; the table reports the medians")
+	f.IntVar(&o.Rounds, "rounds", 3, "with -against or -peer, how often to run each table; the table reports the medians")
 	f.StringVar(&o.Dir, "dir", "", "`folder` on the disk to measure (default: the system's temporary directory)")
 	f.StringVar(&o.CacheDir, "stocks", "build/bench", "`folder` that caches generated blocks between runs; remove it to free disk space")
 	f.StringVar(&o.Data, "data", "", "`folder` in which a long benchmark creates or reuses its data, which is kept (see -list)")

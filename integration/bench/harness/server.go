@@ -59,7 +59,24 @@ func Start(binary, dataDir, logFile string, settings ...string) (*Server, error)
 		}
 		args = append(args, "--set", set)
 	}
-	log, err := os.OpenFile(logFile, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
+	return s.start(binary, args)
+}
+
+// StartOther runs another program than clew, with one port for everything. args gets its address.
+func StartOther(binary, dataDir, logFile string, args func(addr string) []string) (*Server, error) {
+	s := &Server{DataDir: dataDir, logFile: logFile, exited: make(chan error, 1), Client: &http.Client{Timeout: time.Minute}}
+	port, err := freePort()
+	if err != nil {
+		return nil, err
+	}
+	for d := range s.Ports {
+		s.Ports[d] = port
+	}
+	return s.start(binary, args(s.Addr(PortJaeger)))
+}
+
+func (s *Server) start(binary string, args []string) (*Server, error) {
+	log, err := os.OpenFile(s.logFile, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
 	if err != nil {
 		return nil, err
 	}
@@ -68,7 +85,7 @@ func Start(binary, dataDir, logFile string, settings ...string) (*Server, error)
 	s.cmd.Stdout, s.cmd.Stderr = log, log
 	s.Started = time.Now()
 	if err := s.cmd.Start(); err != nil {
-		return nil, fmt.Errorf("start clew: %w", err)
+		return nil, fmt.Errorf("start the server: %w", err)
 	}
 	go func() { s.exited <- s.cmd.Wait(); close(s.exited) }()
 	return s, nil
@@ -309,15 +326,18 @@ func (s *Server) LogTail() string {
 }
 
 // Post pushes an OTLP request.
-func (s *Server) Post(body []byte) error {
-	resp, err := s.Client.Post(s.URL(PortOTLPHTTP, "/v1/traces"), "application/x-protobuf", bytes.NewReader(body))
+func (s *Server) Post(body []byte) error { return s.PostTo("/v1/traces", body) }
+
+// PostTo pushes an OTLP request to a path.
+func (s *Server) PostTo(path string, body []byte) error {
+	resp, err := s.Client.Post(s.URL(PortOTLPHTTP, path), "application/x-protobuf", bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
 	defer resp.Body.Close()
 	answer, err := io.ReadAll(resp.Body)
 	if err == nil && resp.StatusCode != http.StatusOK {
-		err = &StatusError{Code: resp.StatusCode, Path: "/v1/traces", Body: answer}
+		err = &StatusError{Code: resp.StatusCode, Path: path, Body: answer}
 	}
 	return err
 }
